@@ -181,6 +181,45 @@ func TestControllerRuntimeWebhook(t *testing.T) {
 			}),
 		}, admission.StandaloneOptions{})
 	}
+	report := checkWithoutFindings(t, o)
+	want := "Caused by controller-runtime, not by your code: contract.endpoint.content-type"
+	if !slices.ContainsFunc(report.Webhook.Notes, func(note string) bool { return strings.HasPrefix(note, want) }) {
+		t.Errorf("got notes %q, want one that begins with %q", report.Webhook.Notes, want)
+	}
+}
+
+// TestWebhookDeniesUnusualObjects tests that a webhook may deny other forms of a kind and invalid values, with any code.
+func TestWebhookDeniesUnusualObjects(t *testing.T) {
+	o := correctOptions(t)
+	o.Samples.Admitted = []string{filepath.Join(t.TempDir(), "widget.yaml")}
+	const widget = "apiVersion: test.example.com/v1\nkind: Widget\nmetadata: {name: small}\nspec: {size: 3}"
+	if err := os.WriteFile(o.Samples.Admitted[0], []byte(widget), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	denied := map[string]*atomic.Bool{`"size":-1`: {}, `"binaryData"`: {}}
+	handle := func(_ context.Context, r admission.Request) admission.Response {
+		for text, wasSent := range denied {
+			if bytes.Contains(r.Object.Raw, []byte(text)) {
+				wasSent.Store(true)
+				return admission.Errored(http.StatusInternalServerError, errors.New(text+" is not supported"))
+			}
+		}
+		return admission.Allowed("")
+	}
+	o.Handler = func(webhook.Environment) (http.Handler, error) {
+		return &admission.Webhook{Handler: admission.HandlerFunc(handle)}, nil
+	}
+	checkWithoutFindings(t, o)
+	for text, wasSent := range denied {
+		if !wasSent.Load() {
+			t.Errorf("no object had %s", text)
+		}
+	}
+}
+
+// checkWithoutFindings checks a webhook that must get no failures or warnings.
+func checkWithoutFindings(t *testing.T, o webhook.Options) reports.Report {
+	t.Helper()
 	report, err := webhook.Check(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
@@ -190,8 +229,5 @@ func TestControllerRuntimeWebhook(t *testing.T) {
 			t.Errorf("%s: %+v", r.ID, r.Failures)
 		}
 	}
-	want := "Caused by controller-runtime, not by your code: contract.endpoint.content-type"
-	if !slices.ContainsFunc(report.Webhook.Notes, func(note string) bool { return strings.HasPrefix(note, want) }) {
-		t.Errorf("got notes %q, want one that begins with %q", report.Webhook.Notes, want)
-	}
+	return report
 }

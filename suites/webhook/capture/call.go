@@ -71,6 +71,8 @@ const (
 	UpdateDenied        Variant = "UPDATE of a sample that the webhook must deny"
 	Varied              Variant = "CREATE or UPDATE of an object that differs in one field or list"
 	Extended            Variant = "CREATE of an object with another optional field"
+	OtherForm           Variant = "CREATE or UPDATE of an object in another common form of its kind"
+	EdgeCase            Variant = "CREATE or UPDATE of a custom resource with an unusual value"
 	OtherStatus         Variant = "UPDATE of an object with another status"
 	OtherMetadata       Variant = "CREATE of an object with another value of an annotation or label"
 	GenerateName        Variant = "CREATE of an object with generateName instead of a name"
@@ -161,7 +163,7 @@ func (c *Call) isRefusal() bool { return c.Sample != nil && c.Sample.MustBeDenie
 func (c *Call) StoresObject() bool {
 	return slices.Contains(
 		[]Variant{Create, CreateClusterScoped, CreateOtherVersion, LongNames, Update, OlderObject, Extended,
-			OwnPod}, c.Variant)
+			OtherForm, OwnPod}, c.Variant)
 }
 
 // Request returns the request of the review.

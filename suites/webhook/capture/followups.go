@@ -108,7 +108,7 @@ func (s *sender) releaseVaried(ctx context.Context) {
 
 // release sends the update that removes the last finalizer of an object that the webhook does not allow to create.
 func (s *sender) release(ctx context.Context, create *Call) {
-	s.sendChange(ctx, create, change{
+	update := s.sendChange(ctx, create, change{
 		variant: FinalizerRemoval, title: finalizerRemoval, edit: func(review map[string]any) {
 			request := requestOf(review)
 			request["operation"], request["oldObject"] = "UPDATE", deepCopy(objectOf(review))
@@ -116,6 +116,7 @@ func (s *sender) release(ctx context.Context, create *Call) {
 			removeFinalizer(review)
 		},
 	})
+	update.Title = strings.Replace(update.Title, "CREATE", "UPDATE", 1)
 }
 
 // scaleDown sends an update of a ReplicaSet that the webhook allowed again, as the deployment controller does when it

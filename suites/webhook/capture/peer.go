@@ -302,3 +302,22 @@ func podTemplateOf(object map[string]any) map[string]any {
 	}
 	return nil
 }
+
+// UnlimitedContainer returns the name of a container that only the patched pod has and that neither
+// requests nor limits resources, or "".
+func UnlimitedContainer(before, patched map[string]any) string {
+	if podSpecOf(patched)["resources"] != nil {
+		return "" // quotas use the resources of the whole pod
+	}
+	names := map[any]bool{}
+	for _, container := range allContainersOf(before) {
+		names[container["name"]] = true
+	}
+	for _, container := range allContainersOf(patched) {
+		resources, _ := container["resources"].(map[string]any)
+		if !names[container["name"]] && resources["requests"] == nil && resources["limits"] == nil {
+			return fmt.Sprint(container["name"])
+		}
+	}
+	return ""
+}

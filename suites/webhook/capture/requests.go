@@ -64,7 +64,7 @@ func makeRequests(ctx context.Context, env *testEnv, in Input) (requestsResult, 
 		return r.result, err
 	}
 	defer r.servers.Close()
-	r.created = map[schema.GroupVersionKind]bool{}
+	r.created, r.varied = map[schema.GroupVersionKind]bool{}, map[variationKey]bool{}
 	for _, s := range in.Samples {
 		if s.Setup {
 			continue
@@ -165,6 +165,7 @@ type requester struct {
 	servers     *webhookserver.Servers
 	observers   map[string]observer              // by the names of their servers
 	created     map[schema.GroupVersionKind]bool // the kinds of the author's samples that must be admitted
+	varied      map[variationKey]bool            // the variations that were sent
 	result      requestsResult
 }
 

@@ -252,7 +252,7 @@ func (s *sender) recordMutation(c *Call) {
 
 // variedVariants are the variants of the reviews that collectVaried adds.
 var variedVariants = []Variant{
-	Varied, Extended, OtherStatus, OtherMetadata, OtherQuantities, OtherNamespace, GenerateName,
+	Varied, Extended, OtherForm, EdgeCase, OtherStatus, OtherMetadata, OtherQuantities, OtherNamespace, GenerateName,
 }
 
 // maxRetries is the number of slow calls that are repeated.

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	corev1 "k8s.io/api/core/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -51,12 +50,6 @@ func findInvalidPatches(
 				"the pod has hostNetwork: true, and the webhook gives the container the capability NET_ADMIN", name)})
 			continue
 		}
-		if name := unlimitedContainer(c.Object(), patched.Object); name != "" && c.Variant == Create &&
-			c.Resource() == corev1.Resource("pods") {
-			invalid = append(invalid, InvalidPatch{c, fmt.Sprintf("in namespaces with a ResourceQuota for CPU or memory, the API "+
-				"server rejects the pod, because the container %s has no resources", name)})
-			continue
-		}
 		if c.Variant == Varied {
 			continue // without the patch, another field could be missing in the object
 		}
@@ -79,22 +72,6 @@ func findInvalidPatches(
 		}
 	}
 	return invalid, nil
-}
-
-// unlimitedContainer returns the name of a container that only the patched pod has and that neither requests nor limits
-// resources, or "".
-func unlimitedContainer(before, patched map[string]any) string {
-	names := map[any]bool{}
-	for _, container := range allContainersOf(before) {
-		names[container["name"]] = true
-	}
-	for _, container := range allContainersOf(patched) {
-		resources, _ := container["resources"].(map[string]any)
-		if !names[container["name"]] && resources["requests"] == nil && resources["limits"] == nil {
-			return fmt.Sprint(container["name"])
-		}
-	}
-	return ""
 }
 
 // rootContainer returns the name of a container that kubelets do not start because it runs as root, or "".

@@ -62,7 +62,7 @@ func mutatingFaults() []Webhook {
 				return []exchange.Operation{{Op: "add", Path: "/spec/containers/0/securityContext",
 					Value: map[string]any{"runAsUser": 0}}}
 			})},
-		{Rule: "contract.mutating.patched-object-decodes", Name: "adds a container without resources",
+		{Rule: "contract.mutating.container-resources", Name: "adds a container without resources",
 			Handler: handlerWithPatch(func(q *request) []exchange.Operation {
 				if strings.Contains(string(q.Object.Raw), "registry.example/agent") {
 					return nil

@@ -163,6 +163,36 @@ spec:
 				}
 				return correctResponse(q)
 			})},
+		{Rule: "contract.requests.optional-fields", Name: "reads the certificate of a Secret that has none yet",
+			Handler: handlerThatPanics(func(q *request) bool {
+				return q.Operation == admissionv1.Create && q.object.Data["tls.crt"] == ""
+			})},
+		{Rule: "contract.requests.clean-up", Name: "does not let go of completed objects",
+			Manifests: []Edit{
+				{"{openAPIV3Schema: &gadget {type: object, x-kubernetes-preserve-unknown-fields: true}}",
+					"{openAPIV3Schema: &gadget {type: object, properties: {status: {type: object, properties: {conditions: " +
+						"{type: array, items: {type: object, properties: {type: {type: string}, status: {type: string}}}}}}}}}"},
+				{"{operations: [CREATE], apiGroups: [test.example.com], apiVersions: [v1], resources: [gadgets]}",
+					"{operations: [CREATE, UPDATE], apiGroups: [test.example.com], apiVersions: [v1], resources: [gadgets]}"},
+			},
+			Handler: handlerWith(func(q *request) *admissionv1.AdmissionResponse {
+				if q.Kind.Kind == "Gadget" && q.object.DeletionTimestamp != nil &&
+					bytes.Contains(q.Object.Raw, []byte(`"type":"Complete"`)) {
+					return deny("a completed gadget cannot change")
+				}
+				return correctResponse(q)
+			})},
+		{Rule: "contract.requests.optional-fields", Name: "panics if it cannot parse a version",
+			Admitted: []Edit{{"data: {color: green}", `data: {color: green}
+---
+apiVersion: test.example.com/v1
+kind: Widget
+metadata: {name: versioned}
+spec: {version: 1.2.3}`}},
+			Handler: handlerThatPanics(func(q *request) bool {
+				_, version, found := bytes.Cut(q.Object.Raw, []byte(`"version":"`))
+				return found && q.Kind.Kind == "Widget" && !bytes.HasPrefix(version, []byte("1."))
+			})},
 		{Rule: "contract.response.within-timeout", Name: "asks the API server for the owner of each pod",
 			Manifests: []Edit{{"  reinvocationPolicy: IfNeeded\n  failurePolicy: Fail\n  sideEffects: None\n  timeoutSeconds: 10",
 				"  reinvocationPolicy: IfNeeded\n  failurePolicy: Fail\n  sideEffects: None\n  timeoutSeconds: 2"}},

@@ -2,7 +2,7 @@ package rules
 
 import "github.com/gatehouse-dev/gatehouse/suites/webhook/capture"
 
-// This file checks whether mutating webhooks change all containers of a pod in the same way.
+// This file checks how mutating webhooks add and change the containers of a pod.
 
 // completesAddedContainers checks whether a container that another webhook adds after this one gets the same
 // changes as one that was there before.
@@ -40,4 +40,18 @@ func replacesInitImages(e *capture.Evidence) Result {
 		}
 	}
 	return r
+}
+
+// patchesOfNewPods selects the calls in which a webhook changes a sample pod.
+func patchesOfNewPods(c *capture.Call) bool {
+	return c.Variant == capture.Create && c.Resource().String() == "pods" && c.Allowed() && patchesOfMutating(c)
+}
+
+// unlimitedContainer returns a message if the webhook adds a container without resources.
+func unlimitedContainer(c *capture.Call) string {
+	name := capture.UnlimitedContainer(c.Object(), c.PatchedObject())
+	if name == "" {
+		return ""
+	}
+	return "the webhook adds the container " + name + " without requests or limits"
 }

@@ -49,7 +49,7 @@ var effects = []struct{ rule, text string }{
 	{"contract.samples.admitted", "Users cannot create an object that the webhook must allow."},
 	{"contract.null-old-object-on-create", "Requests to create such an object {fail}."},
 	{"contract.requests.update", "Requests to update such an object {fail}."},
-	{"contract.requests.optional-fields", "Requests for objects that have no such field, or another number of items, {fail}."},
+	{"contract.requests.optional-fields", "Requests fail if the object lacks an optional field or has an unusual value."},
 	{"contract.null-object-on-delete", "Requests to delete such an object {fail}."},
 	{"contract.mutating.no-patch-on-delete",
 		"Requests to delete such an object fail, because there is no new object to which the patch applies."},
@@ -117,6 +117,8 @@ var effects = []struct{ rule, text string }{
 
 	// Requests have a wrong result in rare cases, or take longer.
 	{"contract.access.allowed", "The webhook may decide wrongly, because it cannot read or write what it needs."},
+	{"contract.mutating.container-resources",
+		"Pods are rejected in namespaces with a ResourceQuota for CPU or memory, unless a LimitRange sets defaults."},
 	{"contract.requests.equal-answers", "The same request is sometimes allowed and sometimes denied."},
 	{"contract.mutating.tolerates-reordering",
 		"Objects change in another way, or are denied, if another webhook is called first."},

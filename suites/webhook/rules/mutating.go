@@ -53,6 +53,11 @@ func mutatingRules() []Rule {
 			},
 		},
 		{
+			ID:     "contract.mutating.container-resources",
+			Change: "Set requests and limits for CPU and memory in the containers that the webhook adds.",
+			check:  eachCall("no webhook patches pods", patchesOfNewPods, unlimitedContainer),
+		},
+		{
 			ID: "contract.mutating.patched-object-decodes",
 			Change: "Patch the object only with fields and values that its kind allows. Most fields of an existing pod cannot " +
 				"change: if the webhook adds containers or volumes, leave UPDATE out of its rules.",

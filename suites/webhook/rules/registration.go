@@ -68,8 +68,8 @@ func registrationRules() []Rule {
 		},
 		{
 			ID: "contract.registration.needed-deletions",
-			Change: "Remove DELETE from the rules. If the webhook denies the deletion of some objects, add one of these to " +
-				"samples.admitted.",
+			Change: "If the webhook denies the deletion of some objects, add one of these to samples.admitted. " +
+				"Otherwise, remove DELETE from the rules.",
 			check: neededDeletions,
 		},
 		{
@@ -348,7 +348,8 @@ func neededDeletions(e *capture.Evidence) Result {
 		r.Checked++
 		if len(deletions) > 0 && !isNeeded {
 			r.addCall(deletions[0], fmt.Sprintf("while the webhook is down or after its server was removed, nobody can delete "+
-				"%s, although the webhook allows each deletion", deletions[0].Resource().Resource))
+				"%s, although the webhook allowed all deletions in this check",
+				deletions[0].Resource().Resource))
 		}
 	}
 	return r

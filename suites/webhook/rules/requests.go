@@ -153,11 +153,13 @@ func requestRules() []Rule {
 		{
 			ID: "contract.requests.optional-fields",
 			Change: "Check whether an optional field is nil before you read it, and whether a list is long enough. In an " +
-				"UPDATE, the lists of object and oldObject may have different lengths.",
+				"UPDATE, the lists of object and oldObject may have different lengths. " +
+				"Deny values that you cannot use.",
 			check: answered("the webhooks' rules match no CREATE or UPDATE requests", capture.Varied, capture.Extended,
-				capture.OtherStatus, capture.OtherMetadata, capture.VariedUpdate, capture.VariedDelete,
-				capture.SameInitImage, capture.OtherQuantities, capture.OtherContainers, capture.OtherImages,
-				capture.InitImages, capture.OtherReplicas, capture.Duplicate, capture.OtherSetup, capture.AfterSetup),
+				capture.OtherForm, capture.EdgeCase, capture.OtherStatus, capture.OtherMetadata, capture.VariedUpdate,
+				capture.VariedDelete, capture.SameInitImage, capture.OtherQuantities, capture.OtherContainers,
+				capture.OtherImages, capture.InitImages, capture.OtherReplicas, capture.Duplicate, capture.OtherSetup,
+				capture.AfterSetup),
 		},
 		{
 			ID: "contract.null-object-on-delete",

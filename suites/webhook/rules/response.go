@@ -81,7 +81,7 @@ func responseRules() []Rule {
 				result := c.Answer.Response.Result
 				// Other variants may name missing objects, which mutating webhooks hardly read.
 				isSample := !slices.Contains([]capture.Variant{capture.Extended, capture.OtherMetadata,
-					capture.RefusedRenamed, capture.MadeInvalid}, c.Variant) &&
+					capture.OtherForm, capture.EdgeCase, capture.RefusedRenamed, capture.MadeInvalid}, c.Variant) &&
 					(c.Variant != capture.Varied || c.Webhook.Mutating)
 				if !isSample || result == nil || result.Code == 0 || result.Code >= 400 && result.Code < 500 ||
 					c.Variant == capture.Create && c.Sample.Position != "" { // contract.samples.admitted reports these

@@ -232,6 +232,8 @@ var ruleOfVariant = map[capture.Variant]string{
 	capture.UpdateDenied:        "contract.requests.update",
 	capture.Varied:              "contract.requests.optional-fields",
 	capture.Extended:            "contract.requests.optional-fields",
+	capture.OtherForm:           "contract.requests.optional-fields",
+	capture.EdgeCase:            "contract.requests.optional-fields",
 	capture.OtherStatus:         "contract.requests.optional-fields",
 	capture.OtherMetadata:       "contract.requests.optional-fields",
 	capture.VariedUpdate:        "contract.requests.optional-fields",
@@ -311,8 +313,8 @@ func ruleForFailure(c *capture.Call) string {
 		return "contract.response.within-timeout"
 	case c.Fault == exchange.BadCertificate:
 		return "contract.endpoint.tls-name-matches"
-	case c.Fault == exchange.BadStatus && c.Variant == capture.OtherSetup:
-		return "" // the field or the object may be required
+	case c.Fault == exchange.BadStatus && (c.Variant == capture.OtherSetup || c.Variant == capture.EdgeCase):
+		return "" // the field or the object may be required, or the value may be invalid
 	case c.Fault != exchange.NoFault && c.Variant == capture.InNewNamespace &&
 		(len(c.Repeats) == 0 || c.Repeats[0].Fault != exchange.NoFault):
 		return "" // the namespace is not the reason
@@ -326,18 +328,19 @@ func ruleForFailure(c *capture.Call) string {
 		undecoded.MatchString(c.Message()):
 		return ruleOfVariant[c.Variant]
 	case slices.Contains([]capture.Variant{capture.OtherMetadata, capture.OtherSetup, capture.AfterSetup,
-		capture.InNewNamespace, capture.OptionalReferences, capture.Duplicate}, c.Variant):
+		capture.InNewNamespace, capture.OptionalReferences, capture.Duplicate, capture.EdgeCase}, c.Variant):
 		return "" // the value may be invalid or taken, the field may be required, or the object may not exist yet
 	case c.Variant == capture.Extended && c.Denied():
 		return "" // the value of the field may be invalid, or the webhook denies all fields that it does not know
-	case (c.Variant == capture.Varied || c.Variant == capture.LongNames) && c.DeniedByError() &&
+	case (c.Variant == capture.Varied || c.Variant == capture.OtherForm || c.Variant == capture.LongNames) &&
+		c.DeniedByError() &&
 		(!c.Webhook.Mutating || c.Answer.Response.Result.Code == http.StatusBadRequest || !failsToDecode(c)):
-		return "" // a webhook may require a field or short names
+		return "" // a webhook may require a field, some forms of a kind, or short names
 	case c.Variant == capture.Corrected && c.DeniedByError() && !isInternalError(c):
 		return "" // the webhook may not allow to change some of the fields
-	case c.Variant == capture.OtherUser && c.DeniedByError() && !isInternalError(c) &&
-		c.Answer.Response.Result.Code == http.StatusBadRequest:
-		return "" // a webhook may deny requests of some users
+	case (c.Variant == capture.OtherUser || c.Variant == capture.OtherStatus) && c.DeniedByError() &&
+		!isInternalError(c) && c.Answer.Response.Result.Code == http.StatusBadRequest:
+		return "" // a webhook may deny requests of some users, and changes of objects in some states
 	case c.DeniedByError() && c.Base != nil && (c.Base.Allowed() || c.Variant == capture.Delete),
 		c.DeniedByError() && c.Base == nil && c.Variant == capture.Subresource && !c.Sample.MustBeDenied:
 		return ruleOfVariant[c.Variant]

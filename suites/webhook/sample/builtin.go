@@ -1,5 +1,6 @@
 // Package sample makes objects with which webhooks are tested: [Builtin] returns one object of each
-// common built-in kind, and [Custom] makes an object that fits the schema of a custom resource.
+// common built-in kind, [Forms] returns other forms of it, and [Custom] makes an object that fits
+// the schema of a custom resource.
 package sample
 
 import (

@@ -2,6 +2,7 @@ package sample
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -36,7 +37,7 @@ func Custom(
 }
 
 // Status returns a status that fits the schema of a custom resource and has all optional fields near its top, like that
-// of an object that is ready. It returns nil if the schema has none.
+// of an object that is ready and whose work is complete. It returns nil if the schema has none.
 func Status(
 	object *unstructured.Unstructured, definitions []*apiextensionsv1.CustomResourceDefinition,
 ) map[string]any {
@@ -47,11 +48,34 @@ func Status(
 	statusSchema := schema.Properties["status"]
 	status, _ := fullValueOf(&statusSchema, 0).(map[string]any)
 	if conditions, _ := status["conditions"].([]any); len(conditions) > 0 {
-		if condition, ok := conditions[0].(map[string]any); ok {
-			condition["type"] = "Ready"
+		if first, ok := conditions[0].(map[string]any); ok {
+			var all []any
+			for _, name := range conditionTypes(statusSchema.Properties["conditions"]) {
+				condition := maps.Clone(first)
+				condition["type"], condition["status"] = name, "True"
+				all = append(all, condition)
+			}
+			status["conditions"] = all
 		}
 	}
 	return status
+}
+
+// conditionTypes returns types that fit the schema of a list of conditions. It prefers those of an
+// object that is ready and complete.
+func conditionTypes(list apiextensionsv1.JSONSchemaProps) []string {
+	types := []string{"Ready", "Available", "Complete", "Succeeded"}
+	if field := itemSchema(list).Properties["type"]; len(field.Enum) > 0 {
+		listed := alternatives(&field)
+		types = slices.DeleteFunc(types, func(name string) bool { return !slices.Contains(listed, name) })
+		if len(types) == 0 {
+			return listed[:min(1, len(listed))]
+		}
+	}
+	if list.MaxItems != nil && *list.MaxItems < int64(len(types)) {
+		return types[:1]
+	}
+	return types
 }
 
 // fullValueOf is like valueOf, but also sets optional fields, and lists have at least one item.

@@ -1,6 +1,7 @@
 package sample_test
 
 import (
+	"encoding/json"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -176,5 +177,85 @@ spec: {containers: [{name: a}, {name: b, volumeMounts: [{name: own, mountPath: /
 	}}
 	if diff := cmp.Diff(want, pod.Object["spec"]); diff != "" {
 		t.Errorf("without a token (-want +got):\n%s", diff)
+	}
+}
+
+// TestForms checks that each entry of forms.yaml changes the object of its kind in builtin.yaml.
+func TestForms(t *testing.T) {
+	titles := map[string]bool{}
+	for _, object := range sample.Builtin() {
+		before := object.DeepCopy()
+		for _, v := range sample.Forms(object) {
+			titles[object.GetKind()+" "+v.Title] = true
+			if cmp.Equal(v.Object, before) {
+				t.Errorf("%s %s: the object has no difference", object.GetKind(), v.Title)
+			}
+		}
+		if diff := cmp.Diff(before, object); diff != "" {
+			t.Errorf("%s: the object changed (-want +got):\n%s", object.GetKind(), diff)
+		}
+	}
+	for _, want := range []string{"Service of type ExternalName", "Pod with an extended resource"} {
+		if !titles[want] {
+			t.Errorf("%s is missing", want)
+		}
+	}
+	custom := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "example.com/v1", "kind": "Service"}}
+	if forms := sample.Forms(custom); forms != nil {
+		t.Errorf("forms of a custom resource: %v", forms)
+	}
+}
+
+// widget returns a custom resource with a spec, and its definition with a schema. Both are in YAML.
+func widget(
+	t *testing.T, spec, schema string,
+) (*unstructured.Unstructured, []*apiextensionsv1.CustomResourceDefinition) {
+	t.Helper()
+	object, crd := &unstructured.Unstructured{}, &apiextensionsv1.CustomResourceDefinition{}
+	if err := yaml.Unmarshal([]byte("{apiVersion: example.com/v1, kind: Widget, spec: "+spec+"}"), object); err != nil {
+		t.Fatal(err)
+	}
+	if err := yaml.UnmarshalStrict([]byte("spec: {group: example.com, names: {kind: Widget}, "+
+		"versions: [{name: v1, schema: {openAPIV3Schema: "+schema+"}}]}"), crd); err != nil {
+		t.Fatal(err)
+	}
+	return object, []*apiextensionsv1.CustomResourceDefinition{crd}
+}
+
+func TestEdgeCases(t *testing.T) {
+	object, definitions := widget(t, `{disks: [{size: 1Gi}], zones: 3}`, `{properties: {spec: {properties: {
+  backups: {type: array, items: {properties: {s3: {required: [id], properties: {id: {type: integer}}}}}}}}}}`)
+	specs := map[string]string{}
+	for _, v := range sample.EdgeCases(object, definitions) {
+		spec, _ := json.Marshal(v.Object.Object["spec"])
+		specs[v.Title] = string(spec)
+	}
+	const unchanged = `"disks":[{"size":"1Gi"}],"zones":3}`
+	for title, want := range map[string]string{
+		`without spec.disks[0].size`:                       `{"disks":[{}],"zones":3}`,
+		`with the value "gatehouse" in spec.disks[0].size`: `{"disks":[{"size":"gatehouse"}],"zones":3}`,
+		`with the value [] in spec.disks`:                  `{"disks":[],"zones":3}`,
+		`with the value 0 in spec.zones`:                   `{"disks":[{"size":"1Gi"}],"zones":0}`,
+		`with no optional fields in spec.backups[0]`:       `{"backups":[{}],` + unchanged,
+		`with no optional fields in spec.backups[0].s3`:    `{"backups":[{"s3":{"id":1}}],` + unchanged,
+	} {
+		if specs[title] != want {
+			t.Errorf("%s: got %s, want %s", title, specs[title], want)
+		}
+	}
+}
+
+func TestStatusConditions(t *testing.T) {
+	for schema, name := range map[string]string{
+		`items: {properties: {type: {enum: [Done, Failed]}}}`:      "Done",
+		`items: {properties: {type: {enum: [Failed, Ready]}}}`:     "Ready",
+		`items: {properties: {type: {type: string}}}, maxItems: 2`: "Ready",
+	} {
+		got := sample.Status(widget(t, `{}`,
+			`{properties: {status: {properties: {conditions: {type: array, `+schema+`}}}}}`))
+		want := map[string]any{"conditions": []any{map[string]any{"type": name, "status": "True"}}}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", schema, diff)
+		}
 	}
 }

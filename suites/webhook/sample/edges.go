@@ -1,0 +1,106 @@
+package sample
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+)
+
+// EdgeCases returns all Variations and Extensions of a custom resource, and copies with one value
+// that its webhook may not expect: text in no known format, a number that is not positive, or an
+// empty object or list. The most useful ones come first. It returns nil for other kinds.
+func EdgeCases(
+	object *unstructured.Unstructured, definitions []*apiextensionsv1.CustomResourceDefinition,
+) []Variation {
+	schema := SchemaOf(object, definitions)
+	if schema == nil {
+		return nil
+	}
+	v := &variator{object: object.DeepCopy()}
+	v.addEdgeCases(v.object.Object["spec"], schema.Properties["spec"], field.NewPath("spec"), 1)
+	v.variations = append(v.variations, Extensions(object, definitions, math.MaxInt)...)
+	return append(Variations(object, math.MaxInt), v.first(math.MaxInt)...)
+}
+
+// addEdgeCases adds the edge cases of the fields in a value.
+func (v *variator) addEdgeCases(value any, schema apiextensionsv1.JSONSchemaProps, path *field.Path, depth int) {
+	if list, _ := value.([]any); len(list) > 0 {
+		v.addEdgeCases(list[0], itemSchema(schema), path.Index(0), depth)
+	}
+	fields, _ := value.(map[string]any)
+	if fields == nil {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		original := fields[name]
+		for _, other := range edgeValues(original, schema.Properties[name]) {
+			fields[name] = other
+			text, _ := json.Marshal(other) // cannot fail for these types
+			v.add(fmt.Sprintf("with the value %s in", text), path.Child(name), depth)
+		}
+		fields[name] = original
+		v.addEdgeCases(original, schema.Properties[name], path.Child(name), depth+1)
+	}
+	const levels = 2 // more would make thousands of copies for a pod template
+	v.addEmptyObjects(fields, schema, path, depth, levels)
+}
+
+// edgeValues returns other values of the same type.
+func edgeValues(value any, schema apiextensionsv1.JSONSchemaProps) []any {
+	if len(schema.Enum) > 0 {
+		return nil
+	}
+	switch value.(type) {
+	case string:
+		return []any{"gatehouse"}
+	case int64:
+		return []any{int64(0), int64(-1)}
+	case []any:
+		return []any{[]any{}}
+	case map[string]any:
+		return []any{map[string]any{}}
+	}
+	return nil
+}
+
+// addEmptyObjects adds a copy for each absent object or list of objects. The new object has only
+// the required fields. If levels is more than 1, it does the same inside the new object.
+func (v *variator) addEmptyObjects(
+	fields map[string]any, schema apiextensionsv1.JSONSchemaProps, path *field.Path, depth, levels int,
+) {
+	if levels == 0 {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(schema.Properties)) {
+		property, path := schema.Properties[name], path.Child(name)
+		isList := property.Type == "array"
+		if isList {
+			property, path = itemSchema(property), path.Index(0)
+		}
+		if _, isSet := fields[name]; isSet || len(property.Properties) == 0 {
+			continue
+		}
+		added := objectOf(&property, 0)
+		fields[name] = added
+		if isList {
+			fields[name] = []any{added}
+		}
+		v.add("with no optional fields in", path, depth)
+		v.addEmptyObjects(added, property, path, depth+1, levels-1)
+		delete(fields, name)
+	}
+}
+
+// itemSchema returns the schema of the items of a list, or an empty schema.
+func itemSchema(list apiextensionsv1.JSONSchemaProps) apiextensionsv1.JSONSchemaProps {
+	if list.Items == nil || list.Items.Schema == nil {
+		return apiextensionsv1.JSONSchemaProps{}
+	}
+	return *list.Items.Schema
+}
