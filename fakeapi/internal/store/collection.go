@@ -3,8 +3,9 @@ package store
 import (
 	"cmp"
 	"slices"
-	"sort"
 	"strings"
+
+	"k8s.io/utils/third_party/forked/golang/btree"
 )
 
 // historySize is the minimum number of changes that a collection remembers. The maximum is twice
@@ -14,12 +15,22 @@ const historySize = 10_000
 // collection holds the objects below one prefix, and their latest changes. The lock of the Store
 // guards it.
 type collection struct {
-	entries []*entry // in order of their keys
-	history []change // oldest first
+	entries *btree.BTree[*entry] // in order of their keys
+	history []change             // oldest first
 	// forgotten is the revision of the latest change that is not in history.
 	forgotten uint64
 	// pauses are those that have not ended, by the key of their scope.
 	pauses map[string]*pause
+}
+
+// newCollection returns a collection whose history begins after the revision forgotten.
+func newCollection(entries []*entry, forgotten uint64) *collection {
+	const degree = 16 // as in the watch cache of kube-apiserver
+	c := &collection{entries: btree.New(degree, func(a, b *entry) bool { return a.key < b.key }), forgotten: forgotten}
+	for _, e := range entries {
+		c.entries.ReplaceOrInsert(e)
+	}
+	return c
 }
 
 // pause is the time until the next change in a scope. The watches of that scope share it, so a change does
@@ -53,22 +64,16 @@ func search(entries []*entry, key string) int {
 
 // get returns the entry of a key, or nil.
 func (c *collection) get(key string) *entry {
-	if at := search(c.entries, key); at < len(c.entries) && c.entries[at].key == key {
-		return c.entries[at]
-	}
-	return nil
+	e, _ := c.entries.Get(&entry{key: key})
+	return e
 }
 
 // apply makes a change and wakes the watches that wait for one.
 func (c *collection) apply(change change) {
-	at := search(c.entries, change.key())
-	switch {
-	case change.previous == nil:
-		c.entries = slices.Insert(c.entries, at, change.current)
-	case change.current == nil:
-		c.entries = slices.Delete(c.entries, at, at+1)
-	default:
-		c.entries[at] = change.current
+	if change.current == nil {
+		c.entries.Delete(change.previous)
+	} else {
+		c.entries.ReplaceOrInsert(change.current)
 	}
 	if len(c.history) == 2*historySize {
 		c.forgotten = c.history[historySize-1].revision
@@ -137,17 +142,24 @@ func (s scope) contains(key string) bool {
 
 // list returns a copy of the entries in a scope.
 func (c *collection) list(in scope) []*entry {
-	entries := c.entries[search(c.entries, in.key):]
-	end := sort.Search(len(entries), func(i int) bool { return !in.contains(entries[i].key) })
-	return slices.Clone(entries[:end])
+	var entries []*entry
+	c.entries.AscendGreaterOrEqual(&entry{key: in.key}, func(e *entry) bool {
+		if !in.contains(e.key) {
+			return false
+		}
+		entries = append(entries, e)
+		return true
+	})
+	return entries
 }
 
 // remove removes the entries below a prefix and returns them.
 func (c *collection) remove(prefix string) []*entry {
 	below := scope{strings.TrimSuffix(prefix, "/") + "/", true}
 	removed := c.list(below)
-	at := search(c.entries, below.key)
-	c.entries = slices.Delete(c.entries, at, at+len(removed))
+	for _, e := range removed {
+		c.entries.Delete(e)
+	}
 	return removed
 }
 

@@ -113,6 +113,7 @@ func (s *Selection) Encoding(index int, encoder runtime.Identifier, encode func(
 func (r *Resource) selectObjects(
 	ctx context.Context, entries []*entry, predicate *storage.SelectionPredicate,
 ) (objects []runtime.Object, selected []*entry, read int, err error) {
+	objects, selected = make([]runtime.Object, 0, len(entries)), make([]*entry, 0, len(entries))
 	var corrupt []*storage.StorageError
 	for i, e := range entries {
 		if predicate.Limit > 0 && int64(len(objects)) == predicate.Limit || len(corrupt) == maxCorrupt {

@@ -159,8 +159,8 @@ func (r *Resource) LatestChange() uint64 {
 func (r *Resource) Stats(context.Context) (storage.Stats, error) {
 	r.store.mu.RLock()
 	defer r.store.mu.RUnlock()
-	stats := storage.Stats{ObjectCount: int64(len(r.collection.entries))}
-	for _, e := range r.collection.entries {
+	stats := storage.Stats{ObjectCount: int64(r.collection.entries.Len())}
+	for _, e := range r.collection.list(scope{recursive: true}) {
 		stats.EstimatedAverageObjectSizeBytes += int64(len(e.data))
 	}
 	stats.EstimatedAverageObjectSizeBytes /= max(stats.ObjectCount, 1)

@@ -58,7 +58,7 @@ type Store struct {
 	mu          sync.RWMutex
 	revision    uint64                 // of the latest write
 	collections map[string]*collection // by prefix
-	loaded      collection             // entries of the snapshot whose collection does not exist yet
+	loaded      *collection            // entries of the snapshot whose collection does not exist yet
 }
 
 // New returns a store with the objects of Options.Snapshot, which usually is empty.
@@ -69,9 +69,9 @@ func New(options Options) *Store {
 	// The empty store needs a revision, too, and 0 has a special meaning in the API.
 	options.Revision = max(options.Revision, 2)
 	s := &Store{options: options, revision: options.Revision - 1, collections: map[string]*collection{}}
+	s.loaded = newCollection(nil, 0)
 	for _, record := range options.Snapshot.Records {
-		s.loaded.entries = append(s.loaded.entries,
-			&entry{key: record.Key, data: record.Data, revision: record.Revision})
+		s.loaded.entries.ReplaceOrInsert(&entry{key: record.Key, data: record.Data, revision: record.Revision})
 	}
 	s.options.Snapshot = Snapshot{} // the entries have the data
 	return s
@@ -90,7 +90,7 @@ func (s *Store) Resource(config Config) *Resource {
 	defer s.mu.Unlock()
 	c, ok := s.collections[config.Prefix]
 	if !ok {
-		c = &collection{forgotten: s.options.Revision - 1, entries: s.loaded.remove(config.Prefix)}
+		c = newCollection(s.loaded.remove(config.Prefix), s.options.Revision-1)
 		s.collections[config.Prefix] = c
 	}
 	return &Resource{config: config, store: s, collection: c}
