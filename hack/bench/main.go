@@ -39,6 +39,7 @@ var rows = []row{
 	{"time that a webhook adds, compared with its bare HTTPS request", "×", "1.5", webhookLatency},
 	{"create a ConfigMap when there are 1,000 other namespaces", "µs", "", besides(addNamespaces)},
 	{"… and 500 webhooks for other namespaces", "µs", "", besides(addWebhooks)},
+	{"… and 100 webhooks for other resources", "µs", "", besides(addPodWebhooks)},
 	{"… and 500 policies for other namespaces", "µs", "", besides(addPolicies)},
 	{"… and 12,000 ConfigMaps in another namespace", "µs", "", besides(addConfigMaps)},
 	{"… and 1,000 watches of another namespace", "µs", "", besides(addWatches)},

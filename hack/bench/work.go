@@ -61,8 +61,9 @@ func (s *server) repeat(count int, operation func() error) (cpu, median time.Dur
 
 func microseconds(d time.Duration) float64 { return d.Seconds() * 1e6 }
 
-// creates is the number of ConfigMaps that a row creates.
-const creates = 500
+// creates is the number of ConfigMaps that a row creates. With fewer, a row would depend on
+// whether the garbage collector happens to run.
+const creates = 3000
 
 func (s *server) create(ctx context.Context, namespace string) (cpu, median time.Duration, err error) {
 	return s.repeat(creates, func() error {
@@ -125,26 +126,42 @@ var createRule = admissionregistrationv1.RuleWithOperations{
 		Resources: []string{"configmaps"}},
 }
 
-// createWebhooks creates a configuration with webhooks for the ConfigMaps of a namespace.
-func (s *server) createWebhooks(ctx context.Context, count int, namespace, url string, authority []byte) error {
-	configuration := &admissionregistrationv1.MutatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: namespace}}
+// configMapWebhook returns a webhook for the ConfigMaps of a namespace, without a name.
+func configMapWebhook(namespace, url string, authority []byte) admissionregistrationv1.MutatingWebhook {
+	return admissionregistrationv1.MutatingWebhook{
+		ClientConfig:            admissionregistrationv1.WebhookClientConfig{URL: &url, CABundle: authority},
+		SideEffects:             ptr.To(admissionregistrationv1.SideEffectClassNone),
+		AdmissionReviewVersions: []string{"v1"},
+		NamespaceSelector:       selecting(namespace),
+		Rules:                   []admissionregistrationv1.RuleWithOperations{createRule},
+	}
+}
+
+// createWebhooks creates a configuration with copies of a webhook.
+func (s *server) createWebhooks(
+	ctx context.Context, name string, count int, template admissionregistrationv1.MutatingWebhook,
+) error {
+	configuration := &admissionregistrationv1.MutatingWebhookConfiguration{ObjectMeta: metav1.ObjectMeta{Name: name}}
 	for i := range count {
-		configuration.Webhooks = append(configuration.Webhooks, admissionregistrationv1.MutatingWebhook{
-			Name:                    fmt.Sprintf("w%d.example.com", i),
-			ClientConfig:            admissionregistrationv1.WebhookClientConfig{URL: &url, CABundle: authority},
-			SideEffects:             ptr.To(admissionregistrationv1.SideEffectClassNone),
-			AdmissionReviewVersions: []string{"v1"},
-			NamespaceSelector:       selecting(namespace),
-			Rules:                   []admissionregistrationv1.RuleWithOperations{createRule},
-		})
+		template.Name = fmt.Sprintf("w%d.example.com", i)
+		configuration.Webhooks = append(configuration.Webhooks, template)
 	}
 	_, err := s.client.AdmissionregistrationV1().MutatingWebhookConfigurations().Create(ctx, configuration,
 		metav1.CreateOptions{})
 	return err
 }
 
+// unusedURL is the URL of webhooks that match no request.
+const unusedURL = "https://127.0.0.1:9/"
+
 func addWebhooks(ctx context.Context, s *server) error {
-	return s.createWebhooks(ctx, 500, "other", "https://127.0.0.1:9/", nil)
+	return s.createWebhooks(ctx, "other", 500, configMapWebhook("other", unusedURL, nil))
+}
+
+func addPodWebhooks(ctx context.Context, s *server) error {
+	template := configMapWebhook("", unusedURL, nil)
+	template.NamespaceSelector, template.Rules[0].Resources = nil, []string{"pods"}
+	return s.createWebhooks(ctx, "pods", 100, template)
 }
 
 // webhook is a webhook that adds a label. It keeps the latest review.
@@ -181,7 +198,7 @@ func measureWebhook(ctx context.Context, s *server) (cpu, median, bare time.Dura
 		return 0, 0, 0, err
 	}
 	authority := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: running.Certificate().Raw})
-	if err := s.createWebhooks(ctx, 1, namespace, running.URL, authority); err != nil {
+	if err := s.createWebhooks(ctx, namespace, 1, configMapWebhook(namespace, running.URL, authority)); err != nil {
 		return 0, 0, 0, err
 	}
 	err = wait.PollUntilContextTimeout(ctx, 10*time.Millisecond, time.Minute, true, func(context.Context) (bool, error) {

@@ -33,6 +33,9 @@ func (b builtin) Admit(
 	ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces, report func(...decision.Step),
 ) error {
 	return b.run(ctx, a, report, func(ctx context.Context) ([]string, error) {
+		if !record.Wanted(ctx) {
+			return nil, b.Interface.(admission.MutationInterface).Admit(ctx, a, o)
+		}
 		keeping := &keepingOriginal{Attributes: a}
 		if err := b.Interface.(admission.MutationInterface).Admit(ctx, keeping, o); err != nil {
 			return nil, err

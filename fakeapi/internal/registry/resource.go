@@ -184,13 +184,13 @@ var _ runtime.EquivalentResourceMapper = equivalents{}
 // EquivalentResourcesFor implements runtime.EquivalentResourceMapper.
 func (e equivalents) EquivalentResourcesFor(resource schema.GroupVersionResource,
 	subresource string) []schema.GroupVersionResource {
-	e.registry.Groups()
+	e.registry.Resources()
 	return e.registry.equivalents.EquivalentResourcesFor(resource, subresource)
 }
 
 // KindFor implements runtime.EquivalentResourceMapper.
 func (e equivalents) KindFor(resource schema.GroupVersionResource, subresource string) schema.GroupVersionKind {
-	e.registry.Groups()
+	e.registry.Resources()
 	return e.registry.equivalents.KindFor(resource, subresource)
 }
 

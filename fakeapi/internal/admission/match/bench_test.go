@@ -1,6 +1,8 @@
 package match
 
 import (
+	"slices"
+	"strconv"
 	"testing"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
@@ -17,5 +19,21 @@ func BenchmarkNoMatch(b *testing.B) {
 		if outcome, err := criteria.Match(b.Context(), a, o, namespaces{}); err != nil || outcome.Matched {
 			b.Fatal(outcome, err)
 		}
+	}
+}
+
+// BenchmarkIndex must take the same time for any number of webhooks that do not match.
+func BenchmarkIndex(b *testing.B) {
+	for _, count := range []int{10, 10_000} {
+		b.Run(strconv.Itoa(count), func(b *testing.B) {
+			index := indexOf(slices.Repeat([]*Criteria{selecting("prod", "v1", "deployments")}, count)...)
+			a, o := testRequest{resource: "apps/v1/deployments", namespace: "a"}.attributes(), served()
+			stored := labeled("test")
+			for b.Loop() {
+				for range index.Candidates(b.Context(), a, o, stored) {
+					b.Fatal("got a candidate")
+				}
+			}
+		})
 	}
 }

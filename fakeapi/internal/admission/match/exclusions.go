@@ -54,13 +54,12 @@ const StaticSuffix = ".static.k8s.io"
 
 // Remaining returns the configurations that apply to a request from which stored ones are excluded:
 // those from files, because clients cannot break them. No configuration applies to reviews.
-func Remaining[T any](a admission.Attributes, all []T, name func(T) string) []T {
+func Remaining[T any](a admission.Attributes, all *Index[T], name func(T) string) *Index[T] {
 	if IsReview(a.GetResource().GroupResource()) {
-		return nil
+		return NewIndex(nil, all.criteria)
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(configuration T) bool {
-		return !strings.HasSuffix(name(configuration), StaticSuffix)
-	})
+	isStored := func(configuration T) bool { return !strings.HasSuffix(name(configuration), StaticSuffix) }
+	return NewIndex(slices.DeleteFunc(slices.Clone(all.items), isStored), all.criteria)
 }
 
 const admissionGroup = "admissionregistration.k8s.io"

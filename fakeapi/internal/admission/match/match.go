@@ -31,7 +31,6 @@ import (
 	"k8s.io/apiserver/pkg/admission"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/lookup"
-	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/record"
 )
 
 // Criteria are the compiled rules and selectors of a webhook, a policy or a binding. They are
@@ -93,7 +92,7 @@ type Outcome struct {
 	// that of the request, or an equivalent one.
 	Resource schema.GroupVersionResource
 	Kind     schema.GroupVersionKind
-	// Reason explains the result in one sentence. It can be empty if the context has no record.Log.
+	// Reason explains the result in one sentence.
 	Reason string
 }
 
@@ -107,12 +106,6 @@ type Outcome struct {
 func (c *Criteria) Match(
 	ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces, namespaces lookup.Namespaces,
 ) (Outcome, error) {
-	if !record.Wanted(ctx) {
-		// Nobody reads the reason, so begin with the part that is fastest and often rules out a match.
-		if selected, _, err := c.namespaceSelector.selectsNamespace(ctx, a, namespaces); err == nil && !selected {
-			return Outcome{}, nil
-		}
-	}
 	outcome, ruleErr := c.matchRules(a, o)
 	if ruleErr == nil && !outcome.Matched {
 		return outcome, nil

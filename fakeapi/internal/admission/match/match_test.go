@@ -13,8 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apiserver/pkg/admission"
-
-	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/record"
 )
 
 // namespaces maps the names of stored namespaces to their labels.
@@ -346,12 +344,11 @@ func TestNamespaceSelector(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			criteria := ForWebhook(rules(newRule("*", "*", "*", "*/*")), nil, tt.selector, &metav1.LabelSelector{})
-			withoutReason, err := criteria.Match(t.Context(), tt.request.attributes(), served(), stored)
-			if err != nil || withoutReason.Matched != tt.want {
-				t.Errorf("without a record: matched %v, want %v; error %v", withoutReason.Matched, tt.want, err)
+			a := tt.request.attributes()
+			if tt.want && positionsOf(indexOf(criteria).Candidates(t.Context(), a, served(), stored)) == nil {
+				t.Error("the index omits the criteria")
 			}
-			ctx, _ := record.WithLog(t.Context())
-			outcome, err := criteria.Match(ctx, tt.request.attributes(), served(), stored)
+			outcome, err := criteria.Match(t.Context(), a, served(), stored)
 			if err != nil {
 				t.Fatal(err)
 			}

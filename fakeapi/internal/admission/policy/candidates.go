@@ -10,7 +10,7 @@ import (
 	"k8s.io/apiserver/pkg/admission"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
-	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/record"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/match"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/versions"
 )
 
@@ -40,19 +40,15 @@ type candidate[P any] struct {
 func (c *candidate[P]) skipped() bool { return c.step.Outcome == decision.Skipped }
 
 // candidates matches all policies and their bindings against a request. The result has the order of
-// the policies and, within a policy, of its bindings. It omits policies that do not match if nobody
-// reads the steps.
+// the policies and, within a policy, of its bindings. It may omit policies that do not match if
+// nobody reads the steps.
 func candidates[P any](
-	ctx context.Context, plugin string, options *Options, policies []*policy[P],
+	ctx context.Context, plugin string, options *Options, policies *match.Index[*policy[P]],
 	a admission.Attributes, o admission.ObjectInterfaces, objects *versions.Objects,
 ) []candidate[P] {
 	var found []candidate[P]
-	wanted := record.Wanted(ctx)
-	for _, p := range policies {
+	for _, p := range policies.Candidates(ctx, a, o, options.Namespaces) {
 		outcome, err := p.criteria.Match(ctx, a, o, options.Namespaces)
-		if err == nil && !outcome.Matched && !wanted {
-			continue
-		}
 		c := candidate[P]{
 			policy: p,
 			step: decision.Step{

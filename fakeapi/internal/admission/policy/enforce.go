@@ -62,7 +62,7 @@ func (e *enforcement) evaluate(ctx context.Context, c *candidate[*validations], 
 	c.step.Outcome = decision.Skipped
 	var reasons []string
 	for _, param := range c.params {
-		in.Params, in.Observe = param, newObserver(&c.step, param, e.traceAll)
+		in.Params, in.Observe = param, newObserver(ctx, &c.step, param, e.traceAll)
 		result := c.policy.program().evaluate(ctx, in)
 		if result.skippedBy != "" {
 			reasons = append(reasons, withParam(param, "match condition "+strconv.Quote(result.skippedBy)+" is false"))

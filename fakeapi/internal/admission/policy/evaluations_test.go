@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/policy"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/record"
 )
 
 // evaluationLines formats each evaluation as one line: the param, the path of the expression
@@ -89,6 +90,7 @@ bindings: [{name: b, spec: {policyName: p}}]`,
 				}
 				stage := policy.NewValidating(options(validatingSources(&c)))
 				c.run(t, func(ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces) error {
+					ctx, _ = record.WithLog(ctx)
 					return stage.Validate(ctx, a, o, report)
 				})
 			} else {
@@ -98,6 +100,7 @@ bindings: [{name: b, spec: {policyName: p}}]`,
 				}
 				stage := policy.NewMutating(options(mutatingSources(&c)))
 				c.run(t, func(ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces) error {
+					ctx, _ = record.WithLog(ctx)
 					return stage.Admit(ctx, a, o, report)
 				})
 			}
@@ -124,6 +127,7 @@ func TestCancelledEvaluation(t *testing.T) {
 		}
 		stage := policy.NewValidating(options(validatingSources(&c)))
 		c.run(t, func(ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces) error {
+			ctx, _ = record.WithLog(ctx)
 			return stage.Validate(ctx, a, o, func(steps ...decision.Step) {
 				for _, e := range steps[0].Evaluations {
 					if e.Result != decision.Error || len(e.Parts) > 0 {

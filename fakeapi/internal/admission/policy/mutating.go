@@ -53,12 +53,12 @@ func (m *Mutating) Admit(
 	policies := m.cache.boundPolicies(
 		m.options.Policies.MutatingPolicies(), m.options.Policies.MutatingPolicyBindings(),
 	)
-	if len(policies) == 0 || a.GetOperation() == admission.Delete {
+	if len(policies.Items()) == 0 || a.GetOperation() == admission.Delete {
 		return nil
 	}
 	if reason, excluded := match.ExcludedFromPolicies(a); excluded {
 		policies = match.Remaining(a, policies, func(p *policy[*mutations]) string { return p.name })
-		if len(policies) == 0 {
+		if len(policies.Items()) == 0 {
 			report(decision.Step{Plugin: MutatingPlugin, Outcome: decision.Skipped, Reason: reason})
 			return nil
 		}
@@ -210,7 +210,7 @@ func (r *mutatingRun) newInput(
 	if err != nil {
 		return nil, err
 	}
-	in.Authorizer, in.Params, in.Observe = r.authorizer, param, newObserver(&c.step, param, r.options.TraceAll)
+	in.Authorizer, in.Params, in.Observe = r.authorizer, param, newObserver(ctx, &c.step, param, r.options.TraceAll)
 	return in, nil
 }
 

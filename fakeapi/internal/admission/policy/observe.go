@@ -12,11 +12,15 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/cel"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/record"
 )
 
 // newObserver returns a function that adds the evaluations of a policy with one param to a step. It
 // traces false validations and errors; with traceAll, it traces all expressions.
-func newObserver(step *decision.Step, param runtime.Object, traceAll bool) cel.Observe {
+func newObserver(ctx context.Context, step *decision.Step, param runtime.Object, traceAll bool) cel.Observe {
+	if !record.Wanted(ctx) {
+		return func(context.Context, *cel.Evaluation, *cel.Expression, cel.Result) {}
+	}
 	name := paramName(param)
 	return func(ctx context.Context, evaluation *cel.Evaluation, x *cel.Expression, r cel.Result) {
 		e := decision.Evaluation{Expression: x.Path, Param: name, Result: decision.Value}

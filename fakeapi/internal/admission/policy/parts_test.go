@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/policy"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/record"
 )
 
 // TestParts checks which evaluations in the record include the values of subexpressions.
@@ -52,6 +53,7 @@ func TestParts(t *testing.T) {
 		stage := policy.NewValidating(source)
 		var got []string
 		c.run(t, func(ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces) error {
+			ctx, _ = record.WithLog(ctx)
 			return stage.Validate(ctx, a, o, func(steps ...decision.Step) {
 				for _, step := range steps {
 					for _, e := range step.Evaluations {

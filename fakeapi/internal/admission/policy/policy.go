@@ -118,18 +118,18 @@ type cache[S, B comparable, P any] struct {
 type snapshot[S, B comparable, P any] struct {
 	sources  []S
 	bindings []B
-	policies []*policy[P]
+	policies *match.Index[*policy[P]]
 }
 
 // boundPolicies returns the policies that have bindings. It keeps the order of both lists.
-func (c *cache[S, B, P]) boundPolicies(sources []S, bindings []B) []*policy[P] {
+func (c *cache[S, B, P]) boundPolicies(sources []S, bindings []B) *match.Index[*policy[P]] {
 	old := c.state.Load()
 	if old != nil && slices.Equal(old.sources, sources) && slices.Equal(old.bindings, bindings) {
 		return old.policies
 	}
 	known, knownBindings := map[any]*policy[P]{}, map[any]*binding{}
 	if old != nil {
-		for _, p := range old.policies {
+		for _, p := range old.policies.Items() {
 			known[p.source] = p
 			for _, b := range p.bindings {
 				knownBindings[b.source] = b
@@ -144,7 +144,7 @@ func (c *cache[S, B, P]) boundPolicies(sources []S, bindings []B) []*policy[P] {
 		}
 		byPolicy[b.policy] = append(byPolicy[b.policy], b)
 	}
-	state := &snapshot[S, B, P]{sources: slices.Clone(sources), bindings: slices.Clone(bindings)}
+	var bound []*policy[P]
 	for _, source := range sources {
 		p := known[source]
 		if p == nil {
@@ -156,8 +156,10 @@ func (c *cache[S, B, P]) boundPolicies(sources []S, bindings []B) []*policy[P] {
 		// Copy the policy, because requests in progress still use the old bindings.
 		rebound := *p
 		rebound.bindings = byPolicy[p.name]
-		state.policies = append(state.policies, &rebound)
+		bound = append(bound, &rebound)
 	}
+	state := &snapshot[S, B, P]{sources: slices.Clone(sources), bindings: slices.Clone(bindings)}
+	state.policies = match.NewIndex(bound, func(p *policy[P]) *match.Criteria { return p.criteria })
 	c.state.Store(state)
 	return state.policies
 }

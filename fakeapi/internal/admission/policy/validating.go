@@ -42,12 +42,12 @@ func (v *Validating) Validate(
 	policies := v.cache.boundPolicies(
 		v.options.Policies.ValidatingPolicies(), v.options.Policies.ValidatingPolicyBindings(),
 	)
-	if len(policies) == 0 {
+	if len(policies.Items()) == 0 {
 		return nil
 	}
 	if reason, excluded := match.ExcludedFromPolicies(a); excluded {
 		policies = match.Remaining(a, policies, func(p *policy[*validations]) string { return p.name })
-		if len(policies) == 0 {
+		if len(policies.Items()) == 0 {
 			report(decision.Step{Plugin: ValidatingPlugin, Outcome: decision.Skipped, Reason: reason})
 			return nil
 		}

@@ -92,15 +92,15 @@ type webhookCache[C any] struct {
 	mu             sync.Mutex
 	configurations []*C
 	byOwner        map[*C][]*webhook
-	all            []*webhook
+	all            *match.Index[*webhook]
 }
 
 // webhooks returns the webhooks of all configurations, in order. It compiles only the
 // configurations that changed since the last call.
-func (s *webhookCache[C]) webhooks(configurations []*C) []*webhook {
+func (s *webhookCache[C]) webhooks(configurations []*C) *match.Index[*webhook] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if slices.Equal(s.configurations, configurations) {
+	if s.all != nil && slices.Equal(s.configurations, configurations) {
 		return s.all
 	}
 	byOwner := make(map[*C][]*webhook, len(configurations))
@@ -113,6 +113,7 @@ func (s *webhookCache[C]) webhooks(configurations []*C) []*webhook {
 		byOwner[configuration] = compiled
 		all = append(all, compiled...)
 	}
-	s.configurations, s.byOwner, s.all = slices.Clone(configurations), byOwner, all
-	return all
+	s.configurations, s.byOwner = slices.Clone(configurations), byOwner
+	s.all = match.NewIndex(all, func(h *webhook) *match.Criteria { return h.criteria })
+	return s.all
 }

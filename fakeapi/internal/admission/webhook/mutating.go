@@ -41,12 +41,12 @@ func (s *Mutating) Admit(
 	ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces, report func(...decision.Step),
 ) error {
 	webhooks := s.cache.webhooks(s.configurations())
-	if len(webhooks) == 0 {
+	if len(webhooks.Items()) == 0 {
 		return nil
 	}
 	if reason, excluded := match.ExcludedFromWebhooks(a); excluded {
 		webhooks = match.Remaining(a, webhooks, func(h *webhook) string { return h.configuration })
-		if len(webhooks) == 0 {
+		if len(webhooks.Items()) == 0 {
 			report(decision.Step{Plugin: MutatingPlugin, Outcome: decision.Skipped, Reason: reason})
 			return nil
 		}
@@ -59,14 +59,14 @@ func (s *Mutating) Admit(
 		reinvocation: reinvocationFor(a),
 	}
 	if record.Wanted(ctx) {
-		m.steps = make([]decision.Step, 0, len(webhooks))
+		m.steps = make([]decision.Step, 0, len(webhooks.Items()))
 	}
 	defer func() { report(m.steps...) }()
 	if a.GetReinvocationContext().IsReinvoke() {
 		m.round = 1
 		m.reinvocation.begin(a.GetObject())
 	}
-	for i, h := range webhooks {
+	for i, h := range webhooks.Candidates(ctx, a, o, m.Namespaces) {
 		if err := m.consider(ctx, i, h); err != nil {
 			return err
 		}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/match"
-	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/record"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/versions"
 )
 
@@ -56,12 +55,12 @@ func (s *Validating) Validate(
 	ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces, report func(...decision.Step),
 ) error {
 	webhooks := s.cache.webhooks(s.configurations())
-	if len(webhooks) == 0 {
+	if len(webhooks.Items()) == 0 {
 		return nil
 	}
 	if reason, excluded := match.ExcludedFromWebhooks(a); excluded {
 		webhooks = match.Remaining(a, webhooks, func(h *webhook) string { return h.configuration })
-		if len(webhooks) == 0 {
+		if len(webhooks.Items()) == 0 {
 			report(decision.Step{Plugin: ValidatingPlugin, Outcome: decision.Skipped, Reason: reason})
 			return nil
 		}
@@ -83,17 +82,13 @@ func (s *Validating) Validate(
 
 // consider decides which webhooks to call. If it returns an error, none may be called.
 func (s *Validating) consider(
-	ctx context.Context, webhooks []*webhook, a admission.Attributes, o admission.ObjectInterfaces,
+	ctx context.Context, webhooks *match.Index[*webhook], a admission.Attributes, o admission.ObjectInterfaces,
 ) ([]decision.Step, []*invocation, error) {
 	objects := versions.ForRequest(a, o)
 	var steps []decision.Step
-	wanted := record.Wanted(ctx)
 	var invocations []*invocation
-	for _, h := range webhooks {
+	for _, h := range webhooks.Candidates(ctx, a, o, s.options.Namespaces) {
 		outcome, err := s.options.match(ctx, h, a, objects.In, o)
-		if err == nil && !outcome.Matched && !wanted {
-			continue
-		}
 		step := h.newStep(ValidatingPlugin, decision.Skipped, outcome)
 		if err == nil && outcome.Matched {
 			i := &invocation{webhook: h, outcome: outcome, step: len(steps)}

@@ -1,0 +1,117 @@
+package match
+
+import (
+	"context"
+	"iter"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apiserver/pkg/admission"
+	"k8s.io/utils/lru"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/lookup"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/record"
+)
+
+// Index is an immutable list of webhooks or policies. It remembers which of them can match each
+// type of request, so that those for other namespaces and resources cost nothing. It is safe for
+// concurrent use.
+type Index[T any] struct {
+	items    []T
+	criteria func(T) *Criteria
+	cache    *lru.Cache // maps a requestType to candidates
+}
+
+// requestType is a request without a name, and the stored state of its namespace.
+type requestType struct {
+	request   request
+	namespace *corev1.Namespace // see storedNamespace
+}
+
+// candidates are the items that can match a type of request.
+type candidates struct {
+	positions []int
+	// equivalents are the equivalent resources for which positions is valid. They change if a custom
+	// resource gets another version.
+	equivalents []schema.GroupVersionResource
+}
+
+// NewIndex returns an index of items. It calls criteria to get the criteria of an item.
+func NewIndex[T any](items []T, criteria func(T) *Criteria) *Index[T] {
+	const maxRequestTypes = 1024
+	return &Index[T]{items: items, criteria: criteria, cache: lru.New(maxRequestTypes)}
+}
+
+// Items returns all items. The caller must not change the slice.
+func (x *Index[T]) Items() []T { return x.items }
+
+// Candidates yields the items in order, with their positions. It may omit items for which
+// Criteria.Match returns neither a match nor an error. It omits none if the context has a
+// record.Log, which needs a reason for each item.
+func (x *Index[T]) Candidates(
+	ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces, namespaces lookup.Namespaces,
+) iter.Seq2[int, T] {
+	if record.Wanted(ctx) {
+		return slices.All(x.items)
+	}
+	return func(yield func(int, T) bool) {
+		key := requestType{newRequest(a), storedNamespace(ctx, a, namespaces)}
+		key.request.name = ""
+		resources := (&equivalents{attributes: a, interfaces: o}).resources()
+		for remaining := x.positions(key, resources); len(remaining) > 0; {
+			i := remaining[0]
+			if !yield(i, x.items[i]) {
+				return
+			}
+			remaining = remaining[1:]
+			// The labels of the namespace can change while a webhook is called.
+			if current := storedNamespace(ctx, a, namespaces); current != key.namespace {
+				key.namespace = current
+				remaining = x.positions(key, resources)
+				next, _ := slices.BinarySearch(remaining, i+1)
+				remaining = remaining[next:]
+			}
+		}
+	}
+}
+
+// positions returns the positions of the items that can match a type of request.
+func (x *Index[T]) positions(key requestType, equivalents []schema.GroupVersionResource) []int {
+	if cached, found := x.cache.Get(key); found && slices.Equal(cached.(candidates).equivalents, equivalents) {
+		return cached.(candidates).positions
+	}
+	resources := append([]schema.GroupVersionResource{key.request.resource}, equivalents...)
+	var positions []int
+	for i, item := range x.items {
+		if x.criteria(item).canMatch(key, resources) {
+			positions = append(positions, i)
+		}
+	}
+	x.cache.Add(key, candidates{positions, equivalents})
+	return positions
+}
+
+// canMatch reports whether Match can return a match or an error for a type of request to one of
+// the resources.
+func (c *Criteria) canMatch(t requestType, resources []schema.GroupVersionResource) bool {
+	s := &c.namespaceSelector
+	if t.namespace != nil && s.err == nil && !s.selector.Matches(labels.Set(t.namespace.Labels)) {
+		return false
+	}
+	return slices.ContainsFunc(resources, func(resource schema.GroupVersionResource) bool {
+		matches := func(u rule) bool { return u.matchesExceptName(t.request, resource) }
+		// An excluding rule causes an error if the kind of its resource is unknown.
+		return slices.ContainsFunc(c.rules, matches) || slices.ContainsFunc(c.excludes, matches)
+	})
+}
+
+// storedNamespace returns the namespace of a request for a namespaced object, or nil.
+func storedNamespace(ctx context.Context, a admission.Attributes, namespaces lookup.Namespaces) *corev1.Namespace {
+	if a.GetNamespace() == "" || a.GetResource().Resource == "namespaces" {
+		return nil
+	}
+	namespace, _ := namespaces.Namespace(ctx, a.GetNamespace()) // Match reports the error
+	return namespace
+}
