@@ -34,6 +34,7 @@ import (
 	"k8s.io/kubernetes/pkg/capabilities"
 	"k8s.io/kubernetes/pkg/kubeapiserver/authorizer/modes"
 	kubeoptions "k8s.io/kubernetes/pkg/kubeapiserver/options"
+	"k8s.io/utils/clock"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 )
@@ -165,6 +166,9 @@ func newAuthenticator(
 	credentials, _, _, _, err := config.New(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if config.RequestHeaderConfig == nil { // a proxy uses one certificate for many users
+		credentials = cacheCertificates(credentials, clock.RealClock{})
 	}
 	allowed := anonymous.NewAuthenticator(withoutUser.Conditions)
 	rejectAnonymous := authenticator.RequestFunc(func(req *http.Request) (*authenticator.Response, bool, error) {
