@@ -104,6 +104,10 @@ func (p *writer) evidence(r reports.Result, f reports.Failure) {
 		answer = strings.TrimSpace(fmt.Sprintf("%d %s", s.Code, excerpt(s.Answer)))
 	}
 	t = append(t, format.TextLine{Style: format.Faint, Text: "  answer: " + answer})
+	var review struct{ Response struct{ Patch []byte } } // the answer has the patch in base64
+	if json.Unmarshal([]byte(s.Answer), &review) == nil && len(review.Response.Patch) > 0 {
+		t = append(t, format.TextLine{Style: format.Faint, Text: "  patch:  " + excerpt(string(review.Response.Patch))})
+	}
 	for _, c := range s.Calls {
 		t = append(t, format.TextLine{Style: format.Faint, Text: "  call:   " + format.Line(c.Hook) + ": " +
 			excerpt(c.Answer)})

@@ -32,3 +32,11 @@ func TestOmittedFailures(t *testing.T) {
 		t.Errorf("got\n%s", text)
 	}
 }
+
+func TestDecodedPatch(t *testing.T) {
+	run := samples.WebhookRun()
+	run.Results[0].Transcript[0].Answer = `{"response":{"patch":"W3sib3AiOiJhZGQifV0="}}`
+	if text := write(t, reports.New(run), reports.TextOptions{}); !strings.Contains(text, `patch:  [{"op":"add"}]`) {
+		t.Errorf("got\n%s", text)
+	}
+}

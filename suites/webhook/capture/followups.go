@@ -119,6 +119,25 @@ func (s *sender) release(ctx context.Context, create *Call) {
 	update.Title = strings.Replace(update.Title, "CREATE", "UPDATE", 1)
 }
 
+// removeFirstFinalizers sends the updates again that removed the last finalizer of a denied object,
+// but with another finalizer that stays. Some webhooks skip the validation only for the last one.
+func (s *sender) removeFirstFinalizers(ctx context.Context, calls []*Call) {
+	for _, c := range calls {
+		if c.Variant != FinalizerRemoval || !c.Allowed() || !c.Base.Denied() {
+			continue
+		}
+		first := s.sendChange(ctx, c, change{variant: FinalizerRemoval, edit: func(review map[string]any) {
+			for _, field := range []string{"object", "oldObject"} {
+				metadata := metadataOf(requestOf(review)[field].(map[string]any))
+				finalizers, _ := metadata["finalizers"].([]any)
+				metadata["finalizers"] = append(finalizers, peerFinalizer)
+			}
+		}})
+		first.Base = c.Base
+		first.Title = strings.Replace(c.Title, finalizerRemoval, "removing one of several finalizers", 1)
+	}
+}
+
 // scaleDown sends an update of a ReplicaSet that the webhook allowed again, as the deployment controller does when it
 // replaces pods, with the pods of a sample that the webhook denies.
 func (s *sender) scaleDown(ctx context.Context, update *Call) {

@@ -253,8 +253,8 @@ func measureMemory(ctx context.Context, env *testEnv, c *Call, limits Limits) (m
 		m.Reviews, m.Bytes = append(m.Reviews, total), append(m.Bytes, bytes)
 	}
 	if len(m.Bytes) < memorySteps/2 {
-		m.NotMeasured = fmt.Sprintf("the webhook answered only %d of %d reviews in %s",
-			total, limits.MemoryReviews, limits.Memory)
+		m.NotMeasured = fmt.Sprintf("the time limit of %s ended the measurement after %d of %d reviews",
+			limits.Memory, total, limits.MemoryReviews)
 	}
 	return m, last
 }

@@ -80,11 +80,13 @@ func (s *sender) sendStored(
 		return err
 	}
 	s.env.waitUntilIdle(ctx)
+	first := len(s.calls)
 	if s.sendAgain(ctx, reviews); reviews[0].sample.group() == usual {
 		s.sendCopies(ctx)
 		s.releaseVaried(ctx)
 	}
 	s.sendAll(ctx, webhooks, reviews)
+	s.removeFirstFinalizers(ctx, s.calls[first:])
 	return deleteObjects()
 }
 
@@ -368,7 +370,7 @@ func (s *sender) sendOriginal(ctx context.Context, r matchedReview) {
 		})
 	case c.Variant == Varied && c.Denied() && c.Request()["operation"] == "UPDATE" && isClusterTemplate(c):
 		s.compareTemplate(ctx, c)
-	case c.Variant == OtherStatus && c.Fault == exchange.NoFault:
+	case c.Variant == OtherStatus && c.Fault == exchange.NoFault && !c.Panicked():
 		s.sendChange(ctx, c, change{variant: FinalizerRemoval, title: finalizerRemoval, edit: removeFinalizer})
 	case c.isCreate() && (c.Fault == exchange.ConnectionClosed || c.DeniedByError()):
 		c.WithBoth = s.sendChange(ctx, c, change{

@@ -46,10 +46,20 @@ func (s *sampleRequests) useSubresource(ctx context.Context, r apiResource, name
 	case "log":
 		return nil // read-only, so no webhook is called
 	default: // status, scale, finalize, approval, ephemeralcontainers, resize
-		if answer, err = s.requester.api.do(ctx, http.MethodGet, path, nil); err != nil || answer.err() != nil {
+		if answer, err = s.requester.api.do(ctx, http.MethodGet, path, nil); err != nil {
 			return err
 		}
 		object := answer.object
+		if answer.err() != nil {
+			if r.subresource() != "scale" {
+				return nil
+			}
+			// Nobody can read the scale of a custom resource without replicas, but users can set it.
+			object = &unstructured.Unstructured{Object: map[string]any{
+				"apiVersion": "autoscaling/v1", "kind": "Scale", "metadata": metadata,
+				"spec": map[string]any{"replicas": int64(1)},
+			}}
+		}
 		if r.subresource() == "status" {
 			if object, err = s.changeStatus(ctx, path, object); err != nil {
 				return err

@@ -30,7 +30,8 @@ func findUnregistered(ctx context.Context, env *testEnv, set *manifests.Set) map
 				continue
 			}
 			for _, path := range likelyPaths(set, crd, mutating) {
-				if isServed(path) {
+				hasPath := func(h *manifests.Webhook) bool { return h.Path() == path }
+				if !slices.ContainsFunc(set.Webhooks, hasPath) && isServed(path) {
 					found[crd.Spec.Names.Kind] = path
 				}
 			}

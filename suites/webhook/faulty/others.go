@@ -193,6 +193,21 @@ spec: {version: 1.2.3}`}},
 				_, version, found := bytes.Cut(q.Object.Raw, []byte(`"version":"`))
 				return found && q.Kind.Kind == "Widget" && !bytes.HasPrefix(version, []byte("1."))
 			})},
+		{Rule: "contract.requests.clean-up", Name: "skips the validation only for the last finalizer",
+			Handler: handlerWith(func(q *request) *admissionv1.AdmissionResponse {
+				if q.object != nil && len(q.object.Finalizers) > 0 {
+					q.object.DeletionTimestamp = nil
+				}
+				return correctResponse(q)
+			})},
+		{Rule: "contract.connect-and-subresources", Name: "cannot scale a custom resource without replicas",
+			Manifests: []Edit{
+				{"schema: {openAPIV3Schema: &gadget", "subresources: {scale: {specReplicasPath: .spec.replicas, " +
+					"statusReplicasPath: .status.replicas}}, schema: {openAPIV3Schema: &gadget"},
+				{"[apps], apiVersions: [v1], resources: [deployments/scale]",
+					"[test.example.com], apiVersions: [v1], resources: [gadgets/scale]"},
+			},
+			Handler: handlerThatPanics(func(q *request) bool { return q.SubResource == "scale" })},
 		{Rule: "contract.response.within-timeout", Name: "asks the API server for the owner of each pod",
 			Manifests: []Edit{{"  reinvocationPolicy: IfNeeded\n  failurePolicy: Fail\n  sideEffects: None\n  timeoutSeconds: 10",
 				"  reinvocationPolicy: IfNeeded\n  failurePolicy: Fail\n  sideEffects: None\n  timeoutSeconds: 2"}},

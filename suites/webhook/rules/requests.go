@@ -11,6 +11,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/capture"
 )
@@ -98,7 +99,8 @@ func requestRules() []Rule {
 				}),
 				eachCall("", isCleanUp, func(c *capture.Call) string {
 					patched := unstructured.Unstructured{Object: c.PatchedObject()}
-					finalizers := patched.GetFinalizers()
+					sent := unstructured.Unstructured{Object: c.Object()}
+					finalizers := sets.List(sets.New(patched.GetFinalizers()...).Delete(sent.GetFinalizers()...))
 					if c.Variant == capture.FinalizerRemoval && len(finalizers) > 0 {
 						return "the object stays forever, because the webhook adds a finalizer to it during its deletion: " +
 							strings.Join(finalizers, ", ")
@@ -119,7 +121,7 @@ func requestRules() []Rule {
 							object = "an object that is older than this validation"
 						}
 						return object + " stays forever if it has a finalizer or is deleted in the foreground, as Argo CD does, " +
-							"because the webhook denies the update that removes the last finalizer: " + c.Message()
+							"because the webhook denies the update that removes the finalizer: " + c.Message()
 					}
 					if c.OfNamespace != nil && c.OfNamespace.Denied() {
 						return "the namespace of the object can never be deleted, because the webhook also denies this request of the " +

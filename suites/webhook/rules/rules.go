@@ -336,6 +336,8 @@ func ruleForFailure(c *capture.Call) string {
 		c.DeniedByError() &&
 		(!c.Webhook.Mutating || c.Answer.Response.Result.Code == http.StatusBadRequest || !failsToDecode(c)):
 		return "" // a webhook may require a field, some forms of a kind, or short names
+	case isStatusUpdate(c) && c.Base == nil && c.Sample.FromSchema && !isInternalError(c):
+		return "" // the generated object may be invalid
 	case c.Variant == capture.Corrected && c.DeniedByError() && !isInternalError(c):
 		return "" // the webhook may not allow to change some of the fields
 	case (c.Variant == capture.OtherUser || c.Variant == capture.OtherStatus) && c.DeniedByError() &&

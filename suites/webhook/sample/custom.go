@@ -50,7 +50,7 @@ func Status(
 	if conditions, _ := status["conditions"].([]any); len(conditions) > 0 {
 		if first, ok := conditions[0].(map[string]any); ok {
 			var all []any
-			for _, name := range conditionTypes(statusSchema.Properties["conditions"]) {
+			for _, name := range conditionTypes(schema) {
 				condition := maps.Clone(first)
 				condition["type"], condition["status"] = name, "True"
 				all = append(all, condition)
@@ -61,10 +61,19 @@ func Status(
 	return status
 }
 
-// conditionTypes returns types that fit the schema of a list of conditions. It prefers those of an
-// object that is ready and complete.
-func conditionTypes(list apiextensionsv1.JSONSchemaProps) []string {
+// comparedType matches the type of a condition in a validation rule.
+var comparedType = regexp.MustCompile(`conditions\.\w+\(\w+,\s*\w+\.type\s*==\s*['"](\w+)`)
+
+// conditionTypes returns types of conditions that fit the schema of a custom resource. It prefers
+// those of an object that is ready and complete, and those that validation rules name.
+func conditionTypes(schema *apiextensionsv1.JSONSchemaProps) []string {
 	types := []string{"Ready", "Available", "Complete", "Succeeded"}
+	for _, validation := range schema.XValidations {
+		if match := comparedType.FindStringSubmatch(validation.Rule); match != nil && !slices.Contains(types, match[1]) {
+			types = append(types, match[1])
+		}
+	}
+	list := schema.Properties["status"].Properties["conditions"]
 	if field := itemSchema(list).Properties["type"]; len(field.Enum) > 0 {
 		listed := alternatives(&field)
 		types = slices.DeleteFunc(types, func(name string) bool { return !slices.Contains(listed, name) })

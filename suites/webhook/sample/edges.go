@@ -23,7 +23,9 @@ func EdgeCases(
 		return nil
 	}
 	v := &variator{object: object.DeepCopy()}
-	v.addEdgeCases(v.object.Object["spec"], schema.Properties["spec"], field.NewPath("spec"), 1)
+	for _, name := range contentFields(object) {
+		v.addEdgeCases(v.object.Object[name], schema.Properties[name], field.NewPath(name), 1)
+	}
 	v.variations = append(v.variations, Extensions(object, definitions, math.MaxInt)...)
 	return append(Variations(object, math.MaxInt), v.first(math.MaxInt)...)
 }
@@ -92,8 +94,25 @@ func (v *variator) addEmptyObjects(
 			fields[name] = []any{added}
 		}
 		v.add("with no optional fields in", path, depth)
+		v.addInstead(fields, name, schema.Required, path, depth)
 		v.addEmptyObjects(added, property, path, depth+1, levels-1)
 		delete(fields, name)
+	}
+}
+
+// addInstead adds copies in which a new field replaces another one. Small objects often allow only
+// one of their fields, such as url or service.
+func (v *variator) addInstead(fields map[string]any, added string, required []string, path *field.Path, depth int) {
+	const maxFields = 3
+	if len(fields) > maxFields {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		if value := fields[name]; name != added && !slices.Contains(required, name) {
+			delete(fields, name)
+			v.add("without "+name+", but with", path, depth+1)
+			fields[name] = value
+		}
 	}
 }
 

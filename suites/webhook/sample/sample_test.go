@@ -2,6 +2,7 @@ package sample_test
 
 import (
 	"encoding/json"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -235,6 +236,7 @@ func TestEdgeCases(t *testing.T) {
 		`without spec.disks[0].size`:                       `{"disks":[{}],"zones":3}`,
 		`with the value "gatehouse" in spec.disks[0].size`: `{"disks":[{"size":"gatehouse"}],"zones":3}`,
 		`with the value [] in spec.disks`:                  `{"disks":[],"zones":3}`,
+		`without disks, but with spec.backups[0]`:          `{"backups":[{}],"zones":3}`,
 		`with the value 0 in spec.zones`:                   `{"disks":[{"size":"1Gi"}],"zones":0}`,
 		`with no optional fields in spec.backups[0]`:       `{"backups":[{}],` + unchanged,
 		`with no optional fields in spec.backups[0].s3`:    `{"backups":[{"s3":{"id":1}}],` + unchanged,
@@ -247,15 +249,40 @@ func TestEdgeCases(t *testing.T) {
 
 func TestStatusConditions(t *testing.T) {
 	for schema, name := range map[string]string{
+		`items: {properties: {type: {enum: [Done, Bound]}}}`:       "Bound",
 		`items: {properties: {type: {enum: [Done, Failed]}}}`:      "Done",
 		`items: {properties: {type: {enum: [Failed, Ready]}}}`:     "Ready",
 		`items: {properties: {type: {type: string}}}, maxItems: 2`: "Ready",
 	} {
 		got := sample.Status(widget(t, `{}`,
-			`{properties: {status: {properties: {conditions: {type: array, `+schema+`}}}}}`))
+			`{x-kubernetes-validations: [{rule: "self.status.conditions.exists(c, c.type == 'Bound')"}], `+
+				`properties: {status: {properties: {conditions: {type: array, `+schema+`}}}}}`))
 		want := map[string]any{"conditions": []any{map[string]any{"type": name, "status": "True"}}}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", schema, diff)
 		}
+	}
+}
+
+func TestEdgeCasesOutsideOfSpec(t *testing.T) {
+	object, definitions := widget(t, `{}`, `{properties: {rules: {items: {properties: {port: {type: integer}}}}}}`)
+	object.Object["rules"] = []any{map[string]any{"host": "a"}}
+	cases := sample.EdgeCases(object, definitions)
+	for _, want := range []string{
+		"with one more item in rules", "without rules[0].host", "with rules[0].port",
+		`with the value "gatehouse" in rules[0].host`,
+	} {
+		if !slices.ContainsFunc(cases, func(v sample.Variation) bool { return v.Title == want }) {
+			t.Errorf("%q is missing", want)
+		}
+	}
+}
+
+func TestStatusWithOnlyConditions(t *testing.T) {
+	object, _ := widget(t, `{}`, `{}`)
+	object.Object["status"] = map[string]any{"conditions": []any{}, "phase": "Done", "url": "a"}
+	got := sample.StatusVariations(object, 1)[0].Object.Object["status"]
+	if diff := cmp.Diff(map[string]any{"conditions": []any{}}, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }

@@ -34,13 +34,17 @@ func Variations(object *unstructured.Unstructured, limit int) []Variation {
 	for _, name := range []string{"annotations", "labels"} {
 		v.omit(metadata, name, field.NewPath("metadata", name), 1)
 	}
-	for _, name := range slices.Sorted(maps.Keys(v.object.Object)) {
-		if !slices.Contains([]string{"apiVersion", "kind", "metadata", "status"}, name) {
-			v.omit(v.object.Object, name, field.NewPath(name), 0)
-			v.vary(v.object.Object[name], field.NewPath(name), 1)
-		}
+	for _, name := range contentFields(object) {
+		v.varyField(v.object.Object, name, field.NewPath(name), 0)
 	}
 	return v.first(limit)
+}
+
+// contentFields returns the names of the fields at the top of an object that users set, such as spec.
+func contentFields(object *unstructured.Unstructured) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(object.Object)), func(name string) bool {
+		return slices.Contains([]string{"apiVersion", "kind", "metadata", "status"}, name)
+	})
 }
 
 // MetadataValues returns at most limit copies of an object, each with another value of one of its annotations or
@@ -65,6 +69,12 @@ func MetadataValues(object *unstructured.Unstructured, limit int) []Variation {
 // StatusVariations is like Variations, but for the status of an object.
 func StatusVariations(object *unstructured.Unstructured, limit int) []Variation {
 	v := &variator{object: object.DeepCopy()}
+	if status, _ := v.object.Object["status"].(map[string]any); status["conditions"] != nil && len(status) > 2 {
+		// This status can be valid even if the API server rejects several of the other fields.
+		v.object.Object["status"] = map[string]any{"conditions": status["conditions"]}
+		v.add("with only", field.NewPath("status", "conditions"), 0)
+		v.object.Object["status"] = status
+	}
 	v.vary(v.object.Object["status"], field.NewPath("status"), 1)
 	return v.first(limit)
 }
@@ -133,28 +143,33 @@ var otherValues = map[string]string{
 func (v *variator) vary(value any, path *field.Path, depth int) {
 	fields, _ := value.(map[string]any)
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		path, value := path.Child(name), fields[name]
-		v.omit(fields, name, path, depth)
-		if other := otherValues[name]; other != "" && value != other {
-			fields[name] = other
-			v.add(fmt.Sprintf("with the value %q in", other), path, depth)
-			fields[name] = value
-		}
-		if list, ok := value.([]any); ok && len(list) > 0 {
-			fields[name] = append(slices.Clone(list), anotherItem(list))
-			v.add("with one more item in", path, depth)
-			if len(list) > 1 {
-				fields[name] = list[:len(list)-1]
-				v.add("with one item less in", path, depth)
-			}
-			fields[name] = list
-			v.vary(list[0], path.Index(0), depth+1)
-			if last := len(list) - 1; last > 0 {
-				v.vary(list[last], path.Index(last), depth+1)
-			}
-		}
-		v.vary(value, path, depth+1)
+		v.varyField(fields, name, path.Child(name), depth)
 	}
+}
+
+// varyField adds the variations of one field.
+func (v *variator) varyField(fields map[string]any, name string, path *field.Path, depth int) {
+	value := fields[name]
+	v.omit(fields, name, path, depth)
+	if other := otherValues[name]; other != "" && value != other {
+		fields[name] = other
+		v.add(fmt.Sprintf("with the value %q in", other), path, depth)
+		fields[name] = value
+	}
+	if list, ok := value.([]any); ok && len(list) > 0 {
+		fields[name] = append(slices.Clone(list), anotherItem(list))
+		v.add("with one more item in", path, depth)
+		if len(list) > 1 {
+			fields[name] = list[:len(list)-1]
+			v.add("with one item less in", path, depth)
+		}
+		fields[name] = list
+		v.vary(list[0], path.Index(0), depth+1)
+		if last := len(list) - 1; last > 0 {
+			v.vary(list[last], path.Index(last), depth+1)
+		}
+	}
+	v.vary(value, path, depth+1)
 }
 
 // anotherItem returns a copy of the last item of a list, with another name.
@@ -271,10 +286,12 @@ func Extensions(
 		}
 	}
 	if schema := SchemaOf(object, definitions); schema != nil {
-		if spec, isKnown := schema.Properties["spec"]; isKnown {
-			v.extend(v.object.Object["spec"], &spec, field.NewPath("spec"), 1)
-		} else {
-			v.addNulls(v.object.Object["spec"], field.NewPath("spec"), 1)
+		for _, name := range contentFields(object) {
+			if property, isKnown := schema.Properties[name]; isKnown {
+				v.extend(v.object.Object[name], &property, field.NewPath(name), 1)
+			} else {
+				v.addNulls(v.object.Object[name], field.NewPath(name), 1)
+			}
 		}
 	}
 	return v.first(limit)
@@ -300,6 +317,9 @@ func SchemaOf(
 
 // extend adds the variations of a value that have one more field of its schema.
 func (v *variator) extend(value any, schema *apiextensionsv1.JSONSchemaProps, path *field.Path, depth int) {
+	if list, _ := value.([]any); len(list) > 0 {
+		v.extend(list[0], new(itemSchema(*schema)), path.Index(0), depth)
+	}
 	fields, _ := value.(map[string]any)
 	if fields == nil {
 		return
@@ -313,10 +333,6 @@ func (v *variator) extend(value any, schema *apiextensionsv1.JSONSchemaProps, pa
 	v.nameTemplate(fields, path, depth)
 	for _, name := range slices.Sorted(maps.Keys(schema.Properties)) {
 		property := schema.Properties[name]
-		list, _ := fields[name].([]any)
-		if len(list) > 0 && property.Items != nil && property.Items.Schema != nil {
-			v.extend(list[0], property.Items.Schema, path.Child(name).Index(0), depth+1)
-		}
 		value, isSet := fields[name]
 		for _, other := range alternatives(&property) {
 			if other != value {
