@@ -13,7 +13,7 @@ type TextOptions struct {
 	Width int
 	// Color enables ANSI colors.
 	Color bool
-	// All lists every rule of a webhook check, including rules that passed.
+	// All lists every rule of a webhook check, including rules that passed, and more findings.
 	All bool
 }
 

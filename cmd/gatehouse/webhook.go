@@ -76,7 +76,7 @@ flag, configuration or manifest, 3 the environment failed.`,
 		"the `DIR` with kube-apiserver and etcd for envtest; default: $KUBEBUILDER_ASSETS")
 	set.StringVar(&flags.out, "out", "",
 		"write junit.xml, results.sarif, report.json, report.html and report.md to this `DIR`")
-	set.BoolVar(&flags.all, "all", false, "show all rules, including those that the webhook follows")
+	set.BoolVar(&flags.all, "all", false, "show more findings, and the rules that the webhook follows")
 	set.BoolVar(&flags.strict, "strict", false, "let warnings fail the check")
 	set.DurationVar(&flags.rotation, "rotation-wait", 15*time.Second,
 		"how long the webhook may take to serve a renewed certificate")

@@ -66,7 +66,7 @@ func (p *writer) rule(r reports.Result) {
 			more += n
 			continue
 		}
-		if shown[f.Message] || len(shown) == findingLimit {
+		if shown[f.Message] || len(shown) == findingLimit && !p.All {
 			more++
 			continue
 		}

@@ -40,3 +40,15 @@ func TestDecodedPatch(t *testing.T) {
 		t.Errorf("got\n%s", text)
 	}
 }
+
+func TestAllShowsMoreFindings(t *testing.T) {
+	run := samples.WebhookRun()
+	const message = "the last finding"
+	run.Results[0].Failures = append(run.Results[0].Failures,
+		reports.Failure{Message: "another finding"}, reports.Failure{Message: message})
+	for _, all := range []bool{false, true} {
+		if text := write(t, reports.New(run), reports.TextOptions{All: all}); strings.Contains(text, message) != all {
+			t.Errorf("with All: %t, got\n%s", all, text)
+		}
+	}
+}

@@ -26,3 +26,14 @@ func TestEqualExceptOrder(t *testing.T) {
 		t.Error("a missing container is no difference")
 	}
 }
+
+func TestCopiesPeerMarks(t *testing.T) {
+	object := capture.WithPeerMarks(map[string]any{"metadata": map[string]any{}})
+	if capture.CopiesPeerMarks(object) {
+		t.Error("got true for an object without copies")
+	}
+	object["spec"] = map[string]any{"template": map[string]any{"metadata": object["metadata"]}}
+	if !capture.CopiesPeerMarks(object) {
+		t.Error("got false for an object whose template has its labels")
+	}
+}

@@ -39,7 +39,8 @@ type testEnv struct {
 	server  *process.Server
 	clients map[*manifests.Webhook]*exchange.Client
 	starts  int // see startAgain
-	// answering is how long the webhook took for all reviews, and omitted is how often omits returned true.
+	// answering is how long the webhook took for all reviews except edge cases. omitted counts the
+	// reviews that were not sent because it is slow.
 	answering time.Duration
 	omitted   int
 

@@ -2,7 +2,6 @@ package capture
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -51,12 +50,11 @@ func HasPeerMarks(object map[string]any) bool {
 	return true
 }
 
-// CopiesPeerMarks reports whether an annotation contains a copy of the object with the marks of the peer.
+// CopiesPeerMarks reports whether an object has the marks of the peer in other places too, such as a
+// template or an annotation with a copy of the object.
 func CopiesPeerMarks(object map[string]any) bool {
-	annotations, _, _ := unstructured.NestedStringMap(object, "metadata", "annotations")
-	return slices.ContainsFunc(slices.Collect(maps.Values(annotations)), func(value string) bool {
-		return strings.Contains(value, peerMark)
-	})
+	const originals = 2 // the label and the annotation
+	return strings.Count(string(encodeJSON(object)), peerMark) > originals
 }
 
 // podItems are what the peer adds to the lists of a pod and of its first container.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -193,6 +194,9 @@ type sender struct {
 	// denied has the titles of the requests that a mutating webhook denied.
 	denied  map[string]bool
 	retries int // the number of repeated calls
+	// edgeCaseTime is how long the webhook took for edge cases. They have their own time limit, so
+	// that a slow webhook still gets the other reviews.
+	edgeCaseTime time.Duration
 }
 
 // mutation is a patch for objects of a kind.
@@ -281,7 +285,11 @@ func (s *sender) send(ctx context.Context, c *Call) *Call {
 			c.Exchange = again
 		}
 	}
-	s.env.answering += c.Took
+	if c.Variant == EdgeCase {
+		s.edgeCaseTime += c.Took
+	} else {
+		s.env.answering += c.Took
+	}
 	s.env.addLastPanic(c)
 	s.calls = append(s.calls, c)
 	return c
@@ -333,6 +341,9 @@ func (s *sender) sendOriginal(ctx context.Context, r matchedReview) {
 		}) {
 			c.Variant = CreateOtherVersion
 		}
+	case c.Variant == EdgeCase && s.edgeCaseTime > maxEdgeCaseTime:
+		s.env.omitted++
+		return
 	case isVaried:
 		c.Base = s.find(r, func(other *Call) bool {
 			return other.Request()["operation"] == c.Request()["operation"] &&

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -59,8 +60,11 @@ func (s *sampleRequests) vary(ctx context.Context, path string) error {
 	return s.varyStatus(ctx, path, answer.object)
 }
 
-// maxEdgeCases limits the number of edge cases for all samples together.
-const maxEdgeCases = 160
+// The limits for the edge cases of all samples together: their number, and the time for the answers.
+const (
+	maxEdgeCases    = 100
+	maxEdgeCaseTime = 5 * time.Second
+)
 
 // variationKey identifies the same variation in all samples of a resource.
 type variationKey struct {

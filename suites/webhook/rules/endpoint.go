@@ -19,7 +19,8 @@ func endpointRules() []Rule {
 	return []Rule{
 		{
 			ID: "contract.endpoint.https-post-json",
-			Change: "Serve HTTPS, and accept an AdmissionReview in JSON with the method POST. Answer with status 200 and an " +
+			Change: "If the webhook panics, find the cause in its log. Otherwise, serve HTTPS, and accept an " +
+				"AdmissionReview in JSON with the method POST. Answer with status 200 and an " +
 				"AdmissionReview in JSON, whether you allow or deny the request.",
 			check: all(eachWebhook(noCalls, allWebhooks, func(e *capture.Evidence, h *manifests.Webhook) []Finding {
 				c := firstFault(e, h, func(c *capture.Call) bool {
