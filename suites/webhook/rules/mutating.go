@@ -430,10 +430,12 @@ func hiddenDefaults(schema *apiextensionsv1.JSONSchemaProps, before, after map[s
 	var found []string
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		property := schema.Properties[name]
-		value := fmt.Sprint(after[name])
-		if before[name] == nil && property.Default != nil && slices.Contains([]string{"", "0", "false"}, value) &&
-			strings.Trim(string(property.Default.Raw), `"`) != value {
-			found = append(found, fmt.Sprintf("%s to %q", name, value))
+		if before[name] == nil && property.Default != nil {
+			value := fmt.Sprint(after[name])
+			isZero := slices.Contains([]string{"", "0", "false"}, value)
+			if isZero && strings.Trim(string(property.Default.Raw), `"`) != value {
+				found = append(found, fmt.Sprintf("%s to %q", name, value))
+			}
 		}
 		old, isOld := before[name].(map[string]any)
 		if fields, ok := after[name].(map[string]any); ok && (isOld || len(property.Required) == 0) {
