@@ -160,7 +160,8 @@ func mutatingRules() []Rule {
 					if c.Base.ChangesObject() {
 						return "" // another rule reports this
 					}
-					if capture.EqualExceptOrder(c.Object(), c.PatchedObject()) {
+					patched := c.PatchedObject()
+					if capture.EqualExceptOrder(c.Object(), patched) || capture.CopiesPeerMarks(patched) {
 						return ""
 					}
 					return secondChange(c)
