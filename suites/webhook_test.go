@@ -188,7 +188,8 @@ func TestControllerRuntimeWebhook(t *testing.T) {
 	}
 }
 
-// TestWebhookDeniesUnusualObjects tests that a webhook may deny other forms of a kind and invalid values, with any code.
+// TestWebhookDeniesUnusualObjects tests that a webhook may deny other forms of a kind and invalid
+// values, with any code.
 func TestWebhookDeniesUnusualObjects(t *testing.T) {
 	o := correctOptions(t)
 	o.Samples.Admitted = []string{filepath.Join(t.TempDir(), "widget.yaml")}
