@@ -58,9 +58,9 @@ test: ## Run the tests that need no real API server. RACE=1 turns the race detec
 ifdef RACE
 	CGO_ENABLED=1 $(GO) test -vet=off -race -timeout 20m -skip '$(WEBHOOK_TESTS)' $(TESTFLAGS) $$($(PACKAGES) | grep -v $(WITHOUT_RACE))
 	$(GO) test -vet=off $(TESTFLAGS) $$($(PACKAGES) | grep $(WITHOUT_RACE))
-	GOGC=400 $(GO) test -vet=off -parallel 4 -run '$(WEBHOOK_TESTS)' $(TESTFLAGS) ./suites # the fastest way on 2 cores
+	GOGC=400 $(GO) test -vet=off -timeout 20m -parallel 4 -run '$(WEBHOOK_TESTS)' $(TESTFLAGS) ./suites # the fastest way on 2 cores
 else
-	$(GO) test -vet=off $(TESTFLAGS) $$($(PACKAGES))
+	$(GO) test -vet=off -timeout 20m $(TESTFLAGS) $$($(PACKAGES))
 endif
 	$(GO) -C hack/tools test $(TESTFLAGS) ./...
 
