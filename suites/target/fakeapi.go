@@ -49,7 +49,7 @@ func openFakeAPI(ctx context.Context, options Options) (runner.Target, error) {
 			return nil, fmt.Errorf("target %s: %w", FakeAPI, err)
 		}
 	}
-	server, err := fakeapi.Start(context.WithoutCancel(ctx), fakeapi.Options{
+	serverOptions := fakeapi.Options{
 		RawStore:              true,
 		TraceExpressions:      true,
 		AuditPolicy:           auditPolicy(),
@@ -57,7 +57,11 @@ func openFakeAPI(ctx context.Context, options Options) (runner.Target, error) {
 		AdmissionConfigFile:   admissionConfig,
 		LegacyWorkloads:       t.removedVersions,
 		V1beta1Configurations: t.removedVersions,
-	})
+	}
+	if options.NoHistory {
+		serverOptions.History, serverOptions.AuditPolicy = -1, nil
+	}
+	server, err := fakeapi.Start(context.WithoutCancel(ctx), serverOptions)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("target %s: %w", FakeAPI, err), os.RemoveAll(t.staticFiles))
 	}

@@ -27,6 +27,8 @@ type Options struct {
 	// needed, such as kube-controller-manager. FakeAPI serves removed API versions only if they are
 	// needed; see GroupByServer.
 	Needs sets.Set[fixtures.Need]
+	// NoHistory makes FakeAPI faster: it keeps no audit events and no decisions. Cases need both.
+	NoHistory bool
 
 	// Kubeconfig is the kubeconfig file of the cluster to test; empty means the file that kubectl
 	// would use.

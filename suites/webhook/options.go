@@ -77,6 +77,7 @@ func readInput(o Options) (capture.Input, error) {
 				"use --hook-address HOST[:PORT]", target.Kubeconfig)
 	}
 	in.TargetName, in.IsSharedCluster = o.Target.Name, o.Target.Name == target.Kubeconfig
+	o.Target.NoHistory = len(file.Fixtures) == 0
 	in.OpenTarget = func(ctx context.Context) (runner.Target, error) { return target.Open(ctx, o.Target) }
 	stdin := o.Stdin
 	if stdin == nil {

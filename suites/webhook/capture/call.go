@@ -2,7 +2,6 @@ package capture
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -13,6 +12,7 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/exchange"
@@ -425,11 +425,29 @@ func copyReview(review map[string]any) map[string]any {
 	return copied
 }
 
-// deepCopy copies decoded JSON. Unlike runtime.DeepCopyJSON, it accepts numbers of every Go type.
+// deepCopy copies decoded JSON. Unlike runtime.DeepCopyJSON, it also accepts numbers of type int.
 func deepCopy(object map[string]any) map[string]any {
-	var copied map[string]any
-	_ = json.Unmarshal(encodeJSON(object), &copied) // valid JSON
+	copied := maps.Clone(object)
+	for name, value := range object {
+		copied[name] = copyValue(value)
+	}
 	return copied
+}
+
+func copyValue(value any) any {
+	switch value := value.(type) {
+	case map[string]any:
+		return deepCopy(value)
+	case []any:
+		copied := slices.Clone(value)
+		for i, item := range value {
+			copied[i] = copyValue(item)
+		}
+		return copied
+	case int:
+		return int64(value)
+	}
+	return value
 }
 
 // encodeJSON encodes decoded JSON, which cannot fail.

@@ -237,10 +237,12 @@ func measureMemory(ctx context.Context, env *testEnv, c *Call, limits Limits) (m
 		m.NotMeasured = err.Error()
 		return m, last
 	}
-	end := time.Now().Add(limits.Memory)
+	start := time.Now()
 	step, total := max(limits.MemoryReviews/memorySteps, 1), 0
 	for len(m.Bytes) < memorySteps {
-		last = measureLoad(ctx, env.clients[c.Webhook], []*Call{c}, 8, time.Until(end), step)
+		// Give up early if the webhook is too slow to complete half of the steps.
+		limit := min(limits.Memory, limits.Memory*time.Duration(len(m.Bytes)+1)/(memorySteps/2-1))
+		last = measureLoad(ctx, env.clients[c.Webhook], []*Call{c}, 8, limit-time.Since(start), step)
 		total += last.Reviews
 		if last.Reviews < step {
 			break
@@ -253,8 +255,8 @@ func measureMemory(ctx context.Context, env *testEnv, c *Call, limits Limits) (m
 		m.Reviews, m.Bytes = append(m.Reviews, total), append(m.Bytes, bytes)
 	}
 	if len(m.Bytes) < memorySteps/2 {
-		m.NotMeasured = fmt.Sprintf("the time limit of %s ended the measurement after %d of %d reviews",
-			limits.Memory, total, limits.MemoryReviews)
+		m.NotMeasured = fmt.Sprintf("the measurement needs %d reviews within %s, but the first %d took %s",
+			limits.MemoryReviews/2, limits.Memory, total, time.Since(start).Round(time.Millisecond))
 	}
 	return m, last
 }

@@ -208,6 +208,12 @@ func (o observed) limit(entry *admissionregistrationv1.MutatingWebhook) {
 	}
 }
 
+// hasOnlyRules reports whether a webhook has no selectors and no match conditions. Then it needs
+// only one observer.
+func hasOnlyRules(h *manifests.Webhook) bool {
+	return h.NamespaceSelector.Size() == 0 && h.ObjectSelector.Size() == 0 && len(h.MatchConditions) == 0
+}
+
 // registerObservers registers observers for each webhook. The condition limits all of them.
 func (r *requester) registerObservers(
 	ctx context.Context, pool *webhookserver.Pool, condition admissionregistrationv1.MatchCondition,
@@ -215,7 +221,10 @@ func (r *requester) registerObservers(
 	r.observers = map[string]observer{}
 	scripts := map[string]fixtures.Webhook{}
 	for i, h := range r.webhooks {
-		kinds := []observed{sameRequests, ruleRequests}
+		kinds := []observed{sameRequests}
+		if !hasOnlyRules(h) {
+			kinds = append(kinds, ruleRequests)
+		}
 		if len(h.MatchConditions) > 0 {
 			kinds = append(kinds, selectedRequests, decidedRequests)
 		}
@@ -325,12 +334,13 @@ func (r *requester) collectReviews(ctx context.Context, s *Sample, v Variant, su
 	for _, call := range calls {
 		o := r.observers[call.Webhook]
 		count := r.result.matches[o.webhook]
-		switch o.matches {
-		case ruleRequests:
+		if o.matches == ruleRequests || hasOnlyRules(o.webhook) {
 			count.Rules++
 			if s.Position != "" {
 				count.Samples++
 			}
+		}
+		switch o.matches {
 		case selectedRequests:
 			selected[o.webhook] = append(selected[o.webhook], titleOf(call.Review))
 		case decidedRequests:

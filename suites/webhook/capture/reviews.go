@@ -2,13 +2,13 @@ package capture
 
 import (
 	"context"
-	"encoding/json"
 	"net/http"
 	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/exchange"
