@@ -41,6 +41,7 @@ var rows = []row{
 	{"… and 500 webhooks for other namespaces", "µs", "", besides(addWebhooks)},
 	{"… and 100 webhooks for other resources", "µs", "", besides(addPodWebhooks)},
 	{"… and 500 policies for other namespaces", "µs", "", besides(addPolicies)},
+	{"… and 500 bindings of one policy for other namespaces", "µs", "", besides(addBindings)},
 	{"… and 12,000 ConfigMaps in another namespace", "µs", "", besides(addConfigMaps)},
 	{"… and 1,000 watches of another namespace", "µs", "", besides(addWatches)},
 	{"list 12,000 ConfigMaps as JSON", "ms", "35", listConfigMaps},

@@ -239,16 +239,20 @@ func webhookLatency(ctx context.Context, s *server) (float64, error) {
 }
 
 // createPolicies creates policies for the ConfigMaps of a namespace. Policy number 5 denies the
-// name denied-5.
+// name denied-5. Half of the policies select the namespace themselves, the others by their binding.
 func (s *server) createPolicies(ctx context.Context, count int, namespace string) error {
 	api := s.client.AdmissionregistrationV1()
 	for i := range count {
+		ofPolicy, ofBinding := selecting(namespace), &metav1.LabelSelector{}
+		if i%2 == 0 {
+			ofPolicy, ofBinding = ofBinding, ofPolicy
+		}
 		name := metav1.ObjectMeta{Name: fmt.Sprintf("%s-%d", namespace, i), Labels: map[string]string{"for": namespace}}
 		_, err := api.ValidatingAdmissionPolicies().Create(ctx, &admissionregistrationv1.ValidatingAdmissionPolicy{
 			ObjectMeta: name,
 			Spec: admissionregistrationv1.ValidatingAdmissionPolicySpec{
 				MatchConstraints: &admissionregistrationv1.MatchResources{
-					NamespaceSelector: selecting(namespace),
+					NamespaceSelector: ofPolicy,
 					ResourceRules:     []admissionregistrationv1.NamedRuleWithOperations{{RuleWithOperations: createRule}},
 				},
 				Validations: []admissionregistrationv1.Validation{{Expression: fmt.Sprintf(
@@ -258,12 +262,37 @@ func (s *server) createPolicies(ctx context.Context, count int, namespace string
 		if err != nil {
 			return err
 		}
-		_, err = api.ValidatingAdmissionPolicyBindings().Create(ctx,
-			&admissionregistrationv1.ValidatingAdmissionPolicyBinding{ObjectMeta: name,
-				Spec: admissionregistrationv1.ValidatingAdmissionPolicyBindingSpec{PolicyName: name.Name,
-					ValidationActions: []admissionregistrationv1.ValidationAction{admissionregistrationv1.Deny}},
-			}, metav1.CreateOptions{})
-		if err != nil {
+		if err := s.bind(ctx, name, name.Name, ofBinding); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// bind creates a binding of a policy for some namespaces.
+func (s *server) bind(
+	ctx context.Context, name metav1.ObjectMeta, policy string, namespaces *metav1.LabelSelector,
+) error {
+	binding := &admissionregistrationv1.ValidatingAdmissionPolicyBinding{
+		ObjectMeta: name,
+		Spec: admissionregistrationv1.ValidatingAdmissionPolicyBindingSpec{
+			PolicyName:        policy,
+			MatchResources:    &admissionregistrationv1.MatchResources{NamespaceSelector: namespaces},
+			ValidationActions: []admissionregistrationv1.ValidationAction{admissionregistrationv1.Deny},
+		},
+	}
+	_, err := s.client.AdmissionregistrationV1().ValidatingAdmissionPolicyBindings().Create(ctx, binding,
+		metav1.CreateOptions{})
+	return err
+}
+
+func addBindings(ctx context.Context, s *server) error {
+	if err := s.createPolicies(ctx, 1, "tenant"); err != nil {
+		return err
+	}
+	for i := 1; i < 500; i++ {
+		name := fmt.Sprint("tenant-", i)
+		if err := s.bind(ctx, metav1.ObjectMeta{Name: name}, "tenant-0", selecting(name)); err != nil {
 			return err
 		}
 	}

@@ -56,10 +56,10 @@ const StaticSuffix = ".static.k8s.io"
 // those from files, because clients cannot break them. No configuration applies to reviews.
 func Remaining[T any](a admission.Attributes, all *Index[T], name func(T) string) *Index[T] {
 	if IsReview(a.GetResource().GroupResource()) {
-		return NewIndex(nil, all.criteria)
+		return NewIndex(nil, all.canApply)
 	}
 	isStored := func(configuration T) bool { return !strings.HasSuffix(name(configuration), StaticSuffix) }
-	return NewIndex(slices.DeleteFunc(slices.Clone(all.items), isStored), all.criteria)
+	return NewIndex(slices.DeleteFunc(slices.Clone(all.items), isStored), all.canApply)
 }
 
 const admissionGroup = "admissionregistration.k8s.io"

@@ -20,12 +20,18 @@ import (
 // concurrent use.
 type Index[T any] struct {
 	items    []T
-	criteria func(T) *Criteria
-	cache    *lru.Cache // maps a requestType to candidates
+	canApply func(T, RequestType) bool
+	cache    *lru.Cache // maps a requestKey to candidates
 }
 
-// requestType is a request without a name, and the stored state of its namespace.
-type requestType struct {
+// RequestType stands for all requests with the same operation, resource and namespace.
+type RequestType struct {
+	requestKey
+	resources []schema.GroupVersionResource // that of the request, and the equivalent ones
+}
+
+// requestKey is a request without a name, and the stored state of its namespace.
+type requestKey struct {
 	request   request
 	namespace *corev1.Namespace // see storedNamespace
 }
@@ -38,26 +44,26 @@ type candidates struct {
 	equivalents []schema.GroupVersionResource
 }
 
-// NewIndex returns an index of items. It calls criteria to get the criteria of an item.
-func NewIndex[T any](items []T, criteria func(T) *Criteria) *Index[T] {
+// NewIndex returns an index of items. canApply reports whether an item can have an effect on
+// requests of a type.
+func NewIndex[T any](items []T, canApply func(T, RequestType) bool) *Index[T] {
 	const maxRequestTypes = 1024
-	return &Index[T]{items: items, criteria: criteria, cache: lru.New(maxRequestTypes)}
+	return &Index[T]{items: items, canApply: canApply, cache: lru.New(maxRequestTypes)}
 }
 
 // Items returns all items. The caller must not change the slice.
 func (x *Index[T]) Items() []T { return x.items }
 
-// Candidates yields the items in order, with their positions. It may omit items for which
-// Criteria.Match returns neither a match nor an error. It omits none if the context has a
-// record.Log, which needs a reason for each item.
+// Candidates yields the items in order, with their positions. It may omit those that cannot apply
+// to the request, unless the context has a record.Log, which needs a reason for each item.
 func (x *Index[T]) Candidates(
 	ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces, namespaces lookup.Namespaces,
 ) iter.Seq2[int, T] {
-	if record.Wanted(ctx) {
+	if record.Wanted(ctx) || len(x.items) <= 1 { // a lookup costs as much as matching one item
 		return slices.All(x.items)
 	}
 	return func(yield func(int, T) bool) {
-		key := requestType{newRequest(a), storedNamespace(ctx, a, namespaces)}
+		key := requestKey{newRequest(a), storedNamespace(ctx, a, namespaces)}
 		key.request.name = ""
 		resources := (&equivalents{attributes: a, interfaces: o}).resources()
 		for remaining := x.positions(key, resources); len(remaining) > 0; {
@@ -78,14 +84,14 @@ func (x *Index[T]) Candidates(
 }
 
 // positions returns the positions of the items that can match a type of request.
-func (x *Index[T]) positions(key requestType, equivalents []schema.GroupVersionResource) []int {
+func (x *Index[T]) positions(key requestKey, equivalents []schema.GroupVersionResource) []int {
 	if cached, found := x.cache.Get(key); found && slices.Equal(cached.(candidates).equivalents, equivalents) {
 		return cached.(candidates).positions
 	}
 	resources := append([]schema.GroupVersionResource{key.request.resource}, equivalents...)
 	var positions []int
 	for i, item := range x.items {
-		if x.criteria(item).canMatch(key, resources) {
+		if x.canApply(item, RequestType{key, resources}) {
 			positions = append(positions, i)
 		}
 	}
@@ -93,18 +99,27 @@ func (x *Index[T]) positions(key requestType, equivalents []schema.GroupVersionR
 	return positions
 }
 
-// canMatch reports whether Match can return a match or an error for a type of request to one of
-// the resources.
-func (c *Criteria) canMatch(t requestType, resources []schema.GroupVersionResource) bool {
+// CanMatch reports whether Match can return a match or an error for a type of request.
+func (c *Criteria) CanMatch(t RequestType) bool {
 	s := &c.namespaceSelector
 	if t.namespace != nil && s.err == nil && !s.selector.Matches(labels.Set(t.namespace.Labels)) {
 		return false
 	}
-	return slices.ContainsFunc(resources, func(resource schema.GroupVersionResource) bool {
+	return slices.ContainsFunc(t.resources, func(resource schema.GroupVersionResource) bool {
 		matches := func(u rule) bool { return u.matchesExceptName(t.request, resource) }
 		// An excluding rule causes an error if the kind of its resource is unknown.
 		return slices.ContainsFunc(c.rules, matches) || slices.ContainsFunc(c.excludes, matches)
 	})
+}
+
+// CanFail reports whether Match may return an error for a type of request.
+func (c *Criteria) CanFail(t RequestType) bool {
+	lacksNamespace := t.request.namespace != "" && t.namespace == nil
+	// The kind of an equivalent resource may be unknown.
+	hasEquivalents := slices.ContainsFunc(t.resources, func(resource schema.GroupVersionResource) bool {
+		return resource != t.request.resource
+	})
+	return c.namespaceSelector.err != nil || c.objectSelector.err != nil || lacksNamespace || hasEquivalents
 }
 
 // storedNamespace returns the namespace of a request for a namespaced object, or nil.

@@ -33,7 +33,7 @@ func selecting(env, version, resource string) *Criteria {
 }
 
 func indexOf(criteria ...*Criteria) *Index[*Criteria] {
-	return NewIndex(criteria, func(c *Criteria) *Criteria { return c })
+	return NewIndex(criteria, (*Criteria).CanMatch)
 }
 
 func positionsOf(candidates iter.Seq2[int, *Criteria]) (positions []int) {

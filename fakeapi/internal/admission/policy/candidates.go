@@ -40,7 +40,7 @@ type candidate[P any] struct {
 func (c *candidate[P]) skipped() bool { return c.step.Outcome == decision.Skipped }
 
 // candidates matches all policies and their bindings against a request. The result has the order of
-// the policies and, within a policy, of its bindings. It may omit policies that do not match if
+// the policies and, within a policy, of its bindings. It may omit those that do not match if
 // nobody reads the steps.
 func candidates[P any](
 	ctx context.Context, plugin string, options *Options, policies *match.Index[*policy[P]],
@@ -68,7 +68,7 @@ func candidates[P any](
 			found = append(found, c)
 			continue
 		}
-		for _, b := range p.bindings {
+		for _, b := range p.bindings.Candidates(ctx, a, o, options.Namespaces) {
 			found = append(found, c.withBinding(ctx, options, b, a, o, objects))
 		}
 	}

@@ -41,8 +41,18 @@ type policy[P any] struct {
 	criteria       *match.Criteria
 	reinvocable    bool // whether reinvocationPolicy is IfNeeded; for mutating policies only
 	program        func() P
-	bindings       []*binding
+	bindings       *match.Index[*binding]
 	source         any // the stored policy
+}
+
+// canApply reports whether the policy can have an effect on requests of a type.
+func (p *policy[P]) canApply(t match.RequestType) bool {
+	if !p.criteria.CanMatch(t) {
+		return false
+	}
+	// Errors such as an unknown paramKind reject a request even if no binding matches it.
+	return p.paramKind != nil || p.criteria.CanFail(t) ||
+		slices.ContainsFunc(p.bindings.Items(), func(b *binding) bool { return b.canApply(t) })
 }
 
 // binding is a binding of either kind of policy.
@@ -54,6 +64,8 @@ type binding struct {
 	actions  []admissionregistrationv1.ValidationAction // for validating policies only
 	source   any                                        // the stored binding
 }
+
+func (b *binding) canApply(t match.RequestType) bool { return b.criteria.CanMatch(t) }
 
 func (b *binding) hasAction(action admissionregistrationv1.ValidationAction) bool {
 	return slices.Contains(b.actions, action)
@@ -131,7 +143,7 @@ func (c *cache[S, B, P]) boundPolicies(sources []S, bindings []B) *match.Index[*
 	if old != nil {
 		for _, p := range old.policies.Items() {
 			known[p.source] = p
-			for _, b := range p.bindings {
+			for _, b := range p.bindings.Items() {
 				knownBindings[b.source] = b
 			}
 		}
@@ -155,11 +167,11 @@ func (c *cache[S, B, P]) boundPolicies(sources []S, bindings []B) *match.Index[*
 		}
 		// Copy the policy, because requests in progress still use the old bindings.
 		rebound := *p
-		rebound.bindings = byPolicy[p.name]
+		rebound.bindings = match.NewIndex(byPolicy[p.name], (*binding).canApply)
 		bound = append(bound, &rebound)
 	}
 	state := &snapshot[S, B, P]{sources: slices.Clone(sources), bindings: slices.Clone(bindings)}
-	state.policies = match.NewIndex(bound, func(p *policy[P]) *match.Criteria { return p.criteria })
+	state.policies = match.NewIndex(bound, (*policy[P]).canApply)
 	c.state.Store(state)
 	return state.policies
 }

@@ -186,6 +186,37 @@ request: {kind: ValidatingAdmissionPolicy}`,
 	}
 }
 
+// TestStepsWithoutRecord checks which policies and bindings for other namespaces are not even matched.
+func TestStepsWithoutRecord(t *testing.T) {
+	var c validatingCase
+	if err := yaml.UnmarshalStrict([]byte(`
+policies:
+- {name: elsewhere, spec: {validations: [{expression: "false"}]}}
+- {name: here, spec: {validations: [{expression: "true"}]}}
+- {name: invalid-kind, spec: {paramKind: {apiVersion: example.com/v1, kind: Limit}}}
+- {name: invalid-selector, spec: {matchConstraints: {objectSelector: {matchLabels: {"?": a}}}}}
+bindings:
+- {name: a, spec: {policyName: elsewhere, matchResources: &other {namespaceSelector: {matchLabels: {env: other}}}}}
+- {name: b, spec: {policyName: here, matchResources: *other}}
+- {name: c, spec: {policyName: here}}
+- {name: d, spec: {policyName: invalid-kind, matchResources: *other}}
+- {name: e, spec: {policyName: invalid-selector, matchResources: *other}}`), &c); err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	stage := policy.NewValidating(options(validatingSources(&c)))
+	c.run(t, func(ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces) error {
+		return stage.Validate(ctx, a, o, func(steps ...decision.Step) {
+			for _, step := range steps {
+				got = append(got, step.Configuration+"/"+step.Name)
+			}
+		})
+	})
+	if diff := cmp.Diff([]string{"here/c", "invalid-kind/", "invalid-selector/"}, got); diff != "" {
+		t.Errorf("steps (-want +got):\n%s", diff)
+	}
+}
+
 // mutatingSteps returns the steps of both rounds for policies and a request in the format of testCase.
 func mutatingSteps(t *testing.T, manifests string) []decision.Step {
 	t.Helper()

@@ -114,6 +114,6 @@ func (s *webhookCache[C]) webhooks(configurations []*C) *match.Index[*webhook] {
 		all = append(all, compiled...)
 	}
 	s.configurations, s.byOwner = slices.Clone(configurations), byOwner
-	s.all = match.NewIndex(all, func(h *webhook) *match.Criteria { return h.criteria })
+	s.all = match.NewIndex(all, func(h *webhook, t match.RequestType) bool { return h.criteria.CanMatch(t) })
 	return s.all
 }
