@@ -51,7 +51,7 @@ PACKAGES    = $(GO) list ./... | grep -v $(NOT_TESTED:%=-e %$$)
 WITHOUT_RACE := /cmd/ /hack/ /fixtures /fakeapi/internal/openapi /fakeapi/internal/testproject/cmd
 WITHOUT_RACE := $(WITHOUT_RACE:%=-e %)
 # The same is true for these tests in suites. The others run with the race detector.
-WEBHOOK_TESTS := ^Test(CorrectWebhook|FaultyWebhooks|WebhookTables)$$
+WEBHOOK_TESTS := ^Test(CorrectWebhook|FaultyWebhooks|FixedWebhooks|WebhookTables)$$
 
 .PHONY: test
 test: ## Run the tests that need no real API server. RACE=1 turns the race detector on, which needs a C compiler.

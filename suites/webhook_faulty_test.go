@@ -150,7 +150,7 @@ func TestCorrectWebhook(t *testing.T) {
 // rule.
 func TestFaultyWebhooks(t *testing.T) {
 	for _, tested := range faulty.All() {
-		t.Run(strings.TrimPrefix(tested.Rule, "contract."), func(t *testing.T) {
+		t.Run(strings.TrimPrefix(tested.Rule, "contract.")+" "+tested.Name, func(t *testing.T) {
 			t.Parallel()
 			report := check(t, tested, tested.NeedsProcess)
 			var found []string
@@ -172,6 +172,20 @@ func TestFaultyWebhooks(t *testing.T) {
 			}
 			if !slices.Contains(found, tested.Rule) {
 				t.Errorf("the rule did not report the webhook that %s", tested.Name)
+			}
+		})
+	}
+}
+
+// TestFixedWebhooks checks that no rule reports a faulty webhook after its fix.
+func TestFixedWebhooks(t *testing.T) {
+	for _, tested := range faulty.Fixed() {
+		t.Run(tested.Name, func(t *testing.T) {
+			t.Parallel()
+			for _, r := range check(t, tested, tested.NeedsProcess).Results {
+				if len(r.Failures) > 0 && !slices.Contains(timeRules, r.Behaviors[0]) {
+					t.Errorf("%s was reported:\n%s", r.Behaviors[0], terminal.Describe(r))
+				}
 			}
 		})
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -73,6 +74,7 @@ const (
 	Extended            Variant = "CREATE of an object with another optional field"
 	OtherForm           Variant = "CREATE or UPDATE of an object in another common form of its kind"
 	EdgeCase            Variant = "CREATE or UPDATE of a custom resource with an unusual value"
+	Scaled              Variant = "CREATE or UPDATE of a custom resource with another number of replicas"
 	OtherStatus         Variant = "UPDATE of an object with another status"
 	OtherMetadata       Variant = "CREATE of an object with another value of an annotation or label"
 	GenerateName        Variant = "CREATE of an object with generateName instead of a name"
@@ -126,6 +128,7 @@ const (
 	OwnPod              Variant = "CREATE of a pod in the manifests"
 	ChallengeIngress    Variant = "CREATE of the Ingress with which cert-manager proves that it controls a domain"
 	OtherController     Variant = "CREATE of an Ingress that the webhook denied, for another controller"
+	UserItem            Variant = "an item of the user in a list or map that the webhook changes"
 	UserZero            Variant = "a value of the user that the webhook could mistake for an absent one"
 	Renamed             Variant = "the patched object after another webhook changed its name"
 	AfterPeer           Variant = "the object after another webhook changed it"
@@ -156,6 +159,20 @@ func (c *Call) isDecision() bool {
 	return status == nil || status.Code < http.StatusInternalServerError
 }
 
+// notFound matches messages that say that an object does not exist.
+var notFound = regexp.MustCompile(`not found|(not|n't) (exist|find)`)
+
+// MissesReference reports whether the webhook denied the request because the object refers to
+// another one that does not exist.
+func (c *Call) MissesReference() bool { return c.Denied() && notFound.MatchString(c.Message()) }
+
+// couldHaveExisted reports whether a call is for a denied variation of a sample that may be in the
+// cluster anyway: it is older than the validation, or the object to which it refers was deleted.
+func (c *Call) couldHaveExisted() bool {
+	return c.Request()["operation"] == "CREATE" && c.Denied() &&
+		(c.Variant == Varied || (c.Variant == Extended || c.Variant == EdgeCase) && c.MissesReference())
+}
+
 // isRefusal reports whether the webhook denied a sample that it must deny. Many webhooks do this with code 400.
 func (c *Call) isRefusal() bool { return c.Sample != nil && c.Sample.MustBeDenied && c.isDecision() }
 
@@ -164,6 +181,13 @@ func (c *Call) StoresObject() bool {
 	return slices.Contains(
 		[]Variant{Create, CreateClusterScoped, CreateOtherVersion, LongNames, Update, OlderObject, Extended,
 			OtherForm, OwnPod}, c.Variant)
+}
+
+// Difference returns the part of the title that says how the object differs from the sample, such
+// as "without spec.replicas".
+func (c *Call) Difference() string {
+	_, difference, _ := strings.Cut(c.Title, " (")
+	return strings.TrimSuffix(difference, ")")
 }
 
 // Request returns the request of the review.

@@ -214,12 +214,13 @@ func variablesOf(object map[string]any) map[variable][]any {
 // setAddedVariable sets one of the variables that patched has and object does not have. It returns false
 // if there is none.
 func setAddedVariable(object, patched map[string]any) bool {
-	before, after := variablesOf(object), variablesOf(patched)
+	before := variablesOf(object)
 	containers, _ := podSpecOf(object)["containers"].([]any)
 	for _, c := range containers {
 		container, _ := c.(map[string]any)
-		for v := range after {
-			if v.container == container["name"] && before[v] == nil && after[v][0] != nil {
+		name, _ := container["name"].(string)
+		for _, entry := range itemsOf(findContainer(podSpecOf(patched)["containers"], name)["env"]) {
+			if v := (variable{name, fmt.Sprint(entry["name"])}); before[v] == nil && entry["value"] != nil {
 				env, _ := container["env"].([]any)
 				container["env"] = append(env, map[string]any{"name": v.name, "value": userValue})
 				return true
@@ -229,16 +230,16 @@ func setAddedVariable(object, patched map[string]any) bool {
 	return false
 }
 
-// ReplacesVariable reports whether a patch removes the user's value from the variable of setAddedVariable, or adds
-// another variable with its name.
-func ReplacesVariable(object, patched map[string]any) bool {
+// ReplacedVariable returns the name of the variable of setAddedVariable if a patch removes the user's
+// value from it, or adds another variable with this name. Otherwise it returns "".
+func ReplacedVariable(object, patched map[string]any) string {
 	after := variablesOf(patched)
 	for v, values := range variablesOf(object) {
 		if values[0] == userValue && (len(after[v]) != 1 || !strings.Contains(fmt.Sprint(after[v][0]), userValue)) {
-			return true
+			return v.name
 		}
 	}
-	return false
+	return ""
 }
 
 // containersOf returns the containers of a pod or of a pod template.

@@ -74,6 +74,7 @@ func (s *sender) sendOutput(ctx context.Context, base *Call) {
 		})
 	}
 	s.sendZeros(ctx, base, patched)
+	s.sendValid(ctx, base, UserItem, sample.UserItems(deepCopy(base.Object()), patched, maxVariations/2))
 	s.sendChange(ctx, base, change{
 		variant: AfterPeer, title: "after another webhook changed the object",
 		edit: func(review map[string]any) { addPeerMarks(objectOf(review)) },
@@ -131,13 +132,18 @@ func (s *sender) sendZeros(ctx context.Context, base *Call, patched map[string]a
 	}) {
 		return
 	}
-	for _, v := range sample.Zeros(object, maxVariations/4) {
+	s.sendValid(ctx, base, UserZero, sample.Zeros(object, maxVariations/4))
+}
+
+// sendValid sends a CREATE again for each variation that the API server accepts.
+func (s *sender) sendValid(ctx context.Context, base *Call, variant Variant, variations []sample.Variation) {
+	for _, v := range variations {
 		problem, err := validate(ctx, s.env.api, namespaceOf(base.Review), v.Object.DeepCopy())
 		if err != nil || problem != "" {
 			continue
 		}
 		s.sendChange(ctx, base, change{
-			variant: UserZero, title: v.Title,
+			variant: variant, title: v.Title,
 			edit: func(review map[string]any) { requestOf(review)["object"] = v.Object.Object },
 		})
 	}

@@ -258,7 +258,8 @@ func (s *sender) recordMutation(c *Call) {
 
 // variedVariants are the variants of the reviews that collectVaried adds.
 var variedVariants = []Variant{
-	Varied, Extended, OtherForm, EdgeCase, OtherStatus, OtherMetadata, OtherQuantities, OtherNamespace, GenerateName,
+	Varied, Extended, OtherForm, EdgeCase, Scaled, OtherStatus, OtherMetadata, OtherQuantities, OtherNamespace,
+	GenerateName,
 }
 
 // maxRetries is the number of slow calls that are repeated.

@@ -35,6 +35,9 @@ func (s *sampleRequests) vary(ctx context.Context, path string) error {
 	if err := s.sendVariations(ctx, path, OtherForm, sample.Forms(answer.object)); err != nil {
 		return err
 	}
+	if err := s.sendVariations(ctx, path, Scaled, sample.Scaled(answer.object, s.requester.definitions)); err != nil {
+		return err
+	}
 	if err := s.sendVariations(ctx, path, EdgeCase, s.edgeCases(answer.object)); err != nil {
 		return err
 	}

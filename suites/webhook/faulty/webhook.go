@@ -92,7 +92,7 @@ func Correct() Webhook { return Webhook{Name: "correct"} }
 func All() []Webhook {
 	return slices.Concat(endpointFaults(), certificateFaults(), responseFaults(), requestFaults(), denialFaults(),
 		setupFaults(), templateFaults(), otherFaults(), mutatingFaults(), overwriteFaults(), sideEffectFaults(),
-		processFaults(), manifestFaults())
+		processFaults(), manifestFaults(), fixableFaults(false))
 }
 
 // handlerWith returns a handler with a different decision function than the correct one.

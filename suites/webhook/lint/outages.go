@@ -174,7 +174,8 @@ func (c *checker) namespaces() {
 		matchesSystem := slices.ContainsFunc(systemGroups, func(group string) bool {
 			return contains(rule.APIGroups, group)
 		})
-		if matchesSystem && !isClusterScoped(rule) &&
+		isForDebugging := slices.Equal(rule.Resources, []string{"pods/ephemeralcontainers"})
+		if matchesSystem && !isClusterScoped(rule) && !isForDebugging &&
 			includes(rule, admissionregistrationv1.Create, admissionregistrationv1.Update) {
 			c.report("namespace-exclusion", "namespaceSelector", "while the webhook is down, "+
 				"the API server rejects the requests in %s that rules[%d] matches", systemNamespace, i)

@@ -4,15 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	admissionv1 "k8s.io/api/admission/v1"
-	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/capture"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/sample"
 )
 
 // mutatingRules are about the patches of mutating webhooks.
@@ -118,7 +115,8 @@ func mutatingRules() []Rule {
 				return c.Variant == capture.Repeated && c.Webhook.Mutating && c.Base.HasResponse()
 			}, func(c *capture.Call) string {
 				if patchesDifferently(c) {
-					return "the webhook patches the same object differently the second time"
+					return "the webhook patches the same object differently the second time: " +
+						capture.Difference(c.Base.PatchedObject(), c.PatchedObject())
 				}
 				return ""
 			})),
@@ -126,21 +124,18 @@ func mutatingRules() []Rule {
 		{
 			ID: "contract.mutating.preserves-others",
 			Change: "Patch only your own fields: add single keys instead of replacing a map, and append to a list " +
-				"with the path /- instead of replacing it.",
+				"with the path /- instead of replacing it. Set a value only if the user has not set it.",
 			check: all(
-				answered(noMutating, capture.PeerFields, capture.UserVariable, capture.UserZero, capture.OfDeployment),
+				answered(noMutating, capture.PeerFields, capture.UserVariable, capture.UserZero, capture.UserItem,
+					capture.OfDeployment),
 				keepsDefaults,
 				changedReplicaSets,
 				eachCall("", callsWith(capture.Extended), removedField),
 				eachCall("", callsWith(capture.PeerFields), removedPeerField),
 				eachCall("", callsWith(capture.UserZero), replacedZero),
-				eachCall("", callsWith(capture.UserVariable), func(c *capture.Call) string {
-					patched := c.PatchedObject()
-					if patched == nil || !capture.ReplacesVariable(c.Object(), patched) {
-						return ""
-					}
-					return "the patch replaces an environment variable that the user has set, or adds it again"
-				})),
+				eachCall("", callsWith(capture.UserItem), removedUserItem),
+				eachCall("", callsWith(capture.Varied), misplacedDefault),
+				eachCall("", callsWith(capture.UserVariable), replacedVariable)),
 		},
 		{
 			ID: "contract.mutating.tolerates-reordering",
@@ -261,8 +256,8 @@ func resentSamples(e *capture.Evidence) Result {
 			r.Checked++
 			if problem := s.ResendErrors[command]; problem != "" {
 				r.Findings = append(r.Findings, Finding{
-					Message: command + " fails with the manifest from which the object was created: " + problem,
-					Sample:  &s, Position: s.Position,
+					Message:  fmt.Sprintf("after %s, %s fails with the same manifest: %s", s.Title, command, problem),
+					Position: s.Position,
 				})
 				break // the other commands probably fail for the same reason
 			}
@@ -361,101 +356,6 @@ func dependsOnOrder(c *capture.Call) string {
 	}
 	return "the final object depends on whether another webhook adds a label and an annotation before or after " +
 		"this webhook"
-}
-
-// removedField returns a message if the patch removes the field that was added to the object.
-func removedField(c *capture.Call) string {
-	patched := c.PatchedObject()
-	if !c.Webhook.Mutating || patched == nil {
-		return ""
-	}
-	path := capture.MissingField(c.Object(), patched)
-	// Webhooks may set fields for the identity of the user who made the object, as API servers do for a
-	// CertificateSigningRequest.
-	ignored := []string{"", "username", "uid", "groups", "extra", sample.UnknownField}
-	if slices.Contains(ignored, path[strings.LastIndex(path, ".")+1:]) || movesField(c.Base, path) {
-		return ""
-	}
-	return "the patch removes " + path + ", which the user has set"
-}
-
-// movesField reports whether a webhook moves the value of a field to another one, such as the successor of a deprecated
-// field.
-func movesField(c *capture.Call, path string) bool {
-	before, after := c.Object(), c.PatchedObject()
-	has := func(object map[string]any) bool {
-		_, found, _ := unstructured.NestedFieldNoCopy(object, strings.Split(path, ".")...)
-		return found
-	}
-	return after != nil && has(before) && !has(after) && capture.MissingField(before, after) == ""
-}
-
-// replacedZero returns a message if the patch replaces false or 0 with another value.
-func replacedZero(c *capture.Call) string {
-	patched := c.PatchedObject()
-	if patched == nil {
-		return ""
-	}
-	path := capture.ReplacedZero(c.Object(), patched)
-	if path == "" {
-		return ""
-	}
-	return "the patch replaces the value of " + path + " with a default, although the user has set it to false or 0"
-}
-
-// keepsDefaults checks that patches do not add 0, false or "" to fields that have another default. Programs do that
-// if they encode an object with all its fields.
-func keepsDefaults(e *capture.Evidence) Result {
-	r := Result{}
-	for _, c := range e.Calls {
-		patched := c.PatchedObject()
-		if !c.Webhook.Mutating || !c.StoresObject() && c.Variant != capture.Varied || patched == nil {
-			continue
-		}
-		schema := sample.SchemaOf(&unstructured.Unstructured{Object: patched}, e.Manifests.CRDs)
-		if schema == nil {
-			continue
-		}
-		r.Checked++
-		if fields := hiddenDefaults(schema, c.Object(), patched); len(fields) > 0 {
-			r.addCall(c, "the patch sets "+strings.Join(fields, " and ")+", which the user has not set, so that the default in "+
-				"the schema has no effect")
-		}
-	}
-	return r
-}
-
-// hiddenDefaults returns the paths and the values of the fields that have a default and get 0, false or "" instead. It
-// ignores new fields in which users must set something.
-func hiddenDefaults(schema *apiextensionsv1.JSONSchemaProps, before, after map[string]any) []string {
-	var found []string
-	for _, name := range slices.Sorted(maps.Keys(after)) {
-		property := schema.Properties[name]
-		if before[name] == nil && property.Default != nil {
-			value := fmt.Sprint(after[name])
-			isZero := slices.Contains([]string{"", "0", "false"}, value)
-			if isZero && strings.Trim(string(property.Default.Raw), `"`) != value {
-				found = append(found, fmt.Sprintf("%s to %q", name, value))
-			}
-		}
-		old, isOld := before[name].(map[string]any)
-		if fields, ok := after[name].(map[string]any); ok && (isOld || len(property.Required) == 0) {
-			for _, path := range hiddenDefaults(&property, old, fields) {
-				found = append(found, name+"."+path)
-			}
-		}
-	}
-	return found
-}
-
-// removedPeerField returns a message if the patch removes something that another webhook added.
-func removedPeerField(c *capture.Call) string {
-	if patched := c.PatchedObject(); patched != nil {
-		if missing := capture.MissingPeerField(patched); missing != "" {
-			return "the patch removes or replaces " + missing + " of a user or of another webhook"
-		}
-	}
-	return ""
 }
 
 // isDeniedAnyway reports whether a validating webhook denies the object of a call before it is patched. Then an

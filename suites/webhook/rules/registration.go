@@ -76,7 +76,7 @@ func registrationRules() []Rule {
 			ID: "contract.registration.subresources",
 			Change: "Add the operation UPDATE to the rules, also for the subresource. Validate the objects of these requests " +
 				"too: those of pods/ephemeralcontainers are Pods, those of other subresources may have another kind.",
-			check: all(bypassingSubresources, admittedLater, func(e *capture.Evidence) Result {
+			check: all(bypassingSubresources, bypassingScale, admittedLater, func(e *capture.Evidence) Result {
 				r := Result{}
 				for _, c := range e.Bypasses {
 					reason := "no rule matches updates"
@@ -123,12 +123,13 @@ func contentOf(object map[string]any) map[string]any {
 func admittedLater(e *capture.Evidence) Result {
 	r := Result{}
 	for _, c := range e.Calls {
-		if c.Webhook.Mutating || !isVariedUpdate(c) || !c.Allowed() || strings.Contains(c.Title, oldObject) ||
+		isUpdate := isVariedUpdate(c) || c.Variant == capture.EdgeCase && c.Request()["operation"] == "UPDATE"
+		if c.Webhook.Mutating || !isUpdate || !c.Allowed() || strings.Contains(c.Title, oldObject) ||
 			c.Base.Base == nil || !c.Base.Base.Allowed() {
 			continue
 		}
 		if create := variedCreate(e, c); create != nil && denials(create) && !clientError.MatchString(create.Message()) &&
-			capture.EqualObjects(contentOf(create.Object()), contentOf(c.Object())) {
+			!create.MissesReference() && capture.EqualObjects(contentOf(create.Object()), contentOf(c.Object())) {
 			r.Change = "Deny an UPDATE to an object that you would not allow to create."
 			r.addCall(c, "the webhook allows this update, but does not let users create the same object: "+
 				create.Message())
@@ -164,6 +165,23 @@ func bypassingSubresources(e *capture.Evidence) Result {
 		}
 	}
 	return r
+}
+
+// bypassingScale checks that kubectl scale cannot set a number of replicas that a webhook denies in
+// an update of a custom resource.
+func bypassingScale(e *capture.Evidence) Result {
+	return eachCall("", func(c *capture.Call) bool {
+		return c.Variant == capture.Scaled && c.Request()["operation"] == "UPDATE" && c.Base.Allowed() &&
+			!strings.Contains(c.Title, oldObject) && !c.Sample.FromSchema
+	}, func(c *capture.Call) string {
+		scale := schema.GroupVersionResource{Group: c.Resource().Group, Resource: c.Resource().Resource + "/scale"}
+		matchesScale := func(h *manifests.Webhook) bool { return h.MatchesResource(scale) }
+		if !denials(c) || slices.ContainsFunc(e.Manifests.Webhooks, matchesScale) {
+			return ""
+		}
+		return fmt.Sprintf("no rule matches %s, so kubectl scale can make this change, which the webhook denies: %s",
+			scale.Resource, c.Message())
+	})(e)
 }
 
 // keptImages checks that webhooks that replace the images of pods also get those of ephemeral containers.

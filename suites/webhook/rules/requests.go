@@ -28,7 +28,7 @@ func requestRules() []Rule {
 			Change: "Allow these requests: while the webhook is registered, nobody in the cluster can make them. If the " +
 				"webhook denies the object on purpose, add an object that it allows to samples.admitted.",
 			check: all(
-				deniedKinds, uncorrectable, failedLookups, rejectedDryRuns, staleCaches, selfConflicts,
+				deniedKinds, uncorrectable, failedLookups, emptyLookups, rejectedDryRuns, staleCaches, selfConflicts,
 				answered("", capture.OtherNamespace, capture.Existing, capture.BesideInvalid, capture.SystemPod,
 					capture.OwnPod, capture.ChallengeIngress, capture.OtherController, capture.BuiltinFirst,
 					capture.InNewNamespace, capture.OptionalReferences),
@@ -117,7 +117,9 @@ func requestRules() []Rule {
 					}
 					if c.Variant == capture.FinalizerRemoval {
 						object := "the object"
-						if create := c.Base.Base; c.Base.Denied() || create != nil && create.Denied() {
+						if c.MissesReference() {
+							object = "an object that refers to a deleted one"
+						} else if create := c.Base.Base; c.Base.Denied() || create != nil && create.Denied() {
 							object = "an object that is older than this validation"
 						}
 						return object + " stays forever if it has a finalizer or is deleted in the foreground, as Argo CD does, " +
@@ -161,7 +163,7 @@ func requestRules() []Rule {
 				capture.OtherForm, capture.EdgeCase, capture.OtherStatus, capture.OtherMetadata, capture.VariedUpdate,
 				capture.VariedDelete, capture.SameInitImage, capture.OtherQuantities, capture.OtherContainers,
 				capture.OtherImages, capture.InitImages, capture.OtherReplicas, capture.Duplicate, capture.OtherSetup,
-				capture.AfterSetup),
+				capture.AfterSetup, capture.Scaled),
 		},
 		{
 			ID: "contract.null-object-on-delete",
@@ -386,6 +388,23 @@ func deniedKinds(e *capture.Evidence) Result {
 var clientError = regexp.MustCompile(`resource name may not be empty|"" not found|an empty namespace may not be set|` +
 	`is forbidden: User "system:serviceaccount:|no matches for kind|no kind is registered for the type|` +
 	`the server could not find the requested resource`)
+
+// emptyName matches the errors of clients that look for an object without a name.
+var emptyName = regexp.MustCompile(`resource name may not be empty|"" not found`)
+
+// emptyLookups checks that a webhook does not fail if an optional reference is empty. It omits the
+// webhook's own resources, in which it may require the reference.
+func emptyLookups(e *capture.Evidence) Result {
+	return eachCall("", func(c *capture.Call) bool {
+		return (c.Variant == capture.Varied || c.Variant == capture.OtherForm) && c.Request()["operation"] == "CREATE" &&
+			c.Base.Allowed() && !isDefined(e.Manifests, c.Resource()) && !c.Webhook.RequiresLabels()
+	}, func(c *capture.Call) string {
+		if !denials(c) || !emptyName.MatchString(c.Message()) {
+			return ""
+		}
+		return "the webhook denies a valid object, because it looks for another object with an empty name: " + c.Message()
+	})(e)
+}
 
 // isPlainCreate selects the CREATE requests for built-in kinds with an object that most webhooks
 // allow. The author's samples have a rule of their own.

@@ -234,6 +234,7 @@ var ruleOfVariant = map[capture.Variant]string{
 	capture.Extended:            "contract.requests.optional-fields",
 	capture.OtherForm:           "contract.requests.optional-fields",
 	capture.EdgeCase:            "contract.requests.optional-fields",
+	capture.Scaled:              "contract.requests.optional-fields",
 	capture.OtherStatus:         "contract.requests.optional-fields",
 	capture.OtherMetadata:       "contract.requests.optional-fields",
 	capture.VariedUpdate:        "contract.requests.optional-fields",
@@ -264,6 +265,7 @@ var ruleOfVariant = map[capture.Variant]string{
 	capture.FinalizerRemoval:    "contract.requests.clean-up",
 	capture.PeerFields:          "contract.mutating.preserves-others",
 	capture.UserVariable:        "contract.mutating.preserves-others",
+	capture.UserItem:            "contract.mutating.preserves-others",
 	capture.UserZero:            "contract.mutating.preserves-others",
 	capture.SameInitImage:       "contract.requests.optional-fields",
 	capture.SystemPod:           "contract.requests.admitted",
@@ -313,13 +315,16 @@ func ruleForFailure(c *capture.Call) string {
 		return "contract.response.within-timeout"
 	case c.Fault == exchange.BadCertificate:
 		return "contract.endpoint.tls-name-matches"
-	case c.Fault == exchange.BadStatus && (c.Variant == capture.OtherSetup || c.Variant == capture.EdgeCase):
+	case c.Fault == exchange.BadStatus && slices.Contains(
+		[]capture.Variant{capture.OtherSetup, capture.EdgeCase, capture.Scaled, capture.UserItem}, c.Variant):
 		return "" // the field or the object may be required, or the value may be invalid
 	case c.Fault != exchange.NoFault && c.Variant == capture.InNewNamespace &&
 		(len(c.Repeats) == 0 || c.Repeats[0].Fault != exchange.NoFault):
 		return "" // the namespace is not the reason
 	case c.Fault != exchange.NoFault:
 		return ruleOfVariant[c.Variant]
+	case c.Panicked() && c.Variant == capture.Update && c.Base != nil && c.Base.Message() == c.Message():
+		return ruleForFailure(c.Base) // the webhook also panics for the CREATE of this object
 	case c.Panicked(), c.Variant == capture.Delete && needsBothObjects(c):
 		return ruleOfVariant[c.Variant]
 	case c.DeniedByError() && (isPlainCreate(c) || repeatsDenial(c)):
@@ -328,7 +333,8 @@ func ruleForFailure(c *capture.Call) string {
 		undecoded.MatchString(c.Message()):
 		return ruleOfVariant[c.Variant]
 	case slices.Contains([]capture.Variant{capture.OtherMetadata, capture.OtherSetup, capture.AfterSetup,
-		capture.InNewNamespace, capture.OptionalReferences, capture.Duplicate, capture.EdgeCase}, c.Variant):
+		capture.InNewNamespace, capture.OptionalReferences, capture.Duplicate, capture.EdgeCase, capture.Scaled,
+		capture.UserItem}, c.Variant):
 		return "" // the value may be invalid or taken, the field may be required, or the object may not exist yet
 	case c.Variant == capture.Extended && c.Denied():
 		return "" // the value of the field may be invalid, or the webhook denies all fields that it does not know

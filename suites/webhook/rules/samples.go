@@ -183,7 +183,7 @@ func eachSample(
 				continue
 			}
 			// Do not report a sample if the reason is a problem that another rule reports.
-			isServerError := s.Code >= http.StatusInternalServerError && !s.DeniedByWebhook
+			isServerError := s.Code >= http.StatusInternalServerError && (!s.DeniedByWebhook || panicsFor(e, s))
 			if e.MustBroken && (isServerError || s.MustBeDenied && !areAllCalled(e)) {
 				r.NotChecked = "the webhook was not called, or its answer was invalid: see the findings of the other rules"
 				continue
@@ -199,6 +199,14 @@ func eachSample(
 		}
 		return r
 	}
+}
+
+// panicsFor reports whether a webhook panicked for the review that creates a sample.
+func panicsFor(e *capture.Evidence, s capture.SampleResult) bool {
+	return slices.ContainsFunc(e.Calls, func(c *capture.Call) bool {
+		return c.Panicked() && c.IsFromAPIServer() && c.Request()["operation"] == "CREATE" &&
+			c.Sample != nil && c.Sample.Position == s.Position
+	})
 }
 
 // areAllCalled reports whether all webhooks were registered while the samples were created, and match some of them.

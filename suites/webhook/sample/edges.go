@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -28,6 +29,23 @@ func EdgeCases(
 	}
 	v.variations = append(v.variations, Extensions(object, definitions, math.MaxInt)...)
 	return append(Variations(object, math.MaxInt), v.first(math.MaxInt)...)
+}
+
+// Scaled returns copies of a custom resource as kubectl scale can change it. It returns nil if the
+// resource has no subresource scale.
+func Scaled(object *unstructured.Unstructured, definitions []*apiextensionsv1.CustomResourceDefinition) []Variation {
+	subresources := versionOf(object, definitions).Subresources
+	if subresources == nil || subresources.Scale == nil {
+		return nil
+	}
+	path := strings.TrimPrefix(subresources.Scale.SpecReplicasPath, ".")
+	v := &variator{object: object.DeepCopy()}
+	for _, replicas := range []int64{0, 1, 2, 100} { // webhooks may require a minimum, an odd number or a maximum
+		if unstructured.SetNestedField(v.object.Object, replicas, strings.Split(path, ".")...) == nil {
+			v.add(fmt.Sprintf("with the value %d in", replicas), field.NewPath(path), 0)
+		}
+	}
+	return v.variations
 }
 
 // addEdgeCases adds the edge cases of the fields in a value.

@@ -301,18 +301,28 @@ func Extensions(
 func SchemaOf(
 	object *unstructured.Unstructured, definitions []*apiextensionsv1.CustomResourceDefinition,
 ) *apiextensionsv1.JSONSchemaProps {
+	if schema := versionOf(object, definitions).Schema; schema != nil {
+		return schema.OpenAPIV3Schema
+	}
+	return nil
+}
+
+// versionOf returns the definition of a custom resource's version, or the zero value.
+func versionOf(
+	object *unstructured.Unstructured, definitions []*apiextensionsv1.CustomResourceDefinition,
+) apiextensionsv1.CustomResourceDefinitionVersion {
 	gvk := object.GroupVersionKind()
 	for _, definition := range definitions {
 		if definition.Spec.Group != gvk.Group || definition.Spec.Names.Kind != gvk.Kind {
 			continue
 		}
 		for _, version := range definition.Spec.Versions {
-			if version.Name == gvk.Version && version.Schema != nil {
-				return version.Schema.OpenAPIV3Schema
+			if version.Name == gvk.Version {
+				return version
 			}
 		}
 	}
-	return nil
+	return apiextensionsv1.CustomResourceDefinitionVersion{}
 }
 
 // extend adds the variations of a value that have one more field of its schema.

@@ -1,0 +1,180 @@
+package faulty
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+	"slices"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/exchange"
+)
+
+// Fixed returns faulty webhooks after their fault was fixed. They follow all rules.
+func Fixed() []Webhook { return fixableFaults(true) }
+
+// fixableFaults returns webhooks with or without their fault.
+func fixableFaults(isFixed bool) []Webhook {
+	return []Webhook{
+		portReplacer(isFixed), sourceReplacer(isFixed), imageDefaulter(isFixed), secretChecker(isFixed),
+		quorumChecker(isFixed), limitChecker(isFixed), classReader(isFixed), samplePanicker(isFixed),
+	}
+}
+
+// gadgetSpec is the spec of a gadget with the schema in gadgetWebhook.
+type gadgetSpec struct {
+	Image, InitImage, Secret string
+	Replicas                 int
+	Limit                    int64
+	Ports                    []map[string]any
+}
+
+// gadgetWebhook returns a webhook with a schema and a sample for gadgets. It calls decide for the
+// reviews of gadgets at one path.
+func gadgetWebhook(rule, name, path string, decide func(*request, gadgetSpec) *admissionv1.AdmissionResponse) Webhook {
+	const schema = "&gadget {type: object, properties: {spec: {type: object, properties: {" +
+		"image: {type: string}, initImage: {type: string}, secret: {type: string}, " +
+		"replicas: {type: integer}, limit: {type: integer}, " +
+		"ports: {type: array, items: {type: object, properties: {name: {type: string}, port: {type: integer}}}}}}}}"
+	const gadgets = "apiGroups: [test.example.com], apiVersions: [v1], resources: [gadgets]"
+	return Webhook{
+		Rule: rule, Name: name,
+		Manifests: []Edit{
+			gadgetPods,
+			{"&gadget {type: object, x-kubernetes-preserve-unknown-fields: true}", schema},
+			{"[CREATE], " + gadgets, "[CREATE, UPDATE], " + gadgets},
+		},
+		// The webhook cannot decode the limit if the check rounds it.
+		Admitted: []Edit{{"data: {color: green}", `data: {color: green}
+---
+apiVersion: test.example.com/v1
+kind: Gadget
+metadata: {name: small}
+spec: {image: "main:v2", initImage: "init:v2", replicas: 3, limit: 9223372036854775807}`}},
+		Handler: handlerWith(func(q *request) *admissionv1.AdmissionResponse {
+			if q.path != path || q.Resource.Resource != "gadgets" {
+				return correctResponse(q)
+			}
+			var gadget struct{ Spec *gadgetSpec }
+			if err := json.Unmarshal(q.Object.Raw, &gadget); err != nil {
+				panic(http.ErrAbortHandler)
+			}
+			if gadget.Spec == nil {
+				return allow()
+			}
+			return decide(q, *gadget.Spec)
+		}),
+	}
+}
+
+func setField(path string, value any) *admissionv1.AdmissionResponse {
+	return withPatch(allow(), []exchange.Operation{{Op: "add", Path: path, Value: value}})
+}
+
+func internalError(message string) *admissionv1.AdmissionResponse {
+	response := deny(message)
+	response.Result.Code = http.StatusInternalServerError
+	return response
+}
+
+func portReplacer(isFixed bool) Webhook {
+	return gadgetWebhook("contract.mutating.preserves-others", "replaces the ports of a custom resource", "/mutate",
+		func(_ *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
+			if slices.ContainsFunc(spec.Ports, func(port map[string]any) bool { return port["name"] == "admin" }) {
+				return allow()
+			}
+			if !isFixed {
+				spec.Ports = nil
+			}
+			return setField("/spec/ports", append(spec.Ports, map[string]any{"name": "admin", "port": 8081}))
+		})
+}
+
+func sourceReplacer(isFixed bool) Webhook {
+	return Webhook{Rule: "contract.mutating.preserves-others", Name: "replaces the envFrom of a container",
+		Handler: handlerWithPatch(func(q *request) []exchange.Operation {
+			if bytes.Contains(q.Object.Raw, []byte("test-settings")) {
+				return nil
+			}
+			sources := []corev1.EnvFromSource{{ConfigMapRef: &corev1.ConfigMapEnvSource{
+				LocalObjectReference: corev1.LocalObjectReference{Name: "test-settings"},
+			}}}
+			if isFixed {
+				sources = append(sources, q.object.Spec.Containers[0].EnvFrom...)
+			}
+			return []exchange.Operation{{Op: "add", Path: "/spec/containers/0/envFrom", Value: sources}}
+		})}
+}
+
+func imageDefaulter(isFixed bool) Webhook {
+	return gadgetWebhook("contract.mutating.preserves-others", "writes a default to the wrong field", "/mutate",
+		func(_ *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
+			switch {
+			case spec.InitImage != "":
+				return allow()
+			case isFixed:
+				return setField("/spec/initImage", "init:v1")
+			}
+			return setField("/spec/image", "init:v1")
+		})
+}
+
+func secretChecker(isFixed bool) Webhook {
+	return gadgetWebhook("contract.requests.clean-up", "needs an optional Secret during a deletion", "/validate",
+		func(q *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
+			if spec.Secret == "" || isFixed && q.object.DeletionTimestamp != nil {
+				return allow()
+			}
+			return deny("the Secret " + spec.Secret + " does not exist")
+		})
+}
+
+func quorumChecker(isFixed bool) Webhook {
+	w := gadgetWebhook("contract.registration.subresources", "denies 2 replicas, but not in kubectl scale", "/validate",
+		func(_ *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
+			if spec.Replicas == 2 {
+				return deny("2 replicas have no quorum")
+			}
+			return allow()
+		})
+	const schema = "schema: {openAPIV3Schema: &gadget"
+	w.Manifests = append(w.Manifests, Edit{schema,
+		"subresources: {scale: {specReplicasPath: .spec.replicas, statusReplicasPath: .status.replicas}}, " + schema})
+	if isFixed {
+		w.Manifests = append(w.Manifests, Edit{"resources: [gadgets]", "resources: [gadgets, gadgets/scale]"})
+	}
+	return w
+}
+
+func limitChecker(isFixed bool) Webhook {
+	return gadgetWebhook("contract.registration.subresources", "validates a value only in a CREATE", "/validate",
+		func(q *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
+			if spec.Limit < 0 && (isFixed || q.Operation == admissionv1.Create) {
+				return deny("the limit is negative")
+			}
+			return allow()
+		})
+}
+
+func classReader(isFixed bool) Webhook {
+	return Webhook{Rule: "contract.requests.admitted", Name: "looks for a storage class with an empty name",
+		Manifests: []Edit{{"[configmaps, secrets]", "[configmaps, secrets, persistentvolumeclaims]"}},
+		Handler: handlerWith(func(q *request) *admissionv1.AdmissionResponse {
+			if !isFixed && bytes.Contains(q.Object.Raw, []byte(`"storageClassName":""`)) {
+				return internalError("resource name may not be empty")
+			}
+			return correctResponse(q)
+		})}
+}
+
+func samplePanicker(isFixed bool) Webhook {
+	return gadgetWebhook("contract.null-old-object-on-create", "panics in each request for a sample", "/validate",
+		func(q *request, _ gadgetSpec) *admissionv1.AdmissionResponse {
+			if !isFixed && q.Name == "small" {
+				return internalError("panic: runtime error: index out of range [0] with length 0 [recovered]")
+			}
+			return allow()
+		})
+}

@@ -1,0 +1,161 @@
+package rules
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/capture"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/sample"
+)
+
+// This file finds patches that remove or replace what users and other webhooks have set.
+
+// removedField returns a message if the patch removes the field that was added to the object.
+func removedField(c *capture.Call) string {
+	patched := c.PatchedObject()
+	if !c.Webhook.Mutating || patched == nil {
+		return ""
+	}
+	path := capture.MissingField(c.Object(), patched)
+	// Webhooks may set fields for the identity of the user who made the object, as API servers do for a
+	// CertificateSigningRequest.
+	ignored := []string{"", "username", "uid", "groups", "extra", sample.UnknownField}
+	if slices.Contains(ignored, path[strings.LastIndex(path, ".")+1:]) || movesField(c.Base, path) {
+		return ""
+	}
+	return "the patch removes " + path + ", which the user has set"
+}
+
+// movesField reports whether a webhook moves the value of a field to another one, such as the successor of a deprecated
+// field.
+func movesField(c *capture.Call, path string) bool {
+	before, after := c.Object(), c.PatchedObject()
+	has := func(object map[string]any) bool {
+		_, found, _ := unstructured.NestedFieldNoCopy(object, strings.Split(path, ".")...)
+		return found
+	}
+	return after != nil && has(before) && !has(after) && capture.MissingField(before, after) == ""
+}
+
+// replacedZero returns a message if the patch replaces false or 0 with another value.
+func replacedZero(c *capture.Call) string {
+	patched := c.PatchedObject()
+	if patched == nil {
+		return ""
+	}
+	path := capture.ReplacedZero(c.Object(), patched)
+	if path == "" {
+		return ""
+	}
+	return "the patch replaces the value of " + path + " with a default, although the user has set it to false or 0"
+}
+
+// keepsDefaults checks that patches do not add 0, false or "" to fields that have another default. Programs do that
+// if they encode an object with all its fields.
+func keepsDefaults(e *capture.Evidence) Result {
+	r := Result{}
+	for _, c := range e.Calls {
+		patched := c.PatchedObject()
+		if !c.Webhook.Mutating || !c.StoresObject() && c.Variant != capture.Varied || patched == nil {
+			continue
+		}
+		schema := sample.SchemaOf(&unstructured.Unstructured{Object: patched}, e.Manifests.CRDs)
+		if schema == nil {
+			continue
+		}
+		r.Checked++
+		if fields := hiddenDefaults(schema, c.Object(), patched); len(fields) > 0 {
+			r.addCall(c, "the patch sets "+strings.Join(fields, " and ")+", which the user has not set, so that the default in "+
+				"the schema has no effect")
+		}
+	}
+	return r
+}
+
+// hiddenDefaults returns the paths and the values of the fields that have a default and get 0, false or "" instead. It
+// ignores new fields in which users must set something.
+func hiddenDefaults(schema *apiextensionsv1.JSONSchemaProps, before, after map[string]any) []string {
+	var found []string
+	for _, name := range slices.Sorted(maps.Keys(after)) {
+		property := schema.Properties[name]
+		if before[name] == nil && property.Default != nil {
+			value := fmt.Sprint(after[name])
+			isZero := slices.Contains([]string{"", "0", "false"}, value)
+			if isZero && strings.Trim(string(property.Default.Raw), `"`) != value {
+				found = append(found, fmt.Sprintf("%s to %q", name, value))
+			}
+		}
+		old, isOld := before[name].(map[string]any)
+		if fields, ok := after[name].(map[string]any); ok && (isOld || len(property.Required) == 0) {
+			for _, path := range hiddenDefaults(&property, old, fields) {
+				found = append(found, name+"."+path)
+			}
+		}
+	}
+	return found
+}
+
+// removedPeerField returns a message if the patch removes something that another webhook added.
+func removedPeerField(c *capture.Call) string {
+	if patched := c.PatchedObject(); patched != nil {
+		if missing := capture.MissingPeerField(patched); missing != "" {
+			return "the patch removes or replaces " + missing + " of a user or of another webhook"
+		}
+	}
+	return ""
+}
+
+// removedUserItem returns a message if the patch removes the item that sample.UserItems added.
+func removedUserItem(c *capture.Call) string {
+	if !c.Allowed() || !c.ChangesObject() || strings.Contains(fmt.Sprint(c.PatchedObject()["spec"]), sample.UserItem) {
+		return ""
+	}
+	_, path, _ := strings.Cut(c.Difference(), " in ")
+	return "the patch removes what the user has put into " + path
+}
+
+// replacedVariable returns a message if the patch replaces the user's value of a variable.
+func replacedVariable(c *capture.Call) string {
+	if patched := c.PatchedObject(); patched != nil {
+		if name := capture.ReplacedVariable(c.Object(), patched); name != "" {
+			return "the user has set the environment variable " + name + ", but the patch replaces it or adds it again"
+		}
+	}
+	return ""
+}
+
+// misplacedDefault returns a message if the patch leaves an absent text field empty, and replaces
+// the text in a field next to it instead.
+func misplacedDefault(c *capture.Call) string {
+	absent, isAbsent := strings.CutPrefix(c.Difference(), "without ")
+	if !isAbsent || !strings.HasPrefix(absent, "spec.") || !c.Allowed() || !c.ChangesObject() {
+		return ""
+	}
+	dot := strings.LastIndex(absent, ".")
+	parent, name := absent[:dot], absent[dot+1:]
+	fieldsOf := func(object map[string]any) map[string]any {
+		value, _, _ := unstructured.NestedFieldNoCopy(object, strings.Split(parent, ".")...)
+		fields, _ := value.(map[string]any)
+		return fields
+	}
+	sent, patched, complete := fieldsOf(c.Object()), fieldsOf(c.PatchedObject()), fieldsOf(c.Base.PatchedObject())
+	if _, isText := complete[name].(string); !isText || patched[name] != nil {
+		return ""
+	}
+	written := fieldsOf(c.Sample.Object.Object) // without the defaults of the API server
+	for _, other := range slices.Sorted(maps.Keys(written)) {
+		before, _ := sent[other].(string)
+		after, _ := patched[other].(string)
+		// A webhook may complete a value, such as an image without a tag.
+		if complete[other] == before && after != "" && !strings.Contains(after, before) {
+			return fmt.Sprintf("if %s is absent, the patch replaces the user's value of %s.%s with %q",
+				absent, parent, other, after)
+		}
+	}
+	return ""
+}
