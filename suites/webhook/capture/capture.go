@@ -81,6 +81,11 @@ func runStages(ctx context.Context, in Input, env *testEnv, e *Evidence) error {
 		{"changing the objects in samples.setup", func() error {
 			calls, err := changeSetup(ctx, env, in, requests.objects[usual], e.Calls)
 			e.Calls, e.Omitted = append(e.Calls, calls...), env.omitted
+			if err != nil {
+				return err
+			}
+			invalid, err := findRemovedFields(ctx, env.api, calls)
+			e.InvalidPatches = append(e.InvalidPatches, invalid...)
 			return err
 		}},
 		{"replacing the certificate and stopping the webhook", func() (err error) {

@@ -313,8 +313,8 @@ func (s *sender) deleteVaried(ctx context.Context, deletion *Call) {
 }
 
 // updateOlder sends an update for objects that are older than the mutating webhooks, as in the original review. If
-// these set several fields of a custom resource, it sends one for each, because their defaults may have come one by
-// one.
+// these set several fields of a custom resource, it also sends one for each, because their defaults may have come one
+// by one.
 func (s *sender) updateOlder(ctx context.Context, update *Call, original map[string]any) {
 	send := func(without string, review map[string]any) {
 		older := &Call{Webhook: update.Webhook, Variant: OlderObject, Base: update, Review: review,
@@ -327,8 +327,7 @@ func (s *sender) updateOlder(ctx context.Context, update *Call, original map[str
 	const maxFields = 8
 	fields := newFields(specOf(objectOf(original)), specOf(update.Object()))
 	if len(fields) < 2 || len(fields) > maxFields || isBuiltin(update.Object()) {
-		send("any field", copyReview(original))
-		return
+		fields = nil
 	}
 	for _, path := range fields {
 		review := copyReview(update.Review)
@@ -338,6 +337,7 @@ func (s *sender) updateOlder(ctx context.Context, update *Call, original map[str
 		}
 		send("spec."+strings.Join(path, "."), review)
 	}
+	send("any field", copyReview(original))
 }
 
 // newFields returns the paths of the fields that only the second one of two values has. It ignores lists.

@@ -120,8 +120,13 @@ func setPod(review map[string]any, namespace string, metadata, spec map[string]a
 }
 
 // matches reports whether the selectors of a webhook match an object with some labels in a namespace that has no other
-// label than its name.
+// label than its name. It returns false if a match condition may exclude the object.
 func matches(h *manifests.Webhook, namespace string, object map[string]string) bool {
+	for _, condition := range h.MatchConditions {
+		if strings.Contains(condition.Expression, "object") || strings.Contains(condition.Expression, "namespace") {
+			return false
+		}
+	}
 	return manifests.Selects(h.NamespaceSelector, labels.Set{corev1.LabelMetadataName: namespace}) &&
 		manifests.Selects(h.ObjectSelector, object)
 }

@@ -274,6 +274,21 @@ func ReplacesImage(before, after map[string]any) bool {
 	})
 }
 
+// SplitsImage reports whether two containers have the same image in the first object, and different
+// ones in the second.
+func SplitsImage(before, after map[string]any) bool {
+	replacements := map[string]string{}
+	for _, container := range containersOf(before) {
+		changed := findContainer(podSpecOf(after)["containers"], fmt.Sprint(container["name"]))
+		image, replacement := fmt.Sprint(container["image"]), fmt.Sprint(changed["image"])
+		if other, found := replacements[image]; found && other != replacement {
+			return true
+		}
+		replacements[image] = replacement
+	}
+	return false
+}
+
 // AddsPodItems reports whether the second object has more containers or volumes than the first one.
 func AddsPodItems(before, after map[string]any) bool {
 	return slices.ContainsFunc([]string{"containers", "initContainers", "volumes"}, func(field string) bool {

@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -68,6 +69,26 @@ func findInvalidPatches(
 			return nil, err
 		}
 		if originalProblem == "" {
+			invalid = append(invalid, InvalidPatch{c, problem})
+		}
+	}
+	return invalid, nil
+}
+
+// findRemovedFields returns the patches that remove a required field while an object in
+// samples.setup differs. It ignores other invalid patches, which may copy a generated value.
+func findRemovedFields(ctx context.Context, api *apiClient, calls []*Call) ([]InvalidPatch, error) {
+	var invalid []InvalidPatch
+	for _, c := range calls {
+		if c.Variant != OtherSetup || !c.Allowed() || !c.ChangesObject() || c.HasSameResult(c.Base) ||
+			!bytes.Contains(c.Answer.Response.Patch, []byte(`"remove"`)) {
+			continue
+		}
+		problem, err := validateCall(ctx, api, c, c.PatchedObject())
+		if err != nil {
+			return nil, err
+		}
+		if strings.Contains(problem, "Required value") {
 			invalid = append(invalid, InvalidPatch{c, problem})
 		}
 	}

@@ -2,13 +2,18 @@ package faulty
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"slices"
 
 	admissionv1 "k8s.io/api/admission/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
 
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/exchange"
 )
 
@@ -20,6 +25,7 @@ func fixableFaults(isFixed bool) []Webhook {
 	return []Webhook{
 		portReplacer(isFixed), sourceReplacer(isFixed), imageDefaulter(isFixed), secretChecker(isFixed),
 		quorumChecker(isFixed), limitChecker(isFixed), classReader(isFixed), samplePanicker(isFixed),
+		imageOverrider(isFixed), upgradeChecker(isFixed), systemPodDenier(isFixed),
 	}
 }
 
@@ -31,9 +37,11 @@ type gadgetSpec struct {
 	Ports                    []map[string]any
 }
 
-// gadgetWebhook returns a webhook with a schema and a sample for gadgets. It calls decide for the
-// reviews of gadgets at one path.
-func gadgetWebhook(rule, name, path string, decide func(*request, gadgetSpec) *admissionv1.AdmissionResponse) Webhook {
+// gadgetFunc returns the response to a request for a gadget with a spec.
+type gadgetFunc func(*request, gadgetSpec) *admissionv1.AdmissionResponse
+
+// gadgetWebhook returns a webhook with a schema and a sample for gadgets. Both functions may be nil.
+func gadgetWebhook(rule, name string, mutate, validate gadgetFunc) Webhook {
 	const schema = "&gadget {type: object, properties: {spec: {type: object, properties: {" +
 		"image: {type: string}, initImage: {type: string}, secret: {type: string}, " +
 		"replicas: {type: integer}, limit: {type: integer}, " +
@@ -54,7 +62,11 @@ kind: Gadget
 metadata: {name: small}
 spec: {image: "main:v2", initImage: "init:v2", replicas: 3, limit: 9223372036854775807}`}},
 		Handler: handlerWith(func(q *request) *admissionv1.AdmissionResponse {
-			if q.path != path || q.Resource.Resource != "gadgets" {
+			decide := validate
+			if q.path == "/mutate" {
+				decide = mutate
+			}
+			if decide == nil || q.Resource.Resource != "gadgets" {
 				return correctResponse(q)
 			}
 			var gadget struct{ Spec *gadgetSpec }
@@ -80,7 +92,7 @@ func internalError(message string) *admissionv1.AdmissionResponse {
 }
 
 func portReplacer(isFixed bool) Webhook {
-	return gadgetWebhook("contract.mutating.preserves-others", "replaces the ports of a custom resource", "/mutate",
+	return gadgetWebhook("contract.mutating.preserves-others", "replaces the ports of a custom resource",
 		func(_ *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
 			if slices.ContainsFunc(spec.Ports, func(port map[string]any) bool { return port["name"] == "admin" }) {
 				return allow()
@@ -89,7 +101,7 @@ func portReplacer(isFixed bool) Webhook {
 				spec.Ports = nil
 			}
 			return setField("/spec/ports", append(spec.Ports, map[string]any{"name": "admin", "port": 8081}))
-		})
+		}, nil)
 }
 
 func sourceReplacer(isFixed bool) Webhook {
@@ -109,7 +121,7 @@ func sourceReplacer(isFixed bool) Webhook {
 }
 
 func imageDefaulter(isFixed bool) Webhook {
-	return gadgetWebhook("contract.mutating.preserves-others", "writes a default to the wrong field", "/mutate",
+	return gadgetWebhook("contract.mutating.preserves-others", "writes a default to the wrong field",
 		func(_ *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
 			switch {
 			case spec.InitImage != "":
@@ -118,11 +130,11 @@ func imageDefaulter(isFixed bool) Webhook {
 				return setField("/spec/initImage", "init:v1")
 			}
 			return setField("/spec/image", "init:v1")
-		})
+		}, nil)
 }
 
 func secretChecker(isFixed bool) Webhook {
-	return gadgetWebhook("contract.requests.clean-up", "needs an optional Secret during a deletion", "/validate",
+	return gadgetWebhook("contract.requests.clean-up", "needs an optional Secret during a deletion", nil,
 		func(q *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
 			if spec.Secret == "" || isFixed && q.object.DeletionTimestamp != nil {
 				return allow()
@@ -132,7 +144,7 @@ func secretChecker(isFixed bool) Webhook {
 }
 
 func quorumChecker(isFixed bool) Webhook {
-	w := gadgetWebhook("contract.registration.subresources", "denies 2 replicas, but not in kubectl scale", "/validate",
+	w := gadgetWebhook("contract.registration.subresources", "denies 2 replicas, but not in kubectl scale", nil,
 		func(_ *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
 			if spec.Replicas == 2 {
 				return deny("2 replicas have no quorum")
@@ -149,7 +161,7 @@ func quorumChecker(isFixed bool) Webhook {
 }
 
 func limitChecker(isFixed bool) Webhook {
-	return gadgetWebhook("contract.registration.subresources", "validates a value only in a CREATE", "/validate",
+	return gadgetWebhook("contract.registration.subresources", "validates a value only in a CREATE", nil,
 		func(q *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
 			if spec.Limit < 0 && (isFixed || q.Operation == admissionv1.Create) {
 				return deny("the limit is negative")
@@ -170,11 +182,75 @@ func classReader(isFixed bool) Webhook {
 }
 
 func samplePanicker(isFixed bool) Webhook {
-	return gadgetWebhook("contract.null-old-object-on-create", "panics in each request for a sample", "/validate",
+	return gadgetWebhook("contract.null-old-object-on-create", "panics in each request for a sample", nil,
 		func(q *request, _ gadgetSpec) *admissionv1.AdmissionResponse {
 			if !isFixed && q.Name == "small" {
 				return internalError("panic: runtime error: index out of range [0] with length 0 [recovered]")
 			}
 			return allow()
 		})
+}
+
+// imageOverrider sets the image of one container. It keeps those of all others on purpose.
+func imageOverrider(isFixed bool) Webhook {
+	return Webhook{Rule: "contract.mutating.patched-object-decodes", Name: "removes an image if its settings have none",
+		Setup: `{apiVersion: v1, kind: ConfigMap, metadata: {name: images, namespace: default}, data: {game: "game:v2"}}`,
+		Admitted: []Edit{{"data: {color: green}", `data: {color: green}
+---
+{apiVersion: v1, kind: Pod, metadata: {name: game}, spec: {containers: [{name: game, image: "game:v1"}]}}`}},
+		Handler: func(e webhook.Environment) http.Handler {
+			config := *e.RESTConfig
+			config.QPS = -1
+			configMaps := kubernetes.NewForConfigOrDie(&config).CoreV1().ConfigMaps("default")
+			return handlerWithPatch(func(q *request) []exchange.Operation {
+				i := slices.IndexFunc(q.object.Spec.Containers, func(c corev1.Container) bool { return c.Name == "game" })
+				images, err := configMaps.Get(context.Background(), "images", metav1.GetOptions{})
+				if i < 0 || err != nil || isFixed && images.Data["game"] == "" {
+					return nil
+				}
+				path := fmt.Sprintf("/spec/containers/%d/image", i)
+				if images.Data["game"] == "" {
+					return []exchange.Operation{{Op: "remove", Path: path}}
+				}
+				return []exchange.Operation{{Op: "add", Path: path, Value: images.Data["game"]}}
+			})(e)
+		}}
+}
+
+func upgradeChecker(isFixed bool) Webhook {
+	return gadgetWebhook("contract.mutating.handles-previously-admitted", "needs one of two defaults in old objects",
+		func(_ *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
+			if spec.Secret != "" || spec.Ports != nil {
+				return allow()
+			}
+			return withPatch(allow(), []exchange.Operation{
+				{Op: "add", Path: "/spec/secret", Value: "default"}, {Op: "add", Path: "/spec/ports", Value: []any{}},
+			})
+		},
+		func(q *request, _ gadgetSpec) *admissionv1.AdmissionResponse {
+			had := func(field string) bool { return bytes.Contains(q.OldObject.Raw, []byte(`"`+field+`"`)) }
+			if !isFixed && had("image") && !had("secret") && !had("ports") {
+				return deny("the old object has neither a secret nor ports")
+			}
+			return allow()
+		})
+}
+
+// systemPodDenier is fixed with a match condition, so its handler never gets the pods in kube-system.
+func systemPodDenier(isFixed bool) Webhook {
+	settings := "IfNeeded\n  failurePolicy: Ignore"
+	if isFixed {
+		settings += "\n  matchConditions: [{name: not-system, expression: request.namespace != 'kube-system'}]"
+	}
+	return Webhook{Rule: "contract.requests.admitted", Name: "fails open, but denies the pods in kube-system",
+		Manifests: []Edit{
+			{"[kube-system, test-webhook]}]}\n  reinvocationPolicy", "[test-webhook]}]}\n  reinvocationPolicy"},
+			{"IfNeeded\n  failurePolicy: Fail", settings},
+		},
+		Handler: handlerWith(func(q *request) *admissionv1.AdmissionResponse {
+			if q.Namespace == metav1.NamespaceSystem {
+				return deny("the namespace has no tenant")
+			}
+			return correctResponse(q)
+		})}
 }

@@ -153,15 +153,9 @@ func isInstalledLater(object manifest.Object) bool {
 }
 
 // namespaces reports webhooks that fail closed and do not exclude their own namespace or
-// kube-system. While such a webhook is down, it may prevent its own start or that of the cluster. Of the others, it
-// reports those that change the pods in kube-system.
+// kube-system. While such a webhook is down, it may prevent its own start or that of the cluster.
 func (c *checker) namespaces() {
 	if !c.webhook.FailsClosed() {
-		if c.webhook.Mutating && c.matchesNamespace(systemNamespace) &&
-			c.matches("", "pods", admissionregistrationv1.Create) {
-			c.report("hot-resources", "namespaceSelector", "the webhook also changes the pods in %s, and delays them "+
-				"while it does not answer", systemNamespace)
-		}
 		return
 	}
 	if own := c.ownNamespace(); own != "" && c.matchesOwnPods() {

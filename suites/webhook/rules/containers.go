@@ -1,6 +1,10 @@
 package rules
 
-import "github.com/gatehouse-dev/gatehouse/suites/webhook/capture"
+import (
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/capture"
+)
 
 // This file checks how mutating webhooks add and change the containers of a pod.
 
@@ -34,12 +38,20 @@ func replacesInitImages(e *capture.Evidence) Result {
 			continue
 		}
 		r.Checked++
-		if capture.InitImage(c.PatchedObject()) == capture.InitImage(c.Object()) {
+		if capture.InitImage(c.PatchedObject()) == capture.InitImage(c.Object()) && !selectsContainers(e, c.Base) {
 			r.Change = "Replace the images of initContainers in the same way as those of containers."
 			r.addCall(c, "the webhook replaces the image of a container, but not the same image of an init container")
 		}
 	}
 	return r
+}
+
+// selectsContainers reports whether a webhook replaces only the images of certain containers: it
+// keeps that of a copy with another name. The call is the CREATE of the pod without the copy.
+func selectsContainers(e *capture.Evidence, create *capture.Call) bool {
+	return slices.ContainsFunc(e.Calls, func(c *capture.Call) bool {
+		return c.Base == create && c.Variant == capture.Varied && capture.SplitsImage(c.Object(), c.PatchedObject())
+	})
 }
 
 // patchesOfNewPods selects the calls in which a webhook changes a sample pod.

@@ -67,6 +67,18 @@ func registrationRules() []Rule {
 				})), keptImages),
 		},
 		{
+			ID: "contract.registration.hot-resources",
+			Change: "Remove the resource from the rules. Or exclude kube-system and kube-node-lease, and set a short " +
+				"timeout and failurePolicy: Ignore.",
+			check: all(lintFindings("contract.registration.hot-resources"),
+				eachCall("", callsWith(capture.SystemPod), func(c *capture.Call) string {
+					if c.Webhook.FailsClosed() || !c.ChangesObject() {
+						return "" // contract.registration.namespace-exclusion reports webhooks that fail closed
+					}
+					return "the webhook also changes the pods in kube-system, and delays them while it does not answer"
+				})),
+		},
+		{
 			ID: "contract.registration.needed-deletions",
 			Change: "If the webhook denies the deletion of some objects, add one of these to samples.admitted. " +
 				"Otherwise, remove DELETE from the rules.",
@@ -190,7 +202,7 @@ func keptImages(e *capture.Evidence) Result {
 	ephemeral := schema.GroupVersionResource{Version: "v1", Resource: "pods/ephemeralcontainers"}
 	for _, c := range e.Calls {
 		if c.Variant != capture.Create || c.Resource().Resource != "pods" || !c.Webhook.Mutating || !c.Allowed() ||
-			!capture.ReplacesImage(c.Object(), c.PatchedObject()) {
+			!capture.ReplacesImage(c.Object(), c.PatchedObject()) || selectsContainers(e, c) {
 			continue
 		}
 		r.Checked++
@@ -305,8 +317,6 @@ var lintRules = []struct{ id, change string }{
 	{"contract.registration.narrow-operations",
 		"Name the operations that the webhook needs: CREATE, UPDATE, DELETE or " +
 			"CONNECT."},
-	{"contract.registration.hot-resources", "Remove the resource from the rules. Or exclude kube-system and " +
-		"kube-node-lease, and set a short timeout and failurePolicy: Ignore."},
 	{"contract.registration.connect-operation", "Add a separate rule for the subresource, with the operation CONNECT."},
 	{"contract.registration.object-selector-opt-in-only", "Use namespaceSelector, or match conditions that users " +
 		"cannot influence."},

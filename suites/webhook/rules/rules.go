@@ -96,6 +96,7 @@ func Evaluate(evidence *capture.Evidence, isMust func(id string) bool) []Result 
 }
 
 // variedFirst puts the first finding of each kind before the others, because reports show only the first ones.
+// Objects without a spec come last, because they are rare.
 func variedFirst(findings []Finding) []Finding {
 	type kind struct {
 		variant  capture.Variant
@@ -103,8 +104,12 @@ func variedFirst(findings []Finding) []Finding {
 		isSample bool
 	}
 	known := map[kind]bool{}
-	var first, rest []Finding
+	var first, rest, rare []Finding
 	for _, f := range findings {
+		if f.Call != nil && strings.Contains(f.Call.Title, "without spec)") {
+			rare = append(rare, f)
+			continue
+		}
 		k := kind{isSample: f.Sample != nil}
 		if f.Call != nil {
 			k.variant = f.Call.Variant
@@ -119,7 +124,7 @@ func variedFirst(findings []Finding) []Finding {
 		}
 		known[k] = true
 	}
-	return append(first, rest...)
+	return slices.Concat(first, rest, rare)
 }
 
 // controllerRuntimeRules are the rules that every webhook with controller-runtime breaks. Its answers have
