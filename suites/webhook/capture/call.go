@@ -162,15 +162,15 @@ func (c *Call) isDecision() bool {
 // notFound matches messages that say that an object does not exist.
 var notFound = regexp.MustCompile(`not found|(not|n't) (exist|find)`)
 
-// MissesReference reports whether the webhook denied the request because the object refers to
+// HasMissingReference reports whether the webhook denied the request because the object refers to
 // another one that does not exist.
-func (c *Call) MissesReference() bool { return c.Denied() && notFound.MatchString(c.Message()) }
+func (c *Call) HasMissingReference() bool { return c.Denied() && notFound.MatchString(c.Message()) }
 
 // couldHaveExisted reports whether a call is for a denied variation of a sample that may be in the
 // cluster anyway: it is older than the validation, or the object to which it refers was deleted.
 func (c *Call) couldHaveExisted() bool {
 	return c.Request()["operation"] == "CREATE" && c.Denied() &&
-		(c.Variant == Varied || (c.Variant == Extended || c.Variant == EdgeCase) && c.MissesReference())
+		(c.Variant == Varied || (c.Variant == Extended || c.Variant == EdgeCase) && c.HasMissingReference())
 }
 
 // isRefusal reports whether the webhook denied a sample that it must deny. Many webhooks do this with code 400.
@@ -183,9 +183,9 @@ func (c *Call) StoresObject() bool {
 			OtherForm, OwnPod}, c.Variant)
 }
 
-// Difference returns the part of the title that says how the object differs from the sample, such
+// Variation returns the part of the title that says how the object differs from the sample, such
 // as "without spec.replicas".
-func (c *Call) Difference() string {
+func (c *Call) Variation() string {
 	_, difference, _ := strings.Cut(c.Title, " (")
 	return strings.TrimSuffix(difference, ")")
 }

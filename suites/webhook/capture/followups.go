@@ -97,7 +97,7 @@ func (s *sender) sendOfOtherClass(ctx context.Context, create *Call) {
 func (s *sender) releaseVaried(ctx context.Context) {
 	messages := map[string]bool{}
 	for _, create := range slices.Clone(s.calls) {
-		if create.couldHaveExisted() && (create.isDecision() || create.MissesReference()) &&
+		if create.couldHaveExisted() && (create.isDecision() || create.HasMissingReference()) &&
 			!create.Webhook.Mutating && create.Webhook.MatchesUpdates() && create.Sample.Position != "" &&
 			create.ObjectKey() == create.Base.ObjectKey() && !messages[create.Message()] {
 			messages[create.Message()] = true
@@ -175,7 +175,7 @@ func (s *sender) sendVariedUpdates(ctx context.Context, update *Call) {
 			continue
 		}
 		s.sendChange(ctx, update, change{
-			variant: VariedUpdate, title: "of an object " + create.Difference(),
+			variant: VariedUpdate, title: "of an object " + create.Variation(),
 			edit: func(review map[string]any) {
 				for _, field := range []string{"oldObject", "object"} {
 					object := deepCopy(create.Object())
@@ -300,7 +300,7 @@ func (s *sender) deleteVaried(ctx context.Context, deletion *Call) {
 		}
 		messages[create.Message()] = true
 		s.sendChange(ctx, deletion, change{
-			variant: VariedDelete, title: "of an object " + create.Difference(),
+			variant: VariedDelete, title: "of an object " + create.Variation(),
 			edit: func(review map[string]any) {
 				object := deepCopy(create.Object())
 				name := metadataOf(object)["name"]

@@ -120,10 +120,10 @@ func setPod(review map[string]any, namespace string, metadata, spec map[string]a
 }
 
 // matches reports whether the selectors of a webhook match an object with some labels in a namespace that has no other
-// label than its name. It returns false if a match condition may exclude the object.
+// label than its name. It returns false if a match condition reads the metadata or the namespace.
 func matches(h *manifests.Webhook, namespace string, object map[string]string) bool {
 	for _, condition := range h.MatchConditions {
-		if strings.Contains(condition.Expression, "object") || strings.Contains(condition.Expression, "namespace") {
+		if strings.Contains(condition.Expression, "metadata") || strings.Contains(condition.Expression, "namespace") {
 			return false
 		}
 	}

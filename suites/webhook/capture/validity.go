@@ -75,8 +75,8 @@ func findInvalidPatches(
 	return invalid, nil
 }
 
-// findRemovedFields returns the patches that remove a required field while an object in
-// samples.setup differs. It ignores other invalid patches, which may copy a generated value.
+// findRemovedFields returns the patches that remove a required field after an object in
+// samples.setup was changed. It ignores other invalid patches, which may copy a generated value.
 func findRemovedFields(ctx context.Context, api *apiClient, calls []*Call) ([]InvalidPatch, error) {
 	var invalid []InvalidPatch
 	for _, c := range calls {

@@ -115,7 +115,7 @@ func (c *Client) Do(
 	if err == nil {
 		x.Code, x.Header = answer.StatusCode, answer.Header
 		x.Body, err = io.ReadAll(answer.Body)
-		// A handler that ends because the client gave up sends an empty answer, which can still arrive.
+		// A handler that ends because of the timeout sends an empty answer, which can still arrive.
 		err = errors.Join(err, answer.Body.Close(), ctx.Err())
 	}
 	x.Took = time.Since(x.SentAt)

@@ -163,6 +163,9 @@ func quorumChecker(isFixed bool) Webhook {
 func limitChecker(isFixed bool) Webhook {
 	return gadgetWebhook("contract.registration.subresources", "validates a value only in a CREATE", nil,
 		func(q *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
+			if q.Operation == admissionv1.Create && bytes.Contains(q.Object.Raw, []byte(`"replicas":0`)) {
+				return deny("a new gadget needs a replica") // this is no fault
+			}
 			if spec.Limit < 0 && (isFixed || q.Operation == admissionv1.Create) {
 				return deny("the limit is negative")
 			}
@@ -191,10 +194,11 @@ func samplePanicker(isFixed bool) Webhook {
 		})
 }
 
-// imageOverrider sets the image of one container. It keeps those of all others on purpose.
+// imageOverrider sets the image of one container. It does not change the other images.
 func imageOverrider(isFixed bool) Webhook {
-	return Webhook{Rule: "contract.mutating.patched-object-decodes", Name: "removes an image if its settings have none",
-		Setup: `{apiVersion: v1, kind: ConfigMap, metadata: {name: images, namespace: default}, data: {game: "game:v2"}}`,
+	return Webhook{Rule: "contract.mutating.patched-object-decodes",
+		Name:  "removes an image if its ConfigMap has no image",
+		Setup: `{apiVersion: v1, kind: ConfigMap, metadata: {name: images, namespace: default}, data: {game: v2}}`,
 		Admitted: []Edit{{"data: {color: green}", `data: {color: green}
 ---
 {apiVersion: v1, kind: Pod, metadata: {name: game}, spec: {containers: [{name: game, image: "game:v1"}]}}`}},
@@ -203,7 +207,8 @@ func imageOverrider(isFixed bool) Webhook {
 			config.QPS = -1
 			configMaps := kubernetes.NewForConfigOrDie(&config).CoreV1().ConfigMaps("default")
 			return handlerWithPatch(func(q *request) []exchange.Operation {
-				i := slices.IndexFunc(q.object.Spec.Containers, func(c corev1.Container) bool { return c.Name == "game" })
+				isGame := func(c corev1.Container) bool { return c.Name == "game" }
+				i := slices.IndexFunc(q.object.Spec.Containers, isGame)
 				images, err := configMaps.Get(context.Background(), "images", metav1.GetOptions{})
 				if i < 0 || err != nil || isFixed && images.Data["game"] == "" {
 					return nil
@@ -236,7 +241,7 @@ func upgradeChecker(isFixed bool) Webhook {
 		})
 }
 
-// systemPodDenier is fixed with a match condition, so its handler never gets the pods in kube-system.
+// systemPodDenier is fixed with a match condition, which excludes the pods in kube-system.
 func systemPodDenier(isFixed bool) Webhook {
 	settings := "IfNeeded\n  failurePolicy: Ignore"
 	if isFixed {

@@ -226,7 +226,7 @@ spec: {template: {metadata: {labels: {unguarded: "yes"}}, spec: {containers: [{n
 		{"a webhook for pods must exclude namespaces", pods, "",
 			[]string{"does-not-block-itself: webhooks[0].namespaceSelector",
 				"namespace-exclusion: webhooks[0].namespaceSelector"}},
-		{"only kubectl debug needs the webhook", strings.Replace(pods, "pods", "pods/ephemeralcontainers", 1), "", nil},
+		{"only kubectl debug", strings.Replace(pods, "pods", "pods/ephemeralcontainers", 1), "", nil},
 		{"pods and failurePolicy Ignore", pods, "failurePolicy: Ignore", nil},
 		{"pods in namespaces that opt in", pods, "namespaceSelector: {matchLabels: {guarded: 'yes'}}", nil},
 		{"pods that opt in", pods, "objectSelector: {matchLabels: {guarded: 'yes'}}",

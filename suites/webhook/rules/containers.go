@@ -47,7 +47,7 @@ func replacesInitImages(e *capture.Evidence) Result {
 }
 
 // selectsContainers reports whether a webhook replaces only the images of certain containers: it
-// keeps that of a copy with another name. The call is the CREATE of the pod without the copy.
+// does not change a renamed copy of a container. The call creates the pod without the copy.
 func selectsContainers(e *capture.Evidence, create *capture.Call) bool {
 	return slices.ContainsFunc(e.Calls, func(c *capture.Call) bool {
 		return c.Base == create && c.Variant == capture.Varied && capture.SplitsImage(c.Object(), c.PatchedObject())

@@ -134,7 +134,7 @@ func mutatingRules() []Rule {
 				eachCall("", callsWith(capture.PeerFields), removedPeerField),
 				eachCall("", callsWith(capture.UserZero), replacedZero),
 				eachCall("", callsWith(capture.UserItem), removedUserItem),
-				eachCall("", callsWith(capture.Varied), misplacedDefault),
+				misplacedDefaults,
 				eachCall("", callsWith(capture.UserVariable), replacedVariable)),
 		},
 		{

@@ -22,13 +22,16 @@ func removedField(c *capture.Call) string {
 		return ""
 	}
 	path := capture.MissingField(c.Object(), patched)
-	// Webhooks may set fields for the identity of the user who made the object, as API servers do for a
-	// CertificateSigningRequest.
-	ignored := []string{"", "username", "uid", "groups", "extra", sample.UnknownField}
-	if slices.Contains(ignored, path[strings.LastIndex(path, ".")+1:]) || movesField(c.Base, path) {
+	if path == "" || isIdentity(path) || strings.HasSuffix(path, sample.UnknownField) || movesField(c.Base, path) {
 		return ""
 	}
 	return "the patch removes " + path + ", which the user has set"
+}
+
+// isIdentity reports whether a field describes the user who made the object. Webhooks may set such
+// fields, as API servers do for a CertificateSigningRequest.
+func isIdentity(path string) bool {
+	return slices.Contains([]string{"username", "uid", "groups", "extra"}, path[strings.LastIndex(path, ".")+1:])
 }
 
 // movesField reports whether a webhook moves the value of a field to another one, such as the successor of a deprecated
@@ -112,11 +115,12 @@ func removedPeerField(c *capture.Call) string {
 
 // removedUserItem returns a message if the patch removes the item that sample.UserItems added.
 func removedUserItem(c *capture.Call) string {
-	if !c.Allowed() || !c.ChangesObject() || strings.Contains(fmt.Sprint(c.PatchedObject()["spec"]), sample.UserItem) {
+	_, path, _ := strings.Cut(c.Variation(), " in ")
+	if !c.Allowed() || !c.ChangesObject() || isIdentity(path) ||
+		strings.Contains(strings.ToLower(fmt.Sprint(c.PatchedObject()["spec"])), sample.UserItem) {
 		return ""
 	}
-	_, path, _ := strings.Cut(c.Difference(), " in ")
-	return "the patch removes what the user has put into " + path
+	return "the patch removes an item that the user added to " + path
 }
 
 // replacedVariable returns a message if the patch replaces the user's value of a variable.
@@ -129,10 +133,18 @@ func replacedVariable(c *capture.Call) string {
 	return ""
 }
 
-// misplacedDefault returns a message if the patch leaves an absent text field empty, and replaces
-// the text in a field next to it instead.
+// misplacedDefaults checks the defaults of the custom resources in the manifests. Webhooks for other
+// kinds may enforce a value.
+func misplacedDefaults(e *capture.Evidence) Result {
+	return eachCall("", func(c *capture.Call) bool {
+		return c.Variant == capture.Varied && isDefined(e.Manifests, c.Resource())
+	}, misplacedDefault)(e)
+}
+
+// misplacedDefault returns a message if the patch leaves an absent string field empty, and replaces
+// the value of a field next to it instead.
 func misplacedDefault(c *capture.Call) string {
-	absent, isAbsent := strings.CutPrefix(c.Difference(), "without ")
+	absent, isAbsent := strings.CutPrefix(c.Variation(), "without ")
 	if !isAbsent || !strings.HasPrefix(absent, "spec.") || !c.Allowed() || !c.ChangesObject() {
 		return ""
 	}
@@ -143,16 +155,16 @@ func misplacedDefault(c *capture.Call) string {
 		fields, _ := value.(map[string]any)
 		return fields
 	}
-	sent, patched, complete := fieldsOf(c.Object()), fieldsOf(c.PatchedObject()), fieldsOf(c.Base.PatchedObject())
-	if _, isText := complete[name].(string); !isText || patched[name] != nil {
+	sent, patched, base := fieldsOf(c.Object()), fieldsOf(c.PatchedObject()), fieldsOf(c.Base.PatchedObject())
+	if _, isString := base[name].(string); !isString || patched[name] != nil {
 		return ""
 	}
-	written := fieldsOf(c.Sample.Object.Object) // without the defaults of the API server
-	for _, other := range slices.Sorted(maps.Keys(written)) {
+	userFields := fieldsOf(c.Sample.Object.Object) // without the defaults of the API server
+	for _, other := range slices.Sorted(maps.Keys(userFields)) {
 		before, _ := sent[other].(string)
 		after, _ := patched[other].(string)
 		// A webhook may complete a value, such as an image without a tag.
-		if complete[other] == before && after != "" && !strings.Contains(after, before) {
+		if base[other] == before && after != "" && !strings.Contains(after, before) {
 			return fmt.Sprintf("if %s is absent, the patch replaces the user's value of %s.%s with %q",
 				absent, parent, other, after)
 		}

@@ -68,8 +68,8 @@ func registrationRules() []Rule {
 		},
 		{
 			ID: "contract.registration.hot-resources",
-			Change: "Remove the resource from the rules. Or exclude kube-system and kube-node-lease, and set a short " +
-				"timeout and failurePolicy: Ignore.",
+			Change: "Remove the resource from the rules. Or exclude kube-system and kube-node-lease, and set " +
+				"a short timeout and failurePolicy: Ignore.",
 			check: all(lintFindings("contract.registration.hot-resources"),
 				eachCall("", callsWith(capture.SystemPod), func(c *capture.Call) string {
 					if c.Webhook.FailsClosed() || !c.ChangesObject() {
@@ -135,13 +135,16 @@ func contentOf(object map[string]any) map[string]any {
 func admittedLater(e *capture.Evidence) Result {
 	r := Result{}
 	for _, c := range e.Calls {
-		isUpdate := isVariedUpdate(c) || c.Variant == capture.EdgeCase && c.Request()["operation"] == "UPDATE"
+		// Some objects need a replica or a member only for their first start.
+		isEmptied := strings.Contains(c.Title, "the value 0 ") || strings.Contains(c.Title, "the value [] ")
+		isUpdate := isVariedUpdate(c) ||
+			c.Variant == capture.EdgeCase && c.Request()["operation"] == "UPDATE" && !isEmptied
 		if c.Webhook.Mutating || !isUpdate || !c.Allowed() || strings.Contains(c.Title, oldObject) ||
 			c.Base.Base == nil || !c.Base.Base.Allowed() {
 			continue
 		}
 		if create := variedCreate(e, c); create != nil && denials(create) && !clientError.MatchString(create.Message()) &&
-			!create.MissesReference() && capture.EqualObjects(contentOf(create.Object()), contentOf(c.Object())) {
+			!create.HasMissingReference() && capture.EqualObjects(contentOf(create.Object()), contentOf(c.Object())) {
 			r.Change = "Deny an UPDATE to an object that you would not allow to create."
 			r.addCall(c, "the webhook allows this update, but does not let users create the same object: "+
 				create.Message())
@@ -169,6 +172,9 @@ func bypassingSubresources(e *capture.Evidence) Result {
 			continue
 		}
 		r.Checked++
+		if hasPolicy(e, resource) {
+			continue
+		}
 		if c.Allowed() && !slices.ContainsFunc(e.Manifests.Webhooks, func(h *manifests.Webhook) bool {
 			return (c.Webhook.Mutating || !h.Mutating) && h.MatchesResource(resource)
 		}) {
@@ -188,12 +194,23 @@ func bypassingScale(e *capture.Evidence) Result {
 	}, func(c *capture.Call) string {
 		scale := schema.GroupVersionResource{Group: c.Resource().Group, Resource: c.Resource().Resource + "/scale"}
 		matchesScale := func(h *manifests.Webhook) bool { return h.MatchesResource(scale) }
-		if !denials(c) || slices.ContainsFunc(e.Manifests.Webhooks, matchesScale) {
+		if !denials(c) || slices.ContainsFunc(e.Manifests.Webhooks, matchesScale) || hasPolicy(e, scale) {
 			return ""
 		}
 		return fmt.Sprintf("no rule matches %s, so kubectl scale can make this change, which the webhook denies: %s",
 			scale.Resource, c.Message())
 	})(e)
+}
+
+// hasPolicy reports whether a ValidatingAdmissionPolicy in the manifests names a subresource.
+func hasPolicy(e *capture.Evidence, subresource schema.GroupVersionResource) bool {
+	for _, object := range e.Manifests.Unused {
+		if object.GetKind() == "ValidatingAdmissionPolicy" &&
+			strings.Contains(fmt.Sprint(object.Object["spec"]), subresource.Resource) {
+			return true
+		}
+	}
+	return false
 }
 
 // keptImages checks that webhooks that replace the images of pods also get those of ephemeral containers.

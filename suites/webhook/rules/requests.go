@@ -117,8 +117,8 @@ func requestRules() []Rule {
 					}
 					if c.Variant == capture.FinalizerRemoval {
 						object := "the object"
-						if c.MissesReference() {
-							object = "an object that refers to a deleted one"
+						if c.HasMissingReference() {
+							object = "an object that is no longer valid"
 						} else if create := c.Base.Base; c.Base.Denied() || create != nil && create.Denied() {
 							object = "an object that is older than this validation"
 						}
@@ -390,19 +390,19 @@ var clientError = regexp.MustCompile(`resource name may not be empty|"" not foun
 	`the server could not find the requested resource`)
 
 // emptyName matches the errors of clients that look for an object without a name.
-var emptyName = regexp.MustCompile(`resource name may not be empty|"" not found`)
+var emptyName = regexp.MustCompile(`resource name may not be empty|"" not found$`)
 
 // emptyLookups checks that a webhook does not fail if an optional reference is empty. It omits the
 // webhook's own resources, in which it may require the reference.
 func emptyLookups(e *capture.Evidence) Result {
 	return eachCall("", func(c *capture.Call) bool {
-		return (c.Variant == capture.Varied || c.Variant == capture.OtherForm) && c.Request()["operation"] == "CREATE" &&
-			c.Base.Allowed() && !isDefined(e.Manifests, c.Resource()) && !c.Webhook.RequiresLabels()
+		return (c.Variant == capture.Varied || c.Variant == capture.OtherForm) && c.Base.Allowed() &&
+			c.Request()["operation"] == "CREATE" && !isDefined(e.Manifests, c.Resource()) && !c.Webhook.RequiresLabels()
 	}, func(c *capture.Call) string {
 		if !denials(c) || !emptyName.MatchString(c.Message()) {
 			return ""
 		}
-		return "the webhook denies a valid object, because it looks for another object with an empty name: " + c.Message()
+		return "the webhook denies a valid object, because it looks up an empty name: " + c.Message()
 	})(e)
 }
 

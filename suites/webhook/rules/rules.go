@@ -104,10 +104,10 @@ func variedFirst(findings []Finding) []Finding {
 		isSample bool
 	}
 	known := map[kind]bool{}
-	var first, rest, rare []Finding
+	var first, rest, withoutSpec []Finding
 	for _, f := range findings {
 		if f.Call != nil && strings.Contains(f.Call.Title, "without spec)") {
-			rare = append(rare, f)
+			withoutSpec = append(withoutSpec, f)
 			continue
 		}
 		k := kind{isSample: f.Sample != nil}
@@ -124,7 +124,7 @@ func variedFirst(findings []Finding) []Finding {
 		}
 		known[k] = true
 	}
-	return slices.Concat(first, rest, rare)
+	return slices.Concat(first, rest, withoutSpec)
 }
 
 // controllerRuntimeRules are the rules that every webhook with controller-runtime breaks. Its answers have

@@ -31,8 +31,8 @@ func EdgeCases(
 	return append(Variations(object, math.MaxInt), v.first(math.MaxInt)...)
 }
 
-// Scaled returns copies of a custom resource as kubectl scale can change it. It returns nil if the
-// resource has no subresource scale.
+// Scaled returns copies of a custom resource with different replica counts. It returns nil if the
+// resource has no scale subresource.
 func Scaled(object *unstructured.Unstructured, definitions []*apiextensionsv1.CustomResourceDefinition) []Variation {
 	subresources := versionOf(object, definitions).Subresources
 	if subresources == nil || subresources.Scale == nil {

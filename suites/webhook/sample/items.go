@@ -12,9 +12,9 @@ import (
 )
 
 // UserItem is the name of the items that UserItems adds.
-const UserItem = "gatehouse-user"
+const UserItem = "gatehouseuser"
 
-// UserItems returns at most limit copies of an object. Each has an item of the user in one of the
+// UserItems returns at most limit copies of an object. Each has a user-defined item in one of the
 // lists or maps of its spec that differ in the patched object. A webhook should keep this item.
 func UserItems(object, patched map[string]any, limit int) []Variation {
 	v := &variator{object: &unstructured.Unstructured{Object: runtime.DeepCopyJSON(object)}}
@@ -36,7 +36,7 @@ func (v *variator) addUserItems(parent map[string]any, name string, patched any,
 		parent[name] = fields
 		if slices.Contains([]string{"annotations", "labels", "nodeSelector"}, name) {
 			fields[UserItem] = "yes"
-			v.add("with a key of the user in", path, depth)
+			v.add("with a user-defined key in", path, depth)
 			break
 		}
 		for _, key := range slices.Sorted(maps.Keys(patched)) {
@@ -56,7 +56,7 @@ func (v *variator) addUserItems(parent map[string]any, name string, patched any,
 		}
 		if item := runtime.DeepCopyJSONValue(patched[len(patched)-1]); renameItem(item) {
 			parent[name] = append(slices.Clone(list), item)
-			v.add("with an item of the user in", path, depth)
+			v.add("with a user-defined item in", path, depth)
 		}
 	}
 	if parent[name] = original; !isSet {
@@ -64,7 +64,7 @@ func (v *variator) addUserItems(parent map[string]any, name string, patched any,
 	}
 }
 
-// findNamed returns the item of a list that has a name, or nil.
+// findNamed returns the list item with the specified name, or nil.
 func findNamed(list []any, name any) map[string]any {
 	for _, item := range list {
 		if fields, _ := item.(map[string]any); name != nil && reflect.DeepEqual(fields["name"], name) {
@@ -75,13 +75,19 @@ func findNamed(list []any, name any) map[string]any {
 }
 
 // renameItem sets the field that identifies an item to UserItem, and reports whether there is such
-// a field. It also changes the item's ports and its image, by which webhooks recognize their items.
+// a field. It also changes ports, paths, hosts and images, by which webhooks recognize their items.
 func renameItem(item any) bool {
 	if list, ok := item.([]any); ok {
 		return slices.ContainsFunc(list, renameItem)
 	}
 	fields, _ := item.(map[string]any)
+	if fields["type"] != nil {
+		return false // the list may allow only one item of each type
+	}
 	for name, value := range fields {
+		if text, _ := value.(string); strings.ContainsAny(text, "./") {
+			fields[name] = text + "2"
+		}
 		if port, ok := value.(int64); ok && strings.HasSuffix(strings.ToLower(name), "port") {
 			fields[name] = port + 1000
 		}

@@ -2,6 +2,7 @@ package sample_test
 
 import (
 	"encoding/json"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/sample"
@@ -284,5 +286,29 @@ func TestStatusWithOnlyConditions(t *testing.T) {
 	got := sample.StatusVariations(object, 1)[0].Object.Object["status"]
 	if diff := cmp.Diff(map[string]any{"conditions": []any{}}, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestUserItems(t *testing.T) {
+	for _, test := range []struct{ name, spec, patched, want string }{
+		{"no change", `{a: [{name: a}]}`, `{a: [{name: a}]}`, ``},
+		{"a new map", `{}`, `{a: {labels: {b: c}}}`, `{a: {labels: {gatehouseuser: "yes"}}}`},
+		{"other keys", `{}`, `{a: [{name: a, port: 1, path: /a}]}`, `{a: [{name: gatehouseuser, port: 1001, path: /a2}]}`},
+		{"a nested name", `{}`, `{a: [{ref: {name: a}}]}`, `{a: [{ref: {name: gatehouseuser}}]}`},
+		{"one item of each type", `{}`, `{a: [{name: a, type: b}]}`, ``},
+	} {
+		parse := func(spec string) (object map[string]any) {
+			if err := utilyaml.Unmarshal([]byte("spec: "+spec), &object); err != nil {
+				t.Fatal(err)
+			}
+			return object
+		}
+		var got any
+		for _, v := range sample.UserItems(parse(test.spec), parse(test.patched), 1) {
+			got = v.Object.Object["spec"]
+		}
+		if want := parse(test.want)["spec"]; !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %v, want %v", test.name, got, want)
+		}
 	}
 }

@@ -24,10 +24,10 @@ type Index[T any] struct {
 	cache    *lru.Cache // maps a requestKey to candidates
 }
 
-// RequestType stands for all requests with the same operation, resource and namespace.
+// RequestType identifies all requests with the same operation, resource and namespace.
 type RequestType struct {
 	requestKey
-	resources []schema.GroupVersionResource // that of the request, and the equivalent ones
+	resources []schema.GroupVersionResource // the requested resource and its equivalents
 }
 
 // requestKey is a request without a name, and the stored state of its namespace.
