@@ -128,7 +128,8 @@ const (
 	OwnPod              Variant = "CREATE of a pod in the manifests"
 	ChallengeIngress    Variant = "CREATE of the Ingress with which cert-manager proves that it controls a domain"
 	OtherController     Variant = "CREATE of an Ingress that the webhook denied, for another controller"
-	UserItem            Variant = "an item of the user in a list or map that the webhook changes"
+	NeverValidated      Variant = "UPDATE without a change, of an object whose CREATE no validating webhook gets"
+	UserItem            Variant = "a user-defined item in a list or map that the webhook changes"
 	UserZero            Variant = "a value of the user that the webhook could mistake for an absent one"
 	Renamed             Variant = "the patched object after another webhook changed its name"
 	AfterPeer           Variant = "the object after another webhook changed it"
@@ -171,6 +172,14 @@ func (c *Call) HasMissingReference() bool { return c.Denied() && notFound.MatchS
 func (c *Call) couldHaveExisted() bool {
 	return c.Request()["operation"] == "CREATE" && c.Denied() &&
 		(c.Variant == Varied || (c.Variant == Extended || c.Variant == EdgeCase) && c.HasMissingReference())
+}
+
+// deniesValue reports whether a validating webhook denied a variation of an author's custom
+// resource, although it allows the same request for the sample.
+func (c *Call) deniesValue() bool {
+	return slices.Contains([]Variant{Varied, Extended, EdgeCase}, c.Variant) && !c.Webhook.Mutating &&
+		c.Sample.Position != "" && !isBuiltin(c.Object()) &&
+		c.Base.Allowed() && c.isDecision() && !c.HasMissingReference() && c.ObjectKey() == c.Base.ObjectKey()
 }
 
 // isRefusal reports whether the webhook denied a sample that it must deny. Many webhooks do this with code 400.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/json"
@@ -382,6 +383,11 @@ func (s *sender) sendOriginal(ctx context.Context, r matchedReview) {
 		})
 	case c.Variant == Varied && c.Denied() && c.Request()["operation"] == "UPDATE" && isClusterTemplate(c):
 		s.compareTemplate(ctx, c)
+	case c.deniesValue() && !isValidated(s.manifests, c, admissionregistrationv1.Create):
+		s.sendChange(ctx, c, change{
+			variant: NeverValidated, title: "without a change",
+			edit: func(review map[string]any) { requestOf(review)["oldObject"] = objectOf(review) },
+		})
 	case c.Variant == OtherStatus && c.Fault == exchange.NoFault && !c.Panicked():
 		s.sendChange(ctx, c, change{variant: FinalizerRemoval, title: finalizerRemoval, edit: removeFinalizer})
 	case c.isCreate() && (c.Fault == exchange.ConnectionClosed || c.DeniedByError()):

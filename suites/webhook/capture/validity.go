@@ -148,7 +148,7 @@ func addedNull(schema *apiextensionsv1.JSONSchemaProps, before, patched map[stri
 	return ""
 }
 
-// findBypasses returns the calls for samples that the webhook must deny, but that users can make from an object that it
+// findBypasses returns the calls for objects that the webhook denies, but that users can make from an object that it
 // allows, because no validating webhook sees or denies the update.
 func findBypasses(ctx context.Context, api *apiClient, set *manifests.Set, calls []*Call) ([]*Call, error) {
 	var found []*Call
@@ -165,15 +165,14 @@ func findBypasses(ctx context.Context, api *apiClient, set *manifests.Set, calls
 				found = append(found, c)
 			}
 		}
-		if c.Variant != CreateDenied || c.Webhook.Mutating || !c.isRefusal() ||
-			slices.ContainsFunc(set.Webhooks, func(h *manifests.Webhook) bool {
-				version, _, _ := unstructured.NestedString(c.Request(), "resource", "version")
-				resource := c.Resource().WithVersion(version)
-				return !h.Mutating && h.MatchesResource(resource, admissionregistrationv1.Update)
-			}) {
-			continue
+		var allowed map[string]any
+		switch {
+		case c.Webhook.Mutating || isValidated(set, c, admissionregistrationv1.Update):
+		case c.Variant == CreateDenied && c.isRefusal():
+			allowed = allowedObject(calls, c)
+		case c.deniesValue():
+			allowed = c.Base.Object()
 		}
-		allowed := allowedObject(calls, c)
 		if allowed == nil {
 			continue
 		}
@@ -188,6 +187,15 @@ func findBypasses(ctx context.Context, api *apiClient, set *manifests.Set, calls
 		}
 	}
 	return found, nil
+}
+
+// isValidated reports whether the rules of a validating webhook match an operation on the resource
+// of a call.
+func isValidated(set *manifests.Set, c *Call, operation admissionregistrationv1.OperationType) bool {
+	version, _, _ := unstructured.NestedString(c.Request(), "resource", "version")
+	return slices.ContainsFunc(set.Webhooks, func(h *manifests.Webhook) bool {
+		return !h.Mutating && h.MatchesResource(c.Resource().WithVersion(version), operation)
+	})
 }
 
 // validateCall returns why the API server rejects the request of a call with the given object, or "".

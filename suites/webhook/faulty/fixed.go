@@ -25,7 +25,8 @@ func fixableFaults(isFixed bool) []Webhook {
 	return []Webhook{
 		portReplacer(isFixed), sourceReplacer(isFixed), imageDefaulter(isFixed), secretChecker(isFixed),
 		quorumChecker(isFixed), limitChecker(isFixed), classReader(isFixed), samplePanicker(isFixed),
-		imageOverrider(isFixed), upgradeChecker(isFixed), systemPodDenier(isFixed),
+		imageOverrider(isFixed), upgradeChecker(isFixed), systemPodDenier(isFixed), sourceReader(isFixed),
+		oneOperation("CREATE", isFixed), oneOperation("UPDATE", isFixed),
 	}
 }
 
@@ -257,5 +258,29 @@ func systemPodDenier(isFixed bool) Webhook {
 				return deny("the namespace has no tenant")
 			}
 			return correctResponse(q)
+		})}
+}
+
+// oneOperation has a sample without a spec, so the check must find the invalid value in the schema.
+func oneOperation(operation string, isFixed bool) Webhook {
+	w := gadgetWebhook("contract.registration.subresources", "is registered only for "+operation, nil,
+		func(_ *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
+			if spec.Secret != "" {
+				return deny("the secret must be empty")
+			}
+			return allow()
+		})
+	w.Admitted = append(w.Admitted, Edit{"spec: {image", "# spec: {image"})
+	if !isFixed {
+		w.Manifests = append(w.Manifests, Edit{"[CREATE, UPDATE]", "[" + operation + "]"})
+	}
+	return w
+}
+
+func sourceReader(isFixed bool) Webhook {
+	return Webhook{Rule: "contract.requests.optional-fields", Name: "panics for a secretRef in a Deployment",
+		Manifests: []Edit{{"[deployments/scale]", "[deployments, deployments/scale]"}},
+		Handler: handlerThatPanics(func(q *request) bool {
+			return !isFixed && q.Kind.Kind == "Deployment" && bytes.Contains(q.Object.Raw, []byte("secretRef"))
 		})}
 }

@@ -104,6 +104,9 @@ kind: ValidatingWebhookConfiguration`}},
 			gadgets+strings.NewReplacer("test.example.com", "apps", "[gadgets]", "['*']").Replace(gadgets)),
 		rule("narrow-operations", "matches all operations", configmaps,
 			strings.Replace(configmaps, "[CREATE, UPDATE, DELETE]", "[\"*\"]", 1)),
+		rule("versions-there", "has the domain twice in a group", gadgets,
+			gadgets+"  - {operations: [UPDATE], apiGroups: [test.example.com.example.com], apiVersions: [v1], "+
+				"resources: [gadgets]}\n"),
 		rule("hot-resources", "matches leases", gadgets,
 			gadgets+"  - {operations: [CREATE], apiGroups: [coordination.k8s.io], apiVersions: [v1], resources: "+
 				"[leases]}\n"),

@@ -110,21 +110,41 @@ var builtinGroups = sync.OnceValue(func() map[string][]string {
 	return groups
 })
 
-// resourceGroups reports rules with a built-in resource that none of their API groups has.
+const wrongGroup = "rules[%d] matches %s in the API group %q, but they are in the group %q: " +
+	"the webhook is never called for them"
+
+// resourceGroups reports rules with a resource that none of their API groups has.
 func (c *checker) resourceGroups() {
 	for i, rule := range c.webhook.Rules {
 		for _, name := range rule.Resources {
 			resource, _, _ := strings.Cut(name, "/")
 			groups := builtinGroups()[resource]
+			if intended := c.misspelledGroup(rule, resource); intended != "" {
+				c.report("versions-there", fmt.Sprintf("rules[%d].apiGroups", i), wrongGroup,
+					i, resource, rule.APIGroups[0], intended)
+			}
 			if len(groups) > 0 && !slices.ContainsFunc(rule.APIGroups, func(group string) bool {
 				return group == "*" || slices.Contains(groups, group) || !c.lacks(group, resource)
 			}) {
-				c.report("versions-there", fmt.Sprintf("rules[%d].apiGroups", i),
-					"rules[%d] matches %s in the API group %q, but they are in the group %q: the webhook is never called for them",
+				c.report("versions-there", fmt.Sprintf("rules[%d].apiGroups", i), wrongGroup,
 					i, resource, strings.Join(rule.APIGroups, ", "), slices.Min(groups))
 			}
 		}
 	}
+}
+
+// misspelledGroup returns the group of a custom resource if the rule appends something to it, as
+// generators do that add the domain twice. Otherwise it returns "".
+func (c *checker) misspelledGroup(rule admissionRule, resource string) string {
+	if crds, _ := c.customResources(rule); len(crds) > 0 || len(rule.APIGroups) != 1 {
+		return ""
+	}
+	for _, crd := range c.set.CRDs {
+		if crd.Spec.Names.Plural == resource && strings.HasPrefix(rule.APIGroups[0], crd.Spec.Group+".") {
+			return crd.Spec.Group
+		}
+	}
+	return ""
 }
 
 // lacks reports whether it is certain that an API group does not have a resource.

@@ -55,9 +55,8 @@ func mutatingRules() []Rule {
 			check:  eachCall("no webhook patches pods", patchesOfNewPods, unlimitedContainer),
 		},
 		{
-			ID: "contract.mutating.patched-object-decodes",
-			Change: "Patch the object only with fields and values that its kind allows. Most fields of an existing pod cannot " +
-				"change: if the webhook adds containers or volumes, leave UPDATE out of its rules.",
+			ID:     "contract.mutating.patched-object-decodes",
+			Change: "Patch the object only with fields and values that its kind allows.",
 			check: func(e *capture.Evidence) Result {
 				r := Result{NotApplicable: "no webhook patches an object"}
 				for _, c := range e.Calls {
@@ -68,6 +67,10 @@ func mutatingRules() []Rule {
 				for _, invalid := range e.InvalidPatches {
 					if invalid.Call.Variant != capture.OwnOutput { // contract.mutating.idempotent reports these
 						r.addCall(invalid.Call, "the patched object is invalid: "+invalid.Problem)
+					}
+					if invalid.Call.Resource().Resource == "pods" && invalid.Call.Request()["operation"] == "UPDATE" {
+						r.Change = "Most fields of an existing pod cannot change: if the webhook adds containers or " +
+							"volumes, leave UPDATE out of its rules."
 					}
 				}
 				for _, c := range e.Calls {

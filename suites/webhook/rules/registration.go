@@ -57,7 +57,8 @@ func registrationRules() []Rule {
 			// With IfNeeded, other webhooks would make the same change twice.
 			check: all(ofIdempotent(eachCall("no mutating webhook with reinvocationPolicy Never patches pods",
 				func(c *capture.Call) bool {
-					return c.Variant == capture.AddedContainerAfter && !c.Webhook.CanBeReinvoked()
+					return c.Variant == capture.AddedContainerAfter && !c.Webhook.CanBeReinvoked() &&
+						c.Resource().Resource == "pods"
 				}, func(c *capture.Call) string {
 					if !c.Allowed() || !c.ChangesObject() || capture.EqualExceptOrder(c.Object(), c.PatchedObject()) {
 						return ""
@@ -88,19 +89,7 @@ func registrationRules() []Rule {
 			ID: "contract.registration.subresources",
 			Change: "Add the operation UPDATE to the rules, also for the subresource. Validate the objects of these requests " +
 				"too: those of pods/ephemeralcontainers are Pods, those of other subresources may have another kind.",
-			check: all(bypassingSubresources, bypassingScale, admittedLater, func(e *capture.Evidence) Result {
-				r := Result{}
-				for _, c := range e.Bypasses {
-					reason := "no rule matches updates"
-					if c.Variant == capture.MadeInvalid {
-						reason = "the webhook allows this update"
-						r.Change = "Deny an UPDATE to an object that you would not allow to create."
-					}
-					r.addCall(c, "the webhook denies this object, but an update of an allowed object can make the same change "+
-						"later: "+reason)
-				}
-				return r
-			}),
+			check: all(bypassingSubresources, bypassingScale, admittedLater, uncheckedCreates, bypassingUpdates),
 		},
 	}
 	rules = append(rules, Rule{
@@ -129,6 +118,31 @@ func contentOf(object map[string]any) map[string]any {
 	delete(content, "metadata")
 	delete(content, "status")
 	return content
+}
+
+// bypassingUpdates checks that no update can make an object that a webhook does not allow to create.
+func bypassingUpdates(e *capture.Evidence) Result {
+	r := Result{}
+	for _, c := range e.Bypasses {
+		reason := "no rule matches updates"
+		if c.Variant == capture.MadeInvalid {
+			reason = "the webhook allows this update"
+			r.Change = "Deny an UPDATE to an object that you would not allow to create."
+		}
+		r.addCall(c, "the webhook denies this object, but an update of an allowed object can make the same change "+
+			"later: "+reason)
+	}
+	return r
+}
+
+// uncheckedCreates checks that a webhook gets CREATE requests if it denies some objects in every
+// update. Webhooks that only protect immutable fields need no CREATE requests.
+func uncheckedCreates(e *capture.Evidence) Result {
+	r := admitted(capture.NeverValidated, "no rule matches CREATE, so users can create this invalid object: ")(e)
+	if len(r.Findings) > 0 {
+		r.Change = "Add the operation CREATE to the rules."
+	}
+	return r
 }
 
 // admittedLater checks that a webhook does not allow to change a field to a value that it denies in a new object.

@@ -163,7 +163,7 @@ func requestRules() []Rule {
 				capture.OtherForm, capture.EdgeCase, capture.OtherStatus, capture.OtherMetadata, capture.VariedUpdate,
 				capture.VariedDelete, capture.SameInitImage, capture.OtherQuantities, capture.OtherContainers,
 				capture.OtherImages, capture.InitImages, capture.OtherReplicas, capture.Duplicate, capture.OtherSetup,
-				capture.AfterSetup, capture.Scaled),
+				capture.AfterSetup, capture.Scaled, capture.NeverValidated),
 		},
 		{
 			ID: "contract.null-object-on-delete",

@@ -240,6 +240,7 @@ var ruleOfVariant = map[capture.Variant]string{
 	capture.OtherForm:           "contract.requests.optional-fields",
 	capture.EdgeCase:            "contract.requests.optional-fields",
 	capture.Scaled:              "contract.requests.optional-fields",
+	capture.NeverValidated:      "contract.requests.optional-fields",
 	capture.OtherStatus:         "contract.requests.optional-fields",
 	capture.OtherMetadata:       "contract.requests.optional-fields",
 	capture.VariedUpdate:        "contract.requests.optional-fields",

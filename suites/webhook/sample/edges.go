@@ -23,6 +23,10 @@ func EdgeCases(
 	if schema == nil {
 		return nil
 	}
+	if object.Object["spec"] == nil && schema.Properties["spec"].Type == "object" {
+		object = object.DeepCopy()
+		object.Object["spec"] = map[string]any{}
+	}
 	v := &variator{object: object.DeepCopy()}
 	for _, name := range contentFields(object) {
 		v.addEdgeCases(v.object.Object[name], schema.Properties[name], field.NewPath(name), 1)

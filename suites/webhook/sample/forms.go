@@ -36,7 +36,7 @@ func Forms(object *unstructured.Unstructured) []Variation {
 	if err != nil {
 		return nil // a custom resource
 	}
-	var variations []Variation
+	variations := templateForms(object)
 	for _, form := range formsByKind()[object.GetKind()] {
 		patch := runtime.DeepCopyJSON(form.Patch)
 		if container := firstContainer(patch); container != nil {
@@ -48,6 +48,22 @@ func Forms(object *unstructured.Unstructured) []Variation {
 		}
 		variations = append(variations,
 			Variation{Title: form.Title, Object: &unstructured.Unstructured{Object: changed}})
+	}
+	return variations
+}
+
+// templateForms returns copies of a workload with the forms of a pod in its template.
+func templateForms(workload *unstructured.Unstructured) []Variation {
+	path := []string{"spec", "template", "spec"}
+	spec, found, _ := unstructured.NestedMap(workload.Object, path...)
+	if !found {
+		return nil
+	}
+	pod := map[string]any{"apiVersion": "v1", "kind": "Pod", "spec": spec}
+	variations := Forms(&unstructured.Unstructured{Object: pod})
+	for i, v := range variations {
+		variations[i].Object = workload.DeepCopy()
+		_ = unstructured.SetNestedField(variations[i].Object.Object, v.Object.Object["spec"], path...) // it exists
 	}
 	return variations
 }

@@ -1,5 +1,5 @@
 # Common forms of built-in kinds that webhooks easily forget, as strategic merge patches of the samples.
-# A container without a name stands for the first one.
+# A container without a name stands for the first one. The forms of a pod also apply to the templates of workloads.
 ConfigMap:
 - {title: with binary data only, patch: {data: null, binaryData: {keystore: /u3+7QAAAAI=}}}
 Secret:
@@ -59,6 +59,24 @@ Pod:
         - {name: GATEHOUSE_POD, valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.name}}}
         - {name: GATEHOUSE_CPU, valueFrom: {resourceFieldRef: {resource: limits.cpu, divisor: "0"}}}
         - {name: GATEHOUSE_EMPTY}
+        envFrom:
+        - secretRef: {name: gatehouse-missing, optional: true}
+        - configMapRef: {name: gatehouse-missing, optional: true}
+- {title: with an image without a registry or a tag, patch: {spec: {containers: [{image: busybox}]}}}
+- title: with probes that do not use HTTP
+  patch:
+    spec:
+      containers:
+      - livenessProbe: {httpGet: null, exec: {command: ["true"]}}
+        readinessProbe: {httpGet: null, tcpSocket: {port: 8080}}
+        startupProbe: {httpGet: null, grpc: {port: 8080}}
+- title: with a preferred node affinity
+  patch:
+    spec:
+      affinity:
+        nodeAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - {weight: 1, preference: {matchExpressions: [{key: example.com/fast, operator: Exists}]}}
 - title: with an extended resource
   patch: {spec: {containers: [{resources: {limits: {example.com/gpu: "1"}, requests: {example.com/gpu: "1"}}}]}}
 - title: with a volume of each common type
