@@ -41,7 +41,7 @@ func sendReviews(
 	}
 	env.waitUntilIdle(ctx)
 	s := &sender{env: env, manifests: set, mutations: map[string][]mutation{}, replicaSets: replicaSets,
-		denied: map[string]bool{}}
+		denied: map[string]bool{}, validity: map[string]bool{}}
 	var creates []matchedReview
 	others := map[group][]matchedReview{}
 	for _, r := range requests.reviews {
@@ -193,8 +193,10 @@ type sender struct {
 	// replicaSets has owner references to existing ReplicaSets, by their namespaces.
 	replicaSets map[string]map[string]any
 	// denied has the titles of the requests that a mutating webhook denied.
-	denied  map[string]bool
-	retries int // the number of repeated calls
+	denied map[string]bool
+	// validity has the results of isValid, by the JSON of the object.
+	validity map[string]bool
+	retries  int // the number of repeated calls
 	// edgeCaseTime is how long the webhook took for edge cases. They have their own time limit, so
 	// that a slow webhook still gets the other reviews.
 	edgeCaseTime time.Duration
@@ -364,13 +366,8 @@ func (s *sender) sendOriginal(ctx context.Context, r matchedReview) {
 		})
 	}
 	s.applyMutations(c)
-	if isVaried && !h.Mutating && len(s.mutations[c.Title]) > 0 {
-		// API servers validate the changed object before they call validating webhooks.
-		problem, err := validate(ctx, s.env.api, namespaceOf(c.Review),
-			&unstructured.Unstructured{Object: deepCopy(c.Object())})
-		if err != nil || problem != "" {
-			return
-		}
+	if isVaried && !h.Mutating && len(s.mutations[c.Title]) > 0 && !s.isValid(ctx, c) {
+		return // API servers validate the changed object before they call validating webhooks
 	}
 	s.send(ctx, c)
 	s.recordMutation(c)
@@ -412,6 +409,21 @@ func (s *sender) sendOriginal(ctx context.Context, r matchedReview) {
 			s.updateOlder(ctx, c, r.review)
 		}
 	}
+}
+
+// isValid reports whether the API server accepts the object of a call as a new one. It asks once
+// for each object, because the CREATE and the UPDATE of a variation usually have the same one.
+func (s *sender) isValid(ctx context.Context, c *Call) bool {
+	object := &unstructured.Unstructured{Object: deepCopy(c.Object())}
+	clearServerFields(object)
+	delete(metadataOf(object.Object), "creationTimestamp")
+	delete(metadataOf(object.Object), "generation")
+	key := string(encodeJSON(object.Object))
+	if _, isKnown := s.validity[key]; !isKnown {
+		problem, err := validate(ctx, s.env.api, namespaceOf(c.Review), object)
+		s.validity[key] = err == nil && problem == ""
+	}
+	return s.validity[key]
 }
 
 // sendChanged sends the reviews of the webhook's calls again, with changes.

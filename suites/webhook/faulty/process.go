@@ -265,7 +265,6 @@ func processFaults() []Webhook {
 	}
 }
 
-// newClient returns a client with the configuration that the process gets.
 // configurationAccess lets the webhook change its configurations.
 var configurationAccess = Edit{"- {apiGroups: [apps], resources: [deployments], verbs: [get]}",
 	`- {apiGroups: [apps], resources: [deployments], verbs: [get]}
@@ -314,6 +313,7 @@ func writeCABundle(caBundle []byte, replaces bool) error {
 	return err
 }
 
+// newClient returns a client with the configuration that the process gets.
 func newClient() *kubernetes.Clientset {
 	config, err := clientcmd.BuildConfigFromFlags("", os.Getenv("KUBECONFIG"))
 	if err != nil {
