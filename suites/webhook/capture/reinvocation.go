@@ -74,7 +74,7 @@ func (s *sender) sendOutput(ctx context.Context, base *Call) {
 		})
 	}
 	s.sendZeros(ctx, base, patched)
-	s.sendValid(ctx, base, UserItem, sample.UserItems(deepCopy(base.Object()), patched, maxVariations/2))
+	s.sendValid(ctx, base, UserItem, sample.UserItems(base.Object(), patched, maxVariations/2))
 	s.sendChange(ctx, base, change{
 		variant: AfterPeer, title: "after another webhook changed the object",
 		edit: func(review map[string]any) { addPeerMarks(objectOf(review)) },

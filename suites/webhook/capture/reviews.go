@@ -411,21 +411,6 @@ func (s *sender) sendOriginal(ctx context.Context, r matchedReview) {
 	}
 }
 
-// isValid reports whether the API server accepts the object of a call as a new one. It asks once
-// for each object, because the CREATE and the UPDATE of a variation usually have the same one.
-func (s *sender) isValid(ctx context.Context, c *Call) bool {
-	object := &unstructured.Unstructured{Object: deepCopy(c.Object())}
-	clearServerFields(object)
-	delete(metadataOf(object.Object), "creationTimestamp")
-	delete(metadataOf(object.Object), "generation")
-	key := string(encodeJSON(object.Object))
-	if _, isKnown := s.validity[key]; !isKnown {
-		problem, err := validate(ctx, s.env.api, namespaceOf(c.Review), object)
-		s.validity[key] = err == nil && problem == ""
-	}
-	return s.validity[key]
-}
-
 // sendChanged sends the reviews of the webhook's calls again, with changes.
 func (s *sender) sendChanged(ctx context.Context, h *manifests.Webhook, calls []*Call) {
 	var answered []*Call

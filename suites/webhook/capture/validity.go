@@ -198,6 +198,21 @@ func isValidated(set *manifests.Set, c *Call, operation admissionregistrationv1.
 	})
 }
 
+// isValid reports whether the API server accepts the object of a call as a new one. It asks once
+// for each object, because the CREATE and the UPDATE of a variation usually have the same one.
+func (s *sender) isValid(ctx context.Context, c *Call) bool {
+	object := &unstructured.Unstructured{Object: deepCopy(c.Object())}
+	clearServerFields(object)
+	delete(metadataOf(object.Object), "creationTimestamp")
+	delete(metadataOf(object.Object), "generation")
+	key := string(encodeJSON(object.Object))
+	if _, isKnown := s.validity[key]; !isKnown {
+		problem, err := validate(ctx, s.env.api, namespaceOf(c.Review), object)
+		s.validity[key] = err == nil && problem == ""
+	}
+	return s.validity[key]
+}
+
 // validateCall returns why the API server rejects the request of a call with the given object, or "".
 func validateCall(ctx context.Context, api *apiClient, c *Call, object map[string]any) (string, error) {
 	namespace := namespaceOf(c.Review)

@@ -1,6 +1,7 @@
 package exchange_test
 
 import (
+	"context"
 	"crypto/x509"
 	"io"
 	"net/http"
@@ -62,6 +63,23 @@ func TestPost(t *testing.T) {
 				t.Errorf("answer %+v", x.Answer)
 			}
 		})
+	}
+}
+
+// expiredContext is a context whose deadline has passed, but that has not canceled its request yet.
+type expiredContext struct{ context.Context }
+
+func (expiredContext) Err() error { return context.DeadlineExceeded }
+
+func TestPostWithLateAnswer(t *testing.T) {
+	server := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	t.Cleanup(server.Close)
+	roots := x509.NewCertPool()
+	roots.AddCert(server.Certificate())
+	client := exchange.NewClient(server.Listener.Addr().String(), "example.com", roots)
+	t.Cleanup(client.Close)
+	if x := client.Post(expiredContext{context.Background()}, "/", 0, []byte(`{}`)); x.Fault != exchange.TimedOut {
+		t.Errorf("fault %q (%s), want %q", x.Fault, x.Problem, exchange.TimedOut)
 	}
 }
 

@@ -165,7 +165,7 @@ func limitChecker(isFixed bool) Webhook {
 	return gadgetWebhook("contract.registration.subresources", "validates a value only in a CREATE", nil,
 		func(q *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
 			if q.Operation == admissionv1.Create && bytes.Contains(q.Object.Raw, []byte(`"replicas":0`)) {
-				return deny("a new gadget needs a replica") // this is no fault
+				return deny("a new gadget needs a replica") // correct: users may scale to 0 later
 			}
 			if spec.Limit < 0 && (isFixed || q.Operation == admissionv1.Create) {
 				return deny("the limit is negative")

@@ -133,8 +133,8 @@ func (c *checker) resourceGroups() {
 	}
 }
 
-// misspelledGroup returns the group of a custom resource if the rule appends something to it, as
-// generators do that add the domain twice. Otherwise it returns "".
+// misspelledGroup returns the group of a custom resource if the rule appends something to it.
+// Otherwise it returns "". Generated rules sometimes have the domain twice.
 func (c *checker) misspelledGroup(rule admissionRule, resource string) string {
 	if crds, _ := c.customResources(rule); len(crds) > 0 || len(rule.APIGroups) != 1 {
 		return ""

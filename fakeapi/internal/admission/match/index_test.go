@@ -82,3 +82,23 @@ func TestIndexWhileNamespaceChanges(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestCanFail(t *testing.T) {
+	criteria := selecting("prod", "v1", "deployments")
+	index := NewIndex([]*Criteria{criteria, criteria}, (*Criteria).CanFail)
+	a := testRequest{resource: "apps/v1/deployments", namespace: "a"}.attributes()
+	for _, tt := range []struct {
+		name       string
+		interfaces admission.ObjectInterfaces
+		namespace  *oneNamespace
+		want       bool
+	}{
+		{"one version", &admission.RuntimeObjectInterfaces{}, labeled("prod"), false},
+		{"more versions", served(), labeled("prod"), true},
+		{"missing namespace", &admission.RuntimeObjectInterfaces{}, &oneNamespace{}, true},
+	} {
+		if got := positionsOf(index.Candidates(t.Context(), a, tt.interfaces, tt.namespace)) != nil; got != tt.want {
+			t.Errorf("%s: got %t, want %t", tt.name, got, tt.want)
+		}
+	}
+}
