@@ -51,11 +51,11 @@ func New(definition *apiextensionsv1.CustomResourceDefinition, version string) (
 	}
 	props := versions[i].Schema.OpenAPIV3Schema.DeepCopy()
 	var err error
-	if r.schema, err = structural(props); err != nil {
+	if r.schema, err = Structural(props); err != nil {
 		return nil, err
 	}
 	r.addNegations(props, fmt.Sprintf("spec.versions[%d].schema.openAPIV3Schema", i))
-	doubled, err := structural(props)
+	doubled, err := Structural(props)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +63,8 @@ func New(definition *apiextensionsv1.CustomResourceDefinition, version string) (
 	return r, nil
 }
 
-func structural(props *apiextensionsv1.JSONSchemaProps) (*schema.Structural, error) {
+// Structural returns the form of a schema that validation and defaulting need.
+func Structural(props *apiextensionsv1.JSONSchemaProps) (*schema.Structural, error) {
 	var internal apiextensions.JSONSchemaProps
 	err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(props, &internal, nil)
 	if err != nil {

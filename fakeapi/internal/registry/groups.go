@@ -319,3 +319,6 @@ func serves(enabled *serverstorage.ResourceConfig, gv schema.GroupVersion) bool 
 	}
 	return false
 }
+
+// Scheme returns the scheme of the built-in kinds.
+func Scheme() *runtime.Scheme { return legacyscheme.Scheme }

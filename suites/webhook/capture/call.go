@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/json"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/defaults"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/exchange"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
@@ -52,6 +53,10 @@ type Call struct {
 	// AccessReviews are the SubjectAccessReviews that the webhook's process sent during this call.
 	AccessReviews []*authorizationv1.SubjectAccessReviewSpec
 
+	// Calls with a Sample have these fields. userObject is the object before any patch.
+	defaulter  defaults.Defaulter
+	userObject map[string]any
+
 	patched *patched // nil until applyPatch is called
 }
 
@@ -75,6 +80,7 @@ const (
 	OtherForm           Variant = "CREATE or UPDATE of an object in another common form of its kind"
 	EdgeCase            Variant = "CREATE or UPDATE of a custom resource with an unusual value"
 	Scaled              Variant = "CREATE or UPDATE of a custom resource with another number of replicas"
+	StatusWrite         Variant = "UPDATE that writes another status"
 	OtherStatus         Variant = "UPDATE of an object with another status"
 	OtherMetadata       Variant = "CREATE of an object with another value of an annotation or label"
 	GenerateName        Variant = "CREATE of an object with generateName instead of a name"
@@ -105,6 +111,7 @@ const (
 	BesideInvalid       Variant = "CREATE while an object exists that the webhook must deny"
 	ScaledDown          Variant = "UPDATE that stops the pods of an old ReplicaSet"
 	BothObjects         Variant = "CREATE or DELETE with both object and oldObject, which API servers never send"
+	BeforeValidation    Variant = "CREATE whose patched object a validating webhook gets next"
 	WithoutMutation     Variant = "CREATE of the object as the user sent it, before mutating webhooks changed it"
 	LongNames           Variant = "CREATE with the longest names that are allowed"
 	OwnOutput           Variant = "the object as the webhook patched it"
@@ -224,13 +231,8 @@ func (c *Call) applyPatch() *patched {
 	if c.patched != nil {
 		return c.patched
 	}
-	c.patched = &patched{}
-	object := encodeJSON(c.Object())
-	data, err := exchange.Apply(c.Answer.Response.Patch, object)
-	if err == nil {
-		err = json.Unmarshal(data, &c.patched.object)
-	}
-	c.patched.changed, c.patched.err = err == nil && !exchange.EqualJSON(object, data), err
+	object, err := c.patch(c.Object())
+	c.patched = &patched{object, err == nil && !EqualObjects(c.Object(), object), err}
 	return c.patched
 }
 
@@ -238,8 +240,8 @@ func (c *Call) hasPatch() bool {
 	return c.HasResponse() && c.Object() != nil && len(c.Answer.Response.Patch) > 0
 }
 
-// PatchedObject returns the object of the request after the patch in the answer. It returns nil if
-// there is no object or the patch is invalid. The caller must not change the object.
+// PatchedObject returns the object of the request after the patch in the answer and defaulting. It
+// returns nil if there is no object or the patch is invalid. The caller must not change the object.
 func (c *Call) PatchedObject() map[string]any {
 	if c.hasPatch() {
 		return c.applyPatch().object
@@ -286,7 +288,7 @@ func (c *Call) isRepeatable() bool {
 }
 
 // EqualObjects reports whether two objects are equal in JSON.
-func EqualObjects(a, b map[string]any) bool { return exchange.EqualJSON(encodeJSON(a), encodeJSON(b)) }
+func EqualObjects(a, b map[string]any) bool { return bytes.Equal(encodeJSON(a), encodeJSON(b)) }
 
 // MissingField returns the path of a field that the first object has and the second does not have, or "". It
 // ignores lists, fields without a value, which encoders may omit, and fields whose values are elsewhere now.

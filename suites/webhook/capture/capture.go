@@ -24,7 +24,7 @@ func Collect(ctx context.Context, in Input) (*Evidence, error) {
 		Memory: Memory{NotMeasured: "the check has not reached this measurement"},
 	}
 	e.Lint = lint.Check(e.Manifests, e.StartedAt)
-	env := &testEnv{}
+	env := &testEnv{matcher: matcher{}}
 	err := errors.Join(runStages(ctx, in, env, e), env.close())
 	if err != nil && ctx.Err() == nil && e.Shutdown == (Shutdown{}) {
 		err = env.addServerOutput(err)

@@ -2,6 +2,7 @@ package capture
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,19 @@ type change struct {
 	edit      func(review map[string]any)
 }
 
+// apply returns a call with the changed review of base, which is not sent yet.
+func (c change) apply(base *Call) *Call {
+	review := copyReview(base.Review)
+	c.edit(review)
+	if object := objectOf(review); object != nil && !reflect.DeepEqual(specOf(object), specOf(base.Object())) {
+		requestOf(review)["object"] = deepCopy(object) // edits may use parts of other objects
+		base.origin().defaulter.Default(objectOf(review))
+	}
+	return &Call{
+		Webhook: base.Webhook, Variant: c.variant, Title: base.Title + " (" + c.title + ")", Base: base, Review: review,
+	}
+}
+
 // scope limits how many reviews are changed.
 type scope int
 
@@ -32,7 +46,7 @@ const (
 // changesFor returns the changes to the reviews of a webhook. Some use objects that it allowed to create.
 func (s *sender) changesFor(h *manifests.Webhook) []change {
 	list := []change{
-		{variant: DryRun, title: "dry run", appliesTo: isAdmissible, scope: always, edit: func(review map[string]any) {
+		{variant: DryRun, title: "dry run", appliesTo: canDryRun, scope: always, edit: func(review map[string]any) {
 			request := requestOf(review)
 			request["dryRun"] = true
 			if options, ok := request["options"].(map[string]any); ok {
@@ -78,8 +92,8 @@ func (s *sender) changesFor(h *manifests.Webhook) []change {
 			}),
 		},
 		{
-			variant: OtherUser, title: "from a user without groups", appliesTo: isCreateOrUpdate,
-			edit: setUser(map[string]any{"username": "jane"}),
+			variant: OtherUser, title: "from a user with only one group", appliesTo: isCreateOrUpdate,
+			edit: setUser(map[string]any{"username": "jane", "groups": []any{"system:authenticated"}}),
 		},
 		{
 			variant: OtherUser, title: "from the controller of a custom resource",
@@ -248,6 +262,8 @@ func allowedObject(calls []*Call, c *Call) map[string]any {
 }
 
 func isAdmissible(c *Call) bool { return !c.Sample.MustBeDenied }
+
+func canDryRun(c *Call) bool { return isAdmissible(c) && c.Request()["operation"] != "CONNECT" }
 
 // hasReplicas reports whether a call is for an object with replicas that the webhook must deny.
 func hasReplicas(c *Call) bool {

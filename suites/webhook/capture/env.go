@@ -38,6 +38,7 @@ type testEnv struct {
 	// server is the server of the webhook under test, and clients send reviews to it.
 	server  *process.Server
 	clients map[*manifests.Webhook]*exchange.Client
+	matcher matcher
 	starts  int // see startAgain
 	// answering is how long the webhook took for all reviews except edge cases. omitted counts the
 	// reviews that were not sent because it is slow.

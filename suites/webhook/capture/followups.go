@@ -18,6 +18,48 @@ import (
 
 // This file sends reviews that depend on the webhook's answers to others.
 
+// sendFollowUps sends the reviews that depend on the answer to an original review of the API server.
+func (s *sender) sendFollowUps(ctx context.Context, c *Call, original map[string]any) {
+	switch h := c.Webhook; {
+	case (c.Variant == Varied || c.Variant == Extended) && c.Denied() && !h.Mutating &&
+		c.Request()["operation"] == "CREATE" && s.isMutated(c.requestKey()):
+		s.sendChange(ctx, c, change{
+			variant: WithoutMutation, title: "as the user sent it",
+			edit: func(changed map[string]any) { requestOf(changed)["object"] = objectOf(original) },
+		})
+	case c.Variant == Varied && c.Denied() && c.Request()["operation"] == "UPDATE" && isClusterTemplate(c):
+		s.compareTemplate(ctx, c)
+	case c.deniesValue() && !isValidated(s.manifests, c, admissionregistrationv1.Create):
+		s.sendChange(ctx, c, change{
+			variant: NeverValidated, title: "without a change",
+			edit: func(review map[string]any) { requestOf(review)["oldObject"] = objectOf(review) },
+		})
+	case c.Variant == OtherStatus && c.Fault == exchange.NoFault && !c.Panicked():
+		s.sendChange(ctx, c, change{variant: FinalizerRemoval, title: finalizerRemoval, edit: removeFinalizer})
+	case c.isCreate() && (c.Fault == exchange.ConnectionClosed || c.DeniedByError()):
+		c.WithBoth = s.sendChange(ctx, c, change{
+			variant: BothObjects, title: "with an old object",
+			edit: func(review map[string]any) { requestOf(review)["oldObject"] = objectOf(review) },
+		})
+	case (c.Variant == CreateDenied || c.Variant == OtherMetadata) && c.isDecision() && !h.Mutating:
+		s.makeInvalid(ctx, c)
+	case c.Variant == Delete && c.Fault == exchange.NoFault:
+		if c.Denied() {
+			s.deleteWithObject(ctx, c)
+			s.deleteUnused(ctx, c)
+		}
+		if !h.Mutating {
+			s.deleteVaried(ctx, c)
+		}
+	case c.Variant == Update && c.Fault == exchange.NoFault:
+		s.sendVariedUpdates(ctx, c)
+		s.scaleDown(ctx, c)
+		if s.isMutated(requestKey{sample: c.Sample}) {
+			s.updateOlder(ctx, c, original)
+		}
+	}
+}
+
 // sendAgain sends requests that the webhooks allowed again, one for each resource and operation, while the objects of
 // the reviews exist: the CREATEs of these objects or, if the webhooks must deny these, the requests for other kinds. It
 // omits the CREATEs of custom resources, of which a webhook may allow only one.
@@ -66,7 +108,8 @@ func (s *sender) sendCopies(ctx context.Context) {
 				metadataOf(objectOf(review))["uid"] = exchange.NewUID()
 			},
 		})
-		if duplicate.Sample = c.Sample; duplicate.isDecision() {
+		duplicate.Sample, duplicate.defaulter = c.Sample, c.defaulter
+		if duplicate.isDecision() {
 			s.release(ctx, duplicate)
 			if isIngress(c) && areOfController(s.manifests) {
 				s.sendOfOtherClass(ctx, duplicate)
@@ -98,7 +141,7 @@ func (s *sender) releaseVaried(ctx context.Context) {
 	messages := map[string]bool{}
 	for _, create := range slices.Clone(s.calls) {
 		if create.couldHaveExisted() && (create.isDecision() || create.HasMissingReference()) &&
-			!create.Webhook.Mutating && create.Webhook.MatchesUpdates() && create.Sample.Position != "" &&
+			!create.Webhook.Mutating && create.Sample.Position != "" &&
 			create.ObjectKey() == create.Base.ObjectKey() && !messages[create.Message()] {
 			messages[create.Message()] = true
 			s.release(ctx, create)

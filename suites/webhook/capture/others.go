@@ -75,7 +75,7 @@ func changesToOthers(h *manifests.Webhook, set *manifests.Set) []change {
 			},
 		},
 	}
-	if h.Mutating && !h.RequiresLabels() && matches(h, metav1.NamespaceSystem, nil) {
+	if h.Mutating && selectsNamespace(h, metav1.NamespaceSystem, nil) {
 		list = append(list, change{
 			variant: SystemPod, title: "in kube-system, without annotations", appliesTo: isAllowedPod,
 			edit: func(review map[string]any) {
@@ -86,7 +86,7 @@ func changesToOthers(h *manifests.Webhook, set *manifests.Set) []change {
 		})
 	}
 	for _, w := range set.Workloads {
-		if !matches(h, w.Namespace, w.Template.Labels) {
+		if !selectsNamespace(h, w.Namespace, nil) {
 			continue
 		}
 		list = append(list, change{
@@ -113,22 +113,21 @@ func setPod(review map[string]any, namespace string, metadata, spec map[string]a
 			metadataOf(pod)[field] = metadata[field]
 		}
 	}
+	for _, field := range []string{"priority", "priorityClassName", "preemptionPolicy"} { // of the plugin Priority
+		if value := specOf(pod)[field]; value != nil && spec[field] == nil {
+			spec[field] = value
+		}
+	}
 	pod["spec"] = spec
 	delete(spec, "serviceAccount")
 	spec["serviceAccountName"] = "default" // others may not exist in the namespace
 	sample.AddServiceAccount(&unstructured.Unstructured{Object: pod})
 }
 
-// matches reports whether the selectors of a webhook match an object with some labels in a namespace that has no other
-// label than its name. It returns false if a match condition reads the metadata or the namespace.
-func matches(h *manifests.Webhook, namespace string, object map[string]string) bool {
-	for _, condition := range h.MatchConditions {
-		if strings.Contains(condition.Expression, "metadata") || strings.Contains(condition.Expression, "namespace") {
-			return false
-		}
-	}
-	return manifests.Selects(h.NamespaceSelector, labels.Set{corev1.LabelMetadataName: namespace}) &&
-		manifests.Selects(h.ObjectSelector, object)
+// selectsNamespace reports whether the namespaceSelector of a webhook matches a namespace that has
+// some labels in addition to its name.
+func selectsNamespace(h *manifests.Webhook, name string, others labels.Set) bool {
+	return manifests.Selects(h.NamespaceSelector, labels.Merge(others, labels.Set{corev1.LabelMetadataName: name}))
 }
 
 func isIngress(c *Call) bool { return c.Resource() == networkingv1.Resource("ingresses") }

@@ -383,7 +383,7 @@ func (r *requester) collectVaried(ctx context.Context, s *Sample, v Variant, dif
 		}
 		m.title = title + " (" + difference + ")"
 		r.result.reviews = append(r.result.reviews, m)
-		if request["operation"] == "UPDATE" { // users can make the opposite change too
+		if request["operation"] == "UPDATE" && v != StatusWrite && v != OtherStatus { // the opposite change
 			m.title = title + " (old object " + difference + ")"
 			m.review = copyReview(m.review)
 			request = requestOf(m.review)

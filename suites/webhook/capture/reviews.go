@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	admissionv1 "k8s.io/api/admission/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/util/json"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/defaults"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/exchange"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
@@ -40,8 +40,8 @@ func sendReviews(
 		return reviewsResult{}, err
 	}
 	env.waitUntilIdle(ctx)
-	s := &sender{env: env, manifests: set, mutations: map[string][]mutation{}, replicaSets: replicaSets,
-		denied: map[string]bool{}, validity: map[string]bool{}}
+	s := &sender{env: env, manifests: set, mutations: map[requestKey][]*Call{}, replicaSets: replicaSets,
+		defaulter: defaults.New(set.CRDs), validity: map[string]bool{}}
 	var creates []matchedReview
 	others := map[group][]matchedReview{}
 	for _, r := range requests.reviews {
@@ -67,7 +67,7 @@ func sendReviews(
 	}
 	assignRequests(s.calls, env.proxy.Requests())
 	filesAfter, err := process.Snapshot(env.server.Dir)
-	return reviewsResult{s.calls, invalidPatches, bypasses, filesAfter.ChangedSince(filesBefore)}, err
+	return reviewsResult{withoutUnstoredStatus(s.calls), invalidPatches, bypasses, filesAfter.ChangedSince(filesBefore)}, err
 }
 
 // sendStored sends reviews while their objects exist.
@@ -187,13 +187,11 @@ type sender struct {
 	env       *testEnv
 	manifests *manifests.Set
 	calls     []*Call
-	// mutations are the patches of the mutating webhooks that were already called, by the title of the
-	// request. Those of CREATE requests are also there by ObjectKey.
-	mutations map[string][]mutation
+	defaulter defaults.Defaulter
+	// mutations are the calls of the mutating webhooks so far.
+	mutations map[requestKey][]*Call
 	// replicaSets has owner references to existing ReplicaSets, by their namespaces.
 	replicaSets map[string]map[string]any
-	// denied has the titles of the requests that a mutating webhook denied.
-	denied map[string]bool
 	// validity has the results of isValid, by the JSON of the object.
 	validity map[string]bool
 	retries  int // the number of repeated calls
@@ -202,76 +200,25 @@ type sender struct {
 	edgeCaseTime time.Duration
 }
 
-// mutation is a patch for objects of a kind.
-type mutation struct {
-	kind  schema.GroupVersionKind
-	patch []byte
-}
-
-// applyMutations changes the objects in a review as the mutating webhooks did, because API servers send
-// the changed objects to the webhooks that follow. It ignores patches that cannot be applied.
-func (s *sender) applyMutations(c *Call) {
-	request, key := c.Request(), c.ObjectKey()
-	isPatched := c.Sample != nil && c.Sample.IsPatched
-	if c.Variant == DeleteCollection && c.Base != nil {
-		key = c.Base.ObjectKey() // the request has no name
-	}
-	if c.Variant != OlderObject && request["operation"] != "CREATE" && !isPatched {
-		for _, field := range []string{"object", "oldObject"} {
-			applyPatches(request, field, s.mutations[key])
-		}
-	}
-	if c.Variant != Create || !isPatched {
-		applyPatches(request, "object", s.mutations[c.Title])
-	}
-}
-
-func applyPatches(request map[string]any, field string, mutations []mutation) {
-	for _, m := range mutations {
-		object, _ := request[field].(map[string]any)
-		if (&unstructured.Unstructured{Object: object}).GroupVersionKind() != m.kind {
-			continue
-		}
-		data, err := exchange.Apply(m.patch, encodeJSON(object))
-		var patched map[string]any
-		if err == nil && json.Unmarshal(data, &patched) == nil {
-			request[field] = patched
-		}
-	}
-}
-
-// recordMutation records the decision and the patch in the answer of a mutating webhook.
-func (s *sender) recordMutation(c *Call) {
-	if !c.Webhook.Mutating {
-		return
-	}
-	if !c.Allowed() {
-		s.denied[c.Title] = true
-		return
-	}
-	if len(c.Answer.Response.Patch) == 0 {
-		return
-	}
-	m := mutation{kindOf(c.Request(), "kind"), c.Answer.Response.Patch}
-	s.mutations[c.Title] = append(s.mutations[c.Title], m)
-	if c.Request()["operation"] == "CREATE" && !slices.Contains(variedVariants, c.Variant) {
-		s.mutations[c.ObjectKey()] = append(s.mutations[c.ObjectKey()], m)
-	}
-}
-
 // variedVariants are the variants of the reviews that collectVaried adds.
 var variedVariants = []Variant{
 	Varied, Extended, OtherForm, EdgeCase, Scaled, OtherStatus, OtherMetadata, OtherQuantities, OtherNamespace,
-	GenerateName,
+	GenerateName, StatusWrite,
 }
 
 // maxRetries is the number of slow calls that are repeated.
 const maxRetries = 3
 
 // send sends the review of a call and records the call. It repeats slow calls and records the faster
-// one, because this machine may have been busy.
+// one, because this machine may have been busy. If the webhook does not match the review, the
+// request is allowed, and nothing is sent or recorded.
 func (s *sender) send(ctx context.Context, c *Call) *Call {
 	h := c.Webhook
+	if c.Variant != BothObjects && !s.env.matcher.matches(h, c.Review) {
+		allowed := &admissionv1.AdmissionResponse{Allowed: true}
+		c.Exchange = &exchange.Exchange{Answer: &exchange.Answer{Response: allowed}}
+		return c
+	}
 	post := func() *exchange.Exchange {
 		return s.env.clients[h].Post(ctx, h.Path(), h.Timeout(), encodeJSON(c.Review))
 	}
@@ -336,7 +283,7 @@ func (s *sender) sendOriginal(ctx context.Context, r matchedReview) {
 	h, isVaried := r.webhook, slices.Contains(variedVariants, r.variant)
 	review := copyReview(r.review)
 	review["apiVersion"] = "admission.k8s.io/" + h.ReviewVersions()[0]
-	c := &Call{Webhook: h, Variant: r.variant, Title: r.title, Review: review, Sample: r.sample}
+	c := &Call{Webhook: h, Variant: r.variant, Title: r.title, Review: review, Sample: r.sample, defaulter: s.defaulter}
 	switch {
 	case c.isCreate():
 		if slices.ContainsFunc(s.calls, func(other *Call) bool {
@@ -354,8 +301,8 @@ func (s *sender) sendOriginal(ctx context.Context, r matchedReview) {
 				!slices.Contains(variedVariants, other.Variant)
 		})
 		// Do not report again what is wrong with the original request.
-		if s.denied[c.Title] || c.Base == nil || c.Base.Fault != exchange.NoFault || c.Base.DeniedByError() ||
-			s.env.omits() {
+		if c.Base == nil || c.Base.Fault != exchange.NoFault || c.Base.DeniedByError() ||
+			s.isStopped(c.requestKey()) || s.env.omits() {
 			return
 		}
 	case c.Variant == DeleteCollection:
@@ -366,49 +313,17 @@ func (s *sender) sendOriginal(ctx context.Context, r matchedReview) {
 		})
 	}
 	s.applyMutations(c)
-	if isVaried && !h.Mutating && len(s.mutations[c.Title]) > 0 && !s.isValid(ctx, c) {
+	if isVaried && !h.Mutating && s.isMutated(c.requestKey()) && !s.isValid(ctx, c) {
 		return // API servers validate the changed object before they call validating webhooks
 	}
 	s.send(ctx, c)
-	s.recordMutation(c)
-	switch {
-	case (c.Variant == Varied || c.Variant == Extended) && c.Denied() && !h.Mutating &&
-		c.Request()["operation"] == "CREATE" && len(s.mutations[c.Title]) > 0:
-		s.sendChange(ctx, c, change{
-			variant: WithoutMutation, title: "as the user sent it",
-			edit: func(changed map[string]any) { requestOf(changed)["object"] = objectOf(r.review) },
-		})
-	case c.Variant == Varied && c.Denied() && c.Request()["operation"] == "UPDATE" && isClusterTemplate(c):
-		s.compareTemplate(ctx, c)
-	case c.deniesValue() && !isValidated(s.manifests, c, admissionregistrationv1.Create):
-		s.sendChange(ctx, c, change{
-			variant: NeverValidated, title: "without a change",
-			edit: func(review map[string]any) { requestOf(review)["oldObject"] = objectOf(review) },
-		})
-	case c.Variant == OtherStatus && c.Fault == exchange.NoFault && !c.Panicked():
-		s.sendChange(ctx, c, change{variant: FinalizerRemoval, title: finalizerRemoval, edit: removeFinalizer})
-	case c.isCreate() && (c.Fault == exchange.ConnectionClosed || c.DeniedByError()):
-		c.WithBoth = s.sendChange(ctx, c, change{
-			variant: BothObjects, title: "with an old object",
-			edit: func(review map[string]any) { requestOf(review)["oldObject"] = objectOf(review) },
-		})
-	case (c.Variant == CreateDenied || c.Variant == OtherMetadata) && c.isDecision() && !h.Mutating:
-		s.makeInvalid(ctx, c)
-	case c.Variant == Delete && c.Fault == exchange.NoFault:
-		if c.Denied() {
-			s.deleteWithObject(ctx, c)
-			s.deleteUnused(ctx, c)
-		}
-		if !h.Mutating {
-			s.deleteVaried(ctx, c)
-		}
-	case c.Variant == Update && c.Fault == exchange.NoFault:
-		s.sendVariedUpdates(ctx, c)
-		s.scaleDown(ctx, c)
-		if len(s.mutations[c.ObjectKey()]) > 0 {
-			s.updateOlder(ctx, c, r.review)
-		}
+	hasFailed := c.Fault != exchange.NoFault || c.Panicked()
+	if hasFailed && slices.ContainsFunc(s.mutations[c.requestKey()], (*Call).Denied) {
+		s.calls = s.calls[:len(s.calls)-1] // API servers call no further webhook after a denial
+		return
 	}
+	s.recordMutation(c)
+	s.sendFollowUps(ctx, c, r.review)
 }
 
 // sendChanged sends the reviews of the webhook's calls again, with changes.
@@ -428,7 +343,11 @@ func (s *sender) sendChanged(ctx context.Context, h *manifests.Webhook, calls []
 				continue
 			}
 			done[c.Resource()] = true
-			s.sendChange(ctx, c, change)
+			if !h.Mutating && c.isCreate() && slices.Contains(chainedVariants, change.variant) {
+				s.sendThroughChain(ctx, c, change)
+			} else {
+				s.sendChange(ctx, c, change)
+			}
 		}
 	}
 	for _, c := range answered {
@@ -459,12 +378,7 @@ func (s *sender) allowedCreates(h *manifests.Webhook) []*Call {
 
 // sendChange sends the review of base with a change.
 func (s *sender) sendChange(ctx context.Context, base *Call, change change) *Call {
-	review := copyReview(base.Review)
-	change.edit(review)
-	return s.send(ctx, &Call{
-		Webhook: base.Webhook, Variant: change.variant, Title: base.Title + " (" + change.title + ")",
-		Base: base, Review: review,
-	})
+	return s.send(ctx, change.apply(base))
 }
 
 // repeat sends the same reviews again: the first CREATE several times, and the others once.

@@ -193,14 +193,8 @@ func (s *sampleRequests) createElsewhere(ctx context.Context, object *unstructur
 	}
 	object = object.DeepCopy()
 	object.SetNamespace(plainNamespace)
-	answer, err := s.requester.api.dryRunCreate(ctx, s.resource, plainNamespace, object)
-	if err != nil {
-		return err
-	}
-	if answer.err() != nil {
-		return s.discardReviews(ctx)
-	}
-	return s.requester.collectVaried(ctx, s.sample, OtherNamespace, "in a namespace without labels")
+	path := s.resource.path(plainNamespace, "")
+	return s.dryRun(ctx, http.MethodPost, path, object, OtherNamespace, "in a namespace without labels")
 }
 
 // send sends a request and collects the reviews.

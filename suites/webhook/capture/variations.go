@@ -110,33 +110,32 @@ func (s *sampleRequests) sendVariation(ctx context.Context, path string, variant
 	created := v.Object.DeepCopy()
 	created.SetResourceVersion("")
 	created.SetUID("")
-	for _, request := range []struct {
-		method, path string
-		object       *unstructured.Unstructured
-	}{
-		{http.MethodPost, s.resource.path(s.namespace, ""), created},
-		{http.MethodPut, path, v.Object},
-	} {
-		answer, err := s.requester.api.do(ctx, request.method, request.path+"?dryRun=All", request.object)
-		if err != nil {
-			return err
-		}
-		// The name is checked last, so an object whose name exists is valid.
-		if err := answer.err(); err != nil && !apierrors.IsAlreadyExists(err) {
-			if err := s.discardReviews(ctx); err != nil {
-				return err
-			}
-			continue
-		}
-		if err := s.requester.collectVaried(ctx, s.sample, variant, v.Title); err != nil {
-			return err
-		}
+	if err := s.dryRun(ctx, http.MethodPost, s.resource.path(s.namespace, ""), created, variant, v.Title); err != nil {
+		return err
 	}
-	return nil
+	return s.dryRun(ctx, http.MethodPut, path, v.Object, variant, v.Title)
 }
 
-// varyStatus makes UPDATE requests, as dry runs, that only add an annotation to the object with variations of the
-// sample's status, or of one that fits the schema.
+// dryRun makes a request that stores nothing, and collects its reviews if the object is valid.
+func (s *sampleRequests) dryRun(
+	ctx context.Context, method, path string, object *unstructured.Unstructured, variant Variant, title string,
+) error {
+	answer, err := s.requester.api.do(ctx, method, path+"?dryRun=All", object)
+	if err != nil {
+		return err
+	}
+	// The name is checked last, so an object whose name exists is valid.
+	if err := answer.err(); err != nil && !apierrors.IsAlreadyExists(err) {
+		return s.discardReviews(ctx)
+	}
+	return s.requester.collectVaried(ctx, s.sample, variant, title)
+}
+
+// writing precedes the title of a status variation in the title of the request that writes it.
+const writing = "writing the status: "
+
+// varyStatus writes variations of the sample's status, or of one that fits the schema. After each,
+// it makes an UPDATE request that only adds an annotation.
 func (s *sampleRequests) varyStatus(ctx context.Context, path string, object *unstructured.Unstructured) error {
 	var variations []sample.Variation
 	withStatus := object.DeepCopy()
@@ -155,6 +154,11 @@ func (s *sampleRequests) varyStatus(ctx context.Context, path string, object *un
 		return r.GroupVersionResource == subresource
 	}) {
 		statusPath += "/status"
+	}
+	for _, v := range variations { // first, while the object has its original status
+		if err := s.dryRun(ctx, http.MethodPut, statusPath, v.Object, StatusWrite, writing+v.Title); err != nil {
+			return err
+		}
 	}
 	store := func(object *unstructured.Unstructured, version string) (apiResponse, error) {
 		object.SetResourceVersion(version)
@@ -175,15 +179,7 @@ func (s *sampleRequests) varyStatus(ctx context.Context, path string, object *un
 		}
 		version = answer.object.GetResourceVersion()
 		setAnnotation(answer.object)
-		if answer, err = s.requester.api.do(ctx, http.MethodPut, path+"?dryRun=All", answer.object); err != nil {
-			return err
-		}
-		if answer.err() != nil {
-			err = s.discardReviews(ctx)
-		} else {
-			err = s.requester.collectVaried(ctx, s.sample, OtherStatus, v.Title)
-		}
-		if err != nil {
+		if err := s.dryRun(ctx, http.MethodPut, path, answer.object, OtherStatus, v.Title); err != nil {
 			return err
 		}
 	}
@@ -196,15 +192,7 @@ func (s *sampleRequests) createVaried(ctx context.Context, variant Variant, vari
 	for _, v := range variations {
 		v.Object.SetResourceVersion("")
 		v.Object.SetUID("")
-		answer, err := s.requester.api.dryRunCreate(ctx, s.resource, s.namespace, v.Object)
-		if err != nil {
-			return err
-		}
-		if answer.err() != nil && !apierrors.IsAlreadyExists(answer.err()) {
-			err = s.discardReviews(ctx)
-		} else {
-			err = s.requester.collectVaried(ctx, s.sample, variant, v.Title)
-		}
+		err := s.dryRun(ctx, http.MethodPost, s.resource.path(s.namespace, ""), v.Object, variant, v.Title)
 		if err != nil {
 			return err
 		}
@@ -219,12 +207,5 @@ func (s *sampleRequests) rewriteQuantities(ctx context.Context, path string, obj
 	if rewritten == nil || isBuiltin(object.Object) {
 		return nil
 	}
-	answer, err := s.requester.api.do(ctx, http.MethodPut, path+"?dryRun=All", rewritten)
-	if err != nil {
-		return err
-	}
-	if answer.err() != nil {
-		return s.discardReviews(ctx)
-	}
-	return s.requester.collectVaried(ctx, s.sample, OtherQuantities, "with quantities such as 64.0Mi for 64Mi")
+	return s.dryRun(ctx, http.MethodPut, path, rewritten, OtherQuantities, "with quantities such as 64.0Mi for 64Mi")
 }

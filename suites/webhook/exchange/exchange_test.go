@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/exchange"
 )
 
@@ -115,7 +117,7 @@ func TestApply(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			got, err := exchange.Apply([]byte(test.patch), []byte(object))
-			if (err == nil) != (test.want != "") || err == nil && !exchange.EqualJSON(got, []byte(test.want)) {
+			if (err == nil) != (test.want != "") || err == nil && !jsonpatch.Equal(got, []byte(test.want)) {
 				t.Errorf("got %s, %v, want %s", got, err, test.want)
 			}
 		})

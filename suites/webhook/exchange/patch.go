@@ -1,13 +1,10 @@
 package exchange
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
-	"reflect"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
-	utiljson "k8s.io/apimachinery/pkg/util/json"
 )
 
 // Operation is one operation of a JSON patch.
@@ -44,13 +41,4 @@ func Apply(patch, object []byte) (patched []byte, err error) {
 		return nil, fmt.Errorf("the patch does not apply to the object: %w", err)
 	}
 	return patched, nil
-}
-
-// EqualJSON reports whether two valid JSON texts have the same value.
-func EqualJSON(a, b []byte) bool {
-	if bytes.Equal(a, b) {
-		return true
-	}
-	var x, y any
-	return utiljson.Unmarshal(a, &x) == nil && utiljson.Unmarshal(b, &y) == nil && reflect.DeepEqual(x, y)
 }

@@ -22,12 +22,12 @@ func Fixed() []Webhook { return fixableFaults(true) }
 
 // fixableFaults returns webhooks with or without their fault.
 func fixableFaults(isFixed bool) []Webhook {
-	return []Webhook{
+	return append(chainFaults(isFixed),
 		portReplacer(isFixed), sourceReplacer(isFixed), imageDefaulter(isFixed), secretChecker(isFixed),
 		quorumChecker(isFixed), limitChecker(isFixed), classReader(isFixed), samplePanicker(isFixed),
 		imageOverrider(isFixed), upgradeChecker(isFixed), systemPodDenier(isFixed), sourceReader(isFixed),
 		oneOperation("CREATE", isFixed), oneOperation("UPDATE", isFixed),
-	}
+	)
 }
 
 // gadgetSpec is the spec of a gadget with the schema in gadgetWebhook.

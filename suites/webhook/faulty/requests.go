@@ -240,8 +240,8 @@ spec: {color: green}`}},
 				}
 				return correctResponse(q)
 			})},
-		{Rule: "contract.requests.other-users", Name: "panics if the user has no groups",
-			Handler: handlerThatPanics(func(q *request) bool { return len(q.UserInfo.Groups) == 0 })},
+		{Rule: "contract.requests.other-users", Name: "panics if the user has only one group",
+			Handler: handlerThatPanics(func(q *request) bool { return len(q.UserInfo.Groups) == 1 })},
 		{Rule: "contract.requests.other-users", Name: "knows only the owners of Kubernetes",
 			Handler: handlerWith(func(q *request) *admissionv1.AdmissionResponse {
 				if q.Operation == admissionv1.Create && bytes.Contains(q.Object.Raw, []byte(`"kind":"TrainingJob"`)) {

@@ -163,7 +163,7 @@ func requestRules() []Rule {
 				capture.OtherForm, capture.EdgeCase, capture.OtherStatus, capture.OtherMetadata, capture.VariedUpdate,
 				capture.VariedDelete, capture.SameInitImage, capture.OtherQuantities, capture.OtherContainers,
 				capture.OtherImages, capture.InitImages, capture.OtherReplicas, capture.Duplicate, capture.OtherSetup,
-				capture.AfterSetup, capture.Scaled, capture.NeverValidated),
+				capture.AfterSetup, capture.Scaled, capture.NeverValidated, capture.StatusWrite),
 		},
 		{
 			ID: "contract.null-object-on-delete",
@@ -218,8 +218,8 @@ func requestRules() []Rule {
 		},
 		{
 			ID: "contract.requests.other-users",
-			Change: "Accept every userInfo: groups, uid and extra may be absent, and extra may contain any keys " +
-				"and values. Copy all of it to the SubjectAccessReviews that you send.",
+			Change: "Accept every userInfo: uid and extra may be absent, and groups and extra may contain any " +
+				"values. Copy all of it to the SubjectAccessReviews that you send.",
 			check: all(
 				answered(noCreate, capture.OtherUser),
 				eachCall("", callsWith(capture.OtherUser), incompleteUser),

@@ -169,10 +169,10 @@ func eachCall(
 
 // isEvaluated reports whether rules about responses apply to a call. A separate rule checks the
 // answers to other versions of AdmissionReview, and API servers send no reviews with both objects, nor with
-// objects that a mutating webhook did not change yet.
+// objects that a mutating webhook did not change yet. The calls before a validation repeat others.
 func isEvaluated(c *capture.Call) bool {
 	return c.HasResponse() && c.Variant != capture.OtherReviewVersion && c.Variant != capture.BothObjects &&
-		c.Variant != capture.WithoutMutation
+		c.Variant != capture.WithoutMutation && c.Variant != capture.BeforeValidation
 }
 
 func allCalls(*capture.Call) bool { return true }
@@ -241,6 +241,7 @@ var ruleOfVariant = map[capture.Variant]string{
 	capture.EdgeCase:            "contract.requests.optional-fields",
 	capture.Scaled:              "contract.requests.optional-fields",
 	capture.NeverValidated:      "contract.requests.optional-fields",
+	capture.StatusWrite:         "contract.requests.optional-fields",
 	capture.OtherStatus:         "contract.requests.optional-fields",
 	capture.OtherMetadata:       "contract.requests.optional-fields",
 	capture.VariedUpdate:        "contract.requests.optional-fields",
@@ -322,7 +323,8 @@ func ruleForFailure(c *capture.Call) string {
 	case c.Fault == exchange.BadCertificate:
 		return "contract.endpoint.tls-name-matches"
 	case c.Fault == exchange.BadStatus && slices.Contains(
-		[]capture.Variant{capture.OtherSetup, capture.EdgeCase, capture.Scaled, capture.UserItem}, c.Variant):
+		[]capture.Variant{capture.OtherSetup, capture.EdgeCase, capture.Scaled, capture.UserItem, capture.StatusWrite},
+		c.Variant):
 		return "" // the field or the object may be required, or the value may be invalid
 	case c.Fault != exchange.NoFault && c.Variant == capture.InNewNamespace &&
 		(len(c.Repeats) == 0 || c.Repeats[0].Fault != exchange.NoFault):
@@ -340,7 +342,7 @@ func ruleForFailure(c *capture.Call) string {
 		return ruleOfVariant[c.Variant]
 	case slices.Contains([]capture.Variant{capture.OtherMetadata, capture.OtherSetup, capture.AfterSetup,
 		capture.InNewNamespace, capture.OptionalReferences, capture.Duplicate, capture.EdgeCase, capture.Scaled,
-		capture.UserItem}, c.Variant):
+		capture.UserItem, capture.StatusWrite}, c.Variant):
 		return "" // the value may be invalid or taken, the field may be required, or the object may not exist yet
 	case c.Variant == capture.Extended && c.Denied():
 		return "" // the value of the field may be invalid, or the webhook denies all fields that it does not know
