@@ -149,7 +149,7 @@ func TestWebhookInterrupted(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	o := correctOptions(t)
 	o.Progress = func(stage string) {
-		if stage == "sending the reviews to the webhook" {
+		if stage == "sending the reviews for new objects to the webhook" {
 			interrupt()
 		}
 	}
@@ -157,7 +157,7 @@ func TestWebhookInterrupted(t *testing.T) {
 	if !errors.Is(err, context.Canceled) {
 		t.Fatalf("got error %v, want context.Canceled", err)
 	}
-	want := "sending the reviews to the webhook: context canceled"
+	want := "sending the reviews for new objects to the webhook: context canceled"
 	if report.Interrupted != want || report.ExitStatus != 3 {
 		t.Errorf("interrupted %q, exit status %d; want %q and 3", report.Interrupted, report.ExitStatus, want)
 	}

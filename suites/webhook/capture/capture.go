@@ -55,8 +55,11 @@ func runStages(ctx context.Context, in Input, env *testEnv, e *Evidence) error {
 			e.addRejections(requests.rejections...)
 			return err
 		}},
-		{"sending the reviews to the webhook", func() error {
-			result, err := sendReviews(ctx, env, in.Manifests, requests)
+		{"sending the reviews for new objects to the webhook", func() error {
+			result, err := sendReviews(ctx, env, in.Manifests, requests, func(calls []*Call) {
+				e.Calls = calls
+				in.Progress("sending the reviews for existing objects", e)
+			})
 			e.Calls, e.InvalidPatches, e.Bypasses = result.calls, result.invalidPatches, result.bypasses
 			e.ChangedFiles, e.ChangedFilesKnown = result.changedFiles, env.server.Dir != ""
 			return err

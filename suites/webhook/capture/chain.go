@@ -134,11 +134,11 @@ func withoutUnstoredStatus(calls []*Call) []*Call {
 	isRejected := map[requestKey]bool{}
 	for _, c := range calls {
 		if c.Variant == StatusWrite && !c.Allowed() {
-			isRejected[requestKey{c.Sample, c.Variation()}] = true
+			isRejected[requestKey{c.Sample, ofObject + c.Variation()}] = true
 		}
 	}
 	return slices.DeleteFunc(calls, func(c *Call) bool {
 		c = c.origin()
-		return c.Variant == OtherStatus && isRejected[requestKey{c.Sample, writing + c.Variation()}]
+		return c.Variant == OtherStatus && isRejected[requestKey{c.Sample, c.Variation()}]
 	})
 }

@@ -218,7 +218,7 @@ func (s *sender) sendVariedUpdates(ctx context.Context, update *Call) {
 			continue
 		}
 		s.sendChange(ctx, update, change{
-			variant: VariedUpdate, title: "of an object " + create.Variation(),
+			variant: VariedUpdate, title: ofObject + create.Variation(),
 			edit: func(review map[string]any) {
 				for _, field := range []string{"oldObject", "object"} {
 					object := deepCopy(create.Object())

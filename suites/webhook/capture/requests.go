@@ -323,13 +323,16 @@ func matchingLabels(selector *metav1.LabelSelector) map[string]string {
 	return labels
 }
 
-// collectReviews adds the reviews that the API server sent for a sample since the last call. The suffix is added to the
-// titles of requests that API servers reject.
-func (r *requester) collectReviews(ctx context.Context, s *Sample, v Variant, suffix string) error {
+// collectReviews adds the reviews that the API server sent for a sample since the last call.
+func (r *requester) collectReviews(ctx context.Context, s *Sample, v Variant) error {
 	calls, err := r.servers.Drain(ctx)
-	if err != nil {
-		return err
-	}
+	r.addReviews(calls, s, v, "")
+	return err
+}
+
+// addReviews adds the reviews in calls of the observers. The suffix is added to the titles of
+// requests that API servers reject.
+func (r *requester) addReviews(calls []webhookserver.Call, s *Sample, v Variant, suffix string) {
 	selected, decided := map[*manifests.Webhook][]string{}, map[*manifests.Webhook][]string{}
 	for _, call := range calls {
 		o := r.observers[call.Webhook]
@@ -363,16 +366,13 @@ func (r *requester) collectReviews(ctx context.Context, s *Sample, v Variant, su
 		}
 		r.result.matches[h] = count
 	}
-	return nil
 }
 
-// collectVaried is like collectReviews, for a dry run whose object differs from the sample. It turns
-// the reviews into those of a real request.
-func (r *requester) collectVaried(ctx context.Context, s *Sample, v Variant, difference string) error {
+// addVaried is like addReviews, for a dry run whose object differs from the sample. It turns the
+// reviews into those of a real request.
+func (r *requester) addVaried(calls []webhookserver.Call, s *Sample, v Variant, difference string) {
 	first := len(r.result.reviews)
-	if err := r.collectReviews(ctx, s, v, " ("+difference+")"); err != nil {
-		return err
-	}
+	r.addReviews(calls, s, v, " ("+difference+")")
 	varied := slices.Clone(r.result.reviews[first:])
 	r.result.reviews = r.result.reviews[:first]
 	for _, m := range varied {
@@ -383,7 +383,7 @@ func (r *requester) collectVaried(ctx context.Context, s *Sample, v Variant, dif
 		}
 		m.title = title + " (" + difference + ")"
 		r.result.reviews = append(r.result.reviews, m)
-		if request["operation"] == "UPDATE" && v != StatusWrite && v != OtherStatus { // the opposite change
+		if request["operation"] == "UPDATE" && v != StatusWrite { // users can make the opposite change too
 			m.title = title + " (old object " + difference + ")"
 			m.review = copyReview(m.review)
 			request = requestOf(m.review)
@@ -391,7 +391,6 @@ func (r *requester) collectVaried(ctx context.Context, s *Sample, v Variant, dif
 			r.result.reviews = append(r.result.reviews, m)
 		}
 	}
-	return nil
 }
 
 // refineVariant returns the variant of a review that the API server sent for a request of variant

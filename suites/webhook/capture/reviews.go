@@ -29,7 +29,7 @@ type reviewsResult struct {
 // changes that a webhook must support. Like in real requests, the objects exist on the API server, except
 // for CREATE requests. Those of different groups do not exist at the same time.
 func sendReviews(
-	ctx context.Context, env *testEnv, set *manifests.Set, requests requestsResult,
+	ctx context.Context, env *testEnv, set *manifests.Set, requests requestsResult, afterCreates func([]*Call),
 ) (reviewsResult, error) {
 	filesBefore, err := process.Snapshot(env.server.Dir)
 	if err != nil {
@@ -52,6 +52,7 @@ func sendReviews(
 		}
 	}
 	s.sendAll(ctx, set.Webhooks, creates)
+	afterCreates(s.calls)
 	for _, g := range []group{usual, refused, fromSchema} {
 		if err := s.sendStored(ctx, set.Webhooks, others[g], requests.objects[g]); err != nil {
 			return reviewsResult{}, err
@@ -200,7 +201,7 @@ type sender struct {
 	edgeCaseTime time.Duration
 }
 
-// variedVariants are the variants of the reviews that collectVaried adds.
+// variedVariants are the variants of the reviews that addVaried adds.
 var variedVariants = []Variant{
 	Varied, Extended, OtherForm, EdgeCase, Scaled, OtherStatus, OtherMetadata, OtherQuantities, OtherNamespace,
 	GenerateName, StatusWrite,

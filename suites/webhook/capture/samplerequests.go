@@ -193,8 +193,8 @@ func (s *sampleRequests) createElsewhere(ctx context.Context, object *unstructur
 	}
 	object = object.DeepCopy()
 	object.SetNamespace(plainNamespace)
-	path := s.resource.path(plainNamespace, "")
-	return s.dryRun(ctx, http.MethodPost, path, object, OtherNamespace, "in a namespace without labels")
+	return s.sendDryRuns(ctx, newCreate(s.resource.path(plainNamespace, ""), OtherNamespace,
+		sample.Variation{Title: "in a namespace without labels", Object: object}))
 }
 
 // send sends a request and collects the reviews.
@@ -203,7 +203,7 @@ func (s *sampleRequests) send(ctx context.Context, v Variant, method, path strin
 	if err != nil {
 		return answer, err
 	}
-	return answer, s.requester.collectReviews(ctx, s.sample, v, "")
+	return answer, s.requester.collectReviews(ctx, s.sample, v)
 }
 
 // setAnnotation makes a change that does not concern webhooks.
@@ -216,10 +216,12 @@ func setAnnotation(object *unstructured.Unstructured) {
 	object.SetAnnotations(annotations)
 }
 
+// maxAttempts limits how often an update is sent if it conflicts with those of a controller.
+const maxAttempts = 5
+
 // update adds an annotation to the object. It retries if a controller changes the object too.
 func (s *sampleRequests) update(ctx context.Context, v Variant, path string) error {
-	const attempts = 5
-	for i := range attempts {
+	for i := range maxAttempts {
 		answer, err := s.requester.api.do(ctx, http.MethodGet, path, nil)
 		if err != nil || answer.err() != nil {
 			return err
@@ -229,7 +231,7 @@ func (s *sampleRequests) update(ctx context.Context, v Variant, path string) err
 		if err != nil {
 			return err
 		}
-		if apierrors.IsConflict(answer.err()) && i < attempts-1 {
+		if apierrors.IsConflict(answer.err()) && i < maxAttempts-1 {
 			if err := s.discardReviews(ctx); err != nil {
 				return err
 			}
@@ -238,7 +240,7 @@ func (s *sampleRequests) update(ctx context.Context, v Variant, path string) err
 		if answer.err() != nil {
 			s.recordFailure("UPDATE %s: %v", s.resource.Resource, answer.err())
 		}
-		return s.requester.collectReviews(ctx, s.sample, v, "")
+		return s.requester.collectReviews(ctx, s.sample, v)
 	}
 	return nil
 }
@@ -252,13 +254,12 @@ func (s *sampleRequests) delete(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if answer.err() != nil { // not all kinds have this request
-		err = s.discardReviews(ctx)
-	} else {
-		err = s.requester.collectVaried(ctx, s.sample, DeleteCollection, "deletecollection, as for a deleted namespace")
-	}
+	calls, err := s.requester.servers.Drain(ctx)
 	if err != nil {
 		return err
+	}
+	if answer.err() == nil { // not all kinds have this request
+		s.requester.addVaried(calls, s.sample, DeleteCollection, "deletecollection, as for a deleted namespace")
 	}
 	path := s.resource.path(s.namespace, name)
 	if answer, err = s.requester.api.delete(ctx, path); err != nil {
@@ -267,7 +268,7 @@ func (s *sampleRequests) delete(ctx context.Context, name string) error {
 	if answer.err() != nil {
 		s.recordFailure("DELETE %s: %v", s.resource.Resource, answer.err())
 	}
-	if err := s.requester.collectReviews(ctx, s.sample, Delete, ""); err != nil {
+	if err := s.requester.collectReviews(ctx, s.sample, Delete); err != nil {
 		return err
 	}
 	slices.Reverse(s.requester.result.reviews[first:]) // the other reviews are compared with that of the one object

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -25,42 +24,29 @@ func (s *sampleRequests) vary(ctx context.Context, path string) error {
 	if err != nil || answer.err() != nil {
 		return err
 	}
-	if err := s.sendVariations(ctx, path, Varied, sample.Variations(answer.object, maxVariations)); err != nil {
-		return err
-	}
-	extensions := sample.Extensions(answer.object, s.requester.definitions, maxVariations)
-	if err := s.sendVariations(ctx, path, Extended, extensions); err != nil {
-		return err
-	}
-	if err := s.sendVariations(ctx, path, OtherForm, sample.Forms(answer.object)); err != nil {
-		return err
-	}
-	if err := s.sendVariations(ctx, path, Scaled, sample.Scaled(answer.object, s.requester.definitions)); err != nil {
-		return err
-	}
-	if err := s.sendVariations(ctx, path, EdgeCase, s.edgeCases(answer.object)); err != nil {
-		return err
-	}
-	renamed := answer.object.DeepCopy()
-	renamed.SetName(renamed.GetName() + ".v2")
-	if err := s.createVaried(ctx, Varied, []sample.Variation{
-		{Title: "with a dot in the name", Object: renamed}}); err != nil {
-		return err
-	}
-	if err := s.createVaried(ctx, OtherMetadata, sample.MetadataValues(answer.object, maxVariations/2)); err != nil {
-		return err
-	}
-	unnamed := answer.object.DeepCopy()
-	unnamed.SetGenerateName(unnamed.GetName() + "-")
+	object, definitions := answer.object, s.requester.definitions
+	renamed, unnamed := object.DeepCopy(), object.DeepCopy()
+	renamed.SetName(object.GetName() + ".v2")
+	unnamed.SetGenerateName(object.GetName() + "-")
 	unnamed.SetName("")
-	if err := s.createVaried(ctx, GenerateName, []sample.Variation{
-		{Title: "generateName instead of a name", Object: unnamed}}); err != nil {
+	runs := slices.Concat(
+		s.createsAndUpdates(path, Varied, sample.Variations(object, maxVariations)),
+		s.createsAndUpdates(path, Extended, sample.Extensions(object, definitions, maxVariations)),
+		s.createsAndUpdates(path, OtherForm, sample.Forms(object)),
+		s.createsAndUpdates(path, Scaled, sample.Scaled(object, definitions)),
+		s.createsAndUpdates(path, EdgeCase, s.edgeCases(object)),
+		s.creates(Varied, sample.Variation{Title: "with a dot in the name", Object: renamed}),
+		s.creates(OtherMetadata, sample.MetadataValues(object, maxVariations/2)...),
+		s.creates(GenerateName, sample.Variation{Title: "generateName instead of a name", Object: unnamed}))
+	// API servers store the quantities of built-in kinds in a canonical form.
+	if rewritten := sample.RewriteQuantities(object); rewritten != nil && !isBuiltin(object.Object) {
+		runs = append(runs, newUpdate(path, OtherQuantities,
+			sample.Variation{Title: "with quantities such as 64.0Mi for 64Mi", Object: rewritten}))
+	}
+	if err := s.sendDryRuns(ctx, runs...); err != nil {
 		return err
 	}
-	if err := s.rewriteQuantities(ctx, path, answer.object); err != nil {
-		return err
-	}
-	return s.varyStatus(ctx, path, answer.object)
+	return s.varyStatus(ctx, path, object)
 }
 
 // The limits for the edge cases of all samples together: their number, and the time for the answers.
@@ -90,52 +76,34 @@ func (s *sampleRequests) edgeCases(object *unstructured.Unstructured) []sample.V
 	return cases[:min(len(cases), maxEdgeCases/len(samples))]
 }
 
-func (s *sampleRequests) sendVariations(
-	ctx context.Context, path string, variant Variant, variations []sample.Variation,
-) error {
+// creates returns a CREATE request for each variation.
+func (s *sampleRequests) creates(variant Variant, variations ...sample.Variation) []*dryRun {
+	var runs []*dryRun
+	for _, v := range variations {
+		runs = append(runs, newCreate(s.resource.path(s.namespace, ""), variant, v))
+	}
+	return runs
+}
+
+// createsAndUpdates returns a CREATE and an UPDATE request for each variation of the object at path.
+func (s *sampleRequests) createsAndUpdates(path string, variant Variant, variations []sample.Variation) []*dryRun {
+	var runs []*dryRun
 	for _, v := range variations {
 		s.requester.varied[variationKey{s.resource.GroupVersionResource, v.Title}] = true
-		if err := s.sendVariation(ctx, path, variant, v); err != nil {
-			return err
+		if isPod(s.resource) {
+			sample.AddServiceAccount(v.Object)
 		}
+		runs = append(runs, newCreate(s.resource.path(s.namespace, ""), variant, v), newUpdate(path, variant, v))
 	}
-	return nil
+	return runs
 }
 
-// sendVariation makes a CREATE and an UPDATE request for a variation of the object at path.
-func (s *sampleRequests) sendVariation(ctx context.Context, path string, variant Variant, v sample.Variation) error {
-	if isPod(s.resource) {
-		sample.AddServiceAccount(v.Object)
-	}
-	created := v.Object.DeepCopy()
-	created.SetResourceVersion("")
-	created.SetUID("")
-	if err := s.dryRun(ctx, http.MethodPost, s.resource.path(s.namespace, ""), created, variant, v.Title); err != nil {
-		return err
-	}
-	return s.dryRun(ctx, http.MethodPut, path, v.Object, variant, v.Title)
-}
+// ofObject precedes the title of a variation if both objects of an UPDATE have the variation.
+const ofObject = "of an object "
 
-// dryRun makes a request that stores nothing, and collects its reviews if the object is valid.
-func (s *sampleRequests) dryRun(
-	ctx context.Context, method, path string, object *unstructured.Unstructured, variant Variant, title string,
-) error {
-	answer, err := s.requester.api.do(ctx, method, path+"?dryRun=All", object)
-	if err != nil {
-		return err
-	}
-	// The name is checked last, so an object whose name exists is valid.
-	if err := answer.err(); err != nil && !apierrors.IsAlreadyExists(err) {
-		return s.discardReviews(ctx)
-	}
-	return s.requester.collectVaried(ctx, s.sample, variant, title)
-}
-
-// writing precedes the title of a status variation in the title of the request that writes it.
-const writing = "writing the status: "
-
-// varyStatus writes variations of the sample's status, or of one that fits the schema. After each,
-// it makes an UPDATE request that only adds an annotation.
+// varyStatus writes variations of the sample's status, or of one that fits the schema, in dry runs.
+// For each valid status, it copies the reviews of the UPDATE that only adds an annotation. It stores
+// no status, because one that the webhook denies could crash a controller in the same process.
 func (s *sampleRequests) varyStatus(ctx context.Context, path string, object *unstructured.Unstructured) error {
 	var variations []sample.Variation
 	withStatus := object.DeepCopy()
@@ -155,57 +123,30 @@ func (s *sampleRequests) varyStatus(ctx context.Context, path string, object *un
 	}) {
 		statusPath += "/status"
 	}
-	for _, v := range variations { // first, while the object has its original status
-		if err := s.dryRun(ctx, http.MethodPut, statusPath, v.Object, StatusWrite, writing+v.Title); err != nil {
-			return err
-		}
-	}
-	store := func(object *unstructured.Unstructured, version string) (apiResponse, error) {
-		object.SetResourceVersion(version)
-		answer, err := s.requester.api.do(ctx, http.MethodPut, statusPath, object)
-		if err != nil {
-			return answer, err
-		}
-		return answer, s.discardReviews(ctx)
-	}
-	version := object.GetResourceVersion()
+	var writes []*dryRun
 	for _, v := range variations {
-		answer, err := store(v.Object, version)
-		if err != nil {
-			return err
-		}
-		if answer.err() != nil {
+		writes = append(writes, newUpdate(statusPath, StatusWrite, v))
+	}
+	updates := slices.DeleteFunc(slices.Clone(s.requester.result.reviews), func(r matchedReview) bool {
+		return r.sample != s.sample || r.variant != Update
+	})
+	if err := s.sendDryRuns(ctx, writes...); err != nil {
+		return err
+	}
+	for _, write := range writes {
+		if write.result == nil {
 			continue
 		}
-		version = answer.object.GetResourceVersion()
-		setAnnotation(answer.object)
-		if err := s.dryRun(ctx, http.MethodPut, path, answer.object, OtherStatus, v.Title); err != nil {
-			return err
-		}
-	}
-	_, err := store(object.DeepCopy(), version)
-	return err
-}
-
-// createVaried makes CREATE requests, as dry runs, for variations of the object.
-func (s *sampleRequests) createVaried(ctx context.Context, variant Variant, variations []sample.Variation) error {
-	for _, v := range variations {
-		v.Object.SetResourceVersion("")
-		v.Object.SetUID("")
-		err := s.dryRun(ctx, http.MethodPost, s.resource.path(s.namespace, ""), v.Object, variant, v.Title)
-		if err != nil {
-			return err
+		for _, r := range updates {
+			r.variant, r.title, r.review = OtherStatus, r.title+" ("+ofObject+write.Title+")", copyReview(r.review)
+			for _, field := range []string{"object", "oldObject"} {
+				object := requestOf(r.review)[field].(map[string]any)
+				if object["status"] = write.result.Object["status"]; object["status"] == nil {
+					delete(object, "status")
+				}
+			}
+			s.requester.result.reviews = append(s.requester.result.reviews, r)
 		}
 	}
 	return nil
-}
-
-// rewriteQuantities makes an UPDATE request, as a dry run, that only writes the quantities of a custom resource
-// in another way. API servers store those of other kinds in a canonical form.
-func (s *sampleRequests) rewriteQuantities(ctx context.Context, path string, object *unstructured.Unstructured) error {
-	rewritten := sample.RewriteQuantities(object)
-	if rewritten == nil || isBuiltin(object.Object) {
-		return nil
-	}
-	return s.dryRun(ctx, http.MethodPut, path, rewritten, OtherQuantities, "with quantities such as 64.0Mi for 64Mi")
 }
