@@ -59,26 +59,27 @@ func (d Defaulter) Default(object map[string]any) {
 	registry.Scheme().Default(typed)
 	if complete, err := runtime.DefaultUnstructuredConverter.ToUnstructured(typed); err == nil {
 		delete(complete, "metadata")
-		addMissing(object, complete)
+		merge(object, complete)
 	}
 }
 
-// addMissing copies the fields that are absent or empty in value from complete.
-func addMissing(value, complete any) {
+// merge copies missing fields from complete to value. It also copies strings, because they may have
+// a default for "" or a canonical form, such as 500m for the quantity 0.5.
+func merge(value, complete any) {
 	switch value := value.(type) {
 	case map[string]any:
 		fields, _ := complete.(map[string]any)
 		for name, field := range fields {
-			if field != nil && (value[name] == nil || value[name] == "") {
+			if _, isString := field.(string); isString || field != nil && value[name] == nil {
 				value[name] = field
 			} else {
-				addMissing(value[name], field)
+				merge(value[name], field)
 			}
 		}
 	case []any:
 		if items, _ := complete.([]any); len(items) == len(value) {
 			for i, item := range items {
-				addMissing(value[i], item)
+				merge(value[i], item)
 			}
 		}
 	}

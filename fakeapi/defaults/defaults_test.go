@@ -23,6 +23,8 @@ func TestDefault(t *testing.T) {
 		{"absent", endpoints, "subsets: [ports: [port: 1]]", "subsets: [ports: [{port: 1, protocol: TCP}]]"},
 		{"empty", "apiVersion: v1\nkind: Secret\n", "type: ''", "type: Opaque"},
 		{"set", "apiVersion: v1\nkind: Secret\n", "type: other", "type: other"},
+		{"quantity", "apiVersion: v1\nkind: ResourceQuota\nstatus: {}\n", "spec: {hard: {cpu: '0.5'}}",
+			"spec: {hard: {cpu: 500m}}"},
 		{"unknown field", endpoints, "color: red", "color: red"},
 		{"wrong type", endpoints, "subsets: [ports: [port: one]]", "subsets: [ports: [port: one]]"},
 		{"custom resource", widget, "", "size: 3"},

@@ -53,97 +53,10 @@ type Call struct {
 	// AccessReviews are the SubjectAccessReviews that the webhook's process sent during this call.
 	AccessReviews []*authorizationv1.SubjectAccessReviewSpec
 
-	// Calls with a Sample have these fields. userObject is the object before any patch.
-	defaulter  defaults.Defaulter
-	userObject map[string]any
-
-	patched *patched // nil until applyPatch is called
+	defaulter  defaults.Defaulter // set only if there is a Sample: see origin
+	userObject map[string]any     // request.object before the patches of earlier webhooks
+	patched    *patched           // nil until applyPatch is called
 }
-
-// Variant says where a review comes from: either the API server sent it for a request, or Gatehouse
-// changed such a review.
-type Variant string
-
-// Reviews that the API server sent.
-const (
-	Create              Variant = "CREATE"
-	Update              Variant = "UPDATE"
-	Delete              Variant = "DELETE"
-	Subresource         Variant = "CONNECT or a subresource"
-	CreateClusterScoped Variant = "CREATE of a cluster-scoped object"
-	CreateOtherVersion  Variant = "CREATE in another version of the resource"
-	Converted           Variant = "request in another version, converted for the webhook"
-	CreateDenied        Variant = "CREATE of a sample that the webhook must deny"
-	UpdateDenied        Variant = "UPDATE of a sample that the webhook must deny"
-	Varied              Variant = "CREATE or UPDATE of an object that differs in one field or list"
-	Extended            Variant = "CREATE of an object with another optional field"
-	OtherForm           Variant = "CREATE or UPDATE of an object in another common form of its kind"
-	EdgeCase            Variant = "CREATE or UPDATE of a custom resource with an unusual value"
-	Scaled              Variant = "CREATE or UPDATE of a custom resource with another number of replicas"
-	StatusWrite         Variant = "UPDATE that writes another status"
-	OtherStatus         Variant = "UPDATE of an object with another status"
-	OtherMetadata       Variant = "CREATE of an object with another value of an annotation or label"
-	GenerateName        Variant = "CREATE of an object with generateName instead of a name"
-	OtherNamespace      Variant = "CREATE in a namespace without labels"
-	OtherQuantities     Variant = "UPDATE that only writes quantities in another way"
-	OlderObject         Variant = "UPDATE of an object that is older than the mutating webhooks"
-	DeleteCollection    Variant = "DELETE of all objects in a namespace"
-)
-
-// Reviews that Gatehouse changed.
-const (
-	OtherReviewVersion  Variant = "another version of AdmissionReview"
-	DryRun              Variant = "dry run"
-	OtherUser           Variant = "another user"
-	UnknownFields       Variant = "unknown fields"
-	LargeObject         Variant = "large object"
-	Repeated            Variant = "the same review again"
-	VariedUpdate        Variant = "UPDATE that only adds an annotation to an object that differs in one field or list"
-	VariedDelete        Variant = "DELETE of an object that differs in one field or list and that the webhook denies"
-	UnusedDelete        Variant = "DELETE of an object to which no other refers"
-	TemplateDryRun      Variant = "UPDATE with which Cluster API compares templates"
-	OtherSetup          Variant = "CREATE while an object in samples.setup differs in one field"
-	BuiltinFirst        Variant = "CREATE of a built-in kind before the objects in samples.setup"
-	AfterSetup          Variant = "CREATE immediately after the objects in samples.setup"
-	InNewNamespace      Variant = "CREATE immediately after its namespace"
-	OptionalReferences  Variant = "CREATE of a pod with optional references to missing objects"
-	Existing            Variant = "CREATE of an object that exists"
-	BesideInvalid       Variant = "CREATE while an object exists that the webhook must deny"
-	ScaledDown          Variant = "UPDATE that stops the pods of an old ReplicaSet"
-	BothObjects         Variant = "CREATE or DELETE with both object and oldObject, which API servers never send"
-	BeforeValidation    Variant = "CREATE whose patched object a validating webhook gets next"
-	WithoutMutation     Variant = "CREATE of the object as the user sent it, before mutating webhooks changed it"
-	LongNames           Variant = "CREATE with the longest names that are allowed"
-	OwnOutput           Variant = "the object as the webhook patched it"
-	UnchangedUpdate     Variant = "UPDATE without a change"
-	FinalizerRemoval    Variant = "UPDATE that removes the last finalizer of an object that is being deleted"
-	OtherContainers     Variant = "CREATE of a sample that the webhook must deny, with other containers"
-	OtherReplicas       Variant = "CREATE of a sample that the webhook must deny, with another number of replicas"
-	OtherImages         Variant = "CREATE of a sample that the webhook must deny, with other images"
-	InitImages          Variant = "CREATE with init containers that have the images of a sample that the webhook must deny"
-	Corrected           Variant = "UPDATE that replaces what the webhook must deny"
-	RefusedRenamed      Variant = "CREATE of a sample that the webhook must deny, with the name of one that it allows"
-	MadeInvalid         Variant = "UPDATE that turns an object that the webhook allows into a sample that it must deny"
-	OfDeployment        Variant = "CREATE of the ReplicaSet of a Deployment"
-	CollectGarbage      Variant = "DELETE by the garbage collector"
-	PeerFields          Variant = "fields and containers of another webhook"
-	UserVariable        Variant = "an environment variable that the webhook adds, with a value of the user"
-	SameInitImage       Variant = "CREATE with a copy of the first container as an init container"
-	SystemPod           Variant = "CREATE of a pod in kube-system"
-	Duplicate           Variant = "CREATE of a copy with another name"
-	Burst               Variant = "CREATE of many objects at once"
-	OwnPod              Variant = "CREATE of a pod in the manifests"
-	ChallengeIngress    Variant = "CREATE of the Ingress with which cert-manager proves that it controls a domain"
-	OtherController     Variant = "CREATE of an Ingress that the webhook denied, for another controller"
-	NeverValidated      Variant = "UPDATE without a change, of an object whose CREATE no validating webhook gets"
-	UserItem            Variant = "a user-defined item in a list or map that the webhook changes"
-	UserZero            Variant = "a value of the user that the webhook could mistake for an absent one"
-	Renamed             Variant = "the patched object after another webhook changed its name"
-	AfterPeer           Variant = "the object after another webhook changed it"
-	OwnOutputAfterPeer  Variant = "the patched object after another webhook changed it"
-	PeerContainerFirst  Variant = "the patched object after another webhook put a container before the others"
-	AddedContainerAfter Variant = "the patched object after another webhook added a container"
-)
 
 var apiServerVariants = []Variant{
 	Create, Update, Delete, DeleteCollection, Subresource, CreateClusterScoped, CreateOtherVersion, Converted,
@@ -166,6 +79,9 @@ func (c *Call) isDecision() bool {
 	status := c.Answer.Response.Result
 	return status == nil || status.Code < http.StatusInternalServerError
 }
+
+// hasFailed reports whether the webhook panicked or sent no usable answer.
+func (c *Call) hasFailed() bool { return c.Fault != exchange.NoFault || c.Panicked() }
 
 // notFound matches messages that say that an object does not exist.
 var notFound = regexp.MustCompile(`not found|(not|n't) (exist|find)`)
@@ -232,6 +148,7 @@ func (c *Call) applyPatch() *patched {
 		return c.patched
 	}
 	object, err := c.patch(c.Object())
+	c.origin().defaulter.Default(object)
 	c.patched = &patched{object, err == nil && !EqualObjects(c.Object(), object), err}
 	return c.patched
 }
@@ -262,6 +179,23 @@ func (c *Call) PatchError() error {
 
 // ChangesObject reports whether the patch in the answer changes the object.
 func (c *Call) ChangesObject() bool { return c.hasPatch() && c.applyPatch().changed }
+
+// RemovedField returns the path of a field that the patch removes and that no default restores, or "".
+func (c *Call) RemovedField() string {
+	if !c.ChangesObject() {
+		return ""
+	}
+	withoutDefaults, _ := c.patch(c.Object()) // ChangesObject has applied the patch without an error
+	path := MissingField(c.Object(), withoutDefaults)
+	valueIn := func(object map[string]any) string {
+		value, _, _ := unstructured.NestedFieldNoCopy(object, strings.Split(path, ".")...)
+		return string(encodeJSON(value))
+	}
+	if valueIn(c.Object()) != valueIn(c.PatchedObject()) {
+		return path
+	}
+	return MissingField(c.Object(), c.PatchedObject())
+}
 
 // HasSameResult reports whether two calls for the same object have the same decision and, if they are allowed, the same
 // patched object, apart from the order of items with names or keys.

@@ -3,11 +3,15 @@ package capture
 import (
 	"context"
 	"slices"
+	"strings"
 
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/exchange"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
 )
 
 // This file does what API servers do between the calls for one request: they apply patches, set
@@ -19,7 +23,7 @@ type requestKey struct {
 	title  string // "" for the request that creates the sample
 }
 
-// origin returns the call for the review of the API server from which a call is derived.
+// origin returns the original call from which c is derived.
 func (c *Call) origin() *Call {
 	for c.Sample == nil && c.Base != nil {
 		c = c.Base
@@ -63,26 +67,39 @@ func (s *sender) applyMutations(c *Call) {
 			s.applyPatches(request, field, requestKey{sample: c.Sample})
 		}
 	}
-	if c.Variant != Create || !isPatched {
+	if c.requestKey().title != "" || !isPatched {
 		s.applyPatches(request, "object", c.requestKey())
 	}
 }
 
-// applyPatches replaces an object in a request. It ignores patches that cannot be applied.
+// applyPatches applies the recorded patches to request[field]. It ignores those that do not fit.
 func (s *sender) applyPatches(request map[string]any, field string, key requestKey) {
 	for _, m := range s.mutations[key] {
 		object, _ := request[field].(map[string]any)
 		kind := (&unstructured.Unstructured{Object: object}).GroupVersionKind()
-		if !m.Allowed() || !m.hasPatch() || kind != kindOf(m.Request(), "kind") {
+		if !m.Allowed() || !m.hasPatch() || !haveSameFields(kind, kindOf(m.Request(), "kind"), s.manifests.CRDs) {
 			continue
 		}
 		if patched, err := m.patch(object); err == nil {
+			s.defaulter.Default(patched)
 			request[field] = patched
 		}
 	}
 }
 
-// patch returns a copy of an object with the patch in the answer and with defaults for new fields.
+// haveSameFields reports whether two kinds are equal, or are versions of a custom resource that has
+// no conversion webhook.
+func haveSameFields(a, b schema.GroupVersionKind, crds []*apiextensionsv1.CustomResourceDefinition) bool {
+	for _, crd := range crds {
+		_, isConverted := manifests.ConversionWebhook(crd)
+		if crd.Spec.Group == a.Group && crd.Spec.Names.Kind == a.Kind && !isConverted {
+			return a.GroupKind() == b.GroupKind()
+		}
+	}
+	return a == b
+}
+
+// patch returns a copy of an object with the patch in the answer, but without new defaults.
 func (c *Call) patch(object map[string]any) (map[string]any, error) {
 	data, err := exchange.Apply(c.Answer.Response.Patch, encodeJSON(object))
 	if err != nil {
@@ -92,7 +109,6 @@ func (c *Call) patch(object map[string]any) (map[string]any, error) {
 	if err := json.Unmarshal(data, &patched); err != nil {
 		return nil, err
 	}
-	c.origin().defaulter.Default(patched)
 	return patched, nil
 }
 
@@ -100,40 +116,59 @@ func (c *Call) patch(object map[string]any) (map[string]any, error) {
 var chainedVariants = []Variant{LongNames, OtherUser, OptionalReferences, ChallengeIngress, OwnPod}
 
 // sendThroughChain is like sendChange for a CREATE and a validating webhook, but it changes the
-// user's object and calls the mutating webhooks first.
-func (s *sender) sendThroughChain(ctx context.Context, base *Call, change change) {
+// user's object and calls the mutating webhooks first. It returns nil if the request ends before
+// validation, or if a mutating webhook needs the object in another version.
+func (s *sender) sendThroughChain(ctx context.Context, base *Call, change change) *Call {
 	edit := change.edit
 	change.edit = func(review map[string]any) {
 		requestOf(review)["object"] = deepCopy(base.userObject)
 		edit(review)
 	}
-	c := change.apply(base)
-	for _, m := range s.mutations[base.requestKey()] {
-		namespace := namespaceOf(c.Review)
-		if kindOf(m.Request(), "kind") != kindOf(c.Request(), "kind") ||
-			namespace != namespaceOf(m.Review) && !selectsNamespace(m.Webhook, namespace, nil) {
+	c, earlier := change.apply(base), s.mutations[base.requestKey()]
+	for _, h := range s.manifests.Webhooks {
+		if !h.Mutating {
+			continue
+		}
+		if i := slices.IndexFunc(earlier, func(m *Call) bool { return m.Webhook == h }); i >= 0 &&
+			kindOf(earlier[i].Request(), "kind") != kindOf(c.Request(), "kind") {
+			if earlier[i].hasPatch() {
+				return nil
+			}
 			continue
 		}
 		review := copyReview(c.Review)
-		review["apiVersion"] = m.Review["apiVersion"]
-		mutation := s.send(ctx,
-			&Call{Webhook: m.Webhook, Variant: BeforeValidation, Title: c.Title, Base: m, Review: review})
-		if !mutation.Allowed() || mutation.PatchedObject() == nil {
-			return
+		review["apiVersion"] = "admission.k8s.io/" + h.ReviewVersions()[0]
+		m := s.send(ctx, &Call{Webhook: h, Variant: BeforeValidation, Title: c.Title, Base: base, Review: review})
+		if !m.Allowed() || m.PatchedObject() == nil {
+			return nil
 		}
-		c.Request()["object"] = mutation.PatchedObject()
+		c.Request()["object"] = m.PatchedObject()
 	}
-	if s.isValid(ctx, c) {
-		s.send(ctx, c)
+	if !s.isValid(ctx, c) {
+		return nil
 	}
+	return s.send(ctx, c)
 }
 
-// withoutUnstoredStatus removes the calls for objects with a status that no object can have,
-// because a webhook does not allow the request that writes it.
+// isImpossible reports whether the API server rejects a request before it calls validating webhooks.
+// It asks only if the request combines valid objects in a new way and could cause a finding.
+func (s *sender) isImpossible(ctx context.Context, c *Call) bool {
+	isCombined := strings.Contains(c.Title, OldObject) ||
+		slices.Contains([]Variant{OtherContainers, OtherImages, InitImages}, c.Variant)
+	matters := isCombined && c.hasFailed() || c.Variant == Corrected && !c.Allowed() || c.Variant == OtherReplicas
+	if c.Webhook.Mutating || !matters {
+		return false
+	}
+	problem, err := validateCall(ctx, s.env.api, c, c.Object())
+	return err == nil && problem != ""
+}
+
+// withoutUnstoredStatus removes the OtherStatus calls whose status a webhook denies or changes.
 func withoutUnstoredStatus(calls []*Call) []*Call {
+	statusOf := func(object map[string]any) string { return string(encodeJSON(object["status"])) }
 	isRejected := map[requestKey]bool{}
 	for _, c := range calls {
-		if c.Variant == StatusWrite && !c.Allowed() {
+		if c.Variant == StatusWrite && (!c.Allowed() || statusOf(c.PatchedObject()) != statusOf(c.Object())) {
 			isRejected[requestKey{c.Sample, ofObject + c.Variation()}] = true
 		}
 	}

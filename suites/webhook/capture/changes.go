@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apiserver/pkg/authentication/serviceaccount"
+
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
 )
 
@@ -26,7 +28,7 @@ func (c change) apply(base *Call) *Call {
 	review := copyReview(base.Review)
 	c.edit(review)
 	if object := objectOf(review); object != nil && !reflect.DeepEqual(specOf(object), specOf(base.Object())) {
-		requestOf(review)["object"] = deepCopy(object) // edits may use parts of other objects
+		requestOf(review)["object"] = deepCopy(object) // the edit may share maps with other calls
 		base.origin().defaulter.Default(objectOf(review))
 	}
 	return &Call{
@@ -241,7 +243,12 @@ func changesOfRefused(allowed []*Call) []change {
 				pod := deepCopy(allowedPod)
 				var added []any
 				for i, container := range containersOf(objectOf(review)) {
-					added = append(added, map[string]any{"name": fmt.Sprint("gatehouse-", i), "image": container["image"]})
+					copied := deepCopy(containersOf(pod)[0]) // has the fields that mutating webhooks set
+					copied["name"], copied["image"] = fmt.Sprint("gatehouse-", i), container["image"]
+					for _, field := range []string{"lifecycle", "livenessProbe", "readinessProbe", "startupProbe"} {
+						delete(copied, field)
+					}
+					added = append(added, copied)
 				}
 				podSpecOf(pod)["initContainers"] = added
 				pod["metadata"] = metadataOf(objectOf(review))
@@ -285,10 +292,15 @@ func setOwner(object map[string]any, apiVersion, kind string) {
 
 // controllerUser returns the userInfo of a controller of Kubernetes.
 func controllerUser(name string) map[string]any {
+	return accountUser(manifests.Account{Namespace: "kube-system", Name: name})
+}
+
+// accountUser returns the userInfo of a service account.
+func accountUser(a manifests.Account) map[string]any {
 	return map[string]any{
-		"username": "system:serviceaccount:kube-system:" + name,
+		"username": serviceaccount.MakeUsername(a.Namespace, a.Name),
 		"uid":      "6b5d5b52-6f4c-4c5c-a7b3-9f7f6a4b7d01",
-		"groups":   []any{"system:serviceaccounts", "system:serviceaccounts:kube-system", "system:authenticated"},
+		"groups":   []any{"system:serviceaccounts", "system:serviceaccounts:" + a.Namespace, "system:authenticated"},
 	}
 }
 

@@ -19,7 +19,7 @@ type dryRun struct {
 	variant      Variant
 	method, path string
 
-	// If the API server accepts the request, send sets its field manager and the object in the answer.
+	// send sets the field manager and the result if the API server accepts the request.
 	manager string
 	result  *unstructured.Unstructured
 }
@@ -63,8 +63,7 @@ func (s *sampleRequests) sendDryRuns(ctx context.Context, runs ...*dryRun) error
 	return nil
 }
 
-// send makes the request, and again if a controller has changed the object. It returns an error
-// only if there is no answer.
+// send makes the request and retries after a conflict. It returns an error if there is no answer.
 func (d *dryRun) send(ctx context.Context, api *apiClient, id int) error {
 	for attempt := range maxAttempts {
 		manager := fmt.Sprintf("gatehouse-%d-%d", id, attempt)
@@ -73,7 +72,8 @@ func (d *dryRun) send(ctx context.Context, api *apiClient, id int) error {
 			return err
 		}
 		rejection := answer.err()
-		if rejection == nil || apierrors.IsAlreadyExists(rejection) { // the name is checked last
+		// The name is checked last, so an object whose name exists is valid.
+		if rejection == nil || apierrors.IsAlreadyExists(rejection) {
 			d.manager, d.result = manager, answer.object
 			return nil
 		}

@@ -34,7 +34,7 @@ func (s *sender) sendFollowUps(ctx context.Context, c *Call, original map[string
 			variant: NeverValidated, title: "without a change",
 			edit: func(review map[string]any) { requestOf(review)["oldObject"] = objectOf(review) },
 		})
-	case c.Variant == OtherStatus && c.Fault == exchange.NoFault && !c.Panicked():
+	case c.Variant == OtherStatus && !c.hasFailed():
 		s.sendChange(ctx, c, change{variant: FinalizerRemoval, title: finalizerRemoval, edit: removeFinalizer})
 	case c.isCreate() && (c.Fault == exchange.ConnectionClosed || c.DeniedByError()):
 		c.WithBoth = s.sendChange(ctx, c, change{
@@ -100,7 +100,7 @@ func (s *sender) sendCopies(ctx context.Context) {
 			c.Sample.Position == "" {
 			continue
 		}
-		duplicate := s.sendChange(ctx, c, change{
+		duplicate := s.sendThroughChain(ctx, c, change{
 			variant: Duplicate, title: "with another name, while the original exists",
 			edit: func(review map[string]any) {
 				name := fmt.Sprintf("%v-copy", requestOf(review)["name"])
@@ -108,6 +108,9 @@ func (s *sender) sendCopies(ctx context.Context) {
 				metadataOf(objectOf(review))["uid"] = exchange.NewUID()
 			},
 		})
+		if duplicate == nil {
+			continue
+		}
 		duplicate.Sample, duplicate.defaulter = c.Sample, c.defaulter
 		if duplicate.isDecision() {
 			s.release(ctx, duplicate)

@@ -1,6 +1,8 @@
 package capture
 
 import (
+	"context"
+	"net/http"
 	"slices"
 
 	"github.com/google/cel-go/cel"
@@ -12,12 +14,25 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
 )
 
-// matcher decides whether an API server would send a changed review to a webhook. It holds the
-// compiled match conditions, by their expressions.
+// wouldSend reports whether an API server would send the review of a call to its webhook.
+func (env *testEnv) wouldSend(ctx context.Context, c *Call) bool {
+	h, name := c.Webhook, namespaceOf(c.Review)
+	if !env.matcher.matches(h, c.Review) {
+		return false
+	}
+	if origin := c.origin(); origin.Webhook == h && namespaceOf(origin.Review) == name ||
+		name == "" || h.NamespaceSelector.Size() == 0 {
+		return true
+	}
+	namespace, err := env.api.doOK(ctx, http.MethodGet, "/api/v1/namespaces/"+name, nil)
+	return err == nil && manifests.Selects(h.NamespaceSelector, namespace.object.GetLabels())
+}
+
+// matcher holds compiled match conditions, by their expressions.
 type matcher map[string]cel.Program
 
 // matches reports whether the rules, the objectSelector and the match conditions of a webhook match
-// a request. Code that changes the namespace of a request must check the namespaceSelector.
+// a request.
 func (m matcher) matches(h *manifests.Webhook, review map[string]any) bool {
 	request := requestOf(review)
 	version, _, _ := unstructured.NestedString(request, "resource", "version")

@@ -12,7 +12,6 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
@@ -25,7 +24,7 @@ import (
 // MissingObject is the name of a Secret and a ConfigMap that do not exist.
 const MissingObject = "gatehouse-missing"
 
-// changesToOthers returns changes to such objects, if the selectors of the webhook match them.
+// changesToOthers returns changes to such objects.
 func changesToOthers(h *manifests.Webhook, set *manifests.Set) []change {
 	isAllowedPod := func(c *Call) bool { return c.isCreate() && c.Allowed() && c.Resource().Resource == "pods" }
 	list := []change{
@@ -75,7 +74,7 @@ func changesToOthers(h *manifests.Webhook, set *manifests.Set) []change {
 			},
 		},
 	}
-	if h.Mutating && selectsNamespace(h, metav1.NamespaceSystem, nil) {
+	if h.Mutating {
 		list = append(list, change{
 			variant: SystemPod, title: "in kube-system, without annotations", appliesTo: isAllowedPod,
 			edit: func(review map[string]any) {
@@ -85,10 +84,12 @@ func changesToOthers(h *manifests.Webhook, set *manifests.Set) []change {
 			},
 		})
 	}
-	for _, w := range set.Workloads {
-		if !selectsNamespace(h, w.Namespace, nil) {
-			continue
+	for _, condition := range h.MatchConditions {
+		if strings.Contains(condition.Expression, "object.") {
+			return list // it may exclude the project's pods by an owner or an account, which setPod omits
 		}
+	}
+	for _, w := range set.Workloads {
 		list = append(list, change{
 			variant: OwnPod, title: fmt.Sprintf("with the pod template of %s %s/%s", w.Kind, w.Namespace, w.Name),
 			appliesTo: isAllowedPod,
@@ -113,21 +114,12 @@ func setPod(review map[string]any, namespace string, metadata, spec map[string]a
 			metadataOf(pod)[field] = metadata[field]
 		}
 	}
-	for _, field := range []string{"priority", "priorityClassName", "preemptionPolicy"} { // of the plugin Priority
-		if value := specOf(pod)[field]; value != nil && spec[field] == nil {
-			spec[field] = value
-		}
-	}
+	// The Priority admission plugin sets these fields in every pod.
+	spec["priority"], spec["preemptionPolicy"] = 0, string(corev1.PreemptLowerPriority)
 	pod["spec"] = spec
 	delete(spec, "serviceAccount")
 	spec["serviceAccountName"] = "default" // others may not exist in the namespace
 	sample.AddServiceAccount(&unstructured.Unstructured{Object: pod})
-}
-
-// selectsNamespace reports whether the namespaceSelector of a webhook matches a namespace that has
-// some labels in addition to its name.
-func selectsNamespace(h *manifests.Webhook, name string, others labels.Set) bool {
-	return manifests.Selects(h.NamespaceSelector, labels.Merge(others, labels.Set{corev1.LabelMetadataName: name}))
 }
 
 func isIngress(c *Call) bool { return c.Resource() == networkingv1.Resource("ingresses") }

@@ -331,7 +331,7 @@ func (r *requester) collectReviews(ctx context.Context, s *Sample, v Variant) er
 }
 
 // addReviews adds the reviews in calls of the observers. The suffix is added to the titles of
-// requests that API servers reject.
+// requests whose match conditions return an error.
 func (r *requester) addReviews(calls []webhookserver.Call, s *Sample, v Variant, suffix string) {
 	selected, decided := map[*manifests.Webhook][]string{}, map[*manifests.Webhook][]string{}
 	for _, call := range calls {
@@ -384,7 +384,7 @@ func (r *requester) addVaried(calls []webhookserver.Call, s *Sample, v Variant, 
 		m.title = title + " (" + difference + ")"
 		r.result.reviews = append(r.result.reviews, m)
 		if request["operation"] == "UPDATE" && v != StatusWrite { // users can make the opposite change too
-			m.title = title + " (old object " + difference + ")"
+			m.title = title + OldObject + difference + ")"
 			m.review = copyReview(m.review)
 			request = requestOf(m.review)
 			request["object"], request["oldObject"] = request["oldObject"], request["object"]

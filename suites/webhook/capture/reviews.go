@@ -58,6 +58,8 @@ func sendReviews(
 			return reviewsResult{}, err
 		}
 	}
+	assignRequests(s.calls, env.proxy.Requests())
+	s.calls = slices.DeleteFunc(withoutUnstoredStatus(s.calls), func(c *Call) bool { return s.isImpossible(ctx, c) })
 	invalidPatches, err := findInvalidPatches(ctx, env.api, set, s.calls)
 	if err != nil {
 		return reviewsResult{}, err
@@ -66,9 +68,8 @@ func sendReviews(
 	if err != nil {
 		return reviewsResult{}, err
 	}
-	assignRequests(s.calls, env.proxy.Requests())
 	filesAfter, err := process.Snapshot(env.server.Dir)
-	return reviewsResult{withoutUnstoredStatus(s.calls), invalidPatches, bypasses, filesAfter.ChangedSince(filesBefore)}, err
+	return reviewsResult{s.calls, invalidPatches, bypasses, filesAfter.ChangedSince(filesBefore)}, err
 }
 
 // sendStored sends reviews while their objects exist.
@@ -211,11 +212,11 @@ var variedVariants = []Variant{
 const maxRetries = 3
 
 // send sends the review of a call and records the call. It repeats slow calls and records the faster
-// one, because this machine may have been busy. If the webhook does not match the review, the
-// request is allowed, and nothing is sent or recorded.
+// one, because this machine may have been busy. If the webhook does not match the review, send
+// returns an allowed call and does not record it.
 func (s *sender) send(ctx context.Context, c *Call) *Call {
 	h := c.Webhook
-	if c.Variant != BothObjects && !s.env.matcher.matches(h, c.Review) {
+	if c.Variant != BothObjects && !s.env.wouldSend(ctx, c) {
 		allowed := &admissionv1.AdmissionResponse{Allowed: true}
 		c.Exchange = &exchange.Exchange{Answer: &exchange.Answer{Response: allowed}}
 		return c
@@ -301,9 +302,10 @@ func (s *sender) sendOriginal(ctx context.Context, r matchedReview) {
 			return other.Request()["operation"] == c.Request()["operation"] &&
 				!slices.Contains(variedVariants, other.Variant)
 		})
-		// Do not report again what is wrong with the original request.
-		if c.Base == nil || c.Base.Fault != exchange.NoFault || c.Base.DeniedByError() ||
-			s.isStopped(c.requestKey()) || s.env.omits() {
+		if c.Base == nil || c.Base.Fault != exchange.NoFault || c.Base.DeniedByError() {
+			return // do not report again what is wrong with the original request
+		}
+		if s.isStopped(c.requestKey()) || s.env.omits() {
 			return
 		}
 	case c.Variant == DeleteCollection:
@@ -313,13 +315,15 @@ func (s *sender) sendOriginal(ctx context.Context, r matchedReview) {
 			return (other.isCreate() || other.Variant == CreateDenied) && other.ObjectKey() == c.ObjectKey()
 		})
 	}
+	if c.Request()["subResource"] == "status" && !isBuiltin(c.Object()) {
+		setUser(accountUser(s.manifests.WebhookAccount()))(review) // others may not write the status
+	}
 	s.applyMutations(c)
 	if isVaried && !h.Mutating && s.isMutated(c.requestKey()) && !s.isValid(ctx, c) {
 		return // API servers validate the changed object before they call validating webhooks
 	}
 	s.send(ctx, c)
-	hasFailed := c.Fault != exchange.NoFault || c.Panicked()
-	if hasFailed && slices.ContainsFunc(s.mutations[c.requestKey()], (*Call).Denied) {
+	if c.hasFailed() && slices.ContainsFunc(s.mutations[c.requestKey()], (*Call).Denied) {
 		s.calls = s.calls[:len(s.calls)-1] // API servers call no further webhook after a denial
 		return
 	}

@@ -120,8 +120,13 @@ func (s *sampleRequests) makeAll(
 	if err := s.update(ctx, update, path); err != nil {
 		return err
 	}
-	if !s.sample.MustBeDenied {
-		if err := s.vary(ctx, path); err != nil {
+	updated, err := s.requester.api.do(ctx, http.MethodGet, path, nil)
+	if err != nil {
+		return err
+	}
+	isVaried := !s.sample.MustBeDenied && updated.err() == nil
+	if isVaried {
+		if err := s.vary(ctx, path, updated.object); err != nil {
 			return err
 		}
 		if err := s.createElsewhere(ctx, object); err != nil {
@@ -141,6 +146,11 @@ func (s *sampleRequests) makeAll(
 			continue
 		}
 		if err := s.useSubresource(ctx, subresource, name); err != nil {
+			return err
+		}
+	}
+	if isVaried { // after the subresources, because the plain update of the status is the base
+		if err := s.varyStatus(ctx, path, updated.object); err != nil {
 			return err
 		}
 	}

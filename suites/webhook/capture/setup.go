@@ -166,9 +166,7 @@ func changeSetup(
 // sendInNewNamespace sends CREATEs for a namespace that users have just created.
 func (s *sender) sendInNewNamespace(ctx context.Context, creates []*Call) {
 	const name = "gatehouse-new"
-	labels := selectedLabels(s.manifests)
-	creates = slices.DeleteFunc(creates, func(c *Call) bool { return !selectsNamespace(c.Webhook, name, labels) })
-	s.sendEarly(ctx, creates, func() error { return s.env.api.ensureNamespace(ctx, name, labels) },
+	s.sendEarly(ctx, creates, func() error { return s.env.api.ensureNamespace(ctx, name, selectedLabels(s.manifests)) },
 		change{variant: InNewNamespace, title: "its namespace", edit: func(review map[string]any) {
 			requestOf(review)["namespace"], metadataOf(objectOf(review))["namespace"] = name, name
 		}})

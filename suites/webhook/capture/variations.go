@@ -2,7 +2,6 @@ package capture
 
 import (
 	"context"
-	"net/http"
 	"slices"
 	"time"
 
@@ -19,12 +18,8 @@ const maxVariations = 40
 
 // vary makes CREATE and UPDATE requests for variations of the object, as dry runs. It ignores those that
 // the API server considers invalid.
-func (s *sampleRequests) vary(ctx context.Context, path string) error {
-	answer, err := s.requester.api.do(ctx, http.MethodGet, path, nil)
-	if err != nil || answer.err() != nil {
-		return err
-	}
-	object, definitions := answer.object, s.requester.definitions
+func (s *sampleRequests) vary(ctx context.Context, path string, object *unstructured.Unstructured) error {
+	definitions := s.requester.definitions
 	renamed, unnamed := object.DeepCopy(), object.DeepCopy()
 	renamed.SetName(object.GetName() + ".v2")
 	unnamed.SetGenerateName(object.GetName() + "-")
@@ -43,10 +38,7 @@ func (s *sampleRequests) vary(ctx context.Context, path string) error {
 		runs = append(runs, newUpdate(path, OtherQuantities,
 			sample.Variation{Title: "with quantities such as 64.0Mi for 64Mi", Object: rewritten}))
 	}
-	if err := s.sendDryRuns(ctx, runs...); err != nil {
-		return err
-	}
-	return s.varyStatus(ctx, path, object)
+	return s.sendDryRuns(ctx, runs...)
 }
 
 // The limits for the edge cases of all samples together: their number, and the time for the answers.
@@ -128,7 +120,10 @@ func (s *sampleRequests) varyStatus(ctx context.Context, path string, object *un
 		writes = append(writes, newUpdate(statusPath, StatusWrite, v))
 	}
 	updates := slices.DeleteFunc(slices.Clone(s.requester.result.reviews), func(r matchedReview) bool {
-		return r.sample != s.sample || r.variant != Update
+		request := requestOf(r.review)
+		isUpdate := r.variant == Update || r.variant == Converted && request["operation"] == "UPDATE"
+		return r.sample != s.sample || !isUpdate ||
+			!haveSameFields(object.GroupVersionKind(), kindOf(request, "kind"), s.requester.definitions)
 	})
 	if err := s.sendDryRuns(ctx, writes...); err != nil {
 		return err

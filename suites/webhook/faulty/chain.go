@@ -19,7 +19,8 @@ func chainFaults(isFixed bool) []Webhook {
 	return []Webhook{
 		finalizerDenier(isFixed), imageRequirer(isFixed), contextReader(isFixed), volumeComparer(isFixed),
 		falseRemover(isFixed), creatorChecker(isFixed), nameCopier(isFixed), phaseReader(isFixed),
-		lateValidator(isFixed), twinReader(isFixed),
+		lateValidator(isFixed), twinReader(isFixed), modeRemover(isFixed), ownPodDenier(isFixed),
+		imageReader(isFixed), statusGuard(isFixed),
 	}
 }
 
@@ -47,7 +48,7 @@ func finalizerDenier(isFixed bool) Webhook {
 	return w
 }
 
-// imageRequirer is fixed with an immutable spec. Then it gets only the updates of other resources.
+// imageRequirer is fixed with an immutable spec and a rule for gadgets that omits UPDATE.
 func imageRequirer(isFixed bool) Webhook {
 	w := gadgetWebhook("contract.requests.clean-up", "validates the image in each update", nil,
 		func(q *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
@@ -146,7 +147,7 @@ func nameCopier(isFixed bool) Webhook {
 		})}
 }
 
-// phaseReader needs status.phase. It is fixed with a rule for the status, in which it requires it.
+// phaseReader needs status.phase. The fixed webhook denies status updates without a phase.
 func phaseReader(isFixed bool) Webhook {
 	w := gadgetWebhook("contract.requests.optional-fields", "needs a status that it does not validate", nil,
 		func(q *request, _ gadgetSpec) *admissionv1.AdmissionResponse {
@@ -203,5 +204,74 @@ func twinReader(isFixed bool) Webhook {
 	w.Admitted = append(w.Admitted, Edit{"data: {color: green}", `data: {color: green}
 ---
 {apiVersion: test.example.com/v1, kind: Gadget, metadata: {name: small}, spec: {image: "main:v3"}}`})
+	return w
+}
+
+// modeRemover is fixed if it removes only the default, which the API server sets again.
+func modeRemover(isFixed bool) Webhook {
+	w := gadgetWebhook("contract.mutating.preserves-others", "removes a value so that the default replaces it",
+		func(q *request, _ gadgetSpec) *admissionv1.AdmissionResponse {
+			if !bytes.Contains(q.Object.Raw, []byte(`"mode":"strict"`)) {
+				return allow()
+			}
+			return withPatch(allow(), []exchange.Operation{{Op: "remove", Path: "/spec/mode"}})
+		}, nil)
+	mode := "lax"
+	if isFixed {
+		mode = "strict"
+	}
+	w.Manifests = append(w.Manifests, Edit{"limit: {", "mode: {type: string, default: " + mode + "}, limit: {"})
+	w.Admitted = append(w.Admitted, Edit{"spec: {image", "spec: {mode: strict, image"})
+	return w
+}
+
+// ownPodDenier is fixed with a label on its namespace, which its namespaceSelector excludes.
+func ownPodDenier(isFixed bool) Webhook {
+	w := Webhook{Rule: "contract.requests.admitted", Name: "lacks the label that excludes its namespace",
+		Manifests: []Edit{
+			{"[kube-system, test-webhook]}]}\n  reinvocationPolicy: IfNeeded\n  failurePolicy: Fail",
+				"[kube-system]}, {key: exempt, operator: DoesNotExist}]}\n" +
+					"  reinvocationPolicy: IfNeeded\n  failurePolicy: Ignore"},
+		},
+		Handler: handlerWith(func(q *request) *admissionv1.AdmissionResponse {
+			if q.Namespace == "test-webhook" {
+				return deny("the namespace has no tenant")
+			}
+			return correctResponse(q)
+		})}
+	if isFixed {
+		w.Manifests = append(w.Manifests, Edit{"Namespace\nmetadata: {", "Namespace\nmetadata: {labels: {exempt: x}, "})
+	}
+	return w
+}
+
+// imageReader is fixed with a rule in the schema, with which users can remove the image but not add it.
+func imageReader(isFixed bool) Webhook {
+	w := gadgetWebhook("contract.requests.optional-fields", "panics if an update adds the init image", nil,
+		func(q *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
+			had := func(field string) bool { return bytes.Contains(q.OldObject.Raw, []byte(`"`+field+`"`)) }
+			if q.Name == "small" && spec.InitImage != "" && had("spec") && !had("initImage") {
+				panic(http.ErrAbortHandler)
+			}
+			return allow()
+		})
+	if isFixed {
+		w.Manifests = append(w.Manifests, Edit{"{spec: {type: object,",
+			"{spec: {type: object, x-kubernetes-validations: [rule: has(oldSelf.initImage) || !has(self.initImage)],"})
+	}
+	return w
+}
+
+// statusGuard lets only one user write the status. The fix names the right service account.
+func statusGuard(isFixed bool) Webhook {
+	w := phaseReader(true)
+	w.Rule, w.Name = "contract.requests.admitted", "does not let its own controller write the status"
+	w.Handler = handlerWith(func(q *request) *admissionv1.AdmissionResponse {
+		isController := isFixed && q.UserInfo.Username == "system:serviceaccount:test-webhook:webhook"
+		if q.SubResource == "status" && !isController {
+			return deny("only the controller writes the status")
+		}
+		return correctResponse(q)
+	})
 	return w
 }

@@ -17,11 +17,10 @@ import (
 
 // removedField returns a message if the patch removes the field that was added to the object.
 func removedField(c *capture.Call) string {
-	patched := c.PatchedObject()
-	if !c.Webhook.Mutating || patched == nil {
+	if !c.Webhook.Mutating {
 		return ""
 	}
-	path := capture.MissingField(c.Object(), patched)
+	path := c.RemovedField()
 	if path == "" || isIdentity(path) || strings.HasSuffix(path, sample.UnknownField) || movesField(c.Base, path) {
 		return ""
 	}

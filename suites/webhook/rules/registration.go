@@ -153,7 +153,7 @@ func admittedLater(e *capture.Evidence) Result {
 		isEmptied := strings.Contains(c.Title, "the value 0 ") || strings.Contains(c.Title, "the value [] ")
 		isUpdate := isVariedUpdate(c) ||
 			c.Variant == capture.EdgeCase && c.Request()["operation"] == "UPDATE" && !isEmptied
-		if c.Webhook.Mutating || !isUpdate || !c.Allowed() || strings.Contains(c.Title, oldObject) ||
+		if c.Webhook.Mutating || !isUpdate || !c.Allowed() || strings.Contains(c.Title, capture.OldObject) ||
 			c.Base.Base == nil || !c.Base.Base.Allowed() {
 			continue
 		}
@@ -204,7 +204,7 @@ func bypassingSubresources(e *capture.Evidence) Result {
 func bypassingScale(e *capture.Evidence) Result {
 	return eachCall("", func(c *capture.Call) bool {
 		return c.Variant == capture.Scaled && c.Request()["operation"] == "UPDATE" && c.Base.Allowed() &&
-			!strings.Contains(c.Title, oldObject) && !c.Sample.FromSchema
+			!strings.Contains(c.Title, capture.OldObject) && !c.Sample.FromSchema
 	}, func(c *capture.Call) string {
 		scale := schema.GroupVersionResource{Group: c.Resource().Group, Resource: c.Resource().Resource + "/scale"}
 		matchesScale := func(h *manifests.Webhook) bool { return h.MatchesResource(scale) }

@@ -169,7 +169,7 @@ func eachCall(
 
 // isEvaluated reports whether rules about responses apply to a call. A separate rule checks the
 // answers to other versions of AdmissionReview, and API servers send no reviews with both objects, nor with
-// objects that a mutating webhook did not change yet. The calls before a validation repeat others.
+// objects that a mutating webhook did not change yet. BeforeValidation calls duplicate other calls.
 func isEvaluated(c *capture.Call) bool {
 	return c.HasResponse() && c.Variant != capture.OtherReviewVersion && c.Variant != capture.BothObjects &&
 		c.Variant != capture.WithoutMutation && c.Variant != capture.BeforeValidation

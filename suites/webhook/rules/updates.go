@@ -11,9 +11,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/capture"
 )
 
-// oldObject is in the title of an UPDATE whose old object differs from the sample. In others, the new one does.
-const oldObject = " (old object "
-
 // deniedInOtherVersion checks that the webhook for one version of a resource does not deny updates in another version
 // that the webhook for that version allows.
 func deniedInOtherVersion(e *capture.Evidence) Result {
@@ -49,7 +46,7 @@ func uncorrectable(e *capture.Evidence) Result {
 		switch {
 		case c.Variant == capture.Corrected:
 			create = c.Base.Base
-		case isVariedUpdate(c) && strings.Contains(c.Title, oldObject):
+		case isVariedUpdate(c) && strings.Contains(c.Title, capture.OldObject):
 			create = variedCreate(e, c)
 		}
 		if create == nil || !denials(create) || clientError.MatchString(create.Message()) {
@@ -72,7 +69,7 @@ func isVariedUpdate(c *capture.Call) bool {
 
 // variedCreate returns the call for the CREATE of the object that differs from the sample in an UPDATE, or nil.
 func variedCreate(e *capture.Evidence, update *capture.Call) *capture.Call {
-	title := strings.NewReplacer("UPDATE ", "CREATE ", oldObject, " (").Replace(update.Title)
+	title := strings.NewReplacer("UPDATE ", "CREATE ", capture.OldObject, " (").Replace(update.Title)
 	i := slices.IndexFunc(e.Calls, func(c *capture.Call) bool {
 		return c.Webhook == update.Webhook && c.Sample == update.Sample && c.Title == title
 	})
