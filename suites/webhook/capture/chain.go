@@ -60,9 +60,9 @@ func (s *sender) isStopped(key requestKey) bool {
 // sample was created, and in this request.
 func (s *sender) applyMutations(c *Call) {
 	request := c.Request()
-	isPatched := c.Sample != nil && c.Sample.IsPatched
+	isPatched := c.Sample.IsPatched
 	c.userObject = c.Object()
-	if c.Variant != OlderObject && request["operation"] != "CREATE" && !isPatched {
+	if request["operation"] != "CREATE" && !isPatched {
 		for _, field := range []string{"object", "oldObject"} {
 			s.applyPatches(request, field, requestKey{sample: c.Sample})
 		}

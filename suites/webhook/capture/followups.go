@@ -362,28 +362,39 @@ func (s *sender) deleteVaried(ctx context.Context, deletion *Call) {
 // these set several fields of a custom resource, it also sends one for each, because their defaults may have come one
 // by one.
 func (s *sender) updateOlder(ctx context.Context, update *Call, original map[string]any) {
-	send := func(without string, review map[string]any) {
-		older := &Call{Webhook: update.Webhook, Variant: OlderObject, Base: update, Review: review,
+	send := func(v Variant, without string, review map[string]any) {
+		older := &Call{Webhook: update.Webhook, Variant: v, Base: update, Review: review,
 			Title: fmt.Sprintf("%s (created before mutating webhooks set %s)", update.Title, without)}
 		older.Review["apiVersion"] = update.Review["apiVersion"]
-		s.applyMutations(older)
-		s.send(ctx, older)
-		s.recordMutation(older)
+		s.applyPatches(older.Request(), "object", older.requestKey())
+		if v == OlderObject || !s.isStopped(older.requestKey()) && s.isValid(ctx, older) {
+			s.recordMutation(s.send(ctx, older))
+		}
 	}
-	const maxFields = 8
-	fields := newFields(specOf(objectOf(original)), specOf(update.Object()))
-	if len(fields) < 2 || len(fields) > maxFields || isBuiltin(update.Object()) {
-		fields = nil
-	}
-	for _, path := range fields {
+	sendWithout := func(v Variant, path []string) {
 		review := copyReview(update.Review)
 		for _, field := range []string{"object", "oldObject"} {
 			object, _ := requestOf(review)[field].(map[string]any)
 			unstructured.RemoveNestedField(specOf(object), path...)
+			s.defaulter.Default(object)
 		}
-		send("spec."+strings.Join(path, "."), review)
+		send(v, "spec."+strings.Join(path, "."), review)
 	}
-	send("any field", copyReview(original))
+	const maxFields = 8
+	fields := newFields(specOf(objectOf(original)), specOf(update.Object()))
+	if len(fields) > maxFields || isBuiltin(update.Object()) {
+		fields = nil
+	}
+	for _, path := range fields {
+		if len(fields) > 1 {
+			sendWithout(OlderObject, path)
+		}
+		parts, _, _ := unstructured.NestedMap(specOf(update.Object()), path...)
+		for _, name := range slices.Sorted(maps.Keys(parts)) {
+			sendWithout(PartialDefault, append(slices.Clone(path), name))
+		}
+	}
+	send(OlderObject, "any field", copyReview(original))
 }
 
 // newFields returns the paths of the fields that only the second one of two values has. It ignores lists.

@@ -91,6 +91,7 @@ func (s *sender) sendStored(
 	}
 	s.sendAll(ctx, webhooks, reviews)
 	s.removeFirstFinalizers(ctx, s.calls[first:])
+	s.sendViaSubresources(ctx, s.calls[first:])
 	return deleteObjects()
 }
 

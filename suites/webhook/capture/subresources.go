@@ -8,6 +8,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/sample"
 )
 
 // useSubresource makes a request for a subresource of the object.
@@ -96,6 +98,11 @@ func (s *sampleRequests) findNode(ctx context.Context) (string, error) {
 func (s *sampleRequests) changeStatus(
 	ctx context.Context, path string, object *unstructured.Unstructured,
 ) (*unstructured.Unstructured, error) {
+	if schema := sample.SchemaOf(object, s.requester.definitions); schema != nil {
+		if _, found := schema.Properties["status"].Properties["conditions"]; !found {
+			return object, nil // the schema may allow unknown fields, but the webhook need not
+		}
+	}
 	status := map[string]any{"conditions": []any{map[string]any{
 		"type": "GatehouseCheck", "status": "True", "reason": "Checked", "message": "The object was checked.",
 		"lastTransitionTime": object.GetCreationTimestamp().UTC().Format(time.RFC3339),

@@ -61,6 +61,8 @@ const (
 	OtherReplicas       Variant = "CREATE of a sample that the webhook must deny, with another number of replicas"
 	OtherImages         Variant = "CREATE of a sample that the webhook must deny, with other images"
 	InitImages          Variant = "CREATE with init containers that have the images of a sample that the webhook must deny"
+	ViaSubresource      Variant = "UPDATE of a subresource with a value that a webhook denies in the object"
+	PartialDefault      Variant = "UPDATE of an object that has only a part of a default"
 	Corrected           Variant = "UPDATE that replaces what the webhook must deny"
 	RefusedRenamed      Variant = "CREATE of a sample that the webhook must deny, with the name of one that it allows"
 	MadeInvalid         Variant = "UPDATE that turns an object that the webhook allows into a sample that it must deny"

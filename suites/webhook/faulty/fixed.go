@@ -27,6 +27,7 @@ func fixableFaults(isFixed bool) []Webhook {
 		quorumChecker(isFixed), limitChecker(isFixed), classReader(isFixed), samplePanicker(isFixed),
 		imageOverrider(isFixed), upgradeChecker(isFixed), systemPodDenier(isFixed), sourceReader(isFixed),
 		oneOperation("CREATE", isFixed), oneOperation("UPDATE", isFixed),
+		scaleIgnorer(isFixed), debugIgnorer(isFixed), policyReader(isFixed),
 	)
 }
 
@@ -283,4 +284,50 @@ func sourceReader(isFixed bool) Webhook {
 		Handler: handlerThatPanics(func(q *request) bool {
 			return !isFixed && q.Kind.Kind == "Deployment" && bytes.Contains(q.Object.Raw, []byte("secretRef"))
 		})}
+}
+
+func scaleIgnorer(isFixed bool) Webhook {
+	w := gadgetWebhook("contract.registration.subresources", "matches kubectl scale, but ignores it", nil,
+		func(q *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
+			if spec.Replicas == 2 && (isFixed || q.Kind.Kind == "Gadget") {
+				return deny("2 replicas have no quorum")
+			}
+			return allow()
+		})
+	w.Manifests = quorumChecker(true).Manifests
+	return w
+}
+
+func debugIgnorer(isFixed bool) Webhook {
+	return Webhook{Rule: "contract.registration.subresources", Name: "matches kubectl debug, but ignores it",
+		Manifests: []Edit{{`[CREATE], apiGroups: [""], apiVersions: [v1], resources: [pods]`,
+			`[CREATE, UPDATE], apiGroups: [""], apiVersions: [v1], resources: [pods, pods/ephemeralcontainers]`}},
+		Rejected: latestImage,
+		Handler: handlerWith(func(q *request) *admissionv1.AdmissionResponse {
+			if q.path == "/validate" && bytes.Contains(q.Object.Raw, []byte(`:latest"`)) &&
+				q.object.DeletionTimestamp == nil && (isFixed || q.SubResource == "") {
+				return deny("images without a version are not allowed")
+			}
+			return correctResponse(q)
+		})}
+}
+
+// policyReader sets a default with two fields. Objects from an older version have only one of them.
+func policyReader(isFixed bool) Webhook {
+	w := gadgetWebhook("contract.requests.optional-fields", "needs each part of its default",
+		func(q *request, _ gadgetSpec) *admissionv1.AdmissionResponse {
+			if bytes.Contains(q.Object.Raw, []byte(`"policy"`)) {
+				return allow()
+			}
+			return setField("/spec/policy", map[string]string{"borrow": "Never", "lend": "Never"})
+		},
+		func(q *request, _ gadgetSpec) *admissionv1.AdmissionResponse {
+			if !isFixed && bytes.Contains(q.Object.Raw, []byte(`{"lend":"Never"}`)) {
+				panic(http.ErrAbortHandler)
+			}
+			return allow()
+		})
+	w.Manifests = append(w.Manifests,
+		Edit{"limit: {", "policy: {type: object, additionalProperties: {type: string}}, limit: {"})
+	return w
 }

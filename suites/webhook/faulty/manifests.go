@@ -107,6 +107,7 @@ kind: ValidatingWebhookConfiguration`}},
 		rule("versions-there", "has the domain twice in a group", gadgets,
 			gadgets+"  - {operations: [UPDATE], apiGroups: [test.example.com.example.com], apiVersions: [v1], "+
 				"resources: [gadgets]}\n"),
+		rule("versions-there", "names a resource in the singular", "[deployments/scale]", "[deployment/scale]"),
 		rule("hot-resources", "matches leases", gadgets,
 			gadgets+"  - {operations: [CREATE], apiGroups: [coordination.k8s.io], apiVersions: [v1], resources: "+
 				"[leases]}\n"),

@@ -397,10 +397,12 @@ spec: {containers: [{name: main, image: "registry.example/main:v1"}]}`, `kind: P
 metadata: {name: forbidden}
 spec: {containers: [{name: main, image: "registry.example/main:latest"}]}`}}
 
-// denyLatestImages returns a handler that denies the tag latest, but only in the first container.
+// denyLatestImages returns a handler that denies the tag latest, but only in the first container and
+// in ephemeral containers.
 func denyLatestImages(e webhook.Environment) http.Handler {
 	return handlerWith(func(q *request) *admissionv1.AdmissionResponse {
-		if q.path == "/validate" && q.object != nil && q.object.DeletionTimestamp == nil &&
+		isDebug := q.SubResource == "ephemeralcontainers" && bytes.Contains(q.Object.Raw, []byte(`:latest"`))
+		if isDebug || q.path == "/validate" && q.object != nil && q.object.DeletionTimestamp == nil &&
 			len(q.object.Spec.Containers) > 0 && strings.HasSuffix(q.object.Spec.Containers[0].Image, ":latest") {
 			return deny("images without a version are not allowed")
 		}

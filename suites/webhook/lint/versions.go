@@ -9,6 +9,7 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/kubernetes/scheme"
 )
 
@@ -119,6 +120,12 @@ func (c *checker) resourceGroups() {
 		for _, name := range rule.Resources {
 			resource, _, _ := strings.Cut(name, "/")
 			groups := builtinGroups()[resource]
+			if plural := builtinPlural(rule, resource); plural != "" &&
+				!slices.Contains(rule.Resources, plural+strings.TrimPrefix(name, resource)) {
+				c.report("versions-there", fmt.Sprintf("rules[%d].resources", i),
+					"rules[%d] matches %s, but the name of the resource is %s: the webhook is never called for it",
+					i, name, plural)
+			}
 			if intended := c.misspelledGroup(rule, resource); intended != "" {
 				c.report("versions-there", fmt.Sprintf("rules[%d].apiGroups", i), wrongGroup,
 					i, resource, rule.APIGroups[0], intended)
@@ -131,6 +138,19 @@ func (c *checker) resourceGroups() {
 			}
 		}
 	}
+}
+
+// builtinPlural returns the name of a built-in resource if the rule has the singular or capital
+// letters instead. Otherwise it returns "".
+func builtinPlural(rule admissionRule, resource string) string {
+	guessed, _ := meta.UnsafeGuessKindToResource(schema.GroupVersionKind{Kind: resource})
+	hasGroup := func(group string) bool { return slices.Contains(rule.APIGroups, group) }
+	for _, plural := range []string{strings.ToLower(resource), guessed.Resource} {
+		if plural != resource && slices.ContainsFunc(builtinGroups()[plural], hasGroup) {
+			return plural
+		}
+	}
+	return ""
 }
 
 // misspelledGroup returns the group of a custom resource if the rule appends something to it.

@@ -89,7 +89,8 @@ func registrationRules() []Rule {
 			ID: "contract.registration.subresources",
 			Change: "Add the operation UPDATE to the rules, also for the subresource. Validate the objects of these requests " +
 				"too: those of pods/ephemeralcontainers are Pods, those of other subresources may have another kind.",
-			check: all(bypassingSubresources, bypassingScale, admittedLater, uncheckedCreates, bypassingUpdates),
+			check: all(bypassingSubresources, bypassingScale, ignoredSubresources, admittedLater,
+				uncheckedCreates, bypassingUpdates),
 		},
 	}
 	rules = append(rules, Rule{
@@ -203,17 +204,35 @@ func bypassingSubresources(e *capture.Evidence) Result {
 // an update of a custom resource.
 func bypassingScale(e *capture.Evidence) Result {
 	return eachCall("", func(c *capture.Call) bool {
-		return c.Variant == capture.Scaled && c.Request()["operation"] == "UPDATE" && c.Base.Allowed() &&
-			!strings.Contains(c.Title, capture.OldObject) && !c.Sample.FromSchema
+		return c.DeniesScale() && !c.Sample.FromSchema
 	}, func(c *capture.Call) string {
 		scale := schema.GroupVersionResource{Group: c.Resource().Group, Resource: c.Resource().Resource + "/scale"}
 		matchesScale := func(h *manifests.Webhook) bool { return h.MatchesResource(scale) }
-		if !denials(c) || slices.ContainsFunc(e.Manifests.Webhooks, matchesScale) || hasPolicy(e, scale) {
+		if slices.ContainsFunc(e.Manifests.Webhooks, matchesScale) || hasPolicy(e, scale) {
 			return ""
 		}
 		return fmt.Sprintf("no rule matches %s, so kubectl scale can make this change, which the webhook denies: %s",
 			scale.Resource, c.Message())
 	})(e)
+}
+
+// ignoredSubresources checks that a webhook denies or changes a value in a subresource if it denies
+// the value in the object.
+func ignoredSubresources(e *capture.Evidence) Result {
+	r := eachCall("", callsWith(capture.ViaSubresource), func(c *capture.Call) string {
+		name := fmt.Sprint(c.Resource().Resource, "/", c.Request()["subResource"])
+		prevents := func(other *capture.Call) bool {
+			return other.Title == c.Title && (!other.Allowed() || other.ChangesObject())
+		}
+		if slices.ContainsFunc(e.Calls, prevents) || hasPolicy(e, schema.GroupVersionResource{Resource: name}) {
+			return ""
+		}
+		return "the webhook allows a value in " + name + " that is denied in the object itself"
+	})(e)
+	if len(r.Findings) > 0 {
+		r.Change = "Validate spec.replicas of a Scale, and spec.ephemeralContainers of a Pod."
+	}
+	return r
 }
 
 // hasPolicy reports whether a ValidatingAdmissionPolicy in the manifests names a subresource.

@@ -163,7 +163,8 @@ func requestRules() []Rule {
 				capture.OtherForm, capture.EdgeCase, capture.OtherStatus, capture.OtherMetadata, capture.VariedUpdate,
 				capture.VariedDelete, capture.SameInitImage, capture.OtherQuantities, capture.OtherContainers,
 				capture.OtherImages, capture.InitImages, capture.OtherReplicas, capture.Duplicate, capture.OtherSetup,
-				capture.AfterSetup, capture.Scaled, capture.NeverValidated, capture.StatusWrite),
+				capture.AfterSetup, capture.Scaled, capture.NeverValidated, capture.StatusWrite,
+				capture.PartialDefault),
 		},
 		{
 			ID: "contract.null-object-on-delete",
@@ -177,7 +178,8 @@ func requestRules() []Rule {
 			ID: "contract.connect-and-subresources",
 			Change: "Check request.subResource, and decode the object by request.kind: the object of pods/exec is a " +
 				"PodExecOptions, and the object of a scale subresource is a Scale.",
-			check: answered("the webhooks' rules do not match subresources", capture.Subresource),
+			check: answered("the webhooks' rules do not match subresources", capture.Subresource,
+				capture.ViaSubresource),
 		},
 		{
 			ID: "contract.generate-name",

@@ -241,6 +241,8 @@ var ruleOfVariant = map[capture.Variant]string{
 	capture.EdgeCase:            "contract.requests.optional-fields",
 	capture.Scaled:              "contract.requests.optional-fields",
 	capture.NeverValidated:      "contract.requests.optional-fields",
+	capture.ViaSubresource:      "contract.connect-and-subresources",
+	capture.PartialDefault:      "contract.requests.optional-fields",
 	capture.StatusWrite:         "contract.requests.optional-fields",
 	capture.OtherStatus:         "contract.requests.optional-fields",
 	capture.OtherMetadata:       "contract.requests.optional-fields",
@@ -311,6 +313,12 @@ func isInternalError(c *capture.Call) bool {
 	return failsToDecode(c) || clientError.MatchString(c.Message())
 }
 
+// mayBeInvalid are the variants that a webhook may reject in any way, except with a panic.
+var mayBeInvalid = []capture.Variant{
+	capture.OtherSetup, capture.EdgeCase, capture.Scaled, capture.UserItem, capture.StatusWrite,
+	capture.ViaSubresource, capture.PartialDefault,
+}
+
 // ruleForFailure returns the rule that reports a call without a usable answer, or "" if the answer
 // is usable. Only one rule reports each failure, so that the author sees the cause, not the
 // consequences.
@@ -322,9 +330,7 @@ func ruleForFailure(c *capture.Call) string {
 		return "contract.response.within-timeout"
 	case c.Fault == exchange.BadCertificate:
 		return "contract.endpoint.tls-name-matches"
-	case c.Fault == exchange.BadStatus && slices.Contains(
-		[]capture.Variant{capture.OtherSetup, capture.EdgeCase, capture.Scaled, capture.UserItem, capture.StatusWrite},
-		c.Variant):
+	case c.Fault == exchange.BadStatus && slices.Contains(mayBeInvalid, c.Variant):
 		return "" // the field or the object may be required, or the value may be invalid
 	case c.Fault != exchange.NoFault && c.Variant == capture.InNewNamespace &&
 		(len(c.Repeats) == 0 || c.Repeats[0].Fault != exchange.NoFault):
@@ -340,9 +346,8 @@ func ruleForFailure(c *capture.Call) string {
 	case c.IsFromAPIServer() && c.Denied() && c.Sample != nil && !c.Sample.MustBeDenied &&
 		undecoded.MatchString(c.Message()):
 		return ruleOfVariant[c.Variant]
-	case slices.Contains([]capture.Variant{capture.OtherMetadata, capture.OtherSetup, capture.AfterSetup,
-		capture.InNewNamespace, capture.OptionalReferences, capture.Duplicate, capture.EdgeCase, capture.Scaled,
-		capture.UserItem, capture.StatusWrite}, c.Variant):
+	case slices.Contains(mayBeInvalid, c.Variant), slices.Contains([]capture.Variant{capture.OtherMetadata,
+		capture.AfterSetup, capture.InNewNamespace, capture.OptionalReferences, capture.Duplicate}, c.Variant):
 		return "" // the value may be invalid or taken, the field may be required, or the object may not exist yet
 	case c.Variant == capture.Extended && c.Denied():
 		return "" // the value of the field may be invalid, or the webhook denies all fields that it does not know

@@ -38,11 +38,10 @@ func EdgeCases(
 // Scaled returns copies of a custom resource with different replica counts. It returns nil if the
 // resource has no scale subresource.
 func Scaled(object *unstructured.Unstructured, definitions []*apiextensionsv1.CustomResourceDefinition) []Variation {
-	subresources := versionOf(object, definitions).Subresources
-	if subresources == nil || subresources.Scale == nil {
+	path := ReplicasPath(object, definitions)
+	if path == "" {
 		return nil
 	}
-	path := strings.TrimPrefix(subresources.Scale.SpecReplicasPath, ".")
 	v := &variator{object: object.DeepCopy()}
 	for _, replicas := range []int64{0, 1, 2, 100} { // webhooks may require a minimum, an odd number or a maximum
 		if unstructured.SetNestedField(v.object.Object, replicas, strings.Split(path, ".")...) == nil {
@@ -50,6 +49,15 @@ func Scaled(object *unstructured.Unstructured, definitions []*apiextensionsv1.Cu
 		}
 	}
 	return v.variations
+}
+
+// ReplicasPath returns the field that kubectl scale sets in a custom resource, or "".
+func ReplicasPath(object *unstructured.Unstructured, definitions []*apiextensionsv1.CustomResourceDefinition) string {
+	subresources := versionOf(object, definitions).Subresources
+	if subresources == nil || subresources.Scale == nil {
+		return ""
+	}
+	return strings.TrimPrefix(subresources.Scale.SpecReplicasPath, ".")
 }
 
 // addEdgeCases adds the edge cases of the fields in a value.
