@@ -37,17 +37,18 @@ var rows = []row{
 	{"… with a mutating webhook", "µs", "500", createWithWebhook},
 	{"… with 50 policies that match", "µs", "1,000", createWithPolicies},
 	{"time that a webhook adds, compared with its bare HTTPS request", "×", "1.5", webhookLatency},
-	{"create a ConfigMap when there are 1,000 other namespaces", "µs", "", besides(addNamespaces)},
-	{"… and 500 webhooks for other namespaces", "µs", "", besides(addWebhooks)},
-	{"… and 100 webhooks for other resources", "µs", "", besides(addPodWebhooks)},
-	{"… and 500 policies for other namespaces", "µs", "", besides(addPolicies)},
-	{"… and 500 bindings of one policy for other namespaces", "µs", "", besides(addBindings)},
-	{"… and 12,000 ConfigMaps in another namespace", "µs", "", besides(addConfigMaps)},
-	{"… and 1,000 watches of another namespace", "µs", "", besides(addWatches)},
+	{"create a ConfigMap, compared with a new gatehouse", "×", "", relativeCreate},
+	{"… when there are 1,000 other namespaces", "×", "", besides(addNamespaces)},
+	{"… and 500 webhooks for other namespaces", "×", "", besides(addWebhooks)},
+	{"… and 100 webhooks for other resources", "×", "", besides(addPodWebhooks)},
+	{"… and 500 policies for other namespaces", "×", "", besides(addPolicies)},
+	{"… and 500 bindings of one policy for other namespaces", "×", "", besides(addBindings)},
+	{"… and 12,000 ConfigMaps in another namespace", "×", "", besides(addConfigMaps)},
+	{"… and 1,000 watches of another namespace", "×", "", besides(addWatches)},
 	{"list 12,000 ConfigMaps as JSON", "ms", "35", listConfigMaps},
 	{"create 10 small definitions", "ms", "", createDefinitions},
 	{"… when there are 60 large ones", "ms", "300", createDefinitionsBesides},
-	{"create a ConfigMap then", "µs", "", createConfigMaps},
+	{"create a ConfigMap then, compared with a new gatehouse", "×", "", relativeCreate},
 }
 
 func main() {
@@ -90,6 +91,9 @@ func run(ctx context.Context, program, focus string, onlyFake bool) error {
 		return err
 	}
 	servers = append(servers, fake)
+	for _, s := range servers {
+		s.baselineProgram = program
+	}
 	time.Sleep(3 * time.Second) // until both are idle
 	for _, r := range rows {
 		if !selected.MatchString(r.name) {

@@ -33,6 +33,8 @@ type server struct {
 	// processes are the directories of its processes in /proc.
 	processes []string
 	stop      func() error
+	// baselineProgram is the gatehouse program with which relativeCreate compares the server.
+	baselineProgram string
 }
 
 // startFake runs gatehouse serve.

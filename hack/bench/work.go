@@ -95,16 +95,6 @@ func createConfigMaps(ctx context.Context, s *server) (float64, error) {
 	return microseconds(cpu), err
 }
 
-// besides returns a row that creates ConfigMaps after add has added objects that have nothing to do with them.
-func besides(add func(ctx context.Context, s *server) error) func(context.Context, *server) (float64, error) {
-	return func(ctx context.Context, s *server) (float64, error) {
-		if err := add(ctx, s); err != nil {
-			return 0, err
-		}
-		return createConfigMaps(ctx, s)
-	}
-}
-
 func addNamespaces(ctx context.Context, s *server) error {
 	for range 1000 {
 		if _, err := s.createNamespace(ctx); err != nil {
