@@ -56,8 +56,8 @@ func runStages(ctx context.Context, in Input, env *testEnv, e *Evidence) error {
 			return err
 		}},
 		{"sending the reviews for new objects to the webhook", func() error {
-			result, err := sendReviews(ctx, env, in.Manifests, requests, func(calls []*Call) {
-				e.Calls = calls
+			result, err := sendReviews(ctx, env, in.Manifests, requests, func(creates reviewsResult) {
+				e.Calls, e.InvalidPatches = creates.calls, creates.invalidPatches
 				in.Progress("sending the reviews for existing objects", e)
 			})
 			e.Calls, e.InvalidPatches, e.Bypasses = result.calls, result.invalidPatches, result.bypasses

@@ -27,9 +27,10 @@ type reviewsResult struct {
 
 // sendReviews sends the reviews from the API server to the webhooks, first unchanged and then with
 // changes that a webhook must support. Like in real requests, the objects exist on the API server, except
-// for CREATE requests. Those of different groups do not exist at the same time.
+// for CREATE requests. Those of different groups do not exist at the same time. It passes the
+// result for the CREATE requests to afterCreates, so that users see the first findings early.
 func sendReviews(
-	ctx context.Context, env *testEnv, set *manifests.Set, requests requestsResult, afterCreates func([]*Call),
+	ctx context.Context, env *testEnv, set *manifests.Set, requests requestsResult, afterCreates func(reviewsResult),
 ) (reviewsResult, error) {
 	filesBefore, err := process.Snapshot(env.server.Dir)
 	if err != nil {
@@ -52,24 +53,37 @@ func sendReviews(
 		}
 	}
 	s.sendAll(ctx, set.Webhooks, creates)
-	afterCreates(s.calls)
+	var result reviewsResult
+	if err := s.addResults(ctx, &result, s.calls); err != nil {
+		return reviewsResult{}, err
+	}
+	afterCreates(result)
+	first := len(s.calls)
 	for _, g := range []group{usual, refused, fromSchema} {
 		if err := s.sendStored(ctx, set.Webhooks, others[g], requests.objects[g]); err != nil {
 			return reviewsResult{}, err
 		}
 	}
 	assignRequests(s.calls, env.proxy.Requests())
-	s.calls = slices.DeleteFunc(withoutUnstoredStatus(s.calls), func(c *Call) bool { return s.isImpossible(ctx, c) })
-	invalidPatches, err := findInvalidPatches(ctx, env.api, set, s.calls)
-	if err != nil {
+	if err := s.addResults(ctx, &result, s.calls[first:]); err != nil {
 		return reviewsResult{}, err
 	}
-	bypasses, err := findBypasses(ctx, env.api, set, s.calls)
-	if err != nil {
+	if result.bypasses, err = findBypasses(ctx, env.api, set, result.calls); err != nil {
 		return reviewsResult{}, err
 	}
 	filesAfter, err := process.Snapshot(env.server.Dir)
-	return reviewsResult{s.calls, invalidPatches, bypasses, filesAfter.ChangedSince(filesBefore)}, err
+	result.changedFiles = filesAfter.ChangedSince(filesBefore)
+	return result, err
+}
+
+// addResults adds the calls that can occur in a cluster, and their invalid patches. The objects of
+// the samples must not exist.
+func (s *sender) addResults(ctx context.Context, result *reviewsResult, calls []*Call) error {
+	calls = withoutUnstoredStatus(slices.Clone(calls))
+	calls = slices.DeleteFunc(calls, func(c *Call) bool { return s.isImpossible(ctx, c) })
+	invalid, err := findInvalidPatches(ctx, s.env.api, s.manifests, calls)
+	result.calls, result.invalidPatches = append(result.calls, calls...), append(result.invalidPatches, invalid...)
+	return err
 }
 
 // sendStored sends reviews while their objects exist.

@@ -42,6 +42,11 @@ type gadgetSpec struct {
 // gadgetFunc returns the response to a request for a gadget with a spec.
 type gadgetFunc func(*request, gadgetSpec) *admissionv1.AdmissionResponse
 
+const podAndDeploymentRules = `
+  - {operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [pods]}
+  - {operations: [CONNECT], apiGroups: [""], apiVersions: [v1], resources: [pods/exec]}
+  - {operations: [UPDATE], apiGroups: [apps], apiVersions: [v1], resources: [deployments/scale]}`
+
 // gadgetWebhook returns a webhook with a schema and a sample for gadgets. Both functions may be nil.
 func gadgetWebhook(rule, name string, mutate, validate gadgetFunc) Webhook {
 	const schema = "&gadget {type: object, properties: {spec: {type: object, properties: {" +
@@ -52,10 +57,14 @@ func gadgetWebhook(rule, name string, mutate, validate gadgetFunc) Webhook {
 	return Webhook{
 		Rule: rule, Name: name,
 		Manifests: []Edit{
-			gadgetPods,
+			// Requests for pods and deployments would take most of the time.
+			{podRule,
+				"{operations: [CREATE], apiGroups: [test.example.com], apiVersions: [v1], resources: ['gadgets']}"},
+			{podAndDeploymentRules, ""},
 			{"&gadget {type: object, x-kubernetes-preserve-unknown-fields: true}", schema},
 			{"[CREATE], " + gadgets, "[CREATE, UPDATE], " + gadgets},
 		},
+		Rejected: []Edit{{"---\napiVersion: v1\n" + latestImage[0].Old, ""}},
 		// The webhook cannot decode the limit if the check rounds it.
 		Admitted: []Edit{{"data: {color: green}", `data: {color: green}
 ---

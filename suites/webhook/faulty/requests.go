@@ -67,6 +67,7 @@ func requestFaults() []Webhook {
 			})},
 		{Rule: "contract.requests.clean-up", Name: "denies all updates of objects in use",
 			Manifests: []Edit{
+				{"schema: {openAPIV3Schema: &gadget", "subresources: {status: {}}, schema: {openAPIV3Schema: &gadget"},
 				{"{openAPIV3Schema: &gadget {type: object, x-kubernetes-preserve-unknown-fields: true}}",
 					"{openAPIV3Schema: &gadget {type: object, properties: {status: {type: object, properties: {user: {type: string}}}}}}"},
 				{"{operations: [CREATE], apiGroups: [test.example.com], apiVersions: [v1], resources: [gadgets]}",

@@ -14,12 +14,15 @@ func completesAddedContainers(e *capture.Evidence) Result {
 	r := Result{NotApplicable: "no webhook with reinvocationPolicy IfNeeded changes the containers of pods"}
 	before := map[*capture.Call]map[string]any{} // the changed container, by the call with the original object
 	for _, c := range e.Calls {
+		if c.Variant != capture.PeerFields && c.Variant != capture.AddedContainerAfter {
+			continue
+		}
 		container := capture.PeerContainer(c.PatchedObject())
 		switch {
 		case container == nil || !c.Allowed() || !c.Webhook.CanBeReinvoked():
 		case c.Variant == capture.PeerFields:
 			before[c.Base] = container
-		case c.Variant == capture.AddedContainerAfter && before[c.Base] != nil:
+		case before[c.Base] != nil:
 			r.Checked++
 			if !capture.EqualObjects(before[c.Base], container) {
 				r.addCall(c, "the webhook changes a container that another webhook adds before it, but not in the same way "+

@@ -62,10 +62,10 @@ func replacedZero(c *capture.Call) string {
 func keepsDefaults(e *capture.Evidence) Result {
 	r := Result{}
 	for _, c := range e.Calls {
-		patched := c.PatchedObject()
-		if !c.Webhook.Mutating || !c.StoresObject() && c.Variant != capture.Varied || patched == nil {
+		if !c.Webhook.Mutating || !c.StoresObject() && c.Variant != capture.Varied {
 			continue
 		}
+		patched := c.PatchedObject()
 		schema := sample.SchemaOf(&unstructured.Unstructured{Object: patched}, e.Manifests.CRDs)
 		if schema == nil {
 			continue
