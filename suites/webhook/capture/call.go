@@ -180,7 +180,7 @@ func (c *Call) PatchError() error {
 // ChangesObject reports whether the patch in the answer changes the object.
 func (c *Call) ChangesObject() bool { return c.hasPatch() && c.applyPatch().changed }
 
-// RemovedField returns the path of a field that the patch removes and that no default restores, or "".
+// RemovedField returns the path of a field that the patch removes and no default restores, or "".
 func (c *Call) RemovedField() string {
 	if !c.ChangesObject() {
 		return ""

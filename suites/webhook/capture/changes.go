@@ -23,7 +23,7 @@ type change struct {
 	edit      func(review map[string]any)
 }
 
-// apply returns a call with the changed review of base, which is not sent yet.
+// apply returns a call with the changed review of base. It does not send the review.
 func (c change) apply(base *Call) *Call {
 	review := copyReview(base.Review)
 	c.edit(review)

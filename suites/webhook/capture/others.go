@@ -24,7 +24,7 @@ import (
 // MissingObject is the name of a Secret and a ConfigMap that do not exist.
 const MissingObject = "gatehouse-missing"
 
-// changesToOthers returns changes to such objects.
+// changesToOthers returns changes that turn a sample into an object of another program.
 func changesToOthers(h *manifests.Webhook, set *manifests.Set) []change {
 	isAllowedPod := func(c *Call) bool { return c.isCreate() && c.Allowed() && c.Resource().Resource == "pods" }
 	list := []change{

@@ -217,7 +217,7 @@ type sender struct {
 	edgeCaseTime time.Duration
 }
 
-// variedVariants are the variants of the reviews that addVaried adds.
+// variedVariants are the variants whose object differs from the sample.
 var variedVariants = []Variant{
 	Varied, Extended, OtherForm, EdgeCase, Scaled, OtherStatus, OtherMetadata, OtherQuantities, OtherNamespace,
 	GenerateName, StatusWrite,

@@ -245,7 +245,7 @@ func ownPodDenier(isFixed bool) Webhook {
 	return w
 }
 
-// imageReader is fixed with a rule in the schema, with which users can remove the image but not add it.
+// imageReader is fixed with a rule in the schema that forbids adding the init image.
 func imageReader(isFixed bool) Webhook {
 	w := gadgetWebhook("contract.requests.optional-fields", "panics if an update adds the init image", nil,
 		func(q *request, spec gadgetSpec) *admissionv1.AdmissionResponse {

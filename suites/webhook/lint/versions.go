@@ -140,8 +140,8 @@ func (c *checker) resourceGroups() {
 	}
 }
 
-// builtinPlural returns the name of a built-in resource if the rule has the singular or capital
-// letters instead. Otherwise it returns "".
+// builtinPlural returns the name of a built-in resource if the rule spells it in the singular or
+// with capital letters. Otherwise it returns "".
 func builtinPlural(rule admissionRule, resource string) string {
 	guessed, _ := meta.UnsafeGuessKindToResource(schema.GroupVersionKind{Kind: resource})
 	hasGroup := func(group string) bool { return slices.Contains(rule.APIGroups, group) }

@@ -204,11 +204,12 @@ func bypassingSubresources(e *capture.Evidence) Result {
 // an update of a custom resource.
 func bypassingScale(e *capture.Evidence) Result {
 	return eachCall("", func(c *capture.Call) bool {
-		return c.DeniesScale() && !c.Sample.FromSchema
+		return c.Variant == capture.Scaled && c.Request()["operation"] == "UPDATE" && !c.Sample.FromSchema
 	}, func(c *capture.Call) string {
 		scale := schema.GroupVersionResource{Group: c.Resource().Group, Resource: c.Resource().Resource + "/scale"}
 		matchesScale := func(h *manifests.Webhook) bool { return h.MatchesResource(scale) }
-		if slices.ContainsFunc(e.Manifests.Webhooks, matchesScale) || hasPolicy(e, scale) {
+		if !c.DeniesScale() || !denials(c) ||
+			slices.ContainsFunc(e.Manifests.Webhooks, matchesScale) || hasPolicy(e, scale) {
 			return ""
 		}
 		return fmt.Sprintf("no rule matches %s, so kubectl scale can make this change, which the webhook denies: %s",
