@@ -286,6 +286,7 @@ run:
 			Setup:    []string{filepath.Join(dir, "setup.yaml")},
 			Admitted: []string{filepath.Join(dir, "admitted.yaml")},
 			Refused:  []config.Refused{{File: filepath.Join(dir, "rejected.yaml"), Message: message}},
+			User:     tested.User,
 		}
 	}
 	report, err := webhook.Check(t.Context(), o)

@@ -119,6 +119,7 @@ func readConfig(o Options) (*config.File, error) {
 	file.Samples.Setup = append(file.Samples.Setup, o.Samples.Setup...)
 	file.Samples.Admitted = append(file.Samples.Admitted, o.Samples.Admitted...)
 	file.Samples.Refused = append(file.Samples.Refused, o.Samples.Refused...)
+	file.Samples.User = cmp.Or(o.Samples.User, file.Samples.User)
 	return file, nil
 }
 

@@ -22,8 +22,10 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/rest"
+	"k8s.io/client-go/transport"
 
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhookserver"
 )
@@ -36,6 +38,7 @@ type apiClient struct {
 	http      *http.Client
 	discovery discovery.DiscoveryInterface
 	resources []apiResource // what discover found
+	user      *config.User  // see impersonate
 	// created are the paths of the objects to delete in the end, in the order of their creation.
 	created []string
 	// configurations are the paths of the webhook configurations that exist now.
@@ -185,6 +188,10 @@ func (a *apiClient) doAs(ctx context.Context, method, path, contentType string, 
 	}
 	request.Header.Set("Accept", "application/json")
 	request.Header.Set("Content-Type", contentType)
+	if a.user != nil {
+		request.Header.Set(transport.ImpersonateUserHeader, a.user.Username)
+		request.Header[transport.ImpersonateGroupHeader] = a.user.Groups
+	}
 	start := time.Now()
 	response, err := a.http.Do(request)
 	if err != nil {
@@ -221,8 +228,9 @@ func (a *apiClient) dryRunCreate(
 	return a.do(ctx, http.MethodPost, r.path(namespace, "")+"?dryRun=All", object)
 }
 
-// install creates an object of the manifests. It keeps an object that already exists.
+// install creates an object as the administrator. It keeps an object that already exists.
 func (a *apiClient) install(ctx context.Context, object *unstructured.Unstructured) error {
+	defer a.impersonate(nil)()
 	kind := object.GroupVersionKind()
 	resource, found := a.findResource(kind)
 	if !found {

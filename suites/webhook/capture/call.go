@@ -2,12 +2,14 @@ package capture
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	authorizationv1 "k8s.io/api/authorization/v1"
@@ -139,6 +141,8 @@ type patched struct {
 	object  map[string]any
 	changed bool  // the patch changed the object
 	err     error // why the patch cannot be applied, or nil
+	// removedField returns the result of findRemovedField.
+	removedField func() string
 }
 
 // applyPatch applies the patch in the answer to the object of the request. It does this only once, because many rules
@@ -149,7 +153,11 @@ func (c *Call) applyPatch() *patched {
 	}
 	object, err := c.patch(c.Object())
 	c.origin().defaulter.Default(object)
-	c.patched = &patched{object, err == nil && !EqualObjects(c.Object(), object), err}
+	_, syntaxError := exchange.Operations(c.Answer.Response.Patch)
+	c.patched = &patched{
+		object: object, changed: err == nil && !EqualObjects(c.Object(), object), err: cmp.Or(syntaxError, err),
+		removedField: sync.OnceValue(c.findRemovedField),
+	}
 	return c.patched
 }
 
@@ -170,12 +178,7 @@ func (c *Call) PatchedObject() map[string]any {
 }
 
 // PatchError returns why the patch in the answer cannot be applied to the object, or nil.
-func (c *Call) PatchError() error {
-	if _, err := exchange.Operations(c.Answer.Response.Patch); err != nil {
-		return err
-	}
-	return c.applyPatch().err
-}
+func (c *Call) PatchError() error { return c.applyPatch().err }
 
 // ChangesObject reports whether the patch in the answer changes the object.
 func (c *Call) ChangesObject() bool { return c.hasPatch() && c.applyPatch().changed }
@@ -185,6 +188,10 @@ func (c *Call) RemovedField() string {
 	if !c.ChangesObject() {
 		return ""
 	}
+	return c.applyPatch().removedField()
+}
+
+func (c *Call) findRemovedField() string {
 	withoutDefaults, _ := c.patch(c.Object()) // ChangesObject has applied the patch without an error
 	path := MissingField(c.Object(), withoutDefaults)
 	valueIn := func(object map[string]any) string {

@@ -2,11 +2,11 @@ package capture
 
 import (
 	"context"
+	"crypto/sha256"
 	"slices"
 	"strings"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/json"
 
@@ -58,33 +58,88 @@ func (s *sender) isStopped(key requestKey) bool {
 
 // applyMutations changes the objects in a review as the earlier mutating webhooks did: when the
 // sample was created, and in this request.
-func (s *sender) applyMutations(c *Call) {
+func (s *sender) applyMutations(ctx context.Context, c *Call) {
 	request := c.Request()
 	isPatched := c.Sample.IsPatched
 	c.userObject = c.Object()
 	if request["operation"] != "CREATE" && !isPatched {
 		for _, field := range []string{"object", "oldObject"} {
-			s.applyPatches(request, field, requestKey{sample: c.Sample})
+			s.applyPatches(ctx, request, field, requestKey{sample: c.Sample})
 		}
 	}
 	if c.requestKey().title != "" || !isPatched {
-		s.applyPatches(request, "object", c.requestKey())
+		s.applyPatches(ctx, request, "object", c.requestKey())
 	}
 }
 
+// patchKey identifies the result of one patch for one object.
+type patchKey struct {
+	mutation *Call
+	object   [sha256.Size]byte
+}
+
 // applyPatches applies the recorded patches to request[field]. It ignores those that do not fit.
-func (s *sender) applyPatches(request map[string]any, field string, key requestKey) {
+func (s *sender) applyPatches(ctx context.Context, request map[string]any, field string, key requestKey) {
 	for _, m := range s.mutations[key] {
 		object, _ := request[field].(map[string]any)
-		kind := (&unstructured.Unstructured{Object: object}).GroupVersionKind()
-		if !m.Allowed() || !m.hasPatch() || !haveSameFields(kind, kindOf(m.Request(), "kind"), s.manifests.CRDs) {
+		if !m.Allowed() || !m.hasPatch() {
 			continue
 		}
-		if patched, err := m.patch(object); err == nil {
-			s.defaulter.Default(patched)
-			request[field] = patched
+		key := patchKey{m, sha256.Sum256(encodeJSON(object))}
+		if _, isKnown := s.patched[key]; !isKnown {
+			s.patched[key] = s.patchInVersion(ctx, m, object)
+		}
+		if s.patched[key] != nil {
+			request[field] = deepCopy(s.patched[key])
 		}
 	}
+}
+
+// patchInVersion converts an object to the version that a webhook got, applies the webhook's patch,
+// and converts the result back. It returns nil if a step fails.
+func (s *sender) patchInVersion(ctx context.Context, m *Call, object map[string]any) map[string]any {
+	converted := s.env.convert(ctx, object, kindOf(m.Request(), "kind"))
+	if converted == nil {
+		return nil
+	}
+	patched, err := m.patch(converted)
+	if err != nil {
+		return nil
+	}
+	s.defaulter.Default(patched)
+	return s.env.convert(ctx, patched, objectKind(object))
+}
+
+// reinvokeAll adds the second round of mutating webhooks to the requests of the calls.
+func (s *sender) reinvokeAll(ctx context.Context, calls []*Call) {
+	for _, c := range calls {
+		if key := c.requestKey(); slices.Index(s.mutations[key], c) == 0 && !s.isStopped(key) {
+			s.mutations[key] = s.reinvoke(ctx, s.mutations[key])
+		}
+	}
+}
+
+// reinvoke calls each webhook with reinvocationPolicy IfNeeded again if another one changed the
+// object afterwards. It appends the new calls to those of the first round, except calls that fail
+// or make the object invalid: the rules for idempotence report these webhooks.
+func (s *sender) reinvoke(ctx context.Context, chain []*Call) []*Call {
+	for i, first := range slices.Clone(chain) {
+		if !first.Webhook.CanBeReinvoked() || !slices.ContainsFunc(chain[i+1:], (*Call).ChangesObject) {
+			continue
+		}
+		object := s.env.convert(ctx, chain[len(chain)-1].PatchedObject(), kindOf(first.Request(), "kind"))
+		if object == nil {
+			continue
+		}
+		second := s.sendChange(ctx, first, change{
+			variant: BeforeValidation, title: "reinvocation",
+			edit: func(review map[string]any) { requestOf(review)["object"] = object },
+		})
+		if second.Allowed() && second.ChangesObject() && s.isValid(ctx, second.PatchedObject()) {
+			chain = append(chain, second)
+		}
+	}
+	return chain
 }
 
 // haveSameFields reports whether two kinds are equal, or are versions of a custom resource that has
@@ -117,7 +172,7 @@ var chainedVariants = []Variant{LongNames, OtherUser, OptionalReferences, Challe
 
 // sendThroughChain is like sendChange for a CREATE and a validating webhook, but it changes the
 // user's object and calls the mutating webhooks first. It returns nil if the request ends before
-// validation, or if a mutating webhook needs the object in another version.
+// validation, or if the object cannot be converted for a mutating webhook that changes it.
 func (s *sender) sendThroughChain(ctx context.Context, base *Call, change change) *Call {
 	edit := change.edit
 	change.edit = func(review map[string]any) {
@@ -125,26 +180,35 @@ func (s *sender) sendThroughChain(ctx context.Context, base *Call, change change
 		edit(review)
 	}
 	c, earlier := change.apply(base), s.mutations[base.requestKey()]
+	object := c.Object()
+	var chain []*Call
 	for _, h := range s.manifests.Webhooks {
 		if !h.Mutating {
 			continue
 		}
-		if i := slices.IndexFunc(earlier, func(m *Call) bool { return m.Webhook == h }); i >= 0 &&
-			kindOf(earlier[i].Request(), "kind") != kindOf(c.Request(), "kind") {
-			if earlier[i].hasPatch() {
-				return nil
-			}
-			continue
+		m := &Call{Webhook: h, Variant: BeforeValidation, Title: c.Title, Base: base, Review: copyReview(c.Review)}
+		m.Review["apiVersion"] = "admission.k8s.io/" + h.ReviewVersions()[0]
+		request := m.Request()
+		i := slices.IndexFunc(earlier, func(m *Call) bool { return m.Webhook == h })
+		if i >= 0 {
+			request["kind"], request["resource"] = earlier[i].Request()["kind"], earlier[i].Request()["resource"]
 		}
-		review := copyReview(c.Review)
-		review["apiVersion"] = "admission.k8s.io/" + h.ReviewVersions()[0]
-		m := s.send(ctx, &Call{Webhook: h, Variant: BeforeValidation, Title: c.Title, Base: base, Review: review})
-		if !m.Allowed() || m.PatchedObject() == nil {
+		request["object"] = s.env.convert(ctx, object, kindOf(request, "kind"))
+		if m.Object() == nil && i >= 0 && earlier[i].hasPatch() {
 			return nil
 		}
-		c.Request()["object"] = m.PatchedObject()
+		if m.Object() == nil || !s.env.wouldSend(ctx, m) {
+			continue
+		}
+		if !s.send(ctx, m).Allowed() || m.PatchedObject() == nil {
+			return nil
+		}
+		object, chain = m.PatchedObject(), append(chain, m)
 	}
-	if !s.isValid(ctx, c) {
+	if chain = s.reinvoke(ctx, chain); len(chain) > 0 {
+		c.Request()["object"] = s.env.convert(ctx, chain[len(chain)-1].PatchedObject(), kindOf(c.Request(), "kind"))
+	}
+	if c.Object() == nil || !s.isValid(ctx, c.Object()) {
 		return nil
 	}
 	return s.send(ctx, c)

@@ -5,14 +5,8 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"fmt"
-	"net/http"
-	"slices"
 	"time"
 
-	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
-
-	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/exchange"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
 )
@@ -104,38 +98,4 @@ func (env *testEnv) fetchCertificate(ctx context.Context, serverName string) (*x
 	}
 	defer connection.Close()
 	return connection.(*tls.Conn).ConnectionState().PeerCertificates[0], nil
-}
-
-// forwardConversions connects the API server with the conversion webhooks of the custom resources.
-// Test servers forward the requests, because the API server may not reach the webhook's server.
-func (env *testEnv) forwardConversions(
-	ctx context.Context, crds []*apiextensionsv1.CustomResourceDefinition,
-) error {
-	for i, crd := range crds {
-		webhook, ok := manifests.ConversionWebhook(crd)
-		path := "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/" + crd.Name
-		if !ok || !slices.Contains(env.api.created, path) { // do not change a CRD that existed before the check
-			continue
-		}
-		name := fmt.Sprintf("conversion-%d", i)
-		servers, err := env.testServers.Open(name, map[string]fixtures.Webhook{name: {}})
-		if err != nil {
-			return err
-		}
-		env.addCleanup(func() error { servers.Close(); return nil })
-		certificate := env.findCertificate(ctx, manifests.ServerName(webhook))
-		roots := env.server.RootsWith(webhook.CABundle)
-		client := exchange.NewClient(env.server.Address, certificate.ServerName, roots)
-		if err := servers.Forward(name, client.URL(manifests.URLPath(webhook), 0), client.TLS()); err != nil {
-			return err
-		}
-		config := servers.ClientConfigs()[name]
-		patch := map[string]any{"spec": map[string]any{"conversion": map[string]any{"webhook": map[string]any{
-			"clientConfig": map[string]any{"service": nil, "url": config.URL, "caBundle": config.CABundle},
-		}}}}
-		if _, err := env.api.doOK(ctx, http.MethodPatch, path, patch); err != nil {
-			return fmt.Errorf("set the address of the conversion webhook of %s: %w", crd.Name, err)
-		}
-	}
-	return env.api.waitUntilInEffect(ctx)
 }

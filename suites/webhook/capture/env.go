@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
@@ -36,10 +37,11 @@ type testEnv struct {
 	proxy     *apiproxy.Proxy
 	authority *certs.Authority
 	// server is the server of the webhook under test, and clients send reviews to it.
-	server  *process.Server
-	clients map[*manifests.Webhook]*exchange.Client
-	matcher matcher
-	starts  int // see startAgain
+	server     *process.Server
+	clients    map[*manifests.Webhook]*exchange.Client
+	converters map[schema.GroupKind]converter
+	matcher    matcher
+	starts     int // see startAgain
 	// answering is how long the webhook took for all reviews except edge cases. omitted counts the
 	// reviews that were not sent because it is slow.
 	answering time.Duration

@@ -77,14 +77,14 @@ func (s *sender) sendAgain(ctx context.Context, reviews []matchedReview) {
 	}
 	done := map[key]bool{}
 	for _, c := range slices.Clone(s.calls) {
+		if !c.isCreate() && c.Variant != Delete {
+			continue
+		}
 		hasObject := slices.ContainsFunc(reviews, func(r matchedReview) bool {
 			return resourceOf(r.review) == c.Resource() && (isInvalid || objectKey(r.review) == c.ObjectKey())
 		})
 		key := key{c.Webhook, c.Resource(), c.Request()["operation"]}
-		isSelected := c.isCreate() && isBuiltin(c.Object())
-		if isInvalid {
-			isSelected = c.isCreate() || c.Variant == Delete
-		}
+		isSelected := isInvalid || c.isCreate() && isBuiltin(c.Object())
 		if isSelected && c.Allowed() && c.isRepeatable() && !done[key] && hasObject != isInvalid {
 			done[key] = true
 			s.sendChange(ctx, c, change)
@@ -366,8 +366,8 @@ func (s *sender) updateOlder(ctx context.Context, update *Call, original map[str
 		older := &Call{Webhook: update.Webhook, Variant: v, Base: update, Review: review,
 			Title: fmt.Sprintf("%s (created before mutating webhooks set %s)", update.Title, without)}
 		older.Review["apiVersion"] = update.Review["apiVersion"]
-		s.applyPatches(older.Request(), "object", older.requestKey())
-		if v == OlderObject || !s.isStopped(older.requestKey()) && s.isValid(ctx, older) {
+		s.applyPatches(ctx, older.Request(), "object", older.requestKey())
+		if v == OlderObject || !s.isStopped(older.requestKey()) && s.isValid(ctx, older.Object()) {
 			s.recordMutation(s.send(ctx, older))
 		}
 	}

@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -12,7 +13,6 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/sample"
@@ -26,7 +26,6 @@ const MissingObject = "gatehouse-missing"
 
 // changesToOthers returns changes that turn a sample into an object of another program.
 func changesToOthers(h *manifests.Webhook, set *manifests.Set) []change {
-	isAllowedPod := func(c *Call) bool { return c.isCreate() && c.Allowed() && c.Resource().Resource == "pods" }
 	list := []change{
 		{
 			variant: OptionalReferences, title: "with optional references to missing objects", appliesTo: isAllowedPod,
@@ -80,29 +79,63 @@ func changesToOthers(h *manifests.Webhook, set *manifests.Set) []change {
 			edit: func(review map[string]any) {
 				container := containersOf(objectOf(review))[0] // others may refer to objects in their namespace
 				setPod(review, metav1.NamespaceSystem, map[string]any{}, map[string]any{
-					"containers": []any{map[string]any{"name": "main", "image": container["image"]}}})
-			},
-		})
-	}
-	for _, condition := range h.MatchConditions {
-		if strings.Contains(condition.Expression, "object.") {
-			return list // it may exclude the project's pods by an owner or an account, which setPod omits
-		}
-	}
-	for _, w := range set.Workloads {
-		list = append(list, change{
-			variant: OwnPod, title: fmt.Sprintf("with the pod template of %s %s/%s", w.Kind, w.Namespace, w.Name),
-			appliesTo: isAllowedPod,
-			edit: func(review map[string]any) {
-				template, err := runtime.DefaultUnstructuredConverter.ToUnstructured(w.Template.DeepCopy())
-				if err != nil {
-					panic(fmt.Sprintf("capture: convert a pod template: %v", err)) // it comes from JSON
-				}
-				setPod(review, w.Namespace, metadataOf(template), specOf(template))
+					"containers": []any{map[string]any{"name": "main", "image": container["image"]}},
+					// The Priority admission plugin sets these fields in every pod.
+					"priority": 0, "preemptionPolicy": string(corev1.PreemptLowerPriority),
+				})
 			},
 		})
 	}
 	return list
+}
+
+func isAllowedPod(c *Call) bool { return isAllowedCreate(c) && c.Resource().Resource == "pods" }
+
+// changesToOwnPods returns changes that turn a sample into each pod of the manifests. It omits pods
+// that the API server rejects, for example because their PriorityClass is not in the manifests.
+func (s *sender) changesToOwnPods(ctx context.Context, h *manifests.Webhook) []change {
+	if !slices.ContainsFunc(s.allowedCreates(h), isAllowedPod) {
+		return nil
+	}
+	for _, condition := range h.MatchConditions {
+		if strings.Contains(condition.Expression, "ownerReferences") {
+			return nil // the check does not create the owners of these pods
+		}
+	}
+	var list []change
+	for _, w := range s.manifests.Workloads {
+		pod, err := dryRunPod(ctx, s.env.api, w)
+		if err != nil {
+			continue
+		}
+		list = append(list, change{
+			variant: OwnPod, title: fmt.Sprintf("with the pod template of %s %s/%s", w.Kind, w.Namespace, w.Name),
+			appliesTo: isAllowedPod,
+			edit: func(review map[string]any) {
+				setPod(review, w.Namespace, metadataOf(pod.Object), specOf(pod.Object))
+				metadata := metadataOf(objectOf(review))
+				metadata["name"], metadata["generateName"] = pod.GetName(), pod.GetGenerateName()
+				requestOf(review)["name"] = pod.GetName()
+			},
+		})
+	}
+	return list
+}
+
+// dryRunPod returns the pod of a workload with the fields that admission plugins set, such as the
+// priority. It creates the pod's service account, because webhooks may read it.
+func dryRunPod(ctx context.Context, api *apiClient, w manifests.Workload) (*unstructured.Unstructured, error) {
+	pod := corev1.Pod{ObjectMeta: w.Template.ObjectMeta, Spec: w.Template.Spec}
+	pod.Name, pod.GenerateName = w.Name+"-x7k2p", w.Name+"-"
+	account := cmp.Or(pod.Spec.ServiceAccountName, pod.Spec.DeprecatedServiceAccount, "default")
+	if err := api.install(ctx, &unstructured.Unstructured{Object: map[string]any{
+		"apiVersion": "v1", "kind": "ServiceAccount",
+		"metadata": map[string]any{"namespace": w.Namespace, "name": account},
+	}}); err != nil {
+		return nil, err
+	}
+	answer, err := api.doOK(ctx, http.MethodPost, "/api/v1/namespaces/"+w.Namespace+"/pods?dryRun=All", pod)
+	return answer.object, err
 }
 
 // setPod replaces the namespace, the labels, the annotations and the spec of the pod in a review.
@@ -114,11 +147,7 @@ func setPod(review map[string]any, namespace string, metadata, spec map[string]a
 			metadataOf(pod)[field] = metadata[field]
 		}
 	}
-	// The Priority admission plugin sets these fields in every pod.
-	spec["priority"], spec["preemptionPolicy"] = 0, string(corev1.PreemptLowerPriority)
 	pod["spec"] = spec
-	delete(spec, "serviceAccount")
-	spec["serviceAccountName"] = "default" // others may not exist in the namespace
 	sample.AddServiceAccount(&unstructured.Unstructured{Object: pod})
 }
 

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/exchange"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/sample"
@@ -56,8 +57,11 @@ func makeRequests(ctx context.Context, env *testEnv, in Input) (requestsResult, 
 	if err := createSetup(ctx, env.api, in); err != nil {
 		return requestsResult{}, err
 	}
+	if err := authorizeUser(ctx, env.api, in); err != nil {
+		return requestsResult{}, err
+	}
 	r := &requester{api: env.api, clients: env.clients, webhooks: in.Manifests.Webhooks, definitions: in.Manifests.CRDs,
-		samples: in.Samples}
+		samples: in.Samples, user: in.Config.Samples.User}
 	r.result.matches, r.result.invalid = map[*manifests.Webhook]MatchCount{}, map[string]bool{}
 	r.result.resendErrors, r.result.objects = map[string]map[string]string{}, map[group][]*unstructured.Unstructured{}
 	if err := r.registerObservers(ctx, env.testServers, requestsOfCheck(in)); err != nil {
@@ -162,6 +166,7 @@ type requester struct {
 	webhooks    []*manifests.Webhook
 	definitions []*apiextensionsv1.CustomResourceDefinition
 	samples     []*Sample // of the author
+	user        *config.User
 	servers     *webhookserver.Servers
 	observers   map[string]observer              // by the names of their servers
 	created     map[schema.GroupVersionKind]bool // the kinds of the author's samples that must be admitted
@@ -229,7 +234,7 @@ func (r *requester) registerObservers(
 			kinds = append(kinds, selectedRequests, decidedRequests)
 		}
 		for _, matches := range kinds {
-			name := fmt.Sprintf("observer-%d-%s", i, matches)
+			name := fmt.Sprintf("observer-%03d-%s", i, matches)
 			r.observers[name] = observer{h, matches}
 			scripts[name] = fixtures.Webhook{Answer: []fixtures.Answer{{}}} // allow the request
 		}
@@ -243,10 +248,10 @@ func (r *requester) registerObservers(
 	}
 	configs := r.servers.ClientConfigs()
 	for _, name := range slices.Sorted(maps.Keys(r.observers)) {
-		o, config := r.observers[name], configs[name]
+		o, server := r.observers[name], configs[name]
 		entry := o.webhook.MutatingWebhook.DeepCopy()
 		entry.Name = "observer.gatehouse.example.com"
-		entry.ClientConfig = admissionregistrationv1.WebhookClientConfig{URL: &config.URL, CABundle: config.CABundle}
+		entry.ClientConfig = admissionregistrationv1.WebhookClientConfig{URL: &server.URL, CABundle: server.CABundle}
 		// Replace fields that the API server may reject. Other rules check them.
 		entry.SideEffects = new(admissionregistrationv1.SideEffectClassNone)
 		entry.FailurePolicy = new(admissionregistrationv1.Ignore)

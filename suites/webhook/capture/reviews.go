@@ -42,7 +42,7 @@ func sendReviews(
 	}
 	env.waitUntilIdle(ctx)
 	s := &sender{env: env, manifests: set, mutations: map[requestKey][]*Call{}, replicaSets: replicaSets,
-		defaulter: defaults.New(set.CRDs), validity: map[string]bool{}}
+		defaulter: defaults.New(set.CRDs), validity: map[string]bool{}, patched: map[patchKey]map[string]any{}}
 	var creates []matchedReview
 	others := map[group][]matchedReview{}
 	for _, r := range requests.reviews {
@@ -207,6 +207,8 @@ type sender struct {
 	defaulter defaults.Defaulter
 	// mutations are the calls of the mutating webhooks so far.
 	mutations map[requestKey][]*Call
+	// patched has the results of patchInVersion, because many updates have the same old object.
+	patched map[patchKey]map[string]any
 	// replicaSets has owner references to existing ReplicaSets, by their namespaces.
 	replicaSets map[string]map[string]any
 	// validity has the results of isValid, by the JSON of the object.
@@ -265,7 +267,11 @@ func (s *sender) send(ctx context.Context, c *Call) *Call {
 
 // sendAll sends reviews to their webhooks: first to the mutating ones, as API servers do.
 func (s *sender) sendAll(ctx context.Context, webhooks []*manifests.Webhook, reviews []matchedReview) {
+	start := len(s.calls)
 	for _, mutating := range []bool{true, false} {
+		if !mutating {
+			s.reinvokeAll(ctx, s.calls[start:])
+		}
 		for _, h := range webhooks {
 			if h.Mutating != mutating {
 				continue
@@ -333,8 +339,8 @@ func (s *sender) sendOriginal(ctx context.Context, r matchedReview) {
 	if c.Request()["subResource"] == "status" && !isBuiltin(c.Object()) {
 		setUser(accountUser(s.manifests.WebhookAccount()))(review) // others may not write the status
 	}
-	s.applyMutations(c)
-	if isVaried && !h.Mutating && s.isMutated(c.requestKey()) && !s.isValid(ctx, c) {
+	s.applyMutations(ctx, c)
+	if isVaried && !h.Mutating && s.isMutated(c.requestKey()) && !s.isValid(ctx, c.Object()) {
 		return // API servers validate the changed object before they call validating webhooks
 	}
 	s.send(ctx, c)
@@ -354,7 +360,7 @@ func (s *sender) sendChanged(ctx context.Context, h *manifests.Webhook, calls []
 			answered = append(answered, c)
 		}
 	}
-	for _, change := range s.changesFor(h) {
+	for _, change := range append(s.changesFor(h), s.changesToOwnPods(ctx, h)...) {
 		done := map[schema.GroupResource]bool{}
 		for _, c := range answered {
 			if !c.IsFromAPIServer() || !change.appliesTo(c) ||

@@ -39,6 +39,7 @@ func (r *requester) useSample(ctx context.Context, s *Sample) error {
 	object, namespace := newObject(s, resource)
 	r.addMatchingLabels(object)
 	requests := &sampleRequests{requester: r, sample: s, resource: resource, namespace: namespace}
+	defer r.api.impersonate(r.user)()
 	return requests.makeAll(ctx, object, subresources)
 }
 

@@ -64,7 +64,9 @@ func createSamples(
 		if s.Setup {
 			continue
 		}
+		stop := env.api.impersonate(in.Config.Samples.User)
 		created, err := createSample(ctx, env.api, servers, s)
+		stop()
 		if err != nil {
 			return result, err
 		}
@@ -84,9 +86,10 @@ func createSamples(
 func (env *testEnv) forwardReviews(
 	ctx context.Context, webhooks []*manifests.Webhook, condition admissionregistrationv1.MatchCondition,
 ) (*webhookserver.Servers, []Rejection, error) {
+	const nameFormat = "live-%03d" // API servers sort configurations by name
 	names := map[string]fixtures.Webhook{}
 	for i := range webhooks {
-		names[fmt.Sprintf("live-%d", i)] = fixtures.Webhook{}
+		names[fmt.Sprintf(nameFormat, i)] = fixtures.Webhook{}
 	}
 	servers, err := env.testServers.Open("live", names)
 	if err != nil {
@@ -95,7 +98,7 @@ func (env *testEnv) forwardReviews(
 	configs := servers.ClientConfigs()
 	var rejections []Rejection
 	for i, h := range webhooks {
-		name := fmt.Sprintf("live-%d", i)
+		name := fmt.Sprintf(nameFormat, i)
 		if err := servers.Forward(name, env.clients[h].URL(h.Path(), 0), env.clients[h].TLS()); err != nil {
 			return nil, nil, err
 		}

@@ -198,16 +198,16 @@ func isValidated(set *manifests.Set, c *Call, operation admissionregistrationv1.
 	})
 }
 
-// isValid reports whether the API server accepts the object of a call as a new one. It asks once
+// isValid reports whether the API server accepts an object as a new one. It asks once
 // for each object, because the CREATE and the UPDATE of a variation usually have the same one.
-func (s *sender) isValid(ctx context.Context, c *Call) bool {
-	object := &unstructured.Unstructured{Object: deepCopy(c.Object())}
+func (s *sender) isValid(ctx context.Context, content map[string]any) bool {
+	object := &unstructured.Unstructured{Object: deepCopy(content)}
 	clearServerFields(object)
 	delete(metadataOf(object.Object), "creationTimestamp")
 	delete(metadataOf(object.Object), "generation")
 	key := string(encodeJSON(object.Object))
 	if _, isKnown := s.validity[key]; !isKnown {
-		problem, err := validate(ctx, s.env.api, namespaceOf(c.Review), object)
+		problem, err := validate(ctx, s.env.api, object.GetNamespace(), object)
 		s.validity[key] = err == nil && problem == ""
 	}
 	return s.validity[key]

@@ -51,7 +51,7 @@ const (
 	BesideInvalid       Variant = "CREATE while an object exists that the webhook must deny"
 	ScaledDown          Variant = "UPDATE that stops the pods of an old ReplicaSet"
 	BothObjects         Variant = "CREATE or DELETE with both object and oldObject, which API servers never send"
-	BeforeValidation    Variant = "CREATE that prepares the object for a validating webhook"
+	BeforeValidation    Variant = "call that prepares the object for a validating webhook"
 	WithoutMutation     Variant = "CREATE of the object as the user sent it, before mutating webhooks changed it"
 	LongNames           Variant = "CREATE with the longest names that are allowed"
 	OwnOutput           Variant = "the object as the webhook patched it"

@@ -80,6 +80,18 @@ type Samples struct {
 	Admitted []string `json:"admitted,omitempty"`
 	// Refused are objects that the webhook must deny.
 	Refused []Refused `json:"refused,omitempty"`
+	// User makes the requests for the admitted and refused objects. The default is an administrator.
+	// Set it if the webhook ignores administrators, or acts only for some users. Gatehouse lets the
+	// user read and write the resources that it tests, except with the target kubeconfig.
+	User *User `json:"user,omitempty"`
+}
+
+// User is a user that Gatehouse impersonates.
+type User struct {
+	// Username is request.userInfo.username in the reviews.
+	Username string `json:"username"`
+	// Groups are the user's groups, in addition to system:authenticated.
+	Groups []string `json:"groups,omitempty"`
 }
 
 // Refused are objects that the webhook must deny.

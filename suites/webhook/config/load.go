@@ -189,6 +189,10 @@ func (c *checker) exists(n *tree.Node) {
 }
 
 func (c *checker) samples() {
+	if user := c.file.Samples.User; user != nil && user.Username == "" {
+		c.problems.Addf(c.root.Get("samples").Get("user").Get("username"),
+			`username: got "", want a name such as jane@example.com`)
+	}
 	for i, n := range items(c.root.Get("samples").Get("refused")) {
 		c.exists(n.Get("file"))
 		refused := c.file.Samples.Refused[i]

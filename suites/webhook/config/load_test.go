@@ -101,6 +101,7 @@ func TestParseErrors(t *testing.T) {
 			`2:47: timeout: got "soon", want a duration`},
 		{"an invalid regular expression", server + "samples: {refused: [{file: bad.yaml, message: \"(\"}]}\n",
 			`3:47: message: got "(", want a regular expression`},
+		{"a user without a name", server + "samples: {user: {username: \"\"}}\n", `3:28: username: got ""`},
 		{"an unknown rule", server + "skip: [{rule: contract.mutating.idempotence, reason: r, expires: 2027-01-31}]\n",
 			`3:15: rule: unknown rule "contract.mutating.idempotence": did you mean "contract.mutating.idempotent"?`},
 		{"a rule skipped twice",

@@ -22,7 +22,7 @@ func Fixed() []Webhook { return fixableFaults(true) }
 
 // fixableFaults returns webhooks with or without their fault.
 func fixableFaults(isFixed bool) []Webhook {
-	return append(chainFaults(isFixed),
+	return append(slices.Concat(chainFaults(isFixed), bundleFaults(isFixed)),
 		portReplacer(isFixed), sourceReplacer(isFixed), imageDefaulter(isFixed), secretChecker(isFixed),
 		quorumChecker(isFixed), limitChecker(isFixed), classReader(isFixed), samplePanicker(isFixed),
 		imageOverrider(isFixed), upgradeChecker(isFixed), systemPodDenier(isFixed), sourceReader(isFixed),

@@ -10,6 +10,7 @@ import (
 	admissionv1 "k8s.io/api/admission/v1"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/config"
 )
 
 // Webhook is a test webhook. It is either correct or has one fault.
@@ -30,6 +31,8 @@ type Webhook struct {
 	Admitted []Edit
 	// Rejected are changes to the sample objects that must be rejected.
 	Rejected []Edit
+	// User is samples.user, or nil.
+	User *config.User
 	// ServerCertificate is the server's certificate if the webhook is checked at a URL. It is nil
 	// for webhooks that Gatehouse starts.
 	ServerCertificate *Certificate

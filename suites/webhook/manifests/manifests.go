@@ -27,7 +27,8 @@ import (
 
 // Set holds the objects of the manifests.
 type Set struct {
-	// Webhooks are the webhooks of all webhook configurations, in order.
+	// Webhooks are the webhooks of all configurations. As in API servers, the configurations are
+	// sorted by name.
 	Webhooks []*Webhook
 	// CRDs are the definitions of custom resources.
 	CRDs     []*apiextensionsv1.CustomResourceDefinition
@@ -122,6 +123,9 @@ func New(objects []manifest.Object) (*Set, error) {
 	if len(s.Webhooks) == 0 {
 		return nil, errNoWebhook
 	}
+	slices.SortStableFunc(s.Webhooks, func(a, b *Webhook) int {
+		return strings.Compare(a.Configuration, b.Configuration)
+	})
 	slices.SortStableFunc(s.Installed, func(a, b *unstructured.Unstructured) int {
 		return slices.Index(installedKinds, a.GetKind()) - slices.Index(installedKinds, b.GetKind())
 	})

@@ -215,8 +215,7 @@ func requestRules() []Rule {
 			ID: "contract.converted-object",
 			Change: "Decode the object by request.kind, which is the version that the API server sends. The version that the " +
 				"client sent is in request.requestKind.",
-			check: all(answered("the API server serves the matched resources in only one version", capture.Converted),
-				deniedInOtherVersion),
+			check: all(answeredConverted, deniedInOtherVersion),
 		},
 		{
 			ID: "contract.requests.other-users",

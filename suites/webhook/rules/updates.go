@@ -11,6 +11,20 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/capture"
 )
 
+// answeredConverted checks that a webhook answers the reviews of converted objects. If it also fails
+// without a conversion, the version is not the reason, and another rule reports the failure.
+func answeredConverted(e *capture.Evidence) Result {
+	r := answered("the API server serves the matched resources in only one version", capture.Converted)(e)
+	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool {
+		return slices.ContainsFunc(e.Calls, func(c *capture.Call) bool {
+			return c.Webhook == f.Webhook && c.Variant != capture.Converted && c.IsFromAPIServer() &&
+				c.Resource() == f.Call.Resource() && c.Request()["operation"] == f.Call.Request()["operation"] &&
+				c.Fault == f.Call.Fault && c.Message() == f.Call.Message() && ruleForFailure(c) != ""
+		})
+	})
+	return r
+}
+
 // deniedInOtherVersion checks that the webhook for one version of a resource does not deny updates in another version
 // that the webhook for that version allows.
 func deniedInOtherVersion(e *capture.Evidence) Result {

@@ -1,0 +1,64 @@
+package capture
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/config"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
+)
+
+// impersonate makes all requests as a user until stop is called. A nil user is the administrator.
+func (a *apiClient) impersonate(user *config.User) (stop func()) {
+	previous := a.user
+	a.user = user
+	return func() { a.user = previous }
+}
+
+// authorizeUser lets samples.user read and write the resources of the samples and of the webhooks'
+// rules. It grants nothing else, because webhooks may ask what the user can do. It grants nothing on
+// a shared cluster, where a real person may have this name.
+func authorizeUser(ctx context.Context, api *apiClient, in Input) error {
+	user := in.Config.Samples.User
+	if user == nil || in.IsSharedCluster {
+		return nil
+	}
+	isUsed := map[schema.GroupResource]bool{}
+	for _, r := range api.resources {
+		isMatched := func(h *manifests.Webhook) bool { return h.MatchesResource(r.GroupVersionResource) }
+		isSample := func(s *Sample) bool { return !s.Setup && s.Object.GroupVersionKind() == r.kind }
+		if slices.ContainsFunc(in.Manifests.Webhooks, isMatched) || slices.ContainsFunc(in.Samples, isSample) {
+			isUsed[schema.GroupResource{Group: r.Group, Resource: r.parent()}] = true
+		}
+	}
+	var rules []rbacv1.PolicyRule
+	for _, r := range api.resources {
+		if isUsed[schema.GroupResource{Group: r.Group, Resource: r.parent()}] {
+			rules = append(rules, rbacv1.PolicyRule{
+				APIGroups: []string{r.Group}, Resources: []string{r.Resource},
+				Verbs: []string{"get", "create", "update", "patch", "delete", "deletecollection"},
+			})
+		}
+	}
+	const name = "gatehouse-samples-user"
+	for _, fields := range []map[string]any{
+		{"kind": "ClusterRole", "rules": rules},
+		{
+			"kind": "ClusterRoleBinding", "roleRef": rbacv1.RoleRef{Kind: "ClusterRole", Name: name},
+			"subjects": []rbacv1.Subject{{Kind: rbacv1.UserKind, Name: user.Username}},
+		},
+	} {
+		object := &unstructured.Unstructured{Object: fields}
+		object.SetAPIVersion(rbacv1.SchemeGroupVersion.String())
+		object.SetName(name)
+		if err := api.install(ctx, object); err != nil {
+			return fmt.Errorf("create the %s for samples.user: %w", object.GetKind(), err)
+		}
+	}
+	return nil
+}
