@@ -21,6 +21,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/faulty"
 )
 
@@ -107,6 +108,37 @@ status: {readyReplicas: 1, replicas: 1}
 	}
 	if got := replicas.Load(); got != 1 {
 		t.Errorf("the webhook reads status.readyReplicas %d, want 1", got)
+	}
+}
+
+// TestWebhookWithoutRequests tests that a check warns if it could not send any review.
+func TestWebhookWithoutRequests(t *testing.T) {
+	o := correctOptions(t)
+	o.Samples, o.Strict = config.Samples{}, true
+	const manifests = `apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: gizmos, annotations: {cert-manager.io/inject-ca-from: gizmos/webhook}}
+webhooks:
+- name: gizmos.example.com
+  clientConfig: {url: "https://gizmos.example.com/validate"}
+  rules: [{operations: [CREATE], apiGroups: [example.com], apiVersions: [v1], resources: [gizmos]}]
+  sideEffects: None
+  admissionReviewVersions: [v1]
+`
+	if err := os.WriteFile(o.Manifests[0], []byte(manifests), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	report, err := webhook.Check(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, r := range report.Results {
+		if want := r.Behaviors[0] == "contract.samples.valid"; want != (len(r.Failures) > 0) {
+			t.Errorf("%s: %s with the findings %v", r.ID, r.Outcome, r.Failures)
+		}
+	}
+	if report.ExitStatus != 1 {
+		t.Errorf("exit status %d with Strict, want 1", report.ExitStatus)
 	}
 }
 

@@ -71,6 +71,10 @@ func (p *writer) rule(r reports.Result) {
 			continue
 		}
 		shown[f.Message] = true
+		if f.Advice != "" && f.Advice != advice { // findings in a row share the same advice
+			p.advice(advice)
+			advice = f.Advice
+		}
 		p.Lines(2, format.NewText(format.Wrong, format.Line(f.Message)))
 		if f.Path != "" && f.Line != 0 {
 			p.Lines(4, format.NewText(format.Faint, format.Position(format.Line(r.File), f.Line)+": "+
@@ -78,13 +82,17 @@ func (p *writer) rule(r reports.Result) {
 		}
 		p.Lines(4, format.Difference(f.Expected, f.Actual))
 		p.evidence(r, f)
-		advice = cmp.Or(advice, f.Advice)
 	}
 	if more > 0 {
 		p.Lines(2, format.NewText(format.Faint, "... and "+format.Plural(more, "more finding", "more findings")))
 	}
-	if advice != "" {
-		p.Lines(2, format.NewText(format.Plain, "change: "+format.Line(advice)))
+	p.advice(advice)
+}
+
+// advice writes what to change, unless the text is empty.
+func (p *writer) advice(text string) {
+	if text != "" {
+		p.Lines(2, format.NewText(format.Plain, "change: "+format.Line(text)))
 	}
 }
 

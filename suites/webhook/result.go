@@ -74,7 +74,7 @@ func reportResult(
 		if i == 0 && file != "" {
 			out.File, out.Line = file, line
 		}
-		failure, step := reportFinding(f, r.Rule.Change, i+1)
+		failure, step := reportFinding(f, i+1)
 		if file == out.File {
 			failure.Line = line
 		}
@@ -88,8 +88,8 @@ func reportResult(
 
 // reportFinding returns the failure for a finding, and the step that shows the request and the
 // answer. The step is nil if the finding has none. Its number makes its name unique.
-func reportFinding(f rules.Finding, advice string, number int) (reports.Failure, *reports.Step) {
-	failure := reports.Failure{Message: f.Message, Path: f.Path, Advice: advice}
+func reportFinding(f rules.Finding, number int) (reports.Failure, *reports.Step) {
+	failure := reports.Failure{Message: f.Message, Path: f.Path, Advice: f.Change}
 	if f.Webhook != nil {
 		failure.Message = f.Webhook.Name + ": " + f.Message
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -43,6 +44,8 @@ type apiClient struct {
 	created []string
 	// configurations are the paths of the webhook configurations that exist now.
 	configurations []string
+	// problems are the results of validate, by the hash of the object.
+	problems map[[sha256.Size]byte]string
 }
 
 // apiResource is a resource or subresource that the API server serves.
@@ -93,7 +96,9 @@ func newAPIClient(t runner.Target) (*apiClient, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make a discovery client: %w", err)
 	}
-	return &apiClient{target: t, base: base, http: client, discovery: discoveryClient}, nil
+	return &apiClient{
+		target: t, base: base, http: client, discovery: discoveryClient, problems: map[[sha256.Size]byte]string{},
+	}, nil
 }
 
 // discover reads which resources the API server serves.

@@ -58,6 +58,8 @@ type Call struct {
 	defaulter  defaults.Defaulter // set only if there is a Sample: see origin
 	userObject map[string]any     // request.object before the patches of earlier webhooks
 	patched    *patched           // nil until applyPatch is called
+	// changesPatchedField is true for an UPDATE of a field that a webhook set in the CREATE.
+	changesPatchedField bool
 }
 
 var apiServerVariants = []Variant{

@@ -63,13 +63,40 @@ func (s *sender) applyMutations(ctx context.Context, c *Call) {
 	isPatched := c.Sample.IsPatched
 	c.userObject = c.Object()
 	if request["operation"] != "CREATE" && !isPatched {
+		unpatched, _ := request["oldObject"].(map[string]any)
 		for _, field := range []string{"object", "oldObject"} {
 			s.applyPatches(ctx, request, field, requestKey{sample: c.Sample})
+		}
+		if slices.Contains(variedVariants, c.Variant) && !strings.Contains(c.Title, OldObject) {
+			c.changesPatchedField = keepChanges(specOf(unpatched), specOf(c.userObject), specOf(c.Object()))
 		}
 	}
 	if c.requestKey().title != "" || !isPatched {
 		s.applyPatches(ctx, request, "object", c.requestKey())
 	}
+}
+
+// keepChanges restores the values in patched that a user changed from before to after. The patches
+// for the CREATE of an object are older than this change. It ignores lists, and reports whether it
+// restored a value.
+func keepChanges(before, after, patched map[string]any) (isRestored bool) {
+	if patched == nil {
+		return false
+	}
+	for name, value := range after {
+		switch value := value.(type) {
+		case map[string]any:
+			oldFields, _ := before[name].(map[string]any)
+			patchedFields, _ := patched[name].(map[string]any)
+			isRestored = keepChanges(oldFields, value, patchedFields) || isRestored
+		case []any:
+		default:
+			if value != before[name] && value != patched[name] {
+				patched[name], isRestored = value, true
+			}
+		}
+	}
+	return isRestored
 }
 
 // patchKey identifies the result of one patch for one object.
@@ -219,7 +246,8 @@ func (s *sender) sendThroughChain(ctx context.Context, base *Call, change change
 func (s *sender) isImpossible(ctx context.Context, c *Call) bool {
 	isCombined := strings.Contains(c.Title, OldObject) ||
 		slices.Contains([]Variant{OtherContainers, OtherImages, InitImages}, c.Variant)
-	matters := isCombined && c.hasFailed() || c.Variant == Corrected && !c.Allowed() || c.Variant == OtherReplicas
+	matters := isCombined && c.hasFailed() || c.Variant == Corrected && !c.Allowed() || c.Variant == OtherReplicas ||
+		c.changesPatchedField
 	if c.Webhook.Mutating || !matters {
 		return false
 	}

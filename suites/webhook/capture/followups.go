@@ -20,6 +20,9 @@ import (
 
 // sendFollowUps sends the reviews that depend on the answer to an original review of the API server.
 func (s *sender) sendFollowUps(ctx context.Context, c *Call, original map[string]any) {
+	if c.Variant == EdgeCase && c.Request()["operation"] == "UPDATE" && !c.hasFailed() {
+		s.sendCompletions(ctx, c)
+	}
 	switch h := c.Webhook; {
 	case (c.Variant == Varied || c.Variant == Extended) && c.Denied() && !h.Mutating &&
 		c.Request()["operation"] == "CREATE" && s.isMutated(c.requestKey()):
@@ -228,6 +231,30 @@ func (s *sender) sendVariedUpdates(ctx context.Context, update *Call) {
 					object["metadata"] = metadataOf(requestOf(review)[field].(map[string]any))
 					requestOf(review)[field] = object
 				}
+			},
+		})
+	}
+}
+
+// sendCompletions sends an update that adds all optional objects to a field again, for old objects
+// that lack a part of this field. Webhooks that compare both objects often check only the new one
+// for nil.
+func (s *sender) sendCompletions(ctx context.Context, update *Call) {
+	path, isComplete := strings.CutPrefix(update.Variation(), sample.AllObjects+" ")
+	if !isComplete {
+		return
+	}
+	for _, create := range slices.Clone(s.calls) {
+		if create.Webhook != update.Webhook || create.Sample != update.Sample || create.Variant != Varied ||
+			create.Request()["operation"] != "CREATE" || !strings.HasPrefix(create.Variation(), "without "+path) ||
+			!create.Allowed() || create.PatchedObject() == nil || s.env.omits() {
+			continue
+		}
+		s.sendChange(ctx, update, change{
+			variant: Completed, title: "old object " + create.Variation(),
+			edit: func(review map[string]any) {
+				oldObject := requestOf(review)["oldObject"].(map[string]any)
+				oldObject["spec"] = copyValue(create.PatchedObject()["spec"])
 			},
 		})
 	}

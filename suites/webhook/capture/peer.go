@@ -105,20 +105,20 @@ func isBuiltin(object map[string]any) bool {
 	return scheme.Scheme.Recognizes((&unstructured.Unstructured{Object: object}).GroupVersionKind())
 }
 
-// MissingPeerField describes something that addPeerFields added to an object and that it no longer has,
-// such as "a label or an annotation". It returns "" if nothing is missing.
-func MissingPeerField(object map[string]any) string {
-	finalizers, _, _ := unstructured.NestedStringSlice(object, "metadata", "finalizers")
-	switch {
-	case !HasPeerMarks(object):
-		return "a label or an annotation"
-	case !slices.Contains(finalizers, peerFinalizer):
-		return "a finalizer"
+// MissingPeerFields describes everything that addPeerFields added to an object and that it no longer
+// has, such as "a finalizer".
+func MissingPeerFields(object map[string]any) []string {
+	var missing []string
+	if !HasPeerMarks(object) {
+		missing = append(missing, "a label or an annotation")
+	}
+	if !slices.Contains((&unstructured.Unstructured{Object: object}).GetFinalizers(), peerFinalizer) {
+		missing = append(missing, "a finalizer")
 	}
 	pod := podSpecOf(object)
 	containers, _ := pod["containers"].([]any)
 	if len(containers) == 0 || !isBuiltin(object) {
-		return ""
+		return missing
 	}
 	for _, i := range podItems {
 		parents := []any{pod}
@@ -130,19 +130,18 @@ func MissingPeerField(object map[string]any) string {
 			list, _ := fields[i.list].([]any)
 			return slices.ContainsFunc(list, func(item any) bool { return equality.Semantic.DeepEqual(item, any(i.item)) })
 		}) {
-			return i.what
+			missing = append(missing, i.what)
 		}
 	}
-	sidecar := findContainer(pod["initContainers"], peerInit)
-	switch {
-	case PeerContainer(object) == nil:
-		return "a container"
-	case sidecar == nil:
-		return "an init container"
-	case sidecar["restartPolicy"] == nil:
-		return "the restartPolicy of an init container"
+	if PeerContainer(object) == nil {
+		missing = append(missing, "a container")
 	}
-	return ""
+	if sidecar := findContainer(pod["initContainers"], peerInit); sidecar == nil {
+		missing = append(missing, "an init container")
+	} else if sidecar["restartPolicy"] == nil {
+		missing = append(missing, "the restartPolicy of an init container")
+	}
+	return missing
 }
 
 // addPeerContainer adds a container to a pod or a pod template, as sidecar injectors do.
@@ -237,100 +236,6 @@ func ReplacedVariable(object, patched map[string]any) string {
 	for v, values := range variablesOf(object) {
 		if values[0] == userValue && (len(after[v]) != 1 || !strings.Contains(fmt.Sprint(after[v][0]), userValue)) {
 			return v.name
-		}
-	}
-	return ""
-}
-
-// containersOf returns the containers of a pod or of a pod template.
-func containersOf(object map[string]any) []map[string]any {
-	return itemsOf(podSpecOf(object)["containers"])
-}
-
-// allContainersOf returns the init containers and the containers of a pod or of a pod template.
-func allContainersOf(object map[string]any) []map[string]any {
-	return append(itemsOf(podSpecOf(object)["initContainers"]), containersOf(object)...)
-}
-
-// itemsOf returns the objects in a list.
-func itemsOf(list any) []map[string]any {
-	items, _ := list.([]any)
-	var containers []map[string]any
-	for _, item := range items {
-		if container, ok := item.(map[string]any); ok {
-			containers = append(containers, container)
-		}
-	}
-	return containers
-}
-
-// ReplacesImage reports whether a container has another image in the second object than in the first one.
-func ReplacesImage(before, after map[string]any) bool {
-	changed := podSpecOf(after)["containers"]
-	return slices.ContainsFunc(containersOf(before), func(container map[string]any) bool {
-		name, _ := container["name"].(string)
-		same := findContainer(changed, name)
-		return same != nil && same["image"] != container["image"]
-	})
-}
-
-// SplitsImage reports whether two containers have the same image in the first object, and different
-// ones in the second.
-func SplitsImage(before, after map[string]any) bool {
-	replacements := map[string]string{}
-	for _, container := range containersOf(before) {
-		changed := findContainer(podSpecOf(after)["containers"], fmt.Sprint(container["name"]))
-		image, replacement := fmt.Sprint(container["image"]), fmt.Sprint(changed["image"])
-		if other, found := replacements[image]; found && other != replacement {
-			return true
-		}
-		replacements[image] = replacement
-	}
-	return false
-}
-
-// AddsPodItems reports whether the second object has more containers or volumes than the first one.
-func AddsPodItems(before, after map[string]any) bool {
-	return slices.ContainsFunc([]string{"containers", "initContainers", "volumes"}, func(field string) bool {
-		old, _ := podSpecOf(before)[field].([]any)
-		changed, _ := podSpecOf(after)[field].([]any)
-		return len(changed) > len(old)
-	})
-}
-
-// podSpecOf returns the spec of a pod or of the pod template in a workload, or nil.
-func podSpecOf(object map[string]any) map[string]any { return specOf(podTemplateOf(object)) }
-
-// podTemplateOf returns a pod, or the pod template in a workload. It returns nil for other objects.
-func podTemplateOf(object map[string]any) map[string]any {
-	for _, path := range [][]string{
-		{}, {"spec", "template"}, {"spec", "jobTemplate", "spec", "template"}, {"template"},
-	} {
-		template := object
-		for _, field := range path {
-			template, _ = template[field].(map[string]any)
-		}
-		if _, ok := specOf(template)["containers"].([]any); ok {
-			return template
-		}
-	}
-	return nil
-}
-
-// UnlimitedContainer returns the name of a container that only the patched pod has and that neither
-// requests nor limits resources, or "".
-func UnlimitedContainer(before, patched map[string]any) string {
-	if podSpecOf(patched)["resources"] != nil {
-		return "" // quotas use the resources of the whole pod
-	}
-	names := map[any]bool{}
-	for _, container := range allContainersOf(before) {
-		names[container["name"]] = true
-	}
-	for _, container := range allContainersOf(patched) {
-		resources, _ := container["resources"].(map[string]any)
-		if !names[container["name"]] && resources["requests"] == nil && resources["limits"] == nil {
-			return fmt.Sprint(container["name"])
 		}
 	}
 	return ""

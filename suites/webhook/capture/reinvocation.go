@@ -138,7 +138,7 @@ func (s *sender) sendZeros(ctx context.Context, base *Call, patched map[string]a
 // sendValid sends a CREATE again for each variation that the API server accepts.
 func (s *sender) sendValid(ctx context.Context, base *Call, variant Variant, variations []sample.Variation) {
 	for _, v := range variations {
-		problem, err := validate(ctx, s.env.api, namespaceOf(base.Review), v.Object.DeepCopy())
+		problem, err := validate(ctx, s.env.api, namespaceOf(base.Review), v.Object.Object)
 		if err != nil || problem != "" {
 			continue
 		}

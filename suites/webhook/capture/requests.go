@@ -82,6 +82,11 @@ func makeRequests(ctx context.Context, env *testEnv, in Input) (requestsResult, 
 			return r.result, err
 		}
 	}
+	if s := r.findDeniedPod(ctx); s != nil {
+		if err := r.useSample(ctx, s); err != nil {
+			return r.result, err
+		}
+	}
 	for _, h := range r.webhooks {
 		if !slices.ContainsFunc(r.result.reviews, func(m matchedReview) bool { return m.webhook == h }) {
 			r.result.unmatched = append(r.result.unmatched, h)
@@ -326,6 +331,14 @@ func matchingLabels(selector *metav1.LabelSelector) map[string]string {
 	}
 	delete(labels, "kubernetes.io/metadata.name") // the API server sets this label
 	return labels
+}
+
+// post sends a copy of a review to a webhook. The call is not part of the evidence.
+func (r *requester) post(ctx context.Context, h *manifests.Webhook, review map[string]any) *Call {
+	c := &Call{Webhook: h, Review: copyReview(review)}
+	c.Review["apiVersion"] = "admission.k8s.io/" + h.ReviewVersions()[0]
+	c.Exchange = r.clients[h].Post(ctx, h.Path(), h.Timeout(), encodeJSON(c.Review))
+	return c
 }
 
 // collectReviews adds the reviews that the API server sent for a sample since the last call.

@@ -42,7 +42,7 @@ func sendReviews(
 	}
 	env.waitUntilIdle(ctx)
 	s := &sender{env: env, manifests: set, mutations: map[requestKey][]*Call{}, replicaSets: replicaSets,
-		defaulter: defaults.New(set.CRDs), validity: map[string]bool{}, patched: map[patchKey]map[string]any{}}
+		defaulter: defaults.New(set.CRDs), patched: map[patchKey]map[string]any{}}
 	var creates []matchedReview
 	others := map[group][]matchedReview{}
 	for _, r := range requests.reviews {
@@ -211,9 +211,7 @@ type sender struct {
 	patched map[patchKey]map[string]any
 	// replicaSets has owner references to existing ReplicaSets, by their namespaces.
 	replicaSets map[string]map[string]any
-	// validity has the results of isValid, by the JSON of the object.
-	validity map[string]bool
-	retries  int // the number of repeated calls
+	retries     int // the number of repeated calls
 	// edgeCaseTime is how long the webhook took for edge cases. They have their own time limit, so
 	// that a slow webhook still gets the other reviews.
 	edgeCaseTime time.Duration
@@ -404,7 +402,11 @@ func (s *sender) allowedCreates(h *manifests.Webhook) []*Call {
 
 // sendChange sends the review of base with a change.
 func (s *sender) sendChange(ctx context.Context, base *Call, change change) *Call {
-	return s.send(ctx, change.apply(base))
+	c := s.send(ctx, change.apply(base))
+	if c.Variant == FinalizerRemoval && c.isDecision() {
+		s.retryAsControllers(ctx, c)
+	}
+	return c
 }
 
 // repeat sends the same reviews again: the first CREATE several times, and the others once.

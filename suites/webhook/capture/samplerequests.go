@@ -165,12 +165,11 @@ func (s *sampleRequests) patch(ctx context.Context, reviews []matchedReview) *un
 		if !r.webhook.Mutating || kindOf(requestOf(r.review), "kind") != s.sample.Object.GroupVersionKind() {
 			continue
 		}
-		c := &Call{Webhook: r.webhook, Review: copyReview(r.review)}
+		review := deepCopy(r.review)
 		if patched != nil {
-			requestOf(c.Review)["object"] = patched
+			requestOf(review)["object"] = patched
 		}
-		c.Exchange = s.requester.clients[r.webhook].Post(ctx, r.webhook.Path(), r.webhook.Timeout(), encodeJSON(c.Review))
-		if c.Allowed() && c.ChangesObject() {
+		if c := s.requester.post(ctx, r.webhook, review); c.Allowed() && c.ChangesObject() {
 			patched = c.PatchedObject()
 		}
 	}

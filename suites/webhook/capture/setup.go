@@ -152,7 +152,9 @@ func changeSetup(
 	}
 	for _, c := range creates {
 		afterDeletion.variant = OtherSetup
-		if isBuiltin(c.Object()) && specOf(c.Object()) != nil && c.Resource() != corev1.Resource("pods") {
+		// Webhooks for tenants require that the tenant of a new namespace exists.
+		isExempt := c.Resource() == corev1.Resource("pods") || c.Resource() == corev1.Resource("namespaces")
+		if isBuiltin(c.Object()) && specOf(c.Object()) != nil && !isExempt {
 			afterDeletion.variant = BuiltinFirst
 		}
 		sender.sendChange(ctx, c, afterDeletion)

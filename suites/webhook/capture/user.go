@@ -3,8 +3,10 @@ package capture
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 
+	authorizationv1 "k8s.io/api/authorization/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -61,4 +63,39 @@ func authorizeUser(ctx context.Context, api *apiClient, in Input) error {
 		}
 	}
 	return nil
+}
+
+// retryAsControllers sends an update that the webhook denied again, as those who remove finalizers:
+// the garbage collector, and the project's service account if it can update the resource. If the
+// webhook allows them, it only protects the object from users, and their call replaces the denied one.
+func (s *sender) retryAsControllers(ctx context.Context, denied *Call) {
+	users := []map[string]any{controllerUser("generic-garbage-collector")}
+	if own := accountUser(s.manifests.WebhookAccount()); s.env.api.canUpdate(ctx, own, denied) {
+		users = append(users, own)
+	}
+	var retry *Call
+	for _, user := range users {
+		unrecorded := &sender{env: s.env}
+		if retry = unrecorded.send(ctx, change{edit: setUser(user)}.apply(denied)); !retry.Allowed() {
+			return
+		}
+	}
+	denied.Review, denied.Exchange = retry.Review, retry.Exchange
+}
+
+// canUpdate reports whether the API server lets a user update or patch the objects of a call.
+func (a *apiClient) canUpdate(ctx context.Context, user map[string]any, c *Call) bool {
+	return slices.ContainsFunc([]string{"update", "patch"}, func(verb string) bool {
+		attributes := authorizationv1.ResourceAttributes{
+			Verb: verb, Group: c.Resource().Group, Resource: c.Resource().Resource, Namespace: namespaceOf(c.Review),
+		}
+		spec := map[string]any{"user": user["username"], "groups": user["groups"], "resourceAttributes": attributes}
+		answer, err := a.doOK(ctx, http.MethodPost, "/apis/authorization.k8s.io/v1/subjectaccessreviews",
+			map[string]any{"spec": spec})
+		if err != nil {
+			return false
+		}
+		isAllowed, _, _ := unstructured.NestedBool(answer.object.Object, "status", "allowed")
+		return isAllowed
+	})
 }

@@ -3,6 +3,7 @@ package capture
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"net/http"
@@ -39,16 +40,6 @@ func findInvalidPatches(
 		// API servers remove null from the requests of clients, but not from patched objects.
 		if path := addedNull(sample.SchemaOf(patched, set.CRDs), c.Object(), patched.Object); path != "" {
 			invalid = append(invalid, InvalidPatch{c, "the patch sets " + path + " to null, which the schema does not allow"})
-			continue
-		}
-		if name := rootContainer(patched.Object); name != "" && rootContainer(c.Object()) == "" {
-			invalid = append(invalid, InvalidPatch{c, fmt.Sprintf("the container %s can never start: the pod has "+
-				"runAsNonRoot: true, but the webhook sets runAsUser: 0 without runAsNonRoot: false", name)})
-			continue
-		}
-		if name := networkContainer(patched.Object); name != "" && networkContainer(c.Object()) == "" {
-			invalid = append(invalid, InvalidPatch{c, fmt.Sprintf("the container %s may change the network of the whole node: "+
-				"the pod has hostNetwork: true, and the webhook gives the container the capability NET_ADMIN", name)})
 			continue
 		}
 		if c.Variant == Varied {
@@ -93,35 +84,6 @@ func findRemovedFields(ctx context.Context, api *apiClient, calls []*Call) ([]In
 		}
 	}
 	return invalid, nil
-}
-
-// rootContainer returns the name of a container that kubelets do not start because it runs as root, or "".
-func rootContainer(object map[string]any) string {
-	podContext, _ := podSpecOf(object)["securityContext"].(map[string]any)
-	for _, container := range allContainersOf(object) {
-		own, _ := container["securityContext"].(map[string]any)
-		merged := map[string]any{}
-		maps.Copy(merged, podContext)
-		maps.Copy(merged, own)
-		if merged["runAsNonRoot"] == true && fmt.Sprint(merged["runAsUser"]) == "0" {
-			return fmt.Sprint(container["name"])
-		}
-	}
-	return ""
-}
-
-// networkContainer returns the name of a container that can change the network of its node, or "".
-func networkContainer(object map[string]any) string {
-	if podSpecOf(object)["hostNetwork"] != true {
-		return ""
-	}
-	for _, container := range allContainersOf(object) {
-		added, _, _ := unstructured.NestedSlice(container, "securityContext", "capabilities", "add")
-		if slices.Contains(added, any("NET_ADMIN")) {
-			return fmt.Sprint(container["name"])
-		}
-	}
-	return ""
 }
 
 // addedNull returns the path of a field that is null only in the patched object although its schema does not allow
@@ -198,19 +160,10 @@ func isValidated(set *manifests.Set, c *Call, operation admissionregistrationv1.
 	})
 }
 
-// isValid reports whether the API server accepts an object as a new one. It asks once
-// for each object, because the CREATE and the UPDATE of a variation usually have the same one.
-func (s *sender) isValid(ctx context.Context, content map[string]any) bool {
-	object := &unstructured.Unstructured{Object: deepCopy(content)}
-	clearServerFields(object)
-	delete(metadataOf(object.Object), "creationTimestamp")
-	delete(metadataOf(object.Object), "generation")
-	key := string(encodeJSON(object.Object))
-	if _, isKnown := s.validity[key]; !isKnown {
-		problem, err := validate(ctx, s.env.api, object.GetNamespace(), object)
-		s.validity[key] = err == nil && problem == ""
-	}
-	return s.validity[key]
+// isValid reports whether the API server accepts an object as a new one.
+func (s *sender) isValid(ctx context.Context, object map[string]any) bool {
+	problem, err := validate(ctx, s.env.api, (&unstructured.Unstructured{Object: object}).GetNamespace(), object)
+	return err == nil && problem == ""
 }
 
 // validateCall returns why the API server rejects the request of a call with the given object, or "".
@@ -220,7 +173,7 @@ func validateCall(ctx context.Context, api *apiClient, c *Call, object map[strin
 		problem, _, err := validateUpdate(ctx, api, namespace, oldObject, object)
 		return problem, err
 	}
-	return validate(ctx, api, namespace, &unstructured.Unstructured{Object: deepCopy(object)})
+	return validate(ctx, api, namespace, object)
 }
 
 // validateUpdate returns why the API server does not accept an update, or "". isStored is false if it does not accept
@@ -252,14 +205,24 @@ func validateUpdate(
 	return updated.invalid(), true, err
 }
 
-// validate returns why the API server does not accept a new object, or "".
-func validate(
-	ctx context.Context, api *apiClient, namespace string, object *unstructured.Unstructured,
-) (string, error) {
-	resource, _ := api.findResource(object.GroupVersionKind())
+// validate returns why the API server does not accept a new object, or "". It asks once for each
+// object, because the reviews of a variation usually have the same one.
+func validate(ctx context.Context, api *apiClient, namespace string, content map[string]any) (string, error) {
+	object := &unstructured.Unstructured{Object: deepCopy(content)}
 	clearServerFields(object)
+	delete(metadataOf(object.Object), "creationTimestamp")
+	delete(metadataOf(object.Object), "generation")
+	key := sha256.Sum256(append(encodeJSON(object.Object), namespace...))
+	if problem, isKnown := api.problems[key]; isKnown {
+		return problem, nil
+	}
+	resource, _ := api.findResource(object.GroupVersionKind())
 	answer, err := api.dryRunCreate(ctx, resource, namespace, object)
-	return answer.invalid(), err
+	if err != nil {
+		return "", err
+	}
+	api.problems[key] = answer.invalid()
+	return api.problems[key], nil
 }
 
 // clearServerFields removes the fields that a client must not set in a new object.

@@ -39,6 +39,7 @@ const (
 	LargeObject         Variant = "large object"
 	Repeated            Variant = "the same review again"
 	VariedUpdate        Variant = "UPDATE that only adds an annotation to an object that differs in one field or list"
+	Completed           Variant = "UPDATE that adds all optional objects to an object that lacks a field"
 	VariedDelete        Variant = "DELETE of an object that differs in one field or list and that the webhook denies"
 	UnusedDelete        Variant = "DELETE of an object to which no other refers"
 	TemplateDryRun      Variant = "UPDATE with which Cluster API compares templates"

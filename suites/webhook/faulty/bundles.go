@@ -48,7 +48,7 @@ func secretReader(q *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
 // twoMutators sets the secret of a gadget only after a second mutating webhook has added ports. That
 // webhook comes last in the manifests, in a configuration with the given name.
 func twoMutators(name, configuration, reinvocationPolicy string) Webhook {
-	w := gadgetWebhook("contract.null-old-object-on-create", name,
+	w := gadgetWebhook("contract.requests.create", name,
 		func(_ *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
 			if spec.Ports == nil || spec.Secret != "" {
 				return allow()
@@ -96,7 +96,7 @@ func reinvocationReader(isFixed bool) Webhook {
 // conversionReader mutates gadgets in v1beta1 and validates them in v1. The field secret has the name
 // password in v1beta1.
 func conversionReader(isFixed bool) Webhook {
-	w := gadgetWebhook("contract.null-old-object-on-create", "needs a default that another version does not get",
+	w := gadgetWebhook("contract.requests.create", "needs a default that another version does not get",
 		func(q *request, _ gadgetSpec) *admissionv1.AdmissionResponse {
 			if !isFixed || bytes.Contains(q.Object.Raw, []byte(`"password"`)) {
 				return allow()

@@ -171,7 +171,7 @@ func phaseReader(isFixed bool) Webhook {
 
 // lateValidator panics for a generated object, unless its mutating webhook denies the object first.
 func lateValidator(isFixed bool) Webhook {
-	return Webhook{Rule: "contract.null-old-object-on-create", Name: "relies on a denial that does not happen",
+	return Webhook{Rule: "contract.requests.create", Name: "relies on a denial that does not happen",
 		Manifests: []Edit{gadgetPods},
 		Handler: handlerWith(func(q *request) *admissionv1.AdmissionResponse {
 			switch {
@@ -188,7 +188,7 @@ func lateValidator(isFixed bool) Webhook {
 
 // twinReader has two samples with the same name. Each must get only its own patch.
 func twinReader(isFixed bool) Webhook {
-	w := gadgetWebhook("contract.null-old-object-on-create", "gives one of two samples the wrong default",
+	w := gadgetWebhook("contract.requests.create", "gives one of two samples the wrong default",
 		func(_ *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
 			if !isFixed {
 				return setField("/spec/secret", "main:v2")

@@ -22,12 +22,13 @@ func Fixed() []Webhook { return fixableFaults(true) }
 
 // fixableFaults returns webhooks with or without their fault.
 func fixableFaults(isFixed bool) []Webhook {
-	return append(slices.Concat(chainFaults(isFixed), bundleFaults(isFixed)),
+	return append(slices.Concat(chainFaults(isFixed), bundleFaults(isFixed), intentFaults(isFixed)),
 		portReplacer(isFixed), sourceReplacer(isFixed), imageDefaulter(isFixed), secretChecker(isFixed),
 		quorumChecker(isFixed), limitChecker(isFixed), classReader(isFixed), samplePanicker(isFixed),
 		imageOverrider(isFixed), upgradeChecker(isFixed), systemPodDenier(isFixed), sourceReader(isFixed),
 		oneOperation("CREATE", isFixed), oneOperation("UPDATE", isFixed),
 		scaleIgnorer(isFixed), debugIgnorer(isFixed), policyReader(isFixed),
+		unsampledDebugIgnorer(isFixed), etcdComparer(isFixed), hostnameRemover(isFixed), secretDefaulter(isFixed),
 	)
 }
 
@@ -47,6 +48,8 @@ const podAndDeploymentRules = `
   - {operations: [CONNECT], apiGroups: [""], apiVersions: [v1], resources: [pods/exec]}
   - {operations: [UPDATE], apiGroups: [apps], apiVersions: [v1], resources: [deployments/scale]}`
 
+var withoutRejectedPod = Edit{"---\napiVersion: v1\n" + latestImage[0].Old, ""}
+
 // gadgetWebhook returns a webhook with a schema and a sample for gadgets. Both functions may be nil.
 func gadgetWebhook(rule, name string, mutate, validate gadgetFunc) Webhook {
 	const schema = "&gadget {type: object, properties: {spec: {type: object, properties: {" +
@@ -64,7 +67,7 @@ func gadgetWebhook(rule, name string, mutate, validate gadgetFunc) Webhook {
 			{"&gadget {type: object, x-kubernetes-preserve-unknown-fields: true}", schema},
 			{"[CREATE], " + gadgets, "[CREATE, UPDATE], " + gadgets},
 		},
-		Rejected: []Edit{{"---\napiVersion: v1\n" + latestImage[0].Old, ""}},
+		Rejected: []Edit{withoutRejectedPod},
 		// The webhook cannot decode the limit if the check rounds it.
 		Admitted: []Edit{{"data: {color: green}", `data: {color: green}
 ---
@@ -196,7 +199,7 @@ func classReader(isFixed bool) Webhook {
 }
 
 func samplePanicker(isFixed bool) Webhook {
-	return gadgetWebhook("contract.null-old-object-on-create", "panics in each request for a sample", nil,
+	return gadgetWebhook("contract.requests.create", "panics in each request for a sample", nil,
 		func(q *request, _ gadgetSpec) *admissionv1.AdmissionResponse {
 			if !isFixed && q.Name == "small" {
 				return internalError("panic: runtime error: index out of range [0] with length 0 [recovered]")
@@ -338,5 +341,63 @@ func policyReader(isFixed bool) Webhook {
 		})
 	w.Manifests = append(w.Manifests,
 		Edit{"limit: {", "policy: {type: object, additionalProperties: {type: string}}, limit: {"})
+	return w
+}
+
+// unsampledDebugIgnorer has no pod in samples.refused, so the check must find one that it denies.
+func unsampledDebugIgnorer(isFixed bool) Webhook {
+	w := debugIgnorer(isFixed)
+	w.Name, w.Rejected = "ignores kubectl debug, and has no sample of a denied pod", []Edit{withoutRejectedPod}
+	return w
+}
+
+// etcdComparer reads a field of the old object if the new one has an object deep inside of it.
+func etcdComparer(isFixed bool) Webhook {
+	w := gadgetWebhook("contract.requests.optional-fields", "panics if an update adds nested objects", nil,
+		func(q *request, _ gadgetSpec) *admissionv1.AdmissionResponse {
+			if !isFixed && q.Operation == admissionv1.Update && bytes.Contains(q.Object.Raw, []byte(`"local"`)) &&
+				!bytes.Contains(q.OldObject.Raw, []byte(`"cluster"`)) {
+				panic(http.ErrAbortHandler)
+			}
+			return allow()
+		})
+	w.Manifests = append(w.Manifests, Edit{"limit: {", "config: {type: object, properties: {" +
+		"cluster: {type: object, properties: {etcd: {type: object, properties: {" +
+		"local: {type: object, properties: {path: {type: string}}}}}}}}}, limit: {"})
+	w.Admitted = append(w.Admitted, Edit{"replicas: 3", "replicas: 3, config: {cluster: {}}"})
+	return w
+}
+
+// hostnameRemover acts like a webhook that encodes pods with an older version of k8s.io/api.
+func hostnameRemover(isFixed bool) Webhook {
+	return Webhook{Rule: "contract.mutating.preserves-others", Name: "removes a recent field of pods",
+		Handler: handlerWithPatch(func(q *request) []exchange.Operation {
+			if isFixed || !bytes.Contains(q.Object.Raw, []byte(`"hostnameOverride":"`)) {
+				return nil
+			}
+			return []exchange.Operation{{Op: "remove", Path: "/spec/hostnameOverride"}}
+		})}
+}
+
+// secretDefaulter validates a field with a default only in a CREATE. It is fixed with a rule in the
+// schema that makes the field immutable.
+func secretDefaulter(isFixed bool) Webhook {
+	w := gadgetWebhook("contract.registration.subresources", "does not validate updates of its default",
+		func(_ *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
+			if spec.Secret != "" {
+				return allow()
+			}
+			return setField("/spec/secret", "default")
+		},
+		func(q *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
+			if q.Operation == admissionv1.Create && spec.Secret != "default" {
+				return deny("only the default secret is supported")
+			}
+			return allow()
+		})
+	if isFixed {
+		w.Manifests = append(w.Manifests,
+			Edit{"secret: {type: string", "secret: {x-kubernetes-validations: [{rule: self == oldSelf}], type: string"})
+	}
 	return w
 }

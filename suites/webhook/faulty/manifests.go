@@ -107,6 +107,8 @@ kind: ValidatingWebhookConfiguration`}},
 		rule("versions-there", "has the domain twice in a group", gadgets,
 			gadgets+"  - {operations: [UPDATE], apiGroups: [test.example.com.example.com], apiVersions: [v1], "+
 				"resources: [gadgets]}\n"),
+		rule("versions-there", "has another top-level domain in a group", gadgets,
+			gadgets+strings.Replace(gadgets, "example.com", "example.org", 1)),
 		rule("versions-there", "names a resource in the singular", "[deployments/scale]", "[deployment/scale]"),
 		rule("hot-resources", "matches leases", gadgets,
 			gadgets+"  - {operations: [CREATE], apiGroups: [coordination.k8s.io], apiVersions: [v1], resources: "+

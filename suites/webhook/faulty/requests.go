@@ -24,12 +24,12 @@ import (
 // requestFaults returns webhooks that cannot handle some of the requests that their rules match.
 func requestFaults() []Webhook {
 	return []Webhook{
-		{Rule: "contract.null-old-object-on-create", Name: "reads oldObject on CREATE",
+		{Rule: "contract.requests.create", Name: "reads oldObject on CREATE",
 			Handler: handlerThatPanics(func(q *request) bool {
 				return q.Operation == admissionv1.Create && q.Resource.Resource == "secrets" &&
 					len(q.OldObject.Raw) == 0 && q.Name != "" && !isDryRun(q)
 			})},
-		{Rule: "contract.null-old-object-on-create", Name: "recovers from a panic on CREATE",
+		{Rule: "contract.requests.create", Name: "recovers from a panic on CREATE",
 			Handler: handlerWith(func(q *request) *admissionv1.AdmissionResponse {
 				if q.Operation == admissionv1.Create && q.Resource.Resource == "secrets" && !isDryRun(q) {
 					return &admissionv1.AdmissionResponse{Result: &metav1.Status{Code: http.StatusInternalServerError,
@@ -355,6 +355,8 @@ data: {color: red, shape: round}
 					"test-webhook]}, {key: test.example.com/shop, operator: Exists}]}\n  reinvocationPolicy"},
 			},
 			Admitted: []Edit{podInShop}, Rejected: []Edit{inShop}},
+		{Rule: "contract.samples.valid", Name: "has a sample that the API server rejects",
+			Admitted: []Edit{{"color: green", "a color: green"}}},
 		{Rule: "contract.samples.admitted", Name: "denies an object that it should admit",
 			Handler: handlerWith(func(q *request) *admissionv1.AdmissionResponse {
 				if q.Name == "welcome" && q.Operation == admissionv1.Create {

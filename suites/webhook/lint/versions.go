@@ -2,6 +2,7 @@ package lint
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -153,14 +154,17 @@ func builtinPlural(rule admissionRule, resource string) string {
 	return ""
 }
 
-// misspelledGroup returns the group of a custom resource if the rule appends something to it.
-// Otherwise it returns "". Generated rules sometimes have the domain twice.
+// misspelledGroup returns the group of a custom resource if the rule appends something to it, or has
+// another top-level domain. Otherwise it returns "". Generated rules sometimes have the domain twice.
 func (c *checker) misspelledGroup(rule admissionRule, resource string) string {
 	if crds, _ := c.customResources(rule); len(crds) > 0 || len(rule.APIGroups) != 1 {
 		return ""
 	}
+	withoutTopLevel := func(group string) string { return strings.TrimSuffix(group, path.Ext(group)) }
 	for _, crd := range c.set.CRDs {
-		if crd.Spec.Names.Plural == resource && strings.HasPrefix(rule.APIGroups[0], crd.Spec.Group+".") {
+		isSimilar := strings.HasPrefix(rule.APIGroups[0], crd.Spec.Group+".") ||
+			withoutTopLevel(rule.APIGroups[0]) == withoutTopLevel(crd.Spec.Group)
+		if crd.Spec.Names.Plural == resource && isSimilar {
 			return crd.Spec.Group
 		}
 	}

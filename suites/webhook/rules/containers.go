@@ -33,6 +33,29 @@ func completesAddedContainers(e *capture.Evidence) Result {
 	return r
 }
 
+// unusableContainers checks for patches that API servers accept, but that keep a container from
+// starting or let it harm its node.
+func unusableContainers(e *capture.Evidence) Result {
+	adds := func(find func(map[string]any) string, message string) func(*capture.Evidence) Result {
+		return eachCall("", func(c *capture.Call) bool {
+			return c.Webhook.Mutating && c.Allowed() && (c.StoresObject() || c.Variant == capture.Varied) &&
+				c.ChangesObject()
+		}, func(c *capture.Call) string {
+			if name := find(c.PatchedObject()); name != "" && find(c.Object()) == "" {
+				return "the container " + name + message
+			}
+			return ""
+		})
+	}
+	return all(
+		advise("Set runAsNonRoot: false in containers that must run as root.",
+			adds(capture.RootContainer, " can never start: the pod has runAsNonRoot: true, but the webhook "+
+				"sets runAsUser: 0 without runAsNonRoot: false")),
+		advise("Leave pods with hostNetwork: true unchanged.",
+			adds(capture.NetworkContainer, " may change the network of the whole node: the pod has "+
+				"hostNetwork: true, and the webhook gives the container the capability NET_ADMIN")))(e)
+}
+
 // replacesInitImages checks that a webhook that replaces the image of a container also replaces it in init containers.
 func replacesInitImages(e *capture.Evidence) Result {
 	r := Result{}
@@ -42,7 +65,7 @@ func replacesInitImages(e *capture.Evidence) Result {
 		}
 		r.Checked++
 		if capture.InitImage(c.PatchedObject()) == capture.InitImage(c.Object()) && !selectsContainers(e, c.Base) {
-			r.Change = "Replace the images of initContainers in the same way as those of containers."
+			r.change = "Replace the images of initContainers in the same way as those of containers."
 			r.addCall(c, "the webhook replaces the image of a container, but not the same image of an init container")
 		}
 	}

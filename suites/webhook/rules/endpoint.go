@@ -109,14 +109,14 @@ func neverStarted(e *capture.Evidence) Result {
 	if e.StartError == nil {
 		return Result{}
 	}
-	r := Result{Checked: 1, Change: missingPermission}
+	r := Result{Checked: 1, change: missingPermission}
 	for _, f := range forbiddenRequests(e) {
 		r.Findings = append(r.Findings, Finding{Message: "the webhook does not start: " + f.Message})
 	}
 	if len(r.Findings) > 0 {
 		return r
 	}
-	r.Change = "Read these objects only if the API server serves them. If the webhook always needs them, add their " +
+	r.change = "Read these objects only if the API server serves them. If the webhook always needs them, add their " +
 		"CustomResourceDefinition to the manifests."
 	unserved := sets.New[string]()
 	for _, request := range e.APIRequests {
@@ -130,7 +130,7 @@ func neverStarted(e *capture.Evidence) Result {
 	if len(r.Findings) > 0 {
 		return r
 	}
-	r.Change = "Correct this request. The objects of an earlier start may still exist."
+	r.change = "Correct this request. The objects of an earlier start may still exist."
 	for _, request := range e.APIRequests {
 		if request.Code == http.StatusUnprocessableEntity {
 			r.Findings = append(r.Findings, Finding{Message: fmt.Sprintf("the webhook does not start, because the API server "+
@@ -138,7 +138,7 @@ func neverStarted(e *capture.Evidence) Result {
 			return r
 		}
 	}
-	r.Change = "Look for the reason in the output of the webhook, which is below. If the command or its port in gatehouse.yaml " +
+	r.change = "Look for the reason in the output of the webhook, which is below. If the command or its port in gatehouse.yaml " +
 		"is wrong, correct it there."
 	r.Findings = []Finding{{Message: "the webhook runs, but does not get ready in time"}}
 	return r

@@ -57,7 +57,7 @@ func mutatingRules() []Rule {
 		{
 			ID:     "contract.mutating.patched-object-decodes",
 			Change: "Patch the object only with fields and values that its kind allows.",
-			check: func(e *capture.Evidence) Result {
+			check: all(func(e *capture.Evidence) Result {
 				r := Result{NotApplicable: "no webhook patches an object"}
 				for _, c := range e.Calls {
 					if c.Webhook.Mutating && c.StoresObject() && c.Allowed() && c.ChangesObject() {
@@ -65,12 +65,11 @@ func mutatingRules() []Rule {
 					}
 				}
 				for _, invalid := range e.InvalidPatches {
-					if invalid.Call.Variant != capture.OwnOutput { // contract.mutating.idempotent reports these
-						r.addCall(invalid.Call, "the patched object is invalid: "+invalid.Problem)
-					}
-					if invalid.Call.Resource().Resource == "pods" && invalid.Call.Request()["operation"] == "UPDATE" {
-						r.Change = "Most fields of an existing pod cannot change: if the webhook adds containers or " +
-							"volumes, leave UPDATE out of its rules."
+					if c := invalid.Call; c.Variant != capture.OwnOutput { // contract.mutating.idempotent reports these
+						r.Findings = append(r.Findings, Finding{
+							Webhook: c.Webhook, Call: c, Message: "the patched object is invalid: " + invalid.Problem,
+							Change: changeForInvalidPatch(c),
+						})
 					}
 				}
 				for _, c := range e.Calls {
@@ -80,7 +79,7 @@ func mutatingRules() []Rule {
 					}
 				}
 				return r
-			},
+			}, unusableContainers),
 		},
 		{
 			ID: "contract.mutating.idempotent",
@@ -131,11 +130,14 @@ func mutatingRules() []Rule {
 			check: all(
 				answered(noMutating, capture.PeerFields, capture.UserVariable, capture.UserZero, capture.UserItem,
 					capture.OfDeployment),
-				keepsDefaults,
-				changedReplicaSets,
-				eachCall("", callsWith(capture.Extended), removedField),
+				advise("Add omitempty to the JSON tags of these fields, or make them pointers.", keepsDefaults),
+				advise("Change Deployments or pods instead of ReplicaSets.", changedReplicaSets),
+				advise("Keep this field. If the webhook encodes the whole object, it loses the fields that its Go "+
+					"types do not have: patch single fields, or update the types.",
+					eachCall("", callsWith(capture.Extended), removedField)),
 				eachCall("", callsWith(capture.PeerFields), removedPeerField),
-				eachCall("", callsWith(capture.UserZero), replacedZero),
+				advise("Make the field a pointer, and set the default only if it is nil.",
+					eachCall("", callsWith(capture.UserZero), replacedZero)),
 				eachCall("", callsWith(capture.UserItem), removedUserItem),
 				misplacedDefaults,
 				eachCall("", callsWith(capture.UserVariable), replacedVariable)),
@@ -215,6 +217,18 @@ func mutatingRules() []Rule {
 				}),
 		},
 	}
+}
+
+// changeForInvalidPatch returns the advice for a patch that makes an object invalid, or "".
+func changeForInvalidPatch(c *capture.Call) string {
+	switch {
+	case c.Resource().Resource == "pods" && c.Request()["operation"] == "UPDATE":
+		return "Most fields of an existing pod cannot change: if the webhook adds containers or volumes, leave " +
+			"UPDATE out of its rules."
+	case c.Variant == capture.LongNames:
+		return "Shorten or hash a name before you use it in a label, a key or another name."
+	}
+	return ""
 }
 
 // changedReplicaSets checks that no webhook changes the pod template of a ReplicaSet that a Deployment makes, unless it

@@ -8,6 +8,7 @@ import (
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/capture"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/sample"
@@ -21,7 +22,8 @@ func removedField(c *capture.Call) string {
 		return ""
 	}
 	path := c.RemovedField()
-	if path == "" || isIdentity(path) || strings.HasSuffix(path, sample.UnknownField) || movesField(c.Base, path) {
+	if path == "" || isIdentity(path) || strings.HasSuffix(path, sample.UnknownField) || movesField(c.Base, path) ||
+		savesSpec(c) {
 		return ""
 	}
 	return "the patch removes " + path + ", which the user has set"
@@ -31,6 +33,22 @@ func removedField(c *capture.Call) string {
 // fields, as API servers do for a CertificateSigningRequest.
 func isIdentity(path string) bool {
 	return slices.Contains([]string{"username", "uid", "groups", "extra"}, path[strings.LastIndex(path, ".")+1:])
+}
+
+// savesSpec reports whether a webhook keeps a copy of the user's object in an annotation. Then it
+// replaces fields on purpose, for example to run a pod in another cluster, and nothing is lost.
+func savesSpec(c *capture.Call) bool {
+	patched := unstructured.Unstructured{Object: c.PatchedObject()}
+	spec, hasSpec := c.Object()["spec"].(map[string]any)
+	for _, text := range patched.GetAnnotations() {
+		var saved struct {
+			Spec map[string]any `json:"spec"`
+		}
+		if hasSpec && yaml.Unmarshal([]byte(text), &saved) == nil && capture.EqualObjects(saved.Spec, spec) {
+			return true
+		}
+	}
+	return false
 }
 
 // movesField reports whether a webhook moves the value of a field to another one, such as the successor of a deprecated
@@ -104,9 +122,9 @@ func hiddenDefaults(schema *apiextensionsv1.JSONSchemaProps, before, after map[s
 
 // removedPeerField returns a message if the patch removes something that another webhook added.
 func removedPeerField(c *capture.Call) string {
-	if patched := c.PatchedObject(); patched != nil {
-		if missing := capture.MissingPeerField(patched); missing != "" {
-			return "the patch removes or replaces " + missing + " of a user or of another webhook"
+	if patched := c.PatchedObject(); patched != nil && !savesSpec(c) {
+		if missing := capture.MissingPeerFields(patched); len(missing) > 0 {
+			return "the patch removes or replaces what a user or another webhook added: " + strings.Join(missing, ", ")
 		}
 	}
 	return ""
@@ -115,7 +133,7 @@ func removedPeerField(c *capture.Call) string {
 // removedUserItem returns a message if the patch removes the item that sample.UserItems added.
 func removedUserItem(c *capture.Call) string {
 	_, path, _ := strings.Cut(c.Variation(), " in ")
-	if !c.Allowed() || !c.ChangesObject() || isIdentity(path) ||
+	if !c.Allowed() || !c.ChangesObject() || isIdentity(path) || savesSpec(c) ||
 		strings.Contains(strings.ToLower(fmt.Sprint(c.PatchedObject()["spec"])), sample.UserItem) {
 		return ""
 	}

@@ -51,9 +51,8 @@ func registrationRules() []Rule {
 			check: eachWebhook(noConditions, hasMatchConditions, failedConditions),
 		},
 		{
-			ID: "contract.registration.if-needed-where-required",
-			Change: "Set reinvocationPolicy: IfNeeded, so that the webhook sees what later webhooks add. Match updates of " +
-				"pods/ephemeralcontainers, so that it sees the containers of kubectl debug.",
+			ID:     "contract.registration.if-needed-where-required",
+			Change: "Set reinvocationPolicy: IfNeeded, so that the webhook sees what later webhooks add.",
 			// With IfNeeded, other webhooks would make the same change twice.
 			check: all(ofIdempotent(eachCall("no mutating webhook with reinvocationPolicy Never patches pods",
 				func(c *capture.Call) bool {
@@ -87,10 +86,13 @@ func registrationRules() []Rule {
 		},
 		{
 			ID: "contract.registration.subresources",
-			Change: "Add the operation UPDATE to the rules, also for the subresource. Validate the objects of these requests " +
-				"too: those of pods/ephemeralcontainers are Pods, those of other subresources may have another kind.",
-			check: all(bypassingSubresources, bypassingScale, ignoredSubresources, admittedLater,
-				uncheckedCreates, bypassingUpdates),
+			Change: "Add a rule for updates of the subresource, and validate them too. The object of a request for " +
+				"scale is a Scale, and that for ephemeralcontainers is a Pod.",
+			check: all(bypassingSubresources, bypassingScale,
+				advise("Validate spec.replicas of a Scale, and spec.ephemeralContainers of a Pod.", ignoredSubresources),
+				advise("Add the operation CREATE to the rules.", uncheckedCreates),
+				advise("Deny an UPDATE to an object that you would not allow to create.",
+					all(admittedLater, bypassingUpdates))),
 		},
 	}
 	rules = append(rules, Rule{
@@ -125,13 +127,13 @@ func contentOf(object map[string]any) map[string]any {
 func bypassingUpdates(e *capture.Evidence) Result {
 	r := Result{}
 	for _, c := range e.Bypasses {
-		reason := "no rule matches updates"
+		reason, change := "no rule matches updates", "Add the operation UPDATE to the rules."
 		if c.Variant == capture.MadeInvalid {
-			reason = "the webhook allows this update"
-			r.Change = "Deny an UPDATE to an object that you would not allow to create."
+			reason, change = "the webhook allows this update", ""
 		}
-		r.addCall(c, "the webhook denies this object, but an update of an allowed object can make the same change "+
-			"later: "+reason)
+		r.Findings = append(r.Findings, Finding{Webhook: c.Webhook, Call: c, Change: change,
+			Message: "the webhook denies this object, but an update of an allowed object can make the same change " +
+				"later: " + reason})
 	}
 	return r
 }
@@ -139,11 +141,7 @@ func bypassingUpdates(e *capture.Evidence) Result {
 // uncheckedCreates checks that a webhook gets CREATE requests if it denies some objects in every
 // update. Webhooks that only protect immutable fields need no CREATE requests.
 func uncheckedCreates(e *capture.Evidence) Result {
-	r := admitted(capture.NeverValidated, "no rule matches CREATE, so users can create this invalid object: ")(e)
-	if len(r.Findings) > 0 {
-		r.Change = "Add the operation CREATE to the rules."
-	}
-	return r
+	return admitted(capture.NeverValidated, "no rule matches CREATE, so users can create this invalid object: ")(e)
 }
 
 // admittedLater checks that a webhook does not allow to change a field to a value that it denies in a new object.
@@ -152,15 +150,14 @@ func admittedLater(e *capture.Evidence) Result {
 	for _, c := range e.Calls {
 		// Some objects need a replica or a member only for their first start.
 		isEmptied := strings.Contains(c.Title, "the value 0 ") || strings.Contains(c.Title, "the value [] ")
-		isUpdate := isVariedUpdate(c) ||
-			c.Variant == capture.EdgeCase && c.Request()["operation"] == "UPDATE" && !isEmptied
+		hasNewValue := c.Variant == capture.EdgeCase && !isEmptied || c.Variant == capture.Extended
+		isUpdate := isVariedUpdate(c) || hasNewValue && c.Request()["operation"] == "UPDATE"
 		if c.Webhook.Mutating || !isUpdate || !c.Allowed() || strings.Contains(c.Title, capture.OldObject) ||
 			c.Base.Base == nil || !c.Base.Base.Allowed() {
 			continue
 		}
 		if create := variedCreate(e, c); create != nil && denials(create) && !clientError.MatchString(create.Message()) &&
 			!create.HasMissingReference() && capture.EqualObjects(contentOf(create.Object()), contentOf(c.Object())) {
-			r.Change = "Deny an UPDATE to an object that you would not allow to create."
 			r.addCall(c, "the webhook allows this update, but does not let users create the same object: "+
 				create.Message())
 		}
@@ -172,7 +169,7 @@ func admittedLater(e *capture.Evidence) Result {
 // its rules omit. If the webhook allows a sample that it must deny after one field was replaced, this
 // field is the reason.
 func bypassingSubresources(e *capture.Evidence) Result {
-	r := Result{NotApplicable: "no webhook denies a sample that has containers or replicas"}
+	r := Result{NotApplicable: "samples.refused has no object with containers or replicas that a webhook denies"}
 	for _, c := range e.Calls {
 		resource := schema.GroupVersionResource{Group: c.Resource().Group, Resource: c.Resource().Resource}
 		var command string
@@ -220,7 +217,7 @@ func bypassingScale(e *capture.Evidence) Result {
 // ignoredSubresources checks that a webhook denies or changes a value in a subresource if it denies
 // the value in the object.
 func ignoredSubresources(e *capture.Evidence) Result {
-	r := eachCall("", callsWith(capture.ViaSubresource), func(c *capture.Call) string {
+	return eachCall("", callsWith(capture.ViaSubresource), func(c *capture.Call) string {
 		name := fmt.Sprint(c.Resource().Resource, "/", c.Request()["subResource"])
 		prevents := func(other *capture.Call) bool {
 			return other.Title == c.Title && (!other.Allowed() || other.ChangesObject())
@@ -230,10 +227,6 @@ func ignoredSubresources(e *capture.Evidence) Result {
 		}
 		return "the webhook allows a value in " + name + " that is denied in the object itself"
 	})(e)
-	if len(r.Findings) > 0 {
-		r.Change = "Validate spec.replicas of a Scale, and spec.ephemeralContainers of a Pod."
-	}
-	return r
 }
 
 // hasPolicy reports whether a ValidatingAdmissionPolicy in the manifests names a subresource.
@@ -249,7 +242,7 @@ func hasPolicy(e *capture.Evidence, subresource schema.GroupVersionResource) boo
 
 // keptImages checks that webhooks that replace the images of pods also get those of ephemeral containers.
 func keptImages(e *capture.Evidence) Result {
-	r := Result{}
+	r := Result{change: "Add a rule for updates of pods/ephemeralcontainers, and replace these images too."}
 	ephemeral := schema.GroupVersionResource{Version: "v1", Resource: "pods/ephemeralcontainers"}
 	for _, c := range e.Calls {
 		if c.Variant != capture.Create || c.Resource().Resource != "pods" || !c.Webhook.Mutating || !c.Allowed() ||

@@ -28,7 +28,10 @@ func requestRules() []Rule {
 			Change: "Allow these requests: while the webhook is registered, nobody in the cluster can make them. If the " +
 				"webhook denies the object on purpose, add an object that it allows to samples.admitted.",
 			check: all(
-				deniedKinds, uncorrectable, failedLookups, emptyLookups, rejectedDryRuns, staleCaches, selfConflicts,
+				deniedKinds, uncorrectable, failedLookups, staleCaches,
+				advise("Make the same patches and decisions in a dry run. Omit only the side effects.", rejectedDryRuns),
+				advise("Look up an object only if its name is set.", emptyLookups),
+				advise("Skip the object itself when you compare it with the stored objects.", selfConflicts),
 				answered("", capture.OtherNamespace, capture.Existing, capture.BesideInvalid, capture.SystemPod,
 					capture.OwnPod, capture.ChallengeIngress, capture.OtherController, capture.BuiltinFirst,
 					capture.InNewNamespace, capture.OptionalReferences),
@@ -133,13 +136,13 @@ func requestRules() []Rule {
 				})),
 		},
 		{
-			ID: "contract.null-old-object-on-create",
+			ID: "contract.requests.create",
 			Change: "For CREATE, read only request.object, because request.oldObject is null. Optional fields of the object " +
 				"may be absent.",
 			check: func(e *capture.Evidence) Result {
 				r := answered(noCreate, capture.Create, capture.CreateDenied)(e)
 				if !slices.ContainsFunc(r.Findings, func(f Finding) bool { return needsBothObjects(f.Call) }) {
-					r.Change = "Find the cause in the webhook's log. The handler may use something that was not set up, or an " +
+					r.change = "Find the cause in the webhook's log. The handler may use something that was not set up, or an " +
 						"optional field of the object that is absent."
 				}
 				return r
@@ -164,7 +167,7 @@ func requestRules() []Rule {
 				capture.VariedDelete, capture.SameInitImage, capture.OtherQuantities, capture.OtherContainers,
 				capture.OtherImages, capture.InitImages, capture.OtherReplicas, capture.Duplicate, capture.OtherSetup,
 				capture.AfterSetup, capture.Scaled, capture.NeverValidated, capture.StatusWrite,
-				capture.PartialDefault),
+				capture.PartialDefault, capture.Completed),
 		},
 		{
 			ID: "contract.null-object-on-delete",

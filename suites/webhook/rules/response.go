@@ -104,7 +104,7 @@ func responseRules() []Rule {
 					}
 				}
 				if len(r.Findings) > 0 && r.Findings[0].Call.Variant == capture.Burst {
-					r.Change = "Read objects from an informer instead of the API server. Or set QPS and Burst in the rest.Config of " +
+					r.change = "Read objects from an informer instead of the API server. Or set QPS and Burst in the rest.Config of " +
 						"the webhook's client: by default, it sends only 5 requests per second."
 				}
 				return r

@@ -102,34 +102,34 @@ func checkRestart(e *capture.Evidence) Result {
 	}
 	r := Result{Checked: 1}
 	if restart.Rejected != "" {
-		r.Change = "Serve the webhook before you send requests that it matches, or exclude these requests with " +
+		r.change = "Serve the webhook before you send requests that it matches, or exclude these requests with " +
 			"namespaceSelector or matchConditions."
 		r.Findings = []Finding{{Message: "after a crash, the webhook cannot start again: the API server rejects its own " +
 			"request " + restart.Rejected + ", because the webhook does not answer yet"}}
 	}
 	if restart.Ended != nil {
-		r.Change = "Let the process start with what an earlier one left, such as objects on the API server."
+		r.change = "Let the process start with what an earlier one left, such as objects on the API server."
 		r.Findings = []Finding{{Message: "the webhook starts only once: " + restart.Ended.Error()}}
 	}
 	if restart.NeedsAllGroups != nil {
-		r.Change = needsAllGroups
+		r.change = needsAllGroups
 		r.Findings = []Finding{{Message: "the webhook cannot start while the server of any other API group is down, such as " +
 			"metrics-server: " + restart.NeedsAllGroups.Error()}}
 	}
 	for _, c := range restart.DownGroupCalls {
-		r.Change = needsAllGroups
+		r.change = needsAllGroups
 		r.addCall(c, "the webhook needs the servers of all API groups, so it also fails while metrics-server is down: "+
 			cmp.Or(c.Problem, c.Message()))
 	}
 	if restart.RejectedReplicas {
-		r.Change = "Keep the certificate and its authority in a Secret that all replicas use."
+		r.change = "Keep the certificate and its authority in a Secret that all replicas use."
 		r.Findings = append(r.Findings, Finding{Message: "each replica writes its own caBundle, so API servers reject the " +
 			"certificates of the other replicas, and some requests fail"})
 	}
 	for _, c := range restart.EarlyCalls {
 		switch {
 		case c.Fault == exchange.BadCertificate:
-			r.Change = "Keep the certificate in a Secret, or write the caBundle of the new one at each start."
+			r.change = "Keep the certificate in a Secret, or write the caBundle of the new one at each start."
 			r.addCall(c, "after a restart, API servers reject the webhook's certificate, because the caBundle in the "+
 				"configuration does not verify it: "+c.Problem)
 		case !c.Repeats[len(c.Repeats)-1].HasResponse():

@@ -35,8 +35,8 @@ type Result struct {
 	// could not be evaluated, and NotApplicable explains why.
 	Checked       int
 	NotApplicable string
-	// Change replaces that of the rule, if it is not "".
-	Change string
+	// change, if it is not "", is the advice for the findings that have none of their own.
+	change string
 	// CausedBy is the framework that causes the findings, such as controller-runtime, if the webhook's
 	// author cannot change them.
 	CausedBy string
@@ -51,6 +51,8 @@ type Finding struct {
 	// Webhook is nil if the finding does not belong to one webhook.
 	Webhook *manifests.Webhook
 	Message string
+	// Change tells the webhook's author what to change. By default, it is that of the rule.
+	Change string
 	// Call, MalformedCall or Sample shows the problem. All are nil for problems in manifests and
 	// measurements.
 	Call          *capture.Call
@@ -82,10 +84,9 @@ func Evaluate(evidence *capture.Evidence, isMust func(id string) bool) []Result 
 	e := *evidence
 	var results []Result
 	for _, rule := range All() {
-		result := rule.check(&e)
+		result := advise(rule.Change, rule.check)(&e)
 		result.Findings = variedFirst(result.Findings)
 		result.Rule = rule
-		result.Rule.Change = cmp.Or(result.Change, rule.Change)
 		if len(result.Findings) > 0 && slices.Contains(controllerRuntimeRules, rule.ID) && usesControllerRuntime(&e) {
 			result.CausedBy = "controller-runtime"
 		}
@@ -211,13 +212,24 @@ func allWebhooks(*manifests.Webhook) bool { return true }
 // all returns a check that combines the findings of several checks. The first one says why the rule does not apply.
 func all(first func(*capture.Evidence) Result, more ...func(*capture.Evidence) Result) func(*capture.Evidence) Result {
 	return func(e *capture.Evidence) Result {
-		r := first(e)
+		r := advise("", first)(e)
 		for _, check := range more {
-			other := check(e)
+			other := advise("", check)(e)
 			r.Findings, r.Notes = append(r.Findings, other.Findings...), append(r.Notes, other.Notes...)
 			r.Checked += other.Checked
-			r.Change = cmp.Or(r.Change, other.Change)
 		}
+		return r
+	}
+}
+
+// advise returns a check whose findings have the given advice, unless they have a more specific one.
+func advise(change string, check func(*capture.Evidence) Result) func(*capture.Evidence) Result {
+	return func(e *capture.Evidence) Result {
+		r := check(e)
+		for i, f := range r.Findings {
+			r.Findings[i].Change = cmp.Or(f.Change, r.change, change)
+		}
+		r.change = ""
 		return r
 	}
 }
@@ -225,7 +237,7 @@ func all(first func(*capture.Evidence) Result, more ...func(*capture.Evidence) R
 // ruleOfVariant names, for each variant of a review, the rule that is broken if the webhook does
 // not answer it or answers with an error.
 var ruleOfVariant = map[capture.Variant]string{
-	capture.Create:              "contract.null-old-object-on-create",
+	capture.Create:              "contract.requests.create",
 	capture.Update:              "contract.requests.update",
 	capture.Delete:              "contract.null-object-on-delete",
 	capture.DeleteCollection:    "contract.null-object-on-delete",
@@ -233,7 +245,7 @@ var ruleOfVariant = map[capture.Variant]string{
 	capture.CreateClusterScoped: "contract.requests.cluster-scoped",
 	capture.CreateOtherVersion:  "contract.requests.each-version",
 	capture.Converted:           "contract.converted-object",
-	capture.CreateDenied:        "contract.null-old-object-on-create",
+	capture.CreateDenied:        "contract.requests.create",
 	capture.UpdateDenied:        "contract.requests.update",
 	capture.Varied:              "contract.requests.optional-fields",
 	capture.Extended:            "contract.requests.optional-fields",
@@ -246,6 +258,7 @@ var ruleOfVariant = map[capture.Variant]string{
 	capture.StatusWrite:         "contract.requests.optional-fields",
 	capture.OtherStatus:         "contract.requests.optional-fields",
 	capture.OtherMetadata:       "contract.requests.optional-fields",
+	capture.Completed:           "contract.requests.optional-fields",
 	capture.VariedUpdate:        "contract.requests.optional-fields",
 	capture.OtherSetup:          "contract.requests.optional-fields",
 	capture.Duplicate:           "contract.requests.optional-fields",
@@ -316,7 +329,7 @@ func isInternalError(c *capture.Call) bool {
 // mayBeInvalid are the variants that a webhook may reject in any way, except with a panic.
 var mayBeInvalid = []capture.Variant{
 	capture.OtherSetup, capture.EdgeCase, capture.Scaled, capture.UserItem, capture.StatusWrite,
-	capture.ViaSubresource, capture.PartialDefault,
+	capture.ViaSubresource, capture.PartialDefault, capture.Completed,
 }
 
 // ruleForFailure returns the rule that reports a call without a usable answer, or "" if the answer
@@ -355,6 +368,9 @@ func ruleForFailure(c *capture.Call) string {
 		c.DeniedByError() &&
 		(!c.Webhook.Mutating || c.Answer.Response.Result.Code == http.StatusBadRequest || !failsToDecode(c)):
 		return "" // a webhook may require a field, some forms of a kind, or short names
+	case c.Variant == capture.Delete && c.DeniedByError() && !c.Undeletable && !isInternalError(c) &&
+		!c.HasMissingReference():
+		return "" // the webhook protects some objects, and lets users delete others
 	case isStatusUpdate(c) && c.Base == nil && c.Sample.FromSchema && !isInternalError(c):
 		return "" // the generated object may be invalid
 	case c.Variant == capture.Corrected && c.DeniedByError() && !isInternalError(c):

@@ -25,6 +25,11 @@ func sampleRules() []Rule {
 			check: all(eachWebhook("", allWebhooks, excludedSamples), unchangedPods),
 		},
 		{
+			ID:     "contract.samples.valid",
+			Change: "Correct the sample, or add the objects that it needs to samples.setup.",
+			check:  all(invalidSamples, untestedWebhooks),
+		},
+		{
 			ID:     "contract.samples.admitted",
 			Change: "Allow the object. Or correct it in the file that samples.admitted names.",
 			check: eachSample("samples.admitted in gatehouse.yaml is empty", false,
@@ -73,6 +78,45 @@ func excludedSamples(e *capture.Evidence, h *manifests.Webhook) []Finding {
 	f.Message = fmt.Sprintf("no request reaches the webhook: its rules match samples, but its %s excludes them",
 		strings.Join(selectors, " or "))
 	return []Finding{f}
+}
+
+// invalidSamples checks that the API server accepts the objects in samples.admitted. Otherwise the
+// check could pass although the webhook got no review for them.
+func invalidSamples(e *capture.Evidence) Result {
+	r := Result{NotApplicable: "samples.admitted in gatehouse.yaml is empty"}
+	for _, s := range e.Samples {
+		if s.MustBeDenied {
+			continue
+		}
+		r.Checked++
+		if isInvalid(e, s) {
+			r.Findings = append(r.Findings, Finding{
+				Message: "the API server itself rejects the object: " + s.Error, Sample: &s, Position: s.Position,
+			})
+		}
+	}
+	return r
+}
+
+// isInvalid reports whether the API server rejects a sample both with and without the webhooks.
+func isInvalid(e *capture.Evidence, s capture.SampleResult) bool {
+	return s.Error != "" && !s.DeniedByWebhook && s.Code < http.StatusInternalServerError &&
+		e.InvalidSamples[s.Position]
+}
+
+// untestedWebhooks checks that some request reached a webhook, unless another rule shows the reason.
+func untestedWebhooks(e *capture.Evidence) Result {
+	webhooks := e.Manifests.Webhooks
+	isMatched := func(h *manifests.Webhook) bool { return e.Matches[h].Rules > 0 }
+	if e.MustBroken || len(e.Unmatched) < len(webhooks) || slices.ContainsFunc(webhooks, isMatched) {
+		return Result{}
+	}
+	return Result{Checked: 1, Findings: []Finding{{
+		Webhook: webhooks[0], Position: webhooks[0].Position, Path: webhooks[0].Field() + ".rules",
+		Message: "only the manifests were checked, because the rules match no request of this check",
+		Change: "Check the API groups and resources in the rules. Add the CustomResourceDefinitions of these " +
+			"resources to the manifests, and a sample of each to samples.admitted.",
+	}}}
 }
 
 // unchangedPods notes the paths of mutating webhooks for pods that leave all of the author's pods as they are.
@@ -133,7 +177,7 @@ func staleCaches(e *capture.Evidence) Result {
 		}
 		r.addCall(c, fmt.Sprintf("if a user creates this object together with %s, as kubectl apply and helm install do, %s",
 			others, problem))
-		r.Change = "If the cache of the webhook does not have an object, read the object from the API server before you " +
+		r.change = "If the cache of the webhook does not have an object, read the object from the API server before you " +
 			"decide: informers see new objects with a delay."
 	}
 	return r
@@ -188,7 +232,7 @@ func eachSample(
 				r.NotChecked = "the webhook was not called, or its answer was invalid: see the findings of the other rules"
 				continue
 			}
-			if s.Error != "" && !s.DeniedByWebhook && e.InvalidSamples[s.Position] {
+			if isInvalid(e, s) {
 				r.NotChecked = "the API server itself rejects " + s.Position + ": " + s.Error
 				continue
 			}

@@ -43,7 +43,7 @@ func deniedInOtherVersion(e *capture.Evidence) Result {
 			return other.Title == c.Title && other.Sample == c.Sample && !other.Webhook.Mutating && other.Allowed() &&
 				!isConverted(other)
 		}); i >= 0 {
-			r.Change = "Set matchPolicy: Exact for a webhook that is only for one version of a resource, if another one is for " +
+			r.change = "Set matchPolicy: Exact for a webhook that is only for one version of a resource, if another one is for " +
 				"the others. Or validate all versions in the same way."
 			r.addCall(c, fmt.Sprintf("%s allows this update, but this webhook, for another version, denies it: %s",
 				e.Calls[i].Webhook.Name, c.Message()))
@@ -54,7 +54,7 @@ func deniedInOtherVersion(e *capture.Evidence) Result {
 
 // uncorrectable checks that users can replace what a webhook denies. Objects may be older than its validation.
 func uncorrectable(e *capture.Evidence) Result {
-	r := Result{}
+	r := Result{change: "Validate the new object of an UPDATE. Use the old one only to find out what changes."}
 	for _, c := range e.Calls {
 		var create *capture.Call // of the object that is corrected
 		switch {

@@ -31,6 +31,9 @@ func EdgeCases(
 	for _, name := range contentFields(object) {
 		v.addEdgeCases(v.object.Object[name], schema.Properties[name], field.NewPath(name), 1)
 	}
+	if spec, _ := v.object.Object["spec"].(map[string]any); spec != nil {
+		v.addNestedObjects(spec, schema.Properties["spec"])
+	}
 	v.variations = append(v.variations, Extensions(object, definitions, math.MaxInt)...)
 	return append(Variations(object, math.MaxInt), v.first(math.MaxInt)...)
 }
@@ -128,6 +131,48 @@ func (v *variator) addEmptyObjects(
 		v.addEmptyObjects(added, property, path, depth+1, levels-1)
 		delete(fields, name)
 	}
+}
+
+// AllObjects precedes the path of a field in the title of an edge case that has all optional objects
+// in this field.
+const AllObjects = "with all optional objects in"
+
+// addNestedObjects adds a copy for each field of a spec that can have objects inside of objects. It
+// reaches deeper than addEmptyObjects, because one copy has all of them.
+func (v *variator) addNestedObjects(spec map[string]any, schema apiextensionsv1.JSONSchemaProps) {
+	const levels = 4
+	for _, name := range slices.Sorted(maps.Keys(schema.Properties)) {
+		original, isSet := spec[name]
+		var added int
+		if spec[name], added = withAllObjects(original, schema.Properties[name], levels); added > 1 {
+			v.add(AllObjects, field.NewPath("spec", name), 1)
+		}
+		if spec[name] = original; !isSet {
+			delete(spec, name)
+		}
+	}
+}
+
+// withAllObjects returns a copy of a value with all optional objects in some levels, and the number
+// of new objects. These have only their required fields. The value may be nil.
+func withAllObjects(value any, schema apiextensionsv1.JSONSchemaProps, levels int) (_ any, added int) {
+	if list, _ := value.([]any); len(list) > 0 {
+		first, added := withAllObjects(list[0], itemSchema(schema), levels)
+		return append([]any{first}, list[1:]...), added
+	}
+	if levels == 0 || len(schema.Properties) == 0 {
+		return value, 0
+	}
+	fields, _ := value.(map[string]any)
+	if fields = maps.Clone(fields); fields == nil {
+		fields, added = objectOf(&schema, 0), 1
+	}
+	for name, property := range schema.Properties {
+		if inner, n := withAllObjects(fields[name], property, levels-1); n > 0 {
+			fields[name], added = inner, added+n
+		}
+	}
+	return fields, added
 }
 
 // addInstead adds copies in which a new field replaces another one. Small objects often allow only

@@ -256,6 +256,7 @@ const UnknownField = "gatehouseUnknown"
 var podFields = map[string]any{
 	"automountServiceAccountToken":  false,
 	"hostNetwork":                   true,
+	"hostnameOverride":              "gatehouse", // k8s.io/api has this field only since v0.34
 	"initContainers":                []any{map[string]any{"name": "gatehouse-first", "image": "registry.example/first:v1"}},
 	"nodeName":                      "gatehouse-node",
 	"restartPolicy":                 "Never",
