@@ -332,10 +332,10 @@ func TestVerdictOfWebhookCheck(t *testing.T) {
 		want reports.Verdict
 	}{
 		{[]string{"response.uid-echoed", "registration.timeout-small"}, reports.NotConformant},
-		{[]string{"registration.timeout-small", "registration.fully-qualified-name", "null-object-on-delete"},
+		{[]string{"registration.timeout-small", "registration.fully-qualified-name", "requests.delete"},
 			reports.Conformant},
 		{[]string{"registration.fully-qualified-name", "time.memory"}, reports.Conformant},
-		{[]string{"null-object-on-delete"}, reports.Inconclusive},
+		{[]string{"requests.delete"}, reports.Inconclusive},
 	} {
 		if r := only(test.keep...); r.Verdict != test.want {
 			t.Errorf("%q: verdict %s, want %s: %q", test.keep, r.Verdict, test.want, r.Reasons)

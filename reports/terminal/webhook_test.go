@@ -33,6 +33,17 @@ func TestOmittedFailures(t *testing.T) {
 	}
 }
 
+func TestAdviceFollowsItsFindings(t *testing.T) {
+	run := samples.WebhookRun()
+	run.Results[0].Failures = []reports.Failure{
+		{Message: "first", Advice: "A"}, {Message: "second", Advice: "A"}, {Message: "third", Advice: "B"},
+	}
+	const want = "  first\n  second\n  change: A\n  third\n  change: B\n"
+	if text := write(t, reports.New(run), reports.TextOptions{All: true}); !strings.Contains(text, want) {
+		t.Errorf("got\n%s\nwant a text with\n%s", text, want)
+	}
+}
+
 func TestDecodedPatch(t *testing.T) {
 	run := samples.WebhookRun()
 	run.Results[0].Transcript[0].Answer = `{"response":{"patch":"W3sib3AiOiJhZGQifV0="}}`

@@ -302,7 +302,7 @@ func WebhookRun() reports.Run {
 		Message: "pods.example.com: requests may wait for 30s", Advice: "Set timeoutSeconds to 10 or less."}}
 	memory := result("contract.time.memory", reports.NotRun)
 	memory.Cause, memory.Reason = reports.CauseTarget, "Gatehouse did not start the process"
-	deletion := result("contract.null-object-on-delete", reports.NotRun)
+	deletion := result("contract.requests.delete", reports.NotRun)
 	deletion.Cause, deletion.Reason = reports.CauseInapplicable, "the rules match no DELETE"
 	name := result("contract.registration.fully-qualified-name", reports.Pass)
 	return reports.Run{
@@ -319,7 +319,7 @@ func WebhookRun() reports.Run {
 				rule("contract.response.uid-echoed", "response.uid equals request.uid.", fixtures.Must),
 				rule("contract.registration.timeout-small", "The registered timeout is short.", fixtures.Should),
 				rule("contract.time.memory", "Memory does not grow.", fixtures.Should),
-				rule("contract.null-object-on-delete", "The webhook handles object null on DELETE.", fixtures.Must),
+				rule("contract.requests.delete", "The webhook handles object null on DELETE.", fixtures.Must),
 				rule("contract.registration.fully-qualified-name", "Names are fully qualified.", fixtures.Must),
 			},
 		},

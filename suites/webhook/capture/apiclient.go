@@ -16,6 +16,7 @@ import (
 	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -25,6 +26,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/transport"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
@@ -340,7 +342,17 @@ func (a *apiClient) delete(ctx context.Context, path string) (apiResponse, error
 // removeFinalizers removes the finalizers of an object that is being deleted, because no controller does. The
 // answer is that to the DELETE request. It ignores requests that a webhook denies.
 func (a *apiClient) removeFinalizers(ctx context.Context, path string, answer apiResponse) error {
-	if answer.object == nil || answer.object.GetDeletionTimestamp() == nil || len(answer.object.GetFinalizers()) == 0 {
+	if answer.object == nil || answer.object.GetDeletionTimestamp() == nil {
+		return nil
+	}
+	isNamespace := answer.object.GroupVersionKind() == corev1.SchemeGroupVersion.WithKind("Namespace")
+	if isNamespace && a.target.Info().Server == "" && !a.target.Abilities().Has(fixtures.NeedControllers) {
+		delete(answer.object.Object, "spec") // with the finalizer of the namespace controller
+		if _, err := a.do(ctx, http.MethodPut, path+"/finalize", answer.object); err != nil {
+			return err
+		}
+	}
+	if len(answer.object.GetFinalizers()) == 0 {
 		return nil
 	}
 	_, err := a.do(ctx, http.MethodPatch, path, map[string]any{"metadata": map[string]any{"finalizers": nil}})

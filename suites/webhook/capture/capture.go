@@ -25,11 +25,11 @@ func Collect(ctx context.Context, in Input) (*Evidence, error) {
 	}
 	e.Lint = lint.Check(e.Manifests, e.StartedAt)
 	env := &testEnv{matcher: matcher{}}
-	err := errors.Join(runStages(ctx, in, env, e), env.close())
+	err := runStages(ctx, in, env, e)
 	if err != nil && ctx.Err() == nil && e.Shutdown == (Shutdown{}) {
-		err = env.addServerOutput(err)
+		err = env.addServerOutput(err) // before close, which ends the process
 	}
-	return e, err
+	return e, errors.Join(err, env.close())
 }
 
 func runStages(ctx context.Context, in Input, env *testEnv, e *Evidence) error {

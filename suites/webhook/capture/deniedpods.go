@@ -15,7 +15,8 @@ var unsafeContainers = []struct {
 }
 
 // findDeniedPod returns a pod that a validating webhook denies because of a container, or nil. The
-// checks for bypasses and for deletions need such a pod. It returns nil if samples.refused has one.
+// checks for bypasses and for deletions need such a pod. It returns nil if samples.refused already
+// contains a pod.
 func (r *requester) findDeniedPod(ctx context.Context) *Sample {
 	isPod := func(s *Sample) bool { return s.Object.GetKind() == "Pod" && isBuiltin(s.Object.Object) }
 	if slices.ContainsFunc(r.samples, func(s *Sample) bool { return s.MustBeDenied && isPod(s) }) {
@@ -23,7 +24,7 @@ func (r *requester) findDeniedPod(ctx context.Context) *Sample {
 	}
 	for _, create := range r.result.reviews {
 		if create.webhook.Mutating || create.variant != Create || !isPod(create.sample) ||
-			!r.post(ctx, create.webhook, create.review).Allowed() {
+			resourceOf(create.review).Resource != "pods" || !r.post(ctx, create.webhook, create.review).Allowed() {
 			continue
 		}
 		for _, unsafe := range unsafeContainers {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -244,9 +245,10 @@ func (s *sender) sendCompletions(ctx context.Context, update *Call) {
 	if !isComplete {
 		return
 	}
+	lacksPart := regexp.MustCompile(`^without ` + regexp.QuoteMeta(path) + `\b`)
 	for _, create := range slices.Clone(s.calls) {
 		if create.Webhook != update.Webhook || create.Sample != update.Sample || create.Variant != Varied ||
-			create.Request()["operation"] != "CREATE" || !strings.HasPrefix(create.Variation(), "without "+path) ||
+			create.Request()["operation"] != "CREATE" || !lacksPart.MatchString(create.Variation()) ||
 			!create.Allowed() || create.PatchedObject() == nil || s.env.omits() {
 			continue
 		}

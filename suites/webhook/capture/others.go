@@ -8,11 +8,14 @@ import (
 	"slices"
 	"strings"
 
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/sample"
@@ -93,8 +96,8 @@ func isAllowedPod(c *Call) bool { return isAllowedCreate(c) && c.Resource().Reso
 
 // changesToOwnPods returns changes that turn a sample into each pod of the manifests. It omits pods
 // that the API server rejects, for example because their PriorityClass is not in the manifests.
-func (s *sender) changesToOwnPods(ctx context.Context, h *manifests.Webhook) []change {
-	if !slices.ContainsFunc(s.allowedCreates(h), isAllowedPod) {
+func (s *sender) changesToOwnPods(ctx context.Context, h *manifests.Webhook, calls []*Call) []change {
+	if !slices.ContainsFunc(calls, isAllowedPod) {
 		return nil
 	}
 	for _, condition := range h.MatchConditions {
@@ -125,8 +128,7 @@ func (s *sender) changesToOwnPods(ctx context.Context, h *manifests.Webhook) []c
 // dryRunPod returns the pod of a workload with the fields that admission plugins set, such as the
 // priority. It creates the pod's service account, because webhooks may read it.
 func dryRunPod(ctx context.Context, api *apiClient, w manifests.Workload) (*unstructured.Unstructured, error) {
-	pod := corev1.Pod{ObjectMeta: w.Template.ObjectMeta, Spec: w.Template.Spec}
-	pod.Name, pod.GenerateName = w.Name+"-x7k2p", w.Name+"-"
+	pod := podOf(w)
 	account := cmp.Or(pod.Spec.ServiceAccountName, pod.Spec.DeprecatedServiceAccount, "default")
 	if err := api.install(ctx, &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "v1", "kind": "ServiceAccount",
@@ -136,6 +138,31 @@ func dryRunPod(ctx context.Context, api *apiClient, w manifests.Workload) (*unst
 	}
 	answer, err := api.doOK(ctx, http.MethodPost, "/api/v1/namespaces/"+w.Namespace+"/pods?dryRun=All", pod)
 	return answer.object, err
+}
+
+// podOf returns a pod as the controller of a workload creates it, but without an owner.
+func podOf(w manifests.Workload) *corev1.Pod {
+	template := w.Template.DeepCopy()
+	pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
+	pod.Name, pod.GenerateName = w.Name+"-x7k2p", w.Name+"-"
+	added := map[string]labels.Set{
+		"Deployment":  {appsv1.DefaultDeploymentUniqueLabelKey: "5d8f7c9b6"},
+		"DaemonSet":   {appsv1.ControllerRevisionHashLabelKey: "5d8f7c9b6"},
+		"StatefulSet": {appsv1.ControllerRevisionHashLabelKey: "5d8f7c9b6", appsv1.StatefulSetPodNameLabel: pod.Name},
+		"Job":         {batchv1.JobNameLabel: w.Name, "job-name": w.Name},
+	}
+	pod.Labels = labels.Merge(pod.Labels, added[w.Kind])
+	// A StatefulSet adds the volumes of its volumeClaimTemplates.
+	for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+		for _, mount := range container.VolumeMounts {
+			if !slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name }) {
+				claim := &corev1.PersistentVolumeClaimVolumeSource{ClaimName: mount.Name + "-" + pod.Name}
+				pod.Spec.Volumes = append(pod.Spec.Volumes,
+					corev1.Volume{Name: mount.Name, VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: claim}})
+			}
+		}
+	}
+	return pod
 }
 
 // setPod replaces the namespace, the labels, the annotations and the spec of the pod in a review.

@@ -105,9 +105,9 @@ func isBuiltin(object map[string]any) bool {
 	return scheme.Scheme.Recognizes((&unstructured.Unstructured{Object: object}).GroupVersionKind())
 }
 
-// MissingPeerFields describes everything that addPeerFields added to an object and that it no longer
-// has, such as "a finalizer".
-func MissingPeerFields(object map[string]any) []string {
+// MissingPeerMetadata describes the metadata of addPeerFields that an object no longer has, such as
+// "a finalizer".
+func MissingPeerMetadata(object map[string]any) []string {
 	var missing []string
 	if !HasPeerMarks(object) {
 		missing = append(missing, "a label or an annotation")
@@ -115,10 +115,17 @@ func MissingPeerFields(object map[string]any) []string {
 	if !slices.Contains((&unstructured.Unstructured{Object: object}).GetFinalizers(), peerFinalizer) {
 		missing = append(missing, "a finalizer")
 	}
+	return missing
+}
+
+// MissingPeerItems describes the items of addPeerFields that a pod no longer has, such as "a
+// volume".
+func MissingPeerItems(object map[string]any) []string {
+	var missing []string
 	pod := podSpecOf(object)
 	containers, _ := pod["containers"].([]any)
 	if len(containers) == 0 || !isBuiltin(object) {
-		return missing
+		return nil
 	}
 	for _, i := range podItems {
 		parents := []any{pod}

@@ -32,7 +32,8 @@ func itemsOf(list any) []map[string]any {
 	return containers
 }
 
-// ReplacesImage reports whether a container has another image in the second object than in the first one.
+// ReplacesImage reports whether a container has another image in the second object than in the
+// first one.
 func ReplacesImage(before, after map[string]any) bool {
 	changed := podSpecOf(after)["containers"]
 	return slices.ContainsFunc(containersOf(before), func(container map[string]any) bool {
@@ -104,7 +105,8 @@ func UnlimitedContainer(before, patched map[string]any) string {
 	return ""
 }
 
-// RootContainer returns the name of a container that kubelets do not start because it runs as root, or "".
+// RootContainer returns the name of a container that kubelets do not start because it runs as root,
+// or "".
 func RootContainer(object map[string]any) string {
 	podContext, _ := podSpecOf(object)["securityContext"].(map[string]any)
 	for _, container := range allContainersOf(object) {

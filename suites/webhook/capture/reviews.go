@@ -358,7 +358,7 @@ func (s *sender) sendChanged(ctx context.Context, h *manifests.Webhook, calls []
 			answered = append(answered, c)
 		}
 	}
-	for _, change := range append(s.changesFor(h), s.changesToOwnPods(ctx, h)...) {
+	for _, change := range append(s.changesFor(h), s.changesToOwnPods(ctx, h, answered)...) {
 		done := map[schema.GroupResource]bool{}
 		for _, c := range answered {
 			if !c.IsFromAPIServer() || !change.appliesTo(c) ||
@@ -403,8 +403,8 @@ func (s *sender) allowedCreates(h *manifests.Webhook) []*Call {
 // sendChange sends the review of base with a change.
 func (s *sender) sendChange(ctx context.Context, base *Call, change change) *Call {
 	c := s.send(ctx, change.apply(base))
-	if c.Variant == FinalizerRemoval && c.isDecision() {
-		s.retryAsControllers(ctx, c)
+	if c.Variant == FinalizerRemoval && c.isDecision() && s.protectsFromUsers(ctx, c) {
+		s.calls = s.calls[:len(s.calls)-1] // in a cluster, controllers remove the finalizers
 	}
 	return c
 }

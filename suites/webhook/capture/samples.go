@@ -15,6 +15,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhookserver"
 )
@@ -47,7 +48,7 @@ func createSamples(
 	if len(webhooks) == 0 {
 		return result, nil
 	}
-	if result.times.Without, err = timeCreate(ctx, env.api, in.Manifests.Webhooks, calls); err != nil {
+	if result.times.Without, err = timeCreate(ctx, env.api, in, calls); err != nil {
 		return result, err
 	}
 	condition := requestsOfCheck(in)
@@ -75,7 +76,7 @@ func createSamples(
 	if result.tables, err = runTables(ctx, env, in.Tables); err != nil {
 		return result, err
 	}
-	if result.times.With, err = timeCreate(ctx, env.api, in.Manifests.Webhooks, calls); err != nil {
+	if result.times.With, err = timeCreate(ctx, env.api, in, calls); err != nil {
 		return result, err
 	}
 	return result, env.api.unregister(ctx)
@@ -184,17 +185,15 @@ const TimedCreates = 11
 
 // timeCreate returns the median time of a CREATE request that a webhook matches, in dry runs. It
 // returns 0 if no such request succeeds.
-func timeCreate(
-	ctx context.Context, api *apiClient, webhooks []*manifests.Webhook, calls []*Call,
-) (time.Duration, error) {
-	for _, h := range webhooks {
+func timeCreate(ctx context.Context, api *apiClient, in Input, calls []*Call) (time.Duration, error) {
+	for _, h := range in.Manifests.Webhooks {
 		call := typicalCall(calls, h)
 		if !isAllowedCreate(call) {
 			continue
 		}
 		var times []time.Duration
 		for range TimedCreates {
-			answer, err := repeatCreate(ctx, api, call)
+			answer, err := repeatCreate(ctx, api, in.Config.Samples.User, call)
 			if errors.Is(err, errNotServed) {
 				break
 			}
@@ -220,7 +219,8 @@ var errNotServed = errors.New("the API server no longer serves this kind")
 
 // repeatCreate sends the CREATE request for which the API server called a webhook again, as a dry
 // run. It returns errNotServed if the API server does not serve the object's kind.
-func repeatCreate(ctx context.Context, api *apiClient, c *Call) (apiResponse, error) {
+func repeatCreate(ctx context.Context, api *apiClient, user *config.User, c *Call) (apiResponse, error) {
+	defer api.impersonate(user)()
 	object := &unstructured.Unstructured{Object: deepCopy(c.Object())}
 	object.SetManagedFields(nil)
 	resource, found := api.findResource(object.GroupVersionKind())
@@ -268,7 +268,7 @@ func simulateOutage(
 	if err := api.waitUntilInEffect(ctx); err != nil {
 		return Outage{}, rejections, err
 	}
-	answer, err := repeatCreate(ctx, api, c)
+	answer, err := repeatCreate(ctx, api, in.Config.Samples.User, c)
 	if err := errors.Join(err, api.unregister(ctx)); err != nil {
 		return Outage{}, rejections, err
 	}

@@ -3,10 +3,8 @@ package capture
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 
-	authorizationv1 "k8s.io/api/authorization/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -23,11 +21,18 @@ func (a *apiClient) impersonate(user *config.User) (stop func()) {
 }
 
 // authorizeUser lets samples.user read and write the resources of the samples and of the webhooks'
-// rules. It grants nothing else, because webhooks may ask what the user can do. It grants nothing on
-// a shared cluster, where a real person may have this name.
+// rules. It grants nothing else, because webhooks may ask what the user can do. It grants nothing
+// on a shared cluster, where a real person may have this name.
 func authorizeUser(ctx context.Context, api *apiClient, in Input) error {
 	user := in.Config.Samples.User
-	if user == nil || in.IsSharedCluster {
+	if user == nil {
+		return nil
+	}
+	if user.Username == accountUser(in.Manifests.WebhookAccount())["username"] {
+		return &UsageError{fmt.Errorf("%s: samples.user.username: %q is the service account of the webhook, "+
+			"whose requests the check ignores: use another user", in.Config.Path, user.Username)}
+	}
+	if in.IsSharedCluster {
 		return nil
 	}
 	isUsed := map[schema.GroupResource]bool{}
@@ -47,6 +52,12 @@ func authorizeUser(ctx context.Context, api *apiClient, in Input) error {
 			})
 		}
 	}
+	if slices.ContainsFunc(rules, func(r rbacv1.PolicyRule) bool { return r.APIGroups[0] == rbacv1.GroupName }) {
+		rules = append(rules, rbacv1.PolicyRule{ // otherwise users can grant only their own permissions
+			APIGroups: []string{rbacv1.GroupName}, Resources: []string{"roles", "clusterroles"},
+			Verbs: []string{"bind", "escalate"},
+		})
+	}
 	const name = "gatehouse-samples-user"
 	for _, fields := range []map[string]any{
 		{"kind": "ClusterRole", "rules": rules},
@@ -65,37 +76,17 @@ func authorizeUser(ctx context.Context, api *apiClient, in Input) error {
 	return nil
 }
 
-// retryAsControllers sends an update that the webhook denied again, as those who remove finalizers:
-// the garbage collector, and the project's service account if it can update the resource. If the
-// webhook allows them, it only protects the object from users, and their call replaces the denied one.
-func (s *sender) retryAsControllers(ctx context.Context, denied *Call) {
-	users := []map[string]any{controllerUser("generic-garbage-collector")}
-	if own := accountUser(s.manifests.WebhookAccount()); s.env.api.canUpdate(ctx, own, denied) {
-		users = append(users, own)
-	}
-	var retry *Call
-	for _, user := range users {
+// protectsFromUsers reports whether a webhook denied an update only because of the user. It must
+// let the garbage collector make the update. It must also let other controllers make it, unless it
+// allows no request of the user for this resource.
+func (s *sender) protectsFromUsers(ctx context.Context, denied *Call) bool {
+	allows := func(user map[string]any) bool {
 		unrecorded := &sender{env: s.env}
-		if retry = unrecorded.send(ctx, change{edit: setUser(user)}.apply(denied)); !retry.Allowed() {
-			return
-		}
+		return unrecorded.send(ctx, change{edit: setUser(user)}.apply(denied)).Allowed()
 	}
-	denied.Review, denied.Exchange = retry.Review, retry.Exchange
-}
-
-// canUpdate reports whether the API server lets a user update or patch the objects of a call.
-func (a *apiClient) canUpdate(ctx context.Context, user map[string]any, c *Call) bool {
-	return slices.ContainsFunc([]string{"update", "patch"}, func(verb string) bool {
-		attributes := authorizationv1.ResourceAttributes{
-			Verb: verb, Group: c.Resource().Group, Resource: c.Resource().Resource, Namespace: namespaceOf(c.Review),
-		}
-		spec := map[string]any{"user": user["username"], "groups": user["groups"], "resourceAttributes": attributes}
-		answer, err := a.doOK(ctx, http.MethodPost, "/apis/authorization.k8s.io/v1/subjectaccessreviews",
-			map[string]any{"spec": spec})
-		if err != nil {
-			return false
-		}
-		isAllowed, _, _ := unstructured.NestedBool(answer.object.Object, "status", "allowed")
-		return isAllowed
+	isOpen := denied.Base.Allowed() || slices.ContainsFunc(s.calls, func(c *Call) bool {
+		return c.Webhook == denied.Webhook && c.Resource() == denied.Resource() && c.IsFromAPIServer() && c.Allowed()
 	})
+	return allows(controllerUser("generic-garbage-collector")) &&
+		(!isOpen || allows(accountUser(manifests.Account{Namespace: plainNamespace, Name: "controller"})))
 }

@@ -45,8 +45,8 @@ func secretReader(q *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
 	return allow()
 }
 
-// twoMutators sets the secret of a gadget only after a second mutating webhook has added ports. That
-// webhook comes last in the manifests, in a configuration with the given name.
+// twoMutators sets the secret of a gadget only after a second mutating webhook has added ports.
+// That webhook comes last in the manifests, in a configuration with the given name.
 func twoMutators(name, configuration, reinvocationPolicy string) Webhook {
 	w := gadgetWebhook("contract.requests.create", name,
 		func(_ *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
@@ -93,8 +93,8 @@ func reinvocationReader(isFixed bool) Webhook {
 	return twoMutators("needs a second call of its mutating webhook", "z-ports", policy)
 }
 
-// conversionReader mutates gadgets in v1beta1 and validates them in v1. The field secret has the name
-// password in v1beta1.
+// conversionReader mutates gadgets in v1beta1 and validates them in v1. The field secret has the
+// name password in v1beta1.
 func conversionReader(isFixed bool) Webhook {
 	w := gadgetWebhook("contract.requests.create", "needs a default that another version does not get",
 		func(q *request, _ gadgetSpec) *admissionv1.AdmissionResponse {
@@ -135,7 +135,7 @@ func convertGadgets(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(apiextensionsv1.ConversionReview{TypeMeta: review.TypeMeta, Response: response})
 }
 
-// priorityReader recognizes its own pod by the name, the service account and the priority.
+// priorityReader recognizes its own pod by the name, a label, the service account and the priority.
 func priorityReader(isFixed bool) Webhook {
 	w := ownPodDenier(false)
 	w.Name = "lacks the priority class that it requires in its namespace"
@@ -144,7 +144,7 @@ func priorityReader(isFixed bool) Webhook {
 			return correctResponse(q)
 		}
 		if pod := podSpecOf(q); *pod.Priority == 0 || pod.ServiceAccountName != "webhook" ||
-			!strings.HasPrefix(q.object.GenerateName, "webhook-") {
+			!strings.HasPrefix(q.object.GenerateName, "webhook-") || q.object.Labels["pod-template-hash"] == "" {
 			return deny("this namespace is only for the critical pods of the webhook")
 		}
 		return allow()

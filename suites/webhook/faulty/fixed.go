@@ -355,8 +355,8 @@ func unsampledDebugIgnorer(isFixed bool) Webhook {
 func etcdComparer(isFixed bool) Webhook {
 	w := gadgetWebhook("contract.requests.optional-fields", "panics if an update adds nested objects", nil,
 		func(q *request, _ gadgetSpec) *admissionv1.AdmissionResponse {
-			if !isFixed && q.Operation == admissionv1.Update && bytes.Contains(q.Object.Raw, []byte(`"local"`)) &&
-				!bytes.Contains(q.OldObject.Raw, []byte(`"cluster"`)) {
+			addsCluster := q.Operation == admissionv1.Update && !bytes.Contains(q.OldObject.Raw, []byte(`"cluster"`))
+			if !isFixed && q.Name == "small" && addsCluster && bytes.Contains(q.Object.Raw, []byte(`"local"`)) {
 				panic(http.ErrAbortHandler)
 			}
 			return allow()

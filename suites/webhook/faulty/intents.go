@@ -14,30 +14,63 @@ import (
 // intentFaults returns webhooks that still deny requests or remove fields after their fix, but on
 // purpose.
 func intentFaults(isFixed bool) []Webhook {
-	return []Webhook{userBlocker(isFixed), deletionBlocker(isFixed), tolerationRemover(isFixed)}
+	return []Webhook{
+		userBlocker(isFixed), controllerBlocker(isFixed), rollbackChecker(isFixed), deletionBlocker(isFixed),
+		tolerationRemover(isFixed),
+	}
 }
 
-// userBlocker protects gadgets without an image from users, but not from the garbage collector. It
-// is fixed without the permission to update gadgets: then its own account removes no finalizers.
+// userBlocker lets no user write gadgets. It is fixed with an exception for the garbage collector.
 func userBlocker(isFixed bool) Webhook {
-	w := gadgetWebhook("contract.requests.clean-up", "exempts the garbage collector, but not its controller", nil,
-		func(q *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
-			if spec.Image == "" && !strings.HasSuffix(q.UserInfo.Username, ":generic-garbage-collector") {
-				return deny("users cannot write gadgets without an image")
-			}
-			return allow()
-		})
-	if !isFixed {
-		w.Manifests = append(w.Manifests, Edit{"verbs: [get]}",
-			"verbs: [get]}\n- {apiGroups: [test.example.com], resources: [gadgets], verbs: [patch]}"})
-	}
+	w := gadgetWebhook("contract.requests.clean-up", "protects objects even from the garbage collector", nil, nil)
+	w.Admitted = nil
+	w.Handler = handlerWith(func(q *request) *admissionv1.AdmissionResponse {
+		isExempt := isFixed && strings.HasSuffix(q.UserInfo.Username, ":generic-garbage-collector")
+		if q.path == "/validate" && q.Resource.Resource == "gadgets" && !isExempt {
+			return deny("users cannot write gadgets")
+		}
+		return correctResponse(q)
+	})
 	return w
 }
 
-// deletionBlocker denies deletions with code 500. Only the code is wrong if users can delete the
-// object after a change.
+// controllerBlocker validates gadgets during their deletion too. It is fixed with a match condition
+// that excludes all service accounts, not only those in kube-system.
+func controllerBlocker(isFixed bool) Webhook {
+	w := gadgetWebhook("contract.requests.clean-up", "exempts only the controllers in kube-system", nil,
+		func(_ *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
+			if spec.Image == "" {
+				return deny("the image is missing")
+			}
+			return allow()
+		})
+	group := "system:serviceaccounts:kube-system"
+	if isFixed {
+		group = "system:serviceaccounts"
+	}
+	w.Manifests = append(w.Manifests,
+		Edit{"request.userInfo.username != 'exempt'", "!('" + group + "' in request.userInfo.groups)"})
+	return w
+}
+
+// rollbackChecker denies a field only in a CREATE. It is fixed with a message that says so.
+func rollbackChecker(isFixed bool) Webhook {
+	message := "the secret is not supported"
+	if isFixed {
+		message = "set the secret after you create the gadget"
+	}
+	return gadgetWebhook("contract.registration.subresources", "denies an optional field only in a CREATE", nil,
+		func(q *request, spec gadgetSpec) *admissionv1.AdmissionResponse {
+			if q.Operation == admissionv1.Create && spec.Secret != "" {
+				return deny(message)
+			}
+			return allow()
+		})
+}
+
+// deletionBlocker denies a deletion with code 500, which means an error. It is fixed with code 403.
 func deletionBlocker(isFixed bool) Webhook {
-	return Webhook{Rule: "contract.response.denial-code-sensible", Name: "protects an object with code 500",
+	return Webhook{Rule: "contract.requests.delete", Name: "protects an object with code 500",
 		Handler: handlerWith(func(q *request) *admissionv1.AdmissionResponse {
 			if q.Operation != admissionv1.Delete || !bytes.Contains(q.OldObject.Raw, []byte(`"color":"green"`)) {
 				return correctResponse(q)

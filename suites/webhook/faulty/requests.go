@@ -166,7 +166,7 @@ spec: {parts: [{name: a, size: 1}, {name: b, size: 2}]}`}},
 			Handler: handlerThatPanics(func(q *request) bool {
 				return bytes.Contains(q.Object.Raw, []byte(`{"name":"b"}`))
 			})},
-		{Rule: "contract.null-object-on-delete", Name: "reads object on DELETE",
+		{Rule: "contract.requests.delete", Name: "reads object on DELETE",
 			Handler: handlerWith(func(q *request) *admissionv1.AdmissionResponse {
 				if q.Operation == admissionv1.Delete && q.object == nil {
 					return &admissionv1.AdmissionResponse{Result: &metav1.Status{Code: http.StatusBadRequest,
@@ -174,14 +174,14 @@ spec: {parts: [{name: a, size: 1}, {name: b, size: 2}]}`}},
 				}
 				return correctResponse(q)
 			})},
-		{Rule: "contract.null-object-on-delete", Name: "denies deletions without an object",
+		{Rule: "contract.requests.delete", Name: "denies deletions without an object",
 			Handler: handlerWith(func(q *request) *admissionv1.AdmissionResponse {
 				if q.Operation == admissionv1.Delete && q.path == "/validate" && q.object == nil {
 					return deny("unexpected end of JSON input")
 				}
 				return correctResponse(q)
 			})},
-		{Rule: "contract.null-object-on-delete", Name: "requires the name of the deleted object",
+		{Rule: "contract.requests.delete", Name: "requires the name of the deleted object",
 			Handler: handlerWith(func(q *request) *admissionv1.AdmissionResponse {
 				if q.Operation == admissionv1.Delete && q.Name == "" {
 					return deny("the request has no name")

@@ -154,8 +154,9 @@ func builtinPlural(rule admissionRule, resource string) string {
 	return ""
 }
 
-// misspelledGroup returns the group of a custom resource if the rule appends something to it, or has
-// another top-level domain. Otherwise it returns "". Generated rules sometimes have the domain twice.
+// misspelledGroup returns the group of a custom resource if the rule appends something to it, or
+// has another top-level domain. Otherwise it returns "". Generated rules sometimes have the domain
+// twice.
 func (c *checker) misspelledGroup(rule admissionRule, resource string) string {
 	if crds, _ := c.customResources(rule); len(crds) > 0 || len(rule.APIGroups) != 1 {
 		return ""

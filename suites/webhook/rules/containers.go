@@ -38,8 +38,9 @@ func completesAddedContainers(e *capture.Evidence) Result {
 func unusableContainers(e *capture.Evidence) Result {
 	adds := func(find func(map[string]any) string, message string) func(*capture.Evidence) Result {
 		return eachCall("", func(c *capture.Call) bool {
-			return c.Webhook.Mutating && c.Allowed() && (c.StoresObject() || c.Variant == capture.Varied) &&
-				c.ChangesObject()
+			isValid := c.StoresObject() ||
+				slices.Contains([]capture.Variant{capture.CreateDenied, capture.Varied, capture.OtherUser}, c.Variant)
+			return isValid && c.Webhook.Mutating && c.Allowed() && c.ChangesObject()
 		}, func(c *capture.Call) string {
 			if name := find(c.PatchedObject()); name != "" && find(c.Object()) == "" {
 				return "the container " + name + message

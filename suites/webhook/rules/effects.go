@@ -51,7 +51,7 @@ var effects = []struct{ rule, text string }{
 	{"contract.requests.update", "Requests to update such an object {fail}."},
 	{"contract.requests.optional-fields",
 		"Requests for objects that lack an optional field or have an unusual value {fail}."},
-	{"contract.null-object-on-delete", "Requests to delete such an object {fail}."},
+	{"contract.requests.delete", "Requests to delete such an object {fail}."},
 	{"contract.mutating.no-patch-on-delete",
 		"Requests to delete such an object fail, because there is no new object to which the patch applies."},
 	{"contract.mutating.handles-previously-admitted",

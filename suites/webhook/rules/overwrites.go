@@ -35,16 +35,17 @@ func isIdentity(path string) bool {
 	return slices.Contains([]string{"username", "uid", "groups", "extra"}, path[strings.LastIndex(path, ".")+1:])
 }
 
-// savesSpec reports whether a webhook keeps a copy of the user's object in an annotation. Then it
+// savesSpec reports whether a patch copies the user's spec to an annotation. Then the webhook
 // replaces fields on purpose, for example to run a pod in another cluster, and nothing is lost.
 func savesSpec(c *capture.Call) bool {
-	patched := unstructured.Unstructured{Object: c.PatchedObject()}
-	spec, hasSpec := c.Object()["spec"].(map[string]any)
-	for _, text := range patched.GetAnnotations() {
+	sent, patched := unstructured.Unstructured{Object: c.Object()}, unstructured.Unstructured{Object: c.PatchedObject()}
+	spec, _ := c.Object()["spec"].(map[string]any)
+	for key, text := range patched.GetAnnotations() {
 		var saved struct {
 			Spec map[string]any `json:"spec"`
 		}
-		if hasSpec && yaml.Unmarshal([]byte(text), &saved) == nil && capture.EqualObjects(saved.Spec, spec) {
+		if spec != nil && text != sent.GetAnnotations()[key] && yaml.Unmarshal([]byte(text), &saved) == nil &&
+			capture.EqualObjects(saved.Spec, spec) {
 			return true
 		}
 	}
@@ -122,12 +123,18 @@ func hiddenDefaults(schema *apiextensionsv1.JSONSchemaProps, before, after map[s
 
 // removedPeerField returns a message if the patch removes something that another webhook added.
 func removedPeerField(c *capture.Call) string {
-	if patched := c.PatchedObject(); patched != nil && !savesSpec(c) {
-		if missing := capture.MissingPeerFields(patched); len(missing) > 0 {
-			return "the patch removes or replaces what a user or another webhook added: " + strings.Join(missing, ", ")
-		}
+	patched := c.PatchedObject()
+	if patched == nil {
+		return ""
 	}
-	return ""
+	missing := capture.MissingPeerMetadata(patched)
+	if !savesSpec(c) {
+		missing = append(missing, capture.MissingPeerItems(patched)...)
+	}
+	if len(missing) == 0 {
+		return ""
+	}
+	return "the patch removes or replaces fields of a user or of another webhook: " + strings.Join(missing, ", ")
 }
 
 // removedUserItem returns a message if the patch removes the item that sample.UserItems added.

@@ -3,6 +3,7 @@ package rules
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -144,6 +145,9 @@ func uncheckedCreates(e *capture.Evidence) Result {
 	return admitted(capture.NeverValidated, "no rule matches CREATE, so users can create this invalid object: ")(e)
 }
 
+// onlyForNew matches messages which say that a field is denied only in new objects.
+var onlyForNew = regexp.MustCompile(`(?i)creat|\bnew\b`)
+
 // admittedLater checks that a webhook does not allow to change a field to a value that it denies in a new object.
 func admittedLater(e *capture.Evidence) Result {
 	r := Result{}
@@ -157,7 +161,8 @@ func admittedLater(e *capture.Evidence) Result {
 			continue
 		}
 		if create := variedCreate(e, c); create != nil && denials(create) && !clientError.MatchString(create.Message()) &&
-			!create.HasMissingReference() && capture.EqualObjects(contentOf(create.Object()), contentOf(c.Object())) {
+			!create.HasMissingReference() && capture.EqualObjects(contentOf(create.Object()), contentOf(c.Object())) &&
+			(c.Variant != capture.Extended || !onlyForNew.MatchString(create.Message())) {
 			r.addCall(c, "the webhook allows this update, but does not let users create the same object: "+
 				create.Message())
 		}

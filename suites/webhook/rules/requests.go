@@ -170,9 +170,10 @@ func requestRules() []Rule {
 				capture.PartialDefault, capture.Completed),
 		},
 		{
-			ID: "contract.null-object-on-delete",
+			ID: "contract.requests.delete",
 			Change: "For DELETE, read request.oldObject, because request.object is null. Optional fields of the old object " +
-				"may be absent. request.name is empty if all objects of a namespace are deleted.",
+				"may be absent. request.name is empty if all objects of a namespace are deleted. " +
+				"If the webhook denies the deletion on purpose, answer with code 403.",
 			check: all(
 				answered("the webhooks' rules do not match DELETE requests", capture.Delete, capture.UnusedDelete),
 				answeredAlike("", capture.DeleteCollection)),

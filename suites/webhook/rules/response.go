@@ -87,6 +87,9 @@ func responseRules() []Rule {
 					c.Variant == capture.Create && c.Sample.Position != "" { // contract.samples.admitted reports these
 					return ""
 				}
+				if c.Base != nil && c.Base.Message() == c.Message() && ruleForFailure(c.Base) != "" {
+					return "" // another rule reports the original request
+				}
 				return fmt.Sprintf("the webhook denies the request with code %d: use a code from 400 to 499",
 					result.Code)
 			}),

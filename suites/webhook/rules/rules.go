@@ -222,7 +222,7 @@ func all(first func(*capture.Evidence) Result, more ...func(*capture.Evidence) R
 	}
 }
 
-// advise returns a check whose findings have the given advice, unless they have a more specific one.
+// advise returns a check that adds an advice to the findings that have none.
 func advise(change string, check func(*capture.Evidence) Result) func(*capture.Evidence) Result {
 	return func(e *capture.Evidence) Result {
 		r := check(e)
@@ -239,8 +239,8 @@ func advise(change string, check func(*capture.Evidence) Result) func(*capture.E
 var ruleOfVariant = map[capture.Variant]string{
 	capture.Create:              "contract.requests.create",
 	capture.Update:              "contract.requests.update",
-	capture.Delete:              "contract.null-object-on-delete",
-	capture.DeleteCollection:    "contract.null-object-on-delete",
+	capture.Delete:              "contract.requests.delete",
+	capture.DeleteCollection:    "contract.requests.delete",
 	capture.Subresource:         "contract.connect-and-subresources",
 	capture.CreateClusterScoped: "contract.requests.cluster-scoped",
 	capture.CreateOtherVersion:  "contract.requests.each-version",
@@ -267,7 +267,7 @@ var ruleOfVariant = map[capture.Variant]string{
 	capture.OptionalReferences:  "contract.requests.admitted",
 	capture.TemplateDryRun:      "contract.requests.update",
 	capture.VariedDelete:        "contract.requests.optional-fields",
-	capture.UnusedDelete:        "contract.null-object-on-delete",
+	capture.UnusedDelete:        "contract.requests.delete",
 	capture.LongNames:           "contract.generate-name",
 	capture.OtherQuantities:     "contract.requests.optional-fields",
 	capture.OtherNamespace:      "contract.requests.admitted",
@@ -368,9 +368,6 @@ func ruleForFailure(c *capture.Call) string {
 		c.DeniedByError() &&
 		(!c.Webhook.Mutating || c.Answer.Response.Result.Code == http.StatusBadRequest || !failsToDecode(c)):
 		return "" // a webhook may require a field, some forms of a kind, or short names
-	case c.Variant == capture.Delete && c.DeniedByError() && !c.Undeletable && !isInternalError(c) &&
-		!c.HasMissingReference():
-		return "" // the webhook protects some objects, and lets users delete others
 	case isStatusUpdate(c) && c.Base == nil && c.Sample.FromSchema && !isInternalError(c):
 		return "" // the generated object may be invalid
 	case c.Variant == capture.Corrected && c.DeniedByError() && !isInternalError(c):

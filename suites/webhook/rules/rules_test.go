@@ -201,3 +201,17 @@ func TestVariedFirst(t *testing.T) {
 		t.Errorf("the second finding is %q", got)
 	}
 }
+
+// TestAdvice tests that each finding has the advice of the check that found it.
+func TestAdvice(t *testing.T) {
+	finds := func(change string) func(*capture.Evidence) Result {
+		return func(*capture.Evidence) Result { return Result{Findings: []Finding{{}}, change: change} }
+	}
+	var got []string
+	for _, f := range advise("rule", all(finds("own"), finds(""), advise("part", finds(""))))(nil).Findings {
+		got = append(got, f.Change)
+	}
+	if want := []string{"own", "rule", "part"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -104,7 +104,8 @@ func isInvalid(e *capture.Evidence, s capture.SampleResult) bool {
 		e.InvalidSamples[s.Position]
 }
 
-// untestedWebhooks checks that some request reached a webhook, unless another rule shows the reason.
+// untestedWebhooks checks that some request reached a webhook, unless another rule shows the
+// reason.
 func untestedWebhooks(e *capture.Evidence) Result {
 	webhooks := e.Manifests.Webhooks
 	isMatched := func(h *manifests.Webhook) bool { return e.Matches[h].Rules > 0 }

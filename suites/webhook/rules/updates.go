@@ -11,8 +11,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/capture"
 )
 
-// answeredConverted checks that a webhook answers the reviews of converted objects. If it also fails
-// without a conversion, the version is not the reason, and another rule reports the failure.
+// answeredConverted checks that a webhook answers the reviews of converted objects. If it also
+// fails without a conversion, the version is not the reason, and another rule reports the failure.
 func answeredConverted(e *capture.Evidence) Result {
 	r := answered("the API server serves the matched resources in only one version", capture.Converted)(e)
 	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool {

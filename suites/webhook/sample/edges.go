@@ -133,8 +133,8 @@ func (v *variator) addEmptyObjects(
 	}
 }
 
-// AllObjects precedes the path of a field in the title of an edge case that has all optional objects
-// in this field.
+// AllObjects precedes the path of a field in the title of an edge case that has all optional
+// objects in this field.
 const AllObjects = "with all optional objects in"
 
 // addNestedObjects adds a copy for each field of a spec that can have objects inside of objects. It
