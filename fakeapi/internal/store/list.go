@@ -141,8 +141,8 @@ func (r *Resource) selectObjects(
 // match decodes an entry and reports whether the object matches a predicate.
 func (r *Resource) match(e *entry, predicate *storage.SelectionPredicate) (runtime.Object, bool, error) {
 	object, err := r.decode(e)
-	if err != nil {
-		return nil, false, err
+	if err != nil || predicate.Empty() { // Matches would look up a feature gate for each object
+		return object, err == nil, err
 	}
 	matches, err := predicate.Matches(object)
 	// An object without the attributes that the predicate needs does not match.
