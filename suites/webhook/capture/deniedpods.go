@@ -23,8 +23,8 @@ func (r *requester) findDeniedPod(ctx context.Context) *Sample {
 		return nil
 	}
 	for _, create := range r.result.reviews {
-		if create.webhook.Mutating || create.variant != Create || !isPod(create.sample) ||
-			resourceOf(create.review).Resource != "pods" || !r.post(ctx, create.webhook, create.review).Allowed() {
+		if create.webhook.Mutating || create.variant != Create || resourceOf(create.review).Resource != "pods" ||
+			!isPod(create.sample) || create.sample.IsPatched || !r.post(ctx, create.webhook, create.review).Allowed() {
 			continue
 		}
 		for _, unsafe := range unsafeContainers {

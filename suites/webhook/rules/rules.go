@@ -222,7 +222,7 @@ func all(first func(*capture.Evidence) Result, more ...func(*capture.Evidence) R
 	}
 }
 
-// advise returns a check that adds an advice to the findings that have none.
+// advise returns a check that adds advice to the findings that have none.
 func advise(change string, check func(*capture.Evidence) Result) func(*capture.Evidence) Result {
 	return func(e *capture.Evidence) Result {
 		r := check(e)
