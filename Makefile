@@ -20,7 +20,7 @@ help: ## Print this list.
 	@awk 'BEGIN {FS = ":.*## "} /^[a-z-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 	@echo
 	@echo '  Variables of conformance: TARGET=fakeapi|envtest|kubeconfig (with KUBECONFIG=FILE); FOCUS=REGEXP and LABELS=FILTER'
-	@echo '  select cases; OUT=DIR is the directory for reports; PROCS=N is the number of processes.'
+	@echo '  select cases; OUT=DIR is the directory for reports; PROCS=N is the number of processes; FLAGS has more flags.'
 
 .PHONY: build
 build: ## Build bin/gatehouse.
@@ -30,8 +30,7 @@ build: ## Build bin/gatehouse.
 conformance: build ## Run the conformance suite on TARGET, or check the webhook in WEBHOOK=DIR. Writes reports to OUT.
 ifdef WEBHOOK
 	@$(if $(filter envtest,$(TARGET)),KUBEBUILDER_ASSETS="$$(hack/envtest-assets/build)") \
-	$(GATEHOUSE) webhook --config $(WEBHOOK)/gatehouse.yaml --target $(TARGET) --out $(OUT) \
-	  $(if $(and $(filter kubeconfig,$(TARGET)),$(KUBECONFIG)),--kubeconfig '$(KUBECONFIG)') $(FLAGS)
+	$(GATEHOUSE) webhook --config $(WEBHOOK)/gatehouse.yaml --target $(TARGET) --out $(OUT) $(FLAGS)
 else
 	@$(if $(filter envtest,$(TARGET)),KUBEBUILDER_ASSETS="$$(hack/envtest-assets/build)") \
 	$(GATEHOUSE) conformance --target $(TARGET) --out $(OUT) \

@@ -72,7 +72,7 @@ type Report struct {
 	// ExitStatus is the exit status of a command with this verdict: 0, 1 or 3.
 	ExitStatus int `json:"exitStatus"`
 	// Reasons explain the verdict, the most important reason first. The list is empty if the
-	// verdict is conformant or passed without warnings.
+	// verdict is conformant or passed, without warnings and retries.
 	Reasons []string `json:"reasons"`
 	// Total are the counts over all areas.
 	Total Counts `json:"total"`

@@ -84,6 +84,9 @@ type Result struct {
 	// Fixture holds the lines of the fixture that contain the case and its failures. It is set for
 	// cases that did not pass.
 	Fixture []fixtures.Excerpt `json:"fixture,omitempty"`
+	// Retries are the errors, such as lost connections, after which the case or one of its requests
+	// was run again. The other fields describe the last attempt.
+	Retries []Failure `json:"retries,omitempty"`
 	// Notes are further observations, such as measured times.
 	Notes []string `json:"notes,omitempty"`
 	// LeftOut lists the steps that were skipped because the target cannot run them, each with the

@@ -160,7 +160,7 @@ func verdictOf(r Report) (Verdict, []string) {
 	if count.Error > 0 {
 		errors = append(errors, plural(count.Error, "case", "cases")+" ended in an error: "+someOf(r.Results, Error))
 	}
-	reasons := slices.Concat(faults, failures, errors, gaps, toleratedReasons(r))
+	reasons := slices.Concat(faults, failures, errors, gaps, toleratedReasons(r), retryReasons(r))
 	if reasons == nil {
 		reasons = []string{}
 	}
@@ -243,6 +243,18 @@ func toleratedReasons(r Report) []string {
 	}
 	if n := r.Total.CaseCounts.Warn; n > 0 {
 		reasons = append(reasons, plural(n, "warning", "warnings"))
+	}
+	return reasons
+}
+
+// retryReasons returns a reason for each retry, so that every format shows it with the verdict.
+func retryReasons(r Report) []string {
+	var reasons []string
+	for _, result := range r.Results {
+		for _, retry := range result.Retries {
+			reasons = append(reasons, fmt.Sprintf("%s was retried after an error in its first attempt: %s", result.ID,
+				retry.Message))
+		}
 	}
 	return reasons
 }

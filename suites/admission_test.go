@@ -21,8 +21,8 @@ import (
 )
 
 // TestAdmission runs the conformance cases on the target that environment variables select: TARGET
-// is fakeapi, envtest or kubeconfig; KUBECONFIG and HOOK_ADDRESS are like --kubeconfig and
-// --hook-address of "gatehouse conformance". The processes of a parallel run share the target.
+// is fakeapi, envtest or kubeconfig; KUBECONFIG, HOOK_ADDRESS and YES=1 are like --kubeconfig,
+// --hook-address and --yes of "gatehouse conformance". The processes of a parallel run share the target.
 // Without TARGET, it runs a sample of the cases on fakeapi, because "make conformance" runs all.
 func TestAdmission(t *testing.T) {
 	set, err := fixtures.Builtin()
@@ -33,6 +33,9 @@ func TestAdmission(t *testing.T) {
 	if name == "" {
 		name = target.FakeAPI
 		set.Cases = firstOfEachFile(set.Cases)
+	}
+	if name == target.Kubeconfig && os.Getenv("YES") == "" {
+		t.Fatal("the cases create objects in the cluster of the current context: set YES=1 to allow that")
 	}
 	parts := target.GroupByServer(name, set.Cases)
 	var started startedTargets

@@ -31,14 +31,6 @@ func completeFiles(command *cobra.Command, files map[string][]string, dirs ...st
 	}
 }
 
-// completeTarget completes the flags that addTargetFlags adds.
-func completeTarget(command *cobra.Command) {
-	setCompletion(command, "target", completeOneOf(targetNames()...))
-	setCompletion(command, "hook-address", cobra.NoFileCompletions)
-	setCompletion(command, "context", cobra.NoFileCompletions)
-	completeFiles(command, nil, "assets")
-}
-
 // completeLabels completes the last label of a filter.
 func completeLabels(_ *cobra.Command, _ []string, filter string) ([]string, cobra.ShellCompDirective) {
 	ledger, err := fixtures.BuiltinLedger()

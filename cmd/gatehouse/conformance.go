@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/junit"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/admission"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -23,19 +23,19 @@ type conformanceFlags struct {
 	target    target.Options
 	selection reports.Selection
 	times     string
-	fixtures  []string
-	builtin   string
+	source    admission.Source
 	known     string
 	out       string
 	flavor    string
 	procs     int
 	watch     bool
+	yes       bool
 	command   []string // the command line that runs a case again when --focus is added
 	only      []string // fixture files, as AREA/FILE.yaml; --watch sets them to run only the files that changed
 }
 
 func conformanceCommand() *cobra.Command {
-	var flags conformanceFlags
+	flags := conformanceFlags{target: target.Options{Name: target.FakeAPI}}
 	command := &cobra.Command{
 		Use:   "conformance",
 		Short: "Run the admission conformance suite against an API server",
@@ -43,9 +43,12 @@ func conformanceCommand() *cobra.Command {
 documented.
 
 Targets. --target fakeapi is the built-in API server. --target envtest is a real kube-apiserver, started with
-the binaries of envtest. --target kubeconfig is an existing cluster. The cases create webhook configurations
-and policies and delete them again; do not use a production cluster. On a cluster, cases with webhooks run
-only if --hook-address says how the API server reaches this machine.
+the binaries of envtest. --target kubeconfig is an existing cluster.
+
+Existing clusters. The cases create webhook configurations, policies and roles and delete them again; do not
+use a production cluster. The command names the cluster and asks before it starts; without a terminal, it needs
+--yes. The user needs the role cluster-admin. If a run is killed, gatehouse conformance cleanup removes its
+objects. Cases with webhooks run only if --hook-address says how the API server reaches this machine.
 
 Selection. --focus selects cases by id or title; --labels by area, behavior, level (must, should, may),
 serial, and by what they need from the target. The verdict of a run with a selection is "partial", never
@@ -74,20 +77,27 @@ environment or the suite failed.`,
   gatehouse conformance --builtin fixtures --watch --focus matching-rules/operations/`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if flags.watch {
-				return watchConformance(cmd.Context(), flags, cmd.Flags(), cmd.OutOrStdout(), cmd.ErrOrStderr())
-			}
+			defer surviveClosedOutput()()
 			flags.command = commandLine(cmd, nil, "focus", "labels", "shard", "times", "known", "out", "junit-flavor",
-				"procs", onlyFlag)
+				"procs", "watch", "yes")
+			if flags.watch {
+				return watchConformance(cmd, flags)
+			}
 			c, err := newConformance(flags)
 			if err != nil {
+				return err
+			}
+			if err := c.confirm(cmd); err != nil {
 				return err
 			}
 			return c.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
 	set := command.Flags()
-	addTargetFlags(set, &flags.target)
+	addTargetFlags(command, &flags.target, target.FakeAPI, target.Envtest, target.Kubeconfig)
+	addClusterFlags(command, &flags.target, &flags.yes)
+	set.StringVar(&flags.target.WebhookAddress, "hook-address", "",
+		"the address at which the cluster reaches webhook servers on this machine, as `HOST[:PORT[-LAST]]`")
 	addEmulationFlags(command)
 	set.StringVar(&flags.selection.Focus, "focus", "",
 		"run only the cases whose id or title matches this regular `EXPRESSION`")
@@ -96,9 +106,9 @@ environment or the suite failed.`,
 	set.StringVar(&flags.selection.Shard, "shard", "", "run only part I of N of the selected cases, as `I/N`")
 	set.StringVar(&flags.times, "times", "",
 		"balance shards by the times in this `FILE`: a report.json, or the output of gatehouse report --times")
-	set.StringArrayVar(&flags.fixtures, "fixtures", nil,
+	set.StringArrayVar(&flags.source.Dirs, "fixtures", nil,
 		"also run the cases in this `DIR`, which has its own ledger; may be repeated")
-	set.StringVar(&flags.builtin, "builtin", "",
+	set.StringVar(&flags.source.Builtin, "builtin", "",
 		"read the built-in cases from this `DIR`, such as fixtures/ in a checkout, instead of the binary")
 	set.StringVar(&flags.known, "known", "", "the list of known failures: a YAML `FILE` of id, reason, link, expires")
 	set.StringVar(&flags.out, "out", "",
@@ -108,11 +118,8 @@ environment or the suite failed.`,
 		"the number of processes that run cases; 0 chooses a number for the target and the machine")
 	set.BoolVar(&flags.watch, "watch", false,
 		"run again whenever files in the directories of --fixtures or --builtin change")
-	set.StringArrayVar(&flags.only, onlyFlag, nil, "")
-	if err := set.MarkHidden(onlyFlag); err != nil {
-		panic(err) // a bug: the flag does not exist
-	}
-	completeTarget(command)
+	command.AddCommand(cleanupCommand())
+	setCompletion(command, "hook-address", cobra.NoFileCompletions)
 	setCompletion(command, "labels", completeLabels)
 	setCompletion(command, "focus", completeFocus)
 	setCompletion(command, "junit-flavor", completeOneOf(junit.Portable.Values()...))
@@ -122,18 +129,6 @@ environment or the suite failed.`,
 }
 
 const flavorUsage = "the `FORMAT` of junit.xml: portable, or for gitlab, github or testgrid"
-
-// addTargetFlags adds the flags that select the API server to test.
-func addTargetFlags(set *pflag.FlagSet, options *target.Options) {
-	set.StringVar(&options.Name, "target", target.FakeAPI, "the API server to test: fakeapi, envtest or kubeconfig")
-	set.StringVar(&options.Kubeconfig, "kubeconfig", "",
-		"the kubeconfig `FILE` of the cluster to test; default: that of kubectl, or the service account of a Pod")
-	set.StringVar(&options.Context, "context", "", "the context `NAME` in the kubeconfig; default: the current one")
-	set.StringVar(&options.WebhookAddress, "hook-address", "",
-		"the address at which the cluster reaches webhook servers on this machine, as `HOST[:PORT[-LAST]]`")
-	set.StringVar(&options.Assets, "assets", "",
-		"the `DIR` with kube-apiserver and etcd for envtest; default: $KUBEBUILDER_ASSETS")
-}
 
 // conformance is a conformance run with its flags checked and its cases selected.
 type conformance struct {
@@ -177,9 +172,9 @@ func newConformance(flags conformanceFlags) (*conformance, error) {
 	}
 	if len(flags.only) > 0 { // only these files are loaded, so ignore the known failures of cases in other files
 		c.known = slices.DeleteFunc(c.known,
-			func(k reports.KnownFailure) bool { return !slices.Contains(flags.only, filesOf([]string{k.ID})[0]) })
+			func(k reports.KnownFailure) bool { return !slices.Contains(flags.only, admission.FileOf(k.ID)) })
 	}
-	if c.set, err = loadFixtures(flags.builtin, flags.fixtures, flags.only); err != nil {
+	if c.set, err = flags.source.Load(flags.only...); err != nil {
 		return nil, exitError{exitUsage, err}
 	}
 	if c.selected, err = selector.selectCases(c.set); err != nil {
@@ -207,10 +202,16 @@ func joinOr(words []string) string {
 	return strings.Join(words[:last], ", ") + " or " + words[last]
 }
 
+// checkTarget checks the target flags and sets the number of processes.
 func checkTarget(flags *conformanceFlags) error {
 	options := flags.target
-	if err := checkTargetOptions(options); err != nil {
+	if err := checkTargetOptions(options, target.FakeAPI, target.Envtest, target.Kubeconfig); err != nil {
 		return err
+	}
+	if options.Name == target.Kubeconfig {
+		if _, err := loadCluster(options); err != nil {
+			return err
+		}
 	}
 	if flags.procs < 0 {
 		return usageError("--procs is %d: want 1 or more, or 0 to choose a number automatically", flags.procs)
@@ -228,32 +229,6 @@ func checkTarget(flags *conformanceFlags) error {
 	}
 	return nil
 }
-
-// checkTarget checks the target flags and sets the number of processes.
-func checkTargetOptions(options target.Options) error {
-	if known := targetNames(); !slices.Contains(known, options.Name) {
-		return usageError("--target is %q: want %s%s", options.Name, joinOr(known), didYouMean(options.Name, known))
-	}
-	for _, f := range []struct{ name, value, target string }{
-		{"kubeconfig", options.Kubeconfig, target.Kubeconfig},
-		{"context", options.Context, target.Kubeconfig},
-		{"hook-address", options.WebhookAddress, target.Kubeconfig},
-		{"assets", options.Assets, target.Envtest},
-	} {
-		if f.value != "" && options.Name != f.target {
-			return usageError("--%s works only with --target %s, not with %s", f.name, f.target, options.Name)
-		}
-	}
-	if options.Name != target.Kubeconfig {
-		return nil
-	}
-	if _, err := target.LoadKubeconfig(options); err != nil {
-		return usageError("--target %s: %w", target.Kubeconfig, err)
-	}
-	return nil
-}
-
-func targetNames() []string { return []string{target.FakeAPI, target.Envtest, target.Kubeconfig} }
 
 // defaultProcs returns the number of processes for a target. Some cases wait for slow webhooks, so more processes than
 // processors make a run faster. On a real API server, most cases also wait until configurations take effect.

@@ -4,52 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path"
 	"path/filepath"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/util/sets"
-
-	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
-
-// loadFixtures returns the built-in cases, or those in the directory builtin if it is set, together
-// with the cases in dirs. If only is not empty, it loads only these files, given as AREA/FILE.yaml.
-func loadFixtures(builtin string, dirs, only []string) (*fixtures.Set, error) {
-	var set *fixtures.Set
-	var err error
-	switch {
-	case builtin != "":
-		set, err = fixtures.Load(os.DirFS(builtin),
-			fixtures.Options{Name: filepath.ToSlash(filepath.Clean(builtin)), Only: only})
-	case len(only) > 0:
-		set, err = fixtures.BuiltinOnly(only...)
-	default:
-		set, err = fixtures.Builtin()
-	}
-	if err != nil || len(dirs) == 0 {
-		return set, err
-	}
-	all, errs := []*fixtures.Set{set}, []error(nil)
-	for _, dir := range dirs {
-		more, err := fixtures.LoadDir(dir, only...)
-		all, errs = append(all, more), append(errs, err)
-	}
-	if err := errors.Join(errs...); err != nil {
-		return nil, err
-	}
-	return fixtures.Merge(all...)
-}
-
-// filesOf returns the files that contain the cases with these ids, as AREA/FILE.yaml.
-func filesOf(ids []string) []string {
-	files := sets.New[string]()
-	for _, id := range ids {
-		files.Insert(path.Dir(id) + ".yaml")
-	}
-	return sets.List(files)
-}
 
 // readKnown reads the file of --known. It returns nil if the flag is not set.
 func readKnown(name string) ([]reports.KnownFailure, error) {

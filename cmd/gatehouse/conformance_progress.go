@@ -8,18 +8,13 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/term"
-
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/terminal"
 )
 
-// How often progress is updated, in addition to the updates when a case starts or ends. In a
-// terminal the line with the remaining time is drawn again; otherwise a new line is printed.
-const (
-	terminalInterval = time.Second
-	plainInterval    = 5 * time.Second
-)
+// plainTicks is the number of ticks between two lines of progress if the output is not a terminal.
+const plainTicks = 5
 
 // progress shows how many cases are done: in a terminal as one line that is redrawn, otherwise as
 // plain lines.
@@ -31,6 +26,7 @@ type progress struct {
 
 	total, done, failed int
 	current             string
+	ticks               int
 	printed             int // the number of finished cases when the last plain line was printed
 
 	now  func() time.Time
@@ -44,37 +40,40 @@ type progress struct {
 // newProgress returns the progress of a run of cases. Times are the durations of earlier runs, if
 // known.
 func newProgress(out io.Writer, cases []*fixtures.LoadedCase, times map[string]time.Duration) *progress {
-	p := &progress{out: out, total: len(cases), now: time.Now, cost: map[string]time.Duration{}}
+	p := &progress{out: unescaped(out), total: len(cases), now: time.Now, cost: map[string]time.Duration{}}
 	cost := costs(cases, times)
 	for _, c := range cases {
 		p.cost[c.ID] = cost(c)
 		p.costLeft += cost(c)
 	}
-	if f, ok := out.(*os.File); ok && term.IsTerminal(int(f.Fd())) && os.Getenv("TERM") != "dumb" {
-		options := reports.TerminalOptions(f, os.Getenv)
+	if isTerminal(out) && os.Getenv("TERM") != "dumb" {
+		options := textOptions(out)
 		p.terminal, p.color, p.width = true, options.Color, cmp.Or(options.Width, 80)
 	}
 	return p
 }
 
-// print prints a line that stays on the screen.
+// Print prints a line that stays on the screen.
+func (p *progress) Print(text string) { p.print(terminal.Escape(firstLine(text))) }
+
+// print prints a line that is safe for a terminal.
 func (p *progress) print(text string) {
 	p.erase()
 	fmt.Fprintln(p.out, text)
 	p.draw()
 }
 
-// started records that a case starts.
-func (p *progress) started(id string) {
+// Started records that a case starts.
+func (p *progress) Started(id string) {
 	if p.start.IsZero() {
 		p.start = p.now()
 	}
-	p.current = id
+	p.current = terminal.Escape(id)
 	p.draw()
 }
 
-// finished records the result of a case. It prints failures at once.
-func (p *progress) finished(r reports.Result) {
+// Finished records the result of a case. It prints failures at once.
+func (p *progress) Finished(r reports.Result) {
 	p.done++
 	p.costLeft, p.costDone = p.costLeft-p.cost[r.ID], p.costDone+p.cost[r.ID]
 	label := ""
@@ -93,7 +92,7 @@ func (p *progress) finished(r reports.Result) {
 	if len(r.Failures) > 0 {
 		message = ": " + firstLine(r.Failures[0].Message)
 	}
-	p.print(p.red(label) + " " + r.ID + message)
+	p.print(p.red(label) + " " + terminal.Escape(r.ID+message))
 }
 
 func (p *progress) red(text string) string {
@@ -103,19 +102,11 @@ func (p *progress) red(text string) string {
 	return "\x1b[31m" + text + "\x1b[0m"
 }
 
-// interval returns how often tick has to be called.
-func (p *progress) interval() time.Duration {
-	if p.terminal {
-		return terminalInterval
-	}
-	return plainInterval
-}
-
-// tick updates the display. In a terminal it redraws the line; otherwise it prints a line if more
+// Tick updates the display. In a terminal it redraws the line; otherwise it prints a line if more
 // cases are done.
-func (p *progress) tick() {
+func (p *progress) Tick() {
 	p.draw()
-	if !p.terminal && p.done != p.printed {
+	if p.ticks++; !p.terminal && p.ticks%plainTicks == 0 && p.done != p.printed {
 		p.printed = p.done
 		fmt.Fprintln(p.out, p.status())
 	}

@@ -5,18 +5,31 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/bundle"
+	"github.com/gatehouse-dev/gatehouse/suites/admission"
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/target"
-	"github.com/gatehouse-dev/gatehouse/suites/target/remote"
 )
+
+// workerArgument is the hidden command that runs a worker of gatehouse conformance.
+const workerArgument = "conformance-worker"
+
+func conformanceWorkerCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:    workerArgument,
+		Hidden: true,
+		Args:   cobra.NoArgs,
+		RunE:   func(cmd *cobra.Command, _ []string) error { return admission.RunWorker(cmd.Context()) },
+	}
+}
 
 // run runs the cases and writes the reports. Its error has the exit status.
 func (c *conformance) run(ctx context.Context, stdout, stderr io.Writer) error {
@@ -25,16 +38,22 @@ func (c *conformance) run(ctx context.Context, stdout, stderr io.Writer) error {
 		Target:    reports.TargetInfo{Name: c.flags.target.Name},
 		Selection: c.flags.selection, Known: c.known, Start: time.Now(),
 	}
+	executable, err := os.Executable()
+	if err != nil {
+		return exitError{exitEnvironment, err}
+	}
 	earlier := earlierReport(c.files)
 	if err := c.prepareReports(run); err != nil {
 		return exitError{exitEnvironment, err}
 	}
 	shown := newProgress(stderr, c.selected, c.times)
-	state := newOutcomes()
-	err := c.execute(ctx, &run, state, shown)
+	outcome, err := admission.Run(ctx, c.selected, admission.RunOptions{
+		Target: c.flags.target, Source: c.flags.source, Worker: []string{executable, workerArgument},
+		Procs: c.flags.procs, Progress: shown,
+	})
 	shown.end()
-	run.End = time.Now()
-	run.Results = c.complete(state.results, run.Interrupted)
+	run.End, run.Target, run.Interrupted = time.Now(), outcome.Target, outcome.Interrupted
+	run.Results = c.complete(outcome.Results, run.Interrupted)
 	report := reports.New(run)
 	report.Changes = report.ChangesSince(earlier)
 	written, bundlesErr := c.writeBundles(report)
@@ -79,80 +98,6 @@ func (c *conformance) prepareReports(run reports.Run) error {
 	return writeUnfinished(c.files, reports.New(run))
 }
 
-// execute runs the selected cases on the target. Cases that need a server with other settings run
-// last, on a second one. It sets run.Target and, if the run ends early, run.Interrupted. An error
-// means that the environment failed.
-func (c *conformance) execute(ctx context.Context, run *reports.Run, state *outcomes, shown *progress) error {
-	for _, cases := range target.GroupByServer(c.flags.target.Name, c.selected) {
-		if err := c.executePart(ctx, cases, run, state, shown); err != nil || run.Interrupted != "" {
-			return err
-		}
-	}
-	return nil
-}
-
-// executePart starts an API server and runs cases on it.
-func (c *conformance) executePart(ctx context.Context, cases []*fixtures.LoadedCase, run *reports.Run,
-	state *outcomes, shown *progress) (err error) {
-	if ctx.Err() != nil {
-		run.Interrupted = context.Cause(ctx).Error()
-		return nil
-	}
-	options := c.flags.target
-	options.Needs = target.Needs(cases)
-	isFirst := run.Target.Version == ""
-	if isFirst {
-		shown.print("starting " + options.Name)
-	} else {
-		shown.print("starting " + options.Name + " with other settings for the last cases")
-	}
-	t, err := target.Open(ctx, options)
-	if err != nil {
-		if run.Interrupted = "the target could not be started"; ctx.Err() != nil {
-			run.Interrupted, err = "interrupted while the target was starting", nil
-		}
-		return err
-	}
-	defer func() { err = errors.Join(err, t.Stop()) }()
-	run.Target = t.Info()
-	owner, err := remote.Serve(t)
-	if err != nil {
-		run.Interrupted = "the target could not be shared with worker processes"
-		return err
-	}
-	defer func() { err = errors.Join(err, owner.Close()) }()
-	if isFirst {
-		noun := "cases"
-		if len(c.selected) == 1 {
-			noun = "case"
-		}
-		shown.print(fmt.Sprintf("running %d %s on %s %s", len(c.selected), noun, run.Target.Name, run.Target.Version))
-	}
-	s := &workers{plan: workerPlan{Target: owner.Handover(), Builtin: c.flags.builtin, Fixtures: c.flags.fixtures},
-		outcomes: state, progress: shown}
-	err = s.run(ctx, cases, c.flags.procs)
-	run.Interrupted = s.interrupted
-	return errors.Join(err, deleteLeftovers(context.WithoutCancel(ctx), t, state.left))
-}
-
-// deleteLeftovers deletes the objects of cases whose process was killed before it could clean up.
-func deleteLeftovers(ctx context.Context, t runner.Target, left map[string][]string) error {
-	if len(left) == 0 {
-		return nil
-	}
-	server, err := runner.New(t, nil)
-	if err != nil || server.CheckAlive(ctx) != nil {
-		return err
-	}
-	var errs []error
-	for id, paths := range left {
-		if err := server.Remove(ctx, paths); err != nil {
-			errs = append(errs, fmt.Errorf("delete the objects of case %s: %w", id, err))
-		}
-	}
-	return errors.Join(errs...)
-}
-
 // complete returns a result for every case, including cases that did not run.
 func (c *conformance) complete(results map[string]reports.Result, interrupted string) []reports.Result {
 	return allResults(c.set.Cases, c.selected, results, c.flags.selection, interrupted)
@@ -185,14 +130,4 @@ func allResults(cases, selected []*fixtures.LoadedCase, results map[string]repor
 func firstLine(s string) string {
 	line, _, _ := strings.Cut(s, "\n")
 	return line
-}
-
-// outcomes holds the results and the state of the cases during a run.
-type outcomes struct {
-	results map[string]reports.Result
-	left    map[string][]string // paths of the objects of unfinished cases, by case id
-}
-
-func newOutcomes() *outcomes {
-	return &outcomes{results: map[string]reports.Result{}, left: map[string][]string{}}
 }

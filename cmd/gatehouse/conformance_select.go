@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"os"
 	"regexp"
 	"slices"
@@ -36,6 +37,9 @@ func newSelector(s reports.Selection, times map[string]time.Duration) (*selector
 		return nil, usageError("--focus: %w", err)
 	}
 	if result.labels, err = types.ParseLabelFilter(s.Labels); err != nil {
+		if problem := (types.GinkgoError{}); errors.As(err, &problem) { // its text has colors
+			err = errors.New(problem.Message[strings.LastIndexByte(problem.Message, '\n')+1:])
+		}
 		return nil, usageError("--labels is %q: %w", s.Labels, err)
 	}
 	if s.Shard != "" {
@@ -133,22 +137,10 @@ func casesOfShard(cases []*fixtures.LoadedCase, shard reports.Shard,
 		}
 		return selected
 	}
-	parallel, serial := splitSerial(cases)
+	parallel, serial := admission.SplitSerial(cases)
 	selected := slices.Concat(balance(parallel, times, shard.Count)[shard.Index-1],
 		balance(serial, times, shard.Count)[shard.Index-1])
 	return inOrder(selected, cases)
-}
-
-// splitSerial separates the cases that can run in parallel from the serial ones.
-func splitSerial(cases []*fixtures.LoadedCase) (parallel, serial []*fixtures.LoadedCase) {
-	for _, c := range cases {
-		if c.Serial {
-			serial = append(serial, c)
-		} else {
-			parallel = append(parallel, c)
-		}
-	}
-	return parallel, serial
 }
 
 // balance distributes cases to n groups with about equal total times: it takes the longest case

@@ -200,19 +200,6 @@ func TestBalance(t *testing.T) {
 	}
 }
 
-func TestLastBytes(t *testing.T) {
-	l := &lastBytes{}
-	for range 3 {
-		if n, err := l.Write(bytes.Repeat([]byte("x"), outputLimit/2)); n != outputLimit/2 || err != nil {
-			t.Fatalf("Write = %d, %v", n, err)
-		}
-	}
-	l.Write([]byte("the end"))
-	if len(l.kept) != outputLimit || !strings.HasSuffix(string(l.kept), "xthe end") {
-		t.Errorf("kept %d bytes that end with %q", len(l.kept), l.kept[len(l.kept)-10:])
-	}
-}
-
 // start is the start time of the runs in these tests.
 var start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
@@ -241,9 +228,9 @@ func TestProgressLeft(t *testing.T) {
 			now := start
 			p := newProgress(io.Discard, cases, test.times)
 			p.now = func() time.Time { return now }
-			p.started(cases[0].ID)
+			p.Started(cases[0].ID)
 			for _, c := range cases[:test.done] {
-				p.finished(reports.Result{ID: c.ID, Outcome: reports.Pass})
+				p.Finished(reports.Result{ID: c.ID, Outcome: reports.Pass})
 			}
 			now = now.Add(test.after)
 			if got := p.status(); got != test.want {
@@ -273,13 +260,16 @@ func TestProgress(t *testing.T) {
 			var out bytes.Buffer
 			p := test.progress
 			p.out, p.total, p.now = &out, 3, func() time.Time { return start }
-			p.print("go")
-			p.started("a/b/c")
-			p.finished(reports.Result{ID: "a/b/b", Outcome: reports.Pass})
-			p.tick()
-			p.tick() // nothing new
-			p.finished(failed)
-			p.tick()
+			p.Print("go")
+			p.Started("a/b/c")
+			p.Finished(reports.Result{ID: "a/b/b", Outcome: reports.Pass})
+			p.ticks = plainTicks - 1
+			p.Tick()
+			p.ticks = plainTicks - 1
+			p.Tick() // nothing new
+			p.Finished(failed)
+			p.ticks = plainTicks - 1
+			p.Tick()
 			p.end()
 			if diff := cmp.Diff(test.want, out.String()); diff != "" {
 				t.Errorf("written (-want +got):\n%s", diff)

@@ -2,63 +2,49 @@ package main
 
 import (
 	"context"
-	"fmt"
-	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/spf13/pflag"
+	"github.com/spf13/cobra"
+
+	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// watchConformance runs the command, and runs it again after every change of its fixtures, until
-// ctx is done. Each run is a process of its own, because a process can run Ginkgo only once.
-func watchConformance(ctx context.Context, flags conformanceFlags, set *pflag.FlagSet, stdout, stderr io.Writer) error {
-	dirs := slices.Clone(flags.fixtures)
-	if flags.builtin != "" {
-		dirs = append(dirs, flags.builtin)
+// watchConformance runs the cases, and runs them again after every change of their fixtures, until
+// the command is interrupted.
+func watchConformance(cmd *cobra.Command, flags conformanceFlags) error {
+	dirs := slices.Clone(flags.source.Dirs)
+	if flags.source.Builtin != "" {
+		dirs = append(dirs, flags.source.Builtin)
 	}
 	if len(dirs) == 0 {
 		return usageError("--watch: set --fixtures or --builtin to the directories to watch")
 	}
-	executable, err := os.Executable()
-	if err != nil {
-		return exitError{exitEnvironment, err}
+	if flags.target.Name == target.Kubeconfig { // ask only once
+		c, err := newConformance(flags)
+		if err != nil {
+			return err
+		}
+		if err := c.confirm(cmd); err != nil {
+			return err
+		}
+		flags.target = c.flags.target
 	}
-	changes, err := watchDirs(ctx, dirs)
-	if err != nil {
-		return exitError{exitEnvironment, err}
-	}
-	sameFlags := flagArguments(set, "watch")
-	watch(ctx, changes, func(ctx context.Context, changed []string) {
-		args := append([]string{"conformance"}, sameFlags...)
-		files := changedFiles(dirs, changed)
-		for _, file := range files {
-			args = append(args, "--"+onlyFlag, file)
+	return watchCommand(cmd, dirs, func(ctx context.Context, changed []string) error {
+		flags := flags
+		if flags.only = changedFiles(dirs, changed); len(flags.only) > 0 && flags.selection.Focus == "" {
+			flags.selection.Focus = focusOn(flags.only)
 		}
-		if len(files) > 0 && flags.selection.Focus == "" {
-			args = append(args, "--focus", focusOn(files))
+		c, err := newConformance(flags)
+		if err != nil {
+			return err
 		}
-		command := exec.CommandContext(ctx, executable, args...)
-		command.Stdout, command.Stderr = stdout, stderr
-		command.Cancel = func() error { return command.Process.Signal(os.Interrupt) }
-		command.WaitDelay = workerGrace
-		if err := command.Run(); err != nil && ctx.Err() == nil && command.ProcessState == nil {
-			fmt.Fprintf(stderr, "gatehouse: %v\n", err) // print only errors that the run could not print itself
-		}
-		if ctx.Err() == nil {
-			fmt.Fprintf(stderr, "gatehouse: waiting for changes in %s\n", strings.Join(dirs, ", "))
-		}
+		return c.run(ctx, cmd.OutOrStdout(), cmd.ErrOrStderr())
 	})
-	return nil
 }
-
-// onlyFlag is the hidden flag that limits a run to some fixture files, so that it starts without
-// reading the others.
-const onlyFlag = "only"
 
 // changedFiles returns the changed fixture files, as AREA/FILE.yaml. It returns nil if something
 // else changed too, so that all cases have to run.

@@ -30,9 +30,9 @@ for what an object reads back as, write a table:
   - {create: good.yaml, expect: {stored: {spec: {replicas: 1}}}}
   - {setup: [old.yaml], update: smaller.yaml, expect: {invalid: storage cannot shrink}}
 
-The built-in API server needs no setup. --target envtest or kubeconfig sends the objects to a real API server,
-which does not report the results of single rules. --out writes junit.xml, results.sarif, report.json,
-report.html and report.md.
+The built-in API server needs no setup. --target envtest sends the objects to a real API server, which does not
+report the results of single rules. --out writes junit.xml, results.sarif, report.json, report.html and
+report.md.
 
 Exit status: 0 all cases passed, 1 a case failed or the coverage is below --coverage-min, 2 invalid flag,
 manifest or table, 3 the environment failed.`,
@@ -48,7 +48,7 @@ manifest or table, 3 the environment failed.`,
 			return runTablesCommand(cmd, flags, args)
 		},
 	}
-	addTableFlags(command.Flags(), &flags)
+	addTableFlags(command, &flags)
 	command.Flags().StringArrayVar(&flags.manifests, "crds", nil,
 		"test the CustomResourceDefinitions in this `FILE|DIR` instead of those beside the tests; - is standard "+
 			"input, and a directory with a kustomization is built; may be repeated")

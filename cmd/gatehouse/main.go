@@ -45,9 +45,7 @@ func usageError(format string, args ...any) error {
 
 func main() {
 	defer runtime.KeepAlive(heap.Ballast)
-	// The first signal asks the command to stop and clean up, the second one ends the process.
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop)
+	ctx := untilSignal()
 	switch filepath.Base(os.Args[0]) { // the name of a link, see assetsCommand
 	case "kube-apiserver":
 		os.Exit(kubeapiserver.Run(untilParentEnds(ctx)))
@@ -59,6 +57,20 @@ func main() {
 	os.Exit(run(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }
 
+// untilSignal returns a context that is done when the user asks the command to stop and clean up, or
+// closes the terminal. After that, SIGINT and SIGTERM end the process. SIGHUP does not, because a
+// terminal that is closed may send it twice.
+func untilSignal() context.Context {
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // not started by nohup
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
+		signals = append(signals, syscall.SIGHUP)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), signals...)
+	context.AfterFunc(ctx, stop)
+	return ctx
+}
+
 // run executes the command line of gatehouse and returns the exit status.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return execute(ctx, rootCommand(), args, stdout, stderr)
@@ -66,6 +78,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 
 // execute executes a command line and returns the exit status.
 func execute(ctx context.Context, root *cobra.Command, args []string, stdout, stderr io.Writer) int {
+	stdout, stderr = escaping{stdout}, escaping{stderr}
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)

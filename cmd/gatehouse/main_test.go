@@ -2,9 +2,22 @@ package main
 
 import (
 	"bytes"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
+
+func TestMain(m *testing.M) {
+	switch filepath.Base(os.Args[0]) {
+	case "gatehouse", "kube-apiserver", "etcd": // tests start this program by these names
+		main()
+	}
+	if len(os.Args) > 1 && os.Args[1] == workerArgument {
+		main()
+	}
+	os.Exit(m.Run())
+}
 
 func TestRun(t *testing.T) {
 	tests := map[string]struct {

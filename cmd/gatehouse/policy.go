@@ -9,11 +9,9 @@ import (
 	"regexp"
 	"runtime"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures"
@@ -52,7 +50,8 @@ type tableFlags struct {
 }
 
 // addTableFlags adds the flags that all commands that run tables have.
-func addTableFlags(set *pflag.FlagSet, flags *tableFlags) {
+func addTableFlags(command *cobra.Command, flags *tableFlags) {
+	set := command.Flags()
 	set.StringVar(&flags.focus, "focus", "", "run only the cases whose id or title matches this regular `EXPRESSION`")
 	set.StringVar(&flags.out, "out", "",
 		"write junit.xml, results.sarif, report.json, report.html and report.md to this `DIR`")
@@ -60,7 +59,8 @@ func addTableFlags(set *pflag.FlagSet, flags *tableFlags) {
 		"fail if the cases cover less than this `PERCENT` of the expressions' outcomes")
 	set.BoolVar(&flags.explain, "explain", false, "print what was decided in each case, and why, also if it passed")
 	set.BoolVar(&flags.watch, "watch", false, "run again whenever YAML files in the given directories change")
-	addTargetFlags(set, &flags.target)
+	flags.target.Name = target.FakeAPI
+	addTargetFlags(command, &flags.target, target.FakeAPI, target.Envtest)
 }
 
 func policyTestCommand() *cobra.Command {
@@ -84,10 +84,9 @@ under manifests, otherwise those of --policies, otherwise the manifests in the t
 --policies also reads rendered charts and exported objects, such as the policies that Kyverno and Gatekeeper
 generate. It ignores objects that the policies do not need.
 
-The built-in API server needs no setup. --target envtest or kubeconfig runs the cases on a real API server,
-one after the other and without reporting which expression decided. On a cluster, a policy applies to all
-requests while its case runs: use a cluster that nobody else uses. --out writes junit.xml, results.sarif,
-report.json, report.html and report.md.
+The built-in API server needs no setup. --target envtest runs the cases on a real API server, one after the
+other and without reporting which expression decided. --out writes junit.xml, results.sarif, report.json,
+report.html and report.md.
 
 Exit status: 0 all cases passed, 1 a case failed or the coverage is below --coverage-min, 2 invalid flag,
 manifest or table, 3 the environment failed.`,
@@ -105,7 +104,7 @@ manifest or table, 3 the environment failed.`,
 			return runTablesCommand(cmd, flags, args)
 		},
 	}
-	addTableFlags(command.Flags(), &flags)
+	addTableFlags(command, &flags)
 	command.Flags().StringArrayVar(&flags.manifests, "policies", nil,
 		"test the policies in this `FILE|DIR` instead of those beside the tables; - is standard input, and a "+
 			"directory with a kustomization is built; may be repeated")
@@ -136,19 +135,7 @@ func runTablesCommand(cmd *cobra.Command, flags tableFlags, paths []string) erro
 			dirs = append(dirs, path)
 		}
 	}
-	changes, err := watchDirs(cmd.Context(), dirs)
-	if err != nil {
-		return exitError{exitUsage, err}
-	}
-	watch(cmd.Context(), changes, func(ctx context.Context, _ []string) {
-		if err := test(ctx); err != nil && err.Error() != "" {
-			cmd.PrintErrf("gatehouse: %v\n", err)
-		}
-		if ctx.Err() == nil {
-			cmd.PrintErrf("gatehouse: waiting for changes in %s\n", strings.Join(dirs, ", "))
-		}
-	})
-	return nil
+	return watchCommand(cmd, dirs, func(ctx context.Context, _ []string) error { return test(ctx) })
 }
 
 // testTables checks the flags, selects the cases, and runs them. Its error has the exit status.
@@ -162,7 +149,7 @@ func testTables(ctx context.Context, flags tableFlags, paths []string, stdin io.
 			"--coverage-min works only with --target %s, because other API servers do not record evaluations",
 			target.FakeAPI)
 	}
-	if err := checkTargetOptions(flags.target); err != nil {
+	if err := checkPrivateTarget(flags.target); err != nil {
 		return err
 	}
 	manifests, err := manifestSources(flags.manifests, stdin)

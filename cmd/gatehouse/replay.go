@@ -21,16 +21,15 @@ func replayCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "replay DIR...",
 		Short: "Run failed cases again",
-		Long: `Runs cases again that failed in an earlier run, on the same target or another one, and shows
+		Long: `Runs cases again that failed in an earlier run, on fakeapi or envtest, and shows
 whether the result is the same. DIR is a directory that gatehouse conformance --out wrote for a failed case,
 failures/CASE, or a directory that contains several of them. You can edit the table in fixture/ before you run
-it.
+it. To run a case on an existing cluster again, use gatehouse conformance --focus.
 
 Exit status: 0 all cases pass now, 1 a case fails, 2 invalid flag or directory, 3 the environment failed or a
 case did not run.`,
 		Example: `  gatehouse replay out/failures/matching-rules/operations/create
-  gatehouse replay out/failures --target envtest
-  gatehouse replay out/failures --target kubeconfig --kubeconfig ~/.kube/config --hook-address 192.0.2.7`,
+  gatehouse replay out/failures --target envtest`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
 				return usageError("want the directory of a failed case, such as out/failures/CASE, or of several")
@@ -47,18 +46,15 @@ case did not run.`,
 					return err
 				}
 			}
-			if err := checkTargetOptions(options); err != nil {
+			if err := checkPrivateTarget(options); err != nil {
 				return err
 			}
 			return replay(cmd.Context(), bundles, options, cmd.OutOrStdout())
 		},
 		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs),
 	}
-	addTargetFlags(command.Flags(), &options)
-	target := command.Flags().Lookup("target")
-	target.DefValue, target.Usage = "",
-		"the API server to test: fakeapi, envtest or kubeconfig; default: the target of the earlier run"
-	completeTarget(command)
+	addTargetFlags(command, &options, target.FakeAPI, target.Envtest)
+	command.Flags().Lookup("target").Usage += "; default: the target of the earlier run"
 	return command
 }
 
@@ -92,9 +88,13 @@ func readBundles(dirs []string) ([]savedCase, error) {
 }
 
 // targetOf returns the target on which the bundles were recorded. It returns an error if there are
-// several.
+// several, or if it is an existing cluster.
 func targetOf(bundles []savedCase) (string, error) {
 	name := bundles[0].report.Target.Name
+	if name == target.Kubeconfig {
+		return "", usageError("%s was recorded on an existing cluster: set --target to %s or %s, or run the case on "+
+			"the cluster with gatehouse conformance --focus", bundles[0].dir, target.FakeAPI, target.Envtest)
+	}
 	for _, b := range bundles {
 		if b.report.Target.Name != name {
 			return "", usageError("%s was recorded on %s, %s on %s: set --target", bundles[0].dir, name, b.dir,
@@ -134,7 +134,8 @@ func replay(ctx context.Context, bundles []savedCase, options target.Options, st
 			fmt.Fprintln(stdout)
 		}
 		result := runner.Run(ctx, servers[b.c], b.c)
-		if err := bundle.WriteReplay(stdout, b.report, info, result, textOptions(stdout)); err != nil {
+		err := bundle.WriteReplay(unescaped(stdout), b.report, info, result, textOptions(stdout))
+		if err != nil {
 			return exitError{exitEnvironment, err}
 		}
 		status = max(status, replayStatus(result.Outcome))
@@ -157,23 +158,19 @@ func replayStatus(o reports.Outcome) int {
 	}
 }
 
-// openServer starts a target, or connects to it, for cases that run in this process. The caller
-// must call stop.
+// openServer starts a target for cases that run in this process. The caller must call stop.
 func openServer(ctx context.Context, options target.Options) (server *runner.Server, info reports.TargetInfo,
 	stop func() error, err error) {
 	t, err := target.Open(ctx, options)
 	if err != nil {
 		return nil, info, nil, err
 	}
-	var hooks *webhookserver.Pool
-	stop = t.Stop
-	if address := t.WebhookAddress(); address != "" {
-		if hooks, err = webhookserver.NewPool(address); err != nil {
-			return nil, info, nil, errors.Join(err, stop())
-		}
-		stop = func() error { return errors.Join(hooks.Close(), t.Stop()) }
+	pool, err := webhookserver.NewPool(t.WebhookAddress())
+	if err != nil {
+		return nil, info, nil, errors.Join(err, t.Stop())
 	}
-	if server, err = runner.New(t, hooks); err != nil {
+	stop = func() error { return errors.Join(pool.Close(), t.Stop()) }
+	if server, err = runner.New(t, pool); err != nil {
 		return nil, info, nil, errors.Join(err, stop())
 	}
 	return server, t.Info(), stop, nil

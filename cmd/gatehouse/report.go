@@ -130,7 +130,7 @@ func readReports(names []string) ([]reports.NamedReport, error) {
 func writeReport(files output.Files, stdout io.Writer, all ...reports.Report) error {
 	errs := []error{files.Write(all...)}
 	for _, r := range all {
-		errs = append(errs, terminal.Write(stdout, r, textOptions(stdout)))
+		errs = append(errs, terminal.Write(unescaped(stdout), r, textOptions(stdout)))
 	}
 	return errors.Join(errs...)
 }

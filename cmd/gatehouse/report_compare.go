@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"io"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -49,7 +48,7 @@ func reportDiff(before, after, markdown string, stdout io.Writer) error {
 	}
 	c := diff.Compare(parts[0], parts[1])
 	err = writeTo(markdown, func(w io.Writer) error { return diff.WriteMarkdown(w, c) })
-	if err := errors.Join(err, diff.WriteText(stdout, c, textOptions(stdout))); err != nil {
+	if err := errors.Join(err, diff.WriteText(unescaped(stdout), c, textOptions(stdout))); err != nil {
 		return exitError{exitEnvironment, err}
 	}
 	if c.HasRegressions() {
@@ -104,7 +103,7 @@ func reportMatrix(from []string, html, markdown string, stdout io.Writer) error 
 	if err := errors.Join(
 		writeTo(html, func(w io.Writer) error { return diff.WriteMatrixHTML(w, m) }),
 		writeTo(markdown, func(w io.Writer) error { return diff.WriteMatrixMarkdown(w, m) }),
-		diff.WriteMatrix(stdout, m, textOptions(stdout)),
+		diff.WriteMatrix(unescaped(stdout), m, textOptions(stdout)),
 	); err != nil {
 		return exitError{exitEnvironment, err}
 	}
@@ -117,12 +116,4 @@ func writeTo(name string, write func(io.Writer) error) error {
 		return nil
 	}
 	return reports.WriteFile(name, write)
-}
-
-// textOptions returns the width and color settings for an output.
-func textOptions(out io.Writer) reports.TextOptions {
-	if f, ok := out.(*os.File); ok {
-		return reports.TerminalOptions(f, os.Getenv)
-	}
-	return reports.TextOptions{}
 }

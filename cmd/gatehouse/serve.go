@@ -150,7 +150,9 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 	switch flags.auditLog {
 	case "":
 	case "-":
-		options.AuditLog = stdout
+		if options.AuditLog = stdout; !isTerminal(stdout) { // a program reads the events
+			options.AuditLog = unescaped(stdout)
+		}
 	default:
 		file, err := os.OpenFile(flags.auditLog, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
 		if err != nil {

@@ -8,15 +8,37 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/fsnotify/fsnotify"
+	"github.com/spf13/cobra"
 	"k8s.io/apimachinery/pkg/util/sets"
 )
 
 // quietTime is how long to wait for more changes after the first one: editors save a file in
 // several steps.
 const quietTime = 50 * time.Millisecond
+
+// watchCommand implements --watch: it calls run, and calls it again after each change of YAML files
+// in the directories, until the command is interrupted. It prints the errors of run.
+func watchCommand(cmd *cobra.Command, dirs []string, run func(ctx context.Context, changed []string) error) error {
+	changes, err := watchDirs(cmd.Context(), dirs)
+	if errors.Is(err, fs.ErrNotExist) {
+		return exitError{exitUsage, err}
+	} else if err != nil {
+		return exitError{exitEnvironment, err}
+	}
+	watch(cmd.Context(), changes, func(ctx context.Context, changed []string) {
+		if err := run(ctx, changed); err != nil && err.Error() != "" {
+			cmd.PrintErrf("gatehouse: %v\n", err)
+		}
+		if ctx.Err() == nil {
+			cmd.PrintErrf("gatehouse: waiting for changes in %s\n", strings.Join(dirs, ", "))
+		}
+	})
+	return nil
+}
 
 // watch calls run once without changes, and then again after each change, until ctx is done or the
 // channel is closed. A change cancels the current call; calls never overlap.

@@ -64,16 +64,8 @@ flag, configuration or manifest, 3 the environment failed.`,
 	}
 	set := command.Flags()
 	set.StringVar(&flags.config, "config", "gatehouse.yaml", "the configuration `FILE`")
-	set.StringVar(&flags.target.Name, "target", "",
-		"the API server to use: fakeapi, envtest or kubeconfig; default: that in the configuration, or fakeapi")
-	set.StringVar(&flags.target.Kubeconfig, "kubeconfig", "",
-		"the kubeconfig `FILE` of the cluster to use; default: that of kubectl")
-	set.StringVar(&flags.target.Context, "context", "",
-		"the context `NAME` in the kubeconfig; default: the current one")
-	set.StringVar(&flags.target.WebhookAddress, "hook-address", "",
-		"the address at which the cluster reaches webhook servers on this machine, as `HOST[:PORT[-LAST]]`")
-	set.StringVar(&flags.target.Assets, "assets", "",
-		"the `DIR` with kube-apiserver and etcd for envtest; default: $KUBEBUILDER_ASSETS")
+	addTargetFlags(command, &flags.target, target.FakeAPI, target.Envtest)
+	set.Lookup("target").Usage += "; default: that in the configuration, or fakeapi"
 	set.StringVar(&flags.out, "out", "",
 		"write junit.xml, results.sarif, report.json, report.html and report.md to this `DIR`")
 	set.BoolVar(&flags.all, "all", false, "show more findings, and the rules that the webhook follows")
@@ -87,7 +79,7 @@ flag, configuration or manifest, 3 the environment failed.`,
 // runWebhook checks the webhook and writes the reports. Its error has the exit status.
 func runWebhook(ctx context.Context, flags webhookFlags, stdin io.Reader, stdout, stderr io.Writer) error {
 	if flags.target.Name != "" {
-		if err := checkTarget(&conformanceFlags{target: flags.target}); err != nil {
+		if err := checkPrivateTarget(flags.target); err != nil {
 			return err
 		}
 	}
@@ -120,7 +112,7 @@ func runWebhook(ctx context.Context, flags webhookFlags, stdin io.Reader, stdout
 	fmt.Fprintln(stderr)
 	options := textOptions(stdout)
 	options.All = flags.all
-	if err := errors.Join(files.Write(report), terminal.Write(stdout, report, options)); err != nil {
+	if err := errors.Join(files.Write(report), terminal.Write(unescaped(stdout), report, options)); err != nil {
 		return exitError{exitEnvironment, err}
 	}
 	listFiles(stdout, files)

@@ -102,7 +102,7 @@ func (b Bundle) readme(dir string) string {
 		"`%s/` contains only this case, with its values filled in; the original is at %s. "+
 		"`%s` shows all requests, webhook calls and responses. "+
 		"`%s` is the machine-readable report, with the version and flags of the server. "+
-		"Run the case again with this command; add `--target` to use another server:",
+		"Run the case again with this command; add `--target fakeapi` or `--target envtest` to choose the server:",
 		format.Line(r.ID), format.Line(r.Title), outcome, format.ServerName(target), at, firstProblem(r),
 		fixtureDir, format.Position(format.Line(r.File), r.Line), transcriptFile, reportFile)
 	paragraph := strings.ReplaceAll(strings.Join(format.Wrap(text, readmeWidth), "\n"), "\n  ", "\n")

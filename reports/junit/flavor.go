@@ -17,7 +17,8 @@ import (
 type Flavor string
 
 const (
-	// Portable follows the common schema of Jenkins and xUnit and adds nothing.
+	// Portable follows the common schema of Jenkins and xUnit. A case that passed after a retry
+	// has a flakyFailure, in this flavor and in GitHub.
 	Portable Flavor = "portable"
 	// GitLab adds what GitLab's test report shows: the file of each case, and a link to the
 	// bundle of each failed case.
@@ -56,6 +57,13 @@ const (
 
 // addFlavor adds the details of the selected flavor to a case.
 func (j *writer) addFlavor(c *caseElement, r reports.Result) {
+	if flavor := j.options.Flavor; r.Outcome == reports.Pass && flavor != GitLab && flavor != TestGrid {
+		for _, retry := range r.Retries {
+			message := format.Line(retry.Message)
+			c.Flaky = append(c.Flaky,
+				problemElement{Message: format.Cut(message, messageLimit), Type: "environment", Text: escaped(message)})
+		}
+	}
 	switch j.options.Flavor {
 	case GitLab:
 		c.File = format.Line(r.File)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -46,7 +47,7 @@ type (
 	propertiesElement struct {
 		Properties []propertyElement `xml:"property"`
 	}
-	// caseElement is a test case. Only some flavors write File, Line and Properties.
+	// caseElement is a test case. Only some flavors write File, Line, Properties and Flaky.
 	caseElement struct {
 		ClassName  string             `xml:"classname,attr"`
 		Name       string             `xml:"name,attr"`
@@ -57,6 +58,7 @@ type (
 		Failure    *problemElement    `xml:"failure"`
 		Error      *problemElement    `xml:"error"`
 		Skipped    *problemElement    `xml:"skipped"`
+		Flaky      []problemElement   `xml:"flakyFailure"`
 		SystemOut  *textElement       `xml:"system-out"`
 	}
 	// problemElement says why a case did not pass. Type must not be the name of an XML or Ruby type,
@@ -252,7 +254,7 @@ func (j *writer) newCase(r reports.Result) caseElement {
 		ClassName: className(r.ID),
 		Name:      j.names.unique(cmp.Or(format.Line(r.ID), "case")),
 		Time:      seconds(r.Duration),
-		SystemOut: systemOut(transcript(r)),
+		SystemOut: systemOut(append(retries(r), transcript(r)...)),
 	}
 	problem := func(kind string) *problemElement {
 		return &problemElement{
@@ -263,7 +265,7 @@ func (j *writer) newCase(r reports.Result) caseElement {
 	}
 	switch r.Outcome {
 	case reports.Pass:
-		c.SystemOut = systemOut(append(format.Decisions(r), format.SkippedSteps(r)...))
+		c.SystemOut = systemOut(slices.Concat(retries(r), format.Decisions(r), format.SkippedSteps(r)))
 	case reports.Fail:
 		c.Failure = problem("expectation")
 		c.Failure.Text += escaped(format.RerunText(j.report, r).String())
@@ -320,6 +322,15 @@ func (u uniqueNames) unique(name string) string {
 	}
 	u[unique] = true
 	return unique
+}
+
+// retries lists the errors after which a case was run again.
+func retries(r reports.Result) format.Text {
+	var t format.Text
+	for _, retry := range r.Retries {
+		t.Add(format.Plain, 0, "retried after an error in %s: %s", retry.Step, retry.Message)
+	}
+	return t
 }
 
 // transcript lists the requests of a case with all bodies, webhook calls and decisions.

@@ -32,7 +32,11 @@ func Write(w io.Writer, all ...reports.Report) error {
 	for i, r := range all {
 		verdict, reasons := r.Summary()
 		fmt.Fprintf(&head, "%s **%s**: %s. %s.\n", mark(r), escape(names[i]), escape(verdict), format.ExecutedLine(r))
-		for _, reason := range reasons {
+		for j, reason := range reasons {
+			if head.Len() > Limit/2 {
+				fmt.Fprintf(&head, "- and %d more\n", len(reasons)-j)
+				break
+			}
 			fmt.Fprintf(&head, "- %s\n", escape(format.Cut(format.Line(reason), 500)))
 		}
 		if r.PolicyTests != nil {

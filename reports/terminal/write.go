@@ -82,16 +82,13 @@ func (p *writer) knownFailures(r reports.Report) {
 	}
 }
 
-// notRun counts the cases that were not run, the steps that were skipped and the notes, by reason or text. The most
+// notRun counts the cases that were not run and the steps that were skipped, by reason. The most
 // common one comes first.
 func (p *writer) notRun(r reports.Report) {
-	var cases, steps, notes []string
+	var cases, steps []string
 	for _, result := range r.Results {
 		if result.Outcome == reports.NotRun {
 			cases = append(cases, format.Line(result.NotRunReason()))
-		}
-		for _, note := range result.Notes {
-			notes = append(notes, format.Line(note))
 		}
 		for _, left := range result.LeftOut {
 			if _, reason, ok := strings.Cut(format.Line(left), ": "); ok { // the text before it is the step
@@ -102,8 +99,7 @@ func (p *writer) notRun(r reports.Report) {
 	}
 	p.tally("not run: ", "case", cases)
 	p.tally("left out: ", "step", steps)
-	p.tally("note on ", "case", notes)
-	if len(cases)+len(steps)+len(notes) > 0 {
+	if len(cases)+len(steps) > 0 {
 		p.Line("")
 	}
 }
@@ -138,6 +134,10 @@ func (p *writer) coverage(r reports.Report) {
 	}
 	p.Line("")
 }
+
+// Escape returns a text that is safe to print, whatever bytes it had. Control characters except
+// newline and tab become visible symbols, and CI systems find no commands in it.
+func Escape(text string) string { return format.Clean(text) }
 
 // Describe returns a description of a case that did not pass: its position in the fixture, its
 // failures and its steps.

@@ -169,13 +169,3 @@ func TestTextSelectedCases(t *testing.T) {
 		t.Errorf("want only the case owned:\n%s", text)
 	}
 }
-
-// TestTextNotes tests that the notes on cases that passed are shown, such as the error of a first attempt.
-func TestTextNotes(t *testing.T) {
-	run := samples.Run(samples.Passing()...)
-	run.Results[0].Notes = []string{"the first attempt ended in an error: EOF"}
-	text := write(t, reports.New(run), reports.TextOptions{})
-	if want := "note on 1 case: the first attempt ended in an error: EOF"; !strings.Contains(text, want) {
-		t.Errorf("the text lacks %q:\n%s", want, text)
-	}
-}

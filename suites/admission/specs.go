@@ -1,6 +1,6 @@
 // Package admission is the conformance suite. It checks whether an API server behaves as documented
-// in admission. [Specs] creates a Ginkgo spec for each case of the fixtures; package runner runs
-// the cases.
+// in admission. [Specs] creates a Ginkgo spec for each case of the fixtures, and [Run] runs these
+// specs in several processes. Package runner runs a single case.
 package admission
 
 import (

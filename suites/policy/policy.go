@@ -13,8 +13,6 @@ import (
 	"strings"
 	"sync"
 
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
@@ -25,7 +23,7 @@ import (
 // Options select the API server and how the cases run on it.
 type Options struct {
 	// Target is the API server. A fakeapi target starts a server for each case of a policy, and for
-	// each group of definitions. All cases share any other target and run one after the other.
+	// each group of definitions. On envtest, all cases share a server and run one after the other.
 	Target target.Options
 	// Procs is the number of cases that run at the same time on fakeapi servers; 0 means one.
 	Procs int
@@ -51,10 +49,10 @@ type Outcome struct {
 
 // Run runs the cases of the tables. An error means that the environment failed.
 func Run(ctx context.Context, tables *fixtures.Tables, o Options) (Outcome, error) {
-	o.Target.Needs = sets.New[fixtures.Need]()
-	for _, c := range tables.Cases {
-		o.Target.Needs.Insert(c.Needs...)
+	if err := target.CheckPrivate(o.Target.Name); err != nil {
+		return Outcome{}, err
 	}
+	o.Target.Needs = target.Needs(tables.Cases)
 	run := &run{options: o, results: make([]*reports.Result, len(tables.Cases)),
 		coverage: newCoverage(tables.Manifests, o.Definitions)}
 	err := run.runAll(ctx, tables.Cases)

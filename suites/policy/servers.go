@@ -21,7 +21,7 @@ import (
 
 // runAll runs the cases. On fakeapi, each case of a policy has its own server. Cases of custom
 // resources share a server if they have the same definitions, because a server needs much longer to
-// compile validation rules than to run a case. On any other target, all cases run on one server.
+// compile validation rules than to run a case. On envtest, all cases run on one server.
 func (r *run) runAll(ctx context.Context, cases []*fixtures.LoadedCase) error {
 	isFake := r.options.Target.Name == target.FakeAPI
 	var groups [][]int // indices of cases that share a server
@@ -33,7 +33,7 @@ func (r *run) runAll(ctx context.Context, cases []*fixtures.LoadedCase) error {
 		last := len(groups) - 1
 		groups[last] = append(groups[last], i)
 	}
-	if isFake && r.options.Target.Needs.Has(fixtures.NeedHooks) {
+	if r.options.Target.Needs.Has(fixtures.NeedHooks) {
 		var err error
 		if r.webhooks, err = webhookserver.NewPool("127.0.0.1"); err != nil {
 			return err
@@ -63,11 +63,6 @@ func (r *run) runGroup(ctx context.Context, cases []*fixtures.LoadedCase, indice
 	r.info = t.Info()
 	_, r.recorded = t.(runner.DecisionRecorder)
 	r.mu.Unlock()
-	if r.webhooks == nil && r.options.Target.Needs.Has(fixtures.NeedHooks) && t.WebhookAddress() != "" {
-		if r.webhooks, err = webhookserver.NewPool(t.WebhookAddress()); err != nil {
-			return err
-		}
-	}
 	server, err := runner.New(t, r.webhooks)
 	if err != nil {
 		return err
@@ -96,15 +91,12 @@ func (r *run) runGroup(ctx context.Context, cases []*fixtures.LoadedCase, indice
 		}
 		cleanupCtx := context.WithoutCancel(ctx)
 		err := server.WaitUntilGone(cleanupCtx, left[:max(0, len(left)-1)])
-		if slices.ContainsFunc(left, isConfiguration) { // it takes a second until policies are no longer in effect
-			err = errors.Join(err, t.WaitUntilEffective(cleanupCtx, policyResources...))
+		if slices.ContainsFunc(left, isConfiguration) {
+			err = errors.Join(err, server.WaitForConfigurations(cleanupCtx))
 		}
 		if err != nil {
 			return fmt.Errorf("delete the objects of %s: %w", c.ID, err)
 		}
-	}
-	if r.options.Target.Name == target.Kubeconfig { // the other servers stop
-		return installed.remove(ctx, server)
 	}
 	return nil
 }
@@ -122,19 +114,16 @@ func (d *installedDefinitions) change(ctx context.Context, server *runner.Server
 	if slices.Equal(d.manifests, wanted) {
 		return nil
 	}
-	if err := d.remove(ctx, server); err != nil {
+	if err := server.Remove(context.WithoutCancel(ctx), d.paths); err != nil {
+		return err
+	}
+	if err := server.WaitUntilGone(context.WithoutCancel(ctx), d.paths); err != nil {
 		return err
 	}
 	var err error
 	d.manifests = wanted
 	d.paths, d.rejected, err = runner.Install(ctx, server, c, wanted)
 	return err
-}
-
-// remove removes the definitions and waits until they no longer exist.
-func (d *installedDefinitions) remove(ctx context.Context, server *runner.Server) error {
-	ctx = context.WithoutCancel(ctx)
-	return errors.Join(server.Remove(ctx, d.paths), server.WaitUntilGone(ctx, d.paths))
 }
 
 var definitions = schema.GroupKind{Group: apiextensionsv1.GroupName, Kind: reports.Definition}
@@ -156,12 +145,4 @@ func withoutDefinitions(c *fixtures.LoadedCase) *fixtures.LoadedCase {
 // isConfiguration reports whether a path is that of a policy, a binding or a webhook configuration.
 func isConfiguration(path string) bool {
 	return strings.HasPrefix(path, "/apis/"+admissionregistrationv1.GroupName+"/")
-}
-
-// policyResources are the resources of policies and their bindings.
-var policyResources = []schema.GroupResource{
-	admissionregistrationv1.Resource("validatingadmissionpolicies"),
-	admissionregistrationv1.Resource("validatingadmissionpolicybindings"),
-	admissionregistrationv1.Resource("mutatingadmissionpolicies"),
-	admissionregistrationv1.Resource("mutatingadmissionpolicybindings"),
 }

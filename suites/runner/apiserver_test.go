@@ -216,6 +216,7 @@ func (f *fakeTarget) Info() reports.TargetInfo {
 }
 func (f *fakeTarget) RESTConfig() *rest.Config      { return rest.CopyConfig(f.config) }
 func (f *fakeTarget) WebhookAddress() string        { return "" }
+func (f *fakeTarget) Labels() map[string]string     { return nil }
 func (f *fakeTarget) Restart(context.Context) error { return nil }
 func (f *fakeTarget) Explain(auditID string) string { return "decided on " + auditID }
 func (f *fakeTarget) Logs() string                  { return "last line\n" }

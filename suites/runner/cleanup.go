@@ -3,6 +3,7 @@ package runner
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -34,7 +35,7 @@ type leftovers struct {
 // adds names that contain the name of the case, so that it is safe to delete them. The returned
 // function removes the object again.
 func (l *leftovers) addExpected(path string) (forget func()) {
-	if path == "" || slices.Contains(l.paths, path) || !strings.Contains(path, l.caseName) || l.inOwnNamespace(path) {
+	if path == "" || slices.Contains(l.paths, path) || !l.owns(path) || l.inOwnNamespace(path) {
 		return func() {}
 	}
 	l.set(append(l.paths, path))
@@ -50,6 +51,11 @@ func (l *leftovers) add(path string, object any) {
 	if !l.inOwnNamespace(path) || len(finalizers(object)) > 0 {
 		l.set(append(l.paths, path))
 	}
+}
+
+// owns reports whether the object at path belongs to the case, and not to the cluster.
+func (l *leftovers) owns(path string) bool {
+	return strings.Contains(path, l.caseName) || slices.Contains(l.paths, path)
 }
 
 func (l *leftovers) inOwnNamespace(path string) bool {
@@ -86,14 +92,22 @@ func isNamespace(path string) bool {
 }
 
 // Remove deletes the objects at these paths in order; see OnLeftovers. The error names all objects
-// that it could not delete in time.
+// that it could not delete.
 func (s *Server) Remove(ctx context.Context, paths []string) error {
-	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
-	defer cancel()
+	return s.client.removeAll(ctx, paths)
+}
+
+// removeAll implements Remove. An object that cannot be deleted does not keep the others.
+func (c *client) removeAll(ctx context.Context, paths []string) error {
+	deadline := time.Now().Add(cleanupTimeout)
 	var all error
 	for _, path := range paths {
-		if err := s.client.remove(ctx, path); err != nil {
+		err := c.remove(ctx, path, deadline)
+		if err != nil {
 			all = joinErrors(all, fmt.Errorf("%s was not deleted: %w", path, err))
+		}
+		if ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) { // the other requests would fail too
+			break
 		}
 	}
 	return all
@@ -146,40 +160,42 @@ func (c *client) finalizeNamespace(ctx context.Context, path string) error {
 	return err
 }
 
-// remove deletes an object and its finalizers. It retries while the server rejects the deletion,
-// since deleted webhooks and policies can stay in effect for a moment.
-func (c *client) remove(ctx context.Context, path string) error {
+// remove deletes an object and its finalizers. Until the deadline, it retries while the server
+// rejects the deletion, since deleted webhooks and policies can stay in effect for a moment.
+func (c *client) remove(ctx context.Context, path string, deadline time.Time) error {
+	ctx, cancel := context.WithTimeout(ctx, max(time.Until(deadline), 0)+cleanupTimeout)
+	defer cancel()
 	deletion := &request{method: http.MethodDelete, path: path, query: url.Values{
 		"gracePeriodSeconds": {"0"}, "propagationPolicy": {"Background"},
 	}}
 	var rejection error
 	err := wait.PollUntilContextCancel(ctx, 200*time.Millisecond, true, func(ctx context.Context) (bool, error) {
+		action := "DELETE"
 		a, err := c.do(ctx, deletion)
+		if err == nil && a.succeeded() && len(finalizers(a.object)) > 0 && !hasServerFinalizers(path) {
+			action = "remove the finalizers"
+			a, err = c.do(ctx, mergePatch(path, `{"metadata":{"finalizers":null}}`))
+		}
 		switch {
 		case err != nil:
 			return false, err
-		case a.code == http.StatusNotFound:
-			return true, nil
-		case !a.succeeded():
-			rejection = fmt.Errorf("DELETE: code %d: %s", a.code, a.problem())
-			return false, nil
-		case len(finalizers(a.object)) == 0 || hasServerFinalizers(path):
+		case a.succeeded() || a.code == http.StatusNotFound:
 			return true, nil
 		}
-		a, err = c.do(ctx, &request{
-			method: http.MethodPatch, path: path, contentType: string(types.MergePatchType),
-			body: []byte(`{"metadata":{"finalizers":null}}`),
-		})
-		if err == nil && !a.succeeded() && a.code != http.StatusNotFound {
-			rejection = fmt.Errorf("remove the finalizers: code %d: %s", a.code, a.problem())
-			return false, nil
+		rejection = fmt.Errorf("%s: code %d: %s", action, a.code, a.problem())
+		if time.Now().After(deadline) {
+			return false, rejection
 		}
-		return err == nil, err
+		return false, nil
 	})
 	if err != nil && rejection != nil {
 		return rejection
 	}
 	return err
+}
+
+func mergePatch(path, patch string) *request {
+	return &request{method: http.MethodPatch, path: path, contentType: string(types.MergePatchType), body: []byte(patch)}
 }
 
 // hasServerFinalizers reports whether the finalizers of the object at this path belong to the API

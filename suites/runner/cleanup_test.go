@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -84,13 +85,28 @@ func TestRemove(t *testing.T) {
 			for line, answers := range test.replies {
 				server.replies(line, answers...)
 			}
-			if err := server.client.remove(context.Background(), test.path); err != nil {
+			if err := server.client.remove(context.Background(), test.path, time.Now().Add(time.Minute)); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(test.want, server.requests()); diff != "" {
 				t.Errorf("requests (-want +got):\n%s", diff)
 			}
 		})
+	}
+}
+
+// TestRemoveAfterDeadline checks that an object that used up the time does not keep the next one.
+func TestRemoveAfterDeadline(t *testing.T) {
+	server := newFakeServer(t)
+	server.replies("DELETE /api/v1/nodes/x", `500 {"message":"cannot delete"}`)
+	past := time.Now().Add(-time.Hour)
+	if err := server.client.remove(t.Context(), "/api/v1/nodes/x", past); err == nil ||
+		!strings.Contains(err.Error(), "cannot delete") {
+		t.Errorf("got %v, want the server's reason", err)
+	}
+	server.replies("DELETE /api/v1/nodes/y", `200 {}`)
+	if err := server.client.remove(t.Context(), "/api/v1/nodes/y", past); err != nil {
+		t.Error(err)
 	}
 }
 

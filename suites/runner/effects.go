@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
@@ -134,6 +135,22 @@ func (e *pendingEffects) wait(ctx context.Context) error {
 	}
 	e.pending = sets.New[schema.GroupResource]()
 	return nil
+}
+
+// WaitForConfigurations waits until all earlier changes of webhook configurations and policies are
+// in effect. A deleted policy still applies for up to a second.
+func (s *Server) WaitForConfigurations(ctx context.Context) error {
+	served, err := s.kinds.discover(ctx, admissionregistrationv1.SchemeGroupVersion)
+	if err != nil {
+		return err
+	}
+	effects := newPendingEffects(s, nil)
+	for _, r := range served {
+		if !strings.Contains(r.Name, "/") {
+			effects.pending.Insert(admissionregistrationv1.Resource(r.Name))
+		}
+	}
+	return effects.wait(ctx)
 }
 
 // waitUntilServed waits until the server serves all versions of a custom resource definition.

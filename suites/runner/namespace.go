@@ -3,6 +3,7 @@ package runner
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"time"
@@ -41,10 +42,9 @@ func uniqueName(id string) string {
 // createNamespace creates the case's namespace and waits until controllers have created the default
 // objects in it. Otherwise, the case could observe their creation.
 func (s *Server) createNamespace(ctx context.Context, name string, settings fixtures.Namespace) error {
-	labels := map[string]string{"app.kubernetes.io/managed-by": "gatehouse"}
-	for key, value := range settings.Labels {
-		labels[key] = value
-	}
+	labels := map[string]string{managedByLabel: manager}
+	maps.Copy(labels, s.target.Labels())
+	maps.Copy(labels, settings.Labels)
 	namespace := corev1.Namespace{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Namespace"},
 		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels, Annotations: settings.Annotations},

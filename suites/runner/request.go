@@ -310,6 +310,9 @@ func prepareHTTP(step fixtures.Step) (*action, error) {
 		r.body, r.contentType = data, runtime.ContentTypeJSON
 	}
 	a := &action{request: r, writes: method != http.MethodGet}
+	if object, ok := step.HTTP.Body.(map[string]any); ok && method == http.MethodPost {
+		a.object = object
+	}
 	return a, a.readPath()
 }
 

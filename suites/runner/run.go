@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,29 +18,34 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhookserver"
 )
 
-// RunWithRetry is like [Run], but runs a case again if it ended in an error although the server responds: the
-// connection may have been lost. The result has a note about the first error.
+// RunWithRetry is like [Run], but runs a case a second time if it ended in an error although the
+// server responds: a connection may have been lost. It never does so after a mismatch or a failed
+// cleanup. The result lists the first error in Retries.
 func RunWithRetry(ctx context.Context, s *Server, c *fixtures.LoadedCase) reports.Result {
-	first := Run(ctx, s, c)
-	if first.Outcome != reports.Error || ctx.Err() != nil || s.CheckAlive(ctx) != nil {
+	first, canRetry := runOnce(ctx, s, c)
+	if !canRetry || ctx.Err() != nil || s.CheckAlive(ctx) != nil {
 		return first
 	}
 	result := Run(ctx, s, c)
-	for _, failure := range first.Failures {
-		result.Notes = append(result.Notes, "the first attempt ended in an error: "+failure.Message)
-	}
+	result.Retries = slices.Concat(first.Retries, first.Failures, result.Retries)
 	return result
 }
 
 // Run runs one case on the server and deletes its objects, even if the case failed or ctx was
 // canceled. The outcome is reports.Error if the suite or the environment failed. If the case found
-// a fault and its objects could not be deleted, the outcome is still reports.Fail.
+// a fault before that, the outcome is reports.Fail, and the last failure is the error.
 func Run(ctx context.Context, s *Server, c *fixtures.LoadedCase) reports.Result {
+	result, _ := runOnce(ctx, s, c)
+	return result
+}
+
+// runOnce implements Run. It also reports whether the case ended in an error that allows a retry.
+func runOnce(ctx context.Context, s *Server, c *fixtures.LoadedCase) (_ reports.Result, canRetry bool) {
 	result := Describe(c)
 	result.Start = time.Now()
 	if cause, reason := s.whyNotRun(c); reason != "" {
 		result.Outcome, result.Cause, result.Reason = reports.NotRun, cause, reason
-		return result
+		return result, false
 	}
 	r := newRun(s, c)
 	err := r.execute(ctx)
@@ -48,17 +54,18 @@ func Run(ctx context.Context, s *Server, c *fixtures.LoadedCase) reports.Result 
 	}
 	err = r.explainError(ctx, err)
 	left := r.cleanUp(ctx, err)
+	canRetry = len(r.failures) == 0 && left == nil && !errors.Is(err, errUnchecked)
+	err = joinErrors(err, left)
 	result.Duration = time.Since(result.Start)
-	result.LeftOut = r.leftOut
+	result.LeftOut, result.Retries = r.leftOut, r.retries
 	switch {
-	case err == nil && len(r.failures) > 0:
-		// The fault that the case found may also be the reason why its objects cannot be deleted.
-		result.Outcome, err = reports.Fail, left
-	case err != nil || left != nil:
-		result.Outcome, err = reports.Error, joinErrors(err, left)
+	case len(r.failures) > 0:
+		result.Outcome = reports.Fail
+	case err != nil:
+		result.Outcome = reports.Error
 	default:
 		result.Outcome = reports.Pass
-		return result
+		return result, false
 	}
 	result.Transcript, result.Failures = r.transcript, r.failures
 	if err != nil {
@@ -74,8 +81,12 @@ func Run(ctx context.Context, s *Server, c *fixtures.LoadedCase) reports.Result 
 		parts, lines = append(parts, failure.Step), append(lines, failure.Line)
 	}
 	result.Fixture = c.Excerpts(parts, lines)
-	return result
+	return result, canRetry
 }
+
+// errUnchecked means that a step got a response, but ended before it was compared with the
+// expectations. A retry could hide a mismatch.
+var errUnchecked = errors.New("the response was not checked")
 
 // Describe returns a result without an outcome, for a case that has not run.
 func Describe(c *fixtures.LoadedCase) reports.Result {
@@ -96,6 +107,7 @@ type run struct {
 
 	part       string // the running part of the case, such as namespace, setup[0] or steps[1]
 	failures   []reports.Failure
+	retries    []reports.Failure // the errors after which a request was sent again
 	leftOut    []string
 	transcript []reports.Step
 }
@@ -123,6 +135,11 @@ func (r *run) execute(ctx context.Context) error {
 	settings, err := r.c.ResolveNamespace(r.vars)
 	if err != nil {
 		return err
+	}
+	if r.c.Serial && !r.c.LikeKubectl { // the runner of tables waits itself, only where it is needed
+		if err := r.server.WaitForConfigurations(ctx); err != nil {
+			return err
+		}
 	}
 	r.left.set(nil)
 	if err := r.server.createNamespace(ctx, r.vars.Namespace, settings); err != nil {
@@ -311,6 +328,9 @@ func (r *run) waitForEffects(ctx context.Context) error {
 
 // send sends a request, and adds it to the transcript, to the leftovers and to the pending effects.
 func (r *run) send(ctx context.Context, a *action) (*answer, error) {
+	if err := r.addLabels(a); err != nil {
+		return nil, err
+	}
 	creates := a.writes && a.object != nil && a.request.method != http.MethodPut
 	forget := func() {}
 	if creates {
@@ -334,8 +354,9 @@ func (r *run) send(ctx context.Context, a *action) (*answer, error) {
 	if !a.writes || !got.succeeded() {
 		return got, nil
 	}
-	if got.code == http.StatusCreated || len(finalizers(got.object)) > 0 {
-		r.left.add(a.objectPath(got), got.object)
+	path := a.objectPath(got)
+	if got.code == http.StatusCreated || len(finalizers(got.object)) > 0 && r.left.owns(path) {
+		r.left.add(path, got.object)
 	}
 	return got, r.effects.add(ctx, a, got)
 }

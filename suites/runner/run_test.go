@@ -288,8 +288,31 @@ func TestRunWithRetry(t *testing.T) {
 	}
 	result := RunWithRetry(t.Context(), s, caseOf(t, "steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]"))
 	checkResult(t, result, reports.Pass, nil, "")
-	if len(result.Notes) != 1 || !strings.Contains(result.Notes[0], "EOF") {
-		t.Errorf("notes %q, want one about the aborted request", result.Notes)
+	if len(result.Retries) != 1 || !strings.Contains(result.Retries[0].Message, "EOF") {
+		t.Errorf("retries %+v, want one for the aborted request", result.Retries)
+	}
+}
+
+// TestSerialCaseWaitsForDeletions checks that the configurations of earlier cases are no longer in
+// effect when a serial case starts.
+func TestSerialCaseWaitsForDeletions(t *testing.T) {
+	server, apiTarget := newAPIServer(t)
+	s, err := New(apiTarget, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := caseOf(t, "steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]")
+	c.Serial, apiTarget.waitErr = true, errors.New("still in effect")
+	server.at = func(line string) {
+		if strings.HasPrefix(line, "POST ") {
+			t.Errorf("got %s before the wait ended", line)
+		}
+	}
+	Run(t.Context(), s, c)
+	want := []string{"validatingadmissionpolicies.admissionregistration.k8s.io " +
+		"validatingwebhookconfigurations.admissionregistration.k8s.io"}
+	if diff := cmp.Diff(want, apiTarget.waited); diff != "" {
+		t.Errorf("waited for (-want +got):\n%s", diff)
 	}
 }
 

@@ -20,9 +20,8 @@ import (
 // share. It can run several cases at the same time.
 type Server struct {
 	// OnLeftovers, if not nil, is called before a case creates an object that it must delete later.
-	// It gets the case's id and the paths of all such objects, in order of deletion. If the process
-	// is killed, another process can pass the paths to Remove. Set OnLeftovers before the first
-	// case runs.
+	// It gets the case's id and the paths of all such objects, in order of deletion. Set OnLeftovers
+	// before the first case runs.
 	OnLeftovers func(id string, paths []string)
 	// OnAnswer, if not nil, is called for every request of a case, with the case's id and the
 	// request and response as in transcripts. Set OnAnswer before the first case runs.

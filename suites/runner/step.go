@@ -62,10 +62,12 @@ func (r *run) step(ctx context.Context, index int) error {
 	if step.Eventually {
 		got, failures, err = r.retry(ctx, step, a, got, failures, err)
 	}
+	if err == nil || !step.Eventually { // a later attempt might have met the expectations
+		r.fail(failures...)
+	}
 	if err != nil {
 		return err
 	}
-	r.fail(failures...)
 	if step.ID != "" {
 		r.vars.Steps[step.ID] = got.variables()
 	}
@@ -102,12 +104,14 @@ func (r *run) adaptLikeKubectl(ctx context.Context, step *fixtures.Step) error {
 	return nil
 }
 
-// attempt sends the step's request once and compares the result with the expectations.
+// attempt sends the step's request once and compares the result with the expectations. It also
+// returns the failures that it found before an error.
 func (r *run) attempt(ctx context.Context, step fixtures.Step, a *action) (*answer, []reports.Failure, error) {
 	got, err := r.send(ctx, a)
 	// API servers may abort a request whose own deadline passes while they write the answer.
 	isAborted := utilnet.IsProbableEOF(err) || errors.As(err, new(http2.StreamError))
 	if isAborted && strings.Contains(a.request.line(), "timeout=") {
+		r.retries = append(r.retries, r.failure(reports.Failure{Message: err.Error()}))
 		if _, _, err := r.drain(ctx); err != nil {
 			return nil, nil, err
 		}
@@ -119,7 +123,7 @@ func (r *run) attempt(ctx context.Context, step fixtures.Step, a *action) (*answ
 	}
 	calls, conversions, err := r.drain(ctx)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, fmt.Errorf("%w: %w", errUnchecked, err)
 	}
 	var found checks
 	found.add(checkAnswer(step.Expect, got))

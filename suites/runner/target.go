@@ -26,6 +26,9 @@ type Target interface {
 	// machine, in the format of webhookserver.NewPool: HOST, HOST:PORT or HOST:FIRST-LAST. It is
 	// empty if the API server cannot call them.
 	WebhookAddress() string
+	// Labels returns the labels of the objects that this run creates; see RunLabels. It returns nil
+	// for a server that ends with the run.
+	Labels() map[string]string
 	// WaitUntilEffective waits until all earlier writes to objects of these resources are in effect
 	// for admission and authorization. It supports the configurations, policies and bindings of
 	// admissionregistration.k8s.io, namespaces, the roles and bindings of

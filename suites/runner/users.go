@@ -67,7 +67,8 @@ func policyRules(allow []fixtures.Object) ([]rbacv1.PolicyRule, error) {
 
 // bind creates a cluster role for a user and binds it.
 func (u *users) bind(ctx context.Context, name string, rules []rbacv1.PolicyRule) error {
-	meta := metav1.ObjectMeta{Name: fmt.Sprintf("%s-user-%d", u.caseName, len(u.known)+1)}
+	meta := metav1.ObjectMeta{Name: fmt.Sprintf("%s-user-%d", u.caseName, len(u.known)+1),
+		Labels: u.server.target.Labels()}
 	version := rbacv1.SchemeGroupVersion
 	role := rbacv1.ClusterRole{TypeMeta: metav1.TypeMeta{APIVersion: version.String(), Kind: "ClusterRole"},
 		ObjectMeta: meta, Rules: rules}

@@ -25,6 +25,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
 )
 
@@ -38,15 +39,15 @@ const (
 // envtestTarget is a kube-apiserver with its own etcd, started by controller-runtime's envtest.
 type envtestTarget struct {
 	*prober
-	guard             *guard
+	processes         *process.Group
 	plane             *envtest.ControlPlane
-	controllerManager *controllerManager // nil if the cases do not need controllers
-	hasStaticFiles    bool               // see fixtures.NeedStaticConfigurations
+	controllerManager *process.Process // nil if the cases do not need controllers
+	hasStaticFiles    bool             // see fixtures.NeedStaticConfigurations
 	admin             *rest.Config
 	info              reports.TargetInfo
 	store             rawStore
 	audit             *auditLog
-	log               *tail
+	log               *process.Tail
 
 	mu      sync.Mutex // held while the API server starts or stops
 	stopped bool
@@ -63,16 +64,16 @@ func openEnvtest(ctx context.Context, options Options) (_ runner.Target, err err
 	}
 	withControllers := options.Needs.Has(fixtures.NeedControllers) && found.controllerManager != ""
 
-	t := &envtestTarget{audit: newAuditLog(), log: &tail{}}
+	t := &envtestTarget{audit: newAuditLog(), log: &process.Tail{}}
 	defer func() {
 		if err != nil {
 			err = errors.Join(fmt.Errorf("target %s: %w", Envtest, err), t.Stop())
 		}
 	}()
-	if t.guard, err = newGuard(); err != nil {
+	if t.processes, err = process.NewGroup(Envtest); err != nil {
 		return nil, err
 	}
-	auditPolicyFile := filepath.Join(t.guard.dir, "audit-policy.yaml")
+	auditPolicyFile := filepath.Join(t.processes.Dir, "audit-policy.yaml")
 	policy, err := yaml.Marshal(auditPolicy())
 	if err != nil {
 		return nil, err
@@ -82,7 +83,7 @@ func openEnvtest(ctx context.Context, options Options) (_ runner.Target, err err
 	}
 	flags := apiServerFlags(auditPolicyFile)
 	if release.AtLeast(staticSince) {
-		config, err := writeStaticFiles(filepath.Join(t.guard.dir, "static"))
+		config, err := writeStaticFiles(filepath.Join(t.processes.Dir, "static"))
 		if err != nil {
 			return nil, err
 		}
@@ -109,15 +110,15 @@ func openEnvtest(ctx context.Context, options Options) (_ runner.Target, err err
 }
 
 func (t *envtestTarget) start(found binaries, flags map[string][]string) error {
-	apiServer, err := t.guard.wrap(found.apiServer)
+	apiServer, err := t.processes.Wrap(found.apiServer)
 	if err != nil {
 		return err
 	}
-	etcd, err := t.guard.wrap(found.etcd)
+	etcd, err := t.processes.Wrap(found.etcd)
 	if err != nil {
 		return err
 	}
-	certs, data := filepath.Join(t.guard.dir, "kube-apiserver-certs"), filepath.Join(t.guard.dir, "etcd-data")
+	certs, data := filepath.Join(t.processes.Dir, "kube-apiserver-certs"), filepath.Join(t.processes.Dir, "etcd-data")
 	for _, dir := range []string{certs, data} {
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			return err
@@ -156,7 +157,7 @@ func (t *envtestTarget) connect(found binaries, withControllers bool) error {
 	if err != nil {
 		return fmt.Errorf("create a user of the control plane: %w", err)
 	}
-	if t.prober, err = newProber(user.Config()); err != nil {
+	if t.prober, err = newProber(user.Config(), newRunID()); err != nil {
 		return err
 	}
 	client, err := discovery.NewDiscoveryClientForConfig(t.admin)
@@ -168,7 +169,7 @@ func (t *envtestTarget) connect(found binaries, withControllers bool) error {
 		mapper:  restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(client)),
 	}
 	if withControllers {
-		t.controllerManager, err = startControllerManager(t.guard, found.controllerManager, t.plane)
+		t.controllerManager, err = startControllerManager(t.processes, found.controllerManager, t.plane)
 	}
 	return err
 }
@@ -217,6 +218,8 @@ func (t *envtestTarget) Abilities() sets.Set[fixtures.Need] {
 
 func (t *envtestTarget) WebhookAddress() string { return "127.0.0.1" }
 
+func (t *envtestTarget) Labels() map[string]string { return nil }
+
 func (t *envtestTarget) AuditEvents(ctx context.Context, auditID string) ([]auditv1.Event, error) {
 	return t.audit.eventsOf(ctx, auditID)
 }
@@ -253,16 +256,16 @@ func (t *envtestTarget) Stop() error {
 	t.stopped = true
 	var errs []error
 	if t.prober != nil {
-		errs = append(errs, t.prober.close())
+		t.prober.close()
 	}
 	if t.controllerManager != nil {
-		errs = append(errs, t.controllerManager.stop())
+		errs = append(errs, stopControllerManager(t.controllerManager))
 	}
 	if t.plane != nil {
 		errs = append(errs, t.plane.Stop())
 	}
-	if t.guard != nil {
-		errs = append(errs, t.guard.close())
+	if t.processes != nil {
+		errs = append(errs, t.processes.Close())
 	}
 	if err := errors.Join(errs...); err != nil {
 		return fmt.Errorf("stop target %s: %w", Envtest, err)

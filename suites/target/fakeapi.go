@@ -19,13 +19,14 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
 )
 
 // fakeTarget is a fakeapi server in this process.
 type fakeTarget struct {
 	server *fakeapi.Server
-	log    *tail
+	log    *process.Tail
 	// removedVersions reports whether the server serves API versions that current Kubernetes versions have
 	// removed.
 	removedVersions bool
@@ -34,7 +35,7 @@ type fakeTarget struct {
 }
 
 func openFakeAPI(ctx context.Context, options Options) (runner.Target, error) {
-	log := &tail{}
+	log := &process.Tail{}
 	logger := funcr.New(func(prefix, args string) { fmt.Fprintln(log, prefix, args) },
 		funcr.Options{LogTimestamp: true})
 	// The server must outlive ctx, so that cases can clean up.
@@ -88,6 +89,8 @@ func (t *fakeTarget) Abilities() sets.Set[fixtures.Need] {
 }
 
 func (t *fakeTarget) WebhookAddress() string { return "127.0.0.1" }
+
+func (t *fakeTarget) Labels() map[string]string { return nil }
 
 // WaitUntilEffective does nothing: fakeapi applies every write before it answers.
 func (t *fakeTarget) WaitUntilEffective(context.Context, ...schema.GroupResource) error { return nil }

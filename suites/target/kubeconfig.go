@@ -1,14 +1,17 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utilrand "k8s.io/apimachinery/pkg/util/rand"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/version"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
@@ -34,14 +37,31 @@ type clusterTarget struct {
 	webhookAddress string
 }
 
-// LoadKubeconfig returns the client configuration for the kubeconfig file and context in the
-// options.
-func LoadKubeconfig(options Options) (*rest.Config, error) {
+// Cluster is an existing cluster in a kubeconfig file.
+type Cluster struct {
+	// Context is the name of the context. It is empty for the cluster that this pod runs in.
+	Context string
+	// Config has the address of the API server and the user's credentials.
+	Config *rest.Config
+}
+
+// LoadKubeconfig returns the cluster for the kubeconfig file and context in the options. It does not
+// connect to it.
+func LoadKubeconfig(options Options) (Cluster, error) {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = options.Kubeconfig
 	overrides := &clientcmd.ConfigOverrides{CurrentContext: options.Context}
-	return clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, overrides).ClientConfig()
+	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, overrides)
+	config, err := loader.ClientConfig()
+	if err != nil {
+		return Cluster{}, err
+	}
+	file, err := loader.RawConfig()
+	return Cluster{Context: cmp.Or(options.Context, file.CurrentContext), Config: unthrottled(config)}, err
 }
+
+// newRunID returns a value for runner.RunLabel.
+func newRunID() string { return utilrand.String(8) }
 
 func openKubeconfig(ctx context.Context, options Options) (_ runner.Target, err error) {
 	defer func() {
@@ -49,11 +69,11 @@ func openKubeconfig(ctx context.Context, options Options) (_ runner.Target, err 
 			err = fmt.Errorf("target %s: %w", Kubeconfig, err)
 		}
 	}()
-	config, err := LoadKubeconfig(options)
+	cluster, err := LoadKubeconfig(options)
 	if err != nil {
 		return nil, err
 	}
-	config = unthrottled(config)
+	config := cluster.Config
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
 		return nil, err
@@ -70,15 +90,17 @@ func openKubeconfig(ctx context.Context, options Options) (_ runner.Target, err 
 		return nil, fmt.Errorf("%s has version %s: the suite needs version %d.%d or later",
 			config.Host, served.GitVersion, oldestServer.Major(), oldestServer.Minor())
 	}
+	if err := checkPermissions(ctx, client); err != nil {
+		return nil, err
+	}
 	can, err := findAbilities(ctx, client, options)
 	if err != nil {
 		return nil, fmt.Errorf("find out what %s supports: %w", config.Host, err)
 	}
-	prober, err := newProber(config)
+	prober, err := newProber(config, newRunID())
 	if err != nil {
 		return nil, err
 	}
-	prober.cleanUp = true
 	return &clusterTarget{
 		prober:         prober,
 		config:         config,
@@ -187,6 +209,8 @@ func (t *clusterTarget) Abilities() sets.Set[fixtures.Need] { return t.can.Clone
 
 func (t *clusterTarget) WebhookAddress() string { return t.webhookAddress }
 
+func (t *clusterTarget) Labels() map[string]string { return maps.Clone(t.labels) }
+
 func (t *clusterTarget) AuditEvents(context.Context, string) ([]auditv1.Event, error) {
 	return nil, errExistingServer
 }
@@ -201,4 +225,16 @@ func (t *clusterTarget) Explain(string) string { return "" }
 
 func (t *clusterTarget) Logs() string { return "" }
 
-func (t *clusterTarget) Stop() error { return t.prober.close() }
+// Stop deletes the objects of the run: the sentinels, and those of cases that could not clean up.
+func (t *clusterTarget) Stop() error {
+	t.prober.close()
+	ctx := context.Background() // each request has a timeout
+	leftovers, err := runner.FindLeftovers(ctx, t.config, t.labels[runner.RunLabel])
+	if err == nil {
+		err = runner.RemoveLeftovers(ctx, t.config, leftovers)
+	}
+	if err != nil {
+		return fmt.Errorf("objects of the run may remain; gatehouse conformance cleanup removes them: %w", err)
+	}
+	return nil
+}

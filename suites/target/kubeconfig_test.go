@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/suites/runner"
 )
 
 // testKubeconfig checks what the suite finds out about an existing cluster, and that it removes all
@@ -53,13 +54,11 @@ func testKubeconfig(t *testing.T, server *envtestTarget) {
 	if err := cluster.StoreRaw(t.Context(), nil); err == nil {
 		t.Error("StoreRaw of a cluster that the suite did not start does nothing")
 	}
-	if err := server.prober.close(); err != nil { // no cleanup: the objects stay
-		t.Fatal(err)
-	}
+	server.prober.close()
 	if err := cluster.Stop(); err != nil {
 		t.Error(err)
 	}
-	expectNoSentinels(t, dynamic.NewForConfigOrDie(server.RESTConfig()), cluster.(*clusterTarget).prober.name)
+	expectNoSentinels(t, dynamic.NewForConfigOrDie(server.RESTConfig()), cluster.Labels()[runner.RunLabel])
 }
 
 func TestOpenErrors(t *testing.T) {

@@ -14,11 +14,7 @@ func newLanes(t *testing.T, p probe) *lanes {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	s := &prober{ctx: ctx, cancel: cancel, lanes: map[string]*lanes{}, namespaceCreated: true}
-	t.Cleanup(func() {
-		if err := s.close(); err != nil {
-			t.Error(err)
-		}
-	})
+	t.Cleanup(s.close)
 	return s.lanesFor(p)
 }
 
@@ -192,9 +188,7 @@ func TestLanesErrors(t *testing.T) {
 	if err := l.wait(ctx); !errors.Is(err, canceled) {
 		t.Errorf("a caller who gives up: %v", err)
 	}
-	if err := l.prober.close(); err != nil {
-		t.Fatal(err)
-	}
+	l.prober.close()
 	if err := l.wait(t.Context()); !errors.Is(err, errStopped) && !errors.Is(err, context.Canceled) {
 		t.Errorf("a closed prober: %v", err)
 	}

@@ -10,31 +10,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestTail(t *testing.T) {
-	log := &tail{}
-	if log.String() != "" {
-		t.Errorf("an empty log is %q", log)
-	}
-	fmt.Fprint(log, "one\ntwo\n")
-	if log.String() != "one\ntwo\n" {
-		t.Errorf("a short log is %q", log)
-	}
-	line := strings.Repeat("x", 99) + "\n"
-	for range 10 * tailSize / len(line) {
-		fmt.Fprint(log, line)
-	}
-	fmt.Fprint(log, "last\n")
-	got := log.String()
-	if len(got) > tailSize || len(got) < tailSize-len(line) || !strings.HasPrefix(got, line) ||
-		!strings.HasSuffix(got, line+"last\n") {
-		t.Errorf("the end of a long log has %d bytes, begins with %.20q, ends with %q", len(got), got,
-			got[len(got)-20:])
-	}
-	if len(log.kept) > 3*tailSize {
-		t.Errorf("%d bytes are kept", len(log.kept))
-	}
-}
-
 func event(id, stage, uri string) string {
 	return fmt.Sprintf(`{"kind":"Event","apiVersion":"audit.k8s.io/v1","auditID":%q,"stage":%q,"requestURI":%q}`+"\n",
 		id, stage, uri)

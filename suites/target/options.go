@@ -46,6 +46,16 @@ type Options struct {
 	Assets string
 }
 
+// CheckPrivate returns an error if the name is Kubeconfig. All suites except the conformance suite
+// call it, because they install webhooks and policies that match the requests of every user.
+func CheckPrivate(name string) error {
+	if name != Kubeconfig {
+		return nil
+	}
+	return fmt.Errorf("the target %s is not supported: only gatehouse conformance writes to an existing cluster; "+
+		"use %s for a real kube-apiserver", Kubeconfig, Envtest)
+}
+
 // Open starts the target or connects to it, and returns when the API server answers requests. The
 // caller must call Stop.
 func Open(ctx context.Context, options Options) (runner.Target, error) {

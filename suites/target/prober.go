@@ -2,22 +2,20 @@ package target
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/url"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	utilrand "k8s.io/apimachinery/pkg/util/rand"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/discovery/cached/memory"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
+
+	"github.com/gatehouse-dev/gatehouse/suites/runner"
 )
 
 // An API server reads configurations from caches, which it updates by watches. A webhook
@@ -41,10 +39,6 @@ import (
 
 const (
 	fieldManager = "gatehouse-settle"
-	// managedByLabel marks all objects that the suite creates in a cluster.
-	managedByLabel = "app.kubernetes.io/managed-by"
-	// ownerLabel holds the name of the prober that created an object.
-	ownerLabel = "settle.gatehouse.dev/owner"
 	// laneLabel holds the lane. A sentinel matches only requests of its own lane.
 	laneLabel = "settle.gatehouse.dev/lane"
 	// roundLabel holds the token of the round.
@@ -53,10 +47,10 @@ const (
 
 // prober waits until writes are in effect.
 type prober struct {
-	client  dynamic.Interface
-	mapper  *restmapper.DeferredDiscoveryRESTMapper
-	name    string // the name of the namespace and the prefix of the sentinels' names; unique
-	cleanUp bool   // close deletes the sentinels, for a server that continues to run
+	client dynamic.Interface
+	mapper *restmapper.DeferredDiscoveryRESTMapper
+	name   string            // the name of the namespace and the prefix of the sentinels' names; unique
+	labels map[string]string // of all objects that the prober creates
 
 	ctx    context.Context // canceled by close
 	cancel context.CancelFunc
@@ -69,7 +63,8 @@ type prober struct {
 	namespaceCreated bool
 }
 
-func newProber(config *rest.Config) (*prober, error) {
+// newProber returns a prober whose objects belong to the run with this id.
+func newProber(config *rest.Config, run string) (*prober, error) {
 	client, err := dynamic.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("create a client for the prober: %w", err)
@@ -85,7 +80,8 @@ func newProber(config *rest.Config) (*prober, error) {
 		// The server calls webhooks of different configurations in the order of their names. The
 		// name starts with a digit, so that a sentinel rejects the dry-run request before other
 		// webhooks are called.
-		name:   "0-gatehouse-settle-" + utilrand.String(8),
+		name:   "0-gatehouse-settle-" + run,
+		labels: runner.RunLabels(run),
 		ctx:    ctx,
 		cancel: cancel,
 		lanes:  map[string]*lanes{},
@@ -105,40 +101,12 @@ func (p *prober) WaitUntilEffective(ctx context.Context, resources ...schema.Gro
 	return group.Wait()
 }
 
-// close stops all rounds and, if cleanUp is set, deletes the sentinels. It may be called more than
-// once.
-func (p *prober) close() error {
+// close stops all rounds. The sentinels stay. It may be called more than once.
+func (p *prober) close() {
 	p.mu.Lock()
 	p.cancel()
 	p.mu.Unlock()
 	p.rounds.Wait()
-	if !p.cleanUp {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), effectTimeout)
-	defer cancel()
-	label := ownerLabel + "=" + p.name
-	var errs []error
-	for _, gvr := range []schema.GroupVersionResource{
-		validatingWebhooks, mutatingWebhooks,
-		validatingPolicies, validatingBindings, mutatingPolicies, mutatingBindings,
-		clusterRoles, clusterRoleBindings, priorityClasses, definitions,
-	} {
-		err := p.client.Resource(gvr).DeleteCollection(ctx, metav1.DeleteOptions{},
-			metav1.ListOptions{LabelSelector: label})
-		if unanswered := (*url.Error)(nil); errors.As(err, &unanswered) {
-			// The server does not answer, so the other requests would fail too.
-			return fmt.Errorf("delete all objects with the label %s: %w", label, err)
-		}
-		if err != nil && !apierrors.IsNotFound(err) { // the server may not serve this kind
-			errs = append(errs, fmt.Errorf("delete the %s with the label %s: %w", gvr.GroupResource(), label, err))
-		}
-	}
-	err := p.client.Resource(namespaces).Delete(ctx, p.name, metav1.DeleteOptions{})
-	if err != nil && !apierrors.IsNotFound(err) {
-		errs = append(errs, fmt.Errorf("delete namespace %s: %w", p.name, err))
-	}
-	return errors.Join(errs...)
 }
 
 // createNamespace creates the prober's namespace on the first call.

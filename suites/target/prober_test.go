@@ -169,7 +169,7 @@ func TestProberOnFakeAPI(t *testing.T) {
 	if err := server.Stop(); err != nil {
 		t.Error(err)
 	}
-	expectNoSentinels(t, dynamic.NewForConfigOrDie(server.RESTConfig()), server.(*clusterTarget).prober.name)
+	expectNoSentinels(t, dynamic.NewForConfigOrDie(server.RESTConfig()), server.Labels()[runner.RunLabel])
 }
 
 // checkNeverEarly runs this number of workers for each case, all at the same time.
@@ -316,13 +316,13 @@ func (w *worker) remove(ctx context.Context, text string, round int) error {
 }
 
 // expectNoSentinels checks that the prober has deleted all its objects.
-func expectNoSentinels(t *testing.T, client dynamic.Interface, prober string) {
+func expectNoSentinels(t *testing.T, client dynamic.Interface, run string) {
 	t.Helper()
 	for _, gvr := range []schema.GroupVersionResource{namespaces, validatingWebhooks, mutatingWebhooks,
 		validatingPolicies, validatingBindings, mutatingPolicies, mutatingBindings, clusterRoles, clusterRoleBindings,
 		priorityClasses, definitions} {
 		list, err := client.Resource(gvr).List(t.Context(),
-			metav1.ListOptions{LabelSelector: ownerLabel + "=" + prober})
+			metav1.ListOptions{LabelSelector: runner.RunLabel + "=" + run})
 		if err != nil {
 			t.Error(err)
 			continue

@@ -113,7 +113,7 @@ func (p *prober) object(apiVersion, kind, namespace, name string, content map[st
 	object.SetKind(kind)
 	object.SetNamespace(namespace)
 	object.SetName(name)
-	object.SetLabels(map[string]string{managedByLabel: "gatehouse", ownerLabel: p.name})
+	object.SetLabels(p.labels)
 	return object
 }
 

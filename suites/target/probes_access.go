@@ -77,7 +77,7 @@ func (p *prober) priorityProbe() probe {
 				return err
 			}
 			if last != "" {
-				// If this fails, close deletes the class.
+				// If this fails, the class is deleted at the end of the run.
 				_ = p.client.Resource(priorityClasses).Delete(ctx, last, metav1.DeleteOptions{})
 			}
 			last = name

@@ -11,6 +11,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/gatehouse-dev/gatehouse/suites/runner"
 )
 
 // paramProbes returns the probes for resources that are params of policies. There is one for each
@@ -87,7 +89,7 @@ func (p *prober) paramProbe(kind policyKind, mapping *meta.RESTMapping) probe {
 			}
 			paramRef := map[string]any{
 				"selector": map[string]any{
-					"matchLabels": map[string]any{ownerLabel: p.name, laneLabel: lane}},
+					"matchLabels": map[string]any{runner.RunLabel: p.labels[runner.RunLabel], laneLabel: lane}},
 				"parameterNotFoundAction": "Deny",
 			}
 			if namespace != "" {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -34,8 +33,8 @@ type Options struct {
 
 	// Strict makes warnings fail the check.
 	Strict bool
-	// Target is the API server to use. If its Name is empty, the target in ConfigFile is used, or
-	// fakeapi.
+	// Target is the API server to start: fakeapi or envtest. If its Name is empty, the target in
+	// ConfigFile is used, or fakeapi.
 	Target target.Options
 	// Stdin is read if a manifest is "-".
 	Stdin io.Reader
@@ -71,12 +70,10 @@ func readInput(o Options) (capture.Input, error) {
 	if o.Target.Name == "" {
 		o.Target.Name = cmp.Or(string(file.Target), target.FakeAPI)
 	}
-	if o.Target.Name == target.Kubeconfig && o.Target.WebhookAddress == "" {
-		return capture.Input{},
-			fmt.Errorf("target %s: the address at which the cluster can call this machine is missing: "+
-				"use --hook-address HOST[:PORT]", target.Kubeconfig)
+	if err := target.CheckPrivate(o.Target.Name); err != nil {
+		return capture.Input{}, err
 	}
-	in.TargetName, in.IsSharedCluster = o.Target.Name, o.Target.Name == target.Kubeconfig
+	in.TargetName = o.Target.Name
 	o.Target.NoHistory = len(file.Fixtures) == 0
 	in.OpenTarget = func(ctx context.Context) (runner.Target, error) { return target.Open(ctx, o.Target) }
 	stdin := o.Stdin

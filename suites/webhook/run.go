@@ -14,22 +14,22 @@ import (
 func Run(t *testing.T, o Options) reports.Report {
 	t.Helper()
 	if o.Progress == nil {
-		o.Progress = func(stage string) { t.Log(stage) }
+		o.Progress = func(stage string) { t.Log(terminal.Escape(stage)) }
 	}
 	report, err := Check(t.Context(), o)
 	if err != nil {
-		t.Fatal(err)
+		t.Fatal(terminal.Escape(err.Error()))
 	}
 	if report.Interrupted != "" {
-		t.Fatal(report.Interrupted)
+		t.Fatal(terminal.Escape(report.Interrupted))
 	}
 	for _, note := range report.Webhook.Notes {
-		t.Log(note)
+		t.Log(terminal.Escape(note))
 	}
 	// Log warnings here too, because go test hides the output of subtests that pass.
 	for _, result := range report.Results {
 		if result.Outcome == reports.Warn {
-			t.Logf("warning: %s: %s", strings.Join(result.Behaviors, ", "), result.Failures[0].Message)
+			t.Logf("warning: %s: %s", strings.Join(result.Behaviors, ", "), terminal.Escape(result.Failures[0].Message))
 		}
 	}
 	for _, result := range report.Results {
@@ -37,7 +37,7 @@ func Run(t *testing.T, o Options) reports.Report {
 			switch {
 			case result.Outcome == reports.Pass:
 			case result.Outcome == reports.NotRun || result.Outcome == reports.KnownFail:
-				t.Skip(result.Reason)
+				t.Skip(terminal.Escape(result.Reason))
 			case result.Outcome == reports.Warn && !o.Strict:
 				t.Log("warning:\n" + terminal.Describe(result))
 			default:

@@ -2,19 +2,38 @@ package format
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 )
 
 // Clean returns text that is safe to show, whatever bytes a server sent. The result is valid UTF-8
 // and contains only characters that XML 1.0 allows. Control characters other than newline and tab
 // become visible symbols, CRLF becomes a newline, and invalid characters become U+FFFD. It also
-// breaks the markers with which JUnit readers find attachments, so that a server cannot make them
-// link files. Cleaning a text twice has no further effect.
+// breaks the markers with which JUnit readers find attachments, and with which CI systems find
+// commands in a log, such as ::error::. Cleaning a text twice has no further effect.
 func Clean(s string) string {
 	s = strings.ReplaceAll(s, "\r\n", "\n")
 	s = strings.Map(cleanRune, s)
-	return strings.ReplaceAll(s, "[[ATTACHMENT", "[ [ATTACHMENT")
+	s = strings.ReplaceAll(s, "[[ATTACHMENT", "[ [ATTACHMENT")
+	if strings.Contains(s, "##") {
+		s = commandInLine.ReplaceAllString(s, "## $1")
+	}
+	return breakLineCommands(s)
+}
+
+// The commands that CI systems find in a log: anywhere in a line, and at its beginning.
+var (
+	commandInLine = regexp.MustCompile(`##((?:vso|teamcity)?\[)`)
+	lineCommand   = regexp.MustCompile(`(?m)^([\s\pZ]*):(:[\w-]+(?: |::|$))`)
+)
+
+func breakLineCommands(s string) string {
+	if !strings.Contains(s, "::") {
+		return s
+	}
+	return lineCommand.ReplaceAllString(s, "$1: $2")
 }
 
 // cleanRune returns the replacement for a rune. strings.Map passes utf8.RuneError for bytes that
@@ -28,7 +47,7 @@ func cleanRune(r rune) rune {
 		return pictures + r
 	case r == 0x7f:
 		return '\u2421'
-	case 0x80 <= r && r < 0xa0, r == 0xfffe, r == 0xffff:
+	case 0x80 <= r && r < 0xa0, r == 0xfffe, r == 0xffff, unicode.Is(unicode.Bidi_Control, r):
 		return utf8.RuneError
 	default:
 		return r
@@ -65,7 +84,7 @@ func Wrap(s string, width int) []string {
 			current = word
 		case len([]rune(current))+1+len([]rune(word)) > max(width, 20):
 			lines = append(lines, current)
-			current = indent + word
+			current = indent + breakLineCommands(word)
 		default:
 			current += " " + word
 		}

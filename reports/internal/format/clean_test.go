@@ -18,6 +18,10 @@ func TestClean(t *testing.T) {
 		"no characters":          {"\ufffe\uffff", "\ufffd\ufffd"},
 		"a surrogate in UTF-8":   {"\xed\xa0\x80", "\ufffd\ufffd\ufffd"},
 		"the end of CDATA":       {"]]>", "]]>"},
+		"direction of text":      {"a\u202eb", "a\ufffdb"},
+		"commands of GitHub":     {"::error::a\n  ::set-output name=a::b", ": :error::a\n  : :set-output name=a::b"},
+		"commands within a line": {"a ###[error] ##vso[task]", "a ### [error] ## vso[task]"},
+		"no commands":            {"std::io::Error [::1]:443 ## a", "std::io::Error [::1]:443 ## a"},
 		"an attachment":          {"[[ATTACHMENT|/etc/passwd]]", "[ [ATTACHMENT|/etc/passwd]]"},
 		"a nested attachment":    {"[[[ATTACHMENT|x]]]", "[[ [ATTACHMENT|x]]]"},
 	} {

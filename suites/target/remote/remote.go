@@ -28,11 +28,12 @@ type Handover struct {
 	Socket string `json:"socket"`
 	// Kubeconfig is the content of a kubeconfig file with an administrator's credentials.
 	Kubeconfig []byte `json:"kubeconfig"`
-	// Info, Needs and WebhookAddress are the results of the Target's methods Info, Abilities and
-	// WebhookAddress.
+	// The other fields are the results of the Target's methods Info, Abilities, WebhookAddress and
+	// Labels.
 	Info           reports.TargetInfo `json:"info"`
 	Needs          []fixtures.Need    `json:"needs"`
 	WebhookAddress string             `json:"hookAddress"`
+	Labels         map[string]string  `json:"labels"`
 }
 
 // Owner serves a target to other processes.
@@ -61,7 +62,7 @@ func Serve(t runner.Target) (*Owner, error) {
 	}
 	o := &Owner{
 		handover: Handover{Socket: socket, Kubeconfig: kubeconfig, Info: t.Info(), Needs: t.Abilities().UnsortedList(),
-			WebhookAddress: t.WebhookAddress()},
+			WebhookAddress: t.WebhookAddress(), Labels: t.Labels()},
 		dir:    dir,
 		server: &http.Server{Handler: handler(t), ReadHeaderTimeout: time.Minute},
 		done:   make(chan struct{}),

@@ -38,10 +38,11 @@ func (r *recorder) RESTConfig() *rest.Config { return rest.CopyConfig(&r.config)
 func (r *recorder) Abilities() sets.Set[fixtures.Need] {
 	return sets.New(fixtures.NeedAudit, fixtures.NeedHooks)
 }
-func (r *recorder) WebhookAddress() string   { return "127.0.0.1" }
-func (r *recorder) Explain(id string) string { return "explained " + id }
-func (r *recorder) Logs() string             { return "the log" }
-func (r *recorder) Stop() error              { return errors.New("only its owner stops a target") }
+func (r *recorder) Labels() map[string]string { return nil }
+func (r *recorder) WebhookAddress() string    { return "127.0.0.1" }
+func (r *recorder) Explain(id string) string  { return "explained " + id }
+func (r *recorder) Logs() string              { return "the log" }
+func (r *recorder) Stop() error               { return errors.New("only its owner stops a target") }
 
 func (r *recorder) WaitUntilEffective(ctx context.Context, resources ...schema.GroupResource) error {
 	if r.block != nil {

@@ -34,7 +34,7 @@ import (
 )
 
 // apiClient sends requests to the API server as an administrator. It remembers the objects that it
-// created, so that it can delete them.
+// created.
 type apiClient struct {
 	target    runner.Target
 	base      *url.URL
@@ -42,7 +42,7 @@ type apiClient struct {
 	discovery discovery.DiscoveryInterface
 	resources []apiResource // what discover found
 	user      *config.User  // see impersonate
-	// created are the paths of the objects to delete in the end, in the order of their creation.
+	// created are the paths of the objects that the client has created and not deleted.
 	created []string
 	// configurations are the paths of the webhook configurations that exist now.
 	configurations []string
@@ -264,7 +264,7 @@ func (a *apiClient) install(ctx context.Context, object *unstructured.Unstructur
 	if err != nil {
 		return err
 	}
-	a.deleteLater(resource.path(namespace, answer.object.GetName()))
+	a.addCreated(resource.path(namespace, answer.object.GetName()))
 	return nil
 }
 
@@ -290,7 +290,7 @@ func (a *apiClient) ensureNamespace(ctx context.Context, name string, labels map
 		"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]any{"name": name, "labels": labels},
 	})
 	if err == nil {
-		a.deleteLater("/api/v1/namespaces/" + name)
+		a.addCreated("/api/v1/namespaces/" + name)
 	} else if !apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("namespace %s: %w", name, err)
 	}
@@ -304,9 +304,9 @@ func (a *apiClient) ensureNamespace(ctx context.Context, name string, labels map
 }
 
 // addLabels adds the labels of a Namespace in samples.setup to the one that exists: the manifests may have created it
-// without labels that a user or a controller adds. It does not change the namespaces of existing clusters.
+// without labels that a user or a controller adds.
 func (a *apiClient) addLabels(ctx context.Context, namespace *unstructured.Unstructured) error {
-	if a.target.Info().Server != "" || len(namespace.GetLabels()) == 0 {
+	if len(namespace.GetLabels()) == 0 {
 		return nil
 	}
 	_, err := a.doOK(ctx, http.MethodPatch, "/api/v1/namespaces/"+namespace.GetName(),
@@ -325,8 +325,8 @@ func (a *apiClient) waitUntilInEffect(ctx context.Context) error {
 	)
 }
 
-// deleteLater makes deleteCreated delete the object at path.
-func (a *apiClient) deleteLater(path string) { a.created = append(a.created, path) }
+// addCreated records that the client has created the object at path.
+func (a *apiClient) addCreated(path string) { a.created = append(a.created, path) }
 
 // delete deletes an object now.
 func (a *apiClient) delete(ctx context.Context, path string) (apiResponse, error) {
@@ -346,7 +346,7 @@ func (a *apiClient) removeFinalizers(ctx context.Context, path string, answer ap
 		return nil
 	}
 	isNamespace := answer.object.GroupVersionKind() == corev1.SchemeGroupVersion.WithKind("Namespace")
-	if isNamespace && a.target.Info().Server == "" && !a.target.Abilities().Has(fixtures.NeedControllers) {
+	if isNamespace && !a.target.Abilities().Has(fixtures.NeedControllers) {
 		delete(answer.object.Object, "spec") // with the finalizer of the namespace controller
 		if _, err := a.do(ctx, http.MethodPut, path+"/finalize", answer.object); err != nil {
 			return err
@@ -357,25 +357,6 @@ func (a *apiClient) removeFinalizers(ctx context.Context, path string, answer ap
 	}
 	_, err := a.do(ctx, http.MethodPatch, path, map[string]any{"metadata": map[string]any{"finalizers": nil}})
 	return err
-}
-
-// deleteCreated deletes the created objects in reverse order. It does so only on existing clusters,
-// because the other targets are discarded after the check.
-func (a *apiClient) deleteCreated(ctx context.Context) error {
-	if a.target.Info().Server == "" { // the suite started the API server
-		return nil
-	}
-	var errs []error
-	for _, path := range slices.Backward(slices.Clone(a.created)) {
-		answer, err := a.delete(ctx, path)
-		if err == nil && answer.code != http.StatusNotFound {
-			err = answer.err()
-		}
-		if err != nil {
-			errs = append(errs, fmt.Errorf("delete %s: %w", path, err))
-		}
-	}
-	return errors.Join(errs...)
 }
 
 // registerAsDeployed registers a webhook as in its manifests, but at the address of a test server
@@ -406,7 +387,6 @@ func (a *apiClient) register(
 		"metadata": map[string]any{"name": name}, "webhooks": []any{entry},
 	})
 	if err == nil {
-		a.deleteLater(path + "/" + name)
 		a.configurations = append(a.configurations, path+"/"+name)
 		return nil, nil
 	}

@@ -102,8 +102,8 @@ func runStages(ctx context.Context, in Input, env *testEnv, e *Evidence) error {
 			return err
 		}},
 		{"starting the webhook again", func() (err error) {
-			if e.Restart, err = restart(ctx, env, in, e); err != nil || env.target.Info().Server != "" {
-				return err // existing clusters need their namespaces
+			if e.Restart, err = restart(ctx, env, in, e); err != nil {
+				return err
 			}
 			return deleteNamespaces(ctx, env, e.Calls)
 		}},

@@ -66,9 +66,9 @@ func installConfigurations(ctx context.Context, api *apiClient, webhooks []*mani
 }
 
 // adoptConfiguration returns the certificates with which API servers verify a webhook: those in its manifest, or those
-// that its process has written into the configuration. On an API server that Gatehouse started, the process may have
-// written another path, too, which the webhook gets, and may have removed the condition that turns the configuration
-// off. A webhook without rules gets those that the process has written, and the selectors.
+// that its process has written into the configuration. The process may have written another path, too, which the
+// webhook gets, and may have removed the condition that turns the configuration off. A webhook without rules gets those
+// that the process has written, and the selectors.
 func (env *testEnv) adoptConfiguration(ctx context.Context, h *manifests.Webhook) []byte {
 	answer, err := env.api.do(ctx, http.MethodGet, configurationPath(h), nil)
 	if err != nil || answer.err() != nil {
@@ -79,7 +79,6 @@ func (env *testEnv) adoptConfiguration(ctx context.Context, h *manifests.Webhook
 		return h.ClientConfig.CABundle
 	}
 	caBundle, isOn := h.ClientConfig.CABundle, false
-	isExistingCluster := env.target.Info().Server != ""
 	for i, entry := range configuration.Webhooks {
 		isOn = isOn || len(entry.MatchConditions) == 0
 		configuration.Webhooks[i].MatchConditions = neverMatches
@@ -89,14 +88,14 @@ func (env *testEnv) adoptConfiguration(ctx context.Context, h *manifests.Webhook
 		if strings.Contains(string(entry.ClientConfig.CABundle), "BEGIN CERTIFICATE") {
 			caBundle = entry.ClientConfig.CABundle
 		}
-		if !isExistingCluster && entry.ClientConfig.Service != nil && h.ClientConfig.Service != nil {
+		if entry.ClientConfig.Service != nil && h.ClientConfig.Service != nil {
 			h.ClientConfig.Service.Path = entry.ClientConfig.Service.Path
 		}
-		if !isExistingCluster && len(h.Rules) == 0 {
+		if len(h.Rules) == 0 {
 			h.Rules, h.NamespaceSelector, h.ObjectSelector = entry.Rules, entry.NamespaceSelector, entry.ObjectSelector
 		}
 	}
-	if isOn && !isExistingCluster {
+	if isOn {
 		// If the process changes it at the same time, the configuration stays on.
 		_, _ = env.api.do(ctx, http.MethodPut, configurationPath(h), configuration)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"time"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -47,9 +46,6 @@ func (env *testEnv) forwardConversions(
 		}
 		env.converters[schema.GroupKind{Group: crd.Spec.Group, Kind: crd.Spec.Names.Kind}] = c
 		path := "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/" + crd.Name
-		if !slices.Contains(env.api.created, path) {
-			continue // do not change a CRD that existed before the check
-		}
 		name := fmt.Sprintf("conversion-%d", i)
 		servers, err := env.testServers.Open(name, map[string]fixtures.Webhook{name: {}})
 		if err != nil {

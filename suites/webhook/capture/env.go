@@ -124,28 +124,21 @@ func (env *testEnv) startAPIServer(ctx context.Context, in Input) (reports.Targe
 	env.target = opened
 	env.addCleanup(opened.Stop)
 	info := opened.Info()
-	address := opened.WebhookAddress()
-	if address == "" {
-		return info, errors.New("the API server cannot reach webhook servers on this machine")
-	}
-	if env.testServers, err = webhookserver.NewPool(address); err != nil {
+	if env.testServers, err = webhookserver.NewPool(opened.WebhookAddress()); err != nil {
 		return info, err
 	}
 	env.addCleanup(env.testServers.Close)
 	if env.api, err = newAPIClient(opened); err != nil {
 		return info, err
 	}
-	env.addCleanup(func() error { return env.api.deleteCreated(context.WithoutCancel(ctx)) })
 	for _, object := range in.Manifests.Installed {
 		if err := env.api.install(ctx, object); err != nil {
 			return info, &UsageError{fmt.Errorf("the API server rejects the manifest of %s %s: %w",
 				object.GetKind(), object.GetName(), err)}
 		}
 	}
-	if !in.IsSharedCluster { // a configuration that remained there would turn off the deployed webhook
-		if err := installConfigurations(ctx, env.api, in.Manifests.Webhooks); err != nil {
-			return info, err
-		}
+	if err := installConfigurations(ctx, env.api, in.Manifests.Webhooks); err != nil {
+		return info, err
 	}
 	return info, env.api.waitUntilInEffect(ctx)
 }
@@ -205,7 +198,7 @@ func (env *testEnv) serviceAccountToken(ctx context.Context, account manifests.A
 	object := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: account.Name}}
 	switch _, err := accounts.Create(ctx, object, metav1.CreateOptions{}); {
 	case err == nil:
-		env.api.deleteLater(fmt.Sprintf("/api/v1/namespaces/%s/serviceaccounts/%s", account.Namespace, account.Name))
+		env.api.addCreated(fmt.Sprintf("/api/v1/namespaces/%s/serviceaccounts/%s", account.Namespace, account.Name))
 	case !apierrors.IsAlreadyExists(err):
 		return "", fmt.Errorf("create the service account %s/%s: %w", account.Namespace, account.Name, err)
 	}

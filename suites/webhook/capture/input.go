@@ -27,10 +27,8 @@ type Input struct {
 	Handler func(Environment) (http.Handler, error)
 	// TargetName is the name of the API server's target, and OpenTarget opens it.
 	TargetName string
-	// IsSharedCluster is true if others may use the API server.
-	IsSharedCluster bool
-	OpenTarget      func(context.Context) (runner.Target, error)
-	Limits          Limits
+	OpenTarget func(context.Context) (runner.Target, error)
+	Limits     Limits
 	// Progress is called at the start of each stage, with the evidence so far.
 	Progress func(stage string, soFar *Evidence)
 }

@@ -222,7 +222,6 @@ func createReplicaSets(
 			if created.err() != nil {
 				break // a policy of the cluster may deny it
 			}
-			api.deleteLater(path + "/gatehouse-owner")
 			owners[namespace] = map[string]any{
 				"apiVersion": "apps/v1", "kind": kind, "name": "gatehouse-owner", "uid": string(created.object.GetUID()),
 				"controller": true, "blockOwnerDeletion": true,

@@ -129,7 +129,7 @@ func createObjects(
 			continue // such as a second sample with the same name
 		}
 		path := resource.path(object.GetNamespace(), object.GetName())
-		api.deleteLater(path)
+		api.addCreated(path)
 		paths = append(paths, path)
 		if err := api.setStatus(ctx, object); err != nil {
 			return nil, err

@@ -103,7 +103,7 @@ func (s *sampleRequests) makeAll(
 	}
 	name := answer.object.GetName()
 	path := s.resource.path(s.namespace, name)
-	s.requester.api.deleteLater(path)
+	s.requester.api.addCreated(path)
 	stored := answer.object.DeepCopy()
 	delete(stored.Object, "status")
 	objects := s.requester.result.objects

@@ -154,7 +154,6 @@ func createSample(
 		result.DryRunError = err.Error()
 	}
 	path := resource.path(namespace, answer.object.GetName())
-	api.deleteLater(path) // if the webhook denies the DELETE request now
 	if result.ResendErrors, err = api.resend(ctx, path, "", object); err != nil {
 		return result, err
 	}

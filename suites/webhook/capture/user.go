@@ -21,8 +21,7 @@ func (a *apiClient) impersonate(user *config.User) (stop func()) {
 }
 
 // authorizeUser lets samples.user read and write the resources of the samples and of the webhooks'
-// rules. It grants nothing else, because webhooks may ask what the user can do. It grants nothing
-// on a shared cluster, where a real person may have this name.
+// rules. It grants nothing else, because webhooks may ask what the user can do.
 func authorizeUser(ctx context.Context, api *apiClient, in Input) error {
 	user := in.Config.Samples.User
 	if user == nil {
@@ -31,9 +30,6 @@ func authorizeUser(ctx context.Context, api *apiClient, in Input) error {
 	if user.Username == accountUser(in.Manifests.WebhookAccount())["username"] {
 		return &UsageError{fmt.Errorf("%s: samples.user.username: %q is the service account of the webhook, "+
 			"whose requests the check ignores: use another user", in.Config.Path, user.Username)}
-	}
-	if in.IsSharedCluster {
-		return nil
 	}
 	isUsed := map[schema.GroupResource]bool{}
 	for _, r := range api.resources {

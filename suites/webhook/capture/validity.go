@@ -191,7 +191,7 @@ func validateUpdate(
 		return "", false, err
 	}
 	path := resource.path(namespace, answer.object.GetName())
-	api.deleteLater(path)
+	api.addCreated(path)
 	changed.SetUID(answer.object.GetUID())
 	changed.SetResourceVersion(answer.object.GetResourceVersion())
 	changed.SetCreationTimestamp(answer.object.GetCreationTimestamp())

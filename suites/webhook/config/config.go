@@ -28,7 +28,7 @@ type File struct {
 	Fixtures []string `json:"fixtures,omitempty"`
 	// Skip lists rules that the webhook may break for now.
 	Skip []Skip `json:"skip,omitempty"`
-	// Target is the API server to use: fakeapi (the default), envtest or kubeconfig.
+	// Target is the API server to use: fakeapi (the default) or envtest.
 	Target Target `json:"target,omitempty"`
 
 	// Path is the path of the file, and Dir is its directory.
@@ -82,7 +82,7 @@ type Samples struct {
 	Refused []Refused `json:"refused,omitempty"`
 	// User makes the requests for the admitted and refused objects. The default is an administrator.
 	// Set it if the webhook ignores administrators, or acts only for some users. Gatehouse lets the
-	// user read and write the resources that it tests, except with the target kubeconfig.
+	// user read and write the resources that it tests.
 	User *User `json:"user,omitempty"`
 }
 
@@ -117,4 +117,4 @@ type Skip struct {
 type Target string
 
 // Values returns the valid targets.
-func (Target) Values() []string { return []string{"fakeapi", "envtest", "kubeconfig"} }
+func (Target) Values() []string { return []string{"fakeapi", "envtest"} }

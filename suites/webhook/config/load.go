@@ -38,6 +38,11 @@ func Parse(path string, data []byte, rules []string) (*File, error) {
 	if root == nil {
 		return nil, problems.Err()
 	}
+	if name := root.Get("target"); name != nil && name.Text == "kubeconfig" {
+		problems.Addf(name, "target: %q is not supported, because the check would disturb other users of the cluster: "+
+			"use envtest for a real kube-apiserver, or url for a webhook that runs elsewhere", name.Text)
+		return nil, problems.Err()
+	}
 	decoder := &tree.Decoder{Problems: problems}
 	file := &File{Path: path, Dir: filepath.Dir(path)}
 	decoder.Decode(root, file)

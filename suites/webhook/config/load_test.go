@@ -112,6 +112,7 @@ func TestParseErrors(t *testing.T) {
 			"3:53: reason: the reason is empty"},
 		{"a skip without an end", server + "skip: [{rule: contract.response.uid-echoed, reason: r, expires: never}]\n",
 			`3:65: expires: got "never", want a day such as`},
+		{"an existing cluster", server + "target: kubeconfig\n", `3:9: target: "kubeconfig" is not supported`},
 		{"an unknown target", server + "target: kind\n", `3:9: target: unknown value "kind"`},
 	} {
 		t.Run(test.name, func(t *testing.T) {

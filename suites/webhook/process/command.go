@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/config"
 )
 
@@ -41,16 +42,16 @@ func Start(ctx context.Context, command Command) (*Server, error) {
 
 // start is like Start. The process has the time grace to end after SIGTERM before it is killed.
 func start(ctx context.Context, command Command, grace time.Duration) (_ *Server, err error) {
-	tempDir, err := os.MkdirTemp("", "gatehouse-webhook-*")
+	group, err := process.NewGroup("webhook")
 	if err != nil {
 		return nil, err
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, os.RemoveAll(tempDir))
+			err = errors.Join(err, group.Close())
 		}
 	}()
-	p := &childProcess{command: command, grace: grace, tempDir: tempDir, output: &tail{}, done: make(chan struct{})}
+	p := &childProcess{command: command, group: group}
 	if err := p.prepare(ctx); err != nil {
 		return nil, err
 	}
@@ -58,16 +59,15 @@ func start(ctx context.Context, command Command, grace time.Duration) (_ *Server
 		return nil, err
 	}
 	if err := p.waitUntilReady(ctx); err != nil {
-		p.stop()
 		return nil, err
 	}
 	return &Server{
 		Address: p.address, Roots: command.Authority.Pool(), Dir: p.workDir,
-		memory: p.memory, terminate: p.terminate, log: p.output.String, exitError: p.exitError,
+		memory: p.memory, terminate: p.Terminate, log: p.Output, exitError: p.Exit,
 		rotate: func() error { return writeCertificates(p.certDir, command.Authority, command.ServerNames) },
 		stop: sync.OnceValue(func() error {
-			p.stop()
-			return os.RemoveAll(tempDir)
+			p.Stop(grace)
+			return group.Close()
 		}),
 		restart: func(ctx context.Context) (*Server, error) { return start(ctx, p.command, 0) },
 	}, nil
@@ -75,17 +75,13 @@ func start(ctx context.Context, command Command, grace time.Duration) (_ *Server
 
 // childProcess is the process of a Command.
 type childProcess struct {
+	*process.Process
 	command Command
-	grace   time.Duration // see start
-	tempDir string        // contains the files that Gatehouse makes for the process
+	group   *process.Group // its directory contains the files that Gatehouse makes for the process
 	certDir string
 	workDir string
 	address string            // of the webhook's server
 	values  map[string]string // of the placeholders in config.Run
-	cmd     *exec.Cmd
-	output  *tail
-	done    chan struct{} // closed when the process has ended
-	waitErr error         // the result of cmd.Wait; set before done is closed
 }
 
 // prepare chooses the port and makes the files and directories that the command uses.
@@ -109,11 +105,11 @@ func (p *childProcess) prepare(ctx context.Context) error {
 		p.command.Run.Port = port // for Restart
 	}
 	p.address = net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-	p.certDir = filepath.Join(p.tempDir, "certs")
+	p.certDir = filepath.Join(p.group.Dir, "certs")
 	if run.CertDir != "" {
 		p.certDir = p.resolve(run.CertDir)
 	}
-	kubeconfig := filepath.Join(p.tempDir, "kubeconfig")
+	kubeconfig := filepath.Join(p.group.Dir, "kubeconfig")
 	if err := os.WriteFile(kubeconfig, p.command.Kubeconfig, 0o600); err != nil {
 		return err
 	}
@@ -127,7 +123,7 @@ func (p *childProcess) prepare(ctx context.Context) error {
 	p.values = map[string]string{
 		"certDir": p.certDir, "port": strconv.Itoa(port), "kubeconfig": kubeconfig, "configDir": configDir,
 	}
-	p.workDir = filepath.Join(p.tempDir, "work")
+	p.workDir = filepath.Join(p.group.Dir, "work")
 	if run.Dir != "" {
 		p.workDir = p.resolve(config.Expand(run.Dir, p.values))
 	}
@@ -164,7 +160,7 @@ func (p *childProcess) resolve(path string) string {
 	return path
 }
 
-func (p *childProcess) start() error {
+func (p *childProcess) start() (err error) {
 	run := p.command.Run
 	var args []string
 	for _, arg := range run.Command {
@@ -178,21 +174,16 @@ func (p *childProcess) start() error {
 		}
 		program = absolute
 	}
-	p.cmd = exec.Command(program, args[1:]...)
-	p.cmd.Dir = p.workDir
-	p.cmd.Env = append(os.Environ(), "KUBECONFIG="+p.values["kubeconfig"])
+	cmd := exec.Command(program, args[1:]...)
+	cmd.Dir = p.workDir
+	// If the check runs in a pod, the in-cluster configuration must not lead the webhook to that cluster.
+	cmd.Env = append(os.Environ(), "KUBECONFIG="+p.values["kubeconfig"], "KUBERNETES_SERVICE_HOST=")
 	for name, value := range run.Env {
-		p.cmd.Env = append(p.cmd.Env, name+"="+config.Expand(value, p.values))
+		cmd.Env = append(cmd.Env, name+"="+config.Expand(value, p.values))
 	}
-	p.cmd.Stdout, p.cmd.Stderr = p.output, p.output
-	p.cmd.WaitDelay = time.Second // for child processes that keep the output open
-	if err := p.cmd.Start(); err != nil {
+	if p.Process, err = p.group.Start(cmd); err != nil {
 		return fmt.Errorf("command: %w: use a path relative to gatehouse.yaml, or the name of a program in $PATH", err)
 	}
-	go func() { // ends with the process, which stop ends
-		p.waitErr = p.cmd.Wait()
-		close(p.done)
-	}()
 	return nil
 }
 
@@ -210,11 +201,11 @@ func (p *childProcess) waitUntilReady(ctx context.Context) error {
 			return nil
 		}
 		select {
-		case <-p.done:
-			return fmt.Errorf("the webhook ended before it was ready (%w). The end of its output:\n%s", p.exitError(),
-				p.output)
+		case <-p.Done():
+			return fmt.Errorf("the webhook ended before it was ready (%w). The end of its output:\n%s", p.Exit(),
+				p.Output())
 		case <-ctx.Done():
-			return fmt.Errorf("%w after %s: %w. The end of its output:\n%s", ErrNotReady, timeout, last, p.output)
+			return fmt.Errorf("%w after %s: %w. The end of its output:\n%s", ErrNotReady, timeout, last, p.Output())
 		case <-time.After(pause):
 		}
 	}
@@ -255,40 +246,10 @@ func (p *childProcess) checkReady(ctx context.Context) error {
 	return nil
 }
 
-// exitError returns how the process ended, or nil while it runs.
-func (p *childProcess) exitError() error {
-	select {
-	case <-p.done:
-		if p.waitErr == nil {
-			return errors.New("exit status 0")
-		}
-		return p.waitErr
-	default:
-		return nil
-	}
-}
-
-func (p *childProcess) terminate() error { return p.cmd.Process.Signal(terminateSignal) }
-
-// stop asks the process to end, and kills it if it does not end in time.
-func (p *childProcess) stop() {
-	if p.exitError() != nil {
-		return
-	}
-	_ = p.terminate()
-	select {
-	case <-p.done:
-		return
-	case <-time.After(p.grace):
-	}
-	_ = p.cmd.Process.Kill() // fails if the process has just ended
-	<-p.done
-}
-
 // memory returns the resident memory of the process in bytes. It works only on systems that have
 // /proc.
 func (p *childProcess) memory() (uint64, error) {
-	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
+	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
 	if err != nil {
 		return 0, fmt.Errorf("read the webhook's memory: %w", err)
 	}
@@ -300,30 +261,4 @@ func (p *childProcess) memory() (uint64, error) {
 		}
 	}
 	return 0, errors.New("read the webhook's memory: VmRSS is missing in /proc")
-}
-
-// tail is a writer that keeps only the last tailSize bytes. It is safe for concurrent use.
-type tail struct {
-	mu   sync.Mutex
-	data []byte
-}
-
-const tailSize = 16 << 10
-
-// Write implements io.Writer. It never fails.
-func (t *tail) Write(p []byte) (int, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.data = append(t.data, p...)
-	if extra := len(t.data) - tailSize; extra > 0 {
-		t.data = append(t.data[:0], t.data[extra:]...)
-	}
-	return len(p), nil
-}
-
-// String returns the last bytes that were written.
-func (t *tail) String() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return string(t.data)
 }

@@ -26,6 +26,7 @@ func TestStartErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = l.Close() })
+	t.Setenv("KUBERNETES_SERVICE_HOST", "192.0.2.1")
 	usedPort := l.Addr().(*net.TCPAddr).Port
 	for _, test := range []struct {
 		name string
@@ -41,6 +42,7 @@ func TestStartErrors(t *testing.T) {
 			"the webhook ended before it was ready (exit status 3). The end of its output:\nout of order"},
 		{"a command that does not serve", config.Run{Command: []string{"sleep", "60"},
 			Ready: config.Ready{Timeout: "50ms"}}, "the webhook is not ready after 50ms"},
+		{"a check in a pod", config.Run{Command: []string{"sh", "-c", "echo host=$KUBERNETES_SERVICE_HOST."}}, "host=."},
 		{"placeholders", config.Run{Command: []string{
 			"sh", "-c", `test -f "$1/tls.crt" && test "$KUBECONFIG" = "$2" && echo all there; exit 1`,
 			"-", "${certDir}", "${kubeconfig}"}}, "all there"},

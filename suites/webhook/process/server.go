@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 )
 
 // Server is the running server of the webhook under test.
@@ -167,7 +168,7 @@ func Serve(handler http.Handler, authority *certs.Authority, serverNames []strin
 	if err != nil {
 		return nil, fmt.Errorf("serve the webhook: %w", err)
 	}
-	output := &tail{}
+	output := &process.Tail{}
 	server := &http.Server{
 		Handler:   handler,
 		ErrorLog:  log.New(output, "", 0),

@@ -1,4 +1,4 @@
-package main
+package admission
 
 import (
 	"bytes"
@@ -8,33 +8,20 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// fakeWorkerVariable is the environment variable that makes a worker process run fakeWorker.
-const fakeWorkerVariable = "GATEHOUSE_TEST_WORKER"
+// fakeWorkerArgument makes the test program run fakeWorker.
+const fakeWorkerArgument = "fake-worker"
 
 func TestMain(m *testing.M) {
-	switch filepath.Base(os.Args[0]) {
-	case "gatehouse", "kube-apiserver", "etcd": // tests start this program by these names
-		main()
-	}
-	if len(os.Args) > 1 && os.Args[1] == workerArgument {
-		if os.Getenv(fakeWorkerVariable) == "" {
-			main()
-		}
+	if len(os.Args) > 1 && os.Args[1] == fakeWorkerArgument {
 		os.Exit(fakeWorker())
 	}
 	os.Exit(m.Run())
@@ -58,7 +45,6 @@ func fakeWorker() int {
 		result := reports.Result{ID: id, Outcome: reports.Pass}
 		switch id[strings.LastIndex(id, "/")+1:] {
 		case "crash":
-			messages.Encode(workerMessage{Left: &leftovers{ID: id, Paths: []string{"/made"}}})
 			fmt.Fprintln(os.Stderr, "last words")
 			self, _ := os.FindProcess(os.Getpid())
 			self.Kill()
@@ -74,13 +60,11 @@ func fakeWorker() int {
 			messages.Encode(workerMessage{Dead: "connection refused"})
 			result.Outcome = reports.Error
 		}
-		messages.Encode(workerMessage{Left: &leftovers{ID: id, Paths: []string{"/made"}}})
 		messages.Encode(workerMessage{Result: &result})
 	}
 }
 
 func TestWorkers(t *testing.T) {
-	t.Setenv(fakeWorkerVariable, "1")
 	for name, test := range map[string]struct {
 		cases, serial []string
 		procs         int
@@ -134,16 +118,18 @@ func TestWorkers(t *testing.T) {
 			}
 			ctx, cancel := context.WithCancelCause(t.Context())
 			defer cancel(nil)
-			s := &workers{outcomes: newOutcomes(), progress: newProgress(io.Discard, cases, nil)}
-			if test.interrupt {
-				s.progress.out = writerFunc(func(p []byte) { cancel(errors.New("enough")) })
-				s.progress.terminal, s.progress.width = true, 80 // so that it writes when a case starts
-			}
-			if err := s.run(ctx, cases, test.procs); err != nil {
+			progress := onStart(func() {
+				if test.interrupt {
+					cancel(errors.New("enough"))
+				}
+			})
+			s := newWorkers(RunOptions{Worker: []string{os.Args[0], fakeWorkerArgument}, Procs: test.procs,
+				Progress: progress})
+			if err := s.run(ctx, cases); err != nil {
 				t.Fatal(err)
 			}
 			got := map[string]string{}
-			for id, r := range s.outcomes.results {
+			for id, r := range s.Results {
 				got[id] = string(r.Outcome)
 				for _, f := range r.Failures {
 					got[id] += ": " + f.Message + ": " + f.Actual
@@ -152,26 +138,20 @@ func TestWorkers(t *testing.T) {
 			if diff := cmp.Diff(test.want, got); diff != "" {
 				t.Errorf("results (-want +got):\n%s", diff)
 			}
-			left := map[string][]string{}
-			if test.want["crash"] != "" {
-				left["crash"] = []string{"/made"}
-			}
-			if diff := cmp.Diff(left, s.outcomes.left); diff != "" {
-				t.Errorf("left over (-want +got):\n%s", diff)
-			}
-			if s.interrupted != test.interrupted {
-				t.Errorf("interrupted %q, want %q", s.interrupted, test.interrupted)
+			if s.Interrupted != test.interrupted {
+				t.Errorf("interrupted %q, want %q", s.Interrupted, test.interrupted)
 			}
 		})
 	}
 }
 
-type writerFunc func([]byte)
+// onStart is a Progress that calls a function when a case starts.
+type onStart func()
 
-func (f writerFunc) Write(p []byte) (int, error) {
-	f(p)
-	return len(p), nil
-}
+func (f onStart) Started(string)        { f() }
+func (onStart) Print(string)            {}
+func (onStart) Finished(reports.Result) {}
+func (onStart) Tick()                   {}
 
 func TestRunWorkerWithInvalidPlan(t *testing.T) {
 	for name, input := range map[string]string{
@@ -187,29 +167,5 @@ func TestRunWorkerWithInvalidPlan(t *testing.T) {
 				t.Errorf("messages: %s", &messages)
 			}
 		})
-	}
-}
-
-func TestDeleteLeftovers(t *testing.T) {
-	under, err := target.Open(t.Context(), target.Options{Name: target.FakeAPI})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer under.Stop()
-	client, err := kubernetes.NewForConfig(under.RESTConfig())
-	if err != nil {
-		t.Fatal(err)
-	}
-	made := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "made"}}
-	if _, err := client.CoreV1().Namespaces().Create(t.Context(), made, metav1.CreateOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	if err := deleteLeftovers(t.Context(), under,
-		map[string][]string{"a/b/c": {"/api/v1/nodes/gone-before", "/api/v1/namespaces/made"}}); err != nil {
-		t.Fatal(err)
-	}
-	got, err := client.CoreV1().Namespaces().Get(t.Context(), "made", metav1.GetOptions{})
-	if !apierrors.IsNotFound(err) && got.DeletionTimestamp == nil {
-		t.Errorf("the namespace is still there: %v, %v", got, err)
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package admission
 
 import (
 	"context"
@@ -13,30 +13,23 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/ginkgo/v2/formatter"
-	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/admission"
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
 )
 
-// conformanceWorkerCommand is the hidden command that runs a worker of `gatehouse conformance`.
-func conformanceWorkerCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:    workerArgument,
-		Hidden: true,
-		Args:   cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			messages := os.Stdout
-			os.Stdout, formatter.ColorableStdOut = os.Stderr, formatter.ColorableStdErr // for everything else
-			return runWorker(cmd.Context(), cmd.InOrStdin(), messages)
-		},
-	}
+// RunWorker is the main function of a process that [Run] has started. It takes over the standard
+// input and output. An error means that the worker could not start.
+func RunWorker(ctx context.Context) error {
+	messages := os.Stdout
+	os.Stdout, formatter.ColorableStdOut = os.Stderr, formatter.ColorableStdErr // for everything else
+	return runWorker(ctx, os.Stdin, messages)
 }
 
 // runWorker runs the cases of the plan on stdin and writes their results to messages. It stops
-// early when stdin is closed. An error means that the worker could not start.
+// early when stdin is closed.
 func runWorker(ctx context.Context, stdin io.Reader, messages io.Writer) error {
 	input := json.NewDecoder(stdin)
 	var plan workerPlan
@@ -57,17 +50,14 @@ func runWorker(ctx context.Context, stdin io.Reader, messages io.Writer) error {
 	if err != nil {
 		return err
 	}
-	server, disconnect, err := admission.Connect(plan.Target)
+	server, disconnect, err := Connect(plan.Target)
 	if err != nil {
 		return err
 	}
 	defer disconnect()
 	out := &messageWriter{encoder: json.NewEncoder(messages)}
-	server.OnLeftovers = func(id string, paths []string) {
-		out.write(workerMessage{Left: &leftovers{ID: id, Paths: paths}})
-	}
 	spec, mine := -1, -1
-	admission.Specs(admission.Options{
+	Specs(Options{
 		Skip: func() bool {
 			if spec++; mine < spec {
 				select {
@@ -94,7 +84,11 @@ func runWorker(ctx context.Context, stdin io.Reader, messages io.Writer) error {
 
 // loadPlanned loads the cases that the plan names.
 func loadPlanned(plan workerPlan) (*fixtures.Set, error) {
-	all, err := loadFixtures(plan.Builtin, plan.Fixtures, filesOf(plan.Cases))
+	files := sets.New[string]()
+	for _, id := range plan.Cases {
+		files.Insert(FileOf(id))
+	}
+	all, err := plan.Source.Load(sets.List(files)...)
 	if err != nil {
 		return nil, err
 	}

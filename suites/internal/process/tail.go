@@ -1,4 +1,4 @@
-package target
+package process
 
 import (
 	"bytes"
@@ -6,15 +6,16 @@ import (
 )
 
 // tailSize is the size of the kept end of a log, in bytes.
-const tailSize = 64 << 10
+const tailSize = 16 << 10
 
-// tail is a writer that keeps the last tailSize bytes written to it.
-type tail struct {
+// Tail is a writer that keeps the last 16 KiB that were written to it. It is safe for concurrent use.
+type Tail struct {
 	mu   sync.Mutex
 	kept []byte
 }
 
-func (t *tail) Write(p []byte) (int, error) {
+// Write implements io.Writer. It never fails.
+func (t *Tail) Write(p []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.kept = append(t.kept, p...)
@@ -25,13 +26,13 @@ func (t *tail) Write(p []byte) (int, error) {
 }
 
 // String returns the kept text, starting with a whole line.
-func (t *tail) String() string {
+func (t *Tail) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	end := t.kept
 	if extra := len(end) - tailSize; extra > 0 {
 		end = end[extra:]
-		if newline := bytes.IndexByte(end, '\n'); newline >= 0 {
+		if newline := bytes.IndexByte(end, '\n'); newline >= 0 && newline < len(end)-1 {
 			end = end[newline+1:]
 		}
 	}

@@ -1,0 +1,277 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/runner"
+)
+
+// testCluster is an API server that the commands under test have not started.
+type testCluster struct {
+	*fakeapi.Server
+	kubeconfig string
+}
+
+// middleware handles the requests to a testCluster. It calls next to pass one on.
+type middleware func(w http.ResponseWriter, r *http.Request, next http.Handler)
+
+// startCluster starts a server. If handle is not nil, its kubeconfig names a proxy that calls handle.
+func startCluster(t *testing.T, options fakeapi.Options, handle middleware) testCluster {
+	t.Helper()
+	server, err := fakeapi.Start(t.Context(), options)
+	check(t, err)
+	t.Cleanup(server.Stop)
+	kubeconfig := server.Kubeconfig()
+	if handle != nil {
+		address, err := url.Parse(server.RESTConfig().Host)
+		check(t, err)
+		next := httputil.NewSingleHostReverseProxy(address)
+		next.Transport, err = rest.TransportFor(server.RESTConfig())
+		check(t, err)
+		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handle(w, r, next) }))
+		t.Cleanup(proxy.Close)
+		kubeconfig = fmt.Appendf(nil, `{clusters: [{name: c, cluster: {server: %q}}],
+contexts: [{name: staging, context: {cluster: c}}], current-context: staging}`, proxy.URL)
+	}
+	cluster := testCluster{Server: server, kubeconfig: filepath.Join(t.TempDir(), "kubeconfig")}
+	check(t, os.WriteFile(cluster.kubeconfig, kubeconfig, 0o600))
+	return cluster
+}
+
+// flags returns the flags for a run on the cluster, followed by more.
+func (c testCluster) flags(more ...string) []string {
+	return append([]string{"--target", "kubeconfig", "--kubeconfig", c.kubeconfig}, more...)
+}
+
+func (c testCluster) leftovers(t *testing.T) []runner.Leftover {
+	t.Helper()
+	found, err := runner.FindLeftovers(t.Context(), c.RESTConfig(), "")
+	check(t, err)
+	return found
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// runLine runs a command line without a terminal, and returns all its output.
+func runLine(t *testing.T, args ...string) (status int, output string) {
+	t.Helper()
+	var out bytes.Buffer
+	root := rootCommand()
+	root.SetIn(strings.NewReader("y\n"))
+	return execute(t.Context(), root, args, &out, &out), out.String()
+}
+
+func expectTexts(t *testing.T, name, got string, want ...string) {
+	t.Helper()
+	for _, text := range want {
+		if !strings.Contains(strings.Join(strings.Fields(got), " "), text) {
+			t.Errorf("%s does not contain %q:\n%s", name, text, got)
+		}
+	}
+}
+
+// deniedCase creates a ConfigMap that a policy denies, and then checks that it is not stored.
+const deniedCase = "^vap-evaluation/outcome/one-false$"
+
+func TestOnlyConformanceUsesClusters(t *testing.T) {
+	for _, command := range []string{"webhook", "policy test .", "crd test ."} {
+		for _, flags := range []string{"", " --hook-address 127.0.0.1", " --kubeconfig file"} {
+			line := command + " --target kubeconfig" + flags
+			status, output := runLine(t, strings.Fields(line)...)
+			if status != exitUsage {
+				t.Errorf("%s: exit status %d, want %d", line, status, exitUsage)
+			}
+			expectTexts(t, line, output, "only gatehouse conformance writes to an existing cluster; use envtest")
+		}
+	}
+	cluster := startCluster(t, fakeapi.Options{}, nil)
+	failed := runCases(t, t.Context(), "- {name: wrong, set: {want: z}}\n", cluster.flags("--yes")...)
+	status, output := runLine(t, "replay", filepath.Join(failed.out, "failures"))
+	if status != exitUsage {
+		t.Errorf("replay: exit status %d, want %d", status, exitUsage)
+	}
+	expectTexts(t, "replay", output, "was recorded on an existing cluster: set --target")
+}
+
+func TestClusterNeedsConsent(t *testing.T) {
+	cluster := startCluster(t, fakeapi.Options{}, func(_ http.ResponseWriter, r *http.Request, _ http.Handler) {
+		t.Errorf("got the request %s %s", r.Method, r.URL)
+	})
+	for _, flags := range [][]string{nil, {"--watch", "--builtin", "../../fixtures"}} {
+		args := append(cluster.flags("--focus", "^matching-selectors/cluster-scoped/"), flags...)
+		status, output := runLine(t, append([]string{"conformance"}, args...)...)
+		if status != exitUsage {
+			t.Errorf("exit status %d, want %d", status, exitUsage)
+		}
+		expectTexts(t, "the output", output, "context: staging", "server: http://127.0.0.1:", "Namespace Node",
+			"add --yes")
+	}
+}
+
+func TestMissingPermissions(t *testing.T) {
+	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		r.Header.Set("Impersonate-User", "limited")
+		next.ServeHTTP(w, r)
+	})
+	rbac, name := kubernetes.NewForConfigOrDie(cluster.RESTConfig()).RbacV1(), metav1.ObjectMeta{Name: "limited"}
+	_, err := rbac.ClusterRoles().Create(t.Context(), &rbacv1.ClusterRole{ObjectMeta: name,
+		Rules: []rbacv1.PolicyRule{{APIGroups: []string{""}, Resources: []string{"*"}, Verbs: []string{"*"}}},
+	}, metav1.CreateOptions{})
+	check(t, err)
+	_, err = rbac.ClusterRoleBindings().Create(t.Context(), &rbacv1.ClusterRoleBinding{ObjectMeta: name,
+		RoleRef:  rbacv1.RoleRef{Kind: "ClusterRole", Name: name.Name},
+		Subjects: []rbacv1.Subject{{Kind: rbacv1.UserKind, Name: name.Name}},
+	}, metav1.CreateOptions{})
+	check(t, err)
+
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", deniedCase)...)
+	if got.status != exitEnvironment || got.report.Verdict != reports.Inconclusive {
+		t.Errorf("exit status %d, verdict %s; want %d and an error", got.status, got.report.Verdict, exitEnvironment)
+	}
+	output := got.stdout + got.stderr
+	const missing = "validatingadmissionpolicies.admissionregistration.k8s.io: get, list, create"
+	if strings.Count(output, missing) != 1 || strings.Contains(output, "configmaps") {
+		t.Errorf("want one list of the missing permissions, got:\n%s", output)
+	}
+	if status, _ := runLine(t, "report", "--from", got.out); status != exitEnvironment {
+		t.Errorf("report: exit status %d, want %d", status, exitEnvironment)
+	}
+}
+
+func isCreateOfConfigMap(r *http.Request) bool {
+	return r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/configmaps")
+}
+
+func TestRetryIsInAllReports(t *testing.T) {
+	var isDropped atomic.Bool
+	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if isCreateOfConfigMap(r) && !isDropped.Swap(true) {
+			panic(http.ErrAbortHandler)
+		}
+		next.ServeHTTP(w, r)
+	})
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", deniedCase)...)
+	if got.status != 0 {
+		t.Errorf("exit status %d, want 0: %s", got.status, got.stdout)
+	}
+	const retry = "vap-evaluation/outcome/one-false was retried after an error"
+	expectTexts(t, "the output", got.stdout, retry)
+	for _, file := range reportFiles {
+		expectTexts(t, file, readFile(t, filepath.Join(got.out, file)), retry)
+	}
+	expectTexts(t, "junit.xml", got.junit, `<flakyFailure message="Post`)
+}
+
+func TestNoRetryAfterMismatch(t *testing.T) {
+	var creates atomic.Int32
+	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		switch {
+		case isCreateOfConfigMap(r) && creates.Add(1) == 1: // admit what the policy denies
+			w.WriteHeader(http.StatusCreated)
+			_, _ = io.WriteString(w, "{}")
+		case creates.Load() == 1 && strings.HasSuffix(r.URL.Path, "/configmaps/probe"):
+			panic(http.ErrAbortHandler)
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", deniedCase)...)
+	if got.status != exitNotConformant || creates.Load() != 1 {
+		t.Errorf("exit status %d after %d attempts, want %d after one", got.status, creates.Load(), exitNotConformant)
+	}
+	expectTexts(t, "the output", got.stdout, "201", "EOF")
+}
+
+func TestNoRetryAfterFailedCleanup(t *testing.T) {
+	var isDropped atomic.Bool
+	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if r.Method == http.MethodDelete && strings.Contains(r.URL.Path, "policybindings/") && !isDropped.Swap(true) {
+			panic(http.ErrAbortHandler)
+		}
+		next.ServeHTTP(w, r)
+	})
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", deniedCase)...)
+	if got.status != exitEnvironment {
+		t.Errorf("exit status %d, want %d", got.status, exitEnvironment)
+	}
+	expectTexts(t, "the output", got.stdout, "was not deleted")
+	if left := cluster.leftovers(t); len(left) > 0 {
+		t.Errorf("the end of the run did not delete %v", left)
+	}
+}
+
+// TestAllObjectsHaveTheLabel runs the suite on a cluster. The label of the run must break no case,
+// and each stored object must have it, or be in a namespace that has it.
+func TestAllObjectsHaveTheLabel(t *testing.T) {
+	var mu sync.Mutex
+	labeled, unlabeled := sets.New[string](), sets.New[string]() // namespaces; other objects
+	cluster := startCluster(t, fakeapi.Options{
+		AuditPolicy: &auditv1.Policy{Rules: []auditv1.PolicyRule{
+			{Level: auditv1.LevelRequestResponse, Verbs: []string{"create", "update", "patch"}},
+		}},
+		AuditLog: writerFunc(func(line []byte) {
+			var event struct {
+				RequestURI     string
+				ResponseObject metav1.PartialObjectMetadata
+			}
+			_ = json.Unmarshal(line, &event) // fails for responses that are not objects
+			o := event.ResponseObject
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case o.UID == "" || strings.Contains(event.RequestURI, "dryRun") || labeled.Has(o.Namespace):
+			case o.Labels[runner.RunLabel] == "":
+				unlabeled.Insert(o.Kind + " " + o.Name)
+			case o.Kind == "Namespace":
+				labeled.Insert(o.Name)
+			}
+		}),
+	}, nil)
+	// Cases about cost limits time out on a slow machine.
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--hook-address", "127.0.0.1", "--labels", `!/\.cost/`)...)
+	if got.status != 0 {
+		t.Errorf("exit status %d, want 0:\n%s", got.status, got.stdout)
+	}
+	if left := cluster.leftovers(t); len(left) > 0 {
+		t.Errorf("the run did not delete %v", left)
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	if labeled.Len() < got.report.Total.CaseCounts.Pass || unlabeled.Len() > 0 {
+		t.Errorf("%d namespaces have the label; these objects do not: %q", labeled.Len(), sets.List(unlabeled))
+	}
+}
+
+type writerFunc func([]byte)
+
+func (f writerFunc) Write(p []byte) (int, error) {
+	f(p)
+	return len(p), nil
+}

@@ -1,0 +1,107 @@
+//go:build unix
+
+package process
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+)
+
+const terminateSignal = syscall.SIGTERM
+
+// guard is a shell that kills the processes of a group when a pipe is closed. Only this process
+// holds the other end of the pipe, so the system closes it even after SIGKILL. The shell leads the
+// process group that the commands join.
+type guard struct {
+	cmd    *exec.Cmd
+	pipe   io.Closer
+	marker string // an environment variable, as NAME=VALUE, that only the group's processes have
+}
+
+// guardScript gets the group's directory as $1 and the marker as $2. It looks for the marker
+// several times, because a process can start another one before it is killed. The files NAME.pid
+// are those of Wrap.
+const guardScript = `trap '' HUP INT TERM
+echo ready
+read -r _
+for file in "$1"/*.pid; do [ -f "$file" ] && kill -9 "-$(cat "$file")"; done
+for _ in 1 2 3 4 5 6 7 8; do
+  files=$(grep -lsF "$2" /proc/[0-9]*/environ)
+  [ -n "$files" ] || break
+  for file in $files; do file=${file#/proc/}; kill -9 "${file%/environ}"; done
+done
+rm -rf "$1"
+kill -9 0`
+
+// startGuard starts the guard of a group. It returns nil if the system has no shell.
+func startGuard(dir string) (*guard, error) {
+	g := &guard{marker: "GATEHOUSE_GROUP_" + rand.Text() + "=1"}
+	g.cmd = exec.Command("/bin/sh", "-c", guardScript, "gatehouse-guard", dir, g.marker)
+	g.cmd.Env = []string{"PATH=/usr/bin:/bin:" + os.Getenv("PATH")} // without the marker of an outer group
+	g.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	var err error
+	if g.pipe, err = g.cmd.StdinPipe(); err != nil {
+		return nil, err
+	}
+	ready, err := g.cmd.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	if err := g.cmd.Start(); errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	if _, err := ready.Read(make([]byte, 1)); err != nil { // until then, terminateAll would end the guard
+		return nil, errors.Join(err, g.cmd.Wait())
+	}
+	return g, nil
+}
+
+// adopt makes a command start as a member of the group.
+func (g *guard) adopt(cmd *exec.Cmd) {
+	cmd.Env = append(cmd.Environ(), g.marker)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: g.cmd.Process.Pid}
+}
+
+// terminateAll asks all members of the process group to end.
+func (g *guard) terminateAll() { _ = syscall.Kill(-g.cmd.Process.Pid, terminateSignal) }
+
+// killAll kills the processes and the guard. It waits a moment until they have released their
+// ports, but not longer: a killed process exists until its parent has noticed its end.
+func (g *guard) killAll() {
+	group := -g.cmd.Process.Pid
+	_ = g.pipe.Close()
+	_ = g.cmd.Wait()                         // fails, because the guard kills itself too
+	_ = syscall.Kill(group, syscall.SIGKILL) // in case somebody has killed the guard before
+	for i := 0; i < 20 && syscall.Kill(group, 0) == nil; i++ {
+		time.Sleep(5 * time.Millisecond)
+	}
+}
+
+// Wrap returns the path of a script that runs a program as a member of the group. It is for
+// libraries that start the program themselves, in a process group of its own. The library must
+// stop the program before Close is called.
+func (g *Group) Wrap(program string) (string, error) {
+	if g.guard == nil {
+		return program, nil
+	}
+	path := filepath.Join(g.Dir, filepath.Base(program))
+	script := fmt.Sprintf("#!/bin/sh\necho $$ >%s\nexport %s\nexec %s \"$@\"\n",
+		shellQuote(path+".pid"), g.guard.marker, shellQuote(program))
+	if err := os.WriteFile(path, []byte(script), 0o700); err != nil {
+		return "", fmt.Errorf("wrap %s: %w", program, err)
+	}
+	return path, nil
+}
+
+func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }

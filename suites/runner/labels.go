@@ -1,0 +1,42 @@
+package runner
+
+import (
+	"encoding/json"
+	"net/http"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+)
+
+// RunLabel is the label whose value is the id of the run that created an object on an existing
+// cluster. Objects in a namespace with this label belong to the same run.
+const RunLabel = "gatehouse.dev/run"
+
+const managedByLabel, manager = "app.kubernetes.io/managed-by", "gatehouse"
+
+// RunLabels returns the labels of the objects that the run with this id creates.
+func RunLabels(id string) map[string]string {
+	return map[string]string{managedByLabel: manager, RunLabel: id}
+}
+
+// addLabels adds the labels of the run to the object that a request stores. Objects in the case's
+// own namespace stay as the fixture wrote them, because cases test objects without labels too.
+func (r *run) addLabels(a *action) error {
+	runLabels := r.server.target.Labels()
+	if runLabels == nil || !a.writes || a.object == nil {
+		return nil
+	}
+	object := &unstructured.Unstructured{}
+	if err := json.Unmarshal(a.request.body, &object.Object); err != nil {
+		return err
+	}
+	isNamed := object.GetName() != "" || object.GetGenerateName() != "" // reviews are not stored
+	isOwn := a.request.method == http.MethodPost || r.left.owns(a.objectPath(nil))
+	if !isNamed || !isOwn || a.resource.namespaced && a.namespace == r.vars.Namespace {
+		return nil
+	}
+	object.SetLabels(labels.Merge(runLabels, object.GetLabels()))
+	var err error
+	a.request.body, err = json.Marshal(object.Object)
+	return err
+}
