@@ -131,6 +131,29 @@ func TestConversionsOfList(t *testing.T) {
 	}
 }
 
+func TestEndlessAnswerOfConversion(t *testing.T) {
+	webhookServer := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		spaces := []byte(strings.Repeat(" ", 1<<20))
+		for range 200 {
+			if _, err := w.Write(spaces); err != nil {
+				return
+			}
+		}
+	}))
+	defer webhookServer.Close()
+	server := start(t, fakeapi.Options{})
+	client := fmt.Sprintf(`{"url":%q,"caBundle":%q}`, webhookServer.URL,
+		base64.StdEncoding.EncodeToString(certificateOf(webhookServer)))
+	mustDo(t, server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", thingDefinition(client),
+		"application/json")
+	mustDo(t, server, "POST", "/apis/example.com/v1/things",
+		`{"apiVersion":"example.com/v1","kind":"Thing","metadata":{"name":"a"}}`, "application/json")
+	answer := do(t, server, "GET", "/apis/example.com/v2/things/a", "")
+	if want := "the answer has more than 67108864 bytes"; !strings.Contains(string(answer.body), want) {
+		t.Errorf("got %d %.300s, want %q", answer.code, answer.body, want)
+	}
+}
+
 // certificateOf returns the certificate of a test server. It is self-signed.
 func certificateOf(server *httptest.Server) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})

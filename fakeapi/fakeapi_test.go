@@ -25,10 +25,15 @@ import (
 // testTimeout is the maximum time that a test waits for an event.
 const testTimeout = 30 * time.Second
 
-// start starts a server that stops at the end of the test.
+// start starts a server that stops at the end of the test. The test fails if the server tries to call
+// a webhook on another machine.
 func start(t testing.TB, options fakeapi.Options) *fakeapi.Server {
 	t.Helper()
-	server, err := fakeapi.Start(t.Context(), options)
+	server, err := fakeapi.Start(t.Context(), fakeapi.WithDialRecorder(options, func(address string, isLoopback bool) {
+		if !isLoopback {
+			t.Errorf("the server connects to %s, want only loopback addresses", address)
+		}
+	}))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/plugins"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/registry"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/server"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/services"
 )
 
 var errStopped = errors.New("the server is stopped")
@@ -86,10 +87,11 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 	if err != nil {
 		return nil, nil, fmt.Errorf("options: AuditPolicy: %w", err)
 	}
+	resolver := services.Resolver{Addresses: s.options.ServiceAddresses, Dial: s.options.dialWebhook}
 	registryOptions := registry.Options{
 		Store: s.store, UID: s.options.UIDs, RuntimeConfig: s.options.RuntimeConfig,
 		V1beta1Configurations: s.options.V1beta1Configurations, LegacyWorkloads: s.options.LegacyWorkloads,
-		ServiceAddresses: s.options.ServiceAddresses, Tokens: s.accountTokens,
+		Services: resolver, Tokens: s.accountTokens,
 		ServiceRanges: s.options.ServiceClusterIPRanges, WithoutControllers: s.options.WithoutControllers,
 	}
 	if s.options.Clock != nil {
@@ -118,7 +120,8 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		Namespaces:       sources,
 		Configurations:   configurations,
 		Objects:          sources,
-		ServiceAddresses: s.options.ServiceAddresses,
+		Services:         resolver,
+		SkipUnreachable:  s.options.SkipUnreachableWebhooks,
 		Plugins:          builtin,
 		Intercept:        s.interceptWebhooks(),
 		Authorizer:       authorizer,

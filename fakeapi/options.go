@@ -10,6 +10,7 @@ import (
 	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/apiserver/pkg/audit"
 	"k8s.io/apiserver/pkg/authentication/authenticator"
@@ -99,9 +100,15 @@ type Options struct {
 	// form "namespace/name:port", or "namespace/name" for all other ports of the service. Values have
 	// the form "host:port".
 	//
-	// If a service has no entry, the server connects to the external name or the cluster IP of the
-	// stored Service. Nothing listens at a cluster IP, so those calls fail.
+	// If a service has no entry, the server connects to the external name of the stored Service, or to
+	// a loopback address in its EndpointSlices. Without either, the call fails. The server never connects
+	// to a cluster IP, which can belong to any machine in your network.
 	ServiceAddresses map[string]string
+
+	// SkipUnreachableWebhooks, if not nil, makes the server skip the admission webhooks of Services that
+	// have only a cluster IP, whatever their failurePolicy is. The server calls it each time it skips a
+	// webhook. It must be safe for concurrent use.
+	SkipUnreachableWebhooks func(configuration, webhook string, reason error)
 
 	// EnableAdmissionPlugins names built-in admission plugins to run in addition to the default ones, as
 	// the flag --enable-admission-plugins of kube-apiserver does.
@@ -205,6 +212,9 @@ type Options struct {
 	// Kubernetes libraries that the server uses also write a few messages to klog, which has settings
 	// for the whole process.
 	Logger logr.Logger
+
+	// dialWebhook lets tests record the connections to webhooks.
+	dialWebhook utilnet.DialFunc
 }
 
 // withDefaults returns the options with default values for Address and History. It returns an error if

@@ -11,6 +11,7 @@ import (
 	"runtime/debug"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
@@ -39,6 +40,7 @@ type serveFlags struct {
 	v1beta1Configurations bool
 	legacyWorkloads       bool
 	runtimeConfig         map[string]string
+	skipUnreachable       bool
 }
 
 func serveCommand() *cobra.Command {
@@ -84,6 +86,8 @@ is removed when the server stops.`,
 			"input, and a directory with a kustomization is built; may be repeated")
 	set.StringToStringVar(&flags.services, "service", nil,
 		"call webhooks of a Service at this address, as `NAMESPACE/NAME:PORT=HOST:PORT`; may be repeated")
+	set.BoolVar(&flags.skipUnreachable, "skip-unreachable-webhooks", false,
+		"skip admission webhooks whose Service has only a cluster IP and no --service, and name each of them once")
 	set.StringVar(&flags.auditLog, "audit-log", "",
 		"append audit events as lines of JSON to this `FILE`; - is standard output")
 	set.StringVar(&flags.auditPolicy, "audit-policy", "", "use the audit.k8s.io/v1 Policy in this YAML `FILE`")
@@ -141,6 +145,15 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 	}
 	if flags.explain {
 		options.Explain = stdout
+	}
+	if flags.skipUnreachable {
+		var named sync.Map
+		options.SkipUnreachableWebhooks = func(configuration, webhook string, reason error) {
+			if _, isNamed := named.LoadOrStore([2]string{configuration, webhook}, true); !isNamed {
+				fmt.Fprintf(stdout, "gatehouse: skipping webhook %q (configuration %q): %v\n",
+					webhook, configuration, reason)
+			}
+		}
 	}
 	if flags.auditPolicy != "" {
 		if options.AuditPolicy, err = readAuditPolicy(flags.auditPolicy); err != nil {

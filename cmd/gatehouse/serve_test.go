@@ -116,6 +116,37 @@ func TestServe(t *testing.T) {
 	}
 }
 
+func TestServeSkipsUnreachableWebhooks(t *testing.T) {
+	dir := t.TempDir()
+	chart := writeFile(t, dir, "chart.yaml", `
+{apiVersion: v1, kind: Service, metadata: {name: hook}, spec: {ports: [{port: 443}]}}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: hook}
+webhooks:
+- name: hook.example.com
+  admissionReviewVersions: [v1]
+  sideEffects: None
+  clientConfig: {service: {namespace: default, name: hook}}
+  rules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [configmaps]}]
+`)
+	server := startServe(t, "--kubeconfig-out", filepath.Join(dir, "kubeconfig"), "--load", chart,
+		"--skip-unreachable-webhooks")
+	configMaps := clientOf(t, server.kubeconfig(t)).CoreV1().ConfigMaps("default")
+	for _, name := range []string{"a", "b"} {
+		if _, err := configMaps.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: name}},
+			metav1.CreateOptions{}); err != nil {
+			t.Error(err)
+		}
+	}
+	server.stop()
+	const want = `skipping webhook "hook.example.com" (configuration "hook"): no address for the service default/hook:443`
+	if text := string(server.stdout.Contents()); strings.Count(text, want) != 1 {
+		t.Errorf("got\n%s\nwant once: %s", text, want)
+	}
+}
+
 func TestServeKubeconfigOutVariable(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "kubeconfig")
 	t.Setenv("KUBECONFIG_OUT", path)

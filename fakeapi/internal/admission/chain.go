@@ -30,9 +30,7 @@ package admission
 
 import (
 	"context"
-	"fmt"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/managedfields"
@@ -57,9 +55,10 @@ type Options struct {
 	Namespaces     lookup.Namespaces
 	Configurations lookup.Configurations
 	Objects        lookup.Objects
-	// ServiceAddresses maps services to the addresses at which webhooks are called, as in
-	// services.Resolver. They take precedence over stored services.
-	ServiceAddresses map[string]string
+	// Services finds the addresses of webhooks. The chain sets its Objects.
+	Services services.Resolver
+	// SkipUnreachable is described in webhook.Options.
+	SkipUnreachable func(configuration, webhook string, reason error)
 	// Plugins are the enabled plugins in the order in which they run.
 	Plugins []Plugin
 	// Authorizer implements the variable authorizer of CEL expressions. If it is nil, expressions
@@ -130,21 +129,19 @@ func New(options Options) *Chain {
 		TypeConverter: options.TypeConverter,
 		TraceAll:      options.TraceExpressions,
 	}
-	resolver := services.Resolver{
-		Addresses: options.ServiceAddresses,
-		Lookup:    storedServices{options.Objects}.lookUp,
-	}
+	options.Services.Objects = options.Objects
 	c := &Chain{}
 	webhooks := func(plugin Plugin) webhook.Options {
-		clients := webhook.NewClients(resolver, plugin.Credentials)
+		clients := webhook.NewClients(options.Services, plugin.Credentials)
 		c.clients = append(c.clients, clients)
 		return webhook.Options{
-			Namespaces: options.Namespaces,
-			Clients:    clients,
-			Clock:      options.Clock,
-			ReviewUIDs: options.ReviewUIDs,
-			Authorizer: options.Authorizer,
-			Intercept:  options.Intercept,
+			Namespaces:      options.Namespaces,
+			Clients:         clients,
+			Clock:           options.Clock,
+			ReviewUIDs:      options.ReviewUIDs,
+			Authorizer:      options.Authorizer,
+			Intercept:       options.Intercept,
+			SkipUnreachable: options.SkipUnreachable,
 		}
 	}
 	for _, plugin := range options.Plugins {
@@ -244,19 +241,4 @@ func (h phases) Validate(ctx context.Context, a admission.Attributes, o admissio
 		}
 	}
 	return nil
-}
-
-// storedServices finds the services that webhook configurations refer to.
-type storedServices struct{ objects lookup.Objects }
-
-func (s storedServices) lookUp(ctx context.Context, namespace, name string) (*corev1.Service, error) {
-	object, err := s.objects.Object(ctx, corev1.SchemeGroupVersion.WithKind("Service"), namespace, name)
-	if err != nil {
-		return nil, err
-	}
-	service, ok := object.(*corev1.Service)
-	if !ok {
-		return nil, fmt.Errorf("service %s/%s is stored as a %T", namespace, name, object)
-	}
-	return service, nil
 }

@@ -41,7 +41,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/typecheck"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/crdrules"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/openapi"
-	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/services"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/store"
 )
 
@@ -141,11 +140,9 @@ func (r *Registry) newCustomKind(definition *servedDefinition) *customKind {
 		return k.documents().Schema(kind.Version)
 	})
 	k.handler = sync.OnceValues(func() (customHandler, error) {
-		resolver := services.Resolver{Addresses: r.options.ServiceAddresses, Lookup: r.Sources().Service}
 		return apiextensionsserver.NewCustomResourceDefinitionHandler(nil, nil, definitionSource{k: k},
-			http.NotFoundHandler(), k, r.hooks.Admission,
-			nil, resolver, nil, 1, r.hooks.Authorizer, requestTimeout, minWatchTimeout, map[string]*spec.Schema{},
-			maxRequestBody)
+			http.NotFoundHandler(), k, r.hooks.Admission, nil, r.options.Services, r.options.Services.ForConversion, 1,
+			r.hooks.Authorizer, requestTimeout, minWatchTimeout, map[string]*spec.Schema{}, maxRequestBody)
 	})
 	return k
 }

@@ -24,6 +24,7 @@ import (
 	"k8s.io/kubernetes/pkg/capabilities"
 	"k8s.io/utils/clock"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/services"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/store"
 )
 
@@ -47,9 +48,8 @@ type Options struct {
 	// WithoutControllers turns off what the registry does in place of kube-controller-manager: the
 	// cleanup of namespaces, the aggregation of ClusterRoles, and the type checks of policies.
 	WithoutControllers bool
-	// ServiceAddresses are the addresses of services that conversion webhooks use. See
-	// services.Resolver.
-	ServiceAddresses map[string]string
+	// Services finds the addresses of conversion webhooks. The registry sets its Objects.
+	Services services.Resolver
 	// Tokens signs and verifies service account tokens.
 	Tokens *Tokens
 	// ServiceRanges are the ranges of cluster IPs: one, or one for IPv4 and one for IPv6. The Service
@@ -150,6 +150,7 @@ func New(options Options) (*Registry, error) {
 		options.ServiceRanges = []net.IPNet{defaultServiceRange}
 	}
 	r := &Registry{options: options, enabled: enabled, tables: map[string]table{}, followed: map[types.UID][]string{}}
+	r.options.Services.Objects = r.Sources()
 	r.equivalents = runtime.NewEquivalentResourceRegistryWithIdentity(storagePrefix)
 	r.groups = r.builtinGroups()
 	capabilities.Setup(true, 0) // for the whole process: allows privileged pods

@@ -158,11 +158,6 @@ func (s *Sources) Namespace(_ context.Context, name string) (*corev1.Namespace, 
 	return stored.(*corev1.Namespace), nil
 }
 
-// Service returns a stored service, or an apierrors.IsNotFound error.
-func (s *Sources) Service(ctx context.Context, namespace, name string) (*corev1.Service, error) {
-	return storedObject[*corev1.Service](ctx, s, corev1.SchemeGroupVersion, "Service", namespace, name)
-}
-
 // storedObject is like Sources.Object for a known Go type.
 func storedObject[T runtime.Object](ctx context.Context, s *Sources, gv schema.GroupVersion, kind, namespace,
 	name string) (found T, err error) {

@@ -1,5 +1,5 @@
 // Package services finds the network addresses of the services that admission webhooks and
-// conversion webhooks name in clientConfig.service.
+// conversion webhooks name in clientConfig.service, and configures the connections to all webhooks.
 package services
 
 import (
@@ -11,18 +11,28 @@ import (
 	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/labels"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
+	"k8s.io/apiserver/pkg/util/proxy"
 	"k8s.io/apiserver/pkg/util/webhook"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/lookup"
 )
+
+// ErrNoAddress means that a service has only addresses in the cluster, where nothing runs.
+var ErrNoAddress = errors.New("no address for the service")
 
 // Resolver returns the addresses of services. It is safe for concurrent use.
 type Resolver struct {
 	// Addresses maps "namespace/name:port" or "namespace/name" to "host:port". An entry takes
 	// precedence over the stored service.
 	Addresses map[string]string
-	// Lookup returns a stored service, or an error for which apierrors.IsNotFound holds. If Lookup
-	// is nil, no services are stored.
-	Lookup func(ctx context.Context, namespace, name string) (*corev1.Service, error)
+	// Objects finds services and their endpoints. If Objects is nil, no services are stored.
+	Objects lookup.Objects
+	// Dial connects to webhooks. The default is a net.Dialer.
+	Dial utilnet.DialFunc
 }
 
 var _ webhook.ServiceResolver = Resolver{}
@@ -37,8 +47,9 @@ func (r Resolver) ResolveEndpoint(namespace, name string, port int32) (*url.URL,
 }
 
 // Resolve returns the address of a port of a service, in the form "host:port". This is its entry in
-// Addresses, or else the external name or the cluster IP of the stored service. A kube-apiserver
-// has the same error messages.
+// Addresses, or else the external name or a loopback endpoint of the stored service. Where a
+// kube-apiserver uses the cluster IP, Resolve returns ErrNoAddress: that IP can belong to any machine
+// in the user's network. The other errors are those of a kube-apiserver.
 func (r Resolver) Resolve(ctx context.Context, namespace, name string, port int32) (string, error) {
 	portText := strconv.Itoa(int(port))
 	for _, key := range []string{namespace + "/" + name + ":" + portText, namespace + "/" + name} {
@@ -47,16 +58,17 @@ func (r Resolver) Resolve(ctx context.Context, namespace, name string, port int3
 		}
 	}
 	notFound := apierrors.NewNotFound(corev1.Resource("service"), name)
-	if r.Lookup == nil {
+	if r.Objects == nil {
 		return "", notFound
 	}
-	service, err := r.Lookup(ctx, namespace, name)
+	object, err := r.Objects.Object(ctx, corev1.SchemeGroupVersion.WithKind("Service"), namespace, name)
 	if apierrors.IsNotFound(err) {
 		return "", notFound
 	}
 	if err != nil {
 		return "", err
 	}
+	service := object.(*corev1.Service)
 	switch service.Spec.Type {
 	case corev1.ServiceTypeExternalName:
 		return net.JoinHostPort(service.Spec.ExternalName, portText), nil
@@ -69,9 +81,34 @@ func (r Resolver) Resolve(ctx context.Context, namespace, name string, port int3
 	}
 	for _, served := range service.Spec.Ports {
 		if served.Port == port {
-			return net.JoinHostPort(service.Spec.ClusterIP, portText), nil
+			return r.loopbackEndpoint(ctx, service, served)
 		}
 	}
 	reason := fmt.Sprintf("no service port %d found for service %q", port, service.Name)
 	return "", apierrors.NewServiceUnavailable(reason)
+}
+
+// loopbackEndpoint returns a ready endpoint of a port that has a loopback address.
+func (r Resolver) loopbackEndpoint(
+	ctx context.Context, service *corev1.Service, port corev1.ServicePort,
+) (string, error) {
+	objects, err := r.Objects.ListObjects(ctx, discoveryv1.SchemeGroupVersion.WithKind("EndpointSlice"),
+		service.Namespace, labels.SelectorFromSet(labels.Set{discoveryv1.LabelServiceName: service.Name}))
+	if err != nil {
+		return "", err
+	}
+	var slices []*discoveryv1.EndpointSlice
+	for _, object := range objects {
+		slices = append(slices, object.(*discoveryv1.EndpointSlice))
+	}
+	isLoopback := func(endpoint *discoveryv1.Endpoint) bool {
+		return len(endpoint.Addresses) > 0 && net.ParseIP(endpoint.Addresses[0]).IsLoopback()
+	}
+	address, err := proxy.RandomEndpoint(service.Name, slices, port.Name, corev1.IPFamilyUnknown, isLoopback)
+	if err != nil {
+		key := fmt.Sprintf("%s/%s:%d", service.Namespace, service.Name, port.Port)
+		return "", fmt.Errorf("%w %s: no containers run; use --service %s=HOST:PORT (in Go: Options.ServiceAddresses)",
+			ErrNoAddress, key, key)
+	}
+	return address, nil
 }

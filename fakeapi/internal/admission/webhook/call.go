@@ -13,6 +13,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/match"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/versions"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/services"
 )
 
 // prepare creates the review for a webhook that matches the request. It returns an error if the
@@ -63,7 +64,7 @@ func (o *Options) send(ctx context.Context, h *webhook, sent review, mutating bo
 	}
 	request := client.Post().
 		SetHeader("Content-Type", runtime.ContentTypeJSON).
-		SetHeader("User-Agent", userAgent).
+		SetHeader("User-Agent", services.UserAgent).
 		Body(sent.body)
 	if deadline, ok := ctx.Deadline(); ok {
 		if left := time.Until(deadline); left > 0 {

@@ -30,12 +30,8 @@ const (
 	// maxClients limits the number of cached clients. The cache drops the least recently used
 	// client and closes its idle connections.
 	maxClients = 200
-	// callTimeout applies if neither the webhook nor the API request has a timeout.
-	callTimeout = 30 * time.Second
 	// idleConnections is the number of idle connections that a client keeps for later calls.
 	idleConnections = 25
-	// userAgent is the User-Agent header of the API server's webhook calls.
-	userAgent = "kube-apiserver-admission"
 )
 
 // clientConfig holds the clientConfig of a webhook in comparable form. Webhooks with equal values
@@ -151,21 +147,20 @@ func (c *Clients) newClient(config clientConfig) (*rest.RESTClient, error) {
 	if err != nil {
 		return nil, err
 	}
+	connection := c.services.ClientConfig()
 	var roundTripper http.RoundTripper = utilnet.SetTransportDefaults(&http.Transport{
-		// Ignore proxy settings of the environment, so that calls reach webhooks on the local
-		// machine.
-		Proxy:               func(*http.Request) (*url.URL, error) { return nil, nil },
+		Proxy:               connection.Proxy,
 		TLSHandshakeTimeout: 10 * time.Second,
 		TLSClientConfig:     tlsConfig, // nil trusts the certificate authorities of the system
 		MaxIdleConnsPerHost: idleConnections,
-		DialContext:         (&net.Dialer{Timeout: 30 * time.Second, KeepAlive: 30 * time.Second}).DialContext,
+		DialContext:         connection.Dial,
 	})
 	if config.service.name != "" {
 		roundTripper = &serviceTransport{
 			services: c.services, service: config.service, host: server.host, delegate: roundTripper,
 		}
 	}
-	if roundTripper, err = transport.HTTPWrappersForConfig(client, limitedTransport{roundTripper}); err != nil {
+	if roundTripper, err = transport.HTTPWrappersForConfig(client, connection.WrapTransport(roundTripper)); err != nil {
 		return nil, err
 	}
 	return rest.UnversionedRESTClientForConfigAndClient(&rest.Config{
@@ -177,7 +172,7 @@ func (c *Clients) newClient(config clientConfig) (*rest.RESTClient, error) {
 			NegotiatedSerializer: c.serializer,
 		},
 		WarningHandler: rest.NoWarnings{},
-	}, &http.Client{Transport: roundTripper, Timeout: callTimeout})
+	}, &http.Client{Transport: roundTripper, Timeout: connection.Timeout})
 }
 
 // server describes the server to which a clientConfig points.

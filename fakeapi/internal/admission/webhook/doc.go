@@ -47,7 +47,7 @@ const (
 	ValidatingPlugin = "ValidatingAdmissionWebhook"
 )
 
-// Options configure the two stages. All fields except Authorizer and Intercept are required.
+// Options configure the two stages. The last three fields are optional.
 type Options struct {
 	// Namespaces finds the namespaces whose labels namespaceSelector matches.
 	Namespaces lookup.Namespaces
@@ -61,4 +61,7 @@ type Options struct {
 	Authorizer authorizer.UnconditionalAuthorizer
 	// Intercept, if not nil, is called in place of each webhook call.
 	Intercept Intercept
+	// SkipUnreachable, if not nil, makes the stages skip webhooks whose service has no address. It
+	// is called for each such webhook whose rules and selectors match a request.
+	SkipUnreachable func(configuration, webhook string, reason error)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/cel"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/match"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/versions"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/services"
 )
 
 // convertFunc returns the objects of the request in the version of a kind.
@@ -27,6 +28,13 @@ func (o *Options) match(
 	outcome, err := h.criteria.Match(ctx, attributes, interfaces, o.Namespaces)
 	if err != nil {
 		return outcome, asStatus(err)
+	}
+	if service := h.client.service; outcome.Matched && o.SkipUnreachable != nil && service.name != "" {
+		_, err := o.Clients.services.Resolve(ctx, service.namespace, service.name, service.port)
+		if errors.Is(err, services.ErrNoAddress) {
+			o.SkipUnreachable(h.configuration, h.name, err)
+			outcome.Matched, outcome.Reason = false, "unreachable webhooks are skipped: "+err.Error()
+		}
 	}
 	if !outcome.Matched || h.conditions == nil {
 		return outcome, nil

@@ -1,0 +1,75 @@
+package services
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+
+	"k8s.io/apiserver/pkg/util/webhook"
+	"k8s.io/client-go/rest"
+)
+
+// UserAgent is the User-Agent header of the API server's webhook calls.
+const UserAgent = "kube-apiserver-admission"
+
+// ClientConfig returns the settings of all connections to webhooks.
+func (r Resolver) ClientConfig() *rest.Config {
+	config := &rest.Config{
+		Dial:      r.Dial,
+		Timeout:   30 * time.Second, // unless the webhook or the API request has one
+		UserAgent: UserAgent,
+		// Ignore proxy settings of the environment, so that calls reach webhooks on the local machine.
+		Proxy:         func(*http.Request) (*url.URL, error) { return nil, nil },
+		WrapTransport: func(next http.RoundTripper) http.RoundTripper { return limitedTransport{next} },
+	}
+	if config.Dial == nil {
+		config.Dial = (&net.Dialer{Timeout: 30 * time.Second, KeepAlive: 30 * time.Second}).DialContext
+	}
+	return config
+}
+
+// ForConversion is a webhook.AuthenticationInfoResolverWrapper. It makes Kubernetes' client for
+// conversion webhooks use ClientConfig.
+func (r Resolver) ForConversion(webhook.AuthenticationInfoResolver) webhook.AuthenticationInfoResolver {
+	return &webhook.AuthenticationInfoResolverDelegator{
+		ClientConfigForFunc:        func(string) (*rest.Config, error) { return r.ClientConfig(), nil },
+		ClientConfigForServiceFunc: func(string, string, int) (*rest.Config, error) { return r.ClientConfig(), nil },
+	}
+}
+
+// maxAnswer is the largest answer in bytes that the API server reads, so that a faulty webhook cannot use all
+// memory. A kube-apiserver has no limit.
+const maxAnswer = 64 << 20
+
+// limitedTransport limits the size of the answers.
+type limitedTransport struct{ http.RoundTripper }
+
+func (t limitedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := t.RoundTripper.RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	response.Body = &limitedBody{response.Body, maxAnswer}
+	return response, nil
+}
+
+// CloseIdleConnections is called by http.Client.CloseIdleConnections.
+func (t limitedTransport) CloseIdleConnections() {
+	(&http.Client{Transport: t.RoundTripper}).CloseIdleConnections()
+}
+
+type limitedBody struct {
+	io.ReadCloser
+	left int
+}
+
+func (b *limitedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if b.left -= n; b.left < 0 {
+		return 0, fmt.Errorf("the answer has more than %d bytes", maxAnswer)
+	}
+	return n, err
+}
