@@ -138,9 +138,10 @@ func TestClient(t *testing.T) {
 	second := client(t, address, "a")
 	checkContent(t, second,
 		store.Snapshot{Revision: 2, Records: []store.Record{{Key: "/a", Revision: 2, Data: []byte("two")}}})
+	write(t, second, "/a", 2, "two")
 	err := first.Write(store.Record{Key: "/a", Revision: 3})
 	if err == nil || !strings.Contains(err.Error(), "another API server uses the prefix a") {
-		t.Errorf("the first client writes after the second one has read: %v", err)
+		t.Errorf("the first client writes after the second one has written: %v", err)
 	}
 
 	stop()
@@ -157,4 +158,17 @@ func TestClient(t *testing.T) {
 	}
 	checkContent(t, file.Section("a"),
 		store.Snapshot{Revision: 3, Records: []store.Record{{Key: "/a", Revision: 3, Data: []byte("three")}}})
+}
+
+func TestReaderDoesNotStopWrites(t *testing.T) {
+	address, stop := serve(t, open(t, t.TempDir()), "127.0.0.1:0")
+	defer stop()
+	writer, reader := client(t, address, "a"), client(t, address, "a")
+	checkContent(t, writer, store.Snapshot{})
+	checkContent(t, reader, store.Snapshot{})
+	write(t, writer, "/a", 2, "two")
+	if err := reader.Write(store.Record{Key: "/b", Revision: 2}); err == nil {
+		t.Error("a client that has missed a write can write")
+	}
+	write(t, writer, "/a", 3, "three")
 }

@@ -24,7 +24,7 @@ const (
 // Serve gives Clients access to a file until ctx is done. It also answers the health checks that
 // envtest sends to etcd.
 func Serve(ctx context.Context, listener net.Listener, file *File) error {
-	s := &sessions{file: file, current: map[string]*session{}}
+	s := &sessions{file: file, open: map[*session]bool{}}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, `{"health":"true","reason":""}`) // fails only if the client has gone
@@ -45,16 +45,15 @@ func Serve(ctx context.Context, listener net.Listener, file *File) error {
 type sessions struct {
 	file *File
 
-	mu sync.Mutex
-	// current has the session that can write to a section.
-	current map[string]*session
+	mu   sync.Mutex
+	open map[*session]bool // those that have loaded a section and are still connected
 }
 
 // disconnect closes the connections that can write.
 func (s *sessions) disconnect() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, session := range s.current {
+	for session := range s.open {
 		_ = session.connection.Close() // the client may have closed it
 	}
 }
@@ -67,12 +66,16 @@ func (s *sessions) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		return
 	}
 	defer context.AfterFunc(req.Context(), func() { _ = connection.Close() })()
+	client := &session{all: s, connection: connection}
 	calls := rpc.NewServer()
-	if err := calls.RegisterName("Data", &session{all: s, connection: connection}); err != nil {
+	if err := calls.RegisterName("Data", client); err != nil {
 		panic(err) // the methods of session have the right types
 	}
 	_, _ = io.WriteString(connection, greeting) // on an error, ServeConn returns
 	calls.ServeConn(connection)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.open, client)
 }
 
 // session is the connection of one Client. Its exported methods are called with net/rpc.
@@ -80,25 +83,32 @@ type session struct {
 	all        *sessions
 	connection io.Closer
 	section    string
+	// isStale is true if another session has written to the section since Load.
+	isStale bool
 }
 
-// Load returns the content of a section. From then on only this session can write to it. Usually the
-// session before it belongs to a process that was killed.
+// Load returns the content of a section. It has no effect on other sessions.
 func (s *session) Load(section string, snapshot *store.Snapshot) (err error) {
 	s.all.mu.Lock()
 	defer s.all.mu.Unlock()
-	s.section = section
-	s.all.current[section] = s
+	s.section, s.isStale = section, false
+	s.all.open[s] = true
 	*snapshot, err = s.all.file.Section(section).Load()
 	return err
 }
 
-// Write writes a record to the section that Load returned.
+// Write writes a record to the section that Load returned. From then on, the other sessions that
+// have loaded the section cannot write to it, because they do not know the record.
 func (s *session) Write(record store.Record, _ *struct{}) error {
 	s.all.mu.Lock()
 	defer s.all.mu.Unlock()
-	if s.all.current[s.section] != s {
+	if s.isStale {
 		return fmt.Errorf("another API server uses the prefix %s now", s.section)
+	}
+	for other := range s.all.open {
+		if other != s && other.section == s.section {
+			other.isStale = true
+		}
 	}
 	return s.all.file.Section(s.section).Write(record)
 }
