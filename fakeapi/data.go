@@ -13,6 +13,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/store"
 )
 
+// ErrDataDir means that Start cannot open or write the file in Options.DataDir, for example because
+// another process uses it or the disk is full.
+var ErrDataDir = datafile.ErrUnavailable
+
 // ServeData gives servers in other processes access to a data directory until ctx is done. They have
 // the address of the listener in Options.DataURL. ServeData takes the place of etcd for programs that
 // start an etcd and a kube-apiserver, such as envtest.

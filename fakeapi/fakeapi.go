@@ -1,6 +1,7 @@
 package fakeapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,11 +78,11 @@ func Start(ctx context.Context, options Options) (*Server, error) {
 		return nil, errors.Join(err, data.Close())
 	}
 	if err := s.start(ctx); err != nil {
-		return nil, errors.Join(err, s.close())
+		return nil, errors.Join(cmp.Or(s.store.BackendError(), err), s.close())
 	}
 	if err := s.load(ctx); err != nil {
 		s.Stop()
-		return nil, err
+		return nil, cmp.Or(s.store.BackendError(), err)
 	}
 	s.loaded.Store(true)
 	s.mu.Lock()

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"maps"
 	"net"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -56,6 +58,55 @@ func TestKilledServer(t *testing.T) {
 	server := startServe(t, args[1:]...)
 	checkVersions(t, clientOf(t, server.kubeconfig(t)).CoreV1().ConfigMaps("default"), want)
 	server.stop()
+}
+
+func TestServeWithLockedDirectory(t *testing.T) {
+	directory := t.TempDir()
+	args := []string{"--data", directory, "--kubeconfig-out", filepath.Join(directory, "kubeconfig")}
+	first := startServe(t, args...)
+	first.kubeconfig(t)
+	defer first.stop()
+	second := startServe(t, args...)
+	if status, text := <-second.status, string(second.stderr.Contents()); status != exitEnvironment ||
+		!strings.Contains(text, "another process uses it") {
+		t.Errorf("status %d, %q; want %d", status, text, exitEnvironment)
+	}
+}
+
+// TestServeWithFullDisk limits the size of files, so that writes fail at different times.
+func TestServeWithFullDisk(t *testing.T) {
+	directory := t.TempDir()
+	program := filepath.Join(directory, "gatehouse") // see TestMain
+	executable, err := os.Executable()
+	if err == nil {
+		err = os.Symlink(executable, program)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	var objects strings.Builder
+	for i := range 10 {
+		fmt.Fprintf(&objects, "---\n{apiVersion: v1, kind: ConfigMap, metadata: {name: c%d}, data: {a: %s}}\n",
+			i, strings.Repeat("x", 300_000))
+	}
+	load := writeFile(t, directory, "objects.yaml", objects.String())
+	for _, test := range []struct{ when, blocks, flag string }{
+		{"the file is created", "1", "--data=new"},
+		{"the file is created again", "1", "--data=new"},
+		{"the initial objects are created", "100", "--data=initial"},
+		{"objects are loaded", "2000", "--data=load"},
+		{"audit events are written", "1", "--audit-log=audit.log"},
+	} {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		command := exec.CommandContext(ctx, "sh", "-c", `ulimit -f $0 && exec "$@"`, test.blocks,
+			program, "serve", "--kubeconfig-out=kubeconfig", "--load", load, test.flag)
+		command.Dir = directory
+		output, err := command.CombinedOutput()
+		if command.ProcessState.ExitCode() != exitEnvironment || !bytes.Contains(output, []byte("file too large")) {
+			t.Errorf("when %s: %v, %s; want status %d", test.when, err, output, exitEnvironment)
+		}
+	}
 }
 
 // startServeProcess runs the program in another process.

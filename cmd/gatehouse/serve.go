@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"os"
 	"path/filepath"
@@ -54,7 +56,8 @@ path of a kubeconfig.
 The server keeps all objects in memory. With --data, it also keeps them in a file. A later server with the same
 directory has the same objects, uids and resource versions. It also has the same port, unless --port is set or
 another process uses it, so earlier kubeconfigs still work. Nothing is lost if the process is killed, but the file
-can be damaged if the machine crashes.
+can be damaged if the machine crashes. The exit status is 3 if another process uses the directory, or if the disk
+is full at startup. Later, writes fail with code 500 while the disk is full.
 
 With --controllers, it also runs controllers of a cluster: those of kube-controller-manager, by their names or
 short names, and "pods", which gives pods the status that they have when their containers run. No containers run.
@@ -167,12 +170,18 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 			options.AuditLog = unescaped(stdout)
 		}
 	default:
-		file, err := os.OpenFile(flags.auditLog, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
-		if err != nil {
+		var file *os.File
+		file, err = os.OpenFile(flags.auditLog, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600)
+		if errors.Is(err, fs.ErrNotExist) {
 			return exitError{exitUsage, fmt.Errorf("--audit-log: %w", err)}
 		}
-		defer func() { err = errors.Join(err, file.Close()) }()
-		options.AuditLog = file
+		if err != nil {
+			return exitError{exitEnvironment, fmt.Errorf("--audit-log: %w", err)}
+		}
+		log := &auditFile{file: file}
+		ctx, log.stop = context.WithCancel(ctx)
+		defer func() { err = cmp.Or(log.close(), err) }()
+		options.AuditLog = log
 	}
 
 	isSetByUser := os.Getenv("GOGC") != ""
@@ -180,7 +189,7 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 		defer debug.SetGCPercent(debug.SetGCPercent(gcPercentAtStart))
 	}
 	server, err := fakeapi.Start(ctx, options)
-	if network := (*net.OpError)(nil); errors.As(err, &network) {
+	if network := (*net.OpError)(nil); errors.As(err, &network) || errors.Is(err, fakeapi.ErrDataDir) {
 		return exitError{exitEnvironment, err}
 	}
 	if err != nil {
@@ -204,6 +213,31 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 	}
 	fmt.Fprintf(stdout, "export KUBECONFIG=%s\n", path)
 	<-ctx.Done()
+	return nil
+}
+
+// auditFile stops the server if a write fails, so that no events are lost without a message.
+type auditFile struct {
+	file *os.File
+	stop context.CancelFunc
+	err  error // of the first write that failed
+}
+
+func (f *auditFile) Write(line []byte) (int, error) {
+	n, err := f.file.Write(line)
+	if err != nil {
+		f.err = cmp.Or(f.err, err)
+		f.stop()
+	}
+	return n, err
+}
+
+// close closes the file after the server has stopped.
+func (f *auditFile) close() error {
+	f.stop()
+	if err := errors.Join(f.err, f.file.Close()); err != nil {
+		return exitError{exitEnvironment, fmt.Errorf("--audit-log: %w", err)}
+	}
 	return nil
 }
 

@@ -3,6 +3,8 @@ package datafile_test
 import (
 	"bytes"
 	"context"
+	"errors"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -48,7 +50,7 @@ func TestOpen(t *testing.T) {
 	first := open(t, directory)
 	synctest.Test(t, func(t *testing.T) { // Open waits for the other process
 		_, err := datafile.Open(directory)
-		if err == nil || !strings.Contains(err.Error(), "another process uses it") {
+		if !errors.Is(err, datafile.ErrUnavailable) || !strings.Contains(err.Error(), "another process uses it") {
 			t.Errorf("opening it twice: %v", err)
 		}
 	})
@@ -98,6 +100,34 @@ func TestDamagedFile(t *testing.T) {
 				t.Errorf("error %v, want that the file is damaged", err)
 			}
 		})
+	}
+}
+
+func TestTruncatedFile(t *testing.T) {
+	directory := t.TempDir()
+	file := open(t, directory)
+	for i := range 20 {
+		write(t, file.Section("a"), fmt.Sprint("/", i), uint64(2+i), strings.Repeat("x", 5000))
+	}
+	if err := file.Close(); err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(directory, "gatehouse.db")
+	info, err := os.Stat(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for size := info.Size() - 1; size >= 0; size = (size+1023)/1024*1024 - 1024 {
+		if err := os.Truncate(path, size); err != nil {
+			t.Fatal(err)
+		}
+		file, err := datafile.Open(directory)
+		if err == nil {
+			file.Close()
+		}
+		if err == nil || !strings.Contains(err.Error(), "gatehouse.db is damaged: remove it") {
+			t.Errorf("%d of %d bytes: error %v, want that the file is damaged", size, info.Size(), err)
+		}
 	}
 }
 

@@ -10,8 +10,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime/debug"
+	"syscall"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -26,30 +29,83 @@ type File struct{ db *bbolt.DB }
 // lockTimeout is the time that Open waits for an earlier process to end.
 const lockTimeout = time.Second
 
+// ErrUnavailable means that a file cannot be opened or written, for example because another process
+// uses it or the disk is full.
+var ErrUnavailable = errors.New("cannot use the data directory")
+
 // Open opens the file in a directory. It creates both if they do not exist. Only one process can
 // have a file open.
-func Open(directory string) (file *File, err error) {
+func Open(directory string) (*File, error) {
 	if err := os.MkdirAll(directory, 0o700); err != nil {
-		return nil, fmt.Errorf("create the data directory: %w", err)
+		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 	path := filepath.Join(directory, "gatehouse.db")
-	defer reportDamage(path, &err)
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockTimeout, NoSync: true, NoGrowSync: true,
-		FreelistType: bbolt.FreelistMapType, NoStatistics: true})
-	if errors.Is(err, bbolterrors.ErrTimeout) {
-		err = errors.New("another process uses it")
+	info, err := os.Stat(path)
+	isNew := errors.Is(err, fs.ErrNotExist)
+	if err == nil {
+		if err := checkSize(path, info); err != nil {
+			return nil, err
+		}
 	}
+	db, err := open(path, false)
 	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", path, err)
+		if isNew && !errors.Is(err, errLocked) {
+			_ = os.Remove(path) // otherwise the next server reports the incomplete file as damaged
+		}
+		return nil, err
 	}
 	return &File{db}, nil
 }
 
-// reportDamage sets err if bbolt panics, which it does when it reads a damaged page.
-func reportDamage(path string, err *error) {
-	if damage := recover(); damage != nil {
-		*err = fmt.Errorf("%s is damaged: remove it to start without its objects (%v)", path, damage)
+var errLocked = errors.New("another process uses it")
+
+func open(path string, readOnly bool) (db *bbolt.DB, err error) {
+	defer reportDamage(path, &err, debug.SetPanicOnFault(true))
+	db, err = bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: readOnly, Timeout: lockTimeout, NoSync: true,
+		NoGrowSync: true, FreelistType: bbolt.FreelistMapType, NoStatistics: true})
+	if _, isSystemError := errors.AsType[syscall.Errno](err); isSystemError {
+		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
+	if errors.Is(err, bbolterrors.ErrTimeout) {
+		return nil, fmt.Errorf("%w: open %s: %w", ErrUnavailable, path, errLocked)
+	}
+	if err != nil {
+		return nil, damaged(path, err)
+	}
+	return db, nil
+}
+
+// checkSize returns an error if a file is truncated. bbolt does not check this. It takes an empty file
+// for a new one, and reads beyond the end of others unless it opens them only for reading.
+func checkSize(path string, info fs.FileInfo) error {
+	if info.Size() == 0 {
+		return damaged(path, "it is empty")
+	}
+	db, err := open(path, true)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	return db.View(func(tx *bbolt.Tx) error {
+		info, err := os.Stat(path) // again, because another process can have written until it released the lock
+		if err == nil && info.Size() < tx.Size() {
+			return damaged(path, fmt.Sprintf("it has %d of %d bytes", info.Size(), tx.Size()))
+		}
+		return err
+	})
+}
+
+// reportDamage sets err if bbolt panics or accesses invalid memory, which it does when it reads a
+// damaged page. It restores the earlier value of debug.SetPanicOnFault.
+func reportDamage(path string, err *error, panicOnFault bool) {
+	debug.SetPanicOnFault(panicOnFault)
+	if damage := recover(); damage != nil {
+		*err = damaged(path, damage)
+	}
+}
+
+func damaged(path string, damage any) error {
+	return fmt.Errorf("%s is damaged: remove it to start without its objects (%v)", path, damage)
 }
 
 // Close closes the file after the last write. Later writes return an error.
@@ -67,7 +123,7 @@ type section struct {
 
 // Load implements store.Backend.
 func (s section) Load() (snapshot store.Snapshot, err error) {
-	defer reportDamage(s.db.Path(), &err)
+	defer reportDamage(s.db.Path(), &err, debug.SetPanicOnFault(true))
 	err = s.db.View(func(tx *bbolt.Tx) error {
 		bucket := tx.Bucket(s.name)
 		if bucket == nil {
@@ -86,7 +142,7 @@ func (s section) Load() (snapshot store.Snapshot, err error) {
 
 // Write implements store.Backend.
 func (s section) Write(record store.Record) error {
-	return s.db.Update(func(tx *bbolt.Tx) error {
+	err := s.db.Update(func(tx *bbolt.Tx) error {
 		bucket, err := tx.CreateBucketIfNotExists(s.name)
 		if err != nil {
 			return err
@@ -100,4 +156,8 @@ func (s section) Write(record store.Record) error {
 		return bucket.Put([]byte(record.Key),
 			append(binary.BigEndian.AppendUint64(nil, record.Revision), record.Data...))
 	})
+	if _, isSystemError := errors.AsType[syscall.Errno](err); isSystemError {
+		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	return err
 }

@@ -30,6 +30,13 @@ type Snapshot struct {
 	Revision uint64
 }
 
+// BackendError returns the latest error of the backend, or nil. Writers get only its message.
+func (s *Store) BackendError() error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	return s.failure
+}
+
 // save writes a change to the backend, if there is one. The caller must hold s.writing.
 func (s *Store) save(c change) error {
 	backend := s.options.Backend
@@ -37,7 +44,8 @@ func (s *Store) save(c change) error {
 		return nil
 	}
 	failed := func(err error) error {
-		return apierrors.NewInternalError(fmt.Errorf("write %s: %w", etcdRoot+c.key(), err))
+		s.failure = fmt.Errorf("write %s: %w", etcdRoot+c.key(), err)
+		return apierrors.NewInternalError(s.failure)
 	}
 	if s.undo != nil {
 		if err := backend.Write(*s.undo); err != nil {

@@ -54,6 +54,8 @@ type Store struct {
 	// undo is set if the backend returned an error for the latest write and may have made it. The next
 	// write must undo it first.
 	undo *Record
+	// failure is the latest error of the backend.
+	failure error
 
 	mu          sync.RWMutex
 	revision    uint64                 // of the latest write
