@@ -240,6 +240,7 @@ func (s *Server) Restart(ctx context.Context) error {
 	s.running.server.NotifyClients()
 	s.running.stop()
 	s.running = nil
+	s.store.ClearDecoded("")
 	if err := s.run(ctx, false); err != nil {
 		return errors.Join(fmt.Errorf("restart: %w", err), s.close())
 	}

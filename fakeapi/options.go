@@ -164,7 +164,8 @@ type Options struct {
 
 	// History is the number of recent requests for which Server.Decisions and Server.AuditEvents have
 	// results. If History is 0, it is 4096. If it is negative, the methods have no results, and
-	// requests are faster.
+	// requests are faster. Decisions and events each use at most about 64 MiB, so the server keeps fewer
+	// requests if they are large.
 	History int
 
 	// RuntimeConfig enables or disables versions and resources of the API, as the flag --runtime-config

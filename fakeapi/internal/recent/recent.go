@@ -1,17 +1,30 @@
 // Package recent provides a log that keeps values only for the most recent keys.
 package recent
 
-import "sync"
+import (
+	"reflect"
+	"slices"
+	"sync"
+)
 
-// Log stores several values for each key, in the order in which they were added. It stores a
-// limited number of keys. It is safe for concurrent use. A nil Log stores nothing.
+// MaxBytes limits the sum of the sizes in a Log.
+const MaxBytes = 64 << 20
+
+// Log stores several values for each key, in the order in which they were added. It removes the
+// oldest keys while it has too many keys or more than MaxBytes. It is safe for concurrent use. A nil
+// Log stores nothing.
 type Log[V any] struct {
-	mu     sync.Mutex
-	values map[string][]V
-	// keys is a ring buffer of the keys, in the order in which they were added. next is the
-	// position for the next new key.
-	keys []string
-	next int
+	maxKeys int
+
+	mu      sync.Mutex
+	entries map[string]*entry[V]
+	keys    []string // oldest first
+	bytes   int
+}
+
+type entry[V any] struct {
+	values []V
+	bytes  int
 }
 
 // New returns a log that stores up to the given number of keys, or nil if the number is negative.
@@ -19,22 +32,43 @@ func New[V any](keys int) *Log[V] {
 	if keys < 0 {
 		return nil
 	}
-	return &Log[V]{values: make(map[string][]V), keys: make([]string, max(keys, 1))}
+	return &Log[V]{entries: map[string]*entry[V]{}, maxKeys: max(keys, 1)}
 }
 
-// Add adds a value to a key. If the key is new and the log is full, it removes the oldest key.
+// Add adds a value to a key. Its size is the result of SizeOf.
 func (l *Log[V]) Add(key string, value V) {
 	if l == nil {
 		return
 	}
+	size := len(key) + SizeOf(value)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if _, known := l.values[key]; !known {
-		delete(l.values, l.keys[l.next])
-		l.keys[l.next] = key
-		l.next = (l.next + 1) % len(l.keys)
+	e := l.entries[key]
+	if e == nil {
+		e = &entry[V]{}
+		l.entries[key], l.keys = e, append(l.keys, key)
 	}
-	l.values[key] = append(l.values[key], value)
+	e.values = append(e.values, value)
+	l.grow(e, size)
+}
+
+// Grow adds bytes to the size of a key, for a value that changed after Add or has unexported fields.
+func (l *Log[V]) Grow(key string, bytes int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if e := l.entries[key]; e != nil {
+		l.grow(e, bytes)
+	}
+}
+
+func (l *Log[V]) grow(e *entry[V], bytes int) {
+	e.bytes += bytes
+	l.bytes += bytes
+	for len(l.keys) > l.maxKeys || l.bytes > MaxBytes {
+		l.bytes -= l.entries[l.keys[0]].bytes
+		delete(l.entries, l.keys[0])
+		l.keys[0], l.keys = "", l.keys[1:]
+	}
 }
 
 // Get returns a copy of the values of a key, or nil if the log does not have the key.
@@ -44,8 +78,46 @@ func (l *Log[V]) Get(key string) []V {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.values[key]) == 0 {
-		return nil
+	if e := l.entries[key]; e != nil {
+		return slices.Clone(e.values)
 	}
-	return append([]V(nil), l.values[key]...)
+	return nil
+}
+
+// SizeOf estimates the bytes of memory that a value without cycles uses. It does not follow
+// unexported fields.
+func SizeOf(value any) int { return referencedSize(reflect.ValueOf(&value).Elem()) }
+
+// referencedSize returns the size of what a value points to.
+func referencedSize(v reflect.Value) (size int) {
+	switch v.Kind() {
+	case reflect.String:
+		return v.Len()
+	case reflect.Pointer, reflect.Interface:
+		if !v.IsNil() {
+			return int(v.Elem().Type().Size()) + referencedSize(v.Elem())
+		}
+	case reflect.Struct:
+		for i := range v.NumField() {
+			if field := v.Field(i); field.CanInterface() {
+				size += referencedSize(field)
+			}
+		}
+	case reflect.Slice:
+		size = v.Cap() * int(v.Type().Elem().Size())
+		if v.Type().Elem().Kind() != reflect.Uint8 {
+			for i := range v.Len() {
+				size += referencedSize(v.Index(i))
+			}
+		}
+	case reflect.Map:
+		if v.Len() > 0 {
+			const minSlots = 8
+			size = max(v.Len(), minSlots) * int(v.Type().Key().Size()+v.Type().Elem().Size())
+		}
+		for entries := v.MapRange(); entries.Next(); {
+			size += referencedSize(entries.Key()) + referencedSize(entries.Value())
+		}
+	}
+	return size
 }

@@ -48,3 +48,23 @@ func TestLogKeepsOrderWithinKey(t *testing.T) {
 		t.Errorf("Get after a caller changed its slice = %v, want %v", again, want)
 	}
 }
+
+func TestLogHasLimitInBytes(t *testing.T) {
+	log := recent.New[[]byte](100)
+	value := make([]byte, recent.MaxBytes*2/5)
+	kept := func() []int { return []int{len(log.Get("a")), len(log.Get("b")), len(log.Get("c"))} }
+	for _, key := range []string{"a", "b", "c"} {
+		log.Add(key, value)
+	}
+	if got, want := kept(), []int{0, 1, 1}; !slices.Equal(got, want) {
+		t.Errorf("after Add, the keys have %v values, want %v", got, want)
+	}
+	log.Grow("c", len(value))
+	if got, want := kept(), []int{0, 0, 1}; !slices.Equal(got, want) {
+		t.Errorf("after Grow, the keys have %v values, want %v", got, want)
+	}
+	log.Add("c", value) // a client can send the same Audit-ID again and again
+	if got, want := kept(), []int{0, 0, 0}; !slices.Equal(got, want) {
+		t.Errorf("with one large key, the keys have %v values, want %v", got, want)
+	}
+}

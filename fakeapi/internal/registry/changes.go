@@ -99,7 +99,8 @@ func (r *Registry) followUp(objects table, name string, example runtime.Object,
 		versions[len(versions)-1] != before { // a client has written the object since the last followUp
 		versions = []string{before}
 	}
-	r.followed[uid] = append(versions, accessor(after).GetResourceVersion())
+	const maxVersions = 1000
+	r.followed[uid] = append(versions[max(0, len(versions)-maxVersions):], accessor(after).GetResourceVersion())
 }
 
 // acceptOlderVersion prevents a conflict when a client updates an object that only followUp has

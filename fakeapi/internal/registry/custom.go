@@ -41,6 +41,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/typecheck"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/crdrules"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/openapi"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/recent"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/store"
 )
 
@@ -83,8 +84,15 @@ type customKind struct {
 	mu     sync.Mutex
 	tables map[string]table // by version; set when the handler creates the storage
 
-	// rules has a func() *crdrules.Rules for each version. Decision records use the rules.
-	rules sync.Map
+	validation *customRules
+}
+
+// customRules is the part of a customKind that decision records use. They can be in memory much longer.
+type customRules struct {
+	definition *servedDefinition
+	// rules has a func() *crdrules.Rules for each version.
+	rules     sync.Map
+	isCounted atomic.Bool
 }
 
 // servedDefinition is a definition and the resources that it serves.
@@ -128,7 +136,7 @@ type customHandler interface {
 
 func (r *Registry) newCustomKind(definition *servedDefinition) *customKind {
 	k := &customKind{
-		registry: r, tables: map[string]table{},
+		registry: r, tables: map[string]table{}, validation: &customRules{definition: definition},
 		documents: sync.OnceValue(func() *openapi.Custom { return openapi.NewCustom(definition.withSchemas()) }),
 		converter: sync.OnceValue(func() managedfields.TypeConverter {
 			return openapi.CustomTypeConverter(definition.withSchemas())
@@ -160,23 +168,31 @@ func (k *customKind) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		defer context.AfterFunc(k.replaced, cancel)()
 		req = req.WithContext(ctx)
 	}
-	record.SetValidation(req.Context(), k)
+	record.SetValidation(req.Context(), k.validation)
 	handler.ServeHTTP(w, req)
 }
 
 // Definition implements record.Validation.
-func (k *customKind) Definition() string { return k.served.Load().Name }
+func (v *customRules) Definition() string { return v.definition.Name }
+
+// UncountedSize implements record.Validation.
+func (v *customRules) UncountedSize() int {
+	if v.isCounted.Swap(true) {
+		return 0
+	}
+	return 2 * recent.SizeOf(v.definition.stored) // the definition is in memory in two versions
+}
 
 // Evaluate implements record.Validation.
-func (k *customKind) Evaluate(ctx context.Context, version string, object, old map[string]any) []decision.Evaluation {
+func (v *customRules) Evaluate(ctx context.Context, version string, object, old map[string]any) []decision.Evaluation {
 	compile := sync.OnceValue(func() *crdrules.Rules {
-		rules, err := crdrules.New(k.served.Load().withSchemas(), version)
+		rules, err := crdrules.New(v.definition.withSchemas(), version)
 		if err != nil {
 			return &crdrules.Rules{} // the definition was stored without validation
 		}
 		return rules
 	})
-	rules, _ := k.rules.LoadOrStore(version, compile)
+	rules, _ := v.rules.LoadOrStore(version, compile)
 	return rules.(func() *crdrules.Rules)().Evaluate(ctx, object, old)
 }
 
@@ -332,6 +348,11 @@ func (c *customKinds) set(r *Registry, name string, definition *servedDefinition
 	if old != nil {
 		old.replace()
 		delete(c.kinds, name)
+		prefix := "/" + groupPrefix(schema.ParseGroupResource(name))
+		if definition == nil && r.findTable(prefix).Resource == nil { // a built-in resource can have the same name
+			r.options.Store.RemoveIfEmpty(prefix)
+		}
+		r.options.Store.ClearDecoded(prefix)
 	}
 	if definition != nil {
 		if c.kinds == nil {

@@ -52,8 +52,9 @@ func (d *Decisions) filter(next http.Handler) http.Handler {
 			return
 		}
 		ctx, log := record.WithLog(req.Context())
-		if id, ok := audit.AuditIDFrom(ctx); ok {
+		if id, ok := audit.AuditIDFrom(ctx); ok && d.logs != nil {
 			d.logs.Add(string(id), log)
+			defer func() { d.logs.Grow(string(id), log.Finish()) }()
 		}
 		defer d.write(log)
 		next.ServeHTTP(w, req.WithContext(ctx))

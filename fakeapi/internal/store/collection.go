@@ -8,10 +8,6 @@ import (
 	"k8s.io/utils/third_party/forked/golang/btree"
 )
 
-// historySize is the minimum number of changes that a collection remembers. The maximum is twice
-// that number.
-const historySize = 10_000
-
 // collection holds the objects below one prefix, and their latest changes. The lock of the Store
 // guards it.
 type collection struct {
@@ -21,6 +17,8 @@ type collection struct {
 	forgotten uint64
 	// pauses are those that have not ended, by the key of their scope.
 	pauses map[string]*pause
+	// isRemoved is true if the store no longer has the collection.
+	isRemoved bool
 }
 
 // newCollection returns a collection whose history begins after the revision forgotten.
@@ -55,6 +53,17 @@ func (c change) key() string {
 	return c.previous.key
 }
 
+// size estimates the bytes of memory that a change keeps in use.
+func (c change) size() int {
+	size := 2 << 10 // even a small object needs this much when it is decoded
+	for _, e := range []*entry{c.previous, c.current} {
+		if e != nil {
+			size += len(e.data)
+		}
+	}
+	return size
+}
+
 // search returns the index of the first entry whose key is not before a key.
 func search(entries []*entry, key string) int {
 	at, _ := slices.BinarySearchFunc(entries, key,
@@ -75,12 +84,19 @@ func (c *collection) apply(change change) {
 	} else {
 		c.entries.ReplaceOrInsert(change.current)
 	}
-	if len(c.history) == 2*historySize {
-		c.forgotten = c.history[historySize-1].revision
-		c.history = slices.Delete(c.history, 0, historySize)
-	}
 	c.history = append(c.history, change)
 	c.endPauses(change)
+}
+
+// forgetOldest removes the oldest change from the history and returns its size.
+func (c *collection) forgetOldest() int {
+	oldest := c.history[0]
+	c.history[0] = change{}
+	if c.history = c.history[1:]; len(c.history) == 0 {
+		c.history = nil // frees the array
+	}
+	c.forgotten = oldest.revision
+	return oldest.size()
 }
 
 // pause adds a watch to the pause of its scope.

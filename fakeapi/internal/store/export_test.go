@@ -1,16 +1,16 @@
 package store
 
-import "slices"
-
 // Compact forgets the changes up to a revision, as etcd does. The store itself only limits their
-// number.
+// size.
 func (s *Store) Compact(revision uint64) {
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	for len(s.history) > 0 && s.history[0].history[0].revision <= revision {
+		s.forgetOldest()
+	}
 	for _, c := range s.collections {
-		c.history = slices.Clone(c.since(revision))
 		c.forgotten = revision
 	}
 }

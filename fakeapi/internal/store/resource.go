@@ -144,15 +144,15 @@ func (r *Resource) Converted(convert func(runtime.Object) (runtime.Object, error
 	return &converted
 }
 
-// LatestChange returns the revision of the latest write to an object of the resource. It is lower than
-// the revision of the store if there was none.
+// LatestChange returns the revision of the latest write to an object of the resource. If there was
+// none, it is lower than the revision of the next write.
 func (r *Resource) LatestChange() uint64 {
 	r.store.mu.RLock()
 	defer r.store.mu.RUnlock()
 	if changes := r.collection.history; len(changes) > 0 {
 		return changes[len(changes)-1].revision
 	}
-	return 0
+	return r.collection.forgotten
 }
 
 // Stats implements storage.Interface.

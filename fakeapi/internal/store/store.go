@@ -9,6 +9,7 @@
 package store
 
 import (
+	"slices"
 	"sync"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -44,6 +45,9 @@ type Change struct {
 	Revision uint64
 }
 
+// maxHistoryBytes limits the sum of the sizes of the changes that a store remembers.
+const maxHistoryBytes = 64 << 20
+
 // Store keeps the objects of all resources. It is safe for use by several goroutines.
 type Store struct {
 	options Options
@@ -61,6 +65,11 @@ type Store struct {
 	revision    uint64                 // of the latest write
 	collections map[string]*collection // by prefix
 	loaded      *collection            // entries of the snapshot whose collection does not exist yet
+	// forgotten is the revision after which the history of a new collection begins.
+	forgotten uint64
+	// history has the collection of each remembered change, oldest first.
+	history      []*collection
+	historyBytes int
 }
 
 // New returns a store with the objects of Options.Snapshot, which usually is empty.
@@ -71,7 +80,7 @@ func New(options Options) *Store {
 	// The empty store needs a revision, too, and 0 has a special meaning in the API.
 	options.Revision = max(options.Revision, 2)
 	s := &Store{options: options, revision: options.Revision - 1, collections: map[string]*collection{}}
-	s.loaded = newCollection(nil, 0)
+	s.loaded, s.forgotten = newCollection(nil, 0), s.revision
 	for _, record := range options.Snapshot.Records {
 		s.loaded.entries.ReplaceOrInsert(&entry{key: record.Key, data: record.Data, revision: record.Revision})
 	}
@@ -92,8 +101,67 @@ func (s *Store) Resource(config Config) *Resource {
 	defer s.mu.Unlock()
 	c, ok := s.collections[config.Prefix]
 	if !ok {
-		c = newCollection(s.loaded.remove(config.Prefix), s.options.Revision-1)
+		c = newCollection(s.loaded.remove(config.Prefix), s.forgotten)
 		s.collections[config.Prefix] = c
 	}
 	return &Resource{config: config, store: s, collection: c}
+}
+
+// apply makes a change in a collection. If the history is full, it forgets the oldest changes of all
+// collections. The caller must hold both locks.
+func (s *Store) apply(c *collection, change change) {
+	c.apply(change)
+	s.history = append(s.history, c)
+	s.historyBytes += change.size()
+	for s.historyBytes > maxHistoryBytes {
+		s.forgetOldest()
+	}
+}
+
+func (s *Store) forgetOldest() {
+	s.historyBytes -= s.history[0].forgetOldest()
+	s.history[0] = nil
+	s.history = s.history[1:]
+}
+
+// ClearDecoded frees the decoded objects of a prefix, or of all prefixes if it is empty. Call it when
+// codecs are replaced, because a decoded object also keeps its codec in memory.
+func (s *Store) ClearDecoded(prefix string) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for name, c := range s.collections {
+		if prefix != "" && name != prefix {
+			continue
+		}
+		for _, e := range c.list(scope{recursive: true}) {
+			e.decoded.Store(nil)
+		}
+		for _, change := range c.history {
+			if change.previous != nil {
+				change.previous.decoded.Store(nil)
+			}
+		}
+	}
+}
+
+// RemoveIfEmpty frees the history of a prefix that has no objects. Its existing Resources can no longer
+// write, and new ones cannot list or watch from an earlier revision.
+func (s *Store) RemoveIfEmpty(prefix string) {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := s.collections[prefix]
+	if c == nil || c.entries.Len() > 0 {
+		return
+	}
+	// The collection keeps its history for the watches that have not ended yet.
+	delete(s.collections, prefix)
+	c.isRemoved = true
+	s.forgotten = max(s.forgotten, c.forgotten)
+	s.history = slices.DeleteFunc(s.history, func(of *collection) bool { return of == c })
+	for _, change := range c.history {
+		s.historyBytes -= change.size()
+		s.forgotten = max(s.forgotten, change.revision)
+	}
 }

@@ -239,7 +239,7 @@ func TestSlowWatch(t *testing.T) {
 		t.Fatal(err)
 	}
 	data := []byte(`{"kind":"Pod","apiVersion":"example.apiserver.k8s.io/v1"}`)
-	for range 21_000 {
+	for range 33_000 {
 		if err := pods.Put(t.Context(), key, data); err != nil {
 			t.Fatal(err)
 		}
@@ -254,6 +254,54 @@ func TestSlowWatch(t *testing.T) {
 	opts.ResourceVersion, opts.ResourceVersionMatch = "2", metav1.ResourceVersionMatchExact
 	if err := pods.GetList(t.Context(), "/pods", opts, &example.PodList{}); !apierrors.IsResourceExpired(err) {
 		t.Errorf("a list at a forgotten revision returned %v, want status %s", err, metav1.StatusReasonExpired)
+	}
+}
+
+// The limit of the history is in bytes, and for all resources together.
+func TestHistoryOfLargeObjects(t *testing.T) {
+	s, pods := newPods()
+	first := create(t, pods, "a")
+	label(t, pods, "x")
+	latest := pods.LatestChange()
+	config := podConfig(newCodec())
+	config.Prefix = "/others"
+	others := s.Resource(config)
+	for range 40 {
+		if err := others.Put(t.Context(), "/others/a", make([]byte, 1<<20)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if remembered := s.Revision() - uint64(others.CompactRevision()); remembered != 31 {
+		t.Errorf("the store remembers %d updates of 1 MiB, want 31", remembered)
+	}
+	if err := listAt(t, pods, first.ResourceVersion); !apierrors.IsResourceExpired(err) {
+		t.Errorf("a list before a forgotten change returned %v, want status 410", err)
+	}
+	if err := listAt(t, pods, fmt.Sprint(latest)); err != nil || pods.LatestChange() != latest {
+		t.Errorf("a list after the last change returned %v; the last change is %d, want %d",
+			err, pods.LatestChange(), latest)
+	}
+}
+
+func listAt(t *testing.T, pods storage.Interface, resourceVersion string) error {
+	return pods.GetList(t.Context(), "/pods", storage.ListOptions{Recursive: true, Predicate: storage.Everything,
+		ResourceVersion: resourceVersion, ResourceVersionMatch: metav1.ResourceVersionMatchExact}, &example.PodList{})
+}
+
+func TestRemoveIfEmpty(t *testing.T) {
+	s, pods := newPods()
+	prefix := podConfig(nil).Prefix
+	created := create(t, pods, "a")
+	s.RemoveIfEmpty(prefix)
+	remove(t, pods)
+	s.RemoveIfEmpty(prefix)
+	if err := pods.Create(t.Context(), key, &example.Pod{}, nil, 0); !apierrors.IsNotFound(err) {
+		t.Errorf("a write that would be lost returned %v, want status 404", err)
+	}
+	pods = s.Resource(podConfig(newCodec()))
+	create(t, pods, "a")
+	if err := listAt(t, pods, created.ResourceVersion); !apierrors.IsResourceExpired(err) {
+		t.Errorf("a list from before the removal returned %v, want status 410", err)
 	}
 }
 

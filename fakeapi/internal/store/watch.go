@@ -19,9 +19,9 @@ const (
 	// deadline of the watch.
 	bookmarkInterval = time.Minute
 	bookmarkLead     = 2 * time.Second
-	// maxChanges is the number of changes that a watcher reads at once. It limits the memory for a
+	// batchBytes is the size of the changes that a watcher reads at once. It limits the memory for a
 	// slow client.
-	maxChanges = 100
+	batchBytes = 1 << 20
 	// eventBuffer is the number of events that a client can still receive after it stops the watch.
 	eventBuffer = 10
 )
@@ -155,12 +155,13 @@ func (w *watcher) next() ([]change, *pause, error) {
 			fmt.Sprintf("too old resource version: %d (%d)", w.revision, c.forgotten))
 	}
 	var changes []change
+	size := 0
 	for _, change := range c.since(w.revision) {
 		if !w.scope.contains(change.key()) {
 			continue
 		}
 		changes = append(changes, change)
-		if len(changes) == maxChanges {
+		if size += change.size(); size >= batchBytes {
 			w.revision = change.revision
 			return changes, nil, nil
 		}

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"path"
 	"reflect"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/conversion"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -236,6 +238,9 @@ func (r *Resource) commit(c change) (change, bool, error) {
 	s := r.store
 	s.writing.Lock()
 	defer s.writing.Unlock()
+	if r.collection.isRemoved {
+		return c, false, apierrors.NewNotFound(r.config.GroupResource, path.Base(c.key()))
+	}
 	if r.collection.get(c.key()) != c.previous {
 		return c, false, nil
 	}
@@ -252,6 +257,6 @@ func (r *Resource) commit(c change) (change, bool, error) {
 			_ = versioner.UpdateObject(decoded.object, c.revision) // decode has done it before
 		}
 	}
-	r.collection.apply(c)
+	s.apply(r.collection, c)
 	return c, true, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"weak"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -21,7 +22,7 @@ import (
 type Index[T any] struct {
 	items    []T
 	canApply func(T, RequestType) bool
-	cache    *lru.Cache // maps a requestKey to candidates
+	cache    *lru.Cache // maps a cacheKey to candidates
 }
 
 // RequestType identifies all requests with the same operation, resource and namespace.
@@ -34,6 +35,12 @@ type RequestType struct {
 type requestKey struct {
 	request   request
 	namespace *corev1.Namespace // see storedNamespace
+}
+
+// cacheKey is a requestKey that does not keep an old state of a namespace in memory.
+type cacheKey struct {
+	request   request
+	namespace weak.Pointer[corev1.Namespace]
 }
 
 // candidates are the items that can match a type of request.
@@ -85,7 +92,8 @@ func (x *Index[T]) Candidates(
 
 // positions returns the positions of the items that can match a type of request.
 func (x *Index[T]) positions(key requestKey, equivalents []schema.GroupVersionResource) []int {
-	if cached, found := x.cache.Get(key); found && slices.Equal(cached.(candidates).equivalents, equivalents) {
+	weakKey := cacheKey{key.request, weak.Make(key.namespace)}
+	if cached, found := x.cache.Get(weakKey); found && slices.Equal(cached.(candidates).equivalents, equivalents) {
 		return cached.(candidates).positions
 	}
 	resources := append([]schema.GroupVersionResource{key.request.resource}, equivalents...)
@@ -95,7 +103,7 @@ func (x *Index[T]) positions(key requestKey, equivalents []schema.GroupVersionRe
 			positions = append(positions, i)
 		}
 	}
-	x.cache.Add(key, candidates{positions, equivalents})
+	x.cache.Add(weakKey, candidates{positions, equivalents})
 	return positions
 }
 

@@ -3,8 +3,10 @@ package match
 import (
 	"context"
 	"iter"
+	"runtime"
 	"slices"
 	"testing"
+	"weak"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -81,6 +83,19 @@ func TestIndexWhileNamespaceChanges(t *testing.T) {
 	if want := []int{1, 3}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
+}
+
+func TestIndexDoesNotKeepNamespaces(t *testing.T) {
+	criteria, namespace := selecting("prod", "v1", "deployments"), labeled("prod")
+	index, old := indexOf(criteria, criteria), weak.Make(namespace.stored)
+	a := testRequest{resource: "apps/v1/deployments", namespace: "a"}.attributes()
+	positionsOf(index.Candidates(t.Context(), a, served(), namespace))
+	*namespace = *labeled("test")
+	runtime.GC()
+	if old.Value() != nil {
+		t.Error("an old state of the namespace is still in memory")
+	}
+	runtime.KeepAlive(index)
 }
 
 func TestCanFail(t *testing.T) {

@@ -16,12 +16,14 @@ import (
 	"k8s.io/apiserver/pkg/audit"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/recent"
 )
 
 // Log holds the decision records of one API request.
 type Log struct {
-	audit      *audit.AuditContext // nil if the request has none
 	mu         sync.Mutex
+	audit      *audit.AuditContext // nil if the request has none, or after Finish has set status
+	status     *metav1.Status
 	entries    []*entry
 	validation Validation // nil unless the request is for a custom resource
 }
@@ -69,7 +71,7 @@ func (l *Log) Records() []decision.Record {
 	if len(records) == 0 {
 		return records
 	}
-	var status *metav1.Status
+	status := l.status
 	if l.audit != nil {
 		status = l.audit.GetEventResponseStatus()
 	}
@@ -81,6 +83,23 @@ func (l *Log) Records() []decision.Record {
 		l.entries[len(l.entries)-1].validated.addTo(last, l.validation, status)
 	}
 	return records
+}
+
+// Finish frees the audit event when the request ends. It returns the estimated size of the log in bytes.
+func (l *Log) Finish() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.audit != nil && l.audit.GetEventResponseStatus() != nil { // after a panic, the status is set later
+		l.status, l.audit = l.audit.GetEventResponseStatus(), nil
+	}
+	size := recent.SizeOf(l.status)
+	for _, e := range l.entries {
+		size += recent.SizeOf(&e.record) + e.validated.size
+	}
+	if l.validation != nil {
+		size += l.validation.UncountedSize()
+	}
+	return size
 }
 
 // Pass is one run of the mutating or of the validating phase. All methods of a nil Pass do nothing.
@@ -118,7 +137,7 @@ func Begin(ctx context.Context, a admission.Attributes, phase decision.Phase) *P
 	}
 	if log.validation != nil {
 		e.validated = validated{object: a.GetObject(), old: a.GetOldObject(), valid: phase == decision.Validating,
-			attempt: e.attempt}
+			attempt: e.attempt, size: recent.SizeOf(a.GetObject()) + recent.SizeOf(a.GetOldObject())}
 	}
 	return &Pass{log: log, entry: e, phase: phase}
 }

@@ -115,6 +115,8 @@ func TestLog(t *testing.T) {
 // rules are the validation rules of a definition, with the same result for every object.
 type rules []decision.Evaluation
 
+func (rules) UncountedSize() int { return 0 }
+
 func (rules) Definition() string { return "widgets.example.com" }
 
 func (r rules) Evaluate(_ context.Context, version string, _, old map[string]any) []decision.Evaluation {

@@ -23,6 +23,9 @@ type Validation interface {
 	// Evaluate returns the results of the rules in a version for an object. old is nil unless the
 	// object is updated.
 	Evaluate(ctx context.Context, version string, object, old map[string]any) []decision.Evaluation
+	// UncountedSize returns the size of the Validation in bytes for the first call, and then 0, because
+	// many logs share it.
+	UncountedSize() int
 }
 
 // validated is a custom resource that the server validated after the mutating phase.
@@ -30,6 +33,7 @@ type validated struct {
 	object, old runtime.Object
 	valid       bool // the validating phase began, so the object is valid
 	attempt     int
+	size        int // of the objects; when the request ends by a timeout, its handler can still change them
 }
 
 // blocked is a part of the message if the server evaluated no rules, because the object has other
