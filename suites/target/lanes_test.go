@@ -111,40 +111,21 @@ func TestLanesJoin(t *testing.T) {
 		write: func(_ context.Context, _, token string) error { writes <- token; return nil },
 		check: func(context.Context, string, string) (bool, string) { return true, "" },
 	})
-	done := make(chan error)
-	wait := func() { done <- l.wait(t.Context()) }
-	go wait()
+	first := l.join()
 	waitForJoin(t, l, func(one *lane) bool {
 		return one.running &&
 			one.next == nil
 	}) // the first round is about to write
-	const others = 5
-	for range others {
-		go wait()
+	second := l.join()
+	if second == first || l.join() != second {
+		t.Error("the later callers do not share a new round")
 	}
-	waitForJoin(t, l, func(one *lane) bool { return one.next != nil })
-	if token := <-writes; token != "round-000001" {
-		t.Errorf("the first round writes %s", token)
-	}
-	if err := <-done; err != nil {
-		t.Error(err)
-	}
-	if token := <-writes; token != "round-000002" {
-		t.Errorf("the second round writes %s", token)
-	}
-	for range others {
-		select {
-		case err := <-done:
-			if err != nil {
-				t.Error(err)
-			}
-		case token := <-writes: // this caller arrived after the second round had started
-			if token != "round-000003" {
-				t.Errorf("an extra round writes %s", token)
-			}
-			if err := <-done; err != nil {
-				t.Error(err)
-			}
+	for i, r := range []*round{first, second} {
+		if token, want := <-writes, fmt.Sprintf("round-%06d", i+1); token != want {
+			t.Errorf("the round writes %s, want %s", token, want)
+		}
+		if <-r.done; r.err != nil {
+			t.Error(r.err)
 		}
 	}
 }
