@@ -8,7 +8,6 @@ import (
 	"net"
 	"sync/atomic"
 
-	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/apiserver/pkg/authentication/authenticator"
@@ -95,13 +94,8 @@ func Start(ctx context.Context, options Options) (*Server, error) {
 	return s, nil
 }
 
-// maxPatchCopies is the default of kube-apiserver for the bytes that a JSON patch can add with copy operations.
-const maxPatchCopies = 3 << 20
-
 // newServer returns a server with the parts that all its instances share.
 func newServer(options Options, data data) (*Server, error) {
-	// As in a kube-apiserver, this limit is the same for all servers of a process.
-	atomic.CompareAndSwapInt64(&jsonpatch.AccumulatedCopySizeLimit, 0, maxPatchCopies)
 	host, _, err := net.SplitHostPort(options.Address)
 	if err != nil {
 		return nil, fmt.Errorf("options: Address %q is not host:port: %w", options.Address, err)

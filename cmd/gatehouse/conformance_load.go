@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -15,7 +16,7 @@ func readKnown(name string) ([]reports.KnownFailure, error) {
 	if name == "" {
 		return nil, nil
 	}
-	data, err := os.ReadFile(name)
+	data, err := bounded.ReadFile(name)
 	if err != nil {
 		return nil, exitError{exitUsage, err}
 	}

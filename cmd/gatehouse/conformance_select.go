@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/admission"
 )
@@ -202,7 +202,7 @@ func inOrder(some, all []*fixtures.LoadedCase) []*fixtures.LoadedCase {
 
 // readTimes reads the file of --times and returns the times and a digest of the file.
 func readTimes(name string) (times map[string]time.Duration, digest string, err error) {
-	data, err := os.ReadFile(name)
+	data, err := bounded.ReadFile(name)
 	if err != nil {
 		return nil, "", exitError{exitUsage, err}
 	}

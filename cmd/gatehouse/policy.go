@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -193,7 +194,9 @@ func manifestSources(paths []string, stdin io.Reader) ([]fixtures.Source, error)
 		var err error
 		if path == "-" {
 			source.Name = "stdin"
-			source.Data, err = io.ReadAll(stdin)
+			if source.Data, err = bounded.ReadAll(stdin, bounded.MaxFile); err != nil {
+				err = fmt.Errorf("read standard input: %w", err)
+			}
 		} else if source.Data, err = manifest.Build(path); source.Data != nil {
 			source.Name = path + " (built)"
 		}

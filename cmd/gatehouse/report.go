@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/junit"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
@@ -113,7 +114,7 @@ func readReports(names []string) ([]reports.NamedReport, error) {
 		if info, err := os.Stat(name); err == nil && info.IsDir() {
 			name = filepath.Join(name, "report.json")
 		}
-		data, err := os.ReadFile(name)
+		data, err := bounded.ReadFile(name)
 		if err != nil {
 			return nil, exitError{exitUsage, err}
 		}
@@ -150,7 +151,7 @@ func outFiles(dir string) output.Files {
 // earlierReport returns the report of an earlier run that will be replaced, or nil if there is none that
 // can be compared.
 func earlierReport(files output.Files) *reports.Report {
-	data, err := os.ReadFile(files.JSON)
+	data, err := bounded.ReadFile(files.JSON)
 	if err != nil {
 		return nil
 	}

@@ -3,9 +3,9 @@
 package manifest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -20,6 +20,8 @@ import (
 	"sigs.k8s.io/kustomize/api/types"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 	"sigs.k8s.io/yaml"
+
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 )
 
 // Object is an object in a file.
@@ -60,7 +62,7 @@ func Read(paths ...string) ([]Object, error) {
 
 func readPath(path string) ([]Object, error) {
 	if path == "-" {
-		data, err := io.ReadAll(os.Stdin)
+		data, err := bounded.ReadAll(os.Stdin, bounded.MaxFile)
 		if err != nil {
 			return nil, fmt.Errorf("read standard input: %w", err)
 		}
@@ -71,7 +73,7 @@ func readPath(path string) ([]Object, error) {
 		return nil, err
 	}
 	if !info.IsDir() {
-		data, err := os.ReadFile(path)
+		data, err := bounded.ReadFile(path)
 		if err != nil {
 			return nil, err
 		}
@@ -102,7 +104,7 @@ func readDirectory(directory string) ([]Object, error) {
 		case entry.IsDir() || !slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(path)):
 			return nil
 		}
-		data, err := os.ReadFile(path)
+		data, err := bounded.ReadFile(path)
 		if err != nil {
 			return err
 		}
@@ -129,6 +131,7 @@ func buildAll(directories []string) ([]Object, error) {
 	}
 	var objects []Object
 	var problems []error
+	isKnown := map[[4]string]bool{}
 	for _, directory := range directories {
 		if isPart[directory] {
 			continue
@@ -136,11 +139,9 @@ func buildAll(directories []string) ([]Object, error) {
 		built, err := build(directory)
 		problems = append(problems, err)
 		for _, o := range built {
-			isSame := func(other Object) bool {
-				return other.GroupVersionKind().GroupKind() == o.GroupVersionKind().GroupKind() &&
-					other.GetNamespace() == o.GetNamespace() && other.GetName() == o.GetName()
-			}
-			if !slices.ContainsFunc(objects, isSame) {
+			id := [...]string{o.GroupVersionKind().Group, o.GetKind(), o.GetNamespace(), o.GetName()}
+			if !isKnown[id] {
+				isKnown[id] = true
 				objects = append(objects, o)
 			}
 		}
@@ -165,7 +166,7 @@ func kustomizationFile(directory string) string {
 // kustomization, because build reports it.
 func partsOf(directory string) []string {
 	var k types.Kustomization
-	data, err := os.ReadFile(kustomizationFile(directory))
+	data, err := new(boundedFiles).ReadFile(kustomizationFile(directory))
 	if err != nil || k.Unmarshal(data) != nil {
 		return nil
 	}
@@ -188,15 +189,35 @@ func Build(directory string) ([]byte, error) {
 	if !hasKustomization(directory) {
 		return nil, nil
 	}
-	resources, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), directory)
+	files := &boundedFiles{FileSystem: filesys.MakeFsOnDisk()}
+	resources, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(files, directory)
 	if err != nil {
-		return nil, fmt.Errorf("build the kustomization: %w", err)
+		return nil, fmt.Errorf("build the kustomization: %w", cmp.Or(files.exceeded, err))
 	}
 	data, err := resources.AsYaml()
 	if err != nil {
 		return nil, fmt.Errorf("%s: build the kustomization: %w", directory, err)
 	}
 	return data, nil
+}
+
+// boundedFiles limits the files that kustomize reads, and their aliases.
+type boundedFiles struct {
+	filesys.FileSystem
+	// exceeded is the error about a limit. Kustomize would report some such files as missing.
+	exceeded error
+}
+
+func (f *boundedFiles) ReadFile(path string) ([]byte, error) {
+	data, err := bounded.ReadFile(path)
+	if errors.As(err, new(bounded.TooLargeError)) {
+		f.exceeded = err
+	}
+	if err := (&bounded.Aliases{InStrings: true}).AddText(data); err != nil {
+		f.exceeded = fmt.Errorf("%s:%w", path, err)
+		return nil, f.exceeded
+	}
+	return data, err
 }
 
 // Parse returns the objects in the content of a file. It uses the name of the file only for
@@ -206,7 +227,12 @@ func Parse(file string, data []byte) ([]Object, error) { return parse(file, data
 // parse is like Parse, but can ignore documents that are not Kubernetes objects.
 func parse(file string, data []byte, ignoreOthers bool) ([]Object, error) {
 	var objects []Object
+	var aliases bounded.Aliases
 	for _, document := range split(string(data)) {
+		if err := aliases.AddText([]byte(document.text)); err != nil {
+			err.Line += document.line - 1
+			return nil, fmt.Errorf("%s:%w", file, err)
+		}
 		at := position(file, document.firstContent, document.number)
 		content, err := document.decode()
 		if err != nil {
@@ -271,8 +297,12 @@ func (d document) decode() (any, error) {
 	if err == nil && len(mistakes) == 0 {
 		return content, nil // this is much faster than the parser for YAML
 	}
-	// Add blank lines at the start, so that the line numbers in errors of the parser are correct.
-	encoded, err := yaml.YAMLToJSONStrict([]byte(strings.Repeat("\n", d.line-1) + d.text))
+	encoded, err := yaml.YAMLToJSONStrict([]byte(d.text))
+	if err != nil {
+		// Add blank lines at the start, so that the line numbers in the error are correct. To do this
+		// for all documents would take quadratic time.
+		encoded, err = yaml.YAMLToJSONStrict([]byte(strings.Repeat("\n", d.line-1) + d.text))
+	}
 	if err == nil {
 		err = kjson.UnmarshalCaseSensitivePreserveInts(encoded, &content)
 	}

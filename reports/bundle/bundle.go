@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
 )
@@ -146,7 +147,7 @@ const maxBody = 16 << 20
 // again.
 func Read(dir string) (reports.Report, *fixtures.LoadedCase, error) {
 	name := filepath.Join(dir, reportFile)
-	data, err := os.ReadFile(name)
+	data, err := bounded.ReadFile(name)
 	if err != nil {
 		return reports.Report{}, nil, err
 	}

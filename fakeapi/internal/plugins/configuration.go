@@ -2,7 +2,6 @@ package plugins
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -13,6 +12,8 @@ import (
 	apiserverv1 "k8s.io/apiserver/pkg/apis/apiserver/v1"
 	apiserverv1alpha1 "k8s.io/apiserver/pkg/apis/apiserver/v1alpha1"
 	"sigs.k8s.io/yaml"
+
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 )
 
 // readConfiguration reads the configurations of plugins from an AdmissionConfiguration. Without a
@@ -22,26 +23,28 @@ func readConfiguration(plugins []string, file string) (admission.ConfigProvider,
 	utilruntime.Must(apiserver.AddToScheme(scheme))
 	utilruntime.Must(apiserverv1alpha1.AddToScheme(scheme))
 	utilruntime.Must(apiserverv1.AddToScheme(scheme))
-	configuration, err := admission.ReadAdmissionConfiguration(plugins, file, scheme)
-	if err == nil && file != "" {
-		err = checkPaths(plugins, file)
+	if file != "" {
+		if err := checkFiles(plugins, file); err != nil {
+			return nil, err
+		}
 	}
+	configuration, err := admission.ReadAdmissionConfiguration(plugins, file, scheme)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	return configuration, nil
 }
 
-// checkPaths returns an error if the configuration refers to a file that cannot be read. Kubernetes'
-// code would end the process.
-func checkPaths(plugins []string, file string) error {
-	data, err := os.ReadFile(file)
+// checkFiles returns an error if the configuration or a file that it refers to cannot be read, or is
+// too large. Kubernetes' code would end the process.
+func checkFiles(plugins []string, file string) error {
+	data, err := readYAML(file)
 	if err != nil {
 		return err
 	}
 	var content apiserverv1.AdmissionConfiguration // v1alpha1 has the same fields
 	if err := yaml.Unmarshal(data, &content); err != nil {
-		return err
+		return fmt.Errorf("%s: %w", file, err)
 	}
 	for i, plugin := range content.Plugins {
 		path := plugin.Path
@@ -51,9 +54,17 @@ func checkPaths(plugins []string, file string) error {
 		if !filepath.IsAbs(path) {
 			path = filepath.Join(filepath.Dir(file), path)
 		}
-		if _, err := os.ReadFile(path); err != nil {
-			return fmt.Errorf("plugins[%d].path: %w", i, err)
+		if _, err := readYAML(path); err != nil {
+			return fmt.Errorf("%s: plugins[%d].path: %w", file, i, err)
 		}
 	}
 	return nil
+}
+
+func readYAML(file string) ([]byte, error) {
+	data, err := bounded.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	return data, bounded.CheckYAML(file, data)
 }

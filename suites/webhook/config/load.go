@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 )
 
 // Placeholders returns the names that Run may contain as ${NAME}.
@@ -22,7 +23,7 @@ func Placeholders() []string { return []string{"certDir", "configDir", "kubeconf
 // Load reads a gatehouse.yaml. Its error contains one line for each mistake: FILE:LINE:COLUMN:
 // MESSAGE. The ids in rules are the valid values of skip[].rule.
 func Load(path string, rules []string) (*File, error) {
-	data, err := os.ReadFile(path)
+	data, err := bounded.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: this file describes the webhook to check: manifests, and run or url", err)
 	}

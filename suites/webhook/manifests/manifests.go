@@ -23,6 +23,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 )
 
 // Set holds the objects of the manifests.
@@ -104,7 +105,7 @@ func readPath(path string, stdin io.Reader) ([]manifest.Object, error) {
 	if path != "-" {
 		return manifest.Read(path)
 	}
-	data, err := io.ReadAll(stdin)
+	data, err := bounded.ReadAll(stdin, bounded.MaxFile)
 	if err != nil {
 		return nil, fmt.Errorf("read standard input: %w", err)
 	}

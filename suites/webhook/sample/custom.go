@@ -10,6 +10,7 @@ import (
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/json"
 )
 
@@ -160,8 +161,8 @@ func objectOf(s *apiextensionsv1.JSONSchemaProps, depth int) map[string]any {
 		}
 	}
 	if s.AdditionalProperties != nil && s.AdditionalProperties.Schema != nil && s.MinProperties != nil {
-		for i := range *s.MinProperties {
-			out[fmt.Sprintf("key%d", i)] = valueOf(s.AdditionalProperties.Schema, depth+1)
+		for i, value := range copiesOf(s.AdditionalProperties.Schema, *s.MinProperties, depth+1) {
+			out[fmt.Sprintf("key%d", i)] = value
 		}
 	}
 	return out
@@ -184,17 +185,25 @@ func requiredFields(s *apiextensionsv1.JSONSchemaProps) []string {
 }
 
 func arrayOf(s *apiextensionsv1.JSONSchemaProps, depth int) []any {
-	minItems := int64(0)
-	if s.MinItems != nil {
-		minItems = *s.MinItems
+	if s.MinItems == nil || s.Items == nil || s.Items.Schema == nil {
+		return []any{}
 	}
-	out := []any{}
-	for range minItems {
-		if s.Items != nil && s.Items.Schema != nil {
-			out = append(out, valueOf(s.Items.Schema, depth+1))
-		}
+	return copiesOf(s.Items.Schema, *s.MinItems, depth+1)
+}
+
+// maxValueSize is the limit in bytes for a string, a list or a map. If a schema requires more, the
+// value does not fit it.
+const maxValueSize = 64 << 10
+
+// copiesOf returns a number of values that fit a schema.
+func copiesOf(s *apiextensionsv1.JSONSchemaProps, number int64, depth int) []any {
+	value := valueOf(s, depth)
+	encoded, _ := json.Marshal(value) // no error for decoded JSON
+	copies := []any{}
+	for range min(number, maxValueSize/int64(len(encoded)+1)) {
+		copies = append(copies, runtime.DeepCopyJSONValue(value))
 	}
-	return out
+	return copies
 }
 
 func numberOf(s *apiextensionsv1.JSONSchemaProps) float64 {
@@ -230,10 +239,10 @@ func stringOf(s *apiextensionsv1.JSONSchemaProps) string {
 		}
 	}
 	if s.MinLength != nil && int64(len(v)) < *s.MinLength {
-		v += strings.Repeat("x", int(*s.MinLength)-len(v))
+		v += strings.Repeat("x", int(min(*s.MinLength-int64(len(v)), maxValueSize)))
 	}
 	if s.MaxLength != nil && int64(len(v)) > *s.MaxLength {
-		v = v[:*s.MaxLength]
+		v = v[:max(*s.MaxLength, 0)]
 	}
 	return v
 }

@@ -312,3 +312,19 @@ func TestUserItems(t *testing.T) {
 		}
 	}
 }
+
+func TestCustomLimitsSize(t *testing.T) {
+	var schema apiextensionsv1.JSONSchemaProps
+	if err := yaml.Unmarshal([]byte(`{required: [a, b, c], properties: {
+  a: {type: string, minLength: 2000000},
+  b: {type: array, minItems: 500, items: {type: array, minItems: 500, items: {type: string}}},
+  c: {type: object, minProperties: 200000, additionalProperties: {type: string}}}}`), &schema); err != nil {
+		t.Fatal(err)
+	}
+	object := sample.Custom(&apiextensionsv1.CustomResourceDefinition{}, apiextensionsv1.CustomResourceDefinitionVersion{
+		Schema: &apiextensionsv1.CustomResourceValidation{OpenAPIV3Schema: &schema},
+	})
+	if encoded, err := json.Marshal(object); err != nil || len(encoded) > 1<<20 {
+		t.Errorf("the object has %d bytes, error %v", len(encoded), err)
+	}
+}
