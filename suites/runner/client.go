@@ -17,6 +17,7 @@ import (
 	"k8s.io/client-go/transport"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 )
 
 // requestTimeout is how long a response may take. API servers time out after a minute themselves.
@@ -135,7 +136,7 @@ func (a *answer) read(body io.Reader, watch bool) error {
 	if watch && a.succeeded() {
 		a.body, err = firstEvent(body)
 	} else {
-		a.body, err = io.ReadAll(body)
+		a.body, err = bounded.ReadAll(body, bounded.MaxBody)
 	}
 	if err != nil {
 		return err
@@ -149,7 +150,11 @@ func (a *answer) read(body io.Reader, watch bool) error {
 // firstEvent reads one JSON value. It returns nil if the stream ends first.
 func firstEvent(body io.Reader) ([]byte, error) {
 	var event json.RawMessage
-	if err := json.NewDecoder(body).Decode(&event); err != nil && err != io.EOF {
+	limited := &io.LimitedReader{R: body, N: bounded.MaxBody}
+	switch err := json.NewDecoder(limited).Decode(&event); {
+	case limited.N == 0:
+		return nil, bounded.TooLargeError(bounded.MaxBody)
+	case err != nil && err != io.EOF:
 		return nil, err
 	}
 	return event, nil

@@ -48,15 +48,16 @@ func newAuditLog() *auditLog {
 func (l *auditLog) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.partial = append(l.partial, p...)
-	for {
-		newline := bytes.IndexByte(l.partial, '\n')
-		if newline < 0 {
-			return len(p), nil
+	for piece := range bytes.Lines(p) {
+		if len(l.partial) <= l.limit { // a longer line is cut, so it is not an event
+			l.partial = append(l.partial, piece...)
 		}
-		l.add(bytes.Clone(l.partial[:newline]))
-		l.partial = append(l.partial[:0], l.partial[newline+1:]...)
+		if piece[len(piece)-1] == '\n' {
+			l.add(bytes.TrimSuffix(l.partial, []byte("\n")))
+			l.partial = nil
+		}
 	}
+	return len(p), nil
 }
 
 // add stores one line with the events of its request. It ignores lines that are not events.

@@ -78,3 +78,18 @@ func TestAuditLogForgets(t *testing.T) {
 		t.Errorf("the latest request is forgotten: %v", err)
 	}
 }
+
+func TestAuditLogSkipsEndlessLine(t *testing.T) {
+	log := newAuditLog()
+	log.limit = 10 << 10
+	for range 100 {
+		fmt.Fprint(log, strings.Repeat("x", 1<<10))
+	}
+	if len(log.partial) > 2*log.limit {
+		t.Errorf("%d bytes of a line are kept", len(log.partial))
+	}
+	fmt.Fprint(log, "\n"+event("a", "ResponseComplete", "/"))
+	if _, err := log.eventsOf(t.Context(), "a"); err != nil {
+		t.Error(err)
+	}
+}

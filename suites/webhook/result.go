@@ -175,7 +175,8 @@ func notes(e *capture.Evidence) []string {
 			strings.Join(slices.Compact([]string{lines[0], lines[len(lines)-1]}), " "))
 	}
 	if e.Omitted > 0 {
-		notes = append(notes, fmt.Sprintf("Not tested: %d variations of requests, because the webhook is slow.",
+		notes = append(notes, fmt.Sprintf(
+			"Not tested: %d variations of requests, because the webhook is slow or its answers are very large.",
 			e.Omitted))
 	}
 	for _, text := range e.FailedRequests {

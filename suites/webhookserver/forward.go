@@ -5,9 +5,10 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
+
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 )
 
 // forward is a responder that passes reviews on to another webhook.
@@ -60,7 +61,7 @@ func (f *forward) respond(ctx context.Context, call *Call, _ int64) (*response, 
 		return nil, fmt.Errorf("forward to %s: %w", f.url, err)
 	}
 	defer answered.Body.Close()
-	body, err := io.ReadAll(answered.Body)
+	body, err := bounded.ReadAll(answered.Body, bounded.MaxBody)
 	if err != nil {
 		return nil, fmt.Errorf("forward to %s: read its answer: %w", f.url, err)
 	}

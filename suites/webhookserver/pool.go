@@ -2,6 +2,7 @@ package webhookserver
 
 import (
 	"cmp"
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -36,7 +37,6 @@ type Pool struct {
 	mu        sync.Mutex
 	listeners map[portKind]*listener
 	cases     map[string]*Servers // by the first segment of their URLs' paths
-	opened    int
 	closed    bool
 }
 
@@ -80,15 +80,15 @@ func NewPool(address string) (*Pool, error) {
 
 // Open starts one server for each webhook. It uses only the fields TLS, Refuse and HTTP2; the
 // servers respond with status 500 until Script is called. The id, such as a case's id, becomes part
-// of the URLs.
+// of the URLs. They also have a random part, because the servers accept calls from everybody who knows
+// a URL.
 func (p *Pool) Open(id string, webhooks map[string]fixtures.Webhook) (*Servers, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
 		return nil, errors.New("open webhook servers: the pool is closed")
 	}
-	p.opened++
-	s := newServers(p, fmt.Sprintf("%s-%d", pathSegment(id), p.opened))
+	s := newServers(p, pathSegment(id)+"-"+strings.ToLower(rand.Text())) // the path of a Service has no capitals
 	for name, webhook := range webhooks {
 		config, err := p.clientConfig(s.segment, name, webhook)
 		if err != nil {
@@ -180,9 +180,10 @@ func (p *Pool) listen(kind portKind, hostPort string) (*listener, error) {
 		protocols = []string{"h2", "http/1.1"}
 	}
 	server := &http.Server{
-		Handler:   http.HandlerFunc(p.serve),
-		ErrorLog:  log.New(io.Discard, "", 0), // failed handshakes are expected
-		TLSConfig: &tls.Config{GetCertificate: certificate, NextProtos: protocols},
+		Handler:        http.HandlerFunc(p.serve),
+		MaxHeaderBytes: 64 << 10,
+		ErrorLog:       log.New(io.Discard, "", 0), // failed handshakes are expected
+		TLSConfig:      &tls.Config{GetCertificate: certificate, NextProtos: protocols},
 	}
 	served := make(chan struct{})
 	go func() {

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -15,6 +14,14 @@ import (
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
+)
+
+const (
+	// maxRecorded is the limit in bytes for the calls between two calls of Drain.
+	maxRecorded = 256 << 20
+	// callSize is the number of bytes that a call counts in addition to its bodies.
+	callSize = 4 << 10
 )
 
 // Servers are the webhook servers of one case. They record all calls in one sequence. The methods
@@ -28,6 +35,7 @@ type Servers struct {
 	mu       sync.Mutex
 	byPath   map[string]*server // by the second segment of the URL path
 	calls    []*Call            // since the last Drain, in order of arrival
+	size     int                // of calls, in bytes
 	nextCall chan struct{}      // closed when the next call arrives
 	active   int                // calls in progress
 	idle     chan struct{}      // closed when active falls to 0
@@ -126,6 +134,7 @@ func (s *Servers) set(name string, respond responder) error {
 }
 
 // Drain waits until no call is in progress and returns the calls since the last Drain, in order of their arrival.
+// It returns an error if the servers have rejected calls because the recorded ones were too large.
 func (s *Servers) Drain(ctx context.Context) ([]Call, error) {
 	for {
 		s.mu.Lock()
@@ -134,8 +143,12 @@ func (s *Servers) Drain(ctx context.Context) ([]Call, error) {
 			for i, call := range s.calls {
 				calls[i] = *call
 			}
-			s.calls = nil
+			isFull := s.size > maxRecorded
+			s.calls, s.size = nil, 0
 			s.mu.Unlock()
+			if isFull {
+				return nil, fmt.Errorf("record the webhook calls: %w", bounded.TooLargeError(maxRecorded))
+			}
 			return calls, nil
 		}
 		active, idle := s.active, s.idle
@@ -164,7 +177,7 @@ func (s *Servers) end() {
 	}
 }
 
-// serve responds to a call and records it. It reports whether there is a server at that path.
+// serve responds to a call and records it. It reports whether a server at that path accepts calls.
 func (s *Servers) serve(w http.ResponseWriter, r *http.Request, path string) bool {
 	call := &Call{
 		Received:   time.Now(),
@@ -185,8 +198,11 @@ func (s *Servers) serve(w http.ResponseWriter, r *http.Request, path string) boo
 	defer context.AfterFunc(s.ctx, cancel)()
 
 	var err error
-	if call.Raw, err = io.ReadAll(r.Body); err != nil {
+	if call.Raw, err = bounded.ReadAll(r.Body, bounded.MaxBody); err != nil {
 		call.Abandoned = true
+		if errors.As(err, new(bounded.TooLargeError)) {
+			call.Err = fmt.Errorf("read the review: %w", err)
+		}
 		panic(http.ErrAbortHandler)
 	}
 	if utiljson.Unmarshal(call.Raw, &call.Review) != nil {
@@ -236,7 +252,7 @@ func (s *Servers) begin(path string, call *Call) (responder, int64, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	server, found := s.byPath[path]
-	if !found || s.ctx.Err() != nil {
+	if !found || s.ctx.Err() != nil || s.size > maxRecorded {
 		return nil, 0, false
 	}
 	call.Webhook, call.Conversion = server.name, server.converts
@@ -256,6 +272,7 @@ func (s *Servers) finish(call *Call) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	call.Answered = time.Now()
+	s.size += callSize + len(call.Raw) + len(call.Answer)
 	s.active--
 	if s.active == 0 {
 		close(s.idle)

@@ -5,6 +5,7 @@ package apiproxy
 import (
 	"bytes"
 	"context"
+	"crypto/subtle"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -33,6 +34,8 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 )
 
 // Request is a request from the webhook to the API server.
@@ -98,6 +101,13 @@ func (r Request) Unserved(output string) string {
 	return resource
 }
 
+const (
+	// maxRecorded is the limit in bytes for the recorded requests.
+	maxRecorded = 64 << 20
+	// requestSize is the number of bytes that a request counts in addition to its texts.
+	requestSize = 128
+)
+
 // Proxy is a running proxy.
 type Proxy struct {
 	address   string
@@ -109,15 +119,16 @@ type Proxy struct {
 
 	mu           sync.Mutex
 	requests     []*Request
+	size         int           // of requests, in bytes
 	heldAt       time.Time     // when HoldEvents was called the last time
 	released     chan struct{} // closed when the events since heldAt are released
 	listDelay    time.Duration
 	hasDownGroup bool
 }
 
-// Start starts a proxy to the API server of config. The proxy replaces the credentials of every
-// request with token. It serves with the given certificate, which must be valid for 127.0.0.1 and
-// which caBundle (PEM) verifies.
+// Start starts a proxy to the API server of config. The proxy accepts only requests with token,
+// which must also be valid on the API server. It serves with the given certificate, which must be
+// valid for 127.0.0.1 and which caBundle (PEM) verifies.
 func Start(config *rest.Config, token string, certificate tls.Certificate, caBundle []byte) (*Proxy, error) {
 	base, _, err := rest.DefaultServerUrlFor(config)
 	if err != nil {
@@ -140,7 +151,6 @@ func Start(config *rest.Config, token string, certificate tls.Certificate, caBun
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(&url.URL{Scheme: base.Scheme, Host: base.Host, Path: strings.TrimSuffix(base.Path, "/")})
 			r.Out.Host = base.Host
-			r.Out.Header.Set("Authorization", "Bearer "+token)
 			if r.In.URL.Path == "/apis" {
 				r.Out.Header.Del("Accept-Encoding") // the transport decompresses only what it has asked for
 			}
@@ -159,7 +169,7 @@ func Start(config *rest.Config, token string, certificate tls.Certificate, caBun
 		ErrorLog:      quiet,
 	}
 	p.server = &http.Server{
-		Handler:   p.record(forward),
+		Handler:   p.authenticate(p.record(forward)),
 		ErrorLog:  quiet,
 		TLSConfig: &tls.Config{Certificates: []tls.Certificate{certificate}, NextProtos: []string{"http/1.1"}},
 	}
@@ -254,13 +264,33 @@ func (p *Proxy) waitForRelease(ctx context.Context, watch *Request) {
 	}
 }
 
+// authenticate returns a handler that rejects requests without the token, because all users of this
+// machine can connect to the proxy.
+func (p *Proxy) authenticate(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		kind, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+		if strings.EqualFold(kind, "Bearer") && subtle.ConstantTimeCompare([]byte(token), []byte(p.token)) == 1 {
+			next.ServeHTTP(w, r)
+			return
+		}
+		status := apierrors.NewUnauthorized("Unauthorized: use the token in the kubeconfig of the webhook").Status()
+		status.APIVersion, status.Kind = "v1", "Status"
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusUnauthorized)
+		_ = json.NewEncoder(w).Encode(status) // the client may be gone
+	})
+}
+
 // record returns a handler that records each request and its status code.
 func (p *Proxy) record(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		received := &Request{ReceivedAt: time.Now(), Method: r.Method, Path: r.URL.Path, DryRun: isDryRun(r),
 			AccessReview: accessReviewIn(r)}
 		p.mu.Lock()
-		p.requests = append(p.requests, received)
+		p.size += requestSize + len(r.Method) + len(r.RequestURI) + received.AccessReview.Size()
+		if p.size <= maxRecorded {
+			p.requests = append(p.requests, received)
+		}
 		delay := p.listDelay
 		p.mu.Unlock()
 		if delay > 0 && isList(r) {
@@ -318,7 +348,7 @@ func accessReviewIn(r *http.Request) *authorizationv1.SubjectAccessReviewSpec {
 
 // bodyOf returns the body of a request, which can still be read.
 func bodyOf(r *http.Request) []byte {
-	body, _ := io.ReadAll(r.Body) // without the rest, the API server rejects the request
+	body, _ := bounded.ReadAll(r.Body, bounded.MaxBody) // without the rest, the request fails
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	return body
 }
@@ -373,10 +403,16 @@ func (p *Proxy) Kubeconfig() ([]byte, error) {
 	return clientcmd.Write(*config)
 }
 
-// Stop stops the proxy and closes all its connections.
+// Stop stops the proxy and closes all its connections. It returns an error if there were too many
+// requests to record them all.
 func (p *Proxy) Stop() error {
 	err := p.server.Close()
 	<-p.stopped
 	p.transport.CloseIdleConnections()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.size > maxRecorded {
+		return fmt.Errorf("record the webhook's requests to the API server: %w", bounded.TooLargeError(maxRecorded))
+	}
 	return err
 }

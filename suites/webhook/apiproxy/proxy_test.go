@@ -7,10 +7,12 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -20,6 +22,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/apiproxy"
 )
 
@@ -60,7 +63,7 @@ func serveConfigMap(w http.ResponseWriter, r *http.Request) {
 // created is sent to for each POST request.
 var created = make(chan struct{})
 
-// token is the token that the proxy adds to requests.
+// token is the token that the proxy requires.
 const token = "of the webhook"
 
 // startProxy starts a proxy to an API server that answers with a handler.
@@ -235,5 +238,35 @@ func TestDownGroup(t *testing.T) {
 		if failed := (*discovery.ErrGroupDiscoveryFailed)(nil); errors.As(err, &failed) != isDown {
 			t.Errorf("with the group: %t, error %v", isDown, err)
 		}
+	}
+}
+
+func TestProxyRequiresToken(t *testing.T) {
+	proxy := startProxy(t, func(_ http.ResponseWriter, r *http.Request) { t.Errorf("the API server got %s", r.URL) })
+	for _, token := range []string{"", "of somebody else"} {
+		config := proxy.RESTConfig()
+		config.BearerToken = token
+		secrets := kubernetes.NewForConfigOrDie(config).CoreV1().Secrets("default")
+		_, getErr := secrets.Get(t.Context(), "a", metav1.GetOptions{})
+		_, createErr := secrets.Create(t.Context(), &corev1.Secret{}, metav1.CreateOptions{})
+		if !apierrors.IsUnauthorized(getErr) || !apierrors.IsUnauthorized(createErr) {
+			t.Errorf("token %q: errors %v and %v, want Unauthorized", token, getErr, createErr)
+		}
+	}
+	if requests := proxy.Requests(); len(requests) > 0 {
+		t.Errorf("recorded %v as requests of the webhook", requests)
+	}
+}
+
+func TestTooManyRequests(t *testing.T) {
+	proxy := startProxy(t, func(http.ResponseWriter, *http.Request) {})
+	client := kubernetes.NewForConfigOrDie(proxy.RESTConfig()).AuthorizationV1().SubjectAccessReviews()
+	review := &authorizationv1.SubjectAccessReview{}
+	review.Spec.User = strings.Repeat("x", 1<<20)
+	for range 65 {
+		_, _ = client.Create(t.Context(), review, metav1.CreateOptions{}) // the answer is empty
+	}
+	if err := proxy.Stop(); len(proxy.Requests()) != 63 || !errors.As(err, new(bounded.TooLargeError)) {
+		t.Errorf("%d requests of 1 MiB are recorded, error %v", len(proxy.Requests()), err)
 	}
 }

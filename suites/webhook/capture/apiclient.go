@@ -27,6 +27,7 @@ import (
 	"k8s.io/client-go/transport"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
@@ -209,7 +210,7 @@ func (a *apiClient) doAs(ctx context.Context, method, path, contentType string, 
 	if answer.code == http.StatusSwitchingProtocols {
 		return answer, nil
 	}
-	if answer.body, err = io.ReadAll(response.Body); err != nil {
+	if answer.body, err = bounded.ReadAll(response.Body, bounded.MaxBody); err != nil {
 		return apiResponse{}, fmt.Errorf("%s %s: read the answer: %w", method, path, err)
 	}
 	answer.took = time.Since(start)

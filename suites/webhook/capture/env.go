@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/apiproxy"
@@ -46,14 +47,16 @@ type testEnv struct {
 	// reviews that were not sent because it is slow.
 	answering time.Duration
 	omitted   int
+	answered  int // the size of the answers that the check keeps, in bytes
 
 	cleanups []func() error
 }
 
-// omits reports whether to omit a review that is not needed for most rules, because the webhook is slow.
+// omits reports whether to omit a review that is not needed for most rules, because the webhook is slow or
+// its answers are very large.
 func (env *testEnv) omits() bool {
-	const limit = 10 * time.Second
-	if env.answering < limit {
+	const limit, maxAnswered = 10 * time.Second, 128 << 20
+	if env.answering < limit && env.answered < maxAnswered {
 		return false
 	}
 	env.omitted++
@@ -240,7 +243,7 @@ func (env *testEnv) startServer(ctx context.Context, in Input) (*process.Server,
 	var ca []byte
 	if in.Config.CA != "" {
 		var err error
-		if ca, err = os.ReadFile(in.Config.Resolve(in.Config.CA)); err != nil {
+		if ca, err = bounded.ReadFile(in.Config.Resolve(in.Config.CA)); err != nil {
 			return nil, &UsageError{err}
 		}
 	}

@@ -69,7 +69,7 @@ type Evidence struct {
 	// CreateTimes compares the time of a request with and without the webhook.
 	CreateTimes CreateTimes
 
-	// Omitted is the number of reviews that were not sent because the webhook is slow.
+	// Omitted is the number of reviews that were not sent because the webhook is slow or its answers are very large.
 	Omitted int
 	// Loads are the measurements with concurrent reviews.
 	Loads    []Load

@@ -258,6 +258,7 @@ func (s *sender) send(ctx context.Context, c *Call) *Call {
 	} else {
 		s.env.answering += c.Took
 	}
+	s.env.answered += len(c.Body)
 	s.env.addLastPanic(c)
 	s.calls = append(s.calls, c)
 	return c

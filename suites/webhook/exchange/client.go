@@ -14,7 +14,13 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/uuid"
+
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 )
+
+// maxAnswer is the limit in bytes for an answer. It is enough for a patch that replaces the largest
+// object that an API server accepts.
+const maxAnswer = 5 << 20
 
 // Client sends requests to the server of a webhook. It is safe for concurrent use.
 type Client struct {
@@ -114,7 +120,7 @@ func (c *Client) Do(
 	answer, err := c.http.Do(request)
 	if err == nil {
 		x.Code, x.Header = answer.StatusCode, answer.Header
-		x.Body, err = io.ReadAll(answer.Body)
+		x.Body, err = bounded.ReadAll(answer.Body, maxAnswer)
 		// A handler that ends because of the timeout sends an empty answer, which can still arrive.
 		err = errors.Join(err, answer.Body.Close(), ctx.Err())
 	}
@@ -143,6 +149,8 @@ func faultOf(ctx context.Context, err error, timeout time.Duration) (Fault, stri
 	var verification *tls.CertificateVerificationError
 	var operation *net.OpError
 	switch {
+	case errors.As(err, new(bounded.TooLargeError)):
+		return BadBody, fmt.Sprintf("the answer is larger than %d MiB, which no AdmissionReview needs", maxAnswer>>20)
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
 		return TimedOut, fmt.Sprintf("no answer within %s", timeout)
 	case errors.As(err, &unknown), errors.As(err, &host), errors.As(err, &invalid), errors.As(err, &verification):

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,6 +31,7 @@ func TestPost(t *testing.T) {
 		{"an answer", body(200, answer), exchange.NoFault},
 		{"another status", body(500, "broken"), exchange.BadStatus},
 		{"a body that is not JSON", body(200, "allowed"), exchange.BadBody},
+		{"a very large body", body(200, answer+strings.Repeat(" ", 5<<20)), exchange.BadBody},
 		{"an empty body", body(200, ""), exchange.BadBody},
 		{"a panic", func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
 			exchange.ConnectionClosed},
@@ -121,5 +123,12 @@ func TestApply(t *testing.T) {
 				t.Errorf("got %s, %v, want %s", got, err, test.want)
 			}
 		})
+	}
+}
+
+func TestApplyLimitsCopies(t *testing.T) {
+	patch := "[" + strings.Repeat(`{"op": "copy", "from": "/a", "path": "/a/-"},`, 12) + `{"op": "remove", "path": "/a"}]`
+	if _, err := exchange.Apply([]byte(patch), []byte(`{"a": ["`+strings.Repeat("x", 1<<10)+`"]}`)); err == nil {
+		t.Error("a patch can copy 4 MiB")
 	}
 }
