@@ -154,7 +154,8 @@ type Options struct {
 	AuditSink audit.Sink
 
 	// Explain receives a text about each admission decision when its request ends: which webhooks and
-	// policies the server considered, what they did, and why. See decision.Explain.
+	// policies the server considered, what they did, and why. See decision.Explain. For Secrets,
+	// the text omits the values of changes and expressions.
 	Explain io.Writer
 
 	// TraceExpressions records the values of all parts of policy expressions in Server.Decisions.

@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 )
 
 // serveFlags are the flags of gatehouse serve.
@@ -93,7 +94,8 @@ is removed when the server stops.`,
 		"skip admission webhooks whose Service has only a cluster IP and no --service, and name each of them once")
 	set.StringVar(&flags.auditLog, "audit-log", "",
 		"append audit events as lines of JSON to this `FILE`; - is standard output")
-	set.StringVar(&flags.auditPolicy, "audit-policy", "", "use the audit.k8s.io/v1 Policy in this YAML `FILE`")
+	set.StringVar(&flags.auditPolicy, "audit-policy", "",
+		"use the audit.k8s.io/v1 Policy in this YAML `FILE`; default: level Request, and Metadata for Secrets")
 	set.BoolVar(&flags.explain, "explain", false, "print the admission decision for each request, and the reasons")
 	set.StringSliceVar(&flags.enablePlugins, "enable-admission-plugins", nil,
 		"run these built-in admission `PLUGINS`, separated by commas, in addition to the default ones; the default\n"+
@@ -143,6 +145,10 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 		LegacyWorkloads:         flags.legacyWorkloads,
 		RuntimeConfig:           flags.runtimeConfig,
 	}
+	options.AuditPolicy = &auditv1.Policy{Rules: []auditv1.PolicyRule{
+		{Level: auditv1.LevelMetadata, Resources: []auditv1.GroupResources{{Resources: []string{"secrets"}}}},
+		{Level: auditv1.LevelRequest},
+	}}
 	if flags.auditLog == "" {
 		options.AuditPolicy = &auditv1.Policy{Rules: []auditv1.PolicyRule{{Level: auditv1.LevelNone}}}
 	}
@@ -244,8 +250,11 @@ func (f *auditFile) close() error {
 // readAuditPolicy reads a policy file. It returns an error if the version or kind is wrong or if
 // the file has unknown fields.
 func readAuditPolicy(path string) (*auditv1.Policy, error) {
-	data, err := os.ReadFile(path)
+	data, err := bounded.ReadFile(path)
 	if err != nil {
+		return nil, err
+	}
+	if err := bounded.CheckYAML(path, data); err != nil {
 		return nil, err
 	}
 	var policy auditv1.Policy

@@ -81,6 +81,7 @@ func runOnce(ctx context.Context, s *Server, c *fixtures.LoadedCase) (_ reports.
 		parts, lines = append(parts, failure.Step), append(lines, failure.Line)
 	}
 	result.Fixture = c.Excerpts(parts, lines)
+	hideSecrets(&result)
 	return result, canRetry
 }
 

@@ -12,8 +12,11 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/capture"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/rules"
 )
@@ -56,14 +59,24 @@ func Check(ctx context.Context, o Options) (reports.Report, error) {
 	in.Progress = progress(o.Progress, isMust)
 	evidence, err := capture.Collect(ctx, in)
 	run.End, run.Target = time.Now(), evidence.Target
+	// The webhook can read the Secrets of its manifests, and repeat their data in its answers and its output.
+	hider := secrets.NewHider(slices.DeleteFunc(slices.Clone(in.Manifests.Installed),
+		func(object *unstructured.Unstructured) bool { return object.GetKind() != "Secret" }))
+	for i := range evidence.TableResults {
+		hider.HideResult(&evidence.TableResults[i])
+	}
 	if err != nil {
+		hidden := hiddenError{err, err.Error()}
+		hider.Hide(&hidden.text)
 		run.Results = evidence.TableResults
-		return unfinishedReport(run, in.Config.Path, err.Error()), err
+		return unfinishedReport(run, in.Config.Path, hidden.text), hidden
 	}
 	run.Webhook.Notes = notes(evidence)
+	hider.HideEach(run.Webhook.Notes)
 	causes := map[string][]string{} // the rules whose findings are no warnings, by the reason
 	for _, result := range rules.Evaluate(evidence, isMust) {
 		run.Results = append(run.Results, reportResult(result, evidence, run.Ledger, in.Config.Path))
+		hider.HideResult(&run.Results[len(run.Results)-1])
 		switch {
 		case result.CausedBy != "":
 			cause := fmt.Sprintf("Caused by %s, not by your code", result.CausedBy)
@@ -79,6 +92,15 @@ func Check(ctx context.Context, o Options) (reports.Report, error) {
 	run.Results = append(run.Results, evidence.TableResults...)
 	return reports.New(run), nil
 }
+
+// hiddenError is an error whose text does not contain the data of Secrets.
+type hiddenError struct {
+	err  error
+	text string
+}
+
+func (e hiddenError) Error() string { return e.text }
+func (e hiddenError) Unwrap() error { return e.err }
 
 // progress returns a function that shows each stage of a check, and what the rules found before it.
 func progress(show func(string), isMust func(id string) bool) func(string, *capture.Evidence) {

@@ -84,6 +84,6 @@ func (d *Decisions) write(log *record.Log) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, r := range log.Records() {
-		fmt.Fprintln(d.explain, decision.Explain(r))
+		fmt.Fprintln(d.explain, decision.Explain(record.WithoutSecrets(r)))
 	}
 }

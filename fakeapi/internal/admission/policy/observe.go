@@ -7,6 +7,7 @@ import (
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/interpreter"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -22,6 +23,7 @@ func newObserver(ctx context.Context, step *decision.Step, param runtime.Object,
 		return func(context.Context, *cel.Evaluation, *cel.Expression, cel.Result) {}
 	}
 	name := paramName(param)
+	isSecret := param != nil && param.GetObjectKind().GroupVersionKind() == corev1.SchemeGroupVersion.WithKind("Secret")
 	return func(ctx context.Context, evaluation *cel.Evaluation, x *cel.Expression, r cel.Result) {
 		e := decision.Evaluation{Expression: x.Path, Param: name, Result: decision.Value}
 		switch {
@@ -41,6 +43,9 @@ func newObserver(ctx context.Context, step *decision.Step, param runtime.Object,
 					Expression: p.Source, Filled: p.Filled, Value: p.Value, Failed: p.Failed,
 				})
 			}
+		}
+		if isSecret {
+			e = record.WithoutValues(e)
 		}
 		step.Evaluations = append(step.Evaluations, e)
 	}

@@ -12,6 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
+const unknownChange = "the object changed"
+
 // Changes describes the differences between two objects in the format of decision.Step.Changes.
 func Changes(before, after runtime.Object) []string {
 	if apiequality.Semantic.DeepEqual(before, after) {
@@ -21,7 +23,7 @@ func Changes(before, after runtime.Object) []string {
 	afterJSON, afterErr := json.Marshal(after)
 	operations, err := jsonpatch.CreatePatch(beforeJSON, afterJSON)
 	if errors.Join(beforeErr, afterErr, err) != nil {
-		return []string{"the object changed"}
+		return []string{unknownChange}
 	}
 	slices.SortStableFunc(operations, func(a, b jsonpatch.Operation) int { return cmp.Compare(a.Path, b.Path) })
 	lines := make([]string, 0, len(operations))
