@@ -51,7 +51,11 @@ func archivePrograms(path string, programs []program) (hash string, err error) {
 	if err != nil {
 		return "", err
 	}
-	defer func() { err = errors.Join(err, file.Close()) }()
+	defer func() {
+		if err = errors.Join(err, file.Close()); err != nil {
+			err = errors.Join(err, os.Remove(path))
+		}
+	}()
 	sum := sha512.New()
 	compressed, err := gzip.NewWriterLevel(io.MultiWriter(file, sum), gzip.BestSpeed)
 	if err != nil {

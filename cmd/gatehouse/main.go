@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -99,6 +100,8 @@ func execute(ctx context.Context, root *cobra.Command, args []string, stdout, st
 	}
 	var exit exitError
 	switch {
+	case isDiskError(err):
+		return exitEnvironment
 	case errors.As(err, &exit):
 		return exit.code
 	case !parsed:
@@ -107,6 +110,14 @@ func execute(ctx context.Context, root *cobra.Command, args []string, stdout, st
 	default:
 		return exitEnvironment
 	}
+}
+
+// isDiskError reports whether an error shows that a disk is full or a directory is not writable. That
+// is never a mistake in an input, even if it happens while a command uses one.
+func isDiskError(err error) bool {
+	var path *fs.PathError
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EROFS) ||
+		errors.As(err, &path) && path.Op == "mkdir" && errors.Is(path, fs.ErrPermission)
 }
 
 func rootCommand() *cobra.Command {

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 )
 
 func webhookInitCommand() *cobra.Command {
@@ -51,7 +53,7 @@ func createFile(path, text string) error {
 	}
 	_, err = file.WriteString(text)
 	if err := errors.Join(err, file.Close()); err != nil {
-		return exitError{exitEnvironment, err}
+		return exitError{exitEnvironment, errors.Join(err, os.Remove(path))} // so that the command can run again
 	}
 	return nil
 }
@@ -63,9 +65,9 @@ func projectConfig(dir string) (string, error) {
 		return "", fmt.Errorf("%w: want a kubebuilder project; for others, write gatehouse.yaml as gatehouse webhook "+
 			"--help shows", err)
 	}
-	source, err := os.ReadFile(filepath.Join(dir, "cmd", "main.go"))
+	source, err := bounded.ReadFile(filepath.Join(dir, "cmd", "main.go"))
 	if errors.Is(err, fs.ErrNotExist) {
-		source, err = os.ReadFile(filepath.Join(dir, "main.go")) // before kubebuilder v4
+		source, err = bounded.ReadFile(filepath.Join(dir, "main.go")) // before kubebuilder v4
 	}
 	if err != nil {
 		return "", err
@@ -92,7 +94,7 @@ func projectConfig(dir string) (string, error) {
 		return text, err
 	}
 	for _, path := range samples {
-		sample, err := os.ReadFile(path)
+		sample, err := bounded.ReadFile(path)
 		if err != nil {
 			return "", err
 		}
