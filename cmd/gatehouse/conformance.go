@@ -94,7 +94,7 @@ environment or the suite failed.`,
 		},
 	}
 	set := command.Flags()
-	addTargetFlags(command, &flags.target, target.FakeAPI, target.Envtest, target.Kubeconfig)
+	addTargetFlags(command, &flags.target, "", target.FakeAPI, target.Envtest, target.Kubeconfig)
 	addClusterFlags(command, &flags.target, &flags.yes)
 	set.StringVar(&flags.target.WebhookAddress, "hook-address", "",
 		"the address at which the cluster reaches webhook servers on this machine, as `HOST[:PORT[-LAST]]`")
@@ -199,13 +199,16 @@ func parseFlavor(name string) (junit.Flavor, error) {
 // joinOr joins words for a sentence: "a, b or c".
 func joinOr(words []string) string {
 	last := len(words) - 1
+	if last == 0 {
+		return words[0]
+	}
 	return strings.Join(words[:last], ", ") + " or " + words[last]
 }
 
 // checkTarget checks the target flags and sets the number of processes.
 func checkTarget(flags *conformanceFlags) error {
 	options := flags.target
-	if err := checkTargetOptions(options, target.FakeAPI, target.Envtest, target.Kubeconfig); err != nil {
+	if err := checkTargetOptions(options); err != nil {
 		return err
 	}
 	if options.Name == target.Kubeconfig {

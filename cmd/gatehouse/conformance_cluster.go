@@ -111,16 +111,13 @@ Exit status: 0 nothing is left, 2 invalid flag or kubeconfig, 3 an object could 
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cleanup(cmd, options, yes) },
 	}
 	addClusterFlags(command, &options, &yes)
-	command.Flags().StringVar(&options.Name, "target", options.Name, "only kubeconfig, as in the run")
+	command.Flags().Var(targetFlag{name: &options.Name, names: []string{target.Kubeconfig}}, "target",
+		"only kubeconfig, because the other targets end with the run")
 	return command
 }
 
 // cleanup removes the objects of all runs from a cluster.
 func cleanup(cmd *cobra.Command, options target.Options, yes bool) error {
-	if options.Name != target.Kubeconfig {
-		return usageError("--target is %q: want %s, because other targets end with the run", options.Name,
-			target.Kubeconfig)
-	}
 	cluster, err := loadCluster(options)
 	if err != nil {
 		return err

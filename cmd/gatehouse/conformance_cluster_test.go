@@ -108,7 +108,7 @@ func TestOnlyConformanceUsesClusters(t *testing.T) {
 			if status != exitUsage {
 				t.Errorf("%s: exit status %d, want %d", line, status, exitUsage)
 			}
-			expectTexts(t, line, output, "only gatehouse conformance writes to an existing cluster; use envtest")
+			expectTexts(t, line, output, "only gatehouse conformance writes to an existing cluster: use envtest")
 		}
 	}
 	cluster := startCluster(t, fakeapi.Options{}, nil)

@@ -244,9 +244,9 @@ func TestReplay(t *testing.T) {
 		"no directory":      {nil, "want the directory of a failed case"},
 		"no bundle":         {[]string{t.TempDir()}, "found no failed case"},
 		"missing directory": {[]string{"/nonexistent"}, "/nonexistent"},
-		"unknown target":    {[]string{bundle, "--target", "kind"}, `--target is "kind"`},
-		"wrong flag": {[]string{bundle, "--context", "x"},
-			"--context works only with --target kubeconfig, not with fakeapi"},
+		"unknown target":    {[]string{bundle, "--target", "kind"}, `"kind" for "--target" flag: want fakeapi or envtest`},
+		"wrong flag": {[]string{bundle, "--assets", "x"},
+			"--assets works only with --target envtest, not with fakeapi"},
 	} {
 		if status, said := replay(test.args...); status != exitUsage || !strings.Contains(said, test.want) {
 			t.Errorf("%s: exit status %d, said %s; want %s", name, status, said, test.want)

@@ -99,7 +99,7 @@ func TestConformanceUsage(t *testing.T) {
 		"unknown flag": {[]string{"--targets", "x"}, "unknown flag: --targets"},
 		"argument":     {[]string{"fakeapi"}, `unknown command "fakeapi"`},
 		"unknown target": {[]string{"--target", "kind"},
-			`--target is "kind": want fakeapi, envtest or kubeconfig`},
+			`"kind" for "--target" flag: want fakeapi, envtest or kubeconfig`},
 		"kubeconfig for another": {[]string{"--kubeconfig", "x"},
 			"--kubeconfig works only with --target kubeconfig, not with fakeapi"},
 		"hooks for another": {[]string{"--target", "envtest", "--hook-address", "x"},

@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures"
-	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -61,7 +61,7 @@ func addTableFlags(command *cobra.Command, flags *tableFlags) {
 	set.BoolVar(&flags.explain, "explain", false, "print what was decided in each case, and why, also if it passed")
 	set.BoolVar(&flags.watch, "watch", false, "run again whenever YAML files in the given directories change")
 	flags.target.Name = target.FakeAPI
-	addTargetFlags(command, &flags.target, target.FakeAPI, target.Envtest)
+	addTargetFlags(command, &flags.target, "", target.FakeAPI, target.Envtest)
 }
 
 func policyTestCommand() *cobra.Command {
@@ -150,7 +150,7 @@ func testTables(ctx context.Context, flags tableFlags, paths []string, stdin io.
 			"--coverage-min works only with --target %s, because other API servers do not record evaluations",
 			target.FakeAPI)
 	}
-	if err := checkPrivateTarget(flags.target); err != nil {
+	if err := checkTargetOptions(flags.target); err != nil {
 		return err
 	}
 	manifests, err := manifestSources(flags.manifests, stdin)

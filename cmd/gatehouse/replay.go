@@ -46,14 +46,15 @@ case did not run.`,
 					return err
 				}
 			}
-			if err := checkPrivateTarget(options); err != nil {
+			if err := checkTargetOptions(options); err != nil {
 				return err
 			}
 			return replay(cmd.Context(), bundles, options, cmd.OutOrStdout())
 		},
 		ValidArgsFunction: cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs),
 	}
-	addTargetFlags(command, &options, target.FakeAPI, target.Envtest)
+	addTargetFlags(command, &options, ", or gatehouse conformance --focus for the cluster",
+		target.FakeAPI, target.Envtest)
 	command.Flags().Lookup("target").Usage += "; default: the target of the earlier run"
 	return command
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
-	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // didYouMean returns a suggestion to append to an error message, or "" if no known name is similar
@@ -43,11 +42,6 @@ func flagError(command *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	if !errors.As(err, &unknown) {
 		return err
-	}
-	if name := command.Flags().Lookup("target"); name != nil && command.Flags().Lookup("kubeconfig") == nil {
-		if err := target.CheckPrivate(name.Value.String()); err != nil { // the reason why the flag is unknown
-			return fmt.Errorf("--target: %w", err)
-		}
 	}
 	var known []string
 	command.Flags().VisitAll(func(f *pflag.Flag) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -8,30 +9,40 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// addTargetFlags adds the flags that select one of the named API servers.
-func addTargetFlags(command *cobra.Command, options *target.Options, names ...string) {
+// targetFlag is the value of --target.
+type targetFlag struct {
+	name  *string
+	names []string // the targets of the command
+	// advice is added to the error about an existing cluster.
+	advice string
+}
+
+func (f targetFlag) String() string { return *f.name }
+func (f targetFlag) Type() string   { return "NAME" }
+
+func (f targetFlag) Set(name string) error {
+	if slices.Contains(f.names, name) {
+		*f.name = name
+		return nil
+	}
+	if err := target.CheckPrivate(name); err != nil {
+		return fmt.Errorf("%w%s", err, f.advice)
+	}
+	return fmt.Errorf("want %s%s", joinOr(f.names), didYouMean(name, f.names))
+}
+
+// addTargetFlags adds the flags that select one of the named API servers. See targetFlag for advice.
+func addTargetFlags(command *cobra.Command, options *target.Options, advice string, names ...string) {
 	set := command.Flags()
-	set.StringVar(&options.Name, "target", options.Name, "the API server to use: "+joinOr(names))
+	set.Var(targetFlag{&options.Name, names, advice}, "target", "the API server to use: "+joinOr(names))
 	set.StringVar(&options.Assets, "assets", "",
 		"the `DIR` with kube-apiserver and etcd for envtest; default: $KUBEBUILDER_ASSETS")
 	setCompletion(command, "target", completeOneOf(names...))
 	completeFiles(command, nil, "assets")
 }
 
-// checkPrivateTarget checks the flags of a command that starts its own API server.
-func checkPrivateTarget(options target.Options) error {
-	if err := target.CheckPrivate(options.Name); err != nil {
-		return usageError("--target: %w", err)
-	}
-	return checkTargetOptions(options, target.FakeAPI, target.Envtest)
-}
-
-// checkTargetOptions checks that the target has one of the names, and that the other flags apply
-// to it.
-func checkTargetOptions(options target.Options, names ...string) error {
-	if !slices.Contains(names, options.Name) {
-		return usageError("--target is %q: want %s%s", options.Name, joinOr(names), didYouMean(options.Name, names))
-	}
+// checkTargetOptions checks that the other flags apply to the target.
+func checkTargetOptions(options target.Options) error {
 	for _, f := range []struct{ name, value, target string }{
 		{"kubeconfig", options.Kubeconfig, target.Kubeconfig},
 		{"context", options.Context, target.Kubeconfig},

@@ -64,7 +64,8 @@ flag, configuration or manifest, 3 the environment failed.`,
 	}
 	set := command.Flags()
 	set.StringVar(&flags.config, "config", "gatehouse.yaml", "the configuration `FILE`")
-	addTargetFlags(command, &flags.target, target.FakeAPI, target.Envtest)
+	addTargetFlags(command, &flags.target, ", or url in gatehouse.yaml for a webhook that runs elsewhere",
+		target.FakeAPI, target.Envtest)
 	set.Lookup("target").Usage += "; default: that in the configuration, or fakeapi"
 	set.StringVar(&flags.out, "out", "",
 		"write junit.xml, results.sarif, report.json, report.html and report.md to this `DIR`")
@@ -79,7 +80,7 @@ flag, configuration or manifest, 3 the environment failed.`,
 // runWebhook checks the webhook and writes the reports. Its error has the exit status.
 func runWebhook(ctx context.Context, flags webhookFlags, stdin io.Reader, stdout, stderr io.Writer) error {
 	if flags.target.Name != "" {
-		if err := checkPrivateTarget(flags.target); err != nil {
+		if err := checkTargetOptions(flags.target); err != nil {
 			return err
 		}
 	}

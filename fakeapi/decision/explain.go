@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -14,7 +15,8 @@ import (
 
 // Explain returns a text that explains a decision. The first line is about the request and its
 // result. Below it, each step has a line with its result and the reason, followed by its webhook
-// call, changes and warnings. The text does not end with a newline.
+// call, changes and warnings. The text does not end with a newline, and is safe to print: it has no
+// other control characters than newline and tab.
 func Explain(record Record) string {
 	var text strings.Builder
 	text.WriteString(headline(record))
@@ -32,7 +34,15 @@ func Explain(record Record) string {
 			text.WriteString("\n      " + line)
 		}
 	}
-	return text.String()
+	return strings.Map(replaceControl, text.String())
+}
+
+// replaceControl replaces the characters with which a quoted message could control a terminal.
+func replaceControl(r rune) rune {
+	if unicode.IsControl(r) && r != '\n' && r != '\t' {
+		return unicode.ReplacementChar
+	}
+	return r
 }
 
 // headline returns the first line, for example:

@@ -125,3 +125,9 @@ UPDATE deployments.apps/status n (apps/v1 Deployment), dry run: rejected: no
 		})
 	}
 }
+
+func TestExplainReplacesControlCharacters(t *testing.T) {
+	if got := Explain(Record{Error: "a\x1b[2Jb\u009b"}); !strings.Contains(got, "a\ufffd[2Jb\ufffd") {
+		t.Errorf("got %q", got)
+	}
+}

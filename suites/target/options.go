@@ -4,6 +4,7 @@ package target
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -52,8 +53,7 @@ func CheckPrivate(name string) error {
 	if name != Kubeconfig {
 		return nil
 	}
-	return fmt.Errorf("the target %s is not supported: only gatehouse conformance writes to an existing cluster; "+
-		"use %s for a real kube-apiserver", Kubeconfig, Envtest)
+	return errors.New("only gatehouse conformance writes to an existing cluster: use envtest for a real kube-apiserver")
 }
 
 // Open starts the target or connects to it, and returns when the API server answers requests. The

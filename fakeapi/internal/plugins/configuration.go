@@ -13,7 +13,7 @@ import (
 	apiserverv1alpha1 "k8s.io/apiserver/pkg/apis/apiserver/v1alpha1"
 	"sigs.k8s.io/yaml"
 
-	"github.com/gatehouse-dev/gatehouse/internal/bounded"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
 )
 
 // readConfiguration reads the configurations of plugins from an AdmissionConfiguration. Without a

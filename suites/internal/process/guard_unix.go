@@ -76,14 +76,15 @@ func (g *guard) adopt(cmd *exec.Cmd) {
 // terminateAll asks all members of the process group to end.
 func (g *guard) terminateAll() { _ = syscall.Kill(-g.cmd.Process.Pid, terminateSignal) }
 
-// killAll kills the processes and the guard. It waits a moment until they have released their
-// ports, but not longer: a killed process exists until its parent has noticed its end.
+// killAll kills the processes and the guard. It waits until they no longer exist, so that their
+// ports are free. The wait has a limit, because in some containers nobody collects orphans that have
+// ended.
 func (g *guard) killAll() {
 	group := -g.cmd.Process.Pid
 	_ = g.pipe.Close()
 	_ = g.cmd.Wait()                         // fails, because the guard kills itself too
 	_ = syscall.Kill(group, syscall.SIGKILL) // in case somebody has killed the guard before
-	for i := 0; i < 20 && syscall.Kill(group, 0) == nil; i++ {
+	for end := time.Now().Add(3 * time.Second); syscall.Kill(group, 0) == nil && time.Now().Before(end); {
 		time.Sleep(5 * time.Millisecond)
 	}
 }

@@ -26,8 +26,8 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/transport"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
 	"github.com/gatehouse-dev/gatehouse/fixtures"
-	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
 	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
-	"github.com/gatehouse-dev/gatehouse/internal/bounded"
 )
 
 // Placeholders returns the names that Run may contain as ${NAME}.

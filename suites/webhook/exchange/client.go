@@ -15,7 +15,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/uuid"
 
-	"github.com/gatehouse-dev/gatehouse/internal/bounded"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
 )
 
 // maxAnswer is the limit in bytes for an answer. It is enough for a patch that replaces the largest
