@@ -18,7 +18,7 @@ func TestCompletion(t *testing.T) {
 	}{
 		"a command":          {[]string{"conf"}, []string{"conformance"}},
 		"a target":           {[]string{"conformance", "--target", ""}, []string{"fakeapi", "envtest", "kubeconfig"}},
-		"a target of replay": {[]string{"replay", "--target", "f"}, []string{"fakeapi", "envtest", "kubeconfig"}},
+		"a target of replay": {[]string{"replay", "--target", "f"}, []string{"fakeapi", "envtest"}},
 		"a label":            {[]string{"conformance", "--labels", "seri"}, []string{"serial"}},
 		"a label after others": {[]string{"conformance", "--labels", "must&&!(dry-run-side"},
 			[]string{"must&&!(dry-run-side-effects"}},

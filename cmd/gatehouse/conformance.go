@@ -77,7 +77,7 @@ environment or the suite failed.`,
   gatehouse conformance --builtin fixtures --watch --focus matching-rules/operations/`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			defer surviveClosedOutput()()
+			surviveClosedOutput()
 			flags.command = commandLine(cmd, nil, "focus", "labels", "shard", "times", "known", "out", "junit-flavor",
 				"procs", "watch", "yes")
 			if flags.watch {

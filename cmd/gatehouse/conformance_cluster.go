@@ -4,11 +4,13 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
@@ -21,7 +23,7 @@ func addClusterFlags(command *cobra.Command, options *target.Options, yes *bool)
 	set.StringVar(&options.Kubeconfig, "kubeconfig", "",
 		"the kubeconfig `FILE` of the cluster; default: that of kubectl, or the service account of a Pod")
 	set.StringVar(&options.Context, "context", "", "the context `NAME` in the kubeconfig; default: the current one")
-	set.BoolVar(yes, "yes", false, "write to the cluster without asking")
+	set.BoolVar(yes, "yes", false, "change the cluster without asking")
 	setCompletion(command, "context", cobra.NoFileCompletions)
 }
 
@@ -123,23 +125,25 @@ func cleanup(cmd *cobra.Command, options target.Options, yes bool) error {
 		return err
 	}
 	printCluster(cmd, cluster)
-	leftovers, err := runner.FindLeftovers(cmd.Context(), cluster.Config, "")
-	if err != nil {
-		return err
+	leftovers, listErr := runner.FindLeftovers(cmd.Context(), cluster.Config, "")
+	if apierrors.IsForbidden(listErr) {
+		listErr = fmt.Errorf("the cleanup needs the role cluster-admin: %w", listErr)
 	}
 	if len(leftovers) == 0 {
-		cmd.Println("found no objects of earlier runs")
-		return nil
+		if listErr == nil {
+			cmd.Println("found no objects of earlier runs")
+		}
+		return listErr
 	}
 	for _, left := range leftovers {
 		cmd.Printf("run %s: %s\n", left.Run, left.Path)
 	}
-	if err := ask(cmd, "Delete these objects?", yes); err != nil {
+	if err := ask(cmd, "A run that is still in progress will fail. Delete these objects?", yes); err != nil {
 		return err
 	}
-	if err := runner.RemoveLeftovers(cmd.Context(), cluster.Config, leftovers); err != nil {
+	if err := errors.Join(listErr, runner.RemoveLeftovers(cmd.Context(), cluster.Config, leftovers)); err != nil {
 		return err
 	}
-	cmd.Println("deleted these objects")
+	cmd.Println("deleted these objects; the cluster needs some seconds to remove the namespaces")
 	return nil
 }

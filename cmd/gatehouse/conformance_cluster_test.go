@@ -15,7 +15,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -227,12 +230,87 @@ func TestNoRetryAfterFailedCleanup(t *testing.T) {
 	}
 }
 
+// TestNoRetryAfterWriteWithoutEffect checks a wrong answer after which the wait for the write fails.
+func TestNoRetryAfterWriteWithoutEffect(t *testing.T) {
+	var creates atomic.Int32
+	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/customresourcedefinitions") &&
+			creates.Add(1) == 1 {
+			w.WriteHeader(http.StatusCreated)
+			_, _ = io.WriteString(w, `{"kind": "CustomResourceDefinition", "spec": "invalid"}`)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", "^custom-resources/definitions/name-other$")...)
+	if got.status != exitNotConformant {
+		t.Errorf("exit status %d, want %d: %s", got.status, exitNotConformant, got.stdout)
+	}
+}
+
+// TestLostResponseLeavesNoFinalizer checks that a case deletes an object although it never saw it.
+func TestLostResponseLeavesNoFinalizer(t *testing.T) {
+	var isDropped, isDeleted atomic.Bool
+	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if isCreateOfConfigMap(r) && !isDropped.Swap(true) {
+			next.ServeHTTP(httptest.NewRecorder(), r)
+			panic(http.ErrAbortHandler)
+		}
+		if r.Method == http.MethodDelete && strings.HasSuffix(r.URL.Path, "/configmaps/a") {
+			isDeleted.Store(true)
+		}
+		next.ServeHTTP(w, r)
+	})
+	runCases(t, t.Context(), "- {name: one, set: {want: \"y\"}}\n", cluster.flags("--yes")...)
+	if !isDeleted.Load() {
+		t.Error("the object was not deleted, so a finalizer would block its namespace")
+	}
+}
+
+// TestCleanupOfBlockedNamespace checks that the cleanup finishes the deletion of a namespace, also if
+// it cannot list all resources, and that it deletes nothing else.
+func TestCleanupOfBlockedNamespace(t *testing.T) {
+	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if strings.HasSuffix(r.URL.Path, "/limitranges") {
+			http.Error(w, "broken", http.StatusInternalServerError)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+	core, create := kubernetes.NewForConfigOrDie(cluster.RESTConfig()).CoreV1(), metav1.CreateOptions{}
+	for name, labels := range map[string]map[string]string{"ours": runner.RunLabels("a"), "theirs": nil} {
+		_, err := core.Namespaces().Create(t.Context(),
+			&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels}}, create)
+		check(t, err)
+		_, err = core.ConfigMaps(name).Create(t.Context(),
+			&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "a", Finalizers: []string{"example.com/a"}}}, create)
+		check(t, err)
+		check(t, core.Namespaces().Delete(t.Context(), name, metav1.DeleteOptions{}))
+	}
+	g := gomega.NewWithT(t)
+	g.Eventually(cluster.leftovers, time.Minute).WithArguments(t).Should(gomega.HaveLen(1))
+	status, output := runLine(t, "conformance", "cleanup", "--yes", "--kubeconfig", cluster.kubeconfig)
+	g.Expect(status).To(gomega.Equal(exitEnvironment), output)
+	expectTexts(t, "the output", output, "list limitranges")
+	list, err := core.ConfigMaps("").List(t.Context(), metav1.ListOptions{FieldSelector: "metadata.name=a"})
+	check(t, err)
+	g.Expect(list.Items).To(gomega.ConsistOf(gomega.HaveField("Namespace", "theirs")))
+}
+
 // TestAllObjectsHaveTheLabel runs the suite on a cluster. The label of the run must break no case,
 // and each stored object must have it, or be in a namespace that has it.
 func TestAllObjectsHaveTheLabel(t *testing.T) {
+	// Cases about cost limits time out on a slow machine.
+	t.Run("without controllers", func(t *testing.T) { checkLabelsOfRun(t, `!/\.cost/`) })
+	// The suite recognizes a cluster with controllers by the objects of this one.
+	t.Run("with controllers", func(t *testing.T) { checkLabelsOfRun(t, "controllers", "root-ca-cert-publisher") })
+}
+
+func checkLabelsOfRun(t *testing.T, filter string, controllers ...string) {
 	var mu sync.Mutex
 	labeled, unlabeled := sets.New[string](), sets.New[string]() // namespaces; other objects
 	cluster := startCluster(t, fakeapi.Options{
+		Controllers: controllers,
 		AuditPolicy: &auditv1.Policy{Rules: []auditv1.PolicyRule{
 			{Level: auditv1.LevelRequestResponse, Verbs: []string{"create", "update", "patch"}},
 		}},
@@ -247,6 +325,7 @@ func TestAllObjectsHaveTheLabel(t *testing.T) {
 			defer mu.Unlock()
 			switch {
 			case o.UID == "" || strings.Contains(event.RequestURI, "dryRun") || labeled.Has(o.Namespace):
+			case o.Name == "kube-root-ca.crt": // the controller creates it
 			case o.Labels[runner.RunLabel] == "":
 				unlabeled.Insert(o.Kind + " " + o.Name)
 			case o.Kind == "Namespace":
@@ -254,8 +333,7 @@ func TestAllObjectsHaveTheLabel(t *testing.T) {
 			}
 		}),
 	}, nil)
-	// Cases about cost limits time out on a slow machine.
-	got := runConformance(t, t.Context(), cluster.flags("--yes", "--hook-address", "127.0.0.1", "--labels", `!/\.cost/`)...)
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--hook-address", "127.0.0.1", "--labels", filter)...)
 	if got.status != 0 {
 		t.Errorf("exit status %d, want 0:\n%s", got.status, got.stdout)
 	}

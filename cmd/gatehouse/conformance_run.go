@@ -17,6 +17,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/bundle"
 	"github.com/gatehouse-dev/gatehouse/suites/admission"
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // workerArgument is the hidden command that runs a worker of gatehouse conformance.
@@ -62,7 +63,11 @@ func (c *conformance) run(ctx context.Context, stdout, stderr io.Writer) error {
 	}
 	listFiles(stdout, c.files)
 	if written > 0 {
-		fmt.Fprintf(stdout, "failed cases: %s; to run them again: gatehouse replay %s\n", c.bundles, c.bundles)
+		replay := "to run them again: gatehouse replay"
+		if c.flags.target.Name == target.Kubeconfig {
+			replay = "to compare with a plain kube-apiserver: gatehouse replay --target " + target.Envtest
+		}
+		fmt.Fprintf(stdout, "failed cases: %s; %s %s\n", c.bundles, replay, c.bundles)
 	}
 	return verdictError(report)
 }

@@ -11,8 +11,12 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/onsi/gomega"
+	"github.com/onsi/gomega/gbytes"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/admission"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // writeFixtures writes a directory with a ledger and one table with these cases. The table checks
@@ -309,7 +313,7 @@ func withoutTimes(r reports.Report) reports.Report {
 	return r
 }
 
-// TestConformanceOnly checks that --only reads no other files and ignores known failures in them.
+// TestConformanceOnly checks that --watch reads only the changed files and ignores known failures in others.
 func TestConformanceOnly(t *testing.T) {
 	builtin, known := writeFixtures(t, "- {name: one, set: {want: \"y\"}}\n"), filepath.Join(t.TempDir(), "known.yaml")
 	if err := os.WriteFile(filepath.Join(builtin, "demo-objects", "broken.yaml"), []byte("title: 1\n"),
@@ -320,10 +324,26 @@ func TestConformanceOnly(t *testing.T) {
 		0o600); err != nil {
 		t.Fatal(err)
 	}
-	got := runConformance(t, t.Context(), "--builtin", builtin, "--known", known, "--only", "demo-objects/read.yaml",
-		"--focus", "^demo")
-	if got.status != 0 || got.report.Verdict != reports.Partial || len(got.report.Results) != 1 {
-		t.Errorf("exit status %d, %s, %d results; said %s", got.status, got.report.Verdict, len(got.report.Results),
-			got.stderr)
+	c, err := newConformance(conformanceFlags{
+		target: target.Options{Name: target.FakeAPI}, source: admission.Source{Builtin: builtin}, known: known,
+		flavor: "portable", only: []string{"demo-objects/read.yaml"},
+	})
+	check(t, err)
+	if len(c.set.Cases) != 1 || len(c.known) != 0 {
+		t.Errorf("got %d cases and %d known failures, want 1 and 0", len(c.set.Cases), len(c.known))
 	}
+}
+
+// TestConformanceWatch checks that the cases run again after a change.
+func TestConformanceWatch(t *testing.T) {
+	dir := writeFixtures(t, "- {name: one, set: {want: \"y\"}}\n")
+	ctx, cancel := context.WithCancel(t.Context())
+	output, ended := gbytes.NewBuffer(), make(chan int)
+	go func() { ended <- run(ctx, []string{"conformance", "--builtin", dir, "--watch"}, output, output) }()
+	defer func() { cancel(); <-ended }()
+	g := gomega.NewWithT(t)
+	g.Eventually(output, time.Minute).Should(gbytes.Say("(?s)verdict: conformant.*waiting for changes"))
+	table := filepath.Join(dir, "demo-objects", "read.yaml")
+	check(t, os.WriteFile(table, []byte(readFile(t, table)+"- {name: two, set: {want: z}}\n"), 0o600))
+	g.Eventually(output, time.Minute).Should(gbytes.Say("(?s)FAIL demo-objects/read/two.*verdict: not conformant"))
 }

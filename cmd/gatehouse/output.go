@@ -46,9 +46,5 @@ func isTerminal(out io.Writer) bool {
 }
 
 // surviveClosedOutput keeps the process running if the reader of its output ends, as tee does on
-// Ctrl-C, so that it can clean up. The returned function ends this.
-func surviveClosedOutput() (stop func()) {
-	ignored := make(chan os.Signal, 1)
-	signal.Notify(ignored, syscall.SIGPIPE)
-	return func() { signal.Stop(ignored) }
-}
+// Ctrl-C, so that it can clean up.
+func surviveClosedOutput() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }

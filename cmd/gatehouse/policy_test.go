@@ -52,7 +52,7 @@ func TestPolicyTest(t *testing.T) {
 		"no percentage": {[]string{decided, "--coverage-min", "101"}, exitUsage, "",
 			"--coverage-min is 101: want 0 to 100"},
 		"unknown target": {[]string{decided, "--target", "x"}, exitUsage, "",
-			`--target is "x": want fakeapi, envtest or kubeconfig`},
+			`"x" for "--target" flag: want fakeapi or envtest`},
 		"coverage on envtest": {[]string{decided, "--target", "envtest", "--coverage-min", "1"}, exitUsage, "",
 			"--coverage-min works only with --target fakeapi"},
 		"no assets": {[]string{decided, "--target", "envtest", "--assets", "/nonexistent"}, exitEnvironment,

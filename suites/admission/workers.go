@@ -90,6 +90,7 @@ func (w *workers) runAll(ctx context.Context, cases []*fixtures.LoadedCase, proc
 	if err != nil {
 		return err
 	}
+	group.Foreground = true // a credential plugin of the kubeconfig may ask for a password
 	w.cases, w.plan.Cases = cases, nil
 	for _, c := range cases {
 		w.plan.Cases = append(w.plan.Cases, c.ID)

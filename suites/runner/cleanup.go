@@ -31,11 +31,11 @@ type leftovers struct {
 	onChange  func(all []string) // called with the paths of all objects to delete, whenever they change
 }
 
-// addExpected adds the object that a request will create, in case its response gets lost. It only
+// addExpected adds the object that a request will write, in case its response gets lost. It only
 // adds names that contain the name of the case, so that it is safe to delete them. The returned
 // function removes the object again.
 func (l *leftovers) addExpected(path string) (forget func()) {
-	if path == "" || slices.Contains(l.paths, path) || !l.owns(path) || l.inOwnNamespace(path) {
+	if path == "" || slices.Contains(l.paths, path) || !l.owns(path) {
 		return func() {}
 	}
 	l.set(append(l.paths, path))

@@ -85,9 +85,9 @@ func runOnce(ctx context.Context, s *Server, c *fixtures.LoadedCase) (_ reports.
 	return result, canRetry
 }
 
-// errUnchecked means that a step got a response, but ended before it was compared with the
-// expectations. A retry could hide a mismatch.
-var errUnchecked = errors.New("the response was not checked")
+// errUnchecked means that a step got a response, but ended before all expectations were checked. A
+// retry could hide a mismatch.
+var errUnchecked = errors.New("the step was not checked completely")
 
 // Describe returns a result without an outcome, for a case that has not run.
 func Describe(c *fixtures.LoadedCase) reports.Result {
@@ -328,14 +328,16 @@ func (r *run) waitForEffects(ctx context.Context) error {
 }
 
 // send sends a request, and adds it to the transcript, to the leftovers and to the pending effects.
+// If it cannot add the effects, it returns the response with the error.
 func (r *run) send(ctx context.Context, a *action) (*answer, error) {
 	if err := r.addLabels(a); err != nil {
 		return nil, err
 	}
-	creates := a.writes && a.object != nil && a.request.method != http.MethodPut
+	path := a.objectPath(nil)
+	creates := a.object != nil && a.request.method != http.MethodPut
 	forget := func() {}
-	if creates {
-		forget = r.left.addExpected(a.objectPath(nil))
+	if a.writes && (creates || r.left.inOwnNamespace(path)) { // any write can add a finalizer
+		forget = r.left.addExpected(path)
 	}
 	r.transcript = append(r.transcript, reports.Step{Step: r.part, Request: a.request.line(),
 		Body: string(a.request.body)})
@@ -349,13 +351,11 @@ func (r *run) send(ctx context.Context, a *action) (*answer, error) {
 	if r.server.OnAnswer != nil {
 		r.server.OnAnswer(r.c.ID, *entry)
 	}
-	if got.code != http.StatusCreated {
-		forget()
-	}
+	forget()
 	if !a.writes || !got.succeeded() {
 		return got, nil
 	}
-	path := a.objectPath(got)
+	path = a.objectPath(got)
 	if got.code == http.StatusCreated || len(finalizers(got.object)) > 0 && r.left.owns(path) {
 		r.left.add(path, got.object)
 	}

@@ -118,6 +118,10 @@ func (r *run) attempt(ctx context.Context, step fixtures.Step, a *action) (*answ
 		r.transcript = r.transcript[:len(r.transcript)-1]
 		got, err = r.send(ctx, a)
 	}
+	if err != nil && got != nil { // the write did not take effect, perhaps because it should have been rejected
+		failures, _ := checkAnswer(step.Expect, got) // err is the earlier error
+		return got, failures, fmt.Errorf("%w: %w", errUnchecked, err)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -217,10 +221,11 @@ func (r *run) storeRaw(ctx context.Context, step fixtures.Step) error {
 	path := a.objectPath(nil)
 	r.transcript = append(r.transcript, reports.Step{Step: r.part, Request: "(store) " + path, Body: string(body),
 		Code: http.StatusOK})
-	r.left.addExpected(path)
+	forget := r.left.addExpected(path)
 	if err := r.server.target.StoreRaw(ctx, body); err != nil {
 		return fmt.Errorf("write to the store: %w", err)
 	}
+	forget()
 	r.left.add(path, object.Object)
 	if err := r.effects.add(ctx, a, &answer{code: http.StatusOK, object: object.Object}); err != nil {
 		return err

@@ -1,16 +1,21 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/discovery"
+	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/kubernetes/scheme"
+	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 )
@@ -27,13 +32,15 @@ type Leftover struct {
 }
 
 // FindLeftovers returns the objects with the label of the run with this id, or of any run if id is
-// "", in order of deletion. It omits namespaces that the server is already deleting, and custom
-// resources that are deleted with their definition. It reads only metadata.
+// "", in order of deletion. It omits namespaces that the server is already deleting, unless they are
+// blocked, and custom resources that are deleted with their definition. If it cannot list a resource,
+// it returns the other objects with the error.
 func FindLeftovers(ctx context.Context, config *rest.Config, id string) ([]Leftover, error) {
 	l, err := newLister(ctx, config)
 	if err != nil {
 		return nil, err
 	}
+	blocked, firstErr := l.blockedNamespaces(ctx)
 	var found []Leftover
 	definitions := sets.New[string]() // of all runs
 	for _, r := range l.resources {
@@ -41,8 +48,8 @@ func FindLeftovers(ctx context.Context, config *rest.Config, id string) ([]Lefto
 			continue
 		}
 		objects, err := l.list(ctx, r, metav1.NamespaceAll, RunLabel)
-		if err != nil {
-			return nil, err
+		if firstErr = cmp.Or(firstErr, err); errors.As(err, new(*url.Error)) {
+			break // the server does not answer
 		}
 		for _, o := range objects {
 			left := Leftover{Run: o.Labels[RunLabel], Path: r.path(o.Namespace, o.Name, ""), name: o.Name,
@@ -50,19 +57,23 @@ func FindLeftovers(ctx context.Context, config *rest.Config, id string) ([]Lefto
 			if left.isDefinition {
 				definitions.Insert(o.Name)
 			}
-			if (id == "" || left.Run == id) && (o.DeletionTimestamp == nil || !isNamespace(left.Path)) {
+			isGoing := o.DeletionTimestamp != nil && isNamespace(left.Path) && !blocked.Has(o.Name)
+			if (id == "" || left.Run == id) && !isGoing {
 				found = append(found, left)
 			}
 		}
 	}
 	slices.SortStableFunc(found, func(a, b Leftover) int { return deletionRank(a.Path) - deletionRank(b.Path) })
-	return found, nil
+	return found, firstErr
 }
 
 // RemoveLeftovers deletes objects that FindLeftovers has returned. It also removes what would block
 // the deletion of their namespaces: finalizers, and conversion webhooks that no longer run. The
 // error names the objects that it could not delete.
 func RemoveLeftovers(ctx context.Context, config *rest.Config, leftovers []Leftover) error {
+	if len(leftovers) == 0 {
+		return nil
+	}
 	c, err := newClient(config)
 	if err != nil {
 		return err
@@ -91,6 +102,7 @@ func RemoveLeftovers(ctx context.Context, config *rest.Config, leftovers []Lefto
 // lister lists the metadata of objects.
 type lister struct {
 	client    metadata.Interface
+	core      corev1client.CoreV1Interface
 	resources []resource // those that can be listed and deleted, the built-in ones first
 }
 
@@ -101,11 +113,11 @@ func newLister(ctx context.Context, config *rest.Config) (*lister, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create a client: %w", err)
 	}
-	discoveryClient, err := discovery.NewDiscoveryClientForConfig(config)
+	typed, err := kubernetes.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("create a client: %w", err)
 	}
-	lists, err := discoveryClient.ServerPreferredResourcesWithContext(ctx)
+	lists, err := typed.DiscoveryClient.ServerPreferredResourcesWithContext(ctx)
 	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) { // an extension server may be down
 		return nil, fmt.Errorf("discover the resources: %w", err)
 	}
@@ -123,23 +135,39 @@ func newLister(ctx context.Context, config *rest.Config) (*lister, error) {
 			}
 		}
 	}
-	return &lister{client: client, resources: append(builtIn, others...)}, nil
+	return &lister{client: client, core: typed.CoreV1(), resources: append(builtIn, others...)}, nil
 }
 
 func (r resource) isBuiltIn() bool {
 	return scheme.Scheme.IsGroupRegistered(r.Group) || r.GroupResource() == customResourceDefinitions
 }
 
+// blockedNamespaces returns the namespaces of runs whose deletion waits for finalizers of objects.
+func (l *lister) blockedNamespaces(ctx context.Context) (sets.Set[string], error) {
+	list, err := l.core.Namespaces().List(ctx, metav1.ListOptions{LabelSelector: RunLabel})
+	if err != nil {
+		return nil, fmt.Errorf("list namespaces: %w", err)
+	}
+	blocked := sets.New[string]()
+	for _, namespace := range list.Items {
+		for _, condition := range namespace.Status.Conditions {
+			if condition.Type == corev1.NamespaceFinalizersRemaining && condition.Status == corev1.ConditionTrue {
+				blocked.Insert(namespace.Name)
+			}
+		}
+	}
+	return blocked, nil
+}
+
 // withFinalizers returns the paths of the objects in a namespace that have finalizers.
-func (l *lister) withFinalizers(ctx context.Context, namespace string) ([]string, error) {
-	var paths []string
+func (l *lister) withFinalizers(ctx context.Context, namespace string) (paths []string, firstErr error) {
 	for _, r := range l.resources {
 		if !r.namespaced {
 			continue
 		}
 		objects, err := l.list(ctx, r, namespace, "")
-		if err != nil {
-			return nil, err
+		if firstErr = cmp.Or(firstErr, err); errors.As(err, new(*url.Error)) {
+			break // the server does not answer
 		}
 		for _, o := range objects {
 			if len(o.Finalizers) > 0 {
@@ -147,7 +175,7 @@ func (l *lister) withFinalizers(ctx context.Context, namespace string) ([]string
 			}
 		}
 	}
-	return paths, nil
+	return paths, firstErr
 }
 
 // list returns the objects that match a label selector. It ignores errors of resources that are not

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -30,8 +29,8 @@ type fakeTarget struct {
 	// removedVersions reports whether the server serves API versions that current Kubernetes versions have
 	// removed.
 	removedVersions bool
-	// staticFiles is the directory of the webhook configurations and policies in files, or empty.
-	staticFiles string
+	// staticFiles owns the directory of the webhook configurations and policies in files. It may be nil.
+	staticFiles *process.Group
 }
 
 func openFakeAPI(ctx context.Context, options Options) (runner.Target, error) {
@@ -43,11 +42,11 @@ func openFakeAPI(ctx context.Context, options Options) (runner.Target, error) {
 	admissionConfig := ""
 	if options.Needs.Has(fixtures.NeedStaticConfigurations) {
 		var err error
-		if t.staticFiles, err = os.MkdirTemp("", "gatehouse-static-"); err != nil {
+		if t.staticFiles, err = process.NewGroup("static"); err != nil {
 			return nil, fmt.Errorf("target %s: %w", FakeAPI, err)
 		}
-		if admissionConfig, err = writeStaticFiles(t.staticFiles); err != nil {
-			return nil, fmt.Errorf("target %s: %w", FakeAPI, err)
+		if admissionConfig, err = writeStaticFiles(t.staticFiles.Dir); err != nil {
+			return nil, errors.Join(fmt.Errorf("target %s: %w", FakeAPI, err), t.removeFiles())
 		}
 	}
 	serverOptions := fakeapi.Options{
@@ -64,7 +63,7 @@ func openFakeAPI(ctx context.Context, options Options) (runner.Target, error) {
 	}
 	server, err := fakeapi.Start(context.WithoutCancel(ctx), serverOptions)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("target %s: %w", FakeAPI, err), os.RemoveAll(t.staticFiles))
+		return nil, errors.Join(fmt.Errorf("target %s: %w", FakeAPI, err), t.removeFiles())
 	}
 	t.server = server
 	return t, nil
@@ -82,7 +81,7 @@ func (t *fakeTarget) Abilities() sets.Set[fixtures.Need] {
 	if t.removedVersions {
 		can = can.Union(removedVersions)
 	}
-	if t.staticFiles != "" {
+	if t.staticFiles != nil {
 		can.Insert(fixtures.NeedStaticConfigurations)
 	}
 	return can
@@ -130,5 +129,12 @@ func (t *fakeTarget) Logs() string { return t.log.String() }
 
 func (t *fakeTarget) Stop() error {
 	t.server.Stop()
-	return os.RemoveAll(t.staticFiles)
+	return t.removeFiles()
+}
+
+func (t *fakeTarget) removeFiles() error {
+	if t.staticFiles == nil {
+		return nil
+	}
+	return t.staticFiles.Close()
 }

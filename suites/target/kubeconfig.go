@@ -53,6 +53,9 @@ func LoadKubeconfig(options Options) (Cluster, error) {
 	overrides := &clientcmd.ConfigOverrides{CurrentContext: options.Context}
 	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, overrides)
 	config, err := loader.ClientConfig()
+	if clientcmd.IsEmptyConfig(err) {
+		return Cluster{}, errors.New("found no kubeconfig with a current context: set --kubeconfig or --context")
+	}
 	if err != nil {
 		return Cluster{}, err
 	}
@@ -230,10 +233,7 @@ func (t *clusterTarget) Stop() error {
 	t.prober.close()
 	ctx := context.Background() // each request has a timeout
 	leftovers, err := runner.FindLeftovers(ctx, t.config, t.labels[runner.RunLabel])
-	if err == nil {
-		err = runner.RemoveLeftovers(ctx, t.config, leftovers)
-	}
-	if err != nil {
+	if err := errors.Join(err, runner.RemoveLeftovers(ctx, t.config, leftovers)); err != nil {
 		return fmt.Errorf("objects of the run may remain; gatehouse conformance cleanup removes them: %w", err)
 	}
 	return nil

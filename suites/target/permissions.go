@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -39,6 +40,7 @@ func permissions() []permission {
 // checkPermissions returns an error that lists the permissions that the user lacks. Without them,
 // cases would fail although the server is conformant.
 func checkPermissions(ctx context.Context, client kubernetes.Interface) error {
+	wildcards := map[string]string{"*.*": "all resources", "/*": "all non-resource URLs"}
 	var missing []string
 	for _, p := range permissions() {
 		for _, resource := range p.resources {
@@ -53,7 +55,7 @@ func checkPermissions(ctx context.Context, client kubernetes.Interface) error {
 				}
 			}
 			if len(verbs) > 0 {
-				missing = append(missing, resource+": "+strings.Join(verbs, ", "))
+				missing = append(missing, cmp.Or(wildcards[resource], resource)+": "+strings.Join(verbs, ", "))
 			}
 		}
 	}

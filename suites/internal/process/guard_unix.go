@@ -30,7 +30,7 @@ type guard struct {
 // guardScript gets the group's directory as $1 and the marker as $2. It looks for the marker
 // several times, because a process can start another one before it is killed. The files NAME.pid
 // are those of Wrap.
-const guardScript = `trap '' HUP INT TERM
+const guardScript = `trap '' HUP INT TERM TSTP TTIN TTOU
 echo ready
 read -r _
 for file in "$1"/*.pid; do [ -f "$file" ] && kill -9 "-$(cat "$file")"; done
@@ -68,9 +68,11 @@ func startGuard(dir string) (*guard, error) {
 }
 
 // adopt makes a command start as a member of the group.
-func (g *guard) adopt(cmd *exec.Cmd) {
+func (g *guard) adopt(cmd *exec.Cmd, foreground bool) {
 	cmd.Env = append(cmd.Environ(), g.marker)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: g.cmd.Process.Pid}
+	if !foreground {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: g.cmd.Process.Pid}
+	}
 }
 
 // terminateAll asks all members of the process group to end.
@@ -82,8 +84,9 @@ func (g *guard) terminateAll() { _ = syscall.Kill(-g.cmd.Process.Pid, terminateS
 func (g *guard) killAll() {
 	group := -g.cmd.Process.Pid
 	_ = g.pipe.Close()
-	_ = g.cmd.Wait()                         // fails, because the guard kills itself too
-	_ = syscall.Kill(group, syscall.SIGKILL) // in case somebody has killed the guard before
+	_ = g.cmd.Process.Signal(syscall.SIGCONT) // in case a member has stopped the process group
+	_ = g.cmd.Wait()                          // fails, because the guard kills itself too
+	_ = syscall.Kill(group, syscall.SIGKILL)  // in case somebody has killed the guard before
 	for end := time.Now().Add(3 * time.Second); syscall.Kill(group, 0) == nil && time.Now().Before(end); {
 		time.Sleep(5 * time.Millisecond)
 	}

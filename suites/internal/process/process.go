@@ -28,8 +28,7 @@ type Process struct {
 }
 
 // Start starts a command in the group. It keeps the end of the standard error, and of the standard
-// output unless cmd.Stdout is set. Signals from the terminal, such as Ctrl-C, do not reach the
-// process.
+// output unless cmd.Stdout is set.
 func (g *Group) Start(cmd *exec.Cmd) (*Process, error) {
 	reader, writer, err := os.Pipe()
 	if err != nil {
@@ -40,7 +39,7 @@ func (g *Group) Start(cmd *exec.Cmd) (*Process, error) {
 		cmd.Stdout = writer
 	}
 	if g.guard != nil {
-		g.guard.adopt(cmd)
+		g.guard.adopt(cmd, g.Foreground)
 	}
 	if err := cmd.Start(); err != nil {
 		return nil, errors.Join(err, reader.Close())

@@ -113,3 +113,18 @@ func TestTerminate(t *testing.T) {
 	g.Eventually(p.Output, time.Minute).Should(gomega.Equal("ready\ngraceful\n"))
 	g.Expect(p.Exit()).To(gomega.MatchError("signal: terminated"))
 }
+
+// TestCloseStoppedGroup checks that Close returns although the group is stopped, as it is when a
+// member reads from the terminal.
+func TestCloseStoppedGroup(t *testing.T) {
+	g := gomega.NewWithT(t)
+	group, pids := startFamily(g)
+	member, err := strconv.Atoi(pids[0])
+	g.Expect(err).To(gomega.Succeed())
+	id, err := syscall.Getpgid(member)
+	g.Expect(err).To(gomega.Succeed())
+	g.Expect(syscall.Kill(-id, syscall.SIGSTOP)).To(gomega.Succeed())
+	closed := make(chan error, 1)
+	go func() { closed <- group.Close() }()
+	g.Eventually(closed, time.Minute).Should(gomega.Receive(gomega.Succeed()))
+}

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
 )
 
@@ -39,7 +39,7 @@ type Handover struct {
 // Owner serves a target to other processes.
 type Owner struct {
 	handover Handover
-	dir      string
+	group    *process.Group
 	server   *http.Server
 	done     chan struct{}
 }
@@ -50,20 +50,20 @@ func Serve(t runner.Target) (*Owner, error) {
 	if err != nil {
 		return nil, fmt.Errorf("share the target: %w", err)
 	}
-	dir, err := os.MkdirTemp("", "gatehouse-") // mode 0700
+	group, err := process.NewGroup("socket") // for a directory that is removed even after SIGKILL
 	if err != nil {
 		return nil, fmt.Errorf("share the target: %w", err)
 	}
-	socket := filepath.Join(dir, "target")
+	socket := filepath.Join(group.Dir, "target")
 	listener, err := net.Listen("unix", socket)
 	if err != nil {
-		_ = os.RemoveAll(dir)
+		_ = group.Close()
 		return nil, fmt.Errorf("share the target: %w", err)
 	}
 	o := &Owner{
 		handover: Handover{Socket: socket, Kubeconfig: kubeconfig, Info: t.Info(), Needs: t.Abilities().UnsortedList(),
 			WebhookAddress: t.WebhookAddress(), Labels: t.Labels()},
-		dir:    dir,
+		group:  group,
 		server: &http.Server{Handler: handler(t), ReadHeaderTimeout: time.Minute},
 		done:   make(chan struct{}),
 	}
@@ -81,7 +81,7 @@ func (o *Owner) Handover() Handover { return o.handover }
 func (o *Owner) Close() error {
 	err := o.server.Close()
 	<-o.done
-	if removal := os.RemoveAll(o.dir); err == nil {
+	if removal := o.group.Close(); err == nil {
 		err = removal
 	}
 	return err
