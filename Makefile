@@ -38,10 +38,6 @@ else
 	  $(if $(and $(filter kubeconfig,$(TARGET)),$(KUBECONFIG)),--kubeconfig '$(KUBECONFIG)') $(FLAGS)
 endif
 
-.PHONY: real-webhooks
-real-webhooks: build ## Check webhooks of other projects, such as cert-manager, keda and kueue.
-	hack/real-webhooks/run $(GATEHOUSE)
-
 # These packages contain only tests that need a real API server: see compare.
 NOT_TESTED := /hack/compare /hack/generate/exchanges /hack/generate/kubectl
 PACKAGES    = $(GO) list ./... | grep -v $(NOT_TESTED:%=-e %$$)
@@ -49,15 +45,12 @@ PACKAGES    = $(GO) list ./... | grep -v $(NOT_TESTED:%=-e %$$)
 # These packages run whole commands, or have no goroutines of their own. The race detector would only make them slow.
 WITHOUT_RACE := /cmd/ /hack/ /fixtures /fakeapi/internal/openapi /fakeapi/internal/testproject/cmd
 WITHOUT_RACE := $(WITHOUT_RACE:%=-e %)
-# The same is true for these tests in suites. The others run with the race detector.
-WEBHOOK_TESTS := ^Test(CorrectWebhook|FaultyWebhooks|FixedWebhooks|WebhookTables)$$
 
 .PHONY: test
 test: ## Run the tests that need no real API server. RACE=1 turns the race detector on, which needs a C compiler.
 ifdef RACE
-	CGO_ENABLED=1 $(GO) test -vet=off -race -timeout 20m -skip '$(WEBHOOK_TESTS)' $(TESTFLAGS) $$($(PACKAGES) | grep -v $(WITHOUT_RACE))
+	CGO_ENABLED=1 $(GO) test -vet=off -race -timeout 20m $(TESTFLAGS) $$($(PACKAGES) | grep -v $(WITHOUT_RACE))
 	$(GO) test -vet=off $(TESTFLAGS) $$($(PACKAGES) | grep $(WITHOUT_RACE))
-	GOGC=400 $(GO) test -vet=off -timeout 20m -parallel 4 -run '$(WEBHOOK_TESTS)' $(TESTFLAGS) ./suites # the fastest way on 2 cores
 else
 	$(GO) test -vet=off -timeout 20m $(TESTFLAGS) $$($(PACKAGES))
 endif

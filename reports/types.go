@@ -120,6 +120,17 @@ type Failure struct {
 	Actual string `json:"actual,omitempty"`
 	// Advice says how to fix the failure, if that is known.
 	Advice string `json:"advice,omitempty"`
+
+	// Key identifies a finding of a webhook check in a baseline.
+	Key string `json:"key,omitempty"`
+	// Object is the smallest object that shows a finding, as YAML.
+	Object string `json:"object,omitempty"`
+	// Output is what the webhook's process wrote during the request.
+	Output string `json:"output,omitempty"`
+	// Case is the directory in which the finding is saved for gatehouse replay.
+	Case string `json:"case,omitempty"`
+	// Review is the file with the review that the webhook got.
+	Review string `json:"review,omitempty"`
 }
 
 // Step is one request of a case, with its response and its effects.

@@ -276,6 +276,7 @@ func gapReasons(r Report) []string {
 		}
 	}
 	switch {
+	case r.Webhook != nil && r.Selection.Partial():
 	case unproven > 0 && r.Webhook != nil:
 		reasons = append(reasons, plural(unproven, "required rule was not checked", "required rules were not checked"))
 	case unproven > 0:

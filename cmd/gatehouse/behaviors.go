@@ -3,12 +3,14 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
 // behaviorsFlags are the flags of gatehouse behaviors.
@@ -37,6 +39,7 @@ cases: it contains the rules for webhooks that gatehouse webhook checks.`,
 			if err != nil {
 				return exitError{exitUsage, err}
 			}
+			addWebhookRules(set.Ledger)
 			return behaviors(set, flags.area, strings.Join(args, ""), cmd.OutOrStdout())
 		},
 	}
@@ -47,6 +50,13 @@ cases: it contains the rules for webhooks that gatehouse webhook checks.`,
 	setCompletion(command, "area", completeArea)
 	completeFiles(command, nil, "fixtures")
 	return command
+}
+
+// addWebhookRules adds the rules of gatehouse webhook to a ledger.
+func addWebhookRules(ledger *fixtures.Ledger) {
+	rules := webhook.Ledger()
+	ledger.Areas = slices.Concat(ledger.Areas, rules.Areas)
+	ledger.Behaviors = slices.Concat(ledger.Behaviors, rules.Behaviors)
 }
 
 // behaviors explains the behavior with this id, or lists the behaviors that area and id select.

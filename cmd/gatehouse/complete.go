@@ -1,11 +1,13 @@
 package main
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
 // completeOneOf completes a word from a fixed list.
@@ -66,7 +68,7 @@ func completeArea(_ *cobra.Command, _ []string, word string) ([]string, cobra.Sh
 		return nil, cobra.ShellCompDirectiveError
 	}
 	var found []string
-	for _, a := range ledger.Areas {
+	for _, a := range slices.Concat(ledger.Areas, webhook.Ledger().Areas) {
 		if strings.HasPrefix(a.ID, word) {
 			found = append(found, cobra.CompletionWithDesc(a.ID, a.Title))
 		}
@@ -84,7 +86,7 @@ func completeBehavior(_ *cobra.Command, args []string, word string) ([]string, c
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	var found []string
-	for _, b := range ledger.Behaviors {
+	for _, b := range slices.Concat(ledger.Behaviors, webhook.Ledger().Behaviors) {
 		if strings.HasPrefix(b.ID, word) {
 			found = append(found, cobra.CompletionWithDesc(b.ID, b.Statement))
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/bundle"
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 	"github.com/gatehouse-dev/gatehouse/suites/webhookserver"
 )
 
@@ -26,6 +27,9 @@ whether the result is the same. DIR is a directory that gatehouse conformance --
 failures/CASE, or a directory that contains several of them. You can edit the table in fixture/ before you run
 it. To run a case on an existing cluster again, use gatehouse conformance --focus.
 
+DIR may also contain findings that gatehouse webhook has saved. The command then starts the webhook as its
+gatehouse.yaml says, and makes only the requests of these findings.
+
 Exit status: 0 all cases pass now, 1 a case fails, 2 invalid flag or directory, 3 the environment failed or a
 case did not run.`,
 		Example: `  gatehouse replay out/failures/matching-rules/operations/create
@@ -37,6 +41,14 @@ case did not run.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			var findings []string
+			for _, dir := range args {
+				found, _ := webhook.FindCases(dir) // readBundles reports a missing directory
+				findings = append(findings, found...)
+			}
+			if len(findings) > 0 {
+				return replayFindings(cmd, findings, options)
+			}
 			bundles, err := readBundles(args)
 			if err != nil {
 				return exitError{exitUsage, err}

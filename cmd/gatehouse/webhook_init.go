@@ -6,19 +6,24 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
 func webhookInitCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "init [DIR]",
-		Short: "Write gatehouse.yaml for a kubebuilder project",
-		Long: `Writes gatehouse.yaml for the kubebuilder project in DIR, by default the current directory: with the manifests of
-config/default, the samples of config/samples if they have values, and the flags of the project's manager.`,
+		Short: "Write gatehouse.yaml for a project",
+		Long: `Writes gatehouse.yaml for the project in DIR, by default the current directory.
+
+For a kubebuilder project, the file has the manifests of config/default, the samples of config/samples if they
+have values, and the flags of the project's manager. For another project, it lists the files with webhook
+configurations and definitions, and you fill in the command that starts the webhook.`,
 		Example: `  gatehouse webhook init
   make build && gatehouse webhook`,
 		Args: cobra.MaximumNArgs(1),
@@ -28,15 +33,19 @@ config/default, the samples of config/samples if they have values, and the flags
 				dir = args[0]
 			}
 			path := filepath.Join(dir, "gatehouse.yaml")
-			text, err := projectConfig(dir)
+			configure, next := kubebuilderConfig, "build bin/manager"
+			if _, err := os.Stat(filepath.Join(dir, "config", "default", "kustomization.yaml")); err != nil {
+				configure, next = otherConfig, "set run.command in this file"
+			}
+			text, err := configure(dir)
 			if err != nil {
 				return exitError{exitUsage, err}
 			}
 			if err := createFile(path, text); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "wrote %s\nnext: build bin/manager, and run gatehouse webhook --config %s\n",
-				path, path)
+			fmt.Fprintf(cmd.OutOrStdout(), "wrote %s\nnext: %s, and run gatehouse webhook --config %s\n",
+				path, next, path)
 			return nil
 		},
 	}
@@ -58,13 +67,51 @@ func createFile(path, text string) error {
 	return nil
 }
 
-// projectConfig returns the content of gatehouse.yaml for a kubebuilder project. It passes only those
-// flags to the manager that its source code defines.
-func projectConfig(dir string) (string, error) {
-	if _, err := os.Stat(filepath.Join(dir, "config", "default", "kustomization.yaml")); err != nil {
-		return "", fmt.Errorf("%w: want a kubebuilder project; for others, write gatehouse.yaml as gatehouse webhook "+
-			"--help shows", err)
+// otherConfig returns a starting point for gatehouse.yaml, with the files that contain webhook
+// configurations or definitions.
+func otherConfig(dir string) (string, error) {
+	var files []string
+	hasWebhook := false
+	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && path != dir && (strings.HasPrefix(entry.Name(), ".") ||
+			slices.Contains([]string{"vendor", "node_modules", "testdata"}, entry.Name())):
+			return fs.SkipDir
+		case entry.IsDir() || !slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(path)):
+			return nil
+		}
+		objects, _ := manifest.Read(path) // other YAML files and templates have no objects
+		has := func(suffix string) bool {
+			return slices.ContainsFunc(objects, func(o manifest.Object) bool {
+				return strings.HasSuffix(o.GetKind(), suffix)
+			})
+		}
+		if hasWebhook = hasWebhook || has("WebhookConfiguration"); has("WebhookConfiguration") || has("CustomResourceDefinition") {
+			relative, _ := filepath.Rel(dir, path) // no error, because dir contains path
+			files = append(files, fmt.Sprintf("- %q\n", filepath.ToSlash(relative)))
+		}
+		return nil
+	})
+	text := "manifests: # add the files with the webhook's Service, Deployment and permissions\n" + strings.Join(files, "")
+	if !hasWebhook {
+		text = `# Found no webhook configuration. A webhook that registers itself needs none. For a chart, use
+# manifests: ["-"] and: helm template CHART | gatehouse webhook
+`
 	}
+	return text + `run:
+  # Serve HTTPS on ${port}, with tls.crt and tls.key in ${certDir}. KUBECONFIG names the API server.
+  command: [./webhook, "--port=${port}", "--cert=${certDir}/tls.crt", "--key=${certDir}/tls.key"]
+# samples:
+#   admitted: [good.yaml]
+#   denied: [{file: bad.yaml, message: must not}]
+`, err
+}
+
+// kubebuilderConfig returns the content of gatehouse.yaml for a kubebuilder project. It passes only those
+// flags to the manager that its source code defines.
+func kubebuilderConfig(dir string) (string, error) {
 	source, err := bounded.ReadFile(filepath.Join(dir, "cmd", "main.go"))
 	if errors.Is(err, fs.ErrNotExist) {
 		source, err = bounded.ReadFile(filepath.Join(dir, "main.go")) // before kubebuilder v4

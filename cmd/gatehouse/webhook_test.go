@@ -9,14 +9,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 
-	"github.com/google/go-cmp/cmp"
 	ctrlwebhook "sigs.k8s.io/controller-runtime/pkg/webhook"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/config"
 )
 
 // colorsManifest has one mistake: a long timeout.
@@ -52,21 +50,34 @@ func TestWebhookInit(t *testing.T) {
 			t.Fatalf("status %d, want %d: %s", status, want, &stderr)
 		}
 	}
-	path := filepath.Join(dir, "gatehouse.yaml")
-	file, err := config.Load(path, webhook.RuleIDs())
-	if err != nil {
+	const want = `manifests: [config/default]
+run:
+  command: [bin/manager, "--webhook-cert-path=${certDir}", "--webhook-port=${port}", "--health-probe-bind-address=0", ` +
+		`"--metrics-bind-address=0"]
+samples:
+  admitted: [config/samples]
+`
+	if got, err := os.ReadFile(filepath.Join(dir, "gatehouse.yaml")); string(got) != want {
+		t.Errorf("got the error %v and\n%s\nwant\n%s", err, got, want)
+	}
+}
+
+// TestWebhookInitForOtherProjects checks that the file lists the manifests, and is valid.
+func TestWebhookInitForOtherProjects(t *testing.T) {
+	t.Chdir(t.TempDir())
+	files := fstest.MapFS{
+		"deploy/colors.yaml": {Data: []byte(colorsManifest)}, "chart/values.yaml": {Data: []byte("replicas: {{ 1 }}")},
+		"vendor/other.yaml": {Data: []byte(colorsManifest)},
+	}
+	if err := os.CopyFS(".", files); err != nil {
 		t.Fatal(err)
 	}
-	want := &config.File{
-		Manifests: []string{"config/default"}, Samples: config.Samples{Admitted: []string{"config/samples"}},
-		Run: &config.Run{Command: []string{
-			"bin/manager", "--webhook-cert-path=${certDir}", "--webhook-port=${port}", "--health-probe-bind-address=0",
-			"--metrics-bind-address=0",
-		}},
-		Path: path, Dir: dir,
+	if status, output := runLine(t, "webhook init"); status != 0 || !strings.Contains(output, "set run.command") {
+		t.Fatalf("exit status %d: %s", status, output)
 	}
-	if diff := cmp.Diff(want, file); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
+	_, output := runLine(t, "webhook --focus timeout-small")
+	if strings.Count(output, "a request may wait 30s") != 1 || !strings.Contains(output, "deploy/colors.yaml:1") {
+		t.Errorf("got\n%s", output)
 	}
 }
 
@@ -74,7 +85,7 @@ func TestWebhookInit(t *testing.T) {
 func TestWebhook(t *testing.T) {
 	denyRed := admission.HandlerFunc(func(_ context.Context, request admission.Request) admission.Response {
 		object := string(request.Object.Raw)
-		if strings.Contains(object, "red") && !strings.Contains(object, "deletionTimestamp") {
+		if strings.Contains(object, `"red"`) && !strings.Contains(object, "deletionTimestamp") {
 			return admission.Denied("red is not for us")
 		}
 		return admission.Allowed("")
@@ -93,10 +104,11 @@ func TestWebhook(t *testing.T) {
 	write("blue.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: blue}\ndata: {color: blue}\n")
 	write("red.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: scarlet}\ndata: {color: red}\n")
 	write("gatehouse.yaml", "manifests: [webhook.yaml]\nurl: "+server.URL+
-		"\nca: ca.crt\nsamples: {admitted: [blue.yaml], refused: [{file: red.yaml, message: not for us}]}\n")
+		"\nca: ca.crt\nsamples: {admitted: [blue.yaml], denied: [{file: red.yaml, message: not for us}]}\n")
 	write("wrong.yaml", "manifests: [webhook.yaml]\nurl: "+server.URL+
-		"\nca: ca.crt\nsamples: {refused: [{file: blue.yaml}]}\n")
+		"\nca: ca.crt\nsamples: {denied: [{file: blue.yaml}]}\n")
 
+	baseline := filepath.Join(dir, "baseline")
 	for _, test := range []struct {
 		file  string
 		flags []string
@@ -105,8 +117,14 @@ func TestWebhook(t *testing.T) {
 	}{
 		{"gatehouse.yaml", nil, 0, []string{"under test: colors.test.example.com (validating)", "\npassed, with "}},
 		{"gatehouse.yaml", []string{"--strict"}, 1, []string{" in strict mode\n"}},
-		{"wrong.yaml", nil, 1, []string{"FAIL contract.samples.refused",
-			"CREATE configmaps blue: the object is admitted", "change: Deny the object", "\nfailed: 1 bug, "}},
+		{"wrong.yaml", nil, 1, []string{"FAIL contract.samples.denied",
+			"colors.test.example.com: the object is admitted", "change: Deny the object", "\nfailed: 1 bug, "}},
+		{"wrong.yaml", []string{"--focus", "contract.answers", "--inputs", "1"}, 0, []string{"Valid variations: 1,"}},
+		{"wrong.yaml", []string{"--focus", "no-such-rule"}, 2, nil},
+		{"wrong.yaml", []string{"--inputs", "0"}, 2, nil},
+		{"wrong.yaml", []string{"--baseline", baseline}, 2, nil},
+		{"wrong.yaml", []string{"--baseline", baseline, "--write-baseline"}, 0, []string{"Wrote 2 findings"}},
+		{"wrong.yaml", []string{"--baseline", baseline, "--strict"}, 0, []string{"KNOWN contract.samples.denied"}},
 		{"none.yaml", nil, 2, nil},
 	} {
 		t.Run(strings.Join(append(test.flags, test.file), " "), func(t *testing.T) {
@@ -124,6 +142,12 @@ func TestWebhook(t *testing.T) {
 			}
 			if test.code == 2 {
 				return
+			}
+			if test.code == 1 { // also a warning fails its replay
+				status, output := runLine(t, "replay", filepath.Join(out, "failures"))
+				if status != 1 || !strings.Contains(output, "WARN contract.registration.timeout-small") {
+					t.Errorf("replay: exit status %d\n%s", status, output)
+				}
 			}
 			data, err := os.ReadFile(filepath.Join(out, "report.json"))
 			if err != nil {

@@ -131,7 +131,7 @@ func buildAll(directories []string) ([]Object, error) {
 	}
 	var objects []Object
 	var problems []error
-	isKnown := map[[4]string]bool{}
+	firstIn := map[[4]string]string{} // one kustomization may have an object in several versions
 	for _, directory := range directories {
 		if isPart[directory] {
 			continue
@@ -140,8 +140,8 @@ func buildAll(directories []string) ([]Object, error) {
 		problems = append(problems, err)
 		for _, o := range built {
 			id := [...]string{o.GroupVersionKind().Group, o.GetKind(), o.GetNamespace(), o.GetName()}
-			if !isKnown[id] {
-				isKnown[id] = true
+			if firstIn[id] == "" || firstIn[id] == directory {
+				firstIn[id] = directory
 				objects = append(objects, o)
 			}
 		}

@@ -154,3 +154,19 @@ func TestRead(t *testing.T) {
 		}
 	}
 }
+
+func TestReadKeepsVersionsOfAnObject(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"kustomization.yaml": "resources: [v1.yaml, v2.yaml]",
+		"v1.yaml":            "{apiVersion: example.com/v1, kind: Widget, metadata: {name: sample}}",
+		"v2.yaml":            "{apiVersion: example.com/v2, kind: Widget, metadata: {name: sample}}",
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if objects, err := manifest.Read(dir); len(objects) != 2 {
+		t.Errorf("got %d objects and the error %v, want both versions", len(objects), err)
+	}
+}

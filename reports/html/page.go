@@ -31,6 +31,7 @@ type (
 		Levels    []string
 		Behaviors int
 		Policies  bool // whether any run tested policies
+		IsCheck   bool // whether the page shows one webhook check
 	}
 	runData struct {
 		Name, Verdict, Mark string // Mark is the CSS class of the verdict: good, soft or bad
@@ -110,7 +111,7 @@ func newPage(all []reports.Report) (pageData, error) {
 		titles = append(titles, names[i]+": "+run.Verdict)
 	}
 	page.Title = "Gatehouse: " + strings.Join(titles, ", ")
-	page.Heading = format.Heading(all)
+	page.Heading, page.IsCheck = format.Heading(all), len(all) == 1 && all[0].Webhook != nil
 	page.First = page.Problems[:min(firstCount, len(page.Problems))]
 	page.Matrix, page.Total = format.AreaTable(all)
 	page.Areas = newAreas(all, names, page.Problems)

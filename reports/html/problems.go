@@ -24,8 +24,9 @@ type (
 		Notes, LeftOut                              []string
 	}
 	failureData struct {
-		Path, Message, Place, Advice string
-		Diff                         []diffRow
+		Path, Message, Place, Advice    string
+		Request, Object, Output, Replay string // of a finding
+		Diff                            []diffRow
 	}
 	// diffRow is a row of a side-by-side diff.
 	diffRow     struct{ Kind, Expected, Actual string }
@@ -110,7 +111,7 @@ func newProblem(r reports.Result, statements map[string]string) problemData {
 		}
 		p.Failures = append(p.Failures, failure)
 		failed[f.Line] = true
-		failedSteps[f.Step] = true
+		failedSteps[f.Step] = f.Key == "" // a finding shows its object itself
 	}
 	for _, e := range r.Fixture {
 		var excerpt excerptData
@@ -130,6 +131,10 @@ func newFailure(r reports.Result, f reports.Failure) failureData {
 	out := failureData{Path: format.Line(strings.Trim(f.Step+"."+f.Path, ".")),
 		Message: strings.TrimSpace(format.Clean(f.Message)),
 		Advice:  format.Line(f.Advice)}
+	if f.Key != "" {
+		out.Path, out.Request, out.Replay = format.Line(f.Path), format.Line(f.Step), format.ReplayCommand(f)
+		out.Object, out.Output = format.Clean(f.Object), format.Clean(f.Output)
+	}
 	if f.Line != 0 {
 		out.Place = format.Line(format.Position(r.File, f.Line))
 	}

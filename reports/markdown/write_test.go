@@ -51,7 +51,7 @@ func TestWrite(t *testing.T) {
 func TestWriteWebhookCheck(t *testing.T) {
 	summary := write(t, reports.New(samples.WebhookRun()))
 	for _, want := range []string{
-		"❌ **fakeapi v1.37.3+gatehouse**: failed: 1 bug, 1 warning. 3 of 5 rules checked in 3s.\n\n",
+		"❌ **fakeapi v1.37.3+gatehouse**: failed: 1 bug, 1 warning. 3 of 4 applicable rules checked in 3s.\n\n",
 		"\n\nRequests fail, because the API server rejects the webhook's answer.\n\n",
 	} {
 		if !strings.Contains(summary, want) {

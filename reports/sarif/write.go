@@ -75,7 +75,12 @@ func (s *writer) addCase(r reports.Result) {
 		lines[0] = r.Title // what users of the cluster notice
 	}
 	for _, f := range r.Failures {
+		if f.Key != "" && f.Step != "" { // a finding of a webhook check
+			f.Message = f.Step + ": " + f.Message
+		}
 		lines = append(lines, f.Message)
+	}
+	for _, f := range r.Failures {
 		if f.Advice != "" {
 			lines = append(lines, "Change: "+f.Advice)
 		}

@@ -54,7 +54,11 @@ func TestWrite(t *testing.T) {
 		"webhook": {samples.WebhookRun(), Options{}, []string{
 			"error contract.response.uid-echoed gatehouse.yaml:1: " +
 				"Requests fail, because the API server rejects the webhook's answer. / " +
-				`pods.example.com: response.uid is "x" / Change: Copy request.uid into response.uid.`,
+				`1: CREATE: v1 Pod b: pods.example.com: response.uid is "x" / ` +
+				`2: CREATE: v1 Pod b: pods.example.com: response.uid is "x" / ` +
+				`3: CREATE: v1 Pod b: pods.example.com: response.uid is "x" / ` +
+				`4: CREATE: v1 Pod b: pods.example.com: response.uid is "x" / ` +
+				"Change: Copy request.uid into response.uid.",
 			"warning contract.registration.timeout-small webhook.yaml:7: " +
 				"If the webhook hangs, users wait a long time for each request. / " +
 				"pods.example.com: requests may wait for 30s / Change: Set timeoutSeconds to 10 or less.",

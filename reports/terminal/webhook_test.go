@@ -28,7 +28,7 @@ func TestOmittedFailures(t *testing.T) {
 	run := samples.WebhookRun()
 	run.Results[0].Failures = append(run.Results[0].Failures, reports.OmittedFailures(4))
 	text := write(t, reports.New(run), reports.TextOptions{})
-	if !strings.Contains(text, "... and 6 more findings") || strings.Contains(text, "are not shown") {
+	if !strings.Contains(text, "... and 5 more findings") || strings.Contains(text, "are not shown") {
 		t.Errorf("got\n%s", text)
 	}
 }
@@ -46,8 +46,8 @@ func TestAdviceFollowsItsFindings(t *testing.T) {
 
 func TestDecodedPatch(t *testing.T) {
 	run := samples.WebhookRun()
-	run.Results[0].Transcript[0].Answer = `{"response":{"patch":"W3sib3AiOiJhZGQifV0="}}`
-	if text := write(t, reports.New(run), reports.TextOptions{}); !strings.Contains(text, `patch:  [{"op":"add"}]`) {
+	run.Results[0].Transcript[0].Calls[0].Answer = `{"response":{"patch":"W3sib3AiOiJhZGQifV0="}}`
+	if text := write(t, reports.New(run), reports.TextOptions{}); !strings.Contains(text, `"patch":[{"op":"add"}]`) {
 		t.Errorf("got\n%s", text)
 	}
 }

@@ -23,7 +23,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/sample"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
 // notInReferences matches the characters that the name of a reference cannot contain.
@@ -178,7 +178,7 @@ func sampleFor(match *admissionregistrationv1.MatchResources, manifests []*fixtu
 	if !slices.Contains(rule.Operations, "CREATE") && !slices.Contains(rule.Operations, "*") {
 		verb = strings.ToLower(string(rule.Operations[0]))
 	}
-	samples := sample.Builtin()
+	samples := generate.Builtin()
 	for _, m := range manifests {
 		definition := &apiextensionsv1.CustomResourceDefinition{}
 		if m.Kind().Kind != "CustomResourceDefinition" {
@@ -187,8 +187,8 @@ func sampleFor(match *admissionregistrationv1.MatchResources, manifests []*fixtu
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, definition); err != nil {
 			return nil, "", fmt.Errorf("%s: %w", m.Position, err)
 		}
-		for _, version := range sample.ServedVersions(definition) {
-			samples = append(samples, sample.Custom(definition, version))
+		for _, version := range generate.ServedVersions(definition) {
+			samples = append(samples, generate.Custom(definition, version))
 		}
 	}
 	for _, object := range samples {

@@ -70,11 +70,11 @@ func (s *Server) createNamespace(ctx context.Context, name string, settings fixt
 }
 
 // findDefaultObjects returns the objects that controllers create in every namespace, as paths below
-// the namespace. It looks for them in the namespace default.
+// the namespace. It looks for them in kube-public, in which users hardly create objects.
 func (s *Server) findDefaultObjects(ctx context.Context) ([]string, error) {
 	var found []string
 	for _, path := range []string{"/serviceaccounts/default", "/configmaps/kube-root-ca.crt"} {
-		there, err := s.exists(ctx, "/api/v1/namespaces/default"+path)
+		there, err := s.exists(ctx, "/api/v1/namespaces/kube-public"+path)
 		if err != nil {
 			return nil, err
 		}

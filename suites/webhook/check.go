@@ -1,12 +1,9 @@
 package webhook
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"maps"
-	"os"
-	"path/filepath"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -16,81 +13,161 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/capture"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/rules"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // Area is the ledger area that contains the rules.
 const Area = "webhook-contract"
 
+func checks() []*check.Check { return slices.Concat(properties.All(), lint.Checks()) }
+
 // RuleIDs returns the ids of the rules.
 func RuleIDs() []string {
 	var ids []string
-	for _, rule := range rules.All() {
-		ids = append(ids, rule.ID)
+	for _, c := range checks() {
+		ids = append(ids, c.ID)
 	}
 	return ids
 }
 
-// Check checks a webhook and returns the report. It returns a *UsageError if the options or the
-// files that they name are invalid, and another error if the environment fails or ctx is done. If
-// the check had started by then, the report says why it did not finish.
+// Ledger returns the rules as behaviors. A broken rule with the level must fails a check, and one with
+// the level should is a warning.
+func Ledger() *fixtures.Ledger {
+	ledger := &fixtures.Ledger{Areas: []fixtures.Area{{
+		ID: Area, Title: "The contract of a webhook", CheckedBy: fixtures.CheckedByWebhook, Finished: true,
+		Description: "Rules for webhooks, which protect the API server and its users.",
+	}}}
+	for _, c := range checks() {
+		level := fixtures.Should
+		if c.Level == check.Failure {
+			level = fixtures.Must
+		}
+		ledger.Behaviors = append(ledger.Behaviors, fixtures.Behavior{
+			ID: c.ID, Area: Area, Statement: c.Doc.Statement, Level: level, Kind: fixtures.Documented,
+			Sources: []string{c.Doc.Source}, API: []string{"v1"}, Notes: c.Doc.Change,
+		})
+	}
+	return ledger
+}
+
+// Check checks a webhook and returns the report. It returns an error if the options or the files that
+// they name are invalid (see IsUsageError), if the environment fails, or if ctx is done. If the check had
+// started by then, the report has the findings so far and says why it did not finish.
 func Check(ctx context.Context, o Options) (reports.Report, error) {
-	in, err := readInput(o)
+	j, err := newJob(o)
 	if err != nil {
-		return reports.Report{}, &UsageError{Err: err}
+		return reports.Report{}, &check.UsageError{Err: err}
 	}
-	run, err := newRun(in)
-	if err != nil {
-		return reports.Report{}, err
-	}
-	run.Webhook.Strict = o.Strict
+	run := j.newRun()
 	if o.OnStart != nil {
-		const reason = "the check has not ended: it is still running, or it was killed"
-		if err := o.OnStart(unfinishedReport(run, in.Config.Path, reason)); err != nil {
+		unfinished := run
+		unfinished.Interrupted = "the check has not ended: it is still running, or it was killed"
+		unfinished.Results = j.results(nil, unfinished.Interrupted)
+		if err := o.OnStart(reports.New(unfinished)); err != nil {
 			return reports.Report{}, err
 		}
 	}
-	isMust := func(id string) bool {
-		behavior, _ := run.Ledger.Behavior(id)
-		return behavior.Level == fixtures.Must
+	outcomes, err := j.execute(ctx, &run)
+	if err == nil && j.Baseline != "" {
+		run.Webhook.Notes, err = j.updateBaseline(outcomes, run.Webhook.Notes)
 	}
-	in.Progress = progress(o.Progress, isMust)
-	evidence, err := capture.Collect(ctx, in)
-	run.End, run.Target = time.Now(), evidence.Target
-	// The webhook can read the Secrets of its manifests, and repeat their data in its answers and its output.
-	hider := secrets.NewHider(slices.DeleteFunc(slices.Clone(in.Manifests.Installed),
-		func(object *unstructured.Unstructured) bool { return object.GetKind() != "Secret" }))
-	for i := range evidence.TableResults {
-		hider.HideResult(&evidence.TableResults[i])
-	}
+	// The webhook can read Secrets, and repeat their data in its answers and its output.
+	hider := secrets.NewHider(j.secrets())
 	if err != nil {
-		hidden := hiddenError{err, err.Error()}
-		hider.Hide(&hidden.text)
-		run.Results = evidence.TableResults
-		return unfinishedReport(run, in.Config.Path, hidden.text), hidden
+		run.Interrupted = err.Error()
+		hider.Hide(&run.Interrupted)
+		err = hiddenError{err, run.Interrupted}
 	}
-	run.Webhook.Notes = notes(evidence)
+	results := j.results(outcomes, run.Interrupted)
+	err = errors.Join(err, j.save(outcomes, results, hider))
+	run.End, run.Results, run.Webhook.Names = time.Now(), append(results, run.Results...), j.names()
+	for i := range run.Results {
+		hider.HideResult(&run.Results[i])
+	}
 	hider.HideEach(run.Webhook.Notes)
-	causes := map[string][]string{} // the rules whose findings are no warnings, by the reason
-	for _, result := range rules.Evaluate(evidence, isMust) {
-		run.Results = append(run.Results, reportResult(result, evidence, run.Ledger, in.Config.Path))
-		hider.HideResult(&run.Results[len(run.Results)-1])
-		switch {
-		case result.CausedBy != "":
-			cause := fmt.Sprintf("Caused by %s, not by your code", result.CausedBy)
-			causes[cause] = append(causes[cause], result.Rule.ID)
-		case result.IsHarmless():
-			const cause = "Not as documented, but users do not notice it"
-			causes[cause] = append(causes[cause], result.Rule.ID)
+	return reports.New(run), err
+}
+
+// execute starts the servers and runs the checks and the author's cases. It adds the target, the notes
+// and the results of the cases to run.
+func (j *job) execute(ctx context.Context, run *reports.Run) (outcomes []check.Outcome, err error) {
+	needsServer := func(c *check.Check) bool { return c.Needs != check.NeedManifests }
+	if slices.ContainsFunc(j.run.Checks, needsServer) || len(j.env.Manifests.Webhooks) == 0 {
+		opened, openErr := target.Open(ctx, j.Target)
+		if openErr != nil {
+			return nil, openErr
+		}
+		defer func() { err = errors.Join(err, j.env.Close(), opened.Stop()) }()
+		run.Target = opened.Info()
+		if err := j.env.Start(ctx, opened); err != nil {
+			return nil, err
 		}
 	}
-	for _, cause := range slices.Sorted(maps.Keys(causes)) {
-		run.Webhook.Notes = append(run.Webhook.Notes, cause+": "+strings.Join(causes[cause], ", ")+".")
+	outcomes, run.Webhook.Notes, err = check.Run(ctx, j.env, j.run)
+	if err == nil && j.tables != nil && j.env.Server != nil {
+		run.Results, err = j.env.RunCases(ctx, j.tables.Cases)
 	}
-	run.Results = append(run.Results, evidence.TableResults...)
-	return reports.New(run), nil
+	return outcomes, err
+}
+
+// newRun returns the description of a check, without results.
+func (j *job) newRun() reports.Run {
+	now := time.Now()
+	run := reports.Run{
+		Ledger: Ledger(), Start: now, End: now, Target: reports.TargetInfo{Name: j.Target.Name},
+		Webhook:   &reports.WebhookInfo{Config: j.env.Config.Path, Strict: j.Strict, Names: j.names()},
+		Selection: reports.Selection{Focus: j.Focus},
+	}
+	if info, ok := debug.ReadBuildInfo(); ok {
+		run.Suite = info.Main.Version
+	}
+	if saved := j.run.Replay; saved != nil {
+		run.Ledger.Behaviors = slices.DeleteFunc(run.Ledger.Behaviors,
+			func(b fixtures.Behavior) bool { return b.ID != saved.Rule })
+		return run
+	}
+	for _, o := range j.env.Manifests.Unused {
+		run.Webhook.SetAside = append(run.Webhook.SetAside,
+			fmt.Sprintf("%s %s (%s:%d)", o.GetKind(), o.GetAPIVersion(), o.File, o.Line))
+	}
+	if j.tables != nil {
+		run.Ledger.Areas = append(run.Ledger.Areas, j.tables.Ledger.Areas...)
+		run.Ledger.Behaviors = append(run.Ledger.Behaviors, j.tables.Ledger.Behaviors...)
+	}
+	for _, skip := range j.env.Config.Skip {
+		run.Known = append(run.Known,
+			reports.KnownFailure{ID: resultID(skip.Rule), Reason: skip.Reason, Expires: skip.Expires})
+	}
+	return run
+}
+
+// names returns the names of the webhooks with their types.
+func (j *job) names() []string {
+	names := []string{}
+	for _, h := range j.env.Manifests.AllWebhooks() {
+		switch {
+		case h.IsConversion:
+			names = append(names, strings.TrimPrefix(h.Name, "conversion.")+" (conversion)")
+		case h.Mutating:
+			names = append(names, h.Name+" (mutating)")
+		default:
+			names = append(names, h.Name+" (validating)")
+		}
+	}
+	return names
+}
+
+// secrets returns the Secrets in the manifests and in the samples.
+func (j *job) secrets() []*unstructured.Unstructured {
+	objects := slices.Clone(j.env.Manifests.Installed)
+	for _, s := range j.env.Written {
+		objects = append(objects, &unstructured.Unstructured{Object: s.Object})
+	}
+	return slices.DeleteFunc(objects, func(o *unstructured.Unstructured) bool { return o.GetKind() != "Secret" })
 }
 
 // hiddenError is an error whose text does not contain the data of Secrets.
@@ -101,110 +178,3 @@ type hiddenError struct {
 
 func (e hiddenError) Error() string { return e.text }
 func (e hiddenError) Unwrap() error { return e.err }
-
-// progress returns a function that shows each stage of a check, and what the rules found before it.
-func progress(show func(string), isMust func(id string) bool) func(string, *capture.Evidence) {
-	if show == nil {
-		return func(string, *capture.Evidence) {}
-	}
-	isShown := map[string]bool{}
-	return func(stage string, soFar *capture.Evidence) {
-		for _, r := range rules.Evaluate(soFar, isMust) {
-			if len(r.Findings) > 0 && r.CausedBy == "" && !r.IsHarmless() && !isShown[r.Rule.ID] {
-				isShown[r.Rule.ID] = true
-				show(fmt.Sprintf("- %s (%s)", r.Effect(), r.Rule.ID))
-			}
-		}
-		show(stage)
-	}
-}
-
-// newRun returns the description of a check, without results.
-func newRun(in capture.Input) (reports.Run, error) {
-	builtin, err := fixtures.BuiltinLedger()
-	if err != nil {
-		return reports.Run{}, err
-	}
-	now := time.Now()
-	run := reports.Run{
-		Suite: version(), Ledger: contractLedger(builtin), Start: now, End: now,
-		Target:  reports.TargetInfo{Name: in.TargetName},
-		Webhook: &reports.WebhookInfo{Config: in.Config.Path},
-	}
-	for _, o := range in.Manifests.Unused {
-		run.Webhook.SetAside = append(run.Webhook.SetAside,
-			fmt.Sprintf("%s %s (%s:%d)", o.GetKind(), o.GetAPIVersion(), o.File, o.Line))
-	}
-	if in.Tables != nil {
-		run.Ledger.Areas = append(run.Ledger.Areas, in.Tables.Ledger.Areas...)
-		run.Ledger.Behaviors = append(run.Ledger.Behaviors, in.Tables.Ledger.Behaviors...)
-	}
-	for _, h := range in.Manifests.Webhooks {
-		kind := "validating"
-		if h.Mutating {
-			kind = "mutating"
-		}
-		run.Webhook.Names = append(run.Webhook.Names, fmt.Sprintf("%s (%s)", h.Name, kind))
-	}
-	for _, skip := range in.Config.Skip {
-		run.Known = append(run.Known, reports.KnownFailure{
-			ID: resultID(skip.Rule), Reason: skip.Reason, Expires: skip.Expires,
-		})
-	}
-	return run, nil
-}
-
-// unfinishedReport returns the report of a check that has not ended. It contains the results in
-// run, but no rule is evaluated, because the evidence is incomplete.
-func unfinishedReport(run reports.Run, configPath, why string) reports.Report {
-	run.Interrupted = why
-	reason, _, _ := strings.Cut(why, "\n")
-	var results []reports.Result
-	for _, id := range RuleIDs() {
-		result := newResult(id, run.Ledger, configPath)
-		result.Outcome, result.Cause, result.Reason = reports.NotRun, reports.CauseInterrupted, reason
-		results = append(results, result)
-	}
-	run.Results = append(results, run.Results...)
-	return reports.New(run)
-}
-
-// contractLedger returns the part of the ledger that contains the rules, those that do the most harm
-// first.
-func contractLedger(ledger *fixtures.Ledger) *fixtures.Ledger {
-	part := &fixtures.Ledger{}
-	for _, area := range ledger.Areas {
-		if area.ID == Area {
-			part.Areas = append(part.Areas, area)
-		}
-	}
-	for _, b := range ledger.Behaviors {
-		if b.Area == Area {
-			part.Behaviors = append(part.Behaviors, b)
-		}
-	}
-	slices.SortStableFunc(part.Behaviors, func(a, b fixtures.Behavior) int {
-		return cmp.Compare(rules.Harm(a.ID), rules.Harm(b.ID))
-	})
-	return part
-}
-
-// loadFixtures loads a directory of test cases, with or without a ledger.
-func loadFixtures(dir string) (*fixtures.Set, error) {
-	if _, err := os.Stat(filepath.Join(dir, "behaviors.yaml")); err == nil {
-		return fixtures.LoadDir(dir)
-	}
-	tables, err := fixtures.LoadTables(fixtures.TableOptions{}, dir)
-	if err != nil {
-		return nil, err
-	}
-	return &fixtures.Set{Ledger: &fixtures.Ledger{}, Cases: tables.Cases}, nil
-}
-
-// version returns the version of this program, or "" if it is unknown.
-func version() string {
-	if info, ok := debug.ReadBuildInfo(); ok {
-		return info.Main.Version
-	}
-	return ""
-}

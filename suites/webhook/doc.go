@@ -1,9 +1,8 @@
-// Package webhook checks whether an admission webhook works as the Kubernetes documentation
-// requires and recommends.
+// Package webhook checks whether an admission webhook or a conversion webhook works as the Kubernetes
+// documentation requires and recommends.
 //
-// [Check] works in two steps. Package capture runs the webhook and records how it behaves. Then
-// package rules evaluates the rules on this evidence. Each rule has an entry in the ledger of
-// behaviors, contract.*, that says what it requires.
+// [Check] starts an API server and the webhook, makes requests for samples and for edits of them, and
+// evaluates the rules in [Ledger]. It confirms each finding, and shrinks its object.
 //
 // [Run] does the same in a Go test, with a subtest for each rule:
 //
@@ -11,11 +10,9 @@
 //		webhook.Run(t, webhook.Options{ConfigFile: "gatehouse.yaml"})
 //	}
 //
-// In Ginkgo, which has no *testing.T, call Check:
+// [Specs] adds a spec for each rule to a Ginkgo suite:
 //
-//	It("meets the requirements for admission webhooks", func(ctx SpecContext) {
-//		report, err := webhook.Check(ctx, webhook.Options{ConfigFile: "gatehouse.yaml"})
-//		Expect(err).NotTo(HaveOccurred())
-//		Expect(report.ExitStatus).To(BeZero(), "%v", report.Reasons)
-//	})
+//	var _ = webhook.Specs(webhook.Options{ConfigFile: "gatehouse.yaml"})
 package webhook
+
+//go:generate go run ../../hack/generate/webhook-schema

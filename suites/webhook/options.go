@@ -2,121 +2,193 @@ package webhook
 
 import (
 	"cmp"
-	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
+	"time"
+
+	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/capture"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/config"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/manifests"
 )
 
-// Options describe the webhook to check and how to check it. Set either ConfigFile, or Manifests
-// and Handler.
+// The defaults of Options.
+const (
+	DefaultInputs       = 100
+	DefaultRotationWait = 15 * time.Second
+)
+
+// Options describe the webhook to check and how to check it. Set ConfigFile, or Manifests and Handler,
+// or Replay.
 type Options struct {
 	// ConfigFile is the path of a gatehouse.yaml.
 	ConfigFile string
-	// Manifests are the files and directories with the manifests of the webhook, as in
-	// gatehouse.yaml.
+	// Manifests are the files and directories with the manifests of the webhook, as in gatehouse.yaml.
 	Manifests []string
-	// Handler returns the webhook's HTTP handler, if the webhook runs in this process. Gatehouse
-	// serves it over HTTPS.
+	// Handler returns the webhook's HTTP handler, if the webhook runs in this process. Gatehouse serves
+	// it over HTTPS. It replaces run and url in ConfigFile.
 	Handler func(Environment) (http.Handler, error)
-	// Samples are added to the samples in ConfigFile.
-	Samples config.Samples
+	// Replay is the directory of a saved finding. The check then makes only its requests.
+	Replay string
 
+	// Focus is a regular expression that selects rules by their ids. The default is all rules.
+	Focus string
+	// Inputs is the largest number of variations of each sample. The default is DefaultInputs.
+	Inputs int
 	// Strict makes warnings fail the check.
 	Strict bool
+	// Baseline is a file with known findings, which do not fail the check. If WriteBaseline is true, the
+	// check first replaces them by all its findings.
+	Baseline      string
+	WriteBaseline bool
+	// RotationWait is the time that the webhook has to serve a renewed certificate. The default is
+	// DefaultRotationWait.
+	RotationWait time.Duration
 	// Target is the API server to start: fakeapi or envtest. If its Name is empty, the target in
 	// ConfigFile is used, or fakeapi.
 	Target target.Options
 	// Stdin is read if a manifest is "-".
 	Stdin io.Reader
-	// Limits bound the measurements.
-	Limits Limits
+
+	// Failures returns the directory in which findings are saved. It is called only if there are some,
+	// and may be nil.
+	Failures func() (string, error)
 	// OnStart gets a report that says that the check has not ended. If it writes the report to a
 	// file, the file is correct even if the process is killed. If OnStart returns an error, the
 	// check ends. It may be nil.
 	OnStart func(unfinished reports.Report) error
-	// Progress is called at the start of each stage of the check, and for each rule as soon as the
-	// webhook breaks it. It may be nil.
+	// Progress gets a line about a long check every few seconds. It may be nil.
 	Progress func(text string)
 }
 
+// Config is the content of gatehouse.yaml. schema.json describes its fields.
+type Config = config.File
+
 // Environment is what a webhook handler in this process may use.
-type Environment = capture.Environment
+type Environment struct {
+	// RESTConfig is a client configuration for the API server. It has the credentials of the
+	// service account that the manifests name.
+	RESTConfig *rest.Config
+	// Dir is a directory that the handler should not change.
+	Dir string
+}
 
-// Limits bound the measurements. A zero value means the default.
-type Limits = capture.Limits
+// IsUsageError reports whether an error of Check is a mistake of the user: in the options,
+// gatehouse.yaml, manifests or samples.
+func IsUsageError(err error) bool { return errors.As(err, new(*check.UsageError)) }
 
-// UsageError is a mistake of the user: in the options, gatehouse.yaml, manifests or samples.
-type UsageError = capture.UsageError
+// job is a check whose files have been read.
+type job struct {
+	Options
+	env    *check.Env
+	run    check.Options
+	tables *fixtures.Set // the author's test cases, or nil
+}
 
-// readInput reads the files that the options name. Every error is a mistake of the user.
-func readInput(o Options) (capture.Input, error) {
-	file, err := readConfig(o)
+// newJob reads the files that the options name. Every error is a mistake of the user.
+func newJob(o Options) (j *job, err error) {
+	j = &job{Options: o, run: check.Options{Inputs: cmp.Or(o.Inputs, DefaultInputs), Progress: o.Progress}}
+	if o.Inputs < 0 {
+		return nil, fmt.Errorf("inputs: got %d, want a positive number", o.Inputs)
+	}
+	if err := j.selectChecks(); err != nil {
+		return nil, err
+	}
+	file, err := j.readConfig()
 	if err != nil {
-		return capture.Input{}, err
+		return nil, err
 	}
-	in := capture.Input{
-		Config: file, Handler: o.Handler, Limits: o.Limits.WithDefaults(),
+	j.Target.Name = cmp.Or(o.Target.Name, string(file.Target), target.FakeAPI)
+	j.Target.NoHistory = len(file.Fixtures) == 0
+	if err := target.CheckPrivate(j.Target.Name); err != nil {
+		return nil, err
 	}
-	if o.Target.Name == "" {
-		o.Target.Name = cmp.Or(string(file.Target), target.FakeAPI)
-	}
-	if err := target.CheckPrivate(o.Target.Name); err != nil {
-		return capture.Input{}, err
-	}
-	in.TargetName = o.Target.Name
-	o.Target.NoHistory = len(file.Fixtures) == 0
-	in.OpenTarget = func(ctx context.Context) (runner.Target, error) { return target.Open(ctx, o.Target) }
-	stdin := o.Stdin
-	if stdin == nil {
-		stdin = strings.NewReader("")
+	j.env = &check.Env{Config: file, RotationWait: cmp.Or(o.RotationWait, DefaultRotationWait)}
+	if o.Handler != nil {
+		j.env.Handler = func(config *rest.Config, dir string) (http.Handler, error) {
+			return o.Handler(Environment{config, dir})
+		}
 	}
 	var paths []string
 	for _, path := range file.Manifests {
 		paths = append(paths, file.Resolve(path))
 	}
-	if in.Manifests, err = manifests.Read(paths, stdin); err != nil {
-		return capture.Input{}, err
+	if j.env.Manifests, err = manifests.Read(paths, cmp.Or[io.Reader](o.Stdin, strings.NewReader(""))); err != nil {
+		return nil, err
 	}
 	if file.Run != nil {
-		in.Manifests.ServerPort = file.Run.Port
+		j.env.Manifests.ServerPort = file.Run.Port
 	}
-	if in.Samples, err = capture.ReadSamples(file); err != nil {
-		return capture.Input{}, err
+	if j.run.Baseline, err = readBaseline(o.Baseline, o.WriteBaseline); err != nil {
+		return nil, err
 	}
-	in.Tables, err = readTables(file)
-	return in, err
+	if err := j.env.ReadSamples(); err != nil || o.Replay != "" || o.Focus != "" {
+		return j, err
+	}
+	j.tables, err = readTables(file)
+	return j, err
+}
+
+// selectChecks selects the checks that Focus or Replay name.
+func (j *job) selectChecks() error {
+	focus, err := regexp.Compile(j.Focus)
+	if err != nil {
+		return fmt.Errorf("focus: %w", err)
+	}
+	isSelected := focus.MatchString
+	if slices.Contains(RuleIDs(), j.Focus) { // the id of one rule can be the beginning of another
+		isSelected = func(id string) bool { return id == j.Focus }
+	}
+	if j.Replay != "" {
+		saved, err := readCase(j.Replay)
+		if err != nil {
+			return err
+		}
+		j.run.Replay, j.Strict = saved, true
+		if len(j.Manifests) == 0 {
+			j.ConfigFile = cmp.Or(j.ConfigFile, saved.Config)
+		}
+		isSelected = func(id string) bool { return id == saved.Rule || id == saved.Origin }
+	}
+	j.run.Checks = slices.DeleteFunc(checks(), func(c *check.Check) bool { return !isSelected(c.ID) })
+	if len(j.run.Checks) == 0 {
+		return fmt.Errorf("%q selects no rule: gatehouse behaviors --area %s lists them",
+			cmp.Or(j.Focus, j.Replay), Area)
+	}
+	return nil
 }
 
 // readConfig reads ConfigFile, or makes a configuration of the other options.
-func readConfig(o Options) (*config.File, error) {
-	var file *config.File
+func (j *job) readConfig() (*config.File, error) {
 	switch {
-	case o.ConfigFile != "" && len(o.Manifests) > 0:
+	case j.ConfigFile != "" && len(j.Manifests) > 0:
 		return nil, errors.New("options: both ConfigFile and Manifests are set: use only one of them")
-	case o.ConfigFile != "":
-		var err error
-		if file, err = config.Load(o.ConfigFile, RuleIDs()); err != nil {
-			return nil, err
-		}
-	case len(o.Manifests) > 0 && o.Handler != nil:
-		file = &config.File{Manifests: o.Manifests, Dir: "."}
-	default:
+	case j.ConfigFile == "" && j.Handler == nil:
 		return nil, errors.New("options: set either ConfigFile, or Manifests and Handler")
+	case j.ConfigFile == "":
+		return &config.File{Manifests: j.Manifests, Dir: "."}, nil
 	}
-	file.Samples.Setup = append(file.Samples.Setup, o.Samples.Setup...)
-	file.Samples.Admitted = append(file.Samples.Admitted, o.Samples.Admitted...)
-	file.Samples.Refused = append(file.Samples.Refused, o.Samples.Refused...)
-	file.Samples.User = cmp.Or(o.Samples.User, file.Samples.User)
+	file, err := config.Load(j.ConfigFile, RuleIDs())
+	switch {
+	case err != nil:
+		return nil, err
+	case j.Handler != nil:
+		file.Run, file.URL = nil, ""
+	case file.Run == nil && file.URL == "":
+		return nil, fmt.Errorf(`%s: "url" or "run" is missing: set url if the webhook's server is already running, `+
+			"or run to start it", file.Path)
+	}
 	return file, nil
 }
 
@@ -135,4 +207,16 @@ func readTables(file *config.File) (*fixtures.Set, error) {
 		return nil, err
 	}
 	return fixtures.Merge(sets...)
+}
+
+// loadFixtures loads a directory of test cases, with or without a ledger.
+func loadFixtures(dir string) (*fixtures.Set, error) {
+	if _, err := os.Stat(filepath.Join(dir, fixtures.LedgerFile)); err == nil {
+		return fixtures.LoadDir(dir)
+	}
+	tables, err := fixtures.LoadTables(fixtures.TableOptions{}, dir)
+	if err != nil {
+		return nil, err
+	}
+	return &fixtures.Set{Ledger: &fixtures.Ledger{}, Cases: tables.Cases}, nil
 }

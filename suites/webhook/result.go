@@ -5,119 +5,159 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"sigs.k8s.io/yaml"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/capture"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/exchange"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/rules"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
 // maxFindings is the largest number of findings of a rule in a report.
-const maxFindings = 10
+const maxFindings = 20
 
-// resultID returns the id of a rule's result, such as webhook-contract/response/uid-echoed.
+// resultID returns the id of a rule's result, such as webhook-contract/preserves/values.
 func resultID(rule string) string {
-	return path.Join(Area, strings.ReplaceAll(strings.TrimPrefix(rule, "contract."), ".", "/"))
+	return path.Join(Area, strings.ReplaceAll(strings.TrimPrefix(rule, reports.WebhookRulePrefix), ".", "/"))
 }
 
-// newResult returns a result of a rule without an outcome.
-func newResult(rule string, ledger *fixtures.Ledger, configPath string) reports.Result {
-	behavior, _ := ledger.Behavior(rule) // a test checks that every rule is in the ledger
-	return reports.Result{
-		ID: resultID(rule), Title: behavior.Statement, Area: Area, Behaviors: []string{rule}, File: configPath,
+// results returns a result for each rule. If the check was interrupted, none of them is a pass.
+func (j *job) results(outcomes []check.Outcome, interrupted string) []reports.Result {
+	var results []reports.Result
+	for _, c := range checks() {
+		r := reports.Result{
+			ID: resultID(c.ID), Title: c.Doc.Statement, Area: Area, Behaviors: []string{c.ID}, File: j.env.Config.Path,
+			Outcome: reports.NotRun,
+		}
+		var o check.Outcome
+		i := slices.IndexFunc(outcomes, func(o check.Outcome) bool { return o.Check.ID == c.ID })
+		if i >= 0 {
+			o = outcomes[i]
+		}
+		switch {
+		case j.run.Replay != nil && j.run.Replay.Rule != c.ID:
+			continue
+		case len(o.Findings) > 0:
+			if r.Outcome = reports.Warn; c.Level == check.Failure {
+				r.Outcome = reports.Fail
+			}
+			j.addFindings(&r, o.Findings)
+		case interrupted != "":
+			r.Cause = reports.CauseInterrupted
+			r.Reason, _, _ = strings.Cut(interrupted, "\n")
+		case i < 0:
+			r.Cause = reports.CauseDeselected
+		case len(o.Known) > 0:
+			r.Outcome, r.Reason = reports.KnownFail, "in the baseline "+j.Baseline
+			j.addFindings(&r, o.Known)
+		case o.NotChecked != "":
+			r.Cause, r.Reason = reports.CauseTarget, o.NotChecked
+		case len(o.Unconfirmed) > 0:
+			r.Cause, r.Reason = reports.CauseTarget, "a finding did not occur again: "+o.Unconfirmed[0].Message
+		case !o.IsApplicable:
+			r.Cause, r.Reason = reports.CauseInapplicable, "the rule is about nothing that this webhook does"
+		default:
+			r.Outcome = reports.Pass
+		}
+		results = append(results, r)
 	}
+	return results
 }
 
-// reportResult converts the result of a rule for the report.
-func reportResult(
-	r rules.Result, e *capture.Evidence, ledger *fixtures.Ledger, configPath string,
-) reports.Result {
-	out := newResult(r.Rule.ID, ledger, configPath)
-	if configPath == "" {
-		out.File, _ = splitPosition(e.Manifests.Webhooks[0].Position)
+// addFindings adds a failure for each finding to a result, and the request that shows it.
+func (j *job) addFindings(r *reports.Result, findings []check.Finding) {
+	first := findings[0]
+	fail := "fail"
+	if h := first.Webhook; h != nil && !h.FailsClosed() && (first.Result == nil || first.Result.Code < 400 ||
+		first.Result.Broken != nil && first.Result.Broken.Response.Result == nil) {
+		fail = "bypass the webhook"
 	}
-	out.Title = cmp.Or(r.Effect(), out.Title)
-	out.Notes = r.Notes
-	behavior, _ := ledger.Behavior(r.Rule.ID)
-	switch {
-	case r.CausedBy != "":
-		out.Outcome, out.Cause = reports.NotRun, reports.CauseInapplicable
-		out.Reason = fmt.Sprintf("caused by %s, not by your code: %s", r.CausedBy, r.Findings[0].Message)
-		return out
-	case r.IsHarmless():
-		out.Outcome, out.Notes = reports.Pass, append(out.Notes, r.Findings[0].Message)
-		return out
-	case len(r.Findings) > 0 && behavior.Level == fixtures.Must:
-		out.Outcome = reports.Fail
-	case len(r.Findings) > 0:
-		out.Outcome = reports.Warn
-	case r.NotChecked != "":
-		out.Outcome, out.Cause, out.Reason = reports.NotRun, reports.CauseTarget, r.NotChecked
-	case r.Checked == 0 && len(e.Unmatched) > 0:
-		out.Outcome, out.Cause = reports.NotRun, reports.CauseTarget
-		out.Reason = fmt.Sprintf("no request of this check matched %s: "+
-			"add samples that match its rules, selectors and conditions", e.Unmatched[0])
-	case r.Checked == 0:
-		out.Outcome, out.Cause, out.Reason = reports.NotRun, reports.CauseInapplicable, r.NotApplicable
-	default:
-		out.Outcome = reports.Pass
+	r.Title = strings.ReplaceAll(first.Check.Doc.Effect, "{fail}", fail)
+	if first.Position.File != "" {
+		r.File, r.Line = first.Position.File, first.Position.Line
+	} else if r.File == "" && first.Webhook != nil {
+		r.File = first.Webhook.Position.File
 	}
-	for i, f := range r.Findings {
+	for i, f := range findings {
 		if i == maxFindings {
-			out.Failures = append(out.Failures, reports.OmittedFailures(len(r.Findings)-i))
+			r.Failures = append(r.Failures, reports.OmittedFailures(len(findings)-i))
 			break
 		}
-		file, line := splitPosition(f.Position)
-		if i == 0 && file != "" {
-			out.File, out.Line = file, line
+		failure := reports.Failure{
+			Message: f.Message, Path: f.Path, Key: f.Keys[0], Advice: cmp.Or(f.Change, f.Check.Doc.Change),
 		}
-		failure, step := reportFinding(f, i+1)
-		if file == out.File {
-			failure.Line = line
+		if f.Webhook != nil {
+			failure.Message = f.Webhook.Name + ": " + f.Message
 		}
-		out.Failures = append(out.Failures, failure)
-		if step != nil {
-			out.Transcript = append(out.Transcript, *step)
+		if server := j.env.Server; server != nil && server.IsGo && f.Change == "" {
+			failure.Advice = strings.TrimSpace(failure.Advice + " " + f.Check.Doc.InGo)
 		}
+		if f.Position.File == r.File {
+			failure.Line = f.Position.Line
+		}
+		if f.Result != nil {
+			failure.Output = strings.TrimRight(f.Result.Output, "\n")
+		}
+		if f.Result != nil && f.Result.Title != "" {
+			step := transcript(f)
+			step.Step = fmt.Sprintf("%d: %s", i+1, step.Step)
+			failure.Step, failure.Object = step.Step, objects(f.Result.Step)
+			r.Transcript = append(r.Transcript, step)
+		}
+		r.Failures = append(r.Failures, failure)
 	}
-	return out
 }
 
-// reportFinding returns the failure for a finding, and the step that shows the request and the
-// answer. The step is nil if the finding has none. Its number makes its name unique.
-func reportFinding(f rules.Finding, number int) (reports.Failure, *reports.Step) {
-	failure := reports.Failure{Message: f.Message, Path: f.Path, Advice: f.Change}
-	if f.Webhook != nil {
-		failure.Message = f.Webhook.Name + ": " + f.Message
+// transcript returns the request of a finding, with the call that shows the fault.
+func transcript(f check.Finding) reports.Step {
+	r := f.Result
+	step := reports.Step{Step: r.Title, Request: r.Request, Code: r.Code, Answer: shorten([]byte(r.Message))}
+	if s := f.Input.Sample; s != nil {
+		step.Step += ": " + strings.TrimSpace(fmt.Sprint(s, " ", f.Input.Edits))
 	}
-	var step *reports.Step
+	if c := decidingCall(f); c != nil {
+		answer := shorten(c.Body)
+		if problem := c.Problem(); problem != "" && answer == "" {
+			answer = problem
+		}
+		step.Calls = []reports.Call{{Hook: c.Webhook.Name, Review: shorten(c.Review), Answer: answer}}
+	}
+	return step
+}
+
+// decidingCall returns the call that shows a finding, or nil.
+func decidingCall(f check.Finding) *check.Call {
+	if f.Result == nil {
+		return nil
+	}
+	for _, c := range append([]*check.Call{f.Result.Deciding()}, f.Result.Calls...) {
+		if c != nil && c.Webhook == f.Webhook {
+			return c
+		}
+	}
+	return nil
+}
+
+// objects returns the objects of a step as YAML.
+func objects(step check.Step) string {
+	var parts []string
+	add := func(comment string, object check.Object) {
+		if !generate.IsZero(object) || object["metadata"] != nil {
+			text, _ := yaml.Marshal(object) // no error for decoded JSON
+			parts = append(parts, comment+shorten(text))
+		}
+	}
 	switch {
-	case f.Call != nil:
-		step = stepOf(f.Call.Exchange, f.Call.Title)
-	case f.MalformedCall != nil:
-		step = stepOf(f.MalformedCall.Exchange, f.MalformedCall.Title)
-	case f.Sample != nil:
-		failure.Message = f.Sample.Title + ": " + f.Message
-		step = &reports.Step{
-			Step: f.Sample.Title, Request: f.Sample.Title, Code: f.Sample.Code, Answer: f.Sample.Error,
-			Calls: f.Sample.Calls,
-		}
+	case step.Verb == check.Patch:
+		add("# stored:\n", step.Old)
+		add("# patch:\n", step.Body)
+	case step.Body != nil:
+		add("", step.Body)
+	default:
+		add("", step.Old)
 	}
-	if step != nil {
-		step.Step = fmt.Sprintf("%d: %s", number, step.Step)
-		failure.Step = step.Step
-	}
-	return failure, step
-}
-
-func stepOf(x *exchange.Exchange, title string) *reports.Step {
-	return &reports.Step{
-		Step: title, Request: x.Method + " " + x.URL, Body: shorten(x.Sent), Code: x.Code, Answer: shorten(x.Body),
-		Duration: x.Took,
-	}
+	return strings.Join(parts, "")
 }
 
 // shorten returns at most 32 KiB of a body.
@@ -127,60 +167,4 @@ func shorten(body []byte) string {
 		return string(body)
 	}
 	return fmt.Sprintf("%s... (%d bytes)", body[:maxBytes], len(body))
-}
-
-// splitPosition splits FILE:LINE. The line is 0 if it is missing.
-func splitPosition(position string) (file string, line int) {
-	i := strings.LastIndexByte(position, ':')
-	if i < 0 {
-		return position, 0
-	}
-	line, err := strconv.Atoi(position[i+1:])
-	if err != nil {
-		return position, 0
-	}
-	return position[:i], line
-}
-
-// notes returns observations that do not affect the verdict: the time that the webhook adds, what
-// users see while it is down, and requests that failed.
-func notes(e *capture.Evidence) []string {
-	var notes []string
-	if with, without := e.CreateTimes.With, e.CreateTimes.Without; with > 0 && without > 0 {
-		difference := "does not take longer"
-		if with > without {
-			difference = "takes " + rules.FormatDuration(with-without) + " longer"
-		}
-		notes = append(notes, fmt.Sprintf(
-			"A CREATE request %s with the webhook: %s with it, %s without it (median of %d requests on %s).",
-			difference, rules.FormatDuration(with), rules.FormatDuration(without), capture.TimedCreates, e.Target.Name))
-	}
-	for _, outage := range e.Outages {
-		if outage.Error != nil && !strings.Contains(outage.Error.Error(), "failed calling webhook") {
-			continue // another webhook changes the object, so that it is invalid without this one
-		}
-		result := "succeeds without being checked (failurePolicy Ignore)."
-		if outage.Error != nil {
-			result = "fails: " + outage.Error.Error()
-			if outage.Webhook.FailsClosed() {
-				result = "fails (failurePolicy Fail): " + outage.Error.Error()
-			}
-		}
-		notes = append(notes, fmt.Sprintf("While %s is down, %s %s", outage.Webhook, outage.Request, result))
-	}
-	if e.StartError != nil {
-		// The end of the webhook's output follows the first line.
-		lines := strings.Split(strings.TrimSpace(e.StartError.Error()), "\n")
-		notes = append(notes, "Only the manifests were checked, because the webhook did not start: "+
-			strings.Join(slices.Compact([]string{lines[0], lines[len(lines)-1]}), " "))
-	}
-	if e.Omitted > 0 {
-		notes = append(notes, fmt.Sprintf(
-			"Not tested: %d variations of requests, because the webhook is slow or its answers are very large.",
-			e.Omitted))
-	}
-	for _, text := range e.FailedRequests {
-		notes = append(notes, "Not tested: "+text)
-	}
-	return notes
 }

@@ -1,8 +1,11 @@
 package webhook
 
 import (
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/onsi/ginkgo/v2"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/terminal"
@@ -14,36 +17,65 @@ import (
 func Run(t *testing.T, o Options) reports.Report {
 	t.Helper()
 	if o.Progress == nil {
-		o.Progress = func(stage string) { t.Log(terminal.Escape(stage)) }
+		o.Progress = func(text string) { t.Log(terminal.Escape(text)) }
 	}
 	report, err := Check(t.Context(), o)
 	if err != nil {
 		t.Fatal(terminal.Escape(err.Error()))
 	}
-	if report.Interrupted != "" {
-		t.Fatal(terminal.Escape(report.Interrupted))
-	}
 	for _, note := range report.Webhook.Notes {
 		t.Log(terminal.Escape(note))
 	}
-	// Log warnings here too, because go test hides the output of subtests that pass.
 	for _, result := range report.Results {
-		if result.Outcome == reports.Warn {
-			t.Logf("warning: %s: %s", strings.Join(result.Behaviors, ", "), terminal.Escape(result.Failures[0].Message))
+		if result.Outcome == reports.Warn { // go test hides the output of subtests that pass
+			t.Logf("warning: %s: %s", result.Behaviors[0], terminal.Escape(result.Failures[0].Message))
 		}
-	}
-	for _, result := range report.Results {
-		t.Run(strings.TrimPrefix(result.ID, Area+"/"), func(t *testing.T) {
-			switch {
-			case result.Outcome == reports.Pass:
-			case result.Outcome == reports.NotRun || result.Outcome == reports.KnownFail:
-				t.Skip(terminal.Escape(result.Reason))
-			case result.Outcome == reports.Warn && !o.Strict:
-				t.Log("warning:\n" + terminal.Describe(result))
-			default:
-				t.Error(terminal.Describe(result))
-			}
-		})
+		t.Run(strings.TrimPrefix(result.ID, Area+"/"), func(t *testing.T) { assert(t, result, o.Strict) })
 	}
 	return report
+}
+
+// Specs adds a container with a spec for each rule to a Ginkgo suite, and one for the cases in the
+// fixtures of gatehouse.yaml. The specs have the results that the subtests of Run have, and the label
+// must or should. The check runs once, before the first of them. Specs returns true, as Describe does.
+func Specs(o Options) bool {
+	return ginkgo.Describe(Area, ginkgo.Ordered, ginkgo.ContinueOnFailure, func() {
+		var results []reports.Result
+		ginkgo.BeforeAll(func(ctx ginkgo.SpecContext) {
+			report, err := Check(ctx, o)
+			if err != nil {
+				ginkgo.Fail(terminal.Escape(err.Error()))
+			}
+			results = report.Results
+		})
+		for _, rule := range Ledger().Behaviors {
+			ginkgo.It(rule.ID+": "+rule.Statement, ginkgo.Label(string(rule.Level)), func() {
+				i := slices.IndexFunc(results, func(r reports.Result) bool { return r.ID == resultID(rule.ID) })
+				if i < 0 {
+					ginkgo.Skip("another rule is replayed")
+				}
+				assert(ginkgo.GinkgoTB(), results[i], o.Strict)
+			})
+		}
+		ginkgo.It("passes the cases in its fixtures", func() {
+			for _, r := range results {
+				if r.Area != Area && r.Outcome != reports.NotRun {
+					assert(ginkgo.GinkgoTB(), r, o.Strict)
+				}
+			}
+		})
+	})
+}
+
+// assert fails or skips a test according to the result of its rule.
+func assert(t testing.TB, result reports.Result, isStrict bool) {
+	switch {
+	case result.Outcome == reports.Pass:
+	case result.Outcome == reports.NotRun || result.Outcome == reports.KnownFail:
+		t.Skip(terminal.Escape(result.NotRunReason()))
+	case result.Outcome == reports.Warn && !isStrict:
+		t.Log("warning:\n" + terminal.Describe(result))
+	default:
+		t.Error(terminal.Describe(result))
+	}
 }

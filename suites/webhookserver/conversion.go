@@ -51,8 +51,6 @@ func segments(pointer string) []string {
 	return parts
 }
 
-func (c conversion) close() {}
-
 func (c conversion) respond(_ context.Context, call *Call, number int64) (*response, error) {
 	request, _ := call.Review["request"].(map[string]any)
 	objects, _ := request["objects"].([]any)

@@ -1,6 +1,5 @@
-// Package webhookserver runs the webhook servers of the suites. There are two kinds: scripted
-// servers answer as a fixture says; forwarding servers pass each review on to the webhook under
-// test. Both record requests and responses.
+// Package webhookserver runs the webhook servers of fixtures. They answer as a fixture says, and
+// record requests and responses.
 //
 // A [Pool] holds the listeners and certificates of one process. Each case opens its own [Servers]
 // in the pool. Their URLs differ only in the path:
@@ -68,7 +67,6 @@ type Call struct {
 	// Abandoned reports whether the caller closed the connection before it got the response.
 	Abandoned bool
 	// Err says why the server could not respond as configured: for example, a condition could not
-	// be evaluated, or the webhook behind a forwarding server did not answer. It is a failure of
-	// the suite or of the fixture, never of the API server.
+	// be evaluated. It is a failure of the suite or of the fixture, never of the API server.
 	Err error
 }

@@ -1,7 +1,6 @@
 package webhookserver
 
 import (
-	"net/http"
 	"strings"
 	"testing"
 
@@ -20,24 +19,13 @@ func TestPathsCannotBeGuessed(t *testing.T) {
 
 func TestLargeCalls(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
-	servers := open(t, pool, map[string]fixtures.Webhook{"front": {}, "large": {Answer: []fixtures.Answer{{
-		HTTP: &fixtures.HTTPAnswer{BodySize: bounded.MaxBody},
-	}}}})
-	front, large := servers.ClientConfigs()["front"], servers.ClientConfigs()["large"]
+	servers := open(t, pool, map[string]fixtures.Webhook{"front": {}})
+	front := servers.ClientConfigs()["front"]
 	client := clientFor(t, front, "")
 
 	_, _, _, _ = post(t, client, front.URL, strings.Repeat(" ", bounded.MaxBody+1)) // the server closes the connection
 	if calls := drain(t, servers); len(calls) != 1 || !isError[bounded.TooLargeError](calls[0].Err) {
 		t.Error("a large review is not recorded as an error")
-	}
-
-	if err := servers.Forward("front", large.URL, trusting(large.CABundle)); err != nil {
-		t.Fatal(err)
-	}
-	code, _, _, err := post(t, client, front.URL, configMapReview)
-	calls := drain(t, servers)
-	if code != http.StatusInternalServerError || !isError[bounded.TooLargeError](calls[0].Err) {
-		t.Errorf("a large answer is forwarded: code %d, error %v", code, err)
 	}
 }
 

@@ -248,7 +248,7 @@ func (p *Pool) Close() error {
 	p.cases = map[string]*Servers{}
 	p.mu.Unlock()
 	for _, s := range cases {
-		s.end()
+		s.cancel()
 	}
 	var errs []error
 	for _, l := range listeners {

@@ -75,8 +75,6 @@ func newScriptedAnswer(scope expr.Scope, answer fixtures.Answer) (scriptedAnswer
 	return a, nil
 }
 
-func (s script) close() {}
-
 func (s script) respond(_ context.Context, call *Call, number int64) (*response, error) {
 	request, _ := call.Review["request"].(map[string]any)
 	variables := map[string]any{

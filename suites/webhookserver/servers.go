@@ -2,7 +2,6 @@ package webhookserver
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"maps"
@@ -54,7 +53,6 @@ type server struct {
 // starting at 1. An error is a failure of the suite or of the fixture.
 type responder interface {
 	respond(ctx context.Context, call *Call, number int64) (*response, error)
-	close()
 }
 
 // response is an HTTP response.
@@ -109,17 +107,6 @@ func (s *Servers) Script(webhooks map[string]fixtures.Webhook) error {
 	return nil
 }
 
-// Forward makes the server called name pass reviews on to the webhook at url. The trust argument
-// sets which certificates are accepted there; nil means certificates for url's host that are signed
-// by one of the system's authorities.
-func (s *Servers) Forward(name, url string, trust *tls.Config) error {
-	forward, err := newForward(url, trust)
-	if err != nil {
-		return fmt.Errorf("webhook %s: %w", name, err)
-	}
-	return s.set(name, forward)
-}
-
 func (s *Servers) set(name string, respond responder) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -127,7 +114,6 @@ func (s *Servers) set(name string, respond responder) error {
 	if !found || server.name != name {
 		return fmt.Errorf("webhook %s: this server has not been opened", name)
 	}
-	server.respond.close()
 	server.respond = respond
 	_, server.converts = respond.(conversion)
 	return nil
@@ -164,17 +150,7 @@ func (s *Servers) Drain(ctx context.Context) ([]Call, error) {
 // Close stops the servers and cancels calls in progress. Their URLs then return 404.
 func (s *Servers) Close() {
 	s.pool.forget(s)
-	s.end()
-}
-
-// end cancels calls in progress and closes the responders.
-func (s *Servers) end() {
 	s.cancel()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, server := range s.byPath {
-		server.respond.close()
-	}
 }
 
 // serve responds to a call and records it. It reports whether a server at that path accepts calls.
@@ -316,5 +292,3 @@ type unscripted struct{}
 func (unscripted) respond(context.Context, *Call, int64) (*response, error) {
 	return nil, errors.New("the webhook server was called before its answers were set")
 }
-
-func (unscripted) close() {}

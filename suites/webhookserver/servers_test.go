@@ -1,12 +1,8 @@
 package webhookserver
 
 import (
-	"bytes"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
 	"syscall"
@@ -179,60 +175,6 @@ func TestSequence(t *testing.T) {
 	}
 	if third := sequence("b", "a"); !cmp.Equal(third, []string{"b", "a"}) {
 		t.Errorf("third calls at %v, want b and a", third)
-	}
-}
-
-// trusting returns a TLS configuration that trusts the authorities of a bundle.
-func trusting(bundle []byte) *tls.Config {
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(bundle)
-	return &tls.Config{RootCAs: roots}
-}
-
-func TestForward(t *testing.T) {
-	pool := openPool(t, "127.0.0.1")
-	theirs := open(t, pool, map[string]fixtures.Webhook{"webhook": {Answer: []fixtures.Answer{{
-		Warnings: []string{"theirs"}, HTTP: &fixtures.HTTPAnswer{
-			Code: 203, Headers: map[string]string{"X-Test": "yes"}},
-	}}}})
-	ours := open(t, pool, map[string]fixtures.Webhook{"front": {}})
-	webhook, front := theirs.ClientConfigs()["webhook"], ours.ClientConfigs()["front"]
-	if err := ours.Forward("front", webhook.URL+"?own=1", trusting(webhook.CABundle)); err != nil {
-		t.Fatal(err)
-	}
-	client := clientFor(t, front, "")
-	code, body, headers, err := post(t, client, front.URL+"?timeout=5s", configMapReview)
-	if err != nil || code != 203 || !strings.Contains(body, "theirs") || headers.Get("X-Test") != "yes" {
-		t.Errorf("code %d, headers %v, body %q, error %v", code, headers, body, err)
-	}
-	sent, forwarded := drain(t, ours), drain(t, theirs)
-	if len(sent) != 1 || len(forwarded) != 1 {
-		t.Fatalf("%d calls in front, %d behind; want 1 and 1", len(sent), len(forwarded))
-	}
-	if !bytes.Equal(sent[0].Raw, forwarded[0].Raw) || !bytes.Equal(sent[0].Answer, forwarded[0].Answer) ||
-		sent[0].Code != 203 {
-		t.Errorf("in front %+v\nbehind %+v", sent[0], forwarded[0])
-	}
-	if want := webhook.URL + "?own=1&timeout=5s"; forwarded[0].URL != want {
-		t.Errorf("forwarded to %s, want %s", forwarded[0].URL, want)
-	}
-
-	// If forwarding fails, that is a failure of the suite.
-	if err := ours.Forward("front", webhook.URL, trusting(pool.otherAuthority.PEM())); err != nil {
-		t.Fatal(err)
-	}
-	if code, _, _, err := post(t, client, front.URL, configMapReview); err != nil ||
-		code != http.StatusInternalServerError {
-		t.Errorf("code %d, error %v", code, err)
-	}
-	if calls := drain(t, ours); len(calls) != 1 || !isError[x509.UnknownAuthorityError](calls[0].Err) {
-		t.Errorf("recorded %+v, want one call with an error", calls)
-	}
-	for _, wrong := range []string{"http://127.0.0.1/", "webhook", ":"} {
-		if err := ours.Forward("front", wrong, nil); err == nil ||
-			!strings.Contains(err.Error(), fmt.Sprintf("%q", wrong)) {
-			t.Errorf("forward to %q: %v", wrong, err)
-		}
 	}
 }
 

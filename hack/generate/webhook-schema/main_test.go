@@ -10,7 +10,7 @@ import (
 )
 
 func TestSchemaIsUpToDate(t *testing.T) {
-	t.Chdir("../../../suites/webhook/config")
+	t.Chdir("../../../suites/webhook")
 	want, err := generate()
 	if err != nil {
 		t.Fatal(err)
@@ -20,12 +20,12 @@ func TestSchemaIsUpToDate(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(got, want) {
-		t.Error("suites/webhook/config/schema.json is out of date: run make generate")
+		t.Error("suites/webhook/schema.json is out of date: run make generate")
 	}
 }
 
 func TestSchema(t *testing.T) {
-	schema, err := jsonschema.NewCompiler().Compile("../../../suites/webhook/config/schema.json")
+	schema, err := jsonschema.NewCompiler().Compile("../../../suites/webhook/schema.json")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +35,7 @@ func TestSchema(t *testing.T) {
 	}{
 		{"manifests: [a]\nurl: https://127.0.0.1:1\n", true},
 		{"manifests: [a]\nrun: {command: [x], ready: {path: /healthz}}\ntarget: fakeapi\n", true},
-		{"manifests: [a]\n", false},
+		{"manifests: [a]\n", true}, // for webhook.Options.Handler
 		{"manifests: [a]\nurl: https://127.0.0.1:1\nrun: {command: [x]}\n", false},
 		{"manifests: [a]\nurl: https://127.0.0.1:1\ntarget: kind\n", false},
 		{"manifests: [a]\nurl: https://127.0.0.1:1\nsample: {}\n", false},

@@ -91,6 +91,7 @@ func failureText(r reports.Result, f reports.Failure) Text {
 		t.Add(Faint, 2, "%s", Position(r.File, f.Line))
 	}
 	t = append(t, Difference(f.Expected, f.Actual)...)
+	t = slices.Concat(t, Evidence(r, f), SavedFiles(f))
 	if f.Advice != "" {
 		t.Add(Plain, 2, "change: %s", f.Advice)
 	}

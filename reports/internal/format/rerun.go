@@ -10,7 +10,7 @@ import (
 )
 
 // RerunCommand returns the command line that runs a case again on the same kind of target. For a
-// webhook check, it runs the whole check again.
+// webhook check, it checks the rule again.
 func RerunCommand(r reports.Report, result reports.Result) string {
 	command := slices.Clone(r.Command)
 	if len(command) == 0 {
@@ -18,6 +18,8 @@ func RerunCommand(r reports.Report, result reports.Result) string {
 	}
 	if r.Webhook == nil {
 		command = append(command, "--focus", "^"+regexp.QuoteMeta(result.ID)+"$")
+	} else if len(result.Behaviors) == 1 && strings.HasPrefix(result.Behaviors[0], reports.WebhookRulePrefix) {
+		command = append(command, "--focus", result.Behaviors[0])
 	}
 	for i, word := range command {
 		command[i] = shellQuote(Line(word))

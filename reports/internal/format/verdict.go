@@ -2,6 +2,7 @@ package format
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,7 +37,10 @@ func VerdictText(r reports.Report) Text {
 func ExecutedLine(r reports.Report) string {
 	c, took := r.Total.CaseCounts, r.End.Sub(r.Start).Round(100*time.Millisecond)
 	if r.Webhook != nil {
-		return fmt.Sprintf("%d of %s checked in %s", c.Executed(), Plural(c.All(), "rule", "rules"), took)
+		applicable := len(slices.DeleteFunc(slices.Clone(r.Results), func(result reports.Result) bool {
+			return result.Cause == reports.CauseInapplicable || result.Cause == reports.CauseDeselected
+		}))
+		return fmt.Sprintf("%d of %s checked in %s", c.Executed(), Plural(applicable, "applicable rule", "applicable rules"), took)
 	}
 	return fmt.Sprintf("%d of %s executed in %s", c.Executed(), Plural(c.All(), "case", "cases"), took)
 }

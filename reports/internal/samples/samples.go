@@ -286,13 +286,19 @@ func WebhookRun() reports.Run {
 	}
 	uid := result("contract.response.uid-echoed", reports.Fail)
 	uid.Title = "Requests fail, because the API server rejects the webhook's answer."
-	for _, n := range []string{"1", "2", "3"} {
-		uid.Failures = append(uid.Failures, reports.Failure{Step: n + ": CREATE pods a/b",
-			Message: "pods.example.com: response.uid is \"x\"", Advice: "Copy request.uid into response.uid."})
+	for _, n := range []string{"1", "2", "3", "4"} {
+		step, dir := n+": CREATE: v1 Pod b", "out/failures/contract.response.uid-echoed/"+n
+		uid.Failures = append(uid.Failures, reports.Failure{
+			Step: step, Message: "pods.example.com: response.uid is \"x\"", Advice: "Copy request.uid into response.uid.",
+			Key: "contract.response.uid-echoed pods.example.com: " + n, Object: "kind: Pod\nmetadata:\n  name: b\n",
+			Output: "answering with uid x", Case: dir, Review: dir + "/review.json",
+		})
 		uid.Transcript = append(uid.Transcript, reports.Step{
-			Step: n + ": CREATE pods a/b", Request: "POST https://127.0.0.1:1/validate", Code: 200,
-			Body:   `{"request":{"uid":"u","operation":"CREATE","object":{"metadata":{"name":"b","managedFields":[{"manager":"m"}]}}}}`,
-			Answer: `{"response":{"uid":"x","allowed":true}}`,
+			Step: step, Request: "POST /api/v1/namespaces/a/pods", Code: 500,
+			Calls: []reports.Call{{
+				Hook: "pods.example.com", Review: `{"request":{"uid":"u","operation":"CREATE"}}`,
+				Answer: `{"response":{"uid":"x","allowed":true}}`,
+			}},
 		})
 	}
 	timeout := result("contract.registration.timeout-small", reports.Warn)

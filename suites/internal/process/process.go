@@ -72,6 +72,9 @@ func (p *Process) PID() int { return p.cmd.Process.Pid }
 // Output returns the end of the output so far.
 func (p *Process) Output() string { return p.output.String() }
 
+// Follow returns a function that returns the end of the output after this call.
+func (p *Process) Follow() func() string { return p.output.Follow() }
+
 // Done returns a channel that is closed when the process has ended. Descendants may still run.
 func (p *Process) Done() <-chan struct{} { return p.done }
 

@@ -80,11 +80,11 @@ func (h Hider) HideResult(r *reports.Result) {
 	h.HideEach(r.Notes)
 	for i := range r.Failures {
 		f := &r.Failures[i]
-		h.Hide(&f.Message, &f.Expected, &f.Actual, &f.Advice)
+		h.Hide(&f.Message, &f.Expected, &f.Actual, &f.Advice, &f.Key, &f.Step, &f.Object, &f.Output)
 	}
 	for i := range r.Transcript {
 		step := &r.Transcript[i]
-		h.Hide(&step.Body, &step.Answer, &step.Decision)
+		h.Hide(&step.Step, &step.Body, &step.Answer, &step.Decision)
 		h.HideEach(step.Warnings)
 		for j := range step.Calls {
 			h.Hide(&step.Calls[j].Review, &step.Calls[j].Answer)

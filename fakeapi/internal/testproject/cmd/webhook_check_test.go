@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -22,7 +21,7 @@ run:
   env: {` + managerVariable + `: "1"}
 samples:
   admitted: [v1.yaml, v2.yaml, protected.yaml]
-  refused: [{file: refused.yaml, message: must be another host}]
+  denied: [{file: denied.yaml, message: must be another host}]
 `,
 	"v1.yaml": "apiVersion: net.example.com/v1\nkind: Relay\nmetadata: {name: old, namespace: relays}\nspec: {target: db}\n",
 	"v2.yaml": "apiVersion: net.example.com/v2\nkind: Relay\nmetadata: {name: new, namespace: relays}\nspec: {host: db}\n",
@@ -31,7 +30,7 @@ kind: Relay
 metadata: {name: core, namespace: relays, annotations: {net.example.com/protected: "true"}}
 spec: {host: db}
 `,
-	"refused.yaml": "apiVersion: net.example.com/v2\nkind: Relay\nmetadata: {name: round, namespace: relays}\nspec: {host: localhost}\n",
+	"denied.yaml": "apiVersion: net.example.com/v2\nkind: Relay\nmetadata: {name: round, namespace: relays}\nspec: {host: localhost}\n",
 }
 
 // TestWebhookCheck runs the webhook check on the project's webhooks, with its own manifests. The
@@ -54,7 +53,6 @@ func TestWebhookCheck(t *testing.T) {
 	defer manifests.Close()
 	report := webhook.Run(t, webhook.Options{
 		ConfigFile: filepath.Join(dir, "gatehouse.yaml"), Stdin: manifests,
-		Limits: webhook.Limits{Load: 10 * time.Millisecond, MemoryReviews: 500},
 	})
 	passed := map[string]bool{}
 	var found []string
@@ -70,7 +68,7 @@ func TestWebhookCheck(t *testing.T) {
 		t.Errorf("warnings (-want +got):\n%s", diff)
 	}
 	for _, id := range []string{
-		"converted-object", "samples/admitted", "samples/refused", "access/allowed", "dry-run/none-has-no-effects",
+		"round-trip", "samples/admitted", "samples/denied", "process/permissions", "no-side-effects",
 		"availability/graceful-shutdown",
 	} {
 		if !passed["webhook-contract/"+id] {

@@ -1,3 +1,0 @@
-apiVersion: v1
-kind: Namespace
-metadata: {name: restricted, labels: {pod-security.kubernetes.io/enforce: restricted}}

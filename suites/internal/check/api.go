@@ -1,0 +1,304 @@
+package check
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/apiserver/pkg/cel/openapi/resolver"
+	"k8s.io/client-go/discovery"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/transport"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+)
+
+// setupUser returns the user that prepares the API server for steps. No webhook is called for it.
+func setupUser() User { return User{"gatehouse-setup", []string{"system:masters"}} }
+
+// Resource is a resource that the API server serves.
+type Resource struct {
+	schema.GroupVersionResource
+	Kind         string
+	IsNamespaced bool
+	Subresources []string
+	// Definition is nil for a built-in resource.
+	Definition *apiextensionsv1.CustomResourceDefinition
+
+	schema *generate.Schema
+}
+
+// Has reports whether the resource has a subresource.
+func (r *Resource) Has(subresource string) bool { return slices.Contains(r.Subresources, subresource) }
+
+// Versions returns the other served versions of a custom resource.
+func (r *Resource) Versions() []string {
+	var others []string
+	if r.Definition != nil {
+		for _, version := range generate.ServedVersions(r.Definition) {
+			others = append(others, version.Name)
+		}
+	}
+	return slices.DeleteFunc(others, func(name string) bool { return name == r.Version })
+}
+
+// DefinedVersion returns the definition of the version of a custom resource, or the zero value.
+func (r *Resource) DefinedVersion() apiextensionsv1.CustomResourceDefinitionVersion {
+	if r.Definition != nil {
+		for _, version := range r.Definition.Spec.Versions {
+			if version.Name == r.Version {
+				return version
+			}
+		}
+	}
+	return apiextensionsv1.CustomResourceDefinitionVersion{}
+}
+
+// collection returns the URL path of the objects in the namespace of an object.
+func (r Resource) collection(object Object) string {
+	prefix := path.Join("/apis", r.Group, r.Version)
+	if r.Group == "" {
+		prefix = "/api/" + r.Version
+	}
+	if namespace, _ := get(object, "metadata", "namespace").(string); r.IsNamespaced {
+		prefix += "/namespaces/" + url.PathEscape(cmp.Or(namespace, metav1.NamespaceDefault))
+	}
+	return prefix + "/" + r.Resource
+}
+
+// path returns the URL path of an object.
+func (r Resource) path(object Object) string {
+	return r.collection(object) + "/" + url.PathEscape(nameOf(object))
+}
+
+// api is a client of the API server.
+type api struct {
+	host      string
+	http      *http.Client
+	discovery discovery.DiscoveryInterface
+	resources map[schema.GroupVersionKind]*Resource
+}
+
+func newAPI(config *rest.Config) (*api, error) {
+	client, err := rest.HTTPClientFor(config)
+	if err != nil {
+		return nil, err
+	}
+	discoverer, err := discovery.NewDiscoveryClientForConfigAndClient(config, client)
+	return &api{host: strings.TrimSuffix(config.Host, "/"), http: client, discovery: discoverer}, err
+}
+
+// discover reads which resources the API server serves.
+func (a *api) discover(definitions []*apiextensionsv1.CustomResourceDefinition) error {
+	_, lists, err := a.discovery.ServerGroupsAndResources()
+	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) {
+		return fmt.Errorf("discovery: %w", err)
+	}
+	a.resources = map[schema.GroupVersionKind]*Resource{}
+	for _, list := range lists {
+		version, _ := schema.ParseGroupVersion(list.GroupVersion) // the discovery client has parsed it
+		for _, served := range list.APIResources {
+			if strings.Contains(served.Name, "/") {
+				continue
+			}
+			r := &Resource{GroupVersionResource: version.WithResource(served.Name), Kind: served.Kind,
+				IsNamespaced: served.Namespaced}
+			for _, other := range list.APIResources {
+				if subresource, found := strings.CutPrefix(other.Name, served.Name+"/"); found {
+					r.Subresources = append(r.Subresources, subresource)
+				}
+			}
+			slices.Sort(r.Subresources)
+			for _, definition := range definitions {
+				if definition.Name == r.GroupResource().String() {
+					r.Definition = definition
+				}
+			}
+			a.resources[version.WithKind(served.Kind)] = r
+		}
+	}
+	return nil
+}
+
+// ResourceOf returns the resource of an object, or nil if the API server does not serve its kind.
+func (a *api) ResourceOf(object Object) *Resource {
+	return a.resources[(&unstructured.Unstructured{Object: object}).GroupVersionKind()]
+}
+
+// SchemaOf returns the schema of an object. It is empty if the API server publishes none.
+func (a *api) SchemaOf(object Object) *generate.Schema {
+	r := a.ResourceOf(object)
+	if defined := r.DefinedVersion().Schema; defined != nil {
+		return defined.OpenAPIV3Schema
+	}
+	if r.schema == nil {
+		r.schema = &generate.Schema{}
+		openAPI := resolver.ClientDiscoveryResolver{Discovery: a.discovery}
+		if published, err := openAPI.ResolveSchema(r.GroupVersion().WithKind(r.Kind)); err == nil {
+			data, _ := json.Marshal(published) // both types are JSON Schemas
+			_ = json.Unmarshal(data, r.schema)
+		}
+	}
+	return r.schema
+}
+
+// response is a response of the API server.
+type response struct {
+	code   int // 0 if there is no response
+	object Object
+	reason metav1.StatusReason
+	err    error // nil if the request has succeeded
+}
+
+// send sends a request as a user. A body of a PATCH request is a merge patch, unless the URL has a
+// field manager.
+func (a *api) send(ctx context.Context, user User, method, path string, body any) response {
+	var data []byte
+	if fields, isObject := body.(Object); body != nil && (!isObject || fields != nil) {
+		data, _ = json.Marshal(body) // no error for API types
+	}
+	request, err := http.NewRequestWithContext(ctx, method, a.host+path, bytes.NewReader(data))
+	if err != nil {
+		return response{err: err}
+	}
+	contentType := "application/json"
+	if method == http.MethodPatch {
+		contentType = string(types.MergePatchType)
+	}
+	if request.URL.Query().Has("fieldManager") {
+		contentType = string(types.ApplyYAMLPatchType)
+	}
+	request.Header = http.Header{
+		"Accept": {"application/json"}, "Content-Type": {contentType},
+		transport.ImpersonateUserHeader: {user.Name}, transport.ImpersonateGroupHeader: user.Groups,
+	}
+	answer, err := a.http.Do(request)
+	if err != nil {
+		return response{err: err}
+	}
+	defer answer.Body.Close()
+	if data, err = bounded.ReadAll(answer.Body, bounded.MaxBody); err != nil {
+		return response{err: fmt.Errorf("%s %s: %w", method, path, err)}
+	}
+	r := response{code: answer.StatusCode}
+	if r.code < http.StatusMultipleChoices {
+		_ = utiljson.Unmarshal(data, &r.object) // subresources may answer with text
+		return r
+	}
+	var status metav1.Status
+	_ = utiljson.Unmarshal(data, &status)
+	r.reason, r.err = status.Reason, errors.New(cmp.Or(status.Message, string(data)))
+	return r
+}
+
+// prepare sends a request that no webhook sees.
+func (a *api) prepare(ctx context.Context, method, path string, body any) response {
+	return a.send(ctx, setupUser(), method, path, body)
+}
+
+// create stores an object with its status.
+func (a *api) create(ctx context.Context, object Object) response {
+	r := a.ResourceOf(object)
+	if r == nil {
+		return response{code: http.StatusNotFound,
+			err: fmt.Errorf("it does not serve the kind %v of %v", object["kind"], object["apiVersion"])}
+	}
+	created := a.prepare(ctx, http.MethodPost, r.collection(object), object)
+	if created.err != nil || !r.Has("status") || generate.IsZero(object["status"]) {
+		return created
+	}
+	return a.prepare(ctx, http.MethodPatch, r.path(created.object)+"/status", Object{"status": object["status"]})
+}
+
+// install creates an object and its namespace, unless they exist.
+func (a *api) install(ctx context.Context, object Object) error {
+	if namespace, _ := get(object, "metadata", "namespace").(string); namespace != "" {
+		if err := a.install(ctx, newNamespace(namespace, nil)); err != nil {
+			return err
+		}
+	}
+	created := a.create(ctx, object)
+	switch {
+	case created.reason == metav1.StatusReasonAlreadyExists:
+		return nil
+	case created.err != nil || object["kind"] != "Namespace":
+		return created.err
+	}
+	return a.install(ctx, Object{"apiVersion": "v1", "kind": "ServiceAccount",
+		"metadata": Object{"name": "default", "namespace": nameOf(object)}})
+}
+
+func newNamespace(name string, labels Object) Object {
+	return Object{"apiVersion": "v1", "kind": "Namespace", "metadata": Object{"name": name, "labels": labels}}
+}
+
+// deleteNow is the body of a DELETE request.
+func deleteNow() Object {
+	return Object{"apiVersion": "v1", "kind": "DeleteOptions", "gracePeriodSeconds": 0, "propagationPolicy": "Background"}
+}
+
+// remove deletes an object in spite of its finalizers, and waits until it is gone.
+func (a *api) remove(ctx context.Context, object Object) error {
+	r := *a.ResourceOf(object)
+	if r.Definition != nil { // the conversion webhook may be broken
+		for _, version := range r.Definition.Spec.Versions {
+			if version.Storage && version.Served {
+				r.Version = version.Name
+			}
+		}
+	}
+	var last response
+	var refusal error
+	isGone := func(ctx context.Context) (bool, error) {
+		last = a.prepare(ctx, http.MethodDelete, r.path(object), deleteNow())
+		if last.code == 0 || last.code == http.StatusNotFound || last.object["kind"] == "Status" {
+			return true, nil
+		}
+		release := Object{"metadata": Object{"finalizers": nil}}
+		patched := a.prepare(ctx, http.MethodPatch, r.path(object), release)
+		if patched.reason == metav1.StatusReasonInvalid { // the object may be valid only in its own version
+			patched = a.prepare(ctx, http.MethodPatch, a.ResourceOf(object).path(object), release)
+		}
+		refusal = cmp.Or(refusal, last.err, patched.err)
+		if r.Has("finalize") {
+			a.prepare(ctx, http.MethodPut, r.path(object)+"/finalize", newNamespace(nameOf(object), nil))
+		}
+		return a.prepare(ctx, http.MethodGet, r.path(object), nil).code == http.StatusNotFound, nil
+	}
+	err := wait.PollUntilContextTimeout(ctx, 10*time.Millisecond, 30*time.Second, true, isGone)
+	if err != nil || last.code == 0 {
+		return fmt.Errorf("remove %s: %w", r.path(object), cmp.Or(refusal, last.err, err))
+	}
+	return nil
+}
+
+// Validate returns the error of the API server for a manifest, as kubectl apply gets it, or nil.
+func (a *api) Validate(ctx context.Context, object Object) error {
+	r := a.ResourceOf(object)
+	if r == nil {
+		return fmt.Errorf("API servers do not serve %v", object["apiVersion"])
+	}
+	answer := a.prepare(ctx, http.MethodPost, r.collection(object)+"?dryRun=All&fieldValidation=Strict",
+		generate.Without(object, "metadata", "resourceVersion"))
+	if answer.reason == metav1.StatusReasonAlreadyExists {
+		return nil
+	}
+	return answer.err
+}

@@ -1,0 +1,181 @@
+// Package check runs checks of admission, and turns what they report into findings.
+//
+// A [Check] is code that knows no inputs, and an [Input] is data that knows no checks. [Run] gives each
+// input to each check in a [Pass], with which the check sends requests through the API server of an
+// [Env]. Run confirms each finding by running the check again, and shrinks its input.
+//
+// Start reading at Check and Step. The checks themselves are in the packages properties and lint.
+package check
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+)
+
+// Object is a Kubernetes object as decoded JSON.
+type Object = generate.Object
+
+// Check is one rule for webhooks, with its documentation and its code.
+type Check struct {
+	// ID is the name of the rule, such as contract.idempotent.
+	ID    string
+	Level Level
+	Doc   Doc
+	Needs Need
+	Scope Scope
+	// IsKeyedByInput means that each input shows a fault of its own, so the input is a part of the key.
+	IsKeyedByInput bool
+	// Run makes the requests of the check and reports what is wrong.
+	Run func(*Pass)
+	// Observe, if not nil, is called with the result of each request of every check.
+	Observe func(*Pass, *Result)
+}
+
+// Level says whether a finding fails a run.
+type Level int
+
+const (
+	// Warning is for matters of judgment.
+	Warning Level = iota
+	// Failure is for harm that a request of a user shows.
+	Failure
+)
+
+// Doc documents a check.
+type Doc struct {
+	// Statement says what must be true.
+	Statement string
+	// Effect says what users of a cluster see otherwise. {fail} stands for what happens to a request
+	// without a valid answer, which depends on failurePolicy.
+	Effect string
+	// Change says what to change. InGo is added for webhooks that are written in Go.
+	Change, InGo string
+	// Source is the document or the API field behind the rule.
+	Source string
+}
+
+// Need is what a check works with. If it is missing, the rule is not checked.
+type Need int
+
+const (
+	// NeedWebhook is the running webhook behind an API server.
+	NeedWebhook Need = iota
+	// NeedProxy is a webhook whose requests to the API server are recorded.
+	NeedProxy
+	// NeedProcess is a webhook whose process Gatehouse has started.
+	NeedProcess
+	// NeedServer is an API server.
+	NeedServer
+	// NeedManifests is nothing but the manifests.
+	NeedManifests
+)
+
+// Scope says how often a check runs.
+type Scope int
+
+const (
+	// Once runs the check without an input, after those that have one.
+	Once Scope = iota
+	// Samples runs the check for each sample.
+	Samples
+	// Inputs runs the check for each sample and for each of its variations.
+	Inputs
+)
+
+// Input is a sample with edits.
+type Input struct {
+	Sample *Sample        `json:"sample"`
+	Edits  generate.Edits `json:"edits,omitempty"`
+	// IsFromDenied means that the values of the edits come from an object in samples.denied.
+	IsFromDenied bool `json:"fromDenied,omitempty"`
+}
+
+// Object returns the edited sample.
+func (in Input) Object() Object { return in.Edits.Apply(in.Sample.Object) }
+
+// IsEdited reports whether the input differs from its sample.
+func (in Input) IsEdited() bool { return len(in.Edits) > 0 }
+
+// Finding is one reason why a rule is broken.
+type Finding struct {
+	// Webhook is the webhook at fault. The default is the one that decided Result.
+	Webhook *manifests.Webhook
+	// Cause distinguishes the findings of a check. It must not contain uids, times or the words of a
+	// webhook. The default is the title of the step of Result, or Path.
+	Cause   string
+	Message string
+	// Change replaces the advice of the check.
+	Change string
+	// Result is the request that shows the fault, or nil.
+	Result *Result
+	// Position and Path are the place of the fault in a manifest.
+	Position tree.Position
+	Path     string
+	// IsCertain means that the finding needs no confirmation, or that the fault prevents one.
+	IsCertain bool
+
+	// Check, Origin and Input are set by Report. Origin is the check that made the request.
+	Check, Origin *Check
+	Input         Input
+	// Keys identify the finding in a baseline. There are several if several inputs show one fault.
+	Keys []string
+}
+
+// Pass is one run of a check.
+type Pass struct {
+	*Env
+	// Input has no sample if the scope of the check is Once.
+	Input
+
+	ctx           context.Context
+	check, origin *Check
+	*attempt
+}
+
+// Context returns the context of the run.
+func (p *Pass) Context() context.Context { return p.ctx }
+
+// Checked records that the check has found something to evaluate. Do calls it for each request that
+// reaches a webhook. A check that does neither is not applicable.
+func (p *Pass) Checked() { p.checked[p.check]++ }
+
+// Skipf records why the check cannot try everything. Then the rule does not pass.
+func (p *Pass) Skipf(format string, args ...any) { p.skipped[p.check] = fmt.Sprintf(format, args...) }
+
+// Reportf reports a finding about a request.
+func (p *Pass) Reportf(r *Result, format string, args ...any) {
+	p.Report(Finding{Result: r, Message: fmt.Sprintf(format, args...)})
+}
+
+// Report reports a finding.
+func (p *Pass) Report(f Finding) {
+	f.Check, f.Origin, f.Input = p.check, p.origin, p.Input
+	f.Message = strings.TrimSuffix(f.Message, ": ") // the message of a webhook can be empty
+	if r := f.Result; r != nil {
+		f.Cause = cmp.Or(f.Cause, r.Title)
+		if c := r.Deciding(); f.Webhook == nil && c != nil {
+			f.Webhook = c.Webhook
+		}
+	}
+	f.Cause = cmp.Or(f.Cause, f.Path)
+	f.Keys = []string{f.key(f.Input.Edits)}
+	p.findings = append(p.findings, f)
+}
+
+// key returns the key that the finding has for an input with these edits.
+func (f Finding) key(edits generate.Edits) string {
+	words := []string{f.Check.ID}
+	if f.Webhook != nil {
+		words = append(words, f.Webhook.Name)
+	}
+	if f.Input.Sample == nil || !f.Check.IsKeyedByInput {
+		return strings.TrimSuffix(strings.Join(words, " ")+": "+f.Cause, ": ")
+	}
+	return strings.TrimSpace(fmt.Sprintf("%s: %s: %s %s", strings.Join(words, " "), f.Cause, f.Input.Sample, edits))
+}

@@ -1,0 +1,148 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+)
+
+// group merges the findings of a check that have one cause: the same message, for edits of the same
+// field or of fields inside each other. It keeps the one with the smallest edit.
+func group(findings []Finding) []Finding {
+	pathOf := func(f Finding) generate.Path {
+		if !f.Input.IsEdited() || !f.Check.IsKeyedByInput {
+			return nil
+		}
+		return f.Input.Edits[0].Path.Field()
+	}
+	isRemoval := func(f Finding) bool { return f.Input.IsEdited() && f.Input.Edits[0].Op == generate.Remove }
+	var groups []Finding
+	for _, f := range slices.SortedStableFunc(slices.Values(findings), func(a, b Finding) int {
+		if isRemoval(a) && isRemoval(b) { // the innermost field says most
+			return len(pathOf(b)) - len(pathOf(a))
+		}
+		return rank(a, isRemoval) - rank(b, isRemoval)
+	}) {
+		i := slices.IndexFunc(groups, func(g Finding) bool {
+			a, b := pathOf(f), pathOf(g)
+			return g.Webhook == f.Webhook && g.Message == f.Message && g.Path == f.Path &&
+				(len(a) == 0) == (len(b) == 0) && (a.HasPrefix(b) || b.HasPrefix(a))
+		})
+		if i < 0 {
+			groups = append(groups, f)
+		} else {
+			groups[i].Keys = slices.Concat(groups[i].Keys, f.Keys)
+		}
+	}
+	return groups
+}
+
+// rank orders findings: those for samples, then for removals, then for other edits.
+func rank(f Finding, isRemoval func(Finding) bool) int {
+	switch {
+	case !f.Input.IsEdited():
+		return 0
+	case isRemoval(f):
+		return 1
+	}
+	return 2
+}
+
+const (
+	// maxShrunk is the number of findings of a check whose input is shrunk.
+	maxShrunk = 5
+	// maxShrinks is the number of smaller inputs that are tried for a finding.
+	maxShrinks = 40
+)
+
+// shrink drops the edits and the fields of an input that a finding does not need.
+func (r *run) shrink(f *Finding) {
+	if f.Origin.Scope != Inputs || f.Result == nil || r.Replay != nil ||
+		slices.ContainsFunc(f.Result.Calls, func(c *Call) bool { return c.Took > 2*time.Second }) {
+		return
+	}
+	find := func(in Input, isPatient bool) *Finding {
+		for _, other := range r.rerun(*f, in, isPatient, true) {
+			if other.Check == f.Check && other.Webhook == f.Webhook && other.Cause == f.Cause &&
+				other.Message == f.Message {
+				return &other
+			}
+		}
+		return nil
+	}
+	best, tries := f.Input, 0
+	try := func(in Input) bool {
+		tries++
+		if tries > maxShrinks || r.err() != nil || find(in, false) == nil ||
+			in.IsEdited() && find(Input{Sample: in.Sample}, false) != nil { // this would be another fault
+			return false
+		}
+		best = in
+		return true
+	}
+	for i := len(best.Edits) - 1; i >= 0 && len(best.Edits) > 1; i-- {
+		try(Input{best.Sample, slices.Delete(slices.Clone(best.Edits), i, i+1), best.IsFromDenied})
+	}
+	identity := sets.New("apiVersion", "kind", "metadata", "metadata.name", "metadata.generateName", "metadata.namespace")
+	for queue := []generate.Path{nil}; len(queue) > 0; queue = queue[1:] {
+		switch path := queue[0]; value := path.Get(best.Sample.Object).(type) {
+		case []any:
+			for i := range value {
+				queue = append(queue, path.Child(strconv.Itoa(i)))
+			}
+		case Object:
+			for _, name := range sets.List(sets.KeySet(value)) {
+				field, smaller := path.Child(name), *best.Sample
+				smaller.Object = generate.Without(smaller.Object, field...)
+				if identity.Has(field.String()) || best.Edits.Touch(field...) ||
+					!try(Input{&smaller, best.Edits, best.IsFromDenied}) {
+					queue = append(queue, field)
+				}
+			}
+		}
+	}
+	if found := find(best, true); found != nil {
+		found.Keys = f.Keys
+		*f = *found
+	}
+}
+
+// Case is a finding in a form that can be saved and run again.
+type Case struct {
+	// Config is the path of gatehouse.yaml.
+	Config string `json:"config"`
+	// Rule is the id of the broken rule, and Origin that of the check that makes the request.
+	Rule   string `json:"rule"`
+	Origin string `json:"origin"`
+	// Cause is that of the finding.
+	Cause string `json:"cause,omitempty"`
+	// Input is absent for a check that runs once.
+	Input Input `json:"input,omitzero"`
+}
+
+// replay runs the check of a case on its input, and keeps only the findings with its cause.
+func (r *run) replay() {
+	if s := r.Replay.Input.Sample; s != nil && r.env.Server != nil && r.env.ResourceOf(s.Object) == nil {
+		r.env.err = &UsageError{fmt.Errorf("the API server does not serve the kind of %s", s)}
+		return
+	}
+	for _, c := range r.Checks {
+		if c.ID != r.Replay.Origin || c.Scope != Once && (r.env.Server == nil || r.Replay.Input.Sample == nil) {
+			continue
+		}
+		if c.Scope != Once {
+			r.chooseWrites()
+		}
+		r.evaluate(c, r.Replay.Input, r.newAttempt())
+	}
+	for c, outcome := range r.outcomes {
+		outcome.Findings = slices.DeleteFunc(outcome.Findings, func(f Finding) bool {
+			return c.ID != r.Replay.Rule || f.Cause != r.Replay.Cause
+		})
+	}
+}

@@ -1,0 +1,209 @@
+package check
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+)
+
+// forwarder is the webhook server that the API server calls. It passes reviews on to the webhooks
+// under test and records those of the current step. It also serves the two other webhooks of steps.
+type forwarder struct {
+	server   *deploy.Server
+	mux      *http.ServeMux
+	caBundle []byte
+	limit    time.Duration // for an answer
+
+	mu      sync.Mutex
+	clients map[*manifests.Webhook]*deploy.Client
+	isOff   bool    // all requests are allowed without a call
+	result  *Result // of the current step, or nil
+	user    User    // of the current step
+}
+
+func newForwarder(authority *certs.Authority, limit time.Duration) (f *forwarder, err error) {
+	f = &forwarder{mux: http.NewServeMux(), caBundle: authority.PEM(), limit: limit}
+	f.server, err = deploy.Serve(f.mux, authority, nil, "")
+	return f, err
+}
+
+// handle serves reviews at a new URL, which other users of this machine cannot guess. The function
+// gets the review, and the result of the step if the review belongs to it.
+func (f *forwarder) handle(
+	serve func(w http.ResponseWriter, r *http.Request, body []byte, review *admissionv1.AdmissionReview, step *Result),
+) admissionregistrationv1.WebhookClientConfig {
+	path := "/" + strings.ToLower(rand.Text())
+	f.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
+		body, err := bounded.ReadAll(r.Body, bounded.MaxBody)
+		var review admissionv1.AdmissionReview
+		if err != nil || utiljson.Unmarshal(body, &review) != nil || review.Request == nil {
+			http.Error(w, "want a review", http.StatusBadRequest)
+			return
+		}
+		f.mu.Lock()
+		step, user, sender := f.result, f.user, review.Request.UserInfo
+		f.mu.Unlock()
+		lacks := func(group string) bool { return !slices.Contains(sender.Groups, group) }
+		if review.Kind != "ConversionReview" &&
+			(sender.Username != user.Name || slices.ContainsFunc(user.Groups, lacks)) {
+			step = nil // a controller in the webhook's process made the request
+		}
+		serve(w, r, body, &review, step)
+	})
+	url := "https://" + f.server.Address + path
+	return admissionregistrationv1.WebhookClientConfig{URL: &url, CABundle: f.caBundle}
+}
+
+// record adds the calls for the requests of a user to a result, until stop is called.
+func (f *forwarder) record(r *Result, user User) (stop func()) {
+	f.locked(func() { f.result, f.user = r, user })
+	return func() { f.locked(func() { f.result = nil }) }
+}
+
+func (f *forwarder) locked(do func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	do()
+}
+
+// update changes the result of a step, unless the step has ended.
+func (f *forwarder) update(step *Result, change func()) {
+	f.locked(func() {
+		if step != nil && step == f.result {
+			change()
+		}
+	})
+}
+
+// forward returns where API servers reach a webhook under test.
+func (f *forwarder) forward(h *manifests.Webhook) admissionregistrationv1.WebhookClientConfig {
+	return f.handle(func(w http.ResponseWriter, r *http.Request, body []byte, review *admissionv1.AdmissionReview,
+		step *Result,
+	) {
+		isOff := step != nil && step.Without.has(h, review.Request)
+		f.locked(func() { isOff = isOff || f.isOff && !h.IsConversion })
+		switch {
+		case isOff && h.IsConversion:
+			relabel(w, body)
+			return
+		case isOff:
+			allow(w, review, nil)
+			return
+		}
+		c := f.call(r.Context(), h, http.MethodPost, fmt.Sprintf("%s?timeout=%s", h.Path(), h.Timeout()), body)
+		c.Request = review.Request
+		f.update(step, func() { step.Calls = append(step.Calls, c) })
+		switch {
+		case c.Problem() != "" && step == nil && !h.FailsClosed():
+			allow(w, review, nil)
+		case c.Err != nil:
+			http.Error(w, c.Err.Error(), http.StatusBadGateway)
+		default:
+			w.Header()["Content-Type"] = c.Header["Content-Type"]
+			w.WriteHeader(c.Code)
+			_, _ = w.Write(c.Body) // the API server may be gone
+		}
+	})
+}
+
+// call sends a body to a webhook under test.
+func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, method, path string, body []byte) *Call {
+	c := &Call{Webhook: h, Review: body, Answer: f.client(h).Do(ctx, method, path, body, f.limit)}
+	var answer admissionv1.AdmissionReview
+	if utiljson.Unmarshal(c.Body, &answer) == nil && answer.Response != nil { // case-sensitive, as API servers
+		c.Response = *answer.Response
+	}
+	return c
+}
+
+func (f *forwarder) client(h *manifests.Webhook) *deploy.Client {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.clients[h]
+}
+
+// connect replaces the clients of the webhooks under test.
+func (f *forwarder) connect(clients map[*manifests.Webhook]*deploy.Client) {
+	f.disconnect()
+	f.locked(func() { f.clients = clients })
+}
+
+// disconnect closes the idle connections, for which servers would wait before they end.
+func (f *forwarder) disconnect() {
+	f.locked(func() {
+		for _, client := range f.clients {
+			client.Close()
+		}
+	})
+}
+
+// peer returns where API servers reach the mutating webhook that comes first, or last. It records the
+// object, and makes the changes of the step once.
+func (f *forwarder) peer(isLast bool) admissionregistrationv1.WebhookClientConfig {
+	return f.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
+		step *Result,
+	) {
+		var patch []Object
+		f.update(step, func() {
+			var object Object
+			_ = utiljson.Unmarshal(review.Request.Object.Raw, &object) // the API server has encoded it
+			seen, edits := &step.Sent, step.Before
+			if isLast {
+				seen, edits = &step.Mutated, step.After
+			}
+			if *seen == nil {
+				object = edits.Apply(object)
+				for _, edit := range edits {
+					patch = append(patch, Object{"op": "add", "path": "/" + edit.Path[0], "value": object[edit.Path[0]]})
+				}
+			}
+			if *seen = generate.Without(object, "metadata", "managedFields"); step.Verb == Create {
+				*seen = asInCluster(*seen)
+			}
+		})
+		allow(w, review, patch)
+	})
+}
+
+// allow answers a review.
+func allow(w http.ResponseWriter, review *admissionv1.AdmissionReview, patch []Object) {
+	response := &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: true}
+	if patch != nil {
+		response.Patch, _ = json.Marshal(patch) // no error for decoded JSON
+		response.PatchType = new(admissionv1.PatchTypeJSONPatch)
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(admissionv1.AdmissionReview{TypeMeta: review.TypeMeta, Response: response})
+}
+
+// relabel answers a ConversionReview as the strategy None would: it changes only apiVersion. API servers
+// convert an object for admission before they validate it, so that nothing else shows whether it is valid.
+func relabel(w http.ResponseWriter, body []byte) {
+	var review Object
+	_ = utiljson.Unmarshal(body, &review) // the API server has encoded it
+	objects, _ := get(review, "request", "objects").([]any)
+	for _, object := range objects {
+		object.(Object)["apiVersion"] = get(review, "request", "desiredAPIVersion")
+	}
+	review["response"] = Object{
+		"uid": get(review, "request", "uid"), "result": Object{"status": "Success"}, "convertedObjects": objects,
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(review)
+}

@@ -1,0 +1,212 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+)
+
+// This file manages two sets of webhook configurations. Those of the manifests exist for the webhook's
+// process, which may change them, and match no request. Those of the check lead to the forwarder.
+
+type (
+	entry     = admissionregistrationv1.MutatingWebhook // validating webhooks have a part of its fields
+	condition = admissionregistrationv1.MatchCondition
+)
+
+// The beginnings of the names of the check's configurations, and of the target's probes.
+const (
+	ownPrefix   = "gatehouse-check-"
+	probePrefix = "0-gatehouse-settle-"
+)
+
+func never() []condition { return []condition{{Name: "gatehouse-never", Expression: "false"}} }
+
+func newConfiguration(name string, isMutating bool, entries ...entry) Object {
+	kind := "ValidatingWebhookConfiguration"
+	if isMutating {
+		kind = "MutatingWebhookConfiguration"
+	}
+	return Object{"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind,
+		"metadata": Object{"name": name}, "webhooks": entries}
+}
+
+// accepted returns a webhook with valid values in the fields that do not affect its answers.
+func accepted(h *manifests.Webhook) entry {
+	e := *h.MutatingWebhook.DeepCopy()
+	e.SideEffects, e.AdmissionReviewVersions = new(admissionregistrationv1.SideEffectClassNone), h.ReviewVersions()
+	if !h.MatchesEquivalent() {
+		e.MatchPolicy = new(admissionregistrationv1.Exact)
+	}
+	return e
+}
+
+// installConfigurations creates the configurations of the manifests, turned off.
+func (e *Env) installConfigurations(ctx context.Context) {
+	for _, written := range e.Manifests.Configurations {
+		isMutating := written.GetKind() == "MutatingWebhookConfiguration"
+		var entries []entry
+		for _, h := range e.Manifests.Webhooks {
+			if h.Configuration == written.GetName() && h.Mutating == isMutating {
+				entries = append(entries, accepted(h))
+				entries[len(entries)-1].MatchConditions = never()
+			}
+		}
+		configuration := newConfiguration(written.GetName(), isMutating, entries...)
+		configuration["metadata"] = written.Object["metadata"]
+		e.create(ctx, configuration) // a check reports configurations that the API server rejects
+	}
+}
+
+// waitForWebhooks waits until there is a webhook to check. The process may have to register it first.
+func (e *Env) waitForWebhooks(ctx context.Context) error {
+	e.WaitUntilIdle(ctx)
+	limit := time.Second
+	if e.Config.Run != nil {
+		limit = e.Config.Run.ReadyTimeout()
+	}
+	hasWebhooks := func(context.Context) (bool, error) {
+		_, err := e.adoptConfigurations(ctx)
+		return len(e.Manifests.AllWebhooks()) > 0, err
+	}
+	err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, limit, true, hasWebhooks)
+	if wait.Interrupted(err) && ctx.Err() == nil {
+		return &UsageError{fmt.Errorf("%s: found no webhook in the manifests, and the process has registered none "+
+			"within %s: add a ValidatingWebhookConfiguration or a MutatingWebhookConfiguration", e.Config.Path, limit)}
+	}
+	return err
+}
+
+// adoptConfigurations takes over what the webhook's process has written into configurations: paths,
+// rules of webhooks that had none, and new webhooks. It turns the configurations off again, and returns
+// the caBundle of each webhook.
+func (e *Env) adoptConfigurations(ctx context.Context) (map[*manifests.Webhook][]byte, error) {
+	caBundles := map[*manifests.Webhook][]byte{}
+	for _, isMutating := range []bool{true, false} {
+		empty := newConfiguration("", isMutating)
+		resource := e.ResourceOf(empty)
+		list := e.prepare(ctx, http.MethodGet, resource.collection(empty), nil)
+		if list.err != nil {
+			return nil, fmt.Errorf("list %s: %w", resource.Resource, list.err)
+		}
+		items, _ := list.object["items"].([]any)
+		for _, item := range items {
+			object := item.(Object)
+			if name := nameOf(object); strings.Contains(name, ownPrefix) || strings.HasPrefix(name, probePrefix) {
+				continue
+			}
+			object["apiVersion"], object["kind"] = empty["apiVersion"], empty["kind"]
+			if err := e.adopt(ctx, object, isMutating, caBundles); err != nil {
+				return nil, err
+			}
+		}
+	}
+	var all []byte // a process with its own certificate uses it for conversions too
+	for _, h := range e.Manifests.AllWebhooks() {
+		if h.IsConversion || !strings.Contains(string(caBundles[h]), "BEGIN CERTIFICATE") {
+			caBundles[h] = h.ClientConfig.CABundle
+		}
+		if all = slices.Concat(all, []byte("\n"), caBundles[h]); h.IsConversion {
+			caBundles[h] = all
+		}
+	}
+	return caBundles, nil
+}
+
+func (e *Env) adopt(ctx context.Context, object Object, isMutating bool, caBundles map[*manifests.Webhook][]byte) error {
+	var stored admissionregistrationv1.MutatingWebhookConfiguration
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &stored); err != nil {
+		return err
+	}
+	isInStored := func(h *manifests.Webhook) bool { return h.Configuration == stored.Name && h.Mutating == isMutating }
+	if !slices.ContainsFunc(e.Manifests.Webhooks, isInStored) && !e.isRegistered {
+		written := manifest.Object{Unstructured: &unstructured.Unstructured{Object: object}, File: e.Config.Path}
+		if err := e.Manifests.AddWebhooks(written); err != nil {
+			return err
+		}
+	}
+	isOn := false
+	for i, entry := range stored.Webhooks {
+		isOn = isOn || !reflect.DeepEqual(entry.MatchConditions, never())
+		stored.Webhooks[i].MatchConditions = never()
+		for _, h := range e.Manifests.Webhooks {
+			if !isInStored(h) || h.Name != entry.Name {
+				continue
+			}
+			if caBundles[h] = entry.ClientConfig.CABundle; e.isRegistered {
+				continue
+			}
+			if h.ClientConfig = entry.ClientConfig; len(h.Rules) == 0 {
+				h.Rules = entry.Rules
+				h.NamespaceSelector, h.ObjectSelector = entry.NamespaceSelector, entry.ObjectSelector
+			}
+		}
+	}
+	if !isOn {
+		return nil
+	}
+	return e.prepare(ctx, http.MethodPatch, e.ResourceOf(object).path(object), Object{"webhooks": stored.Webhooks}).err
+}
+
+// forwardConversions gives the definitions of custom resources the address of the forwarder.
+func (e *Env) forwardConversions(ctx context.Context) error {
+	for _, h := range e.Manifests.Conversions {
+		at := e.forwarder.forward(h)
+		patch := generate.With(Object{}, Object{"service": nil, "url": *at.URL}, "spec", "conversion", "webhook", "clientConfig")
+		get(patch, "spec", "conversion", "webhook", "clientConfig").(Object)["caBundle"] = at.CABundle
+		path := "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/" + h.Configuration
+		if err := e.prepare(ctx, http.MethodPatch, path, patch).err; err != nil {
+			return fmt.Errorf("set the address of the conversion webhook of %s: %w", h.Configuration, err)
+		}
+	}
+	return nil
+}
+
+// register creates the configurations of the check. The webhooks get failurePolicy Fail and the
+// longest timeout, so that no fault is hidden.
+func (e *Env) register(ctx context.Context) error {
+	e.isRegistered = true
+	create := func(name string, isMutating bool, webhook entry) error {
+		webhook.FailurePolicy, webhook.TimeoutSeconds = new(admissionregistrationv1.Fail), new(int32(30))
+		webhook.MatchConditions = append(webhook.MatchConditions, condition{
+			Name: "gatehouse-not-setup",
+			Expression: fmt.Sprintf("request.userInfo.username != %q && "+
+				"!(has(request.name) && request.name.startsWith(%q))", setupUser().Name, probePrefix),
+		})
+		return e.create(ctx, newConfiguration(ownPrefix+name, isMutating, webhook)).err
+	}
+	for i, h := range e.Manifests.Webhooks { // API servers sort configurations by name
+		webhook := accepted(h)
+		webhook.ClientConfig = e.forwarder.forward(h)
+		_ = create(fmt.Sprintf("b%04d", i), h.Mutating, webhook) // checks report that it is rejected and not reached
+	}
+	peer := entry{
+		Name: "peer.gatehouse.example.com", ClientConfig: e.forwarder.peer(false), AdmissionReviewVersions: []string{"v1"},
+		SideEffects: new(admissionregistrationv1.SideEffectClassNone),
+		Rules: []admissionregistrationv1.RuleWithOperations{{
+			Operations: []admissionregistrationv1.OperationType{admissionregistrationv1.Create},
+			Rule: admissionregistrationv1.Rule{
+				APIGroups: []string{"*"}, APIVersions: []string{"*"}, Resources: []string{"*"}},
+		}},
+	}
+	err := create("a", true, peer)
+	peer.ClientConfig = e.forwarder.peer(true)
+	peer.ReinvocationPolicy = new(admissionregistrationv1.IfNeededReinvocationPolicy)
+	e.forwarder.locked(func() { e.forwarder.isOff = true })
+	defer e.forwarder.locked(func() { e.forwarder.isOff = false })
+	return errors.Join(err, create("c", true, peer), e.waitUntilInEffect(ctx))
+}

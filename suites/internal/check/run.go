@@ -1,0 +1,298 @@
+package check
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+)
+
+// Options say what a run does.
+type Options struct {
+	Checks []*Check
+	// Inputs is the largest number of variations of a sample. If there are several generated
+	// samples, each of them gets half as many.
+	Inputs int
+	// Replay, if not nil, limits the run to one case.
+	Replay *Case
+	// Baseline has the keys of known findings.
+	Baseline sets.Set[string]
+	// Progress, if not nil, gets a line about the run at most every two seconds.
+	Progress func(string)
+}
+
+// Outcome is the result of a check.
+type Outcome struct {
+	Check *Check
+	// Findings are confirmed. Known are those that the baseline lists.
+	Findings, Known []Finding
+	// Unconfirmed are findings that did not occur again.
+	Unconfirmed []Finding
+	// NotChecked says why not everything was tried, or is "".
+	NotChecked string
+	// IsApplicable is false if the check found nothing to evaluate.
+	IsApplicable bool
+}
+
+// attempt holds what the checks find for one input.
+type attempt struct {
+	findings []Finding
+	checked  map[*Check]int
+	skipped  map[*Check]string
+	// results are those of this attempt by their steps, and ofSample those of the unedited sample.
+	results, ofSample map[string]*Result
+	// broken has the titles of the steps that crashed the webhook, and brokenForSample those that did
+	// so for the unedited sample.
+	broken, brokenForSample sets.Set[string]
+	// hanging has the verbs of the steps that got no answer in time.
+	hanging   sets.Set[Verb]
+	observers []*Check
+	// onlyStep, if not "", is the title of the only step to make besides creations.
+	onlyStep  string
+	isPatient bool
+}
+
+// omits reports whether a step is of no use.
+func (a *attempt) omits(step Step) bool {
+	return a.brokenForSample.Has(step.Title) || a.hanging.Has(step.Verb) ||
+		a.onlyStep != "" && step.Title != a.onlyStep && step.Title != "CREATE"
+}
+
+// run is the state of a call of Run.
+type run struct {
+	Options
+	ctx      context.Context
+	env      *Env
+	outcomes map[*Check]*Outcome
+	seen     sets.Set[string] // the keys of confirmed findings
+	notes    []string
+	shownAt  time.Time
+}
+
+// Run runs checks. It returns their outcomes in the same order, and notes on what was tried. If the
+// environment fails or ctx is done, it also returns an error, and only the findings are valid.
+func Run(ctx context.Context, env *Env, o Options) ([]Outcome, []string, error) {
+	r := &run{Options: o, ctx: ctx, env: env, outcomes: map[*Check]*Outcome{}, seen: sets.New[string]()}
+	r.shownAt = time.Now()
+	for _, c := range o.Checks {
+		r.outcomes[c] = &Outcome{Check: c}
+	}
+	runOnce := func(needsWebhook bool) {
+		for _, c := range o.Checks {
+			if c.Scope == Once && (c.Needs < NeedServer) == needsWebhook && r.err() == nil {
+				r.progress("checking " + c.ID)
+				r.evaluate(c, Input{}, r.newAttempt())
+			}
+		}
+	}
+	if o.Replay != nil {
+		r.replay()
+	} else {
+		runOnce(false)
+		r.runInputs()
+		runOnce(true)
+	}
+	isReached := slices.ContainsFunc(env.Manifests.AllWebhooks(), env.Reached)
+	var outcomes []Outcome
+	for _, c := range o.Checks {
+		outcome := r.outcomes[c]
+		outcome.Findings, outcome.Known = group(outcome.Findings), group(outcome.Known)
+		for i := range outcome.Findings[:min(len(outcome.Findings), maxShrunk)] {
+			r.progress("shrinking the input of a finding of " + c.ID)
+			r.shrink(&outcome.Findings[i])
+		}
+		if c.Scope != Once || !outcome.IsApplicable {
+			outcome.NotChecked = cmp.Or(env.lacks(c.Needs), outcome.NotChecked)
+		}
+		if !outcome.IsApplicable && !isReached && c.Needs < NeedServer && env.Server != nil && o.Replay == nil &&
+			r.hasInputChecks() {
+			outcome.NotChecked = cmp.Or(outcome.NotChecked, "no request reaches a webhook")
+		}
+		outcomes = append(outcomes, *outcome)
+	}
+	return outcomes, r.notes, r.err()
+}
+
+func (r *run) err() error { return cmp.Or(context.Cause(r.ctx), r.env.err) }
+
+func (r *run) hasInputChecks() bool {
+	return slices.ContainsFunc(r.Checks, func(c *Check) bool { return c.Scope != Once })
+}
+
+func (r *run) progress(text string) {
+	if r.Progress != nil && time.Since(r.shownAt) > 2*time.Second {
+		r.Progress(text)
+		r.shownAt = time.Now()
+	}
+}
+
+func (r *run) newAttempt() *attempt {
+	return &attempt{
+		checked: map[*Check]int{}, skipped: map[*Check]string{}, results: map[string]*Result{}, broken: sets.New[string](),
+		hanging:   sets.New[Verb](),
+		observers: slices.DeleteFunc(slices.Clone(r.Checks), func(c *Check) bool { return c.Observe == nil }),
+	}
+}
+
+func (r *run) newPass(c *Check, in Input, a *attempt) *Pass {
+	return &Pass{Env: r.env, Input: in, ctx: r.ctx, check: c, origin: c, attempt: a}
+}
+
+// runInputs gives each sample to the checks, and then each of their variations.
+func (r *run) runInputs() {
+	env := r.env
+	if env.Server == nil || !r.hasInputChecks() {
+		return
+	}
+	r.chooseWrites()
+	ofSample := map[*Sample]*attempt{}
+	for i, s := range env.Samples {
+		r.progress(fmt.Sprintf("%d of %d samples", i, len(env.Samples)))
+		ofSample[s] = r.newAttempt()
+		for _, c := range r.Checks {
+			if c.Scope != Once && r.err() == nil && (c.Needs != NeedProxy || env.Config.URL == "") {
+				r.evaluate(c, Input{Sample: s}, ofSample[s])
+			}
+		}
+	}
+	if !slices.ContainsFunc(r.Checks, func(c *Check) bool { return c.Scope == Inputs }) {
+		return
+	}
+	generated := len(slices.DeleteFunc(slices.Clone(env.Samples), func(s *Sample) bool {
+		return s.Source != Builtin && s.Source != FromSchema
+	}))
+	var inputs []Input
+	for _, s := range env.Samples {
+		limit := r.Inputs
+		if s.Source != Admitted && generated > 1 {
+			limit = (limit + 1) / 2
+		}
+		inputs = append(inputs, r.newPass(nil, Input{Sample: s}, ofSample[s]).Variations(limit)...)
+	}
+	tried := coverage{fields: map[*Resource]sets.Set[string]{}}
+	for i, in := range inputs {
+		if r.err() != nil {
+			return
+		}
+		r.progress(fmt.Sprintf("%d of %d inputs", i, len(inputs)))
+		a := r.newAttempt()
+		a.ofSample, a.brokenForSample = ofSample[in.Sample].results, ofSample[in.Sample].broken
+		a.hanging = ofSample[in.Sample].hanging.Clone()
+		for _, c := range r.Checks {
+			if c.Scope == Inputs && len(a.broken) == 0 { // a crash is reported once
+				r.evaluate(c, in, a)
+			}
+		}
+		tried.add(r.newPass(nil, in, a))
+	}
+	r.notes = append(r.notes, tried.notes(env)...)
+}
+
+// chooseWrites decides whether steps are dry runs: only if no webhook declares side effects, and the
+// samples get the same result both ways.
+func (r *run) chooseWrites() {
+	env := r.env
+	env.needsRealWrites = slices.ContainsFunc(env.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) ||
+		slices.ContainsFunc(env.Samples, func(s *Sample) bool {
+			dry := env.do(r.ctx, Step{Body: s.Object, User: s.User, Mode: DryRun}, false)
+			stored := env.do(r.ctx, Step{Body: s.Object, User: s.User, Mode: Real}, false)
+			return dry.Allowed() != stored.Allowed() || (dry.Patcher() == nil) != (stored.Patcher() == nil)
+		})
+}
+
+// evaluate runs a check, and keeps the new findings that it can confirm.
+func (r *run) evaluate(c *Check, in Input, a *attempt) {
+	if reason := r.env.lacks(c.Needs); reason != "" && c.Scope == Once {
+		r.outcomes[c].NotChecked = reason
+		return
+	}
+	a.findings = nil
+	c.Run(r.newPass(c, in, a))
+	for checked := range a.checked {
+		r.outcomes[checked].IsApplicable = true
+	}
+	for skipped, reason := range a.skipped {
+		r.outcomes[skipped].NotChecked = reason
+	}
+	var again []Finding
+	for _, f := range a.findings {
+		// An edit is not the cause if the sample has the fault too.
+		if r.seen.HasAny(f.Keys[0], f.key(nil)) {
+			continue
+		}
+		outcome := r.outcomes[f.Check]
+		find := func() int { return slices.IndexFunc(again, func(o Finding) bool { return o.Keys[0] == f.Keys[0] }) }
+		if f.IsCertain {
+			again = append(again, f)
+		}
+		for i := 0; i < maxConfirmations && find() < 0 && r.err() == nil; i++ {
+			again = append(again, r.rerun(f, f.Input, true, i == 0)...)
+		}
+		switch i := find(); {
+		case r.err() != nil:
+			return
+		case i < 0:
+			outcome.Unconfirmed = append(outcome.Unconfirmed, f)
+			continue
+		case r.Baseline.Has(f.Keys[0]):
+			outcome.Known = append(outcome.Known, again[i])
+		default:
+			outcome.Findings = append(outcome.Findings, again[i])
+		}
+		r.seen.Insert(f.Keys[0])
+	}
+}
+
+// maxConfirmations is how often a check runs again for a finding. Races do not show each time.
+const maxConfirmations = 3
+
+// rerun runs the check that has led to a finding again, with an input. If isShort is true and the
+// finding is about one request, it omits the other steps, although that request may depend on them.
+func (r *run) rerun(f Finding, in Input, isPatient, isShort bool) []Finding {
+	a := r.newAttempt()
+	if a.isPatient = isPatient; isShort && f.Check.Observe != nil && f.Result != nil && in.Sample != nil {
+		a.onlyStep = f.Result.Title
+	}
+	f.Origin.Run(r.newPass(f.Origin, in, a))
+	return a.findings
+}
+
+// coverage counts what the variations have tried.
+type coverage struct {
+	valid, invalid, crashed int
+	fields                  map[*Resource]sets.Set[string]
+}
+
+func (c *coverage) add(p *Pass) {
+	switch created := p.Created(); {
+	case created.Code == 0 || len(p.broken) > 0:
+		c.crashed++
+	case created.Rejected():
+		c.invalid++
+	default:
+		c.valid++
+		r := p.ResourceOf(created.Body)
+		c.fields[r] = c.fields[r].Union(sets.New(generate.Fields(p.SchemaOf(created.Body), created.Body)...))
+	}
+}
+
+func (c *coverage) notes(env *Env) []string {
+	tried, all := 0, 0
+	for r, fields := range c.fields {
+		tried += len(fields)
+		all += len(generate.Fields(env.SchemaOf(Object{"apiVersion": r.GroupVersion().String(), "kind": r.Kind}), nil))
+	}
+	notes := []string{fmt.Sprintf("Samples: %d. Valid variations: %d, with %d of the %d fields in their schemas.",
+		len(env.Samples), c.valid, tried, all)}
+	if c.crashed > 0 {
+		notes = append(notes, fmt.Sprintf("Not checked further: %d variations, because the webhook gives no valid "+
+			"answer for them or for their sample.", c.crashed))
+	}
+	return notes
+}

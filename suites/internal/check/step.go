@@ -1,0 +1,330 @@
+package check
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+)
+
+// Step is a request, and the state of the API server in which it is made. It does not depend on
+// earlier steps.
+type Step struct {
+	// Title names the request, such as "UPDATE that adds an annotation". It is the same for all inputs.
+	Title string
+	Verb  Verb
+	// Subresource may have a query, such as exec?command=date.
+	Subresource string
+	// Body is the object, or the JSON merge patch.
+	Body Object
+	// Old is the object that the request is about. It is stored first, with its status, and without
+	// webhooks. If IsDeleting is true, it is also deleted, so it needs a finalizer.
+	Old        Object
+	IsDeleting bool
+	// Setup, if not nil, replaces the objects in samples.setup.
+	Setup []Object
+	// User makes the request. The default is the user of the sample.
+	User *User
+	// Mode says whether the request is a dry run.
+	Mode Mode
+	// Before and After are the changes of other mutating webhooks, which API servers call before and
+	// after those under test.
+	Before, After generate.Edits
+	// Without names webhooks that allow the request without being asked.
+	Without Webhooks
+}
+
+// Verb is the type of a request.
+type Verb int
+
+// The verbs. Post is for subresources that are not patched, such as eviction and exec.
+const (
+	Create Verb = iota
+	Patch
+	Apply
+	Delete
+	DeleteCollection
+	Post
+)
+
+// Mode says whether a request is a dry run.
+type Mode int
+
+const (
+	// Auto is a dry run if the webhooks treat dry runs like real requests.
+	Auto Mode = iota
+	// DryRun is always a dry run.
+	DryRun
+	// Real is never a dry run. Its effect is undone before the next step.
+	Real
+)
+
+// Webhooks is a selection of the webhooks under test.
+type Webhooks int
+
+// The selections.
+const (
+	MutatingWebhooks Webhooks = iota + 1
+	AllWebhooks
+	// OtherVersions are the conversion webhooks, and those that get the object in another version.
+	OtherVersions
+)
+
+// has reports whether the selection has a webhook that gets a request.
+func (s Webhooks) has(h *manifests.Webhook, request *admissionv1.AdmissionRequest) bool {
+	isConverted := h.IsConversion || request.RequestKind != nil && *request.RequestKind != request.Kind
+	return s == AllWebhooks || s == MutatingWebhooks && h.Mutating || s == OtherVersions && isConverted
+}
+
+// User is a user that a step impersonates.
+type User struct {
+	Name   string   `json:"name"`
+	Groups []string `json:"groups,omitempty"`
+}
+
+// Creation returns the step that creates an object.
+func Creation(object Object) Step { return Step{Title: "CREATE", Verb: Create, Body: object} }
+
+// Update returns the step that changes a stored object.
+func Update(title string, old, updated Object) Step {
+	return Step{Title: title, Verb: Patch, Old: old, Body: generate.MergePatch(old, updated)}
+}
+
+// Result is what happened to a step. If the step could not be made, Code is 0, and the request is
+// neither allowed nor denied.
+type Result struct {
+	Step
+	// Request is the request line.
+	Request string
+	// Code is the status code of the API server. Object is its response, or Message its error.
+	Code    int
+	Object  Object
+	Message string
+	// Sent and Mutated are the object before and after the mutating webhooks, with the defaults of
+	// the API server. They are nil if the request did not get that far.
+	Sent, Mutated Object
+	// Calls are the calls of the webhooks under test.
+	Calls []*Call
+	// Denial is the call that denied the request on purpose, or nil.
+	Denial *Call
+	// Broken is the call that crashed or whose answer the API server rejected, or nil. Problem says why.
+	Broken  *Call
+	Problem string
+	// Output is what the webhook's process wrote during the request.
+	Output string
+	// APIRequests are the requests that the webhook's process made during the request.
+	APIRequests []apiproxy.Request
+
+	isConflict bool // the object exists already, which the API server finds after admission
+}
+
+// Call is a call of a webhook.
+type Call struct {
+	Webhook *manifests.Webhook
+	// Review is the body of the request, and Request is its content.
+	Review  []byte
+	Request *admissionv1.AdmissionRequest
+	deploy.Answer
+	// Response is the content of the answer. It is empty if there is none.
+	Response admissionv1.AdmissionResponse
+}
+
+// Status returns the status in the answer, which may be empty.
+func (c *Call) Status() metav1.Status {
+	if c.Response.Result == nil {
+		return metav1.Status{}
+	}
+	return *c.Response.Result
+}
+
+// Problem returns why the call has no answer with a successful status code, or "".
+func (c *Call) Problem() string {
+	switch {
+	case c.Err != nil:
+		return c.Err.Error()
+	case c.Code >= http.StatusMultipleChoices:
+		return fmt.Sprintf("the status is %d, not 200: %s", c.Code, generate.Brief(strings.TrimSpace(string(c.Body))))
+	}
+	return ""
+}
+
+// Allowed reports whether admission has accepted the request.
+func (r *Result) Allowed() bool { return r.Code/100 == 2 || r.isConflict }
+
+// Denied reports whether a webhook has denied the request on purpose.
+func (r *Result) Denied() bool { return r.Denial != nil }
+
+// Rejected reports whether the API server itself has rejected the request.
+func (r *Result) Rejected() bool {
+	return r.Code != 0 && !r.Allowed() && !r.Denied() && r.Broken == nil
+}
+
+// Reason returns the message of the webhook that denied the request, or that of the API server.
+func (r *Result) Reason() string {
+	if r.Denied() {
+		return r.Denial.Status().Message
+	}
+	message, _, _ := strings.Cut(r.Message, "\n") // a long diff may follow
+	return message
+}
+
+// Patcher returns the last call that patched the object, or nil.
+func (r *Result) Patcher() *Call {
+	for _, c := range slices.Backward(r.Calls) {
+		if patch := string(c.Response.Patch); c.Webhook.Mutating && !slices.Contains([]string{"", "[]", "null"}, patch) {
+			return c
+		}
+	}
+	return nil
+}
+
+// Deciding returns the call that explains the result best, or nil if no webhook was called.
+func (r *Result) Deciding() *Call {
+	for _, c := range append([]*Call{r.Broken, r.Denial, r.Patcher()}, r.Calls...) {
+		if c != nil {
+			return c
+		}
+	}
+	return nil
+}
+
+// Called reports whether the request has reached a webhook.
+func (r *Result) Called(h *manifests.Webhook) bool {
+	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return c.Webhook == h })
+}
+
+// classify finds the call that ended the request. It lets the API server decide which answers are
+// valid: its error names the webhook.
+func (r *Result) classify() {
+	for _, c := range slices.Backward(r.Calls) {
+		if c.Webhook.IsConversion {
+			continue
+		}
+		name, status := fmt.Sprintf("webhook %q", c.Webhook.Name), c.Status()
+		problem := c.Problem()
+		switch {
+		case problem != "":
+		case status.Code >= http.StatusInternalServerError && strings.HasPrefix(status.Message, "panic: "):
+			problem = "the webhook panics: " + status.Message // frameworks that recover answer this way
+		case strings.Contains(r.Message, name+" denied the request"):
+			if !c.Response.Allowed {
+				r.Denial = c
+			}
+		case strings.Contains(r.Message, name):
+			_, reason, _ := strings.Cut(strings.ReplaceAll(r.Message, string(c.Request.UID), "UID"), name)
+			problem = "the API server rejects the answer: " + strings.TrimLeft(reason, ": ")
+		}
+		if problem != "" {
+			r.Denial, r.Broken, r.Problem = nil, c, problem
+			return
+		}
+	}
+}
+
+// Do makes a step, or returns its result if this input has needed it before.
+func (p *Pass) Do(step Step) *Result {
+	r := p.remembered(step)
+	if len(r.Calls) > 0 && r.Broken == nil {
+		p.Checked()
+	}
+	return r
+}
+
+// remember returns the earlier result of a step, or makes it.
+func (a *attempt) remember(step Step, do func() *Result) *Result {
+	key, _ := json.Marshal(step) // no error for plain data
+	r := cmp.Or(a.ofSample[string(key)], a.results[string(key)])
+	if r == nil {
+		r = do()
+		a.results[string(key)] = r
+	}
+	return r
+}
+
+// remembered is like Do, but does not count as something that the check has evaluated.
+func (p *Pass) remembered(step Step) *Result {
+	r := p.remember(step, func() *Result { return p.Repeat(step) })
+	if r.Broken != nil && step.Without == 0 && !p.IsEdited() && p.check != nil && p.check.Observe == nil {
+		p.Skipf("%s gives no valid answer to a request for a sample", r.Broken.Webhook.Name)
+	}
+	return r
+}
+
+// Repeat makes a step, also if it was made before.
+func (p *Pass) Repeat(step Step) *Result {
+	isControl := step.Without != 0
+	if !isControl && p.omits(step) {
+		return &Result{Step: step}
+	}
+	if step.User == nil && p.Sample != nil {
+		step.User = p.Sample.User
+	}
+	r := p.do(p.ctx, step, p.isPatient)
+	// API servers call mutating webhooks before they validate an object.
+	if r.Broken != nil && r.Broken.Webhook.Mutating && step.Verb != Post && !p.Control(step, AllWebhooks).Allowed() {
+		r.Broken, r.Calls = nil, nil
+	}
+	if isControl || len(r.Calls) == 0 {
+		return r
+	}
+	p.count(r)
+	if r.Broken != nil {
+		p.broken.Insert(step.Title)
+	}
+	if r.Broken != nil && r.Broken.Took >= p.forwarder.limit { // so that a run does not wait for each step
+		p.hanging.Insert(step.Verb)
+	}
+	for _, c := range p.observers {
+		observer := *p
+		observer.check = c
+		c.Observe(&observer, r)
+	}
+	return r
+}
+
+// Quietly makes a step whose result no other check sees.
+func (p *Pass) Quietly(step Step) *Result { return p.do(p.ctx, step, false) }
+
+// Control makes a step without some webhooks, to find out whether they are the reason for its result.
+func (p *Pass) Control(step Step, without Webhooks) *Result {
+	step.Without, step.Mode = without, DryRun
+	return p.remembered(step)
+}
+
+// Created returns the result of creating the input.
+func (p *Pass) Created() *Result { return p.remembered(Creation(p.Input.Object())) }
+
+// Base returns the result of creating the sample of the input.
+func (p *Pass) Base() *Result { return p.remembered(Creation(p.Sample.Object)) }
+
+// Stored returns the object that a CREATE stores. If a webhook denies it, Stored returns the object as
+// it is if it is older than the webhook. It returns nil for other results.
+func (r *Result) Stored() Object {
+	object := r.Body
+	if r.Allowed() {
+		object = r.Mutated
+	} else if !r.Denied() {
+		return nil
+	}
+	if prefix, _ := get(object, "metadata", "generateName").(string); prefix != "" && nameOf(object) == "" {
+		return generate.With(object, prefix+"x7k2p", "metadata", "name")
+	}
+	return object
+}
+
+func get(object Object, path ...string) any { return generate.Path(path).Get(object) }
+
+func nameOf(object Object) string {
+	name, _ := get(object, "metadata", "name").(string)
+	return name
+}

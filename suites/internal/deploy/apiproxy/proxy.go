@@ -1,0 +1,418 @@
+// Package apiproxy provides a proxy between a webhook and the API server. The proxy records the
+// requests that the webhook makes. It works with every API server.
+package apiproxy
+
+import (
+	"bytes"
+	"context"
+	"crypto/subtle"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/version"
+	"k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
+	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
+)
+
+// Request is a request from the webhook to the API server.
+type Request struct {
+	// ReceivedAt is the time at which the proxy received the request.
+	ReceivedAt time.Time
+	// Method is the HTTP method. Path is the path of the URL, without the query.
+	Method, Path string
+	// DryRun is true for a dry run, which writes nothing.
+	DryRun bool
+	// Code is the status code of the answer, or 0 before the answer.
+	Code int
+	// LacksPermission is true if authorization has rejected the request. Admission uses the same code.
+	LacksPermission bool
+}
+
+// String returns the method and the path.
+func (r Request) String() string { return r.Method + " " + r.Path }
+
+// IsWrite reports whether the request changes an object. It ignores access and token reviews and requests for tokens,
+// which change nothing, and leases, which leader election renews all the time.
+func (r Request) IsWrite() bool {
+	if slices.Contains([]string{http.MethodGet, http.MethodHead, http.MethodOptions}, r.Method) || r.DryRun {
+		return false
+	}
+	return !strings.HasPrefix(r.Path, "/apis/authorization.k8s.io/") &&
+		!strings.HasPrefix(r.Path, "/apis/authentication.k8s.io/") && !strings.Contains(r.Path, "/leases") &&
+		!(strings.Contains(r.Path, "/serviceaccounts/") && strings.HasSuffix(r.Path, "/token"))
+}
+
+var resolver = request.RequestInfoFactory{
+	APIPrefixes: sets.NewString("api", "apis"), GrouplessAPIPrefixes: sets.NewString("api"),
+}
+
+// Resource returns the method and the resource of the request, without the names of objects.
+func (r Request) Resource() string {
+	info, err := resolver.NewRequestInfo(&http.Request{Method: r.Method, URL: &url.URL{Path: r.Path}})
+	if err != nil {
+		return r.String()
+	}
+	return path.Join(r.Method, info.APIGroup, info.Resource, info.Subresource)
+}
+
+// Unserved returns what a program needs and the API server does not serve: the resource of a request for all its
+// objects, such as widgets.example.com, or the group version of a request for its resources, such as example.com/v1. It
+// returns "" for other requests, and if the output of the program does not name the group or end with the error of
+// client-go for them: programs may also ask for what they can do without.
+func (r Request) Unserved(output string) string {
+	info, err := resolver.NewRequestInfo(&http.Request{Method: r.Method, URL: &url.URL{Path: r.Path}})
+	if err != nil || r.Code != http.StatusNotFound {
+		return ""
+	}
+	group, resource := info.APIGroup, schema.GroupResource{Group: info.APIGroup, Resource: info.Resource}.String()
+	if version, found := strings.CutPrefix(r.Path, "/apis/"); found && strings.Count(version, "/") == 1 {
+		group, resource = version, version
+	} else if info.Resource == "" || info.Name != "" {
+		return ""
+	}
+	const clientError = "the server could not find the requested resource"
+	if !strings.Contains(output, group) && !strings.HasSuffix(strings.TrimSpace(output), clientError) {
+		return ""
+	}
+	return resource
+}
+
+const (
+	// maxRecorded is the limit in bytes for the recorded requests.
+	maxRecorded = 64 << 20
+	// requestSize is the number of bytes that a request counts in addition to its texts.
+	requestSize = 128
+)
+
+// Proxy is a running proxy.
+type Proxy struct {
+	address   string
+	caBundle  []byte // PEM
+	token     string
+	server    *http.Server
+	stopped   chan struct{} // closed when the server has stopped
+	transport *http.Transport
+
+	mu           sync.Mutex
+	requests     []*Request
+	size         int           // of requests, in bytes
+	heldAt       time.Time     // when HoldEvents was called the last time
+	released     chan struct{} // closed when the events since heldAt are released
+	listDelay    time.Duration
+	hasDownGroup bool
+}
+
+// Start starts a proxy to the API server of config. The proxy accepts only requests with token,
+// which must also be valid on the API server. It serves with the given certificate, which must be
+// valid for 127.0.0.1 and which caBundle (PEM) verifies.
+func Start(config *rest.Config, token string, certificate tls.Certificate, caBundle []byte) (*Proxy, error) {
+	base, _, err := rest.DefaultServerUrlFor(config)
+	if err != nil {
+		return nil, fmt.Errorf("start a proxy to the API server: %w", err)
+	}
+	tlsConfig, err := rest.TLSConfigFor(rest.AnonymousClientConfig(config))
+	if err != nil {
+		return nil, fmt.Errorf("start a proxy to the API server: %w", err)
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, fmt.Errorf("start a proxy to the API server: %w", err)
+	}
+	p := &Proxy{
+		address: l.Addr().String(), caBundle: caBundle, token: token, stopped: make(chan struct{}),
+		transport: &http.Transport{TLSClientConfig: tlsConfig, MaxIdleConnsPerHost: 64},
+	}
+	quiet := log.New(io.Discard, "", 0)
+	forward := &httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.SetURL(&url.URL{Scheme: base.Scheme, Host: base.Host, Path: strings.TrimSuffix(base.Path, "/")})
+			r.Out.Host = base.Host
+			if r.In.URL.Path == "/apis" {
+				r.Out.Header.Del("Accept-Encoding") // the transport decompresses only what it has asked for
+			}
+		},
+		Transport: p.transport,
+		ModifyResponse: func(answer *http.Response) error {
+			p.mu.Lock()
+			hasDownGroup := p.hasDownGroup
+			p.mu.Unlock()
+			if hasDownGroup {
+				return errors.Join(markVersion(answer), addDownGroup(answer))
+			}
+			return markVersion(answer)
+		},
+		FlushInterval: -1, // send the events of watches at once
+		ErrorLog:      quiet,
+	}
+	p.server = &http.Server{
+		Handler:   p.authenticate(p.record(forward)),
+		ErrorLog:  quiet,
+		TLSConfig: &tls.Config{Certificates: []tls.Certificate{certificate}, NextProtos: []string{"http/1.1"}},
+	}
+	go func() { // ends when Stop is called
+		defer close(p.stopped)
+		_ = p.server.ServeTLS(l, "", "")
+	}()
+	return p, nil
+}
+
+// markVersion adds a plus sign to the minor version of the API server, as the large cloud providers do. Programs must
+// not take it for a number.
+func markVersion(answer *http.Response) error {
+	if answer.Request.URL.Path != "/version" || answer.StatusCode != http.StatusOK {
+		return nil
+	}
+	var info version.Info
+	err := json.NewDecoder(answer.Body).Decode(&info)
+	if err := errors.Join(err, answer.Body.Close()); err != nil {
+		return err
+	}
+	info.Minor = strings.TrimSuffix(info.Minor, "+") + "+"
+	return replaceBody(answer, info)
+}
+
+func replaceBody(answer *http.Response, value any) error {
+	body, err := json.Marshal(value)
+	answer.Body, answer.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+	answer.Header.Set("Content-Length", strconv.Itoa(len(body)))
+	return err
+}
+
+// DownGroup is an API group whose extension server does not answer, such as metrics-server while it is down.
+const DownGroup = "metrics.gatehouse.example.com"
+
+// ShowDownGroup decides whether the API server seems to have the DownGroup.
+func (p *Proxy) ShowDownGroup(show bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.hasDownGroup = show
+}
+
+// addDownGroup adds the DownGroup to the API groups in an answer, and makes requests for this group fail.
+func addDownGroup(answer *http.Response) error {
+	path := answer.Request.URL.Path
+	if strings.HasPrefix(path, "/apis/"+DownGroup) {
+		answer.StatusCode = http.StatusServiceUnavailable
+		return errors.Join(answer.Body.Close(), replaceBody(answer, apierrors.NewServiceUnavailable(
+			"the server is currently unable to handle the request").Status()))
+	}
+	if path != "/apis" || answer.StatusCode != http.StatusOK {
+		return nil
+	}
+	var list map[string]any
+	err := json.NewDecoder(answer.Body).Decode(&list)
+	if err := errors.Join(err, answer.Body.Close()); err != nil {
+		return err
+	}
+	const name = "v1beta1"
+	if items, ok := list["items"].([]any); ok { // an APIGroupDiscoveryList
+		list["items"] = append(items, map[string]any{"metadata": map[string]any{"name": DownGroup},
+			"versions": []any{map[string]any{"version": name, "freshness": "Stale"}}})
+	} else if groups, ok := list["groups"].([]any); ok {
+		version := map[string]any{"groupVersion": DownGroup + "/" + name, "version": name}
+		list["groups"] = append(groups, map[string]any{"name": DownGroup, "versions": []any{version},
+			"preferredVersion": version})
+	}
+	return replaceBody(answer, list)
+}
+
+// HoldEvents holds back the events of the current watches until release is called, as if the network was slow. It does
+// not affect new watches, because a request of the webhook may wait for their first events.
+func (p *Proxy) HoldEvents() (release func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	released := make(chan struct{})
+	p.heldAt, p.released = time.Now(), released
+	return sync.OnceFunc(func() { close(released) })
+}
+
+// waitForRelease waits while the events of a watch are held back.
+func (p *Proxy) waitForRelease(ctx context.Context, watch *Request) {
+	p.mu.Lock()
+	released, isHeld := p.released, watch.ReceivedAt.Before(p.heldAt)
+	p.mu.Unlock()
+	if !isHeld {
+		return
+	}
+	select {
+	case <-released:
+	case <-ctx.Done():
+	}
+}
+
+// authenticate returns a handler that rejects requests without the token, because all users of this
+// machine can connect to the proxy.
+func (p *Proxy) authenticate(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		kind, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+		if strings.EqualFold(kind, "Bearer") && subtle.ConstantTimeCompare([]byte(token), []byte(p.token)) == 1 {
+			next.ServeHTTP(w, r)
+			return
+		}
+		status := apierrors.NewUnauthorized("Unauthorized: use the token in the kubeconfig of the webhook").Status()
+		status.APIVersion, status.Kind = "v1", "Status"
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusUnauthorized)
+		_ = json.NewEncoder(w).Encode(status) // the client may be gone
+	})
+}
+
+// record returns a handler that records each request and its status code.
+func (p *Proxy) record(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		received := &Request{ReceivedAt: time.Now(), Method: r.Method, Path: r.URL.Path, DryRun: isDryRun(r)}
+		p.mu.Lock()
+		p.size += requestSize + len(r.Method) + len(r.RequestURI)
+		if p.size <= maxRecorded {
+			p.requests = append(p.requests, received)
+		}
+		delay := p.listDelay
+		p.mu.Unlock()
+		if delay > 0 && isList(r) {
+			select {
+			case <-time.After(delay):
+			case <-r.Context().Done():
+				return
+			}
+		}
+		isWatch, _ := strconv.ParseBool(r.URL.Query().Get("watch"))
+		next.ServeHTTP(&responseWriter{ResponseWriter: w, record: func(code int) {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			received.Code = code
+		}, write: func(part []byte) {
+			p.mu.Lock()
+			if received.Code == http.StatusForbidden && bytes.Contains(bytes.ToLower(part), []byte("forbidden: user ")) {
+				received.LacksPermission = true
+			}
+			p.mu.Unlock()
+			if isWatch {
+				p.waitForRelease(r.Context(), received)
+			}
+		}}, r)
+	})
+}
+
+// DelayLists delays the answers to requests that list objects, as if there were many. It affects new requests only.
+func (p *Proxy) DelayLists(delay time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.listDelay = delay
+}
+
+// isList reports whether a request lists objects. Newer informers do this with a watch.
+func isList(r *http.Request) bool {
+	info, err := resolver.NewRequestInfo(r)
+	return err == nil && info.IsResourceRequest && (info.Verb == "list" || r.URL.Query().Has("sendInitialEvents"))
+}
+
+// isDryRun reports whether a request is a dry run. Clients send this in the URL, or in the DeleteOptions of a deletion.
+func isDryRun(r *http.Request) bool {
+	if r.URL.Query().Has("dryRun") || r.Method != http.MethodDelete {
+		return r.URL.Query().Has("dryRun")
+	}
+	return bytes.Contains(bodyOf(r), []byte(metav1.DryRunAll)) // only this field has such a value, in JSON and protobuf
+}
+
+// bodyOf returns the body of a request, which can still be read.
+func bodyOf(r *http.Request) []byte {
+	body, _ := bounded.ReadAll(r.Body, bounded.MaxBody) // without the rest, the request fails
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	return body
+}
+
+// responseWriter passes the status code of an answer to record, and each part of the body to write.
+type responseWriter struct {
+	http.ResponseWriter
+	record func(code int)
+	write  func(part []byte)
+}
+
+func (w *responseWriter) WriteHeader(code int) {
+	w.record(code)
+	w.ResponseWriter.WriteHeader(code)
+}
+
+func (w *responseWriter) Write(part []byte) (int, error) {
+	w.write(part)
+	return w.ResponseWriter.Write(part)
+}
+
+// Unwrap lets http.ResponseController flush watches and upgrade connections.
+func (w *responseWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// Requests returns all requests since the start, in order.
+func (p *Proxy) Requests() []Request { return p.since(0) }
+
+// Follow returns a function that returns the requests after this call.
+func (p *Proxy) Follow() func() []Request {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	count := len(p.requests)
+	return func() []Request { return p.since(count) }
+}
+
+func (p *Proxy) since(count int) []Request {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	all := make([]Request, len(p.requests)-count)
+	for i, r := range p.requests[count:] {
+		all[i] = *r
+	}
+	return all
+}
+
+// RESTConfig returns a client configuration that uses the proxy.
+func (p *Proxy) RESTConfig() *rest.Config {
+	return &rest.Config{
+		Host: "https://" + p.address, BearerToken: p.token, QPS: -1,
+		TLSClientConfig: rest.TLSClientConfig{CAData: p.caBundle},
+	}
+}
+
+// Kubeconfig returns the content of a kubeconfig file that uses the proxy.
+func (p *Proxy) Kubeconfig() ([]byte, error) {
+	const name = "gatehouse"
+	config := clientcmdapi.NewConfig()
+	config.Clusters[name] = &clientcmdapi.Cluster{Server: "https://" + p.address, CertificateAuthorityData: p.caBundle}
+	config.AuthInfos[name] = &clientcmdapi.AuthInfo{Token: p.token}
+	config.Contexts[name] = &clientcmdapi.Context{Cluster: name, AuthInfo: name}
+	config.CurrentContext = name
+	return clientcmd.Write(*config)
+}
+
+// Stop stops the proxy and closes all its connections. It returns an error if there were too many
+// requests to record them all.
+func (p *Proxy) Stop() error {
+	err := p.server.Close()
+	<-p.stopped
+	p.transport.CloseIdleConnections()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.size > maxRecorded {
+		return fmt.Errorf("record the webhook's requests to the API server: %w", bounded.TooLargeError(maxRecorded))
+	}
+	return err
+}

@@ -1,0 +1,250 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
+	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+)
+
+// Placeholders returns the names that Run may contain as ${NAME}.
+func Placeholders() []string { return []string{"certDir", "configDir", "kubeconfig", "port"} }
+
+// Load reads a gatehouse.yaml. Its error contains one line for each mistake: FILE:LINE:COLUMN:
+// MESSAGE. The ids in rules are the valid values of skip[].rule.
+func Load(path string, rules []string) (*File, error) {
+	data, err := bounded.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%w: this file describes the webhook to check: manifests, and run or url", err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the webhook's configuration: %w", err)
+	}
+	return Parse(path, data, rules)
+}
+
+// Parse is like Load for data that was read from path.
+func Parse(path string, data []byte, rules []string) (*File, error) {
+	root, problems := tree.Parse(path, data)
+	if root == nil {
+		return nil, problems.Err()
+	}
+	if name := root.Get("target"); name != nil && name.Text == "kubeconfig" {
+		problems.Addf(name, "target: %q is not supported, because the check would disturb other users of the cluster: "+
+			"use envtest for a real kube-apiserver, or url for a webhook that runs elsewhere", name.Text)
+		return nil, problems.Err()
+	}
+	decoder := &tree.Decoder{Problems: problems}
+	file := &File{Path: path, Dir: filepath.Dir(path)}
+	decoder.Decode(root, file)
+	file.Path, file.Dir = path, filepath.Dir(path)
+	c := checker{file: file, root: root, rules: rules, problems: decoder.Problems}
+	if len(c.problems) == 0 {
+		c.check()
+	}
+	if err := c.problems.Err(); err != nil {
+		return nil, err
+	}
+	return file, nil
+}
+
+// checker checks values for which the types are not enough.
+type checker struct {
+	file     *File
+	root     *tree.Node
+	rules    []string
+	problems tree.Problems
+}
+
+func (c *checker) check() {
+	c.server()
+	c.paths()
+	c.samples()
+	c.skips()
+}
+
+func (c *checker) server() {
+	f := c.file
+	switch {
+	case f.Run == nil && f.URL != "" && len(f.Manifests) == 0:
+		c.problems.Addf(c.root, `"manifests" is missing: add the files with the webhook configurations`)
+	case f.URL != "" && f.Run != nil:
+		c.problems.Addf(c.root.Get("run"), `run: "url" is set too: use only one of them`)
+	}
+	if n := c.root.Get("url"); n != nil {
+		u, err := url.Parse(f.URL)
+		if err != nil || u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" {
+			c.problems.Addf(n, "url: got %q, want https://HOST:PORT: the webhook configurations contain the paths",
+				f.URL)
+		}
+	}
+	if n := c.root.Get("ca"); n != nil && f.URL == "" {
+		c.problems.Addf(n,
+			`ca: use it only with "url": a server that Gatehouse starts gets its certificate from Gatehouse`)
+	}
+	if f.Run != nil {
+		c.run(c.root.Get("run"))
+	}
+}
+
+func (c *checker) run(n *tree.Node) {
+	run := c.file.Run
+	if len(run.Command) == 0 {
+		c.problems.Addf(n.Get("command"), "command: the list is empty: add the program and its arguments")
+		return
+	}
+	for _, item := range n.Get("command").Items {
+		c.placeholders(item)
+	}
+	if env := n.Get("env"); env != nil {
+		for _, field := range env.Fields {
+			c.placeholders(field.Value)
+		}
+	}
+	if dir := n.Get("dir"); dir != nil {
+		c.placeholders(dir)
+	}
+	for _, port := range []*tree.Node{n.Get("port"), n.Get("ready").Get("port")} {
+		if port != nil && (port.Value.(int64) < 1 || port.Value.(int64) > 65535) {
+			c.problems.Addf(port, "port: got %s, want a port from 1 to 65535", port.Text)
+		}
+	}
+	usesPort := func(text string) bool { return strings.Contains(text, "${port}") }
+	if run.Port == 0 && !slices.ContainsFunc(run.Command, usesPort) &&
+		!slices.ContainsFunc(slices.Collect(maps.Values(run.Env)), usesPort) {
+		c.problems.Addf(n, "run: Gatehouse does not know the webhook's port: add a flag such as --webhook-port=${port} to "+
+			"command, or set port to the port on which the command listens")
+	}
+	if path := n.Get("ready").Get("path"); path != nil && !strings.HasPrefix(run.Ready.Path, "/") {
+		c.problems.Addf(path, "path: got %q, want an absolute path such as /healthz", run.Ready.Path)
+	}
+	if timeout := n.Get("ready").Get("timeout"); timeout != nil {
+		if d, err := time.ParseDuration(run.Ready.Timeout); err != nil || d <= 0 {
+			c.problems.Addf(timeout, "timeout: got %q, want a duration such as 30s", run.Ready.Timeout)
+		}
+	}
+}
+
+var placeholderPattern = regexp.MustCompile(`\$\{([^}]*)\}`)
+
+// placeholders reports unknown placeholders.
+func (c *checker) placeholders(n *tree.Node) {
+	for _, match := range placeholderPattern.FindAllStringSubmatch(n.Text, -1) {
+		if !slices.Contains(Placeholders(), match[1]) {
+			c.problems.Addf(n, "unknown placeholder ${%s}: %s", match[1], tree.Suggest(match[1], Placeholders()))
+		}
+	}
+}
+
+// Expand replaces the placeholders in a text. It keeps placeholders that have no value.
+func Expand(text string, values map[string]string) string {
+	return placeholderPattern.ReplaceAllStringFunc(text, func(match string) string {
+		if value, ok := values[match[2:len(match)-1]]; ok {
+			return value
+		}
+		return match
+	})
+}
+
+// paths reports files that do not exist.
+func (c *checker) paths() {
+	for i, n := range items(c.root.Get("manifests")) {
+		if c.file.Manifests[i] != "-" {
+			c.exists(n)
+		}
+	}
+	samples := c.root.Get("samples")
+	for _, list := range []*tree.Node{c.root.Get("fixtures"), samples.Get("setup"), samples.Get("admitted")} {
+		for _, n := range items(list) {
+			c.exists(n)
+		}
+	}
+	if n := c.root.Get("ca"); n != nil {
+		c.exists(n)
+	}
+}
+
+// items returns the items of a list, also if n is nil.
+func items(n *tree.Node) []*tree.Node {
+	if n == nil {
+		return nil
+	}
+	return n.Items
+}
+
+// exists reports a path that does not exist.
+func (c *checker) exists(n *tree.Node) {
+	if _, err := os.Stat(c.file.Resolve(n.Text)); err != nil {
+		c.problems.Addf(n, "%s: no such file or directory: paths are relative to the directory of this file", n.Text)
+	}
+}
+
+func (c *checker) samples() {
+	if user := c.file.Samples.User; user != nil && user.Username == "" {
+		c.problems.Addf(c.root.Get("samples").Get("user").Get("username"),
+			`username: got "", want a name such as jane@example.com`)
+	}
+	for i, n := range items(c.root.Get("samples").Get("denied")) {
+		c.exists(n.Get("file"))
+		denied := c.file.Samples.Denied[i]
+		if _, err := regexp.Compile(denied.Message); err != nil {
+			c.problems.Addf(n.Get("message"), "message: got %q, want a regular expression: %v", denied.Message, err)
+		}
+	}
+}
+
+func (c *checker) skips() {
+	lines := map[string]int{}
+	for i, n := range items(c.root.Get("skip")) {
+		skip := c.file.Skip[i]
+		rule := n.Get("rule")
+		switch {
+		case !slices.Contains(c.rules, skip.Rule):
+			c.problems.Addf(rule, "rule: unknown rule %q: %s", skip.Rule, suggest(skip.Rule, c.rules))
+		case lines[skip.Rule] != 0:
+			c.problems.Addf(rule, "rule: line %d already skips %q", lines[skip.Rule], skip.Rule)
+		}
+		lines[skip.Rule] = rule.Pos.Line
+		if strings.TrimSpace(skip.Reason) == "" {
+			c.problems.Addf(n.Get("reason"), "reason: the reason is empty: explain why the webhook may break the rule")
+		}
+		if _, err := time.Parse(time.DateOnly, skip.Expires); err != nil {
+			c.problems.Addf(n.Get("expires"), "expires: got %q, want a day such as 2027-01-31", skip.Expires)
+		}
+	}
+}
+
+// suggest returns a similar rule, or the command that lists all rules.
+func suggest(wrong string, known []string) string {
+	if text := tree.Suggest(wrong, known); strings.HasPrefix(text, "did you mean") {
+		return text
+	}
+	return "gatehouse behaviors --area webhook-contract lists the rules"
+}
+
+// Resolve returns a path in the file relative to the working directory. It keeps "-" and absolute
+// paths.
+func (f *File) Resolve(path string) string {
+	if path == "-" || filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(f.Dir, path)
+}
+
+// ReadyTimeout returns Ready.Timeout as a duration, or its default.
+func (r Run) ReadyTimeout() time.Duration {
+	if d, err := time.ParseDuration(r.Ready.Timeout); err == nil {
+		return d
+	}
+	return 30 * time.Second
+}

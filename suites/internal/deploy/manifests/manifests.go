@@ -1,0 +1,345 @@
+// Package manifests reads the manifests with which a webhook is deployed. A [Set] holds them by
+// their purpose: the webhooks themselves, custom resources, and the objects that the webhook's
+// server needs.
+package manifests
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+)
+
+// Set holds the objects of the manifests.
+type Set struct {
+	// Webhooks are the webhooks of all configurations. As in API servers, the configurations are
+	// sorted by name.
+	Webhooks []*Webhook
+	// Conversions are the conversion webhooks. Their Configuration is the name of the definition.
+	Conversions []*Webhook
+	// Configurations are the webhook configurations as they are written.
+	Configurations []manifest.Object
+	// CRDs are the definitions of custom resources.
+	CRDs     []*apiextensionsv1.CustomResourceDefinition
+	Services []*corev1.Service
+	Secrets  []Secret
+	// Certificates are those that cert-manager makes.
+	Certificates []Certificate
+	// Roles are the ClusterRoles and Roles. A Role is held as a ClusterRole.
+	Roles []*rbacv1.ClusterRole
+	// NetworkPolicies restrict who can send requests to pods.
+	NetworkPolicies []*networkingv1.NetworkPolicy
+	// Workloads are the pod templates. They name the service account of the webhook.
+	Workloads       []Workload
+	ServiceAccounts []Account
+	// Installed are the objects to create on the API server before the webhook starts, in the order
+	// in which to create them.
+	Installed []*unstructured.Unstructured
+	// ServerPort is the port on which the webhook's server always listens, or 0 if it is not known.
+	ServerPort int
+	// Unused are the objects that a check does not create.
+	Unused []manifest.Object
+}
+
+// Secret is a Secret with the position of its manifest.
+type Secret struct {
+	*corev1.Secret
+	Position tree.Position
+}
+
+// Workload is a pod, or the pod template of another object.
+type Workload struct {
+	Kind, Namespace, Name string
+	Labels                map[string]string
+	// Replicas is 0 if the manifest does not set it.
+	Replicas int32
+	Template corev1.PodTemplateSpec
+}
+
+// Certificate is a request for a certificate, which cert-manager makes.
+type Certificate struct {
+	// Name is NAMESPACE/NAME, as in the annotation cert-manager.io/inject-ca-from.
+	Name string
+	// DNSNames are the names for which the certificate is valid.
+	DNSNames []string
+}
+
+// Account is the namespace and the name of a service account.
+type Account struct{ Namespace, Name string }
+
+// Read reads the manifests in files and directories. The path "-" means stdin.
+func Read(paths []string, stdin io.Reader) (*Set, error) {
+	var objects []manifest.Object
+	for _, path := range paths {
+		read, err := readPath(path, stdin)
+		if err != nil {
+			return nil, err
+		}
+		objects = append(objects, read...)
+	}
+	return New(objects)
+}
+
+func readPath(path string, stdin io.Reader) ([]manifest.Object, error) {
+	if path != "-" {
+		return manifest.Read(path)
+	}
+	data, err := bounded.ReadAll(stdin, bounded.MaxFile)
+	if err != nil {
+		return nil, fmt.Errorf("read standard input: %w", err)
+	}
+	return manifest.Parse("stdin", data)
+}
+
+// New returns a set of the objects. An error names the position of an object that does not fit its
+// kind.
+func New(objects []manifest.Object) (*Set, error) {
+	s := &Set{}
+	for _, object := range objects {
+		if err := s.add(object); err != nil {
+			return nil, fmt.Errorf("%s: %s %s: %w", object.Position(), object.GetKind(), object.GetName(), err)
+		}
+	}
+	slices.SortStableFunc(s.Installed, func(a, b *unstructured.Unstructured) int {
+		return slices.Index(installedKinds, a.GetKind()) - slices.Index(installedKinds, b.GetKind())
+	})
+	return s, nil
+}
+
+// installedKinds are the kinds of the objects to create on the API server, in this order.
+var installedKinds = []string{
+	"Namespace", "CustomResourceDefinition", "ServiceAccount", "ClusterRole", "Role", "ClusterRoleBinding",
+	"RoleBinding",
+	"ConfigMap", "Secret", "Service", "PriorityClass", "RuntimeClass",
+	"ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding",
+}
+
+// usedGroups are the API groups whose objects a check may use.
+var usedGroups = sets.New("", "apps", "batch", "admissionregistration.k8s.io", "apiextensions.k8s.io",
+	"rbac.authorization.k8s.io", "scheduling.k8s.io", "node.k8s.io", "networking.k8s.io")
+
+func (s *Set) add(o manifest.Object) error {
+	gvk := o.GroupVersionKind()
+	if gvk.GroupKind() == (schema.GroupKind{Group: "cert-manager.io", Kind: "Certificate"}) {
+		names, _, err := unstructured.NestedStringSlice(o.Object, "spec", "dnsNames")
+		s.Certificates = append(s.Certificates, Certificate{o.GetNamespace() + "/" + o.GetName(), names})
+		return err
+	}
+	if !usedGroups.Has(gvk.Group) {
+		s.Unused = append(s.Unused, o)
+		return nil
+	}
+	switch gvk.Kind {
+	case "ValidatingWebhookConfiguration", "MutatingWebhookConfiguration":
+		return s.AddWebhooks(o)
+	case "CustomResourceDefinition":
+		crd := &apiextensionsv1.CustomResourceDefinition{}
+		if err := convert(o, crd); err != nil {
+			return err
+		}
+		s.CRDs = append(s.CRDs, crd)
+		if h := conversionWebhook(crd); h != nil {
+			h.Position = tree.Position{File: o.File, Line: o.Line}
+			s.Conversions = append(s.Conversions, h)
+		}
+	case "ClusterRole", "Role":
+		role := &rbacv1.ClusterRole{}
+		if err := convert(o, role); err != nil {
+			return err
+		}
+		s.Roles = append(s.Roles, role)
+	case "Service":
+		service := &corev1.Service{}
+		if err := convert(o, service); err != nil {
+			return err
+		}
+		s.Services = append(s.Services, service)
+	case "NetworkPolicy":
+		policy := &networkingv1.NetworkPolicy{}
+		if err := convert(o, policy); err != nil {
+			return err
+		}
+		s.NetworkPolicies = append(s.NetworkPolicies, policy)
+		return nil
+	case "Secret":
+		secret := &corev1.Secret{}
+		if err := convert(o, secret); err != nil {
+			return err
+		}
+		s.Secrets = append(s.Secrets, Secret{secret, tree.Position{File: o.File, Line: o.Line}})
+	case "ServiceAccount":
+		s.ServiceAccounts = append(s.ServiceAccounts, Account{namespaceOrDefault(o.GetNamespace()), o.GetName()})
+	case "Deployment", "DaemonSet", "StatefulSet", "Pod", "Job":
+		return s.addWorkload(o)
+	}
+	if !slices.Contains(installedKinds, gvk.Kind) {
+		s.Unused = append(s.Unused, o)
+		return nil
+	}
+	s.Installed = append(s.Installed, o.Unstructured)
+	return nil
+}
+
+func convert(o manifest.Object, into any) error {
+	return runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(o.Object, into, false)
+}
+
+func namespaceOrDefault(namespace string) string {
+	if namespace == "" {
+		return "default"
+	}
+	return namespace
+}
+
+// addWorkload keeps only the pod template, because Gatehouse starts the webhook's server itself.
+func (s *Set) addWorkload(o manifest.Object) error {
+	var template corev1.PodTemplateSpec
+	var err error
+	replicas, _, _ := unstructured.NestedInt64(o.Object, "spec", "replicas")
+	switch o.GetKind() {
+	case "Deployment", "DaemonSet", "StatefulSet":
+		podTemplate, _, _ := unstructured.NestedFieldNoCopy(o.Object, "spec", "template")
+		workload := &appsv1.Deployment{} // all three kinds have the template in the same field
+		err = runtime.DefaultUnstructuredConverter.FromUnstructured(
+			map[string]any{"spec": map[string]any{"template": podTemplate}}, workload)
+		template = workload.Spec.Template
+	case "Job":
+		job := &batchv1.Job{}
+		err, template = convert(o, job), job.Spec.Template
+	case "Pod":
+		pod := &corev1.Pod{}
+		err = convert(o, pod)
+		template = corev1.PodTemplateSpec{ObjectMeta: pod.ObjectMeta, Spec: pod.Spec}
+	}
+	if err != nil {
+		return err
+	}
+	s.Workloads = append(s.Workloads, Workload{
+		Kind: o.GetKind(), Namespace: namespaceOrDefault(o.GetNamespace()), Name: o.GetName(), Labels: o.GetLabels(),
+		Replicas: int32(replicas), Template: template,
+	})
+	return nil
+}
+
+// AddWebhooks adds the webhooks of a configuration. It accepts values that the API server would
+// reject, because rules report them.
+func (s *Set) AddWebhooks(o manifest.Object) error {
+	s.Configurations = append(s.Configurations, o)
+	version := o.GroupVersionKind().Version
+	mutating := o.GetKind() == "MutatingWebhookConfiguration"
+	entries, _, err := unstructured.NestedSlice(o.Object, "webhooks")
+	if err != nil {
+		return fmt.Errorf("webhooks: %w", err)
+	}
+	for i, entry := range entries {
+		fields, ok := entry.(map[string]any)
+		if !ok {
+			return fmt.Errorf("webhooks[%d]: got %v, want a mapping", i, entry)
+		}
+		webhook := &Webhook{
+			Configuration: o.GetName(), Index: i, Mutating: mutating, Version: version,
+			Position: tree.Position{File: o.File, Line: o.Line}, Annotations: o.GetAnnotations(),
+		}
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &webhook.MutatingWebhook); err != nil {
+			return fmt.Errorf("webhooks[%d]: %w", i, err)
+		}
+		s.Webhooks = append(s.Webhooks, webhook)
+	}
+	slices.SortStableFunc(s.Webhooks, func(a, b *Webhook) int {
+		return strings.Compare(a.Configuration, b.Configuration)
+	})
+	return nil
+}
+
+// AllWebhooks returns the admission webhooks and the conversion webhooks.
+func (s *Set) AllWebhooks() []*Webhook { return slices.Concat(s.Webhooks, s.Conversions) }
+
+// WebhookAccount returns the service account of the webhook's pods. It is the account of the
+// workload that the webhook's Service selects, else the only ServiceAccount in the manifests, else
+// the account "default" in the Service's namespace.
+func (s *Set) WebhookAccount() Account {
+	for _, webhook := range s.AllWebhooks() {
+		ref := webhook.ClientConfig.Service
+		if ref == nil {
+			continue
+		}
+		for _, workload := range s.WorkloadsOf(ref) {
+			if name := workload.Template.Spec.ServiceAccountName; name != "" {
+				return Account{workload.Namespace, name}
+			}
+			return Account{workload.Namespace, "default"}
+		}
+	}
+	if len(s.ServiceAccounts) == 1 {
+		return s.ServiceAccounts[0]
+	}
+	for _, webhook := range s.AllWebhooks() {
+		if ref := webhook.ClientConfig.Service; ref != nil {
+			return Account{ref.Namespace, "default"}
+		}
+	}
+	return Account{"default", "default"}
+}
+
+// WorkloadsOf returns the workloads whose pods the Service selects.
+func (s *Set) WorkloadsOf(ref *admissionregistrationv1.ServiceReference) []Workload {
+	var found []Workload
+	for _, service := range s.Services {
+		if service.Name != ref.Name || namespaceOrDefault(service.Namespace) != ref.Namespace ||
+			len(service.Spec.Selector) == 0 {
+			continue
+		}
+		for _, workload := range s.Workloads {
+			if workload.Namespace == ref.Namespace && includes(workload.Template.Labels, service.Spec.Selector) {
+				found = append(found, workload)
+			}
+		}
+	}
+	return found
+}
+
+func includes(labels, selector map[string]string) bool {
+	for key, value := range selector {
+		if labels[key] != value {
+			return false
+		}
+	}
+	return true
+}
+
+// Service returns the Service that ref names, or nil if the manifests do not contain it.
+func (s *Set) Service(ref *admissionregistrationv1.ServiceReference) *corev1.Service {
+	for _, service := range s.Services {
+		if service.Name == ref.Name && namespaceOrDefault(service.Namespace) == ref.Namespace {
+			return service
+		}
+	}
+	return nil
+}
+
+// ServerNames returns the names for which the certificate of the webhook's server must be valid:
+// one for each admission webhook and conversion webhook, without duplicates.
+func (s *Set) ServerNames() []string {
+	names := sets.New[string]()
+	for _, webhook := range s.AllWebhooks() {
+		names.Insert(webhook.ServerName())
+	}
+	names.Delete("")
+	return sets.List(names)
+}

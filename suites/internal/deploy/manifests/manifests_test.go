@@ -1,0 +1,153 @@
+package manifests_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+)
+
+const deployment = `
+apiVersion: v1
+kind: Service
+metadata: {name: webhook, namespace: system}
+spec: {selector: {app: manager}, ports: [{port: 443}]}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: manager, namespace: system}
+spec: {template: {metadata: {labels: {app: manager}}, spec: {serviceAccountName: manager, containers: []}}}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: manager, namespace: system}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: other, namespace: system}
+---
+apiVersion: cert-manager.io/v1
+kind: Issuer
+metadata: {name: webhook, namespace: system}
+---
+apiVersion: v1
+kind: Namespace
+metadata: {name: system}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata: {name: m}
+webhooks:
+- name: a.example.com
+  clientConfig: {service: {name: webhook, namespace: system, path: /mutate}}
+  sideEffects: None
+  admissionReviewVersions: [v1, v2]
+- name: b.example.com
+  clientConfig: {url: "https://hooks.example.com:8443/b"}
+  sideEffects: NoneOnDryRun
+  timeoutSeconds: 3
+  reinvocationPolicy: IfNeeded
+  failurePolicy: Ignore
+  admissionReviewVersions: [v1]
+`
+
+func read(t *testing.T, text string) (*manifests.Set, error) {
+	t.Helper()
+	return manifests.Read([]string{"-"}, strings.NewReader(text))
+}
+
+func TestRead(t *testing.T) {
+	set, err := read(t, deployment)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := (manifests.Account{Namespace: "system", Name: "manager"}); set.WebhookAccount() != want {
+		t.Errorf("service account %v, want %v", set.WebhookAccount(), want)
+	}
+	if diff := cmp.Diff([]string{"hooks.example.com", "webhook.system.svc"}, set.ServerNames()); diff != "" {
+		t.Errorf("server names (-want +got):\n%s", diff)
+	}
+	if len(set.Unused) != 1 || set.Unused[0].GetKind() != "Issuer" || set.Unused[0].Line != 20 {
+		t.Errorf("unused objects %v, want the Issuer in line 20", set.Unused)
+	}
+	var installed []string
+	for _, o := range set.Installed {
+		installed = append(installed, o.GetKind())
+	}
+	if diff := cmp.Diff([]string{"Namespace", "ServiceAccount", "ServiceAccount", "Service"}, installed); diff != "" {
+		t.Errorf("installed (-want +got):\n%s", diff)
+	}
+	type webhook struct {
+		Path, ServerName, Field                 string
+		Timeout                                 time.Duration
+		FailsClosed, HasSideEffects, Equivalent bool
+		ReviewVersions                          []string
+	}
+	var got []webhook
+	for _, h := range set.Webhooks {
+		got = append(got, webhook{
+			h.Path(), h.ServerName(), h.Field(), h.Timeout(),
+			h.FailsClosed(), h.HasSideEffects(), h.MatchesEquivalent(), h.ReviewVersions(),
+		})
+	}
+	want := []webhook{
+		{"/mutate", "webhook.system.svc", "webhooks[0]", 10 * time.Second, true, false, true, []string{"v1"}},
+		{"/b", "hooks.example.com", "webhooks[1]", 3 * time.Second, false, true, true, []string{"v1"}},
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("webhooks (-want +got):\n%s", diff)
+	}
+}
+
+func TestReadErrors(t *testing.T) {
+	for _, test := range []struct{ name, text, want string }{
+		{"a wrong type", strings.Replace(deployment, "timeoutSeconds: 3", "timeoutSeconds: soon", 1),
+			`stdin:28: document 7: MutatingWebhookConfiguration m: webhooks[1]: `},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			if _, err := read(t, test.text); err == nil || !strings.Contains(err.Error(), test.want) {
+				t.Errorf("got %v, want %s", err, test.want)
+			}
+		})
+	}
+}
+
+func TestReadFiles(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "webhook.yaml"), []byte(deployment), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	set, err := manifests.Read([]string{dir}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(set.Webhooks) != 2 || set.Webhooks[0].Position.String() != filepath.Join(dir, "webhook.yaml")+":28" {
+		t.Errorf("webhooks at %s", set.Webhooks[0].Position)
+	}
+}
+
+func TestMatchesPattern(t *testing.T) {
+	for _, test := range []struct {
+		pattern, resource string
+		want              bool
+	}{
+		{"pods", "pods", true},
+		{"pods", "pods/status", false},
+		{"pods/*", "pods/status", true},
+		{"pods/*", "pods", true},
+		{"*", "pods", true},
+		{"*", "pods/status", false},
+		{"*/*", "pods", true},
+		{"*/scale", "deployments/scale", true},
+		{"*/scale", "deployments", false},
+	} {
+		if got := manifests.MatchesPattern(test.pattern, test.resource); got != test.want {
+			t.Errorf("%s matches %s: %t, want %t", test.pattern, test.resource, got, test.want)
+		}
+	}
+}

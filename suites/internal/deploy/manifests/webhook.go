@@ -1,0 +1,199 @@
+package manifests
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+)
+
+// Webhook is one webhook of a webhook configuration, or a conversion webhook.
+type Webhook struct {
+	// MutatingWebhook holds the fields of the webhook as they are written. A validating webhook has
+	// no reinvocationPolicy.
+	admissionregistrationv1.MutatingWebhook
+	// Configuration is the name of the webhook configuration.
+	Configuration string
+	// Index is the index of the webhook in the configuration.
+	Index int
+	// Mutating is true for a mutating webhook and false for a validating one.
+	Mutating bool
+	// Version is the version of admissionregistration.k8s.io in which the configuration is written.
+	Version string
+	// Annotations are those of the configuration.
+	Annotations map[string]string
+	// Position is the position of the configuration.
+	Position tree.Position
+	// IsConversion is true for a conversion webhook, which has only a name and a clientConfig.
+	IsConversion bool
+}
+
+// String returns the name of the webhook.
+func (h *Webhook) String() string { return h.Name }
+
+// Field returns the path of the webhook in its configuration, such as webhooks[0].
+func (h *Webhook) Field() string { return fmt.Sprintf("webhooks[%d]", h.Index) }
+
+// Timeout returns timeoutSeconds or its default, which depends on the version.
+func (h *Webhook) Timeout() time.Duration {
+	seconds := int32(10)
+	if h.Version == "v1beta1" {
+		seconds = 30
+	}
+	if h.TimeoutSeconds != nil && *h.TimeoutSeconds > 0 {
+		seconds = *h.TimeoutSeconds
+	}
+	return time.Duration(seconds) * time.Second
+}
+
+// FailsClosed reports whether failurePolicy is Fail, also by default.
+func (h *Webhook) FailsClosed() bool {
+	if h.FailurePolicy == nil {
+		return h.Version != "v1beta1"
+	}
+	return *h.FailurePolicy == admissionregistrationv1.Fail
+}
+
+// MatchesEquivalent reports whether matchPolicy is Equivalent, also by default.
+func (h *Webhook) MatchesEquivalent() bool {
+	if h.MatchPolicy == nil {
+		return h.Version != "v1beta1"
+	}
+	return *h.MatchPolicy == admissionregistrationv1.Equivalent
+}
+
+// MatchesResource reports whether a rule matches a resource or a subresource, such as pods/exec, in this
+// version or in an equivalent one. If operations are given, the rule must match one of them.
+func (h *Webhook) MatchesResource(
+	r schema.GroupVersionResource, operations ...admissionregistrationv1.OperationType,
+) bool {
+	contains := func(list []string, word string) bool {
+		return slices.Contains(list, "*") || slices.Contains(list, word)
+	}
+	return slices.ContainsFunc(h.Rules, func(rule admissionregistrationv1.RuleWithOperations) bool {
+		hasOperation := len(operations) == 0 || slices.ContainsFunc(rule.Operations,
+			func(o admissionregistrationv1.OperationType) bool {
+				return o == admissionregistrationv1.OperationAll || slices.Contains(operations, o)
+			})
+		return hasOperation && contains(rule.APIGroups, r.Group) &&
+			(h.MatchesEquivalent() || contains(rule.APIVersions, r.Version)) &&
+			slices.ContainsFunc(rule.Resources, func(pattern string) bool { return MatchesPattern(pattern, r.Resource) })
+	})
+}
+
+// MatchesPattern reports whether a pattern in rules[].resources matches a resource or subresource. The pattern pods/*
+// matches pods too.
+func MatchesPattern(pattern, resource string) bool {
+	wantParent, wantSub, _ := strings.Cut(pattern, "/")
+	parent, sub, _ := strings.Cut(resource, "/")
+	return (wantParent == "*" || wantParent == parent) && (wantSub == "*" || wantSub == sub)
+}
+
+// RequiresLabels reports whether objectSelector matches only objects that have some label.
+func (h *Webhook) RequiresLabels() bool {
+	return h.ObjectSelector != nil && (len(h.ObjectSelector.MatchLabels) > 0 ||
+		slices.ContainsFunc(h.ObjectSelector.MatchExpressions, func(r metav1.LabelSelectorRequirement) bool {
+			return r.Operator == metav1.LabelSelectorOpIn || r.Operator == metav1.LabelSelectorOpExists
+		}))
+}
+
+// Selects reports whether a selector matches labels. A selector that is nil or invalid matches everything.
+func Selects(selector *metav1.LabelSelector, set labels.Set) bool {
+	parsed, err := metav1.LabelSelectorAsSelector(selector)
+	return selector == nil || err != nil || parsed.Matches(set)
+}
+
+// HasSideEffects reports whether sideEffects allows side effects of requests that are not dry runs.
+func (h *Webhook) HasSideEffects() bool {
+	return h.SideEffects == nil || *h.SideEffects != admissionregistrationv1.SideEffectClassNone
+}
+
+// Path returns the path of the URL to which API servers send reviews.
+func (h *Webhook) Path() string { return URLPath(h.ClientConfig) }
+
+// ServerName returns the name for which the certificate of the webhook's server must be valid.
+func (h *Webhook) ServerName() string { return ServerName(h.ClientConfig) }
+
+// ReviewVersions returns the versions in admissionReviewVersions that exist, in order. It returns
+// v1 if none of them exists.
+func (h *Webhook) ReviewVersions() []string {
+	var known []string
+	for _, version := range h.AdmissionReviewVersions {
+		if version == "v1" || version == "v1beta1" {
+			known = append(known, version)
+		}
+	}
+	if len(known) == 0 {
+		return []string{"v1"}
+	}
+	return known
+}
+
+// InjectsCABundle reports whether an annotation asks another program, such as cert-manager, to fill
+// in caBundle.
+func (h *Webhook) InjectsCABundle() bool {
+	for name := range h.Annotations {
+		if strings.Contains(name, "inject-ca") || strings.Contains(name, "inject-cabundle") {
+			return true
+		}
+	}
+	return false
+}
+
+// URLPath returns the path of the URL to which API servers send requests.
+func URLPath(config admissionregistrationv1.WebhookClientConfig) string {
+	switch {
+	case config.URL != nil:
+		if u, err := url.Parse(*config.URL); err == nil {
+			return "/" + strings.TrimPrefix(u.EscapedPath(), "/")
+		}
+	case config.Service != nil && config.Service.Path != nil:
+		return "/" + strings.TrimPrefix(*config.Service.Path, "/")
+	}
+	return "/"
+}
+
+// ServerName returns the name for which the server's certificate must be valid, or "" if config
+// names no server.
+func ServerName(config admissionregistrationv1.WebhookClientConfig) string {
+	if service := config.Service; service != nil {
+		return service.Name + "." + service.Namespace + ".svc"
+	}
+	if config.URL == nil {
+		return ""
+	}
+	u, err := url.Parse(*config.URL)
+	if err != nil {
+		return ""
+	}
+	return u.Hostname()
+}
+
+// conversionWebhook returns the conversion webhook of a custom resource, or nil.
+func conversionWebhook(crd *apiextensionsv1.CustomResourceDefinition) *Webhook {
+	conversion := crd.Spec.Conversion
+	if len(crd.Spec.Versions) < 2 || conversion == nil || conversion.Strategy != apiextensionsv1.WebhookConverter ||
+		conversion.Webhook == nil || conversion.Webhook.ClientConfig == nil {
+		return nil
+	}
+	from := conversion.Webhook.ClientConfig
+	config := admissionregistrationv1.WebhookClientConfig{URL: from.URL, CABundle: from.CABundle}
+	if service := from.Service; service != nil {
+		config.Service = &admissionregistrationv1.ServiceReference{
+			Namespace: service.Namespace, Name: service.Name, Path: service.Path, Port: service.Port,
+		}
+	}
+	return &Webhook{
+		MutatingWebhook: admissionregistrationv1.MutatingWebhook{Name: "conversion." + crd.Name, ClientConfig: config},
+		Configuration:   crd.Name, Annotations: crd.Annotations, IsConversion: true,
+	}
+}

@@ -1,0 +1,44 @@
+package generate
+
+import (
+	_ "embed"
+	"slices"
+	"strings"
+	"sync"
+
+	"k8s.io/apimachinery/pkg/util/yaml"
+)
+
+//go:embed values.yaml
+var valuesYAML []byte
+
+// values is the content of values.yaml, which explains the fields.
+type values struct {
+	Strings []struct {
+		Names  []string
+		Values []any
+	}
+	Conditions []string
+	Metadata   []Edits
+	Pod        []Edits
+	Kinds      map[string][]Edits
+}
+
+var table = sync.OnceValue(func() values {
+	var v values
+	if err := yaml.UnmarshalStrict(valuesYAML, &v); err != nil {
+		panic("generate: values.yaml: " + err.Error()) // a test reads the file
+	}
+	return v
+})
+
+// wellKnown returns the values for a string field whose name suggests a format, or nil.
+func wellKnown(name string) []any {
+	hasSuffix := func(suffix string) bool { return strings.HasSuffix(strings.ToLower(name), suffix) }
+	for _, entry := range table().Strings {
+		if slices.ContainsFunc(entry.Names, hasSuffix) {
+			return entry.Values
+		}
+	}
+	return nil
+}

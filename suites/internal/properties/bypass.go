@@ -1,0 +1,200 @@
+package properties
+
+import (
+	"reflect"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+)
+
+func bypassChecks() []*check.Check {
+	const (
+		source = "k8s.io/api admissionregistration/v1 Rule.resources"
+		change = "Add the missing operation, version or subresource to the rules, and deny there what you deny in a " +
+			"CREATE. Check init containers and ephemeral containers too. The object of a request for scale is a Scale."
+	)
+	return []*check.Check{{
+		ID: "contract.no-bypass", Level: check.Failure, Scope: check.Inputs, IsKeyedByInput: true,
+		Run: func(p *check.Pass) {
+			if p.IsFromDenied || p.Sample.Source == check.Denied {
+				findBypass(p)
+			}
+		},
+		Doc: check.Doc{
+			Statement: "The values of an object in samples.denied cannot be reached by an update, a subresource, " +
+				"another kind of container or another version.",
+			Effect: "Users can bypass the webhook: they can make the same change in another way.",
+			Change: change, Source: source,
+		},
+	}, {
+		ID: "contract.no-bypass.generated", Scope: check.Inputs,
+		Run: func(p *check.Pass) {
+			if !p.IsFromDenied && p.IsEdited() {
+				findBypass(p)
+			}
+		},
+		Doc: check.Doc{
+			Statement: "A generated value that one kind of request denies cannot be reached by another.",
+			Effect:    "Users may be able to bypass the webhook: it denies a value only in some requests.",
+			Change:    change + " Ignore this warning if the value is wrong only for a new object.",
+			Source:    source,
+		},
+	}}
+}
+
+func findBypass(p *check.Pass) {
+	denied, resource := p.Created(), p.ResourceOf(p.Sample.Object)
+	report := func(r *check.Result, how string) {
+		f := check.Finding{Result: r, Webhook: denied.Denial.Webhook, Cause: r.Title,
+			Message: "the webhook denies this in a new object, but " + how + ": " + denied.Reason()}
+		if !p.IsFromDenied && p.IsEdited() {
+			f.Cause = resource.Kind + ": " + r.Title
+		}
+		p.Checked()
+		p.Report(f)
+	}
+	if p.Edits.Touch("status") || p.IsEdited() && !p.Base().Allowed() {
+		return
+	}
+	if !denied.Denied() {
+		uncheckedCreation(p)
+		return
+	}
+	p.Checked()
+	if !p.IsEdited() {
+		inOtherVersion(p, report)
+		return
+	}
+	old := p.Base().Stored()
+	updated := p.Edits.Apply(old)
+	// The stored sample may have defaults with which the value is right.
+	if !p.Do(titled("CREATE of the updated object", check.Creation(updated))).Denied() {
+		return
+	}
+	if r := p.Do(editing(p)); r.Allowed() && hasEdits(r.Object, updated, p.Edits) {
+		report(r, "an update can make the same change later")
+		return
+	}
+	if path := replicasPath(resource); path != nil && isOnly(p.Edits, path) && path.Get(updated) != nil {
+		if r := p.Do(scaling(old, path.Get(updated))); r.Allowed() && r.Patcher() == nil {
+			report(r, "kubectl scale can make the same change later")
+		}
+	}
+	if resource.Kind == "Pod" && resource.Group == "" {
+		inOtherContainers(p, old, report)
+	}
+}
+
+// hasEdits reports whether an object has the wanted values in the edited fields. API servers and
+// mutating webhooks may take a change back.
+func hasEdits(got, want object, edits generate.Edits) bool {
+	for _, change := range generate.Diff(want, got) {
+		for _, edit := range edits {
+			if change.Path.HasPrefix(edit.Path) && (change.Old != nil || len(change.Path) == len(edit.Path)) ||
+				edit.Path.HasPrefix(change.Path) && !generate.IsZero([]any{change.Old, change.New}) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+func isOnly(edits generate.Edits, path generate.Path) bool {
+	return len(edits) == 1 && reflect.DeepEqual(edits[0].Path, path)
+}
+
+// replicasPath returns the field that kubectl scale sets, or nil.
+func replicasPath(resource *check.Resource) generate.Path {
+	switch subresources := resource.DefinedVersion().Subresources; {
+	case !resource.Has("scale"):
+		return nil
+	case subresources != nil:
+		return strings.Split(strings.TrimPrefix(subresources.Scale.SpecReplicasPath, "."), ".")
+	}
+	return generate.Path{"spec", "replicas"}
+}
+
+// uncheckedCreation reports a value that a webhook denies in every update, although it is not called for
+// a CREATE. Webhooks that only protect immutable fields need no CREATE requests.
+func uncheckedCreation(p *check.Pass) {
+	created := p.Created()
+	if !created.Allowed() || !p.IsEdited() || !p.Matches(p.ResourceOf(created.Body), "", "UPDATE") {
+		return
+	}
+	if r := p.Do(annotating(created.Stored())); r.Denied() && !created.Called(r.Denial.Webhook) &&
+		p.Do(annotating(p.Base().Stored())).Allowed() {
+		p.Report(check.Finding{Result: r, Cause: p.ResourceOf(created.Body).Kind + ": CREATE",
+			Message: "the webhook is not called for CREATE, so users can create this invalid object: " + r.Reason()})
+	}
+}
+
+// inOtherVersion creates a denied sample in the other versions of its kind.
+func inOtherVersion(p *check.Pass, report func(*check.Result, string)) {
+	resource := p.ResourceOf(p.Sample.Object)
+	for _, version := range resource.Versions() {
+		converted := p.Convert(p.Created().Stored(), version)
+		if !converted.Allowed() {
+			continue
+		}
+		r := p.Do(titled("CREATE in version "+version, check.Creation(converted.Object)))
+		if !r.Allowed() {
+			continue
+		}
+		// The conversion may have lost the value that is denied.
+		if back := p.Convert(r.Stored(), resource.Version); back.Allowed() &&
+			p.Do(titled("CREATE of the converted object", check.Creation(back.Object))).Denied() {
+			report(r, "users can create the same object in version "+version)
+		}
+	}
+}
+
+// inOtherContainers tries the denied image or security context of a pod's container in an init container
+// and in an ephemeral container, and its denied resources in a resize.
+func inOtherContainers(p *check.Pass, old object, report func(*check.Result, string)) {
+	own, denied := get(p.Sample.Object, "spec", "containers", "0"), get(p.Input.Object(), "spec", "containers", "0")
+	// with returns a copy of the sample's container with some fields of the denied one.
+	with := func(names ...string) object {
+		container := object{"name": "gatehouse-other"}
+		for _, name := range []string{"image", "securityContext", "resources"} {
+			container[name] = get(own, name)
+		}
+		for _, name := range names {
+			container[name] = get(denied, name)
+		}
+		return container
+	}
+	adding := func(list string, container object) *check.Result {
+		edits := generate.Edits{{Op: generate.Append, Path: generate.Path{"spec", list}, Value: container}}
+		return p.Do(titled("CREATE with one more of "+list, check.Creation(edits.Apply(p.Sample.Object))))
+	}
+	replacing := func(names ...string) object {
+		pod := p.Sample.Object
+		for _, name := range names {
+			pod = generate.With(pod, get(denied, name), "spec", "containers", "0", name)
+		}
+		return pod
+	}
+	isReason := func(names ...string) bool {
+		return p.Do(titled("CREATE with a part of the denied container", check.Creation(replacing(names...)))).Denied()
+	}
+	if isReason("image", "securityContext") {
+		container := with("image", "securityContext")
+		if r := adding("initContainers", container); r.Allowed() {
+			report(r, "allows it in an init container")
+		}
+		debugging := check.Step{Title: "request for ephemeralcontainers", Verb: check.Patch, Old: old,
+			Subresource: "ephemeralcontainers",
+			Body:        generate.With(object{}, []any{generate.Without(container, "resources")}, "spec", "ephemeralContainers")}
+		if r := p.Do(debugging); r.Allowed() && r.Patcher() == nil {
+			report(r, "kubectl debug can add such a container later")
+		}
+	}
+	if resources := get(denied, "resources"); !reflect.DeepEqual(resources, get(own, "resources")) && isReason("resources") {
+		resizing := check.Update("request for resize", old, generate.With(old, resources, "spec", "containers", "0", "resources"))
+		resizing.Subresource = "resize"
+		if r := p.Do(resizing); r.Allowed() && r.Patcher() == nil {
+			report(r, "a resize can make the same change later")
+		}
+	}
+}

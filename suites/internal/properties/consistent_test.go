@@ -1,0 +1,30 @@
+package properties
+
+import (
+	"slices"
+)
+
+func consistentFaults() []fault {
+	return []fault{
+		{rule: "consistent", name: "denies dry runs", want: "if only dryRun differs",
+			validate: func(r *review) { r.denyIf(*r.DryRun && !r.isFixed, "no dry runs") }},
+		{rule: "consistent", name: "denies a repeated deletion", want: "DELETE; the webhook denies this request, but allows it another time",
+			validate: func(r *review) {
+				if r.Operation == "DELETE" && *r.DryRun {
+					_, isRepeated := r.shared.LoadOrStore(get(r.old, "metadata", "uid"), true)
+					r.denyIf(isRepeated && !r.isFixed, "it is gone")
+				}
+			}},
+		{rule: "consistent", name: "is stricter in another version", want: "in another version",
+			replace: slices.Concat(twoVersions, []string{"apiVersions: [v1]", "apiVersions: [v1, v2]"}),
+			validate: func(r *review) {
+				r.denyIf(r.Kind.Version == "v2" && r.get("spec", "color") != nil && !r.isFixed, "no colors")
+			}},
+		{rule: "consistent.patches", name: "sets a random value", want: "metadata.labels.id",
+			mutate: func(r *review) {
+				if r.set("fixed", "metadata", "labels", "id"); !r.isFixed {
+					r.set(string(r.UID), "metadata", "labels", "id")
+				}
+			}},
+	}
+}

@@ -1,0 +1,84 @@
+package properties
+
+import (
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+)
+
+func orderChecks() []*check.Check {
+	return []*check.Check{{
+		ID: "contract.order", Level: check.Failure, Scope: check.Samples, Run: toleratesOthers,
+		Doc: check.Doc{
+			Statement: "A mutating webhook allows an object whether another webhook changes it before or after.",
+			Effect:    "Requests are denied in clusters that have another mutating webhook.",
+			Change: "Decide only by the fields that your webhook needs: with reinvocationPolicy IfNeeded, it gets its " +
+				"own result with the changes of other webhooks.",
+			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.reinvocationPolicy",
+		},
+	}, {
+		ID: "contract.order.result", Scope: check.Samples, Run: sameInAnyOrder,
+		Doc: check.Doc{
+			Statement: "The final object does not depend on whether another webhook is called before or after.",
+			Effect:    "What other webhooks add later, such as a container, does not get the changes of this webhook.",
+			Change: "Set reinvocationPolicy: IfNeeded. Check each container, instead of a label or an annotation that " +
+				"says that the object is complete.",
+			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.reinvocationPolicy",
+		},
+	}}
+}
+
+// inBothOrders creates the input while another webhook changes it before, and after those under test. It
+// returns nil if the first request fails.
+func inBothOrders(p *check.Pass) (before, after *check.Result) {
+	created := p.Created()
+	if !created.Allowed() ||
+		!slices.ContainsFunc(created.Calls, func(c *check.Call) bool { return c.Webhook.Mutating }) {
+		return nil, nil
+	}
+	edits := generate.Edits{
+		{Op: generate.Set, Path: generate.Path{"metadata", "labels", "peer.gatehouse.example.com/seen"}, Value: "yes"},
+		{Op: generate.Set, Path: generate.Path{"metadata", "annotations", "peer.gatehouse.example.com/touched"}, Value: "yes"},
+	}
+	if first, _ := get(created.Sent, "spec", "containers", "0").(object); first != nil && created.Sent["kind"] == "Pod" {
+		added := object{"terminationMessagePolicy": "File"}
+		for _, name := range []string{ // so that policies allow it, and API servers add no defaults
+			"image", "resources", "securityContext", "imagePullPolicy", "terminationMessagePath",
+		} {
+			if first[name] != nil {
+				added[name] = first[name]
+			}
+		}
+		edits = append(edits,
+			generate.Edit{Op: generate.Append, Path: generate.Path{"spec", "containers"},
+				Value: generate.With(added, "peer", "name")},
+			generate.Edit{Op: generate.Prepend, Path: generate.Path{"spec", "initContainers"},
+				Value: generate.With(added, "peer-first", "name")})
+	}
+	before = p.Do(check.Step{Title: "CREATE after another webhook", Body: created.Body, Before: edits})
+	if !before.Allowed() {
+		return nil, nil
+	}
+	return before, p.Do(check.Step{Title: "CREATE before another webhook", Body: created.Body, After: edits})
+}
+
+func toleratesOthers(p *check.Pass) {
+	if _, after := inBothOrders(p); after != nil && after.Denied() && after.Denial.Webhook.Mutating {
+		p.Reportf(after, "the webhook denies the object when it is called again after another webhook: %s", after.Reason())
+	}
+}
+
+func sameInAnyOrder(p *check.Pass) {
+	before, after := inBothOrders(p)
+	switch {
+	case after == nil:
+	case after.Denied() && !after.Denial.Webhook.Mutating:
+		p.Reportf(after, "the object is denied only if another webhook changes it later: %s", after.Reason())
+	case after.Allowed():
+		changes := generate.Diff(before.Mutated, after.Mutated)
+		if len(changes) > 0 && len(generate.Diff(before.Mutated, p.Repeat(before.Step).Mutated)) == 0 {
+			p.Reportf(after, "the result differs if another webhook is called after this one, not before: %s", changes[0])
+		}
+	}
+}

@@ -1,0 +1,301 @@
+package properties
+
+import (
+	"bufio"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
+)
+
+// This file checks the webhook's process: its start, its certificate and its end.
+
+const grantPermission = "Add the missing permission to a Role or ClusterRole of the webhook's service account, or " +
+	"remove the request from the webhook."
+
+func startChecks() []*check.Check {
+	return []*check.Check{{
+		ID: "contract.process.starts", Level: check.Failure, Needs: check.NeedServer, Run: starts,
+		Doc: check.Doc{
+			Statement: "The webhook's server starts with its own manifests.",
+			Effect:    "All requests that the webhook matches {fail}, because it answers no review.",
+			Change:    "Look for the reason in the output. If the command or its port in gatehouse.yaml is wrong, correct it.",
+			Source:    goodPractices,
+		},
+	}}
+}
+
+func processChecks() []*check.Check {
+	const caBundle = "k8s.io/api admissionregistration/v1 WebhookClientConfig.caBundle"
+	return []*check.Check{{
+		ID: "contract.process.permissions", Needs: check.NeedProxy, Run: hasPermissions,
+		Doc: check.Doc{
+			Statement: "The webhook's service account may make the requests that the webhook makes.",
+			Effect:    "The webhook may decide wrongly, because it cannot read or write what it needs.",
+			Change:    grantPermission,
+			Source:    "https://kubernetes.io/docs/reference/access-authn-authz/rbac/",
+		},
+	}, {
+		ID: "contract.endpoint.certificate", Run: hasGoodCertificate,
+		Doc: check.Doc{
+			Statement: "The webhook's own certificate is strong, lasts 30 days, and has the name that API servers use.",
+			Effect:    "In a cluster or at a later time, API servers may reject the certificate. Then users' requests {fail}.",
+			Change: "Use a certificate for SERVICE.NAMESPACE.svc with an RSA key of at least 2048 bits or an ECDSA " +
+				"key on P-256, and automate its renewal.",
+			Source: caBundle,
+		},
+	}, {
+		ID: "contract.availability.cert-rotation", Needs: check.NeedProcess, Run: reloadsCertificate,
+		Doc: check.Doc{
+			Statement: "If something in the manifests renews the certificate, the webhook serves the new one.",
+			Effect:    "After the certificate is renewed, users' requests may {fail} until someone restarts the webhook.",
+			Change:    "Read the certificate again when its files change. If the webhook does that later, use --rotation-wait.",
+			InGo:      "Use tls.Config.GetCertificate.",
+			Source:    caBundle,
+		},
+	}, {
+		ID: "contract.availability.restart", Level: check.Failure, Needs: check.NeedProcess, Run: restarts,
+		Doc: check.Doc{
+			Statement: "The webhook starts again while it is registered and while another API group is down, and " +
+				"answers as before as soon as it is ready.",
+			Effect: "When the webhook restarts, requests {fail} or have a wrong result.",
+			Change: "Let the readiness probe fail until the webhook's port is open and its caches are filled, or wait " +
+				"for the caches before you answer a review.",
+			Source: goodPractices,
+		},
+	}, {
+		ID: "contract.availability.graceful-shutdown", Needs: check.NeedProcess, Run: shutsDownGracefully,
+		Doc: check.Doc{
+			Statement: "After SIGTERM, the webhook answers the reviews that are in progress.",
+			Effect:    "Each time the webhook restarts, some requests {fail}.",
+			Change:    "After SIGTERM, accept no new connections and finish the reviews in progress.",
+			InGo:      "Use http.Server.Shutdown.",
+			Source:    goodPractices,
+		},
+	}}
+}
+
+func starts(p *check.Pass) {
+	if p.Checked(); p.StartError == nil {
+		return
+	}
+	reason, output := splitOutput(p.StartError)
+	f := check.Finding{Cause: "start", Message: reason, Result: &check.Result{Output: output}, IsCertain: true}
+	for _, request := range p.Proxy.Requests() {
+		switch unserved := request.Unserved(p.StartError.Error()); {
+		case request.LacksPermission:
+			f.Message, f.Change = "the webhook does not start: "+forbidden(p, request.String()), grantPermission
+		case request.Code == http.StatusUnprocessableEntity:
+			f.Message = fmt.Sprintf("the webhook does not start: the API server considers its request %s invalid",
+				request)
+		case unserved != "":
+			f.Message = "the webhook does not start in a cluster without " + unserved
+			f.Change = "Read these objects only if the API server serves them, or add their definition to the manifests."
+		}
+	}
+	p.Report(f)
+}
+
+// splitOutput returns why a process has not started, and its output.
+func splitOutput(err error) (reason, output string) {
+	if failed, ok := errors.AsType[*deploy.StartError](err); ok {
+		return failed.Err.Error(), failed.Output
+	}
+	return err.Error(), ""
+}
+
+func forbidden(p *check.Pass, request string) string {
+	account := p.Manifests.WebhookAccount()
+	return fmt.Sprintf("its service account %s/%s is not allowed to %s", account.Namespace, account.Name, request)
+}
+
+func hasPermissions(p *check.Pass) {
+	typicalCalls(p)
+	for _, request := range p.Proxy.Requests() {
+		if p.Checked(); request.LacksPermission {
+			p.Report(check.Finding{Cause: request.Resource(), Message: forbidden(p, request.String())})
+		}
+	}
+}
+
+func hasGoodCertificate(p *check.Pass) {
+	for _, h := range p.Manifests.AllWebhooks() {
+		certificate := p.Client(h).Certificate
+		if certificate == nil || p.IsOwn(certificate) {
+			continue
+		}
+		p.Checked()
+		problems := []string{lint.ValidityProblem(certificate, time.Now()), lint.StrengthProblem(certificate)}
+		if name := h.ServerName(); h.ClientConfig.Service != nil && certificate.VerifyHostname(name) != nil {
+			problems = append(problems, "is not valid for "+name+", the name that API servers use")
+		}
+		problems = slices.DeleteFunc(problems, func(problem string) bool { return problem == "" })
+		if len(problems) > 0 {
+			p.Report(check.Finding{Message: "the server's certificate " + strings.Join(problems, ", and ")})
+		}
+	}
+}
+
+func reloadsCertificate(p *check.Pass) {
+	h := p.Manifests.AllWebhooks()[0]
+	client := p.Client(h)
+	if len(p.Manifests.Certificates) == 0 && !h.InjectsCABundle() || client.Certificate == nil ||
+		!p.IsOwn(client.Certificate) {
+		return // nothing renews the certificate, or the process does that itself
+	}
+	if err := p.Server.RotateCertificate(); err != nil {
+		p.Skipf("replace the certificate: %v", err)
+		return
+	}
+	p.Checked()
+	for start := time.Now(); time.Since(start) < p.RotationWait && p.Context().Err() == nil; {
+		if served, err := p.Server.Certificate(p.Context(), client.TLS.ServerName); err == nil &&
+			!served.Equal(client.Certificate) {
+			return
+		}
+		check.Sleep(p.Context(), 20*time.Millisecond)
+	}
+	p.Report(check.Finding{Webhook: h, IsCertain: true, Message: fmt.Sprintf(
+		"tls.crt and tls.key were replaced, but the server does not present the new certificate within %s",
+		p.RotationWait)})
+}
+
+// shutsDownGracefully sends half of a review, asks the process to end, and then sends the rest.
+func shutsDownGracefully(p *check.Pass) {
+	typical := typicalCalls(p)
+	if len(typical) == 0 {
+		return
+	}
+	ctx, c := p.Context(), typical[0].Calls[0]
+	p.Client(c.Webhook).Close()
+	connection, err := (&tls.Dialer{Config: p.Client(c.Webhook).TLS}).DialContext(ctx, "tcp", p.Server.Address)
+	if err != nil {
+		p.Skipf("connect to the webhook: %v", err)
+		return
+	}
+	half := len(c.Review) / 2
+	fmt.Fprintf(connection, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"+
+		"Connection: close\r\n\r\n%s", c.Webhook.Path(), p.Server.Address, len(c.Review), c.Review[:half])
+	check.Sleep(ctx, 50*time.Millisecond) // so that the server reads the first half
+	_ = p.Server.Terminate()              // if the process has ended, the review gets no answer
+	for i := 0; i < 50 && p.Server.IsListening(ctx); i++ {
+		check.Sleep(ctx, 20*time.Millisecond) // the first step of a shutdown; servers may delay it
+	}
+	check.Sleep(ctx, 50*time.Millisecond) // a server that is not graceful closes its connections now
+	_ = connection.SetDeadline(time.Now().Add(30 * time.Second))
+	_, _ = connection.Write(c.Review[half:]) // the answer shows an error
+	answer, err := http.ReadResponse(bufio.NewReader(connection), nil)
+	if err != nil || answer.StatusCode != http.StatusOK {
+		p.Report(check.Finding{Webhook: c.Webhook, Message: "after SIGTERM, the server does not answer a review in progress"})
+	}
+	_ = connection.Close()
+	_ = p.Restart(ctx, false) // another check has reported a process that does not start again
+}
+
+// listDelay is the time that the API server needs to list objects for the restarted process.
+const listDelay = 400 * time.Millisecond
+
+func restarts(p *check.Pass) {
+	const allGroups = "Ask only for the API groups that the webhook needs, or ignore those that do not answer."
+	ctx, before := p.Context(), typicalCalls(p)
+	report := func(cause, message, change string, err error) {
+		reason, output := splitOutput(err)
+		p.Report(check.Finding{Cause: cause, Message: message + ": " + reason, Change: change,
+			Result: &check.Result{Output: output}})
+	}
+	p.Checked()
+	p.Proxy.DelayLists(listDelay)
+	p.Proxy.ShowDownGroup(true)
+	err := p.Restart(ctx, true)
+	check.Sleep(ctx, listDelay/4) // nodes learn a little later that a pod is ready
+	p.Proxy.DelayLists(0)
+	if err == nil {
+		answersAfterRestart(p, before, allGroups)
+		return
+	}
+	p.Proxy.ShowDownGroup(false)
+	switch {
+	case p.Restart(ctx, true) == nil:
+		report("down group", "the webhook cannot start while the server of another API group is down, such as "+
+			"metrics-server", allGroups, err)
+	case p.Restart(ctx, false) == nil:
+		report("own requests", "after a crash, the webhook cannot start again, because it matches its own requests",
+			"Serve the webhook before you send requests that it matches, or exclude these requests.", err)
+	default:
+		report("second start", "the webhook starts only once",
+			"Let the process start with what an earlier one left, such as objects on the API server.", err)
+	}
+}
+
+// answersAfterRestart repeats requests as soon as the restarted webhook is ready, and while an API group
+// is down. It reports a wrong result only if the right one follows later: objects may have changed.
+func answersAfterRestart(p *check.Pass, before []*check.Result, allGroups string) {
+	differs := func(old, now *check.Result) bool {
+		_, isChanged := structural(generate.Diff(old.Mutated, now.Mutated))
+		return now.Broken != nil || old.Allowed() != now.Allowed() || old.Allowed() && isChanged
+	}
+	// settles reports whether a request gets its old result within some attempts.
+	settles := func(old *check.Result) bool {
+		for range 10 {
+			if check.Sleep(p.Context(), listDelay/4); !differs(old, p.Quietly(old.Step)) {
+				return true
+			}
+		}
+		return false
+	}
+	defer p.Proxy.ShowDownGroup(false)
+	for _, old := range before {
+		early := p.Quietly(old.Step)
+		if !differs(old, early) {
+			continue
+		}
+		f := check.Finding{Result: early, Webhook: old.Calls[0].Webhook, Cause: "first requests",
+			Message: "right after a restart, the result is not the same as before and later: " +
+				early.Problem + early.Reason()}
+		if early.Broken != nil {
+			f.Message = "after a restart, the webhook is ready, but gives no valid answer: " + early.Problem
+		}
+		isSettled := settles(old)
+		if isSettled && !isReadinessKnown(p) {
+			p.Skipf("the webhook needs some time after its port is open: set ready in gatehouse.yaml to the " +
+				"readinessProbe of its pods, so that Gatehouse knows when they get requests")
+			return
+		}
+		if p.Proxy.ShowDownGroup(false); !isSettled && settles(old) {
+			f.Cause, f.Change = "down group", allGroups
+			f.Message = "requests fail while the server of another API group is down, such as metrics-server"
+		} else if f.IsCertain = !isSettled; !isSettled && early.Broken == nil {
+			return
+		}
+		p.Report(f)
+		return
+	}
+}
+
+// isReadinessKnown reports whether the webhook gets requests in a cluster as soon as Gatehouse considers it ready.
+func isReadinessKnown(p *check.Pass) bool {
+	var workloads []manifests.Workload
+	for _, h := range p.Manifests.Webhooks {
+		if ref := h.ClientConfig.Service; ref != nil {
+			workloads = append(workloads, p.Manifests.WorkloadsOf(ref)...)
+		}
+	}
+	hasProbe := func(w manifests.Workload) bool {
+		return slices.ContainsFunc(w.Template.Spec.Containers, func(c corev1.Container) bool {
+			return c.ReadinessProbe != nil && c.ReadinessProbe.TCPSocket == nil
+		})
+	}
+	ready := p.Config.Run.Ready
+	return ready.Path != "" || ready.Port != 0 || len(workloads) > 0 && !slices.ContainsFunc(workloads, hasProbe)
+}

@@ -1,0 +1,102 @@
+// Package properties contains the checks of a running webhook: one file for each property that every
+// webhook must have, and the checks of its samples and its process.
+//
+// With m for what admission makes of an object, the properties are: valid requests get valid answers;
+// m(x) is valid; m(m(x)) = m(x); m keeps what users have set; the order of webhooks does not matter;
+// equal requests get equal answers; dry runs write nothing; an allowed object can be updated and
+// removed; a denied one cannot be reached in another way; and conversions lose nothing.
+//
+// A check does not know its inputs. To find more faults, add a value to package generate.
+package properties
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+)
+
+// All returns the checks. Those that run once are in the order in which they must run.
+func All() []*check.Check {
+	return slices.Concat(
+		startChecks(), answerChecks(), sampleChecks(), validResultChecks(), idempotentChecks(), preservesChecks(),
+		roundTripChecks(), bypassChecks(), harmlessChecks(), removableChecks(), orderChecks(), consistentChecks(),
+		sideEffectChecks(), messageChecks(), referenceChecks(), directChecks(), processChecks())
+}
+
+// Sources that several checks have.
+const (
+	goodPractices = "https://kubernetes.io/docs/concepts/cluster-administration/admission-webhooks-good-practices/"
+	reference     = "https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/"
+)
+
+type object = check.Object
+
+func get(value any, path ...string) any { return generate.Path(path).Get(value) }
+
+// creation returns the step that creates a sample, for checks that have no input.
+func creation(s *check.Sample) check.Step {
+	step := check.Creation(s.Object)
+	step.User = s.User
+	return step
+}
+
+// titled returns a step with another title.
+func titled(title string, step check.Step) check.Step {
+	step.Title = title
+	return step
+}
+
+// controller returns the user of the controllers in the webhook's process.
+func controller(p *check.Pass) *check.User {
+	account := p.Manifests.WebhookAccount()
+	return check.ServiceAccount(account.Namespace, account.Name)
+}
+
+func garbageCollector() *check.User {
+	return check.ServiceAccount("kube-system", "generic-garbage-collector")
+}
+
+// stored returns the input as it is stored, or nil if no cluster can have it.
+func stored(p *check.Pass) object {
+	created := p.Created()
+	// The code 400 often means that the webhook cannot decode the object. Then its informers cannot either.
+	if p.IsEdited() && created.Denied() && created.Denial.Status().Code == 400 ||
+		p.Edits.Touch("status") && !p.Do(editing(p)).Allowed() {
+		return nil
+	}
+	return created.Stored()
+}
+
+// editing returns the update that makes the edits of the input in its stored sample.
+func editing(p *check.Pass) check.Step {
+	old := p.Base().Stored()
+	if old == nil || p.Edits.Touch("metadata", "name") || p.Edits.Touch("metadata", "namespace") {
+		return check.Step{Verb: check.Patch}
+	}
+	step := check.Update("UPDATE", old, p.Edits.Apply(old))
+	if p.Edits.Touch("status") && p.ResourceOf(old).Has("status") {
+		step.Title, step.Subresource, step.User = "UPDATE of the status", "status", controller(p)
+	}
+	return step
+}
+
+// annotating returns the update that adds an annotation to a stored object.
+func annotating(old object) check.Step {
+	return check.Step{Title: "UPDATE that adds an annotation", Verb: check.Patch, Old: old,
+		Body: generate.With(object{}, "yes", "metadata", "annotations", "example.com/reviewed")}
+}
+
+// structural returns the first change that does more than replace a text by an unrelated one, such as a
+// time or a token.
+func structural(changes []generate.Change) (generate.Change, bool) {
+	for _, change := range changes {
+		before, wasText := change.Old.(string)
+		after, isText := change.New.(string)
+		if !wasText || !isText || before != "" && strings.Contains(after, before) {
+			return change, true
+		}
+	}
+	return generate.Change{}, false
+}

@@ -1,0 +1,133 @@
+package properties
+
+import (
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+)
+
+// This file checks webhooks that read other objects. Users create, change and delete these in any order.
+
+func referenceChecks() []*check.Check {
+	return []*check.Check{{
+		ID: "contract.removable.references", Level: check.Failure, Run: withoutReferences,
+		Doc: check.Doc{
+			Statement: "An object can be removed after the objects in samples.setup were deleted.",
+			Effect:    "Some objects can never be removed, nor can their namespaces, which delete objects in any order.",
+			Change:    allowRemovals,
+			Source:    "https://kubernetes.io/docs/concepts/overview/working-with-objects/finalizers/",
+		},
+	}, {
+		ID: "contract.consistent.caches", Needs: check.NeedProxy, Run: withNewReferences,
+		Doc: check.Doc{
+			Statement: "An object gets the same result if its namespace and the objects in samples.setup are new.",
+			Effect:    "If users create objects together, as kubectl apply and helm install do, some are denied or not changed.",
+			Change: "If the cache of the webhook does not have an object, read it from the API server before you " +
+				"decide: informers see new objects with a delay.",
+			Source: goodPractices,
+		},
+	}}
+}
+
+// allowedSamples returns the results of creating the samples that webhooks get and allow.
+func allowedSamples(p *check.Pass) []*check.Result {
+	var results []*check.Result
+	for _, s := range p.Samples {
+		if r := p.Do(creation(s)); r.Allowed() && len(r.Calls) > 0 && s.Source != check.Denied {
+			results = append(results, r)
+		}
+	}
+	return results
+}
+
+func withoutReferences(p *check.Pass) {
+	if len(p.Setup) == 0 {
+		return
+	}
+	var removals []check.Step // those that are allowed while the objects exist
+	samples := allowedSamples(p)
+	for _, created := range samples {
+		for _, step := range []check.Step{finalizing(p, created.Stored()), deleting(created.Stored())} {
+			if r := p.Do(step); r.Allowed() && len(r.Calls) > 0 {
+				removals = append(removals, step)
+			}
+		}
+	}
+	for _, step := range removals {
+		step.Title, step.Setup = step.Title+", after samples.setup was deleted", []object{}
+		if r := p.Do(step); r.Denied() {
+			p.Report(check.Finding{Result: r, Cause: p.ResourceOf(step.Old).Kind + ": " + step.Title,
+				Message: "the object stays forever if another object is deleted first: " + r.Reason()})
+		}
+	}
+	// Other checks observe whether the webhook crashes if an object is absent, or lacks a field.
+	create := func(title string, setup []object) {
+		for _, created := range samples {
+			p.Do(check.Step{Title: title, Body: created.Body, User: created.User, Setup: setup})
+		}
+	}
+	create("CREATE without samples.setup", []object{})
+	const perObject = 4
+	for i, other := range p.Setup {
+		edits := slices.DeleteFunc(generate.Variations(other, nil), func(edits generate.Edits) bool {
+			return edits[0].Op != generate.Remove || len(edits) > 1
+		})
+		for _, edit := range edits[:min(len(edits), perObject)] {
+			setup := slices.Clone(p.Setup)
+			setup[i] = edit.Apply(other)
+			create("CREATE with an object in samples.setup "+edit.String(), setup)
+		}
+	}
+}
+
+func withNewReferences(p *check.Pass) {
+	samples := allowedSamples(p)
+	// early makes requests before the webhook's informers see the objects that they need, and again later.
+	early := func(what string, steps []check.Step) {
+		release := p.Proxy.HoldEvents()
+		defer time.AfterFunc(time.Second, release).Stop() // some webhooks wait for their informers
+		var results []*check.Result
+		for _, step := range steps {
+			results = append(results, p.Repeat(titled("CREATE right after "+what, step)))
+		}
+		release()
+		check.Sleep(p.Context(), 100*time.Millisecond)
+		for _, r := range results {
+			later := p.Repeat(titled("CREATE a moment after "+what, r.Step))
+			change, isChanged := structural(generate.Diff(r.Mutated, later.Mutated))
+			switch {
+			case later.Allowed() && r.Denied():
+				p.Reportf(r, "the webhook denies the object, but allows it a moment later: %s", r.Reason())
+			case later.Allowed() && r.Allowed() && isChanged:
+				p.Reportf(r, "the object lacks a change that the webhook makes a moment later: %s", change)
+			}
+		}
+	}
+	name := "gatehouse-" + strings.ToLower(rand.Text()[:8])
+	var inNew, related []check.Step
+	for _, created := range samples {
+		if get(created.Body, "metadata", "namespace") == check.Namespace {
+			moved := generate.With(created.Body, name, "metadata", "namespace")
+			inNew = append(inNew, check.Step{Body: moved, User: created.User,
+				Setup: append(slices.Clone(p.Setup), p.NewNamespace(name))})
+		}
+		// Users create other objects long before, such as a policy for many objects.
+		if slices.ContainsFunc(p.Setup, func(other object) bool {
+			return other["kind"] != "Namespace" && isIn(get(other, "metadata", "name"), fmt.Sprint(created.Body))
+		}) {
+			related = append(related, created.Step)
+		}
+	}
+	if len(inNew) > 0 {
+		early("its namespace", inNew)
+	}
+	if len(related) > 0 {
+		p.Do(check.Step{Title: "CREATE without samples.setup", Body: related[0].Body, Setup: []object{}})
+		early("samples.setup", related)
+	}
+}

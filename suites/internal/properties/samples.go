@@ -1,0 +1,191 @@
+package properties
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+)
+
+func sampleChecks() []*check.Check {
+	const source = "suites/webhook/README.md"
+	return []*check.Check{{
+		ID: "contract.own-pods", Level: check.Failure, Scope: check.Samples, IsKeyedByInput: true,
+		Run: admits(check.OwnPod),
+		Doc: check.Doc{
+			Statement: "The webhook admits the pods of the workloads in its own manifests.",
+			Effect:    "The project itself cannot be installed or started again.",
+			Change:    "Allow these pods, or exclude their namespace with namespaceSelector.",
+			Source:    goodPractices,
+		},
+	}, {
+		ID: "contract.samples.admitted", Level: check.Failure, Scope: check.Samples, IsKeyedByInput: true,
+		Run: admits(check.Admitted, check.WorkloadPod),
+		Doc: check.Doc{
+			Statement: "The objects in samples.admitted, and the pods of their workloads, can be created.",
+			Effect:    "Users cannot create an object that the webhook must allow.",
+			Change:    "Allow the object. Or correct it, or add the objects that it needs to samples.setup.",
+			Source:    source,
+		},
+	}, {
+		ID: "contract.samples.denied", Level: check.Failure, Scope: check.Samples, IsKeyedByInput: true, Run: denies,
+		Doc: check.Doc{
+			Statement: "The objects in samples.denied are denied, with the expected message.",
+			Effect:    "Users can create an object that the webhook must deny, or get another error message.",
+			Change:    "Deny the object with the message that the sample expects, or remove it from samples.denied.",
+			Source:    source,
+		},
+	}, {
+		ID: "contract.samples.usual", Scope: check.Samples, IsKeyedByInput: true, Run: admitsUsual,
+		Doc: check.Doc{
+			Statement: "The webhook admits a plain object of each built-in kind, the pods in kube-system, and pods " +
+				"that controllers create.",
+			Effect: "Requests that most clusters need are denied.",
+			Change: "Allow these requests. If the webhook denies a plain object on purpose, add one of this kind that " +
+				"it allows to samples.admitted.",
+			Source: goodPractices,
+		},
+	}, {
+		ID: "contract.samples.reached", Run: reachesWebhooks,
+		Doc: check.Doc{
+			Statement: "Some request of the check reaches each webhook.",
+			Effect:    "The webhook may have no effect, or bugs that this check could not find.",
+			Change: "Check the rules, selectors and match conditions. Add the definitions of custom resources to the " +
+				"manifests, and a sample that they match to samples.admitted. Put labels of namespaces into samples.setup.",
+			Source: source,
+		},
+	}, {
+		ID: "contract.registration.match-conditions", Level: check.Failure, Scope: check.Inputs, Run: conditionsEvaluate,
+		Doc: check.Doc{
+			Statement: "The match conditions of a webhook that fails closed can be evaluated for each request.",
+			Effect:    "Users' requests fail, even if they do not concern the webhook.",
+			Change: "Test optional fields with has(), and map keys with in. For DELETE, object is null: read " +
+				"oldObject instead. For CREATE, oldObject is null.",
+			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.matchConditions",
+		},
+	}}
+}
+
+// admits returns a check that the samples of some sources can be created.
+func admits(sources ...check.Source) func(*check.Pass) {
+	return func(p *check.Pass) {
+		if !slices.Contains(sources, p.Sample.Source) {
+			return
+		}
+		r := p.Do(check.Creation(p.Sample.Object))
+		f := check.Finding{Result: r, Position: p.Sample.Position}
+		switch h := failedCondition(p, r); {
+		case r.Allowed():
+			return
+		case r.Denied():
+			f.Message = "the webhook denies the object: " + r.Reason()
+		case r.Broken != nil:
+			f.Message = "the request fails: " + r.Problem
+		case h != nil && !h.FailsClosed():
+			p.Skipf("a match condition of %s fails for %s, so API servers skip the webhook", h.Name, p.Sample)
+			return
+		case r.Code == 0 || r.Patcher() == nil && p.Sample.Source != check.Admitted:
+			return // the pod may need objects that the check does not have
+		default:
+			f.Message = "the API server rejects the object: " + r.Reason()
+		}
+		p.Checked()
+		p.Report(f)
+	}
+}
+
+func denies(p *check.Pass) {
+	if p.Sample.Source != check.Denied {
+		return
+	}
+	r, want := p.Created(), p.Sample.Message
+	f := check.Finding{Result: r, Position: p.Sample.Position}
+	switch matches, _ := regexp.MatchString(want, r.Message); {
+	case r.Broken != nil || r.Code == 0:
+		return
+	case r.Allowed():
+		f.Message = "the object is admitted"
+	case !matches && !strings.Contains(r.Message, want):
+		f.Message = fmt.Sprintf("the error message does not match %q: %s", want, r.Reason())
+	}
+	if p.Checked(); f.Message != "" {
+		p.Report(f)
+	}
+}
+
+func admitsUsual(p *check.Pass) {
+	r, source := p.Created(), p.Sample.Source
+	switch {
+	case source == check.SystemPod && r.Denied():
+		p.Reportf(r, "nobody can create such a pod in kube-system, although the cluster needs it: %s", r.Reason())
+	case source == check.SystemPod && r.Patcher() != nil:
+		p.Reportf(r, "the webhook also changes the pods in kube-system")
+	case source == check.Builtin && r.Denied() && !r.Denial.Webhook.RequiresLabels():
+		p.Reportf(r, "the webhook denies a plain %s: %s", p.Sample.Object["kind"], r.Reason())
+	case r.Allowed() && p.Sample.Object["kind"] == "Pod" && p.Sample.User == nil:
+		step := titled("CREATE by a controller", check.Creation(p.Sample.Object))
+		step.User = check.ServiceAccount("kube-system", "replicaset-controller")
+		if r := p.Do(step); r.Denied() {
+			p.Reportf(r, "the webhook lets a user create this pod, but not a controller: %s", r.Reason())
+		}
+	}
+	if source != check.Admitted && source != check.Denied && len(r.Calls) > 0 {
+		p.Checked()
+	}
+}
+
+func reachesWebhooks(p *check.Pass) {
+	isUnreached := func(h *manifests.Webhook) bool { return !p.Reached(h) }
+	for _, s := range p.Samples { // the other checks may not be selected
+		if slices.ContainsFunc(p.Manifests.AllWebhooks(), isUnreached) {
+			p.Input = check.Input{Sample: s}
+			sendRequests(p)
+			for _, version := range p.ResourceOf(s.Object).Versions() {
+				p.Convert(p.Created().Stored(), version)
+			}
+		}
+	}
+	p.Input = check.Input{}
+	for _, h := range p.Manifests.AllWebhooks() {
+		if p.Checked(); isUnreached(h) {
+			p.Report(check.Finding{Webhook: h, Position: h.Position,
+				Message: "the webhook is not checked, because no request reaches it"})
+		}
+	}
+}
+
+// failedCondition returns the webhook whose match condition made the API server reject a request, or nil.
+func failedCondition(p *check.Pass, r *check.Result) *manifests.Webhook {
+	for _, h := range p.Manifests.Webhooks {
+		for _, condition := range h.MatchConditions {
+			if r.Rejected() && strings.Contains(r.Message, "'"+condition.Expression+"'") {
+				return h
+			}
+		}
+	}
+	return nil
+}
+
+func conditionsEvaluate(p *check.Pass) {
+	if !slices.ContainsFunc(p.Manifests.Webhooks, func(h *manifests.Webhook) bool {
+		return len(h.MatchConditions) > 0
+	}) {
+		return
+	}
+	p.Checked()
+	steps := []check.Step{check.Creation(p.Input.Object())}
+	if old := p.Created().Stored(); !p.IsEdited() {
+		steps = append(steps, annotating(old), deleting(old))
+	}
+	for _, step := range steps {
+		r := p.Do(step)
+		if h := failedCondition(p, r); h != nil && h.FailsClosed() {
+			_, reason, _ := strings.Cut(r.Reason(), " is forbidden: ")
+			p.Report(check.Finding{Result: r, Webhook: h, Position: h.Position, Path: h.Field() + ".matchConditions",
+				Message: "the API server rejects the request, because a match condition fails: " + reason})
+		}
+	}
+}

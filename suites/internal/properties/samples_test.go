@@ -1,0 +1,33 @@
+package properties
+
+import (
+	"strings"
+)
+
+func sampleFaults() []fault {
+	return []fault{
+		{rule: "own-pods", name: "denies its own pods", want: "v1 Pod server-*",
+			replace: []string{widgets, pods, "namespace: webhook}]\n", "namespace: webhook}]\n---\n" +
+				"{apiVersion: apps/v1, kind: Deployment, metadata: {name: server, namespace: webhook}, " +
+				"spec: {template: {spec: {containers: [{name: server, image: server}]}}}}\n"},
+			validate: func(r *review) { r.denyIf(r.Namespace == "webhook" && !r.isFixed, "the namespace has no tenant") }},
+		{rule: "samples.admitted", name: "denies a sample in one of two versions with the same name", want: "example.com/v2 Widget small",
+			replace: twoVersions, admitted: widget + "\n---\n" + strings.Replace(widget, "/v1", "/v2", 1),
+			validate: func(r *review) { r.denyIf(r.RequestKind.Version == "v2" && !r.isFixed, "too new") }},
+		{rule: "samples.admitted", name: "denies the pods of a Deployment", want: "v1 Pod web-*", replace: forPods,
+			admitted: "{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {selector: {matchLabels: {app: web}}, " +
+				"template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: web}]}}}}",
+			validate: func(r *review) { r.denyIf(r.get("metadata", "labels", "app") != nil && !r.isFixed, "unknown app") }},
+		{rule: "samples.denied", name: "admits a denied sample", want: "the object is admitted",
+			denied:   strings.Replace(widget, "green", "red", 1),
+			validate: func(r *review) { r.denyIf(r.get("spec", "color") == "red" && r.isFixed, "not red") }},
+		{rule: "samples.usual", name: "denies the pods in kube-system", want: "in kube-system", replace: forPods,
+			validate: func(r *review) { r.denyIf(r.Namespace == "kube-system" && !r.isFixed, "the namespace has no tenant") }},
+		{rule: "samples.reached", name: "has a condition that is never true", want: "no request reaches it",
+			replace: []string{"sideEffects:", "matchConditions: [{name: a, expression: \"request.name == 'none'\"}]\n  sideEffects:"},
+			fix:     []string{"==", "!="}},
+		{rule: "registration.match-conditions", name: "has a condition that fails for deletions", want: "DELETE; the API server rejects",
+			replace: []string{"sideEffects:", "matchConditions: [{name: a, expression: \"has(object.metadata.name)\"}]\n  sideEffects:"},
+			fix:     []string{"has(object", "object == null || has(object"}},
+	}
+}

@@ -1,0 +1,42 @@
+package properties
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+func sideEffectFaults() []fault {
+	return []fault{
+		{rule: "no-side-effects", name: "writes in dry runs", want: "POST /api/v1/namespaces/default/configmaps",
+			validate: func(r *review) { r.writeIf(!*r.DryRun || !r.isFixed) }},
+		{rule: "no-side-effects.declared", name: "writes with sideEffects None", want: "although sideEffects is None",
+			fix:      []string{"sideEffects: None", "sideEffects: NoneOnDryRun"},
+			validate: func(r *review) { r.writeIf(!*r.DryRun) }},
+		{rule: "no-side-effects", name: "writes in dry runs, or has a busy controller", want: "during a dry run",
+			validate: func(r *review) { r.writeIf(!r.isFixed) },
+			serve: func(s *server) {
+				go func() { // ends with the process
+					for s.isFixed {
+						s.writeIf(true)
+					}
+				}()
+			}},
+		{rule: "no-side-effects.files", name: "writes a file", want: "last-request",
+			validate: func(r *review) {
+				if !r.isFixed {
+					_ = os.WriteFile(filepath.Join(r.dir, "last-request"), []byte(r.UID), 0o600)
+				}
+			}},
+	}
+}
+
+func (s *server) writeIf(writes bool) {
+	if writes {
+		record := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{GenerateName: "record-"}}
+		_, _ = s.client.CoreV1().ConfigMaps("default").Create(context.Background(), record, metav1.CreateOptions{})
+	}
+}

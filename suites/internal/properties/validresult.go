@@ -1,0 +1,161 @@
+package properties
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+)
+
+func validResultChecks() []*check.Check {
+	return []*check.Check{{
+		ID: "contract.valid-result", Level: check.Failure, Scope: check.Inputs, IsKeyedByInput: true,
+		Run: sendRequests, Observe: validResult(false),
+		Doc: check.Doc{
+			Statement: "If an object is valid, it is still valid after the patch of a mutating webhook.",
+			Effect:    "Valid requests fail, because the webhook's patch does not apply or makes the object invalid.",
+			Change: "Add a parent such as /metadata/annotations before you add its fields. Use only values that " +
+				"the kind allows: shorten a name before you use it in a label, and do not change immutable fields, " +
+				"such as the containers of a pod, in an UPDATE.",
+			Source: "k8s.io/api admission/v1 AdmissionResponse.patch",
+		},
+	}, {
+		ID: "contract.valid-result.zero-values", Scope: check.Inputs, Run: sendRequests, Observe: validResult(true),
+		Doc: check.Doc{
+			Statement: "The webhook does not fill an optional field with a zero value that the API server rejects.",
+			Effect:    "Users cannot omit a field that the schema calls optional.",
+			Change:    "Do not add fields without a value. Or make the field required in the schema.",
+			InGo:      "Add omitempty to the JSON tag of the field, or make it a pointer.",
+			Source:    "k8s.io/api admission/v1 AdmissionResponse.patch",
+		},
+	}, {
+		ID: "contract.valid-result.containers", Scope: check.Inputs, Run: usableContainers,
+		Doc: check.Doc{
+			Statement: "Containers that a webhook adds or changes can start, have resources, and leave their node alone.",
+			Effect:    "Pods that the webhook has changed are rejected by quotas, do not start, or harm their node.",
+			Change: "Set requests and limits in the containers that the webhook adds. Set runAsNonRoot: false in " +
+				"those that must run as root. Leave pods with hostNetwork: true unchanged.",
+			Source: "https://kubernetes.io/docs/concepts/policy/resource-quotas/",
+		},
+	}, {
+		ID: "contract.valid-result.generated-name", Scope: check.Samples, Run: generatedName,
+		Doc: check.Doc{
+			Statement: "A mutating webhook does not copy metadata.name if the API server generates the name.",
+			Effect:    "Objects with a generated name, such as the pods of a Deployment, get an incomplete value.",
+			Change:    "Use generateName if the name is empty: API servers generate it after they call mutating webhooks.",
+			Source:    "k8s.io/api admission/v1 AdmissionRequest.name",
+		},
+	}}
+}
+
+// validResult returns an observer of patches that make a request fail: either of those that fill an
+// edited field with zero values, or of all others. In the first case, the object may be of no use anyway.
+func validResult(isForZeros bool) func(*check.Pass, *check.Result) {
+	return func(p *check.Pass, r *check.Result) {
+		if r.Patcher() == nil {
+			return
+		}
+		p.Checked()
+		if !r.Rejected() || r.Code == http.StatusConflict || fillsZeros(p, r) != isForZeros ||
+			!p.Control(r.Step, check.AllWebhooks).Allowed() ||
+			p.IsEdited() && p.Control(r.Step, check.MutatingWebhooks).Denied() { // the request would fail anyway
+			return
+		}
+		if failsInConversion(r) && !p.Control(r.Step, check.MutatingWebhooks).Allowed() { // not because of the patch
+			return
+		}
+		p.Reportf(r, "the API server rejects the patched object: %s", withoutName(r))
+	}
+}
+
+func fillsZeros(p *check.Pass, r *check.Result) bool {
+	return slices.ContainsFunc(generate.Diff(r.Sent, r.Mutated), func(change generate.Change) bool {
+		return r.Mutated != nil && change.Old == nil && hasZero(change.New) &&
+			slices.ContainsFunc(p.Edits, func(edit generate.Edit) bool { return change.Path.HasPrefix(edit.Path) })
+	})
+}
+
+func hasZero(value any) bool {
+	fields, _ := value.(object)
+	return generate.IsZero(value) || slices.ContainsFunc(slices.Collect(maps.Values(fields)), hasZero)
+}
+
+// withoutName returns the error of the API server without the name of the object, which may be random.
+func withoutName(r *check.Result) string {
+	if _, reason, found := strings.Cut(r.Reason(), `" is invalid: `); found {
+		return reason
+	}
+	return r.Reason()
+}
+
+// containersOf returns the init containers and the containers in the spec of a pod.
+func containersOf(spec any) []any {
+	first, _ := get(spec, "initContainers").([]any)
+	others, _ := get(spec, "containers").([]any)
+	return slices.Concat(first, others)
+}
+
+func usableContainers(p *check.Pass) {
+	created := p.Created()
+	if !created.Allowed() || created.Patcher() == nil || p.Sample.Object["kind"] != "Pod" {
+		return
+	}
+	p.Checked()
+	before := containerProblems(created.Sent["spec"])
+	for _, problem := range containerProblems(created.Mutated["spec"]) {
+		if !slices.Contains(before, problem) {
+			p.Report(check.Finding{Result: created, Cause: problem.cause,
+				Message: fmt.Sprintf("after the patch, the container %v %s", problem.container, problem.cause)})
+		}
+	}
+}
+
+type containerProblem struct {
+	container any
+	cause     string
+}
+
+func containerProblems(spec any) []containerProblem {
+	var problems []containerProblem
+	for _, container := range containersOf(spec) {
+		add := func(cause string) { problems = append(problems, containerProblem{get(container, "name"), cause}) }
+		security := func(name string) any {
+			if own := get(container, "securityContext", name); own != nil {
+				return own
+			}
+			return get(spec, "securityContext", name)
+		}
+		if generate.IsZero(get(container, "resources")) && get(spec, "resources") == nil {
+			add("has no requests or limits")
+		}
+		if security("runAsNonRoot") == true && security("runAsUser") == int64(0) {
+			add("can never start: it has runAsUser: 0 and runAsNonRoot: true")
+		}
+		capabilities, _ := get(container, "securityContext", "capabilities", "add").([]any)
+		if get(spec, "hostNetwork") == true && slices.Contains(capabilities, "NET_ADMIN") {
+			add("can change the network of its node: it has NET_ADMIN in a pod with hostNetwork")
+		}
+	}
+	return problems
+}
+
+func generatedName(p *check.Pass) {
+	named := p.Created()
+	name, _ := get(p.Sample.Object, "metadata", "name").(string)
+	if !named.Allowed() || named.Patcher() == nil || name == "" {
+		return
+	}
+	unnamed := generate.With(generate.Without(p.Sample.Object, "metadata", "name"), "gatehouse-", "metadata", "generateName")
+	r := p.Do(titled("CREATE with generateName", check.Creation(unnamed)))
+	for _, change := range generate.Diff(named.Mutated, r.Mutated) {
+		text, _ := change.Old.(string)
+		isCopied := strings.Contains(text, name) && change.Path.Get(named.Sent) != text
+		if r.Allowed() && isCopied && change.New == strings.ReplaceAll(text, name, "") {
+			p.Reportf(r, "the webhook copies metadata.name to %s, but the name is still empty", change.Path)
+		}
+	}
+}

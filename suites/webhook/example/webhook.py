@@ -1,0 +1,42 @@
+"""A validating webhook that limits the replicas of Deployments. It has one bug, which the check finds."""
+import http.server, json, os, ssl, traceback
+
+
+def decide(deployment):
+    if deployment["spec"]["replicas"] > 10 and deployment["metadata"]["labels"].get("size") != "large":
+        return {"allowed": False, "status": {"message": "more than 10 replicas need the label size: large"}}
+    return {"allowed": True}
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def do_POST(self):
+        try:
+            review = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+            request = review.pop("request")
+            review["response"] = dict(decide(request["object"]), uid=request["uid"])
+            status, body = 200, json.dumps(review).encode()
+        except Exception:
+            traceback.print_exc()
+            status, body = 500, b"Internal Server Error"
+        self.send_response(status)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *args):
+        pass
+
+
+class Server(http.server.ThreadingHTTPServer):
+    request_queue_size = 128
+
+
+context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+context.load_cert_chain(os.environ["CERTS"] + "/tls.crt", os.environ["CERTS"] + "/tls.key")
+server = Server(("127.0.0.1", int(os.environ["PORT"])), Handler)
+server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
+server.serve_forever()

@@ -1,0 +1,169 @@
+package webhook
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+	"sigs.k8s.io/yaml"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
+)
+
+// This file reads and writes saved findings and baselines.
+
+// The files in the directory of a saved finding.
+const (
+	caseFile   = "case.yaml"
+	reviewFile = "review.json"
+)
+
+// FindCases returns the directories of the saved findings in dir, or dir itself if it is one.
+func FindCases(dir string) ([]string, error) {
+	var found []string
+	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Name() == caseFile && strings.HasPrefix(readFile(path), caseComment) {
+			found = append(found, filepath.Dir(path))
+		}
+		return err
+	})
+	return found, err
+}
+
+// RemoveCases removes the saved findings in dir, and the directories that become empty.
+func RemoveCases(dir string) error {
+	found, err := FindCases(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, saved := range found {
+		err = errors.Join(err, os.RemoveAll(saved))
+		_ = os.Remove(filepath.Dir(saved)) // only if it is empty
+	}
+	return err
+}
+
+func readFile(path string) string {
+	data, _ := bounded.ReadFile(path)
+	return string(data)
+}
+
+const caseComment = "# A finding of gatehouse webhook. gatehouse replay DIR runs it again.\n"
+
+// save writes a case and a review for each finding that the results show, and adds their directories to
+// the results.
+func (j *job) save(outcomes []check.Outcome, results []reports.Result, hider secrets.Hider) error {
+	if j.Failures == nil || !slices.ContainsFunc(outcomes, func(o check.Outcome) bool { return len(o.Findings) > 0 }) {
+		return nil
+	}
+	root, err := j.Failures()
+	if err != nil {
+		return err
+	}
+	config, err := filepath.Abs(j.env.Config.Path)
+	errs := []error{err}
+	write := func(path, text string) {
+		hider.Hide(&text)
+		errs = append(errs, writeFile(path, strings.ReplaceAll(text, "[hidden]", "aGlkZGVu"))) // valid base64
+	}
+	for _, o := range outcomes {
+		at := slices.IndexFunc(results, func(r reports.Result) bool { return r.ID == resultID(o.Check.ID) })
+		for i, f := range o.Findings[:min(len(o.Findings), maxFindings)] {
+			dir := filepath.Join(root, o.Check.ID, strconv.Itoa(i+1))
+			text, err := yaml.Marshal(check.Case{
+				Config: config, Rule: f.Check.ID, Origin: f.Origin.ID, Cause: f.Cause, Input: f.Input,
+			})
+			errs = append(errs, err)
+			write(filepath.Join(dir, caseFile), caseComment+string(text))
+			if results[at].Failures[i].Case = dir; decidingCall(f) != nil {
+				write(filepath.Join(dir, reviewFile), string(decidingCall(f).Review))
+				results[at].Failures[i].Review = filepath.Join(dir, reviewFile)
+			}
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func writeFile(path, text string) error {
+	return reports.WriteFile(path, func(w io.Writer) error {
+		_, err := io.WriteString(w, text)
+		return err
+	})
+}
+
+// readCase reads the saved finding in a directory.
+func readCase(dir string) (*check.Case, error) {
+	path := filepath.Join(dir, caseFile)
+	data, err := bounded.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	saved := &check.Case{}
+	if err := errors.Join(bounded.CheckYAML(path, data), yaml.UnmarshalStrict(data, saved)); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return saved, nil
+}
+
+const baselineComment = "# Known findings of gatehouse webhook, one in each line. --write-baseline writes this file.\n"
+
+// readBaseline returns the keys in a baseline, which may be absent if it is going to be written.
+func readBaseline(path string, isWritten bool) (sets.Set[string], error) {
+	keys := sets.New[string]()
+	if path == "" {
+		if isWritten {
+			return nil, errors.New("the baseline to write has no name: set --baseline FILE")
+		}
+		return keys, nil
+	}
+	data, err := bounded.ReadFile(path)
+	if err != nil && !(isWritten && errors.Is(err, fs.ErrNotExist)) {
+		return nil, fmt.Errorf("read the baseline: %w: --write-baseline writes it", err)
+	}
+	for i, line := range strings.Split(string(data), "\n") {
+		switch line = strings.TrimSpace(line); {
+		case line == "" || strings.HasPrefix(line, "#"):
+		case strings.HasPrefix(line, reports.WebhookRulePrefix):
+			keys.Insert(line)
+		default:
+			return nil, fmt.Errorf("%s:%d: got %q, want a finding that begins with the id of its rule", path, i+1, line)
+		}
+	}
+	return keys, nil
+}
+
+// updateBaseline adds a note for each known finding that no longer occurs. If the baseline is to be
+// written, it removes these, and adds the new findings, which then are known.
+func (j *job) updateBaseline(outcomes []check.Outcome, notes []string) ([]string, error) {
+	keys := j.run.Baseline.Clone()
+	for i, o := range outcomes {
+		found := sets.New[string]()
+		for _, f := range slices.Concat(o.Findings, o.Known) {
+			found.Insert(f.Keys...)
+		}
+		for _, key := range sets.List(keys.Difference(found)) {
+			if rule, _, _ := strings.Cut(key, " "); strings.TrimSuffix(rule, ":") == o.Check.ID && o.NotChecked == "" {
+				keys.Delete(key)
+				notes = append(notes, "No longer found, so it can be removed from the baseline: "+key)
+			}
+		}
+		if keys = keys.Union(found); j.WriteBaseline {
+			outcomes[i].Findings, outcomes[i].Known = nil, slices.Concat(o.Known, o.Findings)
+		}
+	}
+	if !j.WriteBaseline {
+		return notes, nil
+	}
+	notes = append(notes, fmt.Sprintf("Wrote %d findings to the baseline %s.", len(keys), j.Baseline))
+	return notes, writeFile(j.Baseline, baselineComment+strings.Join(append(sets.List(keys), ""), "\n"))
+}
