@@ -13,7 +13,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 	"k8s.io/apiserver/pkg/authorization/authorizerfactory"
+	"k8s.io/apiserver/pkg/features"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/client-go/kubernetes"
+	featuregatetesting "k8s.io/component-base/featuregate/testing"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 )
@@ -138,4 +141,24 @@ func isForbidden(err error, message string) bool {
 		return err == nil
 	}
 	return apierrors.IsForbidden(err) && strings.Contains(err.Error(), message)
+}
+
+// TestConstrainedImpersonation tests that the verbs of constrained impersonation have an effect only
+// with their feature gate.
+func TestConstrainedImpersonation(t *testing.T) {
+	constrained := func(_ context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
+		if a.GetVerb() == "impersonate" {
+			return authorizer.DecisionDeny, "", nil
+		}
+		return authorizer.DecisionAllow, "", nil
+	}
+	for _, enabled := range []bool{true, false} {
+		featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate,
+			features.ConstrainedImpersonation, enabled)
+		config := start(t, fakeapi.Options{Authorizer: authorizer.AuthorizerFunc(constrained)}).RESTConfig()
+		config.Impersonate.UserName = "guest"
+		if _, err := whoami(t, config); (err == nil) != enabled {
+			t.Errorf("with ConstrainedImpersonation=%t: error %v", enabled, err)
+		}
+	}
 }

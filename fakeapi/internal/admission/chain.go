@@ -37,6 +37,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/uuid"
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
+	"k8s.io/apiserver/pkg/features"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/utils/clock"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
@@ -149,7 +151,9 @@ func New(options Options) *Chain {
 		case lifecycle.Plugin:
 			c.mutating = append(c.mutating, lifecycle.New(options.Namespaces))
 		case policy.MutatingPlugin:
-			c.mutating = append(c.mutating, policy.NewMutating(policies))
+			if utilfeature.DefaultFeatureGate.Enabled(features.MutatingAdmissionPolicy) {
+				c.mutating = append(c.mutating, policy.NewMutating(policies))
+			}
 		case webhook.MutatingPlugin:
 			c.mutating = append(c.mutating, webhook.NewMutating(webhooks(plugin),
 				options.Configurations.MutatingWebhooks))

@@ -14,9 +14,11 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/server/egressselector"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	admissionregistrationclient "k8s.io/client-go/kubernetes/typed/admissionregistration/v1"
 	policyclient "k8s.io/client-go/kubernetes/typed/policy/v1"
 	api "k8s.io/kubernetes/pkg/apis/core"
+	"k8s.io/kubernetes/pkg/features"
 	kubelet "k8s.io/kubernetes/pkg/kubelet/client"
 	"k8s.io/kubernetes/pkg/registry/core/componentstatus"
 	configmapstorage "k8s.io/kubernetes/pkg/registry/core/configmap/storage"
@@ -128,12 +130,14 @@ func (r *Registry) addPodsAndServices(built map[string]rest.Storage, secrets res
 	}
 	for path, storage := range map[string]rest.Storage{
 		"pods": pods.Pod, "pods/status": pods.Status, "pods/ephemeralcontainers": pods.EphemeralContainers,
-		"pods/resize":  pods.Resize,
 		"pods/binding": pods.Binding, "bindings": pods.LegacyBinding, "pods/eviction": pods.Eviction,
 		"pods/log": pods.Log, "pods/exec": pods.Exec, "pods/attach": pods.Attach, "pods/portforward": pods.PortForward,
 		"pods/proxy": pods.Proxy,
 	} {
 		built[path] = storage
+	}
+	if utilfeature.DefaultFeatureGate.Enabled(features.InPlacePodVerticalScaling) {
+		built["pods/resize"] = pods.Resize
 	}
 
 	webhooks, err := admissionregistrationclient.NewForConfigAndClient(config, client)

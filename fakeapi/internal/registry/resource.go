@@ -18,8 +18,10 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/deprecation"
 	"k8s.io/apiserver/pkg/endpoints/discovery"
 	"k8s.io/apiserver/pkg/endpoints/handlers"
+	"k8s.io/apiserver/pkg/features"
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/util/compatibility"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	basecompatibility "k8s.io/component-base/compatibility"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
@@ -94,7 +96,8 @@ func describe(resource *metav1.APIResource, storage rest.Storage, gv schema.Grou
 		kind := kinds.GroupVersionKind(gv)
 		resource.Group, resource.Version, resource.Kind = kind.Group, kind.Version, kind.Kind
 	}
-	if versions, ok := storage.(rest.StorageVersionProvider); ok && versions.StorageVersion() != nil {
+	versions, ok := storage.(rest.StorageVersionProvider)
+	if ok && versions.StorageVersion() != nil && utilfeature.DefaultFeatureGate.Enabled(features.StorageVersionHash) {
 		kinds, _, err := scheme.ObjectKinds(storage.New())
 		if err != nil {
 			return err

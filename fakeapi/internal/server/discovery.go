@@ -9,17 +9,17 @@ import (
 	"sync"
 
 	apidiscoveryv2 "k8s.io/api/apidiscovery/v2"
+	apidiscoveryv2beta1 "k8s.io/api/apidiscovery/v2beta1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/runtime/serializer"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	apidiscoveryconversion "k8s.io/apiserver/pkg/apis/apidiscovery/v2"
 	"k8s.io/apiserver/pkg/endpoints"
 	"k8s.io/apiserver/pkg/endpoints/discovery"
 	"k8s.io/apiserver/pkg/endpoints/discovery/aggregated"
 	"k8s.io/apiserver/pkg/endpoints/handlers/negotiation"
 	"k8s.io/apiserver/pkg/endpoints/handlers/responsewriters"
-	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/registry"
 )
@@ -80,12 +80,12 @@ func (d *discoverer) paths() []string {
 // serveVersion handles /api/VERSION and /apis/GROUP/VERSION.
 func (d *discoverer) serveVersion(w http.ResponseWriter, req *http.Request, gv schema.GroupVersion) {
 	resources := discovery.APIResourceListerFunc(func() []metav1.APIResource { return d.apiResources(gv) })
-	discovery.NewAPIVersionHandler(scheme.Codecs, gv, resources).ServeHTTP(w, req)
+	discovery.NewAPIVersionHandler(metaCodecs(), gv, resources).ServeHTTP(w, req)
 }
 
 // serveGroup handles /apis/GROUP.
 func (d *discoverer) serveGroup(w http.ResponseWriter, req *http.Request, group registry.Group) {
-	discovery.NewAPIGroupHandler(scheme.Codecs, apiGroup(group)).ServeHTTP(w, req)
+	discovery.NewAPIGroupHandler(metaCodecs(), apiGroup(group)).ServeHTTP(w, req)
 }
 
 // serveLegacyVersions handles /api.
@@ -93,7 +93,7 @@ func (d *discoverer) serveLegacyVersions(w http.ResponseWriter, req *http.Reques
 	if !allowGet(w, req) {
 		return
 	}
-	plain := discovery.NewLegacyRootAPIHandler(d.addresses, scheme.Codecs, "/api")
+	plain := discovery.NewLegacyRootAPIHandler(d.addresses, metaCodecs(), "/api")
 	aggregated.WrapAggregatedDiscoveryToHandler(plain, d.aggregatedHandler("/api"), nil).ServeHTTP(w, req)
 }
 
@@ -106,7 +106,7 @@ func (d *discoverer) serveGroups(w http.ResponseWriter, req *http.Request) {
 				list.Groups = append(list.Groups, apiGroup(group))
 			}
 		}
-		responsewriters.WriteObjectNegotiated(scheme.Codecs, negotiation.DefaultEndpointRestrictions,
+		responsewriters.WriteObjectNegotiated(metaCodecs(), negotiation.DefaultEndpointRestrictions,
 			schema.GroupVersion{Version: "v1"}, w, req, http.StatusOK, list, false)
 	})
 	aggregated.WrapAggregatedDiscoveryToHandler(plain, d.aggregatedHandler("/apis"), nil).ServeHTTP(w, req)
@@ -144,11 +144,16 @@ func (d *discoverer) aggregatedHandler(root string) http.Handler {
 			responsewriters.InternalError(w, req, err)
 			return
 		}
+		// The feature gates decide whether a client can ask for v2beta1.
+		version := apidiscoveryv2.SchemeGroupVersion
+		accepted, _, err := negotiation.NegotiateOutputMediaType(req, discoveryCodecs(),
+			aggregated.DiscoveryEndpointRestrictions)
+		if err == nil && accepted.Convert != nil {
+			version = accepted.Convert.GroupVersion()
+		}
 		// Copy the list: the encoder sets its kind.
 		list := *document.list
-		aggregated.ServeHTTPWithETag(
-			&list, document.etag, apidiscoveryv2.SchemeGroupVersion, discoveryCodecs(), w, req,
-		)
+		aggregated.ServeHTTPWithETag(&list, document.etag, version, discoveryCodecs(), w, req)
 	})
 }
 
@@ -199,5 +204,7 @@ func sameSlice[T any](a, b []T) bool {
 var discoveryCodecs = sync.OnceValue(func() runtime.NegotiatedSerializer {
 	discoveryScheme := runtime.NewScheme()
 	utilruntime.Must(apidiscoveryv2.AddToScheme(discoveryScheme))
-	return serializer.NewCodecFactory(discoveryScheme)
+	utilruntime.Must(apidiscoveryv2beta1.AddToScheme(discoveryScheme))
+	utilruntime.Must(apidiscoveryconversion.RegisterConversions(discoveryScheme))
+	return registry.NewCodecFactory(discoveryScheme)
 })

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apiserver/pkg/audit"
 	"k8s.io/apiserver/pkg/authentication/authenticator"
@@ -14,8 +15,12 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/filters"
 	"k8s.io/apiserver/pkg/endpoints/filters/impersonation"
 	"k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/apiserver/pkg/features"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/klog/v2"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/registry"
 )
 
 // Config configures the handler that NewHandler returns.
@@ -35,15 +40,22 @@ type Config struct {
 	Logger logr.Logger
 }
 
+// metaCodecs encode the responses that belong to no resource, such as errors and discovery documents.
+var metaCodecs = sync.OnceValue(func() serializer.CodecFactory { return registry.NewCodecFactory(scheme.Scheme) })
+
 // NewHandler returns the handler for all requests: the filters, and then the router. Long-running
 // requests end when stopping is done.
 func NewHandler(stopping context.Context, router *Router, config Config) http.Handler {
-	codecs := scheme.Codecs
+	codecs := metaCodecs()
 	handler := http.Handler(router)
 	handler = config.Decisions.filter(handler)
 	handler = withIntercept(handler, config.Intercept, stopping)
 	handler = filters.WithAuthorization(handler, config.Authorizer, codecs)
-	handler = impersonation.WithConstrainedImpersonation(handler, config.Authorizer, codecs)
+	if utilfeature.DefaultFeatureGate.Enabled(features.ConstrainedImpersonation) {
+		handler = impersonation.WithConstrainedImpersonation(handler, config.Authorizer, codecs)
+	} else {
+		handler = impersonation.WithImpersonation(handler, config.Authorizer, codecs)
+	}
 	handler = filters.WithAudit(handler, config.AuditSink, config.AuditPolicy, isLongRunning)
 	unauthorized := filters.WithFailedAuthenticationAudit(filters.Unauthorized(codecs), config.AuditSink,
 		config.AuditPolicy)

@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apiserver/pkg/endpoints/handlers/responsewriters"
 	"k8s.io/apiserver/pkg/endpoints/request"
-	"k8s.io/client-go/kubernetes/scheme"
 )
 
 // Intercept is called for a request instead of the router. It can call next, once, to handle the
@@ -142,7 +141,7 @@ func (i *interception) sendError(err error) {
 	} else {
 		err = apierrors.NewInternalError(err)
 	}
-	responsewriters.ErrorNegotiated(err, scheme.Codecs, schema.GroupVersion{Version: "v1"}, i.w, i.req)
+	responsewriters.ErrorNegotiated(err, metaCodecs(), schema.GroupVersion{Version: "v1"}, i.w, i.req)
 }
 
 // bufferedResponse is an http.ResponseWriter that keeps the response in memory.
@@ -175,7 +174,7 @@ func (r *bufferedResponse) err(info *request.RequestInfo) error {
 	if r.code < http.StatusBadRequest {
 		return nil
 	}
-	if decoded, _, err := scheme.Codecs.UniversalDeserializer().Decode(r.body.Bytes(), nil, nil); err == nil {
+	if decoded, _, err := metaCodecs().UniversalDeserializer().Decode(r.body.Bytes(), nil, nil); err == nil {
 		if status, ok := decoded.(*metav1.Status); ok {
 			return &apierrors.StatusError{ErrStatus: *status}
 		}

@@ -15,7 +15,6 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/warning"
-	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/registry"
 )
@@ -155,5 +154,5 @@ func (r *Router) notFound(w http.ResponseWriter, req *http.Request, group string
 // writeError sends the error that a kube-apiserver sends if it has no route for a request.
 func writeError(w http.ResponseWriter, req *http.Request, code int, message string) {
 	err := apierrors.NewGenericServerResponse(code, "", schema.GroupResource{}, "", message, 0, false)
-	responsewriters.ErrorNegotiated(err, scheme.Codecs, schema.GroupVersion{Version: "v1"}, w, req)
+	responsewriters.ErrorNegotiated(err, metaCodecs(), schema.GroupVersion{Version: "v1"}, w, req)
 }

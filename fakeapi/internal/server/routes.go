@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/endpoints/handlers"
@@ -91,6 +92,7 @@ func (t target) routes(admit admission.Interface) map[string]route {
 			add(http.MethodPut, handlers.UpdateResource(updater, scope, admit), objects...)
 		}
 		if patcher, ok := storage.(rest.Patcher); ok {
+			patchTypes := patchTypesFor(objects)
 			routes[http.MethodPatch] = route{
 				handle:   handlers.PatchResource(patcher, scope, admit, patchTypes),
 				consumes: patchTypes,
@@ -121,8 +123,14 @@ func (t target) routes(admit admission.Interface) map[string]route {
 	return routes
 }
 
-// patchTypes are the media types of patches.
-var patchTypes = []string{
-	string(types.JSONPatchType), string(types.MergePatchType), string(types.StrategicMergePatchType),
-	string(types.ApplyYAMLPatchType),
+// patchTypesFor returns the media types of patches for a resource whose objects have these media types.
+func patchTypesFor(objects []string) []string {
+	patches := []string{
+		string(types.JSONPatchType), string(types.MergePatchType), string(types.StrategicMergePatchType),
+		string(types.ApplyYAMLPatchType),
+	}
+	if slices.Contains(objects, runtime.ContentTypeCBOR) {
+		patches = append(patches, string(types.ApplyCBORPatchType))
+	}
+	return patches
 }

@@ -8,7 +8,6 @@ import (
 	"k8s.io/apiserver/pkg/audit"
 	"k8s.io/apiserver/pkg/endpoints/filters"
 	serverfilters "k8s.io/apiserver/pkg/server/filters"
-	"k8s.io/client-go/kubernetes/scheme"
 )
 
 // requestTimeout is the maximum duration of a request, except for long-running requests. Clients
@@ -32,7 +31,7 @@ func withTimeout(next http.Handler, sink audit.Sink, policy audit.PolicyRuleEval
 		}), req)
 	}))
 	handler = serverfilters.WithTimeoutForNonLongRunningRequests(handler, isLongRunning)
-	handler = filters.WithRequestDeadline(handler, sink, policy, isLongRunning, scheme.Codecs, requestTimeout)
+	handler = filters.WithRequestDeadline(handler, sink, policy, isLongRunning, metaCodecs(), requestTimeout)
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		ctx := context.WithValue(req.Context(), endKey{}, req.Context().Done())
 		handler.ServeHTTP(w, req.WithContext(ctx))

@@ -75,8 +75,10 @@ func (r *Resource) decode(e *entry) (runtime.Object, error) {
 		err = versioner.UpdateObject(object, e.revision)
 	}
 	if err != nil {
-		// etcd3 reports corrupt objects in the same words.
-		return nil, fmt.Errorf("object not decodable revision=%d: %w", e.revision, err)
+		if reportsCorruption() { // in the same words as etcd3
+			err = fmt.Errorf("object not decodable revision=%d: %w", e.revision, err)
+		}
+		return nil, err
 	}
 	return e.remember(codec, object), nil
 }

@@ -8,7 +8,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/apiserver/pkg/features"
 	"k8s.io/apiserver/pkg/storage"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
 )
 
 // Clients see most errors of the storage, and some errors contain the key. So the messages must be
@@ -44,6 +46,12 @@ func tooOldError(from, root string) error {
 		"and now may show up in the list.")
 	expired.ErrStatus.ListMeta.Continue = token
 	return expired
+}
+
+// reportsCorruption reports whether objects that cannot be decoded have errors of their own. Otherwise,
+// clients get the error of the decoder.
+func reportsCorruption() bool {
+	return utilfeature.DefaultFeatureGate.Enabled(features.AllowUnsafeMalformedObjectDeletion)
 }
 
 // maxCorrupt is the number of corrupt objects after which a list stops.

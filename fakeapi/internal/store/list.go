@@ -125,6 +125,9 @@ func (r *Resource) selectObjects(
 		}
 		object, matches, err := r.match(e, predicate)
 		if err != nil {
+			if !reportsCorruption() {
+				return nil, nil, 0, err
+			}
 			corrupt = append(corrupt, storage.NewCorruptObjError(etcdRoot+e.key, err))
 		}
 		if matches {

@@ -81,11 +81,11 @@ func (r *Resource) read(key string, e *entry) (runtime.Object, error) {
 		return nil, storage.NewKeyNotFoundError(etcdRoot+key, 0)
 	}
 	object, err := r.decode(e)
-	if err != nil {
+	if err != nil && reportsCorruption() {
 		// Here etcd3 reports the key without the root.
 		return nil, storage.NewCorruptObjError(key, err)
 	}
-	return object, nil
+	return object, err
 }
 
 // checkNotTooNew returns an error if a client requires a resource version that does not exist yet.

@@ -257,7 +257,7 @@ func (r *Resource) event(c change, predicate *storage.SelectionPredicate) (watch
 	matched := c.previous != nil
 	if matched && (c.current == nil || !predicate.Empty()) {
 		previous, matched, err = r.match(c.previous, predicate)
-		if err != nil && c.current == nil {
+		if err != nil && c.current == nil && reportsCorruption() {
 			err = readError(fmt.Sprintf("saw a DELETED event, but object data is corrupt - %v", err))
 		}
 		if err != nil {

@@ -6,6 +6,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apiserver/pkg/admission"
+	"k8s.io/apiserver/pkg/features"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
 )
 
 // ExcludedFromWebhooks reports whether the API server never calls webhooks of stored configurations for
@@ -22,7 +24,8 @@ func ExcludedFromWebhooks(a admission.Attributes) (reason string, excluded bool)
 			return "webhooks are never called for a " + kind.Kind + ", so that a broken one can be repaired", true
 		}
 	}
-	if IsReview(a.GetResource().GroupResource()) {
+	if IsReview(a.GetResource().GroupResource()) &&
+		utilfeature.DefaultFeatureGate.Enabled(features.ExcludeAdmissionWebhookVirtualResources) {
 		return "webhooks are never called for " + a.GetResource().Resource +
 			", because the server's own access checks depend on them", true
 	}
@@ -49,13 +52,14 @@ func ExcludedFromPolicies(a admission.Attributes) (reason string, excluded bool)
 }
 
 // StaticSuffix ends the names of webhook configurations and policies that come from files. The names
-// of stored ones cannot end like this.
+// of stored ones can end like this only if the feature ManifestBasedAdmissionControlConfig is off.
 const StaticSuffix = ".static.k8s.io"
 
 // Remaining returns the configurations that apply to a request from which stored ones are excluded:
 // those from files, because clients cannot break them. No configuration applies to reviews.
 func Remaining[T any](a admission.Attributes, all *Index[T], name func(T) string) *Index[T] {
-	if IsReview(a.GetResource().GroupResource()) {
+	if IsReview(a.GetResource().GroupResource()) ||
+		!utilfeature.DefaultFeatureGate.Enabled(features.ManifestBasedAdmissionControlConfig) {
 		return NewIndex(nil, all.canApply)
 	}
 	isStored := func(configuration T) bool { return !strings.HasSuffix(name(configuration), StaticSuffix) }
