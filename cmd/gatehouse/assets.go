@@ -12,9 +12,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	utilversion "k8s.io/apimachinery/pkg/util/version"
-	"k8s.io/apiserver/pkg/util/compatibility"
 
+	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/kubeapiserver"
 	"github.com/gatehouse-dev/gatehouse/suites/target/assets"
 )
 
@@ -46,7 +45,7 @@ setup-envtest.`,
 	}
 	set := command.Flags()
 	set.StringVar(&flags.kubernetesVersion, "kubernetes-version", strings.TrimPrefix(assets.Version, "v"),
-		"the `VERSION` of Kubernetes that the API server emulates")
+		"the `VERSION` of Kubernetes that the API server acts as")
 	set.BoolVar(&flags.env, "env", false, "print the environment variables for envtest, as input of the shell's eval")
 	set.StringVar(&flags.archive, "archive", "",
 		"write an index and an archive for envtest's DownloadBinaryAssets, which a web server will offer at this `URL`")
@@ -56,7 +55,7 @@ setup-envtest.`,
 
 // writeAssets writes the assets below dir and prints where they are.
 func writeAssets(dir string, flags assetsFlags, stdout io.Writer) error {
-	release, err := emulatedRelease(flags.kubernetesVersion)
+	release, err := kubeapiserver.ParseRelease(flags.kubernetesVersion)
 	if err != nil {
 		return usageError("--kubernetes-version: %w", err)
 	}
@@ -91,22 +90,6 @@ func writeAssets(dir string, flags assetsFlags, stdout io.Writer) error {
 	}
 	_, err = fmt.Fprintln(stdout, dir)
 	return err
-}
-
-// emulatedRelease returns a version with three numbers, such as 1.35.0. It returns an error if this
-// program cannot emulate the version.
-func emulatedRelease(text string) (*utilversion.Version, error) {
-	release, err := utilversion.ParseGeneric(text)
-	if err != nil {
-		return nil, err
-	}
-	effective := compatibility.DefaultBuildEffectiveVersion()
-	want := effective.AllowedEmulationVersionRange()
-	effective.SetEmulationVersion(utilversion.MajorMinor(release.Major(), release.Minor()))
-	if len(effective.Validate()) > 0 {
-		return nil, fmt.Errorf("%s cannot be emulated: want %s", text, want)
-	}
-	return release.WithPatch(release.Patch()), nil
 }
 
 // program is a program that envtest starts.

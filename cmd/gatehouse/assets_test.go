@@ -29,6 +29,8 @@ import (
 	logf "sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
+
+	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/kubeapiserver"
 )
 
 // runCommand runs a gatehouse command that must succeed and returns its standard output.
@@ -44,7 +46,7 @@ func runCommand(t *testing.T, args ...string) string {
 // TestEnvtest runs the environment of controller-runtime on the programs of gatehouse assets.
 func TestEnvtest(t *testing.T) {
 	variable := regexp.MustCompile(`(?m)^export (\w+)='(.*)'$`)
-	variables := runCommand(t, "assets", "--env", "--kubernetes-version=1.36.0", t.TempDir())
+	variables := runCommand(t, "assets", "--env", "--kubernetes-version=1.34", t.TempDir())
 	for _, match := range variable.FindAllStringSubmatch(variables, -1) {
 		t.Setenv(match[1], match[2])
 	}
@@ -73,10 +75,21 @@ func TestEnvtest(t *testing.T) {
 	serveDenial(t, environment.WebhookInstallOptions)
 	client := kubernetes.NewForConfigOrDie(config)
 
-	t.Run("emulate a version", func(t *testing.T) {
+	t.Run("report the version", func(t *testing.T) {
 		version, err := client.Discovery().ServerVersion()
-		if err != nil || version.EmulationMinor != "36" {
-			t.Errorf("version %v, %v; want that the server emulates 1.36", version, err)
+		if err != nil || version.Minor != "34" || version.GitVersion != "v1.34.0+gatehouse" {
+			t.Errorf("version %#v, %v; want 1.34.0", version, err)
+		}
+	})
+	t.Run("compile with the libraries of the version before", func(t *testing.T) {
+		for expression, want := range map[string]string{
+			"isSemver('1.0.0')": "201 ", "[2, 1].sort() == [1, 2]": "undeclared reference to 'sort'",
+		} {
+			exchange{request: registration + "v1/validatingadmissionpolicies?dryRun=All", want: want,
+				body: `{"metadata": {"name": "a"}, "spec": {"validations": [{"expression": "` + expression + `"}],
+				"matchConstraints": {"resourceRules": [
+					{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}]}}}`,
+			}.check(t, config)
 		}
 	})
 	t.Run("create an object", func(t *testing.T) {
@@ -133,7 +146,7 @@ func TestArchive(t *testing.T) {
 	defer server.Close()
 	const script = "#!/bin/sh\nexit 1\n"
 	path := writeFile(t, t.TempDir(), "program", script)
-	release, err := emulatedRelease("1.36")
+	release, err := kubeapiserver.ParseRelease("1.36")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"k8s.io/apiserver/pkg/util/compatibility"
+
+	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/kubeapiserver"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // addEmulationFlags adds the flags of a kube-apiserver that select a Kubernetes version and features.
@@ -28,5 +31,26 @@ func addEmulationFlags(command *cobra.Command) {
 			return exitError{exitUsage, errs[0]}
 		}
 		return nil
+	}
+}
+
+// addKubernetesVersionFlag adds --kubernetes-version, which applies to all fake API servers of this
+// process. It sets the PreRunE of the command.
+func addKubernetesVersionFlag(command *cobra.Command) {
+	const name = "kubernetes-version"
+	text := command.Flags().String(name, "",
+		"use the APIs, features and CEL libraries of a cluster of this Kubernetes `VERSION`, such as 1.34")
+	command.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		if !cmd.Flags().Changed(name) {
+			return nil
+		}
+		if server := cmd.Flag("target"); server != nil && server.Value.String() != target.FakeAPI {
+			return usageError("--%s works only with --target %s, not with %s", name, target.FakeAPI, server.Value)
+		}
+		release, err := kubeapiserver.ParseRelease(*text)
+		if err != nil {
+			return usageError("--%s: %w", name, err)
+		}
+		return kubeapiserver.SetRelease(release)
 	}
 }

@@ -62,6 +62,7 @@ func addTableFlags(command *cobra.Command, flags *tableFlags) {
 	set.BoolVar(&flags.watch, "watch", false, "run again whenever YAML files in the given directories change")
 	flags.target.Name = target.FakeAPI
 	addTargetFlags(command, &flags.target, "", target.FakeAPI, target.Envtest)
+	addKubernetesVersionFlag(command)
 }
 
 func policyTestCommand() *cobra.Command {

@@ -10,8 +10,6 @@ import (
 	"io"
 	"os"
 	"path"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -32,6 +30,10 @@ import (
 
 // Run runs the command line of this process until ctx is done. It returns the exit status.
 func Run(ctx context.Context) int {
+	if err := setReleaseOf(os.Args[0]); err != nil {
+		fmt.Fprintln(os.Stderr, "Error:", err)
+		return 1
+	}
 	command := newCommand()
 	command.SetContext(ctx)
 	return cli.Run(command)
@@ -63,11 +65,6 @@ kube-apiserver. When it starts, it names the given flags that have no effect.`,
 					"gatehouse runs no controllers, like envtest: for example, foreground deletion "+
 						"does not end; set %s=all to run them\n", controllersVariable)
 			}
-			if emulated := cmd.Flags().Lookup("emulated-version"); !emulated.Changed {
-				if err := emulateDirectory(os.Args[0], emulated.Value); err != nil {
-					return err
-				}
-			}
 			completed, err := complete(cmd.Context(), flags)
 			if err != nil {
 				return err
@@ -83,20 +80,6 @@ kube-apiserver. When it starts, it names the given flags that have no effect.`,
 	command.SetVersionTemplate("Kubernetes {{.Version}}\n")
 	cliflag.SetUsageAndHelpFunc(command, sections, 0)
 	return command
-}
-
-// assetsDirectory matches the names of the directories that setup-envtest and gatehouse assets create,
-// such as 1.35.0-linux-amd64.
-var assetsDirectory = regexp.MustCompile(`^(\d+\.\d+)\.\d+-`)
-
-// emulateDirectory sets the flag --emulated-version to the version in the name of the directory that
-// contains the program.
-func emulateDirectory(program string, flag pflag.Value) error {
-	match := assetsDirectory.FindStringSubmatch(filepath.Base(filepath.Dir(program)))
-	if match == nil {
-		return nil
-	}
-	return flag.Set(match[1])
 }
 
 // complete applies the flags for the whole process, and sets defaults.

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/spf13/pflag"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -237,18 +236,4 @@ func TestFlags(t *testing.T) {
 			t.Errorf("message %q, want one about --profiling", text)
 		}
 	})
-}
-
-func TestEmulateDirectory(t *testing.T) {
-	for program, want := range map[string]string{
-		"/cache/k8s/1.35.0-linux-amd64/kube-apiserver": "1.35", "/usr/local/kubebuilder/bin/kube-apiserver": "",
-		"kube-apiserver": "",
-	} {
-		var version string
-		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
-		flags.StringVar(&version, "emulated-version", "", "")
-		if err := emulateDirectory(program, flags.Lookup("emulated-version").Value); err != nil || version != want {
-			t.Errorf("%s: version %q, %v; want %q", program, version, err, want)
-		}
-	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	utilversion "k8s.io/apimachinery/pkg/util/version"
 	"k8s.io/apimachinery/pkg/version"
 	"k8s.io/apiserver/pkg/server/healthz"
 	"k8s.io/apiserver/pkg/util/compatibility"
@@ -19,7 +20,11 @@ func Version() version.Info {
 	effective := compatibility.DefaultComponentGlobalsRegistry.EffectiveVersionFor(
 		basecompatibility.DefaultKubeComponent)
 	info := *effective.Info()
-	info.GitVersion = "v1.37.3+gatehouse"
+	release := utilversion.MustParse("v1.37.3")
+	if binary := effective.BinaryVersion(); binary.Minor() != release.Minor() { // the process acts as an older one
+		release = binary
+	}
+	info.GitVersion = "v" + release.String() + "+gatehouse"
 	info.GitCommit = ""
 	info.GitTreeState = "clean"
 	return info

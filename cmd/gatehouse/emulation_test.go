@@ -1,0 +1,70 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestKubernetesVersion(t *testing.T) {
+	// New expressions can use sort from Kubernetes 1.35 on.
+	files := map[string]string{
+		"policy/policy.yaml": `
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: sorted}
+spec:
+  matchConstraints: {resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [secrets]}]}
+  validations: [{expression: "[2, 1].sort() == [1, 2]"}]`,
+		"policy/test.yaml": `
+bind: true
+cases: [{name: a, create: {apiVersion: v1, kind: Secret, metadata: {name: a}}, expect: allowed}]`,
+		"crd/crd.yaml": `
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: queues.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {plural: queues, kind: Queue}
+  versions:
+  - name: v1
+    served: true
+    storage: true
+    schema: {openAPIV3Schema: {type: object, x-kubernetes-validations: [{rule: "[2, 1].sort() == [1, 2]"}]}}`,
+		"crd/valid/queue.yaml": "apiVersion: example.com/v1\nkind: Queue\nmetadata: {name: a}",
+	}
+	dir := t.TempDir()
+	for name, content := range files {
+		path := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, command := range []string{"policy", "crd"} {
+		for _, test := range []struct {
+			flags  string
+			status int
+			output string
+		}{
+			{"1.34", exitNotConformant, "undeclared reference to 'sort'"},
+			{"1.35", 0, "passed"},
+			{"1.33", exitUsage, `--kubernetes-version: "1.33" is not supported: use 1.34 to 1.37`},
+			{"1.38", exitUsage, `"1.38" is not supported`},
+			{"1.35 --target envtest", exitUsage, "--kubernetes-version works only with --target fakeapi"},
+		} {
+			args := []string{command, "test", filepath.Join(dir, command), "--kubernetes-version"}
+			process, _ := startServeProcess(t, append(args, strings.Fields(test.flags)...))
+			status := <-process.status
+			output := string(process.stdout.Contents()) + string(process.stderr.Contents())
+			if status != test.status || !strings.Contains(output, test.output) {
+				t.Errorf("%s test --kubernetes-version %s: status %d, %s; want status %d, %q", command, test.flags,
+					status, output, test.status, test.output)
+			}
+		}
+	}
+}
