@@ -353,3 +353,29 @@ func (f writerFunc) Write(p []byte) (int, error) {
 	f(p)
 	return len(p), nil
 }
+
+// webhookCase creates a ConfigMap and expects one call of a webhook.
+const webhookCase = "^matching-rules/operations/create-validating$"
+
+func TestCallsForControllersAreIgnored(t *testing.T) {
+	for user, status := range map[string]int{
+		"system:serviceaccount:kube-system:some-controller": 0,
+		"system:apiserver": exitNotConformant,
+		"admin":            exitNotConformant,
+	} {
+		// The user sends a request of its own before each one that creates a ConfigMap.
+		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			if isCreateOfConfigMap(r) {
+				other := httptest.NewRequest(r.Method, r.URL.Path, strings.NewReader(`{"metadata": {"name": "other"}}`))
+				other.Header.Set("Impersonate-User", user)
+				other.Header.Set("Impersonate-Group", "system:masters")
+				next.ServeHTTP(httptest.NewRecorder(), other)
+			}
+			next.ServeHTTP(w, r)
+		})
+		got := runConformance(t, t.Context(), cluster.flags("--yes", "--hook-address=127.0.0.1", "--focus", webhookCase)...)
+		if got.status != status {
+			t.Errorf("with requests of %s: exit status %d, want %d: %s", user, got.status, status, got.stdout)
+		}
+	}
+}

@@ -364,8 +364,8 @@ func (r *run) send(ctx context.Context, a *action) (*answer, error) {
 
 // drain adds the webhook calls since the last drain to the transcript. It returns admission calls
 // and conversion calls separately. If a webhook server could not respond as configured, that is an
-// error of the suite.
-func (r *run) drain(ctx context.Context) (calls, conversions []call, err error) {
+// error of the suite. It drops the calls for requests of controllers; sender is the step's user.
+func (r *run) drain(ctx context.Context, sender *fixtures.User) (calls, conversions []call, err error) {
 	if r.webhooks == nil {
 		return nil, nil, nil
 	}
@@ -374,14 +374,19 @@ func (r *run) drain(ctx context.Context) (calls, conversions []call, err error) 
 		return nil, nil, fmt.Errorf("wait for webhook calls to end: %w", err)
 	}
 	for _, c := range recorded {
-		if c.Err != nil {
-			return nil, nil, fmt.Errorf("webhook server %s: %w", c.Webhook, c.Err)
-		}
 		review, err := normalize(c.Review)
 		if err != nil {
 			return nil, nil, fmt.Errorf("webhook server %s: the review: %w", c.Webhook, err)
 		}
 		decoded, _ := review.(map[string]any)
+		switch isForeign, err := r.server.isFromController(ctx, decoded, sender); {
+		case err != nil:
+			return nil, nil, fmt.Errorf("find the suite's user name: %w", err)
+		case isForeign:
+			continue
+		case c.Err != nil:
+			return nil, nil, fmt.Errorf("webhook server %s: %w", c.Webhook, c.Err)
+		}
 		received := call{webhook: c.Webhook, review: decoded, headers: lowerCase(c.Headers), url: c.URL,
 			protocol: c.Protocol, serverName: c.ServerName}
 		if c.Conversion {

@@ -39,6 +39,8 @@ type Server struct {
 
 	// defaultObjects returns the objects that the server's controllers create in every namespace.
 	defaultObjects func(context.Context) ([]string, error)
+	// username returns the name of the suite's own user.
+	username func(context.Context) (string, error)
 }
 
 // New returns a Server for a target. The webhook servers of the cases run in the pool; it is nil if
@@ -57,6 +59,7 @@ func New(t Target, pool *webhookserver.Pool) (*Server, error) {
 		s.can.Delete(fixtures.NeedHooks)
 	}
 	s.defaultObjects = cached(s.findDefaultObjects)
+	s.username = cached(s.findUsername)
 	return s, nil
 }
 

@@ -112,7 +112,7 @@ func (r *run) attempt(ctx context.Context, step fixtures.Step, a *action) (*answ
 	isAborted := utilnet.IsProbableEOF(err) || errors.As(err, new(http2.StreamError))
 	if isAborted && strings.Contains(a.request.line(), "timeout=") {
 		r.retries = append(r.retries, r.failure(reports.Failure{Message: err.Error()}))
-		if _, _, err := r.drain(ctx); err != nil {
+		if _, _, err := r.drain(ctx, step.User); err != nil {
 			return nil, nil, err
 		}
 		r.transcript = r.transcript[:len(r.transcript)-1]
@@ -125,7 +125,7 @@ func (r *run) attempt(ctx context.Context, step fixtures.Step, a *action) (*answ
 	if err != nil {
 		return nil, nil, err
 	}
-	calls, conversions, err := r.drain(ctx)
+	calls, conversions, err := r.drain(ctx, step.User)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", errUnchecked, err)
 	}

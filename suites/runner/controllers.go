@@ -1,0 +1,40 @@
+package runner
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	authenticationv1 "k8s.io/api/authentication/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apiserver/pkg/authentication/user"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+)
+
+// isFromController reports whether a review is for a request that a component of an existing cluster
+// sent, and not the step's user. Controllers, the scheduler and kubelets write objects of a case at
+// any time, and the case's webhooks are called for that too.
+func (s *Server) isFromController(ctx context.Context, review map[string]any, sender *fixtures.User) (bool, error) {
+	name, _, _ := unstructured.NestedString(review, "request", "userInfo", "username")
+	switch {
+	case s.target.Labels() == nil: // the suite has started the server, without such components
+		return false, nil
+	case !strings.HasPrefix(name, "system:"), name == user.APIServerUser, name == user.Anonymous:
+		return false, nil
+	case sender != nil && name == sender.Name:
+		return false, nil
+	}
+	own, err := s.username(ctx) // it may be that of a service account
+	return own != "" && name != own, err
+}
+
+// findUsername returns the name of the suite's own user, or "" if the server does not say it.
+func (s *Server) findUsername(ctx context.Context) (string, error) {
+	reviews := resource{GroupVersionResource: authenticationv1.SchemeGroupVersion.WithResource("selfsubjectreviews")}
+	got, err := s.client.do(ctx, &request{method: http.MethodPost, path: reviews.path("", "", ""), body: []byte("{}")})
+	if err != nil {
+		return "", err
+	}
+	return got.field("status", "userInfo", "username"), nil
+}
