@@ -379,3 +379,21 @@ func TestCallsForControllersAreIgnored(t *testing.T) {
 		}
 	}
 }
+
+func TestServerWithoutWorkloads(t *testing.T) {
+	options := fakeapi.Options{RuntimeConfig: map[string]string{"apps/v1": "false"}}
+	cluster := startCluster(t, options, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		// Reject only the probes. Discovery still has pods and nodes, so the cleanup lists them.
+		if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/pods") || r.RequestURI == "/api/v1/nodes" {
+			http.NotFound(w, r)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--hook-address=127.0.0.1",
+		"--focus", deniedCase+"|^patching/subresources/deployment-status$")...)
+	if got.status != 0 {
+		t.Errorf("exit status %d, want 0: %s%s", got.status, got.stdout, got.stderr)
+	}
+	expectTexts(t, "the output", got.stdout, "1 case: the target does not serve deployments.apps")
+}

@@ -43,7 +43,7 @@ func Run(ctx context.Context, s *Server, c *fixtures.LoadedCase) reports.Result 
 func runOnce(ctx context.Context, s *Server, c *fixtures.LoadedCase) (_ reports.Result, canRetry bool) {
 	result := Describe(c)
 	result.Start = time.Now()
-	if cause, reason := s.whyNotRun(c); reason != "" {
+	if cause, reason := s.whyNotRun(ctx, c); reason != "" {
 		result.Outcome, result.Cause, result.Reason = reports.NotRun, cause, reason
 		return result, false
 	}

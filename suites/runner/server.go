@@ -2,12 +2,14 @@ package runner
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
 
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/version"
 
@@ -90,14 +92,14 @@ func (s *Server) CheckAlive(ctx context.Context) error {
 
 // whyNotRun returns the reason why the case cannot run on this server, as a cause and as text. Both
 // are empty if the case can run.
-func (s *Server) whyNotRun(c *fixtures.LoadedCase) (reports.NotRunCause, string) {
+func (s *Server) whyNotRun(ctx context.Context, c *fixtures.LoadedCase) (reports.NotRunCause, string) {
 	if !c.AppliesTo(s.version) {
 		return reports.CauseVersion, fmt.Sprintf("the case applies to Kubernetes %s, but the target is %s",
 			versions(c), s.target.Info().Version)
 	}
 	reason := s.missingNeeds(c.Needs)
 	if reason == "" {
-		return "", ""
+		return s.missingResource(ctx, c.WorkloadResources)
 	}
 	// If a Kubernetes version does not serve these, no target of that version can run the case.
 	for _, need := range []fixtures.Need{fixtures.NeedLegacyWorkloads, fixtures.NeedV1beta1Configurations} {
@@ -106,6 +108,18 @@ func (s *Server) whyNotRun(c *fixtures.LoadedCase) (reports.NotRunCause, string)
 		}
 	}
 	return reports.CauseTarget, reason
+}
+
+// missingResource is like whyNotRun, for the first of the resources that the server does not serve.
+func (s *Server) missingResource(ctx context.Context, resources []schema.GroupResource) (reports.NotRunCause, string) {
+	for _, gr := range resources {
+		// The case itself reports other errors, when it looks for the resource again.
+		_, err := s.kinds.named(ctx, gr.Resource+".v1."+gr.Group, schema.GroupVersion{})
+		if errors.As(err, new(*notServedError)) {
+			return reports.CauseTarget, "the target does not serve " + gr.String()
+		}
+	}
+	return "", ""
 }
 
 func versions(c *fixtures.LoadedCase) string {

@@ -133,7 +133,7 @@ func findAbilities(
 		{fixtures.NeedV1beta1Configurations, hasV1beta1Configurations},
 	} {
 		has, err := probe.has(ctx, client)
-		if err != nil {
+		if err != nil && !apierrors.IsNotFound(err) { // a server may lack whole kinds, such as Pod and Node
 			return nil, fmt.Errorf("%s: %w", probe.need, err)
 		}
 		if has {
@@ -145,9 +145,6 @@ func findAbilities(
 
 func hasControllers(ctx context.Context, client kubernetes.Interface) (bool, error) {
 	_, err := client.CoreV1().ConfigMaps(metav1.NamespaceDefault).Get(ctx, "kube-root-ca.crt", metav1.GetOptions{})
-	if apierrors.IsNotFound(err) {
-		return false, nil
-	}
 	return err == nil, err
 }
 
@@ -180,11 +177,7 @@ func hasNodes(ctx context.Context, client kubernetes.Interface) (bool, error) {
 
 func hasLegacyWorkloads(_ context.Context, client kubernetes.Interface) (bool, error) {
 	for _, groupVersion := range []string{"apps/v1beta1", "apps/v1beta2", "extensions/v1beta1"} {
-		_, err := client.Discovery().ServerResourcesForGroupVersion(groupVersion)
-		if apierrors.IsNotFound(err) {
-			return false, nil
-		}
-		if err != nil {
+		if _, err := client.Discovery().ServerResourcesForGroupVersion(groupVersion); err != nil {
 			return false, err
 		}
 	}
@@ -193,9 +186,6 @@ func hasLegacyWorkloads(_ context.Context, client kubernetes.Interface) (bool, e
 
 func hasV1beta1Configurations(_ context.Context, client kubernetes.Interface) (bool, error) {
 	list, err := client.Discovery().ServerResourcesForGroupVersion("admissionregistration.k8s.io/v1beta1")
-	if apierrors.IsNotFound(err) {
-		return false, nil
-	}
 	if err != nil {
 		return false, err
 	}
