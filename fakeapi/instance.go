@@ -14,6 +14,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/audit"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/controllers"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/plugins"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/registry"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/server"
@@ -108,10 +109,11 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 	if err != nil {
 		return nil, nil, err
 	}
+	counts := metrics.New(s.listener.Address())
 	builtin, configurations, err := plugins.New(plugins.Options{
 		Enable: s.options.EnableAdmissionPlugins, Disable: s.options.DisableAdmissionPlugins,
 		ConfigFile: s.options.AdmissionConfigFile, Objects: sources, Configurations: sources,
-		Client: client, Authorizer: authorizer,
+		Client: client, Authorizer: authorizer, Metrics: counts,
 	})
 	if err != nil {
 		return nil, nil, fmt.Errorf("options: %w", err)
@@ -126,6 +128,7 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		Intercept:        s.interceptWebhooks(),
 		Authorizer:       authorizer,
 		TypeConverter:    sources.TypeConverter,
+		Metrics:          counts,
 		ReviewUIDs:       s.options.UIDs,
 		TraceExpressions: s.options.TraceExpressions || s.options.Explain != nil,
 	}
@@ -133,11 +136,12 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		chainOptions.Clock = s.options.Clock
 	}
 	chain := admission.New(chainOptions)
-	openIDHandlers, err := s.accountTokens.OpenIDHandlers(s.listener.Address())
+	handlers, err := s.accountTokens.OpenIDHandlers(s.listener.Address())
 	if err != nil {
 		return nil, nil, err
 	}
-	router := server.NewRouter(reg, chain, s.listener.Address(), openIDHandlers)
+	handlers["/metrics"] = counts
+	router := server.NewRouter(reg, chain, s.listener.Address(), handlers)
 	authenticator := server.NewAuthenticator(s.identity, s.options.Authenticator, s.tokens, reg.TokenAuthenticator())
 	err = reg.Bind(registry.Hooks{
 		Admission: chain, Authorizer: authorizer, Authenticator: authenticator, Transport: router.Transport,

@@ -16,7 +16,7 @@ import (
 )
 
 // TestStaticManifests tests what the conformance cases of the area static-configurations do not cover:
-// changes of files, and the credentials for webhooks.
+// the exact number of reloads, and the credentials for webhooks.
 func TestStaticManifests(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, content string) {
@@ -109,6 +109,17 @@ spec: {policyName: a.static.k8s.io, validationActions: [Deny]}
 	write("policies/a.yaml", policy("after"))
 	eventually(t, "the changed policy", denies("after"))
 	write("policies/a.yaml", "kind: [")
+	eventually(t, "the failed reload", func() error {
+		if page := metricsOf(t, server); !strings.Contains(page, `plugin="ValidatingAdmissionPolicy",status="failure"`) {
+			return fmt.Errorf("got the metrics:\n%s", page)
+		}
+		return nil
+	})
+	// Each change causes several events, and each event a reload, but only new content counts.
+	const twice = `plugin="ValidatingAdmissionPolicy",status="success"} 2` + "\n"
+	if page := metricsOf(t, server); !strings.Contains(page, twice) {
+		t.Errorf("got the metrics:\n%s\nwant two successful reloads", page)
+	}
 	if err := denies("after")(); err != nil {
 		t.Errorf("after a broken change: %v", err)
 	}

@@ -28,11 +28,11 @@ type Plugin struct {
 // object, or sent warnings.
 type builtin struct{ Plugin }
 
-// Admit implements mutatingStage.
+// Admit runs the mutating phase of the plugin.
 func (b builtin) Admit(
 	ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces, report func(...decision.Step),
 ) error {
-	return b.run(ctx, a, report, func(ctx context.Context) ([]string, error) {
+	return b.run(ctx, report, func(ctx context.Context) ([]string, error) {
 		if !record.Wanted(ctx) {
 			return nil, b.Interface.(admission.MutationInterface).Admit(ctx, a, o)
 		}
@@ -63,23 +63,19 @@ func (k *keepingOriginal) GetObject() runtime.Object {
 	return object
 }
 
-// Validate implements validatingStage.
+// Validate runs the validating phase of the plugin.
 func (b builtin) Validate(
 	ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces, report func(...decision.Step),
 ) error {
-	return b.run(ctx, a, report, func(ctx context.Context) ([]string, error) {
+	return b.run(ctx, report, func(ctx context.Context) ([]string, error) {
 		return nil, b.Interface.(admission.ValidationInterface).Validate(ctx, a, o)
 	})
 }
 
 // run calls a phase of the plugin, which returns the changes to the object.
 func (b builtin) run(
-	ctx context.Context, a admission.Attributes, report func(...decision.Step),
-	phase func(context.Context) (changes []string, err error),
+	ctx context.Context, report func(...decision.Step), phase func(context.Context) (changes []string, err error),
 ) error {
-	if !b.Handles(a.GetOperation()) {
-		return nil
-	}
 	sent := &sentWarnings{request: ctx}
 	changes, err := phase(warning.WithWarningRecorder(ctx, sent))
 	step := decision.Step{Plugin: b.Name, Outcome: decision.Allowed, Changes: changes, Warnings: sent.texts}

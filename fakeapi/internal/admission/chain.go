@@ -30,6 +30,7 @@ package admission
 
 import (
 	"context"
+	"time"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
@@ -47,6 +48,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/policy"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/record"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/webhook"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/services"
 )
 
@@ -81,14 +83,17 @@ type Options struct {
 	// ReviewUIDs generates request.uid of the reviews sent to webhooks. The default is random
 	// UUIDs.
 	ReviewUIDs func() types.UID
+	// Metrics counts what the chain does. By default, nobody can read the counts.
+	Metrics *metrics.Metrics
 }
 
 // Chain is the admission chain of one server. It implements the interfaces that the request
 // handlers of k8s.io/apiserver call. It finds the recorders of audit annotations, warnings and
 // decisions in the request's context; if one is missing, that output is dropped.
 type Chain struct {
-	mutating   []mutatingStage
-	validating []validatingStage
+	mutating   []stage
+	validating []stage
+	metrics    *metrics.Metrics
 	clients    []*webhook.Clients
 
 	// audited wraps the chain and copies the annotations of the attributes to the audit event.
@@ -100,20 +105,19 @@ var (
 	_ admission.ValidationInterface = (*Chain)(nil)
 )
 
-// mutatingStage is one stage of the mutating phase. The reinvocation context of the attributes says
-// whether this is the second round. A stage that changes the object requests a second round there.
-type mutatingStage interface {
-	Admit(
-		ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces, report func(...decision.Step),
-	) error
+// stage is the part of a plugin that runs in one phase.
+type stage struct {
+	plugin  string
+	handles func(admission.Operation) bool
+	// run reports a step for each decision. In the mutating phase, the reinvocation context of the
+	// attributes says whether this is the second round. A stage that changes the object requests a second
+	// round there.
+	run runStage
 }
 
-// validatingStage is one stage of the validating phase. It reports the same steps as a mutatingStage.
-type validatingStage interface {
-	Validate(
-		ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces, report func(...decision.Step),
-	) error
-}
+type runStage = func(
+	ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces, report func(...decision.Step),
+) error
 
 // New returns a chain. The caller must call Close when the server stops.
 func New(options Options) *Chain {
@@ -123,7 +127,11 @@ func New(options Options) *Chain {
 	if options.ReviewUIDs == nil {
 		options.ReviewUIDs = uuid.NewUUID
 	}
+	if options.Metrics == nil {
+		options.Metrics = metrics.New("")
+	}
 	policies := policy.Options{
+		Metrics:       options.Metrics,
 		Namespaces:    options.Namespaces,
 		Policies:      options.Configurations,
 		Objects:       options.Objects,
@@ -132,11 +140,12 @@ func New(options Options) *Chain {
 		TraceAll:      options.TraceExpressions,
 	}
 	options.Services.Objects = options.Objects
-	c := &Chain{}
+	c := &Chain{metrics: options.Metrics}
 	webhooks := func(plugin Plugin) webhook.Options {
 		clients := webhook.NewClients(options.Services, plugin.Credentials)
 		c.clients = append(c.clients, clients)
 		return webhook.Options{
+			Metrics:         options.Metrics,
 			Namespaces:      options.Namespaces,
 			Clients:         clients,
 			Clock:           options.Clock,
@@ -147,28 +156,37 @@ func New(options Options) *Chain {
 		}
 	}
 	for _, plugin := range options.Plugins {
+		var admit, validate runStage
+		handles := phases{}.Handles
 		switch plugin.Name {
 		case lifecycle.Plugin:
-			c.mutating = append(c.mutating, lifecycle.New(options.Namespaces))
+			admit = lifecycle.New(options.Namespaces).Admit
+			handles = admission.NewHandler(admission.Create, admission.Update, admission.Delete).Handles
 		case policy.MutatingPlugin:
 			if utilfeature.DefaultFeatureGate.Enabled(features.MutatingAdmissionPolicy) {
-				c.mutating = append(c.mutating, policy.NewMutating(policies))
+				admit = policy.NewMutating(policies).Admit
 			}
+			handles = admission.NewHandler(admission.Create, admission.Update, admission.Connect).Handles
 		case webhook.MutatingPlugin:
-			c.mutating = append(c.mutating, webhook.NewMutating(webhooks(plugin),
-				options.Configurations.MutatingWebhooks))
+			admit = webhook.NewMutating(webhooks(plugin), options.Configurations.MutatingWebhooks).Admit
 		case policy.ValidatingPlugin:
-			c.validating = append(c.validating, policy.NewValidating(policies))
+			validate = policy.NewValidating(policies).Validate
 		case webhook.ValidatingPlugin:
-			c.validating = append(c.validating,
-				webhook.NewValidating(webhooks(plugin), options.Configurations.ValidatingWebhooks))
+			validate = webhook.NewValidating(webhooks(plugin), options.Configurations.ValidatingWebhooks).Validate
 		default:
+			handles = plugin.Handles
 			if _, ok := plugin.Interface.(admission.MutationInterface); ok {
-				c.mutating = append(c.mutating, builtin{plugin})
+				admit = builtin{plugin}.Admit
 			}
 			if _, ok := plugin.Interface.(admission.ValidationInterface); ok {
-				c.validating = append(c.validating, builtin{plugin})
+				validate = builtin{plugin}.Validate
 			}
+		}
+		if admit != nil {
+			c.mutating = append(c.mutating, stage{plugin.Name, handles, admit})
+		}
+		if validate != nil {
+			c.validating = append(c.validating, stage{plugin.Name, handles, validate})
 		}
 	}
 	c.audited = admission.WithAudit(phases{c})
@@ -210,9 +228,12 @@ func (phases) Handles(operation admission.Operation) bool {
 }
 
 func (h phases) Admit(ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces) (err error) {
-	pass := record.Begin(ctx, a, decision.Mutating)
-	defer func() { pass.End(err) }()
-	if err := h.mutate(ctx, a, o, pass.Report); err != nil {
+	pass, start := record.Begin(ctx, a, decision.Mutating), time.Now()
+	defer func() {
+		pass.End(err)
+		h.chain.metrics.Phase(metrics.Admit, a.GetOperation(), err != nil, time.Since(start))
+	}()
+	if err := h.run(ctx, metrics.Admit, h.chain.mutating, a, o, pass.Report); err != nil {
 		return err
 	}
 	reinvocation := a.GetReinvocationContext()
@@ -221,26 +242,31 @@ func (h phases) Admit(ctx context.Context, a admission.Attributes, o admission.O
 	}
 	reinvocation.SetIsReinvoke()
 	pass.Reinvoke()
-	return h.mutate(ctx, a, o, pass.Report)
-}
-
-// mutate runs one round of the mutating stages.
-func (h phases) mutate(
-	ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces, report func(...decision.Step),
-) error {
-	for _, stage := range h.chain.mutating {
-		if err := stage.Admit(ctx, a, o, report); err != nil {
-			return err
-		}
-	}
-	return nil
+	return h.run(ctx, metrics.Admit, h.chain.mutating, a, o, pass.Report)
 }
 
 func (h phases) Validate(ctx context.Context, a admission.Attributes, o admission.ObjectInterfaces) (err error) {
-	pass := record.Begin(ctx, a, decision.Validating)
-	defer func() { pass.End(err) }()
-	for _, stage := range h.chain.validating {
-		if err := stage.Validate(ctx, a, o, pass.Report); err != nil {
+	pass, start := record.Begin(ctx, a, decision.Validating), time.Now()
+	defer func() {
+		pass.End(err)
+		h.chain.metrics.Phase(metrics.Validate, a.GetOperation(), err != nil, time.Since(start))
+	}()
+	return h.run(ctx, metrics.Validate, h.chain.validating, a, o, pass.Report)
+}
+
+// run runs stages until one rejects the request.
+func (h phases) run(
+	ctx context.Context, phase metrics.Type, stages []stage,
+	a admission.Attributes, o admission.ObjectInterfaces, report func(...decision.Step),
+) error {
+	for _, stage := range stages {
+		if !stage.handles(a.GetOperation()) {
+			continue
+		}
+		start := time.Now()
+		err := stage.run(ctx, a, o, report)
+		h.chain.metrics.Plugin(stage.plugin, phase, a.GetOperation(), err != nil, time.Since(start))
+		if err != nil {
 			return err
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/lookup"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/policy"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/webhook"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
 )
 
 // reloadInterval is the longest time until a change of a file has an effect. Usually the file system
@@ -42,7 +43,10 @@ type Configurations struct {
 
 // configure reads the configuration of a plugin for webhooks or policies, and the files in its
 // directory. It returns the credentials for the servers of webhooks, or nil.
-func (c *Configurations) configure(plugin string, config io.Reader) (webhook.Credentials, error) {
+func (c *Configurations) configure(
+	plugin string, config io.Reader, counts *metrics.Metrics,
+) (webhook.Credentials, error) {
+	at := func(path string) source { return source{plugin: plugin, path: path, metrics: counts} }
 	switch plugin {
 	case webhook.MutatingPlugin, webhook.ValidatingPlugin:
 		read, err := webhookconfig.LoadConfig(config)
@@ -50,9 +54,11 @@ func (c *Configurations) configure(plugin string, config io.Reader) (webhook.Cre
 			return nil, err
 		}
 		if plugin == webhook.MutatingPlugin {
-			err = c.mutatingWebhooks.open(read.StaticManifestsDir, webhookloader.LoadMutatingManifests)
+			err = c.mutatingWebhooks.open(at(read.StaticManifestsDir), webhookloader.LoadMutatingManifests,
+				func(files *webhookloader.MutatingLoadResult) string { return files.Hash })
 		} else {
-			err = c.validatingWebhooks.open(read.StaticManifestsDir, webhookloader.LoadValidatingManifests)
+			err = c.validatingWebhooks.open(at(read.StaticManifestsDir), webhookloader.LoadValidatingManifests,
+				func(files *webhookloader.ValidatingLoadResult) string { return files.Hash })
 		}
 		if err != nil || read.KubeConfigFile == "" {
 			return nil, err
@@ -67,14 +73,17 @@ func (c *Configurations) configure(plugin string, config io.Reader) (webhook.Cre
 		if err != nil {
 			return nil, err
 		}
-		return nil, c.mutatingPolicies.open(read.StaticManifestsDir, policyloader.LoadMutatingManifestsFromDirectory)
+		return nil, c.mutatingPolicies.open(at(read.StaticManifestsDir),
+			policyloader.LoadMutatingManifestsFromDirectory,
+			func(files *policyloader.LoadedMutatingPolicyManifests) string { return files.Hash })
 	case policy.ValidatingPlugin:
 		read, err := policyconfig.LoadValidatingConfig(config)
 		if err != nil {
 			return nil, err
 		}
-		return nil, c.validatingPolicies.open(read.StaticManifestsDir,
-			policyloader.LoadValidatingManifestsFromDirectory)
+		return nil, c.validatingPolicies.open(at(read.StaticManifestsDir),
+			policyloader.LoadValidatingManifestsFromDirectory,
+			func(files *policyloader.LoadedValidatingPolicyManifests) string { return files.Hash })
 	default:
 		return nil, fmt.Errorf("the plugin %s has no configuration", plugin)
 	}
@@ -129,24 +138,43 @@ func join[T any](fromFiles, stored []T) []T {
 	return slices.Concat(fromFiles, stored)
 }
 
+// source is the staticManifestsDir of a plugin.
+type source struct {
+	plugin, path string
+	metrics      *metrics.Metrics
+}
+
 // directory has the content of a staticManifestsDir. The zero value has none.
 type directory[T any] struct {
-	path    string
+	source
 	load    func(path string) (*T, error)
+	hash    func(*T) string
 	current atomic.Pointer[T]
 }
 
 // open reads the directory. It does nothing if the path is empty.
-func (d *directory[T]) open(path string, load func(string) (*T, error)) error {
-	if path == "" {
+func (d *directory[T]) open(from source, load func(string) (*T, error), hash func(*T) string) error {
+	if from.path == "" {
 		return nil
 	}
-	content, err := load(path)
-	if err != nil {
+	d.source, d.load, d.hash = from, load, hash
+	if err := d.read(); err != nil {
 		return fmt.Errorf("staticManifestsDir: %w", err)
 	}
-	d.path, d.load = path, load
-	d.current.Store(content)
+	return nil
+}
+
+// read replaces the content if the files have changed and are valid.
+func (d *directory[T]) read() error {
+	content, err := d.load(d.path)
+	if err != nil {
+		d.metrics.ManifestsRejected(d.plugin)
+		return err
+	}
+	if current := d.current.Load(); current == nil || d.hash(current) != d.hash(content) {
+		d.current.Store(content)
+		d.metrics.ManifestsLoaded(d.plugin, d.hash(content))
+	}
 	return nil
 }
 
@@ -167,11 +195,8 @@ func (d *directory[T]) watch(ctx context.Context, logger logr.Logger) {
 		logger.Error(err, "Keeping the earlier admission configurations", "directory", d.path)
 	}
 	filesystem.WatchUntil(ctx, reloadInterval, d.path, func() {
-		content, err := d.load(d.path)
-		if err != nil {
+		if err := d.read(); err != nil {
 			failed(err)
-			return
 		}
-		d.current.Store(content)
 	}, failed)
 }

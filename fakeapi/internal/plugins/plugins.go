@@ -29,6 +29,7 @@ import (
 
 	chain "github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/lookup"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
 )
 
 // Options configure the plugins.
@@ -45,6 +46,8 @@ type Options struct {
 	Client kubernetes.Interface
 	// Authorizer decides whether a user may make a request.
 	Authorizer authorizer.Authorizer
+	// Metrics counts the attempts to load files with configurations.
+	Metrics *metrics.Metrics
 }
 
 // New returns the enabled plugins in the order in which a kube-apiserver runs them, and all webhook
@@ -77,7 +80,7 @@ func New(options Options) ([]chain.Plugin, *Configurations, error) {
 		case slices.Contains(upstream.Registered(), name):
 			plugins[i].Interface, err = upstream.InitPlugin(name, config, initialize)
 		case config != nil:
-			plugins[i].Credentials, err = configurations.configure(name, config)
+			plugins[i].Credentials, err = configurations.configure(name, config, options.Metrics)
 		}
 		if err != nil && config != nil {
 			err = fmt.Errorf("%s: %s: %w", options.ConfigFile, name, err)

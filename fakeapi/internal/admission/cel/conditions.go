@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/google/cel-go/common/types"
 
@@ -62,6 +63,12 @@ func (c *Conditions) Match(ctx context.Context, in *Input) (matched bool, failed
 	if len(c.names) == 0 {
 		return true, "", nil
 	}
+	var errs []error
+	defer func(start time.Time) {
+		if !matched && in.Unmatched != nil {
+			in.Unmatched(in.Attributes.GetOperation(), len(errs), time.Since(start))
+		}
+	}(time.Now())
 	input := *in
 	input.Resource, input.Namespace = in.Attributes.GetResource(), nil
 	evaluation := c.scope.Evaluate(ctx, &input, ConditionsBudget)
@@ -71,7 +78,6 @@ func (c *Conditions) Match(ctx context.Context, in *Input) (matched bool, failed
 			return false, "", err
 		}
 	}
-	var errs []error
 	for i, result := range results {
 		if result.Value == types.False {
 			return false, c.names[i], nil

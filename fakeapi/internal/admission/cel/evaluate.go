@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/google/cel-go/common/types/ref"
 
@@ -26,6 +27,8 @@ type Result struct {
 	// Err is the error from compiling or evaluating the expression, with the message of the API
 	// server.
 	Err error
+	// Elapsed is the duration of the evaluation.
+	Elapsed time.Duration
 }
 
 // Observe is called after each evaluation of an expression, with its result or with the error that
@@ -71,7 +74,9 @@ func (e *Evaluation) Budget() int64 { return e.budget }
 // Eval evaluates an expression. An error means that the cost budget is exceeded or the cost is
 // unknown; no further expression may then be evaluated.
 func (e *Evaluation) Eval(ctx context.Context, x *Expression) (Result, error) {
+	start := time.Now()
 	result, err := e.eval(ctx, x)
+	result.Elapsed = time.Since(start)
 	if err != nil {
 		e.report(ctx, x, Result{Err: err})
 		return result, err

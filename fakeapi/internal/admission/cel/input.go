@@ -10,6 +10,8 @@ import (
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
 )
 
 // Input provides the values of the variables that expressions can read.
@@ -30,6 +32,8 @@ type Input struct {
 	Params runtime.Object
 	// Observe, if not nil, is called after each evaluation, including those of variables.
 	Observe Observe
+	// Unmatched, if not nil, is called if match conditions do not match.
+	Unmatched metrics.Unmatched
 }
 
 // request returns the value of request: the AdmissionRequest that a webhook would receive, without

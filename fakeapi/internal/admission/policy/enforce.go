@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -15,16 +16,19 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
+	apiservercel "k8s.io/apiserver/pkg/cel"
 	"k8s.io/apiserver/pkg/warning"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/cel"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
 )
 
 // enforcement evaluates validating policies for one request and collects the results.
 type enforcement struct {
 	authorizer authorizer.UnconditionalAuthorizer
 	traceAll   bool // trace all expressions, not only those that failed
+	metrics    *metrics.Metrics
 	trail      auditTrail
 	denial     *denial // the first denial, which becomes the error of the request
 }
@@ -60,6 +64,7 @@ func (e *enforcement) handleConfigurationError(c *candidate[*validations]) {
 // evaluate evaluates a policy with each of its params and enforces the binding's validationActions.
 func (e *enforcement) evaluate(ctx context.Context, c *candidate[*validations], in *cel.Input) {
 	c.step.Outcome = decision.Skipped
+	in.Unmatched = e.metrics.PolicyConditions(c.policy.name)
 	var reasons []string
 	for _, param := range c.params {
 		in.Params, in.Observe = param, newObserver(ctx, &c.step, param, e.traceAll)
@@ -76,8 +81,8 @@ func (e *enforcement) evaluate(ctx context.Context, c *candidate[*validations], 
 		for _, a := range result.annotations {
 			e.trail.annotate(c.policy.name, a)
 		}
-		for _, message := range result.failedAnnotations {
-			reasons = append(reasons, withParam(param, e.handleAnnotationError(c, message)))
+		for _, failed := range result.failedAnnotations {
+			reasons = append(reasons, withParam(param, e.handleAnnotationError(c, failed)))
 		}
 		if len(reasons) == before {
 			reasons = append(reasons, withParam(param, "every validation is true"))
@@ -90,13 +95,19 @@ func (e *enforcement) evaluate(ctx context.Context, c *candidate[*validations], 
 // description for the record.
 func (e *enforcement) handleFailure(ctx context.Context, c *candidate[*validations], f failure) string {
 	description := "validations[" + strconv.Itoa(f.index) + "] failed: " + f.message
-	if f.isError && c.policy.ignoreFailures {
+	if f.err != nil && c.policy.ignoreFailures {
 		escalate(&c.step, decision.FailedOpen)
+		if !f.inConditions { // for the API server, the policy then does not match
+			e.count(c, "allow", f.err, f.elapsed)
+		}
 		return description + " (failurePolicy Ignore)"
+	}
+	for _, action := range c.binding.actions {
+		e.count(c, strings.ToLower(string(action)), f.err, f.elapsed)
 	}
 	if c.binding.hasAction(admissionregistrationv1.Deny) {
 		outcome := decision.Denied
-		if f.isError {
+		if f.err != nil {
 			outcome = decision.Failed
 		}
 		escalate(&c.step, outcome)
@@ -122,7 +133,8 @@ func (e *enforcement) handleFailure(ctx context.Context, c *candidate[*validatio
 
 // handleAnnotationError applies failurePolicy to an audit annotation whose expression failed. It
 // ignores the binding's validationActions. It returns a description for the record.
-func (e *enforcement) handleAnnotationError(c *candidate[*validations], message string) string {
+func (e *enforcement) handleAnnotationError(c *candidate[*validations], failed cel.Result) string {
+	message := failed.Err.Error()
 	description := "auditAnnotations failed: " + message
 	if c.policy.ignoreFailures {
 		escalate(&c.step, decision.FailedOpen)
@@ -130,7 +142,26 @@ func (e *enforcement) handleAnnotationError(c *candidate[*validations], message 
 	}
 	escalate(&c.step, decision.Failed)
 	e.deny(denial{policy: c.policy.name, binding: c.binding.name, message: message})
+	e.count(c, "deny", failed.Err, failed.Elapsed)
 	return description
+}
+
+// count adds a failure to the metrics. err is nil for a validation that is false.
+func (e *enforcement) count(c *candidate[*validations], action string, err error, elapsed time.Duration) {
+	e.metrics.Validation(c.policy.name, c.binding.name, action, errorType(err), elapsed)
+}
+
+// errorType classifies a failure for the metrics. As in the API server, a validation that is false has the
+// same type as most errors.
+func errorType(err error) metrics.ErrorType {
+	switch {
+	case errors.Is(err, apiservercel.ErrCompilation):
+		return metrics.CompileError
+	case errors.Is(err, apiservercel.ErrOutOfBudget):
+		return metrics.OutOfBudget
+	default:
+		return metrics.InvalidError
+	}
 }
 
 // outcomes lists the outcomes of a step by increasing severity.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -21,6 +22,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/match"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/record"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/versions"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
 )
 
 // MutatingPlugin is the name of the admission plugin.
@@ -163,6 +165,7 @@ func (r *mutatingRun) invokeWith(ctx context.Context, c *candidate[*mutations], 
 	if err != nil {
 		return "", err
 	}
+	in.Unmatched = r.options.Metrics.PolicyConditions(c.policy.name)
 	matched, condition, err := program.conditions.Match(ctx, in)
 	switch {
 	case err != nil:
@@ -184,7 +187,12 @@ func (r *mutatingRun) invokeWith(ctx context.Context, c *candidate[*mutations], 
 		if in.Attributes.VersionedObject.Object() == nil {
 			return "the request has no object to mutate", nil
 		}
+		start, problem := time.Now(), metrics.NoError
 		err := r.apply(ctx, c, &program.mutations[i], in)
+		if err != nil {
+			problem = errorType(err)
+		}
+		r.options.Metrics.Mutation(c.policy.name, c.binding.name, problem, time.Since(start))
 		if status := apierrors.APIStatus(nil); errors.As(err, &status) {
 			return "", err
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/lookup"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/match"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
 )
 
 // Options configure the two stages.
@@ -27,6 +28,8 @@ type Options struct {
 	// a kind. It returns nil for a kind without a schema; policies cannot mutate objects of such a
 	// kind.
 	TypeConverter func(schema.GroupVersionKind) managedfields.TypeConverter
+	// Metrics counts the evaluations.
+	Metrics *metrics.Metrics
 	// TraceAll adds the values of all subexpressions to the steps. It evaluates each expression
 	// twice. By default, steps have these values only for validations that are false and for
 	// errors.

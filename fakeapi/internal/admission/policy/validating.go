@@ -53,7 +53,9 @@ func (v *Validating) Validate(
 		}
 	}
 	objects := versions.ForRequest(a, o)
-	run := &enforcement{authorizer: cel.CacheDecisions(v.options.Authorizer), traceAll: v.options.TraceAll}
+	run := &enforcement{
+		authorizer: cel.CacheDecisions(v.options.Authorizer), traceAll: v.options.TraceAll, metrics: v.options.Metrics,
+	}
 	considered := candidates(ctx, ValidatingPlugin, &v.options, policies, a, o, objects)
 	steps := make([]decision.Step, 0, len(considered))
 	defer func() { report(steps...) }()

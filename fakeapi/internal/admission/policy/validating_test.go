@@ -17,6 +17,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/policy"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
 )
 
 type validatingCase = testCase[admissionregistrationv1.ValidatingAdmissionPolicySpec,
@@ -49,7 +50,8 @@ func validatingSources(c *validatingCase) *sources {
 }
 
 func options(w *sources) policy.Options {
-	return policy.Options{Namespaces: w, Policies: w, Objects: w, Authorizer: allowGet, TypeConverter: typeConverter}
+	return policy.Options{Namespaces: w, Policies: w, Objects: w, Authorizer: allowGet, TypeConverter: typeConverter,
+		Metrics: metrics.New("")}
 }
 
 var schemas = sync.OnceValue(func() managedfields.TypeConverter {

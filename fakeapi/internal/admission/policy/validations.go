@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/google/cel-go/common/types"
 
@@ -87,7 +88,7 @@ type policyResult struct {
 	// annotations has the audit annotations to publish; failedAnnotations has the errors of
 	// annotations whose expressions failed.
 	annotations       []annotation
-	failedAnnotations []string
+	failedAnnotations []cel.Result
 }
 
 // failure is a validation that is false or that could not be evaluated.
@@ -95,7 +96,10 @@ type failure struct {
 	index   int // index in spec.validations; 0 if the error does not belong to one validation
 	message string
 	reason  metav1.StatusReason
-	isError bool // whether the evaluation failed, so that failurePolicy applies
+	err     error // if the evaluation failed, so that failurePolicy applies
+	elapsed time.Duration
+	// inConditions reports whether err comes from the match conditions.
+	inConditions bool
 }
 
 type annotation struct{ key, value string }
@@ -104,7 +108,9 @@ type annotation struct{ key, value string }
 func (v *validations) evaluate(ctx context.Context, in *cel.Input) policyResult {
 	matched, failed, err := v.conditions.Match(ctx, in)
 	if err != nil {
-		return errorResult(err)
+		result := errorResult(err)
+		result.failures[0].inConditions = true
+		return result
 	}
 	if !matched {
 		return policyResult{skippedBy: failed}
@@ -125,14 +131,14 @@ func (v *validations) evaluate(ctx context.Context, in *cel.Input) policyResult 
 	for i, r := range results {
 		switch {
 		case r.Err != nil:
-			result.failures = append(result.failures, failure{index: i, message: r.Err.Error(), isError: true})
+			result.failures = append(result.failures, errorFailure(i, r.Err, r.Elapsed))
 		case messageErr != nil:
 			// As in the API server, this fails even validations that are true.
-			result.failures = append(result.failures, failure{
-				index: i, message: fmt.Sprintf("failed messageExpression: %s", messageErr), isError: true,
-			})
+			// The error is not wrapped, because it is no error of the validation.
+			err := fmt.Errorf("failed messageExpression: %v", messageErr)
+			result.failures = append(result.failures, errorFailure(i, err, r.Elapsed))
 		case r.Value != types.True:
-			f := failure{index: i, message: messages[i], reason: v.validations[i].reason}
+			f := failure{index: i, message: messages[i], reason: v.validations[i].reason, elapsed: r.Elapsed}
 			if f.message == "" {
 				f.message = v.validations[i].fallback
 			}
@@ -146,7 +152,11 @@ func (v *validations) evaluate(ctx context.Context, in *cel.Input) policyResult 
 }
 
 func errorResult(err error) policyResult {
-	return policyResult{failures: []failure{{message: err.Error(), isError: true}}}
+	return policyResult{failures: []failure{errorFailure(0, err, 0)}}
+}
+
+func errorFailure(index int, err error, elapsed time.Duration) failure {
+	return failure{index: index, message: err.Error(), err: err, elapsed: elapsed}
 }
 
 // messages evaluates the message expressions of all validations, including those that are true. A
@@ -183,7 +193,7 @@ func (v *validations) annotate(ctx context.Context, evaluation *cel.Evaluation, 
 			return err
 		}
 		if result.Err != nil {
-			into.failedAnnotations = append(into.failedAnnotations, result.Err.Error())
+			into.failedAnnotations = append(into.failedAnnotations, result)
 			continue
 		}
 		// Null and blank strings omit the annotation.

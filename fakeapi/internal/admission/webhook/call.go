@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"net/http"
 	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
@@ -26,11 +27,11 @@ func (o *Options) prepare(h *webhook, objects *versions.Version, outcome match.O
 	}
 	version, err := h.reviewVersion()
 	if err != nil {
-		return review{}, h.callErrorf("could not create admission objects: %w", err)
+		return review{}, h.callErrorf(http.StatusBadRequest, "could not create admission objects: %w", err)
 	}
 	prepared, err := newReview(o.ReviewUIDs(), version, objects, outcome)
 	if err != nil {
-		return review{}, h.callErrorf("could not create admission objects: %w", err)
+		return review{}, h.callErrorf(http.StatusBadRequest, "could not create admission objects: %w", err)
 	}
 	return prepared, nil
 }
@@ -40,7 +41,7 @@ func (o *Options) prepare(h *webhook, objects *versions.Version, outcome match.O
 // field.
 func (h *webhook) checkDryRun() error {
 	if h.sideEffects == nil {
-		return h.callErrorf("Webhook SideEffects is nil")
+		return h.callErrorf(http.StatusBadRequest, "Webhook SideEffects is nil")
 	}
 	switch *h.sideEffects {
 	case admissionregistrationv1.SideEffectClassNone, admissionregistrationv1.SideEffectClassNoneOnDryRun:
@@ -55,7 +56,7 @@ func (h *webhook) checkDryRun() error {
 func (o *Options) send(ctx context.Context, h *webhook, sent review, mutating bool) (*answer, *decision.Call, error) {
 	client, err := o.Clients.client(h.client)
 	if err != nil {
-		return nil, nil, h.callErrorf("could not get REST client: %w", err)
+		return nil, nil, h.callErrorf(http.StatusInternalServerError, "could not get REST client: %w", err)
 	}
 	if h.timeoutSeconds != nil {
 		var cancel context.CancelFunc
@@ -83,13 +84,17 @@ func (o *Options) send(ctx context.Context, h *webhook, sent review, mutating bo
 	decoded, err := o.sendIntercepted(ctx, h, sent, mutating, call.URL, post)
 	call.Duration = o.Clock.Since(start)
 	if err != nil {
-		err = h.callErrorf("failed to call webhook: %w", err)
+		code := http.StatusServiceUnavailable
+		if status, ok := err.(*apierrors.StatusError); ok { // a wrapped one is not the webhook's response
+			code = int(status.ErrStatus.Code)
+		}
+		err = h.callErrorf(code, "failed to call webhook: %w", err)
 		call.Error = err.Error()
 		return nil, call, err
 	}
 	answer, err := verifyResponse(sent.uid, mutating, decoded)
 	if err != nil {
-		err = h.callErrorf("received invalid webhook response: %w", err)
+		err = h.callErrorf(http.StatusServiceUnavailable, "received invalid webhook response: %w", err)
 		call.Error = err.Error()
 		return nil, call, err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/cel"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/match"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
 )
 
 // webhook is a compiled webhook of a stored configuration. It is immutable.
@@ -18,6 +19,8 @@ type webhook struct {
 	// id identifies the webhook among all mutating or all validating webhooks. Names are not
 	// unique.
 	id string
+	// phase is the type of the webhook in metrics.
+	phase metrics.Type
 
 	criteria *match.Criteria
 	// conditions is nil if the webhook has no matchConditions.
@@ -38,7 +41,7 @@ type webhook struct {
 func compileMutating(configuration *admissionregistrationv1.MutatingWebhookConfiguration) []*webhook {
 	webhooks := make([]*webhook, len(configuration.Webhooks))
 	for i := range configuration.Webhooks {
-		webhooks[i] = compile(configuration.Name, i, &configuration.Webhooks[i])
+		webhooks[i] = compile(configuration.Name, i, metrics.Admit, &configuration.Webhooks[i])
 	}
 	return webhooks
 }
@@ -46,7 +49,7 @@ func compileMutating(configuration *admissionregistrationv1.MutatingWebhookConfi
 func compileValidating(configuration *admissionregistrationv1.ValidatingWebhookConfiguration) []*webhook {
 	webhooks := make([]*webhook, len(configuration.Webhooks))
 	for i, w := range configuration.Webhooks {
-		webhooks[i] = compile(configuration.Name, i, &admissionregistrationv1.MutatingWebhook{
+		webhooks[i] = compile(configuration.Name, i, metrics.Validating, &admissionregistrationv1.MutatingWebhook{
 			Name:                    w.Name,
 			ClientConfig:            w.ClientConfig,
 			Rules:                   w.Rules,
@@ -64,11 +67,12 @@ func compileValidating(configuration *admissionregistrationv1.ValidatingWebhookC
 }
 
 // compile compiles a webhook of either kind. A validating webhook has no reinvocationPolicy.
-func compile(configuration string, index int, w *admissionregistrationv1.MutatingWebhook) *webhook {
+func compile(configuration string, index int, phase metrics.Type, w *admissionregistrationv1.MutatingWebhook) *webhook {
 	compiled := &webhook{
 		configuration:  configuration,
 		name:           w.Name,
 		id:             configuration + "/" + strconv.Itoa(index),
+		phase:          phase,
 		criteria:       match.ForWebhook(w.Rules, w.MatchPolicy, w.NamespaceSelector, w.ObjectSelector),
 		client:         newClientConfig(&w.ClientConfig),
 		reviewVersions: w.AdmissionReviewVersions,

@@ -39,6 +39,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/lookup"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
 )
 
 // Names of the admission plugins.
@@ -53,6 +54,8 @@ type Options struct {
 	Namespaces lookup.Namespaces
 	// Clients calls the webhooks. The caller closes it.
 	Clients *Clients
+	// Metrics counts the calls.
+	Metrics *metrics.Metrics
 	// Clock measures the duration of calls.
 	Clock clock.PassiveClock
 	// ReviewUIDs returns request.uid of a review. Each call must return a different value.

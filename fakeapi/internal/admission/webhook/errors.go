@@ -15,6 +15,7 @@ import (
 type callError struct {
 	webhook string
 	reason  error
+	code    int // the status code in metrics
 }
 
 func (e *callError) Error() string {
@@ -24,8 +25,8 @@ func (e *callError) Error() string {
 func (e *callError) Unwrap() error { return e.reason }
 
 // callErrorf returns a callError of the webhook.
-func (h *webhook) callErrorf(format string, args ...any) error {
-	return &callError{webhook: h.name, reason: fmt.Errorf(format, args...)}
+func (h *webhook) callErrorf(code int, format string, args ...any) error {
+	return &callError{webhook: h.name, reason: fmt.Errorf(format, args...), code: code}
 }
 
 // canceled reports whether the call failed because the client of the API request disconnected.

@@ -47,7 +47,11 @@ func (o *Options) match(
 		Attributes: version.VersionedAttributes,
 		Resource:   attributes.GetResource(),
 		Authorizer: o.Authorizer,
+		Unmatched:  o.Metrics.WebhookConditions(h.name, h.phase),
 	})
+	if !matched && (err == nil || h.ignoreFailures) {
+		o.Metrics.WebhookExcluded(h.name, h.phase, attributes.GetOperation())
+	}
 	switch {
 	case err != nil && h.ignoreFailures:
 		outcome.Matched = false

@@ -140,6 +140,7 @@ func (m *mutation) consider(ctx context.Context, index int, h *webhook) error {
 
 	stepOutcome, rejection := h.applyFailurePolicy(err)
 	finish(&step, stepOutcome, err)
+	m.count(h, m.attributes, &step, err)
 	m.report(step)
 	if stepOutcome != decision.FailedOpen {
 		return rejection

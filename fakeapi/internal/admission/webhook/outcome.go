@@ -3,6 +3,7 @@ package webhook
 import (
 	"context"
 	"errors"
+	"net/http"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apiserver/pkg/admission"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/match"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
 )
 
 // handleAnswer adds the webhook's audit annotations and warnings to the request. It returns an
@@ -46,6 +48,30 @@ func (h *webhook) applyFailurePolicy(err error) (decision.Outcome, error) {
 	default:
 		return decision.Failed, err
 	}
+}
+
+// count adds a finished step to the metrics. err is the error of the call, before failurePolicy applies.
+func (o *Options) count(h *webhook, a admission.Attributes, step *decision.Step, err error) {
+	call := metrics.WebhookCall{
+		Name: h.name, Type: h.phase, Operation: a.GetOperation(), Error: metrics.NoError, Canceled: wasCanceled(err),
+		Rejected: step.Outcome == decision.Denied || step.Outcome == decision.Failed,
+	}
+	if step.Call != nil {
+		call.Elapsed = step.Call.Duration
+	}
+	var denial *denialError
+	var failure *callError
+	switch {
+	case err == nil:
+		call.Code = http.StatusOK
+	case errors.As(err, &denial):
+		call.Code = int(denial.ErrStatus.Code)
+	case errors.As(err, &failure):
+		call.Code, call.Error = failure.code, metrics.CallError
+	default:
+		call.Error = metrics.InternalError
+	}
+	o.Metrics.Webhook(call)
 }
 
 // newStep returns the decision step for the webhook.

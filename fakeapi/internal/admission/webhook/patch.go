@@ -3,6 +3,7 @@ package webhook
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 
@@ -26,7 +27,8 @@ func (h *webhook) decodePatch(answer *answer) (jsonpatch.Patch, error) {
 	}
 	patch, err := jsonpatch.DecodePatch(answer.patch)
 	if err != nil {
-		return nil, h.callErrorf("received undecodable patch in webhook response: %w", err)
+		return nil, h.callErrorf(http.StatusServiceUnavailable,
+			"received undecodable patch in webhook response: %w", err)
 	}
 	return patch, nil
 }
@@ -45,7 +47,7 @@ func (h *webhook) applyPatch(
 		))
 	}
 	if patchType != admissionv1.PatchTypeJSONPatch {
-		return nil, false, h.callErrorf("unsupported patch type %q", patchType)
+		return nil, false, h.callErrorf(http.StatusBadRequest, "unsupported patch type %q", patchType)
 	}
 	encoded, err := objects.ObjectJSON()
 	if err != nil {

@@ -3,6 +3,7 @@ package webhook
 import (
 	"errors"
 	"math/rand/v2"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -173,7 +174,8 @@ func TestDenial(t *testing.T) {
 
 func TestApplyFailurePolicy(t *testing.T) {
 	failing, ignoring := &webhook{name: "w"}, &webhook{name: "w", ignoreFailures: true}
-	failure := failing.callErrorf("failed to call webhook: %w", errors.New("connection refused"))
+	failure := failing.callErrorf(http.StatusServiceUnavailable, "failed to call webhook: %w",
+		errors.New("connection refused"))
 	tests := []struct {
 		name    string
 		webhook *webhook

@@ -74,7 +74,7 @@ func (s *Validating) Validate(
 		markNotCalled(steps, invocations, "the deadline of the request passed before any webhook was called")
 	default:
 		s.call(ctx, invocations)
-		err = collectResults(ctx, a, steps, invocations)
+		err = s.collectResults(ctx, a, steps, invocations)
 	}
 	report(steps...)
 	return err
@@ -133,7 +133,7 @@ func (s *Validating) call(ctx context.Context, invocations []*invocation) {
 
 // collectResults handles the answers in the order of the webhooks, so that warnings, annotations
 // and the returned error do not depend on which webhook answered first.
-func collectResults(
+func (s *Validating) collectResults(
 	ctx context.Context, a admission.Attributes, steps []decision.Step, invocations []*invocation,
 ) error {
 	var rejection error
@@ -149,6 +149,7 @@ func collectResults(
 		}
 		stepOutcome, err := i.webhook.applyFailurePolicy(i.err)
 		finish(step, stepOutcome, i.err)
+		s.options.count(i.webhook, a, step, i.err)
 		if stepOutcome == decision.FailedOpen && !wasCanceled(i.err) {
 			annotateFailedOpen(a, i.webhook, failedOpenValidatingAnnotation, keySuffix(0, index))
 		}
