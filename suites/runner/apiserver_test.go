@@ -220,6 +220,7 @@ func (f *fakeTarget) Labels() map[string]string     { return nil }
 func (f *fakeTarget) Restart(context.Context) error { return nil }
 func (f *fakeTarget) Explain(auditID string) string { return "decided on " + auditID }
 func (f *fakeTarget) Logs() string                  { return "last line\n" }
+func (f *fakeTarget) StaticDir() string             { return "" }
 func (f *fakeTarget) Stop() error                   { return nil }
 func (f *fakeTarget) Abilities() sets.Set[fixtures.Need] {
 	return sets.New(fixtures.NeedAudit, fixtures.NeedRawStore)

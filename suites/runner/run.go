@@ -12,6 +12,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -105,6 +106,8 @@ type run struct {
 	users    *users
 	effects  *pendingEffects
 	left     *leftovers
+	// staticFiles are the files that the case has changed, relative to the target's StaticDir.
+	staticFiles sets.Set[string]
 
 	part       string // the running part of the case, such as namespace, setup[0] or steps[1]
 	failures   []reports.Failure
@@ -122,7 +125,7 @@ func newRun(s *Server, c *fixtures.LoadedCase) *run {
 	}}
 	return &run{
 		server: s, c: c, left: left, effects: newPendingEffects(s, c.Needs), part: "namespace",
-		users: &users{server: s, caseName: name, left: left},
+		users: &users{server: s, caseName: name, left: left}, staticFiles: sets.New[string](),
 		vars: fixtures.Vars{
 			Case: name, Namespace: left.namespace,
 			Webhooks: map[string]fixtures.WebhookAddress{}, Steps: map[string]map[string]any{},
@@ -445,7 +448,8 @@ func (r *run) cleanUp(ctx context.Context, failed error) error {
 	if dead := (*DeadError)(nil); errors.As(failed, &dead) || r.server.Disposable {
 		return nil
 	}
-	return r.server.Remove(context.WithoutCancel(ctx), r.left.all())
+	err := r.server.removeStaticFiles(r.staticFiles)
+	return joinErrors(err, r.server.Remove(context.WithoutCancel(ctx), r.left.all()))
 }
 
 // fail adds failures of the running part.

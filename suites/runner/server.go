@@ -136,6 +136,7 @@ func versions(c *fixtures.LoadedCase) string {
 var abilities = map[fixtures.Need]string{
 	fixtures.NeedHooks:                 "call the suite's webhook servers (see --hook-address)",
 	fixtures.NeedAudit:                 "return audit events",
+	fixtures.NeedMetrics:               "return admission metrics",
 	fixtures.NeedRawStore:              "store objects without admission and validation",
 	fixtures.NeedControllers:           "run kube-controller-manager",
 	fixtures.NeedRestart:               "restart its API server",

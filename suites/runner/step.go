@@ -43,6 +43,9 @@ func (r *run) step(ctx context.Context, index int) error {
 			Code: http.StatusOK})
 		return r.server.target.Restart(ctx)
 	}
+	if step.StaticFile != nil {
+		return r.changeStaticFile(ctx, step)
+	}
 	if step.Raw != nil {
 		return r.storeRaw(ctx, step)
 	}
@@ -107,6 +110,10 @@ func (r *run) adaptLikeKubectl(ctx context.Context, step *fixtures.Step) error {
 // attempt sends the step's request once and compares the result with the expectations. It also
 // returns the failures that it found before an error.
 func (r *run) attempt(ctx context.Context, step fixtures.Step, a *action) (*answer, []reports.Failure, error) {
+	metrics, err := r.server.readMetrics(ctx, step.Expect.Metrics)
+	if err != nil {
+		return nil, nil, err
+	}
 	got, err := r.send(ctx, a)
 	// API servers may abort a request whose own deadline passes while they write the answer.
 	isAborted := utilnet.IsProbableEOF(err) || errors.As(err, new(http2.StreamError))
@@ -135,6 +142,7 @@ func (r *run) attempt(ctx context.Context, step fixtures.Step, a *action) (*answ
 	found.add(checkConversions(step.Expect.Conversions, conversions))
 	found.add(r.checkStored(ctx, step.Expect.Stored, a, got))
 	found.add(r.checkAudit(ctx, step.Expect, got.auditID))
+	found.add(r.server.checkMetrics(ctx, step.Expect.Metrics, metrics))
 	return got, found.failures, found.err
 }
 

@@ -42,6 +42,9 @@ type Target interface {
 	// StoreRaw writes a JSON object directly to the store, without admission or validation. The
 	// target must support fixtures.NeedRawStore.
 	StoreRaw(ctx context.Context, object []byte) error
+	// StaticDir returns the directory on this machine that contains the staticManifestsDir of each
+	// plugin; see fixtures.StaticDirectory. It has a meaning only with fixtures.NeedStaticConfigurations.
+	StaticDir() string
 	// Restart stops the API server and starts it again with the same store. The target must support
 	// fixtures.NeedRestart.
 	Restart(ctx context.Context) error

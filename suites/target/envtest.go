@@ -83,7 +83,7 @@ func openEnvtest(ctx context.Context, options Options) (_ runner.Target, err err
 	}
 	flags := apiServerFlags(auditPolicyFile)
 	if release.AtLeast(staticSince) {
-		config, err := writeStaticFiles(filepath.Join(t.processes.Dir, "static"))
+		config, err := writeStaticFiles(t.StaticDir())
 		if err != nil {
 			return nil, err
 		}
@@ -206,7 +206,7 @@ func (t *envtestTarget) RESTConfig() *rest.Config { return rest.CopyConfig(t.adm
 
 func (t *envtestTarget) Abilities() sets.Set[fixtures.Need] {
 	can := sets.New(fixtures.NeedHooks, fixtures.NeedAudit, fixtures.NeedRawStore, fixtures.NeedRestart,
-		fixtures.NeedInTreePlugins)
+		fixtures.NeedInTreePlugins, fixtures.NeedMetrics)
 	if t.controllerManager != nil {
 		can.Insert(fixtures.NeedControllers)
 	}
@@ -227,6 +227,8 @@ func (t *envtestTarget) AuditEvents(ctx context.Context, auditID string) ([]audi
 func (t *envtestTarget) StoreRaw(ctx context.Context, object []byte) error {
 	return t.store.put(ctx, object)
 }
+
+func (t *envtestTarget) StaticDir() string { return filepath.Join(t.processes.Dir, "static") }
 
 func (t *envtestTarget) Restart(ctx context.Context) error {
 	t.mu.Lock()

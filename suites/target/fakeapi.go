@@ -77,7 +77,7 @@ func (t *fakeTarget) RESTConfig() *rest.Config { return t.server.RESTConfig() }
 
 func (t *fakeTarget) Abilities() sets.Set[fixtures.Need] {
 	can := sets.New(fixtures.NeedHooks, fixtures.NeedAudit, fixtures.NeedRawStore, fixtures.NeedRestart,
-		fixtures.NeedInTreePlugins, fixtures.NeedControllers)
+		fixtures.NeedInTreePlugins, fixtures.NeedControllers, fixtures.NeedMetrics)
 	if t.removedVersions {
 		can = can.Union(removedVersions)
 	}
@@ -108,6 +108,13 @@ func (t *fakeTarget) AuditEvents(ctx context.Context, auditID string) ([]auditv1
 
 func (t *fakeTarget) StoreRaw(ctx context.Context, object []byte) error {
 	return t.server.StoreRaw(ctx, object)
+}
+
+func (t *fakeTarget) StaticDir() string {
+	if t.staticFiles == nil {
+		return ""
+	}
+	return t.staticFiles.Dir
 }
 
 func (t *fakeTarget) Restart(ctx context.Context) error {

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -128,6 +129,7 @@ func findAbilities(
 	}{
 		{fixtures.NeedControllers, hasControllers},
 		{fixtures.NeedInTreePlugins, hasPlugins},
+		{fixtures.NeedMetrics, hasMetrics},
 		{fixtures.NeedNodes, hasNodes},
 		{fixtures.NeedLegacyWorkloads, hasLegacyWorkloads},
 		{fixtures.NeedV1beta1Configurations, hasV1beta1Configurations},
@@ -158,6 +160,15 @@ func hasPlugins(ctx context.Context, client kubernetes.Interface) (bool, error) 
 		return false, nil
 	}
 	return err == nil && pod.Spec.Priority != nil, err
+}
+
+// hasMetrics looks for a stable metric that the earlier requests of the suite have created.
+func hasMetrics(ctx context.Context, client kubernetes.Interface) (bool, error) {
+	page, err := client.Discovery().RESTClient().Get().AbsPath("/metrics").DoRaw(ctx)
+	if errors.As(err, new(*apierrors.StatusError)) { // a proxy or a provider may hide the page
+		return false, nil
+	}
+	return bytes.Contains(page, []byte("apiserver_admission_step_admission_duration_seconds")), err
 }
 
 func hasNodes(ctx context.Context, client kubernetes.Interface) (bool, error) {
@@ -209,6 +220,8 @@ func (t *clusterTarget) AuditEvents(context.Context, string) ([]auditv1.Event, e
 }
 
 func (t *clusterTarget) StoreRaw(context.Context, []byte) error { return errExistingServer }
+
+func (t *clusterTarget) StaticDir() string { return "" }
 
 func (t *clusterTarget) Restart(context.Context) error { return errExistingServer }
 

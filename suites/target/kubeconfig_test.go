@@ -42,7 +42,8 @@ func testKubeconfig(t *testing.T, server *envtestTarget) {
 		info.Server != strings.TrimSuffix(server.RESTConfig().Host, "/") {
 		t.Errorf("info %+v", info)
 	}
-	if diff := cmp.Diff(sets.New(fixtures.NeedHooks, fixtures.NeedInTreePlugins), cluster.Abilities()); diff != "" {
+	abilities := sets.New(fixtures.NeedHooks, fixtures.NeedInTreePlugins, fixtures.NeedMetrics)
+	if diff := cmp.Diff(abilities, cluster.Abilities()); diff != "" {
 		t.Errorf("abilities (-want +got):\n%s", diff)
 	}
 	if err := cluster.WaitUntilEffective(t.Context(), namespaces.GroupResource(), validatingWebhooks.GroupResource(),

@@ -46,6 +46,7 @@ func (c *connected) RESTConfig() *rest.Config           { return rest.CopyConfig
 func (c *connected) Abilities() sets.Set[fixtures.Need] { return sets.New(c.handover.Needs...) }
 func (c *connected) WebhookAddress() string             { return c.handover.WebhookAddress }
 func (c *connected) Labels() map[string]string          { return c.handover.Labels }
+func (c *connected) StaticDir() string                  { return c.handover.StaticDir }
 
 func (c *connected) WaitUntilEffective(ctx context.Context, resources ...schema.GroupResource) error {
 	return c.call(ctx, waitPath, resources, nil)

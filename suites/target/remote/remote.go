@@ -28,12 +28,13 @@ type Handover struct {
 	Socket string `json:"socket"`
 	// Kubeconfig is the content of a kubeconfig file with an administrator's credentials.
 	Kubeconfig []byte `json:"kubeconfig"`
-	// The other fields are the results of the Target's methods Info, Abilities, WebhookAddress and
-	// Labels.
+	// The other fields are the results of the Target's methods Info, Abilities, WebhookAddress,
+	// Labels and StaticDir.
 	Info           reports.TargetInfo `json:"info"`
 	Needs          []fixtures.Need    `json:"needs"`
 	WebhookAddress string             `json:"hookAddress"`
 	Labels         map[string]string  `json:"labels"`
+	StaticDir      string             `json:"staticDir"`
 }
 
 // Owner serves a target to other processes.
@@ -62,7 +63,7 @@ func Serve(t runner.Target) (*Owner, error) {
 	}
 	o := &Owner{
 		handover: Handover{Socket: socket, Kubeconfig: kubeconfig, Info: t.Info(), Needs: t.Abilities().UnsortedList(),
-			WebhookAddress: t.WebhookAddress(), Labels: t.Labels()},
+			WebhookAddress: t.WebhookAddress(), Labels: t.Labels(), StaticDir: t.StaticDir()},
 		group:  group,
 		server: &http.Server{Handler: handler(t), ReadHeaderTimeout: time.Minute},
 		done:   make(chan struct{}),

@@ -42,6 +42,7 @@ func (r *recorder) Labels() map[string]string { return nil }
 func (r *recorder) WebhookAddress() string    { return "127.0.0.1" }
 func (r *recorder) Explain(id string) string  { return "explained " + id }
 func (r *recorder) Logs() string              { return "the log" }
+func (r *recorder) StaticDir() string         { return "" }
 func (r *recorder) Stop() error               { return errors.New("only its owner stops a target") }
 
 func (r *recorder) WaitUntilEffective(ctx context.Context, resources ...schema.GroupResource) error {

@@ -1,0 +1,103 @@
+package runner
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+
+	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// readMetrics returns the current value of each metric.
+func (s *Server) readMetrics(ctx context.Context, metrics []fixtures.Metric) ([]float64, error) {
+	if len(metrics) == 0 {
+		return nil, nil
+	}
+	got, err := s.client.do(ctx, &request{method: http.MethodGet, path: "/metrics",
+		headers: map[string]string{"Accept": "text/plain"}})
+	if err != nil {
+		return nil, err
+	}
+	if !got.succeeded() {
+		return nil, fmt.Errorf("GET /metrics: code %d: %s", got.code, got.problem())
+	}
+	return sumSamples(got.body, metrics)
+}
+
+// sumSamples returns for each metric the sum of its samples in a page with Prometheus' text format.
+func sumSamples(page []byte, metrics []fixtures.Metric) ([]float64, error) {
+	decoder := expfmt.SampleDecoder{
+		Dec:  expfmt.NewDecoder(bytes.NewReader(page), expfmt.NewFormat(expfmt.TypeTextPlain)),
+		Opts: &expfmt.DecodeOptions{},
+	}
+	sums := make([]float64, len(metrics))
+	for {
+		var family model.Vector
+		if err := decoder.Decode(&family); errors.Is(err, io.EOF) {
+			return sums, nil
+		} else if err != nil {
+			return nil, fmt.Errorf("decode /metrics: %w", err)
+		}
+		for _, sample := range family {
+			for i, metric := range metrics {
+				if selects(metric, sample.Metric) {
+					sums[i] += float64(sample.Value)
+				}
+			}
+		}
+	}
+}
+
+// selects reports whether a series has the name and the labels of a metric.
+func selects(metric fixtures.Metric, series model.Metric) bool {
+	if string(series[model.MetricNameLabel]) != metric.Name {
+		return false
+	}
+	for name, value := range metric.Labels {
+		if string(series[model.LabelName(name)]) != value {
+			return false
+		}
+	}
+	return true
+}
+
+// checkMetrics compares the current metrics with the expectations. before are their values before the
+// step.
+func (s *Server) checkMetrics(
+	ctx context.Context, expected []fixtures.Metric, before []float64,
+) ([]reports.Failure, error) {
+	after, err := s.readMetrics(ctx, expected)
+	if err != nil {
+		return nil, err
+	}
+	var failures []reports.Failure
+	for i, metric := range expected {
+		if want, isMet := compareMetric(metric, before[i], after[i]); !isMet {
+			failures = append(failures, reports.Failure{
+				Path:     fmt.Sprintf("expect.metrics[%d]", i),
+				Message:  fmt.Sprintf("%s went from %v to %v, want %s", metric.Name, before[i], after[i], want),
+				Expected: toYAML(metric),
+			})
+		}
+	}
+	return failures, nil
+}
+
+// compareMetric describes the expectation of a metric, and reports whether the values meet it.
+func compareMetric(metric fixtures.Metric, before, after float64) (want string, isMet bool) {
+	switch {
+	case metric.Value != nil:
+		return fmt.Sprint(*metric.Value), after == float64(*metric.Value)
+	case metric.Increase != nil:
+		return fmt.Sprint("an increase of ", *metric.Increase), after-before == float64(*metric.Increase)
+	default:
+		return "an increase", after > before
+	}
+}
