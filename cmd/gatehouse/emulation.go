@@ -44,7 +44,9 @@ func addKubernetesVersionFlag(command *cobra.Command) {
 		if !cmd.Flags().Changed(name) {
 			return nil
 		}
-		if server := cmd.Flag("target"); server != nil && server.Value.String() != target.FakeAPI {
+		if server := cmd.Flag("target"); server.Value.String() == "" { // it overrides the target in gatehouse.yaml
+			_ = server.Value.Set(target.FakeAPI) // no error for a string
+		} else if server.Value.String() != target.FakeAPI {
 			return usageError("--%s works only with --target %s, not with %s", name, target.FakeAPI, server.Value)
 		}
 		release, err := kubeapiserver.ParseRelease(*text)

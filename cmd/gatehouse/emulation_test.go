@@ -1,13 +1,19 @@
 package main
 
 import (
+	"encoding/pem"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
 func TestKubernetesVersion(t *testing.T) {
+	server := httptest.NewTLSServer(http.NotFoundHandler())
+	t.Cleanup(server.Close)
 	// New expressions can use sort from Kubernetes 1.35 on.
 	files := map[string]string{
 		"policy/policy.yaml": `
@@ -33,7 +39,10 @@ spec:
     served: true
     storage: true
     schema: {openAPIV3Schema: {type: object, x-kubernetes-validations: [{rule: "[2, 1].sort() == [1, 2]"}]}}`,
-		"crd/valid/queue.yaml": "apiVersion: example.com/v1\nkind: Queue\nmetadata: {name: a}",
+		"crd/valid/queue.yaml":   "apiVersion: example.com/v1\nkind: Queue\nmetadata: {name: a}",
+		"webhook/gatehouse.yaml": "manifests: [colors.yaml]\nurl: " + server.URL + "\nca: ca.crt",
+		"webhook/ca.crt":         string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})),
+		"webhook/colors.yaml":    colorsManifest + `  matchConditions: [{name: a, expression: "[2, 1].sort() == [1, 2]"}]`,
 	}
 	dir := t.TempDir()
 	for name, content := range files {
@@ -45,7 +54,10 @@ spec:
 			t.Fatal(err)
 		}
 	}
-	for _, command := range []string{"policy", "crd"} {
+	for _, command := range [][]string{
+		{"policy", "test", filepath.Join(dir, "policy")}, {"crd", "test", filepath.Join(dir, "crd")},
+		{"webhook", "--config", filepath.Join(dir, "webhook", "gatehouse.yaml"), "--focus", "registration.accepted"},
+	} {
 		for _, test := range []struct {
 			flags  string
 			status int
@@ -57,12 +69,13 @@ spec:
 			{"1.38", exitUsage, `"1.38" is not supported`},
 			{"1.35 --target envtest", exitUsage, "--kubernetes-version works only with --target fakeapi"},
 		} {
-			args := []string{command, "test", filepath.Join(dir, command), "--kubernetes-version"}
+			args := append(slices.Clone(command), "--kubernetes-version")
 			process, _ := startServeProcess(t, append(args, strings.Fields(test.flags)...))
 			status := <-process.status
 			output := string(process.stdout.Contents()) + string(process.stderr.Contents())
+			output = strings.Join(strings.Fields(output), " ")
 			if status != test.status || !strings.Contains(output, test.output) {
-				t.Errorf("%s test --kubernetes-version %s: status %d, %s; want status %d, %q", command, test.flags,
+				t.Errorf("%s --kubernetes-version %s: status %d, %s; want status %d, %q", command[0], test.flags,
 					status, output, test.status, test.output)
 			}
 		}

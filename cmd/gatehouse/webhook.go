@@ -66,6 +66,7 @@ flag, configuration or manifest, 3 the environment failed.`,
 	addTargetFlags(command, &flags.Target, ", or url in gatehouse.yaml for a webhook that runs elsewhere",
 		target.FakeAPI, target.Envtest)
 	set.Lookup("target").Usage += "; default: that in the configuration, or fakeapi"
+	addKubernetesVersionFlag(command)
 	set.StringVar(&flags.out, "out", "",
 		"write junit.xml, results.sarif, report.json, report.html, report.md and failures/ to this `DIR`")
 	set.StringVar(&flags.Focus, "focus", "", "check only the rule with this `ID`, or those that match it as a regular expression")

@@ -72,10 +72,10 @@ func TestWebhookInitForOtherProjects(t *testing.T) {
 	if err := os.CopyFS(".", files); err != nil {
 		t.Fatal(err)
 	}
-	if status, output := runLine(t, "webhook init"); status != 0 || !strings.Contains(output, "set run.command") {
+	if status, output := runLine(t, "webhook", "init"); status != 0 || !strings.Contains(output, "set run.command") {
 		t.Fatalf("exit status %d: %s", status, output)
 	}
-	_, output := runLine(t, "webhook --focus timeout-small")
+	_, output := runLine(t, "webhook", "--focus", "timeout-small")
 	if strings.Count(output, "a request may wait 30s") != 1 || !strings.Contains(output, "deploy/colors.yaml:1") {
 		t.Errorf("got\n%s", output)
 	}

@@ -291,8 +291,8 @@ func (c *coverage) notes(env *Env) []string {
 	notes := []string{fmt.Sprintf("Samples: %d. Valid variations: %d, with %d of the %d fields in their schemas.",
 		len(env.Samples), c.valid, tried, all)}
 	if c.crashed > 0 {
-		notes = append(notes, fmt.Sprintf("Not checked further: %d variations, because the webhook gives no valid "+
-			"answer for them or for their sample.", c.crashed))
+		notes = append(notes, fmt.Sprintf("Variations that were not checked further, because the webhook gives no "+
+			"valid answer for them or for their sample: %d.", c.crashed))
 	}
 	return notes
 }

@@ -215,7 +215,7 @@ func (r *Result) classify() {
 		switch {
 		case problem != "":
 		case status.Code >= http.StatusInternalServerError && strings.HasPrefix(status.Message, "panic: "):
-			problem = "the webhook panics: " + status.Message // frameworks that recover answer this way
+			problem = "the webhook panics:" + strings.TrimPrefix(status.Message, "panic:") // a framework has recovered
 		case strings.Contains(r.Message, name+" denied the request"):
 			if !c.Response.Allowed {
 				r.Denial = c
