@@ -39,8 +39,7 @@ cases: it contains the rules for webhooks that gatehouse webhook checks.`,
 			if err != nil {
 				return exitError{exitUsage, err}
 			}
-			addWebhookRules(set.Ledger)
-			return behaviors(set, flags.area, strings.Join(args, ""), cmd.OutOrStdout())
+			return behaviors(withWebhookRules(*set), flags.area, strings.Join(args, ""), cmd.OutOrStdout())
 		},
 	}
 	command.Flags().StringVar(&flags.area, "area", "", "list only the behaviors of this `AREA`")
@@ -52,11 +51,13 @@ cases: it contains the rules for webhooks that gatehouse webhook checks.`,
 	return command
 }
 
-// addWebhookRules adds the rules of gatehouse webhook to a ledger.
-func addWebhookRules(ledger *fixtures.Ledger) {
+// withWebhookRules returns a copy of a set whose ledger also has the rules of gatehouse webhook.
+func withWebhookRules(set fixtures.Set) *fixtures.Set {
 	rules := webhook.Ledger()
-	ledger.Areas = slices.Concat(ledger.Areas, rules.Areas)
-	ledger.Behaviors = slices.Concat(ledger.Behaviors, rules.Behaviors)
+	set.Ledger = new(*set.Ledger)
+	set.Ledger.Areas = slices.Concat(set.Ledger.Areas, rules.Areas)
+	set.Ledger.Behaviors = slices.Concat(set.Ledger.Behaviors, rules.Behaviors)
+	return &set
 }
 
 // behaviors explains the behavior with this id, or lists the behaviors that area and id select.

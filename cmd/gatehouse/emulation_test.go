@@ -14,6 +14,7 @@ import (
 func TestKubernetesVersion(t *testing.T) {
 	server := httptest.NewTLSServer(http.NotFoundHandler())
 	t.Cleanup(server.Close)
+	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	// New expressions can use sort from Kubernetes 1.35 on.
 	files := map[string]string{
 		"policy/policy.yaml": `
@@ -41,7 +42,7 @@ spec:
     schema: {openAPIV3Schema: {type: object, x-kubernetes-validations: [{rule: "[2, 1].sort() == [1, 2]"}]}}`,
 		"crd/valid/queue.yaml":   "apiVersion: example.com/v1\nkind: Queue\nmetadata: {name: a}",
 		"webhook/gatehouse.yaml": "manifests: [colors.yaml]\nurl: " + server.URL + "\nca: ca.crt",
-		"webhook/ca.crt":         string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})),
+		"webhook/ca.crt":         string(certificate),
 		"webhook/colors.yaml":    colorsManifest + `  matchConditions: [{name: a, expression: "[2, 1].sort() == [1, 2]"}]`,
 	}
 	dir := t.TempDir()

@@ -72,6 +72,9 @@ func Check(ctx context.Context, o Options) (reports.Report, error) {
 		}
 	}
 	outcomes, err := j.execute(ctx, &run)
+	if err != nil && ctx.Err() != nil { // errors of requests do not have the cause
+		err = context.Cause(ctx)
+	}
 	if err == nil && j.Baseline != "" {
 		run.Webhook.Notes, err = j.updateBaseline(outcomes, run.Webhook.Notes)
 	}

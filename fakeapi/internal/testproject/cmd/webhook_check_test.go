@@ -63,7 +63,10 @@ func TestWebhookCheck(t *testing.T) {
 		}
 	}
 	slices.Sort(found)
-	want := []string{"webhook-contract/registration/ca-bundle"}
+	want := []string{
+		"webhook-contract/preserves/values", // in v2, a port of 0 becomes 80
+		"webhook-contract/registration/ca-bundle",
+	}
 	if diff := cmp.Diff(want, found); diff != "" {
 		t.Errorf("warnings (-want +got):\n%s", diff)
 	}
