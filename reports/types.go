@@ -188,6 +188,8 @@ type WebhookInfo struct {
 	Config string `json:"config,omitempty"`
 	// Strict says that warnings fail the check.
 	Strict bool `json:"strict,omitempty"`
+	// Unreached says that no request has reached any of the webhooks, so the check proves nothing.
+	Unreached bool `json:"unreached,omitempty"`
 	// SetAside lists the objects in the manifests that the check does not use.
 	SetAside []string `json:"setAside,omitempty"`
 	// Notes are observations that do not affect the verdict, such as the latency of a webhook or

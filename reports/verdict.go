@@ -157,6 +157,9 @@ func verdictOf(r Report) (Verdict, []string) {
 	if r.Interrupted != "" {
 		errors = append(errors, "the run was interrupted: "+r.Interrupted)
 	}
+	if r.Webhook != nil && r.Webhook.Unreached {
+		errors = append(errors, "no request has reached a webhook")
+	}
 	if count.Error > 0 {
 		errors = append(errors, plural(count.Error, "case", "cases")+" ended in an error: "+someOf(r.Results, Error))
 	}

@@ -42,7 +42,7 @@ The configuration file (gatehouse.yaml) describes the webhook. gatehouse webhook
 
   manifests: [config/default]                # files, directories, kustomizations, or - for standard input
   run:                                       # or url: https://127.0.0.1:9443 and ca: ca.crt
-    command: [bin/manager, "--webhook-port=${port}", "--webhook-cert-dir=${certDir}"]
+    command: [bin/manager, "--webhook-port=${port}", "--webhook-cert-path=${certDir}"]
   samples:
     admitted: [samples/good.yaml]
     denied: [{file: samples/bad.yaml, message: must not}]
@@ -113,16 +113,20 @@ func runWebhook(ctx context.Context, flags webhookFlags, stdin io.Reader, stdout
 	}
 	report, err := webhook.Check(ctx, flags.Options)
 	report.Command = flags.command
+	options := textOptions(stdout)
+	options.All = flags.all
 	if err != nil {
 		status := webhookStatus(err)
 		if report.Webhook != nil { // the check had started, so there are results to report
 			err = errors.Join(err, files.Write(report))
 		}
+		if report.Total.CaseCounts.Executed() > 0 {
+			err = errors.Join(err, terminal.Write(unescaped(stdout), report, options))
+			listFiles(stdout, files)
+		}
 		return exitError{status, err}
 	}
 	report.Changes = report.ChangesSince(earlier)
-	options := textOptions(stdout)
-	options.All = flags.all
 	if err := errors.Join(files.Write(report), terminal.Write(unescaped(stdout), report, options)); err != nil {
 		return exitError{exitEnvironment, err}
 	}

@@ -111,6 +111,8 @@ func (j *job) execute(ctx context.Context, run *reports.Run) (outcomes []check.O
 		}
 	}
 	outcomes, run.Webhook.Notes, err = check.Run(ctx, j.env, j.run)
+	run.Webhook.Unreached = err == nil && j.env.Server != nil && j.Focus+j.Replay == "" &&
+		!slices.ContainsFunc(j.env.Manifests.AllWebhooks(), j.env.Reached)
 	if err == nil && j.tables != nil && j.env.Server != nil {
 		run.Results, err = j.env.RunCases(ctx, j.tables.Cases)
 	}

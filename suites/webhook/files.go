@@ -112,6 +112,15 @@ func readCase(dir string) (*check.Case, error) {
 	if err := errors.Join(bounded.CheckYAML(path, data), yaml.UnmarshalStrict(data, saved)); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	for _, id := range []string{saved.Rule, saved.Origin} {
+		if !slices.Contains(RuleIDs(), id) {
+			return nil, fmt.Errorf("%s: %q is no rule: gatehouse behaviors --area %s lists them", path, id, Area)
+		}
+	}
+	needsInput := func(c *check.Check) bool { return c.ID == saved.Origin && c.Scope != check.Once }
+	if s := saved.Input.Sample; (s == nil || s.Object == nil) && slices.ContainsFunc(checks(), needsInput) {
+		return nil, fmt.Errorf("%s: input.sample.object is missing: %s needs an object", path, saved.Origin)
+	}
 	return saved, nil
 }
 
@@ -127,8 +136,10 @@ func readBaseline(path string, isWritten bool) (sets.Set[string], error) {
 		return keys, nil
 	}
 	data, err := bounded.ReadFile(path)
-	if err != nil && !(isWritten && errors.Is(err, fs.ErrNotExist)) {
+	if isAbsent := errors.Is(err, fs.ErrNotExist); isAbsent && !isWritten {
 		return nil, fmt.Errorf("read the baseline: %w: --write-baseline writes it", err)
+	} else if err != nil && !isAbsent {
+		return nil, fmt.Errorf("read the baseline: %w", err)
 	}
 	for i, line := range strings.Split(string(data), "\n") {
 		switch line = strings.TrimSpace(line); {
@@ -151,8 +162,9 @@ func (j *job) updateBaseline(outcomes []check.Outcome, notes []string) ([]string
 		for _, f := range slices.Concat(o.Findings, o.Known) {
 			found.Insert(f.Keys...)
 		}
+		isComplete := o.NotChecked == "" && (o.Check.Scope != check.Inputs || j.run.Inputs >= DefaultInputs)
 		for _, key := range sets.List(keys.Difference(found)) {
-			if rule, _, _ := strings.Cut(key, " "); strings.TrimSuffix(rule, ":") == o.Check.ID && o.NotChecked == "" {
+			if rule, _, _ := strings.Cut(key, " "); strings.TrimSuffix(rule, ":") == o.Check.ID && isComplete {
 				keys.Delete(key)
 				notes = append(notes, "No longer found, so it can be removed from the baseline: "+key)
 			}

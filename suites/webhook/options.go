@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
@@ -102,6 +103,9 @@ func newJob(o Options) (j *job, err error) {
 	if o.Inputs < 0 {
 		return nil, fmt.Errorf("inputs: got %d, want a positive number", o.Inputs)
 	}
+	if o.RotationWait < 0 {
+		return nil, fmt.Errorf("rotation-wait: got %s, want a positive duration", o.RotationWait)
+	}
 	if err := j.selectChecks(); err != nil {
 		return nil, err
 	}
@@ -124,7 +128,14 @@ func newJob(o Options) (j *job, err error) {
 	for _, path := range file.Manifests {
 		paths = append(paths, file.Resolve(path))
 	}
-	if j.env.Manifests, err = manifests.Read(paths, cmp.Or[io.Reader](o.Stdin, strings.NewReader(""))); err != nil {
+	stdin := bufio.NewReader(cmp.Or[io.Reader](o.Stdin, strings.NewReader("")))
+	if slices.Contains(file.Manifests, "-") {
+		if _, err := stdin.Peek(1); err != nil {
+			return nil, fmt.Errorf(`%s: manifests has "-", but standard input is empty: pipe them into the command`,
+				file.Path)
+		}
+	}
+	if j.env.Manifests, err = manifests.Read(paths, stdin); err != nil {
 		return nil, err
 	}
 	if file.Run != nil {
@@ -163,8 +174,7 @@ func (j *job) selectChecks() error {
 	}
 	j.run.Checks = slices.DeleteFunc(checks(), func(c *check.Check) bool { return !isSelected(c.ID) })
 	if len(j.run.Checks) == 0 {
-		return fmt.Errorf("%q selects no rule: gatehouse behaviors --area %s lists them",
-			cmp.Or(j.Focus, j.Replay), Area)
+		return fmt.Errorf("%q selects no rule: gatehouse behaviors --area %s lists them", j.Focus, Area)
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func (j *job) results(outcomes []check.Outcome, interrupted string) []reports.Re
 		case len(o.Unconfirmed) > 0:
 			r.Cause, r.Reason = reports.CauseTarget, "a finding did not occur again: "+o.Unconfirmed[0].Message
 		case !o.IsApplicable:
-			r.Cause, r.Reason = reports.CauseInapplicable, "the rule is about nothing that this webhook does"
+			r.Cause, r.Reason = reports.CauseInapplicable, "the rule does not apply to this webhook"
 		default:
 			r.Outcome = reports.Pass
 		}

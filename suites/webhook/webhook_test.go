@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -200,6 +201,11 @@ func TestBaseline(t *testing.T) {
 	if fixed := strings.Join(run(nil, false).Webhook.Notes, "\n"); !strings.Contains(fixed, "removed from the baseline: contract.answers") {
 		t.Errorf("the notes do not name the entry that no longer occurs:\n%s", fixed)
 	}
+	short := project(t, nil, nil)
+	short.Focus, short.Baseline, short.Inputs = "contract.answers", path, 1
+	if notes := strings.Join(check(t, short).Webhook.Notes, "\n"); strings.Contains(notes, "baseline") {
+		t.Errorf("the notes name an entry that was not tried:\n%s", notes)
+	}
 }
 
 func TestSlowWebhookHasTheSameFindings(t *testing.T) {
@@ -239,12 +245,70 @@ func TestNothingPassesWithoutAnswers(t *testing.T) {
 		}) {
 			t.Errorf("no finding of %s:\n%s", want, text(report))
 		}
+		if report.ExitStatus == 0 {
+			t.Errorf("the check passes with a finding of %s", want)
+		}
 		for _, r := range report.Results {
 			id := r.Behaviors[0]
 			isAboutManifests := strings.HasPrefix(id, "contract.registration.") && id != "contract.registration.match-conditions"
 			if r.Outcome == reports.Pass && !isAboutManifests && id != "contract.process.starts" {
 				t.Errorf("%s passes beside %s", id, want)
 			}
+		}
+	}
+}
+
+func TestHangingWebhookFails(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, map[string]string{
+		"gatehouse.yaml": "{manifests: [colors.yaml], samples: {admitted: [blue.yaml]}}",
+		"colors.yaml":    colors + "  timeoutSeconds: 1\n",
+	})
+	var calls atomic.Int32
+	o.Focus, o.Handler = "contract.answers", func(webhook.Environment) (http.Handler, error) {
+		return http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			calls.Add(1)
+			_, _ = io.Copy(io.Discard, r.Body) // so that the server notices the end of the request
+			<-r.Context().Done()
+		}), nil
+	}
+	if report := check(t, o); report.ExitStatus != 1 || calls.Load() > 3 {
+		t.Errorf("want a failure after at most 3 calls, got %d calls and\n%s", calls.Load(), text(report))
+	}
+}
+
+func TestDeniedSampleMustReachTheWebhook(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, map[string]string{
+		"gatehouse.yaml": "{manifests: [colors.yaml], samples: {denied: [{file: red.yaml}]}}",
+		"red.yaml":       "{apiVersion: v1, kind: ConfigMap, metadata: {name: Not_A_Name}}",
+	})
+	o.Focus = "contract.samples.denied"
+	if report := check(t, o); report.Total.CaseCounts.Pass > 0 {
+		t.Errorf("the rule passes, although only the API server rejects the sample:\n%s", text(report))
+	}
+}
+
+func TestUselessInputIsAnError(t *testing.T) {
+	t.Parallel()
+	const saved = "failures/1/case.yaml"
+	for want, files := range map[string]map[string]string{
+		"blue.yaml has no objects": {"blue.yaml": "# nothing"},
+		`unknown field "date"`:     {"blue.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, date: {}}"},
+		"standard input is empty":  {"gatehouse.yaml": `manifests: ["-"]`},
+		`"contract.x" is no rule`:  {saved: "{rule: contract.x, origin: contract.answers}"},
+		"object is missing":        {saved: "{rule: contract.answers, origin: contract.answers}"},
+		"dir: stat":                {"gatehouse.yaml": `{manifests: [colors.yaml], run: {command: [sleep, "${port}"], dir: typo}}`},
+	} {
+		o := project(t, nil, files)
+		if files[saved] != "" {
+			o.Replay = filepath.Join(filepath.Dir(o.ConfigFile), filepath.Dir(saved))
+		}
+		if strings.Contains(files["gatehouse.yaml"], "run:") {
+			o.Handler = nil
+		}
+		if _, err := webhook.Check(t.Context(), o); !webhook.IsUsageError(err) || !strings.Contains(err.Error(), want) {
+			t.Errorf("got the error %v, want one with %q", err, want)
 		}
 	}
 }

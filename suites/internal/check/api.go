@@ -291,14 +291,24 @@ func (a *api) remove(ctx context.Context, object Object) error {
 
 // Validate returns the error of the API server for a manifest, as kubectl apply gets it, or nil.
 func (a *api) Validate(ctx context.Context, object Object) error {
-	r := a.ResourceOf(object)
-	if r == nil {
+	if a.ResourceOf(object) == nil {
 		return fmt.Errorf("API servers do not serve %v", object["apiVersion"])
 	}
-	answer := a.prepare(ctx, http.MethodPost, r.collection(object)+"?dryRun=All&fieldValidation=Strict",
-		generate.Without(object, "metadata", "resourceVersion"))
-	if answer.reason == metav1.StatusReasonAlreadyExists {
-		return nil
+	if answer := a.tryCreate(ctx, object); answer.reason != metav1.StatusReasonAlreadyExists {
+		return answer.err
 	}
-	return answer.err
+	return nil
+}
+
+// decode returns the error of the API server for an object with unknown fields or wrong types, or nil.
+func (a *api) decode(ctx context.Context, object Object) error {
+	if answer := a.tryCreate(ctx, object); answer.code == http.StatusBadRequest {
+		return answer.err
+	}
+	return nil
+}
+
+func (a *api) tryCreate(ctx context.Context, object Object) response {
+	return a.prepare(ctx, http.MethodPost, a.ResourceOf(object).collection(object)+"?dryRun=All&fieldValidation=Strict",
+		generate.Without(object, "metadata", "resourceVersion"))
 }

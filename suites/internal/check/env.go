@@ -36,8 +36,6 @@ type Env struct {
 	Written []*Sample
 	// Handler makes the webhook's handler if it runs in this process. It must not change dir.
 	Handler func(config *rest.Config, dir string) (http.Handler, error)
-	// AnswerLimit is the time after which a call counts as a hang. The default is 25 seconds.
-	AnswerLimit time.Duration
 	// RotationWait is the time that the webhook has to serve a renewed certificate.
 	RotationWait time.Duration
 
@@ -81,7 +79,7 @@ func (e *Env) Start(ctx context.Context, target runner.Target) (err error) {
 	if e.authority, err = certs.NewAuthority("gatehouse-webhook-check"); err != nil {
 		return err
 	}
-	if e.forwarder, err = newForwarder(e.authority, cmp.Or(e.AnswerLimit, 25*time.Second)); err != nil {
+	if e.forwarder, err = newForwarder(e.authority); err != nil {
 		return err
 	}
 	e.cleanups = append(e.cleanups, e.forwarder.server.Stop)

@@ -28,7 +28,6 @@ type forwarder struct {
 	server   *deploy.Server
 	mux      *http.ServeMux
 	caBundle []byte
-	limit    time.Duration // for an answer
 
 	mu      sync.Mutex
 	clients map[*manifests.Webhook]*deploy.Client
@@ -37,8 +36,8 @@ type forwarder struct {
 	user    User    // of the current step
 }
 
-func newForwarder(authority *certs.Authority, limit time.Duration) (f *forwarder, err error) {
-	f = &forwarder{mux: http.NewServeMux(), caBundle: authority.PEM(), limit: limit}
+func newForwarder(authority *certs.Authority) (f *forwarder, err error) {
+	f = &forwarder{mux: http.NewServeMux(), caBundle: authority.PEM()}
 	f.server, err = deploy.Serve(f.mux, authority, nil, "")
 	return f, err
 }
@@ -122,9 +121,15 @@ func (f *forwarder) forward(h *manifests.Webhook) admissionregistrationv1.Webhoo
 	})
 }
 
+// answerLimit returns the time after which a call counts as a hang. It is longer than the webhook's
+// timeout, so that a slow machine causes no findings, and shorter than the forwarder's.
+func answerLimit(h *manifests.Webhook) time.Duration {
+	return min(h.Timeout()+5*time.Second, 25*time.Second)
+}
+
 // call sends a body to a webhook under test.
 func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, method, path string, body []byte) *Call {
-	c := &Call{Webhook: h, Review: body, Answer: f.client(h).Do(ctx, method, path, body, f.limit)}
+	c := &Call{Webhook: h, Review: body, Answer: f.client(h).Do(ctx, method, path, body, answerLimit(h))}
 	var answer admissionv1.AdmissionReview
 	if utiljson.Unmarshal(c.Body, &answer) == nil && answer.Response != nil { // case-sensitive, as API servers
 		c.Response = *answer.Response

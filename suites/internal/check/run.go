@@ -60,7 +60,7 @@ type attempt struct {
 
 // omits reports whether a step is of no use.
 func (a *attempt) omits(step Step) bool {
-	return a.brokenForSample.Has(step.Title) || a.hanging.Has(step.Verb) ||
+	return a.brokenForSample.Has(step.Title) || a.hanging.HasAny(step.Verb, Create) ||
 		a.onlyStep != "" && step.Title != a.onlyStep && step.Title != "CREATE"
 }
 
@@ -201,6 +201,9 @@ func (r *run) chooseWrites() {
 	env.needsRealWrites = slices.ContainsFunc(env.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) ||
 		slices.ContainsFunc(env.Samples, func(s *Sample) bool {
 			dry := env.do(r.ctx, Step{Body: s.Object, User: s.User, Mode: DryRun}, false)
+			if dry.hangs() {
+				return false
+			}
 			stored := env.do(r.ctx, Step{Body: s.Object, User: s.User, Mode: Real}, false)
 			return dry.Allowed() != stored.Allowed() || (dry.Patcher() == nil) != (stored.Patcher() == nil)
 		})

@@ -127,6 +127,9 @@ func (e *Env) ReadSamples() error {
 	var errs []error
 	read := func(path string, source Source, message string) {
 		objects, err := manifest.Read(e.Config.Resolve(path))
+		if err == nil && len(objects) == 0 {
+			err = fmt.Errorf("%s: samples: %s has no objects", e.Config.Path, path)
+		}
 		errs = append(errs, err)
 		for _, o := range objects {
 			e.Written = append(e.Written, &Sample{
@@ -164,6 +167,9 @@ func (e *Env) prepareSamples(ctx context.Context) error {
 				"add its CustomResourceDefinition to the manifests", s.Position, s.Object["kind"], s.Object["apiVersion"])}
 		}
 		if s.Object = e.inNamespace(s.Object); s.Source != "" {
+			if err := e.decode(ctx, s.Object); err != nil && s.Source == Admitted {
+				return &UsageError{fmt.Errorf("%s: %w", s.Position, err)}
+			}
 			samples = append(samples, s)
 		} else if err := e.installSetup(ctx, s.Object); err != nil {
 			return &UsageError{fmt.Errorf("%s: the API server rejects the object: %w", s.Position, err)}

@@ -203,6 +203,11 @@ func (r *Result) Called(h *manifests.Webhook) bool {
 	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return c.Webhook == h })
 }
 
+// hangs reports whether a webhook has not answered in time.
+func (r *Result) hangs() bool {
+	return r.Broken != nil && r.Broken.Took >= answerLimit(r.Broken.Webhook)
+}
+
 // classify finds the call that ended the request. It lets the API server decide which answers are
 // valid: its error names the webhook.
 func (r *Result) classify() {
@@ -281,7 +286,7 @@ func (p *Pass) Repeat(step Step) *Result {
 	if r.Broken != nil {
 		p.broken.Insert(step.Title)
 	}
-	if r.Broken != nil && r.Broken.Took >= p.forwarder.limit { // so that a run does not wait for each step
+	if r.hangs() { // so that a run does not wait for each step
 		p.hanging.Insert(step.Verb)
 	}
 	for _, c := range p.observers {

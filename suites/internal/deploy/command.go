@@ -129,6 +129,9 @@ func (p *childProcess) prepare(ctx context.Context) error {
 	if run.Dir != "" {
 		p.workDir = p.resolve(config.Expand(run.Dir, p.values))
 	}
+	if _, err := os.Stat(p.workDir); err != nil && !strings.HasPrefix(p.workDir, p.group.Dir) {
+		return fmt.Errorf("dir: %w", err)
+	}
 	return os.MkdirAll(p.workDir, 0o755)
 }
 

@@ -44,8 +44,8 @@ func Checks() []*check.Check {
 		rule("rules-match", check.Failure, check.Doc{
 			Statement: "Each rule names a resource and a version for which API servers call webhooks.",
 			Effect:    "The webhook has no effect on this resource.",
-			Change: "Name a resource that exists, and a version that it serves. Protect webhook configurations " +
-				"with RBAC or a ValidatingAdmissionPolicy.",
+			Change: "Name a resource that exists, and a version that it serves. For webhook configurations, " +
+				"no webhook is called: use RBAC or a ValidatingAdmissionPolicy instead.",
 			Source: api + "Rule",
 		}),
 		rule("namespace-exclusion", check.Warning, check.Doc{

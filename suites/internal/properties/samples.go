@@ -107,7 +107,12 @@ func denies(p *check.Pass) {
 	case r.Broken != nil || r.Code == 0:
 		return
 	case r.Allowed():
-		f.Message = "the object is admitted"
+		if f.Message = "the object is admitted"; len(r.Calls) > 0 {
+			f.Webhook = r.Calls[len(r.Calls)-1].Webhook // validating webhooks come last
+		}
+	case r.Rejected() && want == "":
+		p.Skipf("no webhook denies %s, but the API server rejects it: %s", p.Sample, r.Reason())
+		return
 	case !matches && !strings.Contains(r.Message, want):
 		f.Message = fmt.Sprintf("the error message does not match %q: %s", want, r.Reason())
 	}
