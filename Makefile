@@ -1,7 +1,7 @@
 # `make` lists the targets.
 
 TARGET ?= fakeapi
-OUT    ?= out/$(TARGET)
+OUT    ?= out/$(TARGET)$(KUBERNETES:%=-%)
 FOCUS  ?=
 LABELS ?=
 PROCS  ?=
@@ -21,22 +21,37 @@ help: ## Print this list.
 	@echo
 	@echo '  Variables of conformance: TARGET=fakeapi|envtest|kubeconfig (with KUBECONFIG=FILE); FOCUS=REGEXP and LABELS=FILTER'
 	@echo '  select cases; OUT=DIR is the directory for reports; PROCS=N is the number of processes; FLAGS has more flags.'
+	@echo '  With TARGET=envtest, KUBERNETES=1.34 selects another version of kube-apiserver.'
 
 .PHONY: build
 build: ## Build bin/gatehouse.
 	$(GO) build -ldflags="-s -w" -o $(GATEHOUSE) ./cmd/gatehouse
 
+# The fixtures have the wording of the pinned kube-apiserver, and fakeapi must have it too.
+OTHER_SERVER = $(filter kubeconfig,$(TARGET))$(if $(filter envtest,$(TARGET)),$(KUBERNETES)$(KUBEBUILDER_ASSETS))
+WITH_ASSETS  = $(if $(filter envtest,$(TARGET)),assets=$$(hack/envtest-assets/build $(KUBERNETES)) &&)
+TARGET_FLAGS = --target $(TARGET) $(if $(filter envtest,$(TARGET)),--assets "$$assets", \
+  $(if $(KUBERNETES),$(error KUBERNETES=$(KUBERNETES) needs TARGET=envtest)))
+
 .PHONY: conformance
 conformance: build ## Run the conformance suite on TARGET, or check the webhook in WEBHOOK=DIR. Writes reports to OUT.
 ifdef WEBHOOK
-	@$(if $(filter envtest,$(TARGET)),KUBEBUILDER_ASSETS="$$(hack/envtest-assets/build)") \
-	$(GATEHOUSE) webhook --config $(WEBHOOK)/gatehouse.yaml --target $(TARGET) --out $(OUT) $(FLAGS)
+	@$(WITH_ASSETS) $(GATEHOUSE) webhook --config $(WEBHOOK)/gatehouse.yaml $(TARGET_FLAGS) --out $(OUT) $(FLAGS)
 else
-	@$(if $(filter envtest,$(TARGET)),KUBEBUILDER_ASSETS="$$(hack/envtest-assets/build)") \
-	$(GATEHOUSE) conformance --target $(TARGET) --out $(OUT) \
+	@$(WITH_ASSETS) $(GATEHOUSE) conformance $(TARGET_FLAGS) --out $(OUT) $(if $(OTHER_SERVER),,--exact) \
 	  $(if $(FOCUS),--focus '$(FOCUS)') $(if $(LABELS),--labels '$(LABELS)') $(if $(PROCS),--procs $(PROCS)) \
 	  $(if $(and $(filter kubeconfig,$(TARGET)),$(KUBECONFIG)),--kubeconfig '$(KUBECONFIG)') $(FLAGS)
 endif
+
+OLDER_VERSIONS = $(shell grep '^1' hack/envtest-assets/versions | cut -d. -f1,2)
+
+.PHONY: versions
+versions: build ## Run the suite on a real kube-apiserver of each version; write fixtures/VERSIONS.md and out/versions.html.
+	@failed=0; for version in $(OLDER_VERSIONS) ''; do \
+	  $(MAKE) --no-print-directory conformance TARGET=envtest KUBERNETES=$$version KUBEBUILDER_ASSETS= || failed=1; \
+	done; exit $$failed
+	$(GATEHOUSE) report matrix $(OLDER_VERSIONS:%=--from out/envtest-%) --from out/envtest \
+	  --markdown fixtures/VERSIONS.md --html out/versions.html >/dev/null
 
 # These packages contain only tests that need a real API server: see compare.
 NOT_TESTED := /hack/compare /hack/generate/exchanges /hack/generate/kubectl

@@ -88,6 +88,7 @@ func (r Report) run() Run {
 	return Run{
 		Suite: r.Suite, Command: r.Command, Ledger: ledger, Target: r.Target, Webhook: r.Webhook,
 		Selection:   r.Selection,
+		Exact:       r.Exact,
 		Known:       r.Known,
 		Interrupted: r.Interrupted, Start: r.Start, End: r.End, Results: r.Results,
 		PolicyTests: r.PolicyTests,
@@ -100,9 +101,10 @@ func sameRun(a, b NamedReport) error {
 	x, y := a.Report, b.Report
 	for _, field := range []struct{ name, x, y string }{
 		{"target", x.Target.Name, y.Target.Name},
-		{"version", x.Target.Version, y.Target.Version},
+		{"version", x.Target.VersionText(), y.Target.VersionText()},
 		{"server", x.Target.Server, y.Target.Server},
 		{"version of Gatehouse", x.Suite, y.Suite},
+		{"--exact", fmt.Sprint(x.Exact), fmt.Sprint(y.Exact)},
 		{"--focus", x.Selection.Focus, y.Selection.Focus},
 		{"--labels", x.Selection.Labels, y.Selection.Labels},
 	} {

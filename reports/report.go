@@ -31,6 +31,8 @@ type Run struct {
 	Webhook *WebhookInfo
 	// Selection is what part of the cases was to run.
 	Selection Selection
+	// Exact says that differences in wording were failures.
+	Exact bool
 	// Known is the list of known failures.
 	Known []KnownFailure
 	// Interrupted says why the run ended before its last case. It is empty if the run was complete.
@@ -61,6 +63,8 @@ type Report struct {
 	Webhook *WebhookInfo `json:"webhook,omitempty"`
 	// Selection is what part of the cases was to run.
 	Selection Selection `json:"selection"`
+	// Exact says that differences in wording were failures.
+	Exact bool `json:"exact,omitempty"`
 	// Interrupted says why the run ended before its last case.
 	Interrupted string `json:"interrupted,omitempty"`
 	// Start is when the run began, in UTC.
@@ -72,7 +76,7 @@ type Report struct {
 	// ExitStatus is the exit status of a command with this verdict: 0, 1 or 3.
 	ExitStatus int `json:"exitStatus"`
 	// Reasons explain the verdict, the most important reason first. The list is empty if the
-	// verdict is conformant or passed, without warnings and retries.
+	// verdict is conformant or passed, without warnings, retries and differences in wording.
 	Reasons []string `json:"reasons"`
 	// Total are the counts over all areas.
 	Total Counts `json:"total"`
@@ -92,6 +96,11 @@ type Report struct {
 	PolicyTests *PolicyTests `json:"policyTests,omitempty"`
 	// Changes are the differences from an earlier run, if there was a report in the same directory.
 	Changes *Changes `json:"changes,omitempty"`
+}
+
+// WithOtherWording returns the results of the cases in which the server's wording differs.
+func (r Report) WithOtherWording() []Result {
+	return slices.DeleteFunc(slices.Clone(r.Results), func(result Result) bool { return len(result.Wording) == 0 })
 }
 
 // Area is an area of the ledger with the counts of its behaviors and cases.
@@ -219,6 +228,7 @@ func assemble(run Run) Report {
 		Target:        run.Target,
 		Webhook:       run.Webhook,
 		Selection:     run.Selection,
+		Exact:         run.Exact,
 		Interrupted:   run.Interrupted,
 		Start:         run.Start.UTC().Round(0),
 		End:           run.End.UTC().Round(0),

@@ -1,8 +1,11 @@
 package reports
 
 import (
+	"cmp"
 	"fmt"
 	"time"
+
+	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 )
@@ -87,6 +90,9 @@ type Result struct {
 	// Retries are the errors, such as lost connections, after which the case or one of its requests
 	// was run again. The other fields describe the last attempt.
 	Retries []Failure `json:"retries,omitempty"`
+	// Wording lists where the server's texts differ from the fixture only in wording, which
+	// Kubernetes does not promise. They do not affect the outcome. In an exact run they are Failures.
+	Wording []Failure `json:"wording,omitempty"`
 	// Notes are further observations, such as measured times.
 	Notes []string `json:"notes,omitempty"`
 	// LeftOut lists the steps that were skipped because the target cannot run them, each with the
@@ -174,10 +180,31 @@ type TargetInfo struct {
 	Name string `json:"name"`
 	// Version is the server's gitVersion.
 	Version string `json:"version"`
+	// EmulatedVersion is the older minor version that the server emulates, such as 1.35. It is
+	// empty without emulation.
+	EmulatedVersion string `json:"emulatedVersion,omitempty"`
 	// Server is the server's URL. It is empty if the suite started the server.
 	Server string `json:"server,omitempty"`
 	// Flags are the flags that the suite started the server with.
 	Flags []string `json:"flags,omitempty"`
+}
+
+// Release returns the versions of the server.
+func (t TargetInfo) Release() (fixtures.Release, error) {
+	binary, err := version.ParseGeneric(t.Version)
+	if err != nil {
+		return fixtures.Release{}, err
+	}
+	emulated, err := version.ParseGeneric(cmp.Or(t.EmulatedVersion, t.Version))
+	return fixtures.Release{Binary: binary, Emulated: emulated}, err
+}
+
+// VersionText returns the versions of the server for people, such as "v1.37.3 emulating 1.35".
+func (t TargetInfo) VersionText() string {
+	if t.EmulatedVersion == "" {
+		return t.Version
+	}
+	return t.Version + " emulating " + t.EmulatedVersion
 }
 
 // WebhookInfo describes the webhooks under test.

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/util/version"
-
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 )
 
@@ -93,7 +91,7 @@ func behaviorsOf(ledger *fixtures.Ledger, target TargetInfo, results []Result) [
 			b.Cases = append(b.Cases, r.ID)
 		}
 		b.Verdict, b.Reason = behaviorVerdict(covering[b.ID])
-		if excluded := exclusion(entry, target.Version, len(b.Cases) > 0); b.Verdict == Unproven && excluded != "" {
+		if excluded := exclusion(entry, target, len(b.Cases) > 0); b.Verdict == Unproven && excluded != "" {
 			b.Verdict, b.Reason = NotApplicable, excluded
 		}
 		behaviors[i] = b
@@ -129,21 +127,14 @@ func behaviorVerdict(covering []Result) (BehaviorVerdict, string) {
 
 // exclusion returns the reason why a behavior does not apply to the target, or "" if it applies.
 // Behaviors of webhooks apply if there are cases for them.
-func exclusion(b fixtures.Behavior, target string, hasCases bool) string {
+func exclusion(b fixtures.Behavior, target TargetInfo, hasCases bool) string {
 	if strings.HasPrefix(b.ID, WebhookRulePrefix) && !hasCases {
 		return "applies to webhooks, not to API servers"
 	}
-	v, err := version.ParseGeneric(target)
-	switch {
-	case err != nil || b.AppliesTo(v):
-		return ""
-	case b.Since == "":
-		return "only in Kubernetes " + b.Until + " and earlier"
-	case b.Until == "":
-		return "only in Kubernetes " + b.Since + " and later"
-	default:
-		return "only in Kubernetes " + b.Since + " to " + b.Until
+	if release, err := target.Release(); err == nil && !b.Versions().Contains(release) {
+		return "only in " + b.Versions().String()
 	}
+	return ""
 }
 
 // verdictOf returns the verdict on a report and its reasons. The counts of the report must be
@@ -163,7 +154,7 @@ func verdictOf(r Report) (Verdict, []string) {
 	if count.Error > 0 {
 		errors = append(errors, plural(count.Error, "case", "cases")+" ended in an error: "+someOf(r.Results, Error))
 	}
-	reasons := slices.Concat(faults, failures, errors, gaps, toleratedReasons(r), retryReasons(r))
+	reasons := slices.Concat(faults, failures, errors, gaps, toleratedReasons(r), wordingReasons(r), retryReasons(r))
 	if reasons == nil {
 		reasons = []string{}
 	}
@@ -248,6 +239,16 @@ func toleratedReasons(r Report) []string {
 		reasons = append(reasons, plural(n, "warning", "warnings"))
 	}
 	return reasons
+}
+
+// wordingReasons counts the cases in which the server's wording differs.
+func wordingReasons(r Report) []string {
+	n := len(r.WithOtherWording())
+	if n == 0 {
+		return nil
+	}
+	return []string{plural(n, "case has a wording note", "cases have wording notes") +
+		": Kubernetes does not promise these texts, so they fail only with --exact"}
 }
 
 // retryReasons returns a reason for each retry, so that every format shows it with the verdict.

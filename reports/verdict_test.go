@@ -67,7 +67,7 @@ func TestExclusion(t *testing.T) {
 			"applies to webhooks, not to API servers"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := exclusion(tc.behavior, tc.version, false); got != tc.want {
+			if got := exclusion(tc.behavior, TargetInfo{Version: tc.version}, false); got != tc.want {
 				t.Errorf("got %q, want %q", got, tc.want)
 			}
 		})

@@ -57,6 +57,9 @@ func TestAdmission(t *testing.T) {
 			connected, disconnect, err := admission.Connect(handover)
 			must(err)
 			ginkgo.DeferCleanup(disconnect)
+			if name == target.FakeAPI {
+				connected.Strictness = fixtures.Exact
+			}
 			for _, c := range parts[i] {
 				servers[c.ID] = connected
 			}

@@ -15,37 +15,45 @@ import (
 
 // behaviorsFlags are the flags of gatehouse behaviors.
 type behaviorsFlags struct {
-	area string
-	dirs []string
+	area    string
+	changed string
+	dirs    []string
 }
 
 func behaviorsCommand() *cobra.Command {
 	var flags behaviorsFlags
 	command := &cobra.Command{
-		Use:   "behaviors [--area AREA] [ID]",
+		Use:   "behaviors [--area AREA] [--changed FROM..TO] [ID]",
 		Short: "List or explain the documented behaviors of admission",
 		Long: `Lists the behaviors in the ledger, the list of what the suite checks, by area. With an ID,
 explains one behavior: what must be true, how strictly (must, should or may), where it is documented, and
 which cases cover it. With the beginning of an ID, lists the behaviors whose ids start with it.
 
 The line of each area says how many of its behaviors are covered by cases. The area webhook-contract has no
-cases: it contains the rules for webhooks that gatehouse webhook checks.`,
+cases: it contains the rules for webhooks that gatehouse webhook checks.
+
+--changed lists what an upgrade of Kubernetes changes: for each minor version, the behaviors that end (-) and
+those that begin (+).`,
 		Example: `  gatehouse behaviors --area matching-rules
   gatehouse behaviors webhook.rules.operation.
-  gatehouse behaviors webhook.rules.operation.create`,
+  gatehouse behaviors webhook.rules.operation.create
+  gatehouse behaviors --changed 1.33..1.37`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			set, err := fixtures.LoadAll(flags.dirs...)
 			if err != nil {
 				return exitError{exitUsage, err}
 			}
-			return behaviors(withWebhookRules(*set), flags.area, strings.Join(args, ""), cmd.OutOrStdout())
+			return behaviors(withWebhookRules(*set), flags, strings.Join(args, ""), cmd.OutOrStdout())
 		},
 	}
 	command.Flags().StringVar(&flags.area, "area", "", "list only the behaviors of this `AREA`")
+	command.Flags().StringVar(&flags.changed, "changed", "",
+		"list only what changes between two Kubernetes versions, as `FROM..TO`")
 	command.Flags().StringArrayVar(&flags.dirs, "fixtures", nil,
 		"also read the fixtures and the ledger in this `DIR`; may be repeated")
 	command.ValidArgsFunction = completeBehavior
+	setCompletion(command, "changed", cobra.NoFileCompletions)
 	setCompletion(command, "area", completeArea)
 	completeFiles(command, nil, "fixtures")
 	return command
@@ -60,10 +68,10 @@ func withWebhookRules(set fixtures.Set) *fixtures.Set {
 	return &set
 }
 
-// behaviors explains the behavior with this id, or lists the behaviors that area and id select.
-// Both may be empty.
-func behaviors(set *fixtures.Set, area, id string, out io.Writer) error {
-	selected := set.Ledger.Behaviors
+// behaviors explains the behavior with this id, or lists the behaviors that the flags and id select.
+// The id may be empty.
+func behaviors(set *fixtures.Set, flags behaviorsFlags, id string, out io.Writer) error {
+	selected, area := set.Ledger.Behaviors, flags.area
 	if id != "" {
 		found, err := set.Ledger.Find(id)
 		if err != nil {
@@ -75,6 +83,10 @@ func behaviors(set *fixtures.Set, area, id string, out io.Writer) error {
 		if _, err := set.Ledger.OfArea(area); err != nil {
 			return exitError{exitUsage, fmt.Errorf("--area: %w", err)}
 		}
+	}
+	if flags.changed != "" {
+		inOtherArea := func(b fixtures.Behavior) bool { return area != "" && b.Area != area }
+		return listChanges(slices.DeleteFunc(slices.Clone(selected), inOtherArea), flags.changed, out)
 	}
 	if len(selected) == 1 && selected[0].ID == id {
 		return explainBehavior(set, selected[0], out)
@@ -193,6 +205,9 @@ func versionRange(b fixtures.Behavior) string {
 	}
 	if b.Until != "" {
 		text += ", until Kubernetes " + b.Until
+	}
+	if b.Binary {
+		text += ", whichever version it emulates"
 	}
 	return text
 }

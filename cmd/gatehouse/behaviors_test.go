@@ -105,7 +105,7 @@ Checked by:  gatehouse webhook
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			var out bytes.Buffer
-			if err := behaviors(set, test.area, test.id, &out); err != nil {
+			if err := behaviors(set, behaviorsFlags{area: test.area}, test.id, &out); err != nil {
 				t.Fatal(err)
 			}
 			if got := out.String(); got != test.want {

@@ -28,6 +28,7 @@ type conformanceFlags struct {
 	out       string
 	flavor    string
 	procs     int
+	exact     bool
 	watch     bool
 	yes       bool
 	command   []string // the command line that runs a case again when --focus is added
@@ -49,6 +50,10 @@ Existing clusters. The cases create webhook configurations, policies and roles a
 use a production cluster. The command names the cluster and asks before it starts; without a terminal, it needs
 --yes. The user needs the role cluster-admin. If a run is killed, gatehouse conformance cleanup removes its
 objects. Cases with webhooks run only if --hook-address says how the API server reaches this machine.
+
+Versions. Kubernetes 1.30 and later must have the behaviors of their version. If a server emulates an older version,
+its features follow that version, and its fixes follow the program. Texts that Kubernetes does not promise are
+compared with those of the newest version; a difference is a note, and a failure only with --exact.
 
 Selection. --focus selects cases by id or title; --labels by area, behavior, level (must, should, may),
 serial, and by what they need from the target. The verdict of a run with a selection is "partial", never
@@ -99,6 +104,7 @@ environment or the suite failed.`,
 	set.StringVar(&flags.target.WebhookAddress, "hook-address", "",
 		"the address at which the cluster reaches webhook servers on this machine, as `HOST[:PORT[-LAST]]`")
 	addEmulationFlags(command)
+	emulateOnTarget(command, &flags.target)
 	set.StringVar(&flags.selection.Focus, "focus", "",
 		"run only the cases whose id or title matches this regular `EXPRESSION`")
 	set.StringVar(&flags.selection.Labels, "labels", "",
@@ -110,6 +116,7 @@ environment or the suite failed.`,
 		"also run the cases in this `DIR`, which has its own ledger; may be repeated")
 	set.StringVar(&flags.source.Builtin, "builtin", "",
 		"read the built-in cases from this `DIR`, such as fixtures/ in a checkout, instead of the binary")
+	set.BoolVar(&flags.exact, "exact", false, "also fail cases in which only the wording of a message differs")
 	set.StringVar(&flags.known, "known", "", "the list of known failures: a YAML `FILE` of id, reason, link, expires")
 	set.StringVar(&flags.out, "out", "",
 		"write junit.xml, results.sarif, report.json, report.html, report.md and failures/ to this `DIR`")

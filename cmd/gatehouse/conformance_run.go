@@ -37,7 +37,7 @@ func (c *conformance) run(ctx context.Context, stdout, stderr io.Writer) error {
 	run := reports.Run{
 		Suite: version(), Command: c.flags.command, Ledger: c.set.Ledger,
 		Target:    reports.TargetInfo{Name: c.flags.target.Name},
-		Selection: c.flags.selection, Known: c.known, Start: time.Now(),
+		Selection: c.flags.selection, Exact: c.flags.exact, Known: c.known, Start: time.Now(),
 	}
 	executable, err := os.Executable()
 	if err != nil {
@@ -50,7 +50,7 @@ func (c *conformance) run(ctx context.Context, stdout, stderr io.Writer) error {
 	shown := newProgress(stderr, c.selected, c.times)
 	outcome, err := admission.Run(ctx, c.selected, admission.RunOptions{
 		Target: c.flags.target, Source: c.flags.source, Worker: []string{executable, workerArgument},
-		Procs: c.flags.procs, Progress: shown,
+		Strictness: strictness(c.flags.exact), Procs: c.flags.procs, Progress: shown,
 	})
 	shown.end()
 	run.End, run.Target, run.Interrupted = time.Now(), outcome.Target, outcome.Interrupted
@@ -70,6 +70,13 @@ func (c *conformance) run(ctx context.Context, stdout, stderr io.Writer) error {
 		fmt.Fprintf(stdout, "failed cases: %s; %s %s\n", c.bundles, replay, c.bundles)
 	}
 	return verdictError(report)
+}
+
+func strictness(exact bool) fixtures.Strictness {
+	if exact {
+		return fixtures.Exact
+	}
+	return fixtures.Contract
 }
 
 // writeBundles writes a bundle for each failed case, which `gatehouse replay` can run again. It

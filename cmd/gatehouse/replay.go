@@ -146,6 +146,7 @@ func replay(ctx context.Context, bundles []savedCase, options target.Options, st
 		if i > 0 {
 			fmt.Fprintln(stdout)
 		}
+		servers[b.c].Strictness = strictness(b.report.Exact)
 		result := runner.Run(ctx, servers[b.c], b.c)
 		err := bundle.WriteReplay(unescaped(stdout), b.report, info, result, textOptions(stdout))
 		if err != nil {

@@ -3,8 +3,10 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
+	utilversion "k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
@@ -54,4 +56,29 @@ func checkTargetOptions(options target.Options) error {
 		}
 	}
 	return nil
+}
+
+// emulateOnTarget makes the flags of addEmulationFlags apply to the target instead of this process,
+// unless the target is fakeapi.
+func emulateOnTarget(command *cobra.Command, options *target.Options) {
+	emulateInProcess := command.PreRunE
+	command.PreRunE = func(cmd *cobra.Command, args []string) error {
+		values, err := cmd.Flags().GetStringSlice("emulated-version")
+		switch {
+		case options.Name == target.FakeAPI:
+			return emulateInProcess(cmd, args)
+		case cmd.Flags().Changed("feature-gates"):
+			return usageError("--feature-gates works only with --target %s, not with %s", target.FakeAPI, options.Name)
+		case len(values) == 0:
+			return err
+		case options.Name == target.Kubeconfig:
+			return usageError("--emulated-version does not work with --target %s: the cluster reports which version "+
+				"it emulates", options.Name)
+		}
+		text := strings.Join(values, ",")
+		if options.EmulatedVersion, err = utilversion.ParseMajorMinor(text); err != nil {
+			return usageError("--emulated-version is %q: want a minor version, such as 1.35", text)
+		}
+		return nil
+	}
 }

@@ -23,12 +23,12 @@ func replayText(report reports.Report, target reports.TargetInfo, now reports.Re
 	var t format.Text
 	t.Add(format.Plain, 0, "%s", format.Line(before.ID))
 	t.Add(format.Plain, 0, "%s", format.Line(before.Title))
-	t.Add(format.Plain, 2, "before, on %s %s: %s: %s", report.Target.Name, report.Target.Version, before.Outcome,
+	t.Add(format.Plain, 2, "before, on %s: %s: %s", format.ServerName(report.Target), before.Outcome,
 		format.Summary(before))
 	if now.Outcome == reports.Pass {
-		t.Add(format.Plain, 2, "now, on %s %s: %s", target.Name, target.Version, now.Outcome)
+		t.Add(format.Plain, 2, "now, on %s: %s", format.ServerName(target), now.Outcome)
 	} else {
-		t.Add(format.Plain, 2, "now, on %s %s: %s: %s", target.Name, target.Version, now.Outcome, format.Summary(now))
+		t.Add(format.Plain, 2, "now, on %s: %s: %s", format.ServerName(target), now.Outcome, format.Summary(now))
 	}
 	t = append(t, changedCodes(before, now)...)
 	if now.Outcome == reports.Fail || now.Outcome == reports.Error {

@@ -129,6 +129,8 @@ func WriteMatrixMarkdown(w io.Writer, m Matrix) error {
 	b.WriteString("## Admission conformance\n\n")
 	head("area")
 	row(m.row("**verdict**", func(c MatrixColumn) string { return "**" + markdownText(verdictOf(c.Report)) + "**" }))
+	row(m.row("cases executed", func(c MatrixColumn) string { return fmt.Sprint(c.Report.Total.CaseCounts.Executed()) }))
+	row(m.row("with wording notes", func(c MatrixColumn) string { return fmt.Sprint(len(c.Report.WithOtherWording())) }))
 	for _, a := range m.Areas {
 		cells := []string{markdownText(cmp.Or(a.Title, a.ID))}
 		for _, c := range a.Counts {
@@ -137,7 +139,7 @@ func WriteMatrixMarkdown(w io.Writer, m Matrix) error {
 		row(cells)
 	}
 	row(m.row("**total**", func(c MatrixColumn) string { return "**" + heldOf(c.Report.Total.BehaviorCounts) + "**" }))
-	b.WriteString("\nEach cell shows how many of the applicable behaviors held.\n\n")
+	b.WriteString("\nThe cells of an area show how many of its applicable behaviors held.\n\n")
 	differences := m.Differences()
 	if len(differences) == 0 {
 		b.WriteString("The reports agree on all behaviors.\n")
@@ -150,10 +152,10 @@ func WriteMatrixMarkdown(w io.Writer, m Matrix) error {
 			fmt.Fprintf(&b, "\nand %d more\n", len(differences)-i)
 			break
 		}
-		cells := []string{markdownCode(d.ID)}
+		cells := []string{markdownCode(d.ID) + "<br>" + markdownText(d.Statement)}
 		for _, c := range d.Cells {
 			cell := cellMark(c.Verdict)
-			if c.Note != "" && c.Verdict != reports.Held {
+			if c.Note != "" && c.Verdict != reports.Held && c.Verdict != reports.NotApplicable {
 				cell += ": " + markdownText(format.Cut(c.Note, markdownLineLimit))
 			}
 			cells = append(cells, cell)

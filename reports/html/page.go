@@ -37,6 +37,7 @@ type (
 		Name, Verdict, Mark string // Mark is the CSS class of the verdict: good, soft or bad
 		Meaning             string
 		Reasons, Notes      []string
+		Wording             []string
 		UnderTest           []string
 		Executed            string
 		Policies            []policyData
@@ -134,6 +135,9 @@ func newRun(r reports.Report, name string) runData {
 		if len(r.Webhook.SetAside) > 0 {
 			run.Notes = append(run.Notes, format.Line("not used by the check: "+strings.Join(r.Webhook.SetAside, ", ")))
 		}
+	}
+	for _, result := range r.WithOtherWording() {
+		run.Wording = append(run.Wording, format.Line(result.ID+": "+format.WordingNotes(result).String()))
 	}
 	if r.PolicyTests != nil {
 		run.Policies, run.Coverage = newPolicies(*r.PolicyTests), format.CoverageLine(*r.PolicyTests)

@@ -265,7 +265,8 @@ func (j *writer) newCase(r reports.Result) caseElement {
 	}
 	switch r.Outcome {
 	case reports.Pass:
-		c.SystemOut = systemOut(slices.Concat(retries(r), format.Decisions(r), format.SkippedSteps(r)))
+		c.SystemOut = systemOut(slices.Concat(retries(r), format.WordingNotes(r), format.Decisions(r),
+			format.SkippedSteps(r)))
 	case reports.Fail:
 		c.Failure = problem("expectation")
 		c.Failure.Text += escaped(format.RerunText(j.report, r).String())

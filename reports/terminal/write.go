@@ -27,6 +27,7 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	p.cases(r, reports.Fail, "FAIL")
 	p.cases(r, reports.Error, "ERROR")
 	p.knownFailures(r)
+	p.wordingNotes(r)
 	if r.PolicyTests != nil {
 		p.policyTests(r)
 		p.Lines(0, format.VerdictText(r))
@@ -78,6 +79,22 @@ func (p *writer) knownFailures(r reports.Report) {
 		}
 	}
 	if shown {
+		p.Line("")
+	}
+}
+
+// wordingNotes shows the first cases in which the server's wording differs.
+func (p *writer) wordingNotes(r reports.Report) {
+	const limit = 5
+	results := r.WithOtherWording()
+	for _, result := range results[:min(limit, len(results))] {
+		p.Line(p.Paint(format.SGRYellow, "NOTE") + " " + format.Line(result.ID))
+		p.Lines(2, format.WordingNotes(result))
+	}
+	if len(results) > limit {
+		p.Line(fmt.Sprintf("and %d more, which report.html and report.json list", len(results)-limit))
+	}
+	if len(results) > 0 {
 		p.Line("")
 	}
 }

@@ -62,6 +62,8 @@ type RunOptions struct {
 	Target target.Options
 	// Source is where the cases were loaded from.
 	Source Source
+	// Strictness says whether a difference in wording fails a case.
+	Strictness fixtures.Strictness
 	// Worker is the command line of a program that calls [RunWorker].
 	Worker []string
 	// Procs is the number of workers.
@@ -145,7 +147,7 @@ func (w *workers) runOnServer(ctx context.Context, cases []*fixtures.LoadedCase,
 		if total == 1 {
 			noun = "case"
 		}
-		progress.Print(fmt.Sprintf("running %d %s on %s %s", total, noun, w.Target.Name, w.Target.Version))
+		progress.Print(fmt.Sprintf("running %d %s on %s %s", total, noun, w.Target.Name, w.Target.VersionText()))
 	}
 	w.plan.Target = owner.Handover()
 	return w.run(ctx, cases)

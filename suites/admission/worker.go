@@ -55,6 +55,7 @@ func runWorker(ctx context.Context, stdin io.Reader, messages io.Writer) error {
 		return err
 	}
 	defer disconnect()
+	server.Strictness = plan.Strictness
 	out := &messageWriter{encoder: json.NewEncoder(messages)}
 	spec, mine := -1, -1
 	Specs(Options{

@@ -27,9 +27,10 @@ const workerGrace = 60 * time.Second
 // order in which Ginkgo runs them, which is the same in all workers. A number after the last one means that no cases
 // are left. The worker stops early when its standard input is closed.
 type workerPlan struct {
-	Target remote.Handover `json:"target"`
-	Source Source          `json:"source"`
-	Cases  []string        `json:"cases"`
+	Target     remote.Handover     `json:"target"`
+	Source     Source              `json:"source"`
+	Cases      []string            `json:"cases"`
+	Strictness fixtures.Strictness `json:"strictness"`
 }
 
 // workerMessage is a line that a worker prints for its parent process. Exactly one field is set.
@@ -56,7 +57,7 @@ type workers struct {
 func newWorkers(o RunOptions) *workers {
 	return &workers{
 		Outcome: Outcome{Target: reports.TargetInfo{Name: o.Target.Name}, Results: map[string]reports.Result{}},
-		options: o, plan: workerPlan{Source: o.Source},
+		options: o, plan: workerPlan{Source: o.Source, Strictness: o.Strictness},
 	}
 }
 

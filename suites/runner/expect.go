@@ -10,6 +10,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
@@ -54,15 +55,15 @@ func (a *answer) field(path ...string) string {
 // checkAnswer compares a response with the expectations of a step, except for webhook calls, stored
 // objects and audit events. An error means that the expectation itself is invalid: for example, a
 // pattern or condition does not compile.
-func checkAnswer(expect fixtures.Expect, a *answer) ([]reports.Failure, error) {
+func checkAnswer(expect fixtures.Expect, a *answer, s fixtures.Strictness) ([]reports.Failure, error) {
 	var found checks
-	found.add(checkOutcome(expect, a))
+	found.add(checkOutcome(expect, a, s))
 	if expect.Object != nil {
 		expected, err := normalize(expect.Object)
 		found.add(subset("expect.object", expected, a.object), err)
 	}
 	found.add(checkAsserts("expect.assert", expr.Step, expect.Assert, a.variables(), a.object))
-	found.add(checkWarnings(expect.Warnings, a.warnings))
+	found.add(checkWarnings(expect.Warnings, a.warnings, s))
 	isExpected := func(warning string) bool { return strings.Contains(warning, expect.Warned) }
 	if expect.Warned != "" && !slices.ContainsFunc(a.warnings, isExpected) {
 		found.add([]reports.Failure{difference("expect.warned", "no warning contains this text", expect.Warned,
@@ -84,7 +85,7 @@ func (f *checks) add(failures []reports.Failure, err error) {
 	}
 }
 
-func checkOutcome(expect fixtures.Expect, a *answer) ([]reports.Failure, error) {
+func checkOutcome(expect fixtures.Expect, a *answer, s fixtures.Strictness) ([]reports.Failure, error) {
 	if expect.Denied != nil || expect.Invalid != nil {
 		return checkRejection(expect, a), nil
 	}
@@ -96,7 +97,7 @@ func checkOutcome(expect fixtures.Expect, a *answer) ([]reports.Failure, error) 
 				Expected: toYAML(expect.Error),
 			}}, nil
 		}
-		return checkError(expect.Error, a)
+		return checkError(expect.Error, a, s)
 	}
 	if !a.succeeded() {
 		return []reports.Failure{{
@@ -128,7 +129,7 @@ func (a *answer) text() string {
 	return toYAML(a.object)
 }
 
-func checkError(want *fixtures.ExpectError, a *answer) ([]reports.Failure, error) {
+func checkError(want *fixtures.ExpectError, a *answer, s fixtures.Strictness) ([]reports.Failure, error) {
 	var failures []reports.Failure
 	if want.Code != 0 && want.Code != a.code {
 		failures = append(failures, reports.Failure{
@@ -152,7 +153,7 @@ func checkError(want *fixtures.ExpectError, a *answer) ([]reports.Failure, error
 			status.Reason))
 	}
 	if want.Message != "" {
-		pattern, err := regexp.Compile(want.Message)
+		pattern, err := regexp.Compile(s.Pattern(want.Message))
 		if err != nil {
 			return nil, fmt.Errorf("expect.error.message: %w", err)
 		}
@@ -165,7 +166,7 @@ func checkError(want *fixtures.ExpectError, a *answer) ([]reports.Failure, error
 			failures = append(failures, failure)
 		}
 	}
-	details, err := checkDetails(want, status.Details)
+	details, err := checkDetails(want, status.Details, s)
 	return append(failures, details...), err
 }
 
@@ -182,7 +183,9 @@ func decodeStatus(a *answer) (*metav1.Status, error) {
 	return status, runtime.DefaultUnstructuredConverter.FromUnstructured(object, status)
 }
 
-func checkDetails(want *fixtures.ExpectError, details *metav1.StatusDetails) ([]reports.Failure, error) {
+func checkDetails(
+	want *fixtures.ExpectError, details *metav1.StatusDetails, s fixtures.Strictness,
+) ([]reports.Failure, error) {
 	if details == nil {
 		details = &metav1.StatusDetails{}
 	}
@@ -198,24 +201,28 @@ func checkDetails(want *fixtures.ExpectError, details *metav1.StatusDetails) ([]
 		}
 		failures = subset("expect.error.details", expected, actual)
 	}
-	causes, err := checkCauses(want, details.Causes)
+	causes, err := checkCauses(want, details.Causes, s)
 	return append(failures, causes...), err
 }
 
 // checkCauses looks for each expected cause. A cause of the response can match only one of them.
-func checkCauses(want *fixtures.ExpectError, causes []metav1.StatusCause) ([]reports.Failure, error) {
-	patterns := make([]*regexp.Regexp, len(want.Causes))
+func checkCauses(
+	want *fixtures.ExpectError, causes []metav1.StatusCause, s fixtures.Strictness,
+) ([]reports.Failure, error) {
+	fields, messages := make([]*regexp.Regexp, len(want.Causes)), make([]*regexp.Regexp, len(want.Causes))
 	for i, cause := range want.Causes {
-		pattern, err := regexp.Compile(cause.Message)
-		if err != nil {
+		var err error
+		if fields[i], err = anchored(s.Pattern(regexp.QuoteMeta(cause.Field))); err != nil {
+			return nil, fmt.Errorf("expect.error.causes[%d].field: %w", i, err)
+		}
+		if messages[i], err = regexp.Compile(s.Pattern(cause.Message)); err != nil {
 			return nil, fmt.Errorf("expect.error.causes[%d].message: %w", i, err)
 		}
-		patterns[i] = pattern
 	}
 	assigned := assign(len(want.Causes), len(causes), func(i, j int) bool {
 		cause, got := want.Causes[i], causes[j]
-		return (cause.Field == "" || cause.Field == got.Field) &&
-			(cause.Reason == "" || cause.Reason == string(got.Type)) && patterns[i].MatchString(got.Message)
+		return (cause.Field == "" || fields[i].MatchString(got.Field)) &&
+			(cause.Reason == "" || cause.Reason == string(got.Type)) && messages[i].MatchString(got.Message)
 	})
 	var failures []reports.Failure
 	for i, j := range assigned {
@@ -224,7 +231,11 @@ func checkCauses(want *fixtures.ExpectError, causes []metav1.StatusCause) ([]rep
 				"no cause of the response matches", want.Causes[i], causes))
 		}
 	}
-	if want.OnlyCauses && len(causes) > len(want.Causes) {
+	count := len(causes)
+	if s == fixtures.Contract { // some versions validate twice, and then repeat a cause
+		count = sets.New(causes...).Len()
+	}
+	if want.OnlyCauses && count > len(want.Causes) {
 		failures = append(failures, difference("expect.error.onlyCauses", "the response has unexpected causes",
 			want.Causes, causes))
 	}
@@ -233,13 +244,13 @@ func checkCauses(want *fixtures.ExpectError, causes []metav1.StatusCause) ([]rep
 
 // checkWarnings compares the warnings with the expected patterns, in order. If expected is nil, any
 // warnings are allowed.
-func checkWarnings(expected, actual []string) ([]reports.Failure, error) {
+func checkWarnings(expected, actual []string, s fixtures.Strictness) ([]reports.Failure, error) {
 	if expected == nil {
 		return nil, nil
 	}
 	patterns := make([]*regexp.Regexp, len(expected))
 	for i, text := range expected {
-		pattern, err := anchored(text)
+		pattern, err := anchored(s.Pattern(text))
 		if err != nil {
 			return nil, fmt.Errorf("expect.warnings[%d]: %w", i, err)
 		}

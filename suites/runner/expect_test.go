@@ -135,7 +135,7 @@ func TestCheckAnswer(t *testing.T) {
 			[]string{"expect.warnings[0]", "expect.warnings[1]"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			failures, err := checkAnswer(test.expect, answered(t, test.code, test.body, test.warn...))
+			failures, err := checkAnswer(test.expect, answered(t, test.code, test.body, test.warn...), fixtures.Exact)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -154,7 +154,7 @@ func TestCheckAnswerRejectsInvalidExpectations(t *testing.T) {
 		"assert":  {Error: &fixtures.ExpectError{}, Assert: []string{"object."}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, err := checkAnswer(expect, answered(t, 403, deniedBody, "w")); err == nil {
+			if _, err := checkAnswer(expect, answered(t, 403, deniedBody, "w"), fixtures.Exact); err == nil {
 				t.Error("no error")
 			}
 		})

@@ -11,6 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilrand "k8s.io/apimachinery/pkg/util/rand"
+	"k8s.io/apimachinery/pkg/util/version"
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
@@ -43,6 +44,9 @@ func uniqueName(id string) string {
 // objects in it. Otherwise, the case could observe their creation.
 func (s *Server) createNamespace(ctx context.Context, name string, settings fixtures.Namespace) error {
 	labels := map[string]string{managedByLabel: manager}
+	if s.release.Binary.LessThan(version.MajorMinor(1, 21)) { // later servers add this label themselves
+		labels[corev1.LabelMetadataName] = name
+	}
 	maps.Copy(labels, s.target.Labels())
 	maps.Copy(labels, settings.Labels)
 	namespace := corev1.Namespace{

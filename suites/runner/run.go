@@ -58,7 +58,7 @@ func runOnce(ctx context.Context, s *Server, c *fixtures.LoadedCase) (_ reports.
 	canRetry = len(r.failures) == 0 && left == nil && !errors.Is(err, errUnchecked)
 	err = joinErrors(err, left)
 	result.Duration = time.Since(result.Start)
-	result.LeftOut, result.Retries = r.leftOut, r.retries
+	result.LeftOut, result.Retries, result.Wording = r.leftOut, r.retries, r.wording
 	switch {
 	case len(r.failures) > 0:
 		result.Outcome = reports.Fail
@@ -112,6 +112,7 @@ type run struct {
 	part       string // the running part of the case, such as namespace, setup[0] or steps[1]
 	failures   []reports.Failure
 	retries    []reports.Failure // the errors after which a request was sent again
+	wording    []reports.Failure // the differences that are only in wording
 	leftOut    []string
 	transcript []reports.Step
 }

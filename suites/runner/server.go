@@ -31,13 +31,15 @@ type Server struct {
 	// Disposable means that the server stops after this case, so the case does not delete its
 	// objects.
 	Disposable bool
+	// Strictness says whether a difference in wording fails a case. Otherwise, the result notes it.
+	Strictness fixtures.Strictness
 
 	target   Target
 	webhooks *webhookserver.Pool
 	client   *client
 	kinds    *kinds
 	can      sets.Set[fixtures.Need]
-	version  *version.Version
+	release  fixtures.Release
 
 	// defaultObjects returns the objects that the server's controllers create in every namespace.
 	defaultObjects func(context.Context) ([]string, error)
@@ -48,15 +50,15 @@ type Server struct {
 // New returns a Server for a target. The webhook servers of the cases run in the pool; it is nil if
 // the target cannot call webhook servers.
 func New(t Target, pool *webhookserver.Pool) (*Server, error) {
-	served, err := version.ParseGeneric(t.Info().Version)
+	release, err := t.Info().Release()
 	if err != nil {
-		return nil, fmt.Errorf("the target's version %q: %w", t.Info().Version, err)
+		return nil, fmt.Errorf("the target's version %q: %w", t.Info().VersionText(), err)
 	}
 	c, err := newClient(t.RESTConfig())
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{target: t, webhooks: pool, client: c, kinds: newKinds(c), can: t.Abilities().Clone(), version: served}
+	s := &Server{target: t, webhooks: pool, client: c, kinds: newKinds(c), can: t.Abilities().Clone(), release: release}
 	if pool == nil {
 		s.can.Delete(fixtures.NeedHooks)
 	}
@@ -93,9 +95,14 @@ func (s *Server) CheckAlive(ctx context.Context) error {
 // whyNotRun returns the reason why the case cannot run on this server, as a cause and as text. Both
 // are empty if the case can run.
 func (s *Server) whyNotRun(ctx context.Context, c *fixtures.LoadedCase) (reports.NotRunCause, string) {
-	if !c.AppliesTo(s.version) {
-		return reports.CauseVersion, fmt.Sprintf("the case applies to Kubernetes %s, but the target is %s",
-			versions(c), s.target.Info().Version)
+	if versions, isExcluded := c.Excludes(s.release); isExcluded {
+		return reports.CauseVersion, fmt.Sprintf("the case applies to %s, but the target is %s", versions,
+			s.target.Info().VersionText())
+	}
+	// The ledger does not say what such a server should do, so the behaviors stay unproven.
+	if c.Since == nil && !c.LikeKubectl && s.release.Emulated.LessThan(version.MustParse(fixtures.OldestVersion)) {
+		return reports.CauseTarget, fmt.Sprintf("the case is written for Kubernetes %s and later, but the target is %s",
+			fixtures.OldestVersion, s.target.Info().VersionText())
 	}
 	reason := s.missingNeeds(c.Needs)
 	if reason == "" {
@@ -120,16 +127,6 @@ func (s *Server) missingResource(ctx context.Context, resources []schema.GroupRe
 		}
 	}
 	return "", ""
-}
-
-func versions(c *fixtures.LoadedCase) string {
-	switch {
-	case c.Since == nil:
-		return "up to " + c.Until.String()
-	case c.Until == nil:
-		return c.Since.String() + " and later"
-	}
-	return c.Since.String() + " to " + c.Until.String()
 }
 
 // abilities describes each need as the end of the sentence "the target cannot ...".

@@ -71,10 +71,27 @@ func (r *run) step(ctx context.Context, index int) error {
 	if err != nil {
 		return err
 	}
+	if len(failures) == 0 {
+		if err := r.noteWording(step.Expect, got); err != nil {
+			return err
+		}
+	}
 	if step.ID != "" {
 		r.vars.Steps[step.ID] = got.variables()
 	}
 	return r.waitForEffects(ctx)
+}
+
+// noteWording notes where the wording differs in an answer that has met the expectations.
+func (r *run) noteWording(expect fixtures.Expect, got *answer) error {
+	if r.server.Strictness == fixtures.Exact || expect.Error == nil && expect.Warnings == nil {
+		return nil
+	}
+	differences, err := checkAnswer(expect, got, fixtures.Exact)
+	for _, d := range differences {
+		r.wording = append(r.wording, r.failure(d))
+	}
+	return err
 }
 
 // adaptLikeKubectl changes a step as kubectl does: unknown fields are errors, and an update without
@@ -126,7 +143,7 @@ func (r *run) attempt(ctx context.Context, step fixtures.Step, a *action) (*answ
 		got, err = r.send(ctx, a)
 	}
 	if err != nil && got != nil { // the write did not take effect, perhaps because it should have been rejected
-		failures, _ := checkAnswer(step.Expect, got) // err is the earlier error
+		failures, _ := checkAnswer(step.Expect, got, r.server.Strictness) // err is the earlier error
 		return got, failures, fmt.Errorf("%w: %w", errUnchecked, err)
 	}
 	if err != nil {
@@ -137,7 +154,7 @@ func (r *run) attempt(ctx context.Context, step fixtures.Step, a *action) (*answ
 		return nil, nil, fmt.Errorf("%w: %w", errUnchecked, err)
 	}
 	var found checks
-	found.add(checkAnswer(step.Expect, got))
+	found.add(checkAnswer(step.Expect, got, r.server.Strictness))
 	found.add(checkCalls(step.Expect.Calls, lastAttempts(calls)))
 	found.add(checkConversions(step.Expect.Conversions, conversions))
 	found.add(r.checkStored(ctx, step.Expect.Stored, a, got))

@@ -13,6 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/version"
 	"k8s.io/apimachinery/pkg/util/wait"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/client-go/discovery"
@@ -41,8 +42,9 @@ type envtestTarget struct {
 	*prober
 	processes         *process.Group
 	plane             *envtest.ControlPlane
-	controllerManager *process.Process // nil if the cases do not need controllers
-	hasStaticFiles    bool             // see fixtures.NeedStaticConfigurations
+	controllerManager *process.Process        // nil if the cases do not need controllers
+	hasStaticFiles    bool                    // see fixtures.NeedStaticConfigurations
+	removedVersions   sets.Set[fixtures.Need] // the removed API versions that the server still serves
 	admin             *rest.Config
 	info              reports.TargetInfo
 	store             rawStore
@@ -62,7 +64,8 @@ func openEnvtest(ctx context.Context, options Options) (_ runner.Target, err err
 	if err != nil {
 		return nil, fmt.Errorf("target %s: %w", Envtest, err)
 	}
-	withControllers := options.Needs.Has(fixtures.NeedControllers) && found.controllerManager != ""
+	withControllers := options.Needs.Has(fixtures.NeedControllers) && found.controllerManager != "" &&
+		release.AtLeast(version.MustParse(fixtures.OldestVersion)) // older ones lack one of the controllers
 
 	t := &envtestTarget{audit: newAuditLog(), log: &process.Tail{}}
 	defer func() {
@@ -81,7 +84,11 @@ func openEnvtest(ctx context.Context, options Options) (_ runner.Target, err err
 	if err = os.WriteFile(auditPolicyFile, policy, 0o600); err != nil {
 		return nil, err
 	}
-	flags := apiServerFlags(auditPolicyFile)
+	flags := apiServerFlags(auditPolicyFile, release)
+	if options.EmulatedVersion != nil {
+		release = options.EmulatedVersion
+		flags["emulated-version"] = []string{release.String()}
+	}
 	if release.AtLeast(staticSince) {
 		config, err := writeStaticFiles(t.StaticDir())
 		if err != nil {
@@ -97,11 +104,21 @@ func openEnvtest(ctx context.Context, options Options) (_ runner.Target, err err
 		return nil, err
 	}
 
-	version, err := discovery.NewDiscoveryClientForConfigOrDie(t.admin).ServerVersion()
+	client, err := kubernetes.NewForConfig(t.admin)
+	if err != nil {
+		return nil, fmt.Errorf("create a client of the control plane: %w", err)
+	}
+	served, err := client.Discovery().ServerVersion()
 	if err != nil {
 		return nil, fmt.Errorf("get the server's version: %w", err)
 	}
-	t.info = reports.TargetInfo{Name: Envtest, Version: version.GitVersion}
+	if t.removedVersions, err = findNeeds(ctx, client, removedVersionChecks()); err != nil {
+		return nil, err
+	}
+	t.info = describe(Envtest, served)
+	if options.EmulatedVersion != nil && served.EmulationMinor == "" { // servers before v1.33 do not report it
+		t.info.EmulatedVersion = options.EmulatedVersion.String()
+	}
 	for name, values := range flags {
 		t.info.Flags = append(t.info.Flags, fmt.Sprintf("--%s=%s", name, values[0]))
 	}
@@ -157,7 +174,7 @@ func (t *envtestTarget) connect(found binaries, withControllers bool) error {
 	if err != nil {
 		return fmt.Errorf("create a user of the control plane: %w", err)
 	}
-	if t.prober, err = newProber(user.Config(), newRunID()); err != nil {
+	if t.prober, err = newProber(user.Config(), newRunID(), t.info); err != nil {
 		return err
 	}
 	client, err := discovery.NewDiscoveryClientForConfig(t.admin)
@@ -213,7 +230,7 @@ func (t *envtestTarget) Abilities() sets.Set[fixtures.Need] {
 	if t.hasStaticFiles {
 		can.Insert(fixtures.NeedStaticConfigurations)
 	}
-	return can
+	return can.Union(t.removedVersions)
 }
 
 func (t *envtestTarget) WebhookAddress() string { return "127.0.0.1" }

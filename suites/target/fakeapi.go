@@ -12,7 +12,11 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/wait"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
+	"k8s.io/apiserver/pkg/features"
+	"k8s.io/apiserver/pkg/util/compatibility"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/client-go/rest"
+	basecompatibility "k8s.io/component-base/compatibility"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
@@ -40,7 +44,8 @@ func openFakeAPI(ctx context.Context, options Options) (runner.Target, error) {
 	// The server must outlive ctx, so that cases can clean up.
 	t := &fakeTarget{log: log, removedVersions: options.Needs.HasAny(removedVersions.UnsortedList()...)}
 	admissionConfig := ""
-	if options.Needs.Has(fixtures.NeedStaticConfigurations) {
+	if options.Needs.Has(fixtures.NeedStaticConfigurations) &&
+		utilfeature.DefaultFeatureGate.Enabled(features.ManifestBasedAdmissionControlConfig) {
 		var err error
 		if t.staticFiles, err = process.NewGroup("static"); err != nil {
 			return nil, fmt.Errorf("target %s: %w", FakeAPI, err)
@@ -70,7 +75,10 @@ func openFakeAPI(ctx context.Context, options Options) (runner.Target, error) {
 }
 
 func (t *fakeTarget) Info() reports.TargetInfo {
-	return reports.TargetInfo{Name: FakeAPI, Version: t.server.Version()}
+	served := compatibility.DefaultComponentGlobalsRegistry.EffectiveVersionFor(
+		basecompatibility.DefaultKubeComponent).Info()
+	served.GitVersion = t.server.Version()
+	return describe(FakeAPI, served)
 }
 
 func (t *fakeTarget) RESTConfig() *rest.Config { return t.server.RESTConfig() }

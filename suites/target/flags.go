@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/version"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/apiserver/pkg/authentication/user"
 )
@@ -28,11 +29,11 @@ func auditPolicy() *auditv1.Policy {
 }
 
 // apiServerFlags returns the flags for kube-apiserver, without the flags that envtest sets itself:
-// ports, certificates, etcd and --authorization-mode=RBAC. No optional API version is enabled,
-// since the fixtures describe a server with default settings. auditPolicyFile must contain
-// auditPolicy().
-func apiServerFlags(auditPolicyFile string) map[string][]string {
-	return map[string][]string{
+// ports, certificates, etcd and --authorization-mode=RBAC. No optional API version of a current
+// release is enabled, since the fixtures describe a server with default settings. auditPolicyFile
+// must contain auditPolicy().
+func apiServerFlags(auditPolicyFile string, release *version.Version) map[string][]string {
+	flags := map[string][]string{
 		// ServiceAccount rejects pods until a controller has created the service account "default".
 		"disable-admission-plugins": {"ServiceAccount"},
 		// Write audit events to the standard output, one JSON object a line, before the request
@@ -43,12 +44,18 @@ func apiServerFlags(auditPolicyFile string) map[string][]string {
 		// The "kubernetes" service needs an address, even on a host without a network. No client
 		// uses it.
 		"advertise-address": {"127.0.0.1"},
-		// Close watches early on a restart instead of waiting for the clients.
-		"shutdown-watch-termination-grace-period": {"1s"},
 		// Disable features that the suite does not use.
 		"endpoint-reconciler-type": {"none"},
 		"profiling":                {"false"},
 	}
+	if release.AtLeast(watchTerminationSince) { // close watches early on a restart instead of waiting for the clients
+		flags["shutdown-watch-termination-grace-period"] = []string{"1s"}
+	}
+	if release.LessThan(legacyWorkloadsRemoved) {
+		flags["runtime-config"] = []string{"apps/v1beta1=true,apps/v1beta2=true,extensions/v1beta1/daemonsets=true," +
+			"extensions/v1beta1/deployments=true,extensions/v1beta1/replicasets=true"}
+	}
+	return flags
 }
 
 // controllersUser is the user name of kube-controller-manager.

@@ -25,10 +25,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
 )
 
-// oldestServer is the first Kubernetes version that supports match conditions and
-// ValidatingAdmissionPolicy by default. The probes need both.
-var oldestServer = version.MustParseGeneric("1.30.0")
-
 // clusterTarget is an existing cluster.
 type clusterTarget struct {
 	*prober
@@ -91,8 +87,8 @@ func openKubeconfig(ctx context.Context, options Options) (_ runner.Target, err 
 		return nil, fmt.Errorf("parse the version of %s: %w", config.Host, err)
 	}
 	if parsed.LessThan(oldestServer) {
-		return nil, fmt.Errorf("%s has version %s: the suite needs version %d.%d or later",
-			config.Host, served.GitVersion, oldestServer.Major(), oldestServer.Minor())
+		return nil, fmt.Errorf("%s has version %s: the suite needs version %s or later",
+			config.Host, served.GitVersion, oldestServer)
 	}
 	if err := checkPermissions(ctx, client); err != nil {
 		return nil, err
@@ -101,14 +97,16 @@ func openKubeconfig(ctx context.Context, options Options) (_ runner.Target, err 
 	if err != nil {
 		return nil, fmt.Errorf("find out what %s supports: %w", config.Host, err)
 	}
-	prober, err := newProber(config, newRunID())
+	info := describe(Kubeconfig, served)
+	info.Server = config.Host
+	prober, err := newProber(config, newRunID(), info)
 	if err != nil {
 		return nil, err
 	}
 	return &clusterTarget{
 		prober:         prober,
 		config:         config,
-		info:           reports.TargetInfo{Name: Kubeconfig, Version: served.GitVersion, Server: config.Host},
+		info:           info,
 		can:            can,
 		webhookAddress: options.WebhookAddress,
 	}, nil
@@ -119,21 +117,35 @@ func openKubeconfig(ctx context.Context, options Options) (_ runner.Target, err 
 func findAbilities(
 	ctx context.Context, client kubernetes.Interface, options Options,
 ) (sets.Set[fixtures.Need], error) {
-	can := sets.New[fixtures.Need]()
-	if options.WebhookAddress != "" {
-		can.Insert(fixtures.NeedHooks)
-	}
-	for _, probe := range []struct {
-		need fixtures.Need
-		has  func(context.Context, kubernetes.Interface) (bool, error)
-	}{
+	can, err := findNeeds(ctx, client, append([]needCheck{
 		{fixtures.NeedControllers, hasControllers},
 		{fixtures.NeedInTreePlugins, hasPlugins},
 		{fixtures.NeedMetrics, hasMetrics},
 		{fixtures.NeedNodes, hasNodes},
+	}, removedVersionChecks()...))
+	if err == nil && options.WebhookAddress != "" {
+		can.Insert(fixtures.NeedHooks)
+	}
+	return can, err
+}
+
+// needCheck finds out whether a server meets a need.
+type needCheck struct {
+	need fixtures.Need
+	has  func(context.Context, kubernetes.Interface) (bool, error)
+}
+
+func removedVersionChecks() []needCheck {
+	return []needCheck{
 		{fixtures.NeedLegacyWorkloads, hasLegacyWorkloads},
 		{fixtures.NeedV1beta1Configurations, hasV1beta1Configurations},
-	} {
+	}
+}
+
+// findNeeds returns the needs whose checks succeed.
+func findNeeds(ctx context.Context, client kubernetes.Interface, checks []needCheck) (sets.Set[fixtures.Need], error) {
+	can := sets.New[fixtures.Need]()
+	for _, probe := range checks {
 		has, err := probe.has(ctx, client)
 		if err != nil && !apierrors.IsNotFound(err) { // a server may lack whole kinds, such as Pod and Node
 			return nil, fmt.Errorf("%s: %w", probe.need, err)

@@ -65,7 +65,7 @@ func testKubeconfig(t *testing.T, server *envtestTarget) {
 func TestOpenErrors(t *testing.T) {
 	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprint(w, `{"major":"1","minor":"29","gitVersion":"v1.29.4-gke.100"}`)
+		fmt.Fprint(w, `{"major":"1","minor":"20","gitVersion":"v1.20.4-gke.100"}`)
 	}))
 	defer old.Close()
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
@@ -86,7 +86,7 @@ contexts: [{name: x, context: {cluster: c, user: u}}], current-context: x}`, old
 		{"an unknown context", Options{Name: Kubeconfig, Kubeconfig: kubeconfig, Context: "y"},
 			[]string{"target kubeconfig", `context "y" does not exist`}},
 		{"an old server", Options{Name: Kubeconfig, Kubeconfig: kubeconfig},
-			[]string{old.URL, "v1.29.4-gke.100: the suite needs version 1.30 or later"}},
+			[]string{old.URL, "v1.20.4-gke.100: the suite needs version 1.21 or later"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			opened, err := Open(t.Context(), test.options)

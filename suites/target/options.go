@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
@@ -45,6 +46,9 @@ type Options struct {
 	// empty means KUBEBUILDER_ASSETS if that is set, otherwise the directory that `make
 	// envtest-assets` fills.
 	Assets string
+	// EmulatedVersion is the minor version that the kube-apiserver of Envtest emulates; nil means
+	// its own. FakeAPI emulates the version that is set for this process.
+	EmulatedVersion *version.Version
 }
 
 // CheckPrivate returns an error if the name is Kubeconfig. All suites except the conformance suite

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -15,6 +16,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/runner"
 )
 
@@ -52,6 +54,8 @@ type prober struct {
 	name   string            // the name of the namespace and the prefix of the sentinels' names; unique
 	labels map[string]string // of all objects that the prober creates
 
+	hasMatchConditions bool // whether the server supports the match conditions of webhooks
+
 	ctx    context.Context // canceled by close
 	cancel context.CancelFunc
 	rounds sync.WaitGroup // the lanes that run
@@ -64,7 +68,11 @@ type prober struct {
 }
 
 // newProber returns a prober whose objects belong to the run with this id.
-func newProber(config *rest.Config, run string) (*prober, error) {
+func newProber(config *rest.Config, run string, server reports.TargetInfo) (*prober, error) {
+	release, err := server.Release()
+	if err != nil {
+		return nil, fmt.Errorf("parse the server's version: %w", err)
+	}
 	client, err := dynamic.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("create a client for the prober: %w", err)
@@ -85,6 +93,8 @@ func newProber(config *rest.Config, run string) (*prober, error) {
 		ctx:    ctx,
 		cancel: cancel,
 		lanes:  map[string]*lanes{},
+
+		hasMatchConditions: release.Emulated.AtLeast(matchConditionsSince),
 	}, nil
 }
 
@@ -109,6 +119,13 @@ func (p *prober) close() {
 	p.rounds.Wait()
 }
 
+// namespace returns the prober's namespace. Servers before v1.21 do not add the label with its name.
+func (p *prober) namespace() *unstructured.Unstructured {
+	namespace := p.object("v1", "Namespace", "", p.name, nil)
+	setLabel(namespace, corev1.LabelMetadataName, p.name)
+	return namespace
+}
+
 // createNamespace creates the prober's namespace on the first call.
 func (p *prober) createNamespace(ctx context.Context) error {
 	p.namespaceMu.Lock()
@@ -116,7 +133,7 @@ func (p *prober) createNamespace(ctx context.Context) error {
 	if p.namespaceCreated {
 		return nil
 	}
-	if err := p.write(ctx, namespaces, "Namespace", "", p.name, nil); err != nil {
+	if err := p.apply(ctx, namespaces, p.namespace()); err != nil {
 		return err
 	}
 	p.namespaceCreated = true

@@ -175,24 +175,37 @@ func (p *prober) matchLane(lane string, into map[string]any, rules string) map[s
 	return into
 }
 
-// webhook returns a webhook that is never called, because its match condition fails.
-func (p *prober) webhook(lane, name, annotation string) map[string]any {
-	return p.matchLane(lane, map[string]any{
-		"name":                    name + ".settle.gatehouse.dev",
+// webhookSuffix follows the token in the name of a sentinel's webhook.
+const webhookSuffix = ".settle.gatehouse.dev"
+
+// webhook returns a webhook that rejects requests with an error that contains the token. It is
+// never called, because its match condition fails. On a server without match conditions, the call
+// fails instead.
+func (p *prober) webhook(lane, token string) map[string]any {
+	webhook := map[string]any{
+		"name":                    token + webhookSuffix,
 		"clientConfig":            map[string]any{"url": "https://127.0.0.1:1/"},
-		"matchConditions":         failingCondition(annotation),
 		"failurePolicy":           "Fail",
 		"sideEffects":             "None",
 		"timeoutSeconds":          int64(1),
 		"admissionReviewVersions": []any{"v1"},
-	}, "rules")
+	}
+	if p.hasMatchConditions {
+		webhook["matchConditions"] = failingCondition(token)
+	}
+	return p.matchLane(lane, webhook, "rules")
+}
+
+// isRejectedBy reports whether the answer comes from the webhook or policy with this token.
+func isRejectedBy(answer, token string) bool {
+	return hasMissingKey(answer, token) || strings.Contains(answer, token+webhookSuffix)
 }
 
 // checkToken is the check function for sentinels whose condition reads an annotation named like the
 // token.
 func (p *prober) checkToken(ctx context.Context, lane, token string) (bool, string) {
 	answer := p.dryRunLease(ctx, lane, token)
-	return hasMissingKey(answer, token), answer
+	return isRejectedBy(answer, token), answer
 }
 
 // webhookProbe waits for webhook configurations of one kind.
@@ -202,7 +215,7 @@ func (p *prober) webhookProbe(resource schema.GroupVersionResource, kind string)
 		writeTwice: true,
 		write: func(ctx context.Context, lane, token string) error {
 			return p.write(ctx, resource, kind, "", p.sentinel(lane), map[string]any{
-				"webhooks": []any{p.webhook(lane, "sentinel", token)},
+				"webhooks": []any{p.webhook(lane, token)},
 			})
 		},
 		check: p.checkToken,
@@ -226,7 +239,7 @@ func (p *prober) namespaceProbe() probe {
 			if !written {
 				var webhooks []any
 				for _, value := range []string{"even", "odd"} {
-					webhook := p.webhook(lane, value, value)
+					webhook := p.webhook(lane, value)
 					webhook["namespaceSelector"] = map[string]any{
 						"matchLabels": map[string]any{corev1.LabelMetadataName: p.name, roundLabel: value},
 					}
@@ -239,13 +252,13 @@ func (p *prober) namespaceProbe() probe {
 				}
 				written = true
 			}
-			namespace := p.object("v1", "Namespace", "", p.name, nil)
+			namespace := p.namespace()
 			setLabel(namespace, roundLabel, parity(token))
 			return p.apply(ctx, namespaces, namespace)
 		},
 		check: func(ctx context.Context, lane, token string) (bool, string) {
 			answer := p.dryRunLease(ctx, lane, token)
-			return hasMissingKey(answer, parity(token)), answer
+			return isRejectedBy(answer, parity(token)), answer
 		},
 	}
 }

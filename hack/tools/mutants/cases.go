@@ -107,7 +107,7 @@ func firstFailure(ctx context.Context, binary string, areas []string, variable s
 	running, stop := context.WithCancel(ctx)
 	defer stop()
 	focus := "^(" + strings.Join(areas, "|") + ")/"
-	run := exec.CommandContext(running, binary, "conformance", "--procs", "1", "--focus", focus)
+	run := exec.CommandContext(running, binary, "conformance", "--exact", "--procs", "1", "--focus", focus)
 	run.Dir = filepath.Dir(binary)
 	run.Env = append(os.Environ(), variable, "TMPDIR="+run.Dir)
 	// gatehouse runs the cases in child processes. With a process group, Cancel kills these too.

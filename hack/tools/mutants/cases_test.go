@@ -12,7 +12,7 @@ import (
 func TestRunMutant(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "gatehouse")
 	script := `#!/bin/sh
-[ "$*" = "conformance --procs 1 --focus ^(warnings)/" ] || exit 2
+[ "$*" = "conformance --exact --procs 1 --focus ^(warnings)/" ] || exit 2
 case $GATEHOUSE_MUTANT in
 fails) echo "FAIL warnings/one: no warning" >&2; sleep 600 ;;
 crashes) exit 3 ;;

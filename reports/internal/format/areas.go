@@ -117,7 +117,7 @@ func RunNames(all []reports.Report) []string {
 	names := make([]string, len(all))
 	count := map[string]int{}
 	for i, r := range all {
-		names[i] = Line(strings.TrimSpace(r.Target.Name + " " + r.Target.Version))
+		names[i] = Line(strings.TrimSpace(r.Target.Name + " " + r.Target.VersionText()))
 		count[names[i]]++
 	}
 	seen := map[string]int{}

@@ -71,6 +71,18 @@ func Details(r reports.Result, statements map[string]string) Text {
 	return append(append(t, Decisions(r)...), SkippedSteps(r)...)
 }
 
+// WordingNotes returns a line for each text of a case whose wording differs from the fixture.
+func WordingNotes(r reports.Result) Text {
+	const limit = 300
+	var t Text
+	flat := func(s string) string { return Cut(Line(strings.Join(strings.Fields(s), " ")), limit) }
+	for _, f := range r.Wording {
+		t.Add(Plain, 0, "other wording at %s: got %s, want %s", Position(Line(r.File), f.Line), flat(f.Actual),
+			flat(f.Expected))
+	}
+	return slices.Compact(t) // several steps can share an expectation
+}
+
 // Decisions returns a line on what admission policies decided, or nothing if they decided nothing.
 func Decisions(r reports.Result) Text {
 	var t Text

@@ -12,7 +12,7 @@ import (
 // VerdictText describes the run and its verdict. The verdict is in the last line.
 func VerdictText(r reports.Report) Text {
 	var t Text
-	server := strings.Join(strings.Fields(r.Target.Name+" "+r.Target.Version+" "+r.Target.Server), " ")
+	server := strings.Join(strings.Fields(r.Target.Name+" "+r.Target.VersionText()+" "+r.Target.Server), " ")
 	if r.Webhook != nil {
 		t.Add(Plain, 0, "%s on %s", ExecutedLine(r), server)
 	} else {
@@ -59,4 +59,4 @@ func VerdictLine(r reports.Report) string {
 }
 
 // ServerName returns the name and version of a target.
-func ServerName(t reports.TargetInfo) string { return Line(t.Name + " " + t.Version) }
+func ServerName(t reports.TargetInfo) string { return Line(t.Name + " " + t.VersionText()) }

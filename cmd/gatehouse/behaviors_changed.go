@@ -1,0 +1,55 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strings"
+
+	utilversion "k8s.io/apimachinery/pkg/util/version"
+	baseversion "k8s.io/component-base/version"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+)
+
+// parseUpgrade parses the value of --changed, such as 1.33..1.37.
+func parseUpgrade(text string) (from, to *utilversion.Version, err error) {
+	first, last, _ := strings.Cut(text, "..")
+	from, fromErr := utilversion.ParseMajorMinor(first)
+	to, toErr := utilversion.ParseMajorMinor(last)
+	oldest, newest := fixtures.OldestVersion, baseversion.DefaultKubeBinaryVersion
+	switch {
+	case fromErr != nil || toErr != nil || !from.LessThan(to):
+		return nil, nil, usageError("--changed is %q: want an older and a newer version, such as 1.33..1.37", text)
+	case from.LessThan(utilversion.MustParse(oldest)) || to.GreaterThan(utilversion.MustParse(newest)):
+		return nil, nil, usageError("--changed is %q: want versions from %s to %s", text, oldest, newest)
+	}
+	return from, to, nil
+}
+
+// listChanges writes, for each minor version of an upgrade, the behaviors that end and begin with it.
+func listChanges(selected []fixtures.Behavior, upgrade string, out io.Writer) error {
+	from, to, err := parseUpgrade(upgrade)
+	if err != nil {
+		return err
+	}
+	has := func(b fixtures.Behavior, v *utilversion.Version) bool {
+		return b.Versions().Contains(fixtures.Release{Binary: v, Emulated: v})
+	}
+	var sections []string
+	for before := from; before.LessThan(to); before = before.AddMinor(1) {
+		after := before.AddMinor(1)
+		var ended, begun string
+		for _, b := range selected {
+			switch {
+			case has(b, before) && !has(b, after):
+				ended += fmt.Sprintf("  - %s\n      No longer true: %s\n", b.ID, b.Statement)
+			case !has(b, before) && has(b, after):
+				begun += fmt.Sprintf("  + %s\n      %s\n", b.ID, b.Statement)
+			}
+		}
+		sections = append(sections, fmt.Sprintf("Kubernetes %s\n%s", after, cmp.Or(ended+begun, "  no changes\n")))
+	}
+	_, err = io.WriteString(out, strings.Join(sections, "\n"))
+	return err
+}

@@ -1,0 +1,56 @@
+package runner
+
+import (
+	"testing"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+)
+
+func TestWording(t *testing.T) {
+	const repeatedBody = `{"kind": "Status", "reason": "Invalid", "details": {"causes": [
+	  {"reason": "FieldValueInvalid", "message": "is immutable", "field": "spec.a"},
+	  {"reason": "FieldValueInvalid", "message": "is immutable", "field": "spec.a"}]}}`
+	message := func(pattern string) fixtures.Expect {
+		return fixtures.Expect{Error: &fixtures.ExpectError{Message: pattern}}
+	}
+	onlyCause := func(cause fixtures.Cause) fixtures.Expect {
+		return fixtures.Expect{Error: &fixtures.ExpectError{Causes: []fixtures.Cause{cause}, OnlyCauses: true}}
+	}
+	cause := func(field, reason, message string) fixtures.Expect {
+		return fixtures.Expect{Error: &fixtures.ExpectError{Causes: []fixtures.Cause{
+			{Field: field, Reason: reason, Message: message}}}}
+	}
+	warnings := func(patterns ...string) fixtures.Expect {
+		return fixtures.Expect{Error: &fixtures.ExpectError{Code: 422}, Warnings: patterns}
+	}
+	for name, test := range map[string]struct {
+		expect          fixtures.Expect
+		body            string
+		contract, exact bool // whether the answer passes
+	}{
+		"the same wording":       {message("^<<admission (webhook|hook) denied>>: no$"), deniedBody, true, true},
+		"other wording":          {message("^<<rejected>>: no$"), deniedBody, true, false},
+		"another text around it": {message("^<<admission webhook denied>>: never$"), deniedBody, false, false},
+		"two marks":              {message("^<<admission>> policy <<denied>>"), deniedBody, false, false},
+		"wording that ends in >": {message("^<<<input>>>: no$"), deniedBody, true, false},
+		"a cause":                {cause("spec.b", "FieldValueInvalid", "<<too large>>"), invalidBody, true, false},
+		"another reason":         {cause("spec.b", "FieldValueRequired", "<<Required>>"), invalidBody, false, false},
+		"a part of a field":      {cause("spec<<[0]>>.b", "", ""), invalidBody, true, false},
+		"another field":          {cause("spec<<[0]>>.c", "", ""), invalidBody, false, false},
+		"a field is no pattern":  {cause("spe..b", "", ""), invalidBody, false, false},
+		"a repeated cause":       {onlyCause(fixtures.Cause{Field: "spec.a"}), repeatedBody, true, false},
+		"a further cause":        {onlyCause(fixtures.Cause{Field: "spec.a"}), invalidBody, false, false},
+		"a warning":              {warnings("error: <<out of range>>"), deniedBody, true, false},
+		"a missing warning":      {warnings("<<a>>", "<<b>>"), deniedBody, false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			passes := map[fixtures.Strictness]bool{fixtures.Contract: test.contract, fixtures.Exact: test.exact}
+			for s, want := range passes {
+				failures, err := checkAnswer(test.expect, answered(t, 422, test.body, "error: no such index"), s)
+				if err != nil || (len(failures) == 0) != want {
+					t.Errorf("strictness %d: got %v, %v; want it to pass: %t", s, failures, err, want)
+				}
+			}
+		})
+	}
+}
