@@ -31,6 +31,7 @@ func TestGitHubWorkflows(t *testing.T) {
 		filepath.Join(webhook, "github-actions.yaml"),
 		"../../../.github/workflows/ci.yaml",
 		"../../../.github/workflows/release.yaml",
+		"../../../.github/workflows/versions.yaml",
 	} {
 		found, err := newLinter(t).LintFile(workflow, nil)
 		if err != nil {
