@@ -145,7 +145,7 @@ func kubebuilderConfig(dir string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if strings.Contains(string(sample), "TODO(user)") {
+		if strings.Contains(string(sample), "TODO(user)") { // kubebuilder writes this into an empty sample
 			return text + "# Add this when the samples have values: samples: {admitted: [config/samples]}\n", nil
 		}
 	}

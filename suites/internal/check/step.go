@@ -135,7 +135,7 @@ type Call struct {
 	Review  []byte
 	Request *admissionv1.AdmissionRequest
 	deploy.Answer
-	// Response is the content of the answer. It is empty if there is none.
+	// Response is the content of the answer. It is empty if the webhook has not answered with a review.
 	Response admissionv1.AdmissionResponse
 }
 

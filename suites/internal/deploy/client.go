@@ -63,7 +63,7 @@ func (c *Client) Close() { c.transport.CloseIdleConnections() }
 
 // Answer is the result of a request.
 type Answer struct {
-	// Code, Header and Body are those of the response. Code is 0 if there is none.
+	// Code, Header and Body are those of the response. Code is 0 if the server has not answered.
 	Code   int
 	Header http.Header
 	Body   []byte

@@ -19,7 +19,7 @@ type Schema = apiextensionsv1.JSONSchemaProps
 // word is the value of strings and keys about which nothing is known.
 const word = "gatehouse"
 
-// property returns the schema of a field of an object. It is empty if there is none.
+// property returns the schema of a field of an object, or an empty schema.
 func property(s *Schema, name string) *Schema {
 	if entries := s.AdditionalProperties; entries != nil && entries.Schema != nil {
 		return entries.Schema
@@ -27,7 +27,7 @@ func property(s *Schema, name string) *Schema {
 	return new(s.Properties[name])
 }
 
-// items returns the schema of the items of a list. It is empty if there is none.
+// items returns the schema of the items of a list, or an empty schema.
 func items(s *Schema) *Schema {
 	if s.Items == nil || s.Items.Schema == nil {
 		return &Schema{}
