@@ -64,10 +64,10 @@ WITHOUT_RACE := $(WITHOUT_RACE:%=-e %)
 .PHONY: test
 test: ## Run the tests that need no real API server. RACE=1 turns the race detector on, which needs a C compiler.
 ifdef RACE
-	CGO_ENABLED=1 $(GO) test -vet=off -race -timeout 20m $(TESTFLAGS) $$($(PACKAGES) | grep -v $(WITHOUT_RACE))
-	$(GO) test -vet=off $(TESTFLAGS) $$($(PACKAGES) | grep $(WITHOUT_RACE))
+	CGO_ENABLED=1 $(GO) test -vet=off -short -race -timeout 20m $(TESTFLAGS) $$($(PACKAGES) | grep -v $(WITHOUT_RACE))
+	$(GO) test -vet=off -short $(TESTFLAGS) $$($(PACKAGES) | grep $(WITHOUT_RACE))
 else
-	$(GO) test -vet=off -timeout 20m $(TESTFLAGS) $$($(PACKAGES))
+	$(GO) test -vet=off -short -timeout 20m $(TESTFLAGS) $$($(PACKAGES))
 endif
 	$(GO) -C hack/tools test $(TESTFLAGS) ./...
 

@@ -4,8 +4,7 @@
 // report.json holds the whole Report ([WriteJSON], [ReadJSON]), so all other formats can be written
 // later from that file, and [Merge] can combine the shards of a run into one report.
 //
-// The packages below this one write reports: terminal, markdown, html and junit. Package output writes
-// all formats at once, diff compares reports, and bundle saves failed cases to run them again.
+// Package output writes reports in all formats, and compares them.
 //
 // # Verdicts
 //

@@ -9,9 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/junit"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
-	"github.com/gatehouse-dev/gatehouse/reports/junit"
-	"github.com/gatehouse-dev/gatehouse/reports/terminal"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/terminal"
 )
 
 func TestJSONGolden(t *testing.T) {

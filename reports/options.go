@@ -7,7 +7,7 @@ import (
 	"golang.org/x/term"
 )
 
-// TextOptions are the options of the writers for terminals, such as terminal.Write.
+// TextOptions are the options of the writers for terminals, such as output.WriteText.
 type TextOptions struct {
 	// Width is the number of columns. The default is 100.
 	Width int

@@ -3,6 +3,7 @@ package reports
 import (
 	"cmp"
 	"maps"
+	"runtime/debug"
 	"slices"
 	"time"
 
@@ -14,6 +15,17 @@ import (
 // SchemaVersion is the version of the format of report.json. It increases when a reader of the old
 // version would misread a new file.
 const SchemaVersion = 1
+
+// NotEnded is the value of Run.Interrupted in a report that is written before the first case.
+const NotEnded = "the run has not ended: it is still running, or it was killed"
+
+// SuiteVersion returns the version of the running program, or "" if it is unknown.
+func SuiteVersion() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		return info.Main.Version
+	}
+	return ""
+}
 
 // Run describes a run and its results. [New] makes a Report from it.
 type Run struct {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/terminal"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
@@ -40,7 +40,7 @@ func TestPolicyExamples(t *testing.T) {
 	outcome := runTables(t.Context(), t, "policy/examples")
 	for _, result := range outcome.Results {
 		if result.Outcome != reports.Pass {
-			t.Error(terminal.Describe(result))
+			t.Error(output.Describe(result))
 		}
 	}
 	if covered, all := (reports.PolicyTests{Policies: outcome.Policies}).Covered(); covered != all ||
@@ -163,7 +163,7 @@ func TestNewTable(t *testing.T) {
 	got := map[string]reports.Outcome{}
 	for _, result := range outcome.Results {
 		if result.Outcome == reports.Error {
-			t.Error(terminal.Describe(result))
+			t.Error(output.Describe(result))
 		}
 		got[strings.TrimPrefix(result.ID, dir+"/")] = result.Outcome
 	}
@@ -252,7 +252,7 @@ func TestPolicyEnvtest(t *testing.T) {
 	}
 	for _, result := range outcome.Results {
 		if result.Outcome != reports.Pass {
-			t.Error(terminal.Describe(result))
+			t.Error(output.Describe(result))
 		}
 	}
 	if outcome.Policies != nil {
@@ -276,7 +276,7 @@ func TestCustomResourcesEnvtest(t *testing.T) {
 	}
 	for _, result := range outcome.Results {
 		if result.Outcome != reports.Pass {
-			t.Error(terminal.Describe(result))
+			t.Error(output.Describe(result))
 		}
 	}
 }

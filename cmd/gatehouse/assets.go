@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/kubeapiserver"
+	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/kubeapiserver"
 	"github.com/gatehouse-dev/gatehouse/suites/target/assets"
 )
 

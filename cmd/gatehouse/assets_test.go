@@ -30,7 +30,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
-	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/kubeapiserver"
+	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/kubeapiserver"
 )
 
 // runCommand runs a gatehouse command that must succeed and returns its standard output.

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/suites/admission"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
@@ -39,8 +40,8 @@ func completeLabels(_ *cobra.Command, _ []string, filter string) ([]string, cobr
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveError
 	}
-	word := strings.LastIndexAny(filter, filterOperators) + 1
-	return withPrefix(filter[:word], filter[word:], labelsOf(ledger)), cobra.ShellCompDirectiveNoFileComp
+	word := strings.LastIndexAny(filter, "&|!(), ") + 1
+	return withPrefix(filter[:word], filter[word:], admission.Labels(ledger)), cobra.ShellCompDirectiveNoFileComp
 }
 
 // completeFocus completes the area at the start of a case id.

@@ -1,18 +1,14 @@
 package main
 
 import (
-	"net"
-	"path/filepath"
-	"runtime"
-	"slices"
-	"strings"
-	"time"
+	"cmp"
+	"context"
+	"fmt"
+	"os"
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/junit"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/admission"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -20,23 +16,14 @@ import (
 
 // conformanceFlags are the flags of gatehouse conformance.
 type conformanceFlags struct {
-	target    target.Options
-	selection reports.Selection
-	times     string
-	source    admission.Source
-	known     string
-	out       string
-	flavor    string
-	procs     int
-	exact     bool
-	watch     bool
-	yes       bool
-	command   []string // the command line that runs a case again when --focus is added
-	only      []string // fixture files, as AREA/FILE.yaml; --watch sets them to run only the files that changed
+	admission.RunOptions
+	out, flavor string
+	watch, yes  bool
 }
 
 func conformanceCommand() *cobra.Command {
-	flags := conformanceFlags{target: target.Options{Name: target.FakeAPI}}
+	flags := conformanceFlags{}
+	flags.Target.Name = target.FakeAPI
 	command := &cobra.Command{
 		Use:   "conformance",
 		Short: "Run the admission conformance suite against an API server",
@@ -49,7 +36,7 @@ the binaries of envtest. --target kubeconfig is an existing cluster.
 Existing clusters. The cases create webhook configurations, policies and roles and delete them again; do not
 use a production cluster. The command names the cluster and asks before it starts; without a terminal, it needs
 --yes. The user needs the role cluster-admin. If a run is killed, gatehouse conformance cleanup removes its
-objects. Cases with webhooks run only if --hook-address says how the API server reaches this machine.
+objects. Cases with webhooks run only if --webhook-address says how the API server reaches this machine.
 
 Versions. Kubernetes 1.30 and later must have the behaviors of their version. If a server emulates an older version,
 its features follow that version, and its fixes follow the program. Texts that Kubernetes does not promise are
@@ -76,175 +63,92 @@ Exit status: 0 conformant, or all selected cases passed; 1 not conformant; 2 inv
 environment or the suite failed.`,
 		Example: `  gatehouse conformance --out out
   gatehouse conformance --target envtest --focus matching-rules/
-  gatehouse conformance --target kubeconfig --kubeconfig ~/.kube/config --hook-address 192.0.2.7:9443
+  gatehouse conformance --target kubeconfig --kubeconfig ~/.kube/config --webhook-address 192.0.2.7:9443
   gatehouse conformance --labels 'must && !serial' --shard 1/3 --times times.json --out out
   gatehouse conformance --known known.yaml --out out --junit-flavor gitlab
   gatehouse conformance --builtin fixtures --watch --focus matching-rules/operations/`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			surviveClosedOutput()
-			flags.command = commandLine(cmd, nil, "focus", "labels", "shard", "times", "known", "out", "junit-flavor",
+			flags.Command = commandLine(cmd, nil, "focus", "labels", "shard", "times", "known", "out", "junit-flavor",
 				"procs", "watch", "yes")
+			flags.Confirm = confirmation(cmd, flags.yes)
 			if flags.watch {
 				return watchConformance(cmd, flags)
 			}
-			c, err := newConformance(flags)
-			if err != nil {
-				return err
-			}
-			if err := c.confirm(cmd); err != nil {
-				return err
-			}
-			return c.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
+			return runConformanceSuite(cmd.Context(), cmd, flags)
 		},
 	}
 	set := command.Flags()
-	addTargetFlags(command, &flags.target, "", target.FakeAPI, target.Envtest, target.Kubeconfig)
-	addClusterFlags(command, &flags.target, &flags.yes)
-	set.StringVar(&flags.target.WebhookAddress, "hook-address", "",
+	addTargetFlags(command, &flags.Target, "", target.FakeAPI, target.Envtest, target.Kubeconfig)
+	addClusterFlags(command, &flags.Target, &flags.yes)
+	set.StringVar(&flags.Target.WebhookAddress, "webhook-address", "",
 		"the address at which the cluster reaches webhook servers on this machine, as `HOST[:PORT[-LAST]]`")
 	addEmulationFlags(command)
-	emulateOnTarget(command, &flags.target)
-	set.StringVar(&flags.selection.Focus, "focus", "",
+	emulateOnTarget(command, &flags.Target)
+	set.StringVar(&flags.Selection.Focus, "focus", "",
 		"run only the cases whose id or title matches this regular `EXPRESSION`")
-	set.StringVar(&flags.selection.Labels, "labels", "",
+	set.StringVar(&flags.Selection.Labels, "labels", "",
 		"run only the cases that match this Ginkgo label `FILTER`, such as 'must && !serial'")
-	set.StringVar(&flags.selection.Shard, "shard", "", "run only part I of N of the selected cases, as `I/N`")
-	set.StringVar(&flags.times, "times", "",
+	set.StringVar(&flags.Selection.Shard, "shard", "", "run only part I of N of the selected cases, as `I/N`")
+	set.StringVar(&flags.Times, "times", "",
 		"balance shards by the times in this `FILE`: a report.json, or the output of gatehouse report --times")
-	set.StringArrayVar(&flags.source.Dirs, "fixtures", nil,
+	set.StringArrayVar(&flags.Fixtures, "fixtures", nil,
 		"also run the cases in this `DIR`, which has its own ledger; may be repeated")
-	set.StringVar(&flags.source.Builtin, "builtin", "",
+	set.StringVar(&flags.Builtin, "builtin", "",
 		"read the built-in cases from this `DIR`, such as fixtures/ in a checkout, instead of the binary")
-	set.BoolVar(&flags.exact, "exact", false, "also fail cases in which only the wording of a message differs")
-	set.StringVar(&flags.known, "known", "", "the list of known failures: a YAML `FILE` of id, reason, link, expires")
+	set.BoolVar(&flags.Exact, "exact", false, "also fail cases in which only the wording of a message differs")
+	set.StringVar(&flags.Known, "known", "", "the list of known failures: a YAML `FILE` of id, reason, link, expires")
 	set.StringVar(&flags.out, "out", "",
 		"write junit.xml, results.sarif, report.json, report.html, report.md and failures/ to this `DIR`")
-	set.StringVar(&flags.flavor, "junit-flavor", string(junit.Portable), flavorUsage)
-	set.IntVar(&flags.procs, "procs", 0,
+	addFlavorFlag(command, &flags.flavor)
+	set.IntVar(&flags.Procs, "procs", 0,
 		"the number of processes that run cases; 0 chooses a number for the target and the machine")
 	set.BoolVar(&flags.watch, "watch", false,
 		"run again whenever files in the directories of --fixtures or --builtin change")
 	command.AddCommand(cleanupCommand())
-	setCompletion(command, "hook-address", cobra.NoFileCompletions)
+	setCompletion(command, "webhook-address", cobra.NoFileCompletions)
 	setCompletion(command, "labels", completeLabels)
 	setCompletion(command, "focus", completeFocus)
-	setCompletion(command, "junit-flavor", completeOneOf(junit.Portable.Values()...))
 	completeFiles(command, map[string][]string{"times": {"json"}, "known": {"yaml", "yml"}}, "fixtures", "builtin",
 		"out")
 	return command
 }
 
-const flavorUsage = "the `FORMAT` of junit.xml: portable, or for gitlab, github or testgrid"
-
-// conformance is a conformance run with its flags checked and its cases selected.
-type conformance struct {
-	flags    conformanceFlags
-	set      *fixtures.Set
-	selected []*fixtures.LoadedCase
-	known    []reports.KnownFailure
-	times    map[string]time.Duration
-	files    output.Files
-	// bundles is the directory for the files that gatehouse replay reads, one subdirectory for each
-	// failed case. If it is "", none are written.
-	bundles string
-}
-
-// newConformance checks the flags, loads the fixtures, and selects the cases. Its errors have the
-// exit status exitUsage.
-func newConformance(flags conformanceFlags) (*conformance, error) {
-	c := &conformance{flags: flags}
-	if err := checkTarget(&c.flags); err != nil {
-		return nil, err
+// runConformanceSuite runs the cases and writes the reports. Its error has the exit status.
+func runConformanceSuite(ctx context.Context, cmd *cobra.Command, flags conformanceFlags) error {
+	if err := cmp.Or(flags.Target.Check(), checkFlavor(flags.flavor)); err != nil {
+		return exitError{exitUsage, err}
 	}
-	flavor, err := parseFlavor(flags.flavor)
+	executable, err := os.Executable()
 	if err != nil {
-		return nil, err
-	}
-	if flags.times != "" {
-		var digest string
-		if c.times, digest, err = readTimes(flags.times); err != nil {
-			return nil, err
-		}
-		if flags.selection.Shard != "" {
-			c.flags.selection.Times = digest
-		}
-	}
-	selector, err := newSelector(c.flags.selection, c.times)
-	if err != nil {
-		return nil, err
-	}
-	if c.known, err = readKnown(flags.known); err != nil {
-		return nil, err
-	}
-	if len(flags.only) > 0 { // only these files are loaded, so ignore the known failures of cases in other files
-		c.known = slices.DeleteFunc(c.known,
-			func(k reports.KnownFailure) bool { return !slices.Contains(flags.only, admission.FileOf(k.ID)) })
-	}
-	if c.set, err = flags.source.Load(flags.only...); err != nil {
-		return nil, exitError{exitUsage, err}
-	}
-	if c.selected, err = selector.selectCases(c.set); err != nil {
-		return nil, err
-	}
-	c.files = outFiles(flags.out)
-	if flags.out != "" {
-		c.bundles = filepath.Join(flags.out, "failures")
-		c.files.JUnitOptions = junit.Options{Flavor: flavor, Bundles: filepath.ToSlash(inProject(c.bundles))}
-	}
-	return c, nil
-}
-
-// parseFlavor parses the value of --junit-flavor.
-func parseFlavor(name string) (junit.Flavor, error) {
-	if known := junit.Portable.Values(); !slices.Contains(known, name) {
-		return "", usageError("--junit-flavor is %q: want %s%s", name, joinOr(known), didYouMean(name, known))
-	}
-	return junit.Flavor(name), nil
-}
-
-// joinOr joins words for a sentence: "a, b or c".
-func joinOr(words []string) string {
-	last := len(words) - 1
-	if last == 0 {
-		return words[0]
-	}
-	return strings.Join(words[:last], ", ") + " or " + words[last]
-}
-
-// checkTarget checks the target flags and sets the number of processes.
-func checkTarget(flags *conformanceFlags) error {
-	options := flags.target
-	if err := checkTargetOptions(options); err != nil {
 		return err
 	}
-	if options.Name == target.Kubeconfig {
-		if _, err := loadCluster(options); err != nil {
-			return err
+	flags.Worker, flags.Progress = []string{executable, workerArgument}, unescaped(cmd.ErrOrStderr())
+	r := reporter{out: flags.out, flavor: flags.flavor, command: flags.Command}
+	flags.Failures = r.failures()
+	err = r.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
+		flags.OnStart = onStart
+		return admission.Run(ctx, flags.RunOptions)
+	})
+	if found, _ := output.FindBundles(flags.Failures); len(found) > 0 && isVerdict(err) {
+		replay := "to run them again: gatehouse replay"
+		if flags.Target.Name == target.Kubeconfig {
+			replay = "to compare with a plain kube-apiserver: gatehouse replay --target " + target.Envtest
 		}
+		fmt.Fprintf(cmd.OutOrStdout(), "failed cases: %s; %s %s\n", flags.Failures, replay, flags.Failures)
 	}
-	if flags.procs < 0 {
-		return usageError("--procs is %d: want 1 or more, or 0 to choose a number automatically", flags.procs)
-	}
-	// several processes cannot listen on the same ports
-	if _, _, err := net.SplitHostPort(options.WebhookAddress); options.WebhookAddress != "" && err == nil {
-		if flags.procs > 1 {
-			return usageError("--procs is %d: want 1, because --hook-address has ports, which only one process can use",
-				flags.procs)
-		}
-		flags.procs = 1
-	}
-	if flags.procs == 0 {
-		flags.procs = defaultProcs(options.Name)
-	}
-	return nil
+	return err
 }
 
-// defaultProcs returns the number of processes for a target. Some cases wait for slow webhooks, so more processes than
-// processors make a run faster. On a real API server, most cases also wait until configurations take effect.
-func defaultProcs(name string) int {
-	if name == target.FakeAPI {
-		return 2 * runtime.GOMAXPROCS(0)
+// workerArgument is the hidden command that runs a worker of gatehouse conformance.
+const workerArgument = "conformance-worker"
+
+func conformanceWorkerCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:    workerArgument,
+		Hidden: true,
+		Args:   cobra.NoArgs,
+		RunE:   func(cmd *cobra.Command, _ []string) error { return admission.RunWorker(cmd.Context()) },
 	}
-	return max(8, runtime.GOMAXPROCS(0))
 }

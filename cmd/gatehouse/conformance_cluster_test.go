@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -28,7 +30,8 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/admission"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // testCluster is an API server that the commands under test have not started.
@@ -68,11 +71,19 @@ func (c testCluster) flags(more ...string) []string {
 	return append([]string{"--target", "kubeconfig", "--kubeconfig", c.kubeconfig}, more...)
 }
 
-func (c testCluster) leftovers(t *testing.T) []runner.Leftover {
+// leftovers returns the objects that a cleanup would delete.
+func (c testCluster) leftovers(t *testing.T) []string {
 	t.Helper()
-	found, err := runner.FindLeftovers(t.Context(), c.RESTConfig(), "")
-	check(t, err)
-	return found
+	direct := filepath.Join(t.TempDir(), "kubeconfig")
+	check(t, os.WriteFile(direct, c.Kubeconfig(), 0o600))
+	var list strings.Builder
+	no := errors.New("no")
+	err := admission.Cleanup(t.Context(), target.Options{Kubeconfig: direct}, &list, func(string) error { return no })
+	if err != no {
+		check(t, err)
+	}
+	return slices.DeleteFunc(strings.Split(list.String(), "\n"),
+		func(line string) bool { return !strings.HasPrefix(line, "run ") })
 }
 
 func check(t *testing.T, err error) {
@@ -105,7 +116,7 @@ const deniedCase = "^vap-evaluation/outcome/one-false$"
 
 func TestOnlyConformanceUsesClusters(t *testing.T) {
 	for _, command := range []string{"webhook", "policy test .", "crd test ."} {
-		for _, flags := range []string{"", " --hook-address 127.0.0.1", " --kubeconfig file"} {
+		for _, flags := range []string{"", " --webhook-address 127.0.0.1", " --kubeconfig file"} {
 			line := command + " --target kubeconfig" + flags
 			status, output := runLine(t, strings.Fields(line)...)
 			if status != exitUsage {
@@ -278,7 +289,7 @@ func TestCleanupOfBlockedNamespace(t *testing.T) {
 		next.ServeHTTP(w, r)
 	})
 	core, create := kubernetes.NewForConfigOrDie(cluster.RESTConfig()).CoreV1(), metav1.CreateOptions{}
-	for name, labels := range map[string]map[string]string{"ours": runner.RunLabels("a"), "theirs": nil} {
+	for name, labels := range map[string]map[string]string{"ours": {admission.RunLabel: "a"}, "theirs": nil} {
 		_, err := core.Namespaces().Create(t.Context(),
 			&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels}}, create)
 		check(t, err)
@@ -326,14 +337,14 @@ func checkLabelsOfRun(t *testing.T, filter string, controllers ...string) {
 			switch {
 			case o.UID == "" || strings.Contains(event.RequestURI, "dryRun") || labeled.Has(o.Namespace):
 			case o.Name == "kube-root-ca.crt": // the controller creates it
-			case o.Labels[runner.RunLabel] == "":
+			case o.Labels[admission.RunLabel] == "":
 				unlabeled.Insert(o.Kind + " " + o.Name)
 			case o.Kind == "Namespace":
 				labeled.Insert(o.Name)
 			}
 		}),
 	}, nil)
-	got := runConformance(t, t.Context(), cluster.flags("--yes", "--hook-address", "127.0.0.1", "--labels", filter)...)
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address", "127.0.0.1", "--labels", filter)...)
 	if got.status != 0 {
 		t.Errorf("exit status %d, want 0:\n%s", got.status, got.stdout)
 	}
@@ -373,7 +384,8 @@ func TestCallsForControllersAreIgnored(t *testing.T) {
 			}
 			next.ServeHTTP(w, r)
 		})
-		got := runConformance(t, t.Context(), cluster.flags("--yes", "--hook-address=127.0.0.1", "--focus", webhookCase)...)
+		got := runConformance(t, t.Context(),
+			cluster.flags("--yes", "--webhook-address=127.0.0.1", "--focus", webhookCase)...)
 		if got.status != status {
 			t.Errorf("with requests of %s: exit status %d, want %d: %s", user, got.status, status, got.stdout)
 		}
@@ -390,7 +402,7 @@ func TestServerWithoutWorkloads(t *testing.T) {
 		}
 		next.ServeHTTP(w, r)
 	})
-	got := runConformance(t, t.Context(), cluster.flags("--yes", "--hook-address=127.0.0.1",
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address=127.0.0.1",
 		"--focus", deniedCase+"|^patching/subresources/deployment-status$")...)
 	if got.status != 0 {
 		t.Errorf("exit status %d, want 0: %s%s", got.status, got.stdout, got.stderr)

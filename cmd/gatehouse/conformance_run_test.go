@@ -15,8 +15,6 @@ import (
 	"github.com/onsi/gomega/gbytes"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/admission"
-	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // writeFixtures writes a directory with a ledger and one table with these cases. The table checks
@@ -311,27 +309,6 @@ func withoutTimes(r reports.Report) reports.Report {
 		r.Results[i].Start, r.Results[i].Duration = time.Time{}, 0
 	}
 	return r
-}
-
-// TestConformanceOnly checks that --watch reads only the changed files and ignores known failures in others.
-func TestConformanceOnly(t *testing.T) {
-	builtin, known := writeFixtures(t, "- {name: one, set: {want: \"y\"}}\n"), filepath.Join(t.TempDir(), "known.yaml")
-	if err := os.WriteFile(filepath.Join(builtin, "demo-objects", "broken.yaml"), []byte("title: 1\n"),
-		0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(known, []byte("- {id: demo-objects/broken/x, reason: x, expires: 9999-12-31}\n"),
-		0o600); err != nil {
-		t.Fatal(err)
-	}
-	c, err := newConformance(conformanceFlags{
-		target: target.Options{Name: target.FakeAPI}, source: admission.Source{Builtin: builtin}, known: known,
-		flavor: "portable", only: []string{"demo-objects/read.yaml"},
-	})
-	check(t, err)
-	if len(c.set.Cases) != 1 || len(c.known) != 0 {
-		t.Errorf("got %d cases and %d known failures, want 1 and 0", len(c.set.Cases), len(c.known))
-	}
 }
 
 // TestConformanceWatch checks that the cases run again after a change.

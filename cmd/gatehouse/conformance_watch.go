@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,39 +11,39 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/admission"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // watchConformance runs the cases, and runs them again after every change of their fixtures, until
 // the command is interrupted.
 func watchConformance(cmd *cobra.Command, flags conformanceFlags) error {
-	dirs := slices.Clone(flags.source.Dirs)
-	if flags.source.Builtin != "" {
-		dirs = append(dirs, flags.source.Builtin)
+	dirs := slices.Clone(flags.Fixtures)
+	if flags.Builtin != "" {
+		dirs = append(dirs, flags.Builtin)
 	}
 	if len(dirs) == 0 {
 		return usageError("--watch: set --fixtures or --builtin to the directories to watch")
 	}
-	if flags.target.Name == target.Kubeconfig { // ask only once
-		c, err := newConformance(flags)
+	if flags.Target.Name == target.Kubeconfig { // the user confirms this context, even if the current one changes
+		cluster, err := target.LoadKubeconfig(flags.Target)
 		if err != nil {
+			return usageError("--target %s: %w", target.Kubeconfig, err)
+		}
+		flags.Target.Context = cluster.Context
+		asking, confirmed := flags.RunOptions, errors.New("confirmed") // a run that ends after the question
+		asking.Progress, asking.OnStart = cmd.ErrOrStderr(), func(reports.Report) error { return confirmed }
+		if _, err := admission.Run(cmd.Context(), asking); err != confirmed {
 			return err
 		}
-		if err := c.confirm(cmd); err != nil {
-			return err
-		}
-		flags.target = c.flags.target
 	}
 	return watchCommand(cmd, dirs, func(ctx context.Context, changed []string) error {
 		flags := flags
-		if flags.only = changedFiles(dirs, changed); len(flags.only) > 0 && flags.selection.Focus == "" {
-			flags.selection.Focus = focusOn(flags.only)
+		if flags.Files = changedFiles(dirs, changed); len(flags.Files) > 0 && flags.Selection.Focus == "" {
+			flags.Selection.Focus = focusOn(flags.Files)
 		}
-		c, err := newConformance(flags)
-		if err != nil {
-			return err
-		}
-		return c.run(ctx, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		return runConformanceSuite(ctx, cmd, flags)
 	})
 }
 

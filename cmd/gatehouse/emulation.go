@@ -5,7 +5,7 @@ import (
 	"github.com/spf13/pflag"
 	"k8s.io/apiserver/pkg/util/compatibility"
 
-	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/kubeapiserver"
+	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/kubeapiserver"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 

@@ -13,14 +13,16 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"syscall"
 
 	"github.com/go-logr/logr"
 	"github.com/spf13/cobra"
 	"k8s.io/klog/v2"
 
-	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/heap"
-	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/kubeapiserver"
+	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/heap"
+	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/kubeapiserver"
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // The exit statuses.
@@ -39,6 +41,17 @@ type exitError struct {
 
 func (e exitError) Error() string { return e.err.Error() }
 func (e exitError) Unwrap() error { return e.err }
+
+// exitWith returns an error without a message for an exit status, or nil for 0.
+func exitWith(status int) error {
+	if status == 0 {
+		return nil
+	}
+	return exitError{status, errors.New("")}
+}
+
+// isVerdict reports whether exitWith has returned the error.
+func isVerdict(err error) bool { return err == nil || err.Error() == "" }
 
 func usageError(format string, args ...any) error {
 	return exitError{exitUsage, fmt.Errorf(format, args...)}
@@ -98,14 +111,24 @@ func execute(ctx context.Context, root *cobra.Command, args []string, stdout, st
 	if text := err.Error(); text != "" {
 		fmt.Fprintf(stderr, "%s: %s\n", root.Name(), text)
 	}
+	if !parsed && !errors.As(err, new(exitError)) {
+		fmt.Fprintf(stderr, "Run '%s --help' for usage.\n", command.CommandPath())
+		return exitUsage
+	}
+	return exitStatus(err)
+}
+
+// exitStatus returns the exit status for the error of a command.
+func exitStatus(err error) int {
 	var exit exitError
 	switch {
+	case err == nil:
+		return 0
 	case isDiskError(err):
 		return exitEnvironment
 	case errors.As(err, &exit):
 		return exit.code
-	case !parsed:
-		fmt.Fprintf(stderr, "Run '%s --help' for usage.\n", command.CommandPath())
+	case errors.As(err, new(*reports.InputError)):
 		return exitUsage
 	default:
 		return exitEnvironment
@@ -135,6 +158,10 @@ Exit status: 0 passed, 1 failed or not conformant, 2 invalid flag or input file,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
+	var version strings.Builder
+	_ = writeVersion(&version, buildInfo()) // a Builder returns no errors
+	root.Version = version.String()
+	root.SetVersionTemplate("{{.Version}}")
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(serveCommand(), conformanceCommand(), conformanceWorkerCommand(), replayCommand(), webhookCommand(),
 		policyCommand(), crdCommand(), behaviorsCommand(), reportCommand(), assetsCommand(), versionCommand())

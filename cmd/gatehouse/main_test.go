@@ -28,6 +28,7 @@ func TestRun(t *testing.T) {
 	}{
 		"nothing":         {nil, 0, "Available Commands:", ""},
 		"help":            {[]string{"serve", "--help"}, 0, "--kubeconfig-out FILE", ""},
+		"version flag":    {[]string{"--version"}, 0, "gatehouse  ", ""},
 		"unknown command": {[]string{"serf"}, exitUsage, "", `gatehouse: unknown command "serf" for "gatehouse"`},
 		"no subcommand":   {[]string{"policy"}, 0, "gatehouse policy test runs tables", ""},
 		"wrong subcommand": {[]string{"policy", "tst"}, exitUsage, "",

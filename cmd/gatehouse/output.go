@@ -9,7 +9,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/terminal"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
 
 // escaping is a writer that makes control characters visible. All commands print through it, because
@@ -17,7 +17,7 @@ import (
 type escaping struct{ out io.Writer }
 
 func (e escaping) Write(p []byte) (int, error) {
-	if _, err := io.WriteString(e.out, terminal.Escape(string(p))); err != nil {
+	if _, err := io.WriteString(e.out, output.Escape(string(p))); err != nil {
 		return 0, err
 	}
 	return len(p), nil

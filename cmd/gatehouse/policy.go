@@ -6,14 +6,11 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -120,7 +117,7 @@ manifest or table, 3 the environment failed.`,
 func runTablesCommand(cmd *cobra.Command, flags tableFlags, paths []string) error {
 	flags.command = commandLine(cmd, paths, "focus", "out", "coverage-min", "explain", "watch")
 	test := func(ctx context.Context) error {
-		return testTables(ctx, flags, paths, cmd.InOrStdin(), cmd.OutOrStdout())
+		return testTables(ctx, cmd, flags, paths)
 	}
 	if !flags.watch {
 		return test(cmd.Context())
@@ -141,8 +138,7 @@ func runTablesCommand(cmd *cobra.Command, flags tableFlags, paths []string) erro
 }
 
 // testTables checks the flags, selects the cases, and runs them. Its error has the exit status.
-func testTables(ctx context.Context, flags tableFlags, paths []string, stdin io.Reader,
-	stdout io.Writer) error {
+func testTables(ctx context.Context, cmd *cobra.Command, flags tableFlags, paths []string) error {
 	if flags.coverageMin < 0 || flags.coverageMin > 100 {
 		return usageError("--coverage-min is %d: want 0 to 100", flags.coverageMin)
 	}
@@ -151,10 +147,10 @@ func testTables(ctx context.Context, flags tableFlags, paths []string, stdin io.
 			"--coverage-min works only with --target %s, because other API servers do not record evaluations",
 			target.FakeAPI)
 	}
-	if err := checkTargetOptions(flags.target); err != nil {
-		return err
+	if err := flags.target.Check(); err != nil {
+		return exitError{exitUsage, err}
 	}
-	manifests, err := manifestSources(flags.manifests, stdin)
+	manifests, err := manifestSources(flags.manifests, cmd.InOrStdin())
 	if err != nil {
 		return exitError{exitUsage, err}
 	}
@@ -167,23 +163,16 @@ func testTables(ctx context.Context, flags tableFlags, paths []string, stdin io.
 	if err != nil {
 		return exitError{exitUsage, err}
 	}
-	focus, err := regexp.Compile(flags.focus)
-	if err != nil {
-		return usageError("--focus: %w", err)
-	}
-	selected := &fixtures.Tables{Manifests: tables.Manifests}
-	for _, c := range tables.Cases {
-		if inFocus(focus, c) {
-			selected.Cases = append(selected.Cases, c)
-		}
-	}
-	if len(selected.Cases) == 0 {
-		return usageError("--focus %s selects none of the %d cases", flags.focus, len(tables.Cases))
-	}
-	if err := checkWritable(flags.out); err != nil {
-		return exitError{exitEnvironment, err}
-	}
-	return runTables(ctx, flags, tables, selected, stdout)
+	r := reporter{out: flags.out, command: flags.command}
+	return r.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
+		return policy.Test(ctx, tables, policy.TestOptions{
+			Options: policy.Options{
+				Target: flags.target, Procs: runtime.GOMAXPROCS(0), Explain: flags.explain,
+				Definitions: flags.definitions,
+			},
+			Focus: flags.focus, CoverageMin: flags.coverageMin, OnStart: onStart,
+		})
+	})
 }
 
 // manifestSources returns the manifests at these paths: files, directories, kustomizations, which
@@ -195,7 +184,7 @@ func manifestSources(paths []string, stdin io.Reader) ([]fixtures.Source, error)
 		var err error
 		if path == "-" {
 			source.Name = "stdin"
-			if source.Data, err = bounded.ReadAll(stdin, bounded.MaxFile); err != nil {
+			if source.Data, err = manifest.ReadAll(stdin, manifest.MaxFile); err != nil {
 				err = fmt.Errorf("read standard input: %w", err)
 			}
 		} else if source.Data, err = manifest.Build(path); source.Data != nil {
@@ -207,52 +196,4 @@ func manifestSources(paths []string, stdin io.Reader) ([]fixtures.Source, error)
 		sources = append(sources, source)
 	}
 	return sources, nil
-}
-
-// runTables runs the selected cases and writes the reports.
-func runTables(ctx context.Context, flags tableFlags, tables, selected *fixtures.Tables,
-	stdout io.Writer) error {
-	run := reports.Run{
-		Suite: version(), Command: flags.command, Ledger: &fixtures.Ledger{},
-		Target: reports.TargetInfo{Name: flags.target.Name}, Selection: reports.Selection{Focus: flags.focus},
-		Start:       time.Now(),
-		PolicyTests: &reports.PolicyTests{CoverageMin: flags.coverageMin, Policies: []reports.PolicyCoverage{}},
-	}
-	files := outFiles(flags.out)
-	earlier := earlierReport(files)
-	unfinished := run
-	unfinished.Interrupted, unfinished.End = notEnded, run.Start
-	unfinished.Results = allResults(tables.Cases, selected.Cases, nil, run.Selection, notEnded)
-	if err := writeUnfinished(files, reports.New(unfinished)); err != nil {
-		return exitError{exitEnvironment, err}
-	}
-	outcome, failed := policy.Run(ctx, selected, policy.Options{
-		Target: flags.target, Procs: runtime.GOMAXPROCS(0), Explain: flags.explain, Definitions: flags.definitions,
-	})
-	run.End = time.Now()
-	if outcome.Target.Name != "" {
-		run.Target = outcome.Target
-	}
-	run.PolicyTests.Unrecorded = outcome.Policies == nil
-	if outcome.Policies != nil {
-		run.PolicyTests.Policies = outcome.Policies
-	}
-	switch {
-	case failed != nil:
-		run.Interrupted = "the environment failed"
-	case ctx.Err() != nil:
-		run.Interrupted = context.Cause(ctx).Error()
-	}
-	results := map[string]reports.Result{}
-	for _, result := range outcome.Results {
-		results[result.ID] = result
-	}
-	run.Results = allResults(tables.Cases, selected.Cases, results, run.Selection, run.Interrupted)
-	report := reports.New(run)
-	report.Changes = report.ChangesSince(earlier)
-	if err := errors.Join(failed, writeReport(files, stdout, report)); err != nil {
-		return exitError{exitEnvironment, err}
-	}
-	listFiles(stdout, files)
-	return verdictError(report)
 }

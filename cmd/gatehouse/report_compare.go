@@ -1,13 +1,11 @@
 package main
 
 import (
-	"errors"
 	"io"
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/diff"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
 
 func reportDiffCommand() *cobra.Command {
@@ -46,15 +44,12 @@ func reportDiff(before, after, markdown string, stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
-	c := diff.Compare(parts[0], parts[1])
-	err = writeTo(markdown, func(w io.Writer) error { return diff.WriteMarkdown(w, c) })
-	if err := errors.Join(err, diff.WriteText(unescaped(stdout), c, textOptions(stdout))); err != nil {
-		return exitError{exitEnvironment, err}
+	isWorse, err := output.Diff(unescaped(stdout), parts[0], parts[1], output.Files{Markdown: markdown},
+		textOptions(stdout))
+	if err == nil && isWorse {
+		return exitWith(exitNotConformant)
 	}
-	if c.HasRegressions() {
-		return exitError{exitNotConformant, errors.New("")} // the comparison lists the behaviors
-	}
-	return nil
+	return err
 }
 
 func reportMatrixCommand() *cobra.Command {
@@ -96,24 +91,5 @@ func reportMatrix(from []string, html, markdown string, stdout io.Writer) error 
 	if err != nil {
 		return err
 	}
-	m, err := diff.NewMatrix(parts...)
-	if err != nil {
-		return exitError{exitUsage, err}
-	}
-	if err := errors.Join(
-		writeTo(html, func(w io.Writer) error { return diff.WriteMatrixHTML(w, m) }),
-		writeTo(markdown, func(w io.Writer) error { return diff.WriteMatrixMarkdown(w, m) }),
-		diff.WriteMatrix(unescaped(stdout), m, textOptions(stdout)),
-	); err != nil {
-		return exitError{exitEnvironment, err}
-	}
-	return nil
-}
-
-// writeTo writes a file, or does nothing if the name is empty.
-func writeTo(name string, write func(io.Writer) error) error {
-	if name == "" {
-		return nil
-	}
-	return reports.WriteFile(name, write)
+	return output.Matrix(unescaped(stdout), parts, output.Files{HTML: html, Markdown: markdown}, textOptions(stdout))
 }

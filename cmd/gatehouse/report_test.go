@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -62,11 +61,7 @@ func runReport(args ...string) (status int, stdout string, err error) {
 	command.SetErr(&out)
 	command.SilenceErrors, command.SilenceUsage = true, true
 	err = command.Execute()
-	var exit exitError
-	if errors.As(err, &exit) {
-		status = exit.code
-	}
-	return status, out.String(), err
+	return exitStatus(err), out.String(), err
 }
 
 func TestReport(t *testing.T) {
@@ -253,3 +248,6 @@ func TestReportTimes(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// start is the start time of the runs in these tests.
+var start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)

@@ -20,7 +20,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
-	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
 // serveFlags are the flags of gatehouse serve.
@@ -250,11 +250,11 @@ func (f *auditFile) close() error {
 // readAuditPolicy reads a policy file. It returns an error if the version or kind is wrong or if
 // the file has unknown fields.
 func readAuditPolicy(path string) (*auditv1.Policy, error) {
-	data, err := bounded.ReadFile(path)
+	data, err := manifest.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	if err := bounded.CheckYAML(path, data); err != nil {
+	if err := manifest.CheckYAML(path, data); err != nil {
 		return nil, err
 	}
 	var policy auditv1.Policy

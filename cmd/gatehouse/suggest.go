@@ -11,15 +11,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
 )
 
-// didYouMean returns a suggestion to append to an error message, or "" if no known name is similar
-// to the wrong one.
-func didYouMean(wrong string, known []string) string {
-	if text := tree.Suggest(wrong, known); strings.HasPrefix(text, "did you mean") {
-		return "; " + text
-	}
-	return ""
-}
-
 // groupCommand makes a command print its help when it is called without a subcommand, and return an
 // error for an unknown subcommand.
 func groupCommand(command *cobra.Command) *cobra.Command {
@@ -31,7 +22,7 @@ func groupCommand(command *cobra.Command) *cobra.Command {
 		for _, sub := range command.Commands() {
 			known = append(known, sub.Name())
 		}
-		return usageError("unknown command %q%s", command.CommandPath()+" "+args[0], didYouMean(args[0], known))
+		return usageError("unknown command %q%s", command.CommandPath()+" "+args[0], tree.DidYouMean(args[0], known))
 	}
 	command.RunE = func(command *cobra.Command, _ []string) error { return command.Help() }
 	return command
@@ -49,5 +40,14 @@ func flagError(command *cobra.Command, err error) error {
 			known = append(known, "--"+f.Name)
 		}
 	})
-	return fmt.Errorf("%w%s", err, didYouMean("--"+unknown.GetSpecifiedName(), known))
+	return fmt.Errorf("%w%s", err, tree.DidYouMean("--"+unknown.GetSpecifiedName(), known))
+}
+
+// joinOr joins words for a sentence: "a, b or c".
+func joinOr(words []string) string {
+	last := len(words) - 1
+	if last == 0 {
+		return words[0]
+	}
+	return strings.Join(words[:last], ", ") + " or " + words[last]
 }

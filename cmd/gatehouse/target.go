@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	utilversion "k8s.io/apimachinery/pkg/util/version"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -30,7 +31,7 @@ func (f targetFlag) Set(name string) error {
 	if err := target.CheckPrivate(name); err != nil {
 		return fmt.Errorf("%w%s", err, f.advice)
 	}
-	return fmt.Errorf("want %s%s", joinOr(f.names), didYouMean(name, f.names))
+	return fmt.Errorf("want %s%s", joinOr(f.names), tree.DidYouMean(name, f.names))
 }
 
 // addTargetFlags adds the flags that select one of the named API servers. See targetFlag for advice.
@@ -41,21 +42,6 @@ func addTargetFlags(command *cobra.Command, options *target.Options, advice stri
 		"the `DIR` with kube-apiserver and etcd for envtest; default: $KUBEBUILDER_ASSETS")
 	setCompletion(command, "target", completeOneOf(names...))
 	completeFiles(command, nil, "assets")
-}
-
-// checkTargetOptions checks that the other flags apply to the target.
-func checkTargetOptions(options target.Options) error {
-	for _, f := range []struct{ name, value, target string }{
-		{"kubeconfig", options.Kubeconfig, target.Kubeconfig},
-		{"context", options.Context, target.Kubeconfig},
-		{"hook-address", options.WebhookAddress, target.Kubeconfig},
-		{"assets", options.Assets, target.Envtest},
-	} {
-		if f.value != "" && options.Name != f.target {
-			return usageError("--%s works only with --target %s, not with %s", f.name, f.target, options.Name)
-		}
-	}
-	return nil
 }
 
 // emulateOnTarget makes the flags of addEmulationFlags apply to the target instead of this process,

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"runtime"
@@ -18,14 +19,13 @@ func versionCommand() *cobra.Command {
 the Kubernetes libraries.`,
 		Example: `  gatehouse version`,
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			info, ok := debug.ReadBuildInfo()
-			if !ok {
-				info = &debug.BuildInfo{}
-			}
-			return writeVersion(cmd.OutOrStdout(), info)
-		},
+		RunE:    func(cmd *cobra.Command, _ []string) error { return writeVersion(cmd.OutOrStdout(), buildInfo()) },
 	}
+}
+
+func buildInfo() *debug.BuildInfo {
+	info, _ := debug.ReadBuildInfo()
+	return cmp.Or(info, &debug.BuildInfo{})
 }
 
 // kubernetesModule is the module whose version is shown for the Kubernetes libraries.
@@ -59,12 +59,4 @@ func orUnknown(s string) string {
 		return "unknown"
 	}
 	return s
-}
-
-// version returns the version of this program from Go's build information.
-func version() string {
-	if info, ok := debug.ReadBuildInfo(); ok {
-		return info.Main.Version
-	}
-	return ""
 }

@@ -2,18 +2,14 @@ package main
 
 import (
 	"bytes"
-	"context"
-	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/terminal"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
@@ -21,9 +17,7 @@ import (
 // webhookFlags are the flags of gatehouse webhook.
 type webhookFlags struct {
 	webhook.Options
-	out     string
-	all     bool
-	command []string // the command line that runs the check again
+	reporter
 }
 
 func webhookCommand() *cobra.Command {
@@ -58,7 +52,7 @@ flag, configuration or manifest, 3 the environment failed.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			flags.command = commandLine(cmd, nil, "out", "all", "focus", "write-baseline")
-			return runWebhook(cmd.Context(), flags, cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr())
+			return runWebhook(cmd, flags)
 		},
 	}
 	set := command.Flags()
@@ -83,63 +77,16 @@ flag, configuration or manifest, 3 the environment failed.`,
 }
 
 // runWebhook checks the webhook and writes the reports. Its error has the exit status.
-func runWebhook(ctx context.Context, flags webhookFlags, stdin io.Reader, stdout, stderr io.Writer) error {
-	if flags.Target.Name != "" {
-		if err := checkTargetOptions(flags.Target); err != nil {
-			return err
-		}
-	}
+func runWebhook(cmd *cobra.Command, flags webhookFlags) error {
 	if flags.Inputs < 1 {
 		return usageError("--inputs: got %d, want a positive number", flags.Inputs)
 	}
-	if err := checkWritable(flags.out); err != nil {
-		return exitError{exitEnvironment, err}
-	}
-	files := outFiles(flags.out)
-	earlier := earlierReport(files)
-	failures := filepath.Join(flags.out, "failures")
-	flags.Stdin, flags.Progress = stdin, func(text string) { fmt.Fprintln(stderr, text) }
-	flags.OnStart = func(unfinished reports.Report) error {
-		if unfinished.Command = flags.command; flags.out == "" {
-			return nil
-		}
-		return errors.Join(writeUnfinished(files, unfinished), webhook.RemoveCases(failures))
-	}
-	flags.Failures = func() (string, error) {
-		if flags.out == "" {
-			return os.MkdirTemp("", "gatehouse-failures-*")
-		}
-		return failures, nil
-	}
-	report, err := webhook.Check(ctx, flags.Options)
-	report.Command = flags.command
-	options := textOptions(stdout)
-	options.All = flags.all
-	if err != nil {
-		status := webhookStatus(err)
-		if report.Webhook != nil { // the check had started, so there are results to report
-			err = errors.Join(err, files.Write(report))
-		}
-		if report.Total.CaseCounts.Executed() > 0 {
-			err = errors.Join(err, terminal.Write(unescaped(stdout), report, options))
-			listFiles(stdout, files)
-		}
-		return exitError{status, err}
-	}
-	report.Changes = report.ChangesSince(earlier)
-	if err := errors.Join(files.Write(report), terminal.Write(unescaped(stdout), report, options)); err != nil {
-		return exitError{exitEnvironment, err}
-	}
-	listFiles(stdout, files)
-	return verdictError(report)
-}
-
-// webhookStatus returns the exit status for an error of the check.
-func webhookStatus(err error) int {
-	if webhook.IsUsageError(err) {
-		return exitUsage
-	}
-	return exitEnvironment
+	flags.Stdin, flags.Progress = cmd.InOrStdin(), func(text string) { cmd.PrintErrln(text) }
+	flags.Failures, flags.SaveFindings = flags.failures(), true
+	return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
+		flags.OnStart = onStart
+		return webhook.Check(cmd.Context(), flags.Options)
+	})
 }
 
 // replayFindings runs saved findings of the webhook check again, and prints those that still occur.
@@ -151,9 +98,9 @@ func replayFindings(cmd *cobra.Command, dirs []string, options target.Options) e
 		stdin := io.MultiReader(strings.NewReader(read.String()), io.TeeReader(cmd.InOrStdin(), &read))
 		report, err := webhook.Check(cmd.Context(), webhook.Options{Replay: dir, Target: options, Stdin: stdin})
 		if err != nil {
-			return exitError{webhookStatus(err), err}
+			return err
 		}
-		if err := terminal.Write(unescaped(cmd.OutOrStdout()), report, textOptions(cmd.OutOrStdout())); err != nil {
+		if err := output.WriteText(unescaped(cmd.OutOrStdout()), report, textOptions(cmd.OutOrStdout())); err != nil {
 			return exitError{exitEnvironment, err}
 		}
 		all = append(all, report)

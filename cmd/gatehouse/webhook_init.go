@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
@@ -112,9 +111,9 @@ func otherConfig(dir string) (string, error) {
 // kubebuilderConfig returns the content of gatehouse.yaml for a kubebuilder project. It passes only those
 // flags to the manager that its source code defines.
 func kubebuilderConfig(dir string) (string, error) {
-	source, err := bounded.ReadFile(filepath.Join(dir, "cmd", "main.go"))
+	source, err := manifest.ReadFile(filepath.Join(dir, "cmd", "main.go"))
 	if errors.Is(err, fs.ErrNotExist) {
-		source, err = bounded.ReadFile(filepath.Join(dir, "main.go")) // before kubebuilder v4
+		source, err = manifest.ReadFile(filepath.Join(dir, "main.go")) // before kubebuilder v4
 	}
 	if err != nil {
 		return "", err
@@ -141,7 +140,7 @@ func kubebuilderConfig(dir string) (string, error) {
 		return text, err
 	}
 	for _, path := range samples {
-		sample, err := bounded.ReadFile(path)
+		sample, err := manifest.ReadFile(path)
 		if err != nil {
 			return "", err
 		}

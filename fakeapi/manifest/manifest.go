@@ -1,5 +1,8 @@
 // Package manifest reads Kubernetes objects from YAML and JSON files. It records the position of
-// each object, for error messages.
+// each object, for error messages. Start with [Read].
+//
+// The package also limits the memory that input can use: [ReadFile] and [ReadAll] replace the
+// functions of the standard library, and [CheckYAML] rejects aliases that stand for too much.
 package manifest
 
 import (
@@ -20,8 +23,6 @@ import (
 	"sigs.k8s.io/kustomize/api/types"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 	"sigs.k8s.io/yaml"
-
-	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
 )
 
 // Object is an object in a file.
@@ -62,7 +63,7 @@ func Read(paths ...string) ([]Object, error) {
 
 func readPath(path string) ([]Object, error) {
 	if path == "-" {
-		data, err := bounded.ReadAll(os.Stdin, bounded.MaxFile)
+		data, err := ReadAll(os.Stdin, MaxFile)
 		if err != nil {
 			return nil, fmt.Errorf("read standard input: %w", err)
 		}
@@ -73,7 +74,7 @@ func readPath(path string) ([]Object, error) {
 		return nil, err
 	}
 	if !info.IsDir() {
-		data, err := bounded.ReadFile(path)
+		data, err := ReadFile(path)
 		if err != nil {
 			return nil, err
 		}
@@ -104,7 +105,7 @@ func readDirectory(directory string) ([]Object, error) {
 		case entry.IsDir() || !slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(path)):
 			return nil
 		}
-		data, err := bounded.ReadFile(path)
+		data, err := ReadFile(path)
 		if err != nil {
 			return err
 		}
@@ -209,11 +210,11 @@ type boundedFiles struct {
 }
 
 func (f *boundedFiles) ReadFile(path string) ([]byte, error) {
-	data, err := bounded.ReadFile(path)
-	if errors.As(err, new(bounded.TooLargeError)) {
+	data, err := ReadFile(path)
+	if errors.As(err, new(TooLargeError)) {
 		f.exceeded = err
 	}
-	if err := (&bounded.Aliases{InStrings: true}).AddText(data); err != nil {
+	if err := (&Aliases{InStrings: true}).AddText(data); err != nil {
 		f.exceeded = fmt.Errorf("%s:%w", path, err)
 		return nil, f.exceeded
 	}
@@ -227,7 +228,7 @@ func Parse(file string, data []byte) ([]Object, error) { return parse(file, data
 // parse is like Parse, but can ignore documents that are not Kubernetes objects.
 func parse(file string, data []byte, ignoreOthers bool) ([]Object, error) {
 	var objects []Object
-	var aliases bounded.Aliases
+	var aliases Aliases
 	for _, document := range split(string(data)) {
 		if err := aliases.AddText([]byte(document.text)); err != nil {
 			err.Line += document.line - 1

@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/html"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/html"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/junit"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/markdown"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
-	"github.com/gatehouse-dev/gatehouse/reports/junit"
-	"github.com/gatehouse-dev/gatehouse/reports/markdown"
 )
 
 // TestFilesWrite checks that an error in one file does not prevent the others from being written.

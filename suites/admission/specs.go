@@ -1,78 +1,106 @@
-// Package admission is the conformance suite. It checks whether an API server behaves as documented
-// in admission. [Specs] creates a Ginkgo spec for each case of the fixtures, and [Run] runs these
-// specs in several processes. Package runner runs a single case.
 package admission
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
+	"io"
 	"slices"
 
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/ginkgo/v2/types"
+	"github.com/onsi/gomega"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/terminal"
-	"github.com/gatehouse-dev/gatehouse/suites/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/admission/internal/remote"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/matchers"
 )
 
-// Serial is the label of cases that must not run at the same time as other cases.
-const Serial = "serial"
+// serialLabel is the label of cases that must not run at the same time as other cases.
+const serialLabel = "serial"
 
-// Options select the cases to run and receive their results.
-type Options struct {
-	// Set contains the cases and the ledger of behaviors.
-	Set *fixtures.Set
-	// Server returns the API server for a case. It is called while specs run, after all BeforeSuite
-	// nodes.
-	Server func(*fixtures.LoadedCase) *runner.Server
-	// Skip, if not nil, is called for each spec, in the order in which they run. It returns whether to skip the spec,
-	// because another process runs it.
-	Skip func() bool
-	// Started, if not nil, is called before a case runs.
-	Started func(id string)
-	// Finished, if not nil, is called with the result of every case.
-	Finished func(reports.Result)
-	// Dead, if not nil, is called if the server no longer responds, before the suite is aborted.
-	Dead func(error)
-	// Context, if not nil, can stop the suite early: the running case is interrupted and cleans up,
-	// and the remaining cases are skipped.
-	Context context.Context
-}
-
-// Specs creates one spec for each case, in one container for each area. Call it once, before
-// ginkgo.RunSpecs, because Ginkgo keeps specs in a global tree. The text of a spec is the case's id
-// and title. Labels returns its labels.
-func Specs(o Options) {
-	cases := o.Set.Cases
-	for len(cases) > 0 {
-		area := cases[0].Area
-		others := slices.IndexFunc(cases, func(c *fixtures.LoadedCase) bool { return c.Area != area })
-		if others < 0 {
-			others = len(cases)
+// Specs adds the conformance suite to a Ginkgo suite: a table for each fixture file, with an entry for
+// each case. The text of an entry is the case's id and title; [Labels] lists the labels. Specs also adds
+// the suite's SynchronizedBeforeSuite and SynchronizedAfterSuite nodes, which start and stop the API
+// server. It returns an error if the fixtures are invalid, or if Confirm returns one.
+func Specs(o Options) error {
+	set, err := o.source().load(o.Files...)
+	if err != nil {
+		return &reports.InputError{Err: err}
+	}
+	if err := o.confirm(io.Discard, set.Cases); err != nil {
+		return err
+	}
+	g := gomega.NewGomega(ginkgo.Fail)
+	groups := groupByServer(o.Target.Name, set.Cases)
+	var started []shared // only in the first process
+	servers := map[*fixtures.LoadedCase]*runner.Server{}
+	ginkgo.SynchronizedBeforeSuite(func(ctx context.Context) []byte {
+		var handovers []remote.Handover
+		for _, cases := range groups {
+			t, err := share(ctx, o.Target, cases)
+			g.Expect(err).To(gomega.Succeed())
+			started, handovers = append(started, t), append(handovers, t.owner.Handover())
 		}
-		ofArea := cases[:others]
-		cases = cases[others:]
-		ginkgo.Describe(area, func() {
-			for _, c := range ofArea {
-				o.spec(c)
+		data, err := json.Marshal(handovers)
+		g.Expect(err).To(gomega.Succeed())
+		return data
+	}, func(data []byte) {
+		var handovers []remote.Handover
+		g.Expect(json.Unmarshal(data, &handovers)).To(gomega.Succeed())
+		for i, handover := range handovers {
+			server, disconnect, err := connect(handover, o.Exact)
+			g.Expect(err).To(gomega.Succeed())
+			ginkgo.DeferCleanup(disconnect)
+			for _, c := range groups[i] {
+				servers[c] = server
 			}
-		})
+		}
+	})
+	ginkgo.SynchronizedAfterSuite(func() {}, func() {
+		var err error
+		for _, t := range started {
+			err = errors.Join(err, t.close())
+		}
+		g.Expect(err).To(gomega.Succeed())
+	})
+	describe(set, func(ctx context.Context, c *fixtures.LoadedCase) {
+		assert(runCase(ctx, servers[c], c))
+	})
+	ginkgo.ReportAfterSuite("cases executed", func(report ginkgo.Report) {
+		specs := report.SpecReports.WithLeafNodeType(types.NodeTypeIt)
+		if !report.SuiteConfig.DryRun && specs.CountWithState(types.SpecStatePassed|types.SpecStateFailureStates) == 0 {
+			ginkgo.Fail("no case was executed")
+		}
+	})
+	return nil
+}
+
+// describe adds a table for each fixture file to Ginkgo's tree. Its entries call run.
+func describe(set *fixtures.Set, run func(context.Context, *fixtures.LoadedCase)) {
+	var files []string
+	entries := map[string][]ginkgo.TableEntry{}
+	for _, c := range set.Cases {
+		args := []any{types.NewCustomCodeLocation(c.Position.String()), ginkgo.Label(labelsOf(set.Ledger, c)...), c}
+		if c.Serial {
+			args = append(args, ginkgo.Serial)
+		}
+		file := fileOf(c.ID)
+		if entries[file] == nil {
+			files = append(files, file)
+		}
+		entries[file] = append(entries[file], ginkgo.Entry(c.ID+" "+c.Title, args...))
+	}
+	for _, file := range files {
+		ginkgo.DescribeTable(file, run, entries[file])
 	}
 }
 
-func (o Options) spec(c *fixtures.LoadedCase) {
-	at := types.NewCustomCodeLocation(c.Position.String())
-	args := []any{at, ginkgo.Label(Labels(o.Set.Ledger, c)...), func(ctx ginkgo.SpecContext) { o.run(ctx, c) }}
-	if c.Serial {
-		args = append(args, ginkgo.Serial)
-	}
-	ginkgo.It(c.ID+" "+c.Title, args...)
-}
-
-// Labels returns the labels of a case's spec: its area, its behaviors with their levels, its needs
-// and, if the case is serial, Serial.
-func Labels(ledger *fixtures.Ledger, c *fixtures.LoadedCase) []string {
+// labelsOf returns the labels of a case's spec: its area, its behaviors with their levels, its needs
+// and, if the case is serial, serialLabel.
+func labelsOf(ledger *fixtures.Ledger, c *fixtures.LoadedCase) []string {
 	labels := []string{c.Area}
 	for _, id := range c.Behaviors {
 		labels = append(labels, id)
@@ -84,47 +112,29 @@ func Labels(ledger *fixtures.Ledger, c *fixtures.LoadedCase) []string {
 		labels = append(labels, string(need))
 	}
 	if c.Serial {
-		labels = append(labels, Serial)
+		labels = append(labels, serialLabel)
 	}
 	slices.Sort(labels)
 	return slices.Compact(labels)
 }
 
-// run runs the case and reports its result to Ginkgo.
-func (o Options) run(ctx context.Context, c *fixtures.LoadedCase) {
-	if o.Context != nil {
-		if o.Context.Err() != nil {
-			ginkgo.Skip("interrupted: " + context.Cause(o.Context).Error())
-		}
-		linked, cancel := context.WithCancelCause(ctx)
-		defer cancel(nil)
-		defer context.AfterFunc(o.Context, func() { cancel(context.Cause(o.Context)) })()
-		ctx = linked
-	}
-	if o.Skip != nil && o.Skip() {
-		return // ginkgo.Skip would take twice as long
-	}
-	if o.Started != nil {
-		o.Started(c.ID)
-	}
-	server := o.Server(c)
+// runCase runs a case. If the case ends in an error because the server no longer responds, it also
+// returns why.
+func runCase(ctx context.Context, server *runner.Server, c *fixtures.LoadedCase) (_ reports.Result, dead error) {
 	result := runner.RunWithRetry(ctx, server, c)
-	if o.Finished != nil {
-		o.Finished(result)
+	if result.Outcome == reports.Error {
+		dead = server.CheckAlive(ctx)
 	}
-	switch result.Outcome {
-	case reports.Pass:
-	case reports.NotRun:
+	return result, dead
+}
+
+// assert ends the running spec according to the results of runCase.
+func assert(result reports.Result, dead error) {
+	switch {
+	case dead != nil:
+		ginkgo.AbortSuite(dead.Error())
+	case result.Outcome == reports.NotRun:
 		ginkgo.Skip(result.Reason)
-	case reports.Error:
-		if dead := server.CheckAlive(ctx); dead != nil {
-			if o.Dead != nil {
-				o.Dead(dead)
-			}
-			ginkgo.AbortSuite(dead.Error())
-		}
-		ginkgo.Fail("ERROR " + terminal.Describe(result))
-	default:
-		ginkgo.Fail(terminal.Describe(result))
 	}
+	gomega.NewGomega(ginkgo.Fail).Expect(result).To(matchers.HavePassed())
 }

@@ -16,8 +16,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
-	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/runner"
 )
 
 // RunWorker is the main function of a process that [Run] has started. It takes over the standard
@@ -50,28 +48,33 @@ func runWorker(ctx context.Context, stdin io.Reader, messages io.Writer) error {
 	if err != nil {
 		return err
 	}
-	server, disconnect, err := Connect(plan.Target)
+	server, disconnect, err := connect(plan.Target, plan.Exact)
 	if err != nil {
 		return err
 	}
 	defer disconnect()
-	server.Strictness = plan.Strictness
 	out := &messageWriter{encoder: json.NewEncoder(messages)}
 	spec, mine := -1, -1
-	Specs(Options{
-		Skip: func() bool {
-			if spec++; mine < spec {
-				select {
-				case mine = <-numbers:
-				case <-ctx.Done():
-				}
+	describe(set, func(specCtx context.Context, c *fixtures.LoadedCase) {
+		if spec++; mine < spec {
+			select {
+			case mine = <-numbers:
+			case <-ctx.Done():
 			}
-			return spec != mine
-		},
-		Set: set, Context: ctx, Server: func(*fixtures.LoadedCase) *runner.Server { return server },
-		Started:  func(id string) { out.write(workerMessage{Started: id}) },
-		Finished: func(result reports.Result) { out.write(workerMessage{Result: &result}) },
-		Dead:     func(err error) { out.write(workerMessage{Dead: err.Error()}) },
+		}
+		if spec != mine || ctx.Err() != nil {
+			return // ginkgo.Skip would take twice as long
+		}
+		linked, stop := context.WithCancelCause(specCtx)
+		defer stop(nil)
+		defer context.AfterFunc(ctx, func() { stop(context.Cause(ctx)) })()
+		out.write(workerMessage{Started: c.ID})
+		result, dead := runCase(linked, server, c)
+		out.write(workerMessage{Result: &result})
+		if dead != nil {
+			out.write(workerMessage{Dead: dead.Error()})
+		}
+		assert(result, dead)
 	})
 	suite, reporter := ginkgo.GinkgoConfiguration()
 	suite.RandomSeed = 1
@@ -87,9 +90,9 @@ func runWorker(ctx context.Context, stdin io.Reader, messages io.Writer) error {
 func loadPlanned(plan workerPlan) (*fixtures.Set, error) {
 	files := sets.New[string]()
 	for _, id := range plan.Cases {
-		files.Insert(FileOf(id))
+		files.Insert(fileOf(id))
 	}
-	all, err := plan.Source.Load(sets.List(files)...)
+	all, err := plan.Source.load(sets.List(files)...)
 	if err != nil {
 		return nil, err
 	}

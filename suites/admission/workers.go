@@ -14,9 +14,9 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/admission/internal/remote"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
-	"github.com/gatehouse-dev/gatehouse/suites/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/target/remote"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
 
 // workerGrace is how long workers may take to clean up after they were asked to stop.
@@ -27,10 +27,10 @@ const workerGrace = 60 * time.Second
 // order in which Ginkgo runs them, which is the same in all workers. A number after the last one means that no cases
 // are left. The worker stops early when its standard input is closed.
 type workerPlan struct {
-	Target     remote.Handover     `json:"target"`
-	Source     Source              `json:"source"`
-	Cases      []string            `json:"cases"`
-	Strictness fixtures.Strictness `json:"strictness"`
+	Target remote.Handover `json:"target"`
+	Source source          `json:"source"`
+	Cases  []string        `json:"cases"`
+	Exact  bool            `json:"exact"`
 }
 
 // workerMessage is a line that a worker prints for its parent process. Exactly one field is set.
@@ -45,33 +45,42 @@ type workerMessage struct {
 // workers runs cases in several worker processes, because a process can run Ginkgo only once, and
 // Ginkgo runs one case after the other.
 type workers struct {
-	Outcome
-	options RunOptions
-	plan    workerPlan
+	outcome
+	options  RunOptions
+	progress display
+	plan     workerPlan
 
 	cases    []*fixtures.LoadedCase // the cases of the running workers
 	next     int                    // the number of the next case that no worker has yet
 	lastExit string                 // why the last worker ended, or the last that failed, with its output
 }
 
-func newWorkers(o RunOptions) *workers {
+// display shows the progress of a run. See progress.Display.
+type display interface {
+	Print(text string)
+	Started(id string)
+	Finished(reports.Result)
+	Tick()
+}
+
+func newWorkers(o RunOptions, progress display) *workers {
 	return &workers{
-		Outcome: Outcome{Target: reports.TargetInfo{Name: o.Target.Name}, Results: map[string]reports.Result{}},
-		options: o, plan: workerPlan{Source: o.Source, Strictness: o.Strictness},
+		outcome: outcome{target: reports.TargetInfo{Name: o.Target.Name}, results: map[string]reports.Result{}},
+		options: o, progress: progress, plan: workerPlan{Source: o.source(), Exact: o.Exact},
 	}
 }
 
 // run runs the cases in several processes, and then the serial ones in a single process.
 func (w *workers) run(ctx context.Context, cases []*fixtures.LoadedCase) error {
-	parallel, serial := SplitSerial(cases)
-	if err := w.runAll(ctx, parallel, w.options.Procs); err != nil || w.Interrupted != "" {
+	parallel, serial := splitSerial(cases)
+	if err := w.runAll(ctx, parallel, w.options.Procs); err != nil || w.interrupted != "" {
 		return err
 	}
 	return w.runAll(ctx, serial, 1)
 }
 
-// SplitSerial separates the cases that can run in parallel from the serial ones.
-func SplitSerial(cases []*fixtures.LoadedCase) (parallel, serial []*fixtures.LoadedCase) {
+// splitSerial separates the cases that can run in parallel from the serial ones.
+func splitSerial(cases []*fixtures.LoadedCase) (parallel, serial []*fixtures.LoadedCase) {
 	for _, c := range cases {
 		if c.Serial {
 			serial = append(serial, c)
@@ -124,26 +133,26 @@ func (w *workers) runAll(ctx context.Context, cases []*fixtures.LoadedCase, proc
 		case <-overdue:
 			errs = append(errs, group.Close()) // the ends of the processes arrive as events
 		case <-tick.C:
-			w.options.Progress.Tick()
+			w.progress.Tick()
 		}
-		if w.Interrupted != "" && overdue == nil {
+		if w.interrupted != "" && overdue == nil {
 			overdue = time.After(workerGrace)
 		}
 	}
-	missing := func(c *fixtures.LoadedCase) bool { _, done := w.Results[c.ID]; return !done }
-	if w.Interrupted == "" && slices.ContainsFunc(cases, missing) {
-		w.Interrupted = "the worker processes ended before all cases ran: " + w.lastExit
+	missing := func(c *fixtures.LoadedCase) bool { _, done := w.results[c.ID]; return !done }
+	if w.interrupted == "" && slices.ContainsFunc(cases, missing) {
+		w.interrupted = "the worker processes ended before all cases ran: " + w.lastExit
 	}
 	return errors.Join(append(errs, group.Close())...)
 }
 
 // interrupt asks all workers to stop.
 func (w *workers) interrupt(why string, live []*worker) {
-	if w.Interrupted != "" {
+	if w.interrupted != "" {
 		return
 	}
-	w.Interrupted = why
-	w.options.Progress.Print("stopping: " + why)
+	w.interrupted = why
+	w.progress.Print("stopping: " + why)
 	for _, one := range live {
 		_ = one.stdin.Close() // fails if the worker has already ended
 	}
@@ -168,7 +177,7 @@ func (w *workers) handle(e workerEvent, live []*worker) {
 	case e.message.Started != "":
 		started := func(c *fixtures.LoadedCase) bool { return c.ID == e.message.Started }
 		e.worker.running = w.cases[slices.IndexFunc(w.cases, started)]
-		w.options.Progress.Started(e.message.Started)
+		w.progress.Started(e.message.Started)
 	case e.message.Result != nil:
 		e.worker.running = nil
 		w.finished(*e.message.Result)
@@ -181,8 +190,8 @@ func (w *workers) handle(e workerEvent, live []*worker) {
 
 // finished records the result of a case.
 func (w *workers) finished(r reports.Result) {
-	w.Results[r.ID] = r
-	w.options.Progress.Finished(r)
+	w.results[r.ID] = r
+	w.progress.Finished(r)
 }
 
 // workerEvent is a message from a worker, or the end of its process.

@@ -123,13 +123,12 @@ func TestWorkers(t *testing.T) {
 					cancel(errors.New("enough"))
 				}
 			})
-			s := newWorkers(RunOptions{Worker: []string{os.Args[0], fakeWorkerArgument}, Procs: test.procs,
-				Progress: progress})
+			s := newWorkers(RunOptions{Worker: []string{os.Args[0], fakeWorkerArgument}, Procs: test.procs}, progress)
 			if err := s.run(ctx, cases); err != nil {
 				t.Fatal(err)
 			}
 			got := map[string]string{}
-			for id, r := range s.Results {
+			for id, r := range s.results {
 				got[id] = string(r.Outcome)
 				for _, f := range r.Failures {
 					got[id] += ": " + f.Message + ": " + f.Actual
@@ -138,14 +137,14 @@ func TestWorkers(t *testing.T) {
 			if diff := cmp.Diff(test.want, got); diff != "" {
 				t.Errorf("results (-want +got):\n%s", diff)
 			}
-			if s.Interrupted != test.interrupted {
-				t.Errorf("interrupted %q, want %q", s.Interrupted, test.interrupted)
+			if s.interrupted != test.interrupted {
+				t.Errorf("interrupted %q, want %q", s.interrupted, test.interrupted)
 			}
 		})
 	}
 }
 
-// onStart is a Progress that calls a function when a case starts.
+// onStart is a display that calls a function when a case starts.
 type onStart func()
 
 func (f onStart) Started(string)        { f() }

@@ -15,9 +15,9 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
-	"github.com/gatehouse-dev/gatehouse/suites/webhookserver"
 )
 
 // Options select the API server and how the cases run on it.
@@ -109,7 +109,7 @@ type run struct {
 }
 
 // runCase runs a case and adds the decisions of policies to its result.
-func (r *run) runCase(ctx context.Context, t runner.Target, server *runner.Server, index int,
+func (r *run) runCase(ctx context.Context, t target.Target, server *runner.Server, index int,
 	c *fixtures.LoadedCase) {
 	var answered []reports.Step
 	server.OnAnswer = func(_ string, step reports.Step) { answered = append(answered, step) }
@@ -139,7 +139,7 @@ func (r *run) runCase(ctx context.Context, t runner.Target, server *runner.Serve
 
 // explainedSteps returns the requests of a case's steps, with explanations of the server's
 // decisions.
-func explainedSteps(t runner.Target, answered []reports.Step) []reports.Step {
+func explainedSteps(t target.Target, answered []reports.Step) []reports.Step {
 	var steps []reports.Step
 	for _, step := range answered {
 		if !strings.HasPrefix(step.Step, "steps[") {

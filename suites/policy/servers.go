@@ -14,9 +14,9 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
-	"github.com/gatehouse-dev/gatehouse/suites/webhookserver"
 )
 
 // runAll runs the cases. On fakeapi, each case of a policy has its own server. Cases of custom

@@ -27,7 +27,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
-	"github.com/gatehouse-dev/gatehouse/suites/runner"
 )
 
 const (
@@ -55,7 +54,7 @@ type envtestTarget struct {
 	stopped bool
 }
 
-func openEnvtest(ctx context.Context, options Options) (_ runner.Target, err error) {
+func openEnvtest(ctx context.Context, options Options) (_ Target, err error) {
 	found, err := findAssets(options.Assets)
 	if err != nil {
 		return nil, fmt.Errorf("target %s: %w", Envtest, err)
@@ -298,4 +297,4 @@ func unthrottled(config *rest.Config) *rest.Config {
 	return config
 }
 
-var _ runner.Target = (*envtestTarget)(nil)
+var _ Target = (*envtestTarget)(nil)

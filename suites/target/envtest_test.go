@@ -22,13 +22,12 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
-	"github.com/gatehouse-dev/gatehouse/suites/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/target/assets"
-	"github.com/gatehouse-dev/gatehouse/suites/webhookserver"
 )
 
 // openForTest opens a real server. It skips the test in "make test": "make compare" runs the test.
-func openForTest(t *testing.T, needs ...fixtures.Need) runner.Target {
+func openForTest(t *testing.T, needs ...fixtures.Need) Target {
 	t.Helper()
 	if os.Getenv(assets.Variable) == "" {
 		t.Skipf("%s is not set: `make compare` sets it", assets.Variable)
@@ -266,7 +265,7 @@ func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { retur
 
 // testWebhooks checks that a real server can call the servers of a pool, and that it reports their
 // faults correctly.
-func testWebhooks(t *testing.T, server runner.Target, client kubernetes.Interface) {
+func testWebhooks(t *testing.T, server Target, client kubernetes.Interface) {
 	pool, err := webhookserver.NewPool(server.WebhookAddress())
 	if err != nil {
 		t.Fatal(err)

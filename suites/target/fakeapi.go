@@ -23,7 +23,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
-	"github.com/gatehouse-dev/gatehouse/suites/runner"
 )
 
 // fakeTarget is a fakeapi server in this process.
@@ -37,12 +36,12 @@ type fakeTarget struct {
 	staticFiles *process.Group
 }
 
-func openFakeAPI(ctx context.Context, options Options) (runner.Target, error) {
+func openFakeAPI(ctx context.Context, options Options) (Target, error) {
 	log := &process.Tail{}
 	logger := funcr.New(func(prefix, args string) { fmt.Fprintln(log, prefix, args) },
 		funcr.Options{LogTimestamp: true})
 	// The server must outlive ctx, so that cases can clean up.
-	t := &fakeTarget{log: log, removedVersions: options.Needs.HasAny(removedVersions.UnsortedList()...)}
+	t := &fakeTarget{log: log, removedVersions: options.Needs.HasAny(fixtures.RemovedVersions()...)}
 	admissionConfig := ""
 	if options.Needs.Has(fixtures.NeedStaticConfigurations) &&
 		utilfeature.DefaultFeatureGate.Enabled(features.ManifestBasedAdmissionControlConfig) {
@@ -87,7 +86,7 @@ func (t *fakeTarget) Abilities() sets.Set[fixtures.Need] {
 	can := sets.New(fixtures.NeedHooks, fixtures.NeedAudit, fixtures.NeedRawStore, fixtures.NeedRestart,
 		fixtures.NeedInTreePlugins, fixtures.NeedControllers, fixtures.NeedMetrics)
 	if t.removedVersions {
-		can = can.Union(removedVersions)
+		can.Insert(fixtures.RemovedVersions()...)
 	}
 	if t.staticFiles != nil {
 		can.Insert(fixtures.NeedStaticConfigurations)

@@ -22,7 +22,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
 
 // clusterTarget is an existing cluster.
@@ -63,7 +63,7 @@ func LoadKubeconfig(options Options) (Cluster, error) {
 // newRunID returns a value for runner.RunLabel.
 func newRunID() string { return utilrand.String(8) }
 
-func openKubeconfig(ctx context.Context, options Options) (_ runner.Target, err error) {
+func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("target %s: %w", Kubeconfig, err)

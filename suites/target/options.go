@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
-	"github.com/gatehouse-dev/gatehouse/suites/runner"
 )
 
 // The names of the targets.
@@ -27,7 +26,7 @@ type Options struct {
 	Name string
 	// Needs are the needs of the cases that will run. Some things are started only if they are
 	// needed, such as kube-controller-manager. FakeAPI serves removed API versions only if they are
-	// needed; see GroupByServer.
+	// needed.
 	Needs sets.Set[fixtures.Need]
 	// NoHistory makes FakeAPI faster: it keeps no audit events and no decisions. Cases need both.
 	NoHistory bool
@@ -51,6 +50,21 @@ type Options struct {
 	EmulatedVersion *version.Version
 }
 
+// Check returns an error if an option is set that does not apply to the target. The error names the flag.
+func (o Options) Check() error {
+	for _, f := range []struct{ name, value, target string }{
+		{"kubeconfig", o.Kubeconfig, Kubeconfig},
+		{"context", o.Context, Kubeconfig},
+		{"webhook-address", o.WebhookAddress, Kubeconfig},
+		{"assets", o.Assets, Envtest},
+	} {
+		if f.value != "" && o.Name != f.target {
+			return fmt.Errorf("--%s works only with --target %s, not with %s", f.name, f.target, o.Name)
+		}
+	}
+	return nil
+}
+
 // CheckPrivate returns an error if the name is Kubeconfig. All suites except the conformance suite
 // call it, because they install webhooks and policies that match the requests of every user.
 func CheckPrivate(name string) error {
@@ -62,7 +76,7 @@ func CheckPrivate(name string) error {
 
 // Open starts the target or connects to it, and returns when the API server answers requests. The
 // caller must call Stop.
-func Open(ctx context.Context, options Options) (runner.Target, error) {
+func Open(ctx context.Context, options Options) (Target, error) {
 	switch options.Name {
 	case FakeAPI:
 		return openFakeAPI(ctx, options)

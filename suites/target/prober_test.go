@@ -27,7 +27,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
-	"github.com/gatehouse-dev/gatehouse/suites/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
 
 // effectCase changes an object in every round and describes how the server must answer the creation
@@ -173,7 +173,7 @@ func TestProberOnFakeAPI(t *testing.T) {
 }
 
 // checkNeverEarly runs this number of workers for each case, all at the same time.
-func checkNeverEarly(t *testing.T, server runner.Target, cases []effectCase, workers int) {
+func checkNeverEarly(t *testing.T, server Target, cases []effectCase, workers int) {
 	rounds := 3
 	if text := os.Getenv("GATEHOUSE_SETTLE_ROUNDS"); text != "" {
 		var err error
@@ -203,7 +203,7 @@ func checkNeverEarly(t *testing.T, server runner.Target, cases []effectCase, wor
 // worker is one client of a server.
 type worker struct {
 	effectCase
-	target runner.Target
+	target Target
 	client dynamic.Interface
 	mapper *restmapper.DeferredDiscoveryRESTMapper
 	name   string

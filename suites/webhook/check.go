@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -55,23 +54,29 @@ func Ledger() *fixtures.Ledger {
 }
 
 // Check checks a webhook and returns the report. It returns an error if the options or the files that
-// they name are invalid (see IsUsageError), if the environment fails, or if ctx is done. If the check had
+// they name are invalid (a *reports.InputError), if the environment fails, or if ctx is done. If the check had
 // started by then, the report has the findings so far and says why it did not finish.
 func Check(ctx context.Context, o Options) (reports.Report, error) {
 	j, err := newJob(o)
 	if err != nil {
-		return reports.Report{}, &check.UsageError{Err: err}
+		return reports.Report{}, &reports.InputError{Err: err}
 	}
 	run := j.newRun()
 	if o.OnStart != nil {
 		unfinished := run
-		unfinished.Interrupted = "the check has not ended: it is still running, or it was killed"
+		unfinished.Interrupted = reports.NotEnded
 		unfinished.Results = j.results(nil, unfinished.Interrupted)
 		if err := o.OnStart(reports.New(unfinished)); err != nil {
 			return reports.Report{}, err
 		}
 	}
-	outcomes, err := j.execute(ctx, &run)
+	var outcomes []check.Outcome
+	if o.SaveFindings && o.Failures != "" {
+		err = removeCases(o.Failures)
+	}
+	if err == nil {
+		outcomes, err = j.execute(ctx, &run)
+	}
 	if err != nil && ctx.Err() != nil { // errors of requests do not have the cause
 		err = context.Cause(ctx)
 	}
@@ -123,12 +128,10 @@ func (j *job) execute(ctx context.Context, run *reports.Run) (outcomes []check.O
 func (j *job) newRun() reports.Run {
 	now := time.Now()
 	run := reports.Run{
-		Ledger: Ledger(), Start: now, End: now, Target: reports.TargetInfo{Name: j.Target.Name},
+		Suite: reports.SuiteVersion(), Ledger: Ledger(), Start: now, End: now,
+		Target:    reports.TargetInfo{Name: j.Target.Name},
 		Webhook:   &reports.WebhookInfo{Config: j.env.Config.Path, Strict: j.Strict, Names: j.names()},
 		Selection: reports.Selection{Focus: j.Focus},
-	}
-	if info, ok := debug.ReadBuildInfo(); ok {
-		run.Suite = info.Main.Version
 	}
 	if saved := j.run.Replay; saved != nil {
 		run.Ledger.Behaviors = slices.DeleteFunc(run.Ledger.Behaviors,

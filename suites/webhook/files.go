@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/yaml"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
@@ -40,8 +40,8 @@ func FindCases(dir string) ([]string, error) {
 	return found, err
 }
 
-// RemoveCases removes the saved findings in dir, and the directories that become empty.
-func RemoveCases(dir string) error {
+// removeCases removes the saved findings in dir, and the directories that become empty.
+func removeCases(dir string) error {
 	found, err := FindCases(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -54,7 +54,7 @@ func RemoveCases(dir string) error {
 }
 
 func readFile(path string) string {
-	data, _ := bounded.ReadFile(path)
+	data, _ := manifest.ReadFile(path)
 	return string(data)
 }
 
@@ -62,13 +62,15 @@ const caseComment = "# A finding of gatehouse webhook. gatehouse replay DIR runs
 
 // save writes a case and a review for each finding that the results show, and adds their directories to
 // the results.
-func (j *job) save(outcomes []check.Outcome, results []reports.Result, hider secrets.Hider) error {
-	if j.Failures == nil || !slices.ContainsFunc(outcomes, func(o check.Outcome) bool { return len(o.Findings) > 0 }) {
+func (j *job) save(outcomes []check.Outcome, results []reports.Result, hider secrets.Hider) (err error) {
+	if !j.SaveFindings || !slices.ContainsFunc(outcomes, func(o check.Outcome) bool { return len(o.Findings) > 0 }) {
 		return nil
 	}
-	root, err := j.Failures()
-	if err != nil {
-		return err
+	root := j.Failures
+	if root == "" {
+		if root, err = os.MkdirTemp("", "gatehouse-failures-*"); err != nil {
+			return err
+		}
 	}
 	config, err := filepath.Abs(j.env.Config.Path)
 	errs := []error{err}
@@ -104,12 +106,12 @@ func writeFile(path, text string) error {
 // readCase reads the saved finding in a directory.
 func readCase(dir string) (*check.Case, error) {
 	path := filepath.Join(dir, caseFile)
-	data, err := bounded.ReadFile(path)
+	data, err := manifest.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
 	saved := &check.Case{}
-	if err := errors.Join(bounded.CheckYAML(path, data), yaml.UnmarshalStrict(data, saved)); err != nil {
+	if err := errors.Join(manifest.CheckYAML(path, data), yaml.UnmarshalStrict(data, saved)); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	for _, id := range []string{saved.Rule, saved.Origin} {
@@ -135,7 +137,7 @@ func readBaseline(path string, isWritten bool) (sets.Set[string], error) {
 		}
 		return keys, nil
 	}
-	data, err := bounded.ReadFile(path)
+	data, err := manifest.ReadFile(path)
 	if isAbsent := errors.Is(err, fs.ErrNotExist); isAbsent && !isWritten {
 		return nil, fmt.Errorf("read the baseline: %w: --write-baseline writes it", err)
 	} else if err != nil && !isAbsent {

@@ -62,12 +62,11 @@ type Options struct {
 	// Stdin is read if a manifest is "-".
 	Stdin io.Reader
 
-	// Failures returns the directory in which findings are saved. It is called only if there are some,
-	// and may be nil.
-	Failures func() (string, error)
-	// OnStart gets a report that says that the check has not ended. If it writes the report to a
-	// file, the file is correct even if the process is killed. If OnStart returns an error, the
-	// check ends. It may be nil.
+	// SaveFindings saves each finding for Replay: in the directory Failures, from which it removes the
+	// earlier ones, or else in a new temporary directory.
+	SaveFindings bool
+	Failures     string
+	// OnStart gets a report that says that the check has not ended; see output.Suite. It may be nil.
 	OnStart func(unfinished reports.Report) error
 	// Progress gets a line about a long check every few seconds. It may be nil.
 	Progress func(text string)
@@ -84,10 +83,6 @@ type Environment struct {
 	// Dir is a directory that the handler should not change.
 	Dir string
 }
-
-// IsUsageError reports whether an error of Check is a mistake of the user: in the options,
-// gatehouse.yaml, manifests or samples.
-func IsUsageError(err error) bool { return errors.As(err, new(*check.UsageError)) }
 
 // job is a check whose files have been read.
 type job struct {
@@ -115,7 +110,7 @@ func newJob(o Options) (j *job, err error) {
 	}
 	j.Target.Name = cmp.Or(o.Target.Name, string(file.Target), target.FakeAPI)
 	j.Target.NoHistory = len(file.Fixtures) == 0
-	if err := target.CheckPrivate(j.Target.Name); err != nil {
+	if err := cmp.Or(target.CheckPrivate(j.Target.Name), j.Target.Check()); err != nil {
 		return nil, err
 	}
 	j.env = &check.Env{Config: file, RotationWait: cmp.Or(o.RotationWait, DefaultRotationWait)}

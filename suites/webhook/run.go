@@ -8,7 +8,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/terminal"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
 
 // Run checks a webhook in a Go test and returns the report. It runs a subtest for each rule. The
@@ -17,18 +17,18 @@ import (
 func Run(t *testing.T, o Options) reports.Report {
 	t.Helper()
 	if o.Progress == nil {
-		o.Progress = func(text string) { t.Log(terminal.Escape(text)) }
+		o.Progress = func(text string) { t.Log(output.Escape(text)) }
 	}
 	report, err := Check(t.Context(), o)
 	if err != nil {
-		t.Fatal(terminal.Escape(err.Error()))
+		t.Fatal(output.Escape(err.Error()))
 	}
 	for _, note := range report.Webhook.Notes {
-		t.Log(terminal.Escape(note))
+		t.Log(output.Escape(note))
 	}
 	for _, result := range report.Results {
 		if result.Outcome == reports.Warn { // go test hides the output of subtests that pass
-			t.Logf("warning: %s: %s", result.Behaviors[0], terminal.Escape(result.Failures[0].Message))
+			t.Logf("warning: %s: %s", result.Behaviors[0], output.Escape(result.Failures[0].Message))
 		}
 		t.Run(strings.TrimPrefix(result.ID, Area+"/"), func(t *testing.T) { assert(t, result, o.Strict) })
 	}
@@ -44,7 +44,7 @@ func Specs(o Options) bool {
 		ginkgo.BeforeAll(func(ctx ginkgo.SpecContext) {
 			report, err := Check(ctx, o)
 			if err != nil {
-				ginkgo.Fail(terminal.Escape(err.Error()))
+				ginkgo.Fail(output.Escape(err.Error()))
 			}
 			results = report.Results
 		})
@@ -72,10 +72,10 @@ func assert(t testing.TB, result reports.Result, isStrict bool) {
 	switch {
 	case result.Outcome == reports.Pass:
 	case result.Outcome == reports.NotRun || result.Outcome == reports.KnownFail:
-		t.Skip(terminal.Escape(result.NotRunReason()))
+		t.Skip(output.Escape(result.NotRunReason()))
 	case result.Outcome == reports.Warn && !isStrict:
-		t.Log("warning:\n" + terminal.Describe(result))
+		t.Log("warning:\n" + output.Describe(result))
 	default:
-		t.Error(terminal.Describe(result))
+		t.Error(output.Describe(result))
 	}
 }

@@ -26,7 +26,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/terminal"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
@@ -72,8 +72,8 @@ func project(t testing.TB, bug func(corev1.ConfigMap), files map[string]string) 
 		return admission.ValidationResponse(object.Data["color"] != "red" || object.DeletionTimestamp != nil, "not red")
 	}
 	return webhook.Options{
-		ConfigFile: filepath.Join(dir, "gatehouse.yaml"),
-		Failures:   func() (string, error) { return filepath.Join(dir, "failures"), nil },
+		ConfigFile:   filepath.Join(dir, "gatehouse.yaml"),
+		SaveFindings: true, Failures: filepath.Join(dir, "failures"),
 		Handler: func(webhook.Environment) (http.Handler, error) {
 			return &admission.Webhook{Handler: admission.HandlerFunc(handle)}, nil
 		},
@@ -117,7 +117,7 @@ func keys(report reports.Report, outcomes ...reports.Outcome) []string {
 
 func text(report reports.Report) string {
 	var out strings.Builder
-	_ = terminal.Write(&out, report, reports.TextOptions{})
+	_ = output.WriteText(&out, report, reports.TextOptions{})
 	return out.String()
 }
 
@@ -307,7 +307,8 @@ func TestUselessInputIsAnError(t *testing.T) {
 		if strings.Contains(files["gatehouse.yaml"], "run:") {
 			o.Handler = nil
 		}
-		if _, err := webhook.Check(t.Context(), o); !webhook.IsUsageError(err) || !strings.Contains(err.Error(), want) {
+		if _, err := webhook.Check(t.Context(), o); !errors.As(err, new(*reports.InputError)) ||
+			!strings.Contains(err.Error(), want) {
 			t.Errorf("got the error %v, want one with %q", err, want)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	apiserverv1alpha1 "k8s.io/apiserver/pkg/apis/apiserver/v1alpha1"
 	"sigs.k8s.io/yaml"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
 // readConfiguration reads the configurations of plugins from an AdmissionConfiguration. Without a
@@ -62,9 +62,9 @@ func checkFiles(plugins []string, file string) error {
 }
 
 func readYAML(file string) ([]byte, error) {
-	data, err := bounded.ReadFile(file)
+	data, err := manifest.ReadFile(file)
 	if err != nil {
 		return nil, err
 	}
-	return data, bounded.CheckYAML(file, data)
+	return data, manifest.CheckYAML(file, data)
 }

@@ -52,7 +52,7 @@ shift
 for arg do
   shift
   case $skip$arg in
-  --target|--hook-address) skip=next: ;;
+  --target|--webhook-address) skip=next: ;;
   next:*) skip= ;;
   *) set -- "$@" "$arg" ;;
   esac

@@ -26,7 +26,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/transport"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
@@ -194,7 +194,7 @@ func (a *api) send(ctx context.Context, user User, method, path string, body any
 		return response{err: err}
 	}
 	defer answer.Body.Close()
-	if data, err = bounded.ReadAll(answer.Body, bounded.MaxBody); err != nil {
+	if data, err = manifest.ReadAll(answer.Body, manifest.MaxBody); err != nil {
 		return response{err: fmt.Errorf("%s %s: %w", method, path, err)}
 	}
 	r := response{code: answer.StatusCode}

@@ -15,16 +15,15 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/webhookserver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
 
 // Env is a webhook under test behind an API server. Set the first group of fields and call Start.
@@ -62,12 +61,6 @@ type Env struct {
 	restartError    error
 	cleanups        []func() error
 }
-
-// UsageError is a mistake of the user: in the options, gatehouse.yaml, manifests or samples.
-type UsageError struct{ Err error }
-
-func (e *UsageError) Error() string { return e.Err.Error() }
-func (e *UsageError) Unwrap() error { return e.Err }
 
 // Start installs the manifests on the target, starts the webhook and registers it. A webhook that
 // does not start because of a fault of its own is no error; see StartError. Call Close in any case.
@@ -123,7 +116,7 @@ func (e *Env) installManifests(ctx context.Context) error {
 	}
 	for _, object := range e.Manifests.Installed {
 		if err := e.install(ctx, object.Object); err != nil {
-			return &UsageError{fmt.Errorf("the API server rejects the manifest of %s %s: %w",
+			return &reports.InputError{Err: fmt.Errorf("the API server rejects the manifest of %s %s: %w",
 				object.GetKind(), object.GetName(), err)}
 		}
 	}
@@ -197,12 +190,12 @@ func (e *Env) startServer(ctx context.Context) (server *deploy.Server, err error
 			Authority: e.authority, ServerNames: e.Manifests.ServerNames(),
 		})
 		if err != nil {
-			return nil, &UsageError{fmt.Errorf("%s: run: %w", e.Config.Path, err)}
+			return nil, &reports.InputError{Err: fmt.Errorf("%s: run: %w", e.Config.Path, err)}
 		}
 		return server, nil
 	case e.Config.CA != "":
-		if content, err = bounded.ReadFile(e.Config.Resolve(e.Config.CA)); err != nil {
-			return nil, &UsageError{err}
+		if content, err = manifest.ReadFile(e.Config.Resolve(e.Config.CA)); err != nil {
+			return nil, &reports.InputError{Err: err}
 		}
 	}
 	if server, err = deploy.Connect(ctx, e.Config.URL, content); err == nil {
@@ -211,7 +204,7 @@ func (e *Env) startServer(ctx context.Context) (server *deploy.Server, err error
 	if err = fmt.Errorf("%s: %w", e.Config.Path, err); errors.As(err, new(*net.OpError)) { // it is not running
 		return nil, err
 	}
-	return nil, &UsageError{err}
+	return nil, &reports.InputError{Err: err}
 }
 
 // isFaultOfWebhook reports whether a process has not started because of the webhook, and not because of
@@ -339,15 +332,11 @@ func (e *Env) lacks(need Need) string {
 // RunCases runs cases in the format of the fixtures while the webhooks are registered.
 func (e *Env) RunCases(ctx context.Context, cases []*fixtures.LoadedCase) (_ []reports.Result, err error) {
 	e.arrange(ctx, Step{}, true)
-	pool, err := webhookserver.NewPool(e.target.WebhookAddress())
+	server, stop, err := runner.Connect(e.target)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, pool.Close()) }()
-	server, err := runner.New(e.target, pool)
-	if err != nil {
-		return nil, err
-	}
+	defer func() { err = errors.Join(err, stop()) }()
 	var results []reports.Result
 	for _, c := range cases {
 		results = append(results, runner.Run(ctx, server, c))

@@ -8,6 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
@@ -128,7 +129,7 @@ type Case struct {
 // replay runs the check of a case on its input, and keeps only the findings with its cause.
 func (r *run) replay() {
 	if s := r.Replay.Input.Sample; s != nil && r.env.Server != nil && r.env.ResourceOf(s.Object) == nil {
-		r.env.err = &UsageError{fmt.Errorf("the API server does not serve the kind of %s", s)}
+		r.env.err = &reports.InputError{Err: fmt.Errorf("the API server does not serve the kind of %s", s)}
 		return
 	}
 	for _, c := range r.Checks {

@@ -15,8 +15,8 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
@@ -49,7 +49,7 @@ func (f *forwarder) handle(
 ) admissionregistrationv1.WebhookClientConfig {
 	path := "/" + strings.ToLower(rand.Text())
 	f.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
-		body, err := bounded.ReadAll(r.Body, bounded.MaxBody)
+		body, err := manifest.ReadAll(r.Body, manifest.MaxBody)
 		var review admissionv1.AdmissionReview
 		if err != nil || utiljson.Unmarshal(body, &review) != nil || review.Request == nil {
 			http.Error(w, "want a review", http.StatusBadRequest)

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
@@ -85,7 +86,7 @@ func (e *Env) waitForWebhooks(ctx context.Context) error {
 	}
 	err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, limit, true, hasWebhooks)
 	if wait.Interrupted(err) && ctx.Err() == nil {
-		return &UsageError{fmt.Errorf("%s: found no webhook in the manifests, and the process has registered none "+
+		return &reports.InputError{Err: fmt.Errorf("%s: found no webhook in the manifests, and the process has registered none "+
 			"within %s: add a ValidatingWebhookConfiguration or a MutatingWebhookConfiguration", e.Config.Path, limit)}
 	}
 	return err

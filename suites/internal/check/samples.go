@@ -20,6 +20,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
@@ -163,16 +164,16 @@ func (e *Env) prepareSamples(ctx context.Context) error {
 			}
 		}
 		if e.ResourceOf(s.Object) == nil {
-			return &UsageError{fmt.Errorf("%s: the API server does not serve the kind %v of %v: "+
+			return &reports.InputError{Err: fmt.Errorf("%s: the API server does not serve the kind %v of %v: "+
 				"add its CustomResourceDefinition to the manifests", s.Position, s.Object["kind"], s.Object["apiVersion"])}
 		}
 		if s.Object = e.inNamespace(s.Object); s.Source != "" {
 			if err := e.decode(ctx, s.Object); err != nil && s.Source == Admitted {
-				return &UsageError{fmt.Errorf("%s: %w", s.Position, err)}
+				return &reports.InputError{Err: fmt.Errorf("%s: %w", s.Position, err)}
 			}
 			samples = append(samples, s)
 		} else if err := e.installSetup(ctx, s.Object); err != nil {
-			return &UsageError{fmt.Errorf("%s: the API server rejects the object: %w", s.Position, err)}
+			return &reports.InputError{Err: fmt.Errorf("%s: the API server rejects the object: %w", s.Position, err)}
 		}
 	}
 	e.Samples, e.state.setup = slices.Concat(samples, e.generatedSamples(samples), e.pods(samples)), e.Setup

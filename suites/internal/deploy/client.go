@@ -12,7 +12,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
 // maxAnswer is the limit in bytes for an answer. It is enough for a patch that replaces the largest
@@ -90,14 +90,14 @@ func (c *Client) Do(ctx context.Context, method, path string, body []byte, limit
 	response, err := c.transport.RoundTrip(request)
 	if err == nil {
 		answer.Code, answer.Header = response.StatusCode, response.Header
-		answer.Body, err = bounded.ReadAll(response.Body, maxAnswer)
+		answer.Body, err = manifest.ReadAll(response.Body, maxAnswer)
 		err = errors.Join(err, response.Body.Close())
 	}
 	answer.Took = time.Since(start)
 	switch {
 	case errors.Is(ctx.Err(), context.DeadlineExceeded): // a handler that ends because of it may still answer
 		answer.Err = fmt.Errorf("no answer within %s", limit)
-	case errors.As(err, new(bounded.TooLargeError)):
+	case errors.As(err, new(manifest.TooLargeError)):
 		answer.Err = fmt.Errorf("the answer is larger than %d MiB, which no review needs", maxAnswer>>20)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), isConnectionError(err):
 		answer.Err = errors.New("the connection ends without an answer")

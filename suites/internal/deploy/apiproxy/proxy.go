@@ -33,7 +33,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
 // Request is a request from the webhook to the API server.
@@ -338,7 +338,7 @@ func isDryRun(r *http.Request) bool {
 
 // bodyOf returns the body of a request, which can still be read.
 func bodyOf(r *http.Request) []byte {
-	body, _ := bounded.ReadAll(r.Body, bounded.MaxBody) // without the rest, the request fails
+	body, _ := manifest.ReadAll(r.Body, manifest.MaxBody) // without the rest, the request fails
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	return body
 }
@@ -412,7 +412,7 @@ func (p *Proxy) Stop() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.size > maxRecorded {
-		return fmt.Errorf("record the webhook's requests to the API server: %w", bounded.TooLargeError(maxRecorded))
+		return fmt.Errorf("record the webhook's requests to the API server: %w", manifest.TooLargeError(maxRecorded))
 	}
 	return err
 }

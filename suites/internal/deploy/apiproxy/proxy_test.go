@@ -20,8 +20,8 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
 )
 
@@ -263,7 +263,7 @@ func TestTooManyRequests(t *testing.T) {
 	for range 130 {
 		_, _ = client.Get(t.Context(), strings.Repeat("x", 512<<10), metav1.GetOptions{}) // the answer is empty
 	}
-	if err := proxy.Stop(); len(proxy.Requests()) != 127 || !errors.As(err, new(bounded.TooLargeError)) {
+	if err := proxy.Stop(); len(proxy.Requests()) != 127 || !errors.As(err, new(manifest.TooLargeError)) {
 		t.Errorf("%d requests of 512 KiB are recorded, error %v", len(proxy.Requests()), err)
 	}
 }

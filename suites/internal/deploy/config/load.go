@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
 )
 
@@ -23,7 +23,7 @@ func Placeholders() []string { return []string{"certDir", "configDir", "kubeconf
 // Load reads a gatehouse.yaml. Its error contains one line for each mistake: FILE:LINE:COLUMN:
 // MESSAGE. The ids in rules are the valid values of skip[].rule.
 func Load(path string, rules []string) (*File, error) {
-	data, err := bounded.ReadFile(path)
+	data, err := manifest.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: this file describes the webhook to check: manifests, and run or url", err)
 	}

@@ -21,7 +21,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/bounded"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
 )
@@ -100,7 +99,7 @@ func readPath(path string, stdin io.Reader) ([]manifest.Object, error) {
 	if path != "-" {
 		return manifest.Read(path)
 	}
-	data, err := bounded.ReadAll(stdin, bounded.MaxFile)
+	data, err := manifest.ReadAll(stdin, manifest.MaxFile)
 	if err != nil {
 		return nil, fmt.Errorf("read standard input: %w", err)
 	}

@@ -1,0 +1,162 @@
+package junit
+
+import (
+	"path"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+)
+
+// Flavor selects the reader for which a JUnit file is written. Flavors add details that other
+// readers do not know.
+type Flavor string
+
+const (
+	// Portable follows the common schema of Jenkins and xUnit. A case that passed after a retry
+	// has a flakyFailure, in this flavor and in GitHub.
+	Portable Flavor = "portable"
+	// GitLab adds what GitLab's test report shows: the file of each case, and a link to the
+	// bundle of each failed case.
+	GitLab Flavor = "gitlab"
+	// GitHub adds what GitHub actions use to annotate pull requests: the file and line of each
+	// failure, and properties of each case.
+	GitHub Flavor = "github"
+	// TestGrid adds properties to each case. TestGrid draws the numeric ones, such as
+	// latencies, as metrics.
+	TestGrid Flavor = "testgrid"
+)
+
+// Values returns the closed list of flavors.
+func (Flavor) Values() []string {
+	return []string{string(Portable), string(GitLab), string(GitHub), string(TestGrid)}
+}
+
+// Options are the options of Write.
+type Options struct {
+	// Flavor is the variant of the file. The default is Portable.
+	Flavor Flavor
+	// Bundles is the directory of the bundles of failed cases, relative to the
+	// GitLab project. If it is empty, the file contains no links to bundles.
+	Bundles string
+}
+
+// The names of test case properties. Those that end in -seconds have numeric values.
+const (
+	propertyArea       = "area"
+	propertyBehavior   = "behavior"
+	propertyLevel      = "level"
+	propertyKubernetes = "kubernetes-version"
+	propertyDuration   = "duration-seconds"
+	propertySlowest    = "slowest-request-seconds"
+)
+
+// addFlavor adds the details of the selected flavor to a case.
+func (j *writer) addFlavor(c *caseElement, r reports.Result) {
+	if flavor := j.options.Flavor; r.Outcome == reports.Pass && flavor != GitLab && flavor != TestGrid {
+		for _, retry := range r.Retries {
+			message := format.Line(retry.Message)
+			c.Flaky = append(c.Flaky,
+				problemElement{Message: format.Cut(message, messageLimit), Type: "environment", Text: escaped(message)})
+		}
+	}
+	switch j.options.Flavor {
+	case GitLab:
+		c.File = format.Line(r.File)
+		if j.options.Bundles != "" && format.HasBundle(r) {
+			c.SystemOut = withAttachment(c.SystemOut,
+				path.Join(j.options.Bundles, format.BundlePath(r.ID), format.BundleReadme))
+		}
+	case GitHub:
+		c.File, c.Line = format.Line(r.File), format.FailureLine(r)
+		c.setProperties(j.caseProperties(r))
+	case TestGrid:
+		c.setProperties(append(j.caseProperties(r), latency(r)...))
+	}
+}
+
+// addFlavorToVerdict adds the details of the selected flavor to the test case for the verdict, such
+// as the latency of all cases.
+func (j *writer) addFlavorToVerdict(c *caseElement) {
+	switch j.options.Flavor {
+	case GitHub:
+		c.setProperties([]propertyElement{{propertyKubernetes, j.report.Target.Version}})
+	case TestGrid:
+		c.setProperties(append([]propertyElement{{propertyKubernetes, j.report.Target.Version}},
+			percentiles(j.report)...))
+	}
+}
+
+func (c *caseElement) setProperties(all []propertyElement) {
+	if set := properties(all...); len(set) > 0 {
+		c.Properties = &propertiesElement{set}
+	}
+}
+
+// caseProperties returns the properties that describe a case.
+func (j *writer) caseProperties(r reports.Result) []propertyElement {
+	set := []propertyElement{{propertyArea, r.Area}}
+	for _, id := range r.Behaviors {
+		set = append(set, propertyElement{propertyBehavior, id})
+	}
+	return append(set, propertyElement{propertyLevel, string(j.level(r))},
+		propertyElement{propertyKubernetes, j.report.Target.Version})
+}
+
+// level returns the strictest level of the behaviors that a case covers.
+func (j *writer) level(r reports.Result) fixtures.Level {
+	for _, level := range []fixtures.Level{fixtures.Must, fixtures.Should, fixtures.May} {
+		if slices.ContainsFunc(r.Behaviors, func(id string) bool { return j.levels[id] == level }) {
+			return level
+		}
+	}
+	return ""
+}
+
+// latency returns the duration of a case and of its slowest request. It returns nothing for cases
+// that were not run.
+func latency(r reports.Result) []propertyElement {
+	if r.Outcome == reports.NotRun {
+		return nil
+	}
+	set := []propertyElement{{propertyDuration, seconds(r.Duration)}}
+	if len(r.Transcript) > 0 {
+		slowest := slices.MaxFunc(r.Transcript, func(a, b reports.Step) int { return int(a.Duration - b.Duration) })
+		set = append(set, propertyElement{propertySlowest, seconds(slowest.Duration)})
+	}
+	return set
+}
+
+// percentiles returns the duration of the run and the 50th, 90th, 99th and 100th percentile of the
+// durations of its cases.
+func percentiles(r reports.Report) []propertyElement {
+	var times []time.Duration
+	for _, result := range r.Results {
+		if result.Outcome != reports.NotRun {
+			times = append(times, result.Duration)
+		}
+	}
+	if len(times) == 0 {
+		return nil
+	}
+	slices.Sort(times)
+	set := []propertyElement{{propertyDuration, seconds(r.End.Sub(r.Start))}}
+	for _, p := range []int{50, 90, 99, 100} {
+		nearest := (p*len(times)+99)/100 - 1
+		set = append(set, propertyElement{"case-p" + strconv.Itoa(p) + "-seconds", seconds(times[nearest])})
+	}
+	return set
+}
+
+// withAttachment puts a line before the text that makes GitLab link a file among the job's
+// artifacts.
+func withAttachment(out *textElement, file string) *textElement {
+	text := "[[ATTACHMENT|" + escaped(format.Line(file)) + "]]\n"
+	if out != nil {
+		text += out.Text
+	}
+	return &textElement{text}
+}

@@ -1,0 +1,108 @@
+package admission
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
+)
+
+// openCluster reads the kubeconfig and prints which cluster it names.
+func openCluster(options target.Options, out io.Writer) (target.Cluster, error) {
+	cluster, err := target.LoadKubeconfig(options)
+	if err != nil {
+		return cluster, &reports.InputError{Err: fmt.Errorf("--target %s: %w", target.Kubeconfig, err)}
+	}
+	name := cmp.Or(cluster.Context, "none, the service account of this pod is used")
+	fmt.Fprintf(out, "context: %s\nserver:  %s\n", output.Escape(name), output.Escape(cluster.Config.Host))
+	return cluster, nil
+}
+
+// confirm says what the cases will create on an existing cluster, and calls Confirm. It does nothing
+// for other targets.
+func (o *Options) confirm(out io.Writer, cases []*fixtures.LoadedCase) error {
+	if o.Target.Name != target.Kubeconfig {
+		return nil
+	}
+	if o.Confirm == nil {
+		return &reports.InputError{Err: errors.New("the cases create objects in an existing cluster: set Confirm")}
+	}
+	cluster, err := openCluster(o.Target, out)
+	if err != nil {
+		return err
+	}
+	o.Target.Context = cluster.Context // even if the user changes the current context now
+	// The suite creates these kinds for all cases, for example to find out when changes take effect.
+	kinds := sets.New("Namespace", "ClusterRole", "ClusterRoleBinding",
+		"MutatingWebhookConfiguration", "MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding",
+		"ValidatingWebhookConfiguration", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding")
+	for _, c := range cases {
+		kinds.Insert(c.ClusterKinds...)
+	}
+	fmt.Fprintf(out, "The run creates namespaces with test objects, and may create these cluster-scoped kinds:\n"+
+		"  %s\nIt marks them with the label %s and deletes them again. Do not use a production cluster.\n",
+		output.Escape(strings.Join(sets.List(kinds), "\n  ")), RunLabel)
+	return o.Confirm("Run the cases on this cluster?")
+}
+
+// RunLabel is the label of the objects that a run creates in an existing cluster. Its value is the id
+// of the run.
+const RunLabel = runner.RunLabel
+
+// Cleanup removes the objects that killed runs have left in an existing cluster. It lists them on out,
+// and deletes them unless confirm returns an error.
+func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm func(question string) error) error {
+	cluster, err := openCluster(options, out)
+	if err != nil {
+		return err
+	}
+	leftovers, listErr := runner.FindLeftovers(ctx, cluster.Config, "")
+	if apierrors.IsForbidden(listErr) {
+		listErr = fmt.Errorf("the cleanup needs the role cluster-admin: %w", listErr)
+	}
+	if len(leftovers) == 0 {
+		if listErr == nil {
+			fmt.Fprintln(out, "found no objects of earlier runs")
+		}
+		return listErr
+	}
+	for _, left := range leftovers {
+		fmt.Fprintf(out, "run %s: %s\n", left.Run, left.Path)
+	}
+	if err := confirm("A run that is still in progress will fail. Delete these objects?"); err != nil {
+		return err
+	}
+	if err := errors.Join(listErr, runner.RemoveLeftovers(ctx, cluster.Config, leftovers)); err != nil {
+		return err
+	}
+	fmt.Fprintln(out, "deleted these objects; the cluster needs some seconds to remove the namespaces")
+	return nil
+}
+
+// showLeftovers says whether a cluster has objects of other runs.
+func showLeftovers(ctx context.Context, t runner.Target, progress display) {
+	leftovers, err := runner.FindLeftovers(ctx, t.RESTConfig(), "")
+	runs := sets.New[string]()
+	for _, left := range leftovers {
+		runs.Insert(left.Run)
+	}
+	switch {
+	case err != nil:
+		progress.Print("warning: could not look for objects of earlier runs: " + err.Error())
+	case len(leftovers) > 0:
+		progress.Print(fmt.Sprintf("warning: the cluster has objects of other runs (%d, of %s); "+
+			"when these runs have ended, remove them with gatehouse conformance cleanup",
+			len(leftovers), strings.Join(sets.List(runs), ", ")))
+	}
+}

@@ -1,0 +1,172 @@
+package admission
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
+)
+
+// Options select the API server and the cases.
+type Options struct {
+	// Target is the API server. The suite sets its Needs.
+	Target target.Options
+	// Confirm is called with a question before the suite changes an existing cluster, and returns an
+	// error to prevent that. It is required for such a target.
+	Confirm func(question string) error
+	// Builtin is a directory that replaces the built-in cases, or "".
+	Builtin string
+	// Fixtures are directories with more cases, each with its own ledger.
+	Fixtures []string
+	// Files, if not empty, are the only fixture files that are read, as AREA/FILE.yaml.
+	Files []string
+	// Exact makes a case fail also if only the wording of a message differs.
+	Exact bool
+}
+
+// RunOptions are the options of [Run]. For [Specs], Ginkgo's flags have their role.
+type RunOptions struct {
+	Options
+	// Selection selects the cases to run. Run sets its Times.
+	Selection reports.Selection
+	// Times is a file with the durations of cases in an earlier run, by which shards are balanced: a
+	// report.json, or the output of reports.WriteTimes.
+	Times string
+	// Known is a file with known failures; see reports.ReadKnown.
+	Known string
+	// Worker is the command line of a program that calls [RunWorker]. It is required.
+	Worker []string
+	// Procs is the number of workers. The default depends on the target and the machine.
+	Procs int
+	// Command is the command line for the report; see reports.Run.
+	Command []string
+	// Failures is the directory that gets an output.Bundle for each failed case, or "".
+	Failures string
+	// Progress shows the progress and each failure at once. It may be nil.
+	Progress io.Writer
+	// OnStart gets a report that says that the run has not ended; see output.Suite. It may be nil.
+	OnStart func(unfinished reports.Report) error
+}
+
+func (o Options) source() source { return source{o.Builtin, o.Fixtures} }
+
+// source says where the cases are.
+type source struct {
+	Builtin string   `json:"builtin,omitempty"`
+	Dirs    []string `json:"dirs,omitempty"`
+}
+
+// load returns the cases in these files, given as AREA/FILE.yaml, or all cases if only is empty.
+func (s source) load(only ...string) (*fixtures.Set, error) {
+	var set *fixtures.Set
+	var err error
+	switch {
+	case s.Builtin != "":
+		set, err = fixtures.Load(os.DirFS(s.Builtin),
+			fixtures.Options{Name: filepath.ToSlash(filepath.Clean(s.Builtin)), Only: only})
+	case len(only) > 0:
+		set, err = fixtures.BuiltinOnly(only...)
+	default:
+		set, err = fixtures.Builtin()
+	}
+	if err != nil || len(s.Dirs) == 0 {
+		return set, err
+	}
+	all, errs := []*fixtures.Set{set}, []error(nil)
+	for _, dir := range s.Dirs {
+		more, err := fixtures.LoadDir(dir, only...)
+		all, errs = append(all, more), append(errs, err)
+	}
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
+	}
+	return fixtures.Merge(all...)
+}
+
+// fileOf returns the file that contains the case with this id, as AREA/FILE.yaml.
+func fileOf(id string) string { return path.Dir(id) + ".yaml" }
+
+// job is a run whose options are checked and whose cases are selected.
+type job struct {
+	RunOptions
+	set      *fixtures.Set
+	selected []*fixtures.LoadedCase
+	known    []reports.KnownFailure
+	times    map[string]time.Duration
+}
+
+// newJob reads the files that the options name. Every error is a mistake of the user.
+func newJob(o RunOptions) (j *job, err error) {
+	j = &job{RunOptions: o}
+	if j.Procs, err = o.procs(); err != nil {
+		return nil, err
+	}
+	if o.Times != "" {
+		var digest string
+		if j.times, digest, err = readTimes(o.Times); err != nil {
+			return nil, err
+		}
+		if o.Selection.Shard != "" {
+			j.Selection.Times = digest
+		}
+	}
+	selector, err := newSelector(j.Selection, j.times)
+	if err != nil {
+		return nil, err
+	}
+	if j.known, err = o.readKnown(); err != nil {
+		return nil, err
+	}
+	if j.set, err = o.source().load(o.Files...); err != nil {
+		return nil, err
+	}
+	j.selected, err = selector.selectCases(j.set)
+	return j, err
+}
+
+// readKnown returns the known failures, without those of cases in files that are not read.
+func (o RunOptions) readKnown() ([]reports.KnownFailure, error) {
+	if o.Known == "" {
+		return nil, nil
+	}
+	data, err := manifest.ReadFile(o.Known)
+	if err != nil {
+		return nil, err
+	}
+	known, err := reports.ReadKnown(o.Known, data)
+	return slices.DeleteFunc(known, func(k reports.KnownFailure) bool {
+		return len(o.Files) > 0 && !slices.Contains(o.Files, fileOf(k.ID))
+	}), err
+}
+
+// procs returns the number of workers. Some cases wait for slow webhooks, so more workers than
+// processors make a run faster. On a real API server, most cases also wait until configurations take
+// effect.
+func (o RunOptions) procs() (int, error) {
+	_, _, err := net.SplitHostPort(o.Target.WebhookAddress)
+	switch hasPorts := err == nil; {
+	case o.Procs < 0:
+		return 0, fmt.Errorf("--procs is %d: want 1 or more, or 0 to choose a number automatically", o.Procs)
+	case hasPorts && o.Procs > 1:
+		return 0, fmt.Errorf("--procs is %d: want 1, because --webhook-address has ports, which only one process "+
+			"can use", o.Procs)
+	case hasPorts:
+		return 1, nil
+	case o.Procs > 0:
+		return o.Procs, nil
+	case o.Target.Name == target.FakeAPI:
+		return 2 * runtime.GOMAXPROCS(0), nil
+	}
+	return max(8, runtime.GOMAXPROCS(0)), nil
+}

@@ -1,0 +1,87 @@
+package progress
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// start is the start time of the runs in these tests.
+var start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+// TestProgressLeft checks the estimate of the remaining time, which depends on the times of the
+// finished cases and of earlier runs.
+func TestProgressLeft(t *testing.T) {
+	ids := []string{"a", "b", "c", "d"}
+	equal := map[string]time.Duration{"a": 1, "b": 1, "c": 1, "d": 1}
+	times := map[string]time.Duration{"a": 2, "b": 4, "c": 5, "d": 9}
+	for name, test := range map[string]struct {
+		times map[string]time.Duration
+		done  int
+		after time.Duration
+		want  string
+	}{
+		"nothing is done":  {equal, 0, time.Minute, "0 of 4 cases"},
+		"at the beginning": {equal, 1, 900 * time.Millisecond, "1 of 4 cases"},
+		"in equal parts":   {equal, 1, 10 * time.Second, "1 of 4 cases, about 30s left"},
+		"by their times":   {times, 1, 10 * time.Second, "1 of 4 cases, about 1m30s left"},
+		"further":          {times, 2, 12 * time.Second, "2 of 4 cases, about 28s left"},
+		"all are done":     {times, 4, 20 * time.Second, "4 of 4 cases, about 0s left"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			now := start
+			p := New(nil, test.times)
+			p.now = func() time.Time { return now }
+			p.Started(ids[0])
+			for _, id := range ids[:test.done] {
+				p.Finished(reports.Result{ID: id, Outcome: reports.Pass})
+			}
+			now = now.Add(test.after)
+			if got := p.status(); got != test.want {
+				t.Errorf("got %q, want %q", got, test.want)
+			}
+		})
+	}
+}
+
+func TestProgress(t *testing.T) {
+	failed := reports.Result{ID: "a/b/c", Outcome: reports.Fail,
+		Failures: []reports.Failure{{Message: "is absent\nat length"}}}
+	for name, test := range map[string]struct {
+		progress Display
+		want     string
+	}{
+		"plain lines": {Display{},
+			"go\n1 of 3 cases\nFAIL a/b/c: is absent\n2 of 3 cases, 1 not as expected\n"},
+		"a terminal": {Display{terminal: true, width: 20},
+			"\r\x1b[Kgo\n\r\x1b[K0 of 3 cases" + "\r\x1b[K0 of 3 cases  a/b/c" +
+				"\r\x1b[K1 of 3 cases  a/b/c" + "\r\x1b[K1 of 3 cases  a/b/c" + "\r\x1b[K1 of 3 cases  a/b/c" +
+				"\r\x1b[KFAIL a/b/c: is absent\n\r\x1b[K2 of 3 cases, 1 not" + "\r\x1b[K2 of 3 cases, 1 not" + "\r\x1b[K"},
+		"colors": {Display{color: true},
+			"go\n1 of 3 cases\n\x1b[31mFAIL\x1b[0m a/b/c: is absent\n2 of 3 cases, 1 not as expected\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var out bytes.Buffer
+			p := test.progress
+			p.out, p.total, p.now = &out, 3, func() time.Time { return start }
+			p.Print("go")
+			p.Started("a/b/c")
+			p.Finished(reports.Result{ID: "a/b/b", Outcome: reports.Pass})
+			p.ticks = plainTicks - 1
+			p.Tick()
+			p.ticks = plainTicks - 1
+			p.Tick() // nothing new
+			p.Finished(failed)
+			p.ticks = plainTicks - 1
+			p.Tick()
+			p.End()
+			if diff := cmp.Diff(test.want, out.String()); diff != "" {
+				t.Errorf("written (-want +got):\n%s", diff)
+			}
+		})
+	}
+}

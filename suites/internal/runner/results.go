@@ -1,0 +1,48 @@
+package runner
+
+import (
+	"regexp"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// Describe returns a result without an outcome, for a case that has not run.
+func Describe(c *fixtures.LoadedCase) reports.Result {
+	return reports.Result{
+		ID: c.ID, Title: c.Title, Area: c.Area, Behaviors: c.Behaviors, File: c.Position.File, Line: c.Position.Line,
+	}
+}
+
+// AllResults returns a result for every case. The result of a case that did not run gives the
+// reason: it was not selected, or the run was interrupted.
+func AllResults(cases, selected []*fixtures.LoadedCase, results map[string]reports.Result,
+	selection reports.Selection, interrupted string) []reports.Result {
+	selectedIDs := sets.New[string]()
+	for _, one := range selected {
+		selectedIDs.Insert(one.ID)
+	}
+	why, _, _ := strings.Cut(interrupted, "\n")
+	var all []reports.Result
+	for _, one := range cases {
+		result, ran := results[one.ID]
+		if !ran {
+			result = Describe(one)
+			result.Outcome = reports.NotRun
+			result.Cause, result.Reason = reports.CauseDeselected, "not selected by "+selection.String()
+			if selectedIDs.Has(one.ID) {
+				result.Cause, result.Reason = reports.CauseInterrupted, why
+			}
+		}
+		all = append(all, result)
+	}
+	return all
+}
+
+// InFocus reports whether the regular expression of --focus matches the id or the title of a case.
+func InFocus(focus *regexp.Regexp, c *fixtures.LoadedCase) bool {
+	return focus.MatchString(c.ID) || focus.MatchString(c.Title)
+}

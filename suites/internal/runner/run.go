@@ -1,0 +1,465 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
+)
+
+// RunWithRetry is like [Run], but runs a case a second time if it ended in an error although the
+// server responds: a connection may have been lost. It never does so after a mismatch or a failed
+// cleanup. The result lists the first error in Retries.
+func RunWithRetry(ctx context.Context, s *Server, c *fixtures.LoadedCase) reports.Result {
+	first, canRetry := runOnce(ctx, s, c)
+	if !canRetry || ctx.Err() != nil || s.CheckAlive(ctx) != nil {
+		return first
+	}
+	result := Run(ctx, s, c)
+	result.Retries = slices.Concat(first.Retries, first.Failures, result.Retries)
+	return result
+}
+
+// Run runs one case on the server and deletes its objects, even if the case failed or ctx was
+// canceled. The outcome is reports.Error if the suite or the environment failed. If the case found
+// a fault before that, the outcome is reports.Fail, and the last failure is the error.
+func Run(ctx context.Context, s *Server, c *fixtures.LoadedCase) reports.Result {
+	result, _ := runOnce(ctx, s, c)
+	return result
+}
+
+// runOnce implements Run. It also reports whether the case ended in an error that allows a retry.
+func runOnce(ctx context.Context, s *Server, c *fixtures.LoadedCase) (_ reports.Result, canRetry bool) {
+	result := Describe(c)
+	result.Start = time.Now()
+	if cause, reason := s.whyNotRun(ctx, c); reason != "" {
+		result.Outcome, result.Cause, result.Reason = reports.NotRun, cause, reason
+		return result, false
+	}
+	r := newRun(s, c)
+	err := r.execute(ctx)
+	if len(r.failures) > 0 || err != nil {
+		r.addDecisions()
+	}
+	err = r.explainError(ctx, err)
+	left := r.cleanUp(ctx, err)
+	canRetry = len(r.failures) == 0 && left == nil && !errors.Is(err, errUnchecked)
+	err = joinErrors(err, left)
+	result.Duration = time.Since(result.Start)
+	result.LeftOut, result.Retries, result.Wording = r.leftOut, r.retries, r.wording
+	switch {
+	case len(r.failures) > 0:
+		result.Outcome = reports.Fail
+	case err != nil:
+		result.Outcome = reports.Error
+	default:
+		result.Outcome = reports.Pass
+		return result, false
+	}
+	result.Transcript, result.Failures = r.transcript, r.failures
+	if err != nil {
+		failure := r.failure(reports.Failure{Message: err.Error()})
+		if dead := (*DeadError)(nil); errors.As(err, &dead) {
+			failure.Actual = dead.Log
+		}
+		result.Failures = append(result.Failures, failure)
+	}
+	var parts []string
+	var lines []int
+	for _, failure := range result.Failures {
+		parts, lines = append(parts, failure.Step), append(lines, failure.Line)
+	}
+	result.Fixture = c.Excerpts(parts, lines)
+	hideSecrets(&result)
+	return result, canRetry
+}
+
+// errUnchecked means that a step got a response, but ended before all expectations were checked. A
+// retry could hide a mismatch.
+var errUnchecked = errors.New("the step was not checked completely")
+
+// run is the state of one running case. It is not safe for concurrent use.
+type run struct {
+	server   *Server
+	c        *fixtures.LoadedCase
+	vars     fixtures.Vars
+	webhooks *webhookserver.Servers
+	users    *users
+	effects  *pendingEffects
+	left     *leftovers
+	// staticFiles are the files that the case has changed, relative to the target's StaticDir.
+	staticFiles sets.Set[string]
+
+	part       string // the running part of the case, such as namespace, setup[0] or steps[1]
+	failures   []reports.Failure
+	retries    []reports.Failure // the errors after which a request was sent again
+	wording    []reports.Failure // the differences that are only in wording
+	leftOut    []string
+	transcript []reports.Step
+}
+
+func newRun(s *Server, c *fixtures.LoadedCase) *run {
+	name := uniqueName(c.ID)
+	left := &leftovers{namespace: name + "-ns", caseName: name, onChange: func(all []string) {
+		if s.OnLeftovers != nil {
+			s.OnLeftovers(c.ID, all)
+		}
+	}}
+	return &run{
+		server: s, c: c, left: left, effects: newPendingEffects(s, c.Needs), part: "namespace",
+		users: &users{server: s, caseName: name, left: left}, staticFiles: sets.New[string](),
+		vars: fixtures.Vars{
+			Case: name, Namespace: left.namespace,
+			Webhooks: map[string]fixtures.WebhookAddress{}, Steps: map[string]map[string]any{},
+		},
+	}
+}
+
+// execute runs the case until a step does not meet its expectations. It adds the differences to
+// r.failures. An error means that the suite or the environment failed.
+func (r *run) execute(ctx context.Context) error {
+	settings, err := r.c.ResolveNamespace(r.vars)
+	if err != nil {
+		return err
+	}
+	if r.c.Serial && !r.c.LikeKubectl { // the runner of tables waits itself, only where it is needed
+		if err := r.server.WaitForConfigurations(ctx); err != nil {
+			return err
+		}
+	}
+	r.left.set(nil)
+	if err := r.server.createNamespace(ctx, r.vars.Namespace, settings); err != nil {
+		return err
+	}
+	if err := r.openWebhookServers(); err != nil {
+		return err
+	}
+	if err := r.prepareUsers(ctx); err != nil {
+		return err
+	}
+	if err := r.setUp(ctx); err != nil || len(r.failures) > 0 {
+		return err
+	}
+	for i := range r.c.Steps {
+		r.part = fmt.Sprintf("steps[%d]", i)
+		if err := r.step(ctx, i); err != nil || len(r.failures) > 0 {
+			return err
+		}
+	}
+	return nil
+}
+
+// openWebhookServers starts the case's webhook servers.
+func (r *run) openWebhookServers() error {
+	r.part = "webhooks"
+	webhooks, err := r.c.ResolveWebhooks(r.vars)
+	if err != nil || len(webhooks) == 0 {
+		return err
+	}
+	if r.server.webhooks == nil {
+		return errors.New("the API server cannot call webhook servers")
+	}
+	if r.webhooks, err = r.server.webhooks.Open(r.vars.Case, webhooks); err != nil {
+		return err
+	}
+	for name, config := range r.webhooks.ClientConfigs() {
+		r.vars.Webhooks[name] = fixtures.WebhookAddress{
+			URL: config.URL, CABundle: config.CABundle, Host: config.Host, Port: config.Port, Path: config.Path,
+		}
+	}
+	return r.webhooks.Script(webhooks)
+}
+
+// prepareUsers gives the users of all steps their permissions. It runs before the case creates
+// webhook configurations and policies, because those could match these requests.
+func (r *run) prepareUsers(ctx context.Context) error {
+	for i := range r.c.Steps {
+		r.part = fmt.Sprintf("steps[%d].user", i)
+		step, err := r.c.ResolveStep(i, r.vars)
+		if err != nil || r.server.missingNeeds(step.Needs) != "" {
+			continue
+		}
+		if err := r.users.grant(ctx, step.User); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// setUp creates the case's objects and waits until they are in effect. It creates policies and
+// other manifests that affect admission last, so that they do not affect the setup.
+func (r *run) setUp(ctx context.Context) error {
+	r.part = "setup"
+	objects, err := r.c.ResolveSetup(r.vars)
+	if err != nil {
+		return err
+	}
+	type entry struct {
+		part     string
+		object   fixtures.Object
+		manifest *fixtures.Manifest // nil if the object is in the fixture
+	}
+	var entries, configurations []entry
+	for _, m := range r.c.Manifests {
+		e := entry{m.Position.String(), m.Object, m}
+		if m.IsAdmissionConfiguration() {
+			configurations = append(configurations, e)
+		} else {
+			entries = append(entries, e)
+		}
+	}
+	for i, object := range objects {
+		entries = append(entries, entry{part: fmt.Sprintf("setup[%d]", i), object: object})
+	}
+	for _, e := range append(entries, configurations...) {
+		r.part = e.part
+		if err := r.create(ctx, e.object, e.manifest); err != nil || len(r.failures) > 0 {
+			return err
+		}
+	}
+	r.part = "setup"
+	return r.waitForEffects(ctx)
+}
+
+// Install creates manifests that c and other cases use, and waits until they are in effect. It
+// returns the paths of the objects, for Remove, or the failure if the API server rejects a
+// manifest.
+func Install(ctx context.Context, s *Server, c *fixtures.LoadedCase, manifests []*fixtures.Manifest) (
+	paths []string, rejected []reports.Failure, err error) {
+	r := newRun(s, c)
+	for _, m := range manifests {
+		r.part = m.Position.String()
+		if err := r.create(ctx, m.Object, m); err != nil || len(r.failures) > 0 {
+			return r.left.paths, r.failures, err
+		}
+	}
+	return r.left.paths, nil, r.waitForEffects(ctx)
+}
+
+// create creates an object of the setup, which must succeed. For manifests, unknown fields are
+// errors, as with kubectl.
+func (r *run) create(ctx context.Context, object fixtures.Object, m *fixtures.Manifest) error {
+	step := fixtures.Step{Create: object}
+	if m != nil {
+		step.Options = fixtures.Object{"fieldValidation": metav1.FieldValidationStrict}
+	}
+	a, err := prepare(ctx, r.server.kinds, step, r.vars.Namespace)
+	if err != nil {
+		return r.failUnlessServed(err)
+	}
+	got, err := r.send(ctx, a)
+	if err != nil {
+		return err
+	}
+	if !got.succeeded() {
+		failure := reports.Failure{
+			Message: fmt.Sprintf("the object was rejected with code %d%s: %s", got.code, faultPosition(m, got),
+				got.problem()),
+		}
+		if m != nil && !m.IsAdmissionConfiguration() && m.Kind().Kind != "CustomResourceDefinition" {
+			failure.Advice = "if a case should send this object, name its file there, as in {create: FILE}; all other " +
+				"manifests are created before each case"
+		}
+		r.fail(failure)
+	}
+	return nil
+}
+
+// failUnlessServed makes the case fail if err means that the server does not serve a kind. In a
+// table that tests policies, the kind is wrong or its definition is missing. It returns all other
+// errors.
+func (r *run) failUnlessServed(err error) error {
+	var missing *notServedError
+	if !r.c.LikeKubectl || !errors.As(err, &missing) {
+		return err
+	}
+	r.fail(reports.Failure{
+		Message: err.Error(),
+		Advice:  "correct the apiVersion or the kind, or add the CustomResourceDefinition to the manifests",
+	})
+	return nil
+}
+
+var keyInPath = regexp.MustCompile(`\[([^]"]*[^]"0-9][^]"]*)\]`)
+
+// faultPosition returns the position of the field in the manifest that the server rejected, or ""
+// if it is unknown.
+func faultPosition(m *fixtures.Manifest, got *answer) string {
+	status, _ := got.object.(map[string]any)
+	causes, _, _ := unstructured.NestedSlice(status, "details", "causes")
+	if m == nil || len(causes) == 0 {
+		return ""
+	}
+	cause, _ := causes[0].(map[string]any)
+	field, _ := cause["field"].(string)
+	if field == "" {
+		return ""
+	}
+	// Keys are not in quotes. If all versions of a custom resource have the same schema, the server
+	// reports it as spec.validation.
+	field = keyInPath.ReplaceAllString(field, `["$1"]`)
+	field = strings.Replace(field, "spec.validation.", "spec.versions[0].schema.", 1)
+	return ", at " + m.PositionOf(field).String()
+}
+
+// waitForEffects waits until all writes are in effect, and discards the webhook calls that the wait
+// caused.
+func (r *run) waitForEffects(ctx context.Context) error {
+	if err := r.effects.wait(ctx); err != nil || r.webhooks == nil {
+		return err
+	}
+	_, err := r.webhooks.Drain(ctx)
+	return err
+}
+
+// send sends a request, and adds it to the transcript, to the leftovers and to the pending effects.
+// If it cannot add the effects, it returns the response with the error.
+func (r *run) send(ctx context.Context, a *action) (*answer, error) {
+	if err := r.addLabels(a); err != nil {
+		return nil, err
+	}
+	path := a.objectPath(nil)
+	creates := a.object != nil && a.request.method != http.MethodPut
+	forget := func() {}
+	if a.writes && (creates || r.left.inOwnNamespace(path)) { // any write can add a finalizer
+		forget = r.left.addExpected(path)
+	}
+	r.transcript = append(r.transcript, reports.Step{Step: r.part, Request: a.request.line(),
+		Body: string(a.request.body)})
+	got, err := r.server.client.do(ctx, a.request)
+	if err != nil {
+		return nil, err
+	}
+	entry := &r.transcript[len(r.transcript)-1]
+	entry.Code, entry.Answer, entry.Warnings = got.code, string(got.body), got.warnings
+	entry.AuditID, entry.Duration = got.auditID, got.duration
+	if r.server.OnAnswer != nil {
+		r.server.OnAnswer(r.c.ID, *entry)
+	}
+	forget()
+	if !a.writes || !got.succeeded() {
+		return got, nil
+	}
+	path = a.objectPath(got)
+	if got.code == http.StatusCreated || len(finalizers(got.object)) > 0 && r.left.owns(path) {
+		r.left.add(path, got.object)
+	}
+	return got, r.effects.add(ctx, a, got)
+}
+
+// drain adds the webhook calls since the last drain to the transcript. It returns admission calls
+// and conversion calls separately. If a webhook server could not respond as configured, that is an
+// error of the suite. It drops the calls for requests of controllers; sender is the step's user.
+func (r *run) drain(ctx context.Context, sender *fixtures.User) (calls, conversions []call, err error) {
+	if r.webhooks == nil {
+		return nil, nil, nil
+	}
+	recorded, err := r.webhooks.Drain(ctx)
+	if err != nil {
+		return nil, nil, fmt.Errorf("wait for webhook calls to end: %w", err)
+	}
+	for _, c := range recorded {
+		review, err := normalize(c.Review)
+		if err != nil {
+			return nil, nil, fmt.Errorf("webhook server %s: the review: %w", c.Webhook, err)
+		}
+		decoded, _ := review.(map[string]any)
+		switch isForeign, err := r.server.isFromController(ctx, decoded, sender); {
+		case err != nil:
+			return nil, nil, fmt.Errorf("find the suite's user name: %w", err)
+		case isForeign:
+			continue
+		case c.Err != nil:
+			return nil, nil, fmt.Errorf("webhook server %s: %w", c.Webhook, c.Err)
+		}
+		received := call{webhook: c.Webhook, review: decoded, headers: lowerCase(c.Headers), url: c.URL,
+			protocol: c.Protocol, serverName: c.ServerName}
+		if c.Conversion {
+			conversions = append(conversions, received)
+		} else {
+			calls = append(calls, received)
+		}
+		if n := len(r.transcript); n > 0 {
+			entry := &r.transcript[n-1]
+			entry.Calls = append(entry.Calls, reports.Call{Hook: c.Webhook, Review: string(c.Raw),
+				Answer: string(c.Answer)})
+		}
+	}
+	return calls, conversions, nil
+}
+
+// addDecisions adds the server's explanations of its decisions to the transcript.
+func (r *run) addDecisions() {
+	for i := range r.transcript {
+		if id := r.transcript[i].AuditID; id != "" {
+			r.transcript[i].Decision = r.server.target.Explain(id)
+		}
+	}
+}
+
+// explainError adds the reason to an error if the run was interrupted or the server stopped
+// responding.
+func (r *run) explainError(ctx context.Context, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return fmt.Errorf("interrupted (%w)", context.Cause(ctx))
+	}
+	return joinErrors(err, r.server.CheckAlive(ctx))
+}
+
+// joinErrors joins two errors, which may be nil, in one line.
+func joinErrors(a, b error) error {
+	switch {
+	case a == nil:
+		return b
+	case b == nil:
+		return a
+	}
+	return fmt.Errorf("%w; %w", a, b)
+}
+
+// cleanUp deletes the case's objects, even if ctx was canceled. It closes the webhook servers last,
+// because configurations can be in effect until they are deleted. If the server is dead or
+// disposable, there is nothing to delete.
+func (r *run) cleanUp(ctx context.Context, failed error) error {
+	if r.webhooks != nil {
+		defer r.webhooks.Close()
+	}
+	if dead := (*DeadError)(nil); errors.As(failed, &dead) || r.server.Disposable {
+		return nil
+	}
+	err := r.server.removeStaticFiles(r.staticFiles)
+	return joinErrors(err, r.server.Remove(context.WithoutCancel(ctx), r.left.all()))
+}
+
+// fail adds failures of the running part.
+func (r *run) fail(failures ...reports.Failure) {
+	for _, f := range failures {
+		r.failures = append(r.failures, r.failure(f))
+	}
+}
+
+// failure adds the running part and its line in the fixture to a failure.
+func (r *run) failure(f reports.Failure) reports.Failure {
+	f.Step = r.part
+	path := r.part
+	if f.Path != "" {
+		path += "." + f.Path
+	}
+	f.Line = r.c.PositionOf(path).Line
+	return f
+}

@@ -1,0 +1,191 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/version"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
+)
+
+// Server is an API server under test, with the connections and the discovery cache that all cases
+// share. It can run several cases at the same time.
+type Server struct {
+	// OnLeftovers, if not nil, is called before a case creates an object that it must delete later.
+	// It gets the case's id and the paths of all such objects, in order of deletion. Set OnLeftovers
+	// before the first case runs.
+	OnLeftovers func(id string, paths []string)
+	// OnAnswer, if not nil, is called for every request of a case, with the case's id and the
+	// request and response as in transcripts. Set OnAnswer before the first case runs.
+	OnAnswer func(id string, step reports.Step)
+	// Disposable means that the server stops after this case, so the case does not delete its
+	// objects.
+	Disposable bool
+	// Strictness says whether a difference in wording fails a case. Otherwise, the result notes it.
+	Strictness fixtures.Strictness
+
+	target   Target
+	webhooks *webhookserver.Pool
+	client   *client
+	kinds    *kinds
+	can      sets.Set[fixtures.Need]
+	release  fixtures.Release
+
+	// defaultObjects returns the objects that the server's controllers create in every namespace.
+	defaultObjects func(context.Context) ([]string, error)
+	// username returns the name of the suite's own user.
+	username func(context.Context) (string, error)
+}
+
+// New returns a Server for a target. The webhook servers of the cases run in the pool; it is nil if
+// the target cannot call webhook servers.
+func New(t Target, pool *webhookserver.Pool) (*Server, error) {
+	release, err := t.Info().Release()
+	if err != nil {
+		return nil, fmt.Errorf("the target's version %q: %w", t.Info().VersionText(), err)
+	}
+	c, err := newClient(t.RESTConfig())
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{target: t, webhooks: pool, client: c, kinds: newKinds(c), can: t.Abilities().Clone(), release: release}
+	if pool == nil {
+		s.can.Delete(fixtures.NeedHooks)
+	}
+	s.defaultObjects = cached(s.findDefaultObjects)
+	s.username = cached(s.findUsername)
+	return s, nil
+}
+
+// Connect is like New, but starts the pool itself. The caller must call stop to close it.
+func Connect(t Target) (s *Server, stop func() error, err error) {
+	var pool *webhookserver.Pool
+	stop = func() error { return nil }
+	if address := t.WebhookAddress(); address != "" {
+		if pool, err = webhookserver.NewPool(address); err != nil {
+			return nil, nil, err
+		}
+		stop = pool.Close
+	}
+	if s, err = New(t, pool); err != nil {
+		return nil, nil, errors.Join(err, stop())
+	}
+	return s, stop, nil
+}
+
+// DeadError means that the API server no longer responds.
+type DeadError struct {
+	// Err is the error of the last request.
+	Err error
+	// Log is the end of the server's log, or empty if it is not available.
+	Log string
+}
+
+func (e *DeadError) Error() string { return "the API server no longer answers: " + e.Err.Error() }
+
+func (e *DeadError) Unwrap() error { return e.Err }
+
+// CheckAlive returns a *DeadError if the server no longer responds. It returns nil if ctx is done,
+// because then it cannot find out.
+func (s *Server) CheckAlive(ctx context.Context) error {
+	a, err := s.client.do(ctx, &request{method: http.MethodGet, path: "/version"})
+	if err == nil && a.code != http.StatusOK {
+		err = fmt.Errorf("GET /version: code %d: %s", a.code, a.problem())
+	}
+	if err == nil || ctx.Err() != nil {
+		return nil
+	}
+	return &DeadError{Err: err, Log: strings.TrimSpace(s.target.Logs())}
+}
+
+// whyNotRun returns the reason why the case cannot run on this server, as a cause and as text. Both
+// are empty if the case can run.
+func (s *Server) whyNotRun(ctx context.Context, c *fixtures.LoadedCase) (reports.NotRunCause, string) {
+	if versions, isExcluded := c.Excludes(s.release); isExcluded {
+		return reports.CauseVersion, fmt.Sprintf("the case applies to %s, but the target is %s", versions,
+			s.target.Info().VersionText())
+	}
+	// The ledger does not say what such a server should do, so the behaviors stay unproven.
+	if c.Since == nil && !c.LikeKubectl && s.release.Emulated.LessThan(version.MustParse(fixtures.OldestVersion)) {
+		return reports.CauseTarget, fmt.Sprintf("the case is written for Kubernetes %s and later, but the target is %s",
+			fixtures.OldestVersion, s.target.Info().VersionText())
+	}
+	reason := s.missingNeeds(c.Needs)
+	if reason == "" {
+		return s.missingResource(ctx, c.WorkloadResources)
+	}
+	// If a Kubernetes version does not serve these, no target of that version can run the case.
+	for _, need := range fixtures.RemovedVersions() {
+		if slices.Contains(c.Needs, need) && !s.can.Has(need) {
+			return reports.CauseVersion, reason
+		}
+	}
+	return reports.CauseTarget, reason
+}
+
+// missingResource is like whyNotRun, for the first of the resources that the server does not serve.
+func (s *Server) missingResource(ctx context.Context, resources []schema.GroupResource) (reports.NotRunCause, string) {
+	for _, gr := range resources {
+		// The case itself reports other errors, when it looks for the resource again.
+		_, err := s.kinds.named(ctx, gr.Resource+".v1."+gr.Group, schema.GroupVersion{})
+		if errors.As(err, new(*notServedError)) {
+			return reports.CauseTarget, "the target does not serve " + gr.String()
+		}
+	}
+	return "", ""
+}
+
+// abilities describes each need as the end of the sentence "the target cannot ...".
+var abilities = map[fixtures.Need]string{
+	fixtures.NeedHooks:                 "call the suite's webhook servers (see --webhook-address)",
+	fixtures.NeedAudit:                 "return audit events",
+	fixtures.NeedMetrics:               "return admission metrics",
+	fixtures.NeedRawStore:              "store objects without admission and validation",
+	fixtures.NeedControllers:           "run kube-controller-manager",
+	fixtures.NeedRestart:               "restart its API server",
+	fixtures.NeedNodes:                 "run pods",
+	fixtures.NeedInTreePlugins:         "run the default admission plugins, such as Priority",
+	fixtures.NeedStaticConfigurations:  "read webhook configurations and policies from files",
+	fixtures.NeedLegacyWorkloads:       "serve workloads in apps/v1beta1, apps/v1beta2 and extensions/v1beta1",
+	fixtures.NeedV1beta1Configurations: "serve webhook configurations in admissionregistration.k8s.io/v1beta1",
+}
+
+// missingNeeds returns a text that lists the needs that the target does not meet, or "" if it meets
+// all.
+func (s *Server) missingNeeds(needs []fixtures.Need) string {
+	var missing []string
+	for _, need := range needs {
+		if !s.can.Has(need) {
+			missing = append(missing, fmt.Sprintf("%s: the target cannot %s", need, abilities[need]))
+		}
+	}
+	return strings.Join(missing, "; ")
+}
+
+// cached returns a function that calls f until it succeeds, and then returns that result.
+func cached[T any](f func(context.Context) (T, error)) func(context.Context) (T, error) {
+	var mu sync.Mutex
+	var kept *T
+	return func(ctx context.Context) (T, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if kept != nil {
+			return *kept, nil
+		}
+		v, err := f(ctx)
+		if err == nil {
+			kept = &v
+		}
+		return v, err
+	}
+}

@@ -1,0 +1,38 @@
+package runner
+
+import (
+	"context"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
+	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// Target is what the runner uses of a target.Target, which documents the methods. Package target
+// imports this one.
+type Target interface {
+	Info() reports.TargetInfo
+	RESTConfig() *rest.Config
+	Abilities() sets.Set[fixtures.Need]
+	WebhookAddress() string
+	Labels() map[string]string
+	WaitUntilEffective(ctx context.Context, resources ...schema.GroupResource) error
+	AuditEvents(ctx context.Context, auditID string) ([]auditv1.Event, error)
+	StoreRaw(ctx context.Context, object []byte) error
+	StaticDir() string
+	Restart(ctx context.Context) error
+	Explain(auditID string) string
+	Logs() string
+}
+
+// DecisionRecorder is implemented by targets that record their decisions.
+type DecisionRecorder interface {
+	// Decisions returns the admission decisions on the request with this Audit-ID: one record, or
+	// one for each object of a deletecollection request.
+	Decisions(auditID string) []decision.Record
+}

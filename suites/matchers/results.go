@@ -1,0 +1,36 @@
+package matchers
+
+import (
+	"fmt"
+
+	"github.com/onsi/gomega/types"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
+)
+
+// HavePassed succeeds if the actual value is the reports.Result of a case that has passed. Its failure
+// message is the explanation that the reports have.
+func HavePassed() types.GomegaMatcher { return passed{} }
+
+type passed struct{}
+
+func (passed) Match(actual any) (bool, error) {
+	result, ok := actual.(reports.Result)
+	if !ok {
+		return false, fmt.Errorf("HavePassed got a %T, want a reports.Result", actual)
+	}
+	return result.Outcome == reports.Pass, nil
+}
+
+func (passed) FailureMessage(actual any) string {
+	result := actual.(reports.Result)
+	if result.Outcome == reports.Error {
+		return "ERROR " + output.Describe(result)
+	}
+	return output.Describe(result)
+}
+
+func (passed) NegatedFailureMessage(actual any) string {
+	return "Expected the case " + actual.(reports.Result).ID + " not to pass"
+}

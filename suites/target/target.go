@@ -1,0 +1,58 @@
+package target
+
+import (
+	"context"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
+	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// Target is an API server under test. [Open] returns it. Its methods are safe for concurrent use.
+type Target interface {
+	// Info describes the server for reports.
+	Info() reports.TargetInfo
+	// RESTConfig returns a client configuration with an administrator's credentials (group
+	// system:masters). The caller may change it.
+	RESTConfig() *rest.Config
+	// Abilities returns the needs of fixtures that the target meets.
+	Abilities() sets.Set[fixtures.Need]
+	// WebhookAddress returns the address at which the API server can call webhook servers on this
+	// machine, as HOST, HOST:PORT or HOST:FIRST-LAST. It is
+	// empty if the API server cannot call them.
+	WebhookAddress() string
+	// Labels returns the labels of the objects that this run creates. It returns nil
+	// for a server that ends with the run.
+	Labels() map[string]string
+	// WaitUntilEffective waits until all earlier writes to objects of these resources are in effect
+	// for admission and authorization. It supports the configurations, policies and bindings of
+	// admissionregistration.k8s.io, namespaces, the roles and bindings of
+	// rbac.authorization.k8s.io, priority classes and custom resource definitions. Objects of any
+	// other resource are treated as params of policies. It may cause calls of webhooks that match
+	// Leases in the suite's own namespace.
+	WaitUntilEffective(ctx context.Context, resources ...schema.GroupResource) error
+	// AuditEvents waits for the last audit event of the request with this Audit-ID and returns all
+	// its events, ordered by stage. The target must support fixtures.NeedAudit.
+	AuditEvents(ctx context.Context, auditID string) ([]auditv1.Event, error)
+	// StoreRaw writes a JSON object directly to the store, without admission or validation. The
+	// target must support fixtures.NeedRawStore.
+	StoreRaw(ctx context.Context, object []byte) error
+	// StaticDir returns the directory on this machine that contains the staticManifestsDir of each
+	// plugin; see fixtures.StaticDirectory. It has a meaning only with fixtures.NeedStaticConfigurations.
+	StaticDir() string
+	// Restart stops the API server and starts it again with the same store. The target must support
+	// fixtures.NeedRestart.
+	Restart(ctx context.Context) error
+	// Explain describes in words how the server decided on the request with this Audit-ID. It
+	// returns "" if the target does not record decisions.
+	Explain(auditID string) string
+	// Logs returns the end of the API server's log, for reports about a server that stopped. It
+	// returns "" if the log is not available.
+	Logs() string
+	// Stop stops everything that the target started. It may be called more than once.
+	Stop() error
+}
