@@ -56,11 +56,11 @@ var access = []runtime.Object{
 func accessServer(t *testing.T) *fakeapi.Server {
 	return start(t, fakeapi.Options{
 		Objects: access,
-		Users: []fakeapi.User{
+		Access: fakeapi.Access{Users: []fakeapi.User{
 			{Token: "ann-token", Name: "ann", UID: "1", Groups: []string{"staff"},
 				Extra: map[string][]string{"scopes": {"all"}}},
 			{Token: "bob-token", Name: "bob"},
-		},
+		}},
 	})
 }
 

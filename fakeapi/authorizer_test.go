@@ -43,7 +43,9 @@ func TestAuthorizer(t *testing.T) {
 		{"custom", authorizer.AuthorizerFunc(readOnly), false, "writes are denied", 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			server, err := fakeapi.Start(t.Context(), fakeapi.Options{Authorizer: tt.authorizer})
+			server, err := fakeapi.Start(t.Context(), fakeapi.Options{
+				Access: fakeapi.Access{Authorizer: tt.authorizer},
+			})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -87,7 +89,7 @@ func TestAuthorizer(t *testing.T) {
 	}
 }
 
-// Users can grant only permissions that the stored roles give them, even if Options.Authorizer
+// Users can grant only permissions that the stored roles give them, even if Options.Access.Authorizer
 // allows everything else. The verbs escalate and bind are the exceptions.
 func TestGrantsWithAuthorizer(t *testing.T) {
 	const notHeld = `user "dave" (groups=["system:authenticated"]) is attempting to grant RBAC permissions not currently held:`
@@ -109,14 +111,14 @@ func TestGrantsWithAuthorizer(t *testing.T) {
 		{"bind", []string{"create", "bind"}, notHeld, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			server := start(t, fakeapi.Options{Authorizer: authorizer.AuthorizerFunc(
+			server := start(t, fakeapi.Options{Access: fakeapi.Access{Authorizer: authorizer.AuthorizerFunc(
 				func(_ context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
 					if slices.Contains(tt.verbs, a.GetVerb()) {
 						return authorizer.DecisionAllow, "", nil
 					}
 					return authorizer.DecisionNoOpinion, "", nil
 				},
-			)})
+			)}})
 			config, err := server.UserConfig("dave")
 			if err != nil {
 				t.Fatal(err)
@@ -155,7 +157,9 @@ func TestConstrainedImpersonation(t *testing.T) {
 	for _, enabled := range []bool{true, false} {
 		featuregatetesting.SetFeatureGateDuringTest(t, utilfeature.DefaultFeatureGate,
 			features.ConstrainedImpersonation, enabled)
-		config := start(t, fakeapi.Options{Authorizer: authorizer.AuthorizerFunc(constrained)}).RESTConfig()
+		config := start(t, fakeapi.Options{
+			Access: fakeapi.Access{Authorizer: authorizer.AuthorizerFunc(constrained)},
+		}).RESTConfig()
 		config.Impersonate.UserName = "guest"
 		if _, err := whoami(t, config); (err == nil) != enabled {
 			t.Errorf("with ConstrainedImpersonation=%t: error %v", enabled, err)

@@ -13,12 +13,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/store"
 )
 
-// ErrDataDir means that Start cannot open or write the file in Options.DataDir, for example because
+// ErrDataDir means that Start cannot open or write the file in Options.Storage.Dir, for example because
 // another process uses it or the disk is full.
 var ErrDataDir = datafile.ErrUnavailable
 
 // ServeData gives servers in other processes access to a data directory until ctx is done. They have
-// the address of the listener in Options.DataURL. ServeData takes the place of etcd for programs that
+// the address of the listener in Options.Storage.URL. ServeData takes the place of etcd for programs that
 // start an etcd and a kube-apiserver, such as envtest.
 func ServeData(ctx context.Context, listener net.Listener, directory string) error {
 	file, err := datafile.Open(directory)
@@ -29,7 +29,7 @@ func ServeData(ctx context.Context, listener net.Listener, directory string) err
 }
 
 // data is where a server keeps what it needs when it starts again. It is empty without
-// Options.DataDir and Options.DataURL.
+// Options.Storage.Dir and Options.Storage.URL.
 type data struct {
 	objects     store.Backend
 	credentials store.Backend
@@ -42,16 +42,16 @@ const registrySection = "/registry"
 
 func openData(options Options) (data, error) {
 	switch {
-	case options.DataDir != "":
-		file, err := datafile.Open(options.DataDir)
+	case options.Storage.Dir != "":
+		file, err := datafile.Open(options.Storage.Dir)
 		if err != nil {
-			return data{}, fmt.Errorf("options: DataDir: %w", err)
+			return data{}, fmt.Errorf("options: Storage.Dir: %w", err)
 		}
 		return data{file.Section(registrySection), file.Section("credentials"), file}, nil
-	case options.DataURL != "":
-		address, err := url.Parse(options.DataURL)
+	case options.Storage.URL != "":
+		address, err := url.Parse(options.Storage.URL)
 		if err != nil || address.Scheme != "http" || address.Port() == "" {
-			return data{}, fmt.Errorf("options: DataURL is %q: want http://HOST:PORT/PREFIX", options.DataURL)
+			return data{}, fmt.Errorf("options: Storage.URL is %q: want http://HOST:PORT/PREFIX", options.Storage.URL)
 		}
 		client := datafile.NewClient(address.Host, cmp.Or(address.Path, registrySection))
 		return data{objects: client, Closer: client}, nil

@@ -41,7 +41,9 @@ func items(t *testing.T, server *fakeapi.Server, path string) string {
 }
 
 func TestDataDir(t *testing.T) {
-	options := fakeapi.Options{DataDir: t.TempDir(), Load: []string{manifestFile(t, `
+	options := fakeapi.Options{
+		Storage: fakeapi.Storage{Dir: t.TempDir()},
+		Load: []string{manifestFile(t, `
 apiVersion: v1
 kind: List
 items:
@@ -50,7 +52,8 @@ items:
 - {apiVersion: v1, kind: Service, metadata: {name: probe}, spec: {ports: [{port: 80}]}}
 - `+gadgetDefinition+`
 - {apiVersion: example.com/v1, kind: Gadget, metadata: {name: probe}}
-`)}}
+`)},
+	}
 	first := start(t, options)
 	admin := first.RESTConfig()
 	user, err := first.UserConfig("jane", "system:masters")
@@ -131,7 +134,7 @@ func TestDataOfKilledServer(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	server := start(t, fakeapi.Options{DataDir: directory})
+	server := start(t, fakeapi.Options{Storage: fakeapi.Storage{Dir: directory}})
 	if answer := do(t, server, http.MethodGet, "/apis/example.com/v1/gadgets", ""); answer.code != http.StatusOK {
 		t.Errorf("the definition has no effect: %d %s", answer.code, answer.body)
 	}
@@ -169,8 +172,8 @@ func TestDataURL(t *testing.T) {
 		}
 	}
 	url, stop := serve("127.0.0.1:0")
-	server := start(t, fakeapi.Options{DataURL: url + "/registry"})
-	other := start(t, fakeapi.Options{DataURL: url + "/other"})
+	server := start(t, fakeapi.Options{Storage: fakeapi.Storage{URL: url + "/registry"}})
+	other := start(t, fakeapi.Options{Storage: fakeapi.Storage{URL: url + "/other"}})
 	create := func(server *fakeapi.Server, name string) error {
 		_, err := clientFor(t, server.RESTConfig()).CoreV1().ConfigMaps("default").Create(t.Context(), configMap(name),
 			metav1.CreateOptions{})
@@ -193,7 +196,7 @@ func TestDataURL(t *testing.T) {
 	const path = "/api/v1/namespaces/default/configmaps"
 	want := items(t, server, path)
 	server.Stop()
-	if got := items(t, start(t, fakeapi.Options{DataURL: url + "/registry"}), path); got != want {
+	if got := items(t, start(t, fakeapi.Options{Storage: fakeapi.Storage{URL: url + "/registry"}}), path); got != want {
 		t.Errorf("after a restart there are the config maps\n%s\nwant\n%s", got, want)
 	}
 }

@@ -41,7 +41,7 @@
 //   - A ValidatingAdmissionPolicy gets the result of its type check in its status.
 //
 // The server writes the last two right after the client's write. The client can still update the
-// object that it got as an answer, without a conflict. [Options.WithoutControllers] turns off all of
+// object that it got as an answer, without a conflict. [API.WithoutControllerManager] turns off all of
 // these exceptions but the second.
 //
 // DEVIATIONS.md, in the directory of this package, lists all differences from a kube-apiserver.
@@ -55,7 +55,7 @@
 //
 // The admission plugins that are built into a kube-apiserver run too. For example, PodSecurity rejects a
 // privileged pod in a namespace with the label pod-security.kubernetes.io/enforce=restricted.
-// [Options.EnableAdmissionPlugins] and [Options.DisableAdmissionPlugins] select the plugins.
+// [Admission.EnablePlugins] and [Admission.DisablePlugins] select the plugins.
 //
 // [Server.Decisions] returns which webhooks and policies the server considered for a request, and why
 // it called them or not. For custom resources, it also returns the results of the validation rules of
@@ -63,7 +63,7 @@
 //
 // # Time
 //
-// With [Options.Clock] and [Options.UIDs], objects have the same times and uids in each run.
+// With [Storage.Clock] and [Storage.UIDs], objects have the same times and uids in each run.
 //
 // With [Options.InMemory], the server and its clients can run in a [testing/synctest] bubble. There a
 // test can skip hours, and wait until all goroutines are idle instead of polling:
@@ -78,5 +78,5 @@
 //
 // [Options.Faults] simulates rare failures: conflicts, throttling, lost answers, and webhooks that are
 // down, slow or wrong. [Server.Restart] closes all connections and keeps the objects. With
-// [Options.DataDir], a server in a later process also has them.
+// [Storage.Dir], a server in a later process also has them.
 package fakeapi

@@ -24,7 +24,7 @@ func TestExchanges(t *testing.T) {
 	}
 	// Use large resource versions. Otherwise, the comparison could replace other numbers in
 	// messages.
-	server := start(t, fakeapi.Options{FirstResourceVersion: 1_000_000})
+	server := start(t, fakeapi.Options{Storage: fakeapi.Storage{FirstResourceVersion: 1_000_000}})
 	for _, path := range files {
 		data, err := os.ReadFile(path)
 		if err != nil {

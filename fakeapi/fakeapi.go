@@ -27,7 +27,7 @@ import (
 type Server struct {
 	options  Options
 	identity *server.Identity
-	tokens   authenticator.Token // of the administrator and of Options.Users
+	tokens   authenticator.Token // of the administrator and of Options.Access.Users
 	// accountTokens signs and verifies the tokens of service accounts.
 	accountTokens *registry.Tokens
 	credentials   credentials
@@ -96,9 +96,9 @@ func Start(ctx context.Context, options Options) (*Server, error) {
 
 // newServer returns a server with the parts that all its instances share.
 func newServer(options Options, data data) (*Server, error) {
-	host, _, err := net.SplitHostPort(options.Address)
+	host, _, err := net.SplitHostPort(options.Serving.Address)
 	if err != nil {
-		return nil, fmt.Errorf("options: Address %q is not host:port: %w", options.Address, err)
+		return nil, fmt.Errorf("options: Serving.Address %q is not host:port: %w", options.Serving.Address, err)
 	}
 	credentials, err := data.loadCredentials()
 	if err != nil {
@@ -108,26 +108,26 @@ func newServer(options Options, data data) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	identity, err := server.NewIdentity(host, authority, options.TLS)
+	identity, err := server.NewIdentity(host, authority, options.Serving.TLS)
 	if err != nil {
 		return nil, err
 	}
-	tokens, err := newTokens(credentials.Admin, options.Users)
+	tokens, err := newTokens(credentials.Admin, options.Access.Users)
 	if err != nil {
 		return nil, err
 	}
 	recorderOptions := audit.RecorderOptions{
-		Requests: options.History, Log: options.AuditLog, Sink: options.AuditSink, Logger: options.Logger,
+		Requests: options.History, Log: options.Audit.Log, Sink: options.Audit.Sink, Logger: options.Logger,
 	}
-	if options.Clock != nil {
-		recorderOptions.Clock = options.Clock
+	if options.Storage.Clock != nil {
+		recorderOptions.Clock = options.Storage.Clock
 	}
-	if options.ServiceAccountTokens.SigningKey == nil {
-		options.ServiceAccountTokens.SigningKey = credentials.Accounts.PrivateKey
+	if options.Access.ServiceAccountTokens.SigningKey == nil {
+		options.Access.ServiceAccountTokens.SigningKey = credentials.Accounts.PrivateKey
 	}
-	accountTokens, err := registry.NewTokens(registry.TokenOptions(options.ServiceAccountTokens))
+	accountTokens, err := registry.NewTokens(registry.TokenOptions(options.Access.ServiceAccountTokens))
 	if err != nil {
-		return nil, fmt.Errorf("options: ServiceAccountTokens: %w", err)
+		return nil, fmt.Errorf("options: Access.ServiceAccountTokens: %w", err)
 	}
 	var snapshot store.Snapshot
 	if data.objects != nil {
@@ -148,7 +148,7 @@ func newServer(options Options, data data) (*Server, error) {
 		decisions:     server.NewDecisions(options.History, options.Explain),
 	}
 	s.store = store.New(store.Options{
-		Revision: options.FirstResourceVersion,
+		Revision: options.Storage.FirstResourceVersion,
 		Stamp:    func(object, old metav1.Object) { s.registry.Load().Stamp(object, old) },
 		Written:  func(change store.Change) { s.registry.Load().Changed(change) },
 		Backend:  data.objects,
@@ -163,13 +163,13 @@ func (s *Server) listen(ctx context.Context) (err error) {
 		s.listener = server.ListenInMemory()
 		return s.data.saveCredentials(s.credentials)
 	}
-	host, port, _ := net.SplitHostPort(s.options.Address) // newServer has checked it
+	host, port, _ := net.SplitHostPort(s.options.Serving.Address) // newServer has checked it
 	if port == "0" && s.credentials.Port != "" {
 		// Earlier kubeconfigs have this port. Another process may use it now.
 		s.listener, _ = server.Listen(ctx, net.JoinHostPort(host, s.credentials.Port))
 	}
 	if s.listener == nil {
-		if s.listener, err = server.Listen(ctx, s.options.Address); err != nil {
+		if s.listener, err = server.Listen(ctx, s.options.Serving.Address); err != nil {
 			return err
 		}
 	}
@@ -185,10 +185,10 @@ func newTokens(admin string, users []User) (authenticator.Token, error) {
 	infos := map[string]*user.DefaultInfo{admin: {Name: "admin", Groups: []string{user.SystemPrivilegedGroup}}}
 	for i, u := range users {
 		if u.Token == "" || u.Name == "" {
-			return nil, fmt.Errorf("options: Users[%d] needs a Token and a Name", i)
+			return nil, fmt.Errorf("options: Access.Users[%d] needs a Token and a Name", i)
 		}
 		if _, exists := infos[u.Token]; exists {
-			return nil, fmt.Errorf("options: Users[%d] (%s) has the same token as another user", i, u.Name)
+			return nil, fmt.Errorf("options: Access.Users[%d] (%s) has the same token as another user", i, u.Name)
 		}
 		infos[u.Token] = &user.DefaultInfo{Name: u.Name, UID: u.UID, Groups: u.Groups, Extra: u.Extra}
 	}
@@ -253,7 +253,7 @@ func (s *Server) RESTConfig() *rest.Config {
 }
 
 // UserConfig returns a client configuration for a user with a client certificate. The user can do
-// what Options.Authorizer allows, or by default what the stored roles and role bindings allow.
+// what Options.Access.Authorizer allows, or by default what the stored roles and role bindings allow.
 func (s *Server) UserConfig(name string, groups ...string) (*rest.Config, error) {
 	certificate, key, err := s.identity.ClientCertificate(name, groups)
 	if err != nil {

@@ -176,10 +176,10 @@ func TestRESTConfigIsACopy(t *testing.T) {
 func TestClockAndUIDs(t *testing.T) {
 	day := time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC)
 	ids := 0
-	server := start(t, fakeapi.Options{
+	server := start(t, fakeapi.Options{Storage: fakeapi.Storage{
 		Clock: testingclock.NewFakeClock(day),
 		UIDs:  func() types.UID { ids++; return types.UID(strings.Repeat("u", ids)) },
-	})
+	}})
 	client := clientFor(t, server.RESTConfig())
 	before := ids
 	probe := configMap("probe")
@@ -204,16 +204,25 @@ func TestBadOptions(t *testing.T) {
 		options fakeapi.Options
 		want    string
 	}{
-		"address": {fakeapi.Options{Address: "here"}, `Address "here" is not host:port`},
-		"two addresses": {fakeapi.Options{Address: "127.0.0.1:0", InMemory: true},
+		"address": {fakeapi.Options{Serving: fakeapi.Serving{Address: "here"}}, `Address "here" is not host:port`},
+		"two addresses": {fakeapi.Options{
+			Serving:  fakeapi.Serving{Address: "127.0.0.1:0"},
+			InMemory: true,
+		},
 			`Address is "127.0.0.1:0", but must be empty with InMemory`},
-		"unknown plugin": {fakeapi.Options{DisableAdmissionPlugins: []string{"Priority", "Magic"}},
+		"unknown plugin": {fakeapi.Options{
+			Admission: fakeapi.Admission{DisablePlugins: []string{"Priority", "Magic"}},
+		},
 			`the admission plugin "Magic" is unknown: want one of AlwaysAdmit, AlwaysDeny, `},
-		"contradictory plugin": {fakeapi.Options{EnableAdmissionPlugins: []string{"Priority"},
-			DisableAdmissionPlugins: []string{"Priority"}},
+		"contradictory plugin": {fakeapi.Options{Admission: fakeapi.Admission{
+			EnablePlugins:  []string{"Priority"},
+			DisablePlugins: []string{"Priority"},
+		}},
 			"the admission plugin Priority is both enabled and disabled"},
-		"nameless user": {fakeapi.Options{Users: []fakeapi.User{{Token: "t"}}}, "Users[0] needs a Token and a Name"},
-		"shared token": {fakeapi.Options{Users: []fakeapi.User{{Token: "t", Name: "a"}, {Token: "t", Name: "b"}}},
+		"nameless user": {fakeapi.Options{Access: fakeapi.Access{Users: []fakeapi.User{{Token: "t"}}}}, "Users[0] needs a Token and a Name"},
+		"shared token": {fakeapi.Options{
+			Access: fakeapi.Access{Users: []fakeapi.User{{Token: "t", Name: "a"}, {Token: "t", Name: "b"}}},
+		},
 			`Users[1] (b) has the same token as another user`},
 		"missing file": {fakeapi.Options{Load: []string{"testdata/missing.yaml"}}, "testdata/missing.yaml"},
 		"invalid object": {fakeapi.Options{Objects: []runtime.Object{configMap("good"), configMap("BAD")}},
@@ -237,10 +246,10 @@ func TestBadOptions(t *testing.T) {
 func TestStoreRaw(t *testing.T) {
 	const object = `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"raw","namespace":"default"},"data":{"a":"b"}}`
 	if err := start(t, fakeapi.Options{}).StoreRaw(t.Context(), []byte(object)); err == nil ||
-		!strings.Contains(err.Error(), "RawStore") {
+		!strings.Contains(err.Error(), "Storage.Raw") {
 		t.Errorf("without the option: %v", err)
 	}
-	server := start(t, fakeapi.Options{RawStore: true})
+	server := start(t, fakeapi.Options{Storage: fakeapi.Storage{Raw: true}})
 	if err := server.StoreRaw(t.Context(), []byte(object)); err != nil {
 		t.Fatal(err)
 	}

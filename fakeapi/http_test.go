@@ -256,13 +256,13 @@ func TestDiscovery(t *testing.T) {
 
 func TestAuditEvents(t *testing.T) {
 	log := gbytes.NewBuffer()
-	server := start(t, fakeapi.Options{
-		AuditLog: log,
-		AuditPolicy: &auditv1.Policy{Rules: []auditv1.PolicyRule{
+	server := start(t, fakeapi.Options{Audit: fakeapi.Audit{
+		Log: log,
+		Policy: &auditv1.Policy{Rules: []auditv1.PolicyRule{
 			{Level: auditv1.LevelNone, Resources: []auditv1.GroupResources{{Resources: []string{"secrets"}}}},
 			{Level: auditv1.LevelRequest, OmitStages: []auditv1.Stage{auditv1.StageRequestReceived}},
 		}},
-	})
+	}})
 	const body = `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"probe"},"data":{"a":"b"}}`
 	created := do(t, server, "POST", "/api/v1/namespaces/default/configmaps", body, "Content-Type", "application/json",
 		"Impersonate-User", "ann", "Impersonate-Group", "system:masters", "Audit-ID", "chosen")

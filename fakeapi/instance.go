@@ -84,19 +84,19 @@ func (s *Server) runControllers(ctx context.Context) error {
 
 // build creates the parts of an instance and connects them.
 func (s *Server) build(ctx context.Context, first bool) (*instance, func(context.Context) http.Handler, error) {
-	policy, err := audit.NewPolicy(s.options.AuditPolicy)
+	policy, err := audit.NewPolicy(s.options.Audit.Policy)
 	if err != nil {
-		return nil, nil, fmt.Errorf("options: AuditPolicy: %w", err)
+		return nil, nil, fmt.Errorf("options: Audit.Policy: %w", err)
 	}
 	resolver := services.Resolver{Addresses: s.options.ServiceAddresses, Dial: s.options.dialWebhook}
 	registryOptions := registry.Options{
-		Store: s.store, UID: s.options.UIDs, RuntimeConfig: s.options.RuntimeConfig,
-		V1beta1Configurations: s.options.V1beta1Configurations, LegacyWorkloads: s.options.LegacyWorkloads,
+		Store: s.store, UID: s.options.Storage.UIDs, RuntimeConfig: s.options.API.RuntimeConfig,
+		V1beta1Configurations: s.options.API.V1beta1Configurations, LegacyWorkloads: s.options.API.LegacyWorkloads,
 		Services: resolver, Tokens: s.accountTokens,
-		ServiceRanges: s.options.ServiceClusterIPRanges, WithoutControllers: s.options.WithoutControllers,
+		ServiceRanges: s.options.API.ServiceClusterIPRanges, WithoutControllers: s.options.API.WithoutControllerManager,
 	}
-	if s.options.Clock != nil {
-		registryOptions.Clock = s.options.Clock
+	if s.options.Storage.Clock != nil {
+		registryOptions.Clock = s.options.Storage.Clock
 	}
 	reg, err := registry.New(registryOptions)
 	if err != nil {
@@ -111,8 +111,8 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 	}
 	counts := metrics.New(s.listener.Address())
 	builtin, configurations, err := plugins.New(plugins.Options{
-		Enable: s.options.EnableAdmissionPlugins, Disable: s.options.DisableAdmissionPlugins,
-		ConfigFile: s.options.AdmissionConfigFile, Objects: sources, Configurations: sources,
+		Enable: s.options.Admission.EnablePlugins, Disable: s.options.Admission.DisablePlugins,
+		ConfigFile: s.options.Admission.ConfigFile, Objects: sources, Configurations: sources,
 		Client: client, Authorizer: authorizer, Metrics: counts,
 	})
 	if err != nil {
@@ -123,17 +123,17 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		Configurations:   configurations,
 		Objects:          sources,
 		Services:         resolver,
-		SkipUnreachable:  s.options.SkipUnreachableWebhooks,
+		SkipUnreachable:  s.options.Admission.SkipUnreachableWebhooks,
 		Plugins:          builtin,
 		Intercept:        s.interceptWebhooks(),
 		Authorizer:       authorizer,
 		TypeConverter:    sources.TypeConverter,
 		Metrics:          counts,
-		ReviewUIDs:       s.options.UIDs,
-		TraceExpressions: s.options.TraceExpressions || s.options.Explain != nil,
+		ReviewUIDs:       s.options.Storage.UIDs,
+		TraceExpressions: s.options.Admission.TraceExpressions || s.options.Explain != nil,
 	}
-	if s.options.Clock != nil {
-		chainOptions.Clock = s.options.Clock
+	if s.options.Storage.Clock != nil {
+		chainOptions.Clock = s.options.Storage.Clock
 	}
 	chain := admission.New(chainOptions)
 	handlers, err := s.accountTokens.OpenIDHandlers(s.listener.Address())
@@ -142,7 +142,7 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 	}
 	handlers["/metrics"] = counts
 	router := server.NewRouter(reg, chain, s.listener.Address(), handlers)
-	authenticator := server.NewAuthenticator(s.identity, s.options.Authenticator, s.tokens, reg.TokenAuthenticator())
+	authenticator := server.NewAuthenticator(s.identity, s.options.Access.Authenticator, s.tokens, reg.TokenAuthenticator())
 	err = reg.Bind(registry.Hooks{
 		Admission: chain, Authorizer: authorizer, Authenticator: authenticator, Transport: router.Transport,
 	})
@@ -167,9 +167,9 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 	return &instance{registry: reg, chain: chain, configurations: configurations}, handler, nil
 }
 
-// authorizer returns Options.Authorizer, or by default an authorizer that uses the stored roles.
+// authorizer returns Options.Access.Authorizer, or by default an authorizer that uses the stored roles.
 func (s *Server) authorizer(reg *registry.Registry) registry.Authorizer {
-	switch a := s.options.Authorizer.(type) {
+	switch a := s.options.Access.Authorizer.(type) {
 	case nil:
 		return reg.Authorizer()
 	case registry.Authorizer:
@@ -191,10 +191,10 @@ func (withoutRules) RulesFor(
 
 // StoreRaw stores an object, in JSON, without defaulting, validation or admission, as if an older
 // version of the server had stored it. It replaces an object with the same kind, namespace and
-// name. It returns an error unless Options.RawStore is set.
+// name. It returns an error unless Options.Storage.Raw is set.
 func (s *Server) StoreRaw(ctx context.Context, object []byte) error {
-	if !s.options.RawStore {
-		return errors.New("StoreRaw: Options.RawStore is not set")
+	if !s.options.Storage.Raw {
+		return errors.New("StoreRaw: Options.Storage.Raw is not set")
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -106,9 +106,9 @@ func compareList(t *testing.T, server *fakeapi.Server, version schema.GroupVersi
 
 // The objects of a list in an audit event have no managed fields if the policy omits them.
 func TestAuditOfLists(t *testing.T) {
-	server := start(t, fakeapi.Options{AuditPolicy: &auditv1.Policy{
+	server := start(t, fakeapi.Options{Audit: fakeapi.Audit{Policy: &auditv1.Policy{
 		OmitManagedFields: true, Rules: []auditv1.PolicyRule{{Level: auditv1.LevelRequestResponse}},
-	}})
+	}}})
 	const configMaps = "/api/v1/namespaces/default/configmaps"
 	do(t, server, "POST", configMaps, `{"metadata":{"name":"probe"},"data":{"k":"v"}}`, "Content-Type", "application/json")
 	do(t, server, "GET", configMaps, "", "Audit-ID", "list")

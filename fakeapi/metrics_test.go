@@ -12,7 +12,7 @@ import (
 // TestMetrics tests what the conformance cases of the area metrics do not cover: that each server has its
 // own metrics, and the values of labels that Kubernetes does not document.
 func TestMetrics(t *testing.T) {
-	server, other := start(t, fakeapi.Options{RawStore: true}), start(t, fakeapi.Options{})
+	server, other := start(t, fakeapi.Options{Storage: fakeapi.Storage{Raw: true}}), start(t, fakeapi.Options{})
 	const group = `"apiVersion": "admissionregistration.k8s.io/v1", "metadata": {"name": "a"}`
 	const rules = `[{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["configmaps"]}]`
 	for _, object := range []string{

@@ -20,7 +20,7 @@ import (
 
 func TestFirstResourceVersion(t *testing.T) {
 	const first = 9_007_199_254_740_993 // a float64 cannot represent it
-	server := start(t, fakeapi.Options{FirstResourceVersion: first})
+	server := start(t, fakeapi.Options{Storage: fakeapi.Storage{FirstResourceVersion: first}})
 	configMaps := clientFor(t, server.RESTConfig()).CoreV1().ConfigMaps("default")
 
 	namespaces, err := clientFor(t, server.RESTConfig()).CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{})

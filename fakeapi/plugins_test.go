@@ -62,19 +62,23 @@ plugins:
 		"default":     {want: "- 0 100m 2"},
 		"any account": {account: "missing", want: "missing 0 100m 2"},
 		"disabled": {
-			options: fakeapi.Options{DisableAdmissionPlugins: []string{
-				"LimitRanger", "Priority", "DefaultTolerationSeconds"}},
+			options: fakeapi.Options{Admission: fakeapi.Admission{DisablePlugins: []string{
+				"LimitRanger", "Priority", "DefaultTolerationSeconds"}}},
 			want: "- - 0 0",
 		},
 		"enabled": {
-			options: fakeapi.Options{EnableAdmissionPlugins: []string{"ServiceAccount"}}, want: "default 0 100m 2",
+			options: fakeapi.Options{
+				Admission: fakeapi.Admission{EnablePlugins: []string{"ServiceAccount"}},
+			}, want: "default 0 100m 2",
 		},
 		"enabled, and the account is missing": {
-			options: fakeapi.Options{EnableAdmissionPlugins: []string{"ServiceAccount"}}, account: "missing",
+			options: fakeapi.Options{
+				Admission: fakeapi.Admission{EnablePlugins: []string{"ServiceAccount"}},
+			}, account: "missing",
 			denied: `error looking up service account default/missing: serviceaccount "missing" not found`,
 		},
 		"configured": {
-			options: fakeapi.Options{AdmissionConfigFile: configuration},
+			options: fakeapi.Options{Admission: fakeapi.Admission{ConfigFile: configuration}},
 			denied:  `violates PodSecurity "restricted:latest"`,
 		},
 	}
@@ -103,9 +107,9 @@ plugins:
 // documents or the authorizer of the server.
 func TestOptionalPlugins(t *testing.T) {
 	server := start(t, fakeapi.Options{
-		EnableAdmissionPlugins: []string{"AlwaysPullImages", "DenyServiceExternalIPs", "ExtendedResourceToleration",
+		Admission: fakeapi.Admission{EnablePlugins: []string{"AlwaysPullImages", "DenyServiceExternalIPs", "ExtendedResourceToleration",
 			"LimitPodHardAntiAffinityTopology", "NamespaceAutoProvision", "NamespaceExists", "NodeRestriction",
-			"OwnerReferencesPermissionEnforcement", "PodNodeSelector", "PodTolerationRestriction"},
+			"OwnerReferencesPermissionEnforcement", "PodNodeSelector", "PodTolerationRestriction"}},
 		Objects: []runtime.Object{
 			&rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: "writer"}, Rules: []rbacv1.PolicyRule{
 				{APIGroups: []string{""}, Resources: []string{"configmaps"}, Verbs: []string{"create"}}}},

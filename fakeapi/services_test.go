@@ -53,7 +53,10 @@ func endpointsOfHook(address string) string {
 func TestClusterIPIsNotDialed(t *testing.T) {
 	var mu sync.Mutex
 	var dialed []string
-	options := fakeapi.Options{Load: []string{manifestFile(t, chartWithWebhooks)}, RawStore: true}
+	options := fakeapi.Options{
+		Load:    []string{manifestFile(t, chartWithWebhooks)},
+		Storage: fakeapi.Storage{Raw: true},
+	}
 	server, err := fakeapi.Start(t.Context(), fakeapi.WithDialRecorder(options, func(address string, _ bool) {
 		mu.Lock()
 		defer mu.Unlock()
@@ -92,8 +95,9 @@ func TestClusterIPIsNotDialed(t *testing.T) {
 func TestSkipUnreachableWebhooks(t *testing.T) {
 	skipped := make(chan string, 10)
 	server := start(t, fakeapi.Options{
-		Load: []string{manifestFile(t, chartWithWebhooks)}, RawStore: true,
-		SkipUnreachableWebhooks: func(_, webhook string, _ error) { skipped <- webhook },
+		Load:      []string{manifestFile(t, chartWithWebhooks)},
+		Storage:   fakeapi.Storage{Raw: true},
+		Admission: fakeapi.Admission{SkipUnreachableWebhooks: func(_, webhook string, _ error) { skipped <- webhook }},
 	})
 	const path, body = "/api/v1/namespaces/default/configmaps?dryRun=All", `{"metadata":{"name":"a"}}`
 	mustDo(t, server, "POST", path, body, "application/json")

@@ -87,7 +87,9 @@ spec: {policyName: a.static.k8s.io, validationActions: [Deny]}
 `, message)
 	}
 	write("policies/a.yaml", policy("before"))
-	server := start(t, fakeapi.Options{AdmissionConfigFile: filepath.Join(dir, "admission.yaml")})
+	server := start(t, fakeapi.Options{
+		Admission: fakeapi.Admission{ConfigFile: filepath.Join(dir, "admission.yaml")},
+	})
 
 	mustDo(t, server, "POST", "/api/v1/namespaces/default/secrets", `{"metadata":{"name":"a"}}`, "application/json")
 	if got := <-credentials; got != "Bearer secret" {

@@ -2,6 +2,7 @@ package reports
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -51,7 +52,7 @@ func readJSON(data []byte) (Report, error) {
 	if err := errors.Join(append(strict, err)...); err != nil {
 		return Report{}, err
 	}
-	if err := checkWords(r); err != nil {
+	if err := cmp.Or(checkKind(r), checkWords(r)); err != nil {
 		return Report{}, err
 	}
 	if err := checkVerdict(r); err != nil {

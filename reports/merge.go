@@ -86,6 +86,7 @@ func (r Report) run() Run {
 		ledger.Areas = append(ledger.Areas, a.Area)
 	}
 	return Run{
+		Kind:  r.Kind,
 		Suite: r.Suite, Command: r.Command, Ledger: ledger, Target: r.Target, Webhook: r.Webhook,
 		Selection:   r.Selection,
 		Exact:       r.Exact,

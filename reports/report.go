@@ -29,6 +29,8 @@ func SuiteVersion() string {
 
 // Run describes a run and its results. [New] makes a Report from it.
 type Run struct {
+	// Kind says what is tested. The default is KindConformance.
+	Kind Kind
 	// Suite is the version of Gatehouse that ran.
 	Suite string
 	// Command is the command line of the run, without the flags that select cases and name report
@@ -39,7 +41,7 @@ type Run struct {
 	Ledger *fixtures.Ledger
 	// Target is the server that the cases ran on.
 	Target TargetInfo
-	// Webhook describes the webhooks under test. It is nil if an API server is under test.
+	// Webhook describes the webhooks under test. It is set for KindWebhook.
 	Webhook *WebhookInfo
 	// Selection is what part of the cases was to run.
 	Selection Selection
@@ -64,6 +66,8 @@ type Run struct {
 type Report struct {
 	// SchemaVersion is the version of the format of this file.
 	SchemaVersion int `json:"schemaVersion"`
+	// Kind says what was tested.
+	Kind Kind `json:"kind"`
 	// Suite is the version of Gatehouse that ran.
 	Suite string `json:"suite,omitempty"`
 	// Command is the command line of the run, without the flags that select cases and name report
@@ -71,7 +75,7 @@ type Report struct {
 	Command []string `json:"command,omitempty"`
 	// Target is the server that the cases ran on.
 	Target TargetInfo `json:"target"`
-	// Webhook describes the webhooks under test. It is absent if an API server was under test.
+	// Webhook describes the webhooks under test. It is set if the kind is webhook.
 	Webhook *WebhookInfo `json:"webhook,omitempty"`
 	// Selection is what part of the cases was to run.
 	Selection Selection `json:"selection"`
@@ -235,6 +239,7 @@ func New(run Run) Report {
 func assemble(run Run) Report {
 	r := Report{
 		SchemaVersion: SchemaVersion,
+		Kind:          cmp.Or(run.Kind, KindConformance),
 		Suite:         run.Suite,
 		Command:       run.Command,
 		Target:        run.Target,
@@ -305,7 +310,7 @@ func normalized(run Run, areas []fixtures.Area) []Result {
 		rank[a.ID] = i
 	}
 	behaviorRank := map[string]int{} // empty unless the run is a webhook check
-	if run.Webhook != nil {
+	if run.Kind == KindWebhook {
 		for i, b := range run.Ledger.Behaviors {
 			behaviorRank[b.ID] = i
 		}

@@ -373,6 +373,7 @@ func TestPolicyVerdict(t *testing.T) {
 	known.Known = []reports.KnownFailure{{ID: "policies/owner/test/wrong", Reason: "a bug", Expires: "2026-12-31"}}
 	without := func(coverageMin int) reports.Run {
 		return reports.Run{Ledger: &fixtures.Ledger{}, Results: []reports.Result{{ID: "a", Outcome: reports.Pass}},
+			Kind:        reports.KindPolicy,
 			PolicyTests: &reports.PolicyTests{CoverageMin: coverageMin}}
 	}
 	for name, tt := range map[string]struct {

@@ -8,7 +8,7 @@ import (
 // Summary returns the verdict as people read it, and the reasons that it does not contain. For a
 // webhook check, it counts the bugs and the warnings, such as "failed: 2 bugs, 3 warnings".
 func (r Report) Summary() (verdict string, reasons []string) {
-	if r.Webhook == nil {
+	if r.Kind != KindWebhook {
 		return string(r.Verdict), r.Reasons
 	}
 	tolerated := toleratedReasons(r)
@@ -36,9 +36,9 @@ func (r Report) Summary() (verdict string, reasons []string) {
 func (r Report) Meaning() string {
 	of := func(apiServer, policies, webhook string) string {
 		switch {
-		case r.PolicyTests != nil:
+		case r.Kind == KindPolicy:
 			return policies
-		case r.Webhook != nil:
+		case r.Kind == KindWebhook:
 			return webhook
 		default:
 			return apiServer

@@ -148,7 +148,7 @@ func verdictOf(r Report) (Verdict, []string) {
 	if r.Interrupted != "" {
 		errors = append(errors, "the run was interrupted: "+r.Interrupted)
 	}
-	if r.Webhook != nil && r.Webhook.Unreached {
+	if r.Kind == KindWebhook && r.Webhook.Unreached {
 		errors = append(errors, "no request has reached a webhook")
 	}
 	if count.Error > 0 {
@@ -161,15 +161,15 @@ func verdictOf(r Report) (Verdict, []string) {
 	switch {
 	case len(faults) > 0:
 		return Inconclusive, reasons
-	case len(failures) > 0 && r.PolicyTests != nil:
+	case len(failures) > 0 && r.Kind == KindPolicy:
 		return TestsFailed, reasons
-	case len(failures) > 0, r.Webhook != nil && r.Webhook.Strict && count.Warn > 0:
+	case len(failures) > 0, r.Kind == KindWebhook && r.Webhook.Strict && count.Warn > 0:
 		return NotConformant, reasons
 	case len(errors) > 0:
 		return Inconclusive, reasons
 	case len(gaps) > 0:
 		return Partial, reasons
-	case r.PolicyTests != nil:
+	case r.Kind == KindPolicy:
 		return TestsPassed, reasons
 	case count.KnownFail > 0:
 		return ConformantWithKnownFailures, reasons
@@ -212,7 +212,7 @@ func contradictions(r Report) []string {
 func failureReasons(r Report) []string {
 	reasons := failedCases(r)
 	// A selection of cases does not evaluate all expressions.
-	if r.PolicyTests != nil && !r.Selection.Partial() && r.Interrupted == "" {
+	if r.Kind == KindPolicy && !r.Selection.Partial() && r.Interrupted == "" {
 		if shortfall := r.PolicyTests.shortfall(); shortfall != "" {
 			reasons = append(reasons, shortfall)
 		}
@@ -280,8 +280,8 @@ func gapReasons(r Report) []string {
 		}
 	}
 	switch {
-	case r.Webhook != nil && r.Selection.Partial():
-	case unproven > 0 && r.Webhook != nil:
+	case r.Kind == KindWebhook && r.Selection.Partial():
+	case unproven > 0 && r.Kind == KindWebhook:
 		reasons = append(reasons, plural(unproven, "required rule was not checked", "required rules were not checked"))
 	case unproven > 0:
 		reason := plural(unproven, "must behavior is unproven", "must behaviors are unproven")

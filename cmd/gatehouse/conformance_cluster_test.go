@@ -322,27 +322,29 @@ func checkLabelsOfRun(t *testing.T, filter string, controllers ...string) {
 	labeled, unlabeled := sets.New[string](), sets.New[string]() // namespaces; other objects
 	cluster := startCluster(t, fakeapi.Options{
 		Controllers: controllers,
-		AuditPolicy: &auditv1.Policy{Rules: []auditv1.PolicyRule{
-			{Level: auditv1.LevelRequestResponse, Verbs: []string{"create", "update", "patch"}},
-		}},
-		AuditLog: writerFunc(func(line []byte) {
-			var event struct {
-				RequestURI     string
-				ResponseObject metav1.PartialObjectMetadata
-			}
-			_ = json.Unmarshal(line, &event) // fails for responses that are not objects
-			o := event.ResponseObject
-			mu.Lock()
-			defer mu.Unlock()
-			switch {
-			case o.UID == "" || strings.Contains(event.RequestURI, "dryRun") || labeled.Has(o.Namespace):
-			case o.Name == "kube-root-ca.crt": // the controller creates it
-			case o.Labels[admission.RunLabel] == "":
-				unlabeled.Insert(o.Kind + " " + o.Name)
-			case o.Kind == "Namespace":
-				labeled.Insert(o.Name)
-			}
-		}),
+		Audit: fakeapi.Audit{
+			Policy: &auditv1.Policy{Rules: []auditv1.PolicyRule{
+				{Level: auditv1.LevelRequestResponse, Verbs: []string{"create", "update", "patch"}},
+			}},
+			Log: writerFunc(func(line []byte) {
+				var event struct {
+					RequestURI     string
+					ResponseObject metav1.PartialObjectMetadata
+				}
+				_ = json.Unmarshal(line, &event) // fails for responses that are not objects
+				o := event.ResponseObject
+				mu.Lock()
+				defer mu.Unlock()
+				switch {
+				case o.UID == "" || strings.Contains(event.RequestURI, "dryRun") || labeled.Has(o.Namespace):
+				case o.Name == "kube-root-ca.crt": // the controller creates it
+				case o.Labels[admission.RunLabel] == "":
+					unlabeled.Insert(o.Kind + " " + o.Name)
+				case o.Kind == "Namespace":
+					labeled.Insert(o.Name)
+				}
+			}),
+		},
 	}, nil)
 	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address", "127.0.0.1", "--labels", filter)...)
 	if got.status != 0 {
@@ -393,7 +395,7 @@ func TestCallsForControllersAreIgnored(t *testing.T) {
 }
 
 func TestServerWithoutWorkloads(t *testing.T) {
-	options := fakeapi.Options{RuntimeConfig: map[string]string{"apps/v1": "false"}}
+	options := fakeapi.Options{API: fakeapi.API{RuntimeConfig: map[string]string{"apps/v1": "false"}}}
 	cluster := startCluster(t, options, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		// Reject only the probes. Discovery still has pods and nodes, so the cleanup lists them.
 		if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/pods") || r.RequestURI == "/api/v1/nodes" {

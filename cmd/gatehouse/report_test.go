@@ -1,7 +1,8 @@
 package main
 
 import (
-	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -53,15 +54,14 @@ func shardReports(t *testing.T, outcomes ...reports.Outcome) (whole string, shar
 	return whole, shards
 }
 
+// runReport runs gatehouse report. Its error has the text of the standard error output.
 func runReport(args ...string) (status int, stdout string, err error) {
-	var out bytes.Buffer
-	command := reportCommand()
-	command.SetArgs(args)
-	command.SetOut(&out)
-	command.SetErr(&out)
-	command.SilenceErrors, command.SilenceUsage = true, true
-	err = command.Execute()
-	return exitStatus(err), out.String(), err
+	var out, problems strings.Builder
+	status = run(context.Background(), append([]string{"report"}, args...), &out, &problems)
+	if status != 0 {
+		err = errors.New(problems.String())
+	}
+	return status, out.String(), err
 }
 
 func TestReport(t *testing.T) {
@@ -162,7 +162,7 @@ func TestReportErrors(t *testing.T) {
 		"two runs in one file": {[]string{"--junit", "x.xml", "--from", whole, whole}, exitUsage,
 			"--junit, --sarif, --json and --times can contain only one run, but --from has 2"},
 		"unwritable file": {[]string{"--from", whole, "--junit", dir}, exitEnvironment, "writing " + dir},
-		"unknown flag":    {[]string{"--form", whole}, 0, "unknown flag: --form"},
+		"unknown flag":    {[]string{"--form", whole}, exitUsage, "unknown flag: --form"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			status, _, err := runReport(tc.args...)

@@ -132,32 +132,36 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 		return usageError("--bind-address is %q: want an IP address", flags.bindAddress)
 	}
 	options := fakeapi.Options{
-		Controllers:             flags.controllers,
-		Address:                 net.JoinHostPort(flags.bindAddress, strconv.Itoa(flags.port)),
-		DataDir:                 flags.data,
-		Load:                    flags.load,
-		ServiceAddresses:        flags.services,
-		History:                 -1, // this command does not use it
-		EnableAdmissionPlugins:  flags.enablePlugins,
-		DisableAdmissionPlugins: flags.disablePlugins,
-		AdmissionConfigFile:     flags.admissionConfigFile,
-		V1beta1Configurations:   flags.v1beta1Configurations,
-		LegacyWorkloads:         flags.legacyWorkloads,
-		RuntimeConfig:           flags.runtimeConfig,
+		Controllers:      flags.controllers,
+		Serving:          fakeapi.Serving{Address: net.JoinHostPort(flags.bindAddress, strconv.Itoa(flags.port))},
+		Storage:          fakeapi.Storage{Dir: flags.data},
+		Load:             flags.load,
+		ServiceAddresses: flags.services,
+		History:          -1, // this command does not use it
+		Admission: fakeapi.Admission{
+			EnablePlugins:  flags.enablePlugins,
+			DisablePlugins: flags.disablePlugins,
+			ConfigFile:     flags.admissionConfigFile,
+		},
+		API: fakeapi.API{
+			V1beta1Configurations: flags.v1beta1Configurations,
+			LegacyWorkloads:       flags.legacyWorkloads,
+			RuntimeConfig:         flags.runtimeConfig,
+		},
 	}
-	options.AuditPolicy = &auditv1.Policy{Rules: []auditv1.PolicyRule{
+	options.Audit.Policy = &auditv1.Policy{Rules: []auditv1.PolicyRule{
 		{Level: auditv1.LevelMetadata, Resources: []auditv1.GroupResources{{Resources: []string{"secrets"}}}},
 		{Level: auditv1.LevelRequest},
 	}}
 	if flags.auditLog == "" {
-		options.AuditPolicy = &auditv1.Policy{Rules: []auditv1.PolicyRule{{Level: auditv1.LevelNone}}}
+		options.Audit.Policy = &auditv1.Policy{Rules: []auditv1.PolicyRule{{Level: auditv1.LevelNone}}}
 	}
 	if flags.explain {
 		options.Explain = stdout
 	}
 	if flags.skipUnreachable {
 		var named sync.Map
-		options.SkipUnreachableWebhooks = func(configuration, webhook string, reason error) {
+		options.Admission.SkipUnreachableWebhooks = func(configuration, webhook string, reason error) {
 			if _, isNamed := named.LoadOrStore([2]string{configuration, webhook}, true); !isNamed {
 				fmt.Fprintf(stdout, "gatehouse: skipping webhook %q (configuration %q): %v\n",
 					webhook, configuration, reason)
@@ -165,15 +169,15 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 		}
 	}
 	if flags.auditPolicy != "" {
-		if options.AuditPolicy, err = readAuditPolicy(flags.auditPolicy); err != nil {
+		if options.Audit.Policy, err = readAuditPolicy(flags.auditPolicy); err != nil {
 			return exitError{exitUsage, fmt.Errorf("--audit-policy: %w", err)}
 		}
 	}
 	switch flags.auditLog {
 	case "":
 	case "-":
-		if options.AuditLog = stdout; !isTerminal(stdout) { // a program reads the events
-			options.AuditLog = unescaped(stdout)
+		if options.Audit.Log = stdout; !isTerminal(stdout) { // a program reads the events
+			options.Audit.Log = unescaped(stdout)
 		}
 	default:
 		var file *os.File
@@ -187,7 +191,7 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 		log := &auditFile{file: file}
 		ctx, log.stop = context.WithCancel(ctx)
 		defer func() { err = cmp.Or(log.close(), err) }()
-		options.AuditLog = log
+		options.Audit.Log = log
 	}
 
 	isSetByUser := os.Getenv("GOGC") != ""

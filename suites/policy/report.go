@@ -41,6 +41,7 @@ func Test(ctx context.Context, tables *fixtures.Tables, o TestOptions) (reports.
 	run := reports.Run{
 		Suite: reports.SuiteVersion(), Ledger: &fixtures.Ledger{}, Start: time.Now(),
 		Target: reports.TargetInfo{Name: o.Target.Name}, Selection: reports.Selection{Focus: o.Focus},
+		Kind:        reports.KindPolicy,
 		PolicyTests: &reports.PolicyTests{CoverageMin: o.CoverageMin, Policies: []reports.PolicyCoverage{}},
 	}
 	if o.OnStart != nil {

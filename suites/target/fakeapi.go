@@ -54,16 +54,17 @@ func openFakeAPI(ctx context.Context, options Options) (Target, error) {
 		}
 	}
 	serverOptions := fakeapi.Options{
-		RawStore:              true,
-		TraceExpressions:      true,
-		AuditPolicy:           auditPolicy(),
-		Logger:                logger,
-		AdmissionConfigFile:   admissionConfig,
-		LegacyWorkloads:       t.removedVersions,
-		V1beta1Configurations: t.removedVersions,
+		Storage:   fakeapi.Storage{Raw: true},
+		Admission: fakeapi.Admission{TraceExpressions: true, ConfigFile: admissionConfig},
+		Audit:     fakeapi.Audit{Policy: auditPolicy()},
+		Logger:    logger,
+		API: fakeapi.API{
+			LegacyWorkloads:       t.removedVersions,
+			V1beta1Configurations: t.removedVersions,
+		},
 	}
 	if options.NoHistory {
-		serverOptions.History, serverOptions.AuditPolicy = -1, nil
+		serverOptions.History, serverOptions.Audit.Policy = -1, nil
 	}
 	server, err := fakeapi.Start(context.WithoutCancel(ctx), serverOptions)
 	if err != nil {

@@ -130,6 +130,7 @@ func (j *job) newRun() reports.Run {
 	run := reports.Run{
 		Suite: reports.SuiteVersion(), Ledger: Ledger(), Start: now, End: now,
 		Target:    reports.TargetInfo{Name: j.Target.Name},
+		Kind:      reports.KindWebhook,
 		Webhook:   &reports.WebhookInfo{Config: j.env.Config.Path, Strict: j.Strict, Names: j.names()},
 		Selection: reports.Selection{Focus: j.Focus},
 	}

@@ -133,9 +133,9 @@ func RunNames(all []reports.Report) []string {
 // Heading returns the title for a page or summary of the reports.
 func Heading(all []reports.Report) string {
 	switch {
-	case all[0].Webhook != nil:
+	case all[0].Kind == reports.KindWebhook:
 		return "Gatehouse: webhook check"
-	case all[0].PolicyTests != nil:
+	case all[0].Kind == reports.KindPolicy:
 		return "Gatehouse: policy tests"
 	default:
 		return "Gatehouse: admission conformance"

@@ -16,7 +16,7 @@ func RerunCommand(r reports.Report, result reports.Result) string {
 	if len(command) == 0 {
 		command = defaultCommand(r, result)
 	}
-	if r.Webhook == nil {
+	if r.Kind != reports.KindWebhook {
 		command = append(command, "--focus", "^"+regexp.QuoteMeta(result.ID)+"$")
 	} else if len(result.Behaviors) == 1 && strings.HasPrefix(result.Behaviors[0], reports.WebhookRulePrefix) {
 		command = append(command, "--focus", result.Behaviors[0])
@@ -39,9 +39,9 @@ func RerunText(r reports.Report, result reports.Result) Text {
 // target.
 func defaultCommand(r reports.Report, result reports.Result) []string {
 	switch {
-	case r.Webhook != nil:
+	case r.Kind == reports.KindWebhook:
 		return []string{"gatehouse", "webhook", "--config", r.Webhook.Config}
-	case r.PolicyTests != nil:
+	case r.Kind == reports.KindPolicy:
 		return []string{"gatehouse", "policy", "test", path.Dir(result.File)}
 	default:
 		return []string{"gatehouse", "conformance", "--target", r.Target.Name}

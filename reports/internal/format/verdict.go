@@ -13,7 +13,7 @@ import (
 func VerdictText(r reports.Report) Text {
 	var t Text
 	server := strings.Join(strings.Fields(r.Target.Name+" "+r.Target.VersionText()+" "+r.Target.Server), " ")
-	if r.Webhook != nil {
+	if r.Kind == reports.KindWebhook {
 		t.Add(Plain, 0, "%s on %s", ExecutedLine(r), server)
 	} else {
 		t.Add(Plain, 0, "%s: %s", server, ExecutedLine(r))
@@ -26,7 +26,7 @@ func VerdictText(r reports.Report) Text {
 	if r.ExitStatus != 0 {
 		s = Bad
 	}
-	if r.Webhook == nil {
+	if r.Kind != reports.KindWebhook {
 		verdict = "verdict: " + verdict
 	}
 	t.Add(s, 0, "%s", verdict)
@@ -36,7 +36,7 @@ func VerdictText(r reports.Report) Text {
 // ExecutedLine says how many cases or rules were checked, and how long that took.
 func ExecutedLine(r reports.Report) string {
 	c, took := r.Total.CaseCounts, r.End.Sub(r.Start).Round(100*time.Millisecond)
-	if r.Webhook != nil {
+	if r.Kind == reports.KindWebhook {
 		applicable := len(slices.DeleteFunc(slices.Clone(r.Results), func(result reports.Result) bool {
 			return result.Cause == reports.CauseInapplicable || result.Cause == reports.CauseDeselected
 		}))
@@ -51,7 +51,7 @@ func VerdictLine(r reports.Report) string {
 	switch {
 	case len(reasons) == 0:
 		return verdict
-	case r.Webhook != nil:
+	case r.Kind == reports.KindWebhook:
 		return verdict + "; " + strings.Join(reasons, "; ")
 	default:
 		return verdict + ": " + strings.Join(reasons, "; ")

@@ -112,7 +112,7 @@ func newPage(all []reports.Report) (pageData, error) {
 		titles = append(titles, names[i]+": "+run.Verdict)
 	}
 	page.Title = "Gatehouse: " + strings.Join(titles, ", ")
-	page.Heading, page.IsCheck = format.Heading(all), len(all) == 1 && all[0].Webhook != nil
+	page.Heading, page.IsCheck = format.Heading(all), len(all) == 1 && all[0].Kind == reports.KindWebhook
 	page.First = page.Problems[:min(firstCount, len(page.Problems))]
 	page.Matrix, page.Total = format.AreaTable(all)
 	page.Areas = newAreas(all, names, page.Problems)
@@ -129,7 +129,7 @@ func newRun(r reports.Report, name string) runData {
 		Meaning: r.Meaning(), Reasons: lines(reasons), Executed: format.ExecutedLine(r),
 		Slowest: slowest(r.Results), Latency: newHistogram(r.Results),
 	}
-	if r.Webhook != nil {
+	if r.Kind == reports.KindWebhook {
 		run.UnderTest = lines(r.Webhook.Names)
 		run.Notes = lines(r.Webhook.Notes)
 		if len(r.Webhook.SetAside) > 0 {
@@ -139,7 +139,7 @@ func newRun(r reports.Report, name string) runData {
 	for _, result := range r.WithOtherWording() {
 		run.Wording = append(run.Wording, format.Line(result.ID+": "+format.WordingNotes(result).String()))
 	}
-	if r.PolicyTests != nil {
+	if r.Kind == reports.KindPolicy {
 		run.Policies, run.Coverage = newPolicies(*r.PolicyTests), format.CoverageLine(*r.PolicyTests)
 	}
 	if r.Changes != nil {

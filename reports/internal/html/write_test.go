@@ -57,6 +57,7 @@ func TestWrite(t *testing.T) {
 	shown.Transcript = []reports.Step{{Step: "steps[0]", Request: "PUT /x", Body: `{"a":{"b":1}}`, Code: 200}}
 
 	tested := samples.Run(samples.Passing()...)
+	tested.Kind = reports.KindPolicy
 	tested.PolicyTests = &reports.PolicyTests{Policies: []reports.PolicyCoverage{{
 		Kind: "ValidatingAdmissionPolicy", Name: "limits", File: "limits.yaml", Line: 1,
 		Expressions: []reports.ExpressionCoverage{{Path: "spec.validations[0].expression", Line: 9,
@@ -67,6 +68,7 @@ func TestWrite(t *testing.T) {
 	warned.Area, warned.Failures = "webhook-contract",
 		[]reports.Failure{{Message: "it took 7s", Advice: "answer sooner"}}
 	checked := samples.Run(warned)
+	checked.Kind = reports.KindWebhook
 	checked.Webhook = &reports.WebhookInfo{Names: []string{"pods.example.com (validating)"}, Config: "my config.yaml",
 		Notes: []string{"while it is down, pods are refused"}}
 

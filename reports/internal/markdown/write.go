@@ -39,7 +39,7 @@ func Write(w io.Writer, all ...reports.Report) error {
 			}
 			fmt.Fprintf(&head, "- %s\n", escape(format.Cut(format.Line(reason), 500)))
 		}
-		if r.PolicyTests != nil {
+		if r.Kind == reports.KindPolicy {
 			fmt.Fprintf(&head, "- %s\n", format.CoverageLine(*r.PolicyTests))
 		}
 		head.WriteString("\n")
@@ -134,7 +134,7 @@ func describeProblem(r reports.Report, result reports.Result, name string, sever
 	}
 	fmt.Fprintf(&b, "<details><summary><b>%s</b>%s: <code>%s</code></summary>\n\n", result.Outcome, where,
 		escapeHTML(result.ID))
-	if r.Webhook != nil { // the title says what users of the cluster see
+	if r.Kind == reports.KindWebhook { // the title says what users of the cluster see
 		fmt.Fprintf(&b, "%s\n\n", escape(result.Title))
 	}
 	fmt.Fprintf(&b, "%s\n\n", code(format.Position(result.File, result.Line)))

@@ -218,6 +218,7 @@ func PolicyRun(coverageMin int) reports.Run {
 				decided(reports.RulingWarned, "", "spec.validations[0].expression")),
 			result("no-params", 12, reports.Pass, decided(reports.RulingFailed, "no params found")),
 		},
+		Kind: reports.KindPolicy,
 		PolicyTests: &reports.PolicyTests{CoverageMin: coverageMin, Policies: []reports.PolicyCoverage{
 			{Kind: "ValidatingAdmissionPolicy", Name: "owner", File: "policies/owner/policy.yaml", Line: 1,
 				Expressions: []reports.ExpressionCoverage{
@@ -258,6 +259,7 @@ func DefinitionRun() reports.Run {
 		run.Results = append(run.Results, result)
 	}
 	const schema = "spec.versions[0].schema.openAPIV3Schema.properties.spec"
+	run.Kind = reports.KindPolicy
 	run.PolicyTests = &reports.PolicyTests{Policies: []reports.PolicyCoverage{
 		{Kind: reports.Definition, Name: "boxes.example.com", File: "crds/crd.yaml", Line: 1,
 			Expressions: []reports.ExpressionCoverage{
@@ -313,7 +315,8 @@ func WebhookRun() reports.Run {
 	name := result("contract.registration.fully-qualified-name", reports.Pass)
 	return reports.Run{
 		Suite: "v0.1.0", Target: reports.TargetInfo{Name: "fakeapi", Version: "v1.37.3+gatehouse"}, Start: Start,
-		End: Start.Add(3 * time.Second),
+		End:  Start.Add(3 * time.Second),
+		Kind: reports.KindWebhook,
 		Webhook: &reports.WebhookInfo{
 			Names: []string{"pods.example.com (validating)"}, Config: "gatehouse.yaml",
 			SetAside: []string{"Certificate cert-manager.io/v1 (webhook.yaml:20)"},

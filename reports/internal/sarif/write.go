@@ -36,7 +36,7 @@ const (
 func Write(w io.Writer, r reports.Report, o Options) error {
 	const home = "https://github.com/gatehouse-dev/gatehouse"
 	s := writer{report: r, options: o, run: sarif.NewRunWithInformationURI("Gatehouse", home)}
-	if r.Webhook == nil && r.PolicyTests == nil {
+	if r.Kind == reports.KindConformance {
 		s.options.Directory = "" // the paths of conformance cases begin at the root of their repository
 	}
 	s.run.AddInvocation(sarif.NewInvocation().
@@ -50,7 +50,7 @@ func Write(w io.Writer, r reports.Report, o Options) error {
 	for _, result := range r.Results {
 		s.addCase(result)
 	}
-	if r.PolicyTests != nil && !r.Selection.Partial() && r.Interrupted == "" {
+	if r.Kind == reports.KindPolicy && !r.Selection.Partial() && r.Interrupted == "" {
 		s.addExpressions(*r.PolicyTests)
 	}
 	file := sarif.NewReport()
@@ -71,7 +71,7 @@ func (s *writer) addCase(r reports.Result) {
 		return
 	}
 	lines := []string{"The case " + path.Base(r.ID) + " failed."}
-	if s.report.Webhook != nil {
+	if s.report.Kind == reports.KindWebhook {
 		lines[0] = r.Title // what users of the cluster notice
 	}
 	for _, f := range r.Failures {
@@ -109,7 +109,7 @@ func (s *writer) addExpressions(t reports.PolicyTests) {
 // runs, when its line may be different.
 func (s *writer) add(rule, level, id, file string, line int, text ...string) {
 	isGenerated := file == "stdin" || strings.HasSuffix(file, " (built)")
-	if s.report.Webhook != nil && isGenerated {
+	if s.report.Kind == reports.KindWebhook && isGenerated {
 		file, line, isGenerated = s.report.Webhook.Config, 1, false
 	}
 	if file == "" || isGenerated {

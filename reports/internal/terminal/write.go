@@ -20,7 +20,7 @@ const detailLimit = 25
 // then the counts by area, then the verdict.
 func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	p := &writer{format.NewPrinter(w, o)}
-	if r.Webhook != nil {
+	if r.Kind == reports.KindWebhook {
 		p.webhookCheck(r)
 		return p.Flush()
 	}
@@ -28,7 +28,7 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	p.cases(r, reports.Error, "ERROR")
 	p.knownFailures(r)
 	p.wordingNotes(r)
-	if r.PolicyTests != nil {
+	if r.Kind == reports.KindPolicy {
 		p.policyTests(r)
 		p.Lines(0, format.VerdictText(r))
 		return p.Flush()

@@ -49,41 +49,47 @@ func serve(ctx context.Context, flags options.CompletedOptions) error {
 	capabilities.Setup(flags.AllowPrivileged, 0) // for the whole process; later calls have no effect
 	serving, admission := flags.SecureServing.SecureServingOptions, flags.Admission.GenericAdmission
 	server := fakeapi.Options{
-		Address:                net.JoinHostPort(serving.BindAddress.String(), strconv.Itoa(serving.BindPort)),
-		AdmissionConfigFile:    admission.ConfigFile,
-		RuntimeConfig:          flags.APIEnablement.RuntimeConfig,
-		ServiceClusterIPRanges: []net.IPNet{flags.PrimaryServiceClusterIPRange},
-		DataURL:                flags.Etcd.StorageConfig.Transport.ServerList[0] + flags.Etcd.StorageConfig.Prefix,
-		History:                -1, // this command does not use it
-		Logger:                 klog.Background(),
+		Serving: fakeapi.Serving{
+			Address: net.JoinHostPort(serving.BindAddress.String(), strconv.Itoa(serving.BindPort)),
+		},
+		Admission: fakeapi.Admission{ConfigFile: admission.ConfigFile},
+		API: fakeapi.API{
+			RuntimeConfig:          flags.APIEnablement.RuntimeConfig,
+			ServiceClusterIPRanges: []net.IPNet{flags.PrimaryServiceClusterIPRange},
+		},
+		Storage: fakeapi.Storage{
+			URL: flags.Etcd.StorageConfig.Transport.ServerList[0] + flags.Etcd.StorageConfig.Prefix,
+		},
+		History: -1, // this command does not use it
+		Logger:  klog.Background(),
 	}
-	server.EnableAdmissionPlugins, server.DisableAdmissionPlugins = admission.EnablePlugins, admission.DisablePlugins
+	server.Admission.EnablePlugins, server.Admission.DisablePlugins = admission.EnablePlugins, admission.DisablePlugins
 	if !slices.Contains(admission.DisablePlugins, "ServiceAccount") { // fakeapi disables it by default
-		server.EnableAdmissionPlugins = append(server.EnableAdmissionPlugins, "ServiceAccount")
+		server.Admission.EnablePlugins = append(server.Admission.EnablePlugins, "ServiceAccount")
 	}
 	if names := os.Getenv(controllersVariable); names != "" {
 		server.Controllers = strings.Split(names, ",")
 	} else {
-		server.WithoutControllers = true
+		server.API.WithoutControllerManager = true
 	}
 	if second := flags.SecondaryServiceClusterIPRange; second.IP != nil {
-		server.ServiceClusterIPRanges = append(server.ServiceClusterIPRanges, second)
+		server.API.ServiceClusterIPRanges = append(server.API.ServiceClusterIPRanges, second)
 	}
 	var err error
-	if server.TLS, err = tlsConfig(serving); err != nil {
+	if server.Serving.TLS, err = tlsConfig(serving); err != nil {
 		return err
 	}
-	if server.ServiceAccountTokens, err = accountTokens(flags); err != nil {
+	if server.Access.ServiceAccountTokens, err = accountTokens(flags); err != nil {
 		return err
 	}
-	if server.Authenticator, err = newAuthenticator(ctx, flags.Authentication); err != nil {
+	if server.Access.Authenticator, err = newAuthenticator(ctx, flags.Authentication); err != nil {
 		return err
 	}
 	startAuthorizer, err := setAuthorizer(ctx, flags.Authorization, &server)
 	if err != nil {
 		return err
 	}
-	if server.AuditPolicy, err = auditPolicy(flags.Audit.PolicyFile); err != nil {
+	if server.Audit.Policy, err = auditPolicy(flags.Audit.PolicyFile); err != nil {
 		return err
 	}
 	events, stopEvents, err := auditBackend(flags.Audit)
@@ -92,7 +98,7 @@ func serve(ctx context.Context, flags options.CompletedOptions) error {
 	}
 	defer stopEvents()
 	if events != nil {
-		server.AuditSink = events
+		server.Audit.Sink = events
 	}
 
 	running, err := fakeapi.Start(ctx, server)
@@ -192,7 +198,7 @@ func setAuthorizer(
 	}
 	self := fakeapi.User{Token: rand.Text(), Name: user.APIServerUser, Groups: []string{user.SystemPrivilegedGroup}}
 	client, err := kubernetes.NewForConfig(&rest.Config{
-		Host: "https://" + server.Address, BearerToken: self.Token,
+		Host: "https://" + server.Serving.Address, BearerToken: self.Token,
 		TLSClientConfig: rest.TLSClientConfig{Insecure: true},
 	})
 	if err != nil {
@@ -203,10 +209,10 @@ func setAuthorizer(
 	if err != nil {
 		return nil, err
 	}
-	server.Users = append(server.Users, self)
+	server.Access.Users = append(server.Access.Users, self)
 	decide, _, err := config.New(ctx, "")
 	synced := make(chan struct{})
-	server.Authorizer = authorizer.AuthorizerFunc(
+	server.Access.Authorizer = authorizer.AuthorizerFunc(
 		func(ctx context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
 			// Only the informers themselves, and administrators, need no roles.
 			if !slices.Contains(a.GetUser().GetGroups(), user.SystemPrivilegedGroup) {

@@ -59,10 +59,10 @@ func TestManager(t *testing.T) {
 		ServiceAddresses: map[string]string{
 			"relay-system/relay-webhook-service:443": fmt.Sprintf("127.0.0.1:%d", port),
 		},
-		Users: []fakeapi.User{{
+		Access: fakeapi.Access{Users: []fakeapi.User{{
 			Token: token, Name: "system:serviceaccount:relay-system:relay-controller-manager",
 			Groups: []string{"system:serviceaccounts", "system:serviceaccounts:relay-system"},
-		}},
+		}}},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -1,0 +1,39 @@
+package reports
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Kind says what a run has tested. It decides what the verdict means, and how the report is shown.
+type Kind string
+
+const (
+	// KindConformance: an API server ran the conformance suite.
+	KindConformance Kind = "conformance"
+	// KindWebhook: webhooks were checked. Report.Webhook describes them.
+	KindWebhook Kind = "webhook"
+	// KindPolicy: policies or the rules of custom resources were tested. Report.PolicyTests describes them.
+	KindPolicy Kind = "policy"
+)
+
+// Values returns the closed list of kinds.
+func (Kind) Values() []string {
+	return []string{string(KindConformance), string(KindWebhook), string(KindPolicy)}
+}
+
+// checkKind returns an error unless a report has a known kind, and the details of this kind.
+func checkKind(r Report) error {
+	hasDetails, isKnown := map[Kind]bool{
+		KindConformance: true,
+		KindWebhook:     r.Webhook != nil,
+		KindPolicy:      r.PolicyTests != nil,
+	}[r.Kind]
+	switch {
+	case !isKnown:
+		return fmt.Errorf("kind is %q: want one of %s", r.Kind, strings.Join(r.Kind.Values(), ", "))
+	case !hasDetails:
+		return fmt.Errorf("kind is %q, but the report does not describe what was tested", r.Kind)
+	}
+	return nil
+}
