@@ -31,18 +31,21 @@
 // containers run. Pods are ready at once, or have succeeded if their restartPolicy is not Always. If
 // the server starts without nodes, there is a node named gatehouse. The annotation
 // pods.gatehouse.dev/state on a pod selects another state: Running, NotReady, Succeeded, Failed,
-// CrashLoopBackOff, or any other reason for which containers wait, such as ImagePullBackOff.
+// CrashLoopBackOff, or any other reason for which containers wait, such as ImagePullBackOff. The
+// controllers "volumes" and "load-balancers" replace a cloud provider.
 //
 // The server always does five things itself, because the API depends on them:
 //   - The objects in a deleted namespace are deleted, and then the namespace.
 //   - The custom resources of a deleted CustomResourceDefinition are deleted, and then the definition.
-//   - A deleted PersistentVolume or PersistentVolumeClaim goes away when nothing uses it.
+//   - A deleted PersistentVolume, PersistentVolumeClaim or VolumeAttributesClass goes away when nothing uses it.
 //   - A ClusterRole with an aggregationRule gets the rules of the roles that it selects.
 //   - A ValidatingAdmissionPolicy gets the result of its type check in its status.
 //
-// The server writes the last two right after the client's write. The client can still update the
-// object that it got as an answer, without a conflict. [API.WithoutControllerManager] turns off all of
-// these exceptions but the second.
+// [API.WithoutControllerManager] turns off all of these but the second.
+//
+// As in a cluster, admission sees these writes, and those for the status of definitions and the
+// IPAddresses of Services. A policy or webhook that matches too much can deny them. The last three
+// are done when the client gets its answer, unless they call a webhook.
 //
 // DEVIATIONS.md, in the directory of this package, lists all differences from a kube-apiserver.
 //

@@ -86,6 +86,7 @@ func Start(ctx context.Context, options Options) (*Server, error) {
 	s.loaded.Store(true)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.running.builtin.Serve()
 	if err := s.runControllers(ctx); err != nil {
 		s.running.stop()
 		return nil, errors.Join(err, s.close())
@@ -150,7 +151,7 @@ func newServer(options Options, data data) (*Server, error) {
 	s.store = store.New(store.Options{
 		Revision: options.Storage.FirstResourceVersion,
 		Stamp:    func(object, old metav1.Object) { s.registry.Load().Stamp(object, old) },
-		Written:  func(change store.Change) { s.registry.Load().Changed(change) },
+		Written:  func(ctx context.Context, change store.Change) { s.registry.Load().Changed(ctx, change) },
 		Backend:  data.objects,
 		Snapshot: snapshot,
 	})

@@ -7,11 +7,13 @@ import (
 	"net/http"
 	"sync"
 
+	"k8s.io/apiserver/pkg/authentication/authenticator"
 	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/match"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/audit"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/controllers"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
@@ -30,8 +32,9 @@ type instance struct {
 	server   *server.Server
 	// configurations are the webhook configurations and policies.
 	configurations *plugins.Configurations
-	// cancel stops what runs in background: the controllers of the registry, and the watches of
-	// directories with configurations.
+	// builtin are the controllers that run without Options.Controllers.
+	builtin *controllers.Builtin
+	// cancel stops what runs in background: the watches of directories with configurations.
 	cancel     context.CancelFunc
 	background sync.WaitGroup
 	// stopControllers stops the controllers of Options.Controllers.
@@ -41,6 +44,7 @@ type instance struct {
 func (i *instance) stop() {
 	i.stopControllers()
 	i.server.Stop()
+	i.builtin.Stop()
 	i.cancel()
 	i.background.Wait()
 	i.chain.Close()
@@ -53,9 +57,17 @@ func (s *Server) run(ctx context.Context, first bool) error {
 	if err != nil {
 		return err
 	}
+	if !first || s.continued {
+		if err := i.builtin.Resume(ctx); err != nil {
+			i.builtin.Stop()
+			return err
+		}
+	}
+	if !first {
+		i.builtin.Serve()
+	}
 	background, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	i.cancel = cancel
-	i.background.Go(func() { i.registry.Run(background) })
 	i.background.Go(func() { i.configurations.Run(background, s.options.Logger) })
 	i.server = server.Run(s.listener, s.identity, s.options.Logger, handler)
 	i.stopControllers = func() {}
@@ -70,7 +82,10 @@ func (s *Server) runControllers(ctx context.Context) error {
 		return err
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	wait, err := controllers.Start(ctx, selected, s.RESTConfig(), s.options.Logger)
+	wait, err := controllers.Start(ctx, selected, controllers.Options{
+		Registry: s.running.registry, Admin: s.RESTConfig(), PodsNotCreated: s.options.PodsNotCreated,
+		Logger: s.options.Logger,
+	})
 	if err != nil {
 		cancel()
 		return err
@@ -93,7 +108,7 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		Store: s.store, UID: s.options.Storage.UIDs, RuntimeConfig: s.options.API.RuntimeConfig,
 		V1beta1Configurations: s.options.API.V1beta1Configurations, LegacyWorkloads: s.options.API.LegacyWorkloads,
 		Services: resolver, Tokens: s.accountTokens,
-		ServiceRanges: s.options.API.ServiceClusterIPRanges, WithoutControllers: s.options.API.WithoutControllerManager,
+		ServiceRanges: s.options.API.ServiceClusterIPRanges,
 	}
 	if s.options.Storage.Clock != nil {
 		registryOptions.Clock = s.options.Storage.Clock
@@ -110,7 +125,7 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		return nil, nil, err
 	}
 	counts := metrics.New(s.listener.Address())
-	builtin, configurations, err := plugins.New(plugins.Options{
+	enabled, configurations, err := plugins.New(plugins.Options{
 		Enable: s.options.Admission.EnablePlugins, Disable: s.options.Admission.DisablePlugins,
 		ConfigFile: s.options.Admission.ConfigFile, Objects: sources, Configurations: sources,
 		Client: client, Authorizer: authorizer, Metrics: counts,
@@ -124,7 +139,7 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		Objects:          sources,
 		Services:         resolver,
 		SkipUnreachable:  s.options.Admission.SkipUnreachableWebhooks,
-		Plugins:          builtin,
+		Plugins:          enabled,
 		Intercept:        s.interceptWebhooks(),
 		Authorizer:       authorizer,
 		TypeConverter:    sources.TypeConverter,
@@ -142,9 +157,37 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 	}
 	handlers["/metrics"] = counts
 	router := server.NewRouter(reg, chain, s.listener.Address(), handlers)
-	authenticator := server.NewAuthenticator(s.identity, s.options.Access.Authenticator, s.tokens, reg.TokenAuthenticator())
+	accounts, err := reg.TokenAuthenticator()
+	if err != nil {
+		return nil, nil, err
+	}
+	audiences := s.accountTokens.Audiences()
+	users := authenticator.WrapAudienceAgnosticToken(audiences, s.tokens)
+	credentials := server.NewAuthenticator(s.identity, s.options.Access.Authenticator, users, accounts)
+	config := server.Config{
+		Authenticator: credentials,
+		Audiences:     audiences,
+		Authorizer:    authorizer,
+		AuditPolicy:   policy,
+		AuditSink:     s.recorder,
+		Decisions:     s.decisions,
+		Intercept:     s.interceptRequests(),
+		Logger:        s.options.Logger,
+	}
+	selected, err := controllers.Select(s.options.Controllers)
+	if err != nil {
+		return nil, nil, err
+	}
+	isLogged := s.options.Audit.Log != nil || s.options.Audit.Sink != nil || s.options.Explain != nil
+	builtin := controllers.NewBuiltin(reg, controllers.BuiltinOptions{
+		OnlyAPIServer: s.options.API.WithoutControllerManager, Selected: selected, Logger: s.options.Logger,
+		IsObserved: func(group string) bool {
+			return isLogged || match.HasRuleFor(configurations, group)
+		},
+	})
 	err = reg.Bind(registry.Hooks{
-		Admission: chain, Authorizer: authorizer, Authenticator: authenticator, Transport: router.Transport,
+		Admission: chain, Authorizer: authorizer, Authenticator: credentials,
+		Transport: server.NewTransport(router, config), Changed: builtin.Changed, NotReleased: builtin.NotReleased,
 	})
 	if err != nil {
 		return nil, nil, err
@@ -154,17 +197,8 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 			return nil, nil, err
 		}
 	}
-	config := server.Config{
-		Authenticator: authenticator,
-		Authorizer:    authorizer,
-		AuditPolicy:   policy,
-		AuditSink:     s.recorder,
-		Decisions:     s.decisions,
-		Intercept:     s.interceptRequests(),
-		Logger:        s.options.Logger,
-	}
 	handler := func(stopping context.Context) http.Handler { return server.NewHandler(stopping, router, config) }
-	return &instance{registry: reg, chain: chain, configurations: configurations}, handler, nil
+	return &instance{registry: reg, chain: chain, builtin: builtin, configurations: configurations}, handler, nil
 }
 
 // authorizer returns Options.Access.Authorizer, or by default an authorizer that uses the stored roles.

@@ -34,8 +34,7 @@ func checkHeapGrowth(t *testing.T, steps, maxMiB int, step func(i int)) {
 }
 
 const (
-	definitionsPath = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
-	gadgetsPath     = "/apis/example.com/v1/namespaces/default/gadgets"
+	gadgetsPath = "/apis/example.com/v1/namespaces/default/gadgets"
 )
 
 // openGadgetDefinition allows all fields.

@@ -153,7 +153,7 @@ func TestConnections(t *testing.T) {
 		{"GET", "/api/v1/nodes/node/proxy/metrics"},
 	} {
 		got := do(t, server, test.method, test.path, "")
-		if got.code < 500 || !strings.Contains(string(got.body), "no nodes, pods or endpoints that run") {
+		if got.code < 500 || !strings.Contains(string(got.body), "no containers run") {
 			t.Errorf("%s %s: %d %s", test.method, test.path, got.code, got.body)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"crypto"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -51,6 +52,11 @@ type Options struct {
 	// bubble, remove the second of the ErrorHandlers in k8s.io/apimachinery/pkg/util/runtime: it sleeps
 	// until the clock of the bubble reaches today's date.
 	Controllers []string
+
+	// PodsNotCreated, if not nil, is called once for each workload whose controller cannot create a
+	// pod, for example because a policy denies it. The workload has the form "Deployment
+	// default/web". PodsNotCreated must be safe for concurrent use.
+	PodsNotCreated func(workload, reason string)
 
 	// Faults can delay, change or fail requests and webhook calls.
 	Faults Faults
@@ -121,6 +127,8 @@ type ServiceAccountTokens struct {
 	SigningKey crypto.Signer
 	// PublicKeys verify tokens, in addition to the public key of SigningKey.
 	PublicKeys []crypto.PublicKey
+	// MaxExpiration shortens the lifetime of the tokens of TokenRequests. The default is no limit.
+	MaxExpiration time.Duration
 }
 
 // User is a user who authenticates with a bearer token. The server adds the group system:authenticated.

@@ -35,6 +35,7 @@ type serveFlags struct {
 	auditPolicy   string
 	explain       bool
 	controllers   []string
+	serviceRanges []string
 
 	enablePlugins       []string
 	disablePlugins      []string
@@ -61,7 +62,8 @@ can be damaged if the machine crashes. The exit status is 3 if another process u
 is full at startup. Later, writes fail with code 500 while the disk is full.
 
 With --controllers, it also runs controllers of a cluster: those of kube-controller-manager, by their names or
-short names, and "pods", which gives pods the status that they have when their containers run. No containers run.
+short names; "pods", which gives pods the status that they have when their containers run; and "volumes" and
+"load-balancers", which replace a cloud provider. No containers run.
 
 The kubeconfig contains an administrator's token, and only you can read the file. It is written to the path of
 --kubeconfig-out or of the environment variable KUBECONFIG_OUT. Without either, it is a temporary file, which
@@ -90,6 +92,8 @@ is removed when the server stops.`,
 			"input, and a directory with a kustomization is built; may be repeated")
 	set.StringToStringVar(&flags.services, "service", nil,
 		"call webhooks of a Service at this address, as `NAMESPACE/NAME:PORT=HOST:PORT`; may be repeated")
+	set.StringSliceVar(&flags.serviceRanges, "service-cluster-ip-range", []string{"10.0.0.0/16"},
+		"give Services cluster IPs from this `CIDR`; for dual stack, one for IPv4 and one for IPv6")
 	set.BoolVar(&flags.skipUnreachable, "skip-unreachable-webhooks", false,
 		"skip admission webhooks whose Service has only a cluster IP and no --service, and name each of them once")
 	set.StringVar(&flags.auditLog, "audit-log", "",
@@ -149,6 +153,13 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 			RuntimeConfig:         flags.runtimeConfig,
 		},
 	}
+	for _, text := range flags.serviceRanges {
+		_, network, err := net.ParseCIDR(text)
+		if err != nil {
+			return usageError("--service-cluster-ip-range is %q: want a range such as 10.96.0.0/12", text)
+		}
+		options.API.ServiceClusterIPRanges = append(options.API.ServiceClusterIPRanges, *network)
+	}
 	options.Audit.Policy = &auditv1.Policy{Rules: []auditv1.PolicyRule{
 		{Level: auditv1.LevelMetadata, Resources: []auditv1.GroupResources{{Resources: []string{"secrets"}}}},
 		{Level: auditv1.LevelRequest},
@@ -158,6 +169,9 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 	}
 	if flags.explain {
 		options.Explain = stdout
+	}
+	options.PodsNotCreated = func(workload, reason string) {
+		fmt.Fprintf(stdout, "gatehouse: %s gets no pods: %s\n", workload, reason)
 	}
 	if flags.skipUnreachable {
 		var named sync.Map

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/onsi/gomega/gbytes"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/clientcmd"
 )
@@ -147,6 +149,49 @@ webhooks:
 	}
 }
 
+func TestServeSaysWhyPodsAreMissing(t *testing.T) {
+	dir := t.TempDir()
+	objects := writeFile(t, dir, "objects.yaml", `
+{apiVersion: v1, kind: Namespace, metadata: {name: safe, labels: {pod-security.kubernetes.io/enforce: restricted}}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web, namespace: safe}
+spec:
+  replicas: 3
+  selector: {matchLabels: {app: web}}
+  template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: web}]}}
+`)
+	server := startServe(t, "--kubeconfig-out", filepath.Join(dir, "kubeconfig"), "--load", objects,
+		"--controllers=deployment,replicaset")
+	events := clientOf(t, server.kubeconfig(t)).CoreV1().Events("safe")
+	const want = "gatehouse: Deployment safe/web gets no pods: Error creating: pods "
+	err := wait.PollUntilContextTimeout(t.Context(), 10*time.Millisecond, time.Minute, true,
+		func(ctx context.Context) (bool, error) {
+			failures, err := events.List(ctx, metav1.ListOptions{FieldSelector: "reason=FailedCreate"})
+			return len(failures.Items) > 3 && bytes.Contains(server.stdout.Contents(), []byte(want)), err
+		})
+	server.stop()
+	if text := string(server.stdout.Contents()); err != nil || strings.Count(text, want) != 1 {
+		t.Errorf("got %v and\n%s\nwant once: %s", err, text, want)
+	}
+}
+
+func TestServeRangeOfServices(t *testing.T) {
+	for want, args := range map[string][]string{
+		"[10.0.0.0/16]":             nil,
+		"[10.96.0.0/12 fd00::/108]": {"--service-cluster-ip-range", "10.96.0.0/12,fd00::/108"},
+	} {
+		server := startServe(t, append(args, "--kubeconfig-out", filepath.Join(t.TempDir(), "kubeconfig"))...)
+		ranges := clientOf(t, server.kubeconfig(t)).NetworkingV1().ServiceCIDRs()
+		got, err := ranges.Get(t.Context(), "kubernetes", metav1.GetOptions{})
+		if err != nil || fmt.Sprint(got.Spec.CIDRs) != want {
+			t.Errorf("%q: got %v, %v; want %s", args, got.Spec.CIDRs, err, want)
+		}
+		server.stop()
+	}
+}
+
 func TestServeKubeconfigOutVariable(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "kubeconfig")
 	t.Setenv("KUBECONFIG_OUT", path)
@@ -192,6 +237,9 @@ func TestServeErrors(t *testing.T) {
 		"port":         {[]string{"--port", "70000"}, exitUsage, "--port is 70000: want 0 to 65535"},
 		"address": {[]string{"--bind-address", "example.com"}, exitUsage,
 			`--bind-address is "example.com": want an IP address`},
+		"range": {[]string{"--service-cluster-ip-range", "10.0.0.0"}, exitUsage, "want a range such as"},
+		"two ranges of a family": {[]string{"--service-cluster-ip-range", "10.0.0.0/24,10.1.0.0/24"}, exitUsage,
+			"10.1.0.0/24 is one too many"},
 		"foreign address": {[]string{"--bind-address", "192.0.2.1"}, exitEnvironment, "listen on"},
 		"object": {[]string{"--load", broken}, exitUsage,
 			broken + ":5: document 2: ConfigMap default/B: "},

@@ -11,19 +11,21 @@ import (
 
 	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/client-go/discovery/cached/memory"
 	"k8s.io/client-go/informers"
 	"k8s.io/client-go/kubernetes"
+	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/metadata/metadatainformer"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
 	"k8s.io/controller-manager/pkg/informerfactory"
 	"k8s.io/klog/v2"
+	"k8s.io/kubernetes/pkg/controller/garbagecollector"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/registry"
 )
 
 const (
@@ -42,7 +44,7 @@ type Controller struct {
 	name string
 	// aliases are other names, the shortest first.
 	aliases []string
-	// create prepares the controller. It is nil if the server itself always does the work.
+	// create prepares the controller. It is nil if Builtin always does the work.
 	create func(*manager) (runner, error)
 }
 
@@ -54,6 +56,22 @@ type runner interface {
 type runFunc func(ctx context.Context, workers int)
 
 func (f runFunc) Run(ctx context.Context, workers int) { f(ctx, workers) }
+
+// untilDone returns the runner of a controller that has a fixed number of workers.
+func untilDone(run func(context.Context)) runner {
+	return runFunc(func(ctx context.Context, _ int) { run(ctx) })
+}
+
+// together returns a runner that runs several at the same time.
+func together(runners ...runner) runner {
+	return runFunc(func(ctx context.Context, workers int) {
+		var running sync.WaitGroup
+		for _, r := range runners {
+			running.Go(func() { r.Run(ctx, workers) })
+		}
+		running.Wait()
+	})
+}
 
 // Select returns the controllers with the given names or aliases. The name "all" selects all of
 // them. A name after a minus sign, such as "-pods", removes a controller that was selected before.
@@ -79,12 +97,25 @@ func Select(names []string) ([]Controller, error) {
 	return slices.DeleteFunc(known, func(c Controller) bool { return !selected[c.name] }), nil
 }
 
-// Start runs controllers until ctx is done. The configuration is that of an administrator. The
-// returned function waits until all goroutines have ended.
-func Start(ctx context.Context, controllers []Controller, admin *rest.Config, logger logr.Logger) (func(), error) {
-	m, err := newManager(klog.NewContext(ctx, logger), admin)
+// Options configure the controllers that Start runs.
+type Options struct {
+	// Registry is that of the server. Admin is the configuration of a client for its administrator.
+	Registry *registry.Registry
+	Admin    *rest.Config
+	// PodsNotCreated, if not nil, is called once for each workload whose pods are rejected.
+	PodsNotCreated func(workload, reason string)
+	Logger         logr.Logger
+}
+
+// Start runs controllers until ctx is done. The returned function waits until all goroutines have
+// ended.
+func Start(ctx context.Context, controllers []Controller, options Options) (func(), error) {
+	m, err := newManager(klog.NewContext(ctx, options.Logger), options)
 	if err != nil {
 		return nil, err
+	}
+	if options.PodsNotCreated != nil {
+		controllers = append(slices.Clip(controllers), Controller{name: "reporter", create: newFailureReporter})
 	}
 	var runners []runner
 	for _, c := range controllers {
@@ -114,6 +145,7 @@ func Start(ctx context.Context, controllers []Controller, admin *rest.Config, lo
 
 // manager has what the controllers share.
 type manager struct {
+	Options
 	ctx context.Context
 	// SharedInformerFactory creates the informers of built-in kinds.
 	informers.SharedInformerFactory
@@ -125,14 +157,16 @@ type manager struct {
 	started chan struct{}
 	// mapper finds the resources of kinds.
 	mapper *restmapper.DeferredDiscoveryRESTMapper
-	// authority is the certificate authority of the server, in PEM.
-	authority []byte
+	// collector is the garbage collector, or nil if it does not run.
+	collector *garbagecollector.GarbageCollector
 
-	admin      *rest.Config
-	connection *http.Transport
+	admin       *rest.Config
+	adminClient kubernetes.Interface
+	connection  *http.Transport
 }
 
-func newManager(ctx context.Context, admin *rest.Config) (*manager, error) {
+func newManager(ctx context.Context, options Options) (*manager, error) {
+	admin := options.Admin
 	tls, err := rest.TLSConfigFor(admin)
 	if err != nil {
 		return nil, err
@@ -141,7 +175,7 @@ func newManager(ctx context.Context, admin *rest.Config) (*manager, error) {
 	m := &manager{
 		ctx:        ctx,
 		started:    make(chan struct{}),
-		authority:  admin.CAData,
+		Options:    options,
 		connection: &http.Transport{TLSClientConfig: tls, DialContext: admin.Dial, ForceAttemptHTTP2: true},
 	}
 	m.admin = &rest.Config{
@@ -149,6 +183,7 @@ func newManager(ctx context.Context, admin *rest.Config) (*manager, error) {
 		ContentConfig: rest.ContentConfig{ContentType: runtime.ContentTypeProtobuf},
 	}
 	client := kubernetes.NewForConfigOrDie(m.admin)
+	m.adminClient = client
 	m.mapper = restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(client.Discovery()))
 	m.SharedInformerFactory = informers.NewSharedInformerFactoryWithOptions(client, resyncPeriod,
 		informers.WithTransform(withoutManagedFields))
@@ -169,14 +204,21 @@ func withoutManagedFields(object any) (any, error) {
 // config returns the configuration of a client with the service account that the controller has in
 // a cluster.
 func (m *manager) config(account string) *rest.Config {
-	config := rest.AddUserAgent(rest.CopyConfig(m.admin), account)
-	config.Impersonate = rest.ImpersonationConfig{
-		UserName: serviceaccount.MakeUsername(metav1.NamespaceSystem, account),
-		Groups:   append(serviceaccount.MakeGroupNames(metav1.NamespaceSystem), user.AllAuthenticated),
-	}
+	config, who := rest.CopyConfig(m.admin), accountOf(account)
+	config.UserAgent = managerAgent + "/" + account
+	config.Impersonate = rest.ImpersonationConfig{UserName: who.Name, Groups: who.Groups}
 	return config
 }
 
 func (m *manager) client(account string) kubernetes.Interface {
 	return kubernetes.NewForConfigOrDie(m.config(account))
+}
+
+// direct returns a client for a user who has no role here, such as a kubelet. It cannot watch.
+func (m *manager) direct(who user.Info, agent string) corev1client.CoreV1Interface {
+	client, err := corev1client.NewForConfigAndClient(m.Registry.Client(who, agent))
+	if err != nil {
+		panic(err) // fails only for an invalid configuration
+	}
+	return client
 }

@@ -1,9 +1,11 @@
-// Package controllers runs the controllers of a Kubernetes cluster against the fake API server.
+// Package controllers does what the controllers of a Kubernetes cluster do.
 //
-// The code of most controllers is that of kube-controller-manager: k8s.io/kubernetes/pkg/controller.
-// The package that wires them there, cmd/kube-controller-manager/app, links a kubelet and the whole
-// kube-apiserver, so table.go creates the controllers itself. The controller "pods" is our own: see
-// pods.go.
+// [Builtin] has the controllers that every server runs, such as the one that establishes
+// definitions. They work on the store, and a client can wait for them.
 //
-// Start reading at [Start].
+// [Start] runs the controllers that a user selects. The code of most is that of
+// kube-controller-manager: k8s.io/kubernetes/pkg/controller. The package that wires them there,
+// cmd/kube-controller-manager/app, links a kubelet and the whole kube-apiserver, so table.go
+// creates the controllers itself. The controllers "pods", "volumes" and "load-balancers" are our
+// own.
 package controllers

@@ -3,21 +3,22 @@ package controllers
 import (
 	"context"
 	"fmt"
+	"maps"
+	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/client-go/kubernetes"
+	"k8s.io/apiserver/pkg/authentication/user"
+	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	corelisters "k8s.io/client-go/listers/core/v1"
 	"k8s.io/client-go/tools/cache"
-	"k8s.io/client-go/util/workqueue"
+	recordutil "k8s.io/client-go/tools/record/util"
 	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	"k8s.io/klog/v2"
@@ -35,57 +36,46 @@ const nodeName = "gatehouse"
 // It writes the status of a pod once. Afterwards, tests can write it themselves. It writes the status
 // again only for the annotation of [podState].
 type podRunner struct {
-	client kubernetes.Interface
-	pods   corelisters.PodLister
-	nodes  corelisters.NodeLister
-	synced []cache.InformerSynced
-	// queue has the names of pods and nodes. Nodes have no namespace.
-	queue workqueue.TypedRateLimitingInterface[cache.ObjectName]
+	*loop // its queue has the names of pods and nodes; nodes have no namespace
+
+	manager   *manager
+	scheduler corev1client.CoreV1Interface
+	pods      corelisters.PodLister
+	nodes     corelisters.NodeLister
 	// assigned is the number of pods that were assigned to nodes.
 	assigned atomic.Uint64
 }
 
 func newPods(m *manager) (runner, error) {
-	r := &podRunner{
-		client: kubernetes.NewForConfigOrDie(m.admin),
-		pods:   m.Core().V1().Pods().Lister(),
-		nodes:  m.Core().V1().Nodes().Lister(),
-		queue:  workqueue.NewTypedRateLimitingQueue(workqueue.DefaultTypedControllerRateLimiter[cache.ObjectName]()),
+	existing, err := m.adminClient.CoreV1().Nodes().List(m.ctx, metav1.ListOptions{Limit: 1})
+	if err == nil && len(existing.Items) == 0 {
+		err = m.Registry.AddInitial(m.ctx,
+			&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: nodeName, Labels: kubeletLabels(nodeName)}})
 	}
-	if err := r.createNode(m.ctx); err != nil {
-		return nil, err
-	}
-	enqueue := func(object any) { r.queue.Add(cache.MetaObjectToName(object.(metav1.Object))) }
-	if err := r.handle(m.Core().V1().Pods().Informer(), enqueue); err != nil {
-		return nil, err
-	}
-	return r, r.handle(m.Core().V1().Nodes().Informer(), func(node any) {
-		enqueue(node)
-		r.enqueueUnassigned()
-	})
-}
-
-// createNode creates a node if there is none.
-func (r *podRunner) createNode(ctx context.Context) error {
-	nodes, err := r.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{Limit: 1})
-	if err != nil || len(nodes.Items) > 0 {
-		return err
-	}
-	_, err = r.client.CoreV1().Nodes().Create(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{
-		Name: nodeName, Labels: map[string]string{corev1.LabelHostname: nodeName}}}, metav1.CreateOptions{})
-	return err
-}
-
-// handle calls a function for each new or changed object of an informer.
-func (r *podRunner) handle(informer cache.SharedIndexInformer, changed func(any)) error {
-	registration, err := informer.AddEventHandler(cache.ResourceEventHandlerFuncs{
-		AddFunc: changed, UpdateFunc: func(_, updated any) { changed(updated) },
-	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	r.synced = append(r.synced, registration.HasSynced)
-	return nil
+	pods, nodes := m.Core().V1().Pods(), m.Core().V1().Nodes()
+	scheduler := &user.DefaultInfo{Name: user.KubeScheduler, Groups: []string{user.AllAuthenticated}}
+	r := &podRunner{
+		manager: m, scheduler: m.direct(scheduler, "kube-scheduler"), pods: pods.Lister(), nodes: nodes.Lister(),
+	}
+	if r.loop, err = newLoop(r.syncPodOrNode, pods.Informer(), nodes.Informer()); err != nil {
+		return nil, err
+	}
+	return r, r.handle(nodes.Informer(), func(any) { r.enqueueUnassigned() })
+}
+
+// kubeletLabels returns the labels that every kubelet sets on its node.
+func kubeletLabels(node string) map[string]string {
+	return map[string]string{
+		corev1.LabelHostname: node, corev1.LabelOSStable: "linux", corev1.LabelArchStable: runtime.GOARCH,
+		"beta.kubernetes.io/os": "linux", "beta.kubernetes.io/arch": runtime.GOARCH,
+	}
+}
+
+func (r *podRunner) kubelet(node string) corev1client.CoreV1Interface {
+	return r.manager.direct(kubeletOf(node), kubeletAgent)
 }
 
 // enqueueUnassigned looks again for nodes for the pods that have none.
@@ -98,41 +88,7 @@ func (r *podRunner) enqueueUnassigned() {
 	}
 }
 
-// Run implements runner.
-func (r *podRunner) Run(ctx context.Context, workers int) {
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer r.queue.ShutDown()
-	if !cache.WaitForNamedCacheSyncWithContext(ctx, r.synced...) {
-		return
-	}
-	for range workers {
-		running.Go(func() {
-			for r.next(ctx) {
-			}
-		})
-	}
-	<-ctx.Done()
-}
-
-// next handles one name of the queue. It returns false when the queue is shut down.
-func (r *podRunner) next(ctx context.Context) bool {
-	name, stopped := r.queue.Get()
-	if stopped {
-		return false
-	}
-	defer r.queue.Done(name)
-	err := r.sync(ctx, name)
-	if err == nil || apierrors.IsNotFound(err) {
-		r.queue.Forget(name)
-		return true
-	}
-	klog.FromContext(ctx).V(2).Info("Trying again", "object", name, "err", err)
-	r.queue.AddRateLimited(name)
-	return true
-}
-
-func (r *podRunner) sync(ctx context.Context, name cache.ObjectName) error {
+func (r *podRunner) syncPodOrNode(ctx context.Context, name cache.ObjectName) error {
 	if name.Namespace == "" {
 		node, err := r.nodes.Get(name.Name)
 		if err != nil {
@@ -161,14 +117,25 @@ func (r *podRunner) makeReady(ctx context.Context, node *corev1.Node) error {
 		return nil
 	}
 	node = node.DeepCopy()
+	nodes := r.kubelet(node.Name).Nodes()
+	var err error
+	all := kubeletLabels(node.Name)
+	if maps.Copy(all, node.Labels); len(all) > len(node.Labels) {
+		node.Labels = all
+		if node, err = nodes.Update(ctx, node, metav1.UpdateOptions{}); err != nil {
+			return err
+		}
+	}
 	notReady := func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeNotReady }
 	if slices.ContainsFunc(node.Spec.Taints, notReady) {
 		node.Spec.Taints = slices.DeleteFunc(node.Spec.Taints, notReady)
-		updated, err := r.client.CoreV1().Nodes().Update(ctx, node, metav1.UpdateOptions{})
+		node, err = r.manager.client("node-controller").CoreV1().Nodes().Update(ctx, node, metav1.UpdateOptions{})
 		if err != nil {
 			return err
 		}
-		node = updated
+	}
+	if len(node.Status.Addresses) == 0 {
+		node.Status.Addresses = []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: addressOf(node)}}
 	}
 	if node.Status.Capacity == nil {
 		node.Status.Capacity = corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("64"),
@@ -182,7 +149,7 @@ func (r *podRunner) makeReady(ctx context.Context, node *corev1.Node) error {
 		Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady", LastHeartbeatTime: now,
 		LastTransitionTime: now,
 	})
-	_, err := r.client.CoreV1().Nodes().UpdateStatus(ctx, node, metav1.UpdateOptions{})
+	_, err = nodes.UpdateStatus(ctx, node, metav1.UpdateOptions{})
 	return err
 }
 
@@ -196,39 +163,85 @@ func (r *podRunner) assign(ctx context.Context, pod *corev1.Pod) error {
 	if err != nil {
 		return err
 	}
-	nodes := slices.DeleteFunc(slices.Clone(all), func(node *corev1.Node) bool { return !canRun(ctx, pod, node) })
+	var nodes []*corev1.Node
+	excluded := map[string]int{} // the number of nodes by reason
+	for _, node := range all {
+		if reason := whyNot(ctx, pod, node); reason != "" {
+			excluded[reason]++
+		} else {
+			nodes = append(nodes, node)
+		}
+	}
 	if len(nodes) == 0 {
-		status := pod.Status.DeepCopy()
-		podutil.UpdatePodCondition(status, &corev1.PodCondition{
-			Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable,
-			Message: fmt.Sprintf("0/%d nodes are available: the labels or taints of each node exclude the pod",
-				len(all)),
-		})
-		return r.updateStatus(ctx, pod, status)
+		message := fmt.Sprintf("0/%d nodes are available", len(all))
+		for _, reason := range slices.Sorted(maps.Keys(excluded)) {
+			message += fmt.Sprintf("; %d node(s) %s", excluded[reason], reason)
+		}
+		return r.markUnschedulable(ctx, pod, strings.Replace(message, ";", ":", 1))
 	}
 	slices.SortFunc(nodes, func(a, b *corev1.Node) int { return strings.Compare(a.Name, b.Name) })
 	node := nodes[r.assigned.Add(1)%uint64(len(nodes))]
-	return r.client.CoreV1().Pods(pod.Namespace).Bind(ctx, &corev1.Binding{
+	return r.scheduler.Pods(pod.Namespace).Bind(ctx, &corev1.Binding{
 		ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID},
 		Target:     corev1.ObjectReference{Kind: "Node", Name: node.Name},
 	}, metav1.CreateOptions{})
 }
 
-// canRun reports whether the labels and taints of a node allow the pod. It does not compare
-// resources.
-func canRun(ctx context.Context, pod *corev1.Pod, node *corev1.Node) bool {
-	matches, err := nodeaffinity.GetRequiredNodeAffinity(pod).Match(node)
-	if err != nil || !matches {
-		return false
+// markUnschedulable sets the condition of a pod that fits no node, and records an event if it
+// changes.
+func (r *podRunner) markUnschedulable(ctx context.Context, pod *corev1.Pod, message string) error {
+	pod = pod.DeepCopy()
+	if !podutil.UpdatePodCondition(&pod.Status, &corev1.PodCondition{
+		Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable,
+		Message: message,
+	}) {
+		return nil
+	}
+	if _, err := r.scheduler.Pods(pod.Namespace).UpdateStatus(ctx, pod, metav1.UpdateOptions{}); err != nil {
+		return err
+	}
+	now := metav1.Now()
+	_, err := r.scheduler.Events(pod.Namespace).Create(ctx, &corev1.Event{
+		ObjectMeta: metav1.ObjectMeta{Name: recordutil.GenerateEventName(pod.Name, now.UnixNano())},
+		InvolvedObject: corev1.ObjectReference{
+			APIVersion: "v1", Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID,
+		},
+		Type: corev1.EventTypeWarning, Reason: "FailedScheduling", Message: message,
+		Source: corev1.EventSource{Component: corev1.DefaultSchedulerName},
+		Count:  1, FirstTimestamp: now, LastTimestamp: now,
+	}, metav1.CreateOptions{})
+	return err
+}
+
+// whyNot returns the label or taint by which a node excludes a pod, or "" if the pod can run there.
+// It does not compare resources.
+func whyNot(ctx context.Context, pod *corev1.Pod, node *corev1.Node) string {
+	for _, key := range slices.Sorted(maps.Keys(pod.Spec.NodeSelector)) {
+		if value, ok := node.Labels[key]; !ok || value != pod.Spec.NodeSelector[key] {
+			return fmt.Sprintf("didn't match Pod's node selector %s=%s", key, pod.Spec.NodeSelector[key])
+		}
+	}
+	if matches, err := nodeaffinity.GetRequiredNodeAffinity(pod).Match(node); err != nil || !matches {
+		var keys []string
+		required := pod.Spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
+		for _, term := range required.NodeSelectorTerms {
+			for _, requirement := range slices.Concat(term.MatchExpressions, term.MatchFields) {
+				keys = append(keys, requirement.Key)
+			}
+		}
+		return "didn't match Pod's node affinity for " + strings.Join(keys, ", ")
 	}
 	taints := node.Spec.Taints
 	if node.Spec.Unschedulable {
 		taints = append(slices.Clone(taints),
 			corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule})
 	}
-	_, repelled := corev1helpers.FindMatchingUntoleratedTaint(klog.FromContext(ctx), taints, pod.Spec.Tolerations,
+	taint, repelled := corev1helpers.FindMatchingUntoleratedTaint(klog.FromContext(ctx), taints, pod.Spec.Tolerations,
 		func(t *corev1.Taint) bool { return t.Effect != corev1.TaintEffectPreferNoSchedule }, true)
-	return !repelled
+	if repelled {
+		return "had untolerated taint " + taint.ToString()
+	}
+	return ""
 }
 
 // remove removes a deleted pod at once, without waiting for its grace period. A pod with finalizers
@@ -242,26 +255,34 @@ func (r *podRunner) remove(ctx context.Context, pod *corev1.Pod) error {
 	if ptr.Deref(pod.DeletionGracePeriodSeconds, 0) == 0 {
 		return nil // only finalizers are left
 	}
-	return r.client.CoreV1().Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{
+	return removePod(ctx, r.kubelet(pod.Spec.NodeName), pod)
+}
+
+// kubeletAgent is the user agent of a kubelet, and so its name in managedFields.
+const kubeletAgent = "kubelet"
+
+// kubeletOf returns the user of the kubelet on a node.
+func kubeletOf(node string) user.Info {
+	return &user.DefaultInfo{Name: "system:node:" + node, Groups: []string{user.NodesGroup, user.AllAuthenticated}}
+}
+
+// removePod ends the grace period of a deleted pod.
+func removePod(ctx context.Context, client corev1client.CoreV1Interface, pod *corev1.Pod) error {
+	return client.Pods(pod.Namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{
 		GracePeriodSeconds: ptr.To[int64](0), Preconditions: metav1.NewUIDPreconditions(string(pod.UID)),
 	})
 }
 
-// writeStatus writes the status for a state, see [podState]. An empty state keeps the status.
+// writeStatus writes the status for a state, see [podState], if it differs from the current one. An
+// empty state keeps the status.
 func (r *podRunner) writeStatus(ctx context.Context, pod *corev1.Pod, state string) error {
 	if state == "" {
 		return nil
 	}
-	return r.updateStatus(ctx, pod, podStatus(pod, state))
-}
-
-// updateStatus writes a status if it differs from the current one.
-func (r *podRunner) updateStatus(ctx context.Context, pod *corev1.Pod, status *corev1.PodStatus) error {
-	if equality.Semantic.DeepEqual(&pod.Status, status) {
+	updated := pod.DeepCopy()
+	if updated.Status = *podStatus(pod, state); equality.Semantic.DeepEqual(pod.Status, updated.Status) {
 		return nil
 	}
-	updated := pod.DeepCopy()
-	updated.Status = *status
-	_, err := r.client.CoreV1().Pods(pod.Namespace).UpdateStatus(ctx, updated, metav1.UpdateOptions{})
+	_, err := r.kubelet(pod.Spec.NodeName).Pods(pod.Namespace).UpdateStatus(ctx, updated, metav1.UpdateOptions{})
 	return err
 }

@@ -1,6 +1,7 @@
 package controllers
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -55,7 +56,7 @@ func podStatus(pod *corev1.Pod, state string) *corev1.PodStatus {
 		status.StartTime = ptr.To(metav1.Now())
 	}
 	if status.PodIP == "" {
-		status.PodIP = podIP(pod)
+		status.PodIP = addressOf(pod)
 		status.PodIPs = []corev1.PodIP{{IP: status.PodIP}}
 	}
 	switch state {
@@ -72,28 +73,30 @@ func podStatus(pod *corev1.Pod, state string) *corev1.PodStatus {
 		if podutil.IsRestartableInitContainer(&c) {
 			initState = state
 		}
-		initStatus := containerStatus(c, initState, *status.StartTime)
+		initStatus := containerStatus(pod, c, initState, *status.StartTime)
 		initStatus.Ready = initStatus.Ready || initState == stateSucceeded
 		status.InitContainerStatuses = append(status.InitContainerStatuses, initStatus)
 	}
 	for _, c := range pod.Spec.Containers {
-		status.ContainerStatuses = append(status.ContainerStatuses, containerStatus(c, state, *status.StartTime))
+		status.ContainerStatuses = append(status.ContainerStatuses, containerStatus(pod, c, state, *status.StartTime))
 	}
 	setConditions(pod, status)
 	return status
 }
 
-// podIP returns an address in 10.128.0.0/9. The resource version makes it unique.
-func podIP(pod *corev1.Pod) string {
-	version, _ := strconv.ParseUint(pod.ResourceVersion, 10, 64) // the versions of the server are numbers
+// addressOf returns an address in 10.128.0.0/9 for a pod, node or load balancer. The resource
+// version makes it unique.
+func addressOf(object metav1.Object) string {
+	version, _ := strconv.ParseUint(object.GetResourceVersion(), 10, 64) // the versions of the server are numbers
 	return netip.AddrFrom4([4]byte{10, 128 | byte(version>>16), byte(version >> 8), byte(version)}).String()
 }
 
-func containerStatus(c corev1.Container, state string, at metav1.Time) corev1.ContainerStatus {
+func containerStatus(pod *corev1.Pod, c corev1.Container, state string, at metav1.Time) corev1.ContainerStatus {
 	status := corev1.ContainerStatus{Name: c.Name, Image: c.Image, Started: ptr.To(false)}
+	id := fmt.Sprintf("gatehouse://%x", sha256.Sum256([]byte(string(pod.UID)+c.Name)))
 	ended := func(exitCode int32, reason string) corev1.ContainerState {
 		return corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{
-			ExitCode: exitCode, Reason: reason, StartedAt: at, FinishedAt: at}}
+			ExitCode: exitCode, Reason: reason, StartedAt: at, FinishedAt: at, ContainerID: id}}
 	}
 	switch state {
 	case stateRunning, stateNotReady:
@@ -108,6 +111,9 @@ func containerStatus(c corev1.Container, state string, at metav1.Time) corev1.Co
 		fallthrough
 	default:
 		status.State.Waiting = &corev1.ContainerStateWaiting{Reason: state}
+	}
+	if status.State.Waiting == nil || status.RestartCount > 0 { // the container has been created
+		status.ContainerID = id
 	}
 	return status
 }

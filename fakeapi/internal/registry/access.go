@@ -2,9 +2,11 @@ package registry
 
 import (
 	"context"
+	"slices"
 
 	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
@@ -87,4 +89,37 @@ func (s storedRoles) ListRoleBindings(ctx context.Context, namespace string) ([]
 func (s storedRoles) ListClusterRoleBindings(context.Context) ([]*rbacv1.ClusterRoleBinding, error) {
 	return s.registry.lists.clusterRoleBindings.of(s.registry, rbacv1.Resource("clusterrolebindings"),
 		&rbac.ClusterRoleBinding{})
+}
+
+// AggregatedRules returns the rules that a ClusterRole should have. With an aggregationRule, these
+// are the rules of the roles that it selects, without duplicates.
+func AggregatedRules(role *rbacv1.ClusterRole, roles []*rbacv1.ClusterRole) []rbacv1.PolicyRule {
+	if role.AggregationRule == nil {
+		return role.Rules
+	}
+	var rules []rbacv1.PolicyRule
+	for i := range role.AggregationRule.ClusterRoleSelectors {
+		selector, err := metav1.LabelSelectorAsSelector(&role.AggregationRule.ClusterRoleSelectors[i])
+		if err != nil {
+			return role.Rules // the role was stored without validation
+		}
+		for _, from := range roles {
+			if from.Name == role.Name || !selector.Matches(labels.Set(from.Labels)) {
+				continue
+			}
+			for _, rule := range from.Rules {
+				if !slices.ContainsFunc(rules, func(known rbacv1.PolicyRule) bool { return SameRule(known, rule) }) {
+					rules = append(rules, rule)
+				}
+			}
+		}
+	}
+	return rules
+}
+
+// SameRule reports whether two rules are equal.
+func SameRule(a, b rbacv1.PolicyRule) bool {
+	return slices.Equal(a.Verbs, b.Verbs) && slices.Equal(a.APIGroups, b.APIGroups) &&
+		slices.Equal(a.Resources, b.Resources) &&
+		slices.Equal(a.ResourceNames, b.ResourceNames) && slices.Equal(a.NonResourceURLs, b.NonResourceURLs)
 }

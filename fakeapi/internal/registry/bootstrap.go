@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	networkingv1 "k8s.io/api/networking/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -21,7 +22,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/uuid"
 	flowcontrolbootstrap "k8s.io/apiserver/pkg/apis/flowcontrol/bootstrap"
 	"k8s.io/apiserver/pkg/storage"
-	"k8s.io/kubernetes/pkg/apis/rbac"
 	schedulingv1 "k8s.io/kubernetes/pkg/apis/scheduling/v1"
 	"k8s.io/kubernetes/plugin/pkg/auth/authorizer/rbac/bootstrappolicy"
 	netutils "k8s.io/utils/net"
@@ -32,7 +32,7 @@ import (
 // roles, priority classes and others. The address is that of the server. clientAuthority is the PEM
 // certificate of the authority that signs client certificates.
 func (r *Registry) Bootstrap(ctx context.Context, address string, clientAuthority []byte) error {
-	service, err := serviceObjects(address, r.options.ServiceRanges)
+	service, err := serviceObjects(address, r.options.ServiceRanges, r.now())
 	if err != nil {
 		return err
 	}
@@ -53,6 +53,16 @@ func (r *Registry) Bootstrap(ctx context.Context, address string, clientAuthorit
 		}
 	}
 	return nil
+}
+
+// AddInitial stores an object of a built-in kind that the server starts with, unless it exists.
+// Like the objects of Bootstrap, it bypasses the handlers.
+func (r *Registry) AddInitial(ctx context.Context, object runtime.Object) error {
+	converted, err := internalObjects([]runtime.Object{object})
+	if err != nil {
+		return err
+	}
+	return r.bootstrap(ctx, converted[0])
 }
 
 // internalObject is an object of a built-in kind in its internal version.
@@ -85,29 +95,12 @@ func internalObjects(objects []runtime.Object) ([]internalObject, error) {
 // commonObjects returns the objects that are the same on every server. The process makes them once;
 // callers must not change them.
 var commonObjects = sync.OnceValues(func() ([]internalObject, error) {
-	objects, err := internalObjects(slices.Concat(accessObjects(), priorityObjects()))
-	if err != nil {
-		return nil, err
-	}
-	var roles []*rbac.ClusterRole
-	for _, object := range objects {
-		if role, ok := object.Object.(*rbac.ClusterRole); ok {
-			roles = append(roles, role)
-		}
-	}
-	for range 3 { // admin aggregates edit, which aggregates view
-		for _, role := range roles {
-			if rules := aggregate(role, roles); len(rules) > 0 {
-				role.Rules = rules
-			}
-		}
-	}
-	return objects, nil
+	return internalObjects(slices.Concat(accessObjects(), priorityObjects()))
 })
 
-// updatedAtStart are the resources whose initial objects contain the address or the client authority.
+// updatedAtStart are the resources whose initial objects contain addresses or the client authority.
 // These can differ from those of an earlier server with the same data.
-var updatedAtStart = []string{"configmaps", "endpoints", "endpointslices", "services"}
+var updatedAtStart = []string{"configmaps", "endpoints", "endpointslices", "servicecidrs", "services"}
 
 // bootstrap stores an object without validation or admission. If the object exists, it keeps its
 // metadata and, unless it must be updated, everything else.
@@ -159,7 +152,7 @@ func namespaceObjects(clientAuthority []byte) []runtime.Object {
 
 // serviceObjects returns the Service "kubernetes", by which pods reach the server, and the objects
 // that belong to it.
-func serviceObjects(address string, ranges []net.IPNet) ([]runtime.Object, error) {
+func serviceObjects(address string, ranges []net.IPNet, now metav1.Time) ([]runtime.Object, error) {
 	const name, portName = "kubernetes", "https"
 	host, portText, err := net.SplitHostPort(address)
 	if err != nil { // the address of a server without a port is only a name
@@ -176,10 +169,6 @@ func serviceObjects(address string, ranges []net.IPNet) ([]runtime.Object, error
 	if err != nil {
 		return nil, fmt.Errorf("range of cluster IPs: %w", err)
 	}
-	family := corev1.IPv4Protocol
-	if netutils.IsIPv6(first) {
-		family = corev1.IPv6Protocol
-	}
 	var networks []string
 	for _, network := range ranges {
 		networks = append(networks, network.String())
@@ -190,13 +179,18 @@ func serviceObjects(address string, ranges []net.IPNet) ([]runtime.Object, error
 	labeled.Generation = 1
 	return []runtime.Object{
 		&networkingv1.ServiceCIDR{ObjectMeta: metav1.ObjectMeta{Name: name},
-			Spec: networkingv1.ServiceCIDRSpec{CIDRs: networks}},
+			Spec: networkingv1.ServiceCIDRSpec{CIDRs: networks},
+			Status: networkingv1.ServiceCIDRStatus{Conditions: []metav1.Condition{{
+				Type: networkingv1.ServiceCIDRConditionReady, Status: metav1.ConditionTrue, LastTransitionTime: now,
+				Message: "Kubernetes default Service CIDR is ready",
+			}}}},
+		AddressOf(&corev1.Service{ObjectMeta: metadata}, first.String()),
 		&corev1.Service{
 			ObjectMeta: metav1.ObjectMeta{Namespace: metadata.Namespace, Name: name,
 				Labels: map[string]string{"component": "apiserver", "provider": "kubernetes"}},
 			Spec: corev1.ServiceSpec{
 				Type: corev1.ServiceTypeClusterIP, ClusterIP: first.String(), ClusterIPs: []string{first.String()},
-				IPFamilies:     []corev1.IPFamily{family},
+				IPFamilies:     []corev1.IPFamily{corev1.IPFamily(familyOf(first))},
 				IPFamilyPolicy: ptr.To(corev1.IPFamilyPolicySingleStack),
 				Ports: []corev1.ServicePort{{Name: portName, Protocol: corev1.ProtocolTCP, Port: 443,
 					TargetPort: intstr.FromInt32(int32(port))}},
@@ -225,8 +219,15 @@ func serviceObjects(address string, ranges []net.IPNet) ([]runtime.Object, error
 // accessObjects returns the default roles and bindings of Kubernetes.
 func accessObjects() []runtime.Object {
 	var objects []runtime.Object
+	var roles []*rbacv1.ClusterRole
 	for _, role := range slices.Concat(bootstrappolicy.ClusterRoles(), bootstrappolicy.ControllerRoles()) {
-		objects = append(objects, &role)
+		objects, roles = append(objects, &role), append(roles, &role)
+	}
+	slices.SortFunc(roles, func(a, b *rbacv1.ClusterRole) int { return cmp.Compare(a.Name, b.Name) })
+	for range 3 { // admin aggregates edit, which aggregates view
+		for _, role := range roles {
+			role.Rules = AggregatedRules(role, roles)
+		}
 	}
 	for _, binding := range slices.Concat(bootstrappolicy.ClusterRoleBindings(),
 		bootstrappolicy.ControllerRoleBindings()) {

@@ -1,14 +1,12 @@
 package registry
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
 	"net/http"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
@@ -17,9 +15,9 @@ import (
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	admissionregistrationclient "k8s.io/client-go/kubernetes/typed/admissionregistration/v1"
 	policyclient "k8s.io/client-go/kubernetes/typed/policy/v1"
-	api "k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/features"
 	kubelet "k8s.io/kubernetes/pkg/kubelet/client"
+	"k8s.io/kubernetes/pkg/probe"
 	"k8s.io/kubernetes/pkg/registry/core/componentstatus"
 	configmapstorage "k8s.io/kubernetes/pkg/registry/core/configmap/storage"
 	endpointsstorage "k8s.io/kubernetes/pkg/registry/core/endpoint/storage"
@@ -34,24 +32,24 @@ import (
 	controllerstorage "k8s.io/kubernetes/pkg/registry/core/replicationcontroller/storage"
 	quotastorage "k8s.io/kubernetes/pkg/registry/core/resourcequota/storage"
 	secretstorage "k8s.io/kubernetes/pkg/registry/core/secret/storage"
-	"k8s.io/kubernetes/pkg/registry/core/service/ipallocator"
-	"k8s.io/kubernetes/pkg/registry/core/service/portallocator"
-	servicestorage "k8s.io/kubernetes/pkg/registry/core/service/storage"
 	accountstorage "k8s.io/kubernetes/pkg/registry/core/serviceaccount/storage"
+	"k8s.io/kubernetes/pkg/serviceaccount"
 )
 
 // defaultServiceRange is the range of cluster IPs, the same as that of envtest.
 var defaultServiceRange = net.IPNet{IP: net.IPv4(10, 0, 0, 0).To4(), Mask: net.CIDRMask(24, 32)}
 
-// nodePorts is the range of node ports, the default of a kube-apiserver.
-var nodePorts = utilnet.PortRange{Base: 30000, Size: 2768}
+// nodePortRange is the range of node ports, the default of a kube-apiserver.
+var nodePortRange = utilnet.PortRange{Base: 30000, Size: 2768}
 
 // coreStorages returns the storages of the core group. The provider in k8s.io/kubernetes cannot be
-// used because it allocates cluster IPs in etcd.
+// used because it allocates node ports in etcd.
 func (r *Registry) coreStorages() (storages, error) {
 	options := r.optionsFor("")
 	built := map[string]rest.Storage{"componentstatuses": componentstatus.NewStorage(
-		func() map[string]componentstatus.Server { return nil })}
+		func() map[string]componentstatus.Server {
+			return map[string]componentstatus.Server{"etcd-0": healthy{}}
+		})}
 	var failure error
 	// add adds storages to built, or keeps the error.
 	add := func(err error, storages map[string]rest.Storage) {
@@ -96,12 +94,18 @@ func (r *Registry) coreStorages() (storages, error) {
 	return storages{"v1": built}, r.addPodsAndServices(built, secrets)
 }
 
+// healthy is the status of the storage, which is in this process.
+type healthy struct{}
+
+// DoServerCheck implements componentstatus.Server.
+func (healthy) DoServerCheck() (probe.Result, string, error) { return probe.Success, "ok", nil }
+
 // proxyTransport rejects every connection to a node, pod or service. Their addresses may belong to
 // other machines.
 var proxyTransport http.RoundTripper = &http.Transport{DialContext: dialNothing}
 
 func dialNothing(_ context.Context, _, address string) (net.Conn, error) {
-	return nil, fmt.Errorf("dialing %s: this API server has no nodes, pods or endpoints that run", address)
+	return nil, fmt.Errorf("dialing %s: no containers run, so no node, pod or endpoint answers", address)
 }
 
 // addPodsAndServices adds the storages of nodes, pods, services and service accounts, which depend
@@ -145,61 +149,15 @@ func (r *Registry) addPodsAndServices(built map[string]rest.Storage, secrets res
 		return err
 	}
 	accounts, err := accountstorage.NewREST(options, r.options.Tokens.generator, r.options.Tokens.audiences,
-		r.hooks.Authorizer, 0, pods.Pod, secrets, nodes.Node,
-		webhooks.ValidatingWebhookConfigurations(), webhooks.MutatingWebhookConfigurations(), false, 0)
+		r.hooks.Authorizer, r.options.Tokens.maxExpiration, pods.Pod, secrets, nodes.Node,
+		webhooks.ValidatingWebhookConfigurations(), webhooks.MutatingWebhookConfigurations(),
+		true, serviceaccount.ExpirationExtensionSeconds*time.Second)
 	if err != nil {
 		return err
 	}
 	built["serviceaccounts"], built["serviceaccounts/token"] = accounts, accounts.Token
 
-	addresses := map[api.IPFamily]ipallocator.Interface{}
-	var primary api.IPFamily
-	for _, network := range r.options.ServiceRanges {
-		allocator, err := ipallocator.NewInMemory(&network)
-		if err != nil {
-			return err
-		}
-		addresses[allocator.IPFamily()] = allocator
-		primary = cmp.Or(primary, allocator.IPFamily())
-	}
-	ports, err := portallocator.NewInMemory(nodePorts)
-	if err != nil {
-		return err
-	}
-	services, serviceStatus, serviceProxy, err := servicestorage.NewREST(options, primary, addresses, ports,
-		endpointSlices{r}, pods.Pod, proxyTransport)
-	if err != nil {
-		return err
-	}
-	built["services"], built["services/status"], built["services/proxy"] = services, serviceStatus, serviceProxy
-	return r.allocateStored(addresses, ports)
-}
-
-// allocateStored marks the addresses and ports of stored services as used. There are some when a
-// server restarts.
-func (r *Registry) allocateStored(
-	addresses map[api.IPFamily]ipallocator.Interface, ports portallocator.Interface,
-) error {
-	stored, err := r.builtinTable(corev1.Resource("services"), &api.Service{}).list("")
-	if err != nil {
-		return err
-	}
-	for _, object := range stored {
-		service := object.(*api.Service)
-		for _, address := range service.Spec.ClusterIPs {
-			if ip := net.ParseIP(address); ip != nil {
-				for _, allocator := range addresses {
-					_ = allocator.Allocate(ip) // an address outside of the range cannot be allocated
-				}
-			}
-		}
-		for _, port := range service.Spec.Ports {
-			if port.NodePort != 0 {
-				_ = ports.Allocate(int(port.NodePort)) // a service can use the same port for two protocols
-			}
-		}
-	}
-	return nil
+	return r.addServices(built, pods.Pod)
 }
 
 // endpointSlices implements the lookup for the proxy subresource of services.

@@ -53,8 +53,8 @@ const (
 	minWatchTimeout = 30 * time.Minute
 )
 
-// customKinds holds the kind of each established CustomResourceDefinition by the name of the
-// definition.
+// customKinds holds the kind of each CustomResourceDefinition whose names are accepted, by the name
+// of the definition.
 type customKinds struct {
 	mu    sync.RWMutex
 	kinds map[string]*customKind
@@ -80,6 +80,8 @@ type customKind struct {
 	// replaced is canceled when the definition changes or is removed. This ends watches.
 	replaced context.Context
 	replace  context.CancelFunc
+	// isResumed is true if the definition was stored before the server started. Bind sets it.
+	isResumed bool
 
 	mu     sync.Mutex
 	tables map[string]table // by version; set when the handler creates the storage
@@ -105,18 +107,20 @@ type servedDefinition struct {
 	resources   []*Resource
 }
 
-func newServedDefinition(stored *apiextensions.CustomResourceDefinition) (*servedDefinition, error) {
-	withoutSchemas := *stored
-	withoutSchemas.Spec.Validation, withoutSchemas.Spec.Versions = nil, slices.Clone(stored.Spec.Versions)
-	for i := range withoutSchemas.Spec.Versions {
-		withoutSchemas.Spec.Versions[i].Schema = nil
-	}
+func (r *Registry) newServedDefinition(stored *apiextensions.CustomResourceDefinition) (*servedDefinition, error) {
 	definition := &apiextensionsv1.CustomResourceDefinition{}
-	if err := convertV1(&withoutSchemas, definition); err != nil {
+	if err := convertV1(withoutSchemas(stored), definition); err != nil {
 		return nil, err
 	}
+	var resources []*Resource
+	if apihelpers.IsCRDConditionTrue(definition, apiextensionsv1.Established) {
+		builtin := r.BuiltinVersions(definition.Spec.Group) // these hide the versions of the definition
+		resources = slices.DeleteFunc(customResources(definition), func(resource *Resource) bool {
+			return slices.Contains(builtin, resource.GVR.Version)
+		})
+	}
 	return &servedDefinition{
-		CustomResourceDefinition: definition, stored: stored, resources: customResources(definition),
+		CustomResourceDefinition: definition, stored: stored, resources: resources,
 		withSchemas: sync.OnceValue(func() *apiextensionsv1.CustomResourceDefinition {
 			complete := &apiextensionsv1.CustomResourceDefinition{}
 			if err := convertV1(stored, complete); err != nil {
@@ -240,13 +244,25 @@ func (k *customKind) decorate(config *storagebackend.ConfigForResource, prefix s
 	newObject, newList func() runtime.Object, _ storage.AttrFunc, _ storage.IndexerFuncs, _ *cache.Indexers,
 ) (storage.Interface, factory.DestroyFunc, error) {
 	conversion := k.served.Load().Spec.Conversion
+	hasWebhook := conversion != nil && conversion.Strategy == apiextensionsv1.WebhookConverter
+	// A kube-apiserver now starts a new watch cache, which has no earlier changes. So clients must
+	// list again, and see what the definition does to the objects.
+	var since uint64
+	if !k.isResumed {
+		since = k.registry.options.Store.Revision()
+	}
 	stored := k.registry.options.Store.Resource(store.Config{
 		Prefix: prefix, GroupResource: config.GroupResource, Codec: config.Codec, New: newObject, NewList: newList,
-		DecodeEachGet: conversion != nil && conversion.Strategy == apiextensionsv1.WebhookConverter,
+		DecodeEachGet: hasWebhook, WatchSince: since,
 	})
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.tables[newObject().GetObjectKind().GroupVersionKind().Version] = table{stored, prefix}
+	if hasWebhook {
+		withCache := &converted{cached: cached{stored}, prefix: prefix, newList: newList}
+		withCache.isReady.Store(!k.registry.options.Store.Has(prefix, prefix))
+		return withCache, func() {}, nil
+	}
 	return cached{stored}, func() {}, nil
 }
 
@@ -331,7 +347,7 @@ func customResources(definition *apiextensionsv1.CustomResourceDefinition) []*Re
 	return resources
 }
 
-// set updates the kind of a definition. The definition is nil if it is gone or not established.
+// set updates the kind of a definition. The definition is nil if it is gone or has no names.
 func (c *customKinds) set(r *Registry, name string, definition *servedDefinition) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -440,7 +456,9 @@ func (r *Registry) Custom(resource schema.GroupResource) http.Handler {
 func (r *Registry) CustomDocuments() []*openapi.Custom {
 	var documents []*openapi.Custom
 	for _, kind := range r.custom.all() {
-		documents = append(documents, kind.documents())
+		if len(kind.served.Load().resources) > 0 {
+			documents = append(documents, kind.documents())
+		}
 	}
 	return documents
 }

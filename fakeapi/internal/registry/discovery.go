@@ -7,6 +7,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/version"
+	"k8s.io/kube-aggregator/pkg/apis/apiregistration"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/typecheck"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/openapi"
@@ -77,10 +78,22 @@ func (r *Registry) Groups() []Group {
 	return groups
 }
 
+// Kinds returns the served kinds for type checking.
+func (r *Registry) Kinds() typecheck.Kinds { return servedKinds{r} }
+
+func (r *Registry) apiServiceTable() table {
+	return r.builtinTable(apiregistration.Resource("apiservices"), &apiregistration.APIService{})
+}
+
+// IsAggregated reports whether an APIService names a Service for a version.
+func (r *Registry) IsAggregated(gv schema.GroupVersion) bool {
+	services := r.apiServiceTable()
+	found, err := services.Find(services.key("", gv.Version+"."+gv.Group))
+	return err == nil && found.(*apiregistration.APIService).Spec.Service != nil
+}
+
 // servedKinds gives type checking the served kinds.
 type servedKinds struct{ registry *Registry }
-
-var _ typecheck.Kinds = servedKinds{}
 
 // KindsOf implements typecheck.Kinds.
 func (k servedKinds) KindsOf(resource schema.GroupVersionResource) []schema.GroupVersionKind {

@@ -3,8 +3,8 @@
 // The code of Kubernetes handles the built-in kinds: their defaults, validation, conversions,
 // subresources and table columns come from k8s.io/kubernetes/pkg/registry. Custom resources are
 // served by apiextensions-apiserver. This package gives both their storage and builds each API
-// group when it is first used. It also does what the API needs of a cluster's controllers, and it
-// looks up stored objects for admission and authorization.
+// group when it is first used. It also looks up stored objects for admission, authorization and
+// controllers.
 //
 // Start reading at [Registry].
 //

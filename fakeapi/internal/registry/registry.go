@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -14,7 +15,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/authentication/authenticator"
 	"k8s.io/apiserver/pkg/authentication/user"
@@ -45,9 +45,6 @@ type Options struct {
 	// LegacyWorkloads also serves workloads in apps/v1beta1, apps/v1beta2 and extensions/v1beta1,
 	// as a kube-apiserver up to v1.15 did.
 	LegacyWorkloads bool
-	// WithoutControllers turns off what the registry does in place of kube-controller-manager: the
-	// cleanup of namespaces, the aggregation of ClusterRoles, and the type checks of policies.
-	WithoutControllers bool
 	// Services finds the addresses of conversion webhooks. The registry sets its Objects.
 	Services services.Resolver
 	// Tokens signs and verifies service account tokens.
@@ -60,8 +57,7 @@ type Options struct {
 // Hooks are the other parts of the server that a Registry uses. Most of them need the Registry, so
 // Bind sets them later.
 type Hooks struct {
-	// Admission handles the requests of the registry's own controllers, and those for custom
-	// resources.
+	// Admission handles the requests for custom resources.
 	Admission admission.Interface
 	// Authorizer decides whether a user may make a request.
 	Authorizer Authorizer
@@ -70,6 +66,10 @@ type Hooks struct {
 	// Transport sends requests to this server as the given user, without authentication or
 	// authorization.
 	Transport func(user.Info) http.RoundTripper
+	// Changed is called after each write, before the client gets its answer, and without a lock.
+	Changed func(context.Context, store.Change)
+	// NotReleased is called if the IPAddress of a cluster IP could not be deleted.
+	NotReleased func(ip string)
 }
 
 // Registry serves the built-in kinds and the custom resources. Its methods are safe for concurrent
@@ -90,16 +90,16 @@ type Registry struct {
 	// versionedNamespaces returns the stored namespaces in v1. Each request looks up some.
 	versionedNamespaces func() (table, error)
 
-	namespaces  *controller
-	definitions *controller
-	custom      customKinds
+	custom customKinds
+	// serving lets one call of serveDefinition run at a time.
+	serving sync.Mutex
 
 	lists lists
 	mu    sync.Mutex
 	// tables holds the stored objects of the built-in resources by key prefix.
 	tables map[string]table
-	// followed holds, by uid, the resource versions that followUp started from or created, the
-	// latest last.
+	// followed holds, by uid, the resource versions that built-in controllers started from or
+	// created, the latest last.
 	followed map[types.UID][]string
 
 	// stamping holds the generic stores that stampNew has changed. identified holds the uids of new
@@ -149,6 +149,9 @@ func New(options Options) (*Registry, error) {
 	if len(options.ServiceRanges) == 0 {
 		options.ServiceRanges = []net.IPNet{defaultServiceRange}
 	}
+	if err := checkRanges(options.ServiceRanges); err != nil {
+		return nil, fmt.Errorf("ranges of cluster IPs: %w", err)
+	}
 	r := &Registry{options: options, enabled: enabled, tables: map[string]table{}, followed: map[types.UID][]string{}}
 	r.options.Services.Objects = r.Sources()
 	r.equivalents = runtime.NewEquivalentResourceRegistryWithIdentity(storagePrefix)
@@ -158,8 +161,6 @@ func New(options Options) (*Registry, error) {
 		objects, _, err := r.versionedTableOf(corev1.SchemeGroupVersion.WithKind("Namespace"))
 		return objects, err
 	})
-	r.namespaces = newController(r.emptyNamespace)
-	r.definitions = newController(r.finishDefinition)
 	return r, nil
 }
 
@@ -167,27 +168,28 @@ func New(options Options) (*Registry, error) {
 // the first request.
 func (r *Registry) Bind(hooks Hooks) error {
 	r.hooks = hooks
-	// An earlier process may have been killed between a write and what Changed does after it.
-	for _, objects := range []table{r.definitionTable(), r.policyTable(), r.namespaceTable()} {
-		stored, err := objects.list("")
-		if err != nil {
-			return err
-		}
-		for _, object := range stored {
-			r.Changed(store.Change{Type: watch.Modified, Object: object})
-		}
+	stored, err := r.definitionTable().list("")
+	for _, definition := range stored {
+		r.serveDefinition(accessor(definition).GetName())
 	}
-	r.aggregateRoles()
-	return nil
+	for _, kind := range r.custom.all() {
+		kind.isResumed = true
+	}
+	return err
 }
 
-// Run runs the controllers that remove terminating namespaces and definitions with their contents.
-// It returns when ctx is done.
-func (r *Registry) Run(ctx context.Context) {
-	var running sync.WaitGroup
-	running.Go(func() { r.namespaces.run(ctx) })
-	running.Go(func() { r.definitions.run(ctx) })
-	running.Wait()
+// BuiltinVersions returns the versions of an API group in which the server has built-in resources.
+func (r *Registry) BuiltinVersions(name string) []string {
+	var versions []string
+	for _, group := range r.groups {
+		if group.name == name {
+			resources, _ := group.load()
+			for _, resource := range resources {
+				versions = append(versions, resource.GVR.Version)
+			}
+		}
+	}
+	return slices.Compact(versions)
 }
 
 // Lookup returns a resource or subresource.

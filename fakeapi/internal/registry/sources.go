@@ -9,6 +9,7 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
+	flowcontrolv1 "k8s.io/api/flowcontrol/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -17,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/managedfields"
 	storageerrors "k8s.io/apiserver/pkg/storage/errors"
 	"k8s.io/kubernetes/pkg/apis/admissionregistration"
+	"k8s.io/kubernetes/pkg/apis/flowcontrol"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/fieldschema"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/openapi"
@@ -46,6 +48,8 @@ type lists struct {
 	mutatingPolicyBindings list[admissionregistrationv1.MutatingAdmissionPolicyBinding,
 		*admissionregistrationv1.MutatingAdmissionPolicyBinding]
 	clusterRoleBindings list[rbacv1.ClusterRoleBinding, *rbacv1.ClusterRoleBinding]
+	flowSchemas         list[flowcontrolv1.FlowSchema, *flowcontrolv1.FlowSchema]
+	priorityLevels      list[flowcontrolv1.PriorityLevelConfiguration, *flowcontrolv1.PriorityLevelConfiguration]
 }
 
 // list caches the stored objects of a resource in v1. The pointer to an object stays the same until
@@ -143,6 +147,17 @@ func (s *Sources) MutatingPolicies() []*admissionregistrationv1.MutatingAdmissio
 func (s *Sources) MutatingPolicyBindings() []*admissionregistrationv1.MutatingAdmissionPolicyBinding {
 	return configurations(s.registry, &s.registry.lists.mutatingPolicyBindings, "mutatingadmissionpolicybindings",
 		&admissionregistration.MutatingAdmissionPolicyBinding{})
+}
+
+// FlowControl returns the FlowSchemas and the priority levels, sorted by name. They must not be
+// changed.
+func (s *Sources) FlowControl() ([]*flowcontrolv1.FlowSchema, []*flowcontrolv1.PriorityLevelConfiguration) {
+	r := s.registry
+	// The lists fail only for objects that were stored without validation.
+	schemas, _ := r.lists.flowSchemas.of(r, flowcontrol.Resource("flowschemas"), &flowcontrol.FlowSchema{})
+	levels, _ := r.lists.priorityLevels.of(r, flowcontrol.Resource("prioritylevelconfigurations"),
+		&flowcontrol.PriorityLevelConfiguration{})
+	return schemas, levels
 }
 
 // Namespace returns a stored namespace, or an apierrors.IsNotFound error.
@@ -248,7 +263,8 @@ func (r *Resource) versioned(stored *store.Resource) *store.Resource {
 	return r.converted.Load()
 }
 
-// convert returns a stored object in the version of the resource.
+// convert returns a stored object in the version of the resource. As in the informers of a
+// kube-apiserver, it has no managedFields: policies do not see them in params.
 func (r *Resource) convert(stored runtime.Object) (runtime.Object, error) {
 	scope := r.Scope()
 	object, err := scope.Creater.New(r.GVK)
@@ -259,6 +275,7 @@ func (r *Resource) convert(stored runtime.Object) (runtime.Object, error) {
 		return nil, fmt.Errorf("%s in %s: %w", r.GVR.GroupResource(), r.GVK.GroupVersion(), err)
 	}
 	object.GetObjectKind().SetGroupVersionKind(r.GVK)
+	accessor(object).SetManagedFields(nil)
 	return object, nil
 }
 

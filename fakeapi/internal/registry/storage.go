@@ -4,12 +4,15 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apiextensionsv1beta1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1beta1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/apiserver/pkg/registry/generic"
 	serveroptions "k8s.io/apiserver/pkg/server/options"
 	serverstorage "k8s.io/apiserver/pkg/server/storage"
@@ -75,6 +78,54 @@ func (c cached) GetList(ctx context.Context, key string, options storage.ListOpt
 		options.Predicate.Limit = 0
 	}
 	return c.Resource.GetList(ctx, key, options, list)
+}
+
+// converted is the storage of objects that need a conversion webhook. The watch cache of a
+// kube-apiserver first converts all objects of the resource, and answers no request until that
+// works.
+type converted struct {
+	cached
+	prefix  string
+	newList func() runtime.Object
+	// isReady is true once all objects could be read.
+	isReady atomic.Bool
+}
+
+// GetList implements storage.Interface. Some lists come from etcd, whatever the state of the cache
+// is.
+func (c *converted) GetList(ctx context.Context, key string, options storage.ListOptions, list runtime.Object) error {
+	p := options.Predicate
+	hasSelector := p.Label != nil && !p.Label.Empty() || p.Field != nil && !p.Field.Empty()
+	isPage := p.Limit > 0 && !hasSelector || p.Continue != ""
+	if !isPage && options.ResourceVersionMatch != metav1.ResourceVersionMatchExact {
+		if err := c.checkReadable(ctx); err != nil {
+			return err
+		}
+	}
+	return c.cached.GetList(ctx, key, options, list)
+}
+
+// Watch implements storage.Interface.
+func (c *converted) Watch(ctx context.Context, key string, options storage.ListOptions) (watch.Interface, error) {
+	if err := c.checkReadable(ctx); err != nil {
+		return nil, err
+	}
+	return c.cached.Watch(ctx, key, options)
+}
+
+// checkReadable returns the error of a watch cache that is not ready if an object cannot be
+// converted.
+func (c *converted) checkReadable(ctx context.Context) error {
+	if c.isReady.Load() {
+		return nil
+	}
+	all := storage.ListOptions{Recursive: true, Predicate: storage.Everything}
+	if err := c.Resource.GetList(ctx, c.prefix, all, c.newList()); err != nil {
+		const notReady = "storage is (re)initializing: failed to list <unspecified>: "
+		return apierrors.NewTooManyRequests(notReady+err.Error(), 1)
+	}
+	c.isReady.Store(true)
+	return nil
 }
 
 // table reads and writes the stored objects of a resource.

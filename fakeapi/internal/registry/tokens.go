@@ -8,10 +8,12 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/http"
+	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apiserver/pkg/authentication/authenticator"
+	tokenunion "k8s.io/apiserver/pkg/authentication/token/union"
 	"k8s.io/kubernetes/pkg/serviceaccount"
 )
 
@@ -23,16 +25,19 @@ const defaultIssuer = "https://kubernetes.default.svc"
 type Tokens struct {
 	issuers   []string
 	audiences authenticator.Audiences
-	generator serviceaccount.TokenGenerator
-	keys      serviceaccount.PublicKeysGetter
+	// generator signs the tokens of TokenRequests, forSecrets those that never expire.
+	generator, forSecrets serviceaccount.TokenGenerator
+	maxExpiration         time.Duration
+	keys                  serviceaccount.PublicKeysGetter
 }
 
 // TokenOptions configure Tokens. See fakeapi.ServiceAccountTokens.
 type TokenOptions struct {
-	Issuers    []string
-	Audiences  []string
-	SigningKey crypto.Signer
-	PublicKeys []crypto.PublicKey
+	Issuers       []string
+	Audiences     []string
+	SigningKey    crypto.Signer
+	PublicKeys    []crypto.PublicKey
+	MaxExpiration time.Duration
 }
 
 // NewTokens returns Tokens. It creates a key if the options have none.
@@ -54,6 +59,10 @@ func NewTokens(options TokenOptions) (*Tokens, error) {
 	if err != nil {
 		return nil, fmt.Errorf("use the signing key: %w", err)
 	}
+	forSecrets, err := serviceaccount.JWTTokenGenerator(serviceaccount.LegacyIssuer, options.SigningKey)
+	if err != nil {
+		return nil, fmt.Errorf("use the signing key: %w", err)
+	}
 	public := []any{options.SigningKey.Public()}
 	for _, key := range options.PublicKeys {
 		public = append(public, key)
@@ -62,15 +71,30 @@ func NewTokens(options TokenOptions) (*Tokens, error) {
 	if err != nil {
 		return nil, fmt.Errorf("use the public keys: %w", err)
 	}
-	return &Tokens{options.Issuers, options.Audiences, generator, keys}, nil
+	return &Tokens{options.Issuers, options.Audiences, generator, forSecrets, options.MaxExpiration, keys}, nil
 }
 
-// TokenAuthenticator returns an authenticator for service account tokens. It rejects a token if its
-// service account or the object that it is bound to no longer exists.
-func (r *Registry) TokenAuthenticator() authenticator.Token {
-	tokens := r.options.Tokens
-	return serviceaccount.JWTTokenAuthenticator(tokens.issuers, tokens.keys, tokens.audiences,
-		serviceaccount.NewValidator(tokenObjects{r.Sources()}))
+// Audiences returns the audiences that the server accepts.
+func (t *Tokens) Audiences() authenticator.Audiences { return t.audiences }
+
+// SecretTokens returns the generator of the tokens in Secrets.
+func (r *Registry) SecretTokens() serviceaccount.TokenGenerator { return r.options.Tokens.forSecrets }
+
+// TokenAuthenticator returns an authenticator for service account tokens, from Secrets and from
+// TokenRequests. It rejects a token if its service account or the object that it is bound to no
+// longer exists.
+func (r *Registry) TokenAuthenticator() (authenticator.Token, error) {
+	tokens, objects := r.options.Tokens, tokenObjects{r.Sources()}
+	inSecret, err := serviceaccount.NewLegacyValidator(true, objects, r.coreClient())
+	if err != nil {
+		return nil, err
+	}
+	return tokenunion.New(
+		serviceaccount.JWTTokenAuthenticator([]string{serviceaccount.LegacyIssuer}, tokens.keys, tokens.audiences,
+			inSecret),
+		serviceaccount.JWTTokenAuthenticator(tokens.issuers, tokens.keys, tokens.audiences,
+			serviceaccount.NewValidator(objects)),
+	), nil
 }
 
 // OpenIDHandlers returns the handlers of the OpenID discovery pages by path.
@@ -87,9 +111,11 @@ func (t *Tokens) OpenIDHandlers(address string) (map[string]http.Handler, error)
 			_, _ = w.Write(data) // fails only if the client has closed the connection
 		})
 	}
+	configuration := page("application/json", provider.GetConfigJSON)
+	keys := page("application/jwk-set+json", provider.GetKeysetJSON)
 	return map[string]http.Handler{
-		serviceaccount.OpenIDConfigPath: page("application/json", provider.GetConfigJSON),
-		serviceaccount.JWKSPath:         page("application/jwk-set+json", provider.GetKeysetJSON),
+		serviceaccount.OpenIDConfigPath: configuration, serviceaccount.OpenIDConfigPath + "/": configuration,
+		serviceaccount.JWKSPath: keys, serviceaccount.JWKSPath + "/": keys,
 	}, nil
 }
 

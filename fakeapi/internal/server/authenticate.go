@@ -11,6 +11,7 @@ import (
 	"k8s.io/apiserver/pkg/authentication/request/anonymous"
 	"k8s.io/apiserver/pkg/authentication/request/bearertoken"
 	"k8s.io/apiserver/pkg/authentication/request/union"
+	"k8s.io/apiserver/pkg/authentication/request/websocket"
 	x509request "k8s.io/apiserver/pkg/authentication/request/x509"
 	tokenunion "k8s.io/apiserver/pkg/authentication/token/union"
 )
@@ -32,8 +33,12 @@ func NewAuthenticator(
 		Roots:     identity.authority.Pool(),
 		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}, x509request.CommonNameUserConversion)
-	bearerTokens := bearertoken.New(tokenunion.New(tokens...))
-	accepted := []authenticator.Request{certificates, bearerTokens}
+	anyToken := tokenunion.New(tokens...)
+	// Browsers cannot set the header Authorization for a WebSocket, so they send the token as a
+	// protocol.
+	accepted := []authenticator.Request{
+		certificates, bearertoken.New(anyToken), websocket.NewProtocolAuthenticator(anyToken),
+	}
 	if other != nil {
 		accepted = append(accepted, other)
 	}

@@ -103,7 +103,7 @@ func newTestRouter(t *testing.T, enabled ...schema.GroupVersion) *Router {
 		t.Fatal(err)
 	}
 	router := NewRouter(served, nil, "127.0.0.1:6443", nil)
-	if err := served.Bind(registry.Hooks{Authorizer: served.Authorizer(), Transport: router.Transport}); err != nil {
+	if err := served.Bind(registry.Hooks{Authorizer: served.Authorizer()}); err != nil {
 		t.Fatal(err)
 	}
 	return router

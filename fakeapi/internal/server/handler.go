@@ -27,6 +27,8 @@ import (
 type Config struct {
 	// Authenticator identifies the user of a request.
 	Authenticator authenticator.Request
+	// Audiences are those of which a token must have one.
+	Audiences authenticator.Audiences
 	// Authorizer decides whether the user can make the request.
 	Authorizer authorizer.Authorizer
 	// AuditPolicy selects the requests that are audited. AuditSink receives their events.
@@ -51,6 +53,7 @@ func NewHandler(stopping context.Context, router *Router, config Config) http.Ha
 	handler = config.Decisions.filter(handler)
 	handler = withIntercept(handler, config.Intercept, stopping)
 	handler = filters.WithAuthorization(handler, config.Authorizer, codecs)
+	handler = withFlowControl(handler, router.registry.Sources())
 	if utilfeature.DefaultFeatureGate.Enabled(features.ConstrainedImpersonation) {
 		handler = impersonation.WithConstrainedImpersonation(handler, config.Authorizer, codecs)
 	} else {
@@ -59,7 +62,8 @@ func NewHandler(stopping context.Context, router *Router, config Config) http.Ha
 	handler = filters.WithAudit(handler, config.AuditSink, config.AuditPolicy, isLongRunning)
 	unauthorized := filters.WithFailedAuthenticationAudit(filters.Unauthorized(codecs), config.AuditSink,
 		config.AuditPolicy)
-	handler = filters.WithAuthentication(handler, withoutErrors{config.Authenticator}, unauthorized, nil, nil)
+	handler = filters.WithAuthentication(handler, withoutErrors{config.Authenticator}, unauthorized,
+		config.Audiences, nil)
 	handler = withWarnings(handler)
 	handler = withTimeout(handler, config.AuditSink, config.AuditPolicy)
 	handler = withStopping(handler, stopping)

@@ -29,7 +29,7 @@ import (
 func listResource(lister rest.Lister, watcher rest.Watcher, scope *handlers.RequestScope) http.HandlerFunc {
 	return compressed(func(w http.ResponseWriter, req *http.Request) {
 		accepted, _, err := negotiation.NegotiateOutputMediaType(req, scope.Serializer, scope)
-		event := audit.AuditContextFrom(req.Context()) // nil for requests of the server itself
+		event := audit.AuditContextFrom(req.Context())
 		audited := event.Enabled() && !event.GetEventLevel().Less(auditinternal.LevelRequestResponse)
 		used := lister
 		// An encodedList cannot be converted to another kind, such as Table, or to the form in audit events.

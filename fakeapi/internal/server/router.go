@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"net/http"
-	"slices"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -42,6 +41,10 @@ func NewRouter(
 }
 
 func (r *Router) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+	if strings.HasPrefix(req.URL.Path, "//") || strings.HasPrefix(req.URL.Path, "/apis//") {
+		http.NotFound(w, req) // RequestInfo ignores these slashes, but the routes of a kube-apiserver do not
+		return
+	}
 	info, ok := request.RequestInfoFrom(req.Context())
 	if !ok || !info.IsResourceRequest {
 		r.servePath(w, req)
@@ -51,10 +54,12 @@ func (r *Router) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	target, ok := r.find(gv, info)
 	if !ok {
 		custom := r.registry.Custom(schema.GroupResource{Group: info.APIGroup, Resource: info.Resource})
-		if custom != nil {
+		// A kube-apiserver passes no request for a built-in group to the handler of custom
+		// resources.
+		if custom != nil && len(r.registry.BuiltinVersions(gv.Group)) == 0 {
 			custom.ServeHTTP(w, req)
 		} else {
-			r.notFound(w, req, info.APIGroup)
+			r.notFound(w, req, gv)
 		}
 		return
 	}
@@ -62,7 +67,7 @@ func (r *Router) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	route, ok := routes[req.Method]
 	switch {
 	case len(routes) == 0:
-		r.notFound(w, req, info.APIGroup)
+		r.notFound(w, req, gv)
 	case !ok:
 		writeError(w, req, http.StatusMethodNotAllowed, "405: Method Not Allowed")
 	case !route.canConsume(req):
@@ -141,10 +146,13 @@ func hasWatchPrefix(info *request.RequestInfo) bool {
 }
 
 // notFound sends the status 404. Like a kube-apiserver, it sends a Status object only if the group
-// has built-in resources.
-func (r *Router) notFound(w http.ResponseWriter, req *http.Request, group string) {
-	builtin := func(r *registry.Resource) bool { return r.GVR.Group == group && !r.Custom }
-	if !slices.ContainsFunc(r.registry.Resources(), builtin) {
+// has built-in resources. The version of an aggregated API server exists, but is never available.
+func (r *Router) notFound(w http.ResponseWriter, req *http.Request, gv schema.GroupVersion) {
+	if r.registry.IsAggregated(gv) {
+		http.Error(w, "service unavailable", http.StatusServiceUnavailable)
+		return
+	}
+	if len(r.registry.BuiltinVersions(gv.Group)) == 0 {
 		http.NotFound(w, req)
 		return
 	}

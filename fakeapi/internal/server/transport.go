@@ -6,13 +6,22 @@ import (
 	"net/http"
 
 	"k8s.io/apiserver/pkg/authentication/user"
+	"k8s.io/apiserver/pkg/endpoints/filters"
 	"k8s.io/apiserver/pkg/endpoints/request"
 )
 
-// Transport returns a transport that sends requests directly to the router, as the given user,
-// without authentication, authorization and the other filters.
-func (r *Router) Transport(who user.Info) http.RoundTripper {
-	return transport{withRequestInfo(r), who}
+// NewTransport returns a function that makes the transports of the server's own clients. Their
+// requests pass audit and admission as those of the given user, but no authentication,
+// authorization or Intercept.
+func NewTransport(router *Router, config Config) func(user.Info) http.RoundTripper {
+	handler := config.Decisions.filter(router)
+	handler = filters.WithAudit(handler, config.AuditSink, config.AuditPolicy, isLongRunning)
+	handler = withRequestInfo(handler)
+	handler = filters.WithRequestReceivedTimestamp(handler)
+	handler = withPanicRecovery(handler)
+	handler = filters.WithAuditInit(handler)
+	handler = withLogger(handler, config.Logger)
+	return func(who user.Info) http.RoundTripper { return transport{handler, who} }
 }
 
 type transport struct {
@@ -23,6 +32,7 @@ type transport struct {
 // RoundTrip implements http.RoundTripper.
 func (t transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	reqWithUser := req.WithContext(request.WithUser(req.Context(), t.user))
+	reqWithUser.RemoteAddr = "127.0.0.1:0"
 	if reqWithUser.Body == nil {
 		reqWithUser.Body = http.NoBody
 	}

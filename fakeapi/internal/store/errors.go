@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"net/http"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	grpcstatus "google.golang.org/grpc/status"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -18,6 +21,27 @@ import (
 
 // etcdRoot is the root of all keys in a kube-apiserver's error messages.
 const etcdRoot = "/registry"
+
+// These are the default limits in bytes for a request, in the server of etcd and in its client.
+const (
+	maxRequestBytes = 1536 << 10
+	maxSendBytes    = 2 << 20
+)
+
+// checkSize returns the error of etcd if an object is too large. The handlers recognize it, and try
+// again without managedFields.
+func checkSize(e *entry) error {
+	// The transaction of an update has the key three times.
+	const framing = 64
+	switch size := len(e.data) + 3*len(etcdRoot+e.key) + framing; {
+	case size > maxSendBytes:
+		return grpcstatus.Errorf(codes.ResourceExhausted, "trying to send message larger than max (%d vs. %d)", size,
+			maxSendBytes)
+	case size > maxRequestBytes:
+		return rpctypes.ErrRequestTooLarge
+	}
+	return nil
+}
 
 // tooNewError returns the error for a resource version that does not exist yet. The client should
 // retry after a second.

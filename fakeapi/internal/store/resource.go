@@ -24,6 +24,8 @@ type Config struct {
 	// DecodeEachGet makes Get decode an object on each call, because the result of a conversion
 	// webhook can change. Lists and watches use the decoded object, as on a kube-apiserver.
 	DecodeEachGet bool
+	// WatchSince is the earliest revision from which clients can watch.
+	WatchSince uint64
 }
 
 // Resource is the storage of one resource.

@@ -9,7 +9,10 @@
 package store
 
 import (
+	"cmp"
+	"context"
 	"slices"
+	"strings"
 	"sync"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -27,8 +30,8 @@ type Options struct {
 	Stamp func(object, old metav1.Object)
 	// Written, if set, is called after each write, before the writer gets its answer, and without a
 	// lock. Calls for concurrent writes may arrive in any order. It is not called for an object that
-	// the codec of the writer cannot decode.
-	Written func(Change)
+	// the codec of the writer cannot decode. It gets the context of the writer.
+	Written func(context.Context, Change)
 	// Backend, if set, gets each change before a client can see it. Snapshot is its content: the store
 	// begins with these objects. Resource versions continue after those of the snapshot.
 	Backend  Backend
@@ -37,12 +40,12 @@ type Options struct {
 
 // Change is a write to one object.
 type Change struct {
-	Type        watch.EventType // watch.Added, watch.Modified or watch.Deleted
-	Prefix, Key string
+	Type watch.EventType // watch.Added, watch.Modified or watch.Deleted
 	// Object is the object as the codec of the writer decodes it, or the last state of a deleted
 	// object. It must not be changed.
-	Object   runtime.Object
-	Revision uint64
+	Object runtime.Object
+	// Revision is that of the write. Replaced is that of the state before it, or 0.
+	Revision, Replaced uint64
 }
 
 // maxHistoryBytes limits the sum of the sizes of the changes that a store remembers.
@@ -105,6 +108,17 @@ func (s *Store) Resource(config Config) *Resource {
 		s.collections[config.Prefix] = c
 	}
 	return &Resource{config: config, store: s, collection: c}
+}
+
+// Has reports whether a key of a prefix begins with below. It decodes nothing.
+func (s *Store) Has(prefix, below string) (found bool) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	cmp.Or(s.collections[prefix], s.loaded).entries.AscendGreaterOrEqual(&entry{key: below}, func(e *entry) bool {
+		found = strings.HasPrefix(e.key, below)
+		return false
+	})
+	return found
 }
 
 // apply makes a change in a collection. If the history is full, it forgets the oldest changes of all

@@ -56,10 +56,10 @@ func remove(t *testing.T, pods storage.Interface) {
 func TestWritten(t *testing.T) {
 	var pods *store.Resource
 	var got []string
-	s := store.New(store.Options{Revision: 100, Written: func(change store.Change) {
-		_, err := pods.Find(change.Key) // the write is visible, and there is no lock
+	s := store.New(store.Options{Revision: 100, Written: func(_ context.Context, change store.Change) {
+		_, err := pods.Find(key) // the write is visible, and there is no lock
 		pod := change.Object.(*example.Pod)
-		got = append(got, fmt.Sprint(change.Type, change.Prefix, change.Key, change.Revision,
+		got = append(got, fmt.Sprint(change.Type, change.Replaced, change.Revision,
 			pod.ResourceVersion, pod.Labels["label"], storage.IsNotFound(err)))
 	}})
 	pods = s.Resource(podConfig(newCodec()))
@@ -68,9 +68,9 @@ func TestWritten(t *testing.T) {
 	label(t, pods, "x") // writes nothing
 	remove(t, pods)
 	want := []string{
-		fmt.Sprint(watch.Added, "/pods/", key, 100, "100", "", false),
-		fmt.Sprint(watch.Modified, "/pods/", key, 101, "101", "x", false),
-		fmt.Sprint(watch.Deleted, "/pods/", key, 102, "102", "x", true),
+		fmt.Sprint(watch.Added, 0, 100, "100", "", false),
+		fmt.Sprint(watch.Modified, 100, 101, "101", "x", false),
+		fmt.Sprint(watch.Deleted, 101, 102, "102", "x", true),
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got changes %q, want %q", got, want)
@@ -102,7 +102,7 @@ func TestReplace(t *testing.T) {
 	create(t, pods, "a")
 	replace := func(change func(pod *example.Pod) *example.Pod) *example.Pod {
 		t.Helper()
-		if err := pods.Replace(key, func(stored runtime.Object) runtime.Object {
+		if err := pods.Replace(t.Context(), key, func(stored runtime.Object) runtime.Object {
 			return change(stored.(*example.Pod))
 		}); err != nil {
 			t.Fatal(err)
@@ -130,7 +130,7 @@ func TestReplace(t *testing.T) {
 		s.Revision() != before+1 {
 		t.Errorf("the unchanged pod was written again: %v", same)
 	}
-	if err := pods.Replace("/pods/default/b", nil); !storage.IsNotFound(err) {
+	if err := pods.Replace(t.Context(), "/pods/default/b", nil); !storage.IsNotFound(err) {
 		t.Errorf("got error %v for a missing pod, want not found", err)
 	}
 }

@@ -150,9 +150,9 @@ func (w *watcher) next() ([]change, *pause, error) {
 	s, c := w.resource.store, w.resource.collection
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if w.revision < c.forgotten {
+	if oldest := max(c.forgotten, w.resource.config.WatchSince); w.revision < oldest {
 		return nil, nil, apierrors.NewResourceExpired(
-			fmt.Sprintf("too old resource version: %d (%d)", w.revision, c.forgotten))
+			fmt.Sprintf("too old resource version: %d (%d)", w.revision, oldest))
 	}
 	var changes []change
 	size := 0

@@ -15,7 +15,7 @@ import (
 )
 
 // Create implements storage.Interface.
-func (r *Resource) Create(_ context.Context, key string, object, out runtime.Object, _ uint64) error {
+func (r *Resource) Create(ctx context.Context, key string, object, out runtime.Object, _ uint64) error {
 	key, err := r.prepareKey(key, false)
 	if err != nil {
 		return err
@@ -27,7 +27,7 @@ func (r *Resource) Create(_ context.Context, key string, object, out runtime.Obj
 	if err != nil {
 		return err
 	}
-	created, ok, err := r.write(nil, &entry{key: key, data: data})
+	created, ok, err := r.write(ctx, nil, &entry{key: key, data: data})
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (r *Resource) GuaranteedUpdate(
 		if current != nil && bytes.Equal(data, current.data) {
 			return copyTo(out, old)
 		}
-		written, ok, err := r.write(current, &entry{key: key, data: data})
+		written, ok, err := r.write(ctx, current, &entry{key: key, data: data})
 		if err != nil {
 			return err
 		}
@@ -97,7 +97,9 @@ func (r *Resource) GuaranteedUpdate(
 // Replace replaces an object with the result of a function, or does nothing if the function returns
 // its argument. The function must not change its argument, but the result can share memory with it.
 // Replace copies and decodes nothing, so the result must be as the codec would decode it.
-func (r *Resource) Replace(key string, replace func(stored runtime.Object) runtime.Object) error {
+func (r *Resource) Replace(
+	ctx context.Context, key string, replace func(stored runtime.Object) runtime.Object,
+) error {
 	key, err := r.prepareKey(key, false)
 	if err != nil {
 		return err
@@ -117,8 +119,11 @@ func (r *Resource) Replace(key string, replace func(stored runtime.Object) runti
 			return err
 		}
 		next := &entry{key: key, data: data}
+		if err := checkSize(next); err != nil {
+			return err
+		}
 		next.remember(r.config.Codec, replacement)
-		if _, ok, err := r.replace(current, next); ok || err != nil {
+		if _, ok, err := r.replace(ctx, current, next); ok || err != nil {
 			return err
 		}
 	}
@@ -155,7 +160,7 @@ func (r *Resource) Delete(
 		if err := validate(ctx, input); err != nil {
 			return err
 		}
-		revision, ok, err := r.replace(current, nil)
+		revision, ok, err := r.replace(ctx, current, nil)
 		if err != nil {
 			return err
 		}
@@ -183,7 +188,7 @@ func (r *Resource) Put(ctx context.Context, key string, data []byte) error {
 	next := &entry{key: key, data: bytes.Clone(data)}
 	for ctx.Err() == nil {
 		current, _ := r.latest(key)
-		if _, ok, err := r.replace(current, next); ok || err != nil {
+		if _, ok, err := r.replace(ctx, current, next); ok || err != nil {
 			return err
 		}
 	}
@@ -207,11 +212,14 @@ func (r *Resource) encode(object, old runtime.Object) ([]byte, error) {
 }
 
 // write replaces an entry, like replace, and returns the decoded object.
-func (r *Resource) write(previous, next *entry) (runtime.Object, bool, error) {
+func (r *Resource) write(ctx context.Context, previous, next *entry) (runtime.Object, bool, error) {
+	if err := checkSize(next); err != nil {
+		return nil, false, err
+	}
 	// Decode the object before watches wake up, which would all do so at once. On an error, decode it
 	// again below, because the message has the revision.
 	_, _ = r.decode(next)
-	if _, ok, err := r.replace(previous, next); !ok {
+	if _, ok, err := r.replace(ctx, previous, next); !ok {
 		return nil, false, err
 	}
 	object, err := r.decode(next)
@@ -220,15 +228,17 @@ func (r *Resource) write(previous, next *entry) (runtime.Object, bool, error) {
 
 // replace stores next instead of previous and returns the revision of the write. Either may be nil.
 // It returns false if previous is no longer the stored entry, or if the backend returned an error.
-func (r *Resource) replace(previous, next *entry) (uint64, bool, error) {
+func (r *Resource) replace(ctx context.Context, previous, next *entry) (uint64, bool, error) {
 	made, ok, err := r.commit(change{previous: previous, current: next})
 	if !ok || r.store.options.Written == nil {
 		return made.revision, ok, err
 	}
 	if event, err := r.event(made, &storage.Everything); err == nil {
-		r.store.options.Written(Change{
-			Type: event.Type, Prefix: r.config.Prefix, Key: made.key(), Object: event.Object, Revision: made.revision,
-		})
+		written := Change{Type: event.Type, Object: event.Object, Revision: made.revision}
+		if previous != nil {
+			written.Replaced = previous.revision
+		}
+		r.store.options.Written(ctx, written)
 	}
 	return made.revision, true, nil
 }

@@ -12,14 +12,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 )
 
-// isFromController reports whether a review is for a request that a component of an existing cluster
+// isFromController reports whether a review is for a request that a component of a cluster
 // sent, and not the step's user. Controllers, the scheduler and kubelets write objects of a case at
 // any time, and the case's webhooks are called for that too.
 func (s *Server) isFromController(ctx context.Context, review map[string]any, sender *fixtures.User) (bool, error) {
 	name, _, _ := unstructured.NestedString(review, "request", "userInfo", "username")
 	switch {
-	case s.target.Labels() == nil: // the suite has started the server, without such components
-		return false, nil
 	case !strings.HasPrefix(name, "system:"), name == user.APIServerUser, name == user.Anonymous:
 		return false, nil
 	case sender != nil && name == sender.Name:

@@ -194,7 +194,7 @@ func (e *pendingEffects) waitUntilServed(ctx context.Context, a *action, got *an
 }
 
 // waitForResource waits until a resource is in discovery and can be listed. It also returns if the
-// server does not accept the names in the definition.
+// server will never serve it.
 func (e *pendingEffects) waitForResource(
 	ctx context.Context, definition string, gvr schema.GroupVersionResource,
 ) error {
@@ -205,23 +205,25 @@ func (e *pendingEffects) waitForResource(
 			return false, err
 		}
 		if !listed {
-			return e.hasNameConflict(ctx, definition)
+			return e.isNeverServed(ctx, definition)
 		}
 		return e.server.exists(ctx, resource{GroupVersionResource: gvr}.path("", "", ""))
 	})
 }
 
-// hasNameConflict reports whether the names in the definition at this path belong to another custom
-// resource.
-func (e *pendingEffects) hasNameConflict(ctx context.Context, path string) (bool, error) {
+// isNeverServed reports whether the definition at this path is gone, has the names of another
+// custom resource, or has an invalid caBundle.
+func (e *pendingEffects) isNeverServed(ctx context.Context, path string) (bool, error) {
 	got, err := e.server.client.do(ctx, &request{method: http.MethodGet, path: path})
 	if err != nil || got.code != http.StatusOK {
-		return false, err
+		return err == nil && got.code == http.StatusNotFound, err
 	}
 	definition := apiextensionsv1.CustomResourceDefinition{}
 	object, _ := got.object.(map[string]any)
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &definition); err != nil {
 		return false, fmt.Errorf("decode the custom resource definition: %w", err)
 	}
-	return apihelpers.IsCRDConditionFalse(&definition, apiextensionsv1.NamesAccepted), nil
+	established := apihelpers.FindCRDCondition(&definition, apiextensionsv1.Established)
+	return apihelpers.IsCRDConditionFalse(&definition, apiextensionsv1.NamesAccepted) ||
+		established != nil && established.Reason == "InvalidCABundle", nil
 }

@@ -114,6 +114,7 @@ var effective = []string{
 	// authentication
 	"anonymous-auth", "client-ca-file", "token-auth-file", "requestheader-*", "oidc-*", "authentication-*",
 	"api-audiences", "service-account-issuer", "service-account-key-file", "service-account-signing-key-file",
+	"service-account-max-token-expiration", "enable-bootstrap-token-auth",
 	// authorization, admission and audit
 	"authorization-*", "enable-admission-plugins", "disable-admission-plugins", "admission-control-config-file",
 	"audit-*",

@@ -2,6 +2,7 @@ package kubeapiserver
 
 import (
 	"bytes"
+	"context"
 	"crypto/tls"
 	"net"
 	"net/http"
@@ -13,9 +14,11 @@ import (
 	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
+	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/transport"
@@ -93,7 +96,7 @@ func start(t *testing.T) *server {
 		"--runtime-config=api/beta=true", "--audit-log-path=" + filepath.Join(s.dir, "audit.log"),
 		"--audit-policy-file=" + s.write(t, "policy.yaml",
 			[]byte("apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata}]")),
-		"--profiling=false",
+		"--profiling=false", "--enable-bootstrap-token-auth", "--service-account-max-token-expiration=2h",
 	})
 	ended := make(chan error, 1)
 	go func() { ended <- command.ExecuteContext(t.Context()) }()
@@ -155,10 +158,14 @@ func TestFlags(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	day := authenticationv1.TokenRequestSpec{ExpirationSeconds: ptr.To[int64](86400)}
 	request, err := admin.CoreV1().ServiceAccounts("default").CreateToken(t.Context(), account.Name,
-		&authenticationv1.TokenRequest{}, metav1.CreateOptions{})
+		&authenticationv1.TokenRequest{Spec: day}, metav1.CreateOptions{})
 	if err != nil {
 		t.Fatal(err)
+	}
+	if left := time.Until(request.Status.ExpirationTimestamp.Time); left > 2*time.Hour {
+		t.Errorf("the token expires in %v, want at most 2h", left)
 	}
 
 	for name, test := range map[string]struct {
@@ -203,6 +210,34 @@ func TestFlags(t *testing.T) {
 		_, err := node.CoreV1().Secrets("default").Get(t.Context(), "other", metav1.GetOptions{})
 		if !apierrors.IsForbidden(err) || !strings.Contains(err.Error(), "no relationship found between node 'n1'") {
 			t.Errorf("error %v, want that the node is not related to the secret", err)
+		}
+	})
+	t.Run("rules of several authorizers", func(t *testing.T) {
+		spec := authorizationv1.SelfSubjectRulesReviewSpec{Namespace: "default"}
+		review, err := s.client(s.certificate(t, "ann")).AuthorizationV1().SelfSubjectRulesReviews().Create(t.Context(),
+			&authorizationv1.SelfSubjectRulesReview{Spec: spec}, metav1.CreateOptions{})
+		if err != nil || review.Status.Incomplete || len(review.Status.ResourceRules) == 0 {
+			t.Errorf("got %+v, %v; want a complete list", review.Status, err)
+		}
+	})
+	t.Run("bootstrap token", func(t *testing.T) {
+		_, err := admin.CoreV1().Secrets("kube-system").Create(t.Context(), &corev1.Secret{
+			ObjectMeta: metav1.ObjectMeta{Name: "bootstrap-token-abcdef"}, Type: corev1.SecretTypeBootstrapToken,
+			StringData: map[string]string{
+				"token-id": "abcdef", "token-secret": "0123456789abcdef", "usage-bootstrap-authentication": "true",
+			},
+		}, metav1.CreateOptions{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		joining := s.client(func(c *rest.Config) { c.BearerToken, c.QPS = "abcdef.0123456789abcdef", -1 })
+		err = wait.PollUntilContextTimeout(t.Context(), time.Millisecond, time.Minute, true,
+			func(context.Context) (bool, error) { // until the informer has the Secret
+				_, err := joining.Discovery().ServerVersion()
+				return err == nil, nil
+			})
+		if err != nil {
+			t.Error(err)
 		}
 	})
 	t.Run("two ranges of cluster IPs", func(t *testing.T) {

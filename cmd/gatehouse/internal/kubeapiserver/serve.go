@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/apiserver/pkg/audit"
 	"k8s.io/apiserver/pkg/audit/policy"
@@ -34,6 +35,7 @@ import (
 	"k8s.io/kubernetes/pkg/capabilities"
 	"k8s.io/kubernetes/pkg/kubeapiserver/authorizer/modes"
 	kubeoptions "k8s.io/kubernetes/pkg/kubeapiserver/options"
+	"k8s.io/kubernetes/plugin/pkg/auth/authenticator/token/bootstrap"
 	"k8s.io/utils/clock"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
@@ -82,11 +84,15 @@ func serve(ctx context.Context, flags options.CompletedOptions) error {
 	if server.Access.ServiceAccountTokens, err = accountTokens(flags); err != nil {
 		return err
 	}
-	if server.Access.Authenticator, err = newAuthenticator(ctx, flags.Authentication); err != nil {
+	objects, err := newInformers(&server)
+	if err != nil {
 		return err
 	}
-	startAuthorizer, err := setAuthorizer(ctx, flags.Authorization, &server)
-	if err != nil {
+	if server.Access.Authenticator, err = newAuthenticator(ctx, flags.Authentication, objects); err != nil {
+		return err
+	}
+	synced := make(chan struct{})
+	if server.Access.Authorizer, err = newAuthorizer(ctx, flags.Authorization, objects, synced); err != nil {
 		return err
 	}
 	if server.Audit.Policy, err = auditPolicy(flags.Audit.PolicyFile); err != nil {
@@ -106,7 +112,9 @@ func serve(ctx context.Context, flags options.CompletedOptions) error {
 		return err
 	}
 	defer running.Stop()
-	startAuthorizer()
+	objects.Start(ctx.Done())
+	objects.WaitForCacheSync(ctx.Done())
+	close(synced)
 	<-ctx.Done()
 	return nil
 }
@@ -139,6 +147,7 @@ func tlsConfig(serving *genericoptions.SecureServingOptions) (config *tls.Config
 func accountTokens(flags options.CompletedOptions) (fakeapi.ServiceAccountTokens, error) {
 	tokens := fakeapi.ServiceAccountTokens{
 		Issuers: flags.Authentication.ServiceAccounts.Issuers, Audiences: flags.Authentication.APIAudiences,
+		MaxExpiration: flags.ServiceAccountTokenMaxExpiration,
 	}
 	key, err := keyutil.PrivateKeyFromFile(flags.ServiceAccountSigningKeyFile)
 	if err != nil {
@@ -157,10 +166,22 @@ func accountTokens(flags options.CompletedOptions) (fakeapi.ServiceAccountTokens
 	return tokens, nil
 }
 
+// newInformers adds the user of the server itself, and returns its informers. The authenticators
+// and authorizers of Kubernetes look up objects in them.
+func newInformers(server *fakeapi.Options) (informers.SharedInformerFactory, error) {
+	self := fakeapi.User{Token: rand.Text(), Name: user.APIServerUser, Groups: []string{user.SystemPrivilegedGroup}}
+	server.Access.Users = append(server.Access.Users, self)
+	client, err := kubernetes.NewForConfig(&rest.Config{
+		Host: "https://" + server.Serving.Address, BearerToken: self.Token,
+		TLSClientConfig: rest.TLSClientConfig{Insecure: true},
+	})
+	return informers.NewSharedInformerFactory(client, 0), err
+}
+
 // newAuthenticator returns an authenticator for all credentials except service account tokens, which
 // fakeapi verifies.
 func newAuthenticator(
-	ctx context.Context, flags *kubeoptions.BuiltInAuthenticationOptions,
+	ctx context.Context, flags *kubeoptions.BuiltInAuthenticationOptions, objects informers.SharedInformerFactory,
 ) (authenticator.Request, error) {
 	config, err := flags.ToAuthenticationConfig()
 	if err != nil {
@@ -169,6 +190,10 @@ func newAuthenticator(
 	withoutUser := config.Anonymous
 	config.Anonymous.Enabled = false // fakeapi accepts anonymous requests
 	config.ServiceAccountPublicKeysGetter = nil
+	if config.BootstrapToken {
+		secrets := objects.Core().V1().Secrets().Lister().Secrets(metav1.NamespaceSystem)
+		config.BootstrapTokenAuthenticator = bootstrap.NewTokenAuthenticator(secrets)
+	}
 	credentials, _, _, _, err := config.New(ctx)
 	if err != nil {
 		return nil, err
@@ -188,46 +213,34 @@ func newAuthenticator(
 	return union.New(credentials, rejectAnonymous), nil
 }
 
-// setAuthorizer sets the authorizer of the server, except for the mode RBAC, which is fakeapi's default.
-// The authorizers of Kubernetes look up objects in informers. Call start when the server runs.
-func setAuthorizer(
-	ctx context.Context, flags *kubeoptions.BuiltInAuthorizationOptions, server *fakeapi.Options,
-) (start func(), err error) {
+// newAuthorizer returns the authorizer of the flags, or nil for the mode RBAC, which is fakeapi's
+// default. It waits until synced is closed before it uses the informers.
+func newAuthorizer(
+	ctx context.Context, flags *kubeoptions.BuiltInAuthorizationOptions, objects informers.SharedInformerFactory,
+	synced <-chan struct{},
+) (authorizer.Authorizer, error) {
 	if flags.AuthorizationConfigurationFile == "" && slices.Equal(flags.Modes, []string{modes.ModeRBAC}) {
-		return func() {}, nil
+		return nil, nil
 	}
-	self := fakeapi.User{Token: rand.Text(), Name: user.APIServerUser, Groups: []string{user.SystemPrivilegedGroup}}
-	client, err := kubernetes.NewForConfig(&rest.Config{
-		Host: "https://" + server.Serving.Address, BearerToken: self.Token,
-		TLSClientConfig: rest.TLSClientConfig{Insecure: true},
-	})
+	config, err := flags.ToAuthorizationConfig(objects)
 	if err != nil {
 		return nil, err
 	}
-	cache := informers.NewSharedInformerFactory(client, 0)
-	config, err := flags.ToAuthorizationConfig(cache)
-	if err != nil {
-		return nil, err
-	}
-	server.Access.Users = append(server.Access.Users, self)
-	decide, _, err := config.New(ctx, "")
-	synced := make(chan struct{})
-	server.Access.Authorizer = authorizer.AuthorizerFunc(
-		func(ctx context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
-			// Only the informers themselves, and administrators, need no roles.
-			if !slices.Contains(a.GetUser().GetGroups(), user.SystemPrivilegedGroup) {
-				select {
-				case <-synced:
-				case <-ctx.Done():
-				}
+	decide, rules, err := config.New(ctx, "")
+	whenSynced := func(ctx context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
+		// Only the informers themselves, and administrators, need no roles.
+		if !slices.Contains(a.GetUser().GetGroups(), user.SystemPrivilegedGroup) {
+			select {
+			case <-synced:
+			case <-ctx.Done():
 			}
-			return decide.Authorize(ctx, a)
-		})
-	return func() {
-		cache.Start(ctx.Done())
-		cache.WaitForCacheSync(ctx.Done())
-		close(synced)
-	}, err
+		}
+		return decide.Authorize(ctx, a)
+	}
+	return struct {
+		authorizer.Authorizer
+		authorizer.RuleResolver
+	}{authorizer.AuthorizerFunc(whenSynced), rules}, err
 }
 
 // auditPolicy returns the policy in the file. Without a file, no request has events.

@@ -50,6 +50,14 @@ func (h *webhook) checkDryRun() error {
 	return apierrors.NewBadRequest(fmt.Sprintf("admission webhook %q does not support dry run", h.name))
 }
 
+type beforeCallKey struct{}
+
+// WithBeforeCall returns a context for a request. The chain calls f before each call of a webhook
+// for this request, also from several goroutines at once.
+func WithBeforeCall(ctx context.Context, f func()) context.Context {
+	return context.WithValue(ctx, beforeCallKey{}, f)
+}
+
 // send posts the review and waits for the response. The webhook's timeout and the deadline of the
 // API request limit the wait. A returned error is a callError. The returned decision.Call is nil if
 // no call was made.
@@ -57,6 +65,9 @@ func (o *Options) send(ctx context.Context, h *webhook, sent review, mutating bo
 	client, err := o.Clients.client(h.client)
 	if err != nil {
 		return nil, nil, h.callErrorf(http.StatusInternalServerError, "could not get REST client: %w", err)
+	}
+	if beforeCall, ok := ctx.Value(beforeCallKey{}).(func()); ok {
+		beforeCall()
 	}
 	if h.timeoutSeconds != nil {
 		var cancel context.CancelFunc

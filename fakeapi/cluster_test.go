@@ -1,0 +1,167 @@
+package fakeapi_test
+
+import (
+	"encoding/base64"
+	"net/http"
+	"testing"
+	"time"
+
+	authenticationv1 "k8s.io/api/authentication/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi"
+)
+
+// With all controllers, the objects that helm install --wait looks at become ready.
+func TestClusterBecomesReady(t *testing.T) {
+	t.Parallel()
+	inBubble(t, fakeapi.Options{Controllers: []string{"all"}}, func(s script) {
+		const (
+			apiServices = "/apis/apiregistration.k8s.io/v1/apiservices"
+			migrations  = "/apis/storagemigration.k8s.io/v1/storageversionmigrations"
+			ranges      = "/apis/networking.k8s.io/v1/servicecidrs"
+		)
+		s.must("POST "+podsPath, podWith("web, labels: {app: web}", "nodeSelector: {kubernetes.io/os: linux}"))
+		s.must("POST "+podsPath, podWith("other", "nodeSelector: {kubernetes.io/os: windows}"))
+		s.must("POST "+claimsPath, claimOf("data", ""))
+		s.must("POST "+servicesPath, `{metadata: {name: web},
+  spec: {type: LoadBalancer, selector: {app: web}, ports: [{port: 443}]}}`)
+		s.must("POST "+apiServices, `{metadata: {name: v1.metrics.example.com}, spec: {group: metrics.example.com,
+  version: v1, groupPriorityMinimum: 1, versionPriority: 1, service: {namespace: default, name: web}}}`)
+		s.must("POST "+ranges, "{metadata: {name: more}, spec: {cidrs: [10.9.0.0/24]}}")
+		s.must("POST "+migrations, `{metadata: {name: a}, spec: {resource: {group: "", resource: configmaps}}}`)
+		time.Sleep(3 * time.Minute) // the migration waits for a bookmark
+
+		s.get(podsPath+"/web", `"phase":"Running"`, `"containerID":"gatehouse://`, `"manager":"kubelet"`)
+		s.get(podsPath+"/web/log", "no containers run")
+		s.get("/api/v1/namespaces/default/events?fieldSelector=reason=FailedScheduling",
+			`0/1 nodes are available: 1 node\(s\) didn't match Pod's node selector kubernetes.io/os=windows`)
+		s.get(claimsPath+"/data", `"phase":"Bound"`)
+		s.get(servicesPath+"/web", `"ingress":\[{"ip":"10\.`)
+		s.get(apiServices+"/v1.metrics.example.com", "FailedDiscoveryCheck")
+		s.get("/apis/metrics.example.com/v1", "^503")
+		s.get(ranges+"/more", `"type":"Ready","status":"True"`)
+		s.get(migrations+"/a", `"type":"Succeeded","status":"True"`)
+
+		s.must("DELETE "+claimsPath+"/data", "")
+		time.Sleep(20 * time.Second)
+		s.get("/api/v1/persistentvolumes", `"items":\[\]`)
+	})
+}
+
+func TestTokens(t *testing.T) {
+	t.Parallel()
+	options := fakeapi.Options{
+		Controllers: []string{"serviceaccount-token"},
+		Access:      fakeapi.Access{Users: []fakeapi.User{{Token: "secret", Name: "jane"}}},
+	}
+	inBubble(t, options, func(s script) {
+		const secret, reviews = "/api/v1/namespaces/default/secrets", "POST /apis/authentication.k8s.io/v1/tokenreviews"
+		core := clientFor(s, s.server.RESTConfig()).CoreV1()
+		s.must("POST /api/v1/namespaces/default/serviceaccounts", "metadata: {name: robot}")
+		s.must("POST "+secret, `{type: kubernetes.io/service-account-token,
+  metadata: {name: robot, annotations: {kubernetes.io/service-account.name: robot}}}`)
+		time.Sleep(time.Second)
+		filled, err := core.Secrets("default").Get(s.Context(), "robot", metav1.GetOptions{})
+		if err != nil {
+			s.Fatal(err)
+		}
+		review := "spec: {token: " + string(filled.Data["token"]) + "}"
+		s.expect(reviews, review, `"username":"system:serviceaccount:default:robot"`)
+		s.get(secret+"/robot", "kubernetes.io/legacy-token-last-used")
+		s.must("DELETE "+secret+"/robot", "")
+		s.expect(reviews, review, "Token has been invalidated")
+
+		s.expect(reviews, "spec: {token: secret}", `"username":"jane"`,
+			`"audiences":\["https://kubernetes.default.svc"\]`)
+		s.expect(reviews, "spec: {token: secret, audiences: [other]}", "!jane")
+
+		// The token that a kubelet requests is valid for a year.
+		s.must("POST "+podsPath, podWith("a", "serviceAccountName: robot"))
+		bound, err := core.ServiceAccounts("default").CreateToken(s.Context(), "robot", &authenticationv1.TokenRequest{
+			Spec: authenticationv1.TokenRequestSpec{
+				ExpirationSeconds: new(int64(3607)),
+				BoundObjectRef:    &authenticationv1.BoundObjectReference{APIVersion: "v1", Kind: "Pod", Name: "a"},
+			},
+		}, metav1.CreateOptions{})
+		if err != nil {
+			s.Fatal(err)
+		}
+		time.Sleep(2 * time.Hour)
+		s.expect(reviews, "spec: {token: "+bound.Status.Token+"}", `"authenticated":true`)
+	})
+}
+
+func TestTokenOfWebSocket(t *testing.T) {
+	t.Parallel()
+	config := start(t, fakeapi.Options{}).RESTConfig()
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, config.Host+podsPath+"/a", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	token := base64.RawURLEncoding.EncodeToString([]byte(config.BearerToken))
+	request.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {"websocket"}, "Sec-Websocket-Protocol": {
+		"base64url.bearer.authorization.k8s.io." + token + ", a",
+	}}
+	config.BearerToken, config.NextProtos = "", []string{"http/1.1"}
+	client, err := rest.HTTPClientFor(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.CloseIdleConnections()
+	answer, err := client.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusNotFound {
+		t.Errorf("got %s, want 404, which only the administrator gets", answer.Status)
+	}
+}
+
+func TestFlowControlHeaders(t *testing.T) {
+	t.Parallel()
+	s := script{t, start(t, fakeapi.Options{})}
+	for _, test := range []struct{ user, path, schema, level string }{
+		{"", "/livez/ping", "exempt", "exempt"},
+		{"jane", "/livez", "probes", "exempt"},
+		{"jane", podsPath, "global-default", "global-default"},
+		{"system:serviceaccount:default:a", podsPath, "service-accounts", "workload-low"},
+		{"system:serviceaccount:kube-system:a", podsPath, "kube-system-service-accounts", "workload-high"},
+	} {
+		header := do(t, s.server, http.MethodGet, test.path, "", "Impersonate-User", test.user).header
+		const group = "/apis/flowcontrol.apiserver.k8s.io/v1/"
+		s.get(group+"flowschemas/"+test.schema, `"uid":"`+header.Get("X-Kubernetes-PF-FlowSchema-UID")+`"`)
+		s.get(group+"prioritylevelconfigurations/"+test.level,
+			`"uid":"`+header.Get("X-Kubernetes-PF-PriorityLevel-UID")+`"`)
+	}
+}
+
+func TestFormsOfPaths(t *testing.T) {
+	t.Parallel()
+	s := script{t, start(t, fakeapi.Options{})}
+	for _, path := range []string{"//api/v1/namespaces", "//apis/apps", "/apis//v1/namespaces", "/apis//v1"} {
+		s.get(path, "^404")
+	}
+	for _, path := range []string{
+		"/.well-known/openid-configuration/", "/openid/v1/jwks/", "/api/v1/componentstatuses/etcd-0",
+	} {
+		s.get(path, "^200")
+	}
+}
+
+// As in a kube-apiserver, params of built-in kinds have no managedFields.
+func TestManagedFieldsOfParams(t *testing.T) {
+	t.Parallel()
+	inBubble(t, fakeapi.Options{}, func(s script) {
+		s.must("POST /api/v1/namespaces", "metadata: {name: a, labels: {a: b}}")
+		s.must("POST /api/v1/namespaces/a/configmaps", "{metadata: {name: a}, data: {a: b}}")
+		s.must("POST "+policiesPath, `{metadata: {name: a}, spec: {paramKind: {apiVersion: v1, kind: ConfigMap},
+  matchConstraints: {resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}]},
+  validations: [{expression: "has(params.metadata.managedFields)"}]}}`)
+		s.must("POST "+bindingsPath, `{metadata: {name: a},
+  spec: {policyName: a, validationActions: [Deny], paramRef: {name: a, parameterNotFoundAction: Allow}}}`)
+		s.expect("POST /api/v1/namespaces/a/pods", podWith("a", ""), "failed expression")
+	})
+}

@@ -1,0 +1,37 @@
+package controllers
+
+import (
+	"context"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	apply "k8s.io/client-go/applyconfigurations/admissionregistration/v1"
+	typed "k8s.io/client-go/kubernetes/typed/admissionregistration/v1"
+	"k8s.io/kubernetes/cmd/kube-controller-manager/names"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/typecheck"
+)
+
+// checkTypes writes the result of type checking to the status of a policy. The controller of
+// Kubernetes cannot do that here, because it needs the admission plugin of Kubernetes.
+func (b *Builtin) checkTypes(ctx context.Context, t task) error {
+	policy, err := get[admissionregistrationv1.ValidatingAdmissionPolicy](ctx, b, "", t.name)
+	if err != nil || policy.Generation <= policy.Status.ObservedGeneration {
+		return err
+	}
+	client, err := typed.NewForConfigAndClient(b.as(names.ValidatingAdmissionPolicyStatusController))
+	if err != nil {
+		return err
+	}
+	checking := apply.TypeChecking()
+	for _, w := range typecheck.CheckTypes(policy, b.registry.Kinds()) {
+		checking.WithExpressionWarnings(apply.ExpressionWarning().WithFieldRef(w.FieldRef).WithWarning(w.Warning))
+	}
+	// With the version, the result cannot end up in a later policy of the same name.
+	configuration := apply.ValidatingAdmissionPolicy(policy.Name).WithResourceVersion(policy.ResourceVersion).
+		WithStatus(apply.ValidatingAdmissionPolicyStatus().WithObservedGeneration(policy.Generation).
+			WithTypeChecking(checking))
+	_, err = client.ValidatingAdmissionPolicies().ApplyStatus(ctx, configuration,
+		metav1.ApplyOptions{FieldManager: "validatingadmissionpolicy-status", Force: true})
+	return err
+}

@@ -1,0 +1,236 @@
+package controllers
+
+import (
+	"context"
+	"fmt"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/util/workqueue"
+	"k8s.io/klog/v2"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/webhook"
+)
+
+const (
+	// The time between a failure and the next attempt doubles from firstRetry to lastRetry.
+	firstRetry = 50 * time.Millisecond
+	lastRetry  = 30 * time.Second
+	// maxDepth is the number of rounds that can cause each other at full speed. A mutating policy
+	// can make such a chain endless. Later rounds are in the background, and each waits for
+	// firstRetry.
+	maxDepth = 32
+)
+
+// task is the work of a controller on one object.
+type task struct {
+	controller      string
+	namespace, name string
+}
+
+// queue runs tasks, each in a goroutine of its own, so that a slow webhook delays only the tasks
+// whose writes it matches. A task never runs twice at the same time. After an error, it runs again
+// later.
+//
+// Unlike with a workqueue, the caller that adds a task can wait for it, and for all tasks that it
+// causes.
+type queue struct {
+	sync    func(context.Context, task) error
+	backoff workqueue.TypedRateLimiter[task]
+
+	// ctx is done when the queue stops. It is canceled with mu held, so that no goroutine starts
+	// later.
+	ctx     context.Context
+	cancel  context.CancelFunc
+	running sync.WaitGroup
+
+	mu      sync.Mutex
+	workers map[task]*worker
+	retries map[task]*time.Timer
+}
+
+// worker is the goroutine that runs the rounds of a task.
+type worker struct {
+	// next is the round that has not started yet, or nil. The mutex of the queue guards it.
+	next *round
+	// callsWebhook is closed when the worker calls a webhook for the first time.
+	callsWebhook chan struct{}
+}
+
+// round is one run of a task.
+type round struct {
+	task   task
+	worker *worker
+	// depth is the length of the chain of rounds that caused this one.
+	depth int
+	done  chan struct{}
+
+	// The mutex of the queue guards these fields. caused are the rounds that the writes of this one
+	// added. isRepeated is true if the writes concern its own task.
+	caused     []*round
+	isRepeated bool
+}
+
+type roundKey struct{}
+
+// roundOf returns the round that a context belongs to, or nil.
+func roundOf(ctx context.Context) *round {
+	r, _ := ctx.Value(roundKey{}).(*round)
+	return r
+}
+
+func newQueue(ctx context.Context, sync func(context.Context, task) error) *queue {
+	q := &queue{
+		sync: sync, backoff: workqueue.NewTypedItemExponentialFailureRateLimiter[task](firstRetry, lastRetry),
+		workers: map[task]*worker{}, retries: map[task]*time.Timer{},
+	}
+	q.ctx, q.cancel = context.WithCancel(ctx)
+	return q
+}
+
+// stop returns when all goroutines have ended. Later calls of add do nothing.
+func (q *queue) stop() {
+	q.mu.Lock()
+	q.cancel()
+	for _, timer := range q.retries {
+		timer.Stop()
+	}
+	q.mu.Unlock()
+	q.running.Wait()
+}
+
+// add makes a task run after this call. cause is the round whose write makes that necessary, or
+// nil. add returns the round, or nil if there is none to wait for.
+func (q *queue) add(t task, cause *round) *round {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if cause != nil && cause.task == t {
+		cause.isRepeated = true // not if it fails: then it must wait for the next attempt
+		return nil
+	}
+	return q.addLocked(t, cause)
+}
+
+func (q *queue) addLocked(t task, cause *round) *round {
+	if q.ctx.Err() != nil {
+		return nil
+	}
+	if timer, ok := q.retries[t]; ok {
+		timer.Stop()
+		delete(q.retries, t)
+	}
+	w, ok := q.workers[t]
+	if !ok {
+		w = &worker{callsWebhook: make(chan struct{})}
+		q.workers[t] = w
+		q.running.Go(func() { q.work(t, w) })
+	}
+	if w.next == nil {
+		w.next = &round{task: t, worker: w, done: make(chan struct{})}
+		if cause != nil {
+			w.next.depth = cause.depth + 1
+		}
+	}
+	if cause != nil && w.next.depth <= maxDepth && !slices.Contains(cause.caused, w.next) {
+		cause.caused = append(cause.caused, w.next)
+	}
+	return w.next
+}
+
+// retry makes a task run later, as if it had failed.
+func (q *queue) retry(t task) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.retryLocked(t)
+}
+
+func (q *queue) retryLocked(t task) {
+	if q.retries[t] == nil && q.ctx.Err() == nil {
+		q.retries[t] = time.AfterFunc(q.backoff.When(t), func() { q.add(t, nil) })
+	}
+}
+
+// failed returns the tasks that wait for their next attempt.
+func (q *queue) failed() []task {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	var tasks []task
+	for t := range q.retries {
+		tasks = append(tasks, t)
+	}
+	return tasks
+}
+
+// wait waits for a round, which can be nil, and for those that it causes. Unless throughWebhooks is
+// true, it does not wait for a task that calls a webhook: the webhook can be slow, and it can be
+// the client that waits here.
+func (q *queue) wait(ctx context.Context, r *round, throughWebhooks bool) {
+	if r == nil {
+		return
+	}
+	callsWebhook := r.worker.callsWebhook
+	if throughWebhooks {
+		callsWebhook = nil
+	}
+	select {
+	case <-r.done:
+	case <-callsWebhook:
+	case <-ctx.Done():
+		return
+	}
+	q.mu.Lock()
+	caused := r.caused
+	q.mu.Unlock()
+	for _, next := range caused {
+		q.wait(ctx, next, throughWebhooks)
+	}
+}
+
+// work runs the rounds of a task until there are no more.
+func (q *queue) work(t task, w *worker) {
+	ctx := webhook.WithBeforeCall(q.ctx, sync.OnceFunc(func() { close(w.callsWebhook) }))
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for w.next != nil {
+		r := w.next
+		w.next = nil
+		q.mu.Unlock()
+		err := q.run(ctx, r)
+		q.mu.Lock()
+		switch {
+		case apierrors.IsConflict(err), err == nil && r.isRepeated:
+			q.addLocked(t, r)
+		case err == nil:
+			q.backoff.Forget(t)
+		case w.next == nil:
+			q.retryLocked(t)
+		}
+		close(r.done)
+	}
+	delete(q.workers, t)
+}
+
+func (q *queue) run(ctx context.Context, r *round) (err error) {
+	logger := klog.FromContext(ctx)
+	defer func() {
+		if reason := recover(); reason != nil { // as in the handler of a request
+			err = fmt.Errorf("panic: %v", reason)
+			logger.Error(err, "A controller panicked", "controller", r.task.controller, "stack", string(debug.Stack()))
+		}
+	}()
+	if r.depth > maxDepth {
+		select {
+		case <-time.After(firstRetry):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	if err = q.sync(context.WithValue(ctx, roundKey{}, r), r.task); err != nil {
+		logger.V(2).Info("Trying again", "controller", r.task.controller,
+			"object", klog.KRef(r.task.namespace, r.task.name), "err", err)
+	}
+	return err
+}

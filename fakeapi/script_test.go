@@ -1,0 +1,99 @@
+package fakeapi_test
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi"
+)
+
+// Paths of collections.
+const (
+	bindingsPath    = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings"
+	claimsPath      = "/api/v1/namespaces/default/persistentvolumeclaims"
+	definitionsPath = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+	podsPath        = "/api/v1/namespaces/default/pods"
+	policiesPath    = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies"
+	rolesPath       = "/apis/rbac.authorization.k8s.io/v1/clusterroles"
+	servicesPath    = "/api/v1/namespaces/default/services"
+	webhooksPath    = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
+)
+
+// script sends requests as the administrator. A request is a method and a path, a body is YAML, and
+// a patch is a merge patch.
+type script struct {
+	*testing.T
+	server *fakeapi.Server
+}
+
+// inBubble runs a script on a new server in a bubble of testing/synctest. There, synctest.Wait
+// returns when the server has done its work in the background.
+func inBubble(t *testing.T, options fakeapi.Options, run func(script)) {
+	t.Helper()
+	options.InMemory = true
+	synctest.Test(t, func(t *testing.T) { run(script{t, start(t, options)}) })
+}
+
+// send returns the code and the body of the answer.
+func (s script) send(request, body string) string {
+	s.Helper()
+	method, path, _ := strings.Cut(request, " ")
+	contentType := "application/json"
+	if method == "PATCH" {
+		contentType = "application/merge-patch+json"
+	}
+	if body != "" {
+		encoded, err := yaml.YAMLToJSON([]byte(body))
+		if err != nil {
+			s.Fatal(err)
+		}
+		body = string(encoded)
+	}
+	answer := do(s, s.server, method, path, body, "Content-Type", contentType)
+	return fmt.Sprint(answer.code, " ", answer.body)
+}
+
+// expect checks that the code and the body of the answer match regular expressions, except those
+// that begin with an exclamation mark.
+func (s script) expect(request, body string, patterns ...string) {
+	s.Helper()
+	answer := s.send(request, body)
+	for _, pattern := range patterns {
+		expression, isAbsent := strings.CutPrefix(pattern, "!")
+		if regexp.MustCompile(expression).MatchString(answer) == isAbsent {
+			s.Errorf("%s: want %s, got %.3000s", request, pattern, answer)
+		}
+	}
+}
+
+// must sends a request that must succeed.
+func (s script) must(request, body string) {
+	s.Helper()
+	s.expect(request, body, "^20[01] ")
+}
+
+func (s script) get(path string, patterns ...string) {
+	s.Helper()
+	s.expect("GET "+path, "", patterns...)
+}
+
+// definitionOf returns a definition in the group example.com. more has further fields of its spec.
+func definitionOf(plural, names, more string) string {
+	return `{metadata: {name: ` + plural + `.example.com}, spec: {group: example.com, scope: Cluster,
+  names: {plural: ` + plural + `, ` + names + `}, versions: [{name: v1, served: true, storage: true,
+    schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}], ` + more + `}}`
+}
+
+func claimOf(name, more string) string {
+	return `{metadata: {name: ` + name + `}, spec: {accessModes: [ReadWriteOnce],
+  resources: {requests: {storage: 1Gi}}, ` + more + `}}`
+}
+
+func podWith(name, more string) string {
+	return `{metadata: {name: ` + name + `}, spec: {containers: [{name: main, image: web}], ` + more + `}}`
+}
