@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync/atomic"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -280,6 +281,17 @@ func (s *Server) anonymousConfig() *rest.Config {
 // deletes. It is empty if the request did not reach admission, or if it is older than the requests
 // that Options.History keeps.
 func (s *Server) Decisions(auditID string) []decision.Record { return s.decisions.Records(auditID) }
+
+// DecisionsOn returns the admission decisions on the requests for an object, the oldest first, as far as
+// Options.History keeps them. kind is a kind without its group, such as "Pod". namespace is "" for a
+// cluster-scoped object. name is "" for a request that creates an object with generateName. Package
+// matchers has Gomega matchers for the result.
+func (s *Server) DecisionsOn(kind, namespace, name string) []decision.Record {
+	return slices.DeleteFunc(s.decisions.All(), func(r decision.Record) bool {
+		hasNamespace := r.Request.Namespace == namespace || kind == "Namespace" // its requests have its own name
+		return r.Request.Kind.Kind != kind || r.Request.Name != name || !hasNamespace
+	})
+}
 
 // AuditEvents returns the audit events of a request, in order of their stages. auditID is the
 // Audit-ID header of the response. The last event, of stage ResponseComplete, can be recorded

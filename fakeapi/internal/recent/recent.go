@@ -84,6 +84,20 @@ func (l *Log[V]) Get(key string) []V {
 	return nil
 }
 
+// All returns the values of all keys, the oldest first.
+func (l *Log[V]) All() []V {
+	if l == nil {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var values []V
+	for _, key := range l.keys {
+		values = append(values, l.entries[key].values...)
+	}
+	return values
+}
+
 // SizeOf estimates the bytes of memory that a value without cycles uses. It does not follow
 // unexported fields.
 func SizeOf(value any) int { return referencedSize(reflect.ValueOf(&value).Elem()) }

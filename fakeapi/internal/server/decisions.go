@@ -31,9 +31,14 @@ func NewDecisions(requests int, explain io.Writer) *Decisions {
 
 // Records returns the decisions on a request: usually one, or one for each object that a
 // deletecollection request deletes. It returns none if the request did not reach admission.
-func (d *Decisions) Records(auditID string) []decision.Record {
+func (d *Decisions) Records(auditID string) []decision.Record { return recordsOf(d.logs.Get(auditID)) }
+
+// All returns the decisions on all stored requests, the oldest first.
+func (d *Decisions) All() []decision.Record { return recordsOf(d.logs.All()) }
+
+func recordsOf(logs []*record.Log) []decision.Record {
 	var records []decision.Record
-	for _, log := range d.logs.Get(auditID) {
+	for _, log := range logs {
 		records = append(records, log.Records()...)
 	}
 	return records

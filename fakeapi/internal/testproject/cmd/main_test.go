@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/onsi/gomega"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -31,6 +32,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	netv1 "github.com/gatehouse-dev/gatehouse/fakeapi/internal/testproject/api/v1"
 	netv2 "github.com/gatehouse-dev/gatehouse/fakeapi/internal/testproject/api/v2"
+	"github.com/gatehouse-dev/gatehouse/suites/matchers"
 )
 
 // managerVariable is an environment variable. If it is set, the test binary runs the manager
@@ -95,9 +97,9 @@ func TestManager(t *testing.T) {
 		&netv2.Relay{
 			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "bad"}, Spec: netv2.RelaySpec{Host: "localhost"},
 		})
-	if !apierrors.IsInvalid(err) {
-		t.Errorf("a relay to its own host: %v", err)
-	}
+	g := gomega.NewWithT(t)
+	g.Expect(err).To(matchers.BeDeniedBy("vrelay-v1.kb.io").WithMessage("must be another host"))
+	g.Expect(server.DecisionsOn("Relay", "default", "bad")).To(matchers.HaveCalledWebhook("mrelay-v1.kb.io"))
 
 	key := client.ObjectKeyFromObject(relay2)
 	relay, config := &netv1.Relay{}, &corev1.ConfigMap{}

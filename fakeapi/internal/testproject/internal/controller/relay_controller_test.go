@@ -14,6 +14,7 @@ import (
 
 	netv1 "github.com/gatehouse-dev/gatehouse/fakeapi/internal/testproject/api/v1"
 	netv2 "github.com/gatehouse-dev/gatehouse/fakeapi/internal/testproject/api/v2"
+	. "github.com/gatehouse-dev/gatehouse/suites/matchers"
 )
 
 var _ = Describe("Relay", Ordered, func() {
@@ -41,20 +42,19 @@ var _ = Describe("Relay", Ordered, func() {
 	It("rejects the target localhost", func() {
 		err := k8sClient.Create(ctx,
 			&netv1.Relay{ObjectMeta: named("refused"), Spec: netv1.RelaySpec{Target: "localhost:1"}})
-		Expect(apierrors.IsInvalid(err)).To(BeTrue(), "%v", err)
-		Expect(err).To(MatchError(ContainSubstring(`spec.target: Invalid value: "localhost:1": must be another host`)))
+		Expect(err).To(BeDeniedBy("vrelay-v1.kb.io"))
+		Expect(err).To(HaveInvalidField("spec.target").WithMessage(`"localhost:1": must be another host`))
 
 		By("in the other version, with the same message")
 		err = k8sClient.Create(ctx,
 			&netv2.Relay{ObjectMeta: named("refused"), Spec: netv2.RelaySpec{Host: "localhost", Port: 1}})
-		Expect(err).To(MatchError(ContainSubstring(`spec.target: Invalid value: "localhost:1": must be another host`)))
+		Expect(err).To(HaveInvalidField("spec.target").WithMessage(`"localhost:1": must be another host`))
 	})
 
 	It("validates each version with its own schema", func() {
 		err := k8sClient.Create(ctx,
 			&netv2.Relay{ObjectMeta: named("refused"), Spec: netv2.RelaySpec{Host: "db", Port: 70000}})
-		Expect(apierrors.IsInvalid(err)).To(BeTrue(), "%v", err)
-		Expect(err).To(MatchError(ContainSubstring("spec.port")))
+		Expect(err).To(HaveInvalidField("spec.port"))
 	})
 
 	It("converts between the versions", func() {
@@ -131,7 +131,7 @@ var _ = Describe("Relay", Ordered, func() {
 
 		By("rejecting the deletion while it is protected")
 		err := k8sClient.Delete(ctx, &netv2.Relay{ObjectMeta: named("deleted")})
-		Expect(apierrors.IsForbidden(err)).To(BeTrue(), "%v", err)
+		Expect(err).To(BeDeniedBy("vrelay-v1.kb.io").WithMessage("is forbidden"))
 
 		patch := client.MergeFrom(relay.DeepCopy())
 		relay.Annotations = nil

@@ -1,0 +1,15 @@
+// Package matchers has Gomega matchers for tests of admission.
+//
+// [BeDeniedBy] and [HaveInvalidField] match the error of a client, with any API server:
+//
+//	err := k8sClient.Create(ctx, pod)
+//	Expect(err).To(BeDeniedBy("vpod.kb.io").WithMessage("must not run as root"))
+//	Expect(err).To(HaveInvalidField("spec.securityContext.runAsUser"))
+//
+// [HaveCalledWebhook] matches the decisions that fakeapi records. If the match fails, it says why the
+// server has called the webhook, or why it has not:
+//
+//	Expect(server.DecisionsOn("Pod", "default", "web")).To(HaveCalledWebhook("mpod.kb.io"))
+//
+// [HavePassed] matches the result of a case of one of Gatehouse's suites.
+package matchers
