@@ -1,6 +1,7 @@
 package reports
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -36,4 +37,29 @@ func checkKind(r Report) error {
 		return fmt.Errorf("kind is %q, but the report does not describe what was tested", r.Kind)
 	}
 	return nil
+}
+
+// Subject names what was tested, for a headline: the API server, the webhooks, or the policies.
+func (r Report) Subject() string {
+	var names []string
+	switch r.Kind {
+	case KindWebhook:
+		names = r.Webhook.Names
+	case KindPolicy:
+		for _, p := range r.PolicyTests.Policies {
+			names = append(names, p.Name)
+		}
+	default:
+		return strings.TrimSpace("Admission of " + r.Target.Name + " " + r.Target.VersionText())
+	}
+	const shown = 3
+	switch {
+	case len(names) == 0 && r.Kind == KindWebhook:
+		return cmp.Or(r.Webhook.Config, "webhooks")
+	case len(names) == 0:
+		return "policies"
+	case len(names) > shown:
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown-1], ", "), len(names)-shown+1)
+	}
+	return strings.Join(names, ", ")
 }

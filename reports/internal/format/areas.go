@@ -130,6 +130,23 @@ func RunNames(all []reports.Report) []string {
 	return names
 }
 
+// Subjects returns what each report has tested. If there are several reports, it also names their
+// targets.
+func Subjects(all []reports.Report) []string {
+	subjects := make([]string, len(all))
+	for i, name := range RunNames(all) {
+		switch subject := Line(all[i].Subject()); {
+		case len(all) == 1:
+			subjects[i] = subject
+		case all[i].Kind == reports.KindConformance:
+			subjects[i] = "Admission of " + name
+		default:
+			subjects[i] = subject + " on " + name
+		}
+	}
+	return subjects
+}
+
 // Heading returns the title for a page or summary of the reports.
 func Heading(all []reports.Report) string {
 	switch {

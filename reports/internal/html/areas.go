@@ -26,12 +26,26 @@ func newAreas(all []reports.Report, names []string, shown []problemData) []areaD
 			out.Cells = append(out.Cells, cell)
 			out.Open = out.Open || cell.Mark == "bad"
 		}
-		out.Behaviors = newBehaviors(all, names, area.ID, anchors)
-		if len(out.Behaviors) > 0 {
+		for _, b := range newBehaviors(all, names, area.ID, anchors) {
+			if b.isSelected {
+				out.Behaviors = append(out.Behaviors, b)
+			} else {
+				out.Deselected = append(out.Deselected, b)
+			}
+		}
+		if len(out.Behaviors)+len(out.Deselected) > 0 {
 			areas = append(areas, out)
 		}
 	}
 	return areas
+}
+
+// isSelected reports whether a run has all areas, or has selected a case in this one.
+func isSelected(all []reports.Report, area string) bool {
+	isSelectedCase := func(r reports.Result) bool { return r.Area == area && r.Cause != reports.CauseDeselected }
+	return slices.ContainsFunc(all, func(r reports.Report) bool {
+		return !r.Selection.Partial() || slices.ContainsFunc(r.Results, isSelectedCase)
+	})
 }
 
 func newBehaviors(all []reports.Report, names []string, area string, anchors map[string]string) []behaviorData {
@@ -52,8 +66,10 @@ func newBehaviors(all []reports.Report, names []string, area string, anchors map
 			out[i].Verdicts = append(out[i].Verdicts,
 				verdictData{names[run], string(b.Verdict), format.BehaviorMark(b.Verdict),
 					format.Line(b.Reason)})
+			out[i].isSelected = out[i].isSelected || !r.Selection.Partial()
 			for _, id := range b.Cases {
 				result := results[id]
+				out[i].isSelected = out[i].isSelected || result.Cause != reports.CauseDeselected
 				out[i].addCase(id, outcomeData{
 					names[run], string(result.Outcome), format.OutcomeMark(result.Outcome), took(result.Duration),
 					anchors[names[run]+"\n"+format.Line(id)],

@@ -16,26 +16,28 @@ import (
 // The data of the page for its templates. All text is clean, and all numbers are formatted.
 type (
 	pageData struct {
-		Style     template.CSS
-		Script    template.JS
-		Title     string
-		Heading   string
-		Runs      []runData
-		Matrix    []format.AreaRow
-		Total     format.AreaRow
-		Problems  []problemData
-		First     []problemData // the problems to look at first
-		Areas     []areaData
-		NotRun    []notRunGroup
-		Verdicts  []string // the verdicts that the filter offers
-		Levels    []string
-		Behaviors int
-		Policies  bool // whether any run tested policies
-		IsCheck   bool // whether the page shows one webhook check
+		Style    template.CSS
+		Script   template.JS
+		Title    string
+		Heading  string
+		Runs     []runData
+		Matrix   []format.AreaRow
+		Total    format.AreaRow
+		Problems []problemData
+		Areas    []areaData
+		// Deselected are the areas in which no case was selected. Matrix and Areas do not have them.
+		Deselected []areaData
+		HasTimes   bool
+		NotRun     []notRunGroup
+		Verdicts   []string // the verdicts that the filter offers
+		Levels     []string
+		Behaviors  int
+		Policies   bool // whether any run tested policies
+		IsCheck    bool // whether the page shows one webhook check
 	}
 	runData struct {
 		Name, Verdict, Mark string // Mark is the CSS class of the verdict: good, soft or bad
-		Meaning             string
+		Subject, Meaning    string
 		Reasons, Notes      []string
 		Wording             []string
 		UnderTest           []string
@@ -61,7 +63,7 @@ type (
 		ID, Title, Description string
 		Open                   bool
 		Cells                  []format.AreaCell
-		Behaviors              []behaviorData
+		Behaviors, Deselected  []behaviorData
 	}
 	behaviorData struct {
 		ID, Statement, Level, Kind, Versions string
@@ -69,6 +71,7 @@ type (
 		Verdicts                             []verdictData
 		Verdict                              string // the distinct values of Verdicts, joined by commas, for the filter
 		Cases                                []caseData
+		isSelected                           bool
 	}
 	verdictData struct{ Run, Verdict, Mark, Reason string }
 	caseData    struct {
@@ -81,9 +84,6 @@ type (
 		Cases       []string
 	}
 )
-
-// firstCount is the number of problems to look at first.
-const firstCount = 5
 
 // behaviorVerdicts returns all verdicts on behaviors. Those that need attention come first.
 func behaviorVerdicts() []string {
@@ -101,23 +101,32 @@ func newPage(all []reports.Report) (pageData, error) {
 		Style: template.CSS(style), Script: template.JS(script), Verdicts: behaviorVerdicts(),
 		Levels: []string{string(fixtures.Must), string(fixtures.Should), string(fixtures.May)},
 	}
-	names := format.RunNames(all)
+	names, subjects := format.RunNames(all), format.Subjects(all)
 	var titles []string
 	for i, r := range all {
 		run := newRun(r, names[i])
+		run.Subject, page.HasTimes = subjects[i], page.HasTimes || len(run.Slowest) > 0
 		page.Runs = append(page.Runs, run)
 		page.Policies = page.Policies || len(run.Policies) > 0
 		page.Problems = append(page.Problems, problems(r, names[i], len(all) > 1)...)
 		page.NotRun = append(page.NotRun, notRunGroups(r, names[i])...)
-		titles = append(titles, names[i]+": "+run.Verdict)
+		titles = append(titles, subjects[i]+": "+run.Verdict)
 	}
 	page.Title = "Gatehouse: " + strings.Join(titles, ", ")
 	page.Heading, page.IsCheck = format.Heading(all), len(all) == 1 && all[0].Kind == reports.KindWebhook
-	page.First = page.Problems[:min(firstCount, len(page.Problems))]
 	page.Matrix, page.Total = format.AreaTable(all)
-	page.Areas = newAreas(all, names, page.Problems)
-	for _, area := range page.Areas {
-		page.Behaviors += len(area.Behaviors)
+	page.Matrix = slices.DeleteFunc(page.Matrix, func(row format.AreaRow) bool { return !isSelected(all, row.ID) })
+	for _, area := range newAreas(all, names, page.Problems) {
+		page.Behaviors += len(area.Behaviors) + len(area.Deselected)
+		if isSelected(all, area.ID) {
+			page.Areas = append(page.Areas, area)
+		} else {
+			area.Behaviors, area.Deselected = append(area.Behaviors, area.Deselected...), nil
+			page.Deselected = append(page.Deselected, area)
+		}
+	}
+	if page.IsCheck || len(all) == 1 && len(page.Matrix) < 2 && page.Behaviors == 0 { // the header has the counts
+		page.Matrix = nil
 	}
 	return page, nil
 }
@@ -130,7 +139,10 @@ func newRun(r reports.Report, name string) runData {
 		Slowest: slowest(r.Results), Latency: newHistogram(r.Results),
 	}
 	if r.Kind == reports.KindWebhook {
-		run.UnderTest = lines(r.Webhook.Names)
+		if r.Subject() != strings.Join(r.Webhook.Names, ", ") { // the headline omits some
+			run.UnderTest = lines(r.Webhook.Names)
+		}
+		run.Slowest = nil // the rules share their requests
 		run.Notes = lines(r.Webhook.Notes)
 		if len(r.Webhook.SetAside) > 0 {
 			run.Notes = append(run.Notes, format.Line("not used by the check: "+strings.Join(r.Webhook.SetAside, ", ")))
@@ -142,13 +154,13 @@ func newRun(r reports.Report, name string) runData {
 	if r.Kind == reports.KindPolicy {
 		run.Policies, run.Coverage = newPolicies(*r.PolicyTests), format.CoverageLine(*r.PolicyTests)
 	}
-	if r.Changes != nil {
+	if r.Changes != nil && len(r.Changes.Broken)+len(r.Changes.Fixed) > 0 {
 		run.Changes = &changesData{r.Changes.Since.Format(time.DateTime), lines(r.Changes.Broken), lines(r.Changes.Fixed)}
 	}
 	for _, f := range []fact{
 		{"began", r.Start.Format(time.RFC3339)},
 		{"took", r.End.Sub(r.Start).Round(100 * time.Millisecond).String()},
-		{"server", r.Target.Server},
+		{"server", name + " " + r.Target.Server},
 		{"server flags", strings.Join(r.Target.Flags, " ")},
 		{"selection", r.Selection.String()},
 		{"Gatehouse", r.Suite},

@@ -1,7 +1,16 @@
 (() => {
   "use strict";
   // The page is complete without this script. The script adds the filter, whose state is in the URL fragment "#?q=...&verdict=...".
+  for (const button of document.querySelectorAll(".copy")) {
+    if (!navigator.clipboard) break;
+    button.hidden = false;
+    button.addEventListener("click", async () => {
+      await navigator.clipboard.writeText(button.previousElementSibling.textContent);
+      button.textContent = "Copied";
+    });
+  }
   const form = document.getElementById("filter");
+  if (!form) return;
   const shown = document.getElementById("shown");
   const fields = [...form.elements].filter((e) => e.name);
   const entries = [...document.querySelectorAll(".problem, .behavior")].map((element) => ({
@@ -11,7 +20,7 @@
     level: element.dataset.level.split(","),
     verdict: element.dataset.verdict.split(","),
   }));
-  const areas = [...document.querySelectorAll(".area")];
+  const areas = [...document.querySelectorAll(".area, .deselected")];
   const opened = new Map(areas.map((area) => [area, area.open]));
   let filtered = false;
 
@@ -68,13 +77,5 @@
   form.addEventListener("input", () => { toURL(); apply(); });
   form.addEventListener("reset", () => setTimeout(() => { toURL(); apply(); }));
   window.addEventListener("hashchange", fromURL);
-  for (const button of document.querySelectorAll(".copy")) {
-    if (!navigator.clipboard) break;
-    button.hidden = false;
-    button.addEventListener("click", async () => {
-      await navigator.clipboard.writeText(button.previousElementSibling.textContent);
-      button.textContent = "Copied";
-    });
-  }
   fromURL();
 })();

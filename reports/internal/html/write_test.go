@@ -85,7 +85,7 @@ func TestWrite(t *testing.T) {
 	}{
 		"conformant": {
 			[]reports.Report{reports.New(samples.Run(samples.Passing()...))},
-			[]string{`<span class="badge good">conformant</span> <strong>envtest v1.37.3</strong>`,
+			[]string{`Admission of envtest v1.37.3 <span class="badge good">conformant</span></h1>`,
 				"3 of 3 cases executed in 1m23s", "Durations of 3 cases: half took up to 10ms"},
 			[]string{`id="problems"`, `id="not-run"`},
 		},
@@ -119,7 +119,7 @@ func TestWrite(t *testing.T) {
 		},
 		"policy tests": {
 			[]reports.Report{reports.New(tested)},
-			[]string{"<h1>Gatehouse: policy tests</h1>", `<a href="#policies">Policies</a>`,
+			[]string{"Gatehouse: policy tests", `<a href="#policies">Policies</a>`,
 				"1 of 2 expression outcomes were covered",
 				"<pre>object.spec.replicas &lt; 5</pre></td><td>true 2, false 0</td><td>never false</td>"},
 			nil,
@@ -127,7 +127,7 @@ func TestWrite(t *testing.T) {
 		"a webhook check": {
 			[]reports.Report{reports.New(checked)},
 			[]string{
-				"<h1>Gatehouse: webhook check</h1>", "Under test: <code>pods.example.com (validating)</code>",
+				`<h1 class="verdict">pods.example.com (validating) <span`,
 				"while it is down, pods are refused", `<span class="badge soft">passed, with 1 warning</span>`,
 				`<span class="badge soft">warn</span>`, "<b>Change:</b> answer sooner",
 				"gatehouse webhook --config &#39;my config.yaml&#39;",
@@ -136,7 +136,7 @@ func TestWrite(t *testing.T) {
 		},
 		"two runs on one target are told apart": {
 			[]reports.Report{reports.New(samples.BadRun()), reports.New(samples.BadRun())},
-			[]string{"<strong>envtest v1.37.3 (1)</strong>", "<strong>envtest v1.37.3 (2)</strong>"},
+			[]string{">Admission of envtest v1.37.3 (1) <", ">Admission of envtest v1.37.3 (2) <"},
 			nil,
 		},
 	} {
@@ -154,6 +154,27 @@ func TestWrite(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// TestOrder checks that failures come first, then the coverage, and that what was not selected is folded.
+func TestOrder(t *testing.T) {
+	run := samples.BadRun()
+	run.Selection.Focus = "update"
+	for i, r := range run.Results {
+		if r.Outcome != reports.Fail {
+			run.Results[i].Outcome, run.Results[i].Cause = reports.NotRun, reports.CauseDeselected
+		}
+	}
+	page := write(t, reports.New(run))
+	checkPage(t, page)
+	for _, part := range []string{
+		`id="problems"`, `id="areas"`, `id="behaviors"`, "<summary>Not selected (", "Areas that were not selected (",
+	} {
+		var found bool
+		if _, page, found = strings.Cut(page, part); !found {
+			t.Fatalf("%s is missing, or comes too early", part)
+		}
 	}
 }
 

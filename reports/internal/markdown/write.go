@@ -31,7 +31,8 @@ func Write(w io.Writer, all ...reports.Report) error {
 	fmt.Fprintf(&head, "## %s\n\n", format.Heading(all))
 	for i, r := range all {
 		verdict, reasons := r.Summary()
-		fmt.Fprintf(&head, "%s **%s**: %s. %s.\n", mark(r), escape(names[i]), escape(verdict), format.ExecutedLine(r))
+		fmt.Fprintf(&head, "%s **%s**: %s. %s.\n", mark(r), escape(format.Subjects(all)[i]), escape(verdict),
+			format.ExecutedLine(r))
 		for j, reason := range reasons {
 			if head.Len() > Limit/2 {
 				fmt.Fprintf(&head, "- and %d more\n", len(reasons)-j)

@@ -35,8 +35,8 @@ func TestWrite(t *testing.T) {
 	several := write(t, reports.New(samples.Run(samples.Passing()...)),
 		reports.New(samples.Run(append(samples.Passing(), fenced)...)))
 	for _, want := range []string{
-		"✅ **envtest v1.37.3 (1)**: conformant. 3 of 3 cases executed in 1m23s.\n",
-		"❌ **envtest v1.37.3 (2)**: not conformant.",
+		"✅ **Admission of envtest v1.37.3 (1)**: conformant. 3 of 3 cases executed in 1m23s.\n",
+		"❌ **Admission of envtest v1.37.3 (2)**: not conformant.",
 		"got &#64;everyone \\| &lt;b>",
 		"  a: 1\n- '''\n-   b: 2\n+   b: 3\n```\n",
 		"<details><summary><b>fail</b> on envtest v1.37.3 (2): <code>matching-rules/operations/update</code></summary>",
@@ -51,7 +51,7 @@ func TestWrite(t *testing.T) {
 func TestWriteWebhookCheck(t *testing.T) {
 	summary := write(t, reports.New(samples.WebhookRun()))
 	for _, want := range []string{
-		"❌ **fakeapi v1.37.3+gatehouse**: failed: 1 bug, 1 warning. 3 of 4 applicable rules checked in 3s.\n\n",
+		"❌ **pods.example.com (validating)**: failed: 1 bug, 1 warning. 3 of 4 applicable rules checked in 3s.\n\n",
 		"\n\nRequests fail, because the API server rejects the webhook's answer.\n\n",
 	} {
 		if !strings.Contains(summary, want) {
