@@ -1,5 +1,6 @@
-// Command bench compares the fake API server with a real kube-apiserver and its etcd, and prints a table in
-// Markdown. It measures the CPU time of the servers' processes, because other programs affect it less than the
+// Command bench compares the fake API server with a real kube-apiserver and its etcd, and with a bare HTTPS
+// server. It prints a table in Markdown.
+// It measures the CPU time of the servers' processes, because other programs affect it less than the
 // time that clients wait.
 //
 //	bench [-focus REGEXP] [-fake] GATEHOUSE
@@ -7,12 +8,15 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
+	"log"
 	"os"
 	"os/exec"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,38 +27,45 @@ import (
 type row struct {
 	name string
 	unit string
-	goal string // for the fake API server
 	// measure returns the value of a server, in the unit.
 	measure func(ctx context.Context, s *server) (float64, error)
+	// bare, if not nil, returns the value of a Go HTTPS server that does nothing else.
+	bare func(ctx context.Context, s *server) (float64, error)
 }
 
 // rows are in the order in which they are measured. All rows of a run use the same two servers, so the later ones
 // have the objects of the earlier ones.
 var rows = []row{
-	{"start until the first answer", "ms", "60", startTime},
-	{"private memory when idle", "MB", "25", idleMemory},
-	{"create a small ConfigMap", "µs", "250", createConfigMaps},
-	{"… with a mutating webhook", "µs", "500", createWithWebhook},
-	{"… with 50 policies that match", "µs", "1,000", createWithPolicies},
-	{"time that a webhook adds, compared with its bare HTTPS request", "×", "1.5", webhookLatency},
-	{"create a ConfigMap, compared with a new gatehouse", "×", "", relativeCreate},
-	{"… when there are 1,000 other namespaces", "×", "", besides(addNamespaces)},
-	{"… and 500 webhooks for other namespaces", "×", "", besides(addWebhooks)},
-	{"… and 100 webhooks for other resources", "×", "", besides(addPodWebhooks)},
-	{"… and 500 policies for other namespaces", "×", "", besides(addPolicies)},
-	{"… and 500 bindings of one policy for other namespaces", "×", "", besides(addBindings)},
-	{"… and 12,000 ConfigMaps in another namespace", "×", "", besides(addConfigMaps)},
-	{"… and 1,000 watches of another namespace", "×", "", besides(addWatches)},
-	{"list 12,000 ConfigMaps as JSON", "ms", "35", listConfigMaps},
-	{"create 10 small definitions", "ms", "", createDefinitions},
-	{"… when there are 60 large ones", "ms", "300", createDefinitionsBesides},
-	{"create a ConfigMap then, compared with a new gatehouse", "×", "", relativeCreate},
+	{"start until the first answer", "ms", startTime, startTime},
+	{"private memory when idle", "MB", idleMemory, idleMemory},
+	{"create a small ConfigMap", "µs", createConfigMaps, createBare},
+	{"… with a mutating webhook", "µs", createWithWebhook, createBare},
+	{"… with 50 policies that match", "µs", createWithPolicies, createBare},
+	{"time that a webhook adds, compared with its bare HTTPS request", "×", webhookLatency, nil},
+	{"create a ConfigMap, compared with a new gatehouse", "×", relativeCreate, nil},
+	{"… when there are 1,000 other namespaces", "×", besides(addNamespaces), nil},
+	{"… and 500 webhooks for other namespaces", "×", besides(addWebhooks), nil},
+	{"… and 100 webhooks for other resources", "×", besides(addPodWebhooks), nil},
+	{"… and 500 policies for other namespaces", "×", besides(addPolicies), nil},
+	{"… and 500 bindings of one policy for other namespaces", "×", besides(addBindings), nil},
+	{"… and 12,000 ConfigMaps in another namespace", "×", besides(addConfigMaps), nil},
+	{"… and 1,000 watches of another namespace", "×", besides(addWatches), nil},
+	{"list 12,000 ConfigMaps as JSON", "ms", listConfigMaps, nil},
+	{"create 10 small definitions", "ms", createDefinitions, nil},
+	{"… when there are 60 large ones", "ms", createDefinitionsBesides, nil},
+	{"create a ConfigMap then, compared with a new gatehouse", "×", relativeCreate, nil},
 }
 
 func main() {
 	focus := flag.String("focus", "", "measure only the rows that match this `REGEXP`")
 	onlyFake := flag.Bool("fake", false, "measure only the fake API server")
 	flag.Parse()
+	if flag.Arg(0) == "serve" {
+		if err := serveBare(); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
 	if flag.NArg() != 1 {
 		fmt.Fprintln(os.Stderr, "usage: bench [-focus REGEXP] [-fake] GATEHOUSE")
 		os.Exit(2)
@@ -71,55 +82,79 @@ func run(ctx context.Context, program, focus string, onlyFake bool) error {
 		return err
 	}
 	describe()
-	fmt.Println("| CPU time of the server, unless the row says otherwise | kube-apiserver and etcd | gatehouse | goal |")
-	fmt.Println("|---|---:|---:|---:|")
-	var servers []*server
-	defer func() {
-		for _, s := range servers {
-			_ = s.stop() // the table is complete
-		}
-	}()
-	if !onlyFake {
-		real, err := startReal(ctx)
-		if err != nil {
+	fmt.Println("| CPU time of the server, unless the row says otherwise | kube-apiserver and etcd | gatehouse | " +
+		"÷ kube-apiserver | ÷ bare HTTPS server |")
+	fmt.Println("|---|---:|---:|---:|---:|")
+	if slices.ContainsFunc(rows, func(r row) bool { return selected.MatchString(r.name) }) {
+		if err := measureRows(ctx, program, selected, onlyFake); err != nil {
 			return err
 		}
-		servers = append(servers, real)
-	}
-	fake, err := startFake(ctx, program)
-	if err != nil {
-		return err
-	}
-	servers = append(servers, fake)
-	for _, s := range servers {
-		s.baselineProgram = program
-	}
-	time.Sleep(3 * time.Second) // until both are idle
-	for _, r := range rows {
-		if !selected.MatchString(r.name) {
-			continue
-		}
-		fmt.Printf("| %s |", r.name)
-		for _, s := range servers {
-			value, err := r.measure(ctx, s)
-			if err != nil {
-				return fmt.Errorf("%s: %s: %w", r.name, s.config.Host, err)
-			}
-			fmt.Printf(" %s |", format(value, r.unit))
-		}
-		if r.goal != "" {
-			r.goal += " " + r.unit
-		}
-		fmt.Printf(" %s |\n", r.goal)
 	}
 	if name := "`serve --load` of 190 large definitions, and the end of a namespace"; selected.MatchString(name) {
 		value, err := loadDefinitions(ctx, program)
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		fmt.Printf("| %s | – | %s | 3 s |\n", name, format(value, "s"))
+		printRow(name, "s", 0, value, 0)
+	}
+	return measureJobs(ctx, program, selected, onlyFake)
+}
+
+// measureRows starts the servers and prints the selected rows.
+func measureRows(ctx context.Context, program string, selected *regexp.Regexp, onlyFake bool) (err error) {
+	var real, fake, bare *server
+	defer func() {
+		for _, s := range []*server{real, fake, bare} {
+			if s != nil {
+				_ = s.stop() // the table is complete
+			}
+		}
+	}()
+	if !onlyFake {
+		if real, err = startReal(ctx); err != nil {
+			return err
+		}
+		real.baselineProgram = program
+	}
+	if fake, err = startFake(ctx, program); err != nil {
+		return err
+	}
+	fake.baselineProgram = program
+	if bare, err = startFake(ctx, os.Args[0]); err != nil { // see serveBare
+		return err
+	}
+	time.Sleep(3 * time.Second) // until all are idle
+	for _, r := range rows {
+		if !selected.MatchString(r.name) {
+			continue
+		}
+		var values [3]float64
+		var errs [3]error
+		if real != nil {
+			values[0], errs[0] = r.measure(ctx, real)
+		}
+		values[1], errs[1] = r.measure(ctx, fake)
+		if r.bare != nil {
+			values[2], errs[2] = r.bare(ctx, bare)
+		}
+		if err := errors.Join(errs[:]...); err != nil {
+			return fmt.Errorf("%s: %w", r.name, err)
+		}
+		printRow(r.name, r.unit, values[0], values[1], values[2])
 	}
 	return nil
+}
+
+// printRow prints a row of the table. A value of 0 was not measured.
+func printRow(name, unit string, real, fake, bare float64) {
+	cells := []string{name, "", format(fake, unit), "", ""}
+	if real > 0 {
+		cells[1], cells[3] = format(real, unit), fmt.Sprintf("%.2g", fake/real)
+	}
+	if bare > 0 {
+		cells[4] = fmt.Sprintf("%.1f", fake/bare)
+	}
+	fmt.Printf("| %s |\n", strings.Join(cells, " | "))
 }
 
 // describe prints the machine and the versions.

@@ -1,0 +1,83 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+)
+
+// job is a command that users wait for.
+type job struct {
+	name string
+	// arguments returns the arguments of gatehouse. It may write files to an empty directory.
+	arguments func(directory string) ([]string, error)
+	// status is the expected exit status.
+	status int
+}
+
+var jobs = []job{
+	{"a conformance run, with all its processes", fixed("conformance"), 0},
+	{"a webhook check, with the Python example",
+		fixed("webhook", "--config", "suites/webhook/example/gatehouse.yaml"), 1},
+	{"500 policy cases", policyCases, 0},
+}
+
+func fixed(arguments ...string) func(string) ([]string, error) {
+	return func(string) ([]string, error) { return arguments, nil }
+}
+
+// policyCases writes an example policy, and a table that repeats its two cases.
+func policyCases(directory string) ([]string, error) {
+	if err := os.CopyFS(directory, os.DirFS("suites/policy/examples/first-test")); err != nil {
+		return nil, err
+	}
+	table := []byte("cases:\n")
+	for i := range 250 {
+		table = fmt.Appendf(table, "- {name: good-%d, create: good.yaml, expect: allowed}\n", i)
+		table = fmt.Appendf(table, "- {name: bad-%d, create: bad.yaml, expect: {denied: team}}\n", i)
+	}
+	return []string{"policy", "test", directory}, os.WriteFile(filepath.Join(directory, "test.yaml"), table, 0o600)
+}
+
+// measureJobs prints a row for each selected job.
+func measureJobs(ctx context.Context, program string, selected *regexp.Regexp, onlyFake bool) error {
+	for _, j := range jobs {
+		if !selected.MatchString(j.name) {
+			continue
+		}
+		var real float64
+		fake, err := j.run(ctx, program, "fakeapi")
+		if err == nil && !onlyFake {
+			real, err = j.run(ctx, program, "envtest")
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", j.name, err)
+		}
+		printRow(j.name, "s", real, fake, 0)
+	}
+	return nil
+}
+
+// run returns the CPU time of the job and of the processes that it starts, in seconds.
+func (j job) run(ctx context.Context, program, target string) (seconds float64, err error) {
+	directory, err := os.MkdirTemp("", "gatehouse-bench-")
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(directory)) }()
+	arguments, err := j.arguments(directory)
+	if err != nil {
+		return 0, err
+	}
+	command := exec.CommandContext(ctx, program, append(arguments, "--target", target)...)
+	command.Env = append(os.Environ(), "TMPDIR="+directory)
+	output, err := command.CombinedOutput()
+	if command.ProcessState.ExitCode() != j.status {
+		return 0, fmt.Errorf("on %s: got %v, want exit status %d:\n%s", target, err, j.status, output)
+	}
+	return (command.ProcessState.UserTime() + command.ProcessState.SystemTime()).Seconds(), nil
+}
