@@ -50,6 +50,7 @@ cases:
 }
 
 func TestBehaviors(t *testing.T) {
+	t.Parallel()
 	set := behaviorsSet(t)
 	for _, test := range []struct {
 		name, area, id string
@@ -116,6 +117,7 @@ Checked by:  gatehouse webhook
 }
 
 func TestBehaviorsCommand(t *testing.T) {
+	t.Parallel()
 	for _, test := range []struct {
 		name   string
 		args   []string

@@ -12,6 +12,7 @@ import (
 
 // TestCompletion requests completions as a shell does.
 func TestCompletion(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		args []string
 		want []string // the first completions
@@ -53,6 +54,7 @@ func TestCompletion(t *testing.T) {
 
 // TestHelp checks that every command has a long help text and an example.
 func TestHelp(t *testing.T) {
+	t.Parallel()
 	var walk func(*cobra.Command)
 	walk = func(c *cobra.Command) {
 		if c.Hidden || c.Name() == "help" || c.Name() == "completion" {
@@ -77,6 +79,7 @@ func TestHelp(t *testing.T) {
 }
 
 func TestWriteVersion(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		info debug.BuildInfo
 		want string

@@ -115,6 +115,7 @@ func expectTexts(t *testing.T, name, got string, want ...string) {
 const deniedCase = "^vap-evaluation/outcome/one-false$"
 
 func TestOnlyConformanceUsesClusters(t *testing.T) {
+	t.Parallel()
 	for _, command := range []string{"webhook", "policy test .", "crd test ."} {
 		for _, flags := range []string{"", " --webhook-address 127.0.0.1", " --kubeconfig file"} {
 			line := command + " --target kubeconfig" + flags
@@ -135,6 +136,7 @@ func TestOnlyConformanceUsesClusters(t *testing.T) {
 }
 
 func TestClusterNeedsConsent(t *testing.T) {
+	t.Parallel()
 	cluster := startCluster(t, fakeapi.Options{}, func(_ http.ResponseWriter, r *http.Request, _ http.Handler) {
 		t.Errorf("got the request %s %s", r.Method, r.URL)
 	})
@@ -150,6 +152,7 @@ func TestClusterNeedsConsent(t *testing.T) {
 }
 
 func TestMissingPermissions(t *testing.T) {
+	t.Parallel()
 	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		r.Header.Set("Impersonate-User", "limited")
 		next.ServeHTTP(w, r)
@@ -184,6 +187,7 @@ func isCreateOfConfigMap(r *http.Request) bool {
 }
 
 func TestRetryIsInAllReports(t *testing.T) {
+	t.Parallel()
 	var isDropped atomic.Bool
 	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if isCreateOfConfigMap(r) && !isDropped.Swap(true) {
@@ -204,6 +208,7 @@ func TestRetryIsInAllReports(t *testing.T) {
 }
 
 func TestNoRetryAfterMismatch(t *testing.T) {
+	t.Parallel()
 	var creates atomic.Int32
 	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		switch {
@@ -224,6 +229,7 @@ func TestNoRetryAfterMismatch(t *testing.T) {
 }
 
 func TestNoRetryAfterFailedCleanup(t *testing.T) {
+	t.Parallel()
 	var isDropped atomic.Bool
 	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if r.Method == http.MethodDelete && strings.Contains(r.URL.Path, "policybindings/") && !isDropped.Swap(true) {
@@ -243,6 +249,7 @@ func TestNoRetryAfterFailedCleanup(t *testing.T) {
 
 // TestNoRetryAfterWriteWithoutEffect checks a wrong answer after which the wait for the write fails.
 func TestNoRetryAfterWriteWithoutEffect(t *testing.T) {
+	t.Parallel()
 	var creates atomic.Int32
 	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/customresourcedefinitions") &&
@@ -261,6 +268,7 @@ func TestNoRetryAfterWriteWithoutEffect(t *testing.T) {
 
 // TestLostResponseLeavesNoFinalizer checks that a case deletes an object although it never saw it.
 func TestLostResponseLeavesNoFinalizer(t *testing.T) {
+	t.Parallel()
 	var isDropped, isDeleted atomic.Bool
 	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if isCreateOfConfigMap(r) && !isDropped.Swap(true) {
@@ -281,6 +289,7 @@ func TestLostResponseLeavesNoFinalizer(t *testing.T) {
 // TestCleanupOfBlockedNamespace checks that the cleanup finishes the deletion of a namespace, also if
 // it cannot list all resources, and that it deletes nothing else.
 func TestCleanupOfBlockedNamespace(t *testing.T) {
+	t.Parallel()
 	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if strings.HasSuffix(r.URL.Path, "/limitranges") {
 			http.Error(w, "broken", http.StatusInternalServerError)
@@ -311,6 +320,7 @@ func TestCleanupOfBlockedNamespace(t *testing.T) {
 // TestAllObjectsHaveTheLabel runs the suite on a cluster. The label of the run must break no case,
 // and each stored object must have it, or be in a namespace that has it.
 func TestAllObjectsHaveTheLabel(t *testing.T) {
+	t.Parallel()
 	// Cases about cost limits time out on a slow machine.
 	t.Run("without controllers", func(t *testing.T) { checkLabelsOfRun(t, `!/\.cost/`) })
 	// The suite recognizes a cluster with controllers by the objects of this one.
@@ -372,6 +382,7 @@ func (f writerFunc) Write(p []byte) (int, error) {
 const webhookCase = "^matching-rules/operations/create-validating$"
 
 func TestCallsForControllersAreIgnored(t *testing.T) {
+	t.Parallel()
 	for user, status := range map[string]int{
 		"system:serviceaccount:kube-system:some-controller": 0,
 		"system:apiserver": exitNotConformant,
@@ -396,6 +407,7 @@ func TestCallsForControllersAreIgnored(t *testing.T) {
 }
 
 func TestServerWithoutWorkloads(t *testing.T) {
+	t.Parallel()
 	options := fakeapi.Options{API: fakeapi.API{RuntimeConfig: map[string]string{"apps/v1": "false"}}}
 	cluster := startCluster(t, options, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		// Reject only the probes. Discovery still has pods and nodes, so the cleanup lists them.

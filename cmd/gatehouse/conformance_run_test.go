@@ -98,6 +98,7 @@ func (r conformanceResult) outcomes() map[string]reports.Outcome {
 }
 
 func TestConformance(t *testing.T) {
+	t.Parallel()
 	dir := writeFixtures(t, `
 - {name: one, set: {want: "y"}}
 - {name: two, set: {want: "y"}}
@@ -124,6 +125,7 @@ func TestConformance(t *testing.T) {
 }
 
 func TestConformanceWithFailure(t *testing.T) {
+	t.Parallel()
 	got := runCases(t, t.Context(), "- {name: right, set: {want: \"y\"}}\n- {name: wrong, set: {want: z}}\n")
 	if got.status != exitNotConformant {
 		t.Errorf("exit status %d, want %d", got.status, exitNotConformant)
@@ -141,6 +143,7 @@ func TestConformanceWithFailure(t *testing.T) {
 }
 
 func TestConformanceWithNothingExecuted(t *testing.T) {
+	t.Parallel()
 	got := runCases(t, t.Context(), "- {name: elsewhere, needs: [nodes], set: {want: \"y\"}}\n")
 	if got.status != exitEnvironment || got.report.Verdict != reports.Inconclusive {
 		t.Errorf("exit status %d, verdict %s; want %d and an error", got.status, got.report.Verdict, exitEnvironment)
@@ -148,6 +151,7 @@ func TestConformanceWithNothingExecuted(t *testing.T) {
 }
 
 func TestConformanceInterrupted(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("enough"))
 	got := runCases(t, ctx, "- {name: one, set: {want: \"y\"}}\n")
@@ -162,6 +166,7 @@ func TestConformanceInterrupted(t *testing.T) {
 // TestConformanceKnown checks that known failures do not fail a run, and that a wrong or expired
 // list of them does.
 func TestConformanceKnown(t *testing.T) {
+	t.Parallel()
 	const rows = `
 - {name: right, set: {want: "y"}}
 - {name: wrong, set: {want: z}}
@@ -216,6 +221,7 @@ func TestConformanceKnown(t *testing.T) {
 // TestReplay checks that a failed case leaves a bundle, which can be run again unchanged or
 // corrected, and that a passed case leaves none.
 func TestReplay(t *testing.T) {
+	t.Parallel()
 	got := runCases(t, t.Context(), "- {name: right, set: {want: \"y\"}}\n- {name: wrong, set: {want: z}}\n")
 	failures := filepath.Join(got.out, "failures")
 	bundle := filepath.Join(failures, "demo-objects", "read", "wrong")
@@ -263,6 +269,7 @@ func TestReplay(t *testing.T) {
 // TestMergedShards checks that the merged reports of three shards equal the report of a single
 // run.
 func TestMergedShards(t *testing.T) {
+	t.Parallel()
 	var rows strings.Builder
 	for _, name := range []string{"a", "b", "c", "d", "e", "f", "g"} {
 		rows.WriteString("- {name: " + name + ", set: {want: \"y\"}}\n")
@@ -313,6 +320,7 @@ func withoutTimes(r reports.Report) reports.Report {
 
 // TestConformanceWatch checks that the cases run again after a change.
 func TestConformanceWatch(t *testing.T) {
+	t.Parallel()
 	dir := writeFixtures(t, "- {name: one, set: {want: \"y\"}}\n")
 	ctx, cancel := context.WithCancel(t.Context())
 	output, ended := gbytes.NewBuffer(), make(chan int)

@@ -10,6 +10,7 @@ import (
 )
 
 func TestConformanceUsage(t *testing.T) {
+	t.Parallel()
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
 	if err := os.WriteFile(kubeconfig,
 		[]byte(
@@ -69,6 +70,7 @@ func TestConformanceUsage(t *testing.T) {
 }
 
 func TestConformanceUnwritableOut(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)

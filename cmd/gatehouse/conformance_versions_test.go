@@ -14,6 +14,7 @@ import (
 )
 
 func TestConformanceExact(t *testing.T) {
+	t.Parallel()
 	const rows = `- name: missing
   steps:
   - get: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}
@@ -99,6 +100,7 @@ func TestConformanceEmulation(t *testing.T) {
 }
 
 func TestListChanges(t *testing.T) {
+	t.Parallel()
 	ledger := []fixtures.Behavior{
 		{ID: "a.always", Statement: "Always."},
 		{ID: "a.before", Statement: "Before.", Since: "1.33"},

@@ -10,6 +10,7 @@ import (
 )
 
 func TestChangedFiles(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for _, name := range []string{"area/one.yaml", "area/t.wo.yaml", "behaviors.yaml", "area/deep/er.yaml"} {
 		path := filepath.Join(dir, name)
@@ -44,6 +45,7 @@ func TestChangedFiles(t *testing.T) {
 }
 
 func TestFlagArguments(t *testing.T) {
+	t.Parallel()
 	command := conformanceCommand()
 	args := []string{"--fixtures=a", "--fixtures=b", "--labels=must && !serial", "--procs=2"}
 	if err := command.ParseFlags(append(args, "--watch")); err != nil {

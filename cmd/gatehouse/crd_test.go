@@ -7,6 +7,7 @@ import (
 )
 
 func TestCRDTest(t *testing.T) {
+	t.Parallel()
 	const example = "../../suites/policy/crd-example"
 	for name, tt := range map[string]struct {
 		args   []string

@@ -37,6 +37,7 @@ var reportFiles = []string{"report.json", "junit.xml", "results.sarif", "report.
 // TestInterruptedRunsReport checks that an interrupted run replaces the reports of an earlier run
 // by complete ones that give the reason for the interruption.
 func TestInterruptedRunsReport(t *testing.T) {
+	t.Parallel()
 	for name, args := range reportingCommands(t) {
 		t.Run(name, func(t *testing.T) {
 			out := t.TempDir()
@@ -75,6 +76,7 @@ func TestInterruptedRunsReport(t *testing.T) {
 // TestUnwritableReports checks that an unwritable report file is reported before anything runs, and
 // that the other reports are written and say that nothing has run.
 func TestUnwritableReports(t *testing.T) {
+	t.Parallel()
 	for name, args := range reportingCommands(t) {
 		for _, unwritable := range reportFiles {
 			t.Run(name+" "+unwritable, func(t *testing.T) {

@@ -54,6 +54,7 @@ func TestLimitsOfInputs(t *testing.T) {
 
 // TestDiskErrors checks errors that happen while a command uses an input, such as run in gatehouse.yaml.
 func TestDiskErrors(t *testing.T) {
+	t.Parallel()
 	for err, want := range map[*fs.PathError]int{
 		{Op: "write", Err: syscall.ENOSPC}: exitEnvironment,
 		{Op: "open", Err: syscall.EROFS}:   exitEnvironment,

@@ -20,6 +20,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestRun(t *testing.T) {
+	t.Parallel()
 	tests := map[string]struct {
 		args   []string
 		status int

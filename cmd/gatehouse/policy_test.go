@@ -14,6 +14,7 @@ import (
 )
 
 func TestPolicyTest(t *testing.T) {
+	t.Parallel()
 	const examples = "../../suites/policy/examples/"
 	const generated = "../../suites/policy/testdata/generated/"
 	const decided = "../../suites/policy/testdata/decided"
@@ -74,6 +75,7 @@ func TestPolicyTest(t *testing.T) {
 
 // TestPolicyTestInputs reads policies from standard input and from a kustomization.
 func TestPolicyTestInputs(t *testing.T) {
+	t.Parallel()
 	const example = "../../suites/policy/examples/first-test/"
 	policy, err := os.ReadFile(example + "policy.yaml")
 	if err != nil {
@@ -103,6 +105,7 @@ func TestPolicyTestInputs(t *testing.T) {
 
 // TestPolicyTestWatch checks that a change of a table runs it again, also after an invalid one.
 func TestPolicyTestWatch(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("../../suites/policy/examples/first-test")); err != nil {
 		t.Fatal(err)
@@ -142,6 +145,7 @@ func TestPolicyTestWatch(t *testing.T) {
 }
 
 func TestPolicyInit(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	policy, err := os.ReadFile("../../suites/policy/examples/first-test/policy.yaml")
 	if err != nil {
@@ -175,6 +179,7 @@ func TestPolicyInit(t *testing.T) {
 }
 
 func TestPolicyTestWithoutPolicies(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	table := "title: No policy\nsteps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: probe}}}]\ncases: [{name: only}]\n"
 	if err := os.WriteFile(filepath.Join(dir, "test.yaml"), []byte(table), 0o600); err != nil {
@@ -199,6 +204,7 @@ func TestPolicyTestWithoutPolicies(t *testing.T) {
 }
 
 func TestPolicyTestReports(t *testing.T) {
+	t.Parallel()
 	out := t.TempDir()
 	var stdout, stderr bytes.Buffer
 	if status := run(t.Context(), []string{"policy", "test", "../../suites/policy/testdata/decided", "--out", out},

@@ -65,6 +65,7 @@ func runReport(args ...string) (status int, stdout string, err error) {
 }
 
 func TestReport(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct {
 		outcomes []reports.Outcome
 		status   int
@@ -103,6 +104,7 @@ func TestReport(t *testing.T) {
 // TestReportSideBySide checks that reports of different runs are shown side by side, and that the
 // worst one determines the exit status.
 func TestReportSideBySide(t *testing.T) {
+	t.Parallel()
 	good, _ := shardReports(t, reports.Pass, reports.Pass)
 	inError, _ := shardReports(t, reports.Pass, reports.Error)
 	bad, _ := shardReports(t, reports.Pass, reports.Fail)
@@ -142,6 +144,7 @@ func readFile(t *testing.T, path string) string {
 }
 
 func TestReportErrors(t *testing.T) {
+	t.Parallel()
 	whole, shards := shardReports(t, reports.Pass, reports.Pass)
 	dir := t.TempDir()
 	broken := filepath.Join(dir, "broken.json")
@@ -174,6 +177,7 @@ func TestReportErrors(t *testing.T) {
 }
 
 func TestReportDiff(t *testing.T) {
+	t.Parallel()
 	good, _ := shardReports(t, reports.Pass, reports.Pass)
 	bad, _ := shardReports(t, reports.Pass, reports.Fail)
 	dir := t.TempDir()
@@ -207,6 +211,7 @@ func TestReportDiff(t *testing.T) {
 }
 
 func TestReportMatrix(t *testing.T) {
+	t.Parallel()
 	good, _ := shardReports(t, reports.Pass, reports.Pass)
 	bad, _ := shardReports(t, reports.Pass, reports.Fail)
 	dir := t.TempDir()
@@ -239,6 +244,7 @@ func TestReportMatrix(t *testing.T) {
 }
 
 func TestReportTimes(t *testing.T) {
+	t.Parallel()
 	whole, _ := shardReports(t, reports.Pass, reports.Pass)
 	file := filepath.Join(t.TempDir(), "times.json")
 	if status, _, err := runReport("--from", whole, "--times", file); status != 0 {

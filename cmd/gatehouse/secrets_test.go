@@ -50,6 +50,7 @@ func readFiles(t *testing.T, dir string) string {
 }
 
 func TestServeHidesSecrets(t *testing.T) {
+	t.Parallel()
 	const header = "---\napiVersion: admissionregistration.k8s.io/v1\nmetadata: {name: p}\n"
 	constraints := func(resource string) string {
 		return `  matchConstraints: {resourceRules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [` +
@@ -86,6 +87,7 @@ spec: {policyName: p, validationActions: [Deny], paramRef: {name: s, parameterNo
 
 // TestWebhookHidesSecrets checks a webhook that repeats the password in its manifests.
 func TestWebhookHidesSecrets(t *testing.T) {
+	t.Parallel()
 	server := httptest.NewTLSServer(&ctrlwebhook.Admission{Handler: admission.HandlerFunc(
 		func(context.Context, admission.Request) admission.Response {
 			return admission.Denied("cannot log in with " + password)

@@ -14,6 +14,7 @@ import (
 // TestWatch checks that a change cancels the current run and starts another, and that the end of
 // ctx ends everything.
 func TestWatch(t *testing.T) {
+	t.Parallel()
 	ctx, stop := context.WithCancel(t.Context())
 	changes := make(chan []string)
 	began, ended := make(chan []string), make(chan struct{}, 3)
@@ -45,6 +46,7 @@ func TestWatch(t *testing.T) {
 // TestWatchDirs checks that each written file is reported once, also in a directory that was
 // created later.
 func TestWatchDirs(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, "area"), 0o755); err != nil {
 		t.Fatal(err)

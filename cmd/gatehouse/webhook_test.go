@@ -33,6 +33,7 @@ webhooks:
 
 // TestWebhookInit checks the configuration for the test project, which has the layout of kubebuilder.
 func TestWebhookInit(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("../../fakeapi/internal/testproject")); err != nil {
 		t.Fatal(err)
