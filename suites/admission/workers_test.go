@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"os"
 	"strings"
 	"testing"
@@ -23,6 +24,12 @@ const fakeWorkerArgument = "fake-worker"
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == fakeWorkerArgument {
 		os.Exit(fakeWorker())
+	}
+	if len(os.Args) > 1 && os.Args[1] == "worker" { // for the example
+		if err := RunWorker(context.Background()); err != nil {
+			log.Fatal(err)
+		}
+		return
 	}
 	os.Exit(m.Run())
 }

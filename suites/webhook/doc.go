@@ -14,5 +14,3 @@
 //
 //	var _ = webhook.Specs(webhook.Options{ConfigFile: "gatehouse.yaml"})
 package webhook
-
-//go:generate go run ../../hack/generate/webhook-schema

@@ -72,9 +72,6 @@ type Options struct {
 	Progress func(text string)
 }
 
-// Config is the content of gatehouse.yaml. schema.json describes its fields.
-type Config = config.File
-
 // Environment is what a webhook handler in this process may use.
 type Environment struct {
 	// RESTConfig is a client configuration for the API server. It has the credentials of the
