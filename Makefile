@@ -53,23 +53,33 @@ versions: build ## Run the suite on a real kube-apiserver of each version; write
 	$(GATEHOUSE) report matrix $(OLDER_VERSIONS:%=--from out/envtest-%) --from out/envtest \
 	  --markdown fixtures/VERSIONS.md --html out/versions.html >/dev/null
 
-# These packages contain only tests that need a real API server: see compare.
-NOT_TESTED := /hack/compare /hack/generate/exchanges /hack/generate/kubectl
+# The tests of these packages run in compare and in test-slow.
+NOT_TESTED := /hack/compare /hack/generate/kubectl /hack/release
 PACKAGES    = $(GO) list ./... | grep -v $(NOT_TESTED:%=-e %$$)
 
 # These packages run whole commands, or have no goroutines of their own. The race detector would only make them slow.
-WITHOUT_RACE := /cmd/ /hack/ /fixtures /fakeapi/internal/openapi /fakeapi/internal/testproject/cmd
+WITHOUT_RACE := /cmd/ /hack/ /fixtures /reports /fakeapi/internal/openapi /fakeapi/internal/testproject/cmd
+# The tests of suites/webhook run the same goroutines.
+WITHOUT_RACE += /suites/internal/properties
 WITHOUT_RACE := $(WITHOUT_RACE:%=-e %)
+
+# These tests build modules of their own, or run the whole conformance suite: see test-slow.
+SLOW := ^(TestModule|TestGinkgoCommand|TestPublishedModule|TestAllObjectsHaveTheLabel)$$
+TEST  = $(GO) test -vet=off -short -skip '$(SLOW)' -timeout 20m $(TESTFLAGS)
 
 .PHONY: test
 test: ## Run the tests that need no real API server. RACE=1 turns the race detector on, which needs a C compiler.
 ifdef RACE
-	CGO_ENABLED=1 $(GO) test -vet=off -short -race -timeout 20m $(TESTFLAGS) $$($(PACKAGES) | grep -v $(WITHOUT_RACE))
-	$(GO) test -vet=off -short $(TESTFLAGS) $$($(PACKAGES) | grep $(WITHOUT_RACE))
+	CGO_ENABLED=1 $(TEST) -race $$($(PACKAGES) | grep -v $(WITHOUT_RACE))
+	$(TEST) $$($(PACKAGES) | grep $(WITHOUT_RACE))
 else
-	$(GO) test -vet=off -short -timeout 20m $(TESTFLAGS) $$($(PACKAGES))
+	$(TEST) $$($(PACKAGES))
 endif
 	$(GO) -C hack/tools test $(TESTFLAGS) ./...
+
+.PHONY: test-slow
+test-slow: ## Run the slow tests that test leaves out. CI and release run them.
+	$(GO) test -vet=off -run '$(SLOW)' -timeout 20m $(TESTFLAGS) ./cmd/gatehouse ./hack/release
 
 .PHONY: lint
 lint: ## Check gofmt, go vet and staticcheck.
@@ -118,7 +128,7 @@ readers: ## Check CI samples and JUnit files with actionlint, Prow, Sonobuoy and
 	$(GO) -C hack/ci/readers test ./...
 
 .PHONY: release
-release: ## Build the files of a release into out/release. VERSION=v0.1.0 also creates the tag. Publishes nothing.
+release: test-slow ## Build the files of a release into out/release. VERSION=v0.1.0 also creates the tag. Publishes nothing.
 	hack/release/run $(VERSION)
 
 .PHONY: ci

@@ -96,7 +96,9 @@ func replayFindings(cmd *cobra.Command, dirs []string, options target.Options) e
 	for _, dir := range dirs {
 		fmt.Fprintln(cmd.OutOrStdout(), dir)
 		stdin := io.MultiReader(strings.NewReader(read.String()), io.TeeReader(cmd.InOrStdin(), &read))
-		report, err := webhook.Check(cmd.Context(), webhook.Options{Replay: dir, Target: options, Stdin: stdin})
+		report, err := webhook.Check(cmd.Context(), webhook.Options{
+			Replay: dir, Target: options, Stdin: stdin, Progress: func(text string) { cmd.PrintErrln(text) },
+		})
 		if err != nil {
 			return err
 		}

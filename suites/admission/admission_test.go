@@ -10,7 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/go-logr/logr"
 	"github.com/onsi/ginkgo/v2"
+	"k8s.io/klog/v2"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/suites/admission"
@@ -32,6 +34,7 @@ func TestAdmission(t *testing.T) {
 			return nil
 		},
 	}
+	klog.SetLogger(logr.Discard()) // its messages are for operators of a cluster
 	o.Exact = o.Target.Name == target.FakeAPI
 	if testing.Short() {
 		o.Files = shortestFiles(t)

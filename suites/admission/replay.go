@@ -34,6 +34,9 @@ func Replay(ctx context.Context, dirs []string, options target.Options, out io.W
 	servers := map[*fixtures.LoadedCase]*runner.Server{}
 	for _, group := range groupByServer(options.Name, cases) {
 		options.Needs = target.Needs(group)
+		if options.Name != target.FakeAPI { // it takes some seconds
+			fmt.Fprintln(out, "starting", options.Name)
+		}
 		t, openErr := target.Open(ctx, options)
 		if openErr != nil {
 			return nil, openErr

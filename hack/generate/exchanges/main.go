@@ -13,7 +13,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"github.com/gatehouse-dev/gatehouse/hack/recorded/exchange"
+	"github.com/gatehouse-dev/gatehouse/hack/generate/internal/exchange"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 

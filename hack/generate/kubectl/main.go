@@ -11,7 +11,7 @@ import (
 	"os/signal"
 	"path/filepath"
 
-	"github.com/gatehouse-dev/gatehouse/hack/recorded/console"
+	"github.com/gatehouse-dev/gatehouse/hack/generate/internal/console"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 

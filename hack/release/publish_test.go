@@ -1,4 +1,4 @@
-package fakeapi_test
+package release
 
 import (
 	"fmt"
@@ -14,11 +14,11 @@ import (
 	"golang.org/x/mod/zip"
 )
 
-// TestModule publishes this checkout as a module version, and uses it from a module outside the
+// TestPublishedModule publishes this checkout as a module version, and uses it from a module outside the
 // repository that has no replace directives. This can fail although the repository builds: see
-// internal/registry/staging.go. The test does not compile the packages again, because the other
+// fakeapi/internal/registry/staging.go. The test does not compile the packages again, because the other
 // module selects the same files and the same versions.
-func TestModule(t *testing.T) {
+func TestPublishedModule(t *testing.T) {
 	t.Parallel()
 	output, err := exec.CommandContext(t.Context(), "go", "env", "GOMODCACHE", "GOPROXY", "GONOSUMDB",
 		"GOFLAGS").Output()
@@ -46,8 +46,8 @@ func TestModule(t *testing.T) {
 	proxy, directory := t.TempDir(), t.TempDir()
 	publish(t, gatehouse, proxy)
 
-	// The package's example starts a server and creates a pod.
-	example, err := os.ReadFile("example_test.go")
+	// The example of fakeapi starts a server and creates a pod.
+	example, err := os.ReadFile("../../fakeapi/example_test.go")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,14 +85,14 @@ func TestModule(t *testing.T) {
 func publish(t *testing.T, version module.Version, proxy string) {
 	t.Helper()
 	command := exec.CommandContext(t.Context(), "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
-	command.Dir = ".."
+	command.Dir = "../.."
 	output, err := command.Output()
 	if err != nil {
 		t.Fatalf("git ls-files: %v", err)
 	}
 	var files []zip.File
 	for path := range strings.SplitSeq(strings.TrimSuffix(string(output), "\x00"), "\x00") {
-		if _, err := os.Lstat(filepath.Join("..", path)); err == nil { // git also lists deleted files
+		if _, err := os.Lstat(filepath.Join("../..", path)); err == nil { // git also lists deleted files
 			files = append(files, checkoutFile(path))
 		}
 	}
@@ -100,7 +100,7 @@ func publish(t *testing.T, version module.Version, proxy string) {
 	if err := zip.Create(&archive, version, files); err != nil {
 		t.Fatalf("create the module's zip file: %v", err)
 	}
-	requirements, err := os.ReadFile("../go.mod")
+	requirements, err := os.ReadFile("../../go.mod")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,5 +124,5 @@ func publish(t *testing.T, version module.Version, proxy string) {
 type checkoutFile string
 
 func (f checkoutFile) Path() string                 { return string(f) }
-func (f checkoutFile) Lstat() (os.FileInfo, error)  { return os.Lstat(filepath.Join("..", string(f))) }
-func (f checkoutFile) Open() (io.ReadCloser, error) { return os.Open(filepath.Join("..", string(f))) }
+func (f checkoutFile) Lstat() (os.FileInfo, error)  { return os.Lstat("../../" + string(f)) }
+func (f checkoutFile) Open() (io.ReadCloser, error) { return os.Open("../../" + string(f)) }

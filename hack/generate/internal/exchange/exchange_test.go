@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/client-go/rest"
 
-	"github.com/gatehouse-dev/gatehouse/hack/recorded/exchange"
+	"github.com/gatehouse-dev/gatehouse/hack/generate/internal/exchange"
 )
 
 // file contains each kind of line, with the responses of the function serve.

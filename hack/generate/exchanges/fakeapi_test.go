@@ -1,4 +1,4 @@
-package fakeapi_test
+package main
 
 import (
 	"os"
@@ -10,21 +10,23 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
-	"github.com/gatehouse-dev/gatehouse/hack/recorded/exchange"
+	"github.com/gatehouse-dev/gatehouse/hack/generate/internal/exchange"
 )
 
-//go:generate go run ../hack/generate/exchanges
-
-// fakeapi answers the requests in testdata/exchanges like the kube-apiserver that they were
+// fakeapi answers the requests in fakeapi/testdata/exchanges like the kube-apiserver that they were
 // recorded from.
 func TestExchanges(t *testing.T) {
-	files, err := filepath.Glob("testdata/exchanges/*.txt")
+	files, err := filepath.Glob(filepath.Join("../../../fakeapi", directory, "*.txt"))
 	if err != nil || len(files) == 0 {
 		t.Fatal("no files: ", err)
 	}
 	// Use large resource versions. Otherwise, the comparison could replace other numbers in
 	// messages.
-	server := start(t, fakeapi.Options{Storage: fakeapi.Storage{FirstResourceVersion: 1_000_000}})
+	server, err := fakeapi.Start(t.Context(), fakeapi.Options{Storage: fakeapi.Storage{FirstResourceVersion: 1_000_000}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(server.Stop)
 	for _, path := range files {
 		data, err := os.ReadFile(path)
 		if err != nil {
