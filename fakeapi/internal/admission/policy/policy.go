@@ -134,6 +134,8 @@ type snapshot[S, B comparable, P any] struct {
 	sources  []S
 	bindings []B
 	policies *match.Index[*policy[P]]
+	// compiled also has the policies without a binding, so that a new binding does not compile them again.
+	compiled map[S]*policy[P]
 }
 
 // boundPolicies returns the policies that have bindings. It keeps the order of both lists.
@@ -142,10 +144,11 @@ func (c *cache[S, B, P]) boundPolicies(sources []S, bindings []B) *match.Index[*
 	if old != nil && slices.Equal(old.sources, sources) && slices.Equal(old.bindings, bindings) {
 		return old.policies
 	}
-	known, knownBindings := map[any]*policy[P]{}, map[any]*binding{}
+	var known map[S]*policy[P]
+	compiled, knownBindings := map[S]*policy[P]{}, map[any]*binding{}
 	if old != nil {
+		known = old.compiled
 		for _, p := range old.policies.Items() {
-			known[p.source] = p
 			for _, b := range p.bindings.Items() {
 				knownBindings[b.source] = b
 			}
@@ -165,6 +168,7 @@ func (c *cache[S, B, P]) boundPolicies(sources []S, bindings []B) *match.Index[*
 		if p == nil {
 			p = c.newPolicy(source)
 		}
+		compiled[source] = p
 		if len(byPolicy[p.name]) == 0 {
 			continue
 		}
@@ -173,7 +177,7 @@ func (c *cache[S, B, P]) boundPolicies(sources []S, bindings []B) *match.Index[*
 		rebound.bindings = match.NewIndex(byPolicy[p.name], (*binding).canApply)
 		bound = append(bound, &rebound)
 	}
-	state := &snapshot[S, B, P]{sources: slices.Clone(sources), bindings: slices.Clone(bindings)}
+	state := &snapshot[S, B, P]{sources: slices.Clone(sources), bindings: slices.Clone(bindings), compiled: compiled}
 	state.policies = match.NewIndex(bound, (*policy[P]).canApply)
 	c.state.Store(state)
 	return state.policies
