@@ -12,6 +12,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -41,8 +42,6 @@ type Resource struct {
 	Subresources []string
 	// Definition is nil for a built-in resource.
 	Definition *apiextensionsv1.CustomResourceDefinition
-
-	schema *generate.Schema
 }
 
 // Has reports whether the resource has a subresource.
@@ -88,21 +87,26 @@ func (r Resource) path(object Object) string {
 	return r.collection(object) + "/" + url.PathEscape(nameOf(object))
 }
 
+// Schemas keeps the schemas of built-in kinds, which take long to read. It is safe for concurrent use.
+type Schemas struct{ byKind sync.Map }
+
 // api is a client of the API server.
 type api struct {
 	host      string
 	http      *http.Client
 	discovery discovery.DiscoveryInterface
 	resources map[schema.GroupVersionKind]*Resource
+	schemas   *Schemas
 }
 
-func newAPI(config *rest.Config) (*api, error) {
+func newAPI(config *rest.Config, schemas *Schemas) (*api, error) {
 	client, err := rest.HTTPClientFor(config)
 	if err != nil {
 		return nil, err
 	}
 	discoverer, err := discovery.NewDiscoveryClientForConfigAndClient(config, client)
-	return &api{host: strings.TrimSuffix(config.Host, "/"), http: client, discovery: discoverer}, err
+	return &api{host: strings.TrimSuffix(config.Host, "/"), http: client, discovery: discoverer,
+		schemas: cmp.Or(schemas, &Schemas{})}, err
 }
 
 // discover reads which resources the API server serves.
@@ -148,23 +152,27 @@ func (a *api) SchemaOf(object Object) *generate.Schema {
 	if defined := r.DefinedVersion().Schema; defined != nil {
 		return defined.OpenAPIV3Schema
 	}
-	if r.schema == nil {
-		r.schema = &generate.Schema{}
+	kind := r.GroupVersion().WithKind(r.Kind)
+	read, _ := a.schemas.byKind.LoadOrStore(kind, sync.OnceValue(func() *generate.Schema {
+		converted := &generate.Schema{}
 		openAPI := resolver.ClientDiscoveryResolver{Discovery: a.discovery}
-		if published, err := openAPI.ResolveSchema(r.GroupVersion().WithKind(r.Kind)); err == nil {
+		if published, err := openAPI.ResolveSchema(kind); err == nil {
 			data, _ := json.Marshal(published) // both types are JSON Schemas
-			_ = json.Unmarshal(data, r.schema)
+			_ = json.Unmarshal(data, converted)
 		}
-	}
-	return r.schema
+		return converted
+	}))
+	return read.(func() *generate.Schema)()
 }
 
 // response is a response of the API server.
 type response struct {
-	code   int // 0 if there is no response
-	object Object
-	reason metav1.StatusReason
-	err    error // nil if the request has succeeded
+	code    int // 0 if there is no response
+	object  Object
+	reason  metav1.StatusReason
+	causes  []metav1.StatusCause
+	auditID string
+	err     error // nil if the request has succeeded
 }
 
 // send sends a request as a user. A body of a PATCH request is a merge patch, unless the URL has a
@@ -197,13 +205,16 @@ func (a *api) send(ctx context.Context, user User, method, path string, body any
 	if data, err = manifest.ReadAll(answer.Body, manifest.MaxBody); err != nil {
 		return response{err: fmt.Errorf("%s %s: %w", method, path, err)}
 	}
-	r := response{code: answer.StatusCode}
+	r := response{code: answer.StatusCode, auditID: answer.Header.Get("Audit-Id")}
 	if r.code < http.StatusMultipleChoices {
 		_ = utiljson.Unmarshal(data, &r.object) // subresources may answer with text
 		return r
 	}
 	var status metav1.Status
 	_ = utiljson.Unmarshal(data, &status)
+	if status.Details != nil {
+		r.causes = status.Details.Causes
+	}
 	r.reason, r.err = status.Reason, errors.New(cmp.Or(status.Message, string(data)))
 	return r
 }

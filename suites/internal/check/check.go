@@ -21,7 +21,7 @@ import (
 // Object is a Kubernetes object as decoded JSON.
 type Object = generate.Object
 
-// Check is one rule for webhooks, with its documentation and its code.
+// Check is one rule for webhooks or policies, with its documentation and its code.
 type Check struct {
 	// ID is the name of the rule, such as contract.idempotent.
 	ID    string
@@ -114,6 +114,10 @@ type Finding struct {
 	Change string
 	// Result is the request that shows the fault, or nil.
 	Result *Result
+	// Expression is the expression at fault, if policies are under test. Expect is the field expect of a case
+	// for the request of Result.
+	Expression Expression
+	Expect     any
 	// Position and Path are the place of the fault in a manifest.
 	Position tree.Position
 	Path     string
@@ -164,15 +168,21 @@ func (p *Pass) Report(f Finding) {
 		}
 	}
 	f.Cause = cmp.Or(f.Cause, f.Path)
-	f.Keys = []string{f.key(f.Input.Edits)}
+	f.Keys = []string{f.Key()}
 	p.findings = append(p.findings, f)
 }
+
+// Key returns the key that the finding has for its input.
+func (f Finding) Key() string { return f.key(f.Input.Edits) }
 
 // key returns the key that the finding has for an input with these edits.
 func (f Finding) key(edits generate.Edits) string {
 	words := []string{f.Check.ID}
 	if f.Webhook != nil {
 		words = append(words, f.Webhook.Name)
+	}
+	if f.Expression.Name != "" {
+		words = append(words, f.Expression.Name)
 	}
 	if f.Input.Sample == nil || !f.Check.IsKeyedByInput {
 		return strings.TrimSuffix(strings.Join(words, " ")+": "+f.Cause, ": ")

@@ -23,11 +23,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
 
 // Env is a webhook under test behind an API server. Set the first group of fields and call Start.
-// Checks that need only the manifests also work without Start.
+// Checks that need only the manifests also work without Start. With StartPolicies, an Env tests policies
+// instead.
 type Env struct {
 	Config    *config.File
 	Manifests *manifests.Set
@@ -37,6 +39,12 @@ type Env struct {
 	Handler func(config *rest.Config, dir string) (http.Handler, error)
 	// RotationWait is the time that the webhook has to serve a renewed certificate.
 	RotationWait time.Duration
+	// Vary returns the variations of a sample. The default is generate.Variations.
+	Vary func(Object, *generate.Schema) []generate.Edits
+	// OmitsTokens sends pods as they are written, without what the plugin ServiceAccount adds in a cluster.
+	OmitsTokens bool
+	// Schemas lets several Envs share the schemas of built-in kinds. It may be nil.
+	Schemas *Schemas
 
 	// Samples are the author's samples and the generated ones. Setup are the objects in samples.setup
 	// that steps can remove.
@@ -47,6 +55,10 @@ type Env struct {
 	StartError error
 	// Proxy is between the webhook and the API server.
 	Proxy *apiproxy.Proxy
+	// Policies is nil if a webhook is under test.
+	Policies *Policies
+	// Requests is the number of steps that were made.
+	Requests int
 	*api
 
 	target          runner.Target
@@ -54,6 +66,7 @@ type Env struct {
 	forwarder       *forwarder
 	user            User // of the samples
 	isRegistered    bool
+	isBound         bool // the bindings of Policies exist
 	needsRealWrites bool
 	state           state
 	calls, answers  map[*manifests.Webhook]int
@@ -66,7 +79,7 @@ type Env struct {
 // does not start because of a fault of its own is no error; see StartError. Call Close in any case.
 func (e *Env) Start(ctx context.Context, target runner.Target) (err error) {
 	e.target, e.calls, e.answers = target, map[*manifests.Webhook]int{}, map[*manifests.Webhook]int{}
-	if e.api, err = newAPI(target.RESTConfig()); err != nil {
+	if e.api, err = newAPI(target.RESTConfig(), e.Schemas); err != nil {
 		return err
 	}
 	if e.authority, err = certs.NewAuthority("gatehouse-webhook-check"); err != nil {

@@ -3,10 +3,7 @@ package check
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
-
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
@@ -32,6 +29,8 @@ func group(findings []Finding) []Finding {
 		i := slices.IndexFunc(groups, func(g Finding) bool {
 			a, b := pathOf(f), pathOf(g)
 			return g.Webhook == f.Webhook && g.Message == f.Message && g.Path == f.Path &&
+				g.Expression == f.Expression &&
+
 				(len(a) == 0) == (len(b) == 0) && (a.HasPrefix(b) || b.HasPrefix(a))
 		})
 		if i < 0 {
@@ -70,7 +69,7 @@ func (r *run) shrink(f *Finding) {
 	find := func(in Input, isPatient bool) *Finding {
 		for _, other := range r.rerun(*f, in, isPatient, true) {
 			if other.Check == f.Check && other.Webhook == f.Webhook && other.Cause == f.Cause &&
-				other.Message == f.Message {
+				other.Message == f.Message && other.Expression == f.Expression {
 				return &other
 			}
 		}
@@ -79,7 +78,7 @@ func (r *run) shrink(f *Finding) {
 	best, tries := f.Input, 0
 	try := func(in Input) bool {
 		tries++
-		if tries > maxShrinks || r.err() != nil || find(in, false) == nil ||
+		if tries > maxShrinks && !r.ShrinksFully || r.err() != nil || find(in, false) == nil ||
 			in.IsEdited() && find(Input{Sample: in.Sample}, false) != nil { // this would be another fault
 			return false
 		}
@@ -89,24 +88,11 @@ func (r *run) shrink(f *Finding) {
 	for i := len(best.Edits) - 1; i >= 0 && len(best.Edits) > 1; i-- {
 		try(Input{best.Sample, slices.Delete(slices.Clone(best.Edits), i, i+1), best.IsFromDenied})
 	}
-	identity := sets.New("apiVersion", "kind", "metadata", "metadata.name", "metadata.generateName", "metadata.namespace")
-	for queue := []generate.Path{nil}; len(queue) > 0; queue = queue[1:] {
-		switch path := queue[0]; value := path.Get(best.Sample.Object).(type) {
-		case []any:
-			for i := range value {
-				queue = append(queue, path.Child(strconv.Itoa(i)))
-			}
-		case Object:
-			for _, name := range sets.List(sets.KeySet(value)) {
-				field, smaller := path.Child(name), *best.Sample
-				smaller.Object = generate.Without(smaller.Object, field...)
-				if identity.Has(field.String()) || best.Edits.Touch(field...) ||
-					!try(Input{&smaller, best.Edits, best.IsFromDenied}) {
-					queue = append(queue, field)
-				}
-			}
-		}
-	}
+	generate.Shrink(best.Sample.Object, func(object Object, removed generate.Path) bool {
+		smaller := *best.Sample
+		smaller.Object = object
+		return !best.Edits.Touch(removed...) && try(Input{&smaller, best.Edits, best.IsFromDenied})
+	})
 	if found := find(best, true); found != nil {
 		found.Keys = f.Keys
 		*f = *found

@@ -21,6 +21,7 @@ import (
 type state struct {
 	setup      []Object
 	object     Object // at most one, so that inputs do not affect each other
+	stored     Object // as the API server has answered
 	isDeleting bool
 	isChanged  bool // by a real request, so object is only good for its name
 }
@@ -40,13 +41,17 @@ func Sleep(ctx context.Context, d time.Duration) {
 // An error of the environment is kept in e.err, and makes all later steps do nothing.
 func (e *Env) do(ctx context.Context, step Step, isPatient bool) *Result {
 	r := &Result{Step: step}
+	isPatient = isPatient && e.Policies == nil
 	if e.err != nil || e.restartError != nil || step.Verb != Create && nameOf(step.Old) == "" ||
 		!e.arrange(ctx, step, isPatient) {
 		return r
 	}
+	e.bind(ctx, step.Without == 0)
+	e.Requests++
+	r.Previous = e.state.stored
 	user, subject, body := *cmp.Or(step.User, &e.user), step.Old, step.Body
 	if step.Verb == Create {
-		subject, body = body, asInCluster(body)
+		subject, body = body, e.withToken(body)
 	}
 	resource := e.ResourceOf(subject)
 	method, path := http.MethodPost, resource.path(subject)
@@ -64,6 +69,9 @@ func (e *Env) do(ctx context.Context, step Step, isPatient bool) *Result {
 	case DeleteCollection:
 		method, path, body = http.MethodDelete, resource.collection(subject), deleteNow()
 		query.Set("fieldSelector", "metadata.name="+nameOf(subject))
+	}
+	if step.IsStrict && method != http.MethodDelete {
+		query.Set("fieldValidation", metav1.FieldValidationStrict)
 	}
 	isDryRun := body != nil && (step.Mode == DryRun || step.Mode == Auto && !e.needsRealWrites)
 	switch {
@@ -86,16 +94,18 @@ func (e *Env) do(ctx context.Context, step Step, isPatient bool) *Result {
 
 // record sends a request, and fills in its result.
 func (e *Env) record(ctx context.Context, r *Result, user User, method, path string, body any, isPatient bool) response {
+	if e.Policies != nil {
+		answer := e.send(ctx, user, method, path, body)
+		e.fill(r, method+" "+path, answer)
+		r.addDecisions(e.target, answer.auditID)
+		return answer
+	}
 	output, requests := e.Server.Follow(), e.Proxy.Follow()
 	stop := e.forwarder.record(r, user)
 	answer := e.send(ctx, user, method, path, body)
 	stop()
-	r.Request, r.Code, r.Object, r.APIRequests = method+" "+path, answer.code, answer.object, requests()
-	if answer.code == 0 {
-		e.err = answer.err
-	} else if answer.err != nil {
-		r.Message = answer.err.Error()
-	}
+	r.APIRequests = requests()
+	e.fill(r, method+" "+path, answer)
 	r.classify()
 	hasNoAnswer := slices.ContainsFunc(r.Calls, func(c *Call) bool { return c.Err != nil })
 	if isPatient && !r.Allowed() {
@@ -106,6 +116,24 @@ func (e *Env) record(ctx context.Context, r *Result, user User, method, path str
 	}
 	r.Output = output()
 	return answer
+}
+
+// fill adds a request and its answer to a result.
+func (e *Env) fill(r *Result, request string, answer response) {
+	r.Request, r.Code, r.Object, r.Causes = request, answer.code, answer.object, answer.causes
+	if answer.code == 0 {
+		e.err = answer.err
+	} else if answer.err != nil {
+		r.Message = answer.err.Error()
+	}
+}
+
+// withToken is asInCluster, unless OmitsTokens is set.
+func (e *Env) withToken(object Object) Object {
+	if e.OmitsTokens {
+		return object
+	}
+	return asInCluster(object)
 }
 
 // asInCluster returns an object as webhooks get it in a cluster.
@@ -128,10 +156,11 @@ func (e *Env) arrange(ctx context.Context, step Step, isPatient bool) bool {
 		step.IsDeleting == e.state.isDeleting {
 		return true
 	}
+	e.bind(ctx, false)
 	e.removeObject(ctx)
 	isArranged := true
 	if !isSame(setup, e.state.setup) {
-		isArranged, isPatient = e.replaceSetup(ctx, setup) == nil, true
+		isArranged, isPatient = e.replaceSetup(ctx, setup) == nil, e.Policies == nil
 	}
 	if step.Old != nil && isArranged {
 		isArranged = e.store(ctx, step.Old, step.IsDeleting)
@@ -144,10 +173,11 @@ func (e *Env) arrange(ctx context.Context, step Step, isPatient bool) bool {
 
 // store stores the object of a step, and reports whether the API server has accepted it.
 func (e *Env) store(ctx context.Context, object Object, isDeleting bool) bool {
-	answer := e.create(ctx, asInCluster(object))
+	answer := e.create(ctx, e.withToken(object))
 	if answer.reason == metav1.StatusReasonAlreadyExists { // it belongs to the manifests or to a controller
 		return false
 	}
+	e.state.stored = answer.object
 	if answer.err == nil && isDeleting {
 		answer = e.prepare(ctx, http.MethodDelete, e.ResourceOf(object).path(object), deleteNow())
 	}
@@ -226,9 +256,7 @@ func (p *Pass) convert(step Step, version string) *Result {
 		p.Skipf("a controller changes the objects while they are converted")
 		return &Result{Step: step}
 	}
-	for _, name := range []string{revision, "uid", "creationTimestamp", "generation", "managedFields"} {
-		r.Object = generate.Without(r.Object, "metadata", name)
-	}
+	r.Object = AsWritten(r.Object)
 	return r
 }
 

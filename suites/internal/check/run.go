@@ -23,6 +23,10 @@ type Options struct {
 	Replay *Case
 	// Baseline has the keys of known findings.
 	Baseline sets.Set[string]
+	// ShrinksFully removes the limits for shrinking, which protect against slow webhooks.
+	ShrinksFully bool
+	// OmitsNotes saves the requests that only the notes need.
+	OmitsNotes bool
 	// Progress, if not nil, gets a line about the run at most every two seconds.
 	Progress func(string)
 }
@@ -103,7 +107,7 @@ func Run(ctx context.Context, env *Env, o Options) ([]Outcome, []string, error) 
 	for _, c := range o.Checks {
 		outcome := r.outcomes[c]
 		outcome.Findings, outcome.Known = group(outcome.Findings), group(outcome.Known)
-		for i := range outcome.Findings[:min(len(outcome.Findings), maxShrunk)] {
+		for i := 0; i < len(outcome.Findings) && (i < maxShrunk || o.ShrinksFully); i++ {
 			r.progress("shrinking the input of a finding of " + c.ID)
 			r.shrink(&outcome.Findings[i])
 		}
@@ -147,7 +151,7 @@ func (r *run) newPass(c *Check, in Input, a *attempt) *Pass {
 // runInputs gives each sample to the checks, and then each of their variations.
 func (r *run) runInputs() {
 	env := r.env
-	if env.Server == nil || !r.hasInputChecks() {
+	if env.Server == nil && env.Policies == nil || !r.hasInputChecks() {
 		return
 	}
 	r.chooseWrites()
@@ -189,7 +193,9 @@ func (r *run) runInputs() {
 				r.evaluate(c, in, a)
 			}
 		}
-		tried.add(r.newPass(nil, in, a))
+		if !r.OmitsNotes {
+			tried.add(r.newPass(nil, in, a))
+		}
 	}
 	r.notes = append(r.notes, tried.notes(env)...)
 }
@@ -198,6 +204,9 @@ func (r *run) runInputs() {
 // samples get the same result both ways.
 func (r *run) chooseWrites() {
 	env := r.env
+	if env.Policies != nil {
+		return
+	}
 	env.needsRealWrites = slices.ContainsFunc(env.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) ||
 		slices.ContainsFunc(env.Samples, func(s *Sample) bool {
 			dry := env.do(r.ctx, Step{Body: s.Object, User: s.User, Mode: DryRun}, false)

@@ -13,6 +13,7 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
@@ -54,6 +55,7 @@ const (
 	FromSchema  Source = "schema"       // the smallest object of a custom resource, which may be invalid
 	WorkloadPod Source = "workload-pod" // a pod of a workload in samples.admitted
 	OwnPod      Source = "own-pod"      // a pod of a workload in the manifests
+	Similar     Source = "similar"      // like an admitted sample, so it is not varied
 	SystemPod   Source = "system-pod"   // a plain pod in kube-system
 )
 
@@ -71,6 +73,9 @@ const (
 	PlainUser       = "jane@example.com"
 	controllerGroup = "gatehouse:controllers"
 )
+
+// administrator returns the default user of samples.
+func administrator() User { return User{"kubernetes-admin", []string{"system:masters"}} }
 
 // ServiceAccount returns the user of a service account, with access to the resources of the samples.
 func ServiceAccount(namespace, name string) *User {
@@ -101,13 +106,13 @@ func (e *Env) Converter(r *Resource) *manifests.Webhook {
 func (e *Env) NewNamespace(name string) Object {
 	labels := Object{}
 	for _, h := range e.Manifests.Webhooks {
-		maps.Copy(labels, requiredLabels(h.NamespaceSelector))
+		maps.Copy(labels, RequiredLabels(h.NamespaceSelector))
 	}
 	return newNamespace(name, labels)
 }
 
-// requiredLabels returns labels with which an object matches a selector.
-func requiredLabels(selector *metav1.LabelSelector) Object {
+// RequiredLabels returns labels with which an object matches a selector.
+func RequiredLabels(selector *metav1.LabelSelector) Object {
 	labels := Object{}
 	if selector == nil {
 		return labels
@@ -167,7 +172,7 @@ func (e *Env) prepareSamples(ctx context.Context) error {
 			return &reports.InputError{Err: fmt.Errorf("%s: the API server does not serve the kind %v of %v: "+
 				"add its CustomResourceDefinition to the manifests", s.Position, s.Object["kind"], s.Object["apiVersion"])}
 		}
-		if s.Object = e.inNamespace(s.Object); s.Source != "" {
+		if s.Object = e.inNamespace(s.Object, Namespace); s.Source != "" {
 			if err := e.decode(ctx, s.Object); err != nil && s.Source == Admitted {
 				return &reports.InputError{Err: fmt.Errorf("%s: %w", s.Position, err)}
 			}
@@ -191,12 +196,12 @@ func (e *Env) prepareSamples(ctx context.Context) error {
 }
 
 // inNamespace returns an object with a namespace, if its kind needs one.
-func (e *Env) inNamespace(object Object) Object {
+func (e *Env) inNamespace(object Object, fallback string) Object {
 	if !e.ResourceOf(object).IsNamespaced {
 		return generate.Without(object, "metadata", "namespace")
 	}
 	namespace, _ := get(object, "metadata", "namespace").(string)
-	return generate.With(object, cmp.Or(namespace, Namespace), "metadata", "namespace")
+	return generate.With(object, cmp.Or(namespace, fallback), "metadata", "namespace")
 }
 
 // installSetup creates an object of samples.setup. Steps can remove it, unless others depend on it.
@@ -231,11 +236,9 @@ func (e *Env) generatedSamples(written []*Sample) []*Sample {
 			if r == nil || !names(h, r) && h != e.Converter(r) {
 				continue
 			}
-			object := e.inNamespace(generate.With(candidate.Object, "gatehouse-"+r.Resource+"-"+r.Version, "metadata", "name"))
-			labels := requiredLabels(h.ObjectSelector)
-			if r.Resource == "namespaces" {
-				maps.Copy(labels, requiredLabels(h.NamespaceSelector))
-			}
+			object := generate.With(candidate.Object, "gatehouse-"+r.Resource+"-"+r.Version, "metadata", "name")
+			object = e.inNamespace(object, Namespace)
+			labels := selectedLabels(h, r)
 			for key, value := range labels {
 				object = generate.With(object, value, "metadata", "labels", key)
 			}
@@ -251,6 +254,41 @@ func (e *Env) generatedSamples(written []*Sample) []*Sample {
 		}
 	}
 	return samples
+}
+
+// selectedLabels returns the labels with which an object of a resource matches the selectors of a webhook.
+func selectedLabels(h *manifests.Webhook, r *Resource) Object {
+	labels := RequiredLabels(h.ObjectSelector)
+	if r.Resource == "namespaces" {
+		maps.Copy(labels, RequiredLabels(h.NamespaceSelector))
+	}
+	return labels
+}
+
+// NewSample returns a plain object of a resource, with the labels that the selectors ask for.
+func (e *Env) NewSample(r *Resource, name string) Object {
+	object := Object{"apiVersion": r.GroupVersion().String(), "kind": r.Kind}
+	builtin := generate.Builtin()
+	if i := slices.IndexFunc(builtin, func(o *unstructured.Unstructured) bool {
+		return e.ResourceOf(o.Object) == r
+	}); i >= 0 {
+		object = builtin[i].Object
+	} else {
+		object = generate.Least(r.GroupVersion().String(), r.Kind, e.SchemaOf(object))
+	}
+	for _, h := range e.Manifests.Webhooks {
+		for key, value := range selectedLabels(h, r) {
+			if names(h, r) {
+				object = generate.With(object, value, "metadata", "labels", key)
+			}
+		}
+	}
+	return generate.With(object, name, "metadata", "name")
+}
+
+// Names reports whether any rule names a resource or one of its subresources.
+func (e *Env) Names(r *Resource) bool {
+	return slices.ContainsFunc(e.Manifests.Webhooks, func(h *manifests.Webhook) bool { return names(h, r) })
 }
 
 // names reports whether the rules of a webhook name a resource or one of its subresources.
@@ -307,7 +345,7 @@ func (e *Env) pods(written []*Sample) []*Sample {
 // authorizeUsers lets the users of steps read and write the resources of the samples. It grants nothing
 // else, because webhooks may ask what a user can do.
 func (e *Env) authorizeUsers(ctx context.Context) error {
-	e.user = User{"kubernetes-admin", []string{"system:masters"}}
+	e.user = administrator()
 	if user := e.Config.Samples.User; user != nil {
 		e.user = User{user.Username, user.Groups}
 	}
@@ -357,14 +395,18 @@ func (p *Pass) Variations(limit int) []Input {
 		}
 	}
 	limit += min(len(inputs), limit) // they should not displace the others
-	if base := p.Base(); base.Allowed() && base.Mutated != nil {
+	if base := p.Base(); base.Allowed() && base.Sent != nil {
 		add(generate.Around(base.Sent, base.Mutated), false)
 	}
 	if r.IsNamespaced {
 		move := generate.Edit{Op: generate.Set, Path: generate.Path{"metadata", "namespace"}, Value: "default"}
 		add([]generate.Edits{{move}}, false)
 	}
-	add(generate.Variations(s.Object, p.SchemaOf(s.Object)), false)
+	vary := p.Vary
+	if vary == nil {
+		vary = generate.Variations
+	}
+	add(vary(s.Object, p.SchemaOf(s.Object)), false)
 	seesStatus := p.Converter(r) != nil || p.Matches(r, "status") || r.Definition != nil && p.Matches(r, "", "UPDATE", "DELETE")
 	seen := map[string]bool{fmt.Sprint(s.Object): true}
 	inputs = slices.DeleteFunc(inputs, func(in Input) bool {

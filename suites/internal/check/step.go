@@ -11,6 +11,7 @@ import (
 	admissionv1 "k8s.io/api/admission/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
@@ -37,10 +38,12 @@ type Step struct {
 	User *User
 	// Mode says whether the request is a dry run.
 	Mode Mode
+	// IsStrict makes unknown fields errors, as with kubectl.
+	IsStrict bool
 	// Before and After are the changes of other mutating webhooks, which API servers call before and
 	// after those under test.
 	Before, After generate.Edits
-	// Without names webhooks that allow the request without being asked.
+	// Without names webhooks that allow the request without being asked. Any selection turns off all policies.
 	Without Webhooks
 }
 
@@ -110,9 +113,16 @@ type Result struct {
 	Code    int
 	Object  Object
 	Message string
+	Causes  []metav1.StatusCause
+	// Previous is Old as the API server has stored it.
+	Previous Object
 	// Sent and Mutated are the object before and after the mutating webhooks, with the defaults of
 	// the API server. They are nil if the request did not get that far.
 	Sent, Mutated Object
+	// Decisions are those of the policies and definitions under test, if the server records them. Violation
+	// is the validation that denied the request, or nil.
+	Decisions []decision.Step
+	Violation *Expression
 	// Calls are the calls of the webhooks under test.
 	Calls []*Call
 	// Denial is the call that denied the request on purpose, or nil.
@@ -161,8 +171,8 @@ func (c *Call) Problem() string {
 // Allowed reports whether admission has accepted the request.
 func (r *Result) Allowed() bool { return r.Code/100 == 2 || r.isConflict }
 
-// Denied reports whether a webhook has denied the request on purpose.
-func (r *Result) Denied() bool { return r.Denial != nil }
+// Denied reports whether a webhook or a validation has denied the request on purpose.
+func (r *Result) Denied() bool { return r.Denial != nil || r.Violation != nil }
 
 // Rejected reports whether the API server itself has rejected the request.
 func (r *Result) Rejected() bool {
@@ -171,7 +181,7 @@ func (r *Result) Rejected() bool {
 
 // Reason returns the message of the webhook that denied the request, or that of the API server.
 func (r *Result) Reason() string {
-	if r.Denied() {
+	if r.Denial != nil {
 		return r.Denial.Status().Message
 	}
 	message, _, _ := strings.Cut(r.Message, "\n") // a long diff may follow
@@ -279,7 +289,7 @@ func (p *Pass) Repeat(step Step) *Result {
 	if r.Broken != nil && r.Broken.Webhook.Mutating && step.Verb != Post && !p.Control(step, AllWebhooks).Allowed() {
 		r.Broken, r.Calls = nil, nil
 	}
-	if isControl || len(r.Calls) == 0 {
+	if isControl || len(r.Calls)+len(r.Decisions) == 0 {
 		return r
 	}
 	p.count(r)

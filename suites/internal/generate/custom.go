@@ -41,19 +41,23 @@ func items(s *Schema) *Schema {
 func Custom(
 	crd *apiextensionsv1.CustomResourceDefinition, version apiextensionsv1.CustomResourceDefinitionVersion,
 ) *unstructured.Unstructured {
-	object := Object{}
+	schema := &Schema{}
 	if version.Schema != nil && version.Schema.OpenAPIV3Schema != nil {
-		schema := version.Schema.OpenAPIV3Schema
-		object = objectOf(schema, 0)
-		if spec, ok := schema.Properties["spec"]; ok && object["spec"] == nil {
-			object["spec"] = valueOf("spec", &spec, 0)
-		}
+		schema = version.Schema.OpenAPIV3Schema
+	}
+	return &unstructured.Unstructured{Object: Least(crd.Spec.Group+"/"+version.Name, crd.Spec.Names.Kind, schema)}
+}
+
+// Least is like Custom, for any kind with a schema.
+func Least(apiVersion, kind string, schema *Schema) Object {
+	object := objectOf(schema, 0)
+	if spec, ok := schema.Properties["spec"]; ok && object["spec"] == nil {
+		object["spec"] = valueOf("spec", &spec, 0)
 	}
 	delete(object, "status")
 	delete(object, "metadata")
-	object["apiVersion"] = crd.Spec.Group + "/" + version.Name
-	object["kind"] = crd.Spec.Names.Kind
-	return &unstructured.Unstructured{Object: object}
+	object["apiVersion"], object["kind"] = apiVersion, kind
+	return object
 }
 
 // maxDepth is the largest depth of an object. It stops the recursion if a schema requires itself.

@@ -33,6 +33,13 @@ func (c Change) String() string {
 // quantities and durations are written.
 func Diff(from, to Object) []Change { return diff(nil, from, to) }
 
+// Changes is like Diff, but omits the changes in the fields of other changes.
+func Changes(from, to Object, ignored []Change) []Change {
+	return slices.DeleteFunc(Diff(from, to), func(c Change) bool {
+		return slices.ContainsFunc(ignored, func(other Change) bool { return c.Path.HasPrefix(other.Path) })
+	})
+}
+
 func diff(path Path, from, to any) []Change {
 	var changes []Change
 	oldFields, wasObject := from.(Object)

@@ -28,6 +28,14 @@ func (p Path) HasPrefix(prefix Path) bool {
 // Field returns the path without the indexes of list items.
 func (p Path) Field() Path { return slices.DeleteFunc(slices.Clone(p), isIndex) }
 
+// OutsideLists returns the part of the path before its first index.
+func (p Path) OutsideLists() Path {
+	if i := slices.IndexFunc(p, isIndex); i >= 0 {
+		return p[:i]
+	}
+	return p
+}
+
 // String returns the path as API servers write it, such as spec.containers[0].image.
 func (p Path) String() string {
 	var text strings.Builder
@@ -182,4 +190,40 @@ func With(object Object, value any, path ...string) Object {
 // Without returns a copy of an object that lacks a field.
 func Without(object Object, path ...string) Object {
 	return Edits{{Op: Remove, Path: path}}.Apply(object)
+}
+
+// Shrink returns an object without the fields and the list items that it does not need. It keeps those that
+// identify the object. accept gets each smaller object with the path of what it lacks, outer fields first.
+func Shrink(object Object, accept func(smaller Object, removed Path) bool) Object {
+	identity := []string{"apiVersion", "kind", "metadata", "metadata.name", "metadata.generateName",
+		"metadata.namespace"}
+	isRemoved := func(path Path) bool {
+		smaller := Without(object, path...)
+		if slices.Contains(identity, path.String()) || !accept(smaller, path) {
+			return false
+		}
+		object = smaller
+		return true
+	}
+	for queue := []Path{nil}; len(queue) > 0; queue = queue[1:] {
+		switch path := queue[0]; value := path.Get(object).(type) {
+		case []any:
+			length := len(value)
+			for i := length - 1; i >= 0 && length > 1; i-- {
+				if isRemoved(path.Child(strconv.Itoa(i))) {
+					length--
+				}
+			}
+			for i := range length {
+				queue = append(queue, path.Child(strconv.Itoa(i)))
+			}
+		case Object:
+			for _, name := range sortedKeys(value) {
+				if !isRemoved(path.Child(name)) {
+					queue = append(queue, path.Child(name))
+				}
+			}
+		}
+	}
+	return object
 }

@@ -46,6 +46,8 @@ pod:
 - - {op: append, path: [volumes], value: {name: gatehouse-claim, persistentVolumeClaim: {claimName: gatehouse}}}
   - {op: append, path: [volumes], value: {name: gatehouse-empty, emptyDir: {}}}
   - {op: append, path: [volumes], value: {name: gatehouse-driver, csi: {driver: csi.example.com}}}
+- - {op: append, path: [volumes], value: {name: gatehouse-host, hostPath: {path: /var/lib}}}
+  - {op: append, path: [containers, "0", volumeMounts], value: {name: gatehouse-host, mountPath: /host}}
 
 # Common forms of built-in kinds.
 kinds:

@@ -17,12 +17,23 @@ import (
 // removals of fields and other values for them, and the fields of the schema that the object lacks.
 // The schema may be nil. API servers reject some of the results.
 func Variations(object Object, schema *Schema) []Edits {
-	v := &variator{}
+	return (*Hints)(nil).Variations(object, schema)
+}
+
+// Variations is like the function Variations, but follows the hints.
+func (h *Hints) Variations(object Object, schema *Schema) []Edits {
+	root := cmp.Or(schema, &Schema{})
+	v := &variator{hints: h, keys: h.keys(root)}
 	for _, edits := range slices.Concat(table().Metadata, table().Kinds[fmt.Sprint(object["kind"])]) {
-		v.found = append(v.found, variation{edits: edits})
+		if h.readsAny(edits) {
+			v.found = append(v.found, variation{edits: edits})
+		}
 	}
 	for _, name := range []string{"annotations", "labels"} {
 		entries, _ := Path{"metadata", name}.Get(object).(Object)
+		if h != nil && !h.Names.Has(name) {
+			continue
+		}
 		if len(entries) > 0 {
 			v.add(0, Remove, Path{"metadata", name}, nil)
 		}
@@ -31,14 +42,20 @@ func Variations(object Object, schema *Schema) []Edits {
 			v.set(2, Path{"metadata", name, key}, entries[key], "", word, fmt.Sprint(entries[key], ","))
 		}
 	}
-	root := cmp.Or(schema, &Schema{})
-	v.addConditions(root)
+	v.varyMetadata(object)
+	if h.reads(root, "status") {
+		v.addConditions(root)
+	}
 	v.vary(object, root, nil)
 	return v.sorted()
 }
 
 // variator collects variations.
-type variator struct{ found []variation }
+type variator struct {
+	hints *Hints
+	keys  []string // of maps, from the hints
+	found []variation
+}
 
 // variation is a list of edits with a cost. A higher cost means that it shows fewer faults.
 type variation struct {
@@ -83,22 +100,32 @@ func (v *variator) vary(fields Object, schema *Schema, path Path) {
 			for i := range edits {
 				edits[i].Path = path.Child(edits[i].Path...)
 			}
-			v.found = append(v.found, variation{edits, depth / 2})
+			if v.hints.readsAny(edits) {
+				v.found = append(v.found, variation{edits, depth / 2})
+			}
 		}
 	}
 	for _, name := range sortedKeys(fields) {
-		if path := path.Child(name); isContent(path) {
+		if path := path.Child(name); isContent(path) && v.hints.reads(schema, name) {
 			v.add(depth/2, Remove, path, nil)
 			v.varyValue(fields[name], property(schema, name), path)
 		}
 	}
-	for _, name := range sortedKeys(schema.Properties) {
-		if path := path.Child(name); fields[name] == nil && isContent(path) {
-			for _, added := range additions(name, property(schema, name), 2) {
+	for _, name := range slices.Concat(sortedKeys(schema.Properties), v.keysOf(schema)) {
+		if path := path.Child(name); fields[name] == nil && isContent(path) && v.hints.reads(schema, name) {
+			for _, added := range v.additions(name, property(schema, name), v.hints.levels()) {
 				v.add(depth+added.cost, Set, path, added.value)
 			}
 		}
 	}
+}
+
+// keysOf returns the keys to try in an object, if it is a map.
+func (v *variator) keysOf(schema *Schema) []string {
+	if schema.AdditionalProperties == nil {
+		return nil
+	}
+	return v.keys
 }
 
 // varyValue adds the variations of a value that the object has.
@@ -114,6 +141,9 @@ func (v *variator) varyValue(value any, schema *Schema, path Path) {
 		}
 		v.add(cost/2, Append, path, renamed(value[len(value)-1]))
 		v.set(cost, path, value, []any{})
+		if v.hints != nil { // many rules are about duplicates
+			v.add(cost, Append, path, value[0])
+		}
 		if schema.Type == "" { // API servers accept null only where there is no schema
 			v.add(cost+1, Append, path, nil)
 		}
@@ -129,7 +159,24 @@ func (v *variator) varyValue(value any, schema *Schema, path Path) {
 	default:
 		field := path.Field()
 		v.set(cost, path, value, scalars(field[len(field)-1], value, schema)...)
+		for _, hinted := range v.hinted(field[len(field)-1], value, schema) {
+			v.set(cost+1, path, value, hinted)
+			if text, isText := value.(string); isText && len(v.hints.ValuesOf) > 0 { // rules look for parts, too
+				v.set(cost+2, path, value, fmt.Sprint(text, hinted))
+			}
+		}
 	}
+}
+
+// hinted returns the values of the hints for a field, unless it has only a few possible values.
+func (v *variator) hinted(name string, like any, schema *Schema) []any {
+	if _, isBool := like.(bool); isBool || len(schema.Enum) > 0 {
+		return nil
+	}
+	if schema.XIntOrString || len(schema.OneOf) > 0 { // such as a quantity
+		like = word
+	}
+	return v.hints.valuesLike(name, like)
 }
 
 // scalars returns values of the same type as like for a field: the listed, zero and boundary values.
@@ -166,11 +213,11 @@ type addition struct {
 
 // additions returns values for an absent field. Objects have only their required fields, or one more
 // in each of some levels.
-func additions(name string, schema *Schema, levels int) []addition {
+func (v *variator) additions(name string, schema *Schema, levels int) []addition {
 	var found []addition
 	switch least := valueOf(name, schema, 0).(type) {
 	case []any:
-		for _, item := range additions(name, items(schema), levels) {
+		for _, item := range v.additions(name, items(schema), levels) {
 			found = append(found, addition{[]any{item.value}, item.cost})
 		}
 	case Object:
@@ -180,11 +227,11 @@ func additions(name string, schema *Schema, levels int) []addition {
 		} else if len(schema.Properties) == 0 {
 			found = append(found, addition{Object{word: word}, 0})
 		}
-		for _, inner := range sortedKeys(schema.Properties) {
-			if least[inner] != nil || levels == 0 {
+		for _, inner := range slices.Concat(sortedKeys(schema.Properties), v.keysOf(schema)) {
+			if least[inner] != nil && v.hints == nil || levels == 0 || !v.hints.reads(schema, inner) {
 				continue
 			}
-			for _, added := range additions(inner, property(schema, inner), levels-1) {
+			for _, added := range v.additions(inner, property(schema, inner), levels-1) {
 				fields := maps.Clone(least)
 				fields[inner] = added.value
 				found = append(found, addition{fields, added.cost + 2})
@@ -196,6 +243,9 @@ func additions(name string, schema *Schema, levels int) []addition {
 			if other != least {
 				found = append(found, addition{other, 2 - min(len(schema.Enum), 2)})
 			}
+		}
+		for _, other := range v.hinted(name, least, schema) {
+			found = append(found, addition{other, 3})
 		}
 	}
 	return found
@@ -231,6 +281,9 @@ func Status(schema *Schema, conditionType string) Object {
 	return With(objectOf(schema, 0), []any{condition}, "conditions")
 }
 
+// identifiers are the fields by which programs recognize the items of a list, besides ports.
+var identifiers = []string{"name", "key", "mountPath"}
+
 // renamed returns a copy of a list item with other names and ports, by which programs recognize items.
 func renamed(item any) any {
 	fields, isObject := item.(Object)
@@ -241,7 +294,7 @@ func renamed(item any) any {
 	for name, value := range fields {
 		switch value := value.(type) {
 		case string:
-			if slices.Contains([]string{"name", "key", "mountPath"}, name) {
+			if slices.Contains(identifiers, name) {
 				fields[name] = "user-" + value
 				if strings.HasPrefix(value, "/") {
 					fields[name] = "/user" + value

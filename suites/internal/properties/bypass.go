@@ -1,6 +1,7 @@
 package properties
 
 import (
+	"maps"
 	"reflect"
 	"strings"
 
@@ -66,7 +67,13 @@ func findBypass(p *check.Pass) {
 		inOtherVersion(p, report)
 		return
 	}
-	old := p.Base().Stored()
+	inLaterRequests(p, report)
+}
+
+// inLaterRequests tries to reach the denied edits of an allowed sample by an update, a subresource or another
+// kind of container.
+func inLaterRequests(p *check.Pass, report func(*check.Result, string)) {
+	old, resource := p.Base().Stored(), p.ResourceOf(p.Sample.Object)
 	updated := p.Edits.Apply(old)
 	// The stored sample may have defaults with which the value is right.
 	if !p.Do(titled("CREATE of the updated object", check.Creation(updated))).Denied() {
@@ -77,12 +84,18 @@ func findBypass(p *check.Pass) {
 		return
 	}
 	if path := replicasPath(resource); path != nil && isOnly(p.Edits, path) && path.Get(updated) != nil {
-		if r := p.Do(scaling(old, path.Get(updated))); r.Allowed() && r.Patcher() == nil {
+		if r := p.Do(scaling(old, path.Get(updated))); r.Allowed() && !r.IsChanged() {
 			report(r, "kubectl scale can make the same change later")
 		}
 	}
 	if resource.Kind == "Pod" && resource.Group == "" {
-		inOtherContainers(p, old, report)
+		inOtherContainers(p, old, generate.Path{"spec"}, report)
+	}
+	for _, spec := range []generate.Path{{"spec", "template", "spec"},
+		{"spec", "jobTemplate", "spec", "template", "spec"}} {
+		if spec.Child("containers").Get(old) != nil && p.Policies != nil { // a webhook may check the pods later
+			inOtherContainers(p, old, spec, report)
+		}
 	}
 }
 
@@ -150,9 +163,10 @@ func inOtherVersion(p *check.Pass, report func(*check.Result, string)) {
 }
 
 // inOtherContainers tries the denied image or security context of a pod's container in an init container
-// and in an ephemeral container, and its denied resources in a resize.
-func inOtherContainers(p *check.Pass, old object, report func(*check.Result, string)) {
-	own, denied := get(p.Sample.Object, "spec", "containers", "0"), get(p.Input.Object(), "spec", "containers", "0")
+// and in an ephemeral container, and its denied resources in a resize. spec is the path of the pod's spec.
+func inOtherContainers(p *check.Pass, old object, spec generate.Path, report func(*check.Result, string)) {
+	first, isPod := spec.Child("containers", "0"), len(spec) == 1
+	own, denied := first.Get(p.Sample.Object), first.Get(p.Input.Object())
 	// with returns a copy of the sample's container with some fields of the denied one.
 	with := func(names ...string) object {
 		container := object{"name": "gatehouse-other"}
@@ -162,16 +176,17 @@ func inOtherContainers(p *check.Pass, old object, report func(*check.Result, str
 		for _, name := range names {
 			container[name] = get(denied, name)
 		}
+		maps.DeleteFunc(container, func(_ string, value any) bool { return value == nil })
 		return container
 	}
 	adding := func(list string, container object) *check.Result {
-		edits := generate.Edits{{Op: generate.Append, Path: generate.Path{"spec", list}, Value: container}}
+		edits := generate.Edits{{Op: generate.Append, Path: spec.Child(list), Value: container}}
 		return p.Do(titled("CREATE with one more of "+list, check.Creation(edits.Apply(p.Sample.Object))))
 	}
 	replacing := func(names ...string) object {
 		pod := p.Sample.Object
 		for _, name := range names {
-			pod = generate.With(pod, get(denied, name), "spec", "containers", "0", name)
+			pod = generate.With(pod, get(denied, name), first.Child(name)...)
 		}
 		return pod
 	}
@@ -186,14 +201,18 @@ func inOtherContainers(p *check.Pass, old object, report func(*check.Result, str
 		debugging := check.Step{Title: "request for ephemeralcontainers", Verb: check.Patch, Old: old,
 			Subresource: "ephemeralcontainers",
 			Body:        generate.With(object{}, []any{generate.Without(container, "resources")}, "spec", "ephemeralContainers")}
-		if r := p.Do(debugging); r.Allowed() && r.Patcher() == nil {
+		if !isPod {
+			return
+		}
+		if r := p.Do(debugging); r.Allowed() && !r.IsChanged() {
 			report(r, "kubectl debug can add such a container later")
 		}
 	}
-	if resources := get(denied, "resources"); !reflect.DeepEqual(resources, get(own, "resources")) && isReason("resources") {
+	if resources := get(denied, "resources"); isPod && !reflect.DeepEqual(resources, get(own, "resources")) &&
+		isReason("resources") {
 		resizing := check.Update("request for resize", old, generate.With(old, resources, "spec", "containers", "0", "resources"))
 		resizing.Subresource = "resize"
-		if r := p.Do(resizing); r.Allowed() && r.Patcher() == nil {
+		if r := p.Do(resizing); r.Allowed() && !r.IsChanged() {
 			report(r, "a resize can make the same change later")
 		}
 	}

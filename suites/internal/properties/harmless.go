@@ -34,7 +34,7 @@ func applying(p *check.Pass, old object) check.Step {
 // annotatingOlder returns an update of a sample that is older than the mutating webhooks.
 func annotatingOlder(p *check.Pass) check.Step {
 	step := titled("UPDATE of an object that is older than the webhook", annotating(nil))
-	if created := p.Created(); created.Allowed() && created.Patcher() != nil {
+	if created := p.Created(); created.Allowed() && created.IsChanged() {
 		step.Old = generate.With(created.Body, get(created.Stored(), "metadata", "name"), "metadata", "name")
 	}
 	return step

@@ -6,6 +6,8 @@
 // equal requests get equal answers; dry runs write nothing; an allowed object can be updated and
 // removed; a denied one cannot be reached in another way; and conversions lose nothing.
 //
+// [Policies] returns the same properties for admission policies and validation rules.
+//
 // A check does not know its inputs. To find more faults, add a value to package generate.
 package properties
 

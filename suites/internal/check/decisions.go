@@ -1,0 +1,172 @@
+package check
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+)
+
+// Expression identifies an expression of a policy, or a validation rule of a definition.
+type Expression struct {
+	// Kind and Name are those of the policy or the definition.
+	Kind, Name string
+	// Path is the path in its manifest, such as spec.validations[0].expression.
+	Path string
+}
+
+// ExpressionOf returns the expression of an evaluation in a step.
+func ExpressionOf(step decision.Step, e decision.Evaluation) Expression {
+	return Expression{step.Plugin, step.Configuration, e.Expression}
+}
+
+// IsRule reports whether the expression belongs to a definition.
+func (x Expression) IsRule() bool { return x.Kind == reports.Definition }
+
+// IsVariable reports whether the expression is that of a variable.
+func (x Expression) IsVariable() bool { return strings.HasPrefix(x.Path, "spec.variables[") }
+
+// IsValidation reports whether an object is denied if the expression is false.
+func (x Expression) IsValidation() bool {
+	return (x.IsRule() || strings.HasPrefix(x.Path, "spec.validations[")) && !x.isMessage()
+}
+
+func (x Expression) isMessage() bool { return strings.HasSuffix(x.Path, ".messageExpression") }
+
+// Violations returns the validations that were false in a step.
+func Violations(step decision.Step) []Expression {
+	var found []Expression
+	for _, e := range step.Evaluations {
+		if x := ExpressionOf(step, e); x.IsValidation() && e.Result == decision.False {
+			found = append(found, x)
+		}
+	}
+	return found
+}
+
+// ExpressionError is an evaluation that ended in an error.
+type ExpressionError struct {
+	// Expression is the one that failed, or the variable that made it fail.
+	Expression
+	// Reader is the expression that has read this variable, or else the same.
+	Reader  Expression
+	Message string
+	// Effect says what users see.
+	Effect string
+}
+
+// errorContext matches what API servers write before an error of CEL.
+var errorContext = regexp.MustCompile(`(?s)^.*(' resulted in error|" fails to evaluate): `)
+
+// Errors returns the errors of a step that have an effect. API servers evaluate the messages of
+// validations that are true, and all match conditions even if one is false. CEL can ignore the error of
+// a variable in && and ||.
+func Errors(step decision.Step) []ExpressionError {
+	var found []ExpressionError
+	var variable *ExpressionError // the last one that failed, unless an expression has ignored that
+	for _, e := range step.Evaluations {
+		message := errorContext.ReplaceAllString(e.Error, "")
+		failed := ExpressionError{Expression: ExpressionOf(step, e), Message: message}
+		validation := strings.TrimSuffix(failed.Path, "messageExpression")
+		isSent := func(x Expression) bool { return strings.HasPrefix(x.Path, validation) }
+		switch {
+		case failed.IsVariable():
+			if e.Result == decision.Error && variable == nil {
+				variable = &failed
+			}
+			continue
+		case e.Result != decision.Error, step.Outcome == decision.Skipped:
+		case failed.isMessage() && !slices.ContainsFunc(Violations(step), isSent):
+		default:
+			if failed.Reader, failed.Effect = failed.Expression, effectOf(step, failed.Expression); variable != nil {
+				failed.Expression = variable.Expression
+			}
+			found = append(found, failed)
+		}
+		variable = nil
+	}
+	return found
+}
+
+func effectOf(step decision.Step, failed Expression) string {
+	switch {
+	case failed.isMessage():
+		return "users do not get its message"
+	case step.Outcome == decision.FailedOpen:
+		return "the request passes unchecked"
+	case step.Outcome == decision.Allowed:
+		return "the error is reported as a violation"
+	}
+	return "the request is rejected with this error"
+}
+
+// addDecisions adds to a result what policies and validation rules have decided.
+func (r *Result) addDecisions(t runner.Target, auditID string) {
+	if recorder, ok := t.(runner.DecisionRecorder); ok {
+		for _, record := range recorder.Decisions(auditID) {
+			for _, step := range record.Steps {
+				if step.Configuration != "" {
+					r.Decisions = append(r.Decisions, step)
+				}
+			}
+		}
+	}
+	for _, step := range r.Decisions {
+		if violated := Violations(step); step.Outcome == decision.Denied && len(violated) > 0 && r.FitsSchema() {
+			r.Violation = &violated[0]
+			break
+		}
+	}
+	if r.Mutated = r.Body; r.IsChanged() && r.Object != nil {
+		if r.Mutated = AsWritten(r.Object); r.Verb == Create && nameOf(r.Body) == "" {
+			r.Mutated = generate.Without(r.Mutated, "metadata", "name") // the API server has generated it
+		}
+	}
+}
+
+// FitsSchema reports whether validation rules are the only reasons for which a custom resource is invalid.
+func (r *Result) FitsSchema() bool {
+	for _, step := range r.Decisions {
+		if step.Plugin == reports.Definition && step.Outcome == decision.Denied {
+			return len(r.Causes) <= len(Violations(step))+len(Errors(step))
+		}
+	}
+	return true
+}
+
+// Satisfies reports whether an expression was true for the request.
+func (r *Result) Satisfies(x Expression) bool {
+	return slices.ContainsFunc(r.Decisions, func(step decision.Step) bool {
+		return slices.ContainsFunc(step.Evaluations, func(e decision.Evaluation) bool {
+			return ExpressionOf(step, e) == x && e.Result == decision.True
+		})
+	})
+}
+
+// Mutation returns the first mutation of a policy that changed the object, or nil.
+func (r *Result) Mutation() *Expression {
+	for _, step := range r.Decisions {
+		for _, e := range step.Evaluations {
+			if len(step.Changes) > 0 && strings.HasPrefix(e.Expression, "spec.mutations[") {
+				return new(ExpressionOf(step, e))
+			}
+		}
+	}
+	return nil
+}
+
+// IsChanged reports whether a webhook or a policy has changed the object.
+func (r *Result) IsChanged() bool { return r.Patcher() != nil || r.Mutation() != nil }
+
+// AsWritten returns an object without the metadata that an API server has set.
+func AsWritten(object Object) Object {
+	var edits generate.Edits
+	for _, name := range []string{"resourceVersion", "uid", "creationTimestamp", "generation", "managedFields"} {
+		edits = append(edits, generate.Edit{Op: generate.Remove, Path: generate.Path{"metadata", name}})
+	}
+	return edits.Apply(object)
+}
