@@ -15,7 +15,31 @@ type PolicyTests struct {
 	// Policies are the tested policies, or the definitions of the tested custom resources, by file
 	// and line. The list is empty if the server does not record its decisions.
 	Policies []PolicyCoverage `json:"policies"`
+	// Strict says that warnings fail the run.
+	Strict bool `json:"strict,omitempty"`
+	// Notes say what was tried, and what was not checked.
+	Notes []string `json:"notes,omitempty"`
+	// Comparison is set if the run compares two sets of rules. Each failed result is then a difference.
+	Comparison *Comparison `json:"comparison,omitempty"`
 }
+
+// Comparison describes a run that compares two sets of rules.
+type Comparison struct {
+	// Old and New are the paths of the two sides.
+	Old string `json:"old"`
+	New string `json:"new"`
+	// Requests is the number of requests that both sides have answered.
+	Requests int `json:"requests"`
+}
+
+// Warnings is the area of the results that are warnings about policies or definitions.
+const Warnings = "warnings"
+
+// IsFinding reports whether a result is about what a check has found, and not about a case of a table.
+func (r Result) IsFinding() bool { return len(r.Failures) > 0 && r.Failures[0].Key != "" }
+
+// IsComparison reports whether the run has compared two sets of rules.
+func (r Report) IsComparison() bool { return r.Kind == KindPolicy && r.PolicyTests.Comparison != nil }
 
 // Definition is the kind of a PolicyCoverage for the validation rules of a custom resource.
 const Definition = "CustomResourceDefinition"
@@ -50,7 +74,7 @@ type ExpressionCoverage struct {
 	True   int `json:"true"`
 	False  int `json:"false"`
 	Values int `json:"values"`
-	// Errors counts the evaluations that failed.
+	// Errors counts the evaluations that failed. An expression with an error is not covered.
 	Errors int `json:"errors"`
 	// Cost is the estimated cost of a validation rule for the largest possible object, in the units
 	// of the API server.
@@ -62,10 +86,11 @@ const RuleBudget = 10_000_000
 
 // outcomes returns the number of possible results of the expression, and how many of them occurred.
 func (e ExpressionCoverage) outcomes() (covered, all int) {
-	if !e.Boolean {
-		return count(e.Values > 0), 1
+	covered, all = count(e.Values > 0), 1
+	if e.Boolean {
+		covered, all = count(e.True > 0)+count(e.False > 0), 2
 	}
-	return count(e.True > 0) + count(e.False > 0), 2
+	return covered * count(e.Errors == 0), all
 }
 
 func count(is bool) int {
@@ -77,23 +102,17 @@ func count(is bool) int {
 
 // Missing says which result never occurred. It returns "" if the expression is covered.
 func (e ExpressionCoverage) Missing() string {
-	what := ""
 	switch {
-	case e.True+e.False+e.Values+e.Errors == 0:
-		return "never evaluated"
+	case e.Errors > 0:
+		return plural(e.Errors, "error", "errors")
 	case e.True+e.False+e.Values == 0:
-		return "never without an error"
+		return "never evaluated"
 	case !e.Boolean || e.True > 0 && e.False > 0:
 		return ""
 	case e.True > 0:
-		what = "never false"
-	default:
-		what = "never true"
+		return "never false"
 	}
-	if e.Errors > 0 {
-		what += ", " + plural(e.Errors, "error", "errors")
-	}
-	return what
+	return "never true"
 }
 
 // Tally returns how often each result occurred, and the cost of a validation rule.

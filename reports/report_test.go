@@ -383,9 +383,9 @@ func TestPolicyVerdict(t *testing.T) {
 		reason  string // the first reason
 	}{
 		"all passed":           {passing(samples.PolicyRun(0)), reports.TestsPassed, 0, ""},
-		"just enough coverage": {passing(samples.PolicyRun(71)), reports.TestsPassed, 0, ""},
-		"too little coverage": {passing(samples.PolicyRun(72)), reports.TestsFailed, 1,
-			"expression coverage is 71%, but at least 72% is required"},
+		"just enough coverage": {passing(samples.PolicyRun(57)), reports.TestsPassed, 0, ""},
+		"too little coverage": {passing(samples.PolicyRun(58)), reports.TestsFailed, 1,
+			"expression coverage is 57%, but at least 58% is required"},
 		"a case failed": {samples.PolicyRun(0), reports.TestsFailed, 1,
 			"1 case failed: policies/owner/test/wrong"},
 		"a known failure":            {known, reports.TestsPassed, 0, "1 known failure"},

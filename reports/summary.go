@@ -8,6 +8,10 @@ import (
 // Summary returns the verdict as people read it, and the reasons that it does not contain. For a
 // webhook check, it counts the bugs and the warnings, such as "failed: 2 bugs, 3 warnings".
 func (r Report) Summary() (verdict string, reasons []string) {
+	if r.IsComparison() && r.Verdict != Inconclusive {
+		found := append(failedCases(r), "no difference")[0]
+		return found + " in " + plural(r.PolicyTests.Comparison.Requests, "request", "requests"), nil
+	}
 	if r.Kind != KindWebhook {
 		return string(r.Verdict), r.Reasons
 	}
@@ -44,6 +48,12 @@ func (r Report) Meaning() string {
 			return apiServer
 		}
 	}
+	switch {
+	case r.IsComparison() && r.Verdict == TestsPassed:
+		return "Both sides decide the tested requests in the same way. They may differ for other requests."
+	case r.IsComparison() && r.Verdict == TestsFailed:
+		return "The two sides decide some requests differently."
+	}
 	switch r.Verdict {
 	case Conformant, ConformantWithKnownFailures, TestsPassed:
 		return of("Admission on this API server works as documented.",
@@ -51,7 +61,7 @@ func (r Report) Meaning() string {
 			"The check found nothing that harms a cluster.")
 	case NotConformant, TestsFailed:
 		return of("Admission on this API server differs from what is documented.",
-			"Some requests are not decided as expected, or too few expressions are tested.",
+			"Some requests are not decided as expected, too few expressions are tested, or a warning counts as a failure.",
 			"Fix the webhook before you deploy it.")
 	case Partial:
 		return "Nothing failed, but not everything was tested."

@@ -22,7 +22,7 @@ const (
 	KnownFail Outcome = "known-fail"
 	// NotRun: the case was not run; Reason says why.
 	NotRun Outcome = "not-run"
-	// Warn: the case found that a recommendation is not followed. Only webhook checks warn.
+	// Warn: the case found that a recommendation is not followed. Conformance cases do not warn.
 	Warn Outcome = "warn"
 	// Error: the suite or the environment failed, so the case says nothing about the behavior.
 	Error Outcome = "error"
@@ -127,10 +127,12 @@ type Failure struct {
 	// Advice says how to fix the failure, if that is known.
 	Advice string `json:"advice,omitempty"`
 
-	// Key identifies a finding of a webhook check in a baseline.
+	// Key identifies a finding of a check in a baseline.
 	Key string `json:"key,omitempty"`
-	// Object is the smallest object that shows a finding, as YAML.
+	// Object is the smallest object that shows a finding, as YAML. For policies, it is a row for Table.
 	Object string `json:"object,omitempty"`
+	// Table is the path of the table whose objects have led to the finding.
+	Table string `json:"table,omitempty"`
 	// Output is what the webhook's process wrote during the request.
 	Output string `json:"output,omitempty"`
 	// Case is the directory in which the finding is saved for gatehouse replay.

@@ -161,7 +161,7 @@ func verdictOf(r Report) (Verdict, []string) {
 	switch {
 	case len(faults) > 0:
 		return Inconclusive, reasons
-	case len(failures) > 0 && r.Kind == KindPolicy:
+	case r.Kind == KindPolicy && (len(failures) > 0 || r.PolicyTests.Strict && count.Warn > 0):
 		return TestsFailed, reasons
 	case len(failures) > 0, r.Kind == KindWebhook && r.Webhook.Strict && count.Warn > 0:
 		return NotConformant, reasons
@@ -225,6 +225,9 @@ func failedCases(r Report) []string {
 	n := r.Total.CaseCounts.Fail
 	if n == 0 {
 		return nil
+	}
+	if r.IsComparison() {
+		return []string{plural(n, "difference", "differences")}
 	}
 	return []string{plural(n, "case", "cases") + " failed: " + someOf(r.Results, Fail)}
 }

@@ -2,21 +2,24 @@ package main
 
 import (
 	"github.com/spf13/cobra"
+
+	"github.com/gatehouse-dev/gatehouse/suites/policy"
 )
 
 func crdCommand() *cobra.Command {
 	command := &cobra.Command{
-		Use:     "crd",
-		Short:   "Test custom resources",
-		Long:    `Tests the schemas and the validation rules of CustomResourceDefinitions, without a cluster.`,
-		Example: `  gatehouse crd test config/crd`,
+		Use:   "crd",
+		Short: "Test custom resources",
+		Long:  `Tests the schemas and the validation rules of CustomResourceDefinitions, without a cluster.`,
+		Example: `  gatehouse crd init config/crd
+  gatehouse crd test config/crd`,
 	}
-	command.AddCommand(crdTestCommand())
+	command.AddCommand(crdTestCommand(), crdInitCommand())
 	return groupCommand(command)
 }
 
 func crdTestCommand() *cobra.Command {
-	flags := tableFlags{definitions: true}
+	flags := tableFlags{Options: policy.Options{Definitions: true}}
 	command := &cobra.Command{
 		Use:   "test DIR|FILE...",
 		Short: "Send valid and invalid objects to custom resources",
@@ -30,12 +33,15 @@ for what an object reads back as, write a table:
   - {create: good.yaml, expect: {stored: {spec: {replicas: 1}}}}
   - {setup: [old.yaml], update: smaller.yaml, expect: {invalid: storage cannot shrink}}
 
+Then the command edits these objects, and warns about rules that fail, exceed the cost limit or can be bypassed.
+Conversion webhooks are not called.
+
 The built-in API server needs no setup. --target envtest sends the objects to a real API server, which does not
 report the results of single rules. --out writes junit.xml, results.sarif, report.json, report.html and
 report.md.
 
-Exit status: 0 all cases passed, 1 a case failed or the coverage is below --coverage-min, 2 invalid flag,
-manifest or table, 3 the environment failed.`,
+Exit status: 0 all cases passed (there may be warnings), 1 a case failed, the coverage is below --coverage-min,
+or there are warnings with --strict, 2 invalid flag, manifest or table, 3 the environment failed.`,
 		Example: `  gatehouse crd test config/crd
   gatehouse crd test --crds config/crd/bases --coverage-min 90 test/crd`,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -49,7 +55,7 @@ manifest or table, 3 the environment failed.`,
 		},
 	}
 	addTableFlags(command, &flags)
-	command.Flags().StringArrayVar(&flags.manifests, "crds", nil,
+	command.Flags().StringArrayVar(&flags.Manifests, "crds", nil,
 		"test the CustomResourceDefinitions in this `FILE|DIR` instead of those beside the tests; - is standard "+
 			"input, and a directory with a kustomization is built; may be repeated")
 	return command

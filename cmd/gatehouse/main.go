@@ -164,6 +164,7 @@ Exit status: 0 passed, 1 failed or not conformant, 2 invalid flag or input file,
 	root.SetVersionTemplate("{{.Version}}")
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(serveCommand(), conformanceCommand(), conformanceWorkerCommand(), replayCommand(), webhookCommand(),
-		policyCommand(), crdCommand(), behaviorsCommand(), reportCommand(), assetsCommand(), versionCommand())
+		policyCommand(), crdCommand(), compareRulesCommand(), behaviorsCommand(), reportCommand(), assetsCommand(),
+		versionCommand())
 	return root
 }

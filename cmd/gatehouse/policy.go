@@ -2,17 +2,11 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"io"
 	"path/filepath"
-	"runtime"
 	"slices"
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -35,30 +29,28 @@ gatehouse policy test runs tables of cases against them, and gatehouse policy in
 
 // tableFlags are the flags of the commands that run tables.
 type tableFlags struct {
-	target      target.Options
-	definitions bool // the tables test custom resources
-	focus       string
-	out         string
-	coverageMin int
-	explain     bool
-	manifests   []string
-	bind        bool
-	watch       bool
-	command     []string // the command line that runs a case again when --focus is added
+	policy.Options
+	reporter
+	watch bool
 }
 
 // addTableFlags adds the flags that all commands that run tables have.
 func addTableFlags(command *cobra.Command, flags *tableFlags) {
 	set := command.Flags()
-	set.StringVar(&flags.focus, "focus", "", "run only the cases whose id or title matches this regular `EXPRESSION`")
+	set.StringVar(&flags.Focus, "focus", "", "run only the cases whose id or title matches this regular `EXPRESSION`")
 	set.StringVar(&flags.out, "out", "",
 		"write junit.xml, results.sarif, report.json, report.html and report.md to this `DIR`")
-	set.IntVar(&flags.coverageMin, "coverage-min", 0,
+	set.IntVar(&flags.CoverageMin, "coverage-min", 0,
 		"fail if the cases cover less than this `PERCENT` of the expressions' outcomes")
-	set.BoolVar(&flags.explain, "explain", false, "print what was decided in each case, and why, also if it passed")
+	set.BoolVar(&flags.Explain, "explain", false, "print what was decided in each case, and why, also if it passed")
 	set.BoolVar(&flags.watch, "watch", false, "run again whenever YAML files in the given directories change")
-	flags.target.Name = target.FakeAPI
-	addTargetFlags(command, &flags.target, "", target.FakeAPI, target.Envtest)
+	set.IntVar(&flags.Inputs, "inputs", policy.DefaultInputs,
+		"try at most `N` variations of each object in the cases; 0 generates no requests")
+	set.BoolVar(&flags.Strict, "strict", false, "let warnings fail the run")
+	set.StringVar(&flags.Baseline, "baseline", "", "let the known warnings in this `FILE` pass")
+	set.BoolVar(&flags.WriteBaseline, "write-baseline", false, "write all warnings to the file of --baseline")
+	flags.Target.Name = target.FakeAPI
+	addTargetFlags(command, &flags.Target, "", target.FakeAPI, target.Envtest)
 	addKubernetesVersionFlag(command)
 }
 
@@ -77,18 +69,22 @@ tables. Tables are YAML files with cases:
   - {create: good.yaml, expect: allowed}
   - {create: bad.yaml, expect: {denied: part of the message}}
 
-Each case runs on its own API server, which contains the manifests of its table: those that the table lists
-under manifests, otherwise those of --policies, otherwise the manifests in the table's directory.
+Each case runs alone, with the manifests of its table: those that the table lists under manifests, otherwise
+those of --policies, otherwise the manifests in the table's directory.
+
+Then the command edits the objects of the cases, and warns about mistakes: expressions that fail or exceed the
+cost limit, denials that users can bypass, mutations that are not idempotent or make objects invalid, and unknown
+fields and resources. A warning has a row that shows the mistake, which you can paste into the table.
 
 --policies also reads rendered charts and exported objects, such as the policies that Kyverno and Gatekeeper
 generate. It ignores objects that the policies do not need.
 
 The built-in API server needs no setup. --target envtest runs the cases on a real API server, one after the
-other and without reporting which expression decided. --out writes junit.xml, results.sarif, report.json,
+other and without coverage and warnings. --out writes junit.xml, results.sarif, report.json,
 report.html and report.md.
 
-Exit status: 0 all cases passed, 1 a case failed or the coverage is below --coverage-min, 2 invalid flag,
-manifest or table, 3 the environment failed.`,
+Exit status: 0 all cases passed (there may be warnings), 1 a case failed, the coverage is below --coverage-min,
+or there are warnings with --strict, 2 invalid flag, manifest or table, 3 the environment failed.`,
 		Example: `  gatehouse policy test policies/
   gatehouse policy test --coverage-min 100 --out out policies/
   gatehouse policy test --policies overlays/prod tests/
@@ -104,10 +100,10 @@ manifest or table, 3 the environment failed.`,
 		},
 	}
 	addTableFlags(command, &flags)
-	command.Flags().StringArrayVar(&flags.manifests, "policies", nil,
+	command.Flags().StringArrayVar(&flags.Manifests, "policies", nil,
 		"test the policies in this `FILE|DIR` instead of those beside the tables; - is standard input, and a "+
 			"directory with a kustomization is built; may be repeated")
-	command.Flags().BoolVar(&flags.bind, "bind", false,
+	command.Flags().BoolVar(&flags.Bind, "bind", false,
 		"bind policies that have no binding, so that they apply to all requests; without it, they are an error")
 	return command
 }
@@ -115,15 +111,22 @@ manifest or table, 3 the environment failed.`,
 // runTablesCommand runs the tables at these paths, with --watch after every change again until ctx
 // is done.
 func runTablesCommand(cmd *cobra.Command, flags tableFlags, paths []string) error {
-	flags.command = commandLine(cmd, paths, "focus", "out", "coverage-min", "explain", "watch")
+	flags.command = commandLine(cmd, paths, "focus", "out", "coverage-min", "explain", "watch", "write-baseline")
+	flags.Paths, flags.Stdin, flags.Progress = paths, cmd.InOrStdin(), func(text string) { cmd.PrintErrln(text) }
+	if flags.Inputs == 0 {
+		flags.Inputs = -1
+	}
 	test := func(ctx context.Context) error {
-		return testTables(ctx, cmd, flags, paths)
+		return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
+			flags.OnStart = onStart
+			return policy.Test(ctx, flags.Options)
+		})
 	}
 	if !flags.watch {
 		return test(cmd.Context())
 	}
 	var dirs []string
-	for _, path := range slices.Concat(paths, flags.manifests) {
+	for _, path := range slices.Concat(paths, flags.Manifests) {
 		if path == "-" {
 			return usageError("--watch: standard input cannot be read again: name files or directories")
 		}
@@ -135,65 +138,4 @@ func runTablesCommand(cmd *cobra.Command, flags tableFlags, paths []string) erro
 		}
 	}
 	return watchCommand(cmd, dirs, func(ctx context.Context, _ []string) error { return test(ctx) })
-}
-
-// testTables checks the flags, selects the cases, and runs them. Its error has the exit status.
-func testTables(ctx context.Context, cmd *cobra.Command, flags tableFlags, paths []string) error {
-	if flags.coverageMin < 0 || flags.coverageMin > 100 {
-		return usageError("--coverage-min is %d: want 0 to 100", flags.coverageMin)
-	}
-	if flags.coverageMin > 0 && flags.target.Name != target.FakeAPI {
-		return usageError(
-			"--coverage-min works only with --target %s, because other API servers do not record evaluations",
-			target.FakeAPI)
-	}
-	if err := flags.target.Check(); err != nil {
-		return exitError{exitUsage, err}
-	}
-	manifests, err := manifestSources(flags.manifests, cmd.InOrStdin())
-	if err != nil {
-		return exitError{exitUsage, err}
-	}
-	tables, err := fixtures.LoadTables(fixtures.TableOptions{
-		Manifests: manifests, Bind: flags.bind, Definitions: flags.definitions,
-	}, paths...)
-	if errors.Is(err, fixtures.ErrNoTests) && !flags.definitions {
-		err = fmt.Errorf("%w; gatehouse policy init writes first tests", err)
-	}
-	if err != nil {
-		return exitError{exitUsage, err}
-	}
-	r := reporter{out: flags.out, command: flags.command}
-	return r.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
-		return policy.Test(ctx, tables, policy.TestOptions{
-			Options: policy.Options{
-				Target: flags.target, Procs: runtime.GOMAXPROCS(0), Explain: flags.explain,
-				Definitions: flags.definitions,
-			},
-			Focus: flags.focus, CoverageMin: flags.coverageMin, OnStart: onStart,
-		})
-	})
-}
-
-// manifestSources returns the manifests at these paths: files, directories, kustomizations, which
-// it builds, and - for standard input.
-func manifestSources(paths []string, stdin io.Reader) ([]fixtures.Source, error) {
-	var sources []fixtures.Source
-	for _, path := range paths {
-		source := fixtures.Source{Name: path}
-		var err error
-		if path == "-" {
-			source.Name = "stdin"
-			if source.Data, err = manifest.ReadAll(stdin, manifest.MaxFile); err != nil {
-				err = fmt.Errorf("read standard input: %w", err)
-			}
-		} else if source.Data, err = manifest.Build(path); source.Data != nil {
-			source.Name = path + " (built)"
-		}
-		if err != nil {
-			return nil, err
-		}
-		sources = append(sources, source)
-	}
-	return sources, nil
 }

@@ -2,12 +2,9 @@ package main
 
 import (
 	"fmt"
-	"io"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 )
 
@@ -15,49 +12,44 @@ func policyInitCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "init DIR",
 		Short: "Write first tests for the policies in a directory",
-		Long: `Writes a table for each policy in DIR and its subdirectories, beside the policy. It has one case that
-the policy should allow, and one for each validation that should deny it; for a mutating policy, it has one case
-that the policy changes. Complete the fields that the policy reads or sets. Run the cases to see the values that
-the expressions had.`,
+		Long: `Writes a table beside each policy in DIR and its subdirectories. For each kind that the policy matches,
+the table has a case that is allowed, with the params and the labels that it needs. For each validation, it has
+a case that is denied, if a generated object is one. The cases show what the policy does now: read them.
+
+The command skips policies that have a table, and never replaces a file.`,
 		Example: `  gatehouse policy init policies/
   gatehouse policy test policies/`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return initPolicies(args[0], cmd.OutOrStdout()) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return initTables(cmd, policy.InitOptions{Dir: args[0]})
+		},
 	}
 }
 
-// initPolicies writes a table for each policy in a directory. Its error has the exit status.
-func initPolicies(dir string, stdout io.Writer) error {
-	manifests, err := fixtures.LoadManifests(dir)
-	if err != nil {
-		return exitError{exitUsage, err}
+func crdInitCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "init DIR",
+		Short: "Write first tests for the definitions in a directory",
+		Long: `Writes a table beside each CustomResourceDefinition in DIR and its subdirectories. For each version, the
+table has a valid object. For each validation rule, it has an invalid one, if a generated object is one. The
+objects are made from those in DIR, or in a directory samples beside it, or else from the schema. The cases show
+what the definition does now: read them.
+
+The command skips definitions that have a table, and never replaces a file.`,
+		Example: `  gatehouse crd init config/crd
+  gatehouse crd test config/crd`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return initTables(cmd, policy.InitOptions{Dir: args[0], Definitions: true})
+		},
 	}
-	policiesIn := map[string]int{}
-	for _, m := range manifests {
-		if m.IsPolicy() {
-			policiesIn[filepath.Dir(m.Position.File)]++
-		}
+}
+
+func initTables(cmd *cobra.Command, options policy.InitOptions) error {
+	options.Log = func(line string) { fmt.Fprintln(cmd.OutOrStdout(), line) }
+	if err := policy.Init(cmd.Context(), options); err != nil {
+		return err
 	}
-	if len(policiesIn) == 0 {
-		return usageError("%s: found no ValidatingAdmissionPolicy or MutatingAdmissionPolicy", dir)
-	}
-	for _, m := range manifests {
-		if !m.IsPolicy() {
-			continue
-		}
-		text, err := policy.NewTable(m, manifests)
-		if err != nil {
-			return exitError{exitUsage, err}
-		}
-		beside, name := filepath.Dir(m.Position.File), "test.yaml"
-		if policiesIn[beside] > 1 {
-			name = "test-" + m.Object.Unstructured().GetName() + ".yaml"
-		}
-		if err := createFile(filepath.Join(beside, name), text); err != nil {
-			return err
-		}
-		fmt.Fprintln(stdout, "wrote", filepath.Join(beside, name))
-	}
-	fmt.Fprintf(stdout, "next: run gatehouse policy test %s, and change the fields in the tables\n", dir)
+	options.Log(fmt.Sprintf("next: read the tables, and run %s test %s", cmd.Parent().CommandPath(), options.Dir))
 	return nil
 }

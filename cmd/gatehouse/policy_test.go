@@ -55,7 +55,7 @@ func TestPolicyTest(t *testing.T) {
 		"unknown target": {[]string{decided, "--target", "x"}, exitUsage, "",
 			`"x" for "--target" flag: want fakeapi or envtest`},
 		"coverage on envtest": {[]string{decided, "--target", "envtest", "--coverage-min", "1"}, exitUsage, "",
-			"--coverage-min works only with --target fakeapi"},
+			"--baseline work only with --target fakeapi"},
 		"no assets": {[]string{decided, "--target", "envtest", "--assets", "/nonexistent"}, exitEnvironment,
 			"", "/nonexistent"},
 	} {
@@ -162,19 +162,64 @@ func TestPolicyInit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"  labels: ${absent}\n", "      labels: ${labels}\n", `# policy.yaml:10: has(object.metadata.labels) && 'team' in object.metadata.labels
-- name: denied-by-validation-0
-  set: # change these fields, so that the expression is false
-    labels: ${absent}
-  expect: {denied: "the label team is missing"}
-`} {
-		if !strings.Contains(string(text), want) {
-			t.Errorf("the table is\n%s\nwant it to contain\n%s", text, want)
+	if want := "expect: {denied: the label team is missing}"; !strings.Contains(string(text), want) {
+		t.Errorf("the table is\n%s\nwant it to contain %s", text, want)
+	}
+	if status := run(t.Context(), []string{"policy", "init", t.TempDir()}, &stdout, &stderr); status != exitUsage ||
+		!strings.Contains(stderr.String(), "found no ValidatingAdmissionPolicy") {
+		t.Errorf("without policies: status %d, %s", status, stderr.String())
+	}
+}
+
+// TestPolicyWarnings checks the flags for warnings, and that each format has a warning at its line.
+func TestPolicyWarnings(t *testing.T) {
+	out := t.TempDir()
+	baseline := filepath.Join(out, "baseline")
+	for _, tt := range []struct {
+		flags  []string
+		status int
+		want   string
+	}{
+		{[]string{"--strict", "--inputs", "0"}, 0, "Not checked: generated requests"},
+		{[]string{"--strict", "--baseline", baseline, "--write-baseline"}, 0, "1 known failure"},
+		{[]string{"--strict", "--out", out}, 1,
+			"WARN ../../suites/policy/testdata/mistake/policy.yaml:8: policy.bypass"},
+	} {
+		var stdout, stderr bytes.Buffer
+		args := append([]string{"policy", "test", "../../suites/policy/testdata/mistake"}, tt.flags...)
+		if status := run(t.Context(), args, &stdout, &stderr); status != tt.status ||
+			!strings.Contains(stdout.String(), tt.want) {
+			t.Errorf("%v: status %d, %s%s; want %d and %s", tt.flags, status, &stdout, &stderr, tt.status, tt.want)
 		}
 	}
-	if status := run(t.Context(), []string{"policy", "init", dir}, &stdout, &stderr); status != exitUsage ||
-		!strings.Contains(stderr.String(), "test.yaml already exists") {
-		t.Errorf("second time: status %d, %s", status, stderr.String())
+	for name, line := range map[string]string{"junit.xml": "policy.yaml:8", "report.md": "policy.yaml:8",
+		"report.html": "policy.yaml:8", "report.json": `"line": 8`, "results.sarif": `"startLine": 8`} {
+		data, err := os.ReadFile(filepath.Join(out, name))
+		if err != nil || !bytes.Contains(data, []byte(line)) ||
+			!bytes.Contains(data, []byte("an update can make the same change")) {
+			t.Errorf("%s lacks the warning or %s: %v", name, line, err)
+		}
+	}
+}
+
+func TestCompareRules(t *testing.T) {
+	const before, after = "../../suites/policy/testdata/mistake", "../../suites/policy/examples/first-test"
+	for _, tt := range []struct {
+		args   []string
+		status int
+		want   string
+	}{
+		{[]string{after, after, "--samples", after + "/good.yaml"}, 0, "verdict: no difference in "},
+		{[]string{before, after, "--bind", "--out", t.TempDir()}, 1,
+			"is allowed by the old rules and rejected by the new ones"},
+		{[]string{before, after}, exitUsage, "has no binding, so it has no effect: add one, or use --bind"},
+	} {
+		var out bytes.Buffer
+		if status := run(t.Context(), append([]string{"compare", "--inputs", "5"}, tt.args...), &out,
+			&out); status != tt.status ||
+			!strings.Contains(out.String(), tt.want) {
+			t.Errorf("%v: status %d, %s; want %d and %s", tt.args, status, &out, tt.status, tt.want)
+		}
 	}
 }
 

@@ -1,152 +1,207 @@
-// Package policy tests admission policies with tables of cases. [Run] runs the cases of
-// fixtures.Tables with package runner. On fakeapi, each case has its own API server. From the
-// server's decision records, Run finds out which expression of which policy decided each case, and
-// which expressions no case has evaluated.
+// Package policy tests admission policies and the validation rules of custom resources, without a cluster.
+//
+// [Test] runs tables of cases, reports which expression has decided each case and which expressions no
+// case covers, and looks for mistakes with requests that it generates from the cases. [Specs] does the same
+// in a Ginkgo suite. [Init] writes first tables. [Compare] finds requests that two sets of rules decide
+// differently. README.md explains the format of tables.
 package policy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
+	"io"
+	"regexp"
 	"slices"
 	"strings"
-	"sync"
+	"time"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/baseline"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// Options select the API server and how the cases run on it.
+// DefaultInputs is the default for the largest number of variations of an object.
+const DefaultInputs = 200
+
+// Options say what Test does. Only Paths is required.
 type Options struct {
-	// Target is the API server. A fakeapi target starts a server for each case of a policy, and for
-	// each group of definitions. On envtest, all cases share a server and run one after the other.
-	Target target.Options
-	// Procs is the number of cases that run at the same time on fakeapi servers; 0 means one.
-	Procs int
-	// Definitions means that the cases test custom resources. The coverage is that of the
-	// validation rules in their definitions, not that of policies.
+	// Paths are the files and directories with tables and manifests.
+	Paths []string
+	// Manifests are used instead of those beside the tables: files, directories, kustomizations, or "-" for
+	// Stdin. Objects that the policies do not need are ignored.
+	Manifests []string
+	Stdin     io.Reader
+	// Bind binds the policies that have no binding. Otherwise, they are an error.
+	Bind bool
+	// Definitions means that the cases test CustomResourceDefinitions instead of policies.
 	Definitions bool
-	// Explain adds a transcript to the results of passed cases too, with explanations of the
-	// server's decisions.
+
+	// Focus is a regular expression that selects cases by id or title.
+	Focus string
+	// CoverageMin is the percentage of the expressions' outcomes that the cases must cover.
+	CoverageMin int
+	// Explain adds the server's decisions to the results of cases that pass, too.
 	Explain bool
+	// Inputs is the largest number of variations of each object of a case. The default is DefaultInputs. If
+	// it is negative, no requests are generated.
+	Inputs int
+	// Strict makes warnings fail the run.
+	Strict bool
+	// Baseline is a file with known warnings, which do not count. If WriteBaseline is true, Test first
+	// replaces them by all its warnings.
+	Baseline      string
+	WriteBaseline bool
+	// Target is the API server to start: fakeapi, which is the default, or envtest. Only fakeapi gives
+	// coverage and warnings.
+	Target target.Options
+
+	// OnStart gets a report that says that the run has not ended; see output.Suite. It may be nil.
+	OnStart func(unfinished reports.Report) error
+	// Progress gets a line about a long run every few seconds. It may be nil.
+	Progress func(text string)
 }
 
-// Outcome is the result of a run.
-type Outcome struct {
-	// Target describes the server.
-	Target reports.TargetInfo
-	// Results are the results of the cases, in order. Cases that did not run because ctx was
-	// canceled have no result.
-	Results []reports.Result
-	// Policies are the policies or definitions in the tables' manifests, with the results of their
-	// expressions. It is nil if the server does not record its decisions.
-	Policies []reports.PolicyCoverage
+// Test runs the cases and the generated requests. It returns a *reports.InputError if the options or the
+// files that they name are invalid. Any other error means that the environment failed; if the run had started
+// by then, the report has the results so far.
+func Test(ctx context.Context, o Options) (reports.Report, error) {
+	j, err := newJob(o)
+	if err != nil {
+		return reports.Report{}, &reports.InputError{Err: err}
+	}
+	return j.test(ctx)
 }
 
-// Run runs the cases of the tables. An error means that the environment failed.
-func Run(ctx context.Context, tables *fixtures.Tables, o Options) (Outcome, error) {
-	if err := target.CheckPrivate(o.Target.Name); err != nil {
-		return Outcome{}, err
+// job is a test whose files have been read.
+type job struct {
+	Options
+	set      *tables.Set
+	selected []*tables.Table // with only the selected cases
+	known    sets.Set[string]
+}
+
+// newJob reads the files that the options name. Every error is a mistake of the user.
+func newJob(o Options) (j *job, err error) {
+	o.Inputs, o.Target.Name = cmp.Or(o.Inputs, DefaultInputs), cmp.Or(o.Target.Name, target.FakeAPI)
+	j = &job{Options: o}
+	if err := j.checkOptions(); err != nil {
+		return nil, err
 	}
-	o.Target.Needs = target.Needs(tables.Cases)
-	run := &run{options: o, results: make([]*reports.Result, len(tables.Cases)),
-		coverage: newCoverage(tables.Manifests, o.Definitions)}
-	err := run.runAll(ctx, tables.Cases)
-	if run.webhooks != nil {
-		err = errors.Join(err, run.webhooks.Close())
+	focus, err := regexp.Compile(o.Focus)
+	if err != nil {
+		return nil, fmt.Errorf("--focus: %w", err)
 	}
-	outcome := Outcome{Target: run.info}
-	for _, result := range run.results {
-		if result != nil {
-			outcome.Results = append(outcome.Results, *result)
+	if j.known, err = baseline.Read(o.Baseline, rulePrefix, o.WriteBaseline); err != nil {
+		return nil, err
+	}
+	sources, err := readSources(o.Manifests, o.Stdin)
+	if err != nil {
+		return nil, err
+	}
+	j.set, err = tables.Load(tables.Options{Manifests: sources, Bind: o.Bind, Definitions: o.Definitions}, o.Paths...)
+	if errors.Is(err, tables.ErrNoTests) {
+		return nil, fmt.Errorf("%w; gatehouse %s init writes first tests", err, j.command())
+	} else if err != nil {
+		return nil, err
+	}
+	for _, table := range j.set.Tables {
+		part := *table
+		part.Cases = slices.DeleteFunc(slices.Clone(table.Cases), func(c *fixtures.LoadedCase) bool {
+			return !runner.InFocus(focus, c)
+		})
+		if len(part.Cases) > 0 {
+			j.selected = append(j.selected, &part)
 		}
 	}
-	if run.recorded {
-		outcome.Policies = run.coverage.policies()
+	if len(j.selected) == 0 {
+		return nil, fmt.Errorf("--focus %s selects none of the %d cases", o.Focus, len(j.set.Cases))
 	}
-	reportManifestsOnce(outcome.Results)
-	return outcome, err
+	return j, nil
 }
 
-// reportManifestsOnce replaces the results of cases that failed because of the same manifest as an
-// earlier case.
-func reportManifestsOnce(results []reports.Result) {
-	reportedBy := map[string]string{}
-	for i, result := range results {
-		if result.Outcome != reports.Fail || !isManifest(result.Failures[0].Step) {
-			continue
+func (j *job) checkOptions() error {
+	switch {
+	case len(j.Paths) == 0:
+		return errors.New("want at least one directory or file with tables")
+	case j.CoverageMin < 0 || j.CoverageMin > 100:
+		return fmt.Errorf("--coverage-min is %d: want 0 to 100", j.CoverageMin)
+	case j.Target.Name != target.FakeAPI && (j.CoverageMin > 0 || j.Strict || j.Baseline != ""):
+		return fmt.Errorf("--coverage-min, --strict and --baseline work only with --target %s, because other API "+
+			"servers do not record evaluations", target.FakeAPI)
+	}
+	return cmp.Or(target.CheckPrivate(j.Target.Name), j.Target.Check())
+}
+
+// command returns the command of gatehouse that runs the job.
+func (j *job) command() string {
+	if j.Definitions {
+		return "crd"
+	}
+	return "policy"
+}
+
+// readSources returns the manifests at these paths: files, directories, kustomizations, which it builds,
+// and - for standard input.
+func readSources(paths []string, stdin io.Reader) ([]tables.Source, error) {
+	var sources []tables.Source
+	for _, path := range paths {
+		source := tables.Source{Name: path}
+		var err error
+		if path == "-" {
+			source.Name = "stdin"
+			if source.Data, err = manifest.ReadAll(cmp.Or[io.Reader](stdin, strings.NewReader("")),
+				manifest.MaxFile); err != nil {
+				err = fmt.Errorf("read standard input: %w", err)
+			}
+		} else if source.Data, err = manifest.Build(path); source.Data != nil {
+			source.Name = path + " (built)"
 		}
-		position := result.Failures[0].Step
-		if reportedBy[position] == "" {
-			reportedBy[position] = result.ID
-			continue
+		if err != nil {
+			return nil, err
 		}
-		results[i] = reports.Result{
-			ID: result.ID, Title: result.Title, Area: result.Area, File: result.File, Line: result.Line,
-			Outcome: reports.NotRun, Cause: reports.CauseManifest,
-			Reason: fmt.Sprintf("the API server rejected the manifest at %s: see %s", position, reportedBy[position]),
+		sources = append(sources, source)
+	}
+	return sources, nil
+}
+
+// test runs the job and returns its report.
+func (j *job) test(ctx context.Context) (reports.Report, error) {
+	start, r := time.Now(), newRun(j)
+	if j.OnStart != nil {
+		if err := j.OnStart(r.report(start, reports.NotEnded, nil)); err != nil {
+			return reports.Report{}, err
 		}
 	}
+	err := r.runAll(ctx)
+	if ctx.Err() != nil {
+		return r.report(start, context.Cause(ctx).Error(), r.warningResults()), nil
+	} else if err != nil {
+		return r.report(start, "the environment failed", r.warningResults()), err
+	}
+	err = r.updateBaseline()
+	return r.report(start, "", r.warningResults()), err
 }
 
-// isManifest reports whether a part of a case is the position of a manifest.
-func isManifest(part string) bool { return strings.Contains(part, ":") }
-
-// run is the state of a call of Run.
-type run struct {
-	options  Options
-	webhooks *webhookserver.Pool // nil if no case needs webhook servers
-
-	mu       sync.Mutex
-	info     reports.TargetInfo
-	results  []*reports.Result // in the order of the cases
-	recorded bool              // the server records its decisions
-	coverage *coverage
+// casesOf returns the cases of tables.
+func casesOf(all []*tables.Table) []*fixtures.LoadedCase {
+	var cases []*fixtures.LoadedCase
+	for _, table := range all {
+		cases = append(cases, table.Cases...)
+	}
+	return cases
 }
 
-// runCase runs a case and adds the decisions of policies to its result.
-func (r *run) runCase(ctx context.Context, t target.Target, server *runner.Server, index int,
-	c *fixtures.LoadedCase) {
-	var answered []reports.Step
-	server.OnAnswer = func(_ string, step reports.Step) { answered = append(answered, step) }
-	result := runner.Run(ctx, server, withoutDefinitions(c))
-	result.Transcript = slices.DeleteFunc(result.Transcript, func(s reports.Step) bool {
-		return isManifest(s.Step) && s.Code == http.StatusCreated // says nothing about the case
+// underTest returns the definitions among the manifests, or else the policies.
+func underTest(manifests []*fixtures.Manifest, isDefinitions bool) []*fixtures.Manifest {
+	return slices.DeleteFunc(slices.Clone(manifests), func(m *fixtures.Manifest) bool {
+		return !(isDefinitions && m.IsDefinition() || !isDefinitions && m.IsPolicy())
 	})
-	for i := range result.Failures {
-		if f := &result.Failures[i]; f.Path == "expect" {
-			f.Actual = "" // the message already says why the request failed
-		}
-	}
-
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if recorder, ok := t.(runner.DecisionRecorder); ok {
-		for _, step := range answered {
-			result.Decided = append(result.Decided, r.coverage.addDecisions(c, step.Step,
-				recorder.Decisions(step.AuditID))...)
-		}
-	}
-	if r.options.Explain && result.Outcome == reports.Pass {
-		result.Transcript = explainedSteps(t, answered)
-	}
-	r.results[index] = &result
-}
-
-// explainedSteps returns the requests of a case's steps, with explanations of the server's
-// decisions.
-func explainedSteps(t target.Target, answered []reports.Step) []reports.Step {
-	var steps []reports.Step
-	for _, step := range answered {
-		if !strings.HasPrefix(step.Step, "steps[") {
-			continue
-		}
-		step.Decision = t.Explain(step.AuditID)
-		steps = append(steps, step)
-	}
-	return steps
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/baseline"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 )
@@ -126,58 +127,28 @@ func readCase(dir string) (*check.Case, error) {
 	return saved, nil
 }
 
-const baselineComment = "# Known findings of gatehouse webhook, one in each line. --write-baseline writes this file.\n"
-
-// readBaseline returns the keys in a baseline, which may be absent if it is going to be written.
-func readBaseline(path string, isWritten bool) (sets.Set[string], error) {
-	keys := sets.New[string]()
-	if path == "" {
-		if isWritten {
-			return nil, errors.New("the baseline to write has no name: set --baseline FILE")
-		}
-		return keys, nil
-	}
-	data, err := manifest.ReadFile(path)
-	if isAbsent := errors.Is(err, fs.ErrNotExist); isAbsent && !isWritten {
-		return nil, fmt.Errorf("read the baseline: %w: --write-baseline writes it", err)
-	} else if err != nil && !isAbsent {
-		return nil, fmt.Errorf("read the baseline: %w", err)
-	}
-	for i, line := range strings.Split(string(data), "\n") {
-		switch line = strings.TrimSpace(line); {
-		case line == "" || strings.HasPrefix(line, "#"):
-		case strings.HasPrefix(line, reports.WebhookRulePrefix):
-			keys.Insert(line)
-		default:
-			return nil, fmt.Errorf("%s:%d: got %q, want a finding that begins with the id of its rule", path, i+1, line)
-		}
-	}
-	return keys, nil
-}
-
 // updateBaseline adds a note for each known finding that no longer occurs. If the baseline is to be
 // written, it removes these, and adds the new findings, which then are known.
 func (j *job) updateBaseline(outcomes []check.Outcome, notes []string) ([]string, error) {
-	keys := j.run.Baseline.Clone()
+	found, complete := sets.New[string](), sets.New[string]()
 	for i, o := range outcomes {
-		found := sets.New[string]()
 		for _, f := range slices.Concat(o.Findings, o.Known) {
 			found.Insert(f.Keys...)
 		}
-		isComplete := o.NotChecked == "" && (o.Check.Scope != check.Inputs || j.run.Inputs >= DefaultInputs)
-		for _, key := range sets.List(keys.Difference(found)) {
-			if rule, _, _ := strings.Cut(key, " "); strings.TrimSuffix(rule, ":") == o.Check.ID && isComplete {
-				keys.Delete(key)
-				notes = append(notes, "No longer found, so it can be removed from the baseline: "+key)
-			}
+		if o.NotChecked == "" && (o.Check.Scope != check.Inputs || j.run.Inputs >= DefaultInputs) {
+			complete.Insert(o.Check.ID)
 		}
-		if keys = keys.Union(found); j.WriteBaseline {
+		if j.WriteBaseline {
 			outcomes[i].Findings, outcomes[i].Known = nil, slices.Concat(o.Known, o.Findings)
 		}
 	}
-	if !j.WriteBaseline {
+	keys, gone := baseline.Update(j.run.Baseline, found, func(key string) bool {
+		rule, _, _ := strings.Cut(key, " ")
+		return complete.Has(strings.TrimSuffix(rule, ":"))
+	})
+	if notes = append(notes, gone...); !j.WriteBaseline {
 		return notes, nil
 	}
-	notes = append(notes, fmt.Sprintf("Wrote %d findings to the baseline %s.", len(keys), j.Baseline))
-	return notes, writeFile(j.Baseline, baselineComment+strings.Join(append(sets.List(keys), ""), "\n"))
+	note, err := baseline.Write(j.Baseline, "gatehouse webhook", keys)
+	return append(notes, note), err
 }

@@ -18,9 +18,11 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/baseline"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -133,7 +135,7 @@ func newJob(o Options) (j *job, err error) {
 	if file.Run != nil {
 		j.env.Manifests.ServerPort = file.Run.Port
 	}
-	if j.run.Baseline, err = readBaseline(o.Baseline, o.WriteBaseline); err != nil {
+	if j.run.Baseline, err = baseline.Read(o.Baseline, reports.WebhookRulePrefix, o.WriteBaseline); err != nil {
 		return nil, err
 	}
 	if err := j.env.ReadSamples(); err != nil || o.Replay != "" || o.Focus != "" {
@@ -216,9 +218,9 @@ func loadFixtures(dir string) (*fixtures.Set, error) {
 	if _, err := os.Stat(filepath.Join(dir, fixtures.LedgerFile)); err == nil {
 		return fixtures.LoadDir(dir)
 	}
-	tables, err := fixtures.LoadTables(fixtures.TableOptions{}, dir)
+	set, err := tables.Load(tables.Options{}, dir)
 	if err != nil {
 		return nil, err
 	}
-	return &fixtures.Set{Ledger: &fixtures.Ledger{}, Cases: tables.Cases}, nil
+	return &fixtures.Set{Ledger: &fixtures.Ledger{}, Cases: set.Cases}, nil
 }

@@ -80,7 +80,7 @@ func customSchema(t reflect.Type) *jsonschema.Schema {
 
 // noReference are the fields that cannot be a reference, because the loader reads them before it
 // replaces references.
-var noReference = []string{"cases", "set", "manifests"}
+var noReference = []string{"cases", "set"}
 
 // allowReferences allows a reference in place of every value in a schema, except strings, which
 // allow it anyway.

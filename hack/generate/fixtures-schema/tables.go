@@ -10,11 +10,21 @@ import (
 var objectFields = []string{"create", "update", "patch", "delete", "get", "connect", "apply", "raw"}
 
 // addShortForms changes the schema of fixture files into that of tables that test policies. These
-// have no behaviors, and short forms: see short.go in package fixtures.
+// have no behaviors, and short forms: see suites/internal/tables.
 func addShortForms(document *jsonschema.Schema) {
 	document.Title = "Gatehouse table of policy tests"
 	document.Required = []string{"cases"}
 	document.Properties.Delete("behaviors")
+	document.Properties.Set("manifests", &jsonschema.Schema{
+		Type: "array", Items: &jsonschema.Schema{Type: "string"},
+		Description: "The policies and the objects that they need: files, FILE#NAME for the objects with a name, or " +
+			"directories. Paths are relative to the table. The default is the directory of the table.",
+	})
+	document.Properties.Set("bind", &jsonschema.Schema{
+		Type: "boolean",
+		Description: "Binds each policy that has no binding, so that it applies to all requests. If it is false, such " +
+			"a policy has no effect. If it is absent, such a policy is an error.",
+	})
 	row, step := document.Definitions["Case"], document.Definitions["Step"]
 	row.Required = nil
 	row.Properties.Delete("behaviors")

@@ -31,6 +31,14 @@ func Evidence(r reports.Result, f reports.Failure) Text {
 	return t
 }
 
+// Row returns the row of a table that shows a finding. It cuts the lines of very large objects, which
+// report.json has in full.
+func Row(f reports.Failure) Text {
+	var t Text
+	t.Add(Faint, 0, "%s", excerpt(f.Object, 200, 10))
+	return t
+}
+
 // answerOf returns the response in an AdmissionReview with its patch as text, or else the whole answer.
 func answerOf(c reports.Call) string {
 	var review struct{ Response map[string]any }

@@ -16,7 +16,7 @@ func RerunCommand(r reports.Report, result reports.Result) string {
 	if len(command) == 0 {
 		command = defaultCommand(r, result)
 	}
-	if r.Kind != reports.KindWebhook {
+	if r.Kind != reports.KindWebhook && !result.IsFinding() {
 		command = append(command, "--focus", "^"+regexp.QuoteMeta(result.ID)+"$")
 	} else if len(result.Behaviors) == 1 && strings.HasPrefix(result.Behaviors[0], reports.WebhookRulePrefix) {
 		command = append(command, "--focus", result.Behaviors[0])
@@ -41,6 +41,8 @@ func defaultCommand(r reports.Report, result reports.Result) []string {
 	switch {
 	case r.Kind == reports.KindWebhook:
 		return []string{"gatehouse", "webhook", "--config", r.Webhook.Config}
+	case r.IsComparison():
+		return []string{"gatehouse", "compare", r.PolicyTests.Comparison.Old, r.PolicyTests.Comparison.New}
 	case r.Kind == reports.KindPolicy:
 		return []string{"gatehouse", "policy", "test", path.Dir(result.File)}
 	default:

@@ -25,6 +25,7 @@ var rulingPriority = [][]reports.Ruling{
 // that did not apply. Among the last, policies that were skipped by an expression are shown before
 // those that were skipped by rules or selectors.
 func Rulings(all []reports.Decided) string {
+	const maxRulings = 3
 	for _, group := range rulingPriority {
 		var decisive, others []string
 		for _, d := range all {
@@ -38,6 +39,8 @@ func Rulings(all []reports.Decided) string {
 			}
 		}
 		switch {
+		case len(decisive) > maxRulings:
+			return fmt.Sprintf("%s; and %d more", strings.Join(decisive[:maxRulings], "; "), len(decisive)-maxRulings)
 		case len(decisive) > 0:
 			return strings.Join(decisive, "; ")
 		case len(others) == 1:

@@ -42,7 +42,18 @@ func ExecutedLine(r reports.Report) string {
 		}))
 		return fmt.Sprintf("%d of %s checked in %s", c.Executed(), Plural(applicable, "applicable rule", "applicable rules"), took)
 	}
-	return fmt.Sprintf("%d of %s executed in %s", c.Executed(), Plural(c.All(), "case", "cases"), took)
+	if r.IsComparison() {
+		return fmt.Sprintf("%s compared with %s in %s", Line(r.PolicyTests.Comparison.Old),
+			Line(r.PolicyTests.Comparison.New), took)
+	}
+	findings := 0
+	for _, result := range r.Results {
+		if result.IsFinding() {
+			findings++
+		}
+	}
+	return fmt.Sprintf("%d of %s executed in %s", c.Executed()-findings, Plural(c.All()-findings, "case", "cases"),
+		took)
 }
 
 // VerdictLine returns the verdict and its reasons on one line.

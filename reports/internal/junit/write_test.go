@@ -283,9 +283,9 @@ func TestPolicyProperties(t *testing.T) {
 		found[p.attrs["name"]] = p.attrs["value"]
 	}
 	for name, want := range map[string]string{
-		"expression-coverage": "71%: 5 of 7 outcomes",
+		"expression-coverage": "57%: 4 of 7 outcomes",
 		"expression/ValidatingAdmissionPolicy/owner/validations[0].expression":        "true 2, false 1 (policies/owner/policy.yaml:12)",
-		"expression/ValidatingAdmissionPolicy/owner/validations[1].expression":        "never false, 1 error: true 2, false 0, error 1 (policies/owner/policy.yaml:14)",
+		"expression/ValidatingAdmissionPolicy/owner/validations[1].expression":        "1 error: true 2, false 0, error 1 (policies/owner/policy.yaml:14)",
 		"expression/MutatingAdmissionPolicy/idle/mutations[0].jsonPatch.expression":   "never evaluated: evaluated 0 (policies/idle.yaml:9)",
 		"expression/ValidatingAdmissionPolicy/owner/validations[0].messageExpression": "evaluated 3 (policies/owner/policy.yaml:13)",
 	} {

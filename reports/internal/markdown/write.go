@@ -42,6 +42,9 @@ func Write(w io.Writer, all ...reports.Report) error {
 		}
 		if r.Kind == reports.KindPolicy {
 			fmt.Fprintf(&head, "- %s\n", format.CoverageLine(*r.PolicyTests))
+			for _, note := range r.PolicyTests.Notes[:min(len(r.PolicyTests.Notes), 10)] {
+				fmt.Fprintf(&head, "- %s\n", escape(format.Cut(format.Line(note), 500)))
+			}
 		}
 		head.WriteString("\n")
 	}
@@ -153,6 +156,10 @@ func describeProblem(r reports.Report, result reports.Result, name string, sever
 		if diff := format.Difference(format.Cut(f.Expected, valueLimit), format.Cut(f.Actual, valueLimit)); len(
 			diff) > 0 {
 			fmt.Fprintf(&b, "\n%sdiff\n%s%s\n", fence, diffMarks(diff), fence)
+		}
+		if r.Kind == reports.KindPolicy && f.Object != "" {
+			row := strings.ReplaceAll(format.Row(f).String(), fence, "'''")
+			fmt.Fprintf(&b, "\n%syaml\n%s%s\n", fence, row, fence)
 		}
 		if f.Advice != "" {
 			fmt.Fprintf(&b, "\nChange: %s\n", escape(f.Advice))

@@ -71,8 +71,8 @@ func (s *writer) addCase(r reports.Result) {
 		return
 	}
 	lines := []string{"The case " + path.Base(r.ID) + " failed."}
-	if s.report.Kind == reports.KindWebhook {
-		lines[0] = r.Title // what users of the cluster notice
+	if s.report.Kind == reports.KindWebhook || r.IsFinding() {
+		lines[0] = r.Title // the rule, or what users of the cluster notice
 	}
 	for _, f := range r.Failures {
 		if f.Key != "" && f.Step != "" { // a finding of a webhook check
@@ -91,6 +91,8 @@ func (s *writer) addCase(r reports.Result) {
 	rule := failedCase
 	if len(r.Behaviors) > 0 {
 		rule = r.Behaviors[0]
+	} else if r.IsFinding() {
+		rule, _, _ = strings.Cut(strings.Replace(r.Failures[0].Key, ":", "", 1), " ")
 	}
 	s.add(rule, level, r.ID, r.File, format.FailureLine(r), lines...)
 }
@@ -145,6 +147,10 @@ func (s *writer) describe(rule string) {
 	if rule == uncoveredExpression {
 		description = "No case covers one of the results of an expression."
 		help = "Add a case for which the expression is true, and one for which it is false."
+	}
+	if rule != failedCase && rule != uncoveredExpression {
+		description, help = "A generated request or a check of the manifests shows a problem.",
+			"report.html has the request."
 	}
 	i := slices.IndexFunc(s.report.Behaviors, func(b reports.Behavior) bool { return b.ID == rule })
 	if i >= 0 {

@@ -48,7 +48,7 @@ func TestWrite(t *testing.T) {
 		"policies": {samples.PolicyRun(0), Options{Directory: "charts"}, []string{
 			"error failed-case charts/policies/owner/test.yaml:5: The case wrong failed. / " +
 				"the request succeeded with code 201 / Decided: allowed by owner",
-			"note uncovered-expression charts/policies/owner/policy.yaml:14: never false, 1 error: owner validations[1]: true",
+			"note uncovered-expression charts/policies/owner/policy.yaml:14: 1 error: owner validations[1]: true",
 			"note uncovered-expression charts/policies/idle.yaml:9: never evaluated: idle mutations[0]: []",
 		}},
 		"webhook": {samples.WebhookRun(), Options{}, []string{

@@ -3,6 +3,7 @@ package terminal
 import (
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -15,7 +16,7 @@ import (
 func (p *writer) policyTests(r reports.Report) {
 	table, width := "", 0
 	for i, result := range r.Results {
-		if result.Cause == reports.CauseDeselected {
+		if result.Cause == reports.CauseDeselected || result.IsFinding() {
 			continue
 		}
 		if path.Dir(result.ID) != table {
@@ -33,6 +34,58 @@ func (p *writer) policyTests(r reports.Report) {
 	if !r.Selection.Partial() { // a selection of cases does not evaluate all expressions
 		p.expressions(*r.PolicyTests)
 	}
+	p.warnings(r)
+	p.policyNotes(r)
+}
+
+// warnings writes the warnings about policies, each with the row that shows it. It gives the same advice once.
+func (p *writer) warnings(r reports.Report) {
+	var given []string
+	for _, result := range r.Results {
+		if !result.IsFinding() || result.Outcome != reports.Warn {
+			continue
+		}
+		f := result.Failures[0]
+		rule, _, _ := strings.Cut(f.Key, " ")
+		p.Line(p.Paint(format.SGRBold+";"+format.SGRYellow, "WARN") + " " +
+			p.Paint(format.SGRBold, format.Line(format.Position(result.File, result.Line)+": "+rule)))
+		p.Lines(2, format.NewText(format.Wrong, format.Line(f.Message)))
+		if !slices.Contains(given, f.Advice) {
+			p.advice(f.Advice)
+			given = append(given, f.Advice)
+		}
+		if f.Object != "" {
+			p.Lines(2, format.NewText(format.Plain, "a case for "+format.Line(f.Table)+":"))
+			p.Lines(0, format.Row(f))
+		}
+		p.Line("")
+	}
+}
+
+func (p *writer) policyNotes(r reports.Report) {
+	for _, note := range r.PolicyTests.Notes {
+		p.Lines(0, format.NewText(format.Plain, "- "+format.Line(note)))
+	}
+}
+
+// comparison writes the report of a comparison: the differences, and the coverage of both sides.
+func (p *writer) comparison(r reports.Report) {
+	for _, result := range r.Results {
+		if !result.IsFinding() {
+			continue
+		}
+		f := result.Failures[0]
+		p.Line(p.Paint(format.SGRBold+";"+format.SGRRed, "DIFFERENT") + " " +
+			p.Paint(format.SGRBold, format.Line(format.Position(result.File, result.Line))))
+		p.Lines(2, format.NewText(format.Wrong, format.Line(f.Message)))
+		p.Lines(2, format.NewText(format.Plain, "old: "+format.Cut(format.Line(f.Expected), 500)))
+		p.Lines(2, format.NewText(format.Plain, "new: "+format.Cut(format.Line(f.Actual), 500)))
+		p.Lines(0, format.Row(f))
+		p.Line("")
+	}
+	p.expressions(*r.PolicyTests)
+	p.policyNotes(r)
+	p.Lines(0, format.VerdictText(r))
 }
 
 // nameWidth returns the width of the column with the case names of a table.
@@ -109,7 +162,7 @@ func (p *writer) expressions(t reports.PolicyTests) {
 	}
 	p.Line("")
 	for _, policy := range t.Policies {
-		if policy.Kind == reports.Definition && len(policy.Expressions) > 0 {
+		if policy.Kind == reports.Definition && len(policy.Expressions) > 0 && t.Comparison == nil {
 			p.validationRules(policy)
 		}
 	}

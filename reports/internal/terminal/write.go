@@ -24,6 +24,10 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 		p.webhookCheck(r)
 		return p.Flush()
 	}
+	if r.IsComparison() {
+		p.comparison(r)
+		return p.Flush()
+	}
 	p.cases(r, reports.Fail, "FAIL")
 	p.cases(r, reports.Error, "ERROR")
 	p.knownFailures(r)
@@ -71,7 +75,7 @@ func (p *writer) cases(r reports.Report, o reports.Outcome, label string) {
 func (p *writer) knownFailures(r reports.Report) {
 	shown := false
 	for _, result := range r.Results {
-		if result.Outcome == reports.KnownFail {
+		if result.Outcome == reports.KnownFail && !result.IsFinding() {
 			shown = true
 			p.Line(p.Paint(format.SGRYellow, "KNOWN") + " " + format.Line(result.ID))
 			p.Lines(2, format.NewText(format.Plain, format.Line(result.Reason)))

@@ -12,7 +12,6 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
-	"k8s.io/apiextensions-apiserver/pkg/apihelpers"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -205,25 +204,32 @@ func (e *pendingEffects) waitForResource(
 			return false, err
 		}
 		if !listed {
-			return e.isNeverServed(ctx, definition)
+			reason, err := e.whyNeverServed(ctx, definition)
+			return reason != "", err
 		}
 		return e.server.exists(ctx, resource{GroupVersionResource: gvr}.path("", "", ""))
 	})
 }
 
-// isNeverServed reports whether the definition at this path is gone, has the names of another
-// custom resource, or has an invalid caBundle.
-func (e *pendingEffects) isNeverServed(ctx context.Context, path string) (bool, error) {
+// whyNeverServed returns why the definition at this path is not served, if it is gone, has the names of
+// another custom resource, or has an invalid caBundle. Otherwise, it returns "".
+func (e *pendingEffects) whyNeverServed(ctx context.Context, path string) (string, error) {
 	got, err := e.server.client.do(ctx, &request{method: http.MethodGet, path: path})
-	if err != nil || got.code != http.StatusOK {
-		return err == nil && got.code == http.StatusNotFound, err
+	if err == nil && got.code == http.StatusNotFound {
+		return "it was deleted", nil
+	} else if err != nil || got.code != http.StatusOK {
+		return "", err
 	}
 	definition := apiextensionsv1.CustomResourceDefinition{}
 	object, _ := got.object.(map[string]any)
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &definition); err != nil {
-		return false, fmt.Errorf("decode the custom resource definition: %w", err)
+		return "", fmt.Errorf("decode the custom resource definition: %w", err)
 	}
-	established := apihelpers.FindCRDCondition(&definition, apiextensionsv1.Established)
-	return apihelpers.IsCRDConditionFalse(&definition, apiextensionsv1.NamesAccepted) ||
-		established != nil && established.Reason == "InvalidCABundle", nil
+	for _, c := range definition.Status.Conditions {
+		if c.Type == apiextensionsv1.NamesAccepted && c.Status == apiextensionsv1.ConditionFalse ||
+			c.Type == apiextensionsv1.Established && c.Reason == "InvalidCABundle" {
+			return c.Reason + ": " + c.Message, nil
+		}
+	}
+	return "", nil
 }

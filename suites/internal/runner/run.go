@@ -233,12 +233,12 @@ func (r *run) setUp(ctx context.Context) error {
 	return r.waitForEffects(ctx)
 }
 
-// Install creates manifests that c and other cases use, and waits until they are in effect. It
+// Install creates manifests that several cases use, and waits until they are in effect. It
 // returns the paths of the objects, for Remove, or the failure if the API server rejects a
 // manifest.
-func Install(ctx context.Context, s *Server, c *fixtures.LoadedCase, manifests []*fixtures.Manifest) (
+func Install(ctx context.Context, s *Server, manifests []*fixtures.Manifest) (
 	paths []string, rejected []reports.Failure, err error) {
-	r := newRun(s, c)
+	r := newRun(s, &fixtures.LoadedCase{LikeKubectl: true})
 	for _, m := range manifests {
 		r.part = m.Position.String()
 		if err := r.create(ctx, m.Object, m); err != nil || len(r.failures) > 0 {
@@ -268,11 +268,17 @@ func (r *run) create(ctx context.Context, object fixtures.Object, m *fixtures.Ma
 			Message: fmt.Sprintf("the object was rejected with code %d%s: %s", got.code, faultPosition(m, got),
 				got.problem()),
 		}
-		if m != nil && !m.IsAdmissionConfiguration() && m.Kind().Kind != "CustomResourceDefinition" {
+		if m != nil && !m.IsAdmissionConfiguration() && !m.IsDefinition() {
 			failure.Advice = "if a case should send this object, name its file there, as in {create: FILE}; all other " +
 				"manifests are created before each case"
 		}
 		r.fail(failure)
+	} else if m != nil && m.IsDefinition() {
+		reason, err := r.effects.whyNeverServed(ctx, a.objectPath(got))
+		if reason != "" {
+			r.fail(reports.Failure{Message: "the definition is not served: " + reason})
+		}
+		return err
 	}
 	return nil
 }
@@ -353,6 +359,9 @@ func (r *run) send(ctx context.Context, a *action) (*answer, error) {
 		return got, nil
 	}
 	path = a.objectPath(got)
+	if got.code != http.StatusCreated && !r.left.owns(path) {
+		r.server.hasChangedOthers.Store(true)
+	}
 	if got.code == http.StatusCreated || len(finalizers(got.object)) > 0 && r.left.owns(path) {
 		r.left.add(path, got.object)
 	}
@@ -439,7 +448,7 @@ func (r *run) cleanUp(ctx context.Context, failed error) error {
 	if r.webhooks != nil {
 		defer r.webhooks.Close()
 	}
-	if dead := (*DeadError)(nil); errors.As(failed, &dead) || r.server.Disposable {
+	if errors.As(failed, new(*DeadError)) {
 		return nil
 	}
 	err := r.server.removeStaticFiles(r.staticFiles)
@@ -460,6 +469,8 @@ func (r *run) failure(f reports.Failure) reports.Failure {
 	if f.Path != "" {
 		path += "." + f.Path
 	}
-	f.Line = r.c.PositionOf(path).Line
+	if r.c.ID != "" { // Install has no case
+		f.Line = r.c.PositionOf(path).Line
+	}
 	return f
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -28,9 +29,6 @@ type Server struct {
 	// OnAnswer, if not nil, is called for every request of a case, with the case's id and the
 	// request and response as in transcripts. Set OnAnswer before the first case runs.
 	OnAnswer func(id string, step reports.Step)
-	// Disposable means that the server stops after this case, so the case does not delete its
-	// objects.
-	Disposable bool
 	// Strictness says whether a difference in wording fails a case. Otherwise, the result notes it.
 	Strictness fixtures.Strictness
 
@@ -40,6 +38,8 @@ type Server struct {
 	kinds    *kinds
 	can      sets.Set[fixtures.Need]
 	release  fixtures.Release
+
+	hasChangedOthers atomic.Bool
 
 	// defaultObjects returns the objects that the server's controllers create in every namespace.
 	defaultObjects func(context.Context) ([]string, error)
@@ -82,6 +82,9 @@ func Connect(t Target) (s *Server, stop func() error, err error) {
 	}
 	return s, stop, nil
 }
+
+// HasChangedOthers reports whether a case has changed or deleted an object that it has not created.
+func (s *Server) HasChangedOthers() bool { return s.hasChangedOthers.Load() }
 
 // DeadError means that the API server no longer responds.
 type DeadError struct {

@@ -10,10 +10,8 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
-	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
@@ -34,15 +32,11 @@ func TestAPIServer(t *testing.T) {
 }
 
 func TestPolicies(t *testing.T) {
-	tables, err := fixtures.LoadTables(fixtures.TableOptions{}, "policies")
+	report, err := policy.Test(t.Context(), policy.Options{Paths: []string{"policies"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	outcome, err := policy.Run(t.Context(), tables, policy.Options{Target: target.Options{Name: target.FakeAPI}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, result := range outcome.Results {
+	for _, result := range report.Results {
 		if result.Outcome != reports.Pass {
 			t.Errorf("%s: %s: %v", result.ID, result.Outcome, result.Failures)
 		}

@@ -14,6 +14,7 @@ spec:
     schema:
       openAPIV3Schema:
         type: object
+        required: [spec]
         properties:
           spec:
             type: object
@@ -21,7 +22,7 @@ spec:
             properties:
               engine: {type: string, enum: [postgres, mysql]}
               version: {type: string}
-              storage: {x-kubernetes-int-or-string: true}
+              storage: {x-kubernetes-int-or-string: true, pattern: "^[0-9]+[MGT]i$"}
               allowedCIDRs: {type: array, items: {type: string}}
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -43,8 +44,8 @@ spec:
   - expression: "!has(object.spec.version) || isSemver(object.spec.version, true)"
     message: spec.version must be a version such as 16.2
   - expression: >-
-      !variables.update || !has(object.spec.version) || !has(oldObject.spec.version) || !isSemver(object.spec.version, true) ||
-      semver(object.spec.version, true).compareTo(semver(oldObject.spec.version, true)) >= 0
+      !variables.update || !has(oldObject.spec.version) || has(object.spec.version) && (!isSemver(object.spec.version, true) ||
+      semver(object.spec.version, true).compareTo(semver(oldObject.spec.version, true)) >= 0)
     message: spec.version cannot be lower than before
   - expression: variables.cidrs.all(c, isCIDR(c))
     message: spec.allowedCIDRs must contain CIDRs such as 10.0.0.0/8

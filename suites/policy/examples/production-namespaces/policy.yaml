@@ -7,15 +7,15 @@ spec:
   failurePolicy: Fail
   matchConstraints:
     resourceRules:
-    - {operations: [CREATE, UPDATE], apiGroups: [apps], apiVersions: [v1], resources: [deployments]}
+    - {operations: [CREATE, UPDATE], apiGroups: [apps], apiVersions: [v1], resources: [deployments, deployments/scale]}
   variables:
   - name: spread
     expression: >-
       object.spec.template.spec.?topologySpreadConstraints.orValue([]).exists(c, c.topologyKey == 'kubernetes.io/hostname')
   validations:
-  - expression: object.spec.replicas >= 2
+  - expression: object.spec.?replicas.orValue(0) >= 2
     messageExpression: "'Deployments in namespace ' + namespaceObject.metadata.name + ' must have at least two replicas'"
-  - expression: object.spec.replicas < 2 || variables.spread
+  - expression: request.?subResource.hasValue() || object.spec.replicas < 2 || variables.spread
     message: replicas must be spread over different hosts with topologySpreadConstraints
 ---
 apiVersion: admissionregistration.k8s.io/v1

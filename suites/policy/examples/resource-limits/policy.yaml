@@ -7,6 +7,7 @@ spec:
   matchConstraints:
     resourceRules:
     - {operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [pods]}
+    - {operations: [UPDATE], apiGroups: [""], apiVersions: [v1], resources: [pods/resize]}
   variables:
   - name: containers
     expression: object.spec.containers + object.spec.?initContainers.orValue([])

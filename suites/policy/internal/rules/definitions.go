@@ -1,6 +1,7 @@
-package policy
+package rules
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"math/bits"
@@ -17,21 +18,28 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
+
+// rule is an expression of a definition, and the field that it is for.
+type rule struct {
+	reports.ExpressionCoverage
+	field generate.Path
+}
 
 // ruleList collects the validation rules of a CustomResourceDefinition and their
 // messageExpressions.
 type ruleList struct {
 	manifest *fixtures.Manifest
-	rules    []reports.ExpressionCoverage
+	rules    []rule
 	// same has the paths of rules that are the same in an earlier version, with the path there.
 	same map[string]string
 }
 
-// rulesOf returns the rules of a definition, with the costs that an API server estimates. A rule
-// that several versions have counts once. There are no rules if the definition is invalid: the API
+// rulesOf returns the rules of a definition, optionally with the costs that an API server estimates.
+// A rule that several versions have counts once. There are no rules if the definition is invalid: the API
 // server will reject it.
-func rulesOf(m *fixtures.Manifest) ruleList {
+func rulesOf(m *fixtures.Manifest, hasCosts bool) ruleList {
 	l := ruleList{manifest: m, same: map[string]string{}}
 	var definition apiextensionsv1.CustomResourceDefinition
 	if runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, &definition) != nil {
@@ -44,21 +52,28 @@ func rulesOf(m *fixtures.Manifest) ruleList {
 				&schema, nil) != nil {
 			continue
 		}
-		l.add(fmt.Sprintf("spec.versions[%d].schema.openAPIV3Schema", i), &schema, validation.RootCELContext(&schema))
+		var context *validation.CELSchemaContext
+		if hasCosts {
+			context = validation.RootCELContext(&schema)
+		}
+		l.add(fmt.Sprintf("spec.versions[%d].schema.openAPIV3Schema", i), nil, &schema, context)
 	}
-	slices.SortStableFunc(l.rules, func(a, b reports.ExpressionCoverage) int { return a.Line - b.Line })
+	slices.SortStableFunc(l.rules, func(a, b rule) int {
+		return cmp.Or(a.Line-b.Line, strings.Compare(a.Path, b.Path))
+	})
 	return l
 }
 
 // add adds the rules of a schema and of the schemas in it. The context is nil where the API server
 // does not estimate costs.
-func (l *ruleList) add(path string, schema *apiextensions.JSONSchemaProps, context *validation.CELSchemaContext) {
+func (l *ruleList) add(path string, field generate.Path, schema *apiextensions.JSONSchemaProps,
+	context *validation.CELSchemaContext) {
 	costs, messageCosts := ruleCosts(schema, context)
 	for i, rule := range schema.XValidations {
 		at := fmt.Sprintf("%s.x-kubernetes-validations[%d]", path, i)
-		l.addExpression(at+".rule", rule.Rule, reports.ExpressionCoverage{Boolean: true, Cost: costs[i]})
+		l.addExpression(at+".rule", field, rule.Rule, reports.ExpressionCoverage{Boolean: true, Cost: costs[i]})
 		if rule.MessageExpression != "" {
-			l.addExpression(at+".messageExpression", rule.MessageExpression,
+			l.addExpression(at+".messageExpression", field, rule.MessageExpression,
 				reports.ExpressionCoverage{Cost: messageCosts[i]})
 		}
 	}
@@ -67,20 +82,20 @@ func (l *ruleList) add(path string, schema *apiextensions.JSONSchemaProps, conte
 		if strings.ContainsAny(name, ".[") {
 			step = fmt.Sprintf("[%q]", name)
 		}
-		l.add(path+".properties"+step, &property, context.ChildPropertyContext(&property, name))
+		l.add(path+".properties"+step, field.Child(name), &property, context.ChildPropertyContext(&property, name))
 	}
 	if schema.Items != nil && schema.Items.Schema != nil {
-		l.add(path+".items", schema.Items.Schema, context.ChildItemsContext(schema.Items.Schema))
+		l.add(path+".items", field, schema.Items.Schema, context.ChildItemsContext(schema.Items.Schema))
 	}
 	if more := schema.AdditionalProperties; more != nil && more.Schema != nil {
-		l.add(path+".additionalProperties", more.Schema, context.ChildAdditionalPropertiesContext(more.Schema))
+		l.add(path+".additionalProperties", field, more.Schema, context.ChildAdditionalPropertiesContext(more.Schema))
 	}
 	for i := range schema.AllOf {
-		l.add(fmt.Sprintf("%s.allOf[%d]", path, i), &schema.AllOf[i], nil)
+		l.add(fmt.Sprintf("%s.allOf[%d]", path, i), field, &schema.AllOf[i], nil)
 	}
 }
 
-func (l *ruleList) addExpression(path, text string, e reports.ExpressionCoverage) {
+func (l *ruleList) addExpression(path string, field generate.Path, text string, e reports.ExpressionCoverage) {
 	e.Path, e.Expression, e.Line = path, strings.TrimSpace(text), l.manifest.PositionOf(path).Line
 	_, inSchema, _ := strings.Cut(path, ".openAPIV3Schema")
 	for _, other := range l.rules {
@@ -89,7 +104,7 @@ func (l *ruleList) addExpression(path, text string, e reports.ExpressionCoverage
 			return
 		}
 	}
-	l.rules = append(l.rules, e)
+	l.rules = append(l.rules, rule{e, field})
 }
 
 // ruleCosts returns the estimated costs of the rules of a schema and of their messageExpressions for

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/policy"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
+)
+
+func compareRulesCommand() *cobra.Command {
+	var r reporter
+	options := policy.CompareOptions{Target: target.Options{Name: target.FakeAPI}}
+	command := &cobra.Command{
+		Use:   "compare OLD NEW",
+		Short: "Find requests that two sets of rules decide differently",
+		Long: `Sends the same requests to two API servers with different rules, and prints each kind of difference
+in the verdict or in the resulting object, with the smallest object that shows it.
+
+OLD and NEW are each a directory with policies and CustomResourceDefinitions, or the gatehouse.yaml of a webhook.
+The requests create, update and delete samples and variations of them. The samples are those of --samples, the
+objects and cases in both directories, those of a webhook, and generated ones. If only one side has a definition,
+the other one gets it without its validation rules.
+
+A run without a difference does not prove that the rules are equivalent: see the coverage.
+
+Exit status: 0 no difference, 1 a difference, 2 invalid flag or file, 3 the environment failed.`,
+		Example: `  gatehouse compare gatehouse.yaml config/crd --samples config/samples
+  gatehouse compare ../main/policies policies --samples dump.yaml`,
+		Args: cobra.ExactArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			r.command = commandLine(cmd, args, "out")
+			options.Old, options.New, options.Progress = args[0], args[1], func(text string) { cmd.PrintErrln(text) }
+			return r.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
+				options.OnStart = onStart
+				return policy.Compare(cmd.Context(), options)
+			})
+		},
+	}
+	set := command.Flags()
+	set.StringArrayVar(&options.Samples, "samples", nil,
+		"also send the objects in this `FILE|DIR`, such as a dump of a cluster; may be repeated")
+	set.BoolVar(&options.Bind, "bind", false, "bind policies that have no binding; without it, they are an error")
+	set.IntVar(&options.Inputs, "inputs", policy.DefaultInputs, "try at most `N` variations of each sample")
+	set.StringVar(&r.out, "out", "", "write junit.xml, results.sarif, report.json, report.html and report.md to this `DIR`")
+	addTargetFlags(command, &options.Target, "", target.FakeAPI, target.Envtest)
+	addKubernetesVersionFlag(command)
+	return command
+}

@@ -1,0 +1,124 @@
+package policy_test
+
+import (
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/policy"
+)
+
+// compare compares two sides, and checks that the text has the wanted parts, and a difference for each one.
+func compare(t *testing.T, o policy.CompareOptions, want ...string) {
+	t.Helper()
+	o.Bind, o.Inputs = true, 40
+	report, err := policy.Compare(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := strings.Join(strings.Fields(text(report)), " ")
+	if len(want) == 0 && (report.Verdict != reports.TestsPassed ||
+		!strings.Contains(got, "verdict: no difference in ")) ||
+		len(want) > 0 && report.ExitStatus != 1 || len(findings(report)) != len(want) ||
+		slices.ContainsFunc(want, func(part string) bool { return !strings.Contains(got, part) }) {
+		t.Errorf("want the differences %q, got:\n%s", want, text(report))
+	}
+}
+
+func TestCompare(t *testing.T) {
+	t.Parallel()
+	size := func(rule string) string {
+		return definition + "            properties: {size: {type: integer, " + rule + "}}"
+	}
+	for name, tt := range map[string]struct {
+		manifest, sample string
+		want             []string
+	}{
+		"the same in other words": {
+			manifest: size(`<<maximum: 9|||x-kubernetes-validations: [{rule: self < 10}]>>`),
+		},
+		"a limit": {
+			manifest: size(`x-kubernetes-validations: [{rule: self < <<10|||11>>}]`),
+			want:     []string{"manifest.yaml:19 CREATE of this Disk is rejected by the old rules and allowed by the new ones"},
+		},
+		"an update": {
+			manifest: size(`<<|||x-kubernetes-validations: [{rule: self >= oldSelf}]>>`), sample: disk("size: 5"),
+			want: []string{"UPDATE of this Disk is allowed by the old rules and rejected by the new ones"},
+		},
+		"a default": {
+			manifest: size(`default: <<1|||2>>`),
+			want:     []string{"gives another object old: spec.size: 1 new: spec.size: 2"},
+		},
+		"a deletion": {
+			manifest: validating + `    - {apiGroups: [""], apiVersions: [v1], operations: [DELETE], resources: [services]}
+  validations: [{expression: "<<true|||!has(oldObject.metadata.labels)>>"}]`,
+			want: []string{"DELETE of this Service is allowed by the old rules"},
+		},
+		"a selector": {
+			manifest: validating + forConfigMaps + `    namespaceSelector: {matchLabels: {<<env|||stage>>: production}}
+  validations: [{expression: "!has(object.data) || !('secret' in object.data)"}]`,
+			sample: configMap("a: b, c: d, secret: e"),
+			want: []string{
+				"new: allowed - name: difference namespace: {labels: {env: production}} create: {apiVersion: v1, data: {secret: e},",
+				"namespace: {labels: {stage: production}} create: {apiVersion: v1, data: {secret: e},",
+			},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := writeFiles(t, map[string]string{
+				"old/manifest.yaml": version(tt.manifest, false), "new/manifest.yaml": version(tt.manifest, true),
+				"dump.yaml": tt.sample,
+			})
+			compare(t, policy.CompareOptions{Old: filepath.Join(dir, "old"), New: filepath.Join(dir, "new"),
+				Samples: []string{filepath.Join(dir, "dump.yaml")}}, tt.want...)
+		})
+	}
+}
+
+// TestCompareWebhook compares a webhook that denies sizes above 10 with validation rules.
+func TestCompareWebhook(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var review admissionv1.AdmissionReview
+		var object struct{ Spec struct{ Size int } }
+		if json.NewDecoder(r.Body).Decode(&review) != nil || json.Unmarshal(review.Request.Object.Raw, &object) != nil {
+			http.Error(w, "want a review of a Disk", http.StatusBadRequest)
+			return
+		}
+		review.Response = &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: object.Spec.Size <= 10,
+			Result: &metav1.Status{Message: fmt.Sprintf("the size %d is too large", object.Spec.Size)}}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(review)
+	}))
+	defer server.Close()
+	rule := definition + "            properties: {size: {type: integer, x-kubernetes-validations: [{rule: self <= <<20|||10>>}]}}"
+	dir := writeFiles(t, map[string]string{
+		"gatehouse.yaml": "{manifests: [webhook.yaml], ca: ca.crt, url: '" + server.URL + "'}",
+		"ca.crt":         string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})),
+		"webhook.yaml": `apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: disks}
+webhooks:
+- name: disks.example.com
+  rules: [{apiGroups: [example.com], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [disks]}]
+  clientConfig: {url: "https://example.com/"}
+  admissionReviewVersions: [v1]
+  sideEffects: None`,
+		"wrong/crd.yaml": version(rule, false), "right/crd.yaml": version(rule, true),
+	})
+	old := filepath.Join(dir, "gatehouse.yaml")
+	compare(t, policy.CompareOptions{Old: old, New: filepath.Join(dir, "wrong")},
+		"old: the size 19 is too large new: allowed")
+	compare(t, policy.CompareOptions{Old: old, New: filepath.Join(dir, "right")})
+}

@@ -1,0 +1,127 @@
+package policy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/scaffold"
+)
+
+// InitOptions say for what Init writes tables.
+type InitOptions struct {
+	// Dir is the directory with the manifests, which may be in subdirectories.
+	Dir string
+	// Definitions selects the CustomResourceDefinitions instead of the policies. Their cases begin with the
+	// objects in Dir, and in a directory samples beside it or beside its parent, as in config/samples.
+	Definitions bool
+	// Log gets a line for each table that is written, and for each file or manifest that is skipped. It may
+	// be nil.
+	Log func(line string)
+}
+
+// Init writes a table beside each policy or definition that has none. The table has a case that is allowed
+// for each kind, and a case for each validation for which a generated object is denied. Init never
+// replaces a file, and writes the same for the same manifests. If it has found no table and could write
+// none, it returns a *reports.InputError.
+func Init(ctx context.Context, o InitOptions) error {
+	logf := func(format string, args ...any) {
+		if o.Log != nil {
+			o.Log(fmt.Sprintf(format, args...))
+		}
+	}
+	files, err := tables.Scan(o.dirs()...)
+	if err != nil {
+		return &reports.InputError{Err: err}
+	}
+	for _, line := range slices.Concat(files.Notes, files.Problems) {
+		logf("%s", line)
+	}
+	all := slices.DeleteFunc(files.Manifests, func(m *fixtures.Manifest) bool {
+		return m.IsDefinition() && len(rules.DefinitionOf(m).Spec.Versions) == 0 // a patch of a kustomization
+	})
+	var schemas check.Schemas
+	subjects, tested := underTest(all, o.Definitions), 0
+	for _, m := range subjects {
+		path, isAlone := tablePath(m, subjects)
+		beside := func(table string) bool { return isAlone && filepath.Dir(table) == filepath.Dir(path) }
+		if _, err := os.Lstat(path); err == nil || slices.ContainsFunc(files.Tables, beside) {
+			logf("skipped %s: it has a table in %s", m.Name(), filepath.Dir(path))
+			tested++
+			continue
+		}
+		text, err := scaffold.Table(ctx, m, all, &schemas)
+		if errors.Is(err, scaffold.ErrNoCase) || errors.As(err, new(*reports.InputError)) {
+			logf("skipped %s (%s): %v", m.Name(), m.Position, err)
+			continue
+		}
+		if err == nil {
+			err = createFile(path, text)
+		}
+		if err != nil {
+			return fmt.Errorf("write a table for %s: %w", m.Name(), err)
+		}
+		logf("wrote %s", path)
+		tested++
+	}
+	switch {
+	case len(subjects) == 0:
+		return &reports.InputError{Err: fmt.Errorf("%s: found no %s", o.Dir, subjectKinds(o.Definitions))}
+	case tested == 0:
+		return &reports.InputError{Err: fmt.Errorf("%s: could not write any table", o.Dir)}
+	}
+	return nil
+}
+
+// dirs returns the directories to read.
+func (o InitOptions) dirs() []string {
+	dirs := []string{o.Dir}
+	for _, samples := range []string{filepath.Join(o.Dir, "..", "samples"),
+		filepath.Join(o.Dir, "..", "..", "samples")} {
+		if info, err := os.Stat(samples); o.Definitions && err == nil && info.IsDir() {
+			return append(dirs, samples)
+		}
+	}
+	return dirs
+}
+
+// tablePath returns the path of the table for a subject, and reports whether its directory has no other one.
+func tablePath(m *fixtures.Manifest, subjects []*fixtures.Manifest) (path string, isAlone bool) {
+	dir := filepath.Dir(m.Position.File)
+	if slices.ContainsFunc(subjects, func(other *fixtures.Manifest) bool {
+		return other != m && filepath.Dir(other.Position.File) == dir
+	}) {
+		return filepath.Join(dir, "test-"+filepath.Base(m.Name())+".yaml"), false
+	}
+	return filepath.Join(dir, "test.yaml"), true
+}
+
+// createFile writes a new file, or none if there is an error.
+func createFile(path, text string) error {
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, fs.FileMode(0o644))
+	if err != nil {
+		return err
+	}
+	_, err = file.WriteString(text)
+	if err := errors.Join(err, file.Close()); err != nil {
+		return errors.Join(err, os.Remove(path))
+	}
+	return nil
+}
+
+// subjectKinds names the kinds for which Init writes tables.
+func subjectKinds(isDefinitions bool) string {
+	if isDefinitions {
+		return "CustomResourceDefinition"
+	}
+	return "ValidatingAdmissionPolicy or MutatingAdmissionPolicy"
+}

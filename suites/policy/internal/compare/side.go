@@ -1,0 +1,196 @@
+package compare
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/properties"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
+)
+
+// Side is one of the two sets of rules, and its API server.
+type Side struct {
+	Path string
+	// Coverage counts the results of the side's expressions.
+	Coverage *rules.Coverage
+
+	manifests []*fixtures.Manifest // for a webhook, only the definitions
+	tested    []*fixtures.Manifest // the policies and the definitions whose expressions count
+	samples   []*check.Sample
+	env       *check.Env // before start, it is set only for a webhook
+	server    server.Server
+}
+
+// Read reads a directory or a file with manifests, or the gatehouse.yaml of a webhook. If bind is true,
+// policies without a binding get one.
+func Read(path string, bind bool) (*Side, error) {
+	s := &Side{Path: path}
+	files, err := tables.Scan(path)
+	if err != nil {
+		return nil, err
+	}
+	if info, err := os.Stat(path); err == nil && !info.IsDir() && len(files.Manifests) == 0 {
+		err = s.readWebhook()
+		s.Coverage = rules.NewCoverage(nil)
+		return s, err
+	}
+	if len(files.Problems) > 0 {
+		return nil, errors.New(strings.Join(files.Problems, "\n"))
+	}
+	needed := tables.Needed(files.Manifests)
+	for _, m := range files.Manifests {
+		switch {
+		case server.IsShared(m):
+			s.tested = append(s.tested, m)
+			if m.IsPolicy() && !bind && !slices.ContainsFunc(needed, func(b *fixtures.Manifest) bool {
+				return rules.Binds(b, m)
+			}) {
+				return nil, fmt.Errorf("%s: the policy %s has no binding, so it has no effect: add one, or use --bind",
+					m.Position, m.Name())
+			}
+		case !slices.Contains(needed, m):
+			s.samples = append(s.samples, &check.Sample{Object: m.Object, Position: m.Position})
+			continue
+		}
+		s.manifests = append(s.manifests, m)
+	}
+	if len(s.tested) == 0 {
+		return nil, fmt.Errorf("%s: found no policy and no CustomResourceDefinition: for a webhook, name its gatehouse.yaml", path)
+	}
+	if set, err := tables.Load(tables.Options{Bind: true}, path); err == nil { // there may be no tests
+		for _, scene := range samples.Scenes(set.Tables) {
+			s.samples = append(s.samples, scene.Portable()...)
+		}
+	}
+	s.Coverage = rules.NewCoverage(s.tested)
+	return s, nil
+}
+
+func (s *Side) readWebhook() error {
+	var ids []string
+	for _, c := range slices.Concat(properties.All(), lint.Checks()) {
+		ids = append(ids, c.ID)
+	}
+	file, err := config.Load(s.Path, ids)
+	if err != nil {
+		return err
+	}
+	if file.Run == nil && file.URL == "" || slices.Contains(file.Manifests, "-") {
+		return fmt.Errorf(`%s: want "url" or "run", and manifests in files`, s.Path)
+	}
+	s.env = &check.Env{Config: file, OmitsTokens: true}
+	var paths []string
+	for _, path := range file.Manifests {
+		paths = append(paths, file.Resolve(path))
+	}
+	if s.env.Manifests, err = manifests.Read(paths, nil); err != nil {
+		return err
+	}
+	for _, o := range s.env.Manifests.Installed {
+		if m := (&fixtures.Manifest{Object: o.Object, Position: tree.Position{File: s.Path}}); m.IsDefinition() {
+			s.manifests = append(s.manifests, m)
+		}
+	}
+	err = s.env.ReadSamples()
+	for _, written := range s.env.Written {
+		sample := &check.Sample{Object: written.Object, Position: written.Position}
+		if user := file.Samples.User; user != nil {
+			sample.User = &check.User{Name: user.Username, Groups: user.Groups}
+		}
+		if written.Source != "" {
+			s.samples = append(s.samples, sample)
+		}
+	}
+	// The samples may be of kinds that only the other side defines.
+	s.env.Written = slices.DeleteFunc(s.env.Written, func(w *check.Sample) bool { return w.Source != "" })
+	return err
+}
+
+// borrow adds the definitions that only the other side has, without their validation rules. It returns
+// their number.
+func (s *Side) borrow(other *Side) (count int) {
+	for _, m := range other.manifests {
+		isSame := func(own *fixtures.Manifest) bool { return own.IsDefinition() && own.Name() == m.Name() }
+		if !m.IsDefinition() || slices.ContainsFunc(s.manifests, isSame) {
+			continue
+		}
+		plain := *server.WithoutConversion(m)
+		plain.Object = withoutRules(generate.Object(plain.Object)).(generate.Object)
+		s.manifests, count = append(s.manifests, &plain), count+1
+		if s.env != nil {
+			set := s.env.Manifests
+			set.CRDs = append(set.CRDs, rules.DefinitionOf(&plain))
+			set.Installed = slices.Insert(set.Installed, 0, &unstructured.Unstructured{Object: plain.Object})
+		}
+	}
+	return count
+}
+
+func withoutRules(value any) any {
+	switch value := value.(type) {
+	case generate.Object:
+		fields := generate.Object{}
+		for name, field := range value {
+			if name != "x-kubernetes-validations" {
+				fields[name] = withoutRules(field)
+			}
+		}
+		return fields
+	case []any:
+		items := []any{}
+		for _, item := range value {
+			items = append(items, withoutRules(item))
+		}
+		return items
+	}
+	return value
+}
+
+// start starts the API server, and the webhook if the side is one. Call stop in any case.
+func (s *Side) start(ctx context.Context, options target.Options) (err error) {
+	if s.server.Options = options; s.env == nil {
+		s.manifests = tables.Complete(s.manifests)
+		s.env, err = s.server.Start(ctx, s.manifests, s.tested)
+		return err
+	}
+	if s.server.Target, err = target.Open(ctx, options); err != nil {
+		return err
+	}
+	if err := s.env.Start(ctx, s.server.Target); err != nil {
+		return err
+	}
+	if s.env.StartError != nil {
+		return fmt.Errorf("%s: the webhook does not start: %w", s.Path, s.env.StartError)
+	}
+	return nil
+}
+
+func (s *Side) stop() error {
+	if s.env == nil {
+		return s.server.Stop()
+	}
+	return errors.Join(s.env.Close(), s.server.Stop())
+}
+
+// matches reports whether the rules of the side name a resource, with one of the operations.
+func (s *Side) matches(object check.Object, operations ...operation) bool {
+	r := s.env.ResourceOf(object)
+	return r != nil && s.env.Matches(r, "", operations...)
+}

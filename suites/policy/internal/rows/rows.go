@@ -1,0 +1,141 @@
+// Package rows writes requests as rows of tables.
+package rows
+
+import (
+	"encoding/json"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+)
+
+type object = generate.Object
+
+// Field is a field of a table or of a row.
+type Field struct {
+	Name  string
+	Value any
+}
+
+// Context is what the rows for some requests have in common.
+type Context struct {
+	// Namespace is the namespace for which a case has its own.
+	Namespace object
+	// Setup are objects that a row must create.
+	Setup []object
+}
+
+// Fields returns the fields namespace and setup, as far as they are needed.
+func (c Context) Fields(more ...object) []Field {
+	var fields []Field
+	settings := object{}
+	for _, name := range []string{"labels", "annotations"} {
+		if entries, _ := (generate.Path{"metadata", name}).Get(c.Namespace).(object); len(entries) > 0 {
+			settings[name] = entries
+		}
+	}
+	if len(settings) > 0 {
+		fields = append(fields, Field{"namespace", settings})
+	}
+	var setup []any
+	for _, list := range [][]object{c.Setup, more} {
+		for _, o := range list {
+			setup = append(setup, c.local(o))
+		}
+	}
+	if setup != nil {
+		fields = append(fields, Field{"setup", setup})
+	}
+	return fields
+}
+
+// local returns an object without the namespace of the context.
+func (c Context) local(o object) object {
+	if (generate.Path{"metadata", "namespace"}).Get(o) == c.name() {
+		return generate.Without(o, "metadata", "namespace")
+	}
+	return o
+}
+
+func (c Context) name() string {
+	name, _ := generate.Path{"metadata", "name"}.Get(c.Namespace).(string)
+	return name
+}
+
+// Row returns a row that makes a step. It omits the expectation if it is nil.
+func (c Context) Row(name string, step check.Step, expect any) string {
+	fields := []Field{{"name", name}}
+	if step.Verb == check.Create {
+		fields = append(append(fields, c.Fields()...), Field{"create", c.local(step.Body)})
+	} else {
+		fields = append(fields, c.Fields(step.Old)...)
+		metadata, _ := c.local(step.Old)["metadata"].(object)
+		identity := object{"apiVersion": step.Old["apiVersion"], "kind": step.Old["kind"],
+			"metadata": object{"name": metadata["name"]}}
+		if namespace := metadata["namespace"]; namespace != nil {
+			identity = generate.With(identity, namespace, "metadata", "namespace")
+		}
+		if step.Verb == check.Delete {
+			fields = append(fields, Field{"delete", identity})
+		} else {
+			fields = append(fields, Field{"patch", identity}, Field{"merge", step.Body})
+		}
+	}
+	if step.Subresource != "" {
+		fields = append(fields, Field{"subresource", step.Subresource})
+	}
+	if step.User != nil {
+		fields = append(fields, Field{"user", step.User})
+	}
+	if expect != nil {
+		fields = append(fields, Field{"expect", expect})
+	}
+	return "- " + strings.ReplaceAll(strings.TrimSuffix(c.Format(fields...), "\n"), "\n", "\n  ") + "\n"
+}
+
+// Format returns fields as YAML. The name of the namespace becomes a reference.
+func (c Context) Format(fields ...Field) string {
+	root := &yaml.Node{Kind: yaml.MappingNode}
+	for _, field := range fields {
+		data, _ := json.Marshal(field.Value) // no error for plain data
+		text := strings.ReplaceAll(string(data), "${", "$${")
+		if c.name() != "" {
+			text = strings.ReplaceAll(text, c.name(), "${namespace}")
+		}
+		var value yaml.Node
+		_ = yaml.Unmarshal([]byte(text), &value) // JSON is YAML
+		layOut(value.Content[0], 4+len(field.Name))
+		root.Content = append(root.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: field.Name}, value.Content[0])
+	}
+	var out strings.Builder
+	encoder := yaml.NewEncoder(&out)
+	encoder.SetIndent(2)
+	encoder.CompactSeqIndent()
+	_ = encoder.Encode(root) // no error for parsed nodes
+	return out.String()
+}
+
+// layOut removes needless quotes, and keeps a value on one line if it fits there or has very many entries. It
+// returns the length of this line.
+func layOut(n *yaml.Node, column int) int {
+	const width, manyEntries = 110, 60
+	if n.Kind == yaml.ScalarNode {
+		if n.Tag == "!!str" {
+			_ = n.Encode(n.Value) // no error for a string
+		}
+		return len(n.Value)
+	}
+	length, key := 0, 0
+	for i, child := range n.Content {
+		size := layOut(child, min(column, 12)+2+key)
+		if length, key = length+size+2, 0; n.Kind == yaml.MappingNode && i%2 == 0 {
+			key = size + 2
+		}
+	}
+	if column+length > width && len(n.Content) < manyEntries {
+		n.Style = 0
+	}
+	return length
+}

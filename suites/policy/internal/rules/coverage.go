@@ -1,0 +1,97 @@
+package rules
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+)
+
+// Coverage counts the results of the expressions in policies and definitions.
+type Coverage struct {
+	order  []*fixtures.Manifest
+	counts map[*fixtures.Manifest]*reports.PolicyCoverage
+	// same has, for each definition, the rules of other versions that count as one: see ruleList.
+	same map[*fixtures.Manifest]map[string]string
+}
+
+// NewCoverage returns empty counts for policies and definitions.
+func NewCoverage(manifests []*fixtures.Manifest) *Coverage {
+	c := &Coverage{order: manifests, counts: map[*fixtures.Manifest]*reports.PolicyCoverage{},
+		same: map[*fixtures.Manifest]map[string]string{}}
+	for _, m := range manifests {
+		expressions := []reports.ExpressionCoverage{}
+		if m.IsDefinition() {
+			list := rulesOf(m, true)
+			for _, rule := range list.rules {
+				expressions = append(expressions, rule.ExpressionCoverage)
+			}
+			c.same[m] = list.same
+		} else {
+			for _, e := range expressionsIn(m) {
+				expressions = append(expressions, reports.ExpressionCoverage{
+					Path: e.path, Line: m.PositionOf(e.path).Line, Expression: e.text, Boolean: e.isBoolean,
+				})
+			}
+		}
+		c.counts[m] = &reports.PolicyCoverage{
+			Kind: m.Kind().Kind, Name: m.Name(), File: m.Position.File, Line: m.Position.Line, Expressions: expressions,
+		}
+	}
+	return c
+}
+
+// Policies returns the counts, in the order of the manifests.
+func (c *Coverage) Policies() []reports.PolicyCoverage {
+	policies := make([]reports.PolicyCoverage, 0, len(c.order))
+	for _, m := range c.order {
+		policies = append(policies, *c.counts[m])
+	}
+	return policies
+}
+
+// First returns the path of the same rule in the first version of a definition that has it. It returns other
+// paths unchanged.
+func (c *Coverage) First(m *fixtures.Manifest, path string) string {
+	return cmp.Or(c.same[m][path], path)
+}
+
+// Add counts the evaluations in the steps of a decision. The server has the manifests.
+func (c *Coverage) Add(manifests []*fixtures.Manifest, steps []decision.Step) {
+	for _, step := range steps {
+		m := Owner(manifests, check.Expression{Kind: step.Plugin, Name: step.Configuration})
+		if c.counts[m] == nil {
+			continue
+		}
+		expressions := c.counts[m].Expressions
+		for _, evaluation := range step.Evaluations {
+			i := slices.IndexFunc(expressions, func(e reports.ExpressionCoverage) bool {
+				return e.Path == c.First(m, evaluation.Expression)
+			})
+			if i >= 0 {
+				count(&expressions[i], step, evaluation)
+			}
+		}
+	}
+}
+
+func count(e *reports.ExpressionCoverage, step decision.Step, evaluation decision.Evaluation) {
+	x := check.ExpressionOf(step, evaluation)
+	switch evaluation.Result {
+	case decision.True: // a variable can have any type
+		e.True, e.Boolean = e.True+1, e.Boolean || x.IsVariable()
+	case decision.False:
+		e.False, e.Boolean = e.False+1, e.Boolean || x.IsVariable()
+	case decision.Error:
+		if slices.ContainsFunc(check.Errors(step), func(failed check.ExpressionError) bool {
+			return failed.Expression == x || failed.Reader == x
+		}) {
+			e.Errors++
+		}
+	default:
+		e.Values++
+	}
+}

@@ -1,0 +1,189 @@
+package rules
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/apiserver/pkg/util/webhook"
+	"k8s.io/client-go/kubernetes/scheme"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+)
+
+// Checks returns the checks that show what an API server knows about the manifests without any request.
+func Checks(all []*fixtures.Manifest) []*check.Check {
+	forEach := func(run func(*check.Pass, *fixtures.Manifest)) func(*check.Pass) {
+		return func(p *check.Pass) {
+			for _, m := range all {
+				run(p, m)
+			}
+		}
+	}
+	return []*check.Check{{
+		ID: "policy.types", Needs: check.NeedServer, Run: forEach(checkTypes),
+		Doc: check.Doc{
+			Statement: "The expressions fit the schemas of the kinds that the policy matches.",
+			Change:    "Correct the expression. API servers only warn about it, and has() is always false for an unknown field.",
+		},
+	}, {
+		ID: "policy.resources", Needs: check.NeedServer, Run: forEach(checkResources),
+		Doc: check.Doc{
+			Statement: "The resources in rules exist.",
+			Change:    "Use the group, the version and the plural name that kubectl api-resources shows.",
+		},
+	}, {
+		ID: "policy.served", Needs: check.NeedServer, Run: forEach(checkServed),
+		Doc: check.Doc{
+			Statement: "API servers serve a definition as it is written.",
+			Change:    "Omit caBundle if another program writes it.",
+		},
+	}}
+}
+
+func report(p *check.Pass, m *fixtures.Manifest, path, cause, message string) {
+	p.Report(check.Finding{Expression: check.Expression{Kind: m.Kind().Kind, Name: m.Name(), Path: path},
+		Cause: cause, Message: message, IsCertain: true})
+}
+
+// typeError matches an error in status.typeChecking, which has the format of the CEL compiler. It omits
+// operators for objects, whose types have a digit in their names: the compiler rejects containers +
+// initContainers, although it works.
+var typeError = regexp.MustCompile(
+	`ERROR: <input>:(\d+:\d+): (undefined field '(.*)'|found no matching overload for '.*' applied to '[^'0-9]*')`)
+
+// checkTypes reports the warnings of the type check. API servers check each expression for each kind,
+// also if it is meant for only some of them. So an error counts if all kinds have it, or if none of them has
+// a field with the name anywhere.
+func checkTypes(p *check.Pass, m *fixtures.Manifest) {
+	if m.Kind().Kind != "ValidatingAdmissionPolicy" {
+		return
+	}
+	kinds := Matched(p.Env, m)
+	fields := sync.OnceValue(func() sets.Set[string] {
+		var schemas []*generate.Schema
+		for _, r := range kinds {
+			schemas = append(schemas, p.SchemaOf(check.Object{"apiVersion": r.GroupVersion().String(), "kind": r.Kind}))
+		}
+		return generate.FieldNames(schemas...)
+	})
+	for _, warning := range typeWarnings(p.Context(), p.Env, m) {
+		for _, match := range typeError.FindAllStringSubmatch(warning.Warning, -1) {
+			if strings.Count(warning.Warning, match[0]) >= len(kinds) || match[3] != "" && !fields().Has(match[3]) {
+				report(p, m, warning.FieldRef, warning.FieldRef+": "+match[2], "the type check fails: "+match[2])
+			}
+		}
+	}
+}
+
+func typeWarnings(ctx context.Context, env *check.Env,
+	m *fixtures.Manifest) []admissionregistrationv1.ExpressionWarning {
+	var policy admissionregistrationv1.ValidatingAdmissionPolicy
+	stored, err := env.Read(ctx, m.Object)
+	if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(stored, &policy) != nil ||
+		policy.Status.TypeChecking == nil {
+		return nil
+	}
+	return policy.Status.TypeChecking.ExpressionWarnings
+}
+
+// Matched returns the resources that the rules of a policy name, not only by a subresource.
+func Matched(env *check.Env, policy *fixtures.Manifest) []*check.Resource {
+	match := &manifests.Webhook{MutatingWebhook: matchOf(SpecOf(policy).MatchConstraints,
+		admissionregistrationv1.MatchResources{})}
+	match.MatchPolicy = new(admissionregistrationv1.Exact)
+	return slices.DeleteFunc(env.Resources(), func(r *check.Resource) bool {
+		return !match.MatchesResource(r.GroupVersionResource)
+	})
+}
+
+// checkResources reports the resources in the rules of a policy or a binding that match nothing.
+func checkResources(p *check.Pass, m *fixtures.Manifest) {
+	if !m.IsAdmissionConfiguration() {
+		return
+	}
+	spec, served := SpecOf(m), p.Resources()
+	for _, list := range []struct {
+		path  string
+		rules []admissionregistrationv1.NamedRuleWithOperations
+	}{
+		{"spec.matchConstraints.resourceRules", spec.MatchConstraints.ResourceRules},
+		{"spec.matchConstraints.excludeResourceRules", spec.MatchConstraints.ExcludeResourceRules},
+		{"spec.matchResources.resourceRules", spec.MatchResources.ResourceRules},
+		{"spec.matchResources.excludeResourceRules", spec.MatchResources.ExcludeResourceRules},
+	} {
+		for i, rule := range list.rules {
+			for j, name := range rule.Resources {
+				if problem := whyUnmatched(served, rule.Rule, name); problem != "" {
+					report(p, m, fmt.Sprintf("%s[%d].resources[%d]", list.path, i, j), name,
+						fmt.Sprintf("the rule never matches %s: %s", name, problem))
+				}
+			}
+		}
+	}
+}
+
+// whyUnmatched returns why a resource in a rule matches nothing, or "". It also returns "" if the rule has
+// a group of custom resources whose definitions are missing.
+func whyUnmatched(served []*check.Resource, rule admissionregistrationv1.Rule, pattern string) string {
+	has := func(list []string, name string) bool {
+		return slices.Contains(list, "*") || slices.Contains(list, name)
+	}
+	elsewhere, others := sets.New[string](), sets.New[string]()
+	for _, r := range served {
+		for _, subresource := range append([]string{""}, r.Subresources...) {
+			name := strings.TrimSuffix(r.Resource+"/"+subresource, "/")
+			switch isMatched := manifests.MatchesPattern(pattern, name); {
+			case isMatched && has(rule.APIGroups, r.Group) && has(rule.APIVersions, r.Version):
+				return ""
+			case isMatched:
+				elsewhere.Insert(fmt.Sprintf("group %q, version %s", r.Group, r.Version))
+			case has(rule.APIGroups, r.Group):
+				others.Insert(name)
+			}
+		}
+	}
+	isCustom := func(group string) bool {
+		return group == "*" || strings.Contains(group, ".") && !scheme.Scheme.IsGroupRegistered(group)
+	}
+	switch {
+	case len(elsewhere) > 0 && !strings.Contains(pattern, "*") &&
+		(len(others) > 0 || !slices.ContainsFunc(rule.APIGroups, isCustom)):
+		return "the resource is in " + strings.Join(sets.List(elsewhere), " and in ")
+	case slices.ContainsFunc(rule.APIGroups, isCustom):
+		return ""
+	case len(others) == 0 || strings.Contains(pattern, "*"):
+		return fmt.Sprintf("the groups %q have no such resource in the versions %q", rule.APIGroups, rule.APIVersions)
+	}
+	problem := fmt.Sprintf("the groups %q have no such resource", rule.APIGroups)
+	if suggestion := tree.Suggest(pattern, sets.List(others)); strings.HasSuffix(suggestion, "?") {
+		problem += "; " + suggestion
+	}
+	return problem
+}
+
+// checkServed reports a caBundle with which API servers do not establish a definition. The test server does
+// not get the conversion webhook, so it cannot say that.
+func checkServed(p *check.Pass, m *fixtures.Manifest) {
+	if !m.IsDefinition() {
+		return
+	}
+	const path = "spec.conversion.webhook.clientConfig.caBundle"
+	if c := DefinitionOf(m).Spec.Conversion; c != nil && c.Webhook != nil && c.Webhook.ClientConfig != nil {
+		for _, err := range webhook.ValidateCABundle(field.NewPath(path), c.Webhook.ClientConfig.CABundle) {
+			report(p, m, path, path, "API servers do not serve the definition until caBundle is replaced "+
+				"(InvalidCABundle): "+err.Detail)
+		}
+	}
+}

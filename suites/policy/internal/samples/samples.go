@@ -1,0 +1,146 @@
+// Package samples turns the cases of tables into samples for checks.
+package samples
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
+)
+
+// Scene has the objects that cases send in the same surroundings.
+type Scene struct {
+	// Table is the first table with such a case.
+	Table *tables.Table
+	// Context has the namespace, and the objects that the rows of the cases create.
+	rows.Context
+	// Objects are all objects that exist besides the policies and the definitions.
+	Objects []check.Object
+	Samples []*check.Sample
+}
+
+// Scenes returns the scenes of the cases. It omits cases that create policies or definitions themselves.
+func Scenes(all []*tables.Table) []*Scene {
+	var scenes []*Scene
+	byContent := map[string]*Scene{}
+	for _, table := range all {
+		var bindings []fixtures.Object
+		for _, m := range table.Manifests {
+			if m.IsAdmissionConfiguration() && !m.IsPolicy() {
+				bindings = append(bindings, m.Object)
+			}
+		}
+		for _, c := range table.Cases {
+			s := sceneOf(table, c, check.Namespace)
+			if s == nil {
+				continue
+			}
+			key, _ := json.Marshal([]any{s.Context, s.Objects, bindings}) // no error for decoded JSON
+			scene := byContent[string(key)]
+			if scene == nil { // each scene has its own namespace, because the labels differ
+				scene = sceneOf(table, c, fmt.Sprintf("%s-%d", check.Namespace, len(scenes)+1))
+				scenes, byContent[string(key)] = append(scenes, scene), scene
+				continue
+			}
+			for _, sample := range sceneOf(table, c, scene.namespace()).Samples {
+				if !slices.ContainsFunc(scene.Samples, func(other *check.Sample) bool {
+					return reflect.DeepEqual(sample.Object, other.Object) && reflect.DeepEqual(sample.User, other.User)
+				}) {
+					scene.Samples = append(scene.Samples, sample)
+				}
+			}
+		}
+	}
+	return scenes
+}
+
+func (s *Scene) namespace() string { return fixtures.Object(s.Namespace).Unstructured().GetName() }
+
+// Portable returns the samples without the namespace of the scene.
+func (s *Scene) Portable() []*check.Sample {
+	for _, sample := range s.Samples {
+		if fixtures.Object(sample.Object).Unstructured().GetNamespace() == s.namespace() {
+			sample.Object = generate.Without(sample.Object, "metadata", "namespace")
+		}
+	}
+	return s.Samples
+}
+
+// sceneOf returns the scene of one case, or nil.
+func sceneOf(table *tables.Table, c *fixtures.LoadedCase, namespace string) *Scene {
+	vars := fixtures.Vars{Case: "sample", Namespace: namespace}
+	settings, err := c.ResolveNamespace(vars)
+	setup, setupErr := c.ResolveSetup(vars)
+	if err != nil || setupErr != nil || slices.ContainsFunc(c.Created, func(o fixtures.Object) bool {
+		m := &fixtures.Manifest{Object: o}
+		return m.IsDefinition() || m.IsAdmissionConfiguration()
+	}) {
+		return nil
+	}
+	own := fixtures.Object{"apiVersion": "v1", "kind": "Namespace"}.Unstructured()
+	own.SetName(namespace)
+	own.SetLabels(settings.Labels)
+	own.SetAnnotations(settings.Annotations)
+	s := &Scene{Table: table, Context: rows.Context{Namespace: own.Object}, Objects: server.Objects(table.Manifests)}
+	shared, subjects := setup[:min(table.SharedSetup, len(setup))], []fixtures.Object{}
+	for i := range c.Steps {
+		step, err := c.ResolveStep(i, vars)
+		if err != nil { // it refers to the answer of another step
+			continue
+		}
+		for _, object := range []fixtures.Object{step.Create, step.Update} {
+			if object != nil && step.Subresource == "" {
+				s.add(object, step, step.Expect.Fails(), shared)
+			}
+		}
+		for _, object := range setup {
+			if slices.ContainsFunc([]fixtures.Object{step.Update, step.Patch, step.Delete}, isSameAs(object)) {
+				subjects = append(subjects, object)
+				s.add(object, step, false, shared)
+			}
+		}
+	}
+	for i, object := range setup {
+		if slices.ContainsFunc(subjects, isSameAs(object)) {
+			continue
+		}
+		if s.Objects = append(s.Objects, object); i >= len(shared) {
+			s.Setup = append(s.Setup, object)
+		}
+	}
+	return s
+}
+
+// add adds an object of a step. It gets another name if the setup of the table has it, so that a row can create it.
+func (s *Scene) add(object fixtures.Object, step fixtures.Step, isDenied bool, shared []fixtures.Object) {
+	u := object.Unstructured().DeepCopy()
+	u.SetResourceVersion("")
+	if step.Namespace != nil {
+		u.SetNamespace(*step.Namespace)
+	}
+	if slices.ContainsFunc(shared, isSameAs(object)) {
+		u.SetName(u.GetName() + "-copy")
+	}
+	sample := &check.Sample{Object: u.Object, Source: check.Admitted}
+	if isDenied {
+		sample.Source = check.Denied
+	}
+	if step.User != nil {
+		sample.User = &check.User{Name: step.User.Name, Groups: step.User.Groups}
+	}
+	s.Samples = append(s.Samples, sample)
+}
+
+func isSameAs(a fixtures.Object) func(fixtures.Object) bool {
+	return func(b fixtures.Object) bool {
+		x, y := a.Unstructured(), b.Unstructured()
+		return b != nil && x.GetKind() == y.GetKind() && x.GetName() == y.GetName()
+	}
+}

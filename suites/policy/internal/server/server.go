@@ -1,0 +1,146 @@
+// Package server provides API servers that have the policies and the definitions of a table.
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
+)
+
+// Server is an API server on which cases run one after the other. They share the policies and the
+// definitions, which take long to compile. A policy has no effect until a case creates its binding.
+type Server struct {
+	Options  target.Options
+	Webhooks *webhookserver.Pool // nil if no case needs webhook servers
+	Schemas  *check.Schemas      // may be nil
+
+	// Target and Runner are set by Install.
+	Target target.Target
+	Runner *runner.Server
+
+	paths []string // of the installed objects
+}
+
+// IsShared reports whether Install creates a manifest.
+func IsShared(m *fixtures.Manifest) bool { return m.IsDefinition() || m.IsPolicy() }
+
+// Install replaces the policies and the definitions by those among the manifests. It returns failures if
+// the API server rejects one of them. On fakeapi, nothing else is left of earlier cases.
+func (s *Server) Install(ctx context.Context, manifests []*fixtures.Manifest) (rejected []reports.Failure, err error) {
+	if s.Options.Name == target.FakeAPI {
+		err = s.Stop()
+	} else if s.Target != nil {
+		err = errors.Join(s.Runner.Remove(ctx, s.paths), s.Runner.WaitUntilGone(ctx, s.paths))
+	}
+	if err == nil && s.Target == nil {
+		s.Target, err = target.Open(ctx, s.Options)
+	}
+	if err == nil {
+		s.Runner, err = runner.New(s.Target, s.Webhooks)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var shared []*fixtures.Manifest
+	for _, m := range manifests {
+		if IsShared(m) {
+			shared = append(shared, WithoutConversion(m))
+		}
+	}
+	s.paths, rejected, err = runner.Install(ctx, s.Runner, shared)
+	return rejected, err
+}
+
+// Run runs a case, and waits until its objects are gone and no longer in effect.
+func (s *Server) Run(ctx context.Context, c *fixtures.LoadedCase) (reports.Result, error) {
+	own := *c
+	own.Manifests = slices.DeleteFunc(slices.Clone(c.Manifests), IsShared)
+	var left []string // the last one is the namespace of the case
+	s.Runner.OnLeftovers = func(_ string, all []string) { left = all }
+	result := runner.Run(ctx, s.Runner, &own)
+	ctx = context.WithoutCancel(ctx)
+	err := s.Runner.WaitUntilGone(ctx, left[:max(0, len(left)-1)])
+	isConfiguration := func(path string) bool {
+		return strings.HasPrefix(path, "/apis/"+admissionregistrationv1.GroupName+"/")
+	}
+	if slices.ContainsFunc(left, isConfiguration) {
+		err = errors.Join(err, s.Runner.WaitForConfigurations(ctx))
+	}
+	if err != nil {
+		return result, fmt.Errorf("delete the objects of %s: %w", c.ID, err)
+	}
+	return result, nil
+}
+
+// Start installs manifests and returns an Env for those in tested. A rejected manifest is a
+// *reports.InputError.
+func (s *Server) Start(ctx context.Context, manifests, tested []*fixtures.Manifest) (*check.Env, error) {
+	rejected, err := s.Install(ctx, manifests)
+	if err == nil && len(rejected) > 0 {
+		err = &reports.InputError{Err: fmt.Errorf("%s: %s", rejected[0].Step, rejected[0].Message)}
+	}
+	if err != nil {
+		return nil, err
+	}
+	env := &check.Env{Schemas: s.Schemas}
+	return env, env.StartPolicies(s.Target, rules.Describe(manifests, tested, Objects(manifests)))
+}
+
+// Objects returns the objects among the manifests that policies may read, such as params and namespaces.
+func Objects(manifests []*fixtures.Manifest) []check.Object {
+	var objects []check.Object
+	for _, m := range manifests {
+		if !m.IsDefinition() && !m.IsAdmissionConfiguration() {
+			objects = append(objects, m.Object)
+		}
+	}
+	return objects
+}
+
+// Stop stops the API server, if it runs.
+func (s *Server) Stop() error {
+	if s.Target == nil {
+		return nil
+	}
+	defer func() { s.Target = nil }()
+	return s.Target.Stop()
+}
+
+// HasConversionWebhook reports whether a manifest is a definition that Install changes.
+func HasConversionWebhook(m *fixtures.Manifest) bool {
+	return m.IsDefinition() && generate.Path{"spec", "conversion",
+		"strategy"}.Get(generate.Object(m.Object)) == "Webhook"
+}
+
+// WithoutConversion returns a definition that needs no conversion webhook. Its objects are stored in an
+// additional version that keeps all fields, so they can be read back in the version in which they were written.
+func WithoutConversion(m *fixtures.Manifest) *fixtures.Manifest {
+	if !HasConversionWebhook(m) {
+		return m
+	}
+	path := generate.Path{"spec", "versions"}
+	edits := generate.Edits{{Op: generate.Remove, Path: generate.Path{"spec", "conversion"}}}
+	for i := range rules.DefinitionOf(m).Spec.Versions {
+		edits = append(edits, generate.Edit{Op: generate.Set, Path: path.Child(fmt.Sprint(i), "storage"), Value: false})
+	}
+	anything := generate.Object{"type": "object", "x-kubernetes-preserve-unknown-fields": true}
+	edits = append(edits, generate.Edit{Op: generate.Append, Path: path, Value: generate.Object{
+		"name": "unconverted", "served": false, "storage": true, "schema": generate.Object{"openAPIV3Schema": anything},
+	}})
+	changed := *m
+	changed.Object = edits.Apply(m.Object)
+	return &changed
+}

@@ -1,0 +1,4 @@
+bind: true
+cases:
+- name: labeled
+  create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a, labels: {team: web}}, data: {color: blue}}

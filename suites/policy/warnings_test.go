@@ -1,0 +1,326 @@
+package policy_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/policy"
+)
+
+// In these manifests, <<wrong|||right>> marks a mistake and its correction.
+const (
+	validating = `apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: p}
+spec:
+  matchConstraints:
+    resourceRules:
+`
+	mutating = `apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicy
+metadata: {name: p}
+spec:
+  reinvocationPolicy: Never
+  matchConstraints:
+    resourceRules:
+`
+	definition = `apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: disks.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {kind: Disk, plural: disks}
+  versions:
+  - name: v1
+    served: true
+    storage: true
+    schema:
+      openAPIV3Schema:
+        type: object
+        required: [spec]
+        properties:
+          spec:
+            type: object
+`
+	forPods       = `    - {apiGroups: [""], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [pods]}` + "\n"
+	forConfigMaps = `    - {apiGroups: [""], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [configmaps]}` + "\n"
+)
+
+// version returns the wrong or the right version of a text.
+func version(text string, isRight bool) string {
+	before, rest, found := strings.Cut(text, "<<")
+	if !found {
+		return text
+	}
+	wrong, rest, _ := strings.Cut(rest, "|||")
+	right, rest, _ := strings.Cut(rest, ">>")
+	if isRight {
+		return before + right + version(rest, isRight)
+	}
+	return before + wrong + version(rest, isRight)
+}
+
+func pod(metadata, container string) string {
+	return "{apiVersion: v1, kind: Pod, metadata: {" + metadata + "}, spec: {containers: [{name: a, " + container +
+		"}]}}"
+}
+
+func configMap(data string) string {
+	return "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, data: {" + data + "}}"
+}
+
+func disk(spec string) string {
+	return "{apiVersion: example.com/v1, kind: Disk, metadata: {name: a}, spec: {" + spec + "}}"
+}
+
+func deployment(replicas string) string {
+	return "{apiVersion: apps/v1, kind: Deployment, metadata: {name: a}, spec: {replicas: " + replicas +
+		", selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: a}]}}}}"
+}
+
+var mistakes = map[string]struct {
+	manifest, good, bad string
+	// want has the line, the rule and a part of the message of each warning.
+	want []string
+}{
+	"misspelled field": {
+		manifest: validating + forPods + `    - {apiGroups: [apps], apiVersions: [v1], operations: [CREATE], resources: [deployments]}
+  validations:
+  - expression: object.kind != 'Pod' || !has(object.spec.hostNetwork)
+  - expression: object.kind == 'Pod' || !has(object.spec.template.spec.<<hostNetwrok|||hostNetwork>>)`,
+		good: pod("name: a", "image: a"),
+		want: []string{"11 policy.types undefined field 'hostNetwrok'"},
+	},
+	"misspelled resource": {
+		manifest: validating + `    - apiGroups: ["", <<batch|||apps>>]
+      apiVersions: [v1]
+      operations: [CREATE, UPDATE]
+      resources: [<<configmap|||configmaps>>, deployments]
+    - {apiGroups: [other.example.com], apiVersions: [v1], operations: [CREATE], resources: [services]}
+  validations: [{expression: "object.metadata.generation != 7 || true"}]`,
+		good: configMap(""),
+		want: []string{`10 policy.resources did you mean "configmaps"?`,
+			`10 policy.resources is in group "apps", version v1`},
+	},
+	"missing has": {
+		manifest: validating + forConfigMaps + `  variables:
+  - {name: color, expression: "<<object.data.color|||object.?data.?color.orValue('')>>"}
+  validations: [{expression: "variables.color != 'red'"}]`,
+		good: configMap("color: blue"), bad: configMap("color: red"),
+		want: []string{"9 policy.error the request is rejected with this error: no such key"},
+	},
+	"no update": {
+		manifest: validating + `    - {apiGroups: [""], apiVersions: [v1], operations: [CREATE<<|||, UPDATE>>], resources: [pods]}
+  validations: [{expression: "has(object.metadata.labels) && 'team' in object.metadata.labels"}]`,
+		good: pod("name: a, labels: {team: a}", "image: a"), bad: pod("name: a", "image: a"),
+		want: []string{"8 policy.bypass an update can make the same change later"},
+	},
+	"other containers": {
+		manifest: validating + forPods + `    - {apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [pods/<<binding|||ephemeralcontainers>>]}
+  validations:
+  - expression: >-
+      (object.spec.containers<<||| + object.spec.?initContainers.orValue([])>>).all(c, c.image.startsWith('ok/')) &&
+      object.spec.?ephemeralContainers.orValue([]).all(c, c.image.startsWith('ok/'))`,
+		good: pod("name: a", "image: ok/a"), bad: pod("name: a", "image: evil/a"),
+		want: []string{"11 policy.bypass allows it in an init container", "11 policy.bypass kubectl debug"},
+	},
+	"scale": {
+		manifest: validating + `    - {apiGroups: [apps], apiVersions: [v1], operations: ["*"], resources: [deployments<<|||, deployments/scale>>]}
+  validations: [{expression: "object == null || object.spec.?replicas.orValue(0) < 5"}]`,
+		good: deployment("1"),
+		want: []string{"8 policy.bypass kubectl scale"},
+	},
+	"cost": {
+		manifest: validating + forConfigMaps + `  validations:
+  - expression: "!has(object.data) || object.data.all(a, <<object.data.all(b, a == b || object.data[a] != object.data[b])|||a != ''>>)"`,
+		good: configMap("a: one"),
+		want: []string{"9 policy.cost if data has 500 entries"},
+	},
+	"undeletable": {
+		manifest: validating + `    - {apiGroups: [""], apiVersions: [v1], operations: [CREATE, UPDATE<<, DELETE|||>>], resources: [configmaps]}
+  validations: [{expression: "has((object == null ? oldObject : object).data)"}]`,
+		good: configMap("a: b"), bad: configMap(""),
+		want: []string{"8 policy.removable nobody can delete"},
+	},
+	"not idempotent": {
+		manifest: mutating + forConfigMaps + `  matchConditions: [{name: a, expression: "has(object.data) && has(object.data.a)<<||| && !object.data.a.endsWith('!')>>"}]
+  mutations:
+  - patchType: JSONPatch
+    jsonPatch: {expression: "[JSONPatch{op: 'replace', path: '/data/a', value: object.data.a + '!'}]"}`,
+		good: configMap("a: b"),
+		want: []string{`12 policy.idempotent data.a changes from "b!" to "b!!"`},
+	},
+	"invalid result": {
+		manifest: mutating + forConfigMaps + `  mutations:
+  - patchType: ApplyConfiguration
+    applyConfiguration:
+      expression: "Object{metadata: Object.metadata{<<labels|||annotations>>: {'name': object.metadata.?name.orValue('')}}}"`,
+		good: configMap("a: b"),
+		want: []string{"12 policy.valid-result must be no more than 63"},
+	},
+	"rule without has": {
+		manifest: definition + `            x-kubernetes-validations: [{rule: "<<|||!has(self.size) || >>self.size < 10"}]
+            properties: {size: {type: integer}}`,
+		good: disk("size: 1"), bad: disk("size: 10"),
+		want: []string{"19 policy.error no such key: size"},
+	},
+	"immutable field": {
+		manifest: definition + `            x-kubernetes-validations: [{rule: "<<true|||!has(oldSelf.class) || has(self.class)>>"}]
+            properties:
+              class: {type: string, x-kubernetes-validations: [{rule: self == oldSelf}]}`,
+		good: disk("class: fast"),
+		want: []string{"21 policy.immutable users can remove spec.class and add it again"},
+	},
+	"rule in one version": {
+		manifest: definition + `            properties: {size: {type: integer, x-kubernetes-validations: &rules [{rule: self < 10}]}}
+  - name: v2
+    served: true
+    storage: false
+    schema:
+      openAPIV3Schema:
+        type: object
+        properties: {spec: {type: object, properties: {size: {type: integer<<|||, x-kubernetes-validations: *rules>>}}}}`,
+		good: disk("size: 1"),
+		want: []string{"19 policy.bypass the same object in version v2"},
+	},
+}
+
+// TestMistakes checks that each mistake gets its warnings, and that its correction gets none. The row of a
+// warning must fail with the mistake, and pass with the correction.
+func TestMistakes(t *testing.T) {
+	t.Parallel()
+	for name, tt := range mistakes {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			options := policy.Options{Definitions: strings.HasPrefix(tt.manifest, definition), Bind: true, Strict: true}
+			table := "cases:\n- {name: good, create: " + tt.good + "}\n"
+			if outcome := map[bool]string{false: "denied", true: "invalid"}[options.Definitions]; tt.bad != "" {
+				table += "- {name: bad, create: " + tt.bad + ", expect: " + outcome + "}\n"
+			}
+			test := func(isRight bool, table string) reports.Report {
+				options.Paths = []string{writeFiles(t, map[string]string{
+					"manifest.yaml": version(tt.manifest, isRight), "test.yaml": table,
+				})}
+				return run(t, options)
+			}
+			report := test(false, table)
+			warnings, rows := findings(report), ""
+			if report.Total.CaseCounts.Fail > 0 || report.Verdict != reports.TestsFailed ||
+				len(warnings) != len(tt.want) {
+				t.Fatalf("want only %d warnings, got:\n%s", len(tt.want), text(report))
+			}
+			for _, want := range tt.want {
+				if !hasWarning(warnings, want) {
+					t.Errorf("want the warning %q, got:\n%s", want, text(report))
+				}
+			}
+			count := 0
+			for _, warning := range warnings {
+				if row := warning.Failures[0].Object; row != "" {
+					rows, count = rows+row, count+1
+				}
+			}
+			if corrected := test(true, table+rows); corrected.Verdict != reports.TestsPassed {
+				t.Errorf("with the correction:\n%s", text(corrected))
+			}
+			if options.Inputs = -1; count > 0 {
+				if pasted := test(false, table+rows); pasted.Total.CaseCounts.Fail != count {
+					t.Errorf("want that the rows fail:\n%s%s", rows, text(pasted))
+				}
+			}
+		})
+	}
+}
+
+func hasWarning(warnings []reports.Result, want string) bool {
+	parts := strings.SplitN(want, " ", 3)
+	for _, w := range warnings {
+		if f := w.Failures[0]; strings.Contains(output.Describe(w), "manifest.yaml:"+parts[0]+"\n") &&
+			strings.HasPrefix(f.Key, parts[1]+" ") && strings.Contains(f.Message, parts[2]) {
+			return true
+		}
+	}
+	return false
+}
+
+// TestErrorInCase checks an error that failurePolicy hides from a case.
+func TestErrorInCase(t *testing.T) {
+	t.Parallel()
+	dir := writeFiles(t, map[string]string{
+		"manifest.yaml": validating + forConfigMaps +
+			"  failurePolicy: Ignore\n  validations: [{expression: object.data.a == 'b'}]",
+		"test.yaml": "bind: true\ncases:\n- {name: b, create: " + configMap("a: b") + "}\n- {name: c, create: " +
+			configMap("a: c") +
+			", expect: denied}\n- {name: empty, create: " + configMap("") + "}",
+	})
+	report := run(t, policy.Options{Paths: []string{dir}, Inputs: -1})
+	const want = "9 policy.error fails in the case empty, so the request passes unchecked: no such key: data"
+	if covered, _ := report.PolicyTests.Covered(); covered > 0 || !hasWarning(findings(report), want) ||
+		report.ExitStatus != 0 {
+		t.Errorf("want no coverage and the warning %q, got:\n%s", want, text(report))
+	}
+}
+
+func TestBaseline(t *testing.T) {
+	t.Parallel()
+	mistake := mistakes["no update"]
+	dir := writeFiles(t, map[string]string{
+		"manifest.yaml": version(mistake.manifest, false),
+		"test.yaml":     "cases: [{name: a, create: " + mistake.good + "}]",
+		"baseline":      "policy.cost p: gone\n",
+	})
+	options := policy.Options{Paths: []string{dir}, Bind: true, Strict: true, Baseline: filepath.Join(dir, "baseline")}
+	if got := text(run(t, options)); !strings.Contains(got, "removed from the baseline: policy.cost p: gone") ||
+		!strings.Contains(got, "verdict: failed") {
+		t.Errorf("with another warning in the baseline:\n%s", got)
+	}
+	options.WriteBaseline = true
+	run(t, options)
+	written, err := os.ReadFile(options.Baseline)
+	_, keys, _ := strings.Cut(string(written), "\n")
+	if diff := cmp.Diff("policy.bypass p: UPDATE\n", keys); err != nil || diff != "" {
+		t.Errorf("the baseline (-want +got): %v\n%s", err, diff)
+	}
+	options.WriteBaseline = false
+	if report := run(t, options); report.Verdict != reports.TestsPassed || report.Total.CaseCounts.KnownFail != 1 {
+		t.Errorf("with the written baseline:\n%s", text(report))
+	}
+}
+
+func TestDefinitionsThatNeedMore(t *testing.T) {
+	t.Parallel()
+	const second = `            properties: {size: {type: integer}}
+  - {name: v2, served: true, storage: false, schema: {openAPIV3Schema: {type: object, properties: {bytes: {type: integer}}}}}
+  conversion:
+    strategy: Webhook
+    webhook:
+      conversionReviewVersions: [v1]
+      clientConfig: {caBundle: cGxhY2Vob2xkZXI=, service: {namespace: a, name: b}}`
+	for name, tt := range map[string]struct {
+		manifest string
+		want     []string
+	}{
+		"conversion": {definition + second, []string{"pass  a", "manifest.yaml:25: policy.served", "InvalidCABundle",
+			"Not checked: the conversion of disks.example.com"}},
+		"conflict": {definition + "---\n" + strings.ReplaceAll(definition, "disks", "drives"),
+			[]string{"manifest.yaml:20:1: the definition is not served: "}},
+	} {
+		got := text(run(t, policy.Options{Definitions: true, Paths: []string{writeFiles(t, map[string]string{
+			"manifest.yaml": tt.manifest,
+			"test.yaml": "cases: [{name: a, create: {apiVersion: example.com/v2, kind: Disk, metadata: {name: a}, bytes: 1}, " +
+				"expect: {stored: {bytes: 1}}}]",
+		})}}))
+		for _, want := range tt.want {
+			if !strings.Contains(got, want) {
+				t.Errorf("%s: want %q in\n%s", name, want, got)
+			}
+		}
+	}
+}
