@@ -37,8 +37,8 @@ type Server struct {
 	store         *store.Store
 	// continued is true if the store began with the objects of an earlier server.
 	continued bool
-	// notLoaded is the result of NotLoaded.
-	notLoaded []string
+	// notLoaded and loadWarnings are the results of NotLoaded and LoadWarnings.
+	notLoaded, loadWarnings []string
 	// registry is the registry of the running instance. The store calls it on each write.
 	registry  atomic.Pointer[registry.Registry]
 	recorder  *audit.Recorder

@@ -1,6 +1,7 @@
 package fakeapi_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -105,21 +106,64 @@ spec:
 	}
 }
 
+// configMapPolicy has an action for each ConfigMap but its param, which is last.
+const configMapPolicy = `apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: names}
+spec:
+  policyName: names
+  validationActions: [%s]
+  paramRef: {name: limits, namespace: params, parameterNotFoundAction: Deny}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: names}
+spec:
+  paramKind: {apiVersion: v1, kind: ConfigMap}
+  matchConstraints:
+    resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [configmaps]}]
+  validations: [{expression: "false", messageExpression: "'not ' + params.metadata.name"}]
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: limits, namespace: params}
+`
+
+// Load creates missing namespaces, accepts the output of kubectl get, and keeps the warnings.
+func TestLoadWarnings(t *testing.T) {
+	t.Parallel()
+	path := manifestFile(t, "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, namespace: shop, resourceVersion: '7'}\n---\n"+
+		fmt.Sprintf(configMapPolicy, "Warn"))
+	got := start(t, fakeapi.Options{Load: []string{path}}).LoadWarnings()
+	want := path + ":1: ConfigMap shop/a: Validation failed for ValidatingAdmissionPolicy 'names' with binding 'names': not limits"
+	if !slices.Equal(got, []string{want}) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 // Errors contain the position of the invalid object.
 func TestLoadErrors(t *testing.T) {
 	const first = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n---\n"
 	tests := map[string]struct{ manifest, want string }{
 		"syntax": {first + "kind: [", ":5: document 2: "},
 		"unknown kind": {first + "apiVersion: v1\nkind: Nope\nmetadata: {name: b}\n",
-			":5: document 2: v1 Nope: the server does not serve this kind"},
+			":5: document 2: Nope b: v1 Nope is not served: use v1 Node"},
+		"misspelled kind": {"apiVersion: rbac.authorization.k8s.io/v1\nkind: Rolebinding\nmetadata: {name: b}\n",
+			":1: document 1: Rolebinding b: rbac.authorization.k8s.io/v1 Rolebinding is not served: use rbac.authorization.k8s.io/v1 RoleBinding"},
+		"removed version": {"apiVersion: networking.k8s.io/v1beta1\nkind: Ingress\nmetadata: {name: b}\n",
+			":1: document 1: Ingress b: networking.k8s.io/v1beta1 Ingress is not served: use networking.k8s.io/v1 Ingress"},
+		"removed group": {"apiVersion: extensions/v1beta1\nkind: Deployment\nmetadata: {name: b}\n",
+			":1: document 1: Deployment b: extensions/v1beta1 Deployment is not served: use apps/v1 Deployment"},
+		"removed kind": {"apiVersion: policy/v1beta1\nkind: PodSecurityPolicy\nmetadata: {name: b}\n",
+			":1: document 1: PodSecurityPolicy b: policy/v1beta1 PodSecurityPolicy is not served: the kind is unknown"},
+		"policy after its object": {first + fmt.Sprintf(configMapPolicy, "Deny"),
+			":1: document 1: ConfigMap default/a: configmaps \"a\" is forbidden: ValidatingAdmissionPolicy 'names' with binding 'names' denied request: not limits"},
 		"unknown field": {first + "# note\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: b}\ndatta: {}\n",
 			`:6: document 2: ConfigMap default/b: `},
-		"no namespace": {first + "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: b, namespace: gone}\n",
-			`:5: document 2: ConfigMap gone/b: namespaces "gone" not found`},
 		"two errors": {"apiVersion: v1\nkind: Nada\n---\napiVersion: v1\nkind: Nope\nmetadata: {name: b}\n",
-			":4: document 2: v1 Nope: the server does not serve this kind"},
+			":4: document 2: Nope b: v1 Nope is not served"},
 		"twice": {first + "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a, namespace: default}\n",
-			`:5: document 2: ConfigMap default/a: configmaps "a" already exists`},
+			`:5: document 2: ConfigMap default/a: an earlier object has the same name`},
 		"invalid": {
 			"apiVersion: admissionregistration.k8s.io/v1\nkind: ValidatingWebhookConfiguration\nmetadata: {name: w}\nwebhooks:\n- {name: short}\n",
 			`:1: document 1: ValidatingWebhookConfiguration w: `},

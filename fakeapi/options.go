@@ -19,23 +19,23 @@ type Options struct {
 	// Objects are created through the API, in order, before Start returns. A custom resource can
 	// follow the CustomResourceDefinition of its kind. An object without a namespace is created in the
 	// namespace default, if its kind is namespaced. An object that every server starts with, such as
-	// the namespace default, is replaced. But if Storage.Dir or Storage.URL has the objects of an earlier server,
+	// the namespace default, is patched. But if Storage.Dir or Storage.URL has the objects of an earlier server,
 	// these stay as they are. Start returns an error if the server rejects an object, or if an object has
 	// unknown fields.
 	Objects []runtime.Object
 
 	// Load names files and directories in YAML or JSON. Their objects are created in the same way as
-	// Objects, and after them: first namespaces and definitions of custom resources, and last webhook
-	// configurations. "-" is standard input. A directory with a kustomization is built. In other
+	// Objects, and after them, in the order of manifest.Sort. Missing namespaces are created.
+	// "-" is standard input. A directory with a kustomization is built. In other
 	// directories, files that end with .yaml, .yml or .json are read, including subdirectories, and
 	// documents that are not Kubernetes objects are ignored. Server.NotLoaded returns the objects of
-	// kinds that the server does not serve, such as cert-manager's Certificate.
+	// kinds without a definition, such as cert-manager's Certificate.
 	Load []string
 
 	// ServiceAddresses maps services to the addresses where the server can reach them. It is used
 	// for admission webhooks and conversion webhooks that have a clientConfig.service. Keys have the
 	// form "namespace/name:port", or "namespace/name" for all other ports of the service. Values have
-	// the form "host:port".
+	// the form "host:port". A key of that form redirects the webhooks whose url has this host and port.
 	//
 	// If a service has no entry, the server connects to the external name of the stored Service, or to
 	// a loopback address in its EndpointSlices. Without either, the call fails. The server never connects

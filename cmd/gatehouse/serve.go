@@ -229,6 +229,9 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 	}
 	defer remove()
 	fmt.Fprintf(stdout, "gatehouse: serving Kubernetes %s at %s\n", server.Version(), server.RESTConfig().Host)
+	for _, warning := range server.LoadWarnings() {
+		fmt.Fprintln(stdout, "gatehouse: warning:", warning)
+	}
 	if omitted := server.NotLoaded(); len(omitted) > 0 {
 		fmt.Fprintf(stdout, "gatehouse: not loaded, because their kinds are not served: %s\n", strings.Join(omitted, ", "))
 	}

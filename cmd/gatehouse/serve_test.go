@@ -77,7 +77,8 @@ func TestServe(t *testing.T) {
 	auditLog := filepath.Join(dir, "audit.log")
 	policy := writeFile(t, dir, "policy.yaml",
 		"apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: Metadata}]\n")
-	objects := writeFile(t, dir, "objects.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: loaded}\n")
+	objects := writeFile(t, dir, "objects.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: loaded}\n---\n"+
+		"apiVersion: v1\nkind: Endpoints\nmetadata: {name: old}\n")
 	// An existing file must end up readable only by its owner.
 	if err := os.WriteFile(kubeconfig, []byte("old"), 0o644); err != nil { // readable by others on purpose
 		t.Fatal(err)
@@ -108,6 +109,9 @@ func TestServe(t *testing.T) {
 	}
 	if text := string(server.stdout.Contents()); !strings.Contains(text, "CREATE configmaps default/probe") {
 		t.Errorf("no explanation in\n%s", text)
+	}
+	if text := string(server.stdout.Contents()); !strings.Contains(text, objects+":5: Endpoints default/old: v1 Endpoints is deprecated") {
+		t.Errorf("no warning in\n%s", text)
 	}
 	log, err := os.ReadFile(auditLog)
 	if err != nil {

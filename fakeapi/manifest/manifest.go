@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -34,8 +35,12 @@ type Object struct {
 	// not count.
 	Document int
 	// Line is the number of the document's first line, from 1. Blank lines and comments before it
-	// do not count.
+	// do not count. For an item of a List in the style of kubectl, it is the first line of the item.
 	Line int
+	// Kustomization is the file from which the object was built, or "".
+	Kustomization string
+	// Template is the file in a chart from which Helm has rendered the document, or "".
+	Template string
 }
 
 // Position returns the position of the object, in the form "file:line: document number".
@@ -51,19 +56,25 @@ func position(file string, line, document int) string {
 // builds the kustomizations in subdirectories, except those that are a part of another one. It ignores
 // names that begin with a dot, and documents that are not Kubernetes objects. If a document is a List,
 // Read returns its items instead. The error contains all problems.
-func Read(paths ...string) ([]Object, error) {
+func Read(paths ...string) ([]Object, error) { return ReadFrom(nil, paths...) }
+
+// ReadFrom is like Read, but reads the path "-" from stdin, unless that is nil.
+func ReadFrom(stdin io.Reader, paths ...string) ([]Object, error) {
+	if stdin == nil {
+		stdin = os.Stdin
+	}
 	var objects []Object
 	var problems []error
 	for _, path := range paths {
-		read, err := readPath(path)
+		read, err := readPath(path, stdin)
 		objects, problems = append(objects, read...), append(problems, err)
 	}
 	return objects, errors.Join(problems...)
 }
 
-func readPath(path string) ([]Object, error) {
+func readPath(path string, stdin io.Reader) ([]Object, error) {
 	if path == "-" {
-		data, err := ReadAll(os.Stdin, MaxFile)
+		data, err := ReadAll(stdin, MaxFile)
 		if err != nil {
 			return nil, fmt.Errorf("read standard input: %w", err)
 		}
@@ -101,6 +112,9 @@ func readDirectory(directory string) ([]Object, error) {
 			return fs.SkipDir
 		case entry.IsDir() && hasKustomization(path):
 			kustomizations = append(kustomizations, path)
+			return fs.SkipDir
+		case entry.IsDir() && isChart(path):
+			add(nil, fmt.Errorf("%[1]s: this is a Helm chart: use the output of \"helm template %[1]s\" instead", path))
 			return fs.SkipDir
 		case entry.IsDir() || !slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(path)):
 			return nil
@@ -150,6 +164,12 @@ func buildAll(directories []string) ([]Object, error) {
 	return objects, errors.Join(problems...)
 }
 
+func isChart(directory string) bool {
+	_, noChart := os.Stat(filepath.Join(directory, "Chart.yaml"))
+	_, noTemplates := os.Stat(filepath.Join(directory, "templates"))
+	return noChart == nil && noTemplates == nil
+}
+
 func hasKustomization(directory string) bool { return kustomizationFile(directory) != "" }
 
 // kustomizationFile returns the path of the kustomization in a directory, or "".
@@ -181,7 +201,12 @@ func build(directory string) ([]Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Parse(directory+" (built)", data)
+	objects, err := Parse(directory+" (built)", data)
+	file := kustomizationFile(directory)
+	for i := range objects {
+		objects[i].Kustomization = file
+	}
+	return objects, err
 }
 
 // Build returns the YAML output of "kustomize build" for a directory. It returns nil if the path is not
@@ -228,6 +253,7 @@ func Parse(file string, data []byte) ([]Object, error) { return parse(file, data
 // parse is like Parse, but can ignore documents that are not Kubernetes objects.
 func parse(file string, data []byte, ignoreOthers bool) ([]Object, error) {
 	var objects []Object
+	var problems []error
 	var aliases Aliases
 	for _, document := range split(string(data)) {
 		if err := aliases.AddText([]byte(document.text)); err != nil {
@@ -236,43 +262,66 @@ func parse(file string, data []byte, ignoreOthers bool) ([]Object, error) {
 		}
 		at := position(file, document.firstContent, document.number)
 		content, err := document.decode()
+		if err != nil && strings.Contains(document.text, "{{") {
+			const instead = "if this is the template of a chart, use the output of \"helm template\" instead"
+			return nil, fmt.Errorf("%s: %w; %s", at, err, instead)
+		}
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", at, err)
+			problems = append(problems, fmt.Errorf("%s: %w", at, err))
+			continue
 		}
 		fields, _ := content.(map[string]any)
 		object := &unstructured.Unstructured{Object: fields}
 		if ignoreOthers && (object.GetAPIVersion() == "" || object.GetKind() == "") {
 			continue
 		}
-		for _, field := range []struct{ name, value string }{
-			{"apiVersion", object.GetAPIVersion()}, {"kind", object.GetKind()},
-		} {
-			switch {
-			case field.value != "":
-			case isKustomization(file):
-				const instead = "load the output of \"kustomize build %s\" or \"kubectl kustomize\" instead"
-				return nil, fmt.Errorf("%s: this is a kustomization, not an object: "+instead, at, filepath.Dir(file))
-			default:
-				return nil, fmt.Errorf("%s: not a Kubernetes object: it has no %s", at, field.name)
-			}
-		}
-		add := func(item *unstructured.Unstructured) {
-			objects = append(objects,
-				Object{Unstructured: item, File: file, Document: document.number, Line: document.firstContent})
-		}
-		if !object.IsList() {
-			add(object)
+		if err := checkKind(file, object); err != nil {
+			problems = append(problems, fmt.Errorf("%s: %w", at, err))
 			continue
 		}
+		add := func(item *unstructured.Unstructured, line int) {
+			objects = append(objects, Object{
+				Unstructured: item, File: file, Document: document.number, Line: line, Template: document.template,
+			})
+		}
+		if !object.IsList() {
+			add(object, document.firstContent)
+			continue
+		}
+		lines := document.itemLines(len(fields["items"].([]any)))
 		err = object.EachListItem(func(item runtime.Object) error {
-			add(item.(*unstructured.Unstructured))
+			line := lines[0]
+			if err := checkKind(file, item.(*unstructured.Unstructured)); err != nil {
+				return fmt.Errorf("the item at line %d: %w", line, err)
+			}
+			add(item.(*unstructured.Unstructured), line)
+			lines = lines[1:]
 			return nil
 		})
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", at, err)
+			problems = append(problems, fmt.Errorf("%s: %w", at, err))
 		}
 	}
+	if len(problems) > 0 {
+		return nil, errors.Join(problems...)
+	}
 	return objects, nil
+}
+
+// checkKind returns an error unless an object has an apiVersion and a kind.
+func checkKind(file string, object *unstructured.Unstructured) error {
+	switch {
+	case object.GetAPIVersion() != "" && object.GetKind() != "":
+		return nil
+	case isKustomization(file):
+		const instead = "load the output of \"kustomize build %s\" or \"kubectl kustomize\" instead"
+		return fmt.Errorf("this is a kustomization, not an object: "+instead, filepath.Dir(file))
+	case filepath.Base(file) == "Chart.yaml":
+		return fmt.Errorf("this is a Helm chart: use the output of \"helm template %s\" instead", filepath.Dir(file))
+	case object.GetAPIVersion() == "":
+		return errors.New("not a Kubernetes object: it has no apiVersion")
+	}
+	return errors.New("not a Kubernetes object: it has no kind")
 }
 
 // isKustomization reports whether a file has the name of a kustomization. In these files,
@@ -289,6 +338,28 @@ type document struct {
 	// neither blank nor a comment, or 0.
 	line, firstContent int
 	text               string
+	// template is the path in Helm's comment "# Source:" before the content.
+	template string
+}
+
+// itemLines returns the first lines of the items of a List. If the items are not a block sequence, it
+// returns the line of the document for each of them.
+func (d document) itemLines(items int) []int {
+	var lines []int
+	dash, number := "", d.line
+	for line := range strings.Lines(d.text) {
+		if rest := strings.TrimLeft(line, " "); dash == "" && strings.HasPrefix(rest, "- ") {
+			dash = line[:len(line)-len(rest)] + "- "
+		}
+		if dash != "" && strings.HasPrefix(line, dash) {
+			lines = append(lines, number)
+		}
+		number++
+	}
+	if len(lines) != items {
+		return slices.Repeat([]int{d.firstContent}, items)
+	}
+	return lines
 }
 
 // decode returns the content of the document. Integers remain integers.
@@ -335,6 +406,9 @@ func split(data string) []document {
 		if trimmed := strings.TrimSpace(line); current.firstContent == 0 && trimmed != "" &&
 			!strings.HasPrefix(trimmed, "#") && !strings.HasPrefix(trimmed, "%") {
 			current.firstContent = number
+		}
+		if template, ok := strings.CutPrefix(line, "# Source: "); ok && current.firstContent == 0 {
+			current.template = strings.TrimSpace(template)
 		}
 		lines = append(lines, line)
 	}

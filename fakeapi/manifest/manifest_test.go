@@ -43,8 +43,8 @@ metadata: {name: d}
 	}
 	want := []string{
 		"f.yaml:4: document 1 ConfigMap a",
-		"f.yaml:12: document 2 Secret b",
-		"f.yaml:12: document 2 Secret c",
+		"f.yaml:15: document 2 Secret b",
+		"f.yaml:16: document 2 Secret c",
 		"f.yaml:18: document 3 Namespace d",
 	}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
@@ -85,6 +85,11 @@ func TestParseErrors(t *testing.T) {
 			[]string{"f.yaml:3: document 1: not a Kubernetes object: it has no kind"}},
 		"no apiVersion": {"", "kind: Pod\n",
 			[]string{"f.yaml:1: document 1: not a Kubernetes object: it has no apiVersion"}},
+		"two problems": {"", "kind: Pod\n---\napiVersion: v1\n", []string{"f.yaml:1: document 1", "f.yaml:3: document 2"}},
+		"item without kind": {"", "apiVersion: v1\nkind: List\nitems:\n- {apiVersion: v1}\n",
+			[]string{"f.yaml:1: document 1: the item at line 4: not a Kubernetes object: it has no kind"}},
+		"a template": {"", "apiVersion: v1\nkind: {{ .Values.kind }}\n", []string{"f.yaml:1: ", `"helm template"`}},
+		"a chart":    {"shop/Chart.yaml", "apiVersion: v2\nname: shop\n", []string{`"helm template shop"`}},
 		"a scalar": {"", "hello\n", []string{"f.yaml:1: document 1: "}},
 		"a kustomization": {"config/kustomization.yaml", "resources: [a.yaml]\n",
 			[]string{"config/kustomization.yaml:1: document 1: this is a kustomization", "kustomize build config"}},

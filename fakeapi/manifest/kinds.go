@@ -1,0 +1,83 @@
+package manifest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/kubernetes/scheme"
+)
+
+// ErrNoDefinition means that a kind is not built in, and that no CustomResourceDefinition defines it.
+var ErrNoDefinition = errors.New("the kind has no CustomResourceDefinition")
+
+func (l *Loader) resourceOf(ctx context.Context, kind schema.GroupVersionKind) (metav1.APIResource, error) {
+	resource, isServed := l.resources[kind]
+	if l.isOutdated && !(isServed && isBuiltIn(kind.Group)) {
+		if err := l.discover(ctx); err != nil {
+			return resource, err
+		}
+		resource, isServed = l.resources[kind]
+	}
+	if isServed {
+		return resource, nil
+	}
+	var same, similar []schema.GroupVersionKind
+	for _, served := range l.kinds {
+		switch {
+		case served.Group != kind.Group && !(isBuiltIn(kind.Group) && isBuiltIn(served.Group)):
+		case strings.EqualFold(served.Kind, kind.Kind):
+			same = append(same, served)
+		case isBuiltIn(kind.Group) && differInTwoLetters(served.Kind, kind.Kind):
+			similar = append(similar, served)
+		}
+	}
+	name := kind.GroupVersion().String() + " " + kind.Kind
+	switch candidates := slices.Concat(same, similar); {
+	case len(candidates) > 0:
+		right := candidates[0]
+		return resource, fmt.Errorf("%s is not served: use %s %s", name, right.GroupVersion(), right.Kind)
+	case isBuiltIn(kind.Group):
+		return resource, fmt.Errorf("%s is not served: the kind is unknown, removed or not enabled", name)
+	}
+	return resource, fmt.Errorf("%s: %w", name, ErrNoDefinition)
+}
+
+func (l *Loader) discover(ctx context.Context) error {
+	_, lists, err := l.discovery.ServerGroupsAndResourcesWithContext(ctx)
+	if err != nil {
+		return fmt.Errorf("discover the kinds of the server: %w", err)
+	}
+	l.resources, l.kinds, l.isOutdated = map[schema.GroupVersionKind]metav1.APIResource{}, nil, false
+	for _, list := range lists {
+		for _, resource := range list.APIResources {
+			if !strings.Contains(resource.Name, "/") {
+				kind := schema.FromAPIVersionAndKind(list.GroupVersion, resource.Kind)
+				l.resources[kind], l.kinds = resource, append(l.kinds, kind)
+			}
+		}
+	}
+	return nil
+}
+
+// isBuiltIn reports whether a group belongs to the API server. The group of a definition has a dot.
+func isBuiltIn(group string) bool {
+	return !strings.Contains(group, ".") || scheme.Scheme.IsGroupRegistered(group) ||
+		group == "apiextensions.k8s.io" || group == "apiregistration.k8s.io"
+}
+
+// differInTwoLetters reports whether two names are equal except for at most two adjacent letters.
+func differInTwoLetters(a, b string) bool {
+	a, b = strings.ToLower(a), strings.ToLower(b)
+	for a != "" && b != "" && a[0] == b[0] {
+		a, b = a[1:], b[1:]
+	}
+	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
+		a, b = a[:len(a)-1], b[:len(b)-1]
+	}
+	return max(len(a), len(b)) <= 2
+}

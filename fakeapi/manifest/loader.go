@@ -1,0 +1,209 @@
+package manifest
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+
+	"k8s.io/apimachinery/pkg/api/validate/content"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/jsonmergepatch"
+	"k8s.io/apimachinery/pkg/util/strategicpatch"
+	"k8s.io/client-go/discovery"
+	"k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/client-go/rest"
+)
+
+// Loader applies objects to an API server, as kubectl apply and Helm do. It does not wait until
+// definitions and policies are in effect, which is needless on fakeapi. It is not safe for concurrent use.
+type Loader struct {
+	// KeepExisting makes Load leave existing objects as they are.
+	KeepExisting bool
+
+	discovery *discovery.DiscoveryClient
+	resources map[schema.GroupVersionKind]metav1.APIResource
+	kinds     []schema.GroupVersionKind // the keys of resources, preferred versions first
+	// isOutdated means that the server may serve other kinds by now.
+	isOutdated bool
+	applied    map[ID]applied
+}
+
+// applied is the manifest that a Loader has last applied to an object.
+type applied struct {
+	json   []byte
+	isHook bool
+}
+
+// NewLoader returns a Loader that sends its requests with the client.
+func NewLoader(config *rest.Config, client *http.Client) (*Loader, error) {
+	config = rest.CopyConfig(config)
+	config.WarningHandler = rest.NoWarnings{} // the default writes to the log of the process
+	discoveryClient, err := discovery.NewDiscoveryClientForConfigAndClient(config, client)
+	if err != nil {
+		return nil, fmt.Errorf("create a client: %w", err)
+	}
+	return &Loader{discovery: discoveryClient, isOutdated: true, applied: map[ID]applied{}}, nil
+}
+
+// Result is the answer of an API server to a Loader.
+type Result struct {
+	// Resource is the resource of the object. It is zero if the server does not serve the kind.
+	Resource schema.GroupVersionResource
+	// JSON is the stored object.
+	JSON []byte
+	// Warnings are the warnings of the server, which it can also send with an error.
+	Warnings []string
+}
+
+// Load creates an object, or patches it if it exists. The patch removes the fields that only the
+// previous manifest of the object had. A hook of Helm or Argo CD is deleted and created again instead.
+// Unknown fields are errors. Load also has the effects and errors of Locate.
+func (l *Loader) Load(ctx context.Context, o Object) (result Result, err error) {
+	if result.Resource, err = l.Locate(ctx, o); err != nil {
+		return result, err
+	}
+	response, err := l.apply(ctx, result.Resource, o)
+	if err != nil {
+		return result, err
+	}
+	for _, warning := range response.Warnings() {
+		result.Warnings = append(result.Warnings, warning.Text)
+	}
+	result.JSON, _ = response.Raw()
+	return result, response.Error()
+}
+
+// SetExisting records that somebody else has written an object. Load then keeps the fields that the
+// manifest of the object lacks.
+func (l *Loader) SetExisting(id ID) { l.applied[id] = applied{} }
+
+// Locate returns the resource of an object, and corrects its namespace: "default" if it is missing, and
+// none if the kind is not namespaced. It returns ErrNoDefinition if the kind needs a definition that
+// the server lacks. For other kinds that are not served, the error names the kind or version to use.
+func (l *Loader) Locate(ctx context.Context, o Object) (schema.GroupVersionResource, error) {
+	kind := o.GroupVersionKind()
+	resource, err := l.resourceOf(ctx, kind)
+	if err != nil {
+		return schema.GroupVersionResource{}, err
+	}
+	if resource.Namespaced {
+		o.SetNamespace(cmp.Or(o.GetNamespace(), metav1.NamespaceDefault))
+	} else {
+		o.SetNamespace("")
+	}
+	l.isOutdated = l.isOutdated || kind.Kind == "CustomResourceDefinition"
+	return kind.GroupVersion().WithResource(resource.Name), nil
+}
+
+// apply returns the response to the write of an object, or an error if it cannot send it.
+func (l *Loader) apply(ctx context.Context, resource schema.GroupVersionResource, o Object) (rest.Result, error) {
+	body, err := json.Marshal(o.WithoutIdentity())
+	if err != nil {
+		return rest.Result{}, err
+	}
+	name := o.GetName()
+	request := func(method string) *rest.Request {
+		prefix := "/apis/" + resource.Group
+		if resource.Group == "" {
+			prefix = "/api"
+		}
+		return l.discovery.RESTClient().Verb(method).AbsPath(prefix, resource.Version).Resource(resource.Resource).
+			NamespaceIfScoped(o.GetNamespace(), o.GetNamespace() != "")
+	}
+	write := func(r *rest.Request, contentType string, body []byte) rest.Result {
+		return r.Param("fieldManager", "gatehouse").Param("fieldValidation", metav1.FieldValidationStrict).
+			SetHeader("Content-Type", contentType).Body(body).Do(ctx)
+	}
+	create := sync.OnceValue(func() rest.Result { return write(request(http.MethodPost), "application/json", body) })
+	if name == "" || len(content.IsPathSegmentName(name)) > 0 {
+		return create(), nil
+	}
+	previous, isKnown := l.applied[o.ID()]
+	l.applied[o.ID()] = applied{body, o.IsHook()}
+	if !isKnown && !l.KeepExisting && create().Error() == nil { // most objects need only this request
+		return create(), nil
+	}
+	current := request(http.MethodGet).Name(name).Do(ctx)
+	switch {
+	case current.Error() != nil:
+		return create(), nil
+	case l.KeepExisting:
+		return current, nil
+	case o.IsHook() || previous.isHook:
+		deleted := request(http.MethodDelete).Name(name).
+			Param("propagationPolicy", string(metav1.DeletePropagationBackground)).Do(ctx)
+		if deleted.Error() != nil {
+			return deleted, nil
+		}
+		return write(request(http.MethodPost), "application/json", body), nil
+	}
+	stored, _ := current.Raw()
+	patchType, patch, err := threeWayPatch(o.GroupVersionKind(), previous.json, body, stored)
+	if err != nil {
+		return rest.Result{}, fmt.Errorf("compute the patch: %w", err)
+	}
+	return write(request(http.MethodPatch).Name(name), string(patchType), patch), nil
+}
+
+// WithoutIdentity returns the content of the object without the metadata that an API server has added,
+// such as its uid. The result shares values with the object.
+func (o Object) WithoutIdentity() map[string]any {
+	fields := maps.Clone(o.Object)
+	if metadata, ok := fields["metadata"].(map[string]any); ok {
+		fields["metadata"] = maps.Clone(metadata)
+	}
+	for _, name := range []string{"uid", "resourceVersion", "creationTimestamp", "generation", "managedFields"} {
+		unstructured.RemoveNestedField(fields, "metadata", name)
+	}
+	return fields
+}
+
+// threeWayPatch returns the patch that kubectl apply sends.
+func threeWayPatch(kind schema.GroupVersionKind, previous, next, stored []byte) (types.PatchType, []byte, error) {
+	example, err := scheme.Scheme.New(kind)
+	if err != nil { // the kind has no Go type with merge keys
+		patch, err := jsonmergepatch.CreateThreeWayJSONMergePatch(previous, next, stored)
+		return types.MergePatchType, patch, err
+	}
+	mergeKeys, err := strategicpatch.NewPatchMetaFromStruct(example)
+	if err != nil {
+		return "", nil, err
+	}
+	patch, err := strategicpatch.CreateThreeWayMergePatch(previous, next, stored, mergeKeys, true)
+	return types.StrategicMergePatchType, patch, err
+}
+
+// IsHook reports whether the object is a hook of Helm or Argo CD. Several hooks can have the same name,
+// because each replaces the one before it.
+func (o Object) IsHook() bool {
+	return slices.ContainsFunc([]string{"helm.sh/hook", "argocd.argoproj.io/hook"}, func(annotation string) bool {
+		return field(o, "metadata", "annotations", annotation) != nil
+	})
+}
+
+// ID identifies an object on an API server.
+type ID struct {
+	schema.GroupKind
+	Namespace, Name string
+}
+
+// ID returns the identity of the object. An object without a name has its generateName instead.
+func (o Object) ID() ID {
+	return ID{o.GroupVersionKind().GroupKind(), o.GetNamespace(), cmp.Or(o.GetName(), o.GetGenerateName())}
+}
+
+// String returns the kind and the name, such as "Deployment shop/web".
+func (id ID) String() string {
+	if id.Namespace == "" {
+		return id.Kind + " " + id.Name
+	}
+	return id.Kind + " " + id.Namespace + "/" + id.Name
+}
