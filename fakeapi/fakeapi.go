@@ -149,6 +149,7 @@ func newServer(options Options, data data) (*Server, error) {
 		recorder:      audit.NewRecorder(recorderOptions),
 		decisions:     server.NewDecisions(options.History, options.Explain),
 	}
+	s.decisions.AreBrief = options.Admission.BriefDecisions
 	s.store = store.New(store.Options{
 		Revision: options.Storage.FirstResourceVersion,
 		Stamp:    func(object, old metav1.Object) { s.registry.Load().Stamp(object, old) },

@@ -104,6 +104,7 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		return nil, nil, fmt.Errorf("options: Audit.Policy: %w", err)
 	}
 	resolver := services.Resolver{Addresses: s.options.ServiceAddresses, Dial: s.options.dialWebhook}
+	resolver.OnlyAddresses = s.options.Admission.OnlyServiceAddresses
 	registryOptions := registry.Options{
 		Store: s.store, UID: s.options.Storage.UIDs, RuntimeConfig: s.options.API.RuntimeConfig,
 		V1beta1Configurations: s.options.API.V1beta1Configurations, LegacyWorkloads: s.options.API.LegacyWorkloads,
@@ -139,6 +140,7 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		Objects:          sources,
 		Services:         resolver,
 		SkipUnreachable:  s.options.Admission.SkipUnreachableWebhooks,
+		RecordAllDenials: s.options.Admission.RecordAllDenials,
 		Plugins:          enabled,
 		Intercept:        s.interceptWebhooks(),
 		Authorizer:       authorizer,

@@ -61,6 +61,19 @@ type Admission struct {
 	// webhook. It must be safe for concurrent use.
 	SkipUnreachableWebhooks func(configuration, webhook string, reason error)
 
+	// OnlyServiceAddresses makes the server skip all admission webhooks that have no entry in
+	// Options.ServiceAddresses, also those with a url. See decision.Step.Unreachable.
+	OnlyServiceAddresses bool
+
+	// RecordAllDenials makes the validating phase continue after a denial, so that Server.Decisions has all
+	// of them. The client still gets the first one, but webhooks and quotas see requests that they would
+	// not see in a cluster.
+	RecordAllDenials bool
+
+	// BriefDecisions makes requests faster: Server.Decisions can omit changes, evaluations, and the
+	// webhooks and policies that do not match.
+	BriefDecisions bool
+
 	// EnablePlugins names built-in admission plugins to run in addition to the default ones, as
 	// the flag --enable-admission-plugins of kube-apiserver does.
 	//

@@ -69,6 +69,9 @@ type Step struct {
 	Reason string `json:"reason"`
 	// Matched is the path of the rule that matched, such as rules[0].
 	Matched string `json:"matched,omitempty"`
+	// Unreachable reports whether a webhook matches, but was skipped because of
+	// fakeapi.Admission.OnlyServiceAddresses.
+	Unreachable bool `json:"unreachable,omitempty"`
 	// Reinvoked explains why the step ran again, if it did.
 	Reinvoked string `json:"reinvoked,omitempty"`
 	// Call describes the webhook call, if there was one.

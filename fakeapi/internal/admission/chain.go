@@ -29,6 +29,7 @@
 package admission
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -63,6 +64,8 @@ type Options struct {
 	Services services.Resolver
 	// SkipUnreachable is described in webhook.Options.
 	SkipUnreachable func(configuration, webhook string, reason error)
+	// RecordAllDenials makes the validating phase continue after a stage has rejected the request.
+	RecordAllDenials bool
 	// Plugins are the enabled plugins in the order in which they run.
 	Plugins []Plugin
 	// Authorizer implements the variable authorizer of CEL expressions. If it is nil, expressions
@@ -95,6 +98,7 @@ type Chain struct {
 	validating []stage
 	metrics    *metrics.Metrics
 	clients    []*webhook.Clients
+	recordsAll bool // see Options.RecordAllDenials
 
 	// audited wraps the chain and copies the annotations of the attributes to the audit event.
 	audited admission.Interface
@@ -140,7 +144,7 @@ func New(options Options) *Chain {
 		TraceAll:      options.TraceExpressions,
 	}
 	options.Services.Objects = options.Objects
-	c := &Chain{metrics: options.Metrics}
+	c := &Chain{metrics: options.Metrics, recordsAll: options.RecordAllDenials}
 	webhooks := func(plugin Plugin) webhook.Options {
 		clients := webhook.NewClients(options.Services, plugin.Credentials)
 		c.clients = append(c.clients, clients)
@@ -258,7 +262,7 @@ func (h phases) Validate(ctx context.Context, a admission.Attributes, o admissio
 func (h phases) run(
 	ctx context.Context, phase metrics.Type, stages []stage,
 	a admission.Attributes, o admission.ObjectInterfaces, report func(...decision.Step),
-) error {
+) (first error) {
 	for _, stage := range stages {
 		if !stage.handles(a.GetOperation()) {
 			continue
@@ -266,9 +270,10 @@ func (h phases) run(
 		start := time.Now()
 		err := stage.run(ctx, a, o, report)
 		h.chain.metrics.Plugin(stage.plugin, phase, a.GetOperation(), err != nil, time.Since(start))
-		if err != nil {
-			return err
+		first = cmp.Or(first, err)
+		if err != nil && !(h.chain.recordsAll && phase == metrics.Validate) {
+			break
 		}
 	}
-	return nil
+	return first
 }

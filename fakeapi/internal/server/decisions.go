@@ -16,6 +16,9 @@ import (
 
 // Decisions stores the admission decisions on the most recent requests.
 type Decisions struct {
+	// AreBrief makes records omit details. It must be set before the first request.
+	AreBrief bool
+
 	logs *recent.Log[*record.Log]
 
 	mu      sync.Mutex // for writes to explain
@@ -57,6 +60,7 @@ func (d *Decisions) filter(next http.Handler) http.Handler {
 			return
 		}
 		ctx, log := record.WithLog(req.Context())
+		log.IsBrief = d.AreBrief
 		if id, ok := audit.AuditIDFrom(ctx); ok && d.logs != nil {
 			d.logs.Add(string(id), log)
 			defer func() { d.logs.Grow(string(id), log.Finish()) }()

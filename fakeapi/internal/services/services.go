@@ -3,6 +3,7 @@
 package services
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,8 +28,10 @@ var ErrNoAddress = errors.New("no address for the service")
 // Resolver returns the addresses of services. It is safe for concurrent use.
 type Resolver struct {
 	// Addresses maps "namespace/name:port" or "namespace/name" to "host:port". An entry takes
-	// precedence over the stored service.
+	// precedence over the stored service. A key "host:port" is for the webhooks with such a URL.
 	Addresses map[string]string
+	// OnlyAddresses means that admission webhooks without an entry in Addresses are skipped.
+	OnlyAddresses bool
 	// Objects finds services and their endpoints. If Objects is nil, no services are stored.
 	Objects lookup.Objects
 	// Dial connects to webhooks. The default is a net.Dialer.
@@ -46,16 +49,19 @@ func (r Resolver) ResolveEndpoint(namespace, name string, port int32) (*url.URL,
 	return &url.URL{Scheme: "https", Host: address}, nil
 }
 
+// Address returns the entry in Addresses for a port of a service, or "".
+func (r Resolver) Address(namespace, name string, port int32) string {
+	service := namespace + "/" + name
+	return cmp.Or(r.Addresses[service+":"+strconv.Itoa(int(port))], r.Addresses[service])
+}
+
 // Resolve returns the address of a port of a service, in the form "host:port". This is its entry in
 // Addresses, or else the external name or a loopback endpoint of the stored service. Where a
 // kube-apiserver uses the cluster IP, Resolve returns ErrNoAddress: that IP can belong to any machine
 // in the user's network. The other errors are those of a kube-apiserver.
 func (r Resolver) Resolve(ctx context.Context, namespace, name string, port int32) (string, error) {
-	portText := strconv.Itoa(int(port))
-	for _, key := range []string{namespace + "/" + name + ":" + portText, namespace + "/" + name} {
-		if address, ok := r.Addresses[key]; ok {
-			return address, nil
-		}
+	if address := r.Address(namespace, name, port); address != "" {
+		return address, nil
 	}
 	notFound := apierrors.NewNotFound(corev1.Resource("service"), name)
 	if r.Objects == nil {
@@ -71,7 +77,7 @@ func (r Resolver) Resolve(ctx context.Context, namespace, name string, port int3
 	service := object.(*corev1.Service)
 	switch service.Spec.Type {
 	case corev1.ServiceTypeExternalName:
-		return net.JoinHostPort(service.Spec.ExternalName, portText), nil
+		return net.JoinHostPort(service.Spec.ExternalName, strconv.Itoa(int(port))), nil
 	case corev1.ServiceTypeClusterIP, corev1.ServiceTypeLoadBalancer, corev1.ServiceTypeNodePort:
 	default:
 		return "", fmt.Errorf("unsupported service type %q", service.Spec.Type)

@@ -1,6 +1,8 @@
 package services
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -18,15 +20,18 @@ const UserAgent = "kube-apiserver-admission"
 // ClientConfig returns the settings of all connections to webhooks.
 func (r Resolver) ClientConfig() *rest.Config {
 	config := &rest.Config{
-		Dial:      r.Dial,
 		Timeout:   30 * time.Second, // unless the webhook or the API request has one
 		UserAgent: UserAgent,
 		// Ignore proxy settings of the environment, so that calls reach webhooks on the local machine.
 		Proxy:         func(*http.Request) (*url.URL, error) { return nil, nil },
 		WrapTransport: func(next http.RoundTripper) http.RoundTripper { return limitedTransport{next} },
 	}
-	if config.Dial == nil {
-		config.Dial = (&net.Dialer{Timeout: 30 * time.Second, KeepAlive: 30 * time.Second}).DialContext
+	dial := r.Dial
+	if dial == nil {
+		dial = (&net.Dialer{Timeout: 30 * time.Second, KeepAlive: 30 * time.Second}).DialContext
+	}
+	config.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+		return dial(ctx, network, cmp.Or(r.Addresses[address], address))
 	}
 	return config
 }

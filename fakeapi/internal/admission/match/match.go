@@ -85,6 +85,8 @@ func ForPolicy(resources *admissionregistrationv1.MatchResources) *Criteria {
 type Outcome struct {
 	// Matched reports whether the webhook, policy or binding applies to the request.
 	Matched bool
+	// Unreachable means that a webhook would apply, but has no address.
+	Unreachable bool
 	// Rule is the path of the rule that decided, such as rules[0]. It is empty if no single rule
 	// decided.
 	Rule string

@@ -21,6 +21,9 @@ import (
 
 // Log holds the decision records of one API request.
 type Log struct {
+	// IsBrief can be set before the request is handled. See Wanted.
+	IsBrief bool
+
 	mu         sync.Mutex
 	audit      *audit.AuditContext // nil if the request has none, or after Finish has set status
 	status     *metav1.Status
@@ -44,15 +47,16 @@ func WithLog(ctx context.Context) (context.Context, *Log) {
 	return context.WithValue(ctx, logKey{}, log), log
 }
 
-// Wanted reports whether the context has a Log. Otherwise, nobody reads the steps.
+// Wanted reports whether the context has a Log that is not brief. Otherwise, nobody reads the details
+// of steps, or the steps that were skipped.
 func Wanted(ctx context.Context) bool {
-	_, ok := ctx.Value(logKey{}).(*Log)
-	return ok
+	log, ok := ctx.Value(logKey{}).(*Log)
+	return ok && !log.IsBrief
 }
 
 // SetValidation adds the validation of a custom resource to the records of a request.
 func SetValidation(ctx context.Context, v Validation) {
-	if log, ok := ctx.Value(logKey{}).(*Log); ok {
+	if log, ok := ctx.Value(logKey{}).(*Log); ok && !log.IsBrief {
 		log.validation = v
 	}
 }

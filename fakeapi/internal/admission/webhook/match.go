@@ -25,6 +25,27 @@ func (o *Options) match(
 	ctx context.Context, h *webhook,
 	attributes admission.Attributes, convert convertFunc, interfaces admission.ObjectInterfaces,
 ) (match.Outcome, error) {
+	outcome, err := o.matchRequest(ctx, h, attributes, convert, interfaces)
+	if err == nil && outcome.Matched && o.Clients.services.OnlyAddresses && !o.hasAddress(h.client) {
+		outcome.Matched, outcome.Unreachable = false, true
+		outcome.Reason = "it has no address, although " + outcome.Reason
+	}
+	return outcome, err
+}
+
+// hasAddress reports whether the user has given the address of a webhook.
+func (o *Options) hasAddress(config clientConfig) bool {
+	if service := config.service; service.name != "" {
+		return o.Clients.services.Address(service.namespace, service.name, service.port) != ""
+	}
+	server, err := config.server()
+	return err == nil && o.Clients.services.Addresses[server.address()] != ""
+}
+
+func (o *Options) matchRequest(
+	ctx context.Context, h *webhook,
+	attributes admission.Attributes, convert convertFunc, interfaces admission.ObjectInterfaces,
+) (match.Outcome, error) {
 	outcome, err := h.criteria.Match(ctx, attributes, interfaces, o.Namespaces)
 	if err != nil {
 		return outcome, asStatus(err)

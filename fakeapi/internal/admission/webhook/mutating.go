@@ -92,7 +92,7 @@ type mutation struct {
 }
 
 func (m *mutation) report(step decision.Step) {
-	if m.steps != nil {
+	if m.steps != nil || step.Outcome != decision.Skipped || step.Unreachable { // a brief record has only these
 		m.steps = append(m.steps, step)
 	}
 }

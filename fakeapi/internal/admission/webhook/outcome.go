@@ -78,7 +78,7 @@ func (o *Options) count(h *webhook, a admission.Attributes, step *decision.Step,
 func (h *webhook) newStep(plugin string, outcome decision.Outcome, matched match.Outcome) decision.Step {
 	return decision.Step{
 		Plugin: plugin, Configuration: h.configuration, Name: h.name, Outcome: outcome, Matched: matched.Rule,
-		Reason: matched.Reason,
+		Reason: matched.Reason, Unreachable: matched.Unreachable,
 	}
 }
 
