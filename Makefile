@@ -116,7 +116,7 @@ fuzz: ## Compare the admission chain with that of k8s.io/apiserver: N=100000 ran
 .PHONY: compare
 compare: ## Run the tests that need a real API server or kubectl. Most compare fakeapi with kube-apiserver.
 	KUBEBUILDER_ASSETS="$$(hack/envtest-assets/build)" $(GO) test -vet=off -count=1 $(TESTFLAGS) \
-	  -run 'TestRandomObjects|UpToDate|TestKubectl|TestApplyReleases|Envtest' \
+	  -run 'TestRandomObjects|TestPreflight|UpToDate|TestKubectl|TestApplyReleases|Envtest' \
 	  ./hack/compare ./hack/generate/exchanges ./hack/generate/kubectl ./fakeapi ./suites ./suites/target
 
 .PHONY: peers

@@ -16,11 +16,13 @@ const (
 	KindWebhook Kind = "webhook"
 	// KindPolicy: policies or the rules of custom resources were tested. Report.PolicyTests describes them.
 	KindPolicy Kind = "policy"
+	// KindPreflight: manifests were checked. Report.Preflight describes them.
+	KindPreflight Kind = "preflight"
 )
 
 // Values returns the closed list of kinds.
 func (Kind) Values() []string {
-	return []string{string(KindConformance), string(KindWebhook), string(KindPolicy)}
+	return []string{string(KindConformance), string(KindWebhook), string(KindPolicy), string(KindPreflight)}
 }
 
 // checkKind returns an error unless a report has a known kind, and the details of this kind.
@@ -29,6 +31,7 @@ func checkKind(r Report) error {
 		KindConformance: true,
 		KindWebhook:     r.Webhook != nil,
 		KindPolicy:      r.PolicyTests != nil,
+		KindPreflight:   r.Preflight != nil,
 	}[r.Kind]
 	switch {
 	case !isKnown:
@@ -45,6 +48,13 @@ func (r Report) Subject() string {
 	switch r.Kind {
 	case KindWebhook:
 		names = r.Webhook.Names
+	case KindPreflight:
+		for _, path := range r.Preflight.Manifests {
+			if path == "-" {
+				path = "standard input"
+			}
+			names = append(names, path)
+		}
 	case KindPolicy:
 		for _, p := range r.PolicyTests.Policies {
 			names = append(names, p.Name)

@@ -93,6 +93,7 @@ func (r Report) run() Run {
 		Known:       r.Known,
 		Interrupted: r.Interrupted, Start: r.Start, End: r.End, Results: r.Results,
 		PolicyTests: r.PolicyTests,
+		Preflight:   r.Preflight,
 	}
 }
 

@@ -60,6 +60,8 @@ type Run struct {
 	// PolicyTests is set for a run of policy tests. The verdict is then about the policies, not
 	// about the target.
 	PolicyTests *PolicyTests
+	// Preflight is set for KindPreflight.
+	Preflight *PreflightInfo
 }
 
 // Report is the verdict on a run, with everything that explains it.
@@ -110,6 +112,8 @@ type Report struct {
 	// PolicyTests is set for a run of policy tests. The verdict is then about the policies, not
 	// about the target.
 	PolicyTests *PolicyTests `json:"policyTests,omitempty"`
+	// Preflight describes the checked manifests. It is set if the kind is preflight.
+	Preflight *PreflightInfo `json:"preflight,omitempty"`
 	// Changes are the differences from an earlier run, if there was a report in the same directory.
 	Changes *Changes `json:"changes,omitempty"`
 }
@@ -251,6 +255,7 @@ func assemble(run Run) Report {
 		End:           run.End.UTC().Round(0),
 		Known:         run.Known,
 		PolicyTests:   run.PolicyTests,
+		Preflight:     run.Preflight,
 	}
 	areas := areasOf(run)
 	r.Results = normalized(run, areas)

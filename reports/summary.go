@@ -8,6 +8,9 @@ import (
 // Summary returns the verdict as people read it, and the reasons that it does not contain. For a
 // webhook check, it counts the bugs and the warnings, such as "failed: 2 bugs, 3 warnings".
 func (r Report) Summary() (verdict string, reasons []string) {
+	if r.Kind == KindPreflight {
+		return string(r.Verdict) + ": " + strings.Join(r.Reasons, "; "), r.Preflight.remarks()
+	}
 	if r.IsComparison() && r.Verdict != Inconclusive {
 		found := append(failedCases(r), "no difference")[0]
 		return found + " in " + plural(r.PolicyTests.Comparison.Requests, "request", "requests"), nil
@@ -38,12 +41,14 @@ func (r Report) Summary() (verdict string, reasons []string) {
 
 // Meaning says in one sentence what the verdict means for the reader.
 func (r Report) Meaning() string {
-	of := func(apiServer, policies, webhook string) string {
+	of := func(apiServer, policies, webhook, manifests string) string {
 		switch {
 		case r.Kind == KindPolicy:
 			return policies
 		case r.Kind == KindWebhook:
 			return webhook
+		case r.Kind == KindPreflight:
+			return manifests
 		default:
 			return apiServer
 		}
@@ -58,11 +63,13 @@ func (r Report) Meaning() string {
 	case Conformant, ConformantWithKnownFailures, TestsPassed:
 		return of("Admission on this API server works as documented.",
 			"All tested requests are decided as expected.",
-			"The check found nothing that harms a cluster.")
+			"The check found nothing that harms a cluster.",
+			"The check found nothing that keeps the cluster from admitting the manifests.")
 	case NotConformant, TestsFailed:
 		return of("Admission on this API server differs from what is documented.",
 			"Some requests are not decided as expected, too few expressions are tested, or a warning counts as a failure.",
-			"Fix the webhook before you deploy it.")
+			"Fix the webhook before you deploy it.",
+			"Fix the manifests before you apply them.")
 	case Partial:
 		return "Nothing failed, but not everything was tested."
 	default:

@@ -75,6 +75,8 @@ type Result struct {
 	File string `json:"file"`
 	// Line is the line of the case in File.
 	Line int `json:"line"`
+	// Source is the kustomization or the template of a chart from which File was generated, if any.
+	Source string `json:"source,omitempty"`
 	// Outcome is the result of the case.
 	Outcome Outcome `json:"outcome"`
 	// Cause is the kind of reason why the case was not run. It is set only if Outcome is not-run.

@@ -44,9 +44,10 @@ const (
 	// unproven.
 	Partial Verdict = "partial"
 	// TestsPassed: in a run of policy tests, nothing failed and the expression coverage is
-	// sufficient.
+	// sufficient. In a check of manifests, nothing failed.
 	TestsPassed Verdict = "passed"
-	// TestsFailed: in a run of policy tests, a case failed or the expression coverage is too low.
+	// TestsFailed: in a run of policy tests, a case failed or the expression coverage is too low. In a
+	// check of manifests, an object or its pods were denied.
 	TestsFailed Verdict = "failed"
 	// Inconclusive: the run was interrupted, or the suite or the environment failed.
 	Inconclusive Verdict = "error"
@@ -140,6 +141,9 @@ func exclusion(b fixtures.Behavior, target TargetInfo, hasCases bool) string {
 // verdictOf returns the verdict on a report and its reasons. The counts of the report must be
 // complete.
 func verdictOf(r Report) (Verdict, []string) {
+	if r.Kind == KindPreflight {
+		return preflightVerdict(r)
+	}
 	count := r.Total.CaseCounts
 	faults := contradictions(r)
 	failures := failureReasons(r)

@@ -44,9 +44,11 @@ func addKubernetesVersionFlag(command *cobra.Command) {
 		if !cmd.Flags().Changed(name) {
 			return nil
 		}
-		if server := cmd.Flag("target"); server.Value.String() == "" { // it overrides the target in gatehouse.yaml
+		switch server := cmd.Flag("target"); {
+		case server == nil:
+		case server.Value.String() == "": // it overrides the target in gatehouse.yaml
 			_ = server.Value.Set(target.FakeAPI) // no error for a string
-		} else if server.Value.String() != target.FakeAPI {
+		case server.Value.String() != target.FakeAPI:
 			return usageError("--%s works only with --target %s, not with %s", name, target.FakeAPI, server.Value)
 		}
 		release, err := kubeapiserver.ParseRelease(*text)

@@ -165,6 +165,6 @@ Exit status: 0 passed, 1 failed or not conformant, 2 invalid flag or input file,
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(serveCommand(), conformanceCommand(), conformanceWorkerCommand(), replayCommand(), webhookCommand(),
 		policyCommand(), crdCommand(), compareRulesCommand(), behaviorsCommand(), reportCommand(), assetsCommand(),
-		versionCommand())
+		preflightCommand(), versionCommand())
 	return root
 }

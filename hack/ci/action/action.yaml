@@ -1,7 +1,14 @@
 name: Gatehouse
-description: Check admission webhooks, test admission policies and custom resources, or run envtest suites without downloads
+description: Check manifests and admission webhooks, test admission policies and custom resources, or run envtest suites without downloads
 branding: {icon: check-circle, color: blue}
 inputs:
+  manifests:
+    description: A file, directory or kustomization with manifests that a cluster must admit
+  cluster:
+    description: For manifests, a file or directory with what the cluster already has
+  namespace:
+    description: For manifests, the namespace of objects that do not name one
+    default: default
   webhook:
     description: The gatehouse.yaml file of a webhook to check
   policies:
@@ -45,8 +52,17 @@ runs:
     if: inputs.assets == 'true'
     shell: bash
     run: gatehouse assets --env | sed "s/^export //; s/'//g" >>"$GITHUB_ENV"
+  - name: Check the manifests
+    if: inputs.manifests
+    shell: bash
+    env:
+      MANIFESTS: ${{ inputs.manifests }}
+      CLUSTER: ${{ inputs.cluster }}
+      NAMESPACE: ${{ inputs.namespace }}
+      OUT: ${{ inputs.out }}
+    run: gatehouse preflight ${CLUSTER:+--cluster "$CLUSTER"} --namespace "$NAMESPACE" --out "$OUT/manifests" "$MANIFESTS"
   - name: Check the webhook
-    if: inputs.webhook
+    if: ${{ !cancelled() && inputs.webhook }}
     shell: bash
     env:
       CONFIG: ${{ inputs.webhook }}

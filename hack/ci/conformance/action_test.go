@@ -24,8 +24,8 @@ type gitHubAction struct {
 	}
 }
 
-// TestAction runs the steps of the action with a release from a local server, as a workflow for policies and for suites
-// that use envtest.
+// TestAction runs the steps of the action with a release from a local server, as a workflow for manifests, for
+// policies and for suites that use envtest.
 func TestAction(t *testing.T) {
 	var action gitHubAction
 	decode(t, "../action/action.yaml", &action)
@@ -41,7 +41,9 @@ shasum -a 256 *.gz >checksums.txt`)
 	if err := os.CopyFS(filepath.Join(m.dir, "policies"), os.DirFS("../../../suites/policy/examples/service-account-use")); err != nil {
 		t.Fatal(err)
 	}
-	inputs := map[string]string{"policies": "policies", "assets": "true"}
+	m.must(t, `echo '{apiVersion: v1, kind: ServiceAccount, metadata: {name: web, namespace: default}}' >cluster.yaml
+echo '{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {serviceAccountName: web, containers: [{name: a, image: a}]}}' >pod.yaml`)
+	inputs := map[string]string{"policies": "policies", "assets": "true", "manifests": "pod.yaml", "cluster": "cluster.yaml"}
 	expressions := []string{"${{ github.server_url }}", releases.URL, "${{ inputs.version || github.action_ref }}", "v0.1.0"}
 	for name, input := range action.Inputs {
 		if inputs[name] == "" {
@@ -68,6 +70,9 @@ shasum -a 256 *.gz >checksums.txt`)
 	report := m.report(t, "gatehouse-reports/policies/report.json")
 	if passed := report.Total.CaseCounts.Pass; passed != 3 {
 		t.Errorf("the report has %d passed cases, want 3", passed)
+	}
+	if passed := m.report(t, "gatehouse-reports/manifests/report.json").Total.CaseCounts.Pass; passed != 1 {
+		t.Errorf("the report has %d objects without findings, want 1", passed)
 	}
 	if env := string(read(t, filepath.Join(m.dir, "env"))); !strings.Contains(env, "\nENVTEST_USE_ENV=true\n") {
 		t.Errorf("the environment for later steps is\n%s", env)

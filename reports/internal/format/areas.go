@@ -154,6 +154,8 @@ func Heading(all []reports.Report) string {
 		return "Gatehouse: webhook check"
 	case all[0].Kind == reports.KindPolicy:
 		return "Gatehouse: policy tests"
+	case all[0].Kind == reports.KindPreflight:
+		return "Gatehouse: preflight check"
 	default:
 		return "Gatehouse: admission conformance"
 	}

@@ -18,7 +18,8 @@ func RerunCommand(r reports.Report, result reports.Result) string {
 	}
 	if r.Kind != reports.KindWebhook && !result.IsFinding() {
 		command = append(command, "--focus", "^"+regexp.QuoteMeta(result.ID)+"$")
-	} else if len(result.Behaviors) == 1 && strings.HasPrefix(result.Behaviors[0], reports.WebhookRulePrefix) {
+	} else if r.Kind == reports.KindWebhook && len(result.Behaviors) == 1 &&
+		strings.HasPrefix(result.Behaviors[0], reports.WebhookRulePrefix) {
 		command = append(command, "--focus", result.Behaviors[0])
 	}
 	for i, word := range command {
@@ -41,6 +42,8 @@ func defaultCommand(r reports.Report, result reports.Result) []string {
 	switch {
 	case r.Kind == reports.KindWebhook:
 		return []string{"gatehouse", "webhook", "--config", r.Webhook.Config}
+	case r.Kind == reports.KindPreflight:
+		return append([]string{"gatehouse", "preflight"}, r.Preflight.Manifests...)
 	case r.IsComparison():
 		return []string{"gatehouse", "compare", r.PolicyTests.Comparison.Old, r.PolicyTests.Comparison.New}
 	case r.Kind == reports.KindPolicy:

@@ -26,16 +26,24 @@ func VerdictText(r reports.Report) Text {
 	if r.ExitStatus != 0 {
 		s = Bad
 	}
-	if r.Kind != reports.KindWebhook {
+	if !IsCheck(r) {
 		verdict = "verdict: " + verdict
 	}
 	t.Add(s, 0, "%s", verdict)
 	return t
 }
 
+// IsCheck reports whether the results of a report are findings about rules, instead of cases.
+func IsCheck(r reports.Report) bool {
+	return r.Kind == reports.KindWebhook || r.Kind == reports.KindPreflight
+}
+
 // ExecutedLine says how many cases or rules were checked, and how long that took.
 func ExecutedLine(r reports.Report) string {
 	c, took := r.Total.CaseCounts, r.End.Sub(r.Start).Round(100*time.Millisecond)
+	if r.Kind == reports.KindPreflight {
+		return fmt.Sprintf("%s checked in %s", Plural(r.Preflight.Objects, "object", "objects"), took)
+	}
 	if r.Kind == reports.KindWebhook {
 		applicable := len(slices.DeleteFunc(slices.Clone(r.Results), func(result reports.Result) bool {
 			return result.Cause == reports.CauseInapplicable || result.Cause == reports.CauseDeselected
@@ -62,7 +70,7 @@ func VerdictLine(r reports.Report) string {
 	switch {
 	case len(reasons) == 0:
 		return verdict
-	case r.Kind == reports.KindWebhook:
+	case IsCheck(r):
 		return verdict + "; " + strings.Join(reasons, "; ")
 	default:
 		return verdict + ": " + strings.Join(reasons, "; ")

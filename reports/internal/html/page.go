@@ -33,7 +33,7 @@ type (
 		Levels     []string
 		Behaviors  int
 		Policies   bool // whether any run tested policies
-		IsCheck    bool // whether the page shows one webhook check
+		IsCheck    bool // whether the page shows one check of a webhook or of manifests
 	}
 	runData struct {
 		Name, Verdict, Mark string // Mark is the CSS class of the verdict: good, soft or bad
@@ -113,7 +113,7 @@ func newPage(all []reports.Report) (pageData, error) {
 		titles = append(titles, subjects[i]+": "+run.Verdict)
 	}
 	page.Title = "Gatehouse: " + strings.Join(titles, ", ")
-	page.Heading, page.IsCheck = format.Heading(all), len(all) == 1 && all[0].Kind == reports.KindWebhook
+	page.Heading, page.IsCheck = format.Heading(all), len(all) == 1 && format.IsCheck(all[0])
 	page.Matrix, page.Total = format.AreaTable(all)
 	page.Matrix = slices.DeleteFunc(page.Matrix, func(row format.AreaRow) bool { return !isSelected(all, row.ID) })
 	for _, area := range newAreas(all, names, page.Problems) {

@@ -151,6 +151,9 @@ func describeProblem(r reports.Report, result reports.Result, name string, sever
 	}
 	for _, f := range result.Failures {
 		path := strings.Trim(f.Step+"."+f.Path, ".")
+		if r.Kind == reports.KindPreflight {
+			path = result.Title
+		}
 		fmt.Fprintf(&b, "\n%s: %s\n", code(cmp.Or(path, "case")),
 			escape(format.Cut(format.Line(f.Message), valueLimit)))
 		if diff := format.Difference(format.Cut(f.Expected, valueLimit), format.Cut(f.Actual, valueLimit)); len(

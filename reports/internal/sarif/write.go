@@ -94,7 +94,13 @@ func (s *writer) addCase(r reports.Result) {
 	} else if r.IsFinding() {
 		rule, _, _ = strings.Cut(strings.Replace(r.Failures[0].Key, ":", "", 1), " ")
 	}
-	s.add(rule, level, r.ID, r.File, format.FailureLine(r), lines...)
+	file, line := r.File, format.FailureLine(r)
+	if isGenerated(file) && s.report.Kind == reports.KindWebhook {
+		file, line = s.report.Webhook.Config, 1
+	} else if (isGenerated(file) || file == "-") && r.Source != "" {
+		file, line = r.Source, 1
+	}
+	s.add(rule, level, r.ID, file, line, lines...)
 }
 
 func (s *writer) addExpressions(t reports.PolicyTests) {
@@ -107,14 +113,14 @@ func (s *writer) addExpressions(t reports.PolicyTests) {
 	}
 }
 
+func isGenerated(file string) bool {
+	return file == "stdin" || strings.HasSuffix(file, " (built)")
+}
+
 // add adds a result, unless the file is not in the repository. The id identifies the result in later
 // runs, when its line may be different.
 func (s *writer) add(rule, level, id, file string, line int, text ...string) {
-	isGenerated := file == "stdin" || strings.HasSuffix(file, " (built)")
-	if s.report.Kind == reports.KindWebhook && isGenerated {
-		file, line, isGenerated = s.report.Webhook.Config, 1, false
-	}
-	if file == "" || isGenerated {
+	if file == "" || isGenerated(file) {
 		return
 	}
 	var lines []string

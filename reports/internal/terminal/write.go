@@ -20,6 +20,10 @@ const detailLimit = 25
 // then the counts by area, then the verdict.
 func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	p := &writer{format.NewPrinter(w, o)}
+	if r.Kind == reports.KindPreflight {
+		p.preflight(r)
+		return p.Flush()
+	}
 	if r.Kind == reports.KindWebhook {
 		p.webhookCheck(r)
 		return p.Flush()

@@ -45,6 +45,18 @@ func SetRelease(release *version.Version) error {
 	return registry.Register(basecompatibility.DefaultKubeComponent, effective, utilfeature.DefaultMutableFeatureGate)
 }
 
+// SetNearestRelease calls SetRelease with the supported release that is nearest to the version of a cluster.
+func SetNearestRelease(text string) error {
+	release, err := version.ParseGeneric(text)
+	if err != nil {
+		return err
+	}
+	if oldest, _ := releases(); release.LessThan(oldest) {
+		release = oldest
+	}
+	return SetRelease(release.WithPatch(release.Patch()))
+}
+
 // assetsDirectory matches the names of the directories that setup-envtest and gatehouse assets create,
 // such as 1.35.0-linux-amd64.
 var assetsDirectory = regexp.MustCompile(`^(\d+\.\d+\.\d+)-`)

@@ -1,0 +1,102 @@
+package main
+
+import (
+	"os"
+	"runtime/debug"
+
+	"github.com/spf13/cobra"
+	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/kubeapiserver"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/preflight"
+)
+
+func preflightCommand() *cobra.Command {
+	var options preflight.Options
+	var reporter reporter
+	command := &cobra.Command{
+		Use:   "preflight FILE|DIR|- ...",
+		Short: "Check whether a cluster will admit manifests and their pods",
+		Long: `Checks whether a cluster will admit manifests, and the pods of their workloads. No cluster is needed.
+
+The command starts an API server with the objects of --cluster and applies the manifests: files, directories,
+kustomizations, or - for standard input. For each workload, it also sends what its controller would create, and
+charges quotas for all replicas. It reports each denial with its position, and lists what it could not check.
+
+Exit status: 0 passed (there may be warnings), 1 failed (with --strict, also because of warnings), 2 invalid
+flag or file, 3 the environment failed.`,
+		Example: `  gatehouse preflight deploy/
+  gatehouse preflight snapshot > cluster.yaml
+  helm template shop chart/ | gatehouse preflight --cluster cluster.yaml --namespace shop -
+  gatehouse preflight --cluster cluster.yaml --from <(helm get manifest shop) new.yaml`,
+		Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, paths []string) error {
+			if os.Getenv("GOGC") == "" {
+				defer debug.SetGCPercent(debug.SetGCPercent(gcPercentAtStart))
+			}
+			reporter.command = commandLine(cmd, paths, "out", "write", "write-baseline")
+			options.Manifests, options.Stdin = paths, cmd.InOrStdin()
+			options.Progress = func(text string) { cmd.PrintErrln(text) }
+			if !cmd.Flags().Changed("kubernetes-version") {
+				options.UseVersion = kubeapiserver.SetNearestRelease
+			}
+			return reporter.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
+				options.OnStart = onStart
+				return preflight.Check(cmd.Context(), options)
+			})
+		},
+	}
+	set := command.Flags()
+	set.StringArrayVar(&options.Cluster, "cluster", nil,
+		"the `FILE|DIR` with what the cluster already has, such as namespaces, policies and quotas; may be repeated")
+	set.StringArrayVar(&options.From, "from", nil,
+		"check an upgrade from the manifests in this `FILE|DIR`; may be repeated")
+	set.StringVarP(&options.Namespace, "namespace", "n", "default", "the `NAMESPACE` of objects that do not name one")
+	set.StringVar(&options.User, "as", "", "apply the manifests as this `USER`; default: a user with the role cluster-admin")
+	set.StringArrayVar(&options.Groups, "as-group", nil, "a `GROUP` of the user of --as; may be repeated")
+	set.StringToStringVar(&options.ServiceAddresses, "service", nil,
+		"call the webhooks of a Service at this address, as `NAMESPACE/NAME:PORT=HOST:PORT`, or those with a url,\n"+
+			"as HOST:PORT=HOST:PORT; may be repeated")
+	addKubernetesVersionFlag(command)
+	set.BoolVar(&options.Strict, "strict", false, "let warnings fail the check")
+	set.StringVar(&options.Baseline, "baseline", "", "let the known findings in this `FILE` pass")
+	set.BoolVar(&options.WriteBaseline, "write-baseline", false, "write all findings to the file of --baseline")
+	set.BoolVar(&options.Explain, "explain", false, "print the admission decision for each request, and the reasons")
+	set.StringVar(&options.WriteDir, "write", "", "write the admitted objects and pods to objects.yaml and pods.yaml in this `DIR`")
+	set.StringVar(&reporter.out, "out", "",
+		"write junit.xml, results.sarif, report.json, report.html and report.md to this `DIR`")
+	command.AddCommand(snapshotCommand())
+	return command
+}
+
+func snapshotCommand() *cobra.Command {
+	rules, overrides := clientcmd.NewDefaultClientConfigLoadingRules(), &clientcmd.ConfigOverrides{}
+	command := &cobra.Command{
+		Use:   "snapshot",
+		Short: "Print what decides about admission in a cluster, for --cluster",
+		Long: `Prints the version of a cluster and its namespaces, definitions, policies with their params, limit ranges,
+quotas, classes, webhook configurations, service accounts and roles. It only reads, and never reads Secrets.
+
+If you may not list a kind, the snapshot says so, and gatehouse preflight lists it as not checked.`,
+		Example: "  gatehouse preflight snapshot --context production > cluster.yaml",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			config, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, overrides).ClientConfig()
+			if clientcmd.IsEmptyConfig(err) {
+				return usageError("found no kubeconfig: set --kubeconfig or KUBECONFIG")
+			} else if err != nil {
+				return usageError("read the kubeconfig: %w", err)
+			}
+			cmd.PrintErrln("reading from", config.Host)
+			omitted, err := preflight.Snapshot(cmd.Context(), config, unescaped(cmd.OutOrStdout()))
+			for _, text := range omitted {
+				cmd.PrintErrln("omitted:", text)
+			}
+			return err
+		},
+	}
+	command.Flags().StringVar(&rules.ExplicitPath, "kubeconfig", "", "the kubeconfig `FILE`; default: that of kubectl")
+	command.Flags().StringVar(&overrides.CurrentContext, "context", "", "the `NAME` of a context in the kubeconfig")
+	return command
+}

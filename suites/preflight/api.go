@@ -1,0 +1,195 @@
+package preflight
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
+	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
+	"k8s.io/apiserver/pkg/authentication/serviceaccount"
+	"k8s.io/apiserver/pkg/authorization/authorizerfactory"
+	quota "k8s.io/apiserver/pkg/quota/v1"
+	"k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/transport"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+)
+
+// api is the API server of a check, with its clients. They send one request at a time.
+type api struct {
+	server     *fakeapi.Server
+	client     *rest.RESTClient
+	loader     *manifest.Loader
+	evaluators quota.Registry
+
+	transport http.RoundTripper
+	// user sends the requests. The zero value is the administrator.
+	user transport.ImpersonationConfig
+	// auditID is that of the last write.
+	auditID string
+}
+
+func (c *checker) serverOptions() fakeapi.Options {
+	options := fakeapi.Options{
+		InMemory: true, History: 16, ServiceAddresses: c.ServiceAddresses,
+		Admission: fakeapi.Admission{
+			EnablePlugins:        []string{"ServiceAccount"},
+			OnlyServiceAddresses: true, RecordAllDenials: true, BriefDecisions: !c.Explain,
+		},
+		API:     fakeapi.API{ServiceClusterIPRanges: serviceRanges(c.manifests)},
+		Audit:   fakeapi.Audit{Policy: &auditv1.Policy{Rules: []auditv1.PolicyRule{{Level: auditv1.LevelNone}}}},
+		Storage: fakeapi.Storage{Raw: true},
+	}
+	if !c.needsRoles() { // to authorize and to aggregate takes longer with each role
+		options.Access.Authorizer = authorizerfactory.NewAlwaysAllowAuthorizer()
+		options.API.WithoutControllerManager = true
+	}
+	return options
+}
+
+func startAPI(ctx context.Context, options fakeapi.Options) (*api, error) {
+	server, err := fakeapi.Start(ctx, options)
+	if err != nil {
+		return nil, fmt.Errorf("start the API server: %w", err)
+	}
+	a := &api{server: server}
+	if err := a.connect(); err != nil {
+		server.Stop()
+		return nil, fmt.Errorf("create a client: %w", err)
+	}
+	return a, nil
+}
+
+// serviceRanges returns the ranges of cluster IPs. Those of the cluster are unknown, so these contain
+// the addresses that Services ask for.
+func serviceRanges(manifests []manifest.Object) []net.IPNet {
+	ranges := []net.IPNet{
+		{IP: net.IP{10, 96, 0, 0}, Mask: net.CIDRMask(12, 32)},
+		{IP: net.ParseIP("fd00:10:96::"), Mask: net.CIDRMask(112, 128)},
+	}
+	for _, o := range manifests {
+		address, _, _ := unstructured.NestedString(o.Object, "spec", "clusterIP")
+		if ip := net.ParseIP(address); ip.To4() != nil {
+			ranges[0].IP = ip.Mask(ranges[0].Mask)
+		} else if ip != nil {
+			ranges[1].IP = ip.Mask(ranges[1].Mask)
+			return []net.IPNet{ranges[1], ranges[0]}
+		}
+	}
+	return ranges
+}
+
+func (a *api) connect() (err error) {
+	config := a.server.RESTConfig()
+	config.NegotiatedSerializer, config.WarningHandler = scheme.Codecs.WithoutConversion(), rest.NoWarnings{}
+	config.NextProtos = []string{"http/1.1"} // for one request at a time, it is faster than HTTP/2
+	if a.transport, err = rest.TransportFor(config); err != nil {
+		return err
+	}
+	client := &http.Client{Transport: a}
+	var errs [3]error
+	a.client, errs[0] = rest.UnversionedRESTClientForConfigAndClient(config, client)
+	a.loader, errs[1] = manifest.NewLoader(config, client)
+	a.evaluators, errs[2] = newEvaluators()
+	return errors.Join(errs[:]...)
+}
+
+func (a *api) stop() {
+	utilnet.CloseIdleConnectionsFor(a.transport)
+	a.server.Stop()
+}
+
+// RoundTrip implements http.RoundTripper.
+func (a *api) RoundTrip(req *http.Request) (*http.Response, error) {
+	next := a.transport
+	if a.user.UserName != "" {
+		next = transport.NewImpersonatingRoundTripper(a.user, next)
+	}
+	response, err := next.RoundTrip(req)
+	if err == nil && req.Method != http.MethodGet {
+		a.auditID = response.Header.Get(auditv1.HeaderAuditID)
+	}
+	return response, err
+}
+
+// answer is what the API server says about a write.
+type answer struct {
+	err      error
+	warnings []string
+	// record is zero if the request did not reach admission.
+	record decision.Record
+}
+
+// as returns the answer to the last write that a function sends as a user.
+func (a *api) as(user transport.ImpersonationConfig, send func() (warnings []string, err error)) answer {
+	a.user, a.auditID = user, ""
+	defer func() { a.user = transport.ImpersonationConfig{} }()
+	var result answer
+	result.warnings, result.err = send()
+	if records := a.server.Decisions(a.auditID); len(records) > 0 {
+		result.record = records[0]
+	}
+	return result
+}
+
+// create creates a child in a dry run, as its controller. It returns the admitted object, or else a
+// copy of the child.
+func (a *api) create(ctx context.Context, c child) (typedObject, answer) {
+	user := transport.ImpersonationConfig{UserName: serviceaccount.MakeUsername("kube-system", c.controller)}
+	object := c.object.DeepCopyObject().(typedObject)
+	return object, a.as(user, func() (warnings []string, err error) {
+		encoder := protobuf.NewSerializer(scheme.Scheme, scheme.Scheme)
+		body, err := runtime.Encode(scheme.Codecs.EncoderForVersion(encoder, c.resource.GroupVersion()), c.object)
+		if err != nil {
+			return nil, err
+		}
+		result := a.client.Post().AbsPath(pathOf(c.resource.GroupVersion())).Namespace(object.GetNamespace()).
+			Resource(c.resource.Resource).Param("dryRun", "All").Param("fieldManager", "kube-controller-manager").
+			SetHeader("Content-Type", runtime.ContentTypeProtobuf).SetHeader("Accept", runtime.ContentTypeProtobuf).
+			Body(body).Do(ctx)
+		for _, warning := range result.Warnings() {
+			warnings = append(warnings, warning.Text)
+		}
+		if apierrors.IsAlreadyExists(result.Error()) { // the server checks this after admission
+			return warnings, nil
+		}
+		return warnings, result.Into(object)
+	})
+}
+
+func pathOf(version schema.GroupVersion) string {
+	if version.Group == "" {
+		return "/api/" + version.Version
+	}
+	return "/apis/" + version.String()
+}
+
+// store stores an object without validation and admission.
+func (a *api) store(ctx context.Context, object any) error {
+	data, err := json.Marshal(object)
+	if err != nil {
+		return err
+	}
+	return a.server.StoreRaw(ctx, data)
+}
+
+// newObject returns an object in the version v1 of its group.
+func newObject(id manifest.ID, fields map[string]any) manifest.Object {
+	o := manifest.Object{Unstructured: &unstructured.Unstructured{Object: fields}}
+	o.SetGroupVersionKind(id.WithVersion("v1"))
+	o.SetNamespace(id.Namespace)
+	o.SetName(id.Name)
+	return o
+}

@@ -1,0 +1,284 @@
+package preflight
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/kubernetes/pkg/api/legacyscheme"
+	"k8s.io/utils/ptr"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// This file installs what exists before the manifests are applied.
+
+// defaultUser applies the manifests. It is not in system:masters, which many policies exempt.
+const defaultUser = "gatehouse:preflight"
+
+// installExisting installs the objects of the cluster and the old manifests.
+func (c *checker) installExisting(ctx context.Context) error {
+	if err := errors.Join(c.installNamespaces(ctx), c.authorizeUser(ctx)); err != nil {
+		return err
+	}
+	existing, isOld, isApplied := slices.Concat(c.cluster, c.old), sets.New(c.old...), sets.New[manifest.ID]()
+	manifest.Sort(existing)
+	// Existing objects can be older than the policies that would deny them.
+	existing = slices.Concat(filter(existing, isValidating, false), filter(existing, isValidating, true))
+	for _, o := range c.manifests { // it is not known yet which kinds have a namespace
+		isApplied.Insert(o.ID(), manifest.ID{GroupKind: o.ID().GroupKind, Name: o.GetName()})
+	}
+	var problems []error
+	var quotas, removed []*subject
+	for i, o := range existing {
+		c.showProgress("existing objects", i, len(existing))
+		s, err := c.install(ctx, o, isOld.Has(o))
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err == nil:
+		case errors.Is(err, manifest.ErrNoDefinition):
+			continue
+		case isOld.Has(o) || o.GetUID() != "":
+			c.omitted = append(c.omitted, fmt.Sprintf("the existing %s (%s: %v)", o.ID(), place(o), err))
+			continue
+		default:
+			problems = append(problems, fmt.Errorf("%s: %s: %w", place(o), o.ID(), err))
+			continue
+		}
+		if isOld.Has(o) || isApplied.Has(o.ID()) {
+			c.chargeChildren(ctx, s, s.typed, 1)
+			c.replaced[o.ID()] = s
+		}
+		if isOld.Has(o) && !isApplied.Has(o.ID()) {
+			removed = append(removed, s)
+			if o.GetName() != "default" { // a controller creates this account again
+				c.assumed[o.ID()] = "only the old manifests have it"
+			}
+		}
+		if _, isQuota := s.typed.(*corev1.ResourceQuota); isQuota {
+			quotas = append(quotas, s)
+		}
+	}
+	if len(problems) > 0 {
+		return &reports.InputError{Err: errors.Join(problems...)}
+	}
+	c.startBudgets(quotas, removed)
+	return nil
+}
+
+func filter(objects []manifest.Object, test func(manifest.Object) bool, want bool) []manifest.Object {
+	return slices.DeleteFunc(slices.Clone(objects), func(o manifest.Object) bool { return test(o) != want })
+}
+
+func isValidating(o manifest.Object) bool {
+	return o.GetKind() == "ValidatingAdmissionPolicyBinding" || isWebhookConfiguration(o)
+}
+
+func isWebhookConfiguration(o manifest.Object) bool {
+	return o.GetKind() == "ValidatingWebhookConfiguration" || o.GetKind() == "MutatingWebhookConfiguration"
+}
+
+// installNamespaces creates the namespaces that no file contains, and the objects that controllers create
+// in every namespace.
+func (c *checker) installNamespaces(ctx context.Context) error {
+	all := slices.Concat(c.manifests, c.cluster, c.old)
+	objects, used := manifest.MissingNamespaces(all), sets.New[string]()
+	for _, o := range all {
+		if !used.Has(o.GetNamespace()) {
+			used.Insert(o.GetNamespace())
+			objects = append(objects,
+				newObject(coreID("ServiceAccount", o.GetNamespace(), "default"), nil),
+				newObject(coreID("ConfigMap", o.GetNamespace(), "kube-root-ca.crt"), nil))
+		}
+	}
+	for _, o := range objects {
+		if o.GetKind() == "Namespace" {
+			c.created = append(c.created, o.GetName())
+		} else {
+			resource := corev1.Resource(strings.ToLower(o.GetKind()) + "s")
+			c.budgetOf(o.GetNamespace()).setCharges(o.ID(), newCharge(c.evaluators, resource, nil, 1))
+		}
+		c.loader.SetExisting(o.ID())
+		if err := c.store(ctx, o); err != nil {
+			return &reports.InputError{Err: fmt.Errorf("create %s: %w", o.ID(), err)}
+		}
+	}
+	return nil
+}
+
+func coreID(kind, namespace, name string) manifest.ID {
+	return manifest.ID{GroupKind: schema.GroupKind{Kind: kind}, Namespace: namespace, Name: name}
+}
+
+func clusterID(group, kind, name string) manifest.ID {
+	return manifest.ID{GroupKind: schema.GroupKind{Group: group, Kind: kind}, Name: name}
+}
+
+func (c *checker) hasPermissionsOfUser() bool {
+	isBinding := func(o manifest.Object) bool { return strings.HasSuffix(o.GetKind(), "RoleBinding") }
+	return c.User != "" && slices.ContainsFunc(c.cluster, isBinding)
+}
+
+// needsRoles reports whether roles can affect a request: they limit the user, or an expression can ask for
+// permissions.
+func (c *checker) needsRoles() bool {
+	usesAuthorizer := func(o manifest.Object) bool {
+		return o.ID().Group == admissionregistrationv1.GroupName && strings.Contains(fmt.Sprint(o.Object), "authorizer")
+	}
+	return c.hasPermissionsOfUser() || slices.ContainsFunc(slices.Concat(c.cluster, c.old, c.manifests), usesAuthorizer)
+}
+
+// authorizeUser gives the user all permissions, unless the cluster says which permissions it has.
+func (c *checker) authorizeUser(ctx context.Context) error {
+	if c.hasPermissionsOfUser() {
+		return nil
+	}
+	if c.User != "" {
+		c.omitted = append(c.omitted, "the permissions of "+c.User+" (--cluster has no role bindings)")
+	}
+	return c.store(ctx, newObject(clusterID(rbacv1.GroupName, "ClusterRoleBinding", defaultUser), map[string]any{
+		"roleRef":  rbacv1.RoleRef{Kind: "ClusterRole", Name: "cluster-admin"},
+		"subjects": []rbacv1.Subject{{Kind: rbacv1.UserKind, Name: cmp.Or(c.User, defaultUser)}},
+	}))
+}
+
+// install stores an existing object even if admission denies it. It rejects only those invalid objects that
+// somebody has written to describe the cluster.
+func (c *checker) install(ctx context.Context, o manifest.Object, isOld bool) (*subject, error) {
+	resource, err := c.loader.Locate(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	result := manifest.Result{Resource: resource}
+	isRaw := o.GetUID() != "" && !isOld // an API server has validated it, which takes long for definitions
+	if !isRaw {
+		result, err = c.loader.Load(ctx, o)
+	}
+	if !isOld {
+		c.loader.SetExisting(o.ID())
+	}
+	if isRaw || isOld && err != nil || apierrors.IsForbidden(err) {
+		content := o.DeepCopy()
+		content.SetResourceVersion("")
+		if o.GetKind() == "ResourceQuota" {
+			delete(content.Object, "status") // it takes effect after all existing objects
+		}
+		if result.JSON, err = json.Marshal(content); err == nil {
+			err = c.server.StoreRaw(ctx, result.JSON)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	s := &subject{Object: o}
+	return s, c.register(ctx, s, result)
+}
+
+// register records that the API server has stored the object of a subject.
+func (c *checker) register(ctx context.Context, s *subject, stored manifest.Result) (err error) {
+	if _, isUpdate := c.stored[s.ID()]; s.GetKind() == "LimitRange" && !isUpdate {
+		c.limitRanges[s.GetNamespace()] = append(c.limitRanges[s.GetNamespace()], s.ID())
+	}
+	if c.stored[s.ID()] = s.Object; s.GetKind() == "CustomResourceDefinition" {
+		return c.skipConversion(ctx, s, stored.JSON)
+	}
+	if kind := s.GroupVersionKind(); typedKinds.Has(kind.GroupKind().String()) {
+		withDefaults := legacyscheme.Codecs.UniversalDecoder(kind.GroupVersion())
+		if s.typed, err = runtime.Decode(withDefaults, stored.JSON); err != nil {
+			return err
+		}
+	}
+	if s.chargeID = s.ID(); s.GetName() == "" {
+		s.chargeID.Name += strconv.Itoa(len(c.budgetOf(s.GetNamespace()).charges))
+	}
+	s.charges = []charge{newCharge(c.evaluators, stored.Resource.GroupResource(), s.typed, 1)}
+	c.budgetOf(s.GetNamespace()).setCharges(s.chargeID, s.charges...)
+	return nil
+}
+
+// typedKinds are the kinds whose content matters for quotas.
+var typedKinds = sets.New("Pod", "Service", "PersistentVolumeClaim", "ResourceQuota", "ReplicationController",
+	"Deployment.apps", "ReplicaSet.apps", "StatefulSet.apps", "DaemonSet.apps", "Job.batch", "CronJob.batch")
+
+// skipConversion removes the conversion webhook from a stored definition, unless it has an address.
+func (c *checker) skipConversion(ctx context.Context, s *subject, stored []byte) error {
+	strategy, _, _ := unstructured.NestedString(s.Unstructured.Object, "spec", "conversion", "strategy")
+	if strategy != string(apiextensionsv1.WebhookConverter) {
+		return nil
+	}
+	var definition apiextensionsv1.CustomResourceDefinition
+	if err := json.Unmarshal(stored, &definition); err != nil {
+		return err
+	}
+	spec := &definition.Spec
+	if webhook := spec.Conversion.Webhook; webhook == nil || c.hasAddress(webhook.ClientConfig) {
+		return nil
+	}
+	for _, version := range spec.Versions {
+		if version.Storage {
+			c.converted[schema.GroupKind{Group: spec.Group, Kind: spec.Names.Kind}] = version.Name
+		}
+	}
+	spec.Conversion, definition.ResourceVersion = nil, ""
+	return c.store(ctx, definition)
+}
+
+func (c *checker) hasAddress(config *apiextensionsv1.WebhookClientConfig) bool {
+	if config == nil {
+		return false
+	}
+	if service := config.Service; service != nil {
+		name := service.Namespace + "/" + service.Name
+		port := strconv.Itoa(int(ptr.Deref(service.Port, 443)))
+		return c.ServiceAddresses[name] != "" || c.ServiceAddresses[name+":"+port] != ""
+	}
+	u, err := url.Parse(ptr.Deref(config.URL, ""))
+	return err == nil && c.ServiceAddresses[u.Hostname()+":"+cmp.Or(u.Port(), "443")] != ""
+}
+
+// chargeChildren charges what controllers have created for an existing workload.
+func (c *checker) chargeChildren(ctx context.Context, s *subject, parent runtime.Object, parents int) {
+	for _, child := range childrenOf(ctx, parent) {
+		object, _ := c.create(ctx, child) // the pods can run although new ones are denied
+		c.charge(s, newCharge(c.evaluators, child.resource.GroupResource(), object, parents*child.count))
+		c.chargeChildren(ctx, s, object, parents*child.count)
+	}
+}
+
+func (c *checker) charge(s *subject, added charge) {
+	s.charges = append(s.charges, added)
+	c.budgetOf(s.GetNamespace()).setCharges(s.chargeID, s.charges...)
+}
+
+// startBudgets puts the existing quotas into effect. They start from the usage in their status, less the
+// objects that the manifests remove and the pods that they replace.
+func (c *checker) startBudgets(quotas, removed []*subject) {
+	for _, s := range quotas {
+		var reported corev1.ResourceQuota
+		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(s.Unstructured.Object, &reported) // it is stored
+		c.budgetOf(s.GetNamespace()).setQuota(s.typed.(*corev1.ResourceQuota), reported.Status.Used)
+	}
+	for _, s := range c.replaced {
+		c.budgetOf(s.GetNamespace()).setCharges(s.chargeID, s.charges[:min(1, len(s.charges))]...)
+	}
+	for _, s := range removed {
+		c.budgetOf(s.GetNamespace()).setCharges(s.chargeID)
+	}
+}

@@ -1,0 +1,383 @@
+package preflight_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/preflight"
+)
+
+// scenario is the input of a check. Each object is one line of YAML, so object n is at line 2n-1.
+type scenario struct {
+	cluster, from, manifests []string
+	options                  preflight.Options
+	// want are the lines of the text report. "..." stands for any text.
+	want []string
+}
+
+func (s scenario) check(t *testing.T) (reports.Report, string, error) {
+	t.Helper()
+	dir := t.TempDir()
+	write := func(name string, objects []string) []string {
+		if objects == nil {
+			return nil
+		}
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, []byte(strings.Join(objects, "\n---\n")), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return []string{path}
+	}
+	o := s.options
+	o.Cluster, o.From, o.Manifests = write("cluster", s.cluster), write("old", s.from), write("new", s.manifests)
+	report, err := preflight.Check(t.Context(), o)
+	var text strings.Builder
+	if err != nil {
+		text.WriteString(err.Error())
+	} else if err := output.WriteText(&text, report, reports.TextOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	return report, strings.TrimSpace(strings.ReplaceAll(text.String(), dir+string(filepath.Separator), "")), err
+}
+
+func (s scenario) run(t *testing.T) {
+	t.Helper()
+	report, text, err := s.check(t)
+	want := strings.Join(s.want, "\n")
+	if !regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), `\.\.\.`, ".*") + "$").MatchString(text) {
+		t.Errorf("got\n%s\nwant\n%s", text, want)
+	}
+	if err != nil && !errors.As(err, new(*reports.InputError)) {
+		t.Errorf("the error is not about the input: %v", err)
+	}
+	if isFailed := strings.Contains(want, "failed: "); err == nil && isFailed != (report.ExitStatus == 1) {
+		t.Errorf("the exit status is %d", report.ExitStatus)
+	}
+}
+
+func runAll(t *testing.T, scenarios map[string]scenario) {
+	t.Parallel()
+	for name, s := range scenarios {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s.run(t)
+		})
+	}
+}
+
+// object returns an object. kind is "VERSION KIND". name can be followed by other metadata.
+func object(kind, name, fields string) string {
+	version, kind, _ := strings.Cut(kind, " ")
+	return fmt.Sprintf("{apiVersion: %s, kind: %s, metadata: {name: %s}, %s}", version, kind, name, fields)
+}
+
+// workload returns a workload with more fields in its spec, in that of its pods, and in its container.
+func workload(kind, name, spec, pod, container string) string {
+	template := func(more string) string {
+		return fmt.Sprintf("template: {metadata: {labels: {a: b}}, spec: {containers: [{name: c, image: i, %s}], %s}}",
+			container, more+pod)
+	}
+	switch kind {
+	case "CronJob":
+		job := template("restartPolicy: Never, ")
+		return object("batch/v1 CronJob", name, "spec: {schedule: '@daily', jobTemplate: {spec: {"+job+"}}, "+spec+"}")
+	case "Job":
+		return object("batch/v1 Job", name, "spec: {"+template("restartPolicy: Never, ")+", "+spec+"}")
+	}
+	return object("apps/v1 "+kind, name, "spec: {selector: {matchLabels: {a: b}}, "+template("")+", "+spec+"}")
+}
+
+func deployment(name string, replicas int) string {
+	return workload("Deployment", name, fmt.Sprint("replicas: ", replicas), "", "")
+}
+
+func quota(hard, used string) string {
+	return object("v1 ResourceQuota", "q", "spec: {hard: {"+hard+"}}, status: {used: {"+used+"}}")
+}
+
+const admission = "admissionregistration.k8s.io/v1 "
+
+func rule(resource string) string {
+	return "[{apiGroups: ['*'], apiVersions: ['*'], operations: [CREATE], resources: [" + resource + "]}]"
+}
+
+// policy returns a binding and its policy, which count as two objects.
+func policy(name, action, resource, expression string) string {
+	return object(admission+"ValidatingAdmissionPolicyBinding", name,
+		fmt.Sprintf("spec: {policyName: %s, validationActions: [%s]}", name, action)) + "\n---\n" +
+		object(admission+"ValidatingAdmissionPolicy", name, fmt.Sprintf(
+			"spec: {matchConstraints: {resourceRules: %s}, validations: [{expression: %q, message: wrong}]}",
+			rule(resource), expression))
+}
+
+func webhook(kind, resource, fields string) string {
+	return object(admission+kind+"WebhookConfiguration", "w", fmt.Sprintf(
+		"webhooks: [{name: %s.example.com, sideEffects: None, admissionReviewVersions: [v1], rules: %s, %s}]",
+		strings.ToLower(kind), rule(resource), fields))
+}
+
+// definition defines the kind Widget in v1 and v2, with a schema for spec.size.
+func definition(size, fields string) string {
+	schema := "served: true, schema: {openAPIV3Schema: {type: object, properties: {spec: {type: object, " +
+		"properties: {color: {type: string}, size: {type: integer, " + size + "}}}}}}"
+	return object("apiextensions.k8s.io/v1 CustomResourceDefinition", "widgets.example.com", fmt.Sprintf(
+		"spec: {group: example.com, scope: Namespaced, names: {kind: Widget, plural: widgets}, "+
+			"versions: [{name: v1, storage: true, %[1]s}, {name: v2, storage: false, %[1]s}], %s}", schema, fields))
+}
+
+func widget(name, spec string) string {
+	return object("example.com/v1 Widget", name, "spec: {"+spec+"}")
+}
+
+const (
+	large  = "resources: {limits: {memory: 1Gi}}"
+	claims = "volumeClaimTemplates: [{metadata: {name: data}, " +
+		"spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}]"
+	hook     = ", annotations: {helm.sh/hook: pre-upgrade}"
+	tooLarge = "its pods are denied by LimitRange l (cluster:1): maximum memory usage per Container is 100Mi, but limit is 1Gi"
+)
+
+var (
+	limits   = object("v1 LimitRange", "l", "spec: {limits: [{type: Container, max: {memory: 100Mi}}]}")
+	baseline = object("v1 Namespace", "default, labels: {pod-security.kubernetes.io/enforce: baseline}", "")
+)
+
+func TestObjects(t *testing.T) {
+	runAll(t, map[string]scenario{
+		"any order": {
+			manifests: []string{widget("w, namespace: shop", "size: 3"), deployment("d", 1), definition("maximum: 2", ""),
+				policy("p", "Deny", "deployments", "false")},
+			want: []string{
+				"new:1  Widget shop/w: it is invalid: spec.size: Invalid value: 3: ...",
+				"new:3  Deployment default/d: it is denied by ValidatingAdmissionPolicy p (new:9): ...wrong...",
+				"failed: 3 of 5 objects admitted",
+			},
+		},
+		"kinds": {
+			manifests: []string{object("policy/v1beta1 PodDisruptionBudget", "a", ""), object("apps/v1 Deploymnet", "b", ""),
+				widget("c", ""), widget("d", ""), object("kyverno.io/v1 ClusterPolicy", "e", ""),
+				object("v1 ConfigMap", "f", "date: {}")},
+			cluster: []string{object("constraints.gatekeeper.sh/v1beta1 K8sLabels", "team", "")},
+			want: []string{
+				"new:1  ...: policy/v1beta1 PodDisruptionBudget is not served: use policy/v1 PodDisruptionBudget",
+				"new:3  ...: use apps/v1 Deployment",
+				`new:11  ConfigMap default/f: it is rejected: ...unknown field "date"`,
+				"not checked: kind ClusterPolicy (1 object); kind Widget (2 objects); " +
+					"policies of Gatekeeper, which are not evaluated (team); policies of Kyverno, which are not evaluated (e)",
+				"failed: 0 of 3 objects admitted",
+			},
+		},
+		"only unknown kinds": {
+			manifests: []string{widget("w", "")},
+			want:      []string{"not checked: kind Widget (1 object)", "partial: no object could be checked"},
+		},
+		"denied namespace": {
+			cluster:   []string{policy("p", "Deny", "namespaces", "false")},
+			manifests: []string{object("v1 Namespace", "shop", ""), deployment("d, namespace: shop", 1), deployment("d, namespace: new", 1)},
+			want: []string{"new:1  Namespace shop: it is denied by ...",
+				"note: These namespaces are in no file, and were created without labels: new", "failed: 2 of 3 objects admitted"},
+		},
+		"warnings, strict": {
+			manifests: []string{policy("p", "Warn", "deployments, pods", "false"), deployment("a", 1), deployment("b", 1),
+				deployment("b", 2)},
+			options: preflight.Options{Strict: true},
+			want: []string{"new:5  warning: Deployment default/a and 2 other objects: Validation failed for ...: wrong",
+				"new:9  warning: Deployment default/b: the manifests also have it at new:7, ...",
+				"failed: 5 of 5 objects admitted, 2 warnings in strict mode"},
+		},
+		"the cluster is not checked": {
+			cluster: []string{policy("p", "Deny", "configmaps", "false"), object("v1 ConfigMap", "a", ""), baseline,
+				object("v1 Pod", "p", "spec: {hostPID: true, containers: [{name: c, image: i}]}")},
+			manifests: []string{object("v1 Service", "dns", "spec: {clusterIP: 172.20.0.10, ports: [{port: 53}]}")},
+			want:      []string{"passed: 1 of 1 object admitted"},
+		},
+		"user without known permissions": {
+			cluster:   []string{policy("p", "Deny", "deployments", "request.userInfo.username == 'ci' && 'a' in request.userInfo.groups")},
+			manifests: []string{deployment("d", 1)}, options: preflight.Options{User: "ci", Groups: []string{"a"}},
+			want: []string{"not checked: the permissions of ci (--cluster has no role bindings)", "passed: 1 of 1 object admitted"},
+		},
+		"user with a role": {
+			cluster: []string{object("rbac.authorization.k8s.io/v1 RoleBinding", "ci",
+				"roleRef: {kind: ClusterRole, name: edit}, subjects: [{kind: User, name: ci}]")},
+			manifests: []string{deployment("d", 1), limits}, options: preflight.Options{User: "ci"},
+			want: []string{`new:3  LimitRange default/l: it is rejected: ...User "ci" cannot create ...`,
+				"failed: 1 of 2 objects admitted"},
+		},
+		"policy that asks for permissions": {
+			cluster:   []string{policy("p", "Deny", "pods", "authorizer.group('').resource('secrets').check('get').allowed()")},
+			manifests: []string{object("v1 Pod", "p", "spec: {containers: [{name: c, image: i}]}"), deployment("d", 1)},
+			want:      []string{"new:3  Deployment default/d: its pods are denied by ...", "failed: 1 of 2 objects admitted"},
+		},
+		"secrets": {
+			cluster: []string{strings.Replace(policy("p", "Deny", "secrets", "false"), "message: wrong",
+				"messageExpression: string(object.data.key)", 1)},
+			manifests: []string{object("v1 Secret", "s", "stringData: {key: very-secret-value}")},
+			want:      []string{"new:1  Secret default/s: ... failed: [hidden]...", "failed: 0 of 1 object admitted"},
+		},
+		"template": {
+			manifests: []string{"# Source: shop/templates/a.yaml\n" + object("v1 ConfigMap", "A/b", "")},
+			want: []string{"new:2  ConfigMap default/A/b (shop/templates/a.yaml): it is invalid: metadata.name: ...",
+				"failed: 0 of 1 object admitted"},
+		},
+	})
+}
+
+func TestPods(t *testing.T) {
+	needy := func(name string) string {
+		return workload("Deployment", name, "",
+			"serviceAccountName: x, priorityClassName: p, runtimeClassName: r", large)
+	}
+	runAll(t, map[string]scenario{
+		"each workload": {
+			cluster: []string{limits},
+			manifests: []string{workload("Deployment", "a", "replicas: 0", "", large),
+				workload("StatefulSet", "a", claims, "", large),
+				workload("DaemonSet", "a", "", "", large), workload("ReplicaSet", "a", "", "", large),
+				workload("Job", "a"+hook, "", "", large), workload("CronJob", "a", "suspend: true", "", large),
+				deployment("b", 1)},
+			want: []string{"new:1  Deployment default/a: " + tooLarge, "new:3  StatefulSet default/a: " + tooLarge,
+				"new:5  DaemonSet default/a: " + tooLarge, "new:7  ReplicaSet default/a: " + tooLarge,
+				"new:9  Job default/a: " + tooLarge, "new:11  CronJob default/a: " + tooLarge, "failed: 1 of 7 objects admitted"},
+		},
+		"all denials": {
+			cluster: []string{limits, baseline, quota("requests.cpu: 1", ""),
+				policy("p", "Deny", "pods", "!request.userInfo.username.endsWith(':replicaset-controller')")},
+			manifests: []string{workload("Deployment", "a", "", "hostPID: true", large)},
+			want: []string{"new:1  Deployment default/a: " + tooLarge,
+				`new:1  ...denied by Pod Security in Namespace default (cluster:3): violates PodSecurity "baseline:latest"...`,
+				"new:1  ...denied by ValidatingAdmissionPolicy p (cluster:9): ...",
+				"new:1  ...denied by ResourceQuota q (cluster:5): failed quota: q: must specify requests.cpu for: c",
+				"failed: 0 of 1 object admitted"},
+		},
+		"missing references": {
+			manifests: []string{needy("a"), object("v1 Pod", "p", "spec: {serviceAccountName: x, containers: [{name: c, image: i}]}")},
+			want: []string{"new:1  warning: Deployment default/a: its pods are denied unless the cluster has the PriorityClass p: ...",
+				"new:1  warning: ... RuntimeClass r: ...", "new:1  warning: ... ServiceAccount default/x: ...",
+				"new:3  warning: Pod default/p: it is denied unless ... ServiceAccount default/x: ...",
+				"passed: 2 of 2 objects admitted, 4 warnings"},
+		},
+		"missing references in a cluster": {
+			cluster:   []string{limits, object("node.k8s.io/v1 RuntimeClass", "r", "handler: r")},
+			manifests: []string{needy("a"), object("v1 ServiceAccount", "x", "")},
+			want: []string{"new:1  ...: its pods are denied, because the PriorityClass p is missing: no PriorityClass with name p was found",
+				"new:1  Deployment default/a: " + tooLarge, "failed: 1 of 2 objects admitted"},
+		},
+	})
+}
+
+func TestQuotas(t *testing.T) {
+	runAll(t, map[string]scenario{
+		"replicas, in order": {
+			cluster: []string{quota("pods: 8", "pods: 1")},
+			manifests: []string{workload("DaemonSet", "a", "", "", ""), workload("CronJob", "b", "", "", ""),
+				workload("Job", "c", "parallelism: 5, completions: 2", "", ""), deployment("d", 5), deployment("e", 0)},
+			want: []string{"new:7  Deployment default/d: 2 of its 5 pods are denied by ResourceQuota q (cluster:1): " +
+				"exceeded quota: q, requested: pods=1, used: pods=8, limited: pods=8", "failed: 4 of 5 objects admitted"},
+		},
+		"objects and claims": {
+			manifests: []string{object("v1 ConfigMap", "a", ""), object("v1 ConfigMap", "b", ""),
+				workload("StatefulSet", "s", "replicas: 3, "+claims, "", ""), quota("configmaps: 2, requests.storage: 2Gi", "")},
+			want: []string{"new:3  ConfigMap default/b: it is denied by ResourceQuota q (new:7): exceeded quota...",
+				"new:5  StatefulSet default/s: 1 of its 3 claims are denied by ...", "failed: 2 of 4 objects admitted"},
+		},
+		"scopes": {
+			cluster:   []string{object("v1 ResourceQuota", "q", "spec: {hard: {pods: 1}, scopes: [NotBestEffort]}")},
+			manifests: []string{deployment("a", 5), workload("Job", "b", "", "", large)},
+			want:      []string{"passed: 2 of 2 objects admitted"},
+		},
+		"rolling update": {
+			cluster:   []string{quota("pods: 5", "")},
+			manifests: []string{deployment("a", 4), workload("Deployment", "b", "strategy: {type: Recreate}", "", "")},
+			want: []string{"new:1  warning: Deployment default/a: a rolling update adds 1 pod, for which ResourceQuota q (cluster:1) has no room",
+				"passed: 2 of 2 objects admitted, 1 warning"},
+		},
+		"less the old manifests": {
+			cluster: []string{quota("pods: 6, secrets: 2", "pods: 6, secrets: 2")},
+			from:    []string{deployment("a", 3), deployment("b", 2), object("v1 Secret", "kept", ""), object("v1 Secret", "old", "")},
+			manifests: []string{deployment("a", 5), object("v1 Secret", "new", ""),
+				object("v1 Secret", "more", ""), object("v1 Secret", "kept", "")},
+			want: []string{"new:5  Secret default/more: it is denied by ResourceQuota q ...", "failed: 3 of 4 objects admitted"},
+		},
+		"rolling update to smaller pods": {
+			cluster:   []string{quota("limits.memory: 1Gi", "limits.memory: 1Gi")},
+			from:      []string{workload("Deployment", "a", "", "", large)},
+			manifests: []string{workload("Deployment", "a", "", "", "resources: {limits: {memory: 1Mi}}")},
+			want:      []string{"new:1  warning: ...a rolling update adds 1 pod...", "passed: 1 of 1 object admitted, 1 warning"},
+		},
+	})
+}
+
+func TestUpgrades(t *testing.T) {
+	job := func(name, container string) string { return workload("Job", name, "", "", container) }
+	class := object("scheduling.k8s.io/v1 PriorityClass", "p", "value: 1")
+	service := object("v1 Service", "s", "spec: {ports: [{port: 80}]}")
+	runAll(t, map[string]scenario{
+		"immutable fields": {
+			from:      []string{job("same", ""), job("changed", large), job("hook"+hook, large), service},
+			manifests: []string{job("same", ""), job("changed", ""), job("hook"+hook, ""), service},
+			want:      []string{"new:3  Job default/changed: it is invalid: spec.template: ...field is immutable", "failed: 3 of 4 objects admitted"},
+		},
+		"transition rules and ratcheting": {
+			cluster:   []string{definition("maximum: 5, x-kubernetes-validations: [{rule: self >= oldSelf}]", "")},
+			from:      []string{widget("same", "size: 9"), widget("smaller", "size: 3")},
+			manifests: []string{widget("same", "size: 9, color: red"), widget("smaller", "size: 2"), widget("new", "size: 9")},
+			want: []string{"new:3  Widget default/smaller: ...failed rule: self >= oldSelf",
+				"new:5  Widget default/new: ...less than or equal to 5", "failed: 1 of 3 objects admitted"},
+		},
+		"kept class": {
+			from:      []string{class},
+			manifests: []string{class, workload("Job", "a", "", "priorityClassName: p", "")},
+			want:      []string{"passed: 2 of 2 objects admitted"},
+		},
+		"fields of the cluster stay": {
+			cluster:   []string{baseline},
+			manifests: []string{object("v1 Namespace", "default", ""), workload("Job", "a", "", "hostPID: true", "")},
+			want:      []string{"new:3  ...denied by Pod Security...", "failed: 1 of 2 objects admitted"},
+		},
+		"removed account and version": {
+			from:      []string{object("v1 ServiceAccount", "x", ""), object("batch/v1beta1 CronJob", "a", "")},
+			manifests: []string{workload("CronJob", "a", "", "serviceAccountName: x", "")},
+			want: []string{"new:1  warning: ...ServiceAccount default/x: only the old manifests have it",
+				"not checked: the existing CronJob default/a (old:3: batch/v1beta1 CronJob is not served...)",
+				"passed: 1 of 1 object admitted, 1 warning"},
+		},
+	})
+}
+
+func TestInvalidInput(t *testing.T) {
+	valid := []string{deployment("a", 1)}
+	runAll(t, map[string]scenario{
+		"all files": {manifests: []string{"kind: ["}, from: []string{"# nothing"},
+			want: []string{"new:1: document 1: ...", "old: found no Kubernetes objects"}},
+		"no manifests": {want: []string{"no manifests: ..."}},
+		"cluster": {manifests: valid, cluster: []string{policy("p", "Deny", "pods", "1 +"), object("v1 LimitRange", "l", "spek: {}")},
+			want: []string{"cluster:3: ValidatingAdmissionPolicy p: ...", "...", "...", `cluster:5: LimitRange default/l: ..."spek"`}},
+		"snapshot": {manifests: valid, cluster: []string{"{apiVersion: gatehouse.dev/v1, kind: Snapshot, version: new}"},
+			want: []string{"cluster:1: want a snapshot with a version ..."}},
+		"options": {manifests: valid, options: preflight.Options{
+			Namespace: "Shop", Groups: []string{"a"}, ServiceAddresses: map[string]string{"a/b": "c"},
+			WriteBaseline: true},
+			want: []string{`--namespace: "Shop" is invalid...`, "--service a/b: want HOST:PORT...", "--as-group needs --as",
+				"the baseline to write has no name..."}},
+	})
+}
+
+func TestBaseline(t *testing.T) {
+	t.Parallel()
+	s := scenario{cluster: []string{limits}, manifests: []string{workload("Job", "a", "", "", large), workload("Job", "b", "", "", large)},
+		options: preflight.Options{Baseline: filepath.Join(t.TempDir(), "baseline"), WriteBaseline: true},
+		want:    []string{"note: Wrote 2 findings to the baseline ...", "passed: 0 of 2 objects admitted, 2 known failures"}}
+	s.run(t)
+	s.options.WriteBaseline, s.manifests[0] = false, workload("Job", "c", "", "", large)
+	s.want = []string{"new:1  Job default/c: " + tooLarge,
+		"note: No longer found, so it can be removed from the baseline: preflight.pods Job default/a: LimitRanger",
+		"failed: 0 of 2 objects admitted, 1 known failure"}
+	s.run(t)
+}

@@ -1,0 +1,73 @@
+package preflight_test
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi"
+	"github.com/gatehouse-dev/gatehouse/suites/preflight"
+)
+
+func TestSnapshot(t *testing.T) {
+	t.Parallel()
+	withParams := func(name, kind string) string {
+		return strings.NewReplacer("policyName:", "paramRef: {name: params, parameterNotFoundAction: Deny}, policyName:",
+			"matchConstraints:", "paramKind: {apiVersion: v1, kind: "+kind+"}, matchConstraints:",
+		).Replace(policy(name, "Deny", "widgets", "object.metadata.name in params.data"))
+	}
+	path := filepath.Join(t.TempDir(), "cluster.yaml")
+	if err := os.WriteFile(path, []byte(strings.Join([]string{
+		limits, definition("", ""), withParams("names", "ConfigMap"), withParams("secret-names", "Secret"),
+		object("v1 ConfigMap", "params", "data: {good: ''}"), object("v1 ConfigMap", "unrelated", ""),
+		object("v1 Secret", "params", ""), object("v1 ServiceAccount", "x", ""),
+	}, "\n---\n")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	server, err := fakeapi.Start(t.Context(), fakeapi.Options{Load: []string{path}, Faults: fakeapi.Faults{
+		Request: func(ctx context.Context, r *fakeapi.Request) error {
+			if r.Verb != "get" && r.Verb != "list" || r.Resource.Resource == "secrets" {
+				t.Errorf("the snapshot sends %s %s", r.Verb, r.Path)
+			}
+			return r.Do(ctx)
+		},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(server.Stop)
+	take := func(config *rest.Config) string {
+		var text strings.Builder
+		if _, err := preflight.Snapshot(t.Context(), config, &text); err != nil {
+			t.Fatal(err)
+		}
+		return text.String()
+	}
+
+	snapshot := take(server.RESTConfig())
+	if strings.Contains(snapshot, "unrelated") {
+		t.Error("the snapshot has a ConfigMap that is not a param")
+	}
+	scenario{
+		cluster: []string{regexp.MustCompile(`(?m)^version: .*`).ReplaceAllString(snapshot, "version: v1.31.4-eks")},
+		manifests: []string{widget("good", ""), widget("bad", ""),
+			workload("Job", "a", "", "serviceAccountName: x", large)},
+		want: []string{"new:3  Widget default/bad: it is denied by ValidatingAdmissionPolicy names (cluster:...",
+			"new:5  Job default/a: its pods are denied by LimitRange l (cluster:...",
+			"not checked: ValidatingAdmissionPolicyBinding secret-names (the snapshot lacks its params)",
+			"note: The cluster has Kubernetes v1.31.4-eks, but was checked as 1.37.", "failed: 1 of 3 objects admitted"},
+	}.run(t)
+
+	nobody, err := server.UserConfig("nobody")
+	if err != nil {
+		t.Fatal(err)
+	}
+	scenario{cluster: []string{take(nobody)}, manifests: []string{deployment("a", 1)},
+		want: []string{"not checked: ...the cluster's limitranges (no permission to list them)...", "passed: 1 of 1 object admitted"},
+	}.run(t)
+}

@@ -1,0 +1,89 @@
+package preflight_test
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"encoding/pem"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/gatehouse-dev/gatehouse/suites/preflight"
+)
+
+// startDenier starts a webhook for example.com that denies everything, and counts its calls.
+func startDenier(t *testing.T) (server *httptest.Server, caBundle string, calls *atomic.Int32) {
+	calls = new(atomic.Int32)
+	server = httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		calls.Add(1)
+		var review admissionv1.AdmissionReview
+		if json.NewDecoder(r.Body).Decode(&review) == nil {
+			review.Response = &admissionv1.AdmissionResponse{UID: review.Request.UID, Result: &metav1.Status{Message: "never"}}
+			w.Header().Set("Content-Type", "application/json")
+			_ = json.NewEncoder(w).Encode(review)
+		}
+	}))
+	t.Cleanup(server.Close)
+	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	return server, base64.StdEncoding.EncodeToString(certificate), calls
+}
+
+func TestWebhooks(t *testing.T) {
+	server, caBundle, calls := startDenier(t)
+	t.Cleanup(func() {
+		if calls.Load() != 1 {
+			t.Errorf("the webhook got %d calls, want only that with an address", calls.Load())
+		}
+	})
+	byURL := "clientConfig: {url: '" + server.URL + "', caBundle: " + caBundle + "}"
+	const byService = "clientConfig: {service: {namespace: a, name: b}, caBundle: Cg==}"
+	runAll(t, map[string]scenario{
+		"matched, not called": {
+			cluster: []string{limits, webhook("Validating", "pods",
+				byURL+`, matchConditions: [{name: a, expression: "!object.metadata.generateName.startsWith('c')"}]`)},
+			manifests: []string{deployment("a", 2), workload("Job", "b", "", "", large), deployment("c", 1)},
+			want: []string{"new:3  Job default/b: " + tooLarge, "not checked: webhook validating.example.com (2 objects)",
+				"failed: 2 of 3 objects admitted"},
+		},
+		"denial after a mutating webhook": {
+			cluster:   []string{limits, webhook("Mutating", "jobs", byService)},
+			manifests: []string{workload("Job", "a", "", "", large), workload("DaemonSet", "b", "", "", large)},
+			want: []string{"new:1  warning: Job default/a: " + tooLarge + " (the webhook mutating.example.com was not called...)",
+				"new:3  DaemonSet default/b: " + tooLarge, "not checked: webhook mutating.example.com (1 object)",
+				"failed: 0 of 2 objects admitted, 1 warning"},
+		},
+		"for everything": { // it also matches the write that establishes the definition
+			cluster:   []string{strings.Replace(webhook("Mutating", "'*/*'", byURL), "CREATE", "'*'", 1)},
+			manifests: []string{widget("a", ""), definition("", "")},
+			want:      []string{"not checked: webhook mutating.example.com (2 objects)", "passed: 2 of 2 objects admitted"},
+		},
+		"with an address": {
+			cluster: []string{webhook("Validating", "pods",
+				"clientConfig: {url: 'https://example.com', caBundle: "+caBundle+"}")},
+			manifests: []string{deployment("a", 1)},
+			options: preflight.Options{
+				ServiceAddresses: map[string]string{"example.com:443": server.Listener.Addr().String()},
+			},
+			want: []string{"new:1  Deployment default/a: its pods are denied by webhook validating.example.com of " +
+				"ValidatingWebhookConfiguration w (cluster:1): ...never", "failed: 0 of 1 object admitted"},
+		},
+		"conversion": {
+			manifests: []string{widget("a", ""), object("example.com/v2 Widget", "b", "spec: {size: 3}"), definition("maximum: 2",
+				"conversion: {strategy: Webhook, webhook: {conversionReviewVersions: [v1], "+byURL+"}}"), object("example.com/v2 Widget", "c", "")},
+			want: []string{"new:3  Widget default/b: it is invalid: spec.size...",
+				"not checked: conversion webhook of Widget (2 objects)", "failed: 3 of 4 objects admitted"},
+		},
+		"among the manifests": {
+			manifests: []string{object("v1 ConfigMap", "a", ""), strings.Replace(webhook("Validating", "configmaps",
+				byURL+", timeoutSeconds: 30, failurePolicy: Ignore"), "apiGroups: ['*']", "apiGroups: ['']", 1)},
+			want: []string{"new:3  warning: ValidatingWebhookConfiguration w: webhooks[0].timeoutSeconds: ...",
+				"  change: Set timeoutSeconds to 10 or less...", "not checked: webhook validating.example.com (1 object)",
+				"passed: 2 of 2 objects admitted, 1 warning"},
+		},
+	})
+}
