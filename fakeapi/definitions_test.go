@@ -28,6 +28,13 @@ func TestNamesOfDefinitions(t *testing.T) {
 		s.must("DELETE "+definitionsPath+"/bs.example.com", "")
 		synctest.Wait()
 		s.get(definitionsPath+"/as.example.com", "NoConflicts")
+
+		const registration = "/apis/apiregistration.k8s.io/v1/apiservices/v1.example.com"
+		s.must("DELETE "+registration, "")
+		s.get(registration, "automanaged", `"reason":"Local"`)
+		s.must("DELETE "+definitionsPath+"/as.example.com", "")
+		synctest.Wait()
+		s.get(registration, "^404")
 	})
 }
 

@@ -52,6 +52,10 @@ func ownWrites() map[string]ownWrite {
 			send(), send("POST "+definitionsPath, definition), "system:apiserver", "customresourcedefinitions/status",
 			definitionsPath + "/as.example.com", `"manager":"kube-apiserver".*"InitialNamesAccepted"`, false,
 		},
+		"APIService of a definition": {
+			send(), send("POST "+definitionsPath, definition), "system:apiserver", "apiservices",
+			"/apis", `"groupVersion":"example.com/v1"`, false,
+		},
 		"finalizer of a definition": {
 			send("POST "+definitionsPath, definition), send("DELETE "+definitionsPath+"/as.example.com", ""),
 			"system:apiserver", "customresourcedefinitions/status", definitionsPath + "/as.example.com", "^404", true,
@@ -90,9 +94,9 @@ func ownWrites() map[string]ownWrite {
 			"system:apiserver", "ipaddresses", address, `"resource":"services","namespace":"default","name":"a"`, false,
 		},
 		"status of an APIService": {
-			send(), send("POST "+apiServices, `{metadata: {name: v1.example.com}, spec: {group: example.com,
+			send(), send("POST "+apiServices, `{metadata: {name: v1.example.org}, spec: {group: example.org,
   version: v1, groupPriorityMinimum: 1, versionPriority: 1, service: {namespace: default, name: gone}}}`),
-			"system:apiserver", "apiservices/status", apiServices + "/v1.example.com", "ServiceNotFound", false,
+			"system:apiserver", "apiservices/status", apiServices + "/v1.example.org", "ServiceNotFound", false,
 		},
 	}
 }
@@ -202,6 +206,7 @@ func TestOwnWritesAfterRestart(t *testing.T) {
 	inBubble(t, fakeapi.Options{Faults: fakeapi.Faults{Webhook: decide}}, func(s script) {
 		writes := ownWrites()
 		delete(writes, "finalizer of a definition") // these use the objects of others
+		delete(writes, "APIService of a definition")
 		delete(writes, "deleted address of a Service")
 		for _, write := range writes {
 			write.setup(s)

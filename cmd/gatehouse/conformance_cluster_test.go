@@ -348,7 +348,7 @@ func checkLabelsOfRun(t *testing.T, filter string, controllers ...string) {
 				switch {
 				case o.UID == "" || strings.Contains(event.RequestURI, "dryRun") || labeled.Has(o.Namespace):
 				case o.Name == "kube-root-ca.crt": // the controller creates it
-				case o.Kind == "IPAddress": // the server creates and deletes it with its Service
+				case o.Kind == "IPAddress", o.Kind == "APIService": // the server creates and deletes them
 				case o.Labels[admission.RunLabel] == "":
 					unlabeled.Insert(o.Kind + " " + o.Name)
 				case o.Kind == "Namespace":

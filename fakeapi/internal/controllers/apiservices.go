@@ -2,6 +2,7 @@ package controllers
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -11,9 +12,11 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/sets"
 	apiregistrationv1 "k8s.io/kube-aggregator/pkg/apis/apiregistration/v1"
 	"k8s.io/kube-aggregator/pkg/apis/apiregistration/v1/helper"
 	apiregistrationclient "k8s.io/kube-aggregator/pkg/client/clientset_generated/clientset/typed/apiregistration/v1"
+	"k8s.io/kube-aggregator/pkg/controllers/autoregister"
 	"k8s.io/utils/ptr"
 )
 
@@ -30,6 +33,54 @@ func (b *Builtin) apiServiceTasks(ctx context.Context, namespace string) []task 
 		}
 	}
 	return tasks
+}
+
+// registerVersions keeps an APIService for each version that the definitions of a group serve, as
+// k8s.io/kube-aggregator/pkg/controllers/autoregister does. Discovery lists only those versions.
+func (b *Builtin) registerVersions(ctx context.Context, t task) error {
+	if _, isServed := b.registry.ForKind(apiServiceKind); !isServed {
+		return nil
+	}
+	missing := sets.New[string]()
+	for _, d := range b.registry.Definitions(t.name) {
+		for _, version := range d.Spec.Versions {
+			if version.Served {
+				missing.Insert(version.Name)
+			}
+		}
+	}
+	missing.Delete(b.registry.BuiltinVersions(t.name)...)
+	stored, err := b.registry.Sources().ListObjects(ctx, apiServiceKind, "", labels.Everything())
+	if err != nil {
+		return err
+	}
+	client, err := apiregistrationclient.NewForConfigAndClient(b.asServer())
+	if err != nil {
+		return err
+	}
+	var failures []error
+	for _, object := range stored {
+		switch s := object.(*apiregistrationv1.APIService); {
+		case s.Spec.Group != t.name:
+		case missing.Has(s.Spec.Version):
+			missing.Delete(s.Spec.Version)
+		case s.Labels[autoregister.AutoRegisterManagedLabel] == "true" && s.DeletionTimestamp == nil:
+			options := metav1.NewPreconditionDeleteOptions(string(s.UID))
+			failures = append(failures, client.APIServices().Delete(ctx, s.Name, *options))
+		}
+	}
+	for _, version := range sets.List(missing) {
+		_, err := client.APIServices().Create(ctx, &apiregistrationv1.APIService{
+			ObjectMeta: metav1.ObjectMeta{
+				Name: version + "." + t.name, Labels: map[string]string{autoregister.AutoRegisterManagedLabel: "true"},
+			},
+			Spec: apiregistrationv1.APIServiceSpec{
+				Group: t.name, Version: version, GroupPriorityMinimum: 1000, VersionPriority: 100,
+			},
+		}, metav1.CreateOptions{})
+		failures = append(failures, err)
+	}
+	return errors.Join(failures...)
 }
 
 // syncAPIService sets the condition Available of an APIService, as the controllers in

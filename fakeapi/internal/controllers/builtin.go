@@ -40,6 +40,7 @@ const (
 	definitionStatus    = "crd-status"
 	definitionFinalizer = "crd-finalizer"
 	addressRepair       = "ipaddress-repair"
+	autoRegistration    = "autoregister"
 	apiServiceStatus    = "apiservice-status"
 )
 
@@ -92,6 +93,7 @@ func NewBuiltin(reg *registry.Registry, options BuiltinOptions) *Builtin {
 		definitionStatus:    {sync: b.syncDefinition},
 		definitionFinalizer: {sync: b.finalizeDefinition, inBackground: true},
 		addressRepair:       {sync: b.repairAddress},
+		autoRegistration:    {sync: b.registerVersions},
 		apiServiceStatus:    {sync: b.syncAPIService},
 	}
 	if !options.OnlyAPIServer {
@@ -211,7 +213,9 @@ func (b *Builtin) tasksFor(ctx context.Context, object runtime.Object, event wat
 			return []task{{controller: addressRepair, name: object.Name}}
 		}
 	case *apiregistration.APIService:
-		return []task{{controller: apiServiceStatus, name: object.Name}}
+		return []task{
+			{controller: apiServiceStatus, name: object.Name}, {controller: autoRegistration, name: object.Spec.Group},
+		}
 	}
 	return tasks
 }

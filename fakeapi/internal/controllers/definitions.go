@@ -30,7 +30,9 @@ type definition = apiextensions.CustomResourceDefinition
 // definitionTasks returns the tasks that a change of a definition causes. Other definitions of its
 // group may wait for names that it no longer uses.
 func (b *Builtin) definitionTasks(changed *definition) []task {
-	tasks := []task{{controller: definitionStatus, name: changed.Name}}
+	tasks := []task{
+		{controller: definitionStatus, name: changed.Name}, {controller: autoRegistration, name: changed.Spec.Group},
+	}
 	if changed.DeletionTimestamp != nil {
 		tasks = append(tasks, task{controller: definitionFinalizer, name: changed.Name})
 	}

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/apiserver/pkg/registry/rest"
+	"k8s.io/kube-aggregator/pkg/apis/apiregistration"
 	"k8s.io/kubernetes/pkg/apis/admissionregistration"
 	api "k8s.io/kubernetes/pkg/apis/core"
 	"k8s.io/kubernetes/pkg/apis/networking"
@@ -32,8 +33,13 @@ func (r *Registry) Changed(ctx context.Context, change store.Change) {
 	if r.bootstrapping {
 		return // the objects that Bootstrap writes already have their status and aggregated rules
 	}
-	if definition, ok := change.Object.(*apiextensions.CustomResourceDefinition); ok {
-		r.serveDefinition(definition.Name)
+	switch object := change.Object.(type) {
+	case *apiextensions.CustomResourceDefinition:
+		r.serveDefinition(object.Name)
+	case *apiregistration.APIService:
+		r.custom.mu.Lock()
+		r.custom.changes, r.custom.served = r.custom.changes+1, nil // discovery has changed
+		r.custom.mu.Unlock()
 	}
 	if change.Type == watch.Deleted {
 		r.mu.Lock()

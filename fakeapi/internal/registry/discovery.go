@@ -22,7 +22,8 @@ type Group struct {
 }
 
 // Resources returns all served resources and subresources, sorted by group (as in Groups), version
-// and name. The result stays the same slice until a definition changes; it must not be changed.
+// and name. The result stays the same slice until a definition or APIService changes; it must not
+// be changed.
 func (r *Registry) Resources() []*Resource {
 	r.custom.mu.Lock()
 	known, changes := r.custom.served, r.custom.changes
@@ -83,6 +84,25 @@ func (r *Registry) Kinds() typecheck.Kinds { return servedKinds{r} }
 
 func (r *Registry) apiServiceTable() table {
 	return r.builtinTable(apiregistration.Resource("apiservices"), &apiregistration.APIService{})
+}
+
+// ListedGroups is like Groups, but has the version of a definition only if an APIService registers
+// it. Admission can prevent that.
+func (r *Registry) ListedGroups() []Group {
+	services := r.apiServiceTable()
+	areRequired := len(r.BuiltinVersions(apiregistration.GroupName)) > 0
+	var listed []Group
+	for _, group := range r.Groups() {
+		builtin := r.BuiltinVersions(group.Name)
+		group.Versions = slices.DeleteFunc(group.Versions, func(version string) bool {
+			_, err := services.Find(services.key("", version+"."+group.Name))
+			return areRequired && err != nil && !slices.Contains(builtin, version)
+		})
+		if len(group.Versions) > 0 {
+			listed = append(listed, group)
+		}
+	}
+	return listed
 }
 
 // IsAggregated reports whether an APIService names a Service for a version.

@@ -101,7 +101,7 @@ func (d *discoverer) serveLegacyVersions(w http.ResponseWriter, req *http.Reques
 func (d *discoverer) serveGroups(w http.ResponseWriter, req *http.Request) {
 	plain := http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		list := &metav1.APIGroupList{}
-		for _, group := range d.registry.Groups() {
+		for _, group := range d.registry.ListedGroups() {
 			if group.Name != "" {
 				list.Groups = append(list.Groups, apiGroup(group))
 			}
@@ -170,7 +170,7 @@ func (d *discoverer) document(root string) (aggregatedDocument, error) {
 		return document, nil
 	}
 	list := &apidiscoveryv2.APIGroupDiscoveryList{Items: []apidiscoveryv2.APIGroupDiscovery{}}
-	for _, group := range d.registry.Groups() {
+	for _, group := range d.registry.ListedGroups() {
 		if (group.Name == "") != (root == "/api") {
 			continue
 		}
