@@ -63,8 +63,8 @@ WITHOUT_RACE := /cmd/ /hack/ /fixtures /reports /fakeapi/internal/openapi /fakea
 WITHOUT_RACE += /suites/internal/properties
 WITHOUT_RACE := $(WITHOUT_RACE:%=-e %)
 
-# These tests build modules of their own, or run the whole conformance suite: see test-slow.
-SLOW := ^(TestModule|TestGinkgoCommand|TestPublishedModule|TestAllObjectsHaveTheLabel)$$
+# These tests build modules of their own, run the whole conformance suite, or fill the memory: see test-slow.
+SLOW := ^(TestModule|TestGinkgoCommand|TestPublishedModule|TestAllObjectsHaveTheLabel|TestMemory.*)$$
 TEST  = $(GO) test -vet=off -short -skip '$(SLOW)' -timeout 20m $(TESTFLAGS)
 
 .PHONY: test
@@ -79,7 +79,7 @@ endif
 
 .PHONY: test-slow
 test-slow: ## Run the slow tests that test leaves out. CI and release run them.
-	$(GO) test -vet=off -run '$(SLOW)' -timeout 20m $(TESTFLAGS) ./cmd/gatehouse ./hack/release
+	$(GO) test -vet=off -run '$(SLOW)' -timeout 20m $(TESTFLAGS) ./cmd/gatehouse ./fakeapi ./hack/release
 
 .PHONY: lint
 lint: ## Check gofmt, go vet and staticcheck.

@@ -118,7 +118,7 @@ func applyWithClientGo(t *testing.T, server *fakeapi.Server, objects []manifest.
 		_, err := resources(object.Unstructured).Apply(t.Context(), object.GetName(), object.Unstructured,
 			metav1.ApplyOptions{FieldManager: "test", Force: true})
 		if err != nil {
-			t.Fatalf("%s: %v", object.Position(), err)
+			t.Fatalf("%s: %v", object.Where(), err)
 		}
 	}
 }
@@ -133,7 +133,7 @@ func applyWithControllerRuntime(t *testing.T, server *fakeapi.Server, objects []
 	for _, object := range objects {
 		configuration := client.ApplyConfigurationFromUnstructured(object.Unstructured.DeepCopy())
 		if err := c.Apply(t.Context(), configuration, client.FieldOwner("test"), client.ForceOwnership); err != nil {
-			t.Fatalf("%s: %v", object.Position(), err)
+			t.Fatalf("%s: %v", object.Where(), err)
 		}
 	}
 }
@@ -201,11 +201,11 @@ func checkDeployed(
 	for _, want := range objects {
 		got, err := resources(want.Unstructured).Get(t.Context(), want.GetName(), metav1.GetOptions{})
 		if err != nil {
-			t.Errorf("%s: %v", want.Position(), err)
+			t.Errorf("%s: %v", want.Where(), err)
 			continue
 		}
 		if missing := differences("", want.Object, got.Object); len(missing) > 0 {
-			t.Errorf("%s: %s %s differs: %s", want.Position(), want.GetKind(), want.GetName(),
+			t.Errorf("%s: %s %s differs: %s", want.Where(), want.GetKind(), want.GetName(),
 				strings.Join(missing, "; "))
 		}
 		found[want.GetKind()+" "+want.GetNamespace()+"/"+want.GetName()] = got

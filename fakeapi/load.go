@@ -56,7 +56,7 @@ func (s *Server) load(ctx context.Context) error {
 	for i, object := range s.options.Objects {
 		content, err := toUnstructured(object)
 		if err == nil {
-			err = load(manifest.Object{Unstructured: content, File: "Objects", Line: i})
+			err = load(manifest.Object{Unstructured: content, Position: manifest.Position{File: "Objects", Line: i}})
 		}
 		if err != nil {
 			return fmt.Errorf("options: Objects[%d]: %w", i, err)
@@ -75,7 +75,7 @@ func (s *Server) load(ctx context.Context) error {
 		case errors.Is(err, manifest.ErrNoDefinition):
 			s.notLoaded = append(s.notLoaded, fmt.Sprintf("%s %s (%s:%d)", o.GetKind(), o.GetName(), o.File, o.Line))
 		case err != nil:
-			problems = append(problems, fmt.Errorf("%s: %w", o.Position(), err))
+			problems = append(problems, fmt.Errorf("%s: %w", o.Where(), err))
 		}
 	}
 	return errors.Join(problems...)

@@ -16,14 +16,21 @@ const (
 	KindWebhook Kind = "webhook"
 	// KindPolicy: policies or the rules of custom resources were tested. Report.PolicyTests describes them.
 	KindPolicy Kind = "policy"
+	// KindComparison: two sets of rules were compared. Report.PolicyTests describes them.
+	KindComparison Kind = "comparison"
 	// KindPreflight: manifests were checked. Report.Preflight describes them.
 	KindPreflight Kind = "preflight"
 )
 
 // Values returns the closed list of kinds.
 func (Kind) Values() []string {
-	return []string{string(KindConformance), string(KindWebhook), string(KindPolicy), string(KindPreflight)}
+	return []string{
+		string(KindConformance), string(KindWebhook), string(KindPolicy), string(KindComparison), string(KindPreflight),
+	}
 }
+
+// HasPolicies reports whether a report of this kind has PolicyTests.
+func (k Kind) HasPolicies() bool { return k == KindPolicy || k == KindComparison }
 
 // checkKind returns an error unless a report has a known kind, and the details of this kind.
 func checkKind(r Report) error {
@@ -31,6 +38,7 @@ func checkKind(r Report) error {
 		KindConformance: true,
 		KindWebhook:     r.Webhook != nil,
 		KindPolicy:      r.PolicyTests != nil,
+		KindComparison:  r.PolicyTests != nil && r.PolicyTests.Comparison != nil,
 		KindPreflight:   r.Preflight != nil,
 	}[r.Kind]
 	switch {
@@ -42,7 +50,8 @@ func checkKind(r Report) error {
 	return nil
 }
 
-// Subject names what was tested, for a headline: the API server, the webhooks, or the policies.
+// Subject names what was tested, for a headline: the API server, or the webhooks, policies or
+// manifests.
 func (r Report) Subject() string {
 	var names []string
 	switch r.Kind {
@@ -55,6 +64,8 @@ func (r Report) Subject() string {
 			}
 			names = append(names, path)
 		}
+	case KindComparison:
+		return r.PolicyTests.Comparison.Old + " compared with " + r.PolicyTests.Comparison.New
 	case KindPolicy:
 		for _, p := range r.PolicyTests.Policies {
 			names = append(names, p.Name)

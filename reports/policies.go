@@ -38,9 +38,6 @@ const Warnings = "warnings"
 // IsFinding reports whether a result is about what a check has found, and not about a case of a table.
 func (r Result) IsFinding() bool { return len(r.Failures) > 0 && r.Failures[0].Key != "" }
 
-// IsComparison reports whether the run has compared two sets of rules.
-func (r Report) IsComparison() bool { return r.Kind == KindPolicy && r.PolicyTests.Comparison != nil }
-
 // Definition is the kind of a PolicyCoverage for the validation rules of a custom resource.
 const Definition = "CustomResourceDefinition"
 

@@ -11,7 +11,7 @@ func (r Report) Summary() (verdict string, reasons []string) {
 	if r.Kind == KindPreflight {
 		return string(r.Verdict) + ": " + strings.Join(r.Reasons, "; "), r.Preflight.remarks()
 	}
-	if r.IsComparison() && r.Verdict != Inconclusive {
+	if r.Kind == KindComparison && r.Verdict != Inconclusive {
 		found := append(failedCases(r), "no difference")[0]
 		return found + " in " + plural(r.PolicyTests.Comparison.Requests, "request", "requests"), nil
 	}
@@ -43,7 +43,7 @@ func (r Report) Summary() (verdict string, reasons []string) {
 func (r Report) Meaning() string {
 	of := func(apiServer, policies, webhook, manifests string) string {
 		switch {
-		case r.Kind == KindPolicy:
+		case r.Kind.HasPolicies():
 			return policies
 		case r.Kind == KindWebhook:
 			return webhook
@@ -54,9 +54,9 @@ func (r Report) Meaning() string {
 		}
 	}
 	switch {
-	case r.IsComparison() && r.Verdict == TestsPassed:
+	case r.Kind == KindComparison && r.Verdict == TestsPassed:
 		return "Both sides decide the tested requests in the same way. They may differ for other requests."
-	case r.IsComparison() && r.Verdict == TestsFailed:
+	case r.Kind == KindComparison && r.Verdict == TestsFailed:
 		return "The two sides decide some requests differently."
 	}
 	switch r.Verdict {

@@ -165,7 +165,7 @@ func verdictOf(r Report) (Verdict, []string) {
 	switch {
 	case len(faults) > 0:
 		return Inconclusive, reasons
-	case r.Kind == KindPolicy && (len(failures) > 0 || r.PolicyTests.Strict && count.Warn > 0):
+	case r.Kind.HasPolicies() && (len(failures) > 0 || r.PolicyTests.Strict && count.Warn > 0):
 		return TestsFailed, reasons
 	case len(failures) > 0, r.Kind == KindWebhook && r.Webhook.Strict && count.Warn > 0:
 		return NotConformant, reasons
@@ -173,7 +173,7 @@ func verdictOf(r Report) (Verdict, []string) {
 		return Inconclusive, reasons
 	case len(gaps) > 0:
 		return Partial, reasons
-	case r.Kind == KindPolicy:
+	case r.Kind.HasPolicies():
 		return TestsPassed, reasons
 	case count.KnownFail > 0:
 		return ConformantWithKnownFailures, reasons
@@ -216,7 +216,7 @@ func contradictions(r Report) []string {
 func failureReasons(r Report) []string {
 	reasons := failedCases(r)
 	// A selection of cases does not evaluate all expressions.
-	if r.Kind == KindPolicy && !r.Selection.Partial() && r.Interrupted == "" {
+	if r.Kind.HasPolicies() && !r.Selection.Partial() && r.Interrupted == "" {
 		if shortfall := r.PolicyTests.shortfall(); shortfall != "" {
 			reasons = append(reasons, shortfall)
 		}
@@ -230,7 +230,7 @@ func failedCases(r Report) []string {
 	if n == 0 {
 		return nil
 	}
-	if r.IsComparison() {
+	if r.Kind == KindComparison {
 		return []string{plural(n, "difference", "differences")}
 	}
 	return []string{plural(n, "case", "cases") + " failed: " + someOf(r.Results, Fail)}

@@ -17,37 +17,44 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
-	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/kustomize/api/konfig"
 	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/api/types"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
-	"sigs.k8s.io/yaml"
 )
 
 // Object is an object in a file.
 type Object struct {
 	*unstructured.Unstructured
-	// File is the name of the file.
-	File string
+	// Position is the first line of the document, without blank lines and comments before it. For an item
+	// of a List in the style of kubectl, it is the first line of the item. It has no column.
+	Position
 	// Document is the number of the YAML document in the file, from 1. Documents without content do
 	// not count.
 	Document int
-	// Line is the number of the document's first line, from 1. Blank lines and comments before it
-	// do not count. For an item of a List in the style of kubectl, it is the first line of the item.
-	Line int
 	// Kustomization is the file from which the object was built, or "".
 	Kustomization string
 	// Template is the file in a chart from which Helm has rendered the document, or "".
 	Template string
+
+	source *Document
+	item   int // the number in a List, from 1, or 0
 }
 
-// Position returns the position of the object, in the form "file:line: document number".
-func (o Object) Position() string { return position(o.File, o.Line, o.Document) }
+// Where returns the place of the object for a message, in the form "file:line: document number".
+func (o Object) Where() string { return fmt.Sprintf("%s: document %d", o.Position, o.Document) }
 
-func position(file string, line, document int) string {
-	return fmt.Sprintf("%s:%d: document %d", file, line, document)
+// Locate returns the position of a field, or of its nearest parent that the file has. The path has the
+// names of fields as strings, and the indexes of items as ints. For a text of several lines, the result is
+// its first line.
+func (o Object) Locate(path ...any) Position {
+	if o.source == nil {
+		return o.Position
+	}
+	if o.item > 0 {
+		path = append([]any{"items", o.item - 1}, path...)
+	}
+	return o.source.Locate(path...)
 }
 
 // Read reads the objects in files and directories, in the order of the paths. The path "-" is
@@ -239,179 +246,9 @@ func (f *boundedFiles) ReadFile(path string) ([]byte, error) {
 	if errors.As(err, new(TooLargeError)) {
 		f.exceeded = err
 	}
-	if err := (&Aliases{InStrings: true}).AddText(data); err != nil {
+	if err := (&Aliases{InStrings: true}).addText(data); err != nil {
 		f.exceeded = fmt.Errorf("%s:%w", path, err)
 		return nil, f.exceeded
 	}
 	return data, err
-}
-
-// Parse returns the objects in the content of a file. It uses the name of the file only for
-// positions.
-func Parse(file string, data []byte) ([]Object, error) { return parse(file, data, false) }
-
-// parse is like Parse, but can ignore documents that are not Kubernetes objects.
-func parse(file string, data []byte, ignoreOthers bool) ([]Object, error) {
-	var objects []Object
-	var problems []error
-	var aliases Aliases
-	for _, document := range split(string(data)) {
-		if err := aliases.AddText([]byte(document.text)); err != nil {
-			err.Line += document.line - 1
-			return nil, fmt.Errorf("%s:%w", file, err)
-		}
-		at := position(file, document.firstContent, document.number)
-		content, err := document.decode()
-		if err != nil && strings.Contains(document.text, "{{") {
-			const instead = "if this is the template of a chart, use the output of \"helm template\" instead"
-			return nil, fmt.Errorf("%s: %w; %s", at, err, instead)
-		}
-		if err != nil {
-			problems = append(problems, fmt.Errorf("%s: %w", at, err))
-			continue
-		}
-		fields, _ := content.(map[string]any)
-		object := &unstructured.Unstructured{Object: fields}
-		if ignoreOthers && (object.GetAPIVersion() == "" || object.GetKind() == "") {
-			continue
-		}
-		if err := checkKind(file, object); err != nil {
-			problems = append(problems, fmt.Errorf("%s: %w", at, err))
-			continue
-		}
-		add := func(item *unstructured.Unstructured, line int) {
-			objects = append(objects, Object{
-				Unstructured: item, File: file, Document: document.number, Line: line, Template: document.template,
-			})
-		}
-		if !object.IsList() {
-			add(object, document.firstContent)
-			continue
-		}
-		lines := document.itemLines(len(fields["items"].([]any)))
-		err = object.EachListItem(func(item runtime.Object) error {
-			line := lines[0]
-			if err := checkKind(file, item.(*unstructured.Unstructured)); err != nil {
-				return fmt.Errorf("the item at line %d: %w", line, err)
-			}
-			add(item.(*unstructured.Unstructured), line)
-			lines = lines[1:]
-			return nil
-		})
-		if err != nil {
-			problems = append(problems, fmt.Errorf("%s: %w", at, err))
-		}
-	}
-	if len(problems) > 0 {
-		return nil, errors.Join(problems...)
-	}
-	return objects, nil
-}
-
-// checkKind returns an error unless an object has an apiVersion and a kind.
-func checkKind(file string, object *unstructured.Unstructured) error {
-	switch {
-	case object.GetAPIVersion() != "" && object.GetKind() != "":
-		return nil
-	case isKustomization(file):
-		const instead = "load the output of \"kustomize build %s\" or \"kubectl kustomize\" instead"
-		return fmt.Errorf("this is a kustomization, not an object: "+instead, filepath.Dir(file))
-	case filepath.Base(file) == "Chart.yaml":
-		return fmt.Errorf("this is a Helm chart: use the output of \"helm template %s\" instead", filepath.Dir(file))
-	case object.GetAPIVersion() == "":
-		return errors.New("not a Kubernetes object: it has no apiVersion")
-	}
-	return errors.New("not a Kubernetes object: it has no kind")
-}
-
-// isKustomization reports whether a file has the name of a kustomization. In these files,
-// apiVersion and kind are optional.
-func isKustomization(file string) bool {
-	name := filepath.Base(file)
-	return strings.TrimSuffix(name, filepath.Ext(name)) == "kustomization"
-}
-
-// document is a part of a file between "---" lines.
-type document struct {
-	number int
-	// line is the number of the first line. firstContent is the number of the first line that is
-	// neither blank nor a comment, or 0.
-	line, firstContent int
-	text               string
-	// template is the path in Helm's comment "# Source:" before the content.
-	template string
-}
-
-// itemLines returns the first lines of the items of a List. If the items are not a block sequence, it
-// returns the line of the document for each of them.
-func (d document) itemLines(items int) []int {
-	var lines []int
-	dash, number := "", d.line
-	for line := range strings.Lines(d.text) {
-		if rest := strings.TrimLeft(line, " "); dash == "" && strings.HasPrefix(rest, "- ") {
-			dash = line[:len(line)-len(rest)] + "- "
-		}
-		if dash != "" && strings.HasPrefix(line, dash) {
-			lines = append(lines, number)
-		}
-		number++
-	}
-	if len(lines) != items {
-		return slices.Repeat([]int{d.firstContent}, items)
-	}
-	return lines
-}
-
-// decode returns the content of the document. Integers remain integers.
-func (d document) decode() (any, error) {
-	var content any
-	mistakes, err := kjson.UnmarshalStrict([]byte(d.text), &content)
-	if err == nil && len(mistakes) == 0 {
-		return content, nil // this is much faster than the parser for YAML
-	}
-	encoded, err := yaml.YAMLToJSONStrict([]byte(d.text))
-	if err != nil {
-		// Add blank lines at the start, so that the line numbers in the error are correct. To do this
-		// for all documents would take quadratic time.
-		encoded, err = yaml.YAMLToJSONStrict([]byte(strings.Repeat("\n", d.line-1) + d.text))
-	}
-	if err == nil {
-		err = kjson.UnmarshalCaseSensitivePreserveInts(encoded, &content)
-	}
-	return content, err
-}
-
-// split splits a file at its "---" lines. It leaves out documents without content.
-func split(data string) []document {
-	var (
-		documents []document
-		current   = document{line: 1}
-		lines     []string
-	)
-	finish := func(next int) {
-		if current.firstContent > 0 {
-			current.number = len(documents) + 1
-			current.text = strings.Join(lines, "\n") + "\n"
-			documents = append(documents, current)
-		}
-		current, lines = document{line: next}, nil
-	}
-	for i, line := range strings.Split(data, "\n") {
-		number := i + 1
-		if rest, separator := strings.CutPrefix(line, "---"); separator &&
-			(rest == "" || strings.ContainsAny(rest[:1], " \t\r#")) {
-			finish(number)
-			line = "   " + rest // a document can begin on the line of the separator
-		}
-		if trimmed := strings.TrimSpace(line); current.firstContent == 0 && trimmed != "" &&
-			!strings.HasPrefix(trimmed, "#") && !strings.HasPrefix(trimmed, "%") {
-			current.firstContent = number
-		}
-		if template, ok := strings.CutPrefix(line, "# Source: "); ok && current.firstContent == 0 {
-			current.template = strings.TrimSpace(template)
-		}
-		lines = append(lines, line)
-	}
-	finish(0)
-	return documents
 }

@@ -39,7 +39,7 @@ metadata: {name: d}
 	}
 	var got []string
 	for _, object := range objects {
-		got = append(got, object.Position()+" "+object.GetKind()+" "+object.GetName())
+		got = append(got, object.Where()+" "+object.GetKind()+" "+object.GetName())
 	}
 	want := []string{
 		"f.yaml:4: document 1 ConfigMap a",
@@ -90,7 +90,7 @@ func TestParseErrors(t *testing.T) {
 			[]string{"f.yaml:1: document 1: the item at line 4: not a Kubernetes object: it has no kind"}},
 		"a template": {"", "apiVersion: v1\nkind: {{ .Values.kind }}\n", []string{"f.yaml:1: ", `"helm template"`}},
 		"a chart":    {"shop/Chart.yaml", "apiVersion: v2\nname: shop\n", []string{`"helm template shop"`}},
-		"a scalar": {"", "hello\n", []string{"f.yaml:1: document 1: "}},
+		"a scalar":   {"", "hello\n", []string{"f.yaml:1: document 1: "}},
 		"a kustomization": {"config/kustomization.yaml", "resources: [a.yaml]\n",
 			[]string{"config/kustomization.yaml:1: document 1: this is a kustomization", "kustomize build config"}},
 	}

@@ -112,7 +112,7 @@ func comparisonReport(c *compare.Comparison, start time.Time, interrupted string
 			Area:  "differences", File: c.New.Path, Outcome: reports.Pass})
 	}
 	return reports.New(reports.Run{
-		Kind:  reports.KindPolicy,
+		Kind:  reports.KindComparison,
 		Suite: reports.SuiteVersion(), Ledger: &fixtures.Ledger{}, Target: c.Info, Start: start, End: time.Now(),
 		Interrupted: interrupted, Results: results, PolicyTests: tests,
 	})

@@ -152,6 +152,8 @@ func Heading(all []reports.Report) string {
 	switch {
 	case all[0].Kind == reports.KindWebhook:
 		return "Gatehouse: webhook check"
+	case all[0].Kind == reports.KindComparison:
+		return "Gatehouse: comparison"
 	case all[0].Kind == reports.KindPolicy:
 		return "Gatehouse: policy tests"
 	case all[0].Kind == reports.KindPreflight:

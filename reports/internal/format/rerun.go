@@ -44,9 +44,9 @@ func defaultCommand(r reports.Report, result reports.Result) []string {
 		return []string{"gatehouse", "webhook", "--config", r.Webhook.Config}
 	case r.Kind == reports.KindPreflight:
 		return append([]string{"gatehouse", "preflight"}, r.Preflight.Manifests...)
-	case r.IsComparison():
+	case r.Kind == reports.KindComparison:
 		return []string{"gatehouse", "compare", r.PolicyTests.Comparison.Old, r.PolicyTests.Comparison.New}
-	case r.Kind == reports.KindPolicy:
+	case r.Kind.HasPolicies():
 		return []string{"gatehouse", "policy", "test", path.Dir(result.File)}
 	default:
 		return []string{"gatehouse", "conformance", "--target", r.Target.Name}

@@ -50,7 +50,7 @@ func ExecutedLine(r reports.Report) string {
 		}))
 		return fmt.Sprintf("%d of %s checked in %s", c.Executed(), Plural(applicable, "applicable rule", "applicable rules"), took)
 	}
-	if r.IsComparison() {
+	if r.Kind == reports.KindComparison {
 		return fmt.Sprintf("%s compared with %s in %s", Line(r.PolicyTests.Comparison.Old),
 			Line(r.PolicyTests.Comparison.New), took)
 	}

@@ -151,7 +151,7 @@ func newRun(r reports.Report, name string) runData {
 	for _, result := range r.WithOtherWording() {
 		run.Wording = append(run.Wording, format.Line(result.ID+": "+format.WordingNotes(result).String()))
 	}
-	if r.Kind == reports.KindPolicy {
+	if r.Kind.HasPolicies() {
 		run.Policies, run.Coverage = newPolicies(*r.PolicyTests), format.CoverageLine(*r.PolicyTests)
 	}
 	if r.Changes != nil && len(r.Changes.Broken)+len(r.Changes.Fixed) > 0 {

@@ -40,7 +40,7 @@ func Write(w io.Writer, all ...reports.Report) error {
 			}
 			fmt.Fprintf(&head, "- %s\n", escape(format.Cut(format.Line(reason), 500)))
 		}
-		if r.Kind == reports.KindPolicy {
+		if r.Kind.HasPolicies() {
 			fmt.Fprintf(&head, "- %s\n", format.CoverageLine(*r.PolicyTests))
 			for _, note := range r.PolicyTests.Notes[:min(len(r.PolicyTests.Notes), 10)] {
 				fmt.Fprintf(&head, "- %s\n", escape(format.Cut(format.Line(note), 500)))
@@ -160,7 +160,7 @@ func describeProblem(r reports.Report, result reports.Result, name string, sever
 			diff) > 0 {
 			fmt.Fprintf(&b, "\n%sdiff\n%s%s\n", fence, diffMarks(diff), fence)
 		}
-		if r.Kind == reports.KindPolicy && f.Object != "" {
+		if r.Kind.HasPolicies() && f.Object != "" {
 			row := strings.ReplaceAll(format.Row(f).String(), fence, "'''")
 			fmt.Fprintf(&b, "\n%syaml\n%s%s\n", fence, row, fence)
 		}

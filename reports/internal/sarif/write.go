@@ -50,7 +50,7 @@ func Write(w io.Writer, r reports.Report, o Options) error {
 	for _, result := range r.Results {
 		s.addCase(result)
 	}
-	if r.Kind == reports.KindPolicy && !r.Selection.Partial() && r.Interrupted == "" {
+	if r.Kind.HasPolicies() && !r.Selection.Partial() && r.Interrupted == "" {
 		s.addExpressions(*r.PolicyTests)
 	}
 	file := sarif.NewReport()

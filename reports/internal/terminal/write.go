@@ -28,7 +28,7 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 		p.webhookCheck(r)
 		return p.Flush()
 	}
-	if r.IsComparison() {
+	if r.Kind == reports.KindComparison {
 		p.comparison(r)
 		return p.Flush()
 	}
@@ -36,7 +36,7 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	p.cases(r, reports.Error, "ERROR")
 	p.knownFailures(r)
 	p.wordingNotes(r)
-	if r.Kind == reports.KindPolicy {
+	if r.Kind.HasPolicies() {
 		p.policyTests(r)
 		p.Lines(0, format.VerdictText(r))
 		return p.Flush()

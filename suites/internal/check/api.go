@@ -1,7 +1,6 @@
 package check
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -25,10 +24,10 @@ import (
 	"k8s.io/apiserver/pkg/cel/openapi/resolver"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/transport"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
 
 // setupUser returns the user that prepares the API server for steps. No webhook is called for it.
@@ -92,21 +91,19 @@ type Schemas struct{ byKind sync.Map }
 
 // api is a client of the API server.
 type api struct {
-	host      string
-	http      *http.Client
+	client    runner.Client
 	discovery discovery.DiscoveryInterface
 	resources map[schema.GroupVersionKind]*Resource
 	schemas   *Schemas
 }
 
 func newAPI(config *rest.Config, schemas *Schemas) (*api, error) {
-	client, err := rest.HTTPClientFor(config)
+	client, err := runner.NewClient(config)
 	if err != nil {
 		return nil, err
 	}
-	discoverer, err := discovery.NewDiscoveryClientForConfigAndClient(config, client)
-	return &api{host: strings.TrimSuffix(config.Host, "/"), http: client, discovery: discoverer,
-		schemas: cmp.Or(schemas, &Schemas{})}, err
+	discoverer, err := discovery.NewDiscoveryClientForConfig(config)
+	return &api{client: client, discovery: discoverer, schemas: cmp.Or(schemas, &Schemas{})}, err
 }
 
 // discover reads which resources the API server serves.
@@ -182,40 +179,28 @@ func (a *api) send(ctx context.Context, user User, method, path string, body any
 	if fields, isObject := body.(Object); body != nil && (!isObject || fields != nil) {
 		data, _ = json.Marshal(body) // no error for API types
 	}
-	request, err := http.NewRequestWithContext(ctx, method, a.host+path, bytes.NewReader(data))
-	if err != nil {
-		return response{err: err}
-	}
 	contentType := "application/json"
-	if method == http.MethodPatch {
+	if strings.Contains(path, "fieldManager=") {
+		contentType = string(types.ApplyYAMLPatchType)
+	} else if method == http.MethodPatch {
 		contentType = string(types.MergePatchType)
 	}
-	if request.URL.Query().Has("fieldManager") {
-		contentType = string(types.ApplyYAMLPatchType)
-	}
-	request.Header = http.Header{
-		"Accept": {"application/json"}, "Content-Type": {contentType},
-		transport.ImpersonateUserHeader: {user.Name}, transport.ImpersonateGroupHeader: user.Groups,
-	}
-	answer, err := a.http.Do(request)
+	answer, err := a.client.Send(ctx, fixtures.User{Name: user.Name, Groups: user.Groups}, method, path,
+		contentType, data)
 	if err != nil {
 		return response{err: err}
 	}
-	defer answer.Body.Close()
-	if data, err = manifest.ReadAll(answer.Body, manifest.MaxBody); err != nil {
-		return response{err: fmt.Errorf("%s %s: %w", method, path, err)}
-	}
-	r := response{code: answer.StatusCode, auditID: answer.Header.Get("Audit-Id")}
+	r := response{code: answer.Code, auditID: answer.AuditID}
 	if r.code < http.StatusMultipleChoices {
-		_ = utiljson.Unmarshal(data, &r.object) // subresources may answer with text
+		r.object, _ = answer.Object.(Object) // subresources may answer with text
 		return r
 	}
 	var status metav1.Status
-	_ = utiljson.Unmarshal(data, &status)
+	_ = utiljson.Unmarshal(answer.Body, &status)
 	if status.Details != nil {
 		r.causes = status.Details.Causes
 	}
-	r.reason, r.err = status.Reason, errors.New(cmp.Or(status.Message, string(data)))
+	r.reason, r.err = status.Reason, errors.New(cmp.Or(status.Message, string(answer.Body)))
 	return r
 }
 

@@ -135,7 +135,8 @@ func (e *Env) adopt(ctx context.Context, object Object, isMutating bool, caBundl
 	}
 	isInStored := func(h *manifests.Webhook) bool { return h.Configuration == stored.Name && h.Mutating == isMutating }
 	if !slices.ContainsFunc(e.Manifests.Webhooks, isInStored) && !e.isRegistered {
-		written := manifest.Object{Unstructured: &unstructured.Unstructured{Object: object}, File: e.Config.Path}
+		written := manifest.Object{Unstructured: &unstructured.Unstructured{Object: object}}
+		written.File = e.Config.Path
 		if err := e.Manifests.AddWebhooks(written); err != nil {
 			return err
 		}

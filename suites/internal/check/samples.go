@@ -139,7 +139,7 @@ func (e *Env) ReadSamples() error {
 		errs = append(errs, err)
 		for _, o := range objects {
 			e.Written = append(e.Written, &Sample{
-				Object: o.Object, Source: source, Position: tree.Position{File: o.File, Line: o.Line}, Message: message,
+				Object: o.Object, Source: source, Position: o.Position, Message: message,
 			})
 		}
 	}

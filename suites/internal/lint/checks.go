@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 )
 
@@ -155,7 +154,7 @@ func accepted(p *check.Pass) {
 		p.Checked()
 		if err := p.Validate(p.Context(), configuration.Object); err != nil {
 			p.Report(check.Finding{
-				Position: tree.Position{File: configuration.File, Line: configuration.Line},
+				Position: configuration.Position,
 				Cause:    configuration.GetKind() + " " + configuration.GetName(),
 				Message:  fmt.Sprintf("the API server rejects the webhook configuration: %v", err),
 			})

@@ -108,6 +108,34 @@ func (c *client) do(ctx context.Context, r *request) (*answer, error) {
 	return a, nil
 }
 
+// Client is the client of the runner, for suites that make their own requests.
+type Client struct{ client *client }
+
+// NewClient returns a client with the credentials of the configuration.
+func NewClient(config *rest.Config) (Client, error) {
+	c, err := newClient(config)
+	return Client{c}, err
+}
+
+// Response is a response of an API server.
+type Response struct {
+	Code    int
+	Body    []byte
+	Object  any // the decoded body; nil if it is empty or not JSON
+	AuditID string
+}
+
+// Send impersonates a user and sends a request. The path may have a query. An error means that there is
+// no complete response.
+func (c Client) Send(ctx context.Context, user fixtures.User, method, path, contentType string,
+	body []byte) (Response, error) {
+	a, err := c.client.do(ctx, &request{method: method, path: path, contentType: contentType, body: body, user: &user})
+	if err != nil {
+		return Response{}, err
+	}
+	return Response{Code: a.code, Body: a.body, Object: a.object, AuditID: a.auditID}, nil
+}
+
 // httpClient returns the HTTP client with the credentials for the request.
 func (c *client) httpClient(r *request) *http.Client {
 	if r.anonymous {

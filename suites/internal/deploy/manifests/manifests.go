@@ -112,7 +112,7 @@ func New(objects []manifest.Object) (*Set, error) {
 	s := &Set{}
 	for _, object := range objects {
 		if err := s.add(object); err != nil {
-			return nil, fmt.Errorf("%s: %s %s: %w", object.Position(), object.GetKind(), object.GetName(), err)
+			return nil, fmt.Errorf("%s: %s %s: %w", object.Where(), object.GetKind(), object.GetName(), err)
 		}
 	}
 	slices.SortStableFunc(s.Installed, func(a, b *unstructured.Unstructured) int {
@@ -154,7 +154,7 @@ func (s *Set) add(o manifest.Object) error {
 		}
 		s.CRDs = append(s.CRDs, crd)
 		if h := conversionWebhook(crd); h != nil {
-			h.Position = tree.Position{File: o.File, Line: o.Line}
+			h.Position = o.Position
 			s.Conversions = append(s.Conversions, h)
 		}
 	case "ClusterRole", "Role":
@@ -181,7 +181,7 @@ func (s *Set) add(o manifest.Object) error {
 		if err := convert(o, secret); err != nil {
 			return err
 		}
-		s.Secrets = append(s.Secrets, Secret{secret, tree.Position{File: o.File, Line: o.Line}})
+		s.Secrets = append(s.Secrets, Secret{secret, o.Position})
 	case "ServiceAccount":
 		s.ServiceAccounts = append(s.ServiceAccounts, Account{namespaceOrDefault(o.GetNamespace()), o.GetName()})
 	case "Deployment", "DaemonSet", "StatefulSet", "Pod", "Job":
@@ -253,7 +253,7 @@ func (s *Set) AddWebhooks(o manifest.Object) error {
 		}
 		webhook := &Webhook{
 			Configuration: o.GetName(), Index: i, Mutating: mutating, Version: version,
-			Position: tree.Position{File: o.File, Line: o.Line}, Annotations: o.GetAnnotations(),
+			Position: o.Position, Annotations: o.GetAnnotations(),
 		}
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &webhook.MutatingWebhook); err != nil {
 			return fmt.Errorf("webhooks[%d]: %w", i, err)

@@ -38,7 +38,7 @@ func TestFakeAPI(t *testing.T) {
 	suite := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestControllers$", "-ginkgo.no-color")
 	suite.Env = append(os.Environ(), "USE_EXISTING_CLUSTER=true", "KUBECONFIG="+kubeconfig)
 	output, err := suite.CombinedOutput()
-	if err != nil || !strings.Contains(string(output), "Ran 7 of 7 Specs") {
+	if err != nil || !strings.Contains(string(output), "Ran 10 of 10 Specs") {
 		t.Errorf("the suite: %v\n%s", err, output)
 	}
 }

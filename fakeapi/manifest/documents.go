@@ -1,0 +1,275 @@
+package manifest
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	yamlnode "go.yaml.in/yaml/v3"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	kjson "sigs.k8s.io/json"
+	"sigs.k8s.io/yaml"
+)
+
+// Parse returns the objects in the content of a file. It uses the name of the file only for
+// positions.
+func Parse(file string, data []byte) ([]Object, error) { return parse(file, data, false) }
+
+// parse is like Parse, but can ignore documents that are not Kubernetes objects.
+func parse(file string, data []byte, ignoreOthers bool) ([]Object, error) {
+	var objects []Object
+	var problems []error
+	documents, err := Split(file, data)
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range documents {
+		found, err := d.objects(ignoreOthers)
+		if err != nil {
+			err = fmt.Errorf("%s: %w", d.object(nil).Where(), err)
+			if errors.Is(err, errTemplate) { // the other documents have the same problem
+				return nil, err
+			}
+			problems = append(problems, err)
+		}
+		objects = append(objects, found...)
+	}
+	if len(problems) > 0 {
+		return nil, errors.Join(problems...)
+	}
+	return objects, nil
+}
+
+var errTemplate = errors.New(`if this is the template of a chart, use the output of "helm template" instead`)
+
+// Objects returns the object of the document, or the items of a List. Its error has no position.
+func (d *Document) Objects() ([]Object, error) { return d.objects(false) }
+
+func (d *Document) objects(ignoreOthers bool) ([]Object, error) {
+	content, err := d.decode()
+	if err != nil && strings.Contains(d.Text, "{{") {
+		err = fmt.Errorf("%w; %w", err, errTemplate)
+	}
+	if err != nil {
+		return nil, err
+	}
+	fields, _ := content.(map[string]any)
+	object := d.object(fields)
+	if err := checkKind(d.file, object.Unstructured); err != nil && ignoreOthers {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	if !object.IsList() || !strings.HasSuffix(object.GetKind(), "List") {
+		return []Object{object}, nil
+	}
+	items := fields["items"].([]any)
+	var objects []Object
+	for i, line := range d.itemLines(len(items)) {
+		fields, _ := items[i].(map[string]any)
+		item := d.object(fields)
+		item.Line, item.item = line, i+1
+		if err := checkKind(d.file, item.Unstructured); err != nil {
+			return nil, fmt.Errorf("the item at line %d: %w", line, err)
+		}
+		objects = append(objects, item)
+	}
+	return objects, nil
+}
+
+func (d *Document) object(fields map[string]any) Object {
+	return Object{
+		Unstructured: &unstructured.Unstructured{Object: fields}, Position: Position{File: d.file, Line: d.firstContent},
+		Document: d.number, Template: d.template, source: d,
+	}
+}
+
+// checkKind returns an error unless an object has an apiVersion and a kind.
+func checkKind(file string, object *unstructured.Unstructured) error {
+	switch {
+	case object.GetAPIVersion() != "" && object.GetKind() != "":
+		return nil
+	case isKustomization(file):
+		const instead = "load the output of \"kustomize build %s\" or \"kubectl kustomize\" instead"
+		return fmt.Errorf("this is a kustomization, not an object: "+instead, filepath.Dir(file))
+	case filepath.Base(file) == "Chart.yaml":
+		return fmt.Errorf("this is a Helm chart: use the output of \"helm template %s\" instead", filepath.Dir(file))
+	case object.GetAPIVersion() == "":
+		return errors.New("not a Kubernetes object: it has no apiVersion")
+	}
+	return errors.New("not a Kubernetes object: it has no kind")
+}
+
+// isKustomization reports whether a file has the name of a kustomization. In these files,
+// apiVersion and kind are optional.
+func isKustomization(file string) bool {
+	name := filepath.Base(file)
+	return strings.TrimSuffix(name, filepath.Ext(name)) == "kustomization"
+}
+
+// Document is a part of a YAML file between "---" lines, for files that can contain other things than
+// Kubernetes objects.
+type Document struct {
+	// Text is the content.
+	Text string
+	// Line is the number of the first line of Text in the file, from 1.
+	Line int
+
+	file   string
+	number int
+	// firstContent is the number of the first line that is neither blank nor a comment, or 0.
+	firstContent int
+	// template is the path in Helm's comment "# Source:" before the content.
+	template string
+	node     func() (*yamlnode.Node, error)
+}
+
+// Split returns the documents of a file that have content. It uses the name of the file only for
+// positions. It returns an error if the aliases of the file stand for too much; see CheckYAML.
+func Split(file string, data []byte) ([]*Document, error) {
+	var aliases Aliases
+	documents := split(string(data))
+	for _, d := range documents {
+		if err := aliases.addText([]byte(d.Text)); err != nil {
+			err.Line += d.Line - 1
+			return nil, fmt.Errorf("%s:%w", file, err)
+		}
+		d.file, d.node = file, sync.OnceValues(func() (*yamlnode.Node, error) {
+			var root yamlnode.Node
+			if err := yamlnode.Unmarshal([]byte(d.Text), &root); err != nil || len(root.Content) == 0 {
+				return &root, err
+			}
+			return root.Content[0], nil
+		})
+	}
+	return documents, nil
+}
+
+// Node returns the syntax tree of the document. Its lines, and that of an error, count from the start of Text.
+func (d *Document) Node() (*yamlnode.Node, error) { return d.node() }
+
+// Locate is like Object.Locate, for a path in the document.
+func (d *Document) Locate(path ...any) Position {
+	at, err := d.node()
+	if err != nil {
+		return Position{File: d.file, Line: d.firstContent}
+	}
+	for _, step := range path {
+		next := child(at, step)
+		if next == nil {
+			break
+		}
+		at = next
+	}
+	if at.Kind == yamlnode.ScalarNode && at.Style&(yamlnode.LiteralStyle|yamlnode.FoldedStyle) != 0 {
+		return Position{File: d.file, Line: d.Line + at.Line}
+	}
+	return Position{File: d.file, Line: d.Line + at.Line - 1, Column: at.Column}
+}
+
+// Field returns the text of a field at the top of the document, and reports whether it has this field. The
+// text of a list or a mapping is "".
+func (d *Document) Field(name string) (text string, found bool) {
+	if root, err := d.node(); err == nil && child(root, name) != nil {
+		return child(root, name).Value, true
+	}
+	return "", false
+}
+
+// child returns the value of a field of a mapping or an item of a sequence, or nil if it does not
+// exist.
+func child(n *yamlnode.Node, step any) *yamlnode.Node {
+	if n.Kind == yamlnode.AliasNode {
+		n = n.Alias
+	}
+	switch step := step.(type) {
+	case int:
+		if n.Kind == yamlnode.SequenceNode && step < len(n.Content) {
+			return n.Content[step]
+		}
+	case string:
+		for i := 0; n.Kind == yamlnode.MappingNode && i+1 < len(n.Content); i += 2 {
+			if n.Content[i].Value == step {
+				return n.Content[i+1]
+			}
+		}
+	}
+	return nil
+}
+
+// itemLines returns the first lines of the items of a List. If the items are not a block sequence, it
+// returns the line of the document for each of them.
+func (d *Document) itemLines(items int) []int {
+	var lines []int
+	dash, number := "", d.Line
+	for line := range strings.Lines(d.Text) {
+		if rest := strings.TrimLeft(line, " "); dash == "" && strings.HasPrefix(rest, "- ") {
+			dash = line[:len(line)-len(rest)] + "- "
+		}
+		if dash != "" && strings.HasPrefix(line, dash) {
+			lines = append(lines, number)
+		}
+		number++
+	}
+	if len(lines) != items {
+		return slices.Repeat([]int{d.firstContent}, items)
+	}
+	return lines
+}
+
+// decode returns the content of the document. Integers remain integers.
+func (d *Document) decode() (any, error) {
+	var content any
+	mistakes, err := kjson.UnmarshalStrict([]byte(d.Text), &content)
+	if err == nil && len(mistakes) == 0 {
+		return content, nil // this is much faster than the parser for YAML
+	}
+	encoded, err := yaml.YAMLToJSONStrict([]byte(d.Text))
+	if err != nil {
+		// Add blank lines at the start, so that the line numbers in the error are correct. To do this
+		// for all documents would take quadratic time.
+		encoded, err = yaml.YAMLToJSONStrict([]byte(strings.Repeat("\n", d.Line-1) + d.Text))
+	}
+	if err == nil {
+		err = kjson.UnmarshalCaseSensitivePreserveInts(encoded, &content)
+	}
+	return content, err
+}
+
+// split splits a file at its "---" lines. It leaves out documents without content.
+func split(data string) []*Document {
+	var (
+		documents []*Document
+		current   = &Document{Line: 1}
+		lines     []string
+	)
+	finish := func(next int) {
+		if current.firstContent > 0 {
+			current.number = len(documents) + 1
+			current.Text = strings.Join(lines, "\n") + "\n"
+			documents = append(documents, current)
+		}
+		current, lines = &Document{Line: next}, nil
+	}
+	for i, line := range strings.Split(data, "\n") {
+		number := i + 1
+		if rest, separator := strings.CutPrefix(line, "---"); separator &&
+			(rest == "" || strings.ContainsAny(rest[:1], " \t\r#")) {
+			finish(number)
+			line = "   " + rest // a document can begin on the line of the separator
+		}
+		if trimmed := strings.TrimSpace(line); current.firstContent == 0 && trimmed != "" &&
+			!strings.HasPrefix(trimmed, "#") && !strings.HasPrefix(trimmed, "%") {
+			current.firstContent = number
+		}
+		if template, ok := strings.CutPrefix(line, "# Source: "); ok && current.firstContent == 0 {
+			current.template = strings.TrimSpace(template)
+		}
+		lines = append(lines, line)
+	}
+	finish(0)
+	return documents
+}
