@@ -17,13 +17,19 @@ type job struct {
 	arguments func(directory string) ([]string, error)
 	// status is the expected exit status.
 	status int
+	// isOnlyFake means that the command has no flag --target.
+	isOnlyFake bool
 }
 
 var jobs = []job{
-	{"a conformance run, with all its processes", fixed("conformance"), 0},
-	{"a webhook check, with the Python example",
-		fixed("webhook", "--config", "suites/webhook/example/gatehouse.yaml"), 1},
-	{"500 policy cases", policyCases, 0},
+	{name: "a conformance run, with all its processes", arguments: fixed("conformance")},
+	{name: "a webhook check, with the Python example",
+		arguments: fixed("webhook", "--config", "suites/webhook/example/gatehouse.yaml"), status: 1},
+	{name: "500 policy cases", arguments: policyCases},
+	{name: "preflight of 50 objects", arguments: preflight(50, 0), isOnlyFake: true},
+	{name: "preflight of 1,000 objects", arguments: preflight(1000, 0), isOnlyFake: true},
+	{name: "preflight of 1,000 objects, with 60 policies", arguments: preflight(1000, 60), isOnlyFake: true},
+	{name: "preflight of 20,000 objects", arguments: preflight(20000, 0), isOnlyFake: true},
 }
 
 func fixed(arguments ...string) func(string) ([]string, error) {
@@ -51,7 +57,7 @@ func measureJobs(ctx context.Context, program string, selected *regexp.Regexp, o
 		}
 		var real float64
 		fake, err := j.run(ctx, program, "fakeapi")
-		if err == nil && !onlyFake {
+		if err == nil && !onlyFake && !j.isOnlyFake {
 			real, err = j.run(ctx, program, "envtest")
 		}
 		if err != nil {
@@ -73,7 +79,10 @@ func (j job) run(ctx context.Context, program, target string) (seconds float64, 
 	if err != nil {
 		return 0, err
 	}
-	command := exec.CommandContext(ctx, program, append(arguments, "--target", target)...)
+	if !j.isOnlyFake {
+		arguments = append(arguments, "--target", target)
+	}
+	command := exec.CommandContext(ctx, program, arguments...)
 	command.Env = append(os.Environ(), "TMPDIR="+directory)
 	output, err := command.CombinedOutput()
 	if command.ProcessState.ExitCode() != j.status {

@@ -1,0 +1,80 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+)
+
+// application has five objects. Its arguments are its number and that of its namespace.
+const application = `---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: app-%[1]d, namespace: team-%[2]d}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: app-%[1]d, namespace: team-%[2]d}
+data: {level: debug}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {name: app-%[1]d, namespace: team-%[2]d}
+roleRef: {kind: ClusterRole, name: view}
+subjects: [{kind: ServiceAccount, name: app-%[1]d}]
+---
+apiVersion: v1
+kind: Service
+metadata: {name: app-%[1]d, namespace: team-%[2]d}
+spec: {selector: {app: app-%[1]d}, ports: [{port: 80}]}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: app-%[1]d, namespace: team-%[2]d}
+spec:
+  replicas: 3
+  selector: {matchLabels: {app: app-%[1]d}}
+  template:
+    metadata: {labels: {app: app-%[1]d}}
+    spec:
+      serviceAccountName: app-%[1]d
+      containers:
+      - {name: main, image: registry.example/app:1, ports: [{containerPort: 80}], resources: {limits: {memory: 64Mi}}}
+`
+
+// imagePolicy checks the containers of workloads and pods, as most published policies do.
+const imagePolicy = `---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: images-%[1]d}
+spec:
+  matchConstraints:
+    resourceRules:
+    - {apiGroups: ["", apps], apiVersions: [v1], operations: [CREATE], resources: [pods, replicasets, deployments]}
+  variables: [{name: pod, expression: "object.kind == 'Pod' ? object.spec : object.spec.template.spec"}]
+  validations: [{expression: "variables.pod.containers.all(c, !c.image.startsWith('%[1]d.example/'))"}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: images-%[1]d}
+spec: {policyName: images-%[1]d, validationActions: [Deny]}
+`
+
+// preflight returns the arguments of a job that checks objects in a cluster with policies.
+func preflight(objects, policies int) func(string) ([]string, error) {
+	return func(directory string) ([]string, error) {
+		var manifests []byte
+		for i := range objects / 5 {
+			manifests = fmt.Appendf(manifests, application, i, i/20)
+		}
+		cluster := []byte("{apiVersion: v1, kind: Namespace, metadata: {name: team-0}}\n")
+		for i := range policies {
+			cluster = fmt.Appendf(cluster, imagePolicy, i)
+		}
+		manifestsFile := filepath.Join(directory, "manifests.yaml")
+		clusterFile := filepath.Join(directory, "cluster.yaml")
+		return []string{"preflight", "--cluster", clusterFile, manifestsFile},
+			errors.Join(os.WriteFile(manifestsFile, manifests, 0o600), os.WriteFile(clusterFile, cluster, 0o600))
+	}
+}
