@@ -90,13 +90,17 @@ func (l *Loader) SetExisting(id ID) { l.applied[id] = applied{} }
 // the server lacks. For other kinds that are not served, the error names the kind or version to use.
 func (l *Loader) Locate(ctx context.Context, o Object) (schema.GroupVersionResource, error) {
 	kind := o.GroupVersionKind()
+	if kind.Empty() {
+		return schema.GroupVersionResource{}, fmt.Errorf("apiVersion is %q: want GROUP/VERSION", o.GetAPIVersion())
+	}
 	resource, err := l.resourceOf(ctx, kind)
+	if err == nil {
+		err = o.DefaultNamespace(metav1.NamespaceDefault)
+	}
 	if err != nil {
 		return schema.GroupVersionResource{}, err
 	}
-	if resource.Namespaced {
-		o.SetNamespace(cmp.Or(o.GetNamespace(), metav1.NamespaceDefault))
-	} else {
+	if !resource.Namespaced {
 		o.SetNamespace("")
 	}
 	l.isOutdated = l.isOutdated || kind.Kind == "CustomResourceDefinition"
@@ -137,7 +141,7 @@ func (l *Loader) apply(ctx context.Context, resource schema.GroupVersionResource
 		return create(), nil
 	case l.KeepExisting:
 		return current, nil
-	case o.IsHook() || previous.isHook:
+	case (o.IsHook() || previous.isHook) && stageOf(o.ID().GroupKind) != stageDefinitions: // these hold other objects
 		deleted := request(http.MethodDelete).Name(name).
 			Param("propagationPolicy", string(metav1.DeletePropagationBackground)).Do(ctx)
 		if deleted.Error() != nil {
@@ -181,6 +185,20 @@ func threeWayPatch(kind schema.GroupVersionKind, previous, next, stored []byte) 
 	return types.StrategicMergePatchType, patch, err
 }
 
+// DefaultNamespace sets the namespace of an object that has none.
+func (o Object) DefaultNamespace(namespace string) error {
+	switch value := field(o, "metadata", "namespace"); value {
+	case nil, "":
+		if unstructured.SetNestedField(o.Object, namespace, "metadata", "namespace") != nil {
+			return fmt.Errorf("metadata is %v: want a mapping", o.Object["metadata"])
+		}
+	case o.GetNamespace():
+	default:
+		return fmt.Errorf("metadata.namespace is %v: want a string", value)
+	}
+	return nil
+}
+
 // IsHook reports whether the object is a hook of Helm or Argo CD. Several hooks can have the same name,
 // because each replaces the one before it.
 func (o Object) IsHook() bool {
@@ -197,7 +215,8 @@ type ID struct {
 
 // ID returns the identity of the object. An object without a name has its generateName instead.
 func (o Object) ID() ID {
-	return ID{o.GroupVersionKind().GroupKind(), o.GetNamespace(), cmp.Or(o.GetName(), o.GetGenerateName())}
+	kind := schema.GroupKind{Group: o.GroupVersionKind().Group, Kind: o.GetKind()}
+	return ID{kind, o.GetNamespace(), cmp.Or(o.GetName(), o.GetGenerateName())}
 }
 
 // String returns the kind and the name, such as "Deployment shop/web".

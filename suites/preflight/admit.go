@@ -221,7 +221,7 @@ func (c *checker) sendPod(
 		case len(c.Cluster) == 0:
 			s.warn(rule, ref.String(), "%s denied unless the cluster has the %s: %s", what, ref, reason)
 		default:
-			s.deny(rule, ref.String(), "%s denied, because the %s is missing: %s", what, ref, reason)
+			s.deny(rule, ref.String(), "%s denied, because the %s does not exist: %s", what, ref, reason)
 		}
 	}
 	return a

@@ -45,7 +45,9 @@ func (c *checker) serverOptions() fakeapi.Options {
 	options := fakeapi.Options{
 		InMemory: true, History: 16, ServiceAddresses: c.ServiceAddresses,
 		Admission: fakeapi.Admission{
-			EnablePlugins:        []string{"ServiceAccount"},
+			EnablePlugins: []string{"ServiceAccount"},
+			// Without a controller, its finalizer would keep a claim that a hook replaces.
+			DisablePlugins:       []string{"StorageObjectInUseProtection"},
 			OnlyServiceAddresses: true, RecordAllDenials: true, BriefDecisions: !c.Explain,
 		},
 		API:     fakeapi.API{ServiceClusterIPRanges: serviceRanges(c.manifests)},

@@ -134,8 +134,9 @@ func (o Options) read() (in input, err error) {
 			if object.File == "stdin" && slices.Contains(paths, "-") {
 				objects[i].File = "-"
 			}
-			// The loader removes the namespace again if the kind has none.
-			object.SetNamespace(cmp.Or(object.GetNamespace(), o.Namespace, metav1.NamespaceDefault))
+			if err := objects[i].DefaultNamespace(cmp.Or(o.Namespace, metav1.NamespaceDefault)); err != nil {
+				problems = append(problems, fmt.Errorf("%s: %w", place(objects[i]), err))
+			}
 		}
 		return objects
 	}

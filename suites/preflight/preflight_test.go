@@ -266,7 +266,7 @@ func TestPods(t *testing.T) {
 		"missing references in a cluster": {
 			cluster:   []string{limits, object("node.k8s.io/v1 RuntimeClass", "r", "handler: r")},
 			manifests: []string{needy("a"), object("v1 ServiceAccount", "x", "")},
-			want: []string{"new:1  ...: its pods are denied, because the PriorityClass p is missing: no PriorityClass with name p was found",
+			want: []string{"new:1  ...: its pods are denied, because the PriorityClass p does not exist: no PriorityClass with name p was found",
 				"new:1  Deployment default/a: " + tooLarge, "failed: 1 of 2 objects admitted"},
 		},
 	})
@@ -316,6 +316,8 @@ func TestQuotas(t *testing.T) {
 
 func TestUpgrades(t *testing.T) {
 	job := func(name, container string) string { return workload("Job", name, "", "", container) }
+	slowHooks := []string{object("v1 Namespace", "shop"+hook, ""), object("v1 PersistentVolumeClaim", "c"+hook,
+		"spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}")}
 	class := object("scheduling.k8s.io/v1 PriorityClass", "p", "value: 1")
 	service := object("v1 Service", "s", "spec: {ports: [{port: 80}]}")
 	runAll(t, map[string]scenario{
@@ -330,6 +332,9 @@ func TestUpgrades(t *testing.T) {
 			manifests: []string{widget("same", "size: 9, color: red"), widget("smaller", "size: 2"), widget("new", "size: 9")},
 			want: []string{"new:3  Widget default/smaller: ...failed rule: self >= oldSelf",
 				"new:5  Widget default/new: ...less than or equal to 5", "failed: 1 of 3 objects admitted"},
+		},
+		"hooks that take time to delete": {
+			from: slowHooks, manifests: slowHooks, want: []string{"passed: 2 of 2 objects admitted"},
 		},
 		"kept class": {
 			from:      []string{class},
@@ -356,6 +361,8 @@ func TestInvalidInput(t *testing.T) {
 	runAll(t, map[string]scenario{
 		"all files": {manifests: []string{"kind: ["}, from: []string{"# nothing"},
 			want: []string{"new:1: document 1: ...", "old: found no Kubernetes objects"}},
+		"metadata": {manifests: []string{"{apiVersion: v1, kind: Pod, metadata: a}", object("v1 Pod", "a, namespace: [7]", "")},
+			want: []string{"new:1: metadata is a: want a mapping", "new:3: metadata.namespace is [7]: want a string"}},
 		"no manifests": {want: []string{"no manifests: ..."}},
 		"cluster": {manifests: valid, cluster: []string{policy("p", "Deny", "pods", "1 +"), object("v1 LimitRange", "l", "spek: {}")},
 			want: []string{"cluster:3: ValidatingAdmissionPolicy p: ...", "...", "...", `cluster:5: LimitRange default/l: ..."spek"`}},
