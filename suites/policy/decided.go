@@ -65,8 +65,12 @@ func explain(records []decision.Record) string {
 	return strings.Join(lines, "\n")
 }
 
-// importance returns 0 for a step that did not apply, 1 for one that had no effect, and else 2.
+// importance returns 0 for a step that did not apply and for a built-in plugin that allowed the request, 1 for
+// another step that had no effect, and else 2.
 func importance(step decision.Step) int {
+	if step.Configuration == "" && step.Outcome == decision.Allowed {
+		return 0
+	}
 	switch what, _ := ruling(step); what {
 	case reports.RulingSkipped:
 		return 0

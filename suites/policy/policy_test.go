@@ -61,7 +61,7 @@ func findings(r reports.Report) []reports.Result {
 // TestExamples checks that all examples pass without warnings, and that their cases cover every expression.
 func TestExamples(t *testing.T) {
 	t.Parallel()
-	report := run(t, policy.Options{Paths: []string{"examples"}, CoverageMin: 100, Strict: true})
+	report := run(t, policy.Options{Paths: []string{"examples"}, CoverageMin: 100, Strict: true, Inputs: 40})
 	if report.Verdict != reports.TestsPassed || len(report.PolicyTests.Policies) < 12 {
 		t.Error(text(report))
 	}
@@ -102,6 +102,14 @@ func TestExplanation(t *testing.T) {
 	if !strings.Contains(got, "policy p7") || strings.Contains(got, "p6") ||
 		!strings.Contains(got, "that did not matter") {
 		t.Errorf("want only the policy p7:\n%s", got)
+	}
+	// Built-in plugins change each pod.
+	report = runCases(t, writeFiles(t, map[string]string{
+		"policy.yaml": validating + forPods + "  validations: [{expression: \"object.metadata.name != 'b'\"}]",
+		"test.yaml":   "bind: true\ncases: [{name: a, create: " + pod("name: a", "image: a") + ", expect: denied}]",
+	}))
+	if got := output.Describe(report.Results[0]); !strings.Contains(got, `"a" != "b" is true`) {
+		t.Errorf("want the reason why the policy allows the pod:\n%s", got)
 	}
 }
 

@@ -109,6 +109,12 @@ var mistakes = map[string]struct {
 		want: []string{`10 policy.resources did you mean "configmaps"?`,
 			`10 policy.resources is in group "apps", version v1`},
 	},
+	"resource in another group": {
+		manifest: validating + forPods + `    - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [<<cronjobs|||pods>>]}
+  validations: [{expression: "size(object.spec.containers) > 0"}]`,
+		good: pod("name: a", "image: a"),
+		want: []string{`8 policy.resources is in group "batch"`},
+	},
 	"missing has": {
 		manifest: validating + forConfigMaps + `  variables:
   - {name: color, expression: "<<object.data.color|||object.?data.?color.orValue('')>>"}

@@ -4,6 +4,8 @@
 // input to each check in a [Pass], with which the check sends requests through the API server of an
 // [Env]. Run confirms each finding by running the check again, and shrinks its input.
 //
+// An Env has a webhook, or else [Policies].
+//
 // Start reading at Check and Step. The checks themselves are in the packages properties and lint.
 package check
 

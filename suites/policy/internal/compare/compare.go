@@ -131,8 +131,11 @@ func (c *Comparison) prepare(ctx context.Context) error {
 	after.MarkSimilar(samples, nil)
 	after.Vary = c.vary
 	for _, s := range []*Side{c.Old, c.New} {
-		if err := s.env.Use(ctx, slices.Concat(c.namespaces, namespaces), server.Objects(s.manifests),
-			samples); err != nil {
+		err := s.env.Use(ctx, slices.Concat(c.namespaces, namespaces), server.Objects(s.manifests), samples)
+		if err == nil && s.env.Policies != nil {
+			err = s.server.AddPolicies(ctx, s.manifests)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -235,7 +238,7 @@ func (c *Comparison) send(ctx context.Context, s *Side, step check.Step) *check.
 	return r
 }
 
-// compare makes a step on both sides and reports a difference. It returns true if both reject the request.
+// compare makes a step on both sides and reports a difference. It reports whether both sides reject the request.
 func (c *Comparison) compare(p *check.Pass, step check.Step) bool {
 	step.User = p.Sample.User
 	before, after := c.send(p.Context(), c.Old, step), c.send(p.Context(), c.New, step)

@@ -79,12 +79,24 @@ func checkTypes(p *check.Pass, m *fixtures.Manifest) {
 		return generate.FieldNames(schemas...)
 	})
 	for _, warning := range typeWarnings(p.Context(), p.Env, m) {
-		for _, match := range typeError.FindAllStringSubmatch(warning.Warning, -1) {
-			if strings.Count(warning.Warning, match[0]) >= len(kinds) || match[3] != "" && !fields().Has(match[3]) {
+		text := errorsFor(kinds, warning.Warning)
+		for _, match := range typeError.FindAllStringSubmatch(text, -1) {
+			if strings.Count(text, match[0]) >= len(kinds) || match[3] != "" && !fields().Has(match[3]) {
 				report(p, m, warning.FieldRef, warning.FieldRef+": "+match[2], "the type check fails: "+match[2])
 			}
 		}
 	}
+}
+
+// errorsFor returns the paragraphs of a warning that are about some kinds. API servers also check kinds that a
+// rule does not match: for them, the group "" means any group.
+func errorsFor(kinds []*check.Resource, warning string) string {
+	paragraphs := slices.DeleteFunc(strings.Split(warning, "\n\n"), func(paragraph string) bool {
+		return !slices.ContainsFunc(kinds, func(r *check.Resource) bool {
+			return strings.HasPrefix(paragraph, r.GroupVersion().WithKind(r.Kind).String()+": ")
+		})
+	})
+	return strings.Join(paragraphs, "\n")
 }
 
 func typeWarnings(ctx context.Context, env *check.Env,

@@ -41,7 +41,8 @@ func Table(ctx context.Context, subject *fixtures.Manifest, all []*fixtures.Mani
 	if err != nil {
 		return "", err
 	}
-	w := &writer{ctx: ctx, env: env, subject: subject, all: all, denied: map[string]*check.Result{}}
+	w := &writer{ctx: ctx, env: env, subject: subject, all: all, denied: map[string]*check.Result{},
+		versions: rules.NewCoverage([]*fixtures.Manifest{subject})}
 	if err := w.prepare(manifests); err != nil {
 		return "", err
 	}

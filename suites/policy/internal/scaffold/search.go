@@ -29,8 +29,9 @@ type writer struct {
 	env       *check.Env
 	subject   *fixtures.Manifest
 	all       []*fixtures.Manifest
-	shared    rows.Context // the fields of the table
-	namespace string       // of the objects, if a selector asks for a name
+	shared    rows.Context    // the fields of the table
+	namespace string          // of the objects, if a selector asks for a name
+	versions  *rules.Coverage // knows the rules that several versions have
 	// denied has the first request that each validation has denied, by the path of its expression.
 	denied map[string]*check.Result
 	err    error
@@ -143,7 +144,7 @@ func (w *writer) send(step check.Step) *check.Result {
 	step.IsStrict = true
 	r, err := w.env.Send(w.ctx, step)
 	w.err = cmp.Or(w.err, err)
-	if path := violated(r); path != "" && w.denied[path] == nil {
+	if path := w.versions.First(w.subject, violated(r)); path != "" && w.denied[path] == nil {
 		w.denied[path] = r
 	}
 	return r
@@ -212,6 +213,9 @@ func (w *writer) allowed(o object, request func(object) check.Step) (object, *ch
 			if d := w.distance(best); d[0] == isAllowed || slices.Compare(d[:2], start[:2]) < 0 {
 				break
 			}
+			if edits.Apply(base)["spec"] == nil && base["spec"] != nil { // such an object shows nothing
+				continue
+			}
 			r := w.send(request(edits.Apply(base)))
 			if d, least := w.distance(r), w.distance(best); slices.Compare(d[:], least[:]) < 0 {
 				o, best = edits.Apply(base), r
@@ -256,7 +260,9 @@ func (w *writer) vary(base object, isComplete func() bool) {
 }
 
 func (w *writer) shrink(o object, holds func(object) bool) object {
-	return generate.Shrink(o, func(smaller object, _ generate.Path) bool { return w.err == nil && holds(smaller) })
+	return generate.Shrink(o, func(smaller object, removed generate.Path) bool {
+		return w.err == nil && removed.String() != "spec" && holds(smaller)
+	})
 }
 
 // shrinkDenied returns the result of a request with a smaller object that the same validation denies.

@@ -20,8 +20,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// Server is an API server on which cases run one after the other. They share the policies and the
-// definitions, which take long to compile. A policy has no effect until a case creates its binding.
+// Server is an API server on which cases run one after the other. They share the definitions and, on fakeapi,
+// the policies, which take long to compile. A policy has no effect until a case creates its binding.
 type Server struct {
 	Options  target.Options
 	Webhooks *webhookserver.Pool // nil if no case needs webhook servers
@@ -34,8 +34,14 @@ type Server struct {
 	paths []string // of the installed objects
 }
 
-// IsShared reports whether Install creates a manifest.
+// IsShared reports whether cases may share a manifest.
 func IsShared(m *fixtures.Manifest) bool { return m.IsDefinition() || m.IsPolicy() }
+
+// installs reports whether Install creates a manifest. A real API server gets a policy after its params, because
+// only then the runner can find out when both are in effect.
+func (s *Server) installs(m *fixtures.Manifest) bool {
+	return m.IsDefinition() || m.IsPolicy() && s.Options.Name == target.FakeAPI
+}
 
 // Install replaces the policies and the definitions by those among the manifests. It returns failures if
 // the API server rejects one of them. On fakeapi, nothing else is left of earlier cases.
@@ -56,7 +62,7 @@ func (s *Server) Install(ctx context.Context, manifests []*fixtures.Manifest) (r
 	}
 	var shared []*fixtures.Manifest
 	for _, m := range manifests {
-		if IsShared(m) {
+		if s.installs(m) {
 			shared = append(shared, WithoutConversion(m))
 		}
 	}
@@ -67,7 +73,7 @@ func (s *Server) Install(ctx context.Context, manifests []*fixtures.Manifest) (r
 // Run runs a case, and waits until its objects are gone and no longer in effect.
 func (s *Server) Run(ctx context.Context, c *fixtures.LoadedCase) (reports.Result, error) {
 	own := *c
-	own.Manifests = slices.DeleteFunc(slices.Clone(c.Manifests), IsShared)
+	own.Manifests = slices.DeleteFunc(slices.Clone(c.Manifests), s.installs)
 	var left []string // the last one is the namespace of the case
 	s.Runner.OnLeftovers = func(_ string, all []string) { left = all }
 	result := runner.Run(ctx, s.Runner, &own)
@@ -88,15 +94,25 @@ func (s *Server) Run(ctx context.Context, c *fixtures.LoadedCase) (reports.Resul
 // Start installs manifests and returns an Env for those in tested. A rejected manifest is a
 // *reports.InputError.
 func (s *Server) Start(ctx context.Context, manifests, tested []*fixtures.Manifest) (*check.Env, error) {
-	rejected, err := s.Install(ctx, manifests)
-	if err == nil && len(rejected) > 0 {
-		err = &reports.InputError{Err: fmt.Errorf("%s: %s", rejected[0].Step, rejected[0].Message)}
-	}
-	if err != nil {
+	if err := asError(s.Install(ctx, manifests)); err != nil {
 		return nil, err
 	}
 	env := &check.Env{Schemas: s.Schemas}
 	return env, env.StartPolicies(s.Target, rules.Describe(manifests, tested, Objects(manifests)))
+}
+
+// AddPolicies creates the policies among the manifests that Start has left out. Their params must exist.
+func (s *Server) AddPolicies(ctx context.Context, manifests []*fixtures.Manifest) error {
+	isDone := func(m *fixtures.Manifest) bool { return !m.IsPolicy() || s.installs(m) }
+	_, rejected, err := runner.Install(ctx, s.Runner, slices.DeleteFunc(slices.Clone(manifests), isDone))
+	return asError(rejected, err)
+}
+
+func asError(rejected []reports.Failure, err error) error {
+	if err == nil && len(rejected) > 0 {
+		return &reports.InputError{Err: fmt.Errorf("%s: %s", rejected[0].Step, rejected[0].Message)}
+	}
+	return err
 }
 
 // Objects returns the objects among the manifests that policies may read, such as params and namespaces.
