@@ -66,8 +66,11 @@ func (b *Builtin) syncDefinition(ctx context.Context, t task) error {
 	b.acceptNames(d)
 	establish(d)
 	checkApproval(d)
-	if equality.Semantic.DeepEqual(stored.Status, d.Status) || b.isObserved(apiextensions.GroupName) ||
-		!b.registry.ReplaceDefinitionStatus(ctx, stored, d.Status) {
+	// The handler would double the cost of a large definition. It is needed only if admission or a
+	// log can see the write.
+	isReplaced := !equality.Semantic.DeepEqual(stored.Status, d.Status) && !b.isObserved(apiextensions.GroupName) &&
+		b.registry.ReplaceDefinitionStatus(ctx, stored, d.Status)
+	if !isReplaced {
 		err = b.updateDefinition(ctx, stored, d)
 	}
 
