@@ -83,6 +83,8 @@ func TestPreflightSnapshot(t *testing.T) {
 	kubeconfig := writeFile(t, dir, "kubeconfig", string(server.Kubeconfig()))
 	_, output := runLine(t, "preflight", "snapshot", "--kubeconfig", kubeconfig)
 	expectTexts(t, "snapshot", output, "version: "+server.Version(), "kind: Namespace")
+	_, output = runLine(t, "preflight", "snapshot", "--kubeconfig", kubeconfig, "--context", "other")
+	expectTexts(t, "unknown context", output, `context "other" does not exist`)
 
 	snapshot := writeFile(t, dir, "cluster.yaml", "{apiVersion: gatehouse.dev/v1, kind: Snapshot, version: v1.31.2}")
 	policy := writeFile(t, dir, "policy.yaml",

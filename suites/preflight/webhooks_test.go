@@ -72,6 +72,13 @@ func TestWebhooks(t *testing.T) {
 			want: []string{"new:1  Deployment default/a: its pods are denied by webhook validating.example.com of " +
 				"ValidatingWebhookConfiguration w (cluster:1): ...never", "failed: 0 of 1 object admitted"},
 		},
+		"with the address of its Service": { // the certificate is for another name
+			cluster: []string{webhook("Validating", "deployments",
+				"clientConfig: {service: {namespace: a, name: b}, caBundle: "+caBundle+"}")},
+			manifests: []string{deployment("a", 1)},
+			options:   preflight.Options{ServiceAddresses: map[string]string{"a/b": server.Listener.Addr().String()}},
+			want:      []string{"new:1  ...denied by webhook validating.example.com ...not b.a.svc", "failed: 0 of 1 object admitted"},
+		},
 		"conversion": {
 			manifests: []string{widget("a", ""), object("example.com/v2 Widget", "b", "spec: {size: 3}"), definition("maximum: 2",
 				"conversion: {strategy: Webhook, webhook: {conversionReviewVersions: [v1], "+byURL+"}}"), object("example.com/v2 Widget", "c", "")},
