@@ -75,8 +75,9 @@ func (c *checker) evaluate(s *subject, rule, what string, a answer) bool {
 		cause, description := c.culpritOf(step, s.GetNamespace())
 		s.deny(rule, cause, "%s denied by %s: %s", what, description, reasonOf(step))
 		if step.Plugin == "PodSecurity" { // its warning about the workload says the same
+			level, _, _ := strings.Cut(strings.TrimPrefix(reasonOf(step), "violates "), ": ")
 			s.findings = slices.DeleteFunc(s.findings, func(f finding) bool {
-				return f.rule == ruleWarnings && strings.HasSuffix(f.message, strings.TrimPrefix(reasonOf(step), "violates"))
+				return f.rule == ruleWarnings && strings.HasPrefix(f.message, "would violate "+level)
 			})
 		}
 	}

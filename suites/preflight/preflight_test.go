@@ -249,7 +249,7 @@ func TestPods(t *testing.T) {
 		"all denials": {
 			cluster: []string{limits, baseline, quota("requests.cpu: 1", ""),
 				policy("p", "Deny", "pods", "!request.userInfo.username.endsWith(':replicaset-controller')")},
-			manifests: []string{workload("Deployment", "a", "", "hostPID: true", large)},
+			manifests: []string{workload("Deployment", "a", "", "hostNetwork: true", large+", ports: [{containerPort: 80}]")},
 			want: []string{"new:1  Deployment default/a: " + tooLarge,
 				`new:1  ...denied by Pod Security in Namespace default (cluster:3): violates PodSecurity "baseline:latest"...`,
 				"new:1  ...denied by ValidatingAdmissionPolicy p (cluster:9): ...",
