@@ -58,7 +58,7 @@ func (d *Document) objects(ignoreOthers bool) ([]Object, error) {
 	}
 	fields, _ := content.(map[string]any)
 	object := d.object(fields)
-	if err := checkKind(d.file, object.Unstructured); err != nil && ignoreOthers {
+	if err := checkKind(d.file, object.Unstructured); err != nil && ignoreOthers && !resemblesObject(fields) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
@@ -78,6 +78,11 @@ func (d *Document) objects(ignoreOthers bool) ([]Object, error) {
 		objects = append(objects, item)
 	}
 	return objects, nil
+}
+
+// resemblesObject reports whether a document that lacks apiVersion or kind is meant to be an object.
+func resemblesObject(fields map[string]any) bool {
+	return fields["metadata"] != nil && (fields["apiVersion"] != nil || fields["kind"] != nil)
 }
 
 func (d *Document) object(fields map[string]any) Object {

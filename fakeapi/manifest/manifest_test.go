@@ -175,3 +175,14 @@ func TestReadKeepsVersionsOfAnObject(t *testing.T) {
 		t.Errorf("got %d objects and the error %v, want both versions", len(objects), err)
 	}
 }
+
+// TestBrokenObjectInDirectory checks that a mistake in an object does not make it a file of another tool.
+func TestBrokenObjectInDirectory(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "a.yaml"), []byte("kind: Pod\nmetadata: {name: a}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := manifest.Read(dir); err == nil || !strings.Contains(err.Error(), "it has no apiVersion") {
+		t.Errorf("got %v, want an error about the apiVersion", err)
+	}
+}

@@ -15,7 +15,7 @@ import (
 // HaveCalledWebhook succeeds if fakeapi has called the admission webhook with this name for a request,
 // whatever the webhook has answered. The actual value is a decision.Record, or a slice of them from
 // fakeapi.Server.DecisionsOn or Decisions. An empty slice is an error, also with NotTo, because it shows
-// nothing about the webhook.
+// nothing about the webhook. NotTo also succeeds for a misspelled name, so use the name with To as well.
 func HaveCalledWebhook(name string) types.GomegaMatcher { return called(name) }
 
 type called string

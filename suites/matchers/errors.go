@@ -11,17 +11,20 @@ import (
 	"github.com/onsi/gomega/types"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
 
 // BeDeniedBy succeeds if the actual value is an error that says that an admission webhook or an admission
 // policy has denied a request. name is the name of the webhook (not of its configuration), of the
-// policy, or of the policy's binding. A webhook that could not be called has not denied the request.
+// policy, or of the policy's binding. A webhook that could not be called has not denied the request, and
+// neither has a policy whose expression has ended in an error.
 func BeDeniedBy(name string) ErrorMatcher {
 	return ErrorMatcher{
 		description: fmt.Sprintf("be denied by %q", name),
 		find: func(status metav1.Status) []string {
 			if parts := denial.FindStringSubmatch(status.Message); parts != nil && name != "" &&
-				slices.Contains(parts[1:4], name) {
+				slices.Contains(parts[1:4], name) && !runner.IsPolicyFailure(status.Message) {
 				return parts[4:]
 			}
 			return nil

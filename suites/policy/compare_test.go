@@ -64,6 +64,21 @@ func TestCompare(t *testing.T) {
   validations: [{expression: "<<true|||!has(oldObject.metadata.labels)>>"}]`,
 			want: []string{"DELETE of this Service is allowed by the old rules"},
 		},
+		"a value of a selector": {
+			manifest: validating + forConfigMaps + `    namespaceSelector:
+      matchExpressions: [{key: env, operator: In, values: [prod<<, staging|||>>]}]
+  validations: [{expression: "false"}]`,
+			want: []string{"namespace: {labels: {env: staging}}"},
+		},
+		"a selector of objects": {
+			manifest: validating + forConfigMaps + `    objectSelector: {<<matchExpressions: [{key: skip, operator: DoesNotExist}]|||>>}
+  validations: [{expression: "false"}]`,
+			want: []string{"labels: {skip: other}"},
+		},
+		"a length": {
+			manifest: validating + forConfigMaps + `  validations: [{expression: "size(object.metadata.name) < <<21|||20>>"}]`,
+			want:     []string{"name: aaaaaaaaaaaaaaaaaaaa"},
+		},
 		"a selector": {
 			manifest: validating + forConfigMaps + `    namespaceSelector: {matchLabels: {<<env|||stage>>: production}}
   validations: [{expression: "!has(object.data) || !('secret' in object.data)"}]`,

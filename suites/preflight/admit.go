@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/transport"
 	"k8s.io/utils/ptr"
@@ -25,7 +27,7 @@ type subject struct {
 	manifest.Object
 	// typed is the stored object if its kind is one of typedKinds.
 	typed runtime.Object
-	// charges are what the object uses of quotas, and then what its children use. Pods are last.
+	// charges are what the object uses of quotas, and then what its children use.
 	charges []charge
 	// chargeID differs from the ID of the object if that has a generated name.
 	chargeID manifest.ID
@@ -105,6 +107,9 @@ func (c *checker) admit(ctx context.Context, s *subject) error {
 			s.skippedMutation = "for conversion"
 		}
 	}
+	if kind.Kind == "PersistentVolumeClaim" && len(c.Cluster) == 0 && c.isResized(s) {
+		s.gaps = append(s.gaps, "whether storage classes allow expansion")
+	}
 	if !c.evaluate(s, ruleObjects, "it is", a) {
 		if _, exists := c.stored[s.ID()]; kind.Kind == "Namespace" && !exists { // so that its objects are checked
 			_ = c.store(ctx, newObject(coreID("Namespace", "", s.GetName()), nil)) // fails without a name
@@ -120,7 +125,25 @@ func (c *checker) admit(ctx context.Context, s *subject) error {
 	if q, ok := s.typed.(*corev1.ResourceQuota); ok {
 		c.budgetOf(q.Namespace).setQuota(q, nil)
 	}
-	return c.admitChildren(ctx, s, s.typed, 1)
+	if !s.IsHook() || kind.Kind != "Job" {
+		return c.admitChildren(ctx, s, s.typed, 1)
+	}
+	// The pods of a hook end before the next step, and an early hook runs before the other pods exist.
+	defer c.budgetOf(s.GetNamespace()).setCharges(s.chargeID, s.charges[0])
+	when := s.GetAnnotations()["helm.sh/hook"] + s.GetAnnotations()["argocd.argoproj.io/hook"]
+	if strings.Contains(when, "post-") || strings.Contains(when, "PostSync") {
+		return c.admitChildren(ctx, s, s.typed, 1)
+	}
+	return c.admitChildren(ctx, s, s.typed, 0)
+}
+
+// isResized reports whether a claim asks for another size than the one that it replaces.
+func (c *checker) isResized(s *subject) bool {
+	size := func(s *subject) any {
+		value, _, _ := unstructured.NestedFieldNoCopy(s.Unstructured.Object, "spec", "resources", "requests", "storage")
+		return fmt.Sprint(value)
+	}
+	return c.replaced[s.ID()] != nil && size(c.replaced[s.ID()]) != size(s)
 }
 
 // admitChildren sends one of each kind of child, and charges quotas for all of them.
@@ -252,7 +275,7 @@ func (c *checker) checkRollingUpdates() {
 		for _, charges := range states {
 			if surge > 0 {
 				b.setCharges(s.chargeID, charges...)
-				_, name := b.room(s.charges[len(s.charges)-1].times(surge))
+				_, name := b.room(s.charges[slices.IndexFunc(s.charges, charge.isForPods)].times(surge))
 				limiting = cmp.Or(limiting, name)
 			}
 		}

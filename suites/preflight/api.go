@@ -54,6 +54,9 @@ func (c *checker) serverOptions() fakeapi.Options {
 		Audit:   fakeapi.Audit{Policy: &auditv1.Policy{Rules: []auditv1.PolicyRule{{Level: auditv1.LevelNone}}}},
 		Storage: fakeapi.Storage{Raw: true},
 	}
+	if len(c.Cluster) == 0 { // the storage classes are unknown
+		options.Admission.DisablePlugins = append(options.Admission.DisablePlugins, "PersistentVolumeClaimResize")
+	}
 	if !c.needsRoles() { // to authorize and to aggregate takes longer with each role
 		options.Access.Authorizer = authorizerfactory.NewAlwaysAllowAuthorizer()
 		options.API.WithoutControllerManager = true

@@ -188,7 +188,18 @@ func (c *checker) install(ctx context.Context, o manifest.Object, isOld bool) (*
 		return nil, err
 	}
 	s := &subject{Object: o}
-	return s, c.register(ctx, s, result)
+	if err := c.register(ctx, s, result); err != nil {
+		return nil, err
+	}
+	if claim, ok := s.typed.(*corev1.PersistentVolumeClaim); ok && !isRaw { // only a bound claim can grow
+		claim.ResourceVersion = ""
+		claim.SetGroupVersionKind(o.GroupVersionKind())
+		claim.Status = corev1.PersistentVolumeClaimStatus{
+			Phase: corev1.ClaimBound, Capacity: claim.Spec.Resources.Requests,
+		}
+		return s, c.store(ctx, claim)
+	}
+	return s, nil
 }
 
 // register records that the API server has stored the object of a subject.

@@ -388,3 +388,39 @@ func TestBaseline(t *testing.T) {
 		"failed: 0 of 2 objects admitted, 1 known failure"}
 	s.run(t)
 }
+
+func TestClaimsAndHooks(t *testing.T) {
+	claim := func(size string) []string {
+		return []string{object("v1 PersistentVolumeClaim", "data",
+			"spec: {storageClassName: s, accessModes: [ReadWriteOnce], resources: {requests: {storage: "+size+"}}}")}
+	}
+	class := func(fields string) []string {
+		return []string{object("storage.k8s.io/v1 StorageClass", "s", "provisioner: example.com/p, "+fields)}
+	}
+	limit := func(hard string) []string {
+		return []string{object("v1 ResourceQuota", "q", "spec: {hard: {"+hard+"}}")}
+	}
+	hook := func(name, when string) string {
+		return workload("Job", name+", annotations: {helm.sh/hook: "+when+"}", "", "", "")
+	}
+	web := workload("Deployment", "web", "replicas: 2, strategy: {type: Recreate}", "", "")
+	runAll(t, map[string]scenario{
+		"a claim grows": {cluster: class("allowVolumeExpansion: true"), from: claim("1Gi"), manifests: claim("2Gi"),
+			want: []string{"passed: 1 of 1 object admitted"}},
+		"its class does not allow that": {cluster: class(""), from: claim("1Gi"), manifests: claim("2Gi"),
+			want: []string{"new:1 ...must support resize", "failed: ..."}},
+		"its class is unknown": {from: claim("1Gi"), manifests: claim("2Gi"),
+			want: []string{"not checked: whether storage classes allow expansion (1 object)", "passed: ..."}},
+		"a claim shrinks": {from: claim("2Gi"), manifests: claim("1Gi"),
+			want: []string{"new:1 ...can not be less than...", "not checked: ...", "failed: ..."}},
+		"ephemeral volumes": {cluster: limit("requests.storage: 5Gi"),
+			manifests: []string{workload("Deployment", "web", "replicas: 2", "volumes: [{name: v, ephemeral: "+
+				"{volumeClaimTemplate: {spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}}}}]", "")},
+			want: []string{"new:1 ...1 of its 2 claims are denied by ResourceQuota...", "failed: ..."}},
+		"hooks end": {cluster: limit("pods: 2"),
+			manifests: []string{hook("a", "post-install"), web, hook("b", "pre-install")},
+			want:      []string{"passed: 3 of 3 objects admitted"}},
+		"a late hook has no room": {cluster: limit("pods: 2"), manifests: []string{web, hook("a", "post-install")},
+			want: []string{"new:3 ...pods are denied by ResourceQuota...", "failed: ..."}},
+	})
+}

@@ -43,6 +43,8 @@ func newCharge(evaluators quota.Registry, resource schema.GroupResource, object 
 
 func (c charge) times(count int) charge { return charge{c.evaluator, c.object, count} }
 
+func (c charge) isForPods() bool { return c.evaluator.GroupResource() == corev1.Resource("pods") }
+
 // usageIn returns what the objects use of a quota. The API server has checked that they can be evaluated.
 func (c charge) usageIn(q *corev1.ResourceQuota) corev1.ResourceList {
 	if matches, _ := c.evaluator.Matches(q, c.object); !matches {

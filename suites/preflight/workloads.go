@@ -83,6 +83,8 @@ func childrenOf(ctx context.Context, parent runtime.Object) []child {
 			children = append(children, child{claim, resource, "claims are", name, int(*w.Spec.Replicas)})
 		}
 		return append(children, pods(name, pod, *w.Spec.Replicas))
+	case *corev1.Pod:
+		return ephemeralClaimsOf(w)
 	case *batchv1.CronJob:
 		count := int(unlessSuspended(w.Spec.Suspend, 1))
 		return []child{{jobOf(w), batch.WithResource("jobs"), "jobs are", "cronjob-controller", count}}
@@ -92,6 +94,25 @@ func childrenOf(ctx context.Context, parent runtime.Object) []child {
 		return []child{pods("job-controller", firstPodOf(w), unlessSuspended(w.Spec.Suspend, count))}
 	}
 	return nil
+}
+
+// ephemeralClaimsOf returns the claims for the generic ephemeral volumes of a pod.
+func ephemeralClaimsOf(pod *corev1.Pod) (children []child) {
+	core := corev1.SchemeGroupVersion
+	for _, volume := range pod.Spec.Volumes {
+		if volume.Ephemeral == nil || volume.Ephemeral.VolumeClaimTemplate == nil {
+			continue
+		}
+		template := volume.Ephemeral.VolumeClaimTemplate
+		claim := &corev1.PersistentVolumeClaim{
+			ObjectMeta: ownedBy(pod, core.WithKind("Pod"), pod.Name+"-"+volume.Name, template.Labels),
+			Spec:       template.Spec,
+		}
+		claim.Annotations = template.Annotations
+		children = append(children,
+			child{claim, core.WithResource("persistentvolumeclaims"), "claims are", "ephemeral-volume-controller", 1})
+	}
+	return children
 }
 
 func unlessSuspended(isSuspended *bool, count int32) int32 {

@@ -98,6 +98,9 @@ func TestCheckAnswer(t *testing.T) {
 		"denied with another message": {fixtures.Expect{Denied: ptr.To("good")}, 422,
 			policyBody("ValidatingAdmissionPolicy 'p' with binding 'b' denied request: bad"), nil,
 			[]string{"expect.denied"}},
+		"a text that every denial has": {fixtures.Expect{Denied: ptr.To("denied")}, 422,
+			policyBody("ValidatingAdmissionPolicy 'p' with binding 'b' denied request: bad"), nil,
+			[]string{"expect.denied"}},
 		"denied because a param is missing": {fixtures.Expect{Denied: ptr.To("no params")}, 422,
 			policyBody("ValidatingAdmissionPolicy 'p' with binding 'b' denied request: failed to configure binding: " +
 				"no params found for policy binding with `Deny` parameterNotFoundAction"), nil, nil},

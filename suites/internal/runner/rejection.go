@@ -25,6 +25,11 @@ var (
 	missingParam = regexp.MustCompile("failed to configure binding: no params found for policy binding with `Deny`")
 )
 
+// IsPolicyFailure reports whether the message of a denial says that a policy could not be evaluated.
+func IsPolicyFailure(message string) bool {
+	return policyFailure.MatchString(message) && !missingParam.MatchString(message)
+}
+
 // checkRejection checks the expectations denied and invalid: that the request was rejected for this
 // reason, with a message that contains the expected text.
 func checkRejection(expect fixtures.Expect, a *answer) []reports.Failure {
@@ -54,12 +59,15 @@ func checkRejection(expect fixtures.Expect, a *answer) []reports.Failure {
 		if isInvalid {
 			failure.Advice = "correct the object: the API server evaluates validating policies only for valid objects"
 		}
-	case expect.Denied != nil && policyFailure.MatchString(message) && !missingParam.MatchString(message):
+	case expect.Denied != nil && IsPolicyFailure(message):
 		failure.Message = "the policy failed instead of denying the request: " + message
 		failure.Advice = "correct the expression, for example for objects without an optional field"
 	case strings.Contains(message, *text) && !strings.Contains(withoutFailedRules(a), *text):
 		failure.Message = "the validation rule with this message could not be evaluated: " + message
 		failure.Advice = "correct the rule, for example with has() for optional fields"
+	case expect.Denied != nil && !strings.Contains(denial.FindStringSubmatch(message)[1], *text):
+		// The rest of the error has the name of the policy, and words that are in every denial.
+		failure = difference(path, "the message does not contain this text", *text, denial.FindStringSubmatch(message)[1])
 	case !strings.Contains(message, *text):
 		failure = difference(path, "the message does not contain this text", *text, message)
 	default:

@@ -13,11 +13,13 @@ import (
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
@@ -44,6 +46,7 @@ type Comparison struct {
 	Notes       []string
 
 	namespaces []check.Object // the first one matches the selectors of both sides
+	labels     []label        // to try on objects
 	hints      *generate.Hints
 	tried      sets.Set[string] // the edits of the current verb
 	details    map[*check.Result]Difference
@@ -122,12 +125,18 @@ func (c *Comparison) prepare(ctx context.Context) error {
 		c.namespaces = append(c.namespaces, before.NewNamespace("selected-by-old"),
 			after.NewNamespace("selected-by-new"))
 	}
+	c.addNamespaces()
+	c.labels = c.labelsToTry(func(h *manifests.Webhook) *metav1.LabelSelector { return h.ObjectSelector })
 	samples, namespaces := c.samples()
 	if len(samples) == 0 {
 		return &reports.InputError{Err: errors.New("the rules of both sides match no resource that both servers have")}
 	}
 	params := server.Objects(slices.Concat(c.Old.manifests, c.New.manifests))
-	c.hints = rules.WordsOf(slices.Concat(c.Old.tested, c.New.tested)).Hints(params)
+	words := rules.WordsOf(slices.Concat(c.Old.tested, c.New.tested))
+	if c.hints = words.Hints(params); len(words.Reads("request", "userInfo")) > 0 {
+		c.notef("Not checked: other users than those of the cases, although an expression reads request.userInfo.")
+	}
+	c.hints.Values = append(c.hints.Values, words.Lengths()...)
 	after.MarkSimilar(samples, nil)
 	after.Vary = c.vary
 	for _, s := range []*Side{c.Old, c.New} {
@@ -206,9 +215,15 @@ func (c *Comparison) vary(object check.Object, schema *generate.Schema) []genera
 
 func (c *Comparison) create(p *check.Pass) {
 	object := p.Input.Object()
-	isRejected := c.compare(p, check.Creation(object))
-	for _, namespace := range c.namespaces[1:] { // a side may not select these
-		if path := (generate.Path{"metadata", "namespace"}); isRejected && path.Get(object) == check.Namespace {
+	if isRejected := c.compare(p, check.Creation(object)); !isRejected && p.IsEdited() {
+		return
+	}
+	// A side may not select the object with other labels, or in another namespace.
+	for _, l := range c.labels {
+		c.compare(p, check.Creation(l.on(object)))
+	}
+	for _, namespace := range c.namespaces[1:] {
+		if path := (generate.Path{"metadata", "namespace"}); path.Get(object) == check.Namespace {
 			c.compare(p, check.Creation(generate.With(object, generate.Path{"metadata", "name"}.Get(namespace),
 				path...)))
 		}

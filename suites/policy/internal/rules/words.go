@@ -215,6 +215,17 @@ func (w *Words) Hints(objects []generate.Object) *generate.Hints {
 	return hints
 }
 
+// Lengths returns strings whose lengths are at the limits with which the expressions may compare sizes.
+func (w *Words) Lengths() (texts []any) {
+	const maxLength = 1024
+	for _, value := range w.values {
+		if n, isNumber := value.(int64); isNumber && n > 1 && n <= maxLength && w.Uses("size") {
+			texts = append(texts, strings.Repeat("a", int(n)), strings.Repeat("a", int(n)+1))
+		}
+	}
+	return texts
+}
+
 func appendEach(values, more []any) []any {
 	for _, value := range more {
 		values = appendValue(values, value)
