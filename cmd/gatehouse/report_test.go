@@ -254,6 +254,3 @@ func TestReportTimes(t *testing.T) {
 		t.Error(err)
 	}
 }
-
-// start is the start time of the runs in these tests.
-var start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)

@@ -211,7 +211,6 @@ type reference struct {
 // referencesOf returns the references of a pod, by the admission plugin that looks them up.
 func referencesOf(pod *corev1.Pod, namespace string) map[string]reference {
 	spec := &pod.Spec
-	//lint:ignore SA1019 the API server still reads this field of manifests
 	account := cmp.Or(spec.ServiceAccountName, spec.DeprecatedServiceAccount)
 	return map[string]reference{
 		"ServiceAccount": {coreID("ServiceAccount", namespace, account), "serviceaccounts", nil},
