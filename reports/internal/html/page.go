@@ -33,7 +33,9 @@ type (
 		Levels     []string
 		Behaviors  int
 		Policies   bool // whether any run tested policies
-		IsCheck    bool // whether the page shows one check of a webhook or of manifests
+		// ProblemsTitle is the heading of Problems.
+		ProblemsTitle string
+		IsCheck       bool // whether the page shows one check of a webhook or of manifests
 	}
 	runData struct {
 		Name, Verdict, Mark string // Mark is the CSS class of the verdict: good, soft or bad
@@ -114,6 +116,9 @@ func newPage(all []reports.Report) (pageData, error) {
 	}
 	page.Title = "Gatehouse: " + strings.Join(titles, ", ")
 	page.Heading, page.IsCheck = format.Heading(all), len(all) == 1 && format.IsCheck(all[0])
+	if page.ProblemsTitle = "Findings"; all[0].Kind == reports.KindConformance {
+		page.ProblemsTitle = "Cases that did not pass"
+	}
 	page.Matrix, page.Total = format.AreaTable(all)
 	page.Matrix = slices.DeleteFunc(page.Matrix, func(row format.AreaRow) bool { return !isSelected(all, row.ID) })
 	for _, area := range newAreas(all, names, page.Problems) {

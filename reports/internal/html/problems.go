@@ -27,6 +27,7 @@ type (
 		Path, Message, Place, Advice    string
 		Request, Object, Output, Replay string // of a finding
 		Diff                            []diffRow
+		Sides                           [2]string // the headings of Diff
 	}
 	// diffRow is a row of a side-by-side diff.
 	diffRow     struct{ Kind, Expected, Actual string }
@@ -53,6 +54,10 @@ type (
 // problems returns the cases that the page describes in detail. several says whether the page shows
 // several runs.
 func problems(r reports.Report, name string, several bool) []problemData {
+	sides := [2]string{"expected", "actual"}
+	if r.Kind == reports.KindComparison {
+		sides = [2]string{"old", "new"}
+	}
 	levels := map[string]string{}
 	for _, b := range r.Behaviors {
 		levels[b.ID] = string(b.Level)
@@ -64,7 +69,7 @@ func problems(r reports.Report, name string, several bool) []problemData {
 			if result.Outcome != o {
 				continue
 			}
-			p := newProblem(result, statements)
+			p := newProblem(result, statements, sides)
 			p.Run, p.Several, p.Rerun = name, several, format.RerunCommand(r, result)
 			p.Anchor = anchor(name + " " + result.ID)
 			var words []string
@@ -93,7 +98,7 @@ func anchor(s string) string {
 	}, s)
 }
 
-func newProblem(r reports.Result, statements map[string]string) problemData {
+func newProblem(r reports.Result, statements map[string]string, sides [2]string) problemData {
 	p := problemData{
 		ID: format.Line(r.ID), Title: format.Line(r.Title), Area: r.Area, Outcome: string(r.Outcome),
 		Mark:  format.OutcomeMark(r.Outcome),
@@ -109,6 +114,13 @@ func newProblem(r reports.Result, statements map[string]string) problemData {
 		if i+1 < len(r.Failures) && r.Failures[i+1].Advice == f.Advice {
 			failure.Advice = "" // the next failure shows the same advice
 		}
+		if i == 0 && failure.Place == "" && len(r.Fixture) == 0 && r.Line != 0 { // nothing else shows the place
+			failure.Place = p.Place
+		}
+		if failure.Message == p.Title {
+			p.Title = ""
+		}
+		failure.Sides = sides
 		p.Failures = append(p.Failures, failure)
 		failed[f.Line] = true
 		failedSteps[f.Step] = f.Key == "" // a finding shows its object itself
