@@ -4,6 +4,7 @@ import (
 	"context"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	apply "k8s.io/client-go/applyconfigurations/admissionregistration/v1"
 	typed "k8s.io/client-go/kubernetes/typed/admissionregistration/v1"
@@ -33,5 +34,8 @@ func (b *Builtin) checkTypes(ctx context.Context, t task) error {
 			WithTypeChecking(checking))
 	_, err = client.ValidatingAdmissionPolicies().ApplyStatus(ctx, configuration,
 		metav1.ApplyOptions{FieldManager: "validatingadmissionpolicy-status", Force: true})
+	if !apierrors.IsConflict(err) {
+		return nil // the warnings may be too large to store, and each attempt can take seconds
+	}
 	return err
 }
