@@ -36,7 +36,7 @@ func TestConformanceUsage(t *testing.T) {
 		"near a target": {[]string{"--target", "envtests"},
 			`want fakeapi, envtest or kubeconfig; did you mean "envtest"?`},
 		"near an area": {[]string{"--focus", "^matching-rule/"},
-			`--focus ^matching-rule/ selects none of the `},
+			`--focus ^matching-rule/ selects 0 of the `},
 		"near a flag": {[]string{"--tarjet", "x"}, `unknown flag: --tarjet; did you mean "--target"?`},
 		"flavor": {[]string{"--junit-flavor", "gitlub"},
 			`--junit-flavor is "gitlub": want portable, gitlab, github or testgrid; did you mean`},
@@ -53,7 +53,7 @@ func TestConformanceUsage(t *testing.T) {
 		"no context": {[]string{"--target", "kubeconfig", "--kubeconfig", kubeconfig, "--context", "d"},
 			`--target kubeconfig: context "d" does not exist`},
 		"nothing selected": {[]string{"--focus", "^no such case$"},
-			"--focus ^no such case$ selects none of the "},
+			"--focus ^no such case$ selects 0 of the "},
 		"missing fixtures": {[]string{"--fixtures", "/nonexistent"}, "/nonexistent"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -48,7 +48,7 @@ func TestPolicyTest(t *testing.T) {
 		"no table": {[]string{examples + "required-labels/policy.yaml"}, exitUsage, "",
 			"denied, invalid, valid; gatehouse policy init writes first tests"},
 		"no case": {[]string{decided, "--focus", "nothing"}, exitUsage, "",
-			"--focus nothing selects none of the 11 cases"},
+			"--focus nothing selects 0 of the 11 cases"},
 		"no expression": {[]string{decided, "--focus", "("}, exitUsage, "", "--focus: error parsing regexp"},
 		"no percentage": {[]string{decided, "--coverage-min", "101"}, exitUsage, "",
 			"--coverage-min is 101: want 0 to 100"},

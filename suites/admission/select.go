@@ -69,7 +69,7 @@ func (s *selector) selectCases(set *fixtures.Set) ([]*fixtures.LoadedCase, error
 		selected = casesOfShard(all, s.shard, s.times)
 	}
 	if len(selected) == 0 {
-		return nil, fmt.Errorf("%s selects none of the %d cases%s", s.selection, len(set.Cases),
+		return nil, fmt.Errorf("%s selects 0 of the %d cases%s", s.selection, len(set.Cases),
 			s.nearestCase(set, len(all)))
 	}
 	return selected, nil

@@ -122,7 +122,7 @@ func newJob(o Options) (j *job, err error) {
 		}
 	}
 	if len(j.selected) == 0 {
-		return nil, fmt.Errorf("--focus %s selects none of the %d cases", o.Focus, len(j.set.Cases))
+		return nil, fmt.Errorf("--focus %s selects 0 of the %d cases", o.Focus, len(j.set.Cases))
 	}
 	return j, nil
 }

@@ -45,7 +45,7 @@ type Options struct {
 	// Namespace is the namespace of objects that do not name one. The default is "default".
 	Namespace string
 	// User and Groups apply the manifests. The user has the permissions that the role bindings in Cluster
-	// grant, or all permissions if there are none. The default is a user with the role cluster-admin.
+	// grant. Without role bindings, it has all permissions. The default is a user with the role cluster-admin.
 	User   string
 	Groups []string
 	// ServiceAddresses has the addresses of the webhooks to call, as in fakeapi.Options. Other webhooks

@@ -196,7 +196,7 @@ func (j *job) readConfig() (*config.File, error) {
 	return file, nil
 }
 
-// readTables loads the author's test cases, or returns nil if there are none.
+// readTables loads the author's test cases, or returns nil if the file names no fixtures.
 func readTables(file *config.File) (*fixtures.Set, error) {
 	if len(file.Fixtures) == 0 {
 		return nil, nil

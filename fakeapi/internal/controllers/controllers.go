@@ -214,7 +214,7 @@ func (m *manager) client(account string) kubernetes.Interface {
 	return kubernetes.NewForConfigOrDie(m.config(account))
 }
 
-// direct returns a client for a user who has no role here, such as a kubelet. It cannot watch.
+// direct returns a client for a user without roles, such as a kubelet. The client cannot watch.
 func (m *manager) direct(who user.Info, agent string) corev1client.CoreV1Interface {
 	client, err := corev1client.NewForConfigAndClient(m.Registry.Client(who, agent))
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// loop is the runner of one of our controllers that replace what is not part of
+// loop runs one of our own controllers. These do the work of programs other than
 // kube-controller-manager.
 type loop struct {
 	sync   func(context.Context, cache.ObjectName) error

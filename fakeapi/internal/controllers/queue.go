@@ -103,7 +103,7 @@ func (q *queue) stop() {
 }
 
 // add makes a task run after this call. cause is the round whose write makes that necessary, or
-// nil. add returns the round, or nil if there is none to wait for.
+// nil. add returns the round, or nil if the caller need not wait.
 func (q *queue) add(t task, cause *round) *round {
 	q.mu.Lock()
 	defer q.mu.Unlock()
