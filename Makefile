@@ -117,7 +117,7 @@ fuzz: ## Compare the admission chain with that of k8s.io/apiserver: N=100000 ran
 compare: ## Run the tests that need a real API server or kubectl. Most compare fakeapi with kube-apiserver.
 	KUBEBUILDER_ASSETS="$$(hack/envtest-assets/build)" $(GO) test -vet=off -count=1 $(TESTFLAGS) \
 	  -run 'TestRandomObjects|TestPreflight|UpToDate|TestKubectl|TestApplyReleases|Envtest' \
-	  ./hack/compare ./hack/generate/exchanges ./hack/generate/kubectl ./fakeapi ./suites/policy ./suites/target
+	  ./hack/compare ./hack/generate/exchanges ./hack/generate/kubectl ./cmd/gatehouse ./fakeapi ./suites/policy ./suites/target
 
 .PHONY: peers
 peers: build ## Run envtest suites of controller-runtime on a real kube-apiserver and on gatehouse. FOCUS=PACKAGE selects one.

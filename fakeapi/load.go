@@ -22,7 +22,7 @@ func (s *Server) load(ctx context.Context) error {
 	if len(s.options.Objects) == 0 && len(s.options.Load) == 0 {
 		return nil
 	}
-	manifests, err := manifest.Read(s.options.Load...)
+	manifests, err := s.options.Sandbox.Read(nil, s.options.Load...)
 	if err != nil {
 		return fmt.Errorf("load objects: %w", err)
 	}

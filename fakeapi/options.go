@@ -11,6 +11,7 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/controllers"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
 // Options configure a [Server]. The zero value starts a server on a free port of the loopback
@@ -30,7 +31,13 @@ type Options struct {
 	// directories, files that end with .yaml, .yml or .json are read, including subdirectories, and
 	// documents that are not Kubernetes objects are ignored. Server.NotLoaded returns the objects of
 	// kinds without a definition, such as cert-manager's Certificate.
+	//
+	// The server trusts these files: a kustomization can read any file, fetch a URL and start git. For
+	// files from strangers, set Sandbox.
 	Load []string
+
+	// Sandbox, if not nil, reads the files of Load.
+	Sandbox *manifest.Sandbox
 
 	// ServiceAddresses maps services to the addresses where the server can reach them. It is used
 	// for admission webhooks and conversion webhooks that have a clientConfig.service. Keys have the

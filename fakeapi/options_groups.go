@@ -62,7 +62,8 @@ type Admission struct {
 	SkipUnreachableWebhooks func(configuration, webhook string, reason error)
 
 	// OnlyServiceAddresses makes the server skip all admission webhooks that have no entry in
-	// Options.ServiceAddresses, also those with a url. See decision.Step.Unreachable.
+	// Options.ServiceAddresses, also those with a url. See decision.Step.Unreachable. The server then
+	// connects to no other address, so calls of other conversion webhooks fail, and so do redirects.
 	OnlyServiceAddresses bool
 
 	// RecordAllDenials makes the validating phase continue after a denial, so that Server.Decisions has all

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 )
 
 // WriteFile writes the output of write to the file at path in one step: readers see either the old
@@ -32,7 +33,41 @@ func WriteFile(path string, write func(io.Writer) error) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return fmt.Errorf("writing %s: %w", path, err)
 	}
-	return replace(path, content.Bytes(), createTemp)
+	return replace(path, content.Bytes(), 0o644, createTemp)
+}
+
+// WriteBelow is like WriteFile for a file whose name Gatehouse chooses in a directory of the user. It
+// follows no link below that directory, because a pull request can contain links: it replaces them. The
+// name has slashes, and must stay in the directory.
+func WriteBelow(dir, name string, mode fs.FileMode, write func(io.Writer) error) error {
+	path := filepath.Join(dir, filepath.FromSlash(name))
+	var content bytes.Buffer
+	err := write(&content)
+	if err == nil {
+		err = makeParents(dir, name)
+	}
+	if err != nil {
+		return fmt.Errorf("writing %s: %w", path, err)
+	}
+	return replace(path, content.Bytes(), mode, createTemp)
+}
+
+// makeParents creates dir and the directories of a name in it. It replaces links below dir.
+func makeParents(dir, name string) error {
+	if !fs.ValidPath(name) || !filepath.IsLocal(filepath.FromSlash(name)) {
+		return fmt.Errorf("the name leads out of %s", dir)
+	}
+	parts := strings.Split(name, "/")
+	for _, part := range parts[:len(parts)-1] {
+		dir = filepath.Join(dir, part)
+		if _, err := os.Readlink(dir); err != nil {
+			continue
+		}
+		if err := os.Remove(dir); err != nil {
+			return err
+		}
+	}
+	return os.MkdirAll(dir, 0o755)
 }
 
 func writeThrough(path string, content []byte) error {
@@ -56,7 +91,9 @@ func createTemp(dir, pattern string) (tempFile, error) { return os.CreateTemp(di
 
 // replace writes the content to a temporary file in the same directory, syncs it to disk, and
 // renames it to path.
-func replace(path string, content []byte, create func(dir, pattern string) (tempFile, error)) (err error) {
+func replace(
+	path string, content []byte, mode fs.FileMode, create func(dir, pattern string) (tempFile, error),
+) (err error) {
 	dir := filepath.Dir(path)
 	f, err := create(dir, "."+filepath.Base(path)+".*")
 	if err != nil {
@@ -69,7 +106,7 @@ func replace(path string, content []byte, create func(dir, pattern string) (temp
 	}()
 	_, err = f.Write(content)
 	if err == nil {
-		err = f.Chmod(0o644)
+		err = f.Chmod(mode)
 	}
 	if err == nil {
 		err = f.Sync()

@@ -124,7 +124,7 @@ func TestReplaceFails(t *testing.T) {
 			if err := os.WriteFile(path, []byte("old"), 0o644); err != nil {
 				t.Fatal(err)
 			}
-			err := replace(path, []byte("new and long"), func(dir, pattern string) (tempFile, error) {
+			err := replace(path, []byte("new and long"), 0o644, func(dir, pattern string) (tempFile, error) {
 				if at == "create" {
 					return nil, syscall.ENOSPC
 				}

@@ -37,7 +37,7 @@ func TestReadKnownRejects(t *testing.T) {
 		"a mapping": {"id: a/b/c\n",
 			"known.yaml:1:1: got a mapping, want a list of known failures: each with id, reason, link and expires"},
 		"a list of ids": {"- a/b/c\n",
-			`known.yaml:1:3: [0]: got the string "a/b/c", want a mapping of id, reason, link, expires`},
+			`known.yaml:1:3: [0]: got a single value, want a mapping of id, reason, link, expires`},
 		"an unknown field": {good + "- {id: a/b/d, raeson: x, expires: 2026-12-31}\n",
 			"known.yaml:2:3: \"reason\" is missing; it is required\nknown.yaml:2:15: unknown field \"raeson\"; did you mean \"reason\"?"},
 		"a duplicate field": {"- {id: a/b/c, id: a/b/d, reason: x, expires: 2026-12-31}\n",

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -17,7 +19,9 @@ func compareRulesCommand() *cobra.Command {
 		Long: `Sends the same requests to two API servers with different rules, and prints each kind of difference
 in the verdict or in the resulting object, with the smallest object that shows it.
 
-OLD and NEW are each a directory with policies and CustomResourceDefinitions, or the gatehouse.yaml of a webhook.
+OLD and NEW are each a directory with policies and CustomResourceDefinitions, or webhook:FILE, where FILE is the
+gatehouse.yaml of a webhook. Only such a side runs a command.
+
 The requests create, update and delete samples and variations of them. The samples are those of --samples, the
 objects and cases in both directories, those of a webhook, and generated ones. If only one side has a definition,
 the other one gets it without its validation rules.
@@ -25,10 +29,14 @@ the other one gets it without its validation rules.
 A run without a difference does not prove that the rules are equivalent: see the coverage.
 
 Exit status: 0 no difference, 1 a difference, 2 invalid flag or file, 3 the environment failed.`,
-		Example: `  gatehouse compare gatehouse.yaml config/crd --samples config/samples
+		Example: `  gatehouse compare webhook:gatehouse.yaml config/crd --samples config/samples
   gatehouse compare ../main/policies policies --samples dump.yaml`,
 		Args: cobra.ExactArgs(2),
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if options.Sandbox, err = newSandbox(cmd.Context(), slices.Concat(args, options.Samples)...); err != nil {
+				return err
+			}
+			defer options.Sandbox.Close()
 			r.command = commandLine(cmd, args, "out")
 			options.Old, options.New, options.Progress = args[0], args[1], func(text string) { cmd.PrintErrln(text) }
 			return r.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {

@@ -125,7 +125,7 @@ func runConformanceSuite(ctx context.Context, cmd *cobra.Command, flags conforma
 		return err
 	}
 	flags.Worker, flags.Progress = []string{executable, workerArgument}, unescaped(cmd.ErrOrStderr())
-	r := reporter{out: flags.out, flavor: flags.flavor, command: flags.Command}
+	r := reporter{out: flags.out, flavor: flags.flavor, command: flags.Command, grace: graceOnCluster}
 	flags.Failures = r.failures()
 	err = r.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
 		flags.OnStart = onStart
@@ -149,6 +149,9 @@ func conformanceWorkerCommand() *cobra.Command {
 		Use:    workerArgument,
 		Hidden: true,
 		Args:   cobra.NoArgs,
-		RunE:   func(cmd *cobra.Command, _ []string) error { return admission.RunWorker(cmd.Context()) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			setGrace(cmd.Context(), graceOnCluster)
+			return admission.RunWorker(cmd.Context())
+		},
 	}
 }

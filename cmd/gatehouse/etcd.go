@@ -41,6 +41,7 @@ with different values of --etcd-prefix. Other common flags of etcd are accepted 
 			if err != nil {
 				return err
 			}
+			setGrace(cmd.Context(), graceWhileRunning)
 			return fakeapi.ServeData(cmd.Context(), listener, directory)
 		},
 		SilenceErrors: true,

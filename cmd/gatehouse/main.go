@@ -14,14 +14,18 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/go-logr/logr"
 	"github.com/spf13/cobra"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/klog/v2"
 
 	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/heap"
 	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/kubeapiserver"
+	_ "github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/tempdir"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -59,6 +63,11 @@ func usageError(format string, args ...any) error {
 
 func main() {
 	defer runtime.KeepAlive(heap.Ballast)
+	utilruntime.PanicHandlers = []func(context.Context, any){exitOnPanic}
+	if len(os.Args) == 2 && os.Args[1] == builderArgument {
+		signal.Ignore(os.Interrupt) // the parent gets Ctrl-C too, and ends this process
+		os.Exit(serveBuilds())
+	}
 	ctx := untilSignal()
 	switch filepath.Base(os.Args[0]) { // the name of a link, see assetsCommand
 	case "kube-apiserver":
@@ -102,16 +111,26 @@ func execute(ctx context.Context, root *cobra.Command, args []string, stdout, st
 			groupCommand(command)
 		}
 	}
-	parsed := false
-	root.PersistentPreRun = func(*cobra.Command, []string) { parsed = true }
-	command, err := root.ExecuteContextC(ctx)
+	root.InitDefaultHelpCmd()
+	command, rest, _ := root.Find(args) // the execution reports an unknown command
+	hasOut := command.Flags().Lookup("out") != nil
+	var isParsed atomic.Bool
+	root.PersistentPreRun = func(*cobra.Command, []string) { isParsed.Store(true) }
+	var e execution
+	err := e.run(ctx, root)
 	if err == nil {
 		return 0
+	}
+	if ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) { // also if it was reading an input
+		err = exitError{exitEnvironment, err}
+	}
+	if hasOut && !e.hasReport.Load() {
+		err = errors.Join(err, removeReports(ctx, outIn(rest)))
 	}
 	if text := err.Error(); text != "" {
 		fmt.Fprintf(stderr, "%s: %s\n", root.Name(), text)
 	}
-	if !parsed && !errors.As(err, new(exitError)) {
+	if !isParsed.Load() && !errors.As(err, new(exitError)) {
 		fmt.Fprintf(stderr, "Run '%s --help' for usage.\n", command.CommandPath())
 		return exitUsage
 	}
@@ -124,7 +143,7 @@ func exitStatus(err error) int {
 	switch {
 	case err == nil:
 		return 0
-	case isDiskError(err):
+	case isDiskError(err), errors.Is(err, manifest.ErrBuilder):
 		return exitEnvironment
 	case errors.As(err, &exit):
 		return exit.code

@@ -116,7 +116,14 @@ func runTablesCommand(cmd *cobra.Command, flags tableFlags, paths []string) erro
 	if flags.Inputs == 0 {
 		flags.Inputs = -1
 	}
-	test := func(ctx context.Context) error {
+	test := func(ctx context.Context) (err error) {
+		if err := checkBaseline(ctx, flags.Baseline, flags.WriteBaseline); err != nil {
+			return err
+		}
+		if flags.Sandbox, err = newSandbox(ctx, slices.Concat(paths, flags.Manifests)...); err != nil {
+			return err
+		}
+		defer flags.Sandbox.Close()
 		return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
 			flags.OnStart = onStart
 			return policy.Test(ctx, flags.Options)

@@ -45,7 +45,11 @@ The command skips definitions that have a table, and never replaces a file.`,
 	}
 }
 
-func initTables(cmd *cobra.Command, options policy.InitOptions) error {
+func initTables(cmd *cobra.Command, options policy.InitOptions) (err error) {
+	if options.Sandbox, err = newSandbox(cmd.Context(), options.Dir); err != nil {
+		return err
+	}
+	defer options.Sandbox.Close()
 	options.Log = func(line string) { fmt.Fprintln(cmd.OutOrStdout(), line) }
 	if err := policy.Init(cmd.Context(), options); err != nil {
 		return err

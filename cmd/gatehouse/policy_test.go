@@ -110,6 +110,7 @@ func TestPolicyTestWatch(t *testing.T) {
 	if err := os.CopyFS(dir, os.DirFS("../../suites/policy/examples/first-test")); err != nil {
 		t.Fatal(err)
 	}
+	check(t, os.Mkdir(filepath.Join(dir, ".git"), 0o700)) // so that the table reaches the files beside it
 	ctx, stop := context.WithCancel(t.Context())
 	output, input := io.Pipe()
 	status := make(chan int)

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"os"
 	"runtime/debug"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"k8s.io/client-go/tools/clientcmd"
@@ -35,6 +37,17 @@ flag or file, 3 the environment failed.`,
 			if os.Getenv("GOGC") == "" {
 				defer debug.SetGCPercent(debug.SetGCPercent(gcPercentAtStart))
 			}
+			ctx := cmd.Context()
+			err := cmp.Or(checkOutput(ctx, "--write", options.WriteDir),
+				checkBaseline(ctx, options.Baseline, options.WriteBaseline))
+			if err != nil {
+				return err
+			}
+			options.Sandbox, err = newSandbox(ctx, slices.Concat(paths, options.Cluster, options.From)...)
+			if err != nil {
+				return err
+			}
+			defer options.Sandbox.Close()
 			reporter.command = commandLine(cmd, paths, "out", "write", "write-baseline")
 			options.Manifests, options.Stdin = paths, cmd.InOrStdin()
 			options.Progress = func(text string) { cmd.PrintErrln(text) }
@@ -43,7 +56,7 @@ flag or file, 3 the environment failed.`,
 			}
 			return reporter.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
 				options.OnStart = onStart
-				return preflight.Check(cmd.Context(), options)
+				return preflight.Check(ctx, options)
 			})
 		},
 	}

@@ -35,6 +35,7 @@ case did not run.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			setGrace(cmd.Context(), graceWhileRunning)
 			var findings []string
 			for _, dir := range args {
 				found, _ := webhook.FindCases(dir) // admission.Replay reports a missing directory

@@ -212,13 +212,18 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 	if !isSetByUser {
 		defer debug.SetGCPercent(debug.SetGCPercent(gcPercentAtStart))
 	}
+	if options.Sandbox, err = newSandbox(ctx, flags.load...); err != nil {
+		return err
+	}
 	server, err := fakeapi.Start(ctx, options)
+	options.Sandbox.Close()
 	if network := (*net.OpError)(nil); errors.As(err, &network) || errors.Is(err, fakeapi.ErrDataDir) {
 		return exitError{exitEnvironment, err}
 	}
 	if err != nil {
 		return exitError{exitUsage, err}
 	}
+	setGrace(ctx, graceWhileRunning)
 	defer server.Stop()
 	if !isSetByUser {
 		debug.SetGCPercent(gcPercent)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/fsnotify/fsnotify"
 	"github.com/spf13/cobra"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/apimachinery/pkg/util/sets"
 )
 
@@ -30,7 +31,14 @@ func watchCommand(cmd *cobra.Command, dirs []string, run func(ctx context.Contex
 		return exitError{exitEnvironment, err}
 	}
 	watch(cmd.Context(), changes, func(ctx context.Context, changed []string) {
-		if err := run(ctx, changed); err != nil && err.Error() != "" {
+		hasReport := &executionOf(ctx).hasReport
+		hasReport.Store(false)
+		err := run(ctx, changed)
+		if !hasReport.Load() {
+			out, _ := cmd.Flags().GetString("out") // each command with --watch has it
+			err = errors.Join(err, removeReports(ctx, out))
+		}
+		if err != nil && err.Error() != "" {
 			cmd.PrintErrf("gatehouse: %v\n", err)
 		}
 		if ctx.Err() == nil {
@@ -49,6 +57,7 @@ func watch(ctx context.Context, changes <-chan []string, run func(ctx context.Co
 		ended := make(chan struct{})
 		go func() {
 			defer close(ended)
+			defer utilruntime.HandleCrash()
 			run(running, changed)
 		}()
 		select {

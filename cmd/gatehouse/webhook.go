@@ -77,10 +77,17 @@ flag, configuration or manifest, 3 the environment failed.`,
 }
 
 // runWebhook checks the webhook and writes the reports. Its error has the exit status.
-func runWebhook(cmd *cobra.Command, flags webhookFlags) error {
+func runWebhook(cmd *cobra.Command, flags webhookFlags) (err error) {
 	if flags.Inputs < 1 {
 		return usageError("--inputs: got %d, want a positive number", flags.Inputs)
 	}
+	if err := checkBaseline(cmd.Context(), flags.Baseline, flags.WriteBaseline); err != nil {
+		return err
+	}
+	if flags.Sandbox, err = newSandbox(cmd.Context()); err != nil {
+		return err
+	}
+	defer flags.Sandbox.Close()
 	flags.Stdin, flags.Progress = cmd.InOrStdin(), func(text string) { cmd.PrintErrln(text) }
 	flags.Failures, flags.SaveFindings = flags.failures(), true
 	return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
@@ -91,13 +98,19 @@ func runWebhook(cmd *cobra.Command, flags webhookFlags) error {
 
 // replayFindings runs saved findings of the webhook check again, and prints those that still occur.
 func replayFindings(cmd *cobra.Command, dirs []string, options target.Options) error {
+	sandbox, err := newSandbox(cmd.Context())
+	if err != nil {
+		return err
+	}
+	defer sandbox.Close()
 	var all []reports.Report
 	var read bytes.Buffer // of standard input, which may have the manifests for all findings
 	for _, dir := range dirs {
 		fmt.Fprintln(cmd.OutOrStdout(), dir)
 		stdin := io.MultiReader(strings.NewReader(read.String()), io.TeeReader(cmd.InOrStdin(), &read))
 		report, err := webhook.Check(cmd.Context(), webhook.Options{
-			Replay: dir, Target: options, Stdin: stdin, Progress: func(text string) { cmd.PrintErrln(text) },
+			Replay: dir, Target: options, Stdin: stdin, Sandbox: sandbox,
+			Progress: func(text string) { cmd.PrintErrln(text) },
 		})
 		if err != nil {
 			return err

@@ -29,6 +29,9 @@ configurations and definitions, and you fill in the command that starts the webh
 			if len(args) > 0 {
 				dir = args[0]
 			}
+			if err := checkOutput(cmd.Context(), "DIR", dir); err != nil {
+				return err
+			}
 			path := filepath.Join(dir, "gatehouse.yaml")
 			text, next, err := webhook.NewConfig(dir)
 			if err != nil {

@@ -1,26 +1,18 @@
 // Package manifest reads Kubernetes objects from YAML and JSON files. It records the position of
-// each object, for error messages. Start with [Read].
+// each object, for error messages. Start with [Read], or with [Sandbox] for files from strangers.
 //
 // The package also limits the memory that input can use: [ReadFile] and [ReadAll] replace the
 // functions of the standard library, and [CheckYAML] rejects aliases that stand for too much.
 package manifest
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"sigs.k8s.io/kustomize/api/konfig"
-	"sigs.k8s.io/kustomize/api/krusty"
-	"sigs.k8s.io/kustomize/api/types"
-	"sigs.k8s.io/kustomize/kyaml/filesys"
 )
 
 // Object is an object in a file.
@@ -61,25 +53,28 @@ func (o Object) Locate(path ...any) Position {
 // standard input. If a directory has a kustomization, Read builds it. In other directories, it reads
 // the files that end with .yaml, .yml or .json, in order of their paths, including subdirectories. Then it
 // builds the kustomizations in subdirectories, except those that are a part of another one. It ignores
-// names that begin with a dot, and documents that are not Kubernetes objects. If a document is a List,
-// Read returns its items instead. The error contains all problems.
-func Read(paths ...string) ([]Object, error) { return ReadFrom(nil, paths...) }
+// directories whose names begin with a dot, and documents that are not Kubernetes objects. If a document
+// is a List, Read returns its items instead. The error contains all problems.
+//
+// Read trusts its input: a kustomization can read any file, fetch a URL and start git. For files from
+// strangers, use a [Sandbox].
+func Read(paths ...string) ([]Object, error) { return (*Sandbox)(nil).Read(nil, paths...) }
 
-// ReadFrom is like Read, but reads the path "-" from stdin, unless that is nil.
-func ReadFrom(stdin io.Reader, paths ...string) ([]Object, error) {
+// Read is like the function [Read], but reads the path "-" from stdin, unless that is nil.
+func (s *Sandbox) Read(stdin io.Reader, paths ...string) ([]Object, error) {
 	if stdin == nil {
 		stdin = os.Stdin
 	}
 	var objects []Object
 	var problems []error
 	for _, path := range paths {
-		read, err := readPath(path, stdin)
+		read, err := s.readPath(path, stdin)
 		objects, problems = append(objects, read...), append(problems, err)
 	}
 	return objects, errors.Join(problems...)
 }
 
-func readPath(path string, stdin io.Reader) ([]Object, error) {
+func (s *Sandbox) readPath(path string, stdin io.Reader) ([]Object, error) {
 	if path == "-" {
 		data, err := ReadAll(stdin, MaxFile)
 		if err != nil {
@@ -87,22 +82,22 @@ func readPath(path string, stdin io.Reader) ([]Object, error) {
 		}
 		return Parse("stdin", data)
 	}
-	info, err := os.Stat(path)
+	info, err := s.Stat(path)
 	if err != nil {
 		return nil, err
 	}
-	if !info.IsDir() {
-		data, err := ReadFile(path)
-		if err != nil {
-			return nil, err
-		}
-		return Parse(path, data)
+	if info.IsDir() {
+		return s.readDirectory(path)
 	}
-	return readDirectory(path)
+	data, err := s.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return Parse(path, data)
 }
 
 // readDirectory reads a directory. See Read.
-func readDirectory(directory string) ([]Object, error) {
+func (s *Sandbox) readDirectory(directory string) ([]Object, error) {
 	var objects []Object
 	var problems []error
 	found := false
@@ -111,30 +106,31 @@ func readDirectory(directory string) ([]Object, error) {
 		objects, problems = append(objects, read...), append(problems, err)
 	}
 	var kustomizations []string
-	err := filepath.WalkDir(directory, func(path string, entry fs.DirEntry, err error) error {
+	enter := func(dir string) bool {
 		switch {
-		case err != nil:
-			return err
-		case entry.IsDir() && path != directory && strings.HasPrefix(entry.Name(), "."):
-			return fs.SkipDir
-		case entry.IsDir() && hasKustomization(path):
-			kustomizations = append(kustomizations, path)
-			return fs.SkipDir
-		case entry.IsDir() && isChart(path):
-			add(nil, fmt.Errorf("%[1]s: this is a Helm chart: use the output of \"helm template %[1]s\" instead", path))
-			return fs.SkipDir
-		case entry.IsDir() || !slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(path)):
-			return nil
+		case s.kustomizationFile(dir) != "":
+			kustomizations = append(kustomizations, dir)
+		case s.exists(dir, "Chart.yaml") && s.exists(dir, "templates"):
+			add(nil, fmt.Errorf("%[1]s: this is a Helm chart: use the output of \"helm template %[1]s\" instead", dir))
+		default:
+			return true
 		}
-		data, err := ReadFile(path)
+		return false
+	}
+	visit := func(file string) {
+		data, err := s.ReadFile(file)
 		if err != nil {
-			return err
+			add(nil, err)
+			return
 		}
-		add(parse(path, data, true))
-		return nil
-	})
+		add(parse(file, data, true))
+	}
+	var err error
+	if enter(directory) {
+		err = s.Walk(directory, enter, visit)
+	}
 	if len(kustomizations) > 0 {
-		add(buildAll(kustomizations))
+		add(s.buildAll(kustomizations))
 	}
 	if err == nil && !found {
 		err = fmt.Errorf("%s: the directory has no .yaml, .yml or .json files", directory)
@@ -142,113 +138,8 @@ func readDirectory(directory string) ([]Object, error) {
 	return objects, errors.Join(append(problems, err)...)
 }
 
-// buildAll returns the objects of the kustomizations in the directories. It omits kustomizations that are a
-// part of another one, and objects that an earlier one contains, too.
-func buildAll(directories []string) ([]Object, error) {
-	isPart := map[string]bool{}
-	for _, directory := range directories {
-		for _, part := range partsOf(directory) {
-			isPart[filepath.Join(directory, part)] = true
-		}
-	}
-	var objects []Object
-	var problems []error
-	firstIn := map[[4]string]string{} // one kustomization may have an object in several versions
-	for _, directory := range directories {
-		if isPart[directory] {
-			continue
-		}
-		built, err := build(directory)
-		problems = append(problems, err)
-		for _, o := range built {
-			id := [...]string{o.GroupVersionKind().Group, o.GetKind(), o.GetNamespace(), o.GetName()}
-			if firstIn[id] == "" || firstIn[id] == directory {
-				firstIn[id] = directory
-				objects = append(objects, o)
-			}
-		}
-	}
-	return objects, errors.Join(problems...)
-}
-
-func isChart(directory string) bool {
-	_, noChart := os.Stat(filepath.Join(directory, "Chart.yaml"))
-	_, noTemplates := os.Stat(filepath.Join(directory, "templates"))
-	return noChart == nil && noTemplates == nil
-}
-
-func hasKustomization(directory string) bool { return kustomizationFile(directory) != "" }
-
-// kustomizationFile returns the path of the kustomization in a directory, or "".
-func kustomizationFile(directory string) string {
-	for _, name := range konfig.RecognizedKustomizationFileNames() {
-		path := filepath.Join(directory, name)
-		if _, err := os.Stat(path); err == nil {
-			return path
-		}
-	}
-	return ""
-}
-
-// partsOf returns what a kustomization includes, relative to its directory. It returns nothing for an invalid
-// kustomization, because build reports it.
-func partsOf(directory string) []string {
-	var k types.Kustomization
-	data, err := new(boundedFiles).ReadFile(kustomizationFile(directory))
-	if err != nil || k.Unmarshal(data) != nil {
-		return nil
-	}
-	k.FixKustomization() // moves bases to resources
-	return slices.Concat(k.Resources, k.Components)
-}
-
-// build returns the objects of a kustomization. Their lines are those of the output of "kustomize build".
-func build(directory string) ([]Object, error) {
-	data, err := Build(directory)
-	if err != nil {
-		return nil, err
-	}
-	objects, err := Parse(directory+" (built)", data)
-	file := kustomizationFile(directory)
-	for i := range objects {
-		objects[i].Kustomization = file
-	}
-	return objects, err
-}
-
-// Build returns the YAML output of "kustomize build" for a directory. It returns nil if the path is not
-// a directory with a kustomization.
-func Build(directory string) ([]byte, error) {
-	if !hasKustomization(directory) {
-		return nil, nil
-	}
-	files := &boundedFiles{FileSystem: filesys.MakeFsOnDisk()}
-	resources, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(files, directory)
-	if err != nil {
-		return nil, fmt.Errorf("build the kustomization: %w", cmp.Or(files.exceeded, err))
-	}
-	data, err := resources.AsYaml()
-	if err != nil {
-		return nil, fmt.Errorf("%s: build the kustomization: %w", directory, err)
-	}
-	return data, nil
-}
-
-// boundedFiles limits the files that kustomize reads, and their aliases.
-type boundedFiles struct {
-	filesys.FileSystem
-	// exceeded is the error about a limit. Kustomize would report some such files as missing.
-	exceeded error
-}
-
-func (f *boundedFiles) ReadFile(path string) ([]byte, error) {
-	data, err := ReadFile(path)
-	if errors.As(err, new(TooLargeError)) {
-		f.exceeded = err
-	}
-	if err := (&Aliases{InStrings: true}).addText(data); err != nil {
-		f.exceeded = fmt.Errorf("%s:%w", path, err)
-		return nil, f.exceeded
-	}
-	return data, err
+// exists reports whether a directory in the Sandbox has an entry. The entry can be a link to anywhere.
+func (s *Sandbox) exists(directory, name string) bool {
+	_, err := os.Lstat(filepath.Join(directory, name))
+	return err == nil && s.Check(directory) == nil
 }

@@ -52,23 +52,28 @@ func Bundles(r reports.Report, set *fixtures.Set) ([]Bundle, error) {
 	return bundles, nil
 }
 
-// Write writes the bundle to its directory below dir. It continues after an error and returns all
-// errors.
+// Write writes the bundle to its directory below dir. It follows no link there, and replaces dir if that
+// is one. It continues after an error and returns all errors.
 func (b Bundle) Write(dir string) error {
-	dir = filepath.Join(dir, filepath.FromSlash(format.BundlePath(b.Report.Results[0].ID)))
-	put := func(name, text string) error {
-		return reports.WriteFile(filepath.Join(dir, filepath.FromSlash(name)), func(w io.Writer) error {
+	parent := filepath.Dir(filepath.Clean(dir))
+	own := path.Join(filepath.Base(dir), format.BundlePath(b.Report.Results[0].ID))
+	put := func(name string, write func(io.Writer) error) error {
+		return reports.WriteBelow(parent, path.Join(own, name), 0o644, write)
+	}
+	putText := func(name, text string) error {
+		return put(name, func(w io.Writer) error {
 			_, err := io.WriteString(w, text)
 			return err
 		})
 	}
-	errs := []error{put(format.BundleReadme, b.readme(dir)), put(transcriptFile, b.transcript())}
+	errs := []error{
+		putText(format.BundleReadme, b.readme(filepath.Join(parent, own))), putText(transcriptFile, b.transcript()),
+	}
 	for _, name := range slices.Sorted(maps.Keys(b.Fixture)) {
-		errs = append(errs, put(path.Join(fixtureDir, name), string(b.Fixture[name])))
+		errs = append(errs, putText(path.Join(fixtureDir, name), string(b.Fixture[name])))
 	}
 	// Write the report last: a directory that has one holds a complete bundle.
-	errs = append(errs, reports.WriteFile(filepath.Join(dir, reportFile),
-		func(w io.Writer) error { return reports.WriteJSON(w, b.Report) }))
+	errs = append(errs, put(reportFile, func(w io.Writer) error { return reports.WriteJSON(w, b.Report) }))
 	return errors.Join(errs...)
 }
 

@@ -40,18 +40,22 @@ type Files struct {
 	// StepSummary is the file named by $GITHUB_STEP_SUMMARY. The Markdown summary is appended to
 	// it.
 	StepSummary string
+
+	// dir is the directory of InDirectory, or "" if the user has named each file.
+	dir string
 }
 
 // JUnitFlavors returns the variants of JUnit files: portable follows the common schema of Jenkins and
 // xUnit, and gitlab, github and testgrid add what these readers show.
 func JUnitFlavors() []string { return junit.Portable.Values() }
 
-// InDirectory returns the files of all formats in a directory, with their usual names.
+// InDirectory returns the files of all formats in a directory, with their usual names. If one of them
+// is a link, Write replaces it.
 func InDirectory(dir string) Files {
 	return Files{
 		JUnit: filepath.Join(dir, "junit.xml"), SARIF: filepath.Join(dir, "results.sarif"),
 		JSON: filepath.Join(dir, "report.json"), HTML: filepath.Join(dir, "report.html"),
-		Markdown: filepath.Join(dir, "report.md"),
+		Markdown: filepath.Join(dir, "report.md"), dir: dir,
 	}
 }
 
@@ -68,9 +72,7 @@ func (f Files) Record(suite Suite) (*reports.Report, error) {
 	var earlier *reports.Report
 	hasStarted := false
 	report, err := suite(func(unfinished reports.Report) error {
-		if r, err := Read(f.JSON); err == nil && r.Report.Interrupted == "" {
-			earlier = &r.Report
-		}
+		earlier = f.readEarlier()
 		first := f
 		first.StepSummary = "" // the step summary is appended to, so it gets only the final report
 		err := first.Write(unfinished)
@@ -82,6 +84,30 @@ func (f Files) Record(suite Suite) (*reports.Report, error) {
 	}
 	report.Changes = report.ChangesSince(earlier)
 	return &report, errors.Join(err, f.Write(report))
+}
+
+// readEarlier returns the report in the JSON file, or nil unless that is a regular file with a complete run.
+func (f Files) readEarlier() *reports.Report {
+	if info, err := os.Lstat(f.JSON); err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	named, err := Read(f.JSON)
+	if err != nil || named.Report.Interrupted != "" {
+		return nil
+	}
+	return &named.Report
+}
+
+// Remove removes the report files that exist, so that they are not taken for the result of a run that has
+// not started.
+func (f Files) Remove() error {
+	var errs []error
+	for _, path := range []string{f.JSON, f.JUnit, f.SARIF, f.HTML, f.Markdown} {
+		if info, err := os.Lstat(path); err == nil && !info.IsDir() {
+			errs = append(errs, os.Remove(path))
+		}
+	}
+	return errors.Join(errs...)
 }
 
 // Read reads a report.json, or the one in a directory. Its error is a *reports.InputError.
@@ -124,7 +150,12 @@ func (f Files) Write(all ...reports.Report) error {
 		write func(io.Writer, ...reports.Report) error
 	}{{f.JSON, one(reports.WriteJSON)}, {f.JUnit, one(writeJUnit)}, {f.SARIF, one(writeSARIF)},
 		{f.HTML, html.Write}, {f.Markdown, markdown.Write}} {
-		errs = append(errs, writeTo(file.path, func(w io.Writer) error { return file.write(w, all...) }))
+		write := func(w io.Writer) error { return file.write(w, all...) }
+		if f.dir != "" && file.path == filepath.Join(f.dir, filepath.Base(file.path)) {
+			errs = append(errs, reports.WriteBelow(f.dir, filepath.Base(file.path), 0o644, write))
+		} else {
+			errs = append(errs, writeTo(file.path, write))
+		}
 	}
 	if f.StepSummary != "" {
 		errs = append(errs, appendFile(f.StepSummary, func(w io.Writer) error { return markdown.Write(w, all...) }))

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/admission/internal/remote"
@@ -238,6 +240,7 @@ func (w *workers) start(group *process.Group, events chan<- workerEvent) (*worke
 
 // forward sends the worker's messages to events until the worker ends.
 func (w *worker) forward(input []byte, messages io.ReadCloser, events chan<- workerEvent) {
+	defer utilruntime.HandleCrash()
 	_, _ = w.stdin.Write(input) // fails if the worker has ended or has to stop
 	decoder := json.NewDecoder(messages)
 	for {

@@ -17,12 +17,15 @@ import (
 
 // CompareOptions say what Compare compares. Old and New are required.
 type CompareOptions struct {
-	// Old and New are each a directory or a file with policies and CustomResourceDefinitions, or the
-	// gatehouse.yaml of a webhook.
+	// Old and New are each a directory or a file with policies and CustomResourceDefinitions, or
+	// "webhook:" and the path of a gatehouse.yaml. Compare runs the command in that file.
 	Old, New string
 	// Samples are files and directories with objects to send, such as a dump of a cluster. The objects and
 	// the cases in the directories of both sides, and the samples of a webhook, are sent too.
 	Samples []string
+	// Sandbox, if not nil, reads the files, but does not confine those of a webhook. Without it, they are
+	// trusted: they can name any other file, and a kustomization can fetch a URL and start git.
+	Sandbox *manifest.Sandbox
 	// Bind binds the policies that have no binding. Otherwise, they are an error.
 	Bind bool
 	// Inputs is the largest number of variations of each sample. The default is DefaultInputs.
@@ -69,13 +72,13 @@ func newComparison(o CompareOptions) (c *compare.Comparison, err error) {
 	if err := cmp.Or(target.CheckPrivate(o.Target.Name), o.Target.Check()); err != nil {
 		return nil, err
 	}
-	objects, err := manifest.Read(o.Samples...)
+	objects, err := o.Sandbox.Read(nil, o.Samples...)
 	for _, object := range objects {
 		c.Samples = append(c.Samples, &check.Sample{Object: object.Object})
 	}
 	var oldErr, newErr error
-	c.Old, oldErr = compare.Read(o.Old, o.Bind)
-	c.New, newErr = compare.Read(o.New, o.Bind)
+	c.Old, oldErr = compare.Read(o.Sandbox, o.Old, o.Bind)
+	c.New, newErr = compare.Read(o.Sandbox, o.New, o.Bind)
 	return c, errors.Join(err, oldErr, newErr)
 }
 

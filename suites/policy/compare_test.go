@@ -132,7 +132,7 @@ webhooks:
   sideEffects: None`,
 		"wrong/crd.yaml": version(rule, false), "right/crd.yaml": version(rule, true),
 	})
-	old := filepath.Join(dir, "gatehouse.yaml")
+	old := "webhook:" + filepath.Join(dir, "gatehouse.yaml")
 	compare(t, policy.CompareOptions{Old: old, New: filepath.Join(dir, "wrong")},
 		"old: the size 19 is too large new: allowed")
 	compare(t, policy.CompareOptions{Old: old, New: filepath.Join(dir, "right")})

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
@@ -24,6 +25,8 @@ type InitOptions struct {
 	// Definitions selects the CustomResourceDefinitions instead of the policies. Their cases begin with the
 	// objects in Dir, and in a directory samples beside it or beside its parent, as in config/samples.
 	Definitions bool
+	// Sandbox, if not nil, reads the files. Without it, links can lead anywhere.
+	Sandbox *manifest.Sandbox
 	// Log gets a line for each table that is written, and for each file or manifest that is skipped. It may
 	// be nil.
 	Log func(line string)
@@ -31,15 +34,15 @@ type InitOptions struct {
 
 // Init writes a table beside each policy or definition that has none. The table has a case that is allowed
 // for each kind, and a case for each validation for which a generated object is denied. Init never
-// replaces a file, and writes the same for the same manifests. If it has found no table and could write
-// none, it returns a *reports.InputError.
+// replaces a file or writes through a link below Dir, and writes the same for the same manifests. If it
+// has found no table and could write none, it returns a *reports.InputError.
 func Init(ctx context.Context, o InitOptions) error {
 	logf := func(format string, args ...any) {
 		if o.Log != nil {
 			o.Log(fmt.Sprintf(format, args...))
 		}
 	}
-	files, err := tables.Scan(o.dirs()...)
+	files, err := tables.Scan(o.Sandbox, o.dirs()...)
 	if err != nil {
 		return &reports.InputError{Err: err}
 	}
@@ -57,6 +60,10 @@ func Init(ctx context.Context, o InitOptions) error {
 		if _, err := os.Lstat(path); err == nil || slices.ContainsFunc(files.Tables, beside) {
 			logf("skipped %s: it has a table in %s", m.Name(), filepath.Dir(path))
 			tested++
+			continue
+		}
+		if link := linkBelow(o.dirs(), path); link != "" {
+			logf("skipped %s: its table would be written through the link %s", m.Name(), link)
 			continue
 		}
 		text, err := scaffold.Table(ctx, m, all, &schemas)
@@ -87,7 +94,7 @@ func (o InitOptions) dirs() []string {
 	dirs := []string{o.Dir}
 	for _, samples := range []string{filepath.Join(o.Dir, "..", "samples"),
 		filepath.Join(o.Dir, "..", "..", "samples")} {
-		if info, err := os.Stat(samples); o.Definitions && err == nil && info.IsDir() {
+		if info, err := o.Sandbox.Stat(samples); o.Definitions && err == nil && info.IsDir() {
 			return append(dirs, samples)
 		}
 	}
@@ -103,6 +110,19 @@ func tablePath(m *fixtures.Manifest, subjects []*fixtures.Manifest) (path string
 		return filepath.Join(dir, "test-"+filepath.Base(m.Name())+".yaml"), false
 	}
 	return filepath.Join(dir, "test.yaml"), true
+}
+
+// linkBelow returns a link on the way from one of the directories to a path in it, or "".
+func linkBelow(dirs []string, path string) string {
+	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
+		if slices.ContainsFunc(dirs, func(dir string) bool { return filepath.Clean(dir) == path }) {
+			break
+		}
+		if _, err := os.Readlink(path); err == nil {
+			return path
+		}
+	}
+	return ""
 }
 
 // createFile writes a new file, or none if there is an error.

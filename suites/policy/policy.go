@@ -39,6 +39,9 @@ type Options struct {
 	// Stdin. Objects that the policies do not need are ignored.
 	Manifests []string
 	Stdin     io.Reader
+	// Sandbox, if not nil, reads the files. Without it, they are trusted: they can name any other file, and
+	// a kustomization can fetch a URL and start git.
+	Sandbox *manifest.Sandbox
 	// Bind binds the policies that have no binding. Otherwise, they are an error.
 	Bind bool
 	// Definitions means that the cases test CustomResourceDefinitions instead of policies.
@@ -102,11 +105,12 @@ func newJob(o Options) (j *job, err error) {
 	if j.known, err = baseline.Read(o.Baseline, rulePrefix, o.WriteBaseline); err != nil {
 		return nil, err
 	}
-	sources, err := readSources(o.Manifests, o.Stdin)
+	sources, err := readSources(o.Sandbox, o.Manifests, o.Stdin)
 	if err != nil {
 		return nil, err
 	}
-	j.set, err = tables.Load(tables.Options{Manifests: sources, Bind: o.Bind, Definitions: o.Definitions}, o.Paths...)
+	options := tables.Options{Manifests: sources, Bind: o.Bind, Definitions: o.Definitions, Sandbox: o.Sandbox}
+	j.set, err = tables.Load(options, o.Paths...)
 	if errors.Is(err, tables.ErrNoTests) {
 		return nil, fmt.Errorf("%w; gatehouse %s init writes first tests", err, j.command())
 	} else if err != nil {
@@ -150,7 +154,7 @@ func (j *job) command() string {
 
 // readSources returns the manifests at these paths: files, directories, kustomizations, which it builds,
 // and - for standard input.
-func readSources(paths []string, stdin io.Reader) ([]tables.Source, error) {
+func readSources(sandbox *manifest.Sandbox, paths []string, stdin io.Reader) ([]tables.Source, error) {
 	var sources []tables.Source
 	for _, path := range paths {
 		source := tables.Source{Name: path}
@@ -161,7 +165,7 @@ func readSources(paths []string, stdin io.Reader) ([]tables.Source, error) {
 				manifest.MaxFile); err != nil {
 				err = fmt.Errorf("read standard input: %w", err)
 			}
-		} else if source.Data, err = manifest.Build(path); source.Data != nil {
+		} else if source.Data, err = sandbox.Build(path); source.Data != nil {
 			source.Name = path + " (built)"
 		}
 		if err != nil {

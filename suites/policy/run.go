@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
@@ -102,6 +104,7 @@ func (r *run) runAll(ctx context.Context) (err error) {
 	all, ctx := errgroup.WithContext(ctx)
 	for range workers {
 		all.Go(func() (err error) {
+			defer utilruntime.HandleCrash()
 			s := first
 			defer func() { err = errors.Join(err, s.Stop()) }()
 			for g := range next {
@@ -170,6 +173,11 @@ func (r *run) runCase(ctx context.Context, s *server.Server, g *group, c *fixtur
 			f.Actual = "" // the message already says why the request failed
 		}
 	}
+	for _, m := range c.Manifests {
+		if s.Omits(m) {
+			r.note("Not checked: the webhooks of " + m.Name() + ", which are not called: see gatehouse webhook.")
+		}
+	}
 	recorder, records := s.Target.(runner.DecisionRecorder)
 	if !records {
 		return result, err
@@ -182,6 +190,7 @@ func (r *run) runCase(ctx context.Context, s *server.Server, g *group, c *fixtur
 		for _, record := range recorder.Decisions(step.AuditID) {
 			r.locked(func() { r.coverage.Add(c.Manifests, record.Steps) })
 			g.addErrors(c, record.Steps)
+			r.noteSkippedWebhooks(record.Steps)
 			if isStep {
 				result.Decided = append(result.Decided, decided(c, step.Step, record)...)
 			}
@@ -192,6 +201,24 @@ func (r *run) runCase(ctx context.Context, s *server.Server, g *group, c *fixtur
 	}
 	hideSecrets(&result, slices.Concat(c.Created, objectsOf(c.Manifests)))
 	return result, err
+}
+
+// noteSkippedWebhooks adds a note for each webhook that matches, but was not called.
+func (r *run) noteSkippedWebhooks(steps []decision.Step) {
+	for _, step := range steps {
+		if step.Unreachable {
+			r.note("Not checked: the webhook " + step.Name + ", which matches but is not called: see gatehouse webhook.")
+		}
+	}
+}
+
+// note adds a note to the report, unless it has the same one.
+func (r *run) note(text string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !slices.Contains(r.notes, text) {
+		r.notes = append(r.notes, text)
+	}
 }
 
 // isManifest reports whether a part of a case is the position of a manifest.

@@ -41,6 +41,9 @@ type Options struct {
 	From []string
 	// Stdin is read for the path "-". The default is standard input.
 	Stdin io.Reader
+	// Sandbox, if not nil, reads the files. Without it, they are trusted: they can name any other file, and
+	// a kustomization can fetch a URL and start git.
+	Sandbox *manifest.Sandbox
 
 	// Namespace is the namespace of objects that do not name one. The default is "default".
 	Namespace string
@@ -125,7 +128,7 @@ func (o Options) read() (in input, err error) {
 		return in, errors.New(`"-" is given twice, but standard input can be read only once`)
 	}
 	read := func(paths []string) []manifest.Object {
-		objects, err := manifest.ReadFrom(o.Stdin, paths...)
+		objects, err := o.Sandbox.Read(o.Stdin, paths...)
 		if err == nil && len(objects) == 0 && len(paths) > 0 {
 			err = fmt.Errorf("%s: found no Kubernetes objects", strings.Join(paths, ", "))
 		}

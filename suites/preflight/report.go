@@ -1,14 +1,12 @@
 package preflight
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
-	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -277,11 +275,9 @@ func (c *checker) writeObjects() error {
 			errs = append(errs, err)
 		}
 	}
-	errs = append(errs, os.MkdirAll(c.WriteDir, 0o755))
 	for name, documents := range map[string][]any{"objects.yaml": objects, "pods.yaml": pods} {
-		var text bytes.Buffer
-		errs = append(errs, writeYAML(&text, documents),
-			os.WriteFile(filepath.Join(c.WriteDir, name), text.Bytes(), 0o600)) // it can have Secrets
+		write := func(w io.Writer) error { return writeYAML(w, documents) }
+		errs = append(errs, reports.WriteBelow(c.WriteDir, name, 0o600, write)) // it can have Secrets
 	}
 	return cmp.Or(errs...)
 }

@@ -49,6 +49,7 @@ type envtestTarget struct {
 	store             rawStore
 	audit             *auditLog
 	log               *process.Tail
+	egress            *egressProxy // nil unless the server is isolated
 
 	mu      sync.Mutex // held while the API server starts or stops
 	stopped bool
@@ -95,6 +96,13 @@ func openEnvtest(ctx context.Context, options Options) (_ Target, err error) {
 		}
 		flags["admission-control-config-file"] = []string{config}
 		t.hasStaticFiles = true
+	}
+	if options.Isolated {
+		if t.egress, err = startEgressProxy(t.processes.Dir, options.Reachable); err != nil {
+			return nil, err
+		}
+		flags["egress-selector-config-file"] = []string{t.egress.configFile}
+		flags["kubelet-preferred-address-types"] = []string{""} // or the proxy of nodes sends DNS queries
 	}
 	if err = t.start(found, flags); err != nil {
 		return nil, err
@@ -222,7 +230,7 @@ func (t *envtestTarget) RESTConfig() *rest.Config { return rest.CopyConfig(t.adm
 
 func (t *envtestTarget) Abilities() sets.Set[fixtures.Need] {
 	can := sets.New(fixtures.NeedHooks, fixtures.NeedAudit, fixtures.NeedRawStore, fixtures.NeedRestart,
-		fixtures.NeedInTreePlugins, fixtures.NeedMetrics)
+		fixtures.NeedInTreePlugins, fixtures.NeedMetrics, fixtures.NeedBuiltInParams)
 	if t.controllerManager != nil {
 		can.Insert(fixtures.NeedControllers)
 	}
@@ -281,6 +289,9 @@ func (t *envtestTarget) Stop() error {
 	}
 	if t.plane != nil {
 		errs = append(errs, t.plane.Stop())
+	}
+	if t.egress != nil {
+		errs = append(errs, t.egress.stop())
 	}
 	if t.processes != nil {
 		errs = append(errs, t.processes.Close())

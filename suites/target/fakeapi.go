@@ -63,6 +63,13 @@ func openFakeAPI(ctx context.Context, options Options) (Target, error) {
 			V1beta1Configurations: t.removedVersions,
 		},
 	}
+	if options.Isolated {
+		serverOptions.Admission.OnlyServiceAddresses = true
+		serverOptions.ServiceAddresses = map[string]string{}
+		for _, address := range options.Reachable {
+			serverOptions.ServiceAddresses[address] = address
+		}
+	}
 	if options.NoHistory {
 		serverOptions.History, serverOptions.Audit.Policy = -1, nil
 	}
@@ -85,7 +92,7 @@ func (t *fakeTarget) RESTConfig() *rest.Config { return t.server.RESTConfig() }
 
 func (t *fakeTarget) Abilities() sets.Set[fixtures.Need] {
 	can := sets.New(fixtures.NeedHooks, fixtures.NeedAudit, fixtures.NeedRawStore, fixtures.NeedRestart,
-		fixtures.NeedInTreePlugins, fixtures.NeedControllers, fixtures.NeedMetrics)
+		fixtures.NeedInTreePlugins, fixtures.NeedControllers, fixtures.NeedMetrics, fixtures.NeedBuiltInParams)
 	if t.removedVersions {
 		can.Insert(fixtures.RemovedVersions()...)
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 )
 
 const (
@@ -91,6 +93,7 @@ func (l *lanes) join() *round {
 
 // run runs the lane's rounds until no caller waits for another one.
 func (l *lanes) run(lane *lane) {
+	defer utilruntime.HandleCrash()
 	for {
 		l.mu.Lock()
 		r := lane.next

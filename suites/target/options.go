@@ -30,6 +30,11 @@ type Options struct {
 	Needs sets.Set[fixtures.Need]
 	// NoHistory makes FakeAPI faster: it keeps no audit events and no decisions. Cases need both.
 	NoHistory bool
+	// Isolated keeps FakeAPI and Envtest from connecting to addresses in manifests, except to those in
+	// Reachable, which have the form HOST:PORT. FakeAPI matches other admission webhooks and skips them.
+	// On Envtest, their calls fail.
+	Isolated  bool
+	Reachable []string
 
 	// Kubeconfig is the kubeconfig file of the cluster to test; empty means the file that kubectl
 	// would use.

@@ -72,7 +72,7 @@ func Check(ctx context.Context, o Options) (reports.Report, error) {
 	}
 	var outcomes []check.Outcome
 	if o.SaveFindings && o.Failures != "" {
-		err = removeCases(o.Failures)
+		err = RemoveCases(o.Failures)
 	}
 	if err == nil {
 		outcomes, err = j.execute(ctx, &run)

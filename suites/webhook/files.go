@@ -33,7 +33,8 @@ const (
 func FindCases(dir string) ([]string, error) {
 	var found []string
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && entry.Name() == caseFile && strings.HasPrefix(readFile(path), caseComment) {
+		if err == nil && entry.Name() == caseFile && entry.Type().IsRegular() &&
+			strings.HasPrefix(readFile(path), caseComment) {
 			found = append(found, filepath.Dir(path))
 		}
 		return err
@@ -41,8 +42,8 @@ func FindCases(dir string) ([]string, error) {
 	return found, err
 }
 
-// removeCases removes the saved findings in dir, and the directories that become empty.
-func removeCases(dir string) error {
+// RemoveCases removes the saved findings in dir, and the directories that become empty.
+func RemoveCases(dir string) error {
 	found, err := FindCases(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -77,7 +78,7 @@ func (j *job) save(outcomes []check.Outcome, results []reports.Result, hider sec
 	errs := []error{err}
 	write := func(path, text string) {
 		hider.Hide(&text)
-		errs = append(errs, writeFile(path, strings.ReplaceAll(text, "[hidden]", "aGlkZGVu"))) // valid base64
+		errs = append(errs, writeFile(root, path, strings.ReplaceAll(text, "[hidden]", "aGlkZGVu"))) // valid base64
 	}
 	for _, o := range outcomes {
 		at := slices.IndexFunc(results, func(r reports.Result) bool { return r.ID == resultID(o.Check.ID) })
@@ -97,8 +98,14 @@ func (j *job) save(outcomes []check.Outcome, results []reports.Result, hider sec
 	return errors.Join(errs...)
 }
 
-func writeFile(path, text string) error {
-	return reports.WriteFile(path, func(w io.Writer) error {
+// writeFile writes a file below root. It follows no link there, and replaces root if that is one.
+func writeFile(root, path, text string) error {
+	parent := filepath.Dir(filepath.Clean(root))
+	name, err := filepath.Rel(parent, path)
+	if err != nil {
+		return err
+	}
+	return reports.WriteBelow(parent, filepath.ToSlash(name), 0o644, func(w io.Writer) error {
 		_, err := io.WriteString(w, text)
 		return err
 	})

@@ -39,7 +39,7 @@ func otherConfig(dir string) (string, error) {
 		case entry.IsDir() && path != dir && (strings.HasPrefix(entry.Name(), ".") ||
 			slices.Contains([]string{"vendor", "node_modules", "testdata"}, entry.Name())):
 			return fs.SkipDir
-		case entry.IsDir() || !slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(path)):
+		case !entry.Type().IsRegular() || !slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(path)):
 			return nil
 		}
 		objects, _ := manifest.Read(path) // other YAML files and templates have no objects

@@ -16,6 +16,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/baseline"
@@ -63,6 +64,9 @@ type Options struct {
 	Target target.Options
 	// Stdin is read if a manifest is "-".
 	Stdin io.Reader
+	// Sandbox, if not nil, builds the kustomizations. Without it, they are trusted: they can fetch a URL and
+	// start git. It does not confine any path, because a gatehouse.yaml can run a command.
+	Sandbox *manifest.Sandbox
 
 	// SaveFindings saves each finding for Replay: in the directory Failures, from which it removes the
 	// earlier ones, or else in a new temporary directory.
@@ -129,7 +133,7 @@ func newJob(o Options) (j *job, err error) {
 				file.Path)
 		}
 	}
-	if j.env.Manifests, err = manifests.Read(paths, stdin); err != nil {
+	if j.env.Manifests, err = manifests.Read(o.Sandbox.Unconfined(), paths, stdin); err != nil {
 		return nil, err
 	}
 	if file.Run != nil {
@@ -138,7 +142,7 @@ func newJob(o Options) (j *job, err error) {
 	if j.run.Baseline, err = baseline.Read(o.Baseline, reports.WebhookRulePrefix, o.WriteBaseline); err != nil {
 		return nil, err
 	}
-	if err := j.env.ReadSamples(); err != nil || o.Replay != "" || o.Focus != "" {
+	if err := j.env.ReadSamples(o.Sandbox.Unconfined()); err != nil || o.Replay != "" || o.Focus != "" {
 		return j, err
 	}
 	j.tables, err = readTables(file)

@@ -6,6 +6,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/util/workqueue"
 	"k8s.io/klog/v2"
@@ -59,6 +60,7 @@ func (l *loop) Run(ctx context.Context, workers int) {
 	}
 	for range workers {
 		running.Go(func() {
+			defer utilruntime.HandleCrash()
 			for l.next(ctx) {
 			}
 		})

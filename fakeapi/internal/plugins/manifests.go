@@ -11,6 +11,7 @@ import (
 
 	"github.com/go-logr/logr"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	policyconfig "k8s.io/apiserver/pkg/admission/plugin/policy/config"
 	webhookconfig "k8s.io/apiserver/pkg/admission/plugin/webhook/config"
 	"k8s.io/apiserver/pkg/util/filesystem"
@@ -95,7 +96,10 @@ func (c *Configurations) Run(ctx context.Context, logger logr.Logger) {
 	for _, watch := range []func(context.Context, logr.Logger){
 		c.mutatingWebhooks.watch, c.validatingWebhooks.watch, c.mutatingPolicies.watch, c.validatingPolicies.watch,
 	} {
-		running.Go(func() { watch(ctx, logger) })
+		running.Go(func() {
+			defer utilruntime.HandleCrash()
+			watch(ctx, logger)
+		})
 	}
 	running.Wait()
 }

@@ -113,9 +113,12 @@ func dialNothing(_ context.Context, _, address string) (net.Conn, error) {
 func (r *Registry) addPodsAndServices(built map[string]rest.Storage, secrets rest.Getter) error {
 	options := r.optionsFor("")
 	config, client := r.Loopback()
+	addressTypes := []string{"Hostname", "InternalDNS", "InternalIP", "ExternalDNS", "ExternalIP"}
+	if r.options.Services.OnlyAddresses {
+		addressTypes = nil // the proxy of nodes would send a DNS query for the address
+	}
 	nodes, err := nodestorage.NewStorage(options, kubelet.KubeletClientConfig{
-		Port: 10250, PreferredAddressTypes: []string{"Hostname", "InternalDNS", "InternalIP", "ExternalDNS",
-			"ExternalIP"}, HTTPTimeout: 5 * time.Second,
+		Port: 10250, PreferredAddressTypes: addressTypes, HTTPTimeout: 5 * time.Second,
 		Lookup: func(egressselector.NetworkContext) (utilnet.DialFunc, error) { return dialNothing, nil },
 	}, proxyTransport)
 	if err != nil {

@@ -30,7 +30,8 @@ type Resolver struct {
 	// Addresses maps "namespace/name:port" or "namespace/name" to "host:port". An entry takes
 	// precedence over the stored service. A key "host:port" is for the webhooks with such a URL.
 	Addresses map[string]string
-	// OnlyAddresses means that admission webhooks without an entry in Addresses are skipped.
+	// OnlyAddresses means that admission webhooks without an entry in Addresses are skipped, and that
+	// connections to other addresses fail.
 	OnlyAddresses bool
 	// Objects finds services and their endpoints. If Objects is nil, no services are stored.
 	Objects lookup.Objects

@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"k8s.io/apiserver/pkg/util/webhook"
@@ -31,7 +33,11 @@ func (r Resolver) ClientConfig() *rest.Config {
 		dial = (&net.Dialer{Timeout: 30 * time.Second, KeepAlive: 30 * time.Second}).DialContext
 	}
 	config.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
-		return dial(ctx, network, cmp.Or(r.Addresses[address], address))
+		address = cmp.Or(r.Addresses[address], address)
+		if r.OnlyAddresses && !slices.Contains(slices.Collect(maps.Values(r.Addresses)), address) {
+			return nil, fmt.Errorf("not connecting to %s, because only a manifest names this address", address)
+		}
+		return dial(ctx, network, address)
 	}
 	return config
 }

@@ -9,6 +9,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/apiserver/pkg/storage"
 	"k8s.io/apiserver/pkg/util/flowcontrol"
@@ -98,6 +99,7 @@ func (w *watcher) start(sendInitial bool) ([]*entry, error) {
 
 // run sends all events. err is the reason why the watch cannot start, if any.
 func (w *watcher) run(initial []*entry, endInitial bool, err error) {
+	defer utilruntime.HandleCrash()
 	defer close(w.events)
 	defer w.stop()
 	if err == nil {

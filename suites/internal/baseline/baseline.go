@@ -36,7 +36,7 @@ func Read(path, prefix string, isWritten bool) (sets.Set[string], error) {
 		case strings.HasPrefix(line, prefix):
 			keys.Insert(line)
 		default:
-			return nil, fmt.Errorf("%s:%d: got %q, want a finding that begins with the id of its rule", path, i+1, line)
+			return nil, fmt.Errorf("%s:%d: want a finding that begins with the id of its rule", path, i+1)
 		}
 	}
 	return keys, nil

@@ -129,10 +129,10 @@ func RequiredLabels(selector *metav1.LabelSelector) Object {
 }
 
 // ReadSamples reads the files of samples into Written.
-func (e *Env) ReadSamples() error {
+func (e *Env) ReadSamples(sandbox *manifest.Sandbox) error {
 	var errs []error
 	read := func(path string, source Source, message string) {
-		objects, err := manifest.Read(e.Config.Resolve(path))
+		objects, err := sandbox.Read(nil, e.Config.Resolve(path))
 		if err == nil && len(objects) == 0 {
 			err = fmt.Errorf("%s: samples: %s has no objects", e.Config.Path, path)
 		}

@@ -41,3 +41,19 @@ func TestWriteCertificates(t *testing.T) {
 		t.Errorf("the old certificate is still there: %v", err)
 	}
 }
+
+// TestRestoreAfterKilledRun checks that a run does not take the files of a killed one for the user's.
+func TestRestoreAfterKilledRun(t *testing.T) {
+	authority, err := certs.NewAuthority("test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	key := filepath.Join(dir, "tls.key")
+	err = errors.Join(os.WriteFile(key, []byte("mine"), 0o600),
+		saveCertificates(dir), writeCertificates(dir, authority, nil),
+		saveCertificates(dir), writeCertificates(dir, authority, nil), restoreCertificates(dir))
+	if content, _ := os.ReadFile(key); err != nil || string(content) != "mine" {
+		t.Errorf("the key is %q, and the error is %v; want the user's key", content, err)
+	}
+}

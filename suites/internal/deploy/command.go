@@ -47,12 +47,12 @@ func start(ctx context.Context, command Command, grace time.Duration) (_ *Server
 	if err != nil {
 		return nil, err
 	}
+	p := &childProcess{command: command, group: group}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, group.Close())
+			err = errors.Join(err, p.close())
 		}
 	}()
-	p := &childProcess{command: command, group: group}
 	if err := p.prepare(ctx); err != nil {
 		return nil, err
 	}
@@ -68,7 +68,7 @@ func start(ctx context.Context, command Command, grace time.Duration) (_ *Server
 		rotate: func() error { return writeCertificates(p.certDir, command.Authority, command.ServerNames) },
 		stop: sync.OnceValue(func() error {
 			p.Stop(grace)
-			return group.Close()
+			return p.close()
 		}),
 		restart: func(ctx context.Context) (*Server, error) { return start(ctx, p.command, 0) },
 	}, nil
@@ -84,6 +84,15 @@ type childProcess struct {
 	isGo    bool
 	address string            // of the webhook's server
 	values  map[string]string // of the placeholders in config.Run
+}
+
+// close kills the process with its descendants, and removes its files.
+func (p *childProcess) close() error {
+	err := p.group.Close()
+	if p.certDir == "" {
+		return err
+	}
+	return errors.Join(err, restoreCertificates(p.certDir))
 }
 
 // prepare chooses the port and makes the files and directories that the command uses.
@@ -109,7 +118,13 @@ func (p *childProcess) prepare(ctx context.Context) error {
 	p.address = net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
 	p.certDir = filepath.Join(p.group.Dir, "certs")
 	if run.CertDir != "" {
-		p.certDir = p.resolve(run.CertDir)
+		var err error
+		if p.certDir, err = filepath.Abs(p.resolve(run.CertDir)); err != nil {
+			return err
+		}
+		if err := saveCertificates(p.certDir); err != nil {
+			return err
+		}
 	}
 	kubeconfig := filepath.Join(p.group.Dir, "kubeconfig")
 	if err := os.WriteFile(kubeconfig, p.command.Kubeconfig, 0o600); err != nil {

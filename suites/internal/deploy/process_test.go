@@ -1,6 +1,7 @@
 package deploy_test
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -101,5 +102,26 @@ func TestSnapshot(t *testing.T) {
 	}
 	if got, want := after.ChangedSince(before), []string{"changed", "deleted", "new"}; !slices.Equal(got, want) {
 		t.Errorf("changed %q, want %q", got, want)
+	}
+}
+
+// TestCertDir checks that ${certDir} is absolute, and that the user's files are there again afterward.
+func TestCertDir(t *testing.T) {
+	authority, err := certs.NewAuthority("test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(t.TempDir())
+	if err := errors.Join(os.Mkdir("certs", 0o700), os.WriteFile("certs/tls.key", []byte("mine"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	run := config.Run{Command: []string{"sh", "-c", `head -1 "$1/tls.key"`, "-", "${certDir}"}, CertDir: "certs"}
+	_, err = deploy.Start(t.Context(), deploy.Command{Run: run, ConfigDir: ".", Authority: authority})
+	if err == nil || !strings.Contains(err.Error(), "PRIVATE KEY") {
+		t.Errorf("got %v, want the output of a command that finds the key", err)
+	}
+	entries, _ := os.ReadDir("certs")
+	if key, _ := os.ReadFile("certs/tls.key"); string(key) != "mine" || len(entries) != 1 {
+		t.Errorf("the key is %q, and the directory has %v; want only the user's key", key, entries)
 	}
 }

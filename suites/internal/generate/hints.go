@@ -179,6 +179,9 @@ func (h *Hints) Collections(object Object, schema *Schema) []Path {
 func Duplicates(object Object, schema *Schema) []Edits {
 	var all []Edits
 	for _, path := range (*Hints)(nil).Collections(object, schema) {
+		if len(path) == 0 { // the schema has no properties
+			continue
+		}
 		item, parent := path.Child("0").Get(object), path[:len(path)-1]
 		name, hasName := Path{"name"}.Get(item).(string)
 		if !hasName || !isContent(path) {

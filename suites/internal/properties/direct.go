@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/apimachinery/pkg/util/uuid"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
@@ -129,6 +130,7 @@ func concurrently(p *check.Pass, count int, send func(i int)) {
 	var all sync.WaitGroup
 	for worker := range workers {
 		all.Go(func() {
+			defer utilruntime.HandleCrash()
 			for i := worker; i < count && p.Context().Err() == nil; i += workers {
 				send(i)
 			}

@@ -223,7 +223,7 @@ func (f *fakeTarget) Logs() string                  { return "last line\n" }
 func (f *fakeTarget) StaticDir() string             { return "" }
 func (f *fakeTarget) Stop() error                   { return nil }
 func (f *fakeTarget) Abilities() sets.Set[fixtures.Need] {
-	return sets.New(fixtures.NeedAudit, fixtures.NeedRawStore)
+	return sets.New(fixtures.NeedAudit, fixtures.NeedRawStore, fixtures.NeedBuiltInParams)
 }
 
 func (f *fakeTarget) WaitUntilEffective(_ context.Context, resources ...schema.GroupResource) error {

@@ -129,7 +129,12 @@ func newRun(s *Server, c *fixtures.LoadedCase) *run {
 
 // execute runs the case until a step does not meet its expectations. It adds the differences to
 // r.failures. An error means that the suite or the environment failed.
-func (r *run) execute(ctx context.Context) error {
+func (r *run) execute(ctx context.Context) (err error) {
+	if r.c.UsesParams {
+		if r.vars.Params, err = r.server.params(ctx); err != nil {
+			return err
+		}
+	}
 	settings, err := r.c.ResolveNamespace(r.vars)
 	if err != nil {
 		return err

@@ -45,6 +45,8 @@ type Server struct {
 	defaultObjects func(context.Context) ([]string, error)
 	// username returns the name of the suite's own user.
 	username func(context.Context) (string, error)
+	// params returns the value of ${paramVersion}. The first call creates the definitions.
+	params func(context.Context) (schema.GroupVersion, error)
 }
 
 // New returns a Server for a target. The webhook servers of the cases run in the pool; it is nil if
@@ -64,6 +66,7 @@ func New(t Target, pool *webhookserver.Pool) (*Server, error) {
 	}
 	s.defaultObjects = cached(s.findDefaultObjects)
 	s.username = cached(s.findUsername)
+	s.params = cached(s.defineParams)
 	return s, nil
 }
 
@@ -150,15 +153,17 @@ func (s *Server) missingResource(ctx context.Context, resources []schema.GroupRe
 
 // abilities describes each need as the end of the sentence "the target cannot ...".
 var abilities = map[fixtures.Need]string{
-	fixtures.NeedHooks:                 "call the suite's webhook servers (see --webhook-address)",
-	fixtures.NeedAudit:                 "return audit events",
-	fixtures.NeedMetrics:               "return admission metrics",
-	fixtures.NeedRawStore:              "store objects without admission and validation",
-	fixtures.NeedControllers:           "run kube-controller-manager",
-	fixtures.NeedRestart:               "restart its API server",
-	fixtures.NeedNodes:                 "run pods",
-	fixtures.NeedInTreePlugins:         "run the default admission plugins, such as Priority",
-	fixtures.NeedStaticConfigurations:  "read webhook configurations and policies from files",
+	fixtures.NeedHooks:                "call the suite's webhook servers (see --webhook-address)",
+	fixtures.NeedAudit:                "return audit events",
+	fixtures.NeedMetrics:              "return admission metrics",
+	fixtures.NeedRawStore:             "store objects without admission and validation",
+	fixtures.NeedControllers:          "run kube-controller-manager",
+	fixtures.NeedRestart:              "restart its API server",
+	fixtures.NeedNodes:                "run pods",
+	fixtures.NeedInTreePlugins:        "run the default admission plugins, such as Priority",
+	fixtures.NeedStaticConfigurations: "read webhook configurations and policies from files",
+	fixtures.NeedBuiltInParams: "delete a policy with params of a built-in kind without harm to other policies " +
+		"(kubernetes/kubernetes#130887)",
 	fixtures.NeedLegacyWorkloads:       "serve workloads in apps/v1beta1, apps/v1beta2 and extensions/v1beta1",
 	fixtures.NeedV1beta1Configurations: "serve webhook configurations in admissionregistration.k8s.io/v1beta1",
 }

@@ -102,6 +102,21 @@ func (p *Pool) Open(id string, webhooks map[string]fixtures.Webhook) (*Servers, 
 	return s, nil
 }
 
+// Addresses opens all ports of the pool, and returns their addresses as HOST:PORT.
+func (p *Pool) Addresses() ([]string, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var addresses []string
+	for _, kind := range []portKind{normalPort, wrongNamePort, expiredPort, rejectingPort, http2Port} {
+		opened, err := p.open(kind)
+		if err != nil {
+			return nil, err
+		}
+		addresses = append(addresses, net.JoinHostPort(p.address.host, strconv.Itoa(opened.port)))
+	}
+	return addresses, nil
+}
+
 var invalidInSegment = regexp.MustCompile(`[^a-zA-Z0-9.]+`)
 
 // pathSegment turns an id into a single segment of a URL's path.

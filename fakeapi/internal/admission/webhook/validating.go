@@ -6,6 +6,7 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/apiserver/pkg/admission"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
@@ -126,7 +127,10 @@ func (s *Validating) call(ctx context.Context, invocations []*invocation) {
 		if i.err != nil {
 			continue
 		}
-		calls.Go(func() { i.answer, i.call, i.err = s.options.send(ctx, i.webhook, i.review, false) })
+		calls.Go(func() {
+			defer utilruntime.HandleCrash()
+			i.answer, i.call, i.err = s.options.send(ctx, i.webhook, i.review, false)
+		})
 	}
 	calls.Wait()
 }

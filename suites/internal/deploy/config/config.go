@@ -50,7 +50,7 @@ type Run struct {
 	// Port is the port on which the webhook serves. The default is a free port.
 	Port int `json:"port,omitempty"`
 	// CertDir is the directory from which the webhook reads its certificate. Set it if the webhook
-	// cannot use ${certDir}. The default is a new directory.
+	// cannot use ${certDir}. The default is a new directory. Files in it are restored after the check.
 	CertDir string `json:"certDir,omitempty"`
 	// Ready describes how Gatehouse detects that the server is ready. Use the readinessProbe of the
 	// webhook's pods. By default, the server is ready if it accepts connections.

@@ -83,27 +83,12 @@ type Certificate struct {
 type Account struct{ Namespace, Name string }
 
 // Read reads the manifests in files and directories. The path "-" means stdin.
-func Read(paths []string, stdin io.Reader) (*Set, error) {
-	var objects []manifest.Object
-	for _, path := range paths {
-		read, err := readPath(path, stdin)
-		if err != nil {
-			return nil, err
-		}
-		objects = append(objects, read...)
+func Read(sandbox *manifest.Sandbox, paths []string, stdin io.Reader) (*Set, error) {
+	objects, err := sandbox.Read(stdin, paths...)
+	if err != nil {
+		return nil, err
 	}
 	return New(objects)
-}
-
-func readPath(path string, stdin io.Reader) ([]manifest.Object, error) {
-	if path != "-" {
-		return manifest.Read(path)
-	}
-	data, err := manifest.ReadAll(stdin, manifest.MaxFile)
-	if err != nil {
-		return nil, fmt.Errorf("read standard input: %w", err)
-	}
-	return manifest.Parse("stdin", data)
 }
 
 // New returns a set of the objects. An error names the position of an object that does not fit its

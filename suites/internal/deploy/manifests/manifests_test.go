@@ -58,7 +58,7 @@ webhooks:
 
 func read(t *testing.T, text string) (*manifests.Set, error) {
 	t.Helper()
-	return manifests.Read([]string{"-"}, strings.NewReader(text))
+	return manifests.Read(nil, []string{"-"}, strings.NewReader(text))
 }
 
 func TestRead(t *testing.T) {
@@ -122,7 +122,7 @@ func TestReadFiles(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "webhook.yaml"), []byte(deployment), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	set, err := manifests.Read([]string{dir}, nil)
+	set, err := manifests.Read(nil, []string{dir}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

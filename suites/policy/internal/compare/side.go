@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
@@ -38,18 +38,24 @@ type Side struct {
 	server    server.Server
 }
 
-// Read reads a directory or a file with manifests, or the gatehouse.yaml of a webhook. If bind is true,
-// policies without a binding get one.
-func Read(path string, bind bool) (*Side, error) {
+// webhookPrefix marks a side as a webhook. The content of a file must not decide that, because a
+// gatehouse.yaml runs a command.
+const webhookPrefix = "webhook:"
+
+// Read reads a directory or a file with manifests, or "webhook:FILE", the gatehouse.yaml of a webhook. If
+// bind is true, policies without a binding get one.
+func Read(sandbox *manifest.Sandbox, path string, bind bool) (*Side, error) {
+	if file, isWebhook := strings.CutPrefix(path, webhookPrefix); isWebhook {
+		s := &Side{Path: file, Coverage: rules.NewCoverage(nil)}
+		return s, s.readWebhook(sandbox.Unconfined())
+	}
 	s := &Side{Path: path}
-	files, err := tables.Scan(path)
+	files, err := tables.Scan(sandbox, path)
 	if err != nil {
 		return nil, err
 	}
-	if info, err := os.Stat(path); err == nil && !info.IsDir() && len(files.Manifests) == 0 {
-		err = s.readWebhook()
-		s.Coverage = rules.NewCoverage(nil)
-		return s, err
+	if len(files.Manifests) == 0 {
+		files.Problems = append(files.Problems, noRules(path).Error())
 	}
 	if len(files.Problems) > 0 {
 		return nil, errors.New(strings.Join(files.Problems, "\n"))
@@ -72,9 +78,10 @@ func Read(path string, bind bool) (*Side, error) {
 		s.manifests = append(s.manifests, m)
 	}
 	if len(s.tested) == 0 {
-		return nil, fmt.Errorf("%s: found no policy and no CustomResourceDefinition: for a webhook, name its gatehouse.yaml", path)
+		return nil, noRules(path)
 	}
-	if set, err := tables.Load(tables.Options{Bind: true}, path); err == nil { // there may be no tests
+	set, err := tables.Load(tables.Options{Bind: true, Sandbox: sandbox}, path)
+	if err == nil { // there may be no tests
 		for _, scene := range samples.Scenes(set.Tables) {
 			s.samples = append(s.samples, scene.Portable()...)
 		}
@@ -83,7 +90,12 @@ func Read(path string, bind bool) (*Side, error) {
 	return s, nil
 }
 
-func (s *Side) readWebhook() error {
+func noRules(path string) error {
+	return fmt.Errorf("%s: found no policy and no CustomResourceDefinition; to start a webhook, name its "+
+		"gatehouse.yaml as %sFILE", path, webhookPrefix)
+}
+
+func (s *Side) readWebhook(sandbox *manifest.Sandbox) error {
 	var ids []string
 	for _, c := range slices.Concat(properties.All(), lint.Checks()) {
 		ids = append(ids, c.ID)
@@ -100,7 +112,7 @@ func (s *Side) readWebhook() error {
 	for _, path := range file.Manifests {
 		paths = append(paths, file.Resolve(path))
 	}
-	if s.env.Manifests, err = manifests.Read(paths, nil); err != nil {
+	if s.env.Manifests, err = manifests.Read(sandbox, paths, nil); err != nil {
 		return err
 	}
 	for _, o := range s.env.Manifests.Installed {
@@ -108,7 +120,7 @@ func (s *Side) readWebhook() error {
 			s.manifests = append(s.manifests, m)
 		}
 	}
-	err = s.env.ReadSamples()
+	err = s.env.ReadSamples(sandbox)
 	for _, written := range s.env.Written {
 		sample := &check.Sample{Object: written.Object, Position: written.Position}
 		if user := file.Samples.User; user != nil {

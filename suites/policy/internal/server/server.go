@@ -52,7 +52,7 @@ func (s *Server) Install(ctx context.Context, manifests []*fixtures.Manifest) (r
 		err = errors.Join(s.Runner.Remove(ctx, s.paths), s.Runner.WaitUntilGone(ctx, s.paths))
 	}
 	if err == nil && s.Target == nil {
-		s.Target, err = target.Open(ctx, s.Options)
+		err = s.open(ctx)
 	}
 	if err == nil {
 		s.Runner, err = runner.New(s.Target, s.Webhooks)
@@ -70,10 +70,29 @@ func (s *Server) Install(ctx context.Context, manifests []*fixtures.Manifest) (r
 	return rejected, err
 }
 
+// open starts an API server that connects only to the webhook servers of cases.
+func (s *Server) open(ctx context.Context) (err error) {
+	options := s.Options
+	options.Isolated = true
+	if s.Webhooks != nil {
+		if options.Reachable, err = s.Webhooks.Addresses(); err != nil {
+			return err
+		}
+	}
+	s.Target, err = target.Open(ctx, options)
+	return err
+}
+
+// Omits reports whether cases run without a manifest. A real API server cannot skip a webhook that matches.
+func (s *Server) Omits(m *fixtures.Manifest) bool {
+	return m.IsWebhookConfiguration() && s.Options.Name != target.FakeAPI
+}
+
 // Run runs a case, and waits until its objects are gone and no longer in effect.
 func (s *Server) Run(ctx context.Context, c *fixtures.LoadedCase) (reports.Result, error) {
 	own := *c
 	own.Manifests = slices.DeleteFunc(slices.Clone(c.Manifests), s.installs)
+	own.Manifests = slices.DeleteFunc(own.Manifests, s.Omits)
 	var left []string // the last one is the namespace of the case
 	s.Runner.OnLeftovers = func(_ string, all []string) { left = all }
 	result := runner.Run(ctx, s.Runner, &own)

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+)
+
+// builderArgument makes the program build kustomizations for its parent.
+const builderArgument = "kustomize-worker"
+
+// serveBuilds is the main function of the process with builderArgument. It returns the exit status.
+func serveBuilds() int {
+	if err := manifest.ServeBuilds(); err != nil {
+		fmt.Fprintln(os.Stderr, "gatehouse:", err)
+		return exitEnvironment
+	}
+	return 0
+}
+
+// newSandbox returns the reader of a command's files. paths are the files and directories on its command line.
+func newSandbox(ctx context.Context, paths ...string) (*manifest.Sandbox, error) {
+	executable, err := os.Executable()
+	if err != nil {
+		return nil, fmt.Errorf("find this program: %w", err)
+	}
+	return manifest.NewSandbox(ctx, []string{executable, builderArgument}, paths...)
+}
+
+// checkOutput returns an error if a pull request can have redirected a path to which a command writes: a
+// link in the work tree must stay there. The path may be empty. name is that of the flag or the argument.
+func checkOutput(ctx context.Context, name, path string) error {
+	if path == "" {
+		return nil
+	}
+	sandbox, err := newSandbox(ctx, path)
+	if err != nil {
+		return err
+	}
+	defer sandbox.Close()
+	if err := sandbox.Check(path); err != nil {
+		return usageError("%s: %w", name, err)
+	}
+	return nil
+}

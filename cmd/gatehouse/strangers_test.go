@@ -1,0 +1,387 @@
+//go:build unix
+
+package main
+
+import (
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+)
+
+// These tests give the commands files that a hostile pull request can contain.
+
+const (
+	plainObject = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}\n"
+	plainTable  = "cases: [{name: a, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]\n"
+	plainPolicy = `apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: a}
+spec:
+  matchConstraints: {resourceRules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]}
+  validations: [{expression: "true"}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: a}
+spec: {policyName: a, validationActions: [Deny]}
+`
+	// precious is in the files that a command must neither read nor change.
+	precious       = "precious-token"
+	preciousObject = "{apiVersion: v1, kind: ConfigMap, metadata: {name: " + precious + "}}\n"
+)
+
+// checkout is a Git work tree. The directory outside is beside it.
+type checkout struct{ dir string }
+
+// newCheckout creates a work tree with files. The content "-> TARGET" makes a link, and "fifo" a named pipe.
+func newCheckout(t *testing.T, files map[string]string) checkout {
+	t.Helper()
+	c := checkout{filepath.Join(t.TempDir(), "checkout")}
+	c.write(t, map[string]string{
+		".git/object.yaml": preciousObject, "../outside/object.yaml": preciousObject, "../outside/text": precious + "\n",
+		"../outside/empty": "",
+	})
+	c.write(t, files)
+	return c
+}
+
+func (c checkout) write(t *testing.T, files map[string]string) {
+	t.Helper()
+	for name, content := range files {
+		path := filepath.Join(c.dir, name)
+		check(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		if target, isLink := strings.CutPrefix(content, "-> "); isLink {
+			check(t, os.Symlink(strings.ReplaceAll(target, "$PWD", c.dir), path))
+		} else if content == "fifo" {
+			check(t, syscall.Mkfifo(path, 0o600))
+		} else {
+			check(t, os.WriteFile(path, []byte(content), 0o600))
+		}
+	}
+}
+
+func (c checkout) command(t *testing.T, line string) *exec.Cmd {
+	t.Helper()
+	executable, err := os.Executable()
+	check(t, err)
+	command := exec.CommandContext(t.Context(), executable, strings.Fields(line)...)
+	command.Args[0], command.Dir = "gatehouse", c.dir // see TestMain
+	return command
+}
+
+// expect runs a command line in the work tree. It checks the status and the output, and that the command has
+// neither shown nor changed a file outside.
+func (c checkout) expect(t *testing.T, line string, status int, texts ...string) {
+	t.Helper()
+	before := c.protected(t)
+	command := c.command(t, line)
+	output, _ := command.CombinedOutput() // the status says it, too
+	if got := command.ProcessState.ExitCode(); got != status {
+		t.Errorf("%s: exit status %d, want %d:\n%s", line, got, status, output)
+	}
+	expectTexts(t, line, string(output), texts...)
+	if strings.Contains(string(output), precious) || strings.Contains(string(output), "goroutine ") {
+		t.Errorf("%s shows a file outside, or a stack:\n%s", line, output)
+	}
+	if after := c.protected(t); after != before {
+		t.Errorf("%s has changed the files outside from\n%s\nto\n%s", line, before, after)
+	}
+}
+
+// protected returns the names and the contents of the files outside and in .git.
+func (c checkout) protected(t *testing.T) string {
+	t.Helper()
+	var all strings.Builder
+	for _, dir := range []string{"../outside", ".git"} {
+		check(t, filepath.WalkDir(filepath.Join(c.dir, dir), func(path string, _ fs.DirEntry, err error) error {
+			content, _ := os.ReadFile(path) // fails for directories
+			fmt.Fprintf(&all, "%s: %.80q\n", path, content)
+			return err
+		}))
+	}
+	return all.String()
+}
+
+// listen returns the address of a port to which the test expects no connection.
+func listen(t *testing.T) string {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	check(t, err)
+	var connections atomic.Int32
+	go func() { // ends with the listener
+		for {
+			connection, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			connections.Add(1)
+			_ = connection.Close()
+		}
+	}()
+	t.Cleanup(func() {
+		_ = listener.Close()
+		if n := connections.Load(); n > 0 {
+			t.Errorf("got %d connections to the address in a file", n)
+		}
+	})
+	return listener.Addr().String()
+}
+
+func TestKustomizationRunsNothing(t *testing.T) {
+	t.Parallel()
+	const base = "file:///none/none.git?ref=--upload-pack=touch%20$PWD/../outside/mark%3B"
+	c := newCheckout(t, map[string]string{"test.yaml": plainTable})
+	remote := strings.ReplaceAll(base, "$PWD", c.dir)
+	c.write(t, map[string]string{
+		"deploy/kustomization.yaml": fmt.Sprintf("resources: [%q]", remote),
+		"gatehouse.yaml":            "{manifests: [deploy], url: 'https://127.0.0.1:9/'}",
+	})
+	for _, line := range []string{
+		"preflight deploy", "preflight --cluster deploy test.yaml", "policy test --policies deploy test.yaml",
+		"crd test --crds deploy test.yaml", "compare --samples deploy . .", "serve --load deploy", "webhook",
+	} {
+		c.expect(t, line, exitUsage, "deploy/kustomization.yaml: it needs", remote,
+			"kustomize build deploy | gatehouse preflight -")
+	}
+}
+
+func TestKustomizationFetchesNothing(t *testing.T) {
+	t.Parallel()
+	url := "http://" + listen(t) + "/a/b"
+	files, want := map[string]string{}, []string{}
+	for name, text := range map[string]string{
+		"resources":    "resources: [URL.yaml]",
+		"components":   "components: [URL.git]",
+		"transformers": "transformers: [URL.yaml]",
+		"patches":      "patches: [{path: URL.yaml}]",
+		"generator":    "configMapGenerator: [{name: a, files: [URL.yaml]}]",
+		"openapi":      "openapi: {path: URL.json}",
+		"inline":       `transformers: ["apiVersion: builtin\nkind: PatchTransformer\nmetadata: {name: a}\npath: URL.yaml"]`,
+	} {
+		files["deploy/"+name+"/kustomization.yaml"] = strings.ReplaceAll(text, "URL", url)
+		want = append(want, fmt.Sprintf(`%s/kustomization.yaml: it needs "%s`, name, url))
+	}
+	newCheckout(t, files).expect(t, "preflight deploy", exitUsage, want...)
+}
+
+// TestKustomizeCrashes also checks that a build does not affect the next one in the same process.
+func TestKustomizeCrashes(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t, map[string]string{
+		"a.yaml":                    plainObject,
+		"1-open/kustomization.yaml": "{resources: [../a.yaml], openapi: {path: schema.json}, patches: [{path: ../a.yaml}]}",
+		"1-open/schema.json":        "{ nonsense",
+		"2-good/kustomization.yaml": "{resources: [../a.yaml], patches: [{path: ../a.yaml}]}",
+		"3-null/kustomization.yaml": "{resources: [../a.yaml], replacements: [{source: {kind: ConfigMap}, targets: [null]}]}",
+	})
+	output, _ := c.command(t, "preflight 1-open 2-good 3-null").CombinedOutput()
+	if lines := strings.Split(strings.TrimSpace(string(output)), "\n"); len(lines) != 2 {
+		t.Errorf("want one line for each broken kustomization:\n%s", output)
+	}
+	c.expect(t, "preflight 1-open 3-null", exitUsage, "1-open/kustomization.yaml: kustomize has crashed",
+		"3-null/kustomization.yaml: kustomize has crashed")
+}
+
+func TestCompareRunsOnlyNamedWebhooks(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t, map[string]string{
+		"main/policy.yaml": plainPolicy, "webhook.yaml": colorsManifest,
+		"policies": "manifests: [webhook.yaml]\nrun: {command: [sh, -c, 'touch ${configDir}/mark; : ${port}']}",
+	})
+	mark := filepath.Join(c.dir, "mark")
+	c.expect(t, "compare main policies", exitUsage, "policies: found no policy", "webhook:FILE")
+	if _, err := os.Stat(mark); err == nil {
+		t.Error("the command in the file has run")
+	}
+	c.expect(t, "compare main webhook:policies", exitUsage, "the webhook ended before it was ready")
+	if _, err := os.Stat(mark); err != nil {
+		t.Error("the command of a named webhook has not run")
+	}
+}
+
+func TestTablesCallOnlyTheirOwnWebhooks(t *testing.T) { checkWebhooksOfTables(t, "fakeapi") }
+
+func TestTablesCallOnlyTheirOwnWebhooksOnEnvtest(t *testing.T) {
+	if os.Getenv("KUBEBUILDER_ASSETS") == "" {
+		t.Skip("KUBEBUILDER_ASSETS is not set")
+	}
+	checkWebhooksOfTables(t, "envtest")
+}
+
+func checkWebhooksOfTables(t *testing.T, target string) {
+	t.Parallel()
+	const configuration = `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration,
+    metadata: {name: %s}, webhooks: [{name: %[1]s.example.com, clientConfig: %s, failurePolicy: %s, sideEffects: None,
+    admissionReviewVersions: [v1], rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]}]}`
+	url := "https://" + listen(t) + "/"
+	c := newCheckout(t, map[string]string{
+		"policy.yaml": plainPolicy, "beside.yaml": fmt.Sprintf(configuration, "beside", "{url: '"+url+"'}", "Fail"),
+		"test.yaml": fmt.Sprintf(`cases:
+- {name: beside, create: &object %[1]s}
+- name: setup
+  setup: [%[2]s]
+  create: *object
+- name: own
+  webhooks: {own: {answer: [{status: {message: from our server}}]}}
+  setup: [%[3]s]
+  create: *object
+  expect: {denied: from our server, calls: [own]}
+- name: redirect
+  webhooks: {own: {answer: [{http: {code: 307, headers: {Location: "%[4]s"}}}]}}
+  setup: [%[3]s]
+  create: *object
+  expect: {error: {code: 500}, calls: [own]}
+- name: node
+  setup: [{apiVersion: v1, kind: Node, metadata: {name: a}, status: {addresses: [{type: Hostname, address: a.invalid}]}}]
+  http: {path: /api/v1/nodes/a/proxy/}
+  expect: {error: {code: 500, message: no preferred addresses}}
+- name: conversion
+  setup:
+  - apiVersion: apiextensions.k8s.io/v1
+    kind: CustomResourceDefinition
+    metadata: {name: things.example.com}
+    spec:
+      group: example.com
+      scope: Namespaced
+      names: {plural: things, kind: Thing}
+      conversion: {strategy: Webhook, webhook: {clientConfig: {url: "%[4]s"}, conversionReviewVersions: [v1]}}
+      versions:
+      - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}
+      - {name: v2, served: true, storage: false, schema: {openAPIV3Schema: {type: object}}}
+  create: {apiVersion: example.com/v2, kind: Thing, metadata: {name: a}}
+  expect: {error: {code: 500, message: conversion webhook}}
+`, strings.TrimSpace(plainObject), fmt.Sprintf(configuration, "setup", "{url: '"+url+"'}", "Ignore"),
+			fmt.Sprintf(configuration, "own", `"${webhook.own}"`, "Fail"), url),
+	})
+	c.expect(t, "policy test . --target "+target, 0, "Not checked: the webhook", "beside", "not called")
+}
+
+func TestPathsStayInTheWorkTree(t *testing.T) {
+	t.Parallel()
+	const outside, inGit = "leads out of the Git work tree", "leads into a directory .git"
+	table := func(text string) map[string]string {
+		return map[string]string{"dir/policy.yaml": plainPolicy, "dir/test.yaml": text}
+	}
+	for name, test := range map[string]struct {
+		files map[string]string
+		lines []string
+		want  string
+	}{
+		"link to a file": {
+			map[string]string{"dir/a.yaml": "-> ../../outside/object.yaml"},
+			[]string{"preflight dir", "policy test dir", "crd test dir", "compare dir dir", "policy init dir"}, outside,
+		},
+		"link to a directory": {
+			map[string]string{"dir/a.yaml": plainObject, "dir/more": "-> $PWD/../outside"},
+			[]string{"preflight dir", "policy test dir"}, outside,
+		},
+		"link instead of the named directory": {
+			map[string]string{"dir": "-> ../outside"},
+			[]string{"preflight dir", "preflight dir/object.yaml", "policy test dir", "crd init dir", "webhook init dir"},
+			outside,
+		},
+		"link into .git": {map[string]string{"dir/a.yaml": "-> ../.git/object.yaml"}, []string{"preflight dir"}, inGit},
+		"link as a kustomization": {
+			map[string]string{"dir/kustomization.yaml": "-> ../../outside/text"}, []string{"preflight dir"}, outside,
+		},
+		"resource": {
+			map[string]string{"dir/kustomization.yaml": "resources: [../../outside/object.yaml]"},
+			[]string{"preflight dir"}, outside,
+		},
+		"generator": {
+			map[string]string{"dir/kustomization.yaml": "configMapGenerator: [{name: a, files: [../.git/object.yaml]}]"},
+			[]string{"preflight dir"}, inGit,
+		},
+		"create":    {table("cases: [{create: ../../outside/object.yaml}]"), []string{"policy test dir"}, outside},
+		"manifests": {table("manifests: [../.git]\n" + plainTable), []string{"policy test dir"}, inGit},
+		"pipe": {
+			map[string]string{"dir/a.yaml": "fifo"}, []string{"preflight dir", "policy test dir", "serve --load dir"},
+			"dir/a.yaml: not a regular file",
+		},
+		"pipe as a resource": {
+			map[string]string{"dir/kustomization.yaml": "resources: [a]", "dir/a": "fifo"}, []string{"preflight dir"},
+			"not a regular file",
+		},
+		"output directory": {
+			map[string]string{"a.yaml": plainObject, "out": "-> ../outside", "baseline": "-> ../outside/empty"},
+			[]string{
+				"preflight a.yaml --out out", "preflight a.yaml --out out/manifests", "preflight a.yaml --write out",
+				"preflight a.yaml --baseline baseline --write-baseline",
+			}, outside,
+		},
+		"own formats": {
+			map[string]string{"a.yaml": plainObject, "file": "-> ../outside/text"},
+			[]string{
+				"preflight a.yaml --baseline file", "conformance --known file", "conformance --times file",
+				"webhook --config file", "report --from file",
+			}, "gatehouse: file:",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCheckout(t, test.files)
+			for _, line := range test.lines {
+				c.expect(t, line, exitUsage, test.want)
+			}
+		})
+	}
+}
+
+// TestLongPaths uses a link whose path is too long for the system calls that would show its target.
+func TestLongPaths(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t, nil)
+	root, err := os.OpenRoot(c.dir)
+	check(t, err)
+	defer root.Close()
+	deep, link := strings.Repeat(strings.Repeat("d", 240)+"/", 16), strings.Repeat("l", 240)
+	check(t, root.MkdirAll("dir/"+deep, 0o755))
+	check(t, root.Symlink(strings.Repeat("../", 17)+".git/object.yaml", "dir/"+deep+link))
+	if err := root.Symlink(deep, "dir/short"); err != nil {
+		t.Skipf("this system has a lower limit for links: %v", err)
+	}
+	c.write(t, map[string]string{"dir/kustomization.yaml": "resources: [short/" + link + "]"})
+	c.expect(t, "preflight --explain dir", exitUsage, "file name too long")
+}
+
+func TestSchemaWithoutProperties(t *testing.T) {
+	t.Parallel()
+	newCheckout(t, map[string]string{"crd.yaml": `{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition,
+  metadata: {name: things.example.com}, spec: {group: example.com, scope: Namespaced, names: {plural: things, kind: Thing},
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}`,
+	}).expect(t, "compare . .", 0, "no difference")
+}
+
+func TestLinksInsideAreFollowed(t *testing.T) {
+	t.Parallel()
+	object := func(name string) string { return strings.Replace(plainObject, "name: a", "name: "+name, 1) }
+	c := newCheckout(t, map[string]string{
+		"shared/1.yaml": object("one"), "shared/2.yaml": object("two"), "shared/dir/3.yaml": object("three"),
+		"shared/4.yaml": object("four"), "../named/5.yaml": object("five"),
+		"deploy": "-> real", "real/1.yaml": "-> ../shared/1.yaml", "real/2.yaml": "-> $PWD/shared/2.yaml",
+		"real/dir": "-> ../shared/dir", "real/loop": "-> .",
+		"real/built/kustomization.yaml": "resources: [../../shared/4.yaml]",
+	})
+	c.expect(t, "preflight deploy ../named", 0, "5 of 5 objects admitted")
+}
+
+func TestLinksBelowOutputsAreReplaced(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t, map[string]string{
+		"a.yaml": plainObject, "out/report.md": "-> ../../outside/text", "out/report.json": "fifo",
+		"out/failures": "-> ../../outside", "written/objects.yaml": "-> ../../outside/text",
+		"policies/linked": "-> ../real", "real/policy.yaml": plainPolicy,
+	})
+	c.expect(t, "preflight --out out --write written a.yaml", 0)
+	expectTexts(t, "objects.yaml", readFile(t, filepath.Join(c.dir, "written/objects.yaml")), "kind: ConfigMap")
+	fixtures := writeFixtures(t, "- {name: one, set: {want: wrong}}\n")
+	c.expect(t, "conformance --out out --builtin "+fixtures, exitNotConformant, "failed cases: out/failures")
+	c.expect(t, "policy init policies", exitUsage, "would be written through the link policies/linked")
+}

@@ -1,0 +1,215 @@
+package manifest
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"runtime/metrics"
+	"sync"
+	"time"
+
+	"sigs.k8s.io/kustomize/kyaml/filesys"
+	"sigs.k8s.io/kustomize/kyaml/openapi"
+	"sigs.k8s.io/kustomize/kyaml/openapi/kubernetesapi"
+)
+
+// Kustomize starts git and fetches URLs for many kinds of field, and it has no option against that. It
+// cannot be canceled either. So a Sandbox sends its builds to a child process, which has no PATH and no
+// HTTP transport, and which can be killed. This file has both sides.
+
+// The limits of one build. A few small kustomizations that include each other can stand for millions of
+// objects.
+const (
+	maxBuildTime   = time.Minute
+	maxBuildMemory = 2 << 30
+)
+
+// ErrBuilder means that the child process of a Sandbox could not be started.
+var ErrBuilder = errors.New("start the process that builds kustomizations")
+
+type buildRequest struct {
+	Directory string
+	// IsConfined and Reach are those of the Sandbox.
+	IsConfined bool
+	Reach      []string
+}
+
+type buildResponse struct {
+	YAML    []byte
+	Problem string
+	// IsLast means that the process must be replaced, because the build still runs.
+	IsLast bool
+}
+
+// builder is the parent's side.
+type builder struct {
+	ctx     context.Context
+	command []string
+
+	mu        sync.Mutex
+	child     *exec.Cmd // nil if it does not run
+	requests  *gob.Encoder
+	responses *gob.Decoder
+}
+
+func newBuilder(ctx context.Context, command []string) *builder {
+	return &builder{ctx: ctx, command: command}
+}
+
+func (b *builder) build(request buildRequest) ([]byte, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.child == nil {
+		if err := b.start(); err != nil {
+			return nil, cmp.Or(context.Cause(b.ctx), fmt.Errorf("%w: %w", ErrBuilder, err))
+		}
+	}
+	var response buildResponse
+	err := b.requests.Encode(request)
+	if err == nil {
+		err = b.responses.Decode(&response)
+	}
+	if err != nil { // such as after log.Fatal or a stack overflow
+		crash := fmt.Errorf("kustomize has crashed (%w): run \"kustomize build %s\" to see why", b.stop(),
+			request.Directory)
+		return nil, cmp.Or(context.Cause(b.ctx), crash)
+	}
+	if response.IsLast {
+		_ = b.stop() // the response has the reason
+	}
+	if response.Problem != "" {
+		return nil, errors.New(response.Problem)
+	}
+	return response.YAML, nil
+}
+
+func (b *builder) start() error {
+	child := exec.CommandContext(b.ctx, b.command[0], b.command[1:]...)
+	requests, err := child.StdinPipe()
+	if err != nil {
+		return err
+	}
+	responses, err := child.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := child.Start(); err != nil {
+		return err
+	}
+	b.child, b.requests, b.responses = child, gob.NewEncoder(requests), gob.NewDecoder(responses)
+	return nil
+}
+
+// stop kills the child, and returns how it has ended.
+func (b *builder) stop() error {
+	child := b.child
+	b.child = nil
+	_ = child.Process.Kill() // fails if it has ended
+	return cmp.Or(child.Wait(), io.EOF)
+}
+
+func (b *builder) close() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.child != nil {
+		_ = b.stop() // "killed"
+	}
+}
+
+// ServeBuilds builds kustomizations for a [Sandbox] in the parent process, until standard input ends.
+// It takes over this process: it removes PATH, and replaces standard output and http.DefaultTransport.
+// The caller must exit afterward, because a build may still run.
+func ServeBuilds() error {
+	if err := os.Unsetenv("PATH"); err != nil {
+		return err
+	}
+	transport := &refusingTransport{}
+	http.DefaultTransport = transport
+	responses := gob.NewEncoder(os.Stdout)
+	os.Stdout = os.Stderr
+
+	requests := make(chan buildRequest)
+	go func() { // ends with the parent, which closes the pipe even if it is killed
+		defer close(requests)
+		decoder := gob.NewDecoder(bufio.NewReader(os.Stdin))
+		for {
+			var request buildRequest
+			if decoder.Decode(&request) != nil {
+				return
+			}
+			requests <- request
+		}
+	}()
+	for request := range requests {
+		built := make(chan buildResponse, 1)
+		go func() { built <- serveBuild(request, transport) }() // ends with the process, at the latest
+		response := awaitBuild(built, requests)
+		if err := responses.Encode(response); err != nil || response.IsLast {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitBuild waits until a build ends or exceeds a limit, or until requests is closed.
+func awaitBuild(built <-chan buildResponse, requests <-chan buildRequest) buildResponse {
+	exceeded := func(limit any) buildResponse {
+		const text = "the build needs more than %v: look for bases that are included many times"
+		return buildResponse{Problem: fmt.Sprintf(text, limit), IsLast: true}
+	}
+	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	timeout, ticks := time.After(maxBuildTime), time.Tick(20*time.Millisecond)
+	for {
+		select {
+		case response := <-built:
+			return response
+		case <-requests:
+			return buildResponse{IsLast: true}
+		case <-timeout:
+			return exceeded(fmt.Sprintf("%.0f seconds", maxBuildTime.Seconds()))
+		case <-ticks:
+			metrics.Read(heap)
+			if heap[0].Value.Uint64() > maxBuildMemory {
+				return exceeded(fmt.Sprintf("%d GiB of memory", maxBuildMemory>>30))
+			}
+		}
+	}
+}
+
+func serveBuild(request buildRequest, transport *refusingTransport) buildResponse {
+	if openapi.GetSchemaVersion() != kubernetesapi.DefaultOpenAPI { // that of an earlier kustomization
+		openapi.ResetOpenAPI()
+	}
+	transport.refused = ""
+	files := &buildFiles{
+		FileSystem: filesys.MakeFsInMemory(), sandbox: &Sandbox{isConfined: request.IsConfined, reach: request.Reach},
+	}
+	data, err := kustomize(files, request.Directory)
+	if err == nil {
+		return buildResponse{YAML: data}
+	}
+	if remote := cmp.Or(transport.refused, files.remoteBase(err)); remote != "" {
+		const text = "it needs %q, but Gatehouse fetches nothing for a kustomization: if you trust it, build it " +
+			"yourself, as in: kustomize build %s | gatehouse preflight -"
+		err = fmt.Errorf(text, remote, request.Directory)
+	}
+	return buildResponse{Problem: err.Error()}
+}
+
+// refusingTransport sends no requests.
+type refusingTransport struct {
+	refused string // the last URL
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t *refusingTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	t.refused = request.URL.String()
+	return nil, errors.ErrUnsupported
+}

@@ -1,0 +1,52 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures"
+)
+
+// defineParams creates fixtures.ParamDefinitions, unless another process of the run has done that, and
+// waits until they are served. They stay until the target stops.
+func (s *Server) defineParams(ctx context.Context) (schema.GroupVersion, error) {
+	ctx, cancel := context.WithTimeout(ctx, establishTimeout)
+	defer cancel()
+	version := fixtures.ParamsVersion(cmp.Or(s.target.Labels()[RunLabel], "suite"))
+	for _, definition := range fixtures.ParamDefinitions(version) {
+		if err := s.define(ctx, version, definition.Unstructured()); err != nil {
+			return version, fmt.Errorf("define %s: %w", definition.Unstructured().GetName(), err)
+		}
+	}
+	return version, nil
+}
+
+func (s *Server) define(ctx context.Context, version schema.GroupVersion, definition *unstructured.Unstructured) error {
+	definition.SetLabels(s.target.Labels())
+	body, err := json.Marshal(definition.Object)
+	if err != nil {
+		return err
+	}
+	definitions := resource{GroupVersionResource: customResourceDefinitions.WithVersion(
+		apiextensionsv1.SchemeGroupVersion.Version)}
+	got, err := s.client.do(ctx, &request{
+		method: http.MethodPost, path: definitions.path("", "", ""), contentType: runtime.ContentTypeJSON, body: body,
+	})
+	if err != nil {
+		return err
+	}
+	if !got.succeeded() && got.code != http.StatusConflict {
+		return fmt.Errorf("code %d: %s", got.code, got.problem())
+	}
+	plural, _, _ := unstructured.NestedString(definition.Object, "spec", "names", "plural")
+	path := definitions.path("", definition.GetName(), "")
+	return newPendingEffects(s, nil).waitForResource(ctx, path, version.WithResource(plural))
+}
