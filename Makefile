@@ -7,10 +7,8 @@ LABELS ?=
 PROCS  ?=
 FLAGS  ?=
 
-# Without cgo, this build and the build of the real kube-apiserver share compiled Kubernetes packages.
-export CGO_ENABLED ?= 0
-
-GO        ?= go
+# This is go with the settings that let all builds share their compiled packages.
+GO        := hack/go
 GATEHOUSE := bin/gatehouse
 
 .DEFAULT_GOAL := help
@@ -25,7 +23,7 @@ help: ## Print this list.
 
 .PHONY: build
 build: ## Build bin/gatehouse.
-	$(GO) build -ldflags="-s -w" -o $(GATEHOUSE) ./cmd/gatehouse
+	@hack/build $(GATEHOUSE)
 
 # The fixtures have the wording of the pinned kube-apiserver, and fakeapi must have it too.
 OTHER_SERVER = $(filter kubeconfig,$(TARGET))$(if $(filter envtest,$(TARGET)),$(KUBERNETES)$(KUBEBUILDER_ASSETS))
@@ -57,25 +55,27 @@ versions: build ## Run the suite on a real kube-apiserver of each version; write
 NOT_TESTED := /hack/compare /hack/generate/kubectl /hack/release
 PACKAGES    = $(GO) list ./... | grep -v $(NOT_TESTED:%=-e %$$)
 
-# These packages run whole commands, or have no goroutines of their own. The race detector would only make them slow.
-WITHOUT_RACE := /cmd/ /hack/ /fixtures /reports /fakeapi/internal/openapi /fakeapi/internal/testproject/cmd
-# The tests of suites/webhook run the same goroutines.
-WITHOUT_RACE += /suites/internal/properties
-WITHOUT_RACE := $(WITHOUT_RACE:%=-e %)
-
 # These tests build modules of their own, run the whole conformance suite, or fill the memory: see test-slow.
 SLOW := ^(TestModule|TestGinkgoCommand|TestPublishedModule|TestAllObjectsHaveTheLabel|TestMemory.*)$$
-TEST  = $(GO) test -vet=off -short -skip '$(SLOW)' -timeout 20m $(TESTFLAGS)
+# With a higher GOGC, tests that start many API servers need a quarter less CPU time.
+TEST  = GOGC=400 $(GO) test -vet=off -short -timeout 20m $(TESTFLAGS)
 
 .PHONY: test
-test: ## Run the tests that need no real API server. RACE=1 turns the race detector on, which needs a C compiler.
-ifdef RACE
-	CGO_ENABLED=1 $(TEST) -race $$($(PACKAGES) | grep -v $(WITHOUT_RACE))
-	$(TEST) $$($(PACKAGES) | grep $(WITHOUT_RACE))
-else
-	$(TEST) $$($(PACKAGES))
-endif
-	$(GO) -C hack/tools test $(TESTFLAGS) ./...
+test: ## Run the tests that need no real API server.
+	$(TEST) -skip '$(SLOW)' $$($(PACKAGES))
+	$(GO) -C hack/tools test -vet=off $(TESTFLAGS) ./...
+
+# These packages start goroutines, or guard what goroutines share. The tests of fakeapi also run its other
+# internal packages concurrently, and those of suites/webhook run check and properties.
+CONCURRENT := fakeapi $(addprefix fakeapi/internal/,admission admission/webhook audit datafile memconn recent server store) \
+  $(addprefix suites/,admission admission/internal/remote policy target webhook) \
+  $(addprefix suites/internal/,deploy deploy/apiproxy process runner webhookserver)
+# These tests send many inputs through the same goroutines as the others in their packages.
+MANY_INPUTS := ^(TestExamples|TestInit.*|TestMistakes|TestCompare|TestBaseline|TestTooManyRequests|Fuzz.*)$$
+
+.PHONY: test-race
+test-race: ## Run the tests of concurrent code with the race detector, which needs a C compiler.
+	CGO_ENABLED=1 $(TEST) -race -skip '$(SLOW)|$(MANY_INPUTS)' $(CONCURRENT:%=./%)
 
 .PHONY: test-slow
 test-slow: ## Run the slow tests that test leaves out. CI and release run them.

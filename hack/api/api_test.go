@@ -1,5 +1,5 @@
 // Package api_test records the Go API that other modules can use, in api.txt. After a change that you
-// intend, run go test ./hack/api -update, and describe incompatible changes in the changelog.
+// intend, run hack/go test ./hack/api -update, and describe incompatible changes in the changelog.
 package api_test
 
 import (
@@ -73,7 +73,8 @@ func TestAPI(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(string(want), got); diff != "" {
-		t.Errorf("the API has changed; if you intend this, run go test ./hack/api -update (-before +now):\n%s", diff)
+		t.Errorf("the API has changed; if you intend this, run hack/go test ./hack/api -update (-before +now):\n%s",
+			diff)
 	}
 }
 

@@ -17,7 +17,7 @@ type job struct {
 	arguments func(directory string) ([]string, error)
 	// status is the expected exit status.
 	status int
-	// isOnlyFake means that the command has no flag --target.
+	// isOnlyFake means that the command has no flag --target, or would mostly wait for kube-apiserver.
 	isOnlyFake bool
 }
 
@@ -25,7 +25,7 @@ var jobs = []job{
 	{name: "a conformance run, with all its processes", arguments: fixed("conformance")},
 	{name: "a webhook check, with the Python example",
 		arguments: fixed("webhook", "--config", "suites/webhook/example/gatehouse.yaml"), status: 1},
-	{name: "500 policy cases", arguments: policyCases},
+	{name: "500 policy cases", arguments: policyCases, isOnlyFake: true},
 	{name: "preflight of 50 objects", arguments: preflight(50, 0), isOnlyFake: true},
 	{name: "preflight of 1,000 objects", arguments: preflight(1000, 0), isOnlyFake: true},
 	{name: "preflight of 1,000 objects, with 60 policies", arguments: preflight(1000, 60), isOnlyFake: true},

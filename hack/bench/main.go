@@ -82,6 +82,9 @@ func run(ctx context.Context, program, focus string, onlyFake bool) error {
 		return err
 	}
 	describe()
+	defer func(start time.Time) {
+		fmt.Printf("\nThe run took %.0f minutes.\n", time.Since(start).Minutes())
+	}(time.Now())
 	fmt.Println("| CPU time of the server, unless the row says otherwise | kube-apiserver and etcd | gatehouse | " +
 		"÷ kube-apiserver | ÷ bare HTTPS server |")
 	fmt.Println("|---|---:|---:|---:|---:|")

@@ -40,7 +40,7 @@ func relativeCreate(ctx context.Context, s *server) (ratio float64, err error) {
 		return nil
 	}
 	var used []usage // by the baseline, after each turn
-	const turns = creates / batch
+	turns := s.creates / batch
 	cpu, _, err := s.repeat(turns, func() error {
 		createErr := errors.Join(createBatch(s, namespace), createBatch(baseline, metav1.NamespaceDefault))
 		now, err := baseline.usage()
@@ -51,5 +51,5 @@ func relativeCreate(ctx context.Context, s *server) (ratio float64, err error) {
 		return 0, err
 	}
 	last := len(used) - 1 // repeat starts with some turns that it does not measure
-	return float64(turns*cpu) / float64(used[last].cpu-used[last-turns].cpu), nil
+	return float64(turns) * float64(cpu) / float64(used[last].cpu-used[last-turns].cpu), nil
 }

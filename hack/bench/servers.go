@@ -33,6 +33,8 @@ type server struct {
 	// processes are the directories of its processes in /proc.
 	processes []string
 	stop      func() error
+	// creates is the number of ConfigMaps that a row creates.
+	creates int
 	// baselineProgram is the gatehouse program with which relativeCreate compares the server.
 	baselineProgram string
 }
@@ -61,6 +63,7 @@ func startFake(ctx context.Context, program string, arguments ...string) (*serve
 		}
 		return connect(ctx, &server{
 			config: config, processes: []string{fmt.Sprint("/proc/", command.Process.Pid)}, stop: stop,
+			creates: createsOnFake,
 		}, begin)
 	}
 	return nil, errors.Join(errors.New("gatehouse serve printed no kubeconfig"), stop())
@@ -79,7 +82,8 @@ func startReal(ctx context.Context) (*server, error) {
 	if err != nil {
 		return nil, errors.Join(err, environment.Stop())
 	}
-	return connect(ctx, &server{config: config, processes: children(), stop: environment.Stop}, begin)
+	s := &server{config: config, processes: children(), stop: environment.Stop, creates: createsOnReal}
+	return connect(ctx, s, begin)
 }
 
 // children returns the directories in /proc of the processes that this process has started.

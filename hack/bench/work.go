@@ -61,12 +61,15 @@ func (s *server) repeat(count int, operation func() error) (cpu, median time.Dur
 
 func microseconds(d time.Duration) float64 { return d.Seconds() * 1e6 }
 
-// creates is the number of ConfigMaps that a row creates. With fewer, a row would depend on
-// whether the garbage collector happens to run.
-const creates = 3000
+// The number of ConfigMaps that a row creates. With fewer, a row would depend on whether the garbage
+// collector happens to run. A create of kube-apiserver allocates several times as much.
+const (
+	createsOnFake = 3000
+	createsOnReal = 1000
+)
 
 func (s *server) create(ctx context.Context, namespace string) (cpu, median time.Duration, err error) {
-	return s.repeat(creates, func() error {
+	return s.repeat(s.creates, func() error {
 		_, err := s.client.CoreV1().ConfigMaps(namespace).Create(ctx, configMap(), metav1.CreateOptions{})
 		return err
 	})
@@ -202,7 +205,7 @@ func measureWebhook(ctx context.Context, s *server) (cpu, median, bare time.Dura
 		return 0, 0, 0, err
 	}
 	client, review := running.Client(), handler.review
-	_, bare, err = s.repeat(creates, func() error {
+	_, bare, err = s.repeat(s.creates, func() error {
 		response, err := client.Post(running.URL, "application/json", bytes.NewReader(review))
 		if err != nil {
 			return err

@@ -67,6 +67,7 @@ func connect(handover remote.Handover, isExact bool) (server *runner.Server, dis
 		return nil, nil, errors.Join(err, t.Stop())
 	}
 	server.Strictness = strictness(isExact)
+	server.KeepNamespaces = t.Labels() == nil // the server ends with the run
 	return server, func() error { return errors.Join(stop(), t.Stop()) }, nil
 }
 

@@ -179,7 +179,10 @@ func (f fault) run(t *testing.T, isFixed bool) check.Outcome {
 	} else {
 		env.Config.Run = &config.Run{
 			Command: []string{os.Args[0]}, Ready: config.Ready{Path: "/ready"},
-			Env: map[string]string{"FAULT": f.name, "FIXED": fmt.Sprint(isFixed), "PORT": "${port}", "CERTS": "${certDir}"},
+			Env: map[string]string{
+				"FAULT": f.name, "FIXED": fmt.Sprint(isFixed), "PORT": "${port}", "CERTS": "${certDir}",
+				"GOGC": "100", // with the value of make test, garbage would look like a leak
+			},
 		}
 	}
 	opened, err := target.Open(t.Context(), target.Options{Name: target.FakeAPI, NoHistory: true})

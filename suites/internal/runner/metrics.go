@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
@@ -33,8 +34,15 @@ func (s *Server) readMetrics(ctx context.Context, metrics []fixtures.Metric) ([]
 
 // sumSamples returns for each metric the sum of its samples in a page with Prometheus' text format.
 func sumSamples(page []byte, metrics []fixtures.Metric) ([]float64, error) {
+	var wanted bytes.Buffer // the page has thousands of other lines, which take long to parse
+	for line := range bytes.Lines(page) {
+		isNamed := func(m fixtures.Metric) bool { return bytes.HasPrefix(line, []byte(m.Name)) }
+		if wanted.Len() == 0 || slices.ContainsFunc(metrics, isNamed) { // the first line shows a wrong format
+			wanted.Write(line)
+		}
+	}
 	decoder := expfmt.SampleDecoder{
-		Dec:  expfmt.NewDecoder(bytes.NewReader(page), expfmt.NewFormat(expfmt.TypeTextPlain)),
+		Dec:  expfmt.NewDecoder(&wanted, expfmt.NewFormat(expfmt.TypeTextPlain)),
 		Opts: &expfmt.DecodeOptions{},
 	}
 	sums := make([]float64, len(metrics))

@@ -457,7 +457,11 @@ func (r *run) cleanUp(ctx context.Context, failed error) error {
 		return nil
 	}
 	err := r.server.removeStaticFiles(r.staticFiles)
-	return joinErrors(err, r.server.Remove(context.WithoutCancel(ctx), r.left.all()))
+	paths := r.left.all()
+	if r.server.KeepNamespaces {
+		paths = paths[:len(paths)-1]
+	}
+	return joinErrors(err, r.server.Remove(context.WithoutCancel(ctx), paths))
 }
 
 // fail adds failures of the running part.

@@ -31,6 +31,9 @@ type Server struct {
 	OnAnswer func(id string, step reports.Step)
 	// Strictness says whether a difference in wording fails a case. Otherwise, the result notes it.
 	Strictness fixtures.Strictness
+	// KeepNamespaces leaves the namespace of each case on the server, with the objects in it. To delete
+	// a namespace costs a server more than most cases do.
+	KeepNamespaces bool
 
 	target   Target
 	webhooks *webhookserver.Pool
