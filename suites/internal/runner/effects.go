@@ -203,11 +203,14 @@ func (e *pendingEffects) waitForResource(
 		if err != nil {
 			return false, err
 		}
-		if !listed {
-			reason, err := e.whyNeverServed(ctx, definition)
-			return reason != "", err
+		if listed {
+			isServed, err := e.server.exists(ctx, resource{GroupVersionResource: gvr}.path("", "", ""))
+			if isServed || err != nil {
+				return isServed, err
+			}
 		}
-		return e.server.exists(ctx, resource{GroupVersionResource: gvr}.path("", "", ""))
+		reason, err := e.whyNeverServed(ctx, definition) // it can be deleted after discovery has listed it
+		return reason != "", err
 	})
 }
 

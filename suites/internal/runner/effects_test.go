@@ -1,0 +1,34 @@
+package runner
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/rest"
+)
+
+// TestWaitForDeletedDefinition checks that the wait ends if discovery still lists a resource whose definition is gone.
+func TestWaitForDeletedDefinition(t *testing.T) {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/apis/example.com/v1", func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = io.WriteString(w, `{"resources": [{"name": "things"}]}`)
+	})
+	server := httptest.NewServer(mux)
+	defer server.Close()
+	c, err := newClient(&rest.Config{Host: server.URL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	things := schema.GroupVersionResource{Group: "example.com", Version: "v1", Resource: "things"}
+	effects := newPendingEffects(&Server{client: c, kinds: newKinds(c)}, nil)
+	if err := effects.waitForResource(ctx, "/definition", things); err != nil {
+		t.Error(err)
+	}
+}
