@@ -165,8 +165,11 @@ func readSources(sandbox *manifest.Sandbox, paths []string, stdin io.Reader) ([]
 				manifest.MaxFile); err != nil {
 				err = fmt.Errorf("read standard input: %w", err)
 			}
-		} else if source.Data, err = sandbox.Build(path); source.Data != nil {
-			source.Name = path + " (built)"
+		} else {
+			source.Data, err = sandbox.Build(path)
+			if source.Data != nil {
+				source.Name = path + " (built)"
+			}
 		}
 		if err != nil {
 			return nil, err
