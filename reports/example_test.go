@@ -3,15 +3,15 @@ package reports_test
 import (
 	"fmt"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // This example derives the verdict on a run.
 func Example() {
 	report := reports.New(reports.Run{
-		Ledger: &fixtures.Ledger{Behaviors: []fixtures.Behavior{
-			{ID: "pods.create", Area: "pods", Level: fixtures.Must, Kind: fixtures.Documented},
+		Ledger: &format.Ledger{Behaviors: []format.Behavior{
+			{ID: "pods.create", Area: "pods", Level: format.Must, Kind: format.Documented},
 		}},
 		Target: reports.TargetInfo{Name: "kubeconfig", Version: "v1.37.3"},
 		Results: []reports.Result{

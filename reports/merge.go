@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 // NamedReport is a report with a name for messages, such as the name of its file.
@@ -78,7 +78,7 @@ func MergeRuns(parts ...NamedReport) ([]Report, error) {
 
 // run returns the run from which the report was made. Its known failures are already marked.
 func (r Report) run() Run {
-	ledger := &fixtures.Ledger{}
+	ledger := &format.Ledger{}
 	for _, b := range r.Behaviors {
 		ledger.Behaviors = append(ledger.Behaviors, b.Behavior)
 	}
@@ -182,8 +182,8 @@ func mergeResults(parts []NamedReport) ([]Result, error) {
 }
 
 // ledgerFor returns the part of the ledger that covers a result: its behaviors and their areas.
-func ledgerFor(ledger *fixtures.Ledger, r Result) *fixtures.Ledger {
-	out := &fixtures.Ledger{}
+func ledgerFor(ledger *format.Ledger, r Result) *format.Ledger {
+	out := &format.Ledger{}
 	areas := map[string]bool{r.Area: true}
 	for _, b := range ledger.Behaviors {
 		if slices.Contains(r.Behaviors, b.ID) {

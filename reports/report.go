@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 //go:generate go run ../hack/generate/reports-schema
@@ -38,7 +38,7 @@ type Run struct {
 	// started from a command line.
 	Command []string
 	// Ledger is the ledger of the loaded fixtures.
-	Ledger *fixtures.Ledger
+	Ledger *format.Ledger
 	// Target is the server that the cases ran on.
 	Target TargetInfo
 	// Webhook describes the webhooks under test. It is set for KindWebhook.
@@ -125,14 +125,14 @@ func (r Report) WithOtherWording() []Result {
 
 // Area is an area of the ledger with the counts of its behaviors and cases.
 type Area struct {
-	fixtures.Area
+	format.Area
 	Counts
 }
 
 // Behavior is a behavior of the ledger with its verdict. It does not include the ledger's notes for
 // authors.
 type Behavior struct {
-	fixtures.Behavior
+	format.Behavior
 	// Verdict says whether the behavior held.
 	Verdict BehaviorVerdict `json:"verdict"`
 	// Reason says why the behavior is unproven or not applicable.
@@ -223,9 +223,9 @@ func (c *BehaviorCounts) add(v BehaviorVerdict) {
 // Coverage counts the behaviors of one kind and level.
 type Coverage struct {
 	// Kind says whether the behaviors are documented or observed.
-	Kind fixtures.Kind `json:"kind"`
+	Kind format.Kind `json:"kind"`
 	// Level says whether servers must, should or may have the behaviors.
-	Level fixtures.Level `json:"level"`
+	Level format.Level `json:"level"`
 	BehaviorCounts
 }
 
@@ -285,7 +285,7 @@ func (c *Counts) add(o Counts) {
 
 // areasOf returns the areas of the ledger, followed by any other areas that behaviors or results
 // name.
-func areasOf(run Run) []fixtures.Area {
+func areasOf(run Run) []format.Area {
 	areas := slices.Clone(run.Ledger.Areas)
 	seen := map[string]bool{}
 	for _, a := range areas {
@@ -300,7 +300,7 @@ func areasOf(run Run) []fixtures.Area {
 	}
 	for _, id := range slices.Sorted(maps.Keys(more)) {
 		if !seen[id] {
-			areas = append(areas, fixtures.Area{ID: id})
+			areas = append(areas, format.Area{ID: id})
 		}
 	}
 	return areas
@@ -309,7 +309,7 @@ func areasOf(run Run) []fixtures.Area {
 // normalized returns the results in report order and in a form that does not change when
 // report.json is written and read. It derives the reason of deselected cases from the selection,
 // because a merged report has another selection than its parts.
-func normalized(run Run, areas []fixtures.Area) []Result {
+func normalized(run Run, areas []format.Area) []Result {
 	rank := make(map[string]int, len(areas))
 	for i, a := range areas {
 		rank[a.ID] = i
@@ -344,7 +344,7 @@ func normalized(run Run, areas []fixtures.Area) []Result {
 	return out
 }
 
-func countAreas(areas []fixtures.Area, behaviors []Behavior, results []Result) []Area {
+func countAreas(areas []format.Area, behaviors []Behavior, results []Result) []Area {
 	out := make([]Area, len(areas))
 	index := make(map[string]int, len(areas))
 	for i, a := range areas {
@@ -364,8 +364,8 @@ func countAreas(areas []fixtures.Area, behaviors []Behavior, results []Result) [
 // the same rows.
 func coverageOf(behaviors []Behavior) []Coverage {
 	var rows []Coverage
-	for _, kind := range []fixtures.Kind{fixtures.Documented, fixtures.Observed} {
-		for _, level := range []fixtures.Level{fixtures.Must, fixtures.Should, fixtures.May} {
+	for _, kind := range []format.Kind{format.Documented, format.Observed} {
+		for _, level := range []format.Level{format.Must, format.Should, format.May} {
 			row := Coverage{Kind: kind, Level: level}
 			for _, b := range behaviors {
 				if b.Kind == kind && b.Level == level {

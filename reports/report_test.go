@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
 )
@@ -44,14 +44,14 @@ func TestNewCounts(t *testing.T) {
 }
 
 func TestNewCoverage(t *testing.T) {
-	documented, observed := fixtures.Documented, fixtures.Observed
+	documented, observed := format.Documented, format.Observed
 	want := []reports.Coverage{
-		{documented, fixtures.Must, reports.BehaviorCounts{Held: 2, NotApplicable: 2}},
-		{documented, fixtures.Should, reports.BehaviorCounts{}},
-		{documented, fixtures.May, reports.BehaviorCounts{Unproven: 1}},
-		{observed, fixtures.Must, reports.BehaviorCounts{Held: 1}},
-		{observed, fixtures.Should, reports.BehaviorCounts{Unproven: 1}},
-		{observed, fixtures.May, reports.BehaviorCounts{}},
+		{documented, format.Must, reports.BehaviorCounts{Held: 2, NotApplicable: 2}},
+		{documented, format.Should, reports.BehaviorCounts{}},
+		{documented, format.May, reports.BehaviorCounts{Unproven: 1}},
+		{observed, format.Must, reports.BehaviorCounts{Held: 1}},
+		{observed, format.Should, reports.BehaviorCounts{Unproven: 1}},
+		{observed, format.May, reports.BehaviorCounts{}},
 	}
 	if diff := cmp.Diff(want, reports.New(samples.Run(samples.Passing()...)).Coverage); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -372,7 +372,7 @@ func TestPolicyVerdict(t *testing.T) {
 	known := samples.PolicyRun(0)
 	known.Known = []reports.KnownFailure{{ID: "policies/owner/test/wrong", Reason: "a bug", Expires: "2026-12-31"}}
 	without := func(coverageMin int) reports.Run {
-		return reports.Run{Ledger: &fixtures.Ledger{}, Results: []reports.Result{{ID: "a", Outcome: reports.Pass}},
+		return reports.Run{Ledger: &format.Ledger{}, Results: []reports.Result{{ID: "a", Outcome: reports.Pass}},
 			Kind:        reports.KindPolicy,
 			PolicyTests: &reports.PolicyTests{CoverageMin: coverageMin}}
 	}

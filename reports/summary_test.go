@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
 )
@@ -41,7 +41,7 @@ func TestSummaryOfWebhookCheck(t *testing.T) {
 			run.Results = slices.DeleteFunc(run.Results, func(r reports.Result) bool {
 				return !slices.Contains(test.rules, strings.TrimPrefix(r.Behaviors[0], "contract."))
 			})
-			run.Ledger.Behaviors = slices.DeleteFunc(run.Ledger.Behaviors, func(b fixtures.Behavior) bool {
+			run.Ledger.Behaviors = slices.DeleteFunc(run.Ledger.Behaviors, func(b format.Behavior) bool {
 				return !slices.Contains(test.rules, strings.TrimPrefix(b.ID, "contract."))
 			})
 			if test.change != nil {

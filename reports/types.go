@@ -7,7 +7,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/version"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 // Outcome is the result of one case.
@@ -88,7 +88,7 @@ type Result struct {
 	Failures []Failure `json:"failures,omitempty"`
 	// Fixture holds the lines of the fixture that contain the case and its failures. It is set for
 	// cases that did not pass.
-	Fixture []fixtures.Excerpt `json:"fixture,omitempty"`
+	Fixture []format.Excerpt `json:"fixture,omitempty"`
 	// Retries are the errors, such as lost connections, after which the case or one of its requests
 	// was run again. The other fields describe the last attempt.
 	Retries []Failure `json:"retries,omitempty"`
@@ -194,13 +194,13 @@ type TargetInfo struct {
 }
 
 // Release returns the versions of the server.
-func (t TargetInfo) Release() (fixtures.Release, error) {
+func (t TargetInfo) Release() (format.Release, error) {
 	binary, err := version.ParseGeneric(t.Version)
 	if err != nil {
-		return fixtures.Release{}, err
+		return format.Release{}, err
 	}
 	emulated, err := version.ParseGeneric(cmp.Or(t.EmulatedVersion, t.Version))
-	return fixtures.Release{Binary: binary, Emulated: emulated}, err
+	return format.Release{Binary: binary, Emulated: emulated}, err
 }
 
 // VersionText returns the versions of the server for people, such as "v1.37.3 emulating 1.35".

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 // BehaviorVerdict says whether a behavior held, according to the cases that cover it.
@@ -77,7 +77,7 @@ func (v Verdict) ExitStatus() int {
 const WebhookRulePrefix = "contract."
 
 // behaviorsOf returns the behaviors of the ledger with their verdicts.
-func behaviorsOf(ledger *fixtures.Ledger, target TargetInfo, results []Result) []Behavior {
+func behaviorsOf(ledger *format.Ledger, target TargetInfo, results []Result) []Behavior {
 	covering := map[string][]Result{}
 	for _, r := range results {
 		for _, id := range r.Behaviors {
@@ -86,7 +86,7 @@ func behaviorsOf(ledger *fixtures.Ledger, target TargetInfo, results []Result) [
 	}
 	behaviors := make([]Behavior, len(ledger.Behaviors))
 	for i, entry := range ledger.Behaviors {
-		entry.Notes, entry.Position = "", fixtures.Position{}
+		entry.Notes, entry.Position = "", format.Position{}
 		b := Behavior{Behavior: entry, Cases: []string{}}
 		for _, r := range covering[b.ID] {
 			b.Cases = append(b.Cases, r.ID)
@@ -128,7 +128,7 @@ func behaviorVerdict(covering []Result) (BehaviorVerdict, string) {
 
 // exclusion returns the reason why a behavior does not apply to the target, or "" if it applies.
 // Behaviors of webhooks apply if there are cases for them.
-func exclusion(b fixtures.Behavior, target TargetInfo, hasCases bool) string {
+func exclusion(b format.Behavior, target TargetInfo, hasCases bool) string {
 	if strings.HasPrefix(b.ID, WebhookRulePrefix) && !hasCases {
 		return "applies to webhooks, not to API servers"
 	}
@@ -279,7 +279,7 @@ func gapReasons(r Report) []string {
 	}
 	var unproven, withoutCase int
 	for _, b := range r.Behaviors {
-		if b.Level == fixtures.Must && b.Verdict == Unproven {
+		if b.Level == format.Must && b.Verdict == Unproven {
 			unproven++
 			if len(b.Cases) == 0 {
 				withoutCase++

@@ -3,7 +3,7 @@ package reports
 import (
 	"testing"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 func TestBehaviorVerdict(t *testing.T) {
@@ -45,14 +45,14 @@ func TestBehaviorVerdict(t *testing.T) {
 }
 
 func TestExclusion(t *testing.T) {
-	since := fixtures.Behavior{ID: "webhook.a", Since: "1.30"}
-	until := fixtures.Behavior{ID: "webhook.b", Until: "1.21"}
+	since := format.Behavior{ID: "webhook.a", Since: "1.30"}
+	until := format.Behavior{ID: "webhook.b", Until: "1.21"}
 	for name, tc := range map[string]struct {
-		behavior fixtures.Behavior
+		behavior format.Behavior
 		version  string
 		want     string
 	}{
-		"always":                   {fixtures.Behavior{ID: "webhook.c"}, "v1.37.3", ""},
+		"always":                   {format.Behavior{ID: "webhook.c"}, "v1.37.3", ""},
 		"before since":             {since, "v1.29.9", "only in Kubernetes 1.30 and later"},
 		"at since":                 {since, "v1.30.0", ""},
 		"a pre-release of since":   {since, "v1.30.0-alpha.1", ""},
@@ -61,9 +61,9 @@ func TestExclusion(t *testing.T) {
 		"after until":              {until, "v1.22.0", "only in Kubernetes 1.21 and earlier"},
 		"a vendor's version":       {until, "v1.22.3-gke.1+abc", "only in Kubernetes 1.21 and earlier"},
 		"an unreadable version":    {since, "main", ""},
-		"what webhooks owe": {fixtures.Behavior{ID: "contract.uid"}, "v1.37.3",
+		"what webhooks owe": {format.Behavior{ID: "contract.uid"}, "v1.37.3",
 			"applies to webhooks, not to API servers"},
-		"what webhooks owe, version ?": {fixtures.Behavior{ID: "contract.uid"}, "",
+		"what webhooks owe, version ?": {format.Behavior{ID: "contract.uid"}, "",
 			"applies to webhooks, not to API servers"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
@@ -40,7 +40,7 @@ those that begin (+).`,
   gatehouse behaviors --changed 1.33..1.37`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			set, err := fixtures.LoadAll(flags.dirs...)
+			set, err := format.LoadAll(flags.dirs...)
 			if err != nil {
 				return exitError{exitUsage, err}
 			}
@@ -60,7 +60,7 @@ those that begin (+).`,
 }
 
 // withWebhookRules returns a copy of a set whose ledger also has the rules of gatehouse webhook.
-func withWebhookRules(set fixtures.Set) *fixtures.Set {
+func withWebhookRules(set format.Set) *format.Set {
 	rules := webhook.Ledger()
 	set.Ledger = new(*set.Ledger)
 	set.Ledger.Areas = slices.Concat(set.Ledger.Areas, rules.Areas)
@@ -70,7 +70,7 @@ func withWebhookRules(set fixtures.Set) *fixtures.Set {
 
 // behaviors explains the behavior with this id, or lists the behaviors that the flags and id select.
 // The id may be empty.
-func behaviors(set *fixtures.Set, flags behaviorsFlags, id string, out io.Writer) error {
+func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) error {
 	selected, area := set.Ledger.Behaviors, flags.area
 	if id != "" {
 		found, err := set.Ledger.Find(id)
@@ -85,7 +85,7 @@ func behaviors(set *fixtures.Set, flags behaviorsFlags, id string, out io.Writer
 		}
 	}
 	if flags.changed != "" {
-		inOtherArea := func(b fixtures.Behavior) bool { return area != "" && b.Area != area }
+		inOtherArea := func(b format.Behavior) bool { return area != "" && b.Area != area }
 		return listChanges(slices.DeleteFunc(slices.Clone(selected), inOtherArea), flags.changed, out)
 	}
 	if len(selected) == 1 && selected[0].ID == id {
@@ -95,7 +95,7 @@ func behaviors(set *fixtures.Set, flags behaviorsFlags, id string, out io.Writer
 }
 
 // listBehaviors writes one line for each behavior, under the heading of its area.
-func listBehaviors(set *fixtures.Set, selected []fixtures.Behavior, area string, out io.Writer) error {
+func listBehaviors(set *format.Set, selected []format.Behavior, area string, out io.Writer) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	heading := ""
 	for _, b := range selected {
@@ -108,7 +108,7 @@ func listBehaviors(set *fixtures.Set, selected []fixtures.Behavior, area string,
 			}
 			heading = b.Area
 			a, _ := set.Ledger.Area(b.Area)
-			covered := coverage(set, func(b fixtures.Behavior) bool { return b.Area == a.ID })
+			covered := coverage(set, func(b format.Behavior) bool { return b.Area == a.ID })
 			if isWebhookRule(set, b) {
 				covered = "checked by gatehouse webhook"
 			}
@@ -121,16 +121,16 @@ func listBehaviors(set *fixtures.Set, selected []fixtures.Behavior, area string,
 		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", b.ID, b.Level, b.Kind, cases)
 	}
 	if area == "" && len(selected) == len(set.Ledger.Behaviors) {
-		fmt.Fprintf(w, "\ncovered in total: %s\n", coverage(set, func(fixtures.Behavior) bool { return true }))
+		fmt.Fprintf(w, "\ncovered in total: %s\n", coverage(set, func(format.Behavior) bool { return true }))
 	}
 	return w.Flush()
 }
 
 // coverage returns, for each level, how many of the selected behaviors have a case that covers them.
 // It does not count the rules of gatehouse webhook, which have no cases.
-func coverage(set *fixtures.Set, selected func(fixtures.Behavior) bool) string {
+func coverage(set *format.Set, selected func(format.Behavior) bool) string {
 	var parts []string
-	for _, level := range []fixtures.Level{fixtures.Must, fixtures.Should, fixtures.May} {
+	for _, level := range []format.Level{format.Must, format.Should, format.May} {
 		covered, all := 0, 0
 		for _, b := range set.Ledger.Behaviors {
 			if b.Level != level || !selected(b) || isWebhookRule(set, b) {
@@ -149,9 +149,9 @@ func coverage(set *fixtures.Set, selected func(fixtures.Behavior) bool) string {
 }
 
 // isWebhookRule reports whether gatehouse webhook checks a behavior, instead of the cases of fixtures.
-func isWebhookRule(set *fixtures.Set, b fixtures.Behavior) bool {
+func isWebhookRule(set *format.Set, b format.Behavior) bool {
 	area, _ := set.Ledger.Area(b.Area)
-	return area.CheckedBy == fixtures.CheckedByWebhook
+	return area.CheckedBy == format.CheckedByWebhook
 }
 
 func countCases(n int) string {
@@ -166,7 +166,7 @@ func countCases(n int) string {
 }
 
 // explainBehavior writes what the ledger and the fixtures say about a behavior.
-func explainBehavior(set *fixtures.Set, b fixtures.Behavior, out io.Writer) error {
+func explainBehavior(set *format.Set, b format.Behavior, out io.Writer) error {
 	area, _ := set.Ledger.Area(b.Area)
 	fmt.Fprintf(out, "%s\n\n  %s\n\n", b.ID, b.Statement)
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
@@ -198,7 +198,7 @@ func explainBehavior(set *fixtures.Set, b fixtures.Behavior, out io.Writer) erro
 	return w.Flush()
 }
 
-func versionRange(b fixtures.Behavior) string {
+func versionRange(b format.Behavior) string {
 	text := ""
 	if b.Since != "" {
 		text += ", since Kubernetes " + b.Since

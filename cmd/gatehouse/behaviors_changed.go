@@ -9,7 +9,7 @@ import (
 	utilversion "k8s.io/apimachinery/pkg/util/version"
 	baseversion "k8s.io/component-base/version"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 // parseUpgrade parses the value of --changed, such as 1.33..1.37.
@@ -17,7 +17,7 @@ func parseUpgrade(text string) (from, to *utilversion.Version, err error) {
 	first, last, _ := strings.Cut(text, "..")
 	from, fromErr := utilversion.ParseMajorMinor(first)
 	to, toErr := utilversion.ParseMajorMinor(last)
-	oldest, newest := fixtures.OldestVersion, baseversion.DefaultKubeBinaryVersion
+	oldest, newest := format.OldestVersion, baseversion.DefaultKubeBinaryVersion
 	switch {
 	case fromErr != nil || toErr != nil || !from.LessThan(to):
 		return nil, nil, usageError("--changed is %q: want an older and a newer version, such as 1.33..1.37", text)
@@ -28,13 +28,13 @@ func parseUpgrade(text string) (from, to *utilversion.Version, err error) {
 }
 
 // listChanges writes, for each minor version of an upgrade, the behaviors that end and begin with it.
-func listChanges(selected []fixtures.Behavior, upgrade string, out io.Writer) error {
+func listChanges(selected []format.Behavior, upgrade string, out io.Writer) error {
 	from, to, err := parseUpgrade(upgrade)
 	if err != nil {
 		return err
 	}
-	has := func(b fixtures.Behavior, v *utilversion.Version) bool {
-		return b.Versions().Contains(fixtures.Release{Binary: v, Emulated: v})
+	has := func(b format.Behavior, v *utilversion.Version) bool {
+		return b.Versions().Contains(format.Release{Binary: v, Emulated: v})
 	}
 	var sections []string
 	for before := from; before.LessThan(to); before = before.AddMinor(1) {

@@ -7,12 +7,12 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
-func behaviorsSet(t *testing.T) *fixtures.Set {
+func behaviorsSet(t *testing.T) *format.Set {
 	t.Helper()
-	set, err := fixtures.Load(fstest.MapFS{
+	set, err := format.Load(fstest.MapFS{
 		"behaviors.yaml": {Data: []byte(`
 areas:
 - {id: rules, title: Rules, description: Which requests match.}
@@ -42,7 +42,7 @@ cases:
 - name: one
 - name: two
 `)},
-	}, fixtures.Options{Name: "dir"})
+	}, format.Options{Name: "dir"})
 	if err != nil {
 		t.Fatal(err)
 	}

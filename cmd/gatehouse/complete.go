@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/admission"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
@@ -36,7 +36,7 @@ func completeFiles(command *cobra.Command, files map[string][]string, dirs ...st
 
 // completeLabels completes the last label of a filter.
 func completeLabels(_ *cobra.Command, _ []string, filter string) ([]string, cobra.ShellCompDirective) {
-	ledger, err := fixtures.BuiltinLedger()
+	ledger, err := format.BuiltinLedger()
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveError
 	}
@@ -46,7 +46,7 @@ func completeLabels(_ *cobra.Command, _ []string, filter string) ([]string, cobr
 
 // completeFocus completes the area at the start of a case id.
 func completeFocus(_ *cobra.Command, _ []string, focus string) ([]string, cobra.ShellCompDirective) {
-	ledger, err := fixtures.BuiltinLedger()
+	ledger, err := format.BuiltinLedger()
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveError
 	}
@@ -64,7 +64,7 @@ func completeFocus(_ *cobra.Command, _ []string, focus string) ([]string, cobra.
 
 // completeArea completes an area id.
 func completeArea(_ *cobra.Command, _ []string, word string) ([]string, cobra.ShellCompDirective) {
-	ledger, err := fixtures.BuiltinLedger()
+	ledger, err := format.BuiltinLedger()
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveError
 	}
@@ -79,7 +79,7 @@ func completeArea(_ *cobra.Command, _ []string, word string) ([]string, cobra.Sh
 
 // completeBehavior completes a behavior id as the first argument.
 func completeBehavior(_ *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
-	ledger, err := fixtures.BuiltinLedger()
+	ledger, err := format.BuiltinLedger()
 	switch {
 	case err != nil:
 		return nil, cobra.ShellCompDirectiveError

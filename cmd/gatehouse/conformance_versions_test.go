@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -101,7 +101,7 @@ func TestConformanceEmulation(t *testing.T) {
 
 func TestListChanges(t *testing.T) {
 	t.Parallel()
-	ledger := []fixtures.Behavior{
+	ledger := []format.Behavior{
 		{ID: "a.always", Statement: "Always."},
 		{ID: "a.before", Statement: "Before.", Since: "1.33"},
 		{ID: "a.new", Statement: "New.", Since: "1.34", Binary: true},
@@ -118,7 +118,7 @@ Kubernetes 1.35
   no changes
 `
 	var out bytes.Buffer
-	if err := behaviors(&fixtures.Set{Ledger: &fixtures.Ledger{Behaviors: ledger}},
+	if err := behaviors(&format.Set{Ledger: &format.Ledger{Behaviors: ledger}},
 		behaviorsFlags{changed: "1.33..1.35"}, "", &out); err != nil {
 		t.Fatal(err)
 	}

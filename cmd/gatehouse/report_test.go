@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
@@ -22,14 +22,14 @@ import (
 func shardReports(t *testing.T, outcomes ...reports.Outcome) (whole string, shards []string) {
 	t.Helper()
 	dir := t.TempDir()
-	ledger := &fixtures.Ledger{Areas: []fixtures.Area{{ID: "area", Title: "Area"}}}
+	ledger := &format.Ledger{Areas: []format.Area{{ID: "area", Title: "Area"}}}
 	run := reports.Run{Target: reports.TargetInfo{Name: "fakeapi", Version: "v1.37.3"}, Start: time.Unix(0, 0),
 		End: time.Unix(60, 0)}
 	for i, o := range outcomes {
 		id := string(rune('a' + i))
-		ledger.Behaviors = append(ledger.Behaviors, fixtures.Behavior{
-			ID: "webhook." + id, Area: "area", Statement: "It is so.", Level: fixtures.Must,
-			Kind: fixtures.Documented, Sources: []string{"x"}, API: []string{"v1"},
+		ledger.Behaviors = append(ledger.Behaviors, format.Behavior{
+			ID: "webhook." + id, Area: "area", Statement: "It is so.", Level: format.Must,
+			Kind: format.Documented, Sources: []string{"x"}, API: []string{"v1"},
 		})
 		run.Results = append(run.Results, reports.Result{
 			ID: "area/file/" + id, Area: "area", Behaviors: []string{"webhook." + id},

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // Bundle holds a case that failed or ended in an error, with everything needed to run it again.
@@ -37,10 +37,10 @@ const (
 
 // Bundles returns the bundles of the cases that failed or ended in an error, without known
 // failures. The set must contain these cases.
-func Bundles(r reports.Report, set *fixtures.Set) ([]Bundle, error) {
+func Bundles(r reports.Report, set *format.Set) ([]Bundle, error) {
 	var bundles []Bundle
 	for _, result := range r.Results {
-		if !format.HasBundle(result) {
+		if !layout.HasBundle(result) {
 			continue
 		}
 		files, err := set.Extract(result.ID)
@@ -56,7 +56,7 @@ func Bundles(r reports.Report, set *fixtures.Set) ([]Bundle, error) {
 // is one. It continues after an error and returns all errors.
 func (b Bundle) Write(dir string) error {
 	parent := filepath.Dir(filepath.Clean(dir))
-	own := path.Join(filepath.Base(dir), format.BundlePath(b.Report.Results[0].ID))
+	own := path.Join(filepath.Base(dir), layout.BundlePath(b.Report.Results[0].ID))
 	put := func(name string, write func(io.Writer) error) error {
 		return reports.WriteBelow(parent, path.Join(own, name), 0o644, write)
 	}
@@ -67,7 +67,7 @@ func (b Bundle) Write(dir string) error {
 		})
 	}
 	errs := []error{
-		putText(format.BundleReadme, b.readme(filepath.Join(parent, own))), putText(transcriptFile, b.transcript()),
+		putText(layout.BundleReadme, b.readme(filepath.Join(parent, own))), putText(transcriptFile, b.transcript()),
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.Fixture)) {
 		errs = append(errs, putText(path.Join(fixtureDir, name), string(b.Fixture[name])))
@@ -93,19 +93,19 @@ func (b Bundle) readme(dir string) string {
 		"`%s` shows all requests, webhook calls and responses. "+
 		"`%s` is the machine-readable report, with the version and flags of the server. "+
 		"Run the case again with this command; add `--target fakeapi` or `--target envtest` to choose the server:",
-		format.Line(r.ID), format.Line(r.Title), outcome, format.ServerName(target), at, firstProblem(r),
-		fixtureDir, format.Position(format.Line(r.File), r.Line), transcriptFile, reportFile)
-	paragraph := strings.ReplaceAll(strings.Join(format.Wrap(text, readmeWidth), "\n"), "\n  ", "\n")
-	return paragraph + "\n\n    gatehouse replay " + format.Line(dir) + "\n"
+		layout.Line(r.ID), layout.Line(r.Title), outcome, layout.ServerName(target), at, firstProblem(r),
+		fixtureDir, layout.Position(layout.Line(r.File), r.Line), transcriptFile, reportFile)
+	paragraph := strings.ReplaceAll(strings.Join(layout.Wrap(text, readmeWidth), "\n"), "\n  ", "\n")
+	return paragraph + "\n\n    gatehouse replay " + layout.Line(dir) + "\n"
 }
 
 // firstProblem returns the first failure of a case in one line.
 func firstProblem(r reports.Result) string {
 	if r.Outcome != reports.Fail || len(r.Failures) == 0 {
-		return format.Summary(r)
+		return layout.Summary(r)
 	}
 	f := r.Failures[0]
-	return format.Line(strings.Trim(f.Step+"."+f.Path, ".") + ": " + f.Message)
+	return layout.Line(strings.Trim(f.Step+"."+f.Path, ".") + ": " + f.Message)
 }
 
 // readmeWidth is the number of columns of a bundle's README.
@@ -114,15 +114,15 @@ const readmeWidth = 118
 // transcript returns the failures of the case and all its requests, webhook calls and responses.
 func (b Bundle) transcript() string {
 	r := b.Report.Results[0]
-	t := format.NewText(format.Bad, format.Line(r.ID))
-	t = append(t, format.Details(r, format.Statements(b.Report))...)
-	t.Add(format.Plain, 0, "\nserver: %s", format.Line(format.ServerName(b.Report.Target)+" "+b.Report.Target.Server))
+	t := layout.NewText(layout.Bad, layout.Line(r.ID))
+	t = append(t, layout.Details(r, layout.Statements(b.Report))...)
+	t.Add(layout.Plain, 0, "\nserver: %s", layout.Line(layout.ServerName(b.Report.Target)+" "+b.Report.Target.Server))
 	for _, flag := range b.Report.Target.Flags {
-		t.Add(format.Plain, 2, "%s", flag)
+		t.Add(layout.Plain, 2, "%s", flag)
 	}
-	t.Add(format.Plain, 0, "\nsteps:")
+	t.Add(layout.Plain, 0, "\nsteps:")
 	for _, s := range r.Transcript {
-		t.Add(format.Plain, 0, "\n%s", format.RequestLine(s))
+		t.Add(layout.Plain, 0, "\n%s", layout.RequestLine(s))
 		t.AddEvents(2, s, maxBody)
 	}
 	return t.String()
@@ -134,14 +134,14 @@ const maxBody = 16 << 20
 
 // ReadBundle reads the bundle in a directory. It returns the report and the case, ready to run
 // again.
-func ReadBundle(dir string) (reports.Report, *fixtures.LoadedCase, error) {
+func ReadBundle(dir string) (reports.Report, *format.LoadedCase, error) {
 	named, err := Read(dir)
 	if err != nil {
 		return reports.Report{}, nil, err
 	}
 	r := named.Report
 	fixture := filepath.Join(dir, fixtureDir)
-	set, err := fixtures.Load(os.DirFS(fixture), fixtures.Options{Name: fixture})
+	set, err := format.Load(os.DirFS(fixture), format.Options{Name: fixture})
 	if err != nil {
 		return reports.Report{}, nil, err
 	}
@@ -161,7 +161,7 @@ func FindBundles(dir string) ([]string, error) {
 		if err != nil || !entry.IsDir() {
 			return err
 		}
-		for _, part := range []string{reportFile, filepath.Join(fixtureDir, fixtures.LedgerFile)} {
+		for _, part := range []string{reportFile, filepath.Join(fixtureDir, format.LedgerFile)} {
 			if _, err := os.Stat(filepath.Join(name, part)); err != nil {
 				return nil
 			}

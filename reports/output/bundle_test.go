@@ -11,16 +11,16 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
 )
 
 // bundleSet returns a fixture with a case for each result of badRun.
-func bundleSet(t *testing.T) *fixtures.Set {
+func bundleSet(t *testing.T) *format.Set {
 	t.Helper()
-	set, err := fixtures.Load(fstest.MapFS{
+	set, err := format.Load(fstest.MapFS{
 		"behaviors.yaml": {Data: []byte(`
 areas: [{id: matching-rules, title: Rules, description: Rules.}]
 behaviors: [{id: webhook.a, area: matching-rules, statement: It is so., level: must, kind: documented, sources: [x], api: [v1]}]
@@ -36,7 +36,7 @@ cases:
 - {name: delete, set: {what: d}}
 - {name: connect, set: {what: e}}
 `)},
-	}, fixtures.Options{Name: "fixtures"})
+	}, format.Options{Name: "fixtures"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func TestBundles(t *testing.T) {
 	if got, want := fileNames(t, update), "README.md fixture report.json transcript.txt"; got != want {
 		t.Errorf("the bundle holds %s, want %s", got, want)
 	}
-	if got, want := fileText1(t, filepath.Join(update, format.BundleReadme)), bundles[0].readme(update); got != want {
+	if got, want := fileText1(t, filepath.Join(update, layout.BundleReadme)), bundles[0].readme(update); got != want {
 		t.Errorf("the README is %q, want %q", got, want)
 	}
 	samples.Golden(t, "bundle-readme.md", []byte(bundles[0].readme("out/failures/matching-rules/operations/update")))
@@ -91,7 +91,7 @@ func TestBundles(t *testing.T) {
 	if alone.Verdict != reports.NotConformant {
 		t.Errorf("the verdict is %s", alone.Verdict)
 	}
-	if step, err := c.ResolveStep(0, fixtures.Vars{}); err != nil || step.Get.Unstructured().GetName() != "b" {
+	if step, err := c.ResolveStep(0, format.Vars{}); err != nil || step.Get.Unstructured().GetName() != "b" {
 		t.Errorf("its step is %v, %v", step, err)
 	}
 }
@@ -109,7 +109,7 @@ func TestBundlesWithoutFailures(t *testing.T) {
 
 func TestBundlePath(t *testing.T) {
 	for id, want := range map[string]string{"a/b/c": "a/b/c", "../../etc": "etc", "/a//b": "a/b"} {
-		if got := format.BundlePath(id); got != want {
+		if got := layout.BundlePath(id); got != want {
 			t.Errorf("%q: got %q, want %q", id, got, want)
 		}
 	}
@@ -183,7 +183,7 @@ func TestReadBundleRejects(t *testing.T) {
 			if err := b.Write(dir); err != nil {
 				t.Fatal(err)
 			}
-			if _, _, err := ReadBundle(filepath.Join(dir, format.BundlePath(b.Report.Results[0].ID))); err == nil ||
+			if _, _, err := ReadBundle(filepath.Join(dir, layout.BundlePath(b.Report.Results[0].ID))); err == nil ||
 				!strings.Contains(err.Error(), tc.want) {
 				t.Errorf("got %v, want %s", err, tc.want)
 			}

@@ -6,7 +6,7 @@ import (
 	"log"
 	"os"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
@@ -14,8 +14,8 @@ import (
 // This example writes a report in all formats.
 func Example() {
 	report := reports.New(reports.Run{
-		Ledger: &fixtures.Ledger{Behaviors: []fixtures.Behavior{
-			{ID: "pods.create", Area: "pods", Level: fixtures.Must, Kind: fixtures.Documented},
+		Ledger: &format.Ledger{Behaviors: []format.Behavior{
+			{ID: "pods.create", Area: "pods", Level: format.Must, Kind: format.Documented},
 		}},
 		Target: reports.TargetInfo{Name: "kubeconfig", Version: "v1.37.3"},
 		Results: []reports.Result{

@@ -14,7 +14,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 	"k8s.io/klog/v2"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/admission"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
@@ -48,7 +48,7 @@ func TestAdmission(t *testing.T) {
 // shortestFiles returns the file with the fewest cases of each area, without files about cost limits.
 // These use as much CPU time as the limits allow, so their requests time out on a slow machine.
 func shortestFiles(t *testing.T) []string {
-	set, err := fixtures.Builtin()
+	set, err := format.Builtin()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
@@ -31,7 +31,7 @@ func openCluster(options target.Options, out io.Writer) (target.Cluster, error) 
 
 // confirm says what the cases will create on an existing cluster, and calls Confirm. It does nothing
 // for other targets.
-func (o *Options) confirm(out io.Writer, cases []*fixtures.LoadedCase) error {
+func (o *Options) confirm(out io.Writer, cases []*format.LoadedCase) error {
 	if o.Target.Name != target.Kubeconfig {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
@@ -68,30 +68,30 @@ type source struct {
 }
 
 // load returns the cases in these files, given as AREA/FILE.yaml, or all cases if only is empty.
-func (s source) load(only ...string) (*fixtures.Set, error) {
-	var set *fixtures.Set
+func (s source) load(only ...string) (*format.Set, error) {
+	var set *format.Set
 	var err error
 	switch {
 	case s.Builtin != "":
-		set, err = fixtures.Load(os.DirFS(s.Builtin),
-			fixtures.Options{Name: filepath.ToSlash(filepath.Clean(s.Builtin)), Only: only})
+		set, err = format.Load(os.DirFS(s.Builtin),
+			format.Options{Name: filepath.ToSlash(filepath.Clean(s.Builtin)), Only: only})
 	case len(only) > 0:
-		set, err = fixtures.BuiltinOnly(only...)
+		set, err = format.BuiltinOnly(only...)
 	default:
-		set, err = fixtures.Builtin()
+		set, err = format.Builtin()
 	}
 	if err != nil || len(s.Dirs) == 0 {
 		return set, err
 	}
-	all, errs := []*fixtures.Set{set}, []error(nil)
+	all, errs := []*format.Set{set}, []error(nil)
 	for _, dir := range s.Dirs {
-		more, err := fixtures.LoadDir(dir, only...)
+		more, err := format.LoadDir(dir, only...)
 		all, errs = append(all, more), append(errs, err)
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
-	return fixtures.Merge(all...)
+	return format.Merge(all...)
 }
 
 // fileOf returns the file that contains the case with this id, as AREA/FILE.yaml.
@@ -100,8 +100,8 @@ func fileOf(id string) string { return path.Dir(id) + ".yaml" }
 // job is a run whose options are checked and whose cases are selected.
 type job struct {
 	RunOptions
-	set      *fixtures.Set
-	selected []*fixtures.LoadedCase
+	set      *format.Set
+	selected []*format.LoadedCase
 	known    []reports.KnownFailure
 	times    map[string]time.Duration
 }

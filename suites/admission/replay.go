@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
@@ -26,12 +26,12 @@ func Replay(ctx context.Context, dirs []string, options target.Options, out io.W
 	if err = cmp.Or(err, target.CheckPrivate(options.Name), options.Check()); err != nil {
 		return nil, &reports.InputError{Err: err}
 	}
-	var cases []*fixtures.LoadedCase
+	var cases []*format.LoadedCase
 	for _, b := range bundles {
 		cases = append(cases, b.c)
 	}
 	var info reports.TargetInfo
-	servers := map[*fixtures.LoadedCase]*runner.Server{}
+	servers := map[*format.LoadedCase]*runner.Server{}
 	for _, group := range groupByServer(options.Name, cases) {
 		options.Needs = target.Needs(group)
 		if options.Name != target.FakeAPI { // it takes some seconds
@@ -72,7 +72,7 @@ func Replay(ctx context.Context, dirs []string, options target.Options, out io.W
 type savedCase struct {
 	dir    string
 	report reports.Report
-	c      *fixtures.LoadedCase
+	c      *format.LoadedCase
 }
 
 // readBundles reads the bundles in the directories and below them.

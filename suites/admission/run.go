@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/progress"
@@ -74,7 +74,7 @@ func (j *job) writeBundles(r reports.Report) error {
 }
 
 // runGroups runs the cases. Those that need a server with other settings run last, on a second one.
-func (w *workers) runGroups(ctx context.Context, cases []*fixtures.LoadedCase) error {
+func (w *workers) runGroups(ctx context.Context, cases []*format.LoadedCase) error {
 	for _, group := range groupByServer(w.options.Target.Name, cases) {
 		if err := w.runOnServer(ctx, group, len(cases)); err != nil || w.interrupted != "" {
 			if w.interrupted == "" { // so that no report of this run passes
@@ -87,7 +87,7 @@ func (w *workers) runGroups(ctx context.Context, cases []*fixtures.LoadedCase) e
 }
 
 // runOnServer starts an API server and runs cases on it. total is the number of cases of the run.
-func (w *workers) runOnServer(ctx context.Context, cases []*fixtures.LoadedCase, total int) (err error) {
+func (w *workers) runOnServer(ctx context.Context, cases []*format.LoadedCase, total int) (err error) {
 	if ctx.Err() != nil {
 		w.interrupted = context.Cause(ctx).Error()
 		return nil

@@ -15,8 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
-	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
@@ -54,11 +54,11 @@ func newSelector(s reports.Selection, times map[string]time.Duration) (*selector
 
 // selectCases returns the cases to run. The shards of a run have no case in common, and together
 // contain all selected cases.
-func (s *selector) selectCases(set *fixtures.Set) ([]*fixtures.LoadedCase, error) {
+func (s *selector) selectCases(set *format.Set) ([]*format.LoadedCase, error) {
 	if err := checkLabels(s.selection.Labels, Labels(set.Ledger)); err != nil {
 		return nil, err
 	}
-	var all []*fixtures.LoadedCase
+	var all []*format.LoadedCase
 	for _, c := range set.Cases {
 		if runner.InFocus(s.focus, c) && s.labels(labelsOf(set.Ledger, c)) {
 			all = append(all, c)
@@ -76,7 +76,7 @@ func (s *selector) selectCases(set *fixtures.Set) ([]*fixtures.LoadedCase, error
 }
 
 // nearestCase suggests an id for a --focus that selects no case.
-func (s *selector) nearestCase(set *fixtures.Set, selected int) string {
+func (s *selector) nearestCase(set *format.Set, selected int) string {
 	if s.selection.Focus == "" || s.selection.Labels != "" || selected > 0 {
 		return ""
 	}
@@ -96,8 +96,8 @@ var (
 
 // Labels returns all labels that the cases of a ledger can have: levels, needs, "serial", and the ids
 // of areas and behaviors.
-func Labels(ledger *fixtures.Ledger) []string {
-	labels := slices.Concat(fixtures.Level("").Values(), fixtures.Need("").Values(), []string{serialLabel})
+func Labels(ledger *format.Ledger) []string {
+	labels := slices.Concat(format.Level("").Values(), format.Need("").Values(), []string{serialLabel})
 	for _, a := range ledger.Areas {
 		labels = append(labels, a.ID)
 	}
@@ -126,10 +126,10 @@ func checkLabels(filter string, known []string) error {
 // casesOfShard returns the cases of one shard. With times of earlier runs, all shards take about
 // equally long; serial cases are distributed separately, since they cannot run in parallel. Without
 // times, each shard gets every Nth case, and so cases of all areas.
-func casesOfShard(cases []*fixtures.LoadedCase, shard reports.Shard,
-	times map[string]time.Duration) []*fixtures.LoadedCase {
+func casesOfShard(cases []*format.LoadedCase, shard reports.Shard,
+	times map[string]time.Duration) []*format.LoadedCase {
 	if len(times) == 0 {
-		var selected []*fixtures.LoadedCase
+		var selected []*format.LoadedCase
 		for i := shard.Index - 1; i < len(cases); i += shard.Count {
 			selected = append(selected, cases[i])
 		}
@@ -144,11 +144,11 @@ func casesOfShard(cases []*fixtures.LoadedCase, shard reports.Shard,
 // balance distributes cases to n groups with about equal total times: it takes the longest case
 // first and adds it to the group with the smallest total. The result depends only on the arguments.
 // A case without a time counts as an average one.
-func balance(cases []*fixtures.LoadedCase, times map[string]time.Duration, n int) [][]*fixtures.LoadedCase {
+func balance(cases []*format.LoadedCase, times map[string]time.Duration, n int) [][]*format.LoadedCase {
 	cost := costs(cases, times)
 	order := slices.Clone(cases)
-	slices.SortStableFunc(order, func(a, b *fixtures.LoadedCase) int { return cmp.Compare(cost[b.ID], cost[a.ID]) })
-	groups, loads := make([][]*fixtures.LoadedCase, n), make([]time.Duration, n)
+	slices.SortStableFunc(order, func(a, b *format.LoadedCase) int { return cmp.Compare(cost[b.ID], cost[a.ID]) })
+	groups, loads := make([][]*format.LoadedCase, n), make([]time.Duration, n)
 	for _, c := range order {
 		least := 0
 		for i := range groups {
@@ -167,7 +167,7 @@ func balance(cases []*fixtures.LoadedCase, times map[string]time.Duration, n int
 
 // costs returns the expected duration of each case, by id: its time in an earlier run, or the average
 // if it has none.
-func costs(cases []*fixtures.LoadedCase, times map[string]time.Duration) map[string]time.Duration {
+func costs(cases []*format.LoadedCase, times map[string]time.Duration) map[string]time.Duration {
 	var sum, known time.Duration
 	for _, c := range cases {
 		if t, ok := times[c.ID]; ok {
@@ -189,9 +189,9 @@ func costs(cases []*fixtures.LoadedCase, times map[string]time.Duration) map[str
 }
 
 // inOrder returns the cases in some, in the order in which they are in all.
-func inOrder(some, all []*fixtures.LoadedCase) []*fixtures.LoadedCase {
+func inOrder(some, all []*format.LoadedCase) []*format.LoadedCase {
 	chosen := sets.New(some...)
-	out := make([]*fixtures.LoadedCase, 0, len(some))
+	out := make([]*format.LoadedCase, 0, len(some))
 	for _, c := range all {
 		if chosen.Has(c) {
 			out = append(out, c)

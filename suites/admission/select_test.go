@@ -8,28 +8,28 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // caseSet returns a set of four cases in two areas.
-func caseSet() *fixtures.Set {
-	return &fixtures.Set{
-		Ledger: &fixtures.Ledger{Areas: []fixtures.Area{{ID: "rules"}, {ID: "order"}},
-			Behaviors: []fixtures.Behavior{{ID: "webhook.a", Level: fixtures.Must},
-				{ID: "webhook.b", Level: fixtures.May}}},
-		Cases: []*fixtures.LoadedCase{
+func caseSet() *format.Set {
+	return &format.Set{
+		Ledger: &format.Ledger{Areas: []format.Area{{ID: "rules"}, {ID: "order"}},
+			Behaviors: []format.Behavior{{ID: "webhook.a", Level: format.Must},
+				{ID: "webhook.b", Level: format.May}}},
+		Cases: []*format.LoadedCase{
 			{ID: "rules/a/1", Area: "rules", Title: "the first", Behaviors: []string{"webhook.a"}},
 			{ID: "rules/a/2", Area: "rules", Title: "the second", Behaviors: []string{"webhook.b"},
-				Needs: []fixtures.Need{fixtures.NeedHooks}},
+				Needs: []format.Need{format.NeedHooks}},
 			{ID: "order/b/3", Area: "order", Title: "the third", Behaviors: []string{"webhook.a", "webhook.b"},
 				Serial: true},
-			{ID: "order/b/4", Area: "order", Title: "the fourth", Needs: []fixtures.Need{fixtures.NeedAudit}},
+			{ID: "order/b/4", Area: "order", Title: "the fourth", Needs: []format.Need{format.NeedAudit}},
 		},
 	}
 }
 
-func ids(cases []*fixtures.LoadedCase) string {
+func ids(cases []*format.LoadedCase) string {
 	var list []string
 	for _, c := range cases {
 		list = append(list, c.ID[strings.LastIndex(c.ID, "/")+1:])
@@ -101,19 +101,19 @@ func TestBalance(t *testing.T) {
 }
 
 func TestLabels(t *testing.T) {
-	ledger := &fixtures.Ledger{Behaviors: []fixtures.Behavior{{ID: "webhook.a", Level: fixtures.Must},
-		{ID: "webhook.b", Level: fixtures.Must}, {ID: "webhook.c", Level: fixtures.May}}}
+	ledger := &format.Ledger{Behaviors: []format.Behavior{{ID: "webhook.a", Level: format.Must},
+		{ID: "webhook.b", Level: format.Must}, {ID: "webhook.c", Level: format.May}}}
 	for name, test := range map[string]struct {
-		c    fixtures.LoadedCase
+		c    format.LoadedCase
 		want []string
 	}{
 		"behaviors and their levels, once": {
-			fixtures.LoadedCase{Area: "rules", Behaviors: []string{"webhook.b", "webhook.a", "webhook.c"}},
+			format.LoadedCase{Area: "rules", Behaviors: []string{"webhook.b", "webhook.a", "webhook.c"}},
 			[]string{"may", "must", "rules", "webhook.a", "webhook.b", "webhook.c"},
 		},
 		"needs and serial": {
-			fixtures.LoadedCase{Area: "rules", Behaviors: []string{"webhook.c"},
-				Needs: []fixtures.Need{fixtures.NeedRawStore}, Serial: true},
+			format.LoadedCase{Area: "rules", Behaviors: []string{"webhook.c"},
+				Needs: []format.Need{format.NeedRawStore}, Serial: true},
 			[]string{"may", "raw-store", "rules", "serial", "webhook.c"},
 		},
 	} {
@@ -136,7 +136,7 @@ func TestFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if slices.ContainsFunc(j.set.Cases, func(c *fixtures.LoadedCase) bool { return fileOf(c.ID) != file }) {
+	if slices.ContainsFunc(j.set.Cases, func(c *format.LoadedCase) bool { return fileOf(c.ID) != file }) {
 		t.Error("other files were read")
 	}
 	if len(j.known) > 0 {

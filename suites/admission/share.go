@@ -6,7 +6,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/admission/internal/remote"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -16,17 +16,17 @@ import (
 // fakeapi can need more than one server:
 // one serves the removed API versions, the other does not. No group is empty, and the cases keep
 // their order.
-func groupByServer(name string, cases []*fixtures.LoadedCase) [][]*fixtures.LoadedCase {
-	var current, old []*fixtures.LoadedCase
+func groupByServer(name string, cases []*format.LoadedCase) [][]*format.LoadedCase {
+	var current, old []*format.LoadedCase
 	for _, c := range cases {
-		if name == target.FakeAPI && sets.New(fixtures.RemovedVersions()...).HasAny(c.Needs...) {
+		if name == target.FakeAPI && sets.New(format.RemovedVersions()...).HasAny(c.Needs...) {
 			old = append(old, c)
 		} else {
 			current = append(current, c)
 		}
 	}
-	var parts [][]*fixtures.LoadedCase
-	for _, part := range [][]*fixtures.LoadedCase{current, old} {
+	var parts [][]*format.LoadedCase
+	for _, part := range [][]*format.LoadedCase{current, old} {
 		if len(part) > 0 {
 			parts = append(parts, part)
 		}
@@ -41,7 +41,7 @@ type shared struct {
 }
 
 // share starts a server for a group of cases. The caller must call close.
-func share(ctx context.Context, options target.Options, cases []*fixtures.LoadedCase) (shared, error) {
+func share(ctx context.Context, options target.Options, cases []*format.LoadedCase) (shared, error) {
 	options.Needs = target.Needs(cases)
 	t, err := target.Open(ctx, options)
 	if err != nil {
@@ -71,9 +71,9 @@ func connect(handover remote.Handover, isExact bool) (server *runner.Server, dis
 	return server, func() error { return errors.Join(stop(), t.Stop()) }, nil
 }
 
-func strictness(exact bool) fixtures.Strictness {
+func strictness(exact bool) format.Strictness {
 	if exact {
-		return fixtures.Exact
+		return format.Exact
 	}
-	return fixtures.Contract
+	return format.Contract
 }

@@ -5,29 +5,29 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 func TestGroupByServer(t *testing.T) {
-	needing := func(id string, needs ...fixtures.Need) *fixtures.LoadedCase {
-		c := &fixtures.LoadedCase{ID: id}
+	needing := func(id string, needs ...format.Need) *format.LoadedCase {
+		c := &format.LoadedCase{ID: id}
 		c.Needs = needs
 		return c
 	}
-	plain, webhooks := needing("plain"), needing("webhooks", fixtures.NeedHooks)
-	workloads := needing("workloads", fixtures.NeedHooks, fixtures.NeedLegacyWorkloads)
-	configurations := needing("configurations", fixtures.NeedV1beta1Configurations)
+	plain, webhooks := needing("plain"), needing("webhooks", format.NeedHooks)
+	workloads := needing("workloads", format.NeedHooks, format.NeedLegacyWorkloads)
+	configurations := needing("configurations", format.NeedV1beta1Configurations)
 	for _, test := range []struct {
 		target string
-		cases  []*fixtures.LoadedCase
+		cases  []*format.LoadedCase
 		want   [][]string
 	}{
-		{target.FakeAPI, []*fixtures.LoadedCase{plain, workloads, webhooks, configurations},
+		{target.FakeAPI, []*format.LoadedCase{plain, workloads, webhooks, configurations},
 			[][]string{{"plain", "webhooks"}, {"workloads", "configurations"}}},
-		{target.FakeAPI, []*fixtures.LoadedCase{workloads}, [][]string{{"workloads"}}},
-		{target.FakeAPI, []*fixtures.LoadedCase{plain}, [][]string{{"plain"}}},
-		{target.Envtest, []*fixtures.LoadedCase{workloads, plain}, [][]string{{"workloads", "plain"}}},
+		{target.FakeAPI, []*format.LoadedCase{workloads}, [][]string{{"workloads"}}},
+		{target.FakeAPI, []*format.LoadedCase{plain}, [][]string{{"plain"}}},
+		{target.Envtest, []*format.LoadedCase{workloads, plain}, [][]string{{"workloads", "plain"}}},
 	} {
 		var got [][]string
 		for _, part := range groupByServer(test.target, test.cases) {

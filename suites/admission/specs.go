@@ -11,7 +11,7 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 	"github.com/onsi/gomega"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/admission/internal/remote"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
@@ -36,7 +36,7 @@ func Specs(o Options) error {
 	g := gomega.NewGomega(ginkgo.Fail)
 	groups := groupByServer(o.Target.Name, set.Cases)
 	var started []shared // only in the first process
-	servers := map[*fixtures.LoadedCase]*runner.Server{}
+	servers := map[*format.LoadedCase]*runner.Server{}
 	ginkgo.SynchronizedBeforeSuite(func(ctx context.Context) []byte {
 		var handovers []remote.Handover
 		for _, cases := range groups {
@@ -66,7 +66,7 @@ func Specs(o Options) error {
 		}
 		g.Expect(err).To(gomega.Succeed())
 	})
-	describe(set, func(ctx context.Context, c *fixtures.LoadedCase) {
+	describe(set, func(ctx context.Context, c *format.LoadedCase) {
 		assert(runCase(ctx, servers[c], c))
 	})
 	ginkgo.ReportAfterSuite("cases executed", func(report ginkgo.Report) {
@@ -79,7 +79,7 @@ func Specs(o Options) error {
 }
 
 // describe adds a table for each fixture file to Ginkgo's tree. Its entries call run.
-func describe(set *fixtures.Set, run func(context.Context, *fixtures.LoadedCase)) {
+func describe(set *format.Set, run func(context.Context, *format.LoadedCase)) {
 	var files []string
 	entries := map[string][]ginkgo.TableEntry{}
 	for _, c := range set.Cases {
@@ -100,7 +100,7 @@ func describe(set *fixtures.Set, run func(context.Context, *fixtures.LoadedCase)
 
 // labelsOf returns the labels of a case's spec: its area, its behaviors with their levels, its needs
 // and, if the case is serial, serialLabel.
-func labelsOf(ledger *fixtures.Ledger, c *fixtures.LoadedCase) []string {
+func labelsOf(ledger *format.Ledger, c *format.LoadedCase) []string {
 	labels := []string{c.Area}
 	for _, id := range c.Behaviors {
 		labels = append(labels, id)
@@ -120,7 +120,7 @@ func labelsOf(ledger *fixtures.Ledger, c *fixtures.LoadedCase) []string {
 
 // runCase runs a case. If the case ends in an error because the server no longer responds, it also
 // returns why.
-func runCase(ctx context.Context, server *runner.Server, c *fixtures.LoadedCase) (_ reports.Result, dead error) {
+func runCase(ctx context.Context, server *runner.Server, c *format.LoadedCase) (_ reports.Result, dead error) {
 	result := runner.RunWithRetry(ctx, server, c)
 	if result.Outcome == reports.Error {
 		dead = server.CheckAlive(ctx)

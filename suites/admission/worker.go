@@ -15,7 +15,7 @@ import (
 	"github.com/onsi/ginkgo/v2/formatter"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 // RunWorker is the main function of a process that [Run] has started. It takes over the standard
@@ -55,7 +55,7 @@ func runWorker(ctx context.Context, stdin io.Reader, messages io.Writer) error {
 	defer disconnect()
 	out := &messageWriter{encoder: json.NewEncoder(messages)}
 	spec, mine := -1, -1
-	describe(set, func(specCtx context.Context, c *fixtures.LoadedCase) {
+	describe(set, func(specCtx context.Context, c *format.LoadedCase) {
 		if spec++; mine < spec {
 			select {
 			case mine = <-numbers:
@@ -87,7 +87,7 @@ func runWorker(ctx context.Context, stdin io.Reader, messages io.Writer) error {
 }
 
 // loadPlanned loads the cases that the plan names.
-func loadPlanned(plan workerPlan) (*fixtures.Set, error) {
+func loadPlanned(plan workerPlan) (*format.Set, error) {
 	files := sets.New[string]()
 	for _, id := range plan.Cases {
 		files.Insert(fileOf(id))
@@ -96,7 +96,7 @@ func loadPlanned(plan workerPlan) (*fixtures.Set, error) {
 	if err != nil {
 		return nil, err
 	}
-	set := &fixtures.Set{Ledger: all.Ledger}
+	set := &format.Set{Ledger: all.Ledger}
 	for _, c := range all.Cases {
 		if slices.Contains(plan.Cases, c.ID) {
 			set.Cases = append(set.Cases, c)

@@ -14,7 +14,7 @@ import (
 
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/admission/internal/remote"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
@@ -52,9 +52,9 @@ type workers struct {
 	progress display
 	plan     workerPlan
 
-	cases    []*fixtures.LoadedCase // the cases of the running workers
-	next     int                    // the number of the next case that no worker has yet
-	lastExit string                 // why the last worker ended, or the last that failed, with its output
+	cases    []*format.LoadedCase // the cases of the running workers
+	next     int                  // the number of the next case that no worker has yet
+	lastExit string               // why the last worker ended, or the last that failed, with its output
 }
 
 // display shows the progress of a run. See progress.Display.
@@ -73,7 +73,7 @@ func newWorkers(o RunOptions, progress display) *workers {
 }
 
 // run runs the cases in several processes, and then the serial ones in a single process.
-func (w *workers) run(ctx context.Context, cases []*fixtures.LoadedCase) error {
+func (w *workers) run(ctx context.Context, cases []*format.LoadedCase) error {
 	parallel, serial := splitSerial(cases)
 	if err := w.runAll(ctx, parallel, w.options.Procs); err != nil || w.interrupted != "" {
 		return err
@@ -82,7 +82,7 @@ func (w *workers) run(ctx context.Context, cases []*fixtures.LoadedCase) error {
 }
 
 // splitSerial separates the cases that can run in parallel from the serial ones.
-func splitSerial(cases []*fixtures.LoadedCase) (parallel, serial []*fixtures.LoadedCase) {
+func splitSerial(cases []*format.LoadedCase) (parallel, serial []*format.LoadedCase) {
 	for _, c := range cases {
 		if c.Serial {
 			serial = append(serial, c)
@@ -94,7 +94,7 @@ func splitSerial(cases []*fixtures.LoadedCase) (parallel, serial []*fixtures.Loa
 }
 
 // runAll starts up to procs workers, which share the cases, and returns when all workers have ended.
-func (w *workers) runAll(ctx context.Context, cases []*fixtures.LoadedCase, procs int) error {
+func (w *workers) runAll(ctx context.Context, cases []*format.LoadedCase, procs int) error {
 	if len(cases) == 0 {
 		return nil
 	}
@@ -141,7 +141,7 @@ func (w *workers) runAll(ctx context.Context, cases []*fixtures.LoadedCase, proc
 			overdue = time.After(workerGrace)
 		}
 	}
-	missing := func(c *fixtures.LoadedCase) bool { _, done := w.results[c.ID]; return !done }
+	missing := func(c *format.LoadedCase) bool { _, done := w.results[c.ID]; return !done }
 	if w.interrupted == "" && slices.ContainsFunc(cases, missing) {
 		w.interrupted = "the worker processes ended before all cases ran: " + w.lastExit
 	}
@@ -177,7 +177,7 @@ func (w *workers) handle(e workerEvent, live []*worker) {
 			w.finished(lost)
 		}
 	case e.message.Started != "":
-		started := func(c *fixtures.LoadedCase) bool { return c.ID == e.message.Started }
+		started := func(c *format.LoadedCase) bool { return c.ID == e.message.Started }
 		e.worker.running = w.cases[slices.IndexFunc(w.cases, started)]
 		w.progress.Started(e.message.Started)
 	case e.message.Result != nil:
@@ -206,7 +206,7 @@ type workerEvent struct {
 // worker is a process that runs cases.
 type worker struct {
 	*process.Process
-	running *fixtures.LoadedCase // nil between two cases
+	running *format.LoadedCase // nil between two cases
 	stdin   io.WriteCloser
 }
 

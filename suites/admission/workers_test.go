@@ -14,7 +14,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -116,12 +116,12 @@ func TestWorkers(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var cases []*fixtures.LoadedCase
+			var cases []*format.LoadedCase
 			for _, id := range test.cases {
-				cases = append(cases, &fixtures.LoadedCase{ID: id})
+				cases = append(cases, &format.LoadedCase{ID: id})
 			}
 			for _, id := range test.serial {
-				cases = append(cases, &fixtures.LoadedCase{ID: id, Serial: true})
+				cases = append(cases, &format.LoadedCase{ID: id, Serial: true})
 			}
 			ctx, cancel := context.WithCancelCause(t.Context())
 			defer cancel(nil)

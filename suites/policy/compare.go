@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/compare"
@@ -116,7 +116,7 @@ func comparisonReport(c *compare.Comparison, start time.Time, interrupted string
 	}
 	return reports.New(reports.Run{
 		Kind:  reports.KindComparison,
-		Suite: reports.SuiteVersion(), Ledger: &fixtures.Ledger{}, Target: c.Info, Start: start, End: time.Now(),
+		Suite: reports.SuiteVersion(), Ledger: &format.Ledger{}, Target: c.Info, Start: start, End: time.Now(),
 		Interrupted: interrupted, Results: results, PolicyTests: tests,
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
@@ -14,7 +14,7 @@ import (
 
 // decided returns the decisions of the policies in a step of a case, with the positions of the expressions
 // that caused them.
-func decided(c *fixtures.LoadedCase, at string, record decision.Record) []reports.Decided {
+func decided(c *format.LoadedCase, at string, record decision.Record) []reports.Decided {
 	var all []reports.Decided
 	for _, step := range record.Steps {
 		isInvalid := step.Plugin == reports.Definition && step.Outcome == decision.Denied

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
@@ -49,7 +49,7 @@ func Init(ctx context.Context, o InitOptions) error {
 	for _, line := range slices.Concat(files.Notes, files.Problems) {
 		logf("%s", line)
 	}
-	all := slices.DeleteFunc(files.Manifests, func(m *fixtures.Manifest) bool {
+	all := slices.DeleteFunc(files.Manifests, func(m *format.Manifest) bool {
 		return m.IsDefinition() && len(rules.DefinitionOf(m).Spec.Versions) == 0 // a patch of a kustomization
 	})
 	var schemas check.Schemas
@@ -102,9 +102,9 @@ func (o InitOptions) dirs() []string {
 }
 
 // tablePath returns the path of the table for a subject, and reports whether its directory has no other one.
-func tablePath(m *fixtures.Manifest, subjects []*fixtures.Manifest) (path string, isAlone bool) {
+func tablePath(m *format.Manifest, subjects []*format.Manifest) (path string, isAlone bool) {
 	dir := filepath.Dir(m.Position.File)
-	if slices.ContainsFunc(subjects, func(other *fixtures.Manifest) bool {
+	if slices.ContainsFunc(subjects, func(other *format.Manifest) bool {
 		return other != m && filepath.Dir(other.Position.File) == dir
 	}) {
 		return filepath.Join(dir, "test-"+filepath.Base(m.Name())+".yaml"), false

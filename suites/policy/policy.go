@@ -20,7 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/baseline"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
@@ -118,7 +118,7 @@ func newJob(o Options) (j *job, err error) {
 	}
 	for _, table := range j.set.Tables {
 		part := *table
-		part.Cases = slices.DeleteFunc(slices.Clone(table.Cases), func(c *fixtures.LoadedCase) bool {
+		part.Cases = slices.DeleteFunc(slices.Clone(table.Cases), func(c *format.LoadedCase) bool {
 			return !runner.InFocus(focus, c)
 		})
 		if len(part.Cases) > 0 {
@@ -198,8 +198,8 @@ func (j *job) test(ctx context.Context) (reports.Report, error) {
 }
 
 // casesOf returns the cases of tables.
-func casesOf(all []*tables.Table) []*fixtures.LoadedCase {
-	var cases []*fixtures.LoadedCase
+func casesOf(all []*tables.Table) []*format.LoadedCase {
+	var cases []*format.LoadedCase
 	for _, table := range all {
 		cases = append(cases, table.Cases...)
 	}
@@ -207,8 +207,8 @@ func casesOf(all []*tables.Table) []*fixtures.LoadedCase {
 }
 
 // underTest returns the definitions among the manifests, or else the policies.
-func underTest(manifests []*fixtures.Manifest, isDefinitions bool) []*fixtures.Manifest {
-	return slices.DeleteFunc(slices.Clone(manifests), func(m *fixtures.Manifest) bool {
+func underTest(manifests []*format.Manifest, isDefinitions bool) []*format.Manifest {
+	return slices.DeleteFunc(slices.Clone(manifests), func(m *format.Manifest) bool {
 		return !(isDefinitions && m.IsDefinition() || !isDefinitions && m.IsPolicy())
 	})
 }

@@ -16,7 +16,7 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
@@ -52,10 +52,10 @@ type group struct {
 }
 
 // manifests returns the policies and the definitions.
-func (g *group) manifests() []*fixtures.Manifest { return sharedOf(g.tables[0]) }
+func (g *group) manifests() []*format.Manifest { return sharedOf(g.tables[0]) }
 
-func sharedOf(table *tables.Table) []*fixtures.Manifest {
-	return slices.DeleteFunc(slices.Clone(table.Manifests), func(m *fixtures.Manifest) bool {
+func sharedOf(table *tables.Table) []*format.Manifest {
+	return slices.DeleteFunc(slices.Clone(table.Manifests), func(m *format.Manifest) bool {
 		return !server.IsShared(m)
 	})
 }
@@ -63,7 +63,7 @@ func sharedOf(table *tables.Table) []*fixtures.Manifest {
 func newRun(j *job) *run {
 	r := &run{job: j, info: reports.TargetInfo{Name: j.Target.Name}, results: map[string]reports.Result{},
 		coverage: rules.NewCoverage(underTest(j.set.Manifests, j.Definitions)), notes: j.set.Notes, shownAt: time.Now()}
-	isSame := func(a, b *fixtures.Manifest) bool {
+	isSame := func(a, b *format.Manifest) bool {
 		return a == b || a.Position == b.Position && reflect.DeepEqual(a.Object, b.Object)
 	}
 	for _, table := range j.selected {
@@ -87,7 +87,7 @@ func newRun(j *job) *run {
 func (r *run) runAll(ctx context.Context) (err error) {
 	first := server.Server{Options: r.Target}
 	first.Options.Needs = target.Needs(casesOf(r.selected))
-	if first.Options.Needs.Has(fixtures.NeedHooks) {
+	if first.Options.Needs.Has(format.NeedHooks) {
 		if first.Webhooks, err = webhookserver.NewPool("127.0.0.1"); err != nil {
 			return err
 		}
@@ -160,7 +160,7 @@ func (r *run) runGroup(ctx context.Context, s *server.Server, g *group) error {
 }
 
 // runCase runs a case, and adds the decisions of policies to its result.
-func (r *run) runCase(ctx context.Context, s *server.Server, g *group, c *fixtures.LoadedCase) (reports.Result, error) {
+func (r *run) runCase(ctx context.Context, s *server.Server, g *group, c *format.LoadedCase) (reports.Result, error) {
 	var answered []reports.Step
 	s.Runner.OnAnswer = func(_ string, step reports.Step) { answered = append(answered, step) }
 	result, err := s.Run(ctx, c)
@@ -269,7 +269,7 @@ func (r *run) report(start time.Time, interrupted string, warnings []reports.Res
 	reportManifestsOnce(results)
 	return reports.New(reports.Run{
 		Kind:  reports.KindPolicy,
-		Suite: reports.SuiteVersion(), Ledger: &fixtures.Ledger{}, Target: r.info, Selection: selection, Start: start,
+		Suite: reports.SuiteVersion(), Ledger: &format.Ledger{}, Target: r.info, Selection: selection, Start: start,
 		End: time.Now(), Interrupted: interrupted, Results: append(results, warnings...), PolicyTests: tests,
 	})
 }

@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/baseline"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
@@ -29,7 +29,7 @@ const rulePrefix = "policy."
 
 // runChecks checks the manifests of a group, and sends variations of the objects in the cases that passed.
 func (r *run) runChecks(ctx context.Context, s *server.Server, g *group) error {
-	var manifests []*fixtures.Manifest
+	var manifests []*format.Manifest
 	for _, table := range g.tables {
 		for _, m := range table.Manifests {
 			if !slices.Contains(manifests, m) {
@@ -38,10 +38,10 @@ func (r *run) runChecks(ctx context.Context, s *server.Server, g *group) error {
 		}
 	}
 	env := &check.Env{Schemas: &r.schemas}
-	if err := env.StartPolicies(s.Target, rules.Describe(g.manifests(), nil, nil)); err != nil {
+	if err := env.StartPolicies(ctx, s.Target, rules.Describe(g.manifests(), nil, nil)); err != nil {
 		return err
 	}
-	checked := slices.DeleteFunc(manifests, func(m *fixtures.Manifest) bool {
+	checked := slices.DeleteFunc(manifests, func(m *format.Manifest) bool {
 		return m.IsDefinition() != r.Definitions
 	})
 	findings, err := r.findings(ctx, env, rules.Checks(checked))
@@ -64,7 +64,7 @@ func (r *run) checkScene(ctx context.Context, s *server.Server, g *group, scene 
 	manifests := scene.Table.Manifests
 	policies := rules.Describe(manifests, underTest(manifests, r.Definitions), scene.Objects)
 	env := &check.Env{Schemas: &r.schemas}
-	if err := env.StartPolicies(s.Target, policies); err != nil {
+	if err := env.StartPolicies(ctx, s.Target, policies); err != nil {
 		return err
 	}
 	matched := slices.DeleteFunc(scene.Samples, func(sample *check.Sample) bool {
@@ -84,7 +84,7 @@ func (r *run) checkScene(ctx context.Context, s *server.Server, g *group, scene 
 		name := strings.TrimPrefix(f.Check.ID, rulePrefix) + "-" + rowName(f)
 		warning.Failures[0].Object = scene.Row(name, f.Result.Step, f.Expect)
 		warning.Failures[0].Table = scene.Table.Path
-		hideSecrets(&warning, []fixtures.Object{f.Result.Body, f.Result.Old})
+		hideSecrets(&warning, []format.Object{f.Result.Body, f.Result.Old})
 		hideSecrets(&warning, scene.Objects)
 		g.warnings = append(g.warnings, warning)
 	}
@@ -113,7 +113,7 @@ func (r *run) findings(ctx context.Context, env *check.Env, checks []*check.Chec
 }
 
 // addErrors adds a warning for each expression that has failed in a case.
-func (g *group) addErrors(c *fixtures.LoadedCase, steps []decision.Step) {
+func (g *group) addErrors(c *format.LoadedCase, steps []decision.Step) {
 	for _, step := range steps {
 		for _, failed := range check.Errors(step) {
 			f := properties.ErrorFinding(failed, "in the case "+path.Base(c.ID))
@@ -127,7 +127,7 @@ func (g *group) addErrors(c *fixtures.LoadedCase, steps []decision.Step) {
 }
 
 // newWarning returns the result for a finding about an expression in one of the manifests.
-func newWarning(f check.Finding, manifests []*fixtures.Manifest) reports.Result {
+func newWarning(f check.Finding, manifests []*format.Manifest) reports.Result {
 	at := rules.Owner(manifests, f.Expression).PositionOf(f.Expression.Path)
 	return reports.Result{
 		ID: reports.Warnings + "/" + f.Key(), Title: f.Check.Doc.Statement, Area: reports.Warnings, File: at.File,
@@ -177,8 +177,8 @@ func (r *run) updateBaseline() error {
 	return err
 }
 
-func objectsOf(manifests []*fixtures.Manifest) []fixtures.Object {
-	var objects []fixtures.Object
+func objectsOf(manifests []*format.Manifest) []format.Object {
+	var objects []format.Object
 	for _, m := range manifests {
 		objects = append(objects, m.Object)
 	}

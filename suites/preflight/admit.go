@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/transport"
@@ -18,6 +18,8 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
 // This file applies the manifests, and sends what controllers would create for them.
@@ -25,7 +27,7 @@ import (
 // subject is a manifest with the results of its requests.
 type subject struct {
 	manifest.Object
-	// typed is the stored object if its kind is one of typedKinds.
+	// typed is the stored object if its kind matters for quotas.
 	typed runtime.Object
 	// charges are what the object uses of quotas, and then what its children use.
 	charges []charge
@@ -148,30 +150,30 @@ func (c *checker) isResized(s *subject) bool {
 
 // admitChildren sends one of each kind of child, and charges quotas for all of them.
 func (c *checker) admitChildren(ctx context.Context, s *subject, parent runtime.Object, parents int) error {
-	for _, child := range childrenOf(ctx, parent) {
-		count, what := parents*child.count, "its "+child.noun
+	for _, child := range workloads.Children(ctx, parent) {
+		count, what := parents*child.Count, "its "+child.Noun
 		if err := c.storeQuotas(ctx, s.GetNamespace(), count == 0); err != nil {
 			return err
 		}
-		var admitted typedObject
+		var admitted workloads.Object
 		send := func() (a answer) {
 			admitted, a = c.create(ctx, child)
 			return a
 		}
-		pod, _ := child.object.(*corev1.Pod)
+		pod, _ := child.Object.(*corev1.Pod)
 		if !c.evaluate(s, rulePods, what, c.sendPod(ctx, s, rulePods, what, cmp.Or(pod, &corev1.Pod{}), send)) {
 			continue
 		}
 		if pod != nil && c.WriteDir != "" {
 			s.pod = admitted.(*corev1.Pod)
 		}
-		all := newCharge(c.evaluators, child.resource.GroupResource(), admitted, count)
+		all := newCharge(c.evaluators, child.Resource.GroupResource(), admitted, count)
 		fitting, _ := c.budgetOf(s.GetNamespace()).room(all)
 		if c.charge(s, all.times(fitting)); fitting < count { // let the API server say why
 			if err := c.storeQuotas(ctx, s.GetNamespace(), false); err != nil {
 				return err
 			}
-			c.evaluate(s, rulePods, fmt.Sprintf("%d of its %d %s", count-fitting, count, child.noun), send())
+			c.evaluate(s, rulePods, fmt.Sprintf("%d of its %d %s", count-fitting, count, child.Noun), send())
 		}
 		if err := c.admitChildren(ctx, s, admitted, count); err != nil {
 			return err
@@ -251,8 +253,11 @@ func (c *checker) sendPod(
 }
 
 func (c *checker) isMissing(ctx context.Context, ref reference) bool {
-	return apierrors.IsNotFound(c.client.Get().AbsPath(pathOf(ref.WithVersion("v1").GroupVersion())).
-		NamespaceIfScoped(ref.Namespace, ref.Namespace != "").Resource(ref.resource).Name(ref.Name).Do(ctx).Error())
+	resource := client.Resource{
+		GroupVersionResource: ref.WithVersion("v1").GroupVersion().WithResource(ref.resource), IsNamespaced: true,
+	}
+	response, err := c.client.Do(ctx, &client.Request{Method: http.MethodGet, Path: resource.Path(ref.Namespace, ref.Name, "")})
+	return err == nil && response.Code == http.StatusNotFound
 }
 
 // checkRollingUpdates warns of workloads whose quotas have no room for the additional pods of an update.
@@ -262,10 +267,10 @@ func (c *checker) checkRollingUpdates() {
 		if s.isDenied || len(b.quotas) == 0 {
 			continue
 		}
-		surge, hash := surgeOf(s.typed)
+		surge, hash := workloads.Surge(s.typed)
 		states := [][]charge{s.charges} // the update must fit at its end, and at its start
 		if old != nil {
-			if _, oldHash := surgeOf(old.typed); oldHash == hash {
+			if _, oldHash := workloads.Surge(old.typed); oldHash == hash {
 				continue
 			}
 			states = [][]charge{old.charges, s.charges}

@@ -7,11 +7,12 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
@@ -25,17 +26,21 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
 // api is the API server of a check, with its clients. They send one request at a time.
 type api struct {
 	server     *fakeapi.Server
-	client     *rest.RESTClient
+	client     *client.Client
 	loader     *manifest.Loader
 	evaluators quota.Registry
 
+	// transport is that of the loader.
 	transport http.RoundTripper
-	// user sends the requests. The zero value is the administrator.
+	// user sends the requests of the loader. The zero value is the administrator.
 	user transport.ImpersonationConfig
 	// auditID is that of the last write.
 	auditID string
@@ -98,21 +103,20 @@ func serviceRanges(manifests []manifest.Object) []net.IPNet {
 
 func (a *api) connect() (err error) {
 	config := a.server.RESTConfig()
-	config.NegotiatedSerializer, config.WarningHandler = scheme.Codecs.WithoutConversion(), rest.NoWarnings{}
 	config.NextProtos = []string{"http/1.1"} // for one request at a time, it is faster than HTTP/2
 	if a.transport, err = rest.TransportFor(config); err != nil {
 		return err
 	}
-	client := &http.Client{Transport: a}
 	var errs [3]error
-	a.client, errs[0] = rest.UnversionedRESTClientForConfigAndClient(config, client)
-	a.loader, errs[1] = manifest.NewLoader(config, client)
+	a.client, errs[0] = client.New(config)
+	a.loader, errs[1] = manifest.NewLoader(config, &http.Client{Transport: a})
 	a.evaluators, errs[2] = newEvaluators()
 	return errors.Join(errs[:]...)
 }
 
 func (a *api) stop() {
 	utilnet.CloseIdleConnectionsFor(a.transport)
+	a.client.Close()
 	a.server.Stop()
 }
 
@@ -143,42 +147,45 @@ func (a *api) as(user transport.ImpersonationConfig, send func() (warnings []str
 	defer func() { a.user = transport.ImpersonationConfig{} }()
 	var result answer
 	result.warnings, result.err = send()
-	if records := a.server.Decisions(a.auditID); len(records) > 0 {
-		result.record = records[0]
-	}
+	result.record = a.recordOf(a.auditID)
 	return result
 }
 
 // create creates a child in a dry run, as its controller. It returns the admitted object, or else a
 // copy of the child.
-func (a *api) create(ctx context.Context, c child) (typedObject, answer) {
-	user := transport.ImpersonationConfig{UserName: serviceaccount.MakeUsername("kube-system", c.controller)}
-	object := c.object.DeepCopyObject().(typedObject)
-	return object, a.as(user, func() (warnings []string, err error) {
-		encoder := protobuf.NewSerializer(scheme.Scheme, scheme.Scheme)
-		body, err := runtime.Encode(scheme.Codecs.EncoderForVersion(encoder, c.resource.GroupVersion()), c.object)
-		if err != nil {
-			return nil, err
-		}
-		result := a.client.Post().AbsPath(pathOf(c.resource.GroupVersion())).Namespace(object.GetNamespace()).
-			Resource(c.resource.Resource).Param("dryRun", "All").Param("fieldManager", "kube-controller-manager").
-			SetHeader("Content-Type", runtime.ContentTypeProtobuf).SetHeader("Accept", runtime.ContentTypeProtobuf).
-			Body(body).Do(ctx)
-		for _, warning := range result.Warnings() {
-			warnings = append(warnings, warning.Text)
-		}
-		if apierrors.IsAlreadyExists(result.Error()) { // the server checks this after admission
-			return warnings, nil
-		}
-		return warnings, result.Into(object)
+func (a *api) create(ctx context.Context, c workloads.Child) (workloads.Object, answer) {
+	object := c.Object.DeepCopyObject().(workloads.Object)
+	encoder := protobuf.NewSerializer(scheme.Scheme, scheme.Scheme)
+	body, err := runtime.Encode(scheme.Codecs.EncoderForVersion(encoder, c.Resource.GroupVersion()), c.Object)
+	if err != nil {
+		return object, answer{err: err}
+	}
+	resource := client.Resource{GroupVersionResource: c.Resource, IsNamespaced: true}
+	response, err := a.client.Do(ctx, &client.Request{
+		Method: http.MethodPost, Path: resource.Path(object.GetNamespace(), "", ""),
+		Query:       url.Values{"dryRun": {metav1.DryRunAll}, "fieldManager": {"kube-controller-manager"}},
+		ContentType: runtime.ContentTypeProtobuf, Headers: map[string]string{"Accept": runtime.ContentTypeProtobuf},
+		Body: body, User: &format.User{Name: serviceaccount.MakeUsername(metav1.NamespaceSystem, c.Controller)},
 	})
+	if err != nil {
+		return object, answer{err: err}
+	}
+	result := answer{err: response.Err(), warnings: response.Warnings, record: a.recordOf(response.AuditID)}
+	if result.err == nil {
+		_, _, result.err = encoder.Decode(response.Body, nil, object)
+	}
+	if apierrors.IsAlreadyExists(result.err) { // the server checks this after admission
+		result.err = nil
+	}
+	return object, result
 }
 
-func pathOf(version schema.GroupVersion) string {
-	if version.Group == "" {
-		return "/api/" + version.Version
+// recordOf returns the decision on a request. It is zero if the request did not reach admission.
+func (a *api) recordOf(auditID string) decision.Record {
+	if records := a.server.Decisions(auditID); len(records) > 0 {
+		return records[0]
 	}
-	return "/apis/" + version.String()
+	return decision.Record{}
 }
 
 // store stores an object without validation and admission.

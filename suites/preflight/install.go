@@ -25,6 +25,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
 // This file installs what exists before the manifests are applied.
@@ -210,7 +211,7 @@ func (c *checker) register(ctx context.Context, s *subject, stored manifest.Resu
 	if c.stored[s.ID()] = s.Object; s.GetKind() == "CustomResourceDefinition" {
 		return c.skipConversion(ctx, s, stored.JSON)
 	}
-	if kind := s.GroupVersionKind(); typedKinds.Has(kind.GroupKind().String()) {
+	if kind := s.GroupVersionKind(); isCharged(kind.GroupKind()) {
 		withDefaults := legacyscheme.Codecs.UniversalDecoder(kind.GroupVersion())
 		if s.typed, err = runtime.Decode(withDefaults, stored.JSON); err != nil {
 			return err
@@ -224,9 +225,10 @@ func (c *checker) register(ctx context.Context, s *subject, stored manifest.Resu
 	return nil
 }
 
-// typedKinds are the kinds whose content matters for quotas.
-var typedKinds = sets.New("Pod", "Service", "PersistentVolumeClaim", "ResourceQuota", "ReplicationController",
-	"Deployment.apps", "ReplicaSet.apps", "StatefulSet.apps", "DaemonSet.apps", "Job.batch", "CronJob.batch")
+// isCharged reports whether the content of a kind matters for quotas.
+func isCharged(kind schema.GroupKind) bool {
+	return workloads.Is(kind) || slices.Contains([]string{"Service", "PersistentVolumeClaim", "ResourceQuota"}, kind.String())
+}
 
 // skipConversion removes the conversion webhook from a stored definition, unless it has an address.
 func (c *checker) skipConversion(ctx context.Context, s *subject, stored []byte) error {
@@ -266,10 +268,10 @@ func (c *checker) hasAddress(config *apiextensionsv1.WebhookClientConfig) bool {
 
 // chargeChildren charges what controllers have created for an existing workload.
 func (c *checker) chargeChildren(ctx context.Context, s *subject, parent runtime.Object, parents int) {
-	for _, child := range childrenOf(ctx, parent) {
+	for _, child := range workloads.Children(ctx, parent) {
 		object, _ := c.create(ctx, child) // the pods can run although new ones are denied
-		c.charge(s, newCharge(c.evaluators, child.resource.GroupResource(), object, parents*child.count))
-		c.chargeChildren(ctx, s, object, parents*child.count)
+		c.charge(s, newCharge(c.evaluators, child.Resource.GroupResource(), object, parents*child.Count))
+		c.chargeChildren(ctx, s, object, parents*child.Count)
 	}
 }
 

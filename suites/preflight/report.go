@@ -19,7 +19,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/baseline"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
@@ -44,30 +44,30 @@ func newRun(o Options) reports.Run {
 	return reports.Run{
 		Kind: reports.KindPreflight, Suite: reports.SuiteVersion(), Start: now, End: now, Interrupted: reports.NotEnded,
 		Target:    reports.TargetInfo{Name: "fakeapi"},
-		Ledger:    &fixtures.Ledger{Areas: []fixtures.Area{{ID: area, Title: "Manifests", Finished: true}}},
+		Ledger:    &format.Ledger{Areas: []format.Area{{ID: area, Title: "Manifests", Finished: true}}},
 		Preflight: &reports.PreflightInfo{Manifests: o.Manifests, Strict: o.Strict},
 	}
 }
 
 // rules returns all rules, by their ids.
-func rules() map[string]fixtures.Behavior {
-	all := map[string]fixtures.Behavior{}
-	add := func(id string, level fixtures.Level, statement, source string) {
-		all[id] = fixtures.Behavior{
-			ID: id, Area: area, Statement: statement, Kind: fixtures.Documented, Sources: []string{source},
+func rules() map[string]format.Behavior {
+	all := map[string]format.Behavior{}
+	add := func(id string, level format.Level, statement, source string) {
+		all[id] = format.Behavior{
+			ID: id, Area: area, Statement: statement, Kind: format.Documented, Sources: []string{source},
 			Level: level, API: []string{"v1"},
 		}
 	}
 	const docs = "https://kubernetes.io/docs/"
 	const admission = docs + "reference/access-authn-authz/admission-controllers/"
-	add(ruleObjects, fixtures.Must, "The API server admits the object.", admission)
-	add(rulePods, fixtures.Must, "The API server admits what the controller of a workload creates.", admission)
-	add(ruleRollingUpdate, fixtures.Should, "The quotas have room for the additional pods of a rolling update.",
+	add(ruleObjects, format.Must, "The API server admits the object.", admission)
+	add(rulePods, format.Must, "The API server admits what the controller of a workload creates.", admission)
+	add(ruleRollingUpdate, format.Should, "The quotas have room for the additional pods of a rolling update.",
 		docs+"concepts/workloads/controllers/deployment/#max-surge")
-	add(ruleUnique, fixtures.Should, "The manifests contain each object once.",
+	add(ruleUnique, format.Should, "The manifests contain each object once.",
 		docs+"concepts/overview/working-with-objects/names/")
-	add(ruleWarnings, fixtures.Should, "The API server has no warnings about the object.", admission)
-	add(ruleWebhooks, fixtures.Should, "Webhook configurations pass the checks of manifests in gatehouse webhook.",
+	add(ruleWarnings, format.Should, "The API server has no warnings about the object.", admission)
+	add(ruleWebhooks, format.Should, "Webhook configurations pass the checks of manifests in gatehouse webhook.",
 		docs+"concepts/cluster-administration/admission-webhooks-good-practices/")
 	return all
 }

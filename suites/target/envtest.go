@@ -24,7 +24,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 	"sigs.k8s.io/yaml"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 )
@@ -41,9 +41,9 @@ type envtestTarget struct {
 	*prober
 	processes         *process.Group
 	plane             *envtest.ControlPlane
-	controllerManager *process.Process        // nil if the cases do not need controllers
-	hasStaticFiles    bool                    // see fixtures.NeedStaticConfigurations
-	removedVersions   sets.Set[fixtures.Need] // the removed API versions that the server still serves
+	controllerManager *process.Process      // nil if the cases do not need controllers
+	hasStaticFiles    bool                  // see format.NeedStaticConfigurations
+	removedVersions   sets.Set[format.Need] // the removed API versions that the server still serves
 	admin             *rest.Config
 	info              reports.TargetInfo
 	store             rawStore
@@ -64,8 +64,8 @@ func openEnvtest(ctx context.Context, options Options) (_ Target, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("target %s: %w", Envtest, err)
 	}
-	withControllers := options.Needs.Has(fixtures.NeedControllers) && found.controllerManager != "" &&
-		release.AtLeast(version.MustParse(fixtures.OldestVersion)) // older ones lack one of the controllers
+	withControllers := options.Needs.Has(format.NeedControllers) && found.controllerManager != "" &&
+		release.AtLeast(version.MustParse(format.OldestVersion)) // older ones lack one of the controllers
 
 	t := &envtestTarget{audit: newAuditLog(), log: &process.Tail{}}
 	defer func() {
@@ -228,14 +228,14 @@ func (t *envtestTarget) Info() reports.TargetInfo { return t.info }
 
 func (t *envtestTarget) RESTConfig() *rest.Config { return rest.CopyConfig(t.admin) }
 
-func (t *envtestTarget) Abilities() sets.Set[fixtures.Need] {
-	can := sets.New(fixtures.NeedHooks, fixtures.NeedAudit, fixtures.NeedRawStore, fixtures.NeedRestart,
-		fixtures.NeedInTreePlugins, fixtures.NeedMetrics, fixtures.NeedBuiltInParams)
+func (t *envtestTarget) Abilities() sets.Set[format.Need] {
+	can := sets.New(format.NeedHooks, format.NeedAudit, format.NeedRawStore, format.NeedRestart,
+		format.NeedInTreePlugins, format.NeedMetrics, format.NeedBuiltInParams)
 	if t.controllerManager != nil {
-		can.Insert(fixtures.NeedControllers)
+		can.Insert(format.NeedControllers)
 	}
 	if t.hasStaticFiles {
-		can.Insert(fixtures.NeedStaticConfigurations)
+		can.Insert(format.NeedStaticConfigurations)
 	}
 	return can.Union(t.removedVersions)
 }

@@ -21,13 +21,13 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/target/assets"
 )
 
 // openForTest opens a real server. It skips the test in "make test": "make compare" runs the test.
-func openForTest(t *testing.T, needs ...fixtures.Need) Target {
+func openForTest(t *testing.T, needs ...format.Need) Target {
 	t.Helper()
 	if os.Getenv(assets.Variable) == "" {
 		t.Skipf("%s is not set: `make compare` sets it", assets.Variable)
@@ -46,7 +46,7 @@ func openForTest(t *testing.T, needs ...fixtures.Need) Target {
 
 // TestEnvtest checks all methods of the target on a real server.
 func TestEnvtest(t *testing.T) {
-	server := openForTest(t, fixtures.NeedControllers)
+	server := openForTest(t, format.NeedControllers)
 	client := kubernetes.NewForConfigOrDie(server.RESTConfig())
 
 	t.Run("info", func(t *testing.T) {
@@ -55,8 +55,8 @@ func TestEnvtest(t *testing.T) {
 			server.Logs() == "" {
 			t.Errorf("info %+v, log %q", info, server.Logs())
 		}
-		for _, need := range []fixtures.Need{fixtures.NeedHooks, fixtures.NeedAudit, fixtures.NeedRawStore,
-			fixtures.NeedRestart, fixtures.NeedInTreePlugins} {
+		for _, need := range []format.Need{format.NeedHooks, format.NeedAudit, format.NeedRawStore,
+			format.NeedRestart, format.NeedInTreePlugins} {
 			if !server.Abilities().Has(need) {
 				t.Errorf("the target does not support %s", need)
 			}
@@ -179,7 +179,7 @@ func TestEnvtest(t *testing.T) {
 	})
 
 	t.Run("controllers", func(t *testing.T) {
-		if !server.Abilities().Has(fixtures.NeedControllers) {
+		if !server.Abilities().Has(format.NeedControllers) {
 			t.Skip("the assets have no kube-controller-manager")
 		}
 		namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "ends"}}
@@ -274,33 +274,33 @@ func testWebhooks(t *testing.T, server Target, client kubernetes.Interface) {
 	text := "not a review"
 	for _, test := range []struct {
 		name    string
-		webhook fixtures.Webhook
+		webhook format.Webhook
 		service bool   // called through a Service
 		want    string // in the error message; empty if the request is admitted
 		calls   int
 	}{
 		{name: "sound", calls: 1},
 		{name: "service", service: true, calls: 1},
-		{name: "denied", webhook: fixtures.Webhook{Answer: []fixtures.Answer{
-			{Status: fixtures.Object{"message": "never"}}}}, want: "denied the request: never", calls: 1},
-		{name: "unknown-ca", webhook: fixtures.Webhook{TLS: fixtures.TLSUnknownCA},
+		{name: "denied", webhook: format.Webhook{Answer: []format.Answer{
+			{Status: format.Object{"message": "never"}}}}, want: "denied the request: never", calls: 1},
+		{name: "unknown-ca", webhook: format.Webhook{TLS: format.TLSUnknownCA},
 			want: "certificate signed by unknown authority"},
-		{name: "wrong-name", webhook: fixtures.Webhook{TLS: fixtures.TLSWrongName},
+		{name: "wrong-name", webhook: format.Webhook{TLS: format.TLSWrongName},
 			want: "x509: cannot validate certificate"},
-		{name: "expired", webhook: fixtures.Webhook{TLS: fixtures.TLSExpired}, want: "certificate has expired"},
-		{name: "refused", webhook: fixtures.Webhook{Refuse: true}, want: "connection refused"},
-		{name: "closed", webhook: fixtures.Webhook{
-			Answer: []fixtures.Answer{{HTTP: &fixtures.HTTPAnswer{Close: true}}}},
+		{name: "expired", webhook: format.Webhook{TLS: format.TLSExpired}, want: "certificate has expired"},
+		{name: "refused", webhook: format.Webhook{Refuse: true}, want: "connection refused"},
+		{name: "closed", webhook: format.Webhook{
+			Answer: []format.Answer{{HTTP: &format.HTTPAnswer{Close: true}}}},
 			want: "EOF", calls: 1},
-		{name: "truncated", webhook: fixtures.Webhook{
-			Answer: []fixtures.Answer{{HTTP: &fixtures.HTTPAnswer{Truncate: 5}}}}, want: "unexpected EOF", calls: 1},
-		{name: "body", webhook: fixtures.Webhook{Answer: []fixtures.Answer{{HTTP: &fixtures.HTTPAnswer{Body: &text}}}},
+		{name: "truncated", webhook: format.Webhook{
+			Answer: []format.Answer{{HTTP: &format.HTTPAnswer{Truncate: 5}}}}, want: "unexpected EOF", calls: 1},
+		{name: "body", webhook: format.Webhook{Answer: []format.Answer{{HTTP: &format.HTTPAnswer{Body: &text}}}},
 			want: "couldn't get version/kind", calls: 1},
-		{name: "slow", webhook: fixtures.Webhook{Answer: []fixtures.Answer{{Delay: "1h"}}},
+		{name: "slow", webhook: format.Webhook{Answer: []format.Answer{{Delay: "1h"}}},
 			want: "context deadline exceeded", calls: 1},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			webhooks := map[string]fixtures.Webhook{"webhook": test.webhook}
+			webhooks := map[string]format.Webhook{"webhook": test.webhook}
 			servers, err := pool.Open(test.name, webhooks)
 			if err != nil {
 				t.Fatal(err)

@@ -20,7 +20,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 )
@@ -41,9 +41,9 @@ func openFakeAPI(ctx context.Context, options Options) (Target, error) {
 	logger := funcr.New(func(prefix, args string) { fmt.Fprintln(log, prefix, args) },
 		funcr.Options{LogTimestamp: true})
 	// The server must outlive ctx, so that cases can clean up.
-	t := &fakeTarget{log: log, removedVersions: options.Needs.HasAny(fixtures.RemovedVersions()...)}
+	t := &fakeTarget{log: log, removedVersions: options.Needs.HasAny(format.RemovedVersions()...)}
 	admissionConfig := ""
-	if options.Needs.Has(fixtures.NeedStaticConfigurations) &&
+	if options.Needs.Has(format.NeedStaticConfigurations) &&
 		utilfeature.DefaultFeatureGate.Enabled(features.ManifestBasedAdmissionControlConfig) {
 		var err error
 		if t.staticFiles, err = process.NewGroup("static"); err != nil {
@@ -90,14 +90,14 @@ func (t *fakeTarget) Info() reports.TargetInfo {
 
 func (t *fakeTarget) RESTConfig() *rest.Config { return t.server.RESTConfig() }
 
-func (t *fakeTarget) Abilities() sets.Set[fixtures.Need] {
-	can := sets.New(fixtures.NeedHooks, fixtures.NeedAudit, fixtures.NeedRawStore, fixtures.NeedRestart,
-		fixtures.NeedInTreePlugins, fixtures.NeedControllers, fixtures.NeedMetrics, fixtures.NeedBuiltInParams)
+func (t *fakeTarget) Abilities() sets.Set[format.Need] {
+	can := sets.New(format.NeedHooks, format.NeedAudit, format.NeedRawStore, format.NeedRestart,
+		format.NeedInTreePlugins, format.NeedControllers, format.NeedMetrics, format.NeedBuiltInParams)
 	if t.removedVersions {
-		can.Insert(fixtures.RemovedVersions()...)
+		can.Insert(format.RemovedVersions()...)
 	}
 	if t.staticFiles != nil {
-		can.Insert(fixtures.NeedStaticConfigurations)
+		can.Insert(format.NeedStaticConfigurations)
 	}
 	return can
 }

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 // TestFakeAPI checks all methods of the target.
@@ -23,13 +23,13 @@ func TestFakeAPI(t *testing.T) {
 	if info := server.Info(); info.Name != FakeAPI || !strings.HasPrefix(info.Version, "v1.") {
 		t.Errorf("info %+v", info)
 	}
-	for _, need := range []fixtures.Need{fixtures.NeedHooks, fixtures.NeedAudit, fixtures.NeedRawStore,
-		fixtures.NeedRestart} {
+	for _, need := range []format.Need{format.NeedHooks, format.NeedAudit, format.NeedRawStore,
+		format.NeedRestart} {
 		if !server.Abilities().Has(need) {
 			t.Errorf("the target does not support %s", need)
 		}
 	}
-	if server.Abilities().Has(fixtures.NeedV1beta1Configurations) {
+	if server.Abilities().Has(format.NeedV1beta1Configurations) {
 		t.Error("the target serves removed versions without a need")
 	}
 	testWebhooks(t, server, client)
@@ -61,18 +61,18 @@ func TestFakeAPI(t *testing.T) {
 }
 
 func TestFakeAPIWithRemovedVersions(t *testing.T) {
-	server, err := Open(t.Context(), Options{Name: FakeAPI, Needs: sets.New(fixtures.NeedLegacyWorkloads)})
+	server, err := Open(t.Context(), Options{Name: FakeAPI, Needs: sets.New(format.NeedLegacyWorkloads)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer server.Stop()
-	if !server.Abilities().HasAll(fixtures.NeedLegacyWorkloads, fixtures.NeedV1beta1Configurations,
-		fixtures.NeedHooks) {
+	if !server.Abilities().HasAll(format.NeedLegacyWorkloads, format.NeedV1beta1Configurations,
+		format.NeedHooks) {
 		t.Errorf("the target supports %v", server.Abilities().UnsortedList())
 	}
 	client := kubernetes.NewForConfigOrDie(server.RESTConfig())
-	for need, has := range map[fixtures.Need]func(context.Context, kubernetes.Interface) (bool, error){
-		fixtures.NeedLegacyWorkloads: hasLegacyWorkloads, fixtures.NeedV1beta1Configurations: hasV1beta1Configurations,
+	for need, has := range map[format.Need]func(context.Context, kubernetes.Interface) (bool, error){
+		format.NeedLegacyWorkloads: hasLegacyWorkloads, format.NeedV1beta1Configurations: hasV1beta1Configurations,
 	} {
 		if served, err := has(t.Context(), client); err != nil || !served {
 			t.Errorf("%s by discovery: %t, error %v", need, served, err)

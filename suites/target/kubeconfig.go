@@ -20,7 +20,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
@@ -30,7 +30,7 @@ type clusterTarget struct {
 	*prober
 	config         *rest.Config
 	info           reports.TargetInfo
-	can            sets.Set[fixtures.Need]
+	can            sets.Set[format.Need]
 	webhookAddress string
 }
 
@@ -116,35 +116,35 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 // for nodes and for API versions, and checks whether admission plugins change a pod.
 func findAbilities(
 	ctx context.Context, client kubernetes.Interface, options Options,
-) (sets.Set[fixtures.Need], error) {
+) (sets.Set[format.Need], error) {
 	can, err := findNeeds(ctx, client, append([]needCheck{
-		{fixtures.NeedControllers, hasControllers},
-		{fixtures.NeedInTreePlugins, hasPlugins},
-		{fixtures.NeedMetrics, hasMetrics},
-		{fixtures.NeedNodes, hasNodes},
+		{format.NeedControllers, hasControllers},
+		{format.NeedInTreePlugins, hasPlugins},
+		{format.NeedMetrics, hasMetrics},
+		{format.NeedNodes, hasNodes},
 	}, removedVersionChecks()...))
 	if err == nil && options.WebhookAddress != "" {
-		can.Insert(fixtures.NeedHooks)
+		can.Insert(format.NeedHooks)
 	}
 	return can, err
 }
 
 // needCheck finds out whether a server meets a need.
 type needCheck struct {
-	need fixtures.Need
+	need format.Need
 	has  func(context.Context, kubernetes.Interface) (bool, error)
 }
 
 func removedVersionChecks() []needCheck {
 	return []needCheck{
-		{fixtures.NeedLegacyWorkloads, hasLegacyWorkloads},
-		{fixtures.NeedV1beta1Configurations, hasV1beta1Configurations},
+		{format.NeedLegacyWorkloads, hasLegacyWorkloads},
+		{format.NeedV1beta1Configurations, hasV1beta1Configurations},
 	}
 }
 
 // findNeeds returns the needs whose checks succeed.
-func findNeeds(ctx context.Context, client kubernetes.Interface, checks []needCheck) (sets.Set[fixtures.Need], error) {
-	can := sets.New[fixtures.Need]()
+func findNeeds(ctx context.Context, client kubernetes.Interface, checks []needCheck) (sets.Set[format.Need], error) {
+	can := sets.New[format.Need]()
 	for _, probe := range checks {
 		has, err := probe.has(ctx, client)
 		if err != nil && !apierrors.IsNotFound(err) { // a server may lack whole kinds, such as Pod and Node
@@ -221,7 +221,7 @@ func (t *clusterTarget) Info() reports.TargetInfo { return t.info }
 
 func (t *clusterTarget) RESTConfig() *rest.Config { return rest.CopyConfig(t.config) }
 
-func (t *clusterTarget) Abilities() sets.Set[fixtures.Need] { return t.can.Clone() }
+func (t *clusterTarget) Abilities() sets.Set[format.Need] { return t.can.Clone() }
 
 func (t *clusterTarget) WebhookAddress() string { return t.webhookAddress }
 

@@ -14,7 +14,7 @@ import (
 	"k8s.io/client-go/dynamic"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
 
@@ -42,7 +42,7 @@ func testKubeconfig(t *testing.T, server *envtestTarget) {
 		info.Server != strings.TrimSuffix(server.RESTConfig().Host, "/") {
 		t.Errorf("info %+v", info)
 	}
-	abilities := sets.New(fixtures.NeedHooks, fixtures.NeedInTreePlugins, fixtures.NeedMetrics)
+	abilities := sets.New(format.NeedHooks, format.NeedInTreePlugins, format.NeedMetrics)
 	if diff := cmp.Diff(abilities, cluster.Abilities()); diff != "" {
 		t.Errorf("abilities (-want +got):\n%s", diff)
 	}

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/version"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 // The names of the targets.
@@ -27,7 +27,7 @@ type Options struct {
 	// Needs are the needs of the cases that will run. Some things are started only if they are
 	// needed, such as kube-controller-manager. FakeAPI serves removed API versions only if they are
 	// needed.
-	Needs sets.Set[fixtures.Need]
+	Needs sets.Set[format.Need]
 	// NoHistory makes FakeAPI faster: it keeps no audit events and no decisions. Cases need both.
 	NoHistory bool
 	// Isolated keeps FakeAPI and Envtest from connecting to addresses in manifests, except to those in

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
 
@@ -114,10 +114,10 @@ func (p *prober) paramProbe(kind policyKind, mapping *meta.RESTMapping) probe {
 	if isBuiltIn(mapping.Resource.Group) {
 		// Keep the sentinel. When the last policy with params of a built-in kind is deleted,
 		// kube-apiserver (v1.37.3) never watches that kind again, and later policies would see old
-		// params forever. See fixtures.NeedBuiltInParams.
+		// params forever. See format.NeedBuiltInParams.
 		return result
 	}
-	if strings.HasSuffix(mapping.Resource.Group, fixtures.ParamsDomain) {
+	if strings.HasSuffix(mapping.Resource.Group, format.ParamsDomain) {
 		return result // the definition stays until the end of the run, so later rounds can use the sentinel
 	}
 	// Delete the sentinel. It would make the server continue to watch a custom resource that can be

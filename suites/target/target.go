@@ -8,7 +8,7 @@ import (
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/client-go/rest"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -20,7 +20,7 @@ type Target interface {
 	// system:masters). The caller may change it.
 	RESTConfig() *rest.Config
 	// Abilities returns the needs of fixtures that the target meets.
-	Abilities() sets.Set[fixtures.Need]
+	Abilities() sets.Set[format.Need]
 	// WebhookAddress returns the address at which the API server can call webhook servers on this
 	// machine, as HOST, HOST:PORT or HOST:FIRST-LAST. It is
 	// empty if the API server cannot call them.
@@ -36,16 +36,16 @@ type Target interface {
 	// Leases in the suite's own namespace.
 	WaitUntilEffective(ctx context.Context, resources ...schema.GroupResource) error
 	// AuditEvents waits for the last audit event of the request with this Audit-ID and returns all
-	// its events, ordered by stage. The target must support fixtures.NeedAudit.
+	// its events, ordered by stage. The target must support format.NeedAudit.
 	AuditEvents(ctx context.Context, auditID string) ([]auditv1.Event, error)
 	// StoreRaw writes a JSON object directly to the store, without admission or validation. The
-	// target must support fixtures.NeedRawStore.
+	// target must support format.NeedRawStore.
 	StoreRaw(ctx context.Context, object []byte) error
 	// StaticDir returns the directory on this machine that contains the staticManifestsDir of each
-	// plugin; see fixtures.StaticDirectory. It has a meaning only with fixtures.NeedStaticConfigurations.
+	// plugin; see format.StaticDirectory. It has a meaning only with format.NeedStaticConfigurations.
 	StaticDir() string
 	// Restart stops the API server and starts it again with the same store. The target must support
-	// fixtures.NeedRestart.
+	// format.NeedRestart.
 	Restart(ctx context.Context) error
 	// Explain describes in words how the server decided on the request with this Audit-ID. It
 	// returns "" if the target does not record decisions.

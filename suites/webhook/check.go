@@ -10,7 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
@@ -35,18 +35,18 @@ func RuleIDs() []string {
 
 // Ledger returns the rules as behaviors. A broken rule with the level must fails a check, and one with
 // the level should is a warning.
-func Ledger() *fixtures.Ledger {
-	ledger := &fixtures.Ledger{Areas: []fixtures.Area{{
-		ID: Area, Title: "The contract of a webhook", CheckedBy: fixtures.CheckedByWebhook, Finished: true,
+func Ledger() *format.Ledger {
+	ledger := &format.Ledger{Areas: []format.Area{{
+		ID: Area, Title: "The contract of a webhook", CheckedBy: format.CheckedByWebhook, Finished: true,
 		Description: "Rules for webhooks, which protect the API server and its users.",
 	}}}
 	for _, c := range checks() {
-		level := fixtures.Should
+		level := format.Should
 		if c.Level == check.Failure {
-			level = fixtures.Must
+			level = format.Must
 		}
-		ledger.Behaviors = append(ledger.Behaviors, fixtures.Behavior{
-			ID: c.ID, Area: Area, Statement: c.Doc.Statement, Level: level, Kind: fixtures.Documented,
+		ledger.Behaviors = append(ledger.Behaviors, format.Behavior{
+			ID: c.ID, Area: Area, Statement: c.Doc.Statement, Level: level, Kind: format.Documented,
 			Sources: []string{c.Doc.Source}, API: []string{"v1"}, Notes: c.Doc.Change,
 		})
 	}
@@ -136,7 +136,7 @@ func (j *job) newRun() reports.Run {
 	}
 	if saved := j.run.Replay; saved != nil {
 		run.Ledger.Behaviors = slices.DeleteFunc(run.Ledger.Behaviors,
-			func(b fixtures.Behavior) bool { return b.ID != saved.Rule })
+			func(b format.Behavior) bool { return b.ID != saved.Rule })
 		return run
 	}
 	for _, o := range j.env.Manifests.Unused {

@@ -17,7 +17,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/baseline"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
@@ -92,7 +92,7 @@ type job struct {
 	Options
 	env    *check.Env
 	run    check.Options
-	tables *fixtures.Set // the author's test cases, or nil
+	tables *format.Set // the author's test cases, or nil
 }
 
 // newJob reads the files that the options name. Every error is a mistake of the user.
@@ -201,11 +201,11 @@ func (j *job) readConfig() (*config.File, error) {
 }
 
 // readTables loads the author's test cases, or returns nil if the file names no fixtures.
-func readTables(file *config.File) (*fixtures.Set, error) {
+func readTables(file *config.File) (*format.Set, error) {
 	if len(file.Fixtures) == 0 {
 		return nil, nil
 	}
-	var sets []*fixtures.Set
+	var sets []*format.Set
 	var errs []error
 	for _, dir := range file.Fixtures {
 		set, err := loadFixtures(file.Resolve(dir))
@@ -214,17 +214,17 @@ func readTables(file *config.File) (*fixtures.Set, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
-	return fixtures.Merge(sets...)
+	return format.Merge(sets...)
 }
 
 // loadFixtures loads a directory of test cases, with or without a ledger.
-func loadFixtures(dir string) (*fixtures.Set, error) {
-	if _, err := os.Stat(filepath.Join(dir, fixtures.LedgerFile)); err == nil {
-		return fixtures.LoadDir(dir)
+func loadFixtures(dir string) (*format.Set, error) {
+	if _, err := os.Stat(filepath.Join(dir, format.LedgerFile)); err == nil {
+		return format.LoadDir(dir)
 	}
 	set, err := tables.Load(tables.Options{}, dir)
 	if err != nil {
 		return nil, err
 	}
-	return &fixtures.Set{Ledger: &fixtures.Ledger{}, Cases: set.Cases}, nil
+	return &format.Set{Ledger: &format.Ledger{}, Cases: set.Cases}, nil
 }

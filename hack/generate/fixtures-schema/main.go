@@ -1,6 +1,6 @@
 // Command fixtures-schema writes the JSON Schemas of fixture files, and of tables that test
 // policies, for editors. It reads the Go types of the format and their comments. `go generate` runs
-// it in the directory fixtures.
+// it in the directory fixtures/format.
 package main
 
 import (
@@ -10,30 +10,33 @@ import (
 
 	"github.com/invopop/jsonschema"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/hack/generate/internal/schema"
 )
 
-// tablesFile is the file with the schema of tables, relative to the directory fixtures.
-const tablesFile = "../suites/policy/schema.json"
+// The files with the schemas, relative to the directory fixtures/format.
+const (
+	fixturesFile = "../schema.json"
+	tablesFile   = "../../suites/policy/schema.json"
+)
 
 func main() {
-	schema.Main("fixtures-schema", func() ([]byte, error) { return generate(false) })
+	schema.Write("fixtures-schema", fixturesFile, func() ([]byte, error) { return generate(false) })
 	schema.Write("fixtures-schema", tablesFile, func() ([]byte, error) { return generate(true) })
 }
 
 // generate returns the schema of fixture files, or that of tables. It reads the comments of package
-// fixtures in the working directory.
+// format in the working directory.
 func generate(tables bool) ([]byte, error) {
 	r := &jsonschema.Reflector{Anonymous: true, ExpandedStruct: true, Mapper: customSchema}
-	if err := r.AddGoComments("github.com/gatehouse-dev/gatehouse/fixtures", "./",
+	if err := r.AddGoComments("github.com/gatehouse-dev/gatehouse/fixtures/format", "./",
 		jsonschema.WithFullComment()); err != nil {
-		return nil, fmt.Errorf("read the comments of package fixtures: %w", err)
+		return nil, fmt.Errorf("read the comments of package format: %w", err)
 	}
-	document := r.ReflectFromType(reflect.TypeFor[fixtures.File]())
+	document := r.ReflectFromType(reflect.TypeFor[format.File]())
 	// The schema of Calls is written by hand and refers to Call, so add Call.
 	call := (&jsonschema.Reflector{Anonymous: true, Mapper: customSchema, CommentMap: r.CommentMap}).ReflectFromType(
-		reflect.TypeFor[fixtures.Call]())
+		reflect.TypeFor[format.Call]())
 	document.Definitions["Call"] = call.Definitions["Call"]
 
 	document.Title = "Gatehouse fixture"
@@ -55,15 +58,15 @@ func generate(tables bool) ([]byte, error) {
 // customSchema returns the schemas of types whose YAML form differs from their Go type, or nil.
 func customSchema(t reflect.Type) *jsonschema.Schema {
 	switch t {
-	case reflect.TypeFor[fixtures.Object]():
+	case reflect.TypeFor[format.Object]():
 		return &jsonschema.Schema{Type: "object"}
-	case reflect.TypeFor[fixtures.AuditValues]():
+	case reflect.TypeFor[format.AuditValues]():
 		return &jsonschema.Schema{AnyOf: []*jsonschema.Schema{
 			{Type: "string"},
 			{Type: "array", Items: &jsonschema.Schema{Type: "string"}},
 			{Type: "null"},
 		}}
-	case reflect.TypeFor[fixtures.Calls]():
+	case reflect.TypeFor[format.Calls]():
 		call := []*jsonschema.Schema{{Type: "string"}, {Ref: "#/$defs/Call"}}
 		group := &jsonschema.Schema{
 			Type:        "array",

@@ -7,8 +7,8 @@ import (
 )
 
 func TestSchemasAreUpToDate(t *testing.T) {
-	t.Chdir("../../../fixtures")
-	for file, tables := range map[string]bool{"schema.json": false, tablesFile: true} {
+	t.Chdir("../../../fixtures/format")
+	for file, tables := range map[string]bool{fixturesFile: false, tablesFile: true} {
 		want, err := generate(tables)
 		if err != nil {
 			t.Fatal(err)

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // ChangeKind is how a behavior changed from one report to another.
@@ -48,7 +48,7 @@ type Change struct {
 	Kind ChangeKind
 	// Behavior is the behavior as described in the later report, or in the earlier one if it was
 	// removed.
-	Behavior fixtures.Behavior
+	Behavior format.Behavior
 	// Before and After are the verdicts on the behavior. A verdict is empty if the report's ledger
 	// does not contain the behavior.
 	Before, After reports.BehaviorVerdict
@@ -90,7 +90,7 @@ func Compare(before, after reports.NamedReport) Comparison {
 	c := Comparison{Before: before, After: after}
 	was := behaviorsByID(before.Report)
 	is := behaviorsByID(after.Report)
-	earlier, later := format.ResultsByID(before.Report), format.ResultsByID(after.Report)
+	earlier, later := layout.ResultsByID(before.Report), layout.ResultsByID(after.Report)
 	var all []Change
 	for _, b := range before.Report.Behaviors {
 		if _, there := is[b.ID]; !there {
@@ -184,9 +184,9 @@ func failedCases(cases []string, results map[string]reports.Result) []string {
 		switch {
 		case r.Outcome != reports.Fail && r.Outcome != reports.KnownFail:
 		case len(r.Failures) > 0:
-			notes = append(notes, format.Line(id+": "+r.Failures[0].Message))
+			notes = append(notes, layout.Line(id+": "+r.Failures[0].Message))
 		default:
-			notes = append(notes, format.Line(id))
+			notes = append(notes, layout.Line(id))
 		}
 	}
 	return notes

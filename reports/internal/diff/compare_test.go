@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
 )
@@ -71,12 +71,12 @@ func TestSlower(t *testing.T) {
 
 // changedRuns returns two runs between which behaviors change in every possible way.
 func changedRuns() (before, after reports.NamedReport) {
-	ledger := func(ids ...string) *fixtures.Ledger {
-		l := &fixtures.Ledger{Areas: samples.Ledger().Areas[:2]}
+	ledger := func(ids ...string) *format.Ledger {
+		l := &format.Ledger{Areas: samples.Ledger().Areas[:2]}
 		for _, id := range ids {
-			l.Behaviors = append(l.Behaviors, fixtures.Behavior{
-				ID: id, Area: "matching-rules", Statement: "It is so: a | b <c>.", Level: fixtures.Must,
-				Kind: fixtures.Documented, Sources: []string{"x"}, API: []string{"v1"},
+			l.Behaviors = append(l.Behaviors, format.Behavior{
+				ID: id, Area: "matching-rules", Statement: "It is so: a | b <c>.", Level: format.Must,
+				Kind: format.Documented, Sources: []string{"x"}, API: []string{"v1"},
 			})
 		}
 		return l
@@ -162,12 +162,12 @@ func TestComparisonGolden(t *testing.T) {
 // manyRuns returns two runs with 1000 behaviors. All hold in the first run and fail in the second,
 // with long messages.
 func manyRuns(n int) (before, after reports.NamedReport) {
-	ledger := &fixtures.Ledger{Areas: []fixtures.Area{{ID: "area", Title: "Area", Description: "All."}}}
+	ledger := &format.Ledger{Areas: []format.Area{{ID: "area", Title: "Area", Description: "All."}}}
 	early, late := samples.Run(), samples.Run()
 	for i := range n {
 		id := "webhook." + strings.Repeat("x", i%50) + "." + string(rune('a'+i%26)) + strings.Repeat("y", i/26)
-		ledger.Behaviors = append(ledger.Behaviors, fixtures.Behavior{ID: id, Area: "area",
-			Statement: strings.Repeat("It is so. ", 100), Level: fixtures.Must, Kind: fixtures.Documented})
+		ledger.Behaviors = append(ledger.Behaviors, format.Behavior{ID: id, Area: "area",
+			Statement: strings.Repeat("It is so. ", 100), Level: format.Must, Kind: format.Documented})
 		r := reports.Result{ID: "area/file/" + id, Area: "area", Behaviors: []string{id}, Outcome: reports.Pass}
 		early.Results = append(early.Results, r)
 		r.Outcome, r.Failures = reports.Fail, []reports.Failure{{Message: strings.Repeat("wrong ", 1000)}}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 const (
@@ -22,53 +22,53 @@ const (
 
 // WriteText writes a comparison as text for a terminal.
 func WriteText(w io.Writer, c Comparison, o reports.TextOptions) error {
-	p := format.NewPrinter(w, o)
-	var t format.Text
-	t.Add(format.Plain, 0, "before: %s", partLine(c.Before))
-	t.Add(format.Plain, 0, "after:  %s", partLine(c.After))
+	p := layout.NewPrinter(w, o)
+	var t layout.Text
+	t.Add(layout.Plain, 0, "before: %s", partLine(c.Before))
+	t.Add(layout.Plain, 0, "after:  %s", partLine(c.After))
 	for _, kind := range ChangeKind("").Values() {
 		changes := c.OfKind(ChangeKind(kind))
 		if len(changes) == 0 {
 			continue
 		}
-		t.Add(format.Plain, 0, "")
-		t.Add(kindStyle(ChangeKind(kind)), 0, "%s: %s", kind, format.Plural(len(changes), "behavior", "behaviors"))
+		t.Add(layout.Plain, 0, "")
+		t.Add(kindStyle(ChangeKind(kind)), 0, "%s: %s", kind, layout.Plural(len(changes), "behavior", "behaviors"))
 		for i, change := range changes {
 			if i == shownChanges {
-				t.Add(format.Faint, 2, "and %d more", len(changes)-i)
+				t.Add(layout.Faint, 2, "and %d more", len(changes)-i)
 				break
 			}
-			t.Add(format.Plain, 2, "%s (%s)", format.Line(change.Behavior.ID), verdictsLine(change))
-			t.Add(format.Faint, 4, "%s", format.Line(change.Behavior.Statement))
+			t.Add(layout.Plain, 2, "%s (%s)", layout.Line(change.Behavior.ID), verdictsLine(change))
+			t.Add(layout.Faint, 4, "%s", layout.Line(change.Behavior.Statement))
 			for _, note := range change.Notes {
-				t.Add(format.Plain, 4, "%s", format.Line(note))
+				t.Add(layout.Plain, 4, "%s", layout.Line(note))
 			}
 		}
 	}
-	t.Add(format.Plain, 0, "\n%s", c.sameLine())
+	t.Add(layout.Plain, 0, "\n%s", c.sameLine())
 	p.Lines(0, t)
 	return p.Flush()
 }
 
-func kindStyle(kind ChangeKind) format.Style {
+func kindStyle(kind ChangeKind) layout.Style {
 	switch kind {
 	case ChangeBroken, ChangeWorse:
-		return format.Bad
+		return layout.Bad
 	case ChangeFixed, ChangeRun:
-		return format.Good
+		return layout.Good
 	default:
-		return format.Wrong
+		return layout.Wrong
 	}
 }
 
 func partLine(p reports.NamedReport) string {
-	return fmt.Sprintf("%s: %s, %s", p.Name, format.ServerName(p.Report.Target), verdictOf(p.Report))
+	return fmt.Sprintf("%s: %s, %s", p.Name, layout.ServerName(p.Report.Target), verdictOf(p.Report))
 }
 
 // verdictOf returns the verdict of a report as people read it.
 func verdictOf(r reports.Report) string {
 	verdict, _ := r.Summary()
-	return format.Line(verdict)
+	return layout.Line(verdict)
 }
 
 // verdictsLine returns the verdict and, if it changed, the previous one.
@@ -85,9 +85,9 @@ func verdictsLine(c Change) string {
 
 func (c Comparison) sameLine() string {
 	if len(c.Changes) == 0 && c.Same != 1 {
-		return fmt.Sprintf("all %s are unchanged", format.Plural(c.Same, "behavior", "behaviors"))
+		return fmt.Sprintf("all %s are unchanged", layout.Plural(c.Same, "behavior", "behaviors"))
 	}
-	return format.Plural(c.Same, "behavior is unchanged", "behaviors are unchanged")
+	return layout.Plural(c.Same, "behavior is unchanged", "behaviors are unchanged")
 }
 
 // WriteMarkdown writes a comparison as Markdown for a comment on a pull request.
@@ -100,7 +100,7 @@ func WriteMarkdown(w io.Writer, c Comparison) error {
 		part reports.NamedReport
 	}{{"before", c.Before}, {"after", c.After}} {
 		fmt.Fprintf(&b, "| %s | %s | %s | **%s** |\n", side.name, markdownCode(side.part.Name),
-			markdownText(format.ServerName(side.part.Report.Target)), markdownText(verdictOf(side.part.Report)))
+			markdownText(layout.ServerName(side.part.Report.Target)), markdownText(verdictOf(side.part.Report)))
 	}
 	for _, kind := range ChangeKind("").Values() {
 		changes := c.OfKind(ChangeKind(kind))
@@ -114,13 +114,13 @@ func WriteMarkdown(w io.Writer, c Comparison) error {
 				break
 			}
 			fmt.Fprintf(&b, "- %s (%s): %s\n", markdownCode(change.Behavior.ID), verdictsLine(change),
-				markdownText(format.Cut(format.Line(change.Behavior.Statement), markdownLineLimit)))
+				markdownText(layout.Cut(layout.Line(change.Behavior.Statement), markdownLineLimit)))
 			for j, note := range change.Notes {
 				if j == shownNotes {
 					fmt.Fprintf(&b, "  - and %d more\n", len(change.Notes)-j)
 					break
 				}
-				fmt.Fprintf(&b, "  - %s\n", markdownText(format.Cut(format.Line(note), markdownLineLimit)))
+				fmt.Fprintf(&b, "  - %s\n", markdownText(layout.Cut(layout.Line(note), markdownLineLimit)))
 			}
 		}
 	}
@@ -144,7 +144,7 @@ func (c Comparison) headline() string {
 }
 
 // markdownText returns the text on one line, escaped so that Markdown shows it literally.
-func markdownText(s string) string { return markdownEscapes.Replace(format.Line(s)) }
+func markdownText(s string) string { return markdownEscapes.Replace(layout.Line(s)) }
 
 var markdownEscapes = strings.NewReplacer(
 	`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "[", `\[`, "]", `\]`, "<", "&lt;", ">", "&gt;", "&", "&amp;", "|",
@@ -153,7 +153,7 @@ var markdownEscapes = strings.NewReplacer(
 
 // markdownCode returns the text as a Markdown code span that also works in a table.
 func markdownCode(s string) string {
-	return "`" + strings.NewReplacer("`", "'", "|", `\|`).Replace(format.Line(s)) + "`"
+	return "`" + strings.NewReplacer("`", "'", "|", `\|`).Replace(layout.Line(s)) + "`"
 }
 
 // shownNotes is the maximum number of notes of one change that are listed in Markdown.

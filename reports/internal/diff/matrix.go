@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // Matrix compares several reports side by side, such as those of several servers or versions.
@@ -29,7 +29,7 @@ type MatrixColumn struct {
 
 // MatrixArea is an area with its behaviors.
 type MatrixArea struct {
-	fixtures.Area
+	format.Area
 	// Counts are the counts of the area in each report.
 	Counts    []reports.Counts
 	Behaviors []MatrixBehavior
@@ -37,7 +37,7 @@ type MatrixArea struct {
 
 // MatrixBehavior is a behavior with the verdicts of all reports.
 type MatrixBehavior struct {
-	fixtures.Behavior
+	format.Behavior
 	// Cells are the verdicts, in the order of the columns.
 	Cells []MatrixCell
 }
@@ -76,14 +76,14 @@ func NewMatrix(parts ...reports.NamedReport) (Matrix, error) {
 	var m Matrix
 	titles := map[string]int{}
 	for _, p := range parts {
-		titles[format.ServerName(p.Report.Target)]++
+		titles[layout.ServerName(p.Report.Target)]++
 	}
 	type place struct{ area, index int }
 	areas, places := map[string]int{}, map[string]place{}
 	for i, p := range parts {
-		title := format.ServerName(p.Report.Target)
+		title := layout.ServerName(p.Report.Target)
 		if titles[title] > 1 {
-			title = format.Line(title + " (" + p.Name + ")")
+			title = layout.Line(title + " (" + p.Name + ")")
 		}
 		m.Columns = append(m.Columns, MatrixColumn{Title: title, Report: p.Report})
 		for _, a := range p.Report.Areas {
@@ -93,7 +93,7 @@ func NewMatrix(parts ...reports.NamedReport) (Matrix, error) {
 			}
 			m.Areas[areas[a.ID]].Counts[i] = a.Counts
 		}
-		results := format.ResultsByID(p.Report)
+		results := layout.ResultsByID(p.Report)
 		for _, b := range p.Report.Behaviors {
 			at, there := places[b.ID]
 			if !there {
@@ -112,11 +112,11 @@ func NewMatrix(parts ...reports.NamedReport) (Matrix, error) {
 // cellNote explains a verdict other than held.
 func cellNote(b reports.Behavior, results map[string]reports.Result) string {
 	if b.Verdict != reports.Failed {
-		return format.Line(b.Reason)
+		return layout.Line(b.Reason)
 	}
 	notes := failedCases(b.Cases, results)
 	if more := len(notes) - 1; more > 0 {
-		return notes[0] + "; and " + format.Plural(more, "other case", "other cases")
+		return notes[0] + "; and " + layout.Plural(more, "other case", "other cases")
 	}
 	return strings.Join(notes, "")
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // heldOf returns how many of the applicable behaviors held, and how many failed.
@@ -25,10 +25,10 @@ func heldOf(c reports.BehaviorCounts) string {
 // WriteMatrix writes a matrix as text for a terminal: the areas, then the behaviors on which the
 // reports differ.
 func WriteMatrix(w io.Writer, m Matrix, o reports.TextOptions) error {
-	p := format.NewPrinter(w, o)
+	p := layout.NewPrinter(w, o)
 	rows := [][]string{m.row("area", func(c MatrixColumn) string { return c.Title })}
 	for _, a := range m.Areas {
-		row := []string{format.Line(a.ID)}
+		row := []string{layout.Line(a.ID)}
 		for _, c := range a.Counts {
 			row = append(row, heldOf(c.BehaviorCounts))
 		}
@@ -39,15 +39,15 @@ func WriteMatrix(w io.Writer, m Matrix, o reports.TextOptions) error {
 		m.row("verdict", func(c MatrixColumn) string { return verdictOf(c.Report) }))
 	grid(p, rows)
 	differences := m.Differences()
-	var t format.Text
-	t.Add(format.Plain, 0, "")
+	var t layout.Text
+	t.Add(layout.Plain, 0, "")
 	if len(differences) == 0 {
-		t.Add(format.Plain, 0, "the reports agree on all behaviors")
+		t.Add(layout.Plain, 0, "the reports agree on all behaviors")
 	} else {
-		t.Add(format.Plain, 0, "the reports differ on %s:", format.Plural(len(differences), "behavior", "behaviors"))
+		t.Add(layout.Plain, 0, "the reports differ on %s:", layout.Plural(len(differences), "behavior", "behaviors"))
 	}
 	for _, b := range differences {
-		t.Add(format.Plain, 2, "%s", format.Line(b.ID))
+		t.Add(layout.Plain, 2, "%s", layout.Line(b.ID))
 		for i, cell := range b.Cells {
 			t.Add(cellStyle(cell.Verdict), 4, "%s: %s", m.Columns[i].Title, cellText(cell))
 		}
@@ -65,7 +65,7 @@ func (m Matrix) row(head string, cell func(MatrixColumn) string) []string {
 }
 
 // grid writes a table.
-func grid(p *format.Printer, rows [][]string) {
+func grid(p *layout.Printer, rows [][]string) {
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, cell := range row {
@@ -81,14 +81,14 @@ func grid(p *format.Printer, rows [][]string) {
 	}
 }
 
-func cellStyle(v reports.BehaviorVerdict) format.Style {
+func cellStyle(v reports.BehaviorVerdict) layout.Style {
 	switch v {
 	case reports.Held:
-		return format.Added
+		return layout.Added
 	case reports.Failed:
-		return format.Removed
+		return layout.Removed
 	default:
-		return format.Faint
+		return layout.Faint
 	}
 }
 
@@ -144,7 +144,7 @@ func WriteMatrixMarkdown(w io.Writer, m Matrix) error {
 	if len(differences) == 0 {
 		b.WriteString("The reports agree on all behaviors.\n")
 	} else {
-		fmt.Fprintf(&b, "### The reports differ on %s\n\n", format.Plural(len(differences), "behavior", "behaviors"))
+		fmt.Fprintf(&b, "### The reports differ on %s\n\n", layout.Plural(len(differences), "behavior", "behaviors"))
 		head("behavior")
 	}
 	for i, d := range differences {
@@ -156,7 +156,7 @@ func WriteMatrixMarkdown(w io.Writer, m Matrix) error {
 		for _, c := range d.Cells {
 			cell := cellMark(c.Verdict)
 			if c.Note != "" && c.Verdict != reports.Held && c.Verdict != reports.NotApplicable {
-				cell += ": " + markdownText(format.Cut(c.Note, markdownLineLimit))
+				cell += ": " + markdownText(layout.Cut(c.Note, markdownLineLimit))
 			}
 			cells = append(cells, cell)
 		}
@@ -173,7 +173,7 @@ var matrixPage string
 // areas, the behaviors on which the reports differ, and all behaviors, folded by area.
 func WriteMatrixHTML(w io.Writer, m Matrix) error {
 	page, err := template.New("matrix").Funcs(template.FuncMap{
-		"held": heldOf, "mark": cellMark, "clean": format.Line, "verdict": verdictOf,
+		"held": heldOf, "mark": cellMark, "clean": layout.Line, "verdict": verdictOf,
 		"class": func(v reports.BehaviorVerdict) string { return cmp.Or(string(v), "absent") },
 		"bad":   func(v reports.Verdict) bool { return v.ExitStatus() != 0 },
 	}).Parse(matrixPage)

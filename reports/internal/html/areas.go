@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // newAreas returns the areas with their behaviors and cases. An area is open if a case in it
@@ -18,11 +18,11 @@ func newAreas(all []reports.Report, names []string, shown []problemData) []areaD
 		anchors[p.Run+"\n"+p.ID] = p.Anchor
 	}
 	var areas []areaData
-	for _, area := range format.AreasOfAll(all) {
-		out := areaData{ID: area.ID, Title: format.Line(cmp.Or(area.Title, area.ID)),
-			Description: format.Line(area.Description)}
+	for _, area := range layout.AreasOfAll(all) {
+		out := areaData{ID: area.ID, Title: layout.Line(cmp.Or(area.Title, area.ID)),
+			Description: layout.Line(area.Description)}
 		for _, r := range all {
-			cell := format.NewAreaCell(format.AreaCounts(r, area.ID))
+			cell := layout.NewAreaCell(layout.AreaCounts(r, area.ID))
 			out.Cells = append(out.Cells, cell)
 			out.Open = out.Open || cell.Mark == "bad"
 		}
@@ -52,7 +52,7 @@ func newBehaviors(all []reports.Report, names []string, area string, anchors map
 	var out []behaviorData
 	index := map[string]int{}
 	for run, r := range all {
-		results := format.ResultsByID(r)
+		results := layout.ResultsByID(r)
 		for _, b := range r.Behaviors {
 			if b.Area != area {
 				continue
@@ -64,15 +64,15 @@ func newBehaviors(all []reports.Report, names []string, area string, anchors map
 				out = append(out, newBehavior(b))
 			}
 			out[i].Verdicts = append(out[i].Verdicts,
-				verdictData{names[run], string(b.Verdict), format.BehaviorMark(b.Verdict),
-					format.Line(b.Reason)})
+				verdictData{names[run], string(b.Verdict), layout.BehaviorMark(b.Verdict),
+					layout.Line(b.Reason)})
 			out[i].isSelected = out[i].isSelected || !r.Selection.Partial()
 			for _, id := range b.Cases {
 				result := results[id]
 				out[i].isSelected = out[i].isSelected || result.Cause != reports.CauseDeselected
 				out[i].addCase(id, outcomeData{
-					names[run], string(result.Outcome), format.OutcomeMark(result.Outcome), took(result.Duration),
-					anchors[names[run]+"\n"+format.Line(id)],
+					names[run], string(result.Outcome), layout.OutcomeMark(result.Outcome), took(result.Duration),
+					anchors[names[run]+"\n"+layout.Line(id)],
 				})
 			}
 		}
@@ -88,26 +88,26 @@ func newBehaviors(all []reports.Report, names []string, area string, anchors map
 }
 
 func newBehavior(b reports.Behavior) behaviorData {
-	out := behaviorData{ID: format.Line(b.ID), Statement: format.Line(b.Statement), Level: string(b.Level),
+	out := behaviorData{ID: layout.Line(b.ID), Statement: layout.Line(b.Statement), Level: string(b.Level),
 		Kind: string(b.Kind)}
 	for _, source := range b.Sources {
-		out.Sources = append(out.Sources, format.Line(source))
+		out.Sources = append(out.Sources, layout.Line(source))
 	}
 	var versions []string
 	if b.Since != "" {
-		versions = append(versions, "since Kubernetes "+format.Line(b.Since))
+		versions = append(versions, "since Kubernetes "+layout.Line(b.Since))
 	}
 	if b.Until != "" {
-		versions = append(versions, "until Kubernetes "+format.Line(b.Until))
+		versions = append(versions, "until Kubernetes "+layout.Line(b.Until))
 	}
 	out.Versions = strings.Join(versions, ", ")
 	return out
 }
 
 func (b *behaviorData) addCase(id string, o outcomeData) {
-	i := slices.IndexFunc(b.Cases, func(c caseData) bool { return c.ID == format.Line(id) })
+	i := slices.IndexFunc(b.Cases, func(c caseData) bool { return c.ID == layout.Line(id) })
 	if i < 0 {
-		b.Cases = append(b.Cases, caseData{ID: format.Line(id)})
+		b.Cases = append(b.Cases, caseData{ID: layout.Line(id)})
 		i = len(b.Cases) - 1
 	}
 	b.Cases[i].Outcomes = append(b.Cases[i].Outcomes, o)
@@ -121,14 +121,14 @@ func notRunGroups(r reports.Report, name string) []notRunGroup {
 		if result.Outcome != reports.NotRun {
 			continue
 		}
-		reason := format.Line(result.NotRunReason())
+		reason := layout.Line(result.NotRunReason())
 		i, ok := index[reason]
 		if !ok {
 			i = len(groups)
 			index[reason] = i
 			groups = append(groups, notRunGroup{Run: name, Reason: reason})
 		}
-		groups[i].Cases = append(groups[i].Cases, format.Line(result.ID))
+		groups[i].Cases = append(groups[i].Cases, layout.Line(result.ID))
 	}
 	return groups
 }

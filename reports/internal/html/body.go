@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // The maximum size in bytes of a body on the page, and of a string within it.
@@ -25,7 +25,7 @@ func prettyBody(body string) string {
 			body = string(data)
 		}
 	}
-	body = strings.TrimRight(format.Clean(body), "\n")
+	body = strings.TrimRight(layout.Clean(body), "\n")
 	if len(body) <= bodyLimit {
 		return body
 	}
@@ -48,7 +48,7 @@ func readable(value any) any {
 			case patch != nil:
 				out["patch (decoded)"] = readable(patch)
 			case key == "managedFields" && len(entries) > 0:
-				out[key] = format.Plural(len(entries), "entry", "entries")
+				out[key] = layout.Plural(len(entries), "entry", "entries")
 			default:
 				out[key] = readable(field)
 			}
@@ -62,7 +62,7 @@ func readable(value any) any {
 		return out
 	case string:
 		if len(v) > stringLimit {
-			return fmt.Sprintf("%s (%d bytes)", format.Cut(v, stringLimit), len(v))
+			return fmt.Sprintf("%s (%d bytes)", layout.Cut(v, stringLimit), len(v))
 		}
 	}
 	return value

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // The data of the page for its templates. All text is clean, and all numbers are formatted.
@@ -21,8 +21,8 @@ type (
 		Title    string
 		Heading  string
 		Runs     []runData
-		Matrix   []format.AreaRow
-		Total    format.AreaRow
+		Matrix   []layout.AreaRow
+		Total    layout.AreaRow
 		Problems []problemData
 		Areas    []areaData
 		// Deselected are the areas in which no case was selected. Matrix and Areas do not have them.
@@ -64,7 +64,7 @@ type (
 	areaData struct {
 		ID, Title, Description string
 		Open                   bool
-		Cells                  []format.AreaCell
+		Cells                  []layout.AreaCell
 		Behaviors, Deselected  []behaviorData
 	}
 	behaviorData struct {
@@ -101,9 +101,9 @@ func newPage(all []reports.Report) (pageData, error) {
 	}
 	page := pageData{
 		Style: template.CSS(style), Script: template.JS(script), Verdicts: behaviorVerdicts(),
-		Levels: []string{string(fixtures.Must), string(fixtures.Should), string(fixtures.May)},
+		Levels: []string{string(format.Must), string(format.Should), string(format.May)},
 	}
-	names, subjects := format.RunNames(all), format.Subjects(all)
+	names, subjects := layout.RunNames(all), layout.Subjects(all)
 	var titles []string
 	for i, r := range all {
 		run := newRun(r, names[i])
@@ -115,12 +115,12 @@ func newPage(all []reports.Report) (pageData, error) {
 		titles = append(titles, subjects[i]+": "+run.Verdict)
 	}
 	page.Title = "Gatehouse: " + strings.Join(titles, ", ")
-	page.Heading, page.IsCheck = format.Heading(all), len(all) == 1 && format.IsCheck(all[0])
+	page.Heading, page.IsCheck = layout.Heading(all), len(all) == 1 && layout.IsCheck(all[0])
 	if page.ProblemsTitle = "Findings"; all[0].Kind == reports.KindConformance {
 		page.ProblemsTitle = "Cases that did not pass"
 	}
-	page.Matrix, page.Total = format.AreaTable(all)
-	page.Matrix = slices.DeleteFunc(page.Matrix, func(row format.AreaRow) bool { return !isSelected(all, row.ID) })
+	page.Matrix, page.Total = layout.AreaTable(all)
+	page.Matrix = slices.DeleteFunc(page.Matrix, func(row layout.AreaRow) bool { return !isSelected(all, row.ID) })
 	for _, area := range newAreas(all, names, page.Problems) {
 		page.Behaviors += len(area.Behaviors) + len(area.Deselected)
 		if isSelected(all, area.ID) {
@@ -139,8 +139,8 @@ func newPage(all []reports.Report) (pageData, error) {
 func newRun(r reports.Report, name string) runData {
 	verdict, reasons := r.Summary()
 	run := runData{
-		Name: name, Verdict: format.Line(verdict), Mark: format.VerdictMark(r.Verdict),
-		Meaning: r.Meaning(), Reasons: lines(reasons), Executed: format.ExecutedLine(r),
+		Name: name, Verdict: layout.Line(verdict), Mark: layout.VerdictMark(r.Verdict),
+		Meaning: r.Meaning(), Reasons: lines(reasons), Executed: layout.ExecutedLine(r),
 		Slowest: slowest(r.Results), Latency: newHistogram(r.Results),
 	}
 	if r.Kind == reports.KindWebhook {
@@ -150,14 +150,14 @@ func newRun(r reports.Report, name string) runData {
 		run.Slowest = nil // the rules share their requests
 		run.Notes = lines(r.Webhook.Notes)
 		if len(r.Webhook.SetAside) > 0 {
-			run.Notes = append(run.Notes, format.Line("not used by the check: "+strings.Join(r.Webhook.SetAside, ", ")))
+			run.Notes = append(run.Notes, layout.Line("not used by the check: "+strings.Join(r.Webhook.SetAside, ", ")))
 		}
 	}
 	for _, result := range r.WithOtherWording() {
-		run.Wording = append(run.Wording, format.Line(result.ID+": "+format.WordingNotes(result).String()))
+		run.Wording = append(run.Wording, layout.Line(result.ID+": "+layout.WordingNotes(result).String()))
 	}
 	if r.Kind.HasPolicies() {
-		run.Policies, run.Coverage = newPolicies(*r.PolicyTests), format.CoverageLine(*r.PolicyTests)
+		run.Policies, run.Coverage = newPolicies(*r.PolicyTests), layout.CoverageLine(*r.PolicyTests)
 	}
 	if r.Changes != nil && len(r.Changes.Broken)+len(r.Changes.Fixed) > 0 {
 		run.Changes = &changesData{r.Changes.Since.Format(time.DateTime), lines(r.Changes.Broken), lines(r.Changes.Fixed)}
@@ -170,7 +170,7 @@ func newRun(r reports.Report, name string) runData {
 		{"selection", r.Selection.String()},
 		{"Gatehouse", r.Suite},
 	} {
-		if f.Value = format.Line(f.Value); f.Value != "" {
+		if f.Value = layout.Line(f.Value); f.Value != "" {
 			run.Facts = append(run.Facts, f)
 		}
 	}
@@ -186,7 +186,7 @@ func slowest(results []reports.Result) []slowCase {
 	var slow []slowCase
 	for _, r := range ran[:min(slowestCount, len(ran))] {
 		slow = append(slow, slowCase{
-			ID: format.Line(r.ID), Took: took(r.Duration),
+			ID: layout.Line(r.ID), Took: took(r.Duration),
 			Percent: 100 * float64(r.Duration) / float64(ran[0].Duration),
 		})
 	}
@@ -209,7 +209,7 @@ func took(d time.Duration) string {
 func lines(texts []string) []string {
 	out := make([]string, len(texts))
 	for i, text := range texts {
-		out[i] = format.Line(text)
+		out[i] = layout.Line(text)
 	}
 	return out
 }

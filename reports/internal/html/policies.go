@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // A policy and its expressions, as the page shows them.
@@ -19,8 +19,8 @@ type (
 // newPolicies returns the tested policies.
 func newPolicies(t reports.PolicyTests) (policies []policyData) {
 	for _, p := range t.Policies {
-		policy := policyData{Name: format.Line(p.Name), Kind: format.Line(p.Kind),
-			Place: format.Line(format.Position(p.File, p.Line)), Mark: "good"}
+		policy := policyData{Name: layout.Line(p.Name), Kind: layout.Line(p.Kind),
+			Place: layout.Line(layout.Position(p.File, p.Line)), Mark: "good"}
 		covered, all := p.Covered()
 		policy.Coverage = fmt.Sprintf("%d of %d outcomes", covered, all)
 		if covered < all {
@@ -28,8 +28,8 @@ func newPolicies(t reports.PolicyTests) (policies []policyData) {
 		}
 		for _, e := range p.Expressions {
 			policy.Expressions = append(policy.Expressions, expressionData{
-				Path: format.Line(e.Path), Place: format.Line(format.Position(p.File, e.Line)),
-				Text: format.Clean(e.Expression), Tally: e.Tally(),
+				Path: layout.Line(e.Path), Place: layout.Line(layout.Position(p.File, e.Line)),
+				Text: layout.Clean(e.Expression), Tally: e.Tally(),
 				Missing: e.Missing(),
 			})
 		}

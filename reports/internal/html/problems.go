@@ -7,7 +7,7 @@ import (
 	"github.com/pmezard/go-difflib/difflib"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // A case that did not pass, as the page shows it.
@@ -62,15 +62,15 @@ func problems(r reports.Report, name string, several bool) []problemData {
 	for _, b := range r.Behaviors {
 		levels[b.ID] = string(b.Level)
 	}
-	statements := format.Statements(r)
+	statements := layout.Statements(r)
 	var out []problemData
-	for _, o := range format.ProblemOutcomes() {
+	for _, o := range layout.ProblemOutcomes() {
 		for _, result := range r.Results {
 			if result.Outcome != o {
 				continue
 			}
 			p := newProblem(result, statements, sides)
-			p.Run, p.Several, p.Rerun = name, several, format.RerunCommand(r, result)
+			p.Run, p.Several, p.Rerun = name, several, layout.RerunCommand(r, result)
 			p.Anchor = anchor(name + " " + result.ID)
 			var words []string
 			for _, id := range result.Behaviors {
@@ -100,12 +100,12 @@ func anchor(s string) string {
 
 func newProblem(r reports.Result, statements map[string]string, sides [2]string) problemData {
 	p := problemData{
-		ID: format.Line(r.ID), Title: format.Line(r.Title), Area: r.Area, Outcome: string(r.Outcome),
-		Mark:  format.OutcomeMark(r.Outcome),
-		Place: format.Line(format.Position(r.File, r.Line)), Reason: format.Line(r.Reason),
+		ID: layout.Line(r.ID), Title: layout.Line(r.Title), Area: r.Area, Outcome: string(r.Outcome),
+		Mark:  layout.OutcomeMark(r.Outcome),
+		Place: layout.Line(layout.Position(r.File, r.Line)), Reason: layout.Line(r.Reason),
 	}
 	for _, id := range r.Behaviors {
-		p.Behaviors = append(p.Behaviors, fact{format.Line(id), format.Line(statements[id])})
+		p.Behaviors = append(p.Behaviors, fact{layout.Line(id), layout.Line(statements[id])})
 	}
 	failed := map[int]bool{}
 	failedSteps := map[string]bool{}
@@ -127,7 +127,7 @@ func newProblem(r reports.Result, statements map[string]string, sides [2]string)
 	}
 	for _, e := range r.Fixture {
 		var excerpt excerptData
-		for i, text := range strings.Split(format.Clean(e.Text), "\n") {
+		for i, text := range strings.Split(layout.Clean(e.Text), "\n") {
 			excerpt.Lines = append(excerpt.Lines, fixtureLine{e.Line + i, text, failed[e.Line+i]})
 		}
 		p.Fixture = append(p.Fixture, excerpt)
@@ -140,17 +140,17 @@ func newProblem(r reports.Result, statements map[string]string, sides [2]string)
 }
 
 func newFailure(r reports.Result, f reports.Failure) failureData {
-	out := failureData{Path: format.Line(strings.Trim(f.Step+"."+f.Path, ".")),
-		Message: strings.TrimSpace(format.Clean(f.Message)),
-		Advice:  format.Line(f.Advice)}
+	out := failureData{Path: layout.Line(strings.Trim(f.Step+"."+f.Path, ".")),
+		Message: strings.TrimSpace(layout.Clean(f.Message)),
+		Advice:  layout.Line(f.Advice)}
 	if f.Key != "" {
-		out.Path, out.Request, out.Replay = format.Line(f.Path), format.Line(f.Step), format.ReplayCommand(f)
-		out.Object, out.Output = format.Clean(f.Object), format.Clean(f.Output)
+		out.Path, out.Request, out.Replay = layout.Line(f.Path), layout.Line(f.Step), layout.ReplayCommand(f)
+		out.Object, out.Output = layout.Clean(f.Object), layout.Clean(f.Output)
 	}
 	if f.Line != 0 {
-		out.Place = format.Line(format.Position(r.File, f.Line))
+		out.Place = layout.Line(layout.Position(r.File, f.Line))
 	}
-	out.Diff = sideBySide(format.ValueLines(f.Expected), format.ValueLines(f.Actual))
+	out.Diff = sideBySide(layout.ValueLines(f.Expected), layout.ValueLines(f.Actual))
 	return out
 }
 
@@ -184,9 +184,9 @@ func sideBySide(expected, actual []string) []diffRow {
 
 func newStep(s reports.Step, failed bool) stepData {
 	step := stepData{
-		Step: format.Line(s.Step), Request: format.Line(s.Request), Answer: "no answer", Took: took(s.Duration),
-		AuditID: format.Line(s.AuditID),
-		Failed:  failed, Decision: strings.TrimRight(format.Clean(s.Decision), "\n"),
+		Step: layout.Line(s.Step), Request: layout.Line(s.Request), Answer: "no answer", Took: took(s.Duration),
+		AuditID: layout.Line(s.AuditID),
+		Failed:  failed, Decision: strings.TrimRight(layout.Clean(s.Decision), "\n"),
 	}
 	if s.Code != 0 {
 		step.Answer = fmt.Sprint(s.Code)
@@ -197,10 +197,10 @@ func newStep(s reports.Step, failed bool) stepData {
 		}
 	}
 	for _, w := range s.Warnings {
-		step.Warnings = append(step.Warnings, format.Line(w))
+		step.Warnings = append(step.Warnings, layout.Line(w))
 	}
 	for i, c := range s.Calls {
-		step.Calls = append(step.Calls, callData{i + 1, format.Line(c.Hook), prettyBody(c.Review),
+		step.Calls = append(step.Calls, callData{i + 1, layout.Line(c.Hook), prettyBody(c.Review),
 			prettyBody(c.Answer)})
 	}
 	return step

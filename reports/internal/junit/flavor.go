@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // Flavor selects the reader for which a JUnit file is written. Flavors add details that other
@@ -58,20 +58,20 @@ const (
 func (j *writer) addFlavor(c *caseElement, r reports.Result) {
 	if flavor := j.options.Flavor; r.Outcome == reports.Pass && flavor != GitLab && flavor != TestGrid {
 		for _, retry := range r.Retries {
-			message := format.Line(retry.Message)
+			message := layout.Line(retry.Message)
 			c.Flaky = append(c.Flaky,
-				problemElement{Message: format.Cut(message, messageLimit), Type: "environment", Text: escaped(message)})
+				problemElement{Message: layout.Cut(message, messageLimit), Type: "environment", Text: escaped(message)})
 		}
 	}
 	switch j.options.Flavor {
 	case GitLab:
-		c.File = format.Line(r.File)
-		if j.options.Bundles != "" && format.HasBundle(r) {
+		c.File = layout.Line(r.File)
+		if j.options.Bundles != "" && layout.HasBundle(r) {
 			c.SystemOut = withAttachment(c.SystemOut,
-				path.Join(j.options.Bundles, format.BundlePath(r.ID), format.BundleReadme))
+				path.Join(j.options.Bundles, layout.BundlePath(r.ID), layout.BundleReadme))
 		}
 	case GitHub:
-		c.File, c.Line = format.Line(r.File), format.FailureLine(r)
+		c.File, c.Line = layout.Line(r.File), layout.FailureLine(r)
 		c.setProperties(j.caseProperties(r))
 	case TestGrid:
 		c.setProperties(append(j.caseProperties(r), latency(r)...))
@@ -107,8 +107,8 @@ func (j *writer) caseProperties(r reports.Result) []propertyElement {
 }
 
 // level returns the strictest level of the behaviors that a case covers.
-func (j *writer) level(r reports.Result) fixtures.Level {
-	for _, level := range []fixtures.Level{fixtures.Must, fixtures.Should, fixtures.May} {
+func (j *writer) level(r reports.Result) format.Level {
+	for _, level := range []format.Level{format.Must, format.Should, format.May} {
 		if slices.ContainsFunc(r.Behaviors, func(id string) bool { return j.levels[id] == level }) {
 			return level
 		}
@@ -154,7 +154,7 @@ func percentiles(r reports.Report) []propertyElement {
 // withAttachment puts a line before the text that makes GitLab link a file among the job's
 // artifacts.
 func withAttachment(out *textElement, file string) *textElement {
-	text := "[[ATTACHMENT|" + escaped(format.Line(file)) + "]]\n"
+	text := "[[ATTACHMENT|" + escaped(layout.Line(file)) + "]]\n"
 	if out != nil {
 		text += out.Text
 	}

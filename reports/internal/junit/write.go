@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // The elements of a JUnit file, in the order in which they are written. All readers know them.
@@ -89,7 +89,7 @@ const (
 // has a failure if the exit status is 1, and an error if the exit status is 3. Known failures are
 // skipped test cases. Flavors add details that only one reader knows.
 func Write(w io.Writer, r reports.Report, o Options) error {
-	j := &writer{report: r, options: o, statements: format.Statements(r), levels: map[string]fixtures.Level{},
+	j := &writer{report: r, options: o, statements: layout.Statements(r), levels: map[string]format.Level{},
 		names: uniqueNames{}}
 	for _, b := range r.Behaviors {
 		j.levels[b.ID] = b.Level
@@ -119,7 +119,7 @@ type writer struct {
 	report     reports.Report
 	options    Options
 	statements map[string]string
-	levels     map[string]fixtures.Level
+	levels     map[string]format.Level
 	names      uniqueNames
 }
 
@@ -129,13 +129,13 @@ func (j *writer) verdictSuite() suiteElement {
 	r := j.report
 	c := caseElement{ClassName: classPrefix + "." + verdictName, Name: j.names.unique(verdictName), Time: seconds(0)}
 	problem := &problemElement{
-		Message: format.Cut(format.Line(format.VerdictLine(r)), messageLimit),
+		Message: layout.Cut(layout.Line(layout.VerdictLine(r)), messageLimit),
 		Type:    verdictName,
-		Text:    escaped(format.VerdictText(r).String()),
+		Text:    escaped(layout.VerdictText(r).String()),
 	}
 	switch r.ExitStatus {
 	case 0:
-		c.SystemOut = systemOut(format.VerdictText(r))
+		c.SystemOut = systemOut(layout.VerdictText(r))
 	case 1:
 		c.Failure = problem
 	default:
@@ -174,8 +174,8 @@ func policyProperties(t *reports.PolicyTests) []propertyElement {
 			if missing := e.Missing(); missing != "" {
 				value = missing + ": " + value
 			}
-			found = append(found, propertyElement{format.Line(name), fmt.Sprintf("%s (%s)", value,
-				format.Position(p.File, e.Line))})
+			found = append(found, propertyElement{layout.Line(name), fmt.Sprintf("%s (%s)", value,
+				layout.Position(p.File, e.Line))})
 		}
 	}
 	return properties(found...)
@@ -185,7 +185,7 @@ func policyProperties(t *reports.PolicyTests) []propertyElement {
 func properties(all ...propertyElement) []propertyElement {
 	var set []propertyElement
 	for _, p := range all {
-		if p.Value = format.Line(p.Value); p.Value != "" {
+		if p.Value = layout.Line(p.Value); p.Value != "" {
 			set = append(set, p)
 		}
 	}
@@ -214,7 +214,7 @@ func (j *writer) areaSuite(area reports.Area) (suite suiteElement, ok bool) {
 	if start.IsZero() {
 		start = r.Start
 	}
-	s := newSuite(cmp.Or(format.Line(area.ID), "cases"), start, cases, sum)
+	s := newSuite(cmp.Or(layout.Line(area.ID), "cases"), start, cases, sum)
 	b := area.BehaviorCounts
 	s.Properties = properties(
 		propertyElement{"title", area.Title},
@@ -252,24 +252,24 @@ func newSuite(name string, start time.Time, cases []caseElement, sum time.Durati
 func (j *writer) newCase(r reports.Result) caseElement {
 	c := caseElement{
 		ClassName: className(r.ID),
-		Name:      j.names.unique(cmp.Or(format.Line(r.ID), "case")),
+		Name:      j.names.unique(cmp.Or(layout.Line(r.ID), "case")),
 		Time:      seconds(r.Duration),
 		SystemOut: systemOut(append(retries(r), transcript(r)...)),
 	}
 	problem := func(kind string) *problemElement {
 		return &problemElement{
-			Message: format.Cut(format.Summary(r), messageLimit),
+			Message: layout.Cut(layout.Summary(r), messageLimit),
 			Type:    kind,
-			Text:    escaped(format.Summary(r) + "\n" + format.Details(r, j.statements).String()),
+			Text:    escaped(layout.Summary(r) + "\n" + layout.Details(r, j.statements).String()),
 		}
 	}
 	switch r.Outcome {
 	case reports.Pass:
-		c.SystemOut = systemOut(slices.Concat(retries(r), format.WordingNotes(r), format.Decisions(r),
-			format.SkippedSteps(r)))
+		c.SystemOut = systemOut(slices.Concat(retries(r), layout.WordingNotes(r), layout.Decisions(r),
+			layout.SkippedSteps(r)))
 	case reports.Fail:
 		c.Failure = problem("expectation")
-		c.Failure.Text += escaped(format.RerunText(j.report, r).String())
+		c.Failure.Text += escaped(layout.RerunText(j.report, r).String())
 	case reports.KnownFail:
 		c.Skipped = problem("known-failure")
 	case reports.Warn:
@@ -278,14 +278,14 @@ func (j *writer) newCase(r reports.Result) caseElement {
 		c.Skipped = problem("not-run")
 	default:
 		c.Error = problem("environment")
-		c.Error.Text += escaped(format.RerunText(j.report, r).String())
+		c.Error.Text += escaped(layout.RerunText(j.report, r).String())
 	}
 	j.addFlavor(&c, r)
 	return c
 }
 
 // systemOut returns the system-out element for the text, or nil if the text is empty.
-func systemOut(t format.Text) *textElement {
+func systemOut(t layout.Text) *textElement {
 	if len(t) == 0 {
 		return nil
 	}
@@ -301,7 +301,7 @@ var xmlEscapes = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 // className returns the class name of a case: "gatehouse" and the path of the fixture file,
 // separated by dots.
 func className(id string) string {
-	parts := strings.FieldsFunc(format.Line(path.Dir(id)),
+	parts := strings.FieldsFunc(layout.Line(path.Dir(id)),
 		func(r rune) bool { return r == '/' || r == '.' || r == ' ' })
 	if len(parts) == 0 {
 		parts = []string{"cases"}
@@ -326,19 +326,19 @@ func (u uniqueNames) unique(name string) string {
 }
 
 // retries lists the errors after which a case was run again.
-func retries(r reports.Result) format.Text {
-	var t format.Text
+func retries(r reports.Result) layout.Text {
+	var t layout.Text
 	for _, retry := range r.Retries {
-		t.Add(format.Plain, 0, "retried after an error in %s: %s", retry.Step, retry.Message)
+		t.Add(layout.Plain, 0, "retried after an error in %s: %s", retry.Step, retry.Message)
 	}
 	return t
 }
 
 // transcript lists the requests of a case with all bodies, webhook calls and decisions.
-func transcript(r reports.Result) format.Text {
-	var t format.Text
+func transcript(r reports.Result) layout.Text {
+	var t layout.Text
 	for _, s := range r.Transcript {
-		t.Add(format.Plain, 0, "%s", format.RequestLine(s))
+		t.Add(layout.Plain, 0, "%s", layout.RequestLine(s))
 		t.AddEvents(2, s, bodyLimit)
 	}
 	return t

@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
 )
 
@@ -302,7 +302,7 @@ func FuzzClean(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
-		got := format.Clean(s)
+		got := layout.Clean(s)
 		if !utf8.ValidString(got) {
 			t.Errorf("%q: %q is not UTF-8", s, got)
 		}
@@ -311,7 +311,7 @@ func FuzzClean(f *testing.F) {
 				t.Errorf("%q: %q holds %U", s, got, r)
 			}
 		}
-		if again := format.Clean(got); again != got {
+		if again := layout.Clean(got); again != got {
 			t.Errorf("%q: cleaned once %q, twice %q", s, got, again)
 		}
 		if strings.Contains(got, "[[ATTACHMENT|") {
@@ -331,7 +331,7 @@ func FuzzClean(f *testing.F) {
 		if err := xml.Unmarshal([]byte("<e>"+escaped(got)+"</e>"), &back); err != nil || back.Text != got {
 			t.Errorf("%q: wrote the text %q, read %q, %v", s, got, back.Text, err)
 		}
-		if message := format.Cut(format.Line(s), messageLimit); len(message) > messageLimit ||
+		if message := layout.Cut(layout.Line(s), messageLimit); len(message) > messageLimit ||
 			strings.ContainsAny(message, "\n\t") {
 			t.Errorf("%q: the message %q is too long or not one line", s, message)
 		}

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // Limit is the maximum length in bytes of a summary. GitHub and GitLab accept comments and job
@@ -26,24 +26,24 @@ func Write(w io.Writer, all ...reports.Report) error {
 	if len(all) == 0 {
 		return fmt.Errorf("no report to write as Markdown")
 	}
-	names := format.RunNames(all)
+	names := layout.RunNames(all)
 	var head strings.Builder
-	fmt.Fprintf(&head, "## %s\n\n", format.Heading(all))
+	fmt.Fprintf(&head, "## %s\n\n", layout.Heading(all))
 	for i, r := range all {
 		verdict, reasons := r.Summary()
-		fmt.Fprintf(&head, "%s **%s**: %s. %s.\n", mark(r), escape(format.Subjects(all)[i]), escape(verdict),
-			format.ExecutedLine(r))
+		fmt.Fprintf(&head, "%s **%s**: %s. %s.\n", mark(r), escape(layout.Subjects(all)[i]), escape(verdict),
+			layout.ExecutedLine(r))
 		for j, reason := range reasons {
 			if head.Len() > Limit/2 {
 				fmt.Fprintf(&head, "- and %d more\n", len(reasons)-j)
 				break
 			}
-			fmt.Fprintf(&head, "- %s\n", escape(format.Cut(format.Line(reason), 500)))
+			fmt.Fprintf(&head, "- %s\n", escape(layout.Cut(layout.Line(reason), 500)))
 		}
 		if r.Kind.HasPolicies() {
-			fmt.Fprintf(&head, "- %s\n", format.CoverageLine(*r.PolicyTests))
+			fmt.Fprintf(&head, "- %s\n", layout.CoverageLine(*r.PolicyTests))
 			for _, note := range r.PolicyTests.Notes[:min(len(r.PolicyTests.Notes), 10)] {
-				fmt.Fprintf(&head, "- %s\n", escape(format.Cut(format.Line(note), 500)))
+				fmt.Fprintf(&head, "- %s\n", escape(layout.Cut(layout.Line(note), 500)))
 			}
 		}
 		head.WriteString("\n")
@@ -55,7 +55,7 @@ func Write(w io.Writer, all ...reports.Report) error {
 }
 
 func mark(r reports.Report) string {
-	switch format.VerdictMark(r.Verdict) {
+	switch layout.VerdictMark(r.Verdict) {
 	case "good":
 		return "✅"
 	case "soft":
@@ -68,11 +68,11 @@ func mark(r reports.Report) string {
 // escape returns the text on one line, escaped so that Markdown shows it literally.
 func escape(s string) string {
 	return strings.NewReplacer(`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "|", `\|`, "<", "&lt;", "[", `\[`, "]",
-		`\]`, "#", `\#`, "@", "&#64;").Replace(format.Line(s))
+		`\]`, "#", `\#`, "@", "&#64;").Replace(layout.Line(s))
 }
 
 // code returns the text as a code span.
-func code(s string) string { return "`" + strings.ReplaceAll(format.Line(s), "`", "'") + "`" }
+func code(s string) string { return "`" + strings.ReplaceAll(layout.Line(s), "`", "'") + "`" }
 
 // areaTable returns a table with a row for each area that has cases.
 func areaTable(all []reports.Report, names []string) string {
@@ -82,9 +82,9 @@ func areaTable(all []reports.Report, names []string) string {
 		fmt.Fprintf(&b, " %s: cases passed | behaviors held |", escape(name))
 	}
 	b.WriteString("\n|---|" + strings.Repeat("---:|---:|", len(all)) + "\n")
-	rows, total := format.AreaTable(all)
+	rows, total := layout.AreaTable(all)
 	for _, row := range append(rows, total) {
-		if !slices.ContainsFunc(row.Cells, func(c format.AreaCell) bool { return c.Cases != format.NoCases }) {
+		if !slices.ContainsFunc(row.Cells, func(c layout.AreaCell) bool { return c.Cases != layout.NoCases }) {
 			continue
 		}
 		fmt.Fprintf(&b, "| %s |", escape(row.Title))
@@ -104,7 +104,7 @@ func areaTable(all []reports.Report, names []string) string {
 func problems(all []reports.Report, names []string, limit int) string {
 	var entries []string
 	for i, r := range all {
-		for _, o := range format.ProblemOutcomes() {
+		for _, o := range layout.ProblemOutcomes() {
 			for _, result := range r.Results {
 				if result.Outcome == o {
 					entries = append(entries, describeProblem(r, result, names[i], len(all) > 1))
@@ -120,7 +120,7 @@ func problems(all []reports.Report, names []string, limit int) string {
 	for i, entry := range entries {
 		if len(b)+len(entry)+reserve > limit {
 			return b + fmt.Sprintf("%s not shown here.\n\n",
-				format.Plural(len(entries)-i, "more case is", "more cases are"))
+				layout.Plural(len(entries)-i, "more case is", "more cases are"))
 		}
 		b += entry
 	}
@@ -141,8 +141,8 @@ func describeProblem(r reports.Report, result reports.Result, name string, sever
 	if r.Kind == reports.KindWebhook { // the title says what users of the cluster see
 		fmt.Fprintf(&b, "%s\n\n", escape(result.Title))
 	}
-	fmt.Fprintf(&b, "%s\n\n", code(format.Position(result.File, result.Line)))
-	statements := format.Statements(r)
+	fmt.Fprintf(&b, "%s\n\n", code(layout.Position(result.File, result.Line)))
+	statements := layout.Statements(r)
 	for _, id := range result.Behaviors {
 		fmt.Fprintf(&b, "- %s %s\n", code(id), escape(statements[id]))
 	}
@@ -155,13 +155,13 @@ func describeProblem(r reports.Report, result reports.Result, name string, sever
 			path = result.Title
 		}
 		fmt.Fprintf(&b, "\n%s: %s\n", code(cmp.Or(path, "case")),
-			escape(format.Cut(format.Line(f.Message), valueLimit)))
-		if diff := format.Difference(format.Cut(f.Expected, valueLimit), format.Cut(f.Actual, valueLimit)); len(
+			escape(layout.Cut(layout.Line(f.Message), valueLimit)))
+		if diff := layout.Difference(layout.Cut(f.Expected, valueLimit), layout.Cut(f.Actual, valueLimit)); len(
 			diff) > 0 {
 			fmt.Fprintf(&b, "\n%sdiff\n%s%s\n", fence, diffMarks(diff), fence)
 		}
 		if r.Kind.HasPolicies() && f.Object != "" {
-			row := strings.ReplaceAll(format.Row(f).String(), fence, "'''")
+			row := strings.ReplaceAll(layout.Row(f).String(), fence, "'''")
 			fmt.Fprintf(&b, "\n%syaml\n%s%s\n", fence, row, fence)
 		}
 		if f.Advice != "" {
@@ -171,24 +171,24 @@ func describeProblem(r reports.Report, result reports.Result, name string, sever
 	for _, note := range result.Notes {
 		fmt.Fprintf(&b, "\n%s\n", escape(note))
 	}
-	fmt.Fprintf(&b, "\n%s\n\n</details>\n\n", code(format.RerunCommand(r, result)))
+	fmt.Fprintf(&b, "\n%s\n\n</details>\n\n", code(layout.RerunCommand(r, result)))
 	return b.String()
 }
 
 func escapeHTML(s string) string {
-	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace(format.Line(s))
+	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;").Replace(layout.Line(s))
 }
 
 // diffMarks moves the signs of a diff to the beginning of the lines, because Markdown colors only
 // such lines.
-func diffMarks(t format.Text) string {
+func diffMarks(t layout.Text) string {
 	var b strings.Builder
 	for _, l := range t {
 		s := strings.ReplaceAll(strings.TrimPrefix(l.Text, "  "), fence, "'''")
 		switch l.Style {
-		case format.Removed:
+		case layout.Removed:
 			s = "- " + strings.TrimPrefix(s, "- ")
-		case format.Added:
+		case layout.Added:
 			s = "+ " + strings.TrimPrefix(s, "+ ")
 		}
 		b.WriteString(strings.TrimRight(s, " ") + "\n")

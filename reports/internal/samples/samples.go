@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -21,30 +21,30 @@ import (
 var Start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // Ledger returns the ledger of the sample runs.
-func Ledger() *fixtures.Ledger {
-	behavior := func(area, id string, level fixtures.Level, kind fixtures.Kind) fixtures.Behavior {
-		return fixtures.Behavior{
+func Ledger() *format.Ledger {
+	behavior := func(area, id string, level format.Level, kind format.Kind) format.Behavior {
+		return format.Behavior{
 			ID: id, Area: area, Statement: "Something is so.", Level: level, Kind: kind,
 			Sources: []string{"k8s.io/api admissionregistration/v1 RuleWithOperations.operations"}, API: []string{"v1"},
 			Notes: "not for reports",
 		}
 	}
-	later := behavior("matching-rules", "webhook.match.later", fixtures.Must, fixtures.Documented)
+	later := behavior("matching-rules", "webhook.match.later", format.Must, format.Documented)
 	later.Since = "1.40"
-	return &fixtures.Ledger{
-		Areas: []fixtures.Area{
+	return &format.Ledger{
+		Areas: []format.Area{
 			{ID: "matching-rules", Title: "Rules", Description: "Which requests a rule selects.", Finished: true},
 			{ID: "invocation-order", Title: "Order", Description: "In which order webhooks run.", Finished: true},
 			{ID: "webhook-contract", Title: "Contract", Description: "What a webhook owes."},
 		},
-		Behaviors: []fixtures.Behavior{
-			behavior("matching-rules", "webhook.match.operations.create", fixtures.Must, fixtures.Documented),
-			behavior("matching-rules", "webhook.match.scope.namespaced", fixtures.Must, fixtures.Documented),
-			behavior("matching-rules", "webhook.match.wildcard", fixtures.Should, fixtures.Observed),
+		Behaviors: []format.Behavior{
+			behavior("matching-rules", "webhook.match.operations.create", format.Must, format.Documented),
+			behavior("matching-rules", "webhook.match.scope.namespaced", format.Must, format.Documented),
+			behavior("matching-rules", "webhook.match.wildcard", format.Should, format.Observed),
 			later,
-			behavior("invocation-order", "webhook.order.by-name", fixtures.Must, fixtures.Observed),
-			behavior("invocation-order", "webhook.order.parallel", fixtures.May, fixtures.Documented),
-			behavior("webhook-contract", "contract.uid.echoed", fixtures.Must, fixtures.Documented),
+			behavior("invocation-order", "webhook.order.by-name", format.Must, format.Observed),
+			behavior("invocation-order", "webhook.order.parallel", format.May, format.Documented),
+			behavior("webhook-contract", "contract.uid.echoed", format.Must, format.Documented),
 		},
 	}
 }
@@ -203,7 +203,7 @@ func PolicyRun(coverageMin int) reports.Run {
 	wrong.Failures = []reports.Failure{{Step: "steps[0]", Path: "expect.error",
 		Message: "the request succeeded with code 201", Line: 5}}
 	return reports.Run{
-		Suite: "v0.1.0", Ledger: &fixtures.Ledger{}, Target: reports.TargetInfo{Name: "fakeapi", Version: "v1.37.3"},
+		Suite: "v0.1.0", Ledger: &format.Ledger{}, Target: reports.TargetInfo{Name: "fakeapi", Version: "v1.37.3"},
 		Start: Start, End: Start.Add(time.Second),
 		Results: []reports.Result{
 			result("owned", 7, reports.Pass, decided(reports.RulingAllowed, "every validation is true")),
@@ -277,9 +277,9 @@ func DefinitionRun() reports.Run {
 // WebhookRun returns the run of a webhook check. The webhook breaks one rule, ignores a
 // recommendation, and passes another rule; two rules are not checked.
 func WebhookRun() reports.Run {
-	rule := func(id, statement string, level fixtures.Level) fixtures.Behavior {
-		return fixtures.Behavior{ID: id, Area: "webhook-contract", Statement: statement, Level: level,
-			Kind: fixtures.Documented, Sources: []string{"s"}, API: []string{"v1"}}
+	rule := func(id, statement string, level format.Level) format.Behavior {
+		return format.Behavior{ID: id, Area: "webhook-contract", Statement: statement, Level: level,
+			Kind: format.Documented, Sources: []string{"s"}, API: []string{"v1"}}
 	}
 	result := func(id string, o reports.Outcome) reports.Result {
 		return reports.Result{ID: "webhook-contract/" +
@@ -322,14 +322,14 @@ func WebhookRun() reports.Run {
 			SetAside: []string{"Certificate cert-manager.io/v1 (webhook.yaml:20)"},
 			Notes:    []string{"A create takes 1ms longer with the webhook."},
 		},
-		Ledger: &fixtures.Ledger{
-			Areas: []fixtures.Area{{ID: "webhook-contract", Title: "Contract", Description: "What a webhook owes."}},
-			Behaviors: []fixtures.Behavior{
-				rule("contract.response.uid-echoed", "response.uid equals request.uid.", fixtures.Must),
-				rule("contract.registration.timeout-small", "The registered timeout is short.", fixtures.Should),
-				rule("contract.time.memory", "Memory does not grow.", fixtures.Should),
-				rule("contract.requests.delete", "The webhook handles object null on DELETE.", fixtures.Must),
-				rule("contract.registration.fully-qualified-name", "Names are fully qualified.", fixtures.Must),
+		Ledger: &format.Ledger{
+			Areas: []format.Area{{ID: "webhook-contract", Title: "Contract", Description: "What a webhook owes."}},
+			Behaviors: []format.Behavior{
+				rule("contract.response.uid-echoed", "response.uid equals request.uid.", format.Must),
+				rule("contract.registration.timeout-small", "The registered timeout is short.", format.Should),
+				rule("contract.time.memory", "Memory does not grow.", format.Should),
+				rule("contract.requests.delete", "The webhook handles object null on DELETE.", format.Must),
+				rule("contract.registration.fully-qualified-name", "Names are fully qualified.", format.Must),
 			},
 		},
 		Results: []reports.Result{uid, timeout, memory, deletion, name},
@@ -338,13 +338,13 @@ func WebhookRun() reports.Run {
 
 // ManyCases returns a run with n cases, of which some failed.
 func ManyCases(n int) reports.Run {
-	ledger := &fixtures.Ledger{Areas: []fixtures.Area{{ID: "many", Title: "Many"}}}
+	ledger := &format.Ledger{Areas: []format.Area{{ID: "many", Title: "Many"}}}
 	run := reports.Run{Ledger: ledger, Target: Target(), Start: Start, End: Start.Add(time.Minute)}
 	for i := range n {
 		id := fmt.Sprintf("behavior.%d", i/2)
 		if i%2 == 0 {
-			ledger.Behaviors = append(ledger.Behaviors, fixtures.Behavior{ID: id, Area: "many", Statement: "It is so.",
-				Level: fixtures.Must, Kind: fixtures.Documented})
+			ledger.Behaviors = append(ledger.Behaviors, format.Behavior{ID: id, Area: "many", Statement: "It is so.",
+				Level: format.Must, Kind: format.Documented})
 		}
 		r := reports.Result{ID: fmt.Sprintf("many/file/case-%d", i), Area: "many", Behaviors: []string{id},
 			File: "many/file.yaml", Line: i + 1, Outcome: reports.Pass, Start: Start,

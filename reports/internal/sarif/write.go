@@ -14,7 +14,7 @@ import (
 	"github.com/owenrumney/go-sarif/v3/pkg/report/v210/sarif"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // Options are the options of Write.
@@ -42,7 +42,7 @@ func Write(w io.Writer, r reports.Report, o Options) error {
 	s.run.AddInvocation(sarif.NewInvocation().
 		WithExecutionSuccessful(r.ExitStatus < 3 && r.Interrupted == "").
 		AddToolExecutionNotification(sarif.NewNotification().WithLevel(sarif.LevelNote).
-			WithMessage(sarif.NewTextMessage(format.VerdictLine(r)))))
+			WithMessage(sarif.NewTextMessage(layout.VerdictLine(r)))))
 	if len(r.Command) > 1 { // GitHub replaces the results with the same id
 		id := strings.Join(r.Command[:2], "/") + "/"
 		s.run.WithAutomationDetails(sarif.NewRunAutomationDetails().WithID(id))
@@ -85,7 +85,7 @@ func (s *writer) addCase(r reports.Result) {
 			lines = append(lines, "Change: "+f.Advice)
 		}
 	}
-	if decided := format.Rulings(r.Decided); decided != "" {
+	if decided := layout.Rulings(r.Decided); decided != "" {
 		lines = append(lines, "Decided: "+decided)
 	}
 	rule := failedCase
@@ -94,7 +94,7 @@ func (s *writer) addCase(r reports.Result) {
 	} else if r.IsFinding() {
 		rule, _, _ = strings.Cut(strings.Replace(r.Failures[0].Key, ":", "", 1), " ")
 	}
-	file, line := r.File, format.FailureLine(r)
+	file, line := r.File, layout.FailureLine(r)
 	if isGenerated(file) && s.report.Kind == reports.KindWebhook {
 		file, line = s.report.Webhook.Config, 1
 	} else if (isGenerated(file) || file == "-") && r.Source != "" {
@@ -107,7 +107,7 @@ func (s *writer) addExpressions(t reports.PolicyTests) {
 	for _, p := range t.Policies {
 		for _, e := range p.Expressions {
 			if e.Missing() != "" {
-				s.add(uncoveredExpression, sarif.LevelNote, p.Name+" "+e.Path, p.File, e.Line, format.Uncovered(p, e))
+				s.add(uncoveredExpression, sarif.LevelNote, p.Name+" "+e.Path, p.File, e.Line, layout.Uncovered(p, e))
 			}
 		}
 	}
@@ -125,17 +125,17 @@ func (s *writer) add(rule, level, id, file string, line int, text ...string) {
 	}
 	var lines []string
 	for _, line := range text {
-		if line = format.Line(line); !slices.Contains(lines, line) {
+		if line = layout.Line(line); !slices.Contains(lines, line) {
 			lines = append(lines, line)
 		}
 	}
 	s.describe(rule)
 	position := sarif.NewPhysicalLocation().WithArtifactLocation(sarif.NewSimpleArtifactLocation(s.uri(file))).
 		WithRegion(sarif.NewRegion().WithStartLine(max(line, 1)))
-	s.run.CreateResultForRule(format.Line(rule)).WithLevel(level).
+	s.run.CreateResultForRule(layout.Line(rule)).WithLevel(level).
 		WithMessage(sarif.NewTextMessage(strings.Join(lines, "\n"))).
 		AddLocation(sarif.NewLocationWithPhysicalLocation(position)).
-		WithPartialFingerprints(map[string]string{"gatehouse/v1": format.Line(id)})
+		WithPartialFingerprints(map[string]string{"gatehouse/v1": layout.Line(id)})
 }
 
 // uri returns the URI of a file. It is relative to the root of the repository if the file is.
@@ -143,7 +143,7 @@ func (s *writer) uri(file string) string {
 	if filepath.IsAbs(file) {
 		return (&url.URL{Scheme: "file", Path: filepath.ToSlash(file)}).String()
 	}
-	return (&url.URL{Path: path.Join(s.options.Directory, filepath.ToSlash(format.Line(file)))}).String()
+	return (&url.URL{Path: path.Join(s.options.Directory, filepath.ToSlash(layout.Line(file)))}).String()
 }
 
 // describe adds a rule to the file, or replaces it.
@@ -163,7 +163,7 @@ func (s *writer) describe(rule string) {
 		behavior := s.report.Behaviors[i]
 		description, help = behavior.Statement, "Sources: "+strings.Join(behavior.Sources, ", ")
 	}
-	text := sarif.NewMultiformatMessageString().WithText(cmp.Or(format.Line(description), rule))
-	s.run.AddRule(format.Line(rule)).WithShortDescription(text).WithFullDescription(text).
-		WithHelp(sarif.NewMultiformatMessageString().WithText(format.Line(help)))
+	text := sarif.NewMultiformatMessageString().WithText(cmp.Or(layout.Line(description), rule))
+	s.run.AddRule(layout.Line(rule)).WithShortDescription(text).WithFullDescription(text).
+		WithHelp(sarif.NewMultiformatMessageString().WithText(layout.Line(help)))
 }

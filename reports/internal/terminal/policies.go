@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // policyTests writes the report of a run of policy tests: the cases by table, each with the policy
@@ -25,7 +25,7 @@ func (p *writer) policyTests(r reports.Report) {
 			if strings.TrimSuffix(result.File, path.Ext(result.File)) == table {
 				heading = result.File
 			}
-			p.Line(p.Paint(format.SGRBold, format.Line(heading)))
+			p.Line(p.Paint(layout.SGRBold, layout.Line(heading)))
 		}
 		p.policyCase(result, width)
 	}
@@ -47,16 +47,16 @@ func (p *writer) warnings(r reports.Report) {
 		}
 		f := result.Failures[0]
 		rule, _, _ := strings.Cut(f.Key, " ")
-		p.Line(p.Paint(format.SGRBold+";"+format.SGRYellow, "WARN") + " " +
-			p.Paint(format.SGRBold, format.Line(format.Position(result.File, result.Line)+": "+rule)))
-		p.Lines(2, format.NewText(format.Wrong, format.Line(f.Message)))
+		p.Line(p.Paint(layout.SGRBold+";"+layout.SGRYellow, "WARN") + " " +
+			p.Paint(layout.SGRBold, layout.Line(layout.Position(result.File, result.Line)+": "+rule)))
+		p.Lines(2, layout.NewText(layout.Wrong, layout.Line(f.Message)))
 		if !slices.Contains(given, f.Advice) {
 			p.advice(f.Advice)
 			given = append(given, f.Advice)
 		}
 		if f.Object != "" {
-			p.Lines(2, format.NewText(format.Plain, "a case for "+format.Line(f.Table)+":"))
-			p.Lines(0, format.Row(f))
+			p.Lines(2, layout.NewText(layout.Plain, "a case for "+layout.Line(f.Table)+":"))
+			p.Lines(0, layout.Row(f))
 		}
 		p.Line("")
 	}
@@ -64,7 +64,7 @@ func (p *writer) warnings(r reports.Report) {
 
 func (p *writer) policyNotes(r reports.Report) {
 	for _, note := range r.PolicyTests.Notes {
-		p.Lines(0, format.NewText(format.Plain, "- "+format.Line(note)))
+		p.Lines(0, layout.NewText(layout.Plain, "- "+layout.Line(note)))
 	}
 }
 
@@ -75,17 +75,17 @@ func (p *writer) comparison(r reports.Report) {
 			continue
 		}
 		f := result.Failures[0]
-		p.Line(p.Paint(format.SGRBold+";"+format.SGRRed, "DIFFERENT") + " " +
-			p.Paint(format.SGRBold, format.Line(format.Position(result.File, result.Line))))
-		p.Lines(2, format.NewText(format.Wrong, format.Line(f.Message)))
-		p.Lines(2, format.NewText(format.Plain, "old: "+format.Cut(format.Line(f.Expected), 500)))
-		p.Lines(2, format.NewText(format.Plain, "new: "+format.Cut(format.Line(f.Actual), 500)))
-		p.Lines(0, format.Row(f))
+		p.Line(p.Paint(layout.SGRBold+";"+layout.SGRRed, "DIFFERENT") + " " +
+			p.Paint(layout.SGRBold, layout.Line(layout.Position(result.File, result.Line))))
+		p.Lines(2, layout.NewText(layout.Wrong, layout.Line(f.Message)))
+		p.Lines(2, layout.NewText(layout.Plain, "old: "+layout.Cut(layout.Line(f.Expected), 500)))
+		p.Lines(2, layout.NewText(layout.Plain, "new: "+layout.Cut(layout.Line(f.Actual), 500)))
+		p.Lines(0, layout.Row(f))
 		p.Line("")
 	}
 	p.expressions(*r.PolicyTests)
 	p.policyNotes(r)
-	p.Lines(0, format.VerdictText(r))
+	p.Lines(0, layout.VerdictText(r))
 }
 
 // nameWidth returns the width of the column with the case names of a table.
@@ -101,25 +101,25 @@ func nameWidth(results []reports.Result, table string) int {
 	return min(width, most)
 }
 
-func caseName(r reports.Result) string { return format.Line(path.Base(r.ID)) }
+func caseName(r reports.Result) string { return layout.Line(path.Base(r.ID)) }
 
 func (p *writer) policyCase(r reports.Result, width int) {
 	outcome := map[reports.Outcome]struct{ label, sgr string }{
-		reports.Pass: {"pass", format.SGRGreen}, reports.Fail: {"FAIL", format.SGRBold + ";" + format.SGRRed},
-		reports.Error:  {"ERROR", format.SGRBold + ";" + format.SGRRed},
-		reports.NotRun: {"-", format.SGRYellow}, reports.KnownFail: {"KNOWN", format.SGRYellow},
+		reports.Pass: {"pass", layout.SGRGreen}, reports.Fail: {"FAIL", layout.SGRBold + ";" + layout.SGRRed},
+		reports.Error:  {"ERROR", layout.SGRBold + ";" + layout.SGRRed},
+		reports.NotRun: {"-", layout.SGRYellow}, reports.KnownFail: {"KNOWN", layout.SGRYellow},
 	}[r.Outcome]
 	row := fmt.Sprintf("%-*s", width, caseName(r))
-	if why := format.Rulings(r.Decided); why != "" {
-		row += "  " + p.Paint(format.SGRFaint, why)
+	if why := layout.Rulings(r.Decided); why != "" {
+		row += "  " + p.Paint(layout.SGRFaint, why)
 	}
 	p.Line("  " + p.Paint(outcome.sgr, fmt.Sprintf("%-5s", outcome.label)) + " " + row)
 	if r.Outcome != reports.Pass {
 		return // the case was already described in detail
 	}
 	for _, step := range r.Transcript {
-		var t format.Text
-		t.Add(format.Faint, 0, "%s", step.Decision)
+		var t layout.Text
+		t.Add(layout.Faint, 0, "%s", step.Decision)
 		p.Lines(8, t)
 	}
 }
@@ -143,11 +143,11 @@ func (p *writer) expressions(t reports.PolicyTests) {
 		if all == 0 {
 			continue // a definition without validation rules
 		}
-		rows = append(rows, []string{format.Line(policy.Name), fmt.Sprintf("%d of %d", covered, all),
+		rows = append(rows, []string{layout.Line(policy.Name), fmt.Sprintf("%d of %d", covered, all),
 			fmt.Sprintf("%d%%", reports.CoveragePercent(covered, all))})
 		for _, e := range policy.Expressions {
 			if e.Missing() != "" && policy.Kind != reports.Definition {
-				missing = append(missing, format.Position(policy.File, e.Line)+": "+format.Uncovered(policy, e))
+				missing = append(missing, layout.Position(policy.File, e.Line)+": "+layout.Uncovered(policy, e))
 			}
 		}
 	}
@@ -158,7 +158,7 @@ func (p *writer) expressions(t reports.PolicyTests) {
 	}
 	p.columns(rows)
 	for _, m := range missing {
-		p.Line(p.Paint(format.SGRYellow, format.Line(m)))
+		p.Line(p.Paint(layout.SGRYellow, layout.Line(m)))
 	}
 	p.Line("")
 	for _, policy := range t.Policies {
@@ -172,17 +172,17 @@ func (p *writer) expressions(t reports.PolicyTests) {
 // Rules that are not covered are yellow.
 func (p *writer) validationRules(definition reports.PolicyCoverage) {
 	const row = "%6s %9s %6s %6s %6s %7s  %s"
-	p.Line(format.Line(definition.File))
-	p.Line(p.Paint(format.SGRBold, fmt.Sprintf(row, "line", "evaluated", "true", "false", "errors", "cost", "rule")))
+	p.Line(layout.Line(definition.File))
+	p.Line(p.Paint(layout.SGRBold, fmt.Sprintf(row, "line", "evaluated", "true", "false", "errors", "cost", "rule")))
 	for _, e := range definition.Expressions {
 		isTrue, isFalse := fmt.Sprint(e.True), fmt.Sprint(e.False)
 		if !e.Boolean { // a messageExpression
 			isTrue, isFalse = "", ""
 		}
 		line := fmt.Sprintf(row, fmt.Sprint(e.Line), fmt.Sprint(e.True+e.False+e.Values+e.Errors), isTrue, isFalse,
-			fmt.Sprint(e.Errors), e.CostShare(), format.ShortPath(e.Path)+": "+format.Cut(format.Line(e.Expression), 80))
+			fmt.Sprint(e.Errors), e.CostShare(), layout.ShortPath(e.Path)+": "+layout.Cut(layout.Line(e.Expression), 80))
 		if e.Missing() != "" {
-			line = p.Paint(format.SGRYellow, line)
+			line = p.Paint(layout.SGRYellow, line)
 		}
 		p.Line(line)
 	}
@@ -204,7 +204,7 @@ func (p *writer) columns(rows [][]string) {
 			text += fmt.Sprintf("  %*s", widths[j+1], cell)
 		}
 		if i == 0 {
-			text = p.Paint(format.SGRBold, text)
+			text = p.Paint(layout.SGRBold, text)
 		}
 		p.Line(text)
 	}

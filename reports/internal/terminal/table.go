@@ -7,9 +7,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // column is a column of the table of areas.
@@ -30,21 +30,21 @@ type columnGroup struct {
 func tableColumns(total reports.Counts) []columnGroup {
 	groups := []columnGroup{
 		{"cases", []column{
-			{"pass", format.SGRGreen, func(c reports.Counts) int { return c.CaseCounts.Pass }},
-			{"fail", format.SGRRed, func(c reports.Counts) int { return c.CaseCounts.Fail }},
-			{"known", format.SGRYellow, func(c reports.Counts) int { return c.CaseCounts.KnownFail }},
-			{"not-run", format.SGRYellow, func(c reports.Counts) int { return c.CaseCounts.NotRun }},
-			{"error", format.SGRRed, func(c reports.Counts) int { return c.CaseCounts.Error }},
+			{"pass", layout.SGRGreen, func(c reports.Counts) int { return c.CaseCounts.Pass }},
+			{"fail", layout.SGRRed, func(c reports.Counts) int { return c.CaseCounts.Fail }},
+			{"known", layout.SGRYellow, func(c reports.Counts) int { return c.CaseCounts.KnownFail }},
+			{"not-run", layout.SGRYellow, func(c reports.Counts) int { return c.CaseCounts.NotRun }},
+			{"error", layout.SGRRed, func(c reports.Counts) int { return c.CaseCounts.Error }},
 		}},
 		{"behaviors", []column{
-			{"held", format.SGRGreen, func(c reports.Counts) int { return c.BehaviorCounts.Held }},
-			{"failed", format.SGRRed, func(c reports.Counts) int { return c.BehaviorCounts.Failed }},
-			{"unproven", format.SGRYellow, func(c reports.Counts) int { return c.BehaviorCounts.Unproven }},
-			{"n.a.", format.SGRFaint, func(c reports.Counts) int { return c.BehaviorCounts.NotApplicable }},
+			{"held", layout.SGRGreen, func(c reports.Counts) int { return c.BehaviorCounts.Held }},
+			{"failed", layout.SGRRed, func(c reports.Counts) int { return c.BehaviorCounts.Failed }},
+			{"unproven", layout.SGRYellow, func(c reports.Counts) int { return c.BehaviorCounts.Unproven }},
+			{"n.a.", layout.SGRFaint, func(c reports.Counts) int { return c.BehaviorCounts.NotApplicable }},
 		}},
 	}
 	if total.CaseCounts.Warn > 0 {
-		warn := column{"warn", format.SGRYellow, func(c reports.Counts) int { return c.CaseCounts.Warn }}
+		warn := column{"warn", layout.SGRYellow, func(c reports.Counts) int { return c.CaseCounts.Warn }}
 		groups[0].columns = slices.Insert(groups[0].columns, 2, warn)
 	}
 	return groups
@@ -66,7 +66,7 @@ func (p *writer) table(areas []reports.Area, total reports.Counts, partial bool)
 			rows = append(rows, a)
 		}
 	}
-	rows = append(rows, reports.Area{Area: fixtures.Area{ID: "total"}, Counts: total})
+	rows = append(rows, reports.Area{Area: format.Area{ID: "total"}, Counts: total})
 
 	columns := tableColumns(total)
 	first, gap := p.tableWidths(rows, columns)
@@ -79,18 +79,18 @@ func (p *writer) table(areas []reports.Area, total reports.Counts, partial bool)
 		}
 		head = fmt.Sprintf("%-*s", len(titles), head)
 	}
-	p.Line(p.Paint(format.SGRFaint, strings.TrimRight(head, " ")))
-	p.Line(p.Paint(format.SGRBold, titles))
+	p.Line(p.Paint(layout.SGRFaint, strings.TrimRight(head, " ")))
+	p.Line(p.Paint(layout.SGRBold, titles))
 	for _, a := range rows {
 		p.row(a, columns, first, gap)
 	}
 	if notRun > 0 {
-		p.Line(p.Paint(format.SGRFaint, format.Plural(notRun, "area", "areas")+" in which no case was run"))
+		p.Line(p.Paint(layout.SGRFaint, layout.Plural(notRun, "area", "areas")+" in which no case was run"))
 	}
 	if withoutCases > 0 {
-		p.Line(p.Paint(format.SGRFaint, fmt.Sprintf("%s: %s",
-			format.Plural(withoutCases, "area without cases", "areas without cases"),
-			format.Plural(behaviors, "behavior", "behaviors"))))
+		p.Line(p.Paint(layout.SGRFaint, fmt.Sprintf("%s: %s",
+			layout.Plural(withoutCases, "area without cases", "areas without cases"),
+			layout.Plural(behaviors, "behavior", "behaviors"))))
 	}
 	p.Line("")
 }
@@ -100,7 +100,7 @@ func (p *writer) table(areas []reports.Area, total reports.Counts, partial bool)
 func (p *writer) tableWidths(rows []reports.Area, columns []columnGroup) (first int, gap string) {
 	longest := len("area")
 	for _, a := range rows {
-		longest = max(longest, utf8.RuneCountInString(format.Line(a.ID)))
+		longest = max(longest, utf8.RuneCountInString(layout.Line(a.ID)))
 	}
 	gap = "  "
 	titles, gaps := 0, 0
@@ -119,13 +119,13 @@ func (p *writer) tableWidths(rows []reports.Area, columns []columnGroup) (first 
 }
 
 func (p *writer) row(a reports.Area, columns []columnGroup, first int, gap string) {
-	row := fmt.Sprintf("%-*s", first, format.Cut(format.Line(a.ID), first))
+	row := fmt.Sprintf("%-*s", first, layout.Cut(layout.Line(a.ID), first))
 	for _, g := range columns {
 		row += gap
 		for _, c := range g.columns {
 			cell, color := strconv.Itoa(c.value(a.Counts)), c.color
 			if cell == "0" {
-				cell, color = ".", format.SGRFaint
+				cell, color = ".", layout.SGRFaint
 			}
 			row += gap + p.Paint(color, fmt.Sprintf("%*s", len(c.title), cell))
 		}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // findingLimit is the number of findings per rule that are described in detail.
@@ -21,18 +21,18 @@ func (p *writer) webhookCheck(r reports.Report) {
 	if more := len(names) - maxNames; more > 1 && !p.All {
 		names = append(slices.Clone(names[:maxNames]), fmt.Sprintf("and %d more", more))
 	}
-	p.Lines(0, format.NewText(format.Plain, format.Line("under test: "+strings.Join(names, ", "))))
+	p.Lines(0, layout.NewText(layout.Plain, layout.Line("under test: "+strings.Join(names, ", "))))
 	p.Line("")
 	for _, shown := range []struct {
 		outcome    reports.Outcome
 		label, sgr string
-	}{{reports.Error, "ERROR", format.SGRBold + ";" + format.SGRRed},
-		{reports.Fail, "FAIL", format.SGRBold + ";" + format.SGRRed},
-		{reports.Warn, "WARN", format.SGRBold + ";" + format.SGRYellow},
-		{reports.KnownFail, "KNOWN", format.SGRYellow}} {
+	}{{reports.Error, "ERROR", layout.SGRBold + ";" + layout.SGRRed},
+		{reports.Fail, "FAIL", layout.SGRBold + ";" + layout.SGRRed},
+		{reports.Warn, "WARN", layout.SGRBold + ";" + layout.SGRYellow},
+		{reports.KnownFail, "KNOWN", layout.SGRYellow}} {
 		for _, result := range r.Results {
 			if result.Outcome == shown.outcome {
-				p.Line(p.Paint(shown.sgr, shown.label) + " " + p.Paint(format.SGRBold, format.Line(ruleName(result))))
+				p.Line(p.Paint(shown.sgr, shown.label) + " " + p.Paint(layout.SGRBold, layout.Line(ruleName(result))))
 				p.rule(r, result)
 				p.Line("")
 			}
@@ -43,7 +43,7 @@ func (p *writer) webhookCheck(r reports.Report) {
 	}
 	p.reasons(r)
 	p.notes(r)
-	p.Lines(0, format.VerdictText(r))
+	p.Lines(0, layout.VerdictText(r))
 }
 
 // ruleName returns the id of the rule that a result is about, or the id of the case if it is one of
@@ -60,9 +60,9 @@ func ruleName(r reports.Result) string {
 func (p *writer) rule(report reports.Report, r reports.Result) {
 	isKnown := r.Outcome == reports.KnownFail
 	if isKnown {
-		p.Lines(2, format.NewText(format.Plain, format.Line(r.Reason)))
+		p.Lines(2, layout.NewText(layout.Plain, layout.Line(r.Reason)))
 	} else {
-		p.Lines(2, format.NewText(format.Plain, format.Line(r.Title)))
+		p.Lines(2, layout.NewText(layout.Plain, layout.Line(r.Title)))
 	}
 	advice, more := "", 0
 	for i, f := range r.Failures {
@@ -74,36 +74,36 @@ func (p *writer) rule(report reports.Report, r reports.Result) {
 			p.advice(advice)
 			advice = f.Advice
 		}
-		p.Lines(2, format.NewText(format.Wrong, format.Line(f.Message)))
+		p.Lines(2, layout.NewText(layout.Wrong, layout.Line(f.Message)))
 		if f.Path != "" && f.Line != 0 {
-			p.Lines(4, format.NewText(format.Faint, format.Position(format.Line(r.File), f.Line)+": "+
-				format.Line(f.Path)))
+			p.Lines(4, layout.NewText(layout.Faint, layout.Position(layout.Line(r.File), f.Line)+": "+
+				layout.Line(f.Path)))
 		}
-		p.Lines(4, format.Difference(f.Expected, f.Actual))
+		p.Lines(4, layout.Difference(f.Expected, f.Actual))
 		if f.Step != "" {
-			p.Lines(4, format.NewText(format.Faint, format.Line(f.Step)))
+			p.Lines(4, layout.NewText(layout.Faint, layout.Line(f.Step)))
 		}
 		if p.All || r.Outcome == reports.Fail || report.Webhook.Strict && !isKnown {
-			p.Lines(4, format.Evidence(r, f))
+			p.Lines(4, layout.Evidence(r, f))
 		}
 		if f.Step != "" || f.Output != "" {
-			p.Lines(4, format.SavedFiles(f))
+			p.Lines(4, layout.SavedFiles(f))
 		}
 	}
 	if more > 0 {
-		p.Lines(2, format.NewText(format.Faint, "... and "+format.Plural(more, "more finding", "more findings")+
+		p.Lines(2, layout.NewText(layout.Faint, "... and "+layout.Plural(more, "more finding", "more findings")+
 			" (--all shows them)"))
 	}
 	p.advice(advice)
 	if !isKnown {
-		p.Lines(2, format.RerunText(report, r))
+		p.Lines(2, layout.RerunText(report, r))
 	}
 }
 
 // advice writes what to change, unless the text is empty.
 func (p *writer) advice(text string) {
 	if text != "" {
-		p.Lines(2, format.NewText(format.Plain, "change: "+format.Line(text)))
+		p.Lines(2, layout.NewText(layout.Plain, "change: "+layout.Line(text)))
 	}
 }
 
@@ -115,22 +115,22 @@ func byID(r reports.Report) []reports.Result {
 // everyRule lists all rules with their outcomes.
 func (p *writer) everyRule(r reports.Report) {
 	for _, result := range byID(r) {
-		mark, sgr := string(result.Outcome), format.SGRFaint
+		mark, sgr := string(result.Outcome), layout.SGRFaint
 		switch result.Outcome {
 		case reports.Pass:
-			sgr = format.SGRGreen
+			sgr = layout.SGRGreen
 		case reports.Fail, reports.Error:
-			sgr = format.SGRRed
+			sgr = layout.SGRRed
 		case reports.Warn, reports.KnownFail:
-			sgr = format.SGRYellow
+			sgr = layout.SGRYellow
 		case reports.NotRun:
 			if result.Cause == reports.CauseInapplicable {
 				mark = "n.a."
 			}
 		}
-		row := p.Paint(sgr, fmt.Sprintf("%-10s", mark)) + " " + format.Line(ruleName(result))
+		row := p.Paint(sgr, fmt.Sprintf("%-10s", mark)) + " " + layout.Line(ruleName(result))
 		if why := cmp.Or(result.Reason, strings.Join(result.Notes, "; ")); why != "" && result.Outcome != reports.Fail {
-			row += p.Paint(format.SGRFaint, "  "+format.Line(why))
+			row += p.Paint(layout.SGRFaint, "  "+layout.Line(why))
 		}
 		p.Line(row)
 	}
@@ -144,12 +144,12 @@ func (p *writer) reasons(r reports.Report) {
 	for _, result := range byID(r) {
 		if result.Outcome == reports.NotRun && result.Cause != reports.CauseInapplicable &&
 			result.Cause != reports.CauseDeselected {
-			reason := format.Line(result.NotRunReason())
+			reason := layout.Line(result.NotRunReason())
 			if rules[reason] == nil {
 				reasons = append(reasons, reason)
 			}
 			rules[reason] = append(rules[reason],
-				strings.TrimPrefix(format.Line(ruleName(result)), reports.WebhookRulePrefix))
+				strings.TrimPrefix(layout.Line(ruleName(result)), reports.WebhookRulePrefix))
 		}
 	}
 	for _, reason := range reasons {
@@ -158,17 +158,17 @@ func (p *writer) reasons(r reports.Report) {
 		if len(rules[reason]) > maxNamed {
 			named = fmt.Sprintf("%d rules", len(rules[reason]))
 		}
-		p.Lines(0, format.NewText(format.Plain, "- Not checked: "+named+": "+reason))
+		p.Lines(0, layout.NewText(layout.Plain, "- Not checked: "+named+": "+reason))
 	}
 }
 
 // notes writes observations that do not affect the verdict.
 func (p *writer) notes(r reports.Report) {
 	for _, note := range r.Webhook.Notes {
-		p.Lines(0, format.NewText(format.Plain, "- "+format.Line(note)))
+		p.Lines(0, layout.NewText(layout.Plain, "- "+layout.Line(note)))
 	}
 	if len(r.Webhook.SetAside) > 0 && p.All {
-		p.Lines(0, format.NewText(format.Faint, "- not used by the check: "+
-			format.Line(strings.Join(r.Webhook.SetAside, ", "))))
+		p.Lines(0, layout.NewText(layout.Faint, "- not used by the check: "+
+			layout.Line(strings.Join(r.Webhook.SetAside, ", "))))
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/format"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // detailLimit is the number of cases that are described in detail. Further cases are only named.
@@ -19,7 +19,7 @@ const detailLimit = 25
 // Write writes the report as text for a terminal: the cases that failed or ended in an error,
 // then the counts by area, then the verdict.
 func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
-	p := &writer{format.NewPrinter(w, o)}
+	p := &writer{layout.NewPrinter(w, o)}
 	if r.Kind == reports.KindPreflight {
 		p.preflight(r)
 		return p.Flush()
@@ -38,36 +38,36 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	p.wordingNotes(r)
 	if r.Kind.HasPolicies() {
 		p.policyTests(r)
-		p.Lines(0, format.VerdictText(r))
+		p.Lines(0, layout.VerdictText(r))
 		return p.Flush()
 	}
 	p.table(r.Areas, r.Total, r.Selection.Partial())
 	p.notRun(r)
 	p.coverage(r)
-	p.Lines(0, format.VerdictText(r))
+	p.Lines(0, layout.VerdictText(r))
 	return p.Flush()
 }
 
 // writer writes the parts of a report.
-type writer struct{ *format.Printer }
+type writer struct{ *layout.Printer }
 
 // cases describes the cases with the given outcome.
 func (p *writer) cases(r reports.Report, o reports.Outcome, label string) {
 	shown := 0
-	statements := format.Statements(r)
+	statements := layout.Statements(r)
 	for _, result := range r.Results {
 		if result.Outcome != o {
 			continue
 		}
 		shown++
-		p.Line(p.Paint(format.SGRBold+";"+format.SGRRed, label) + " " + p.Paint(format.SGRBold, format.Line(result.ID)))
+		p.Line(p.Paint(layout.SGRBold+";"+layout.SGRRed, label) + " " + p.Paint(layout.SGRBold, layout.Line(result.ID)))
 		if shown > detailLimit {
-			p.Lines(2, format.NewText(format.Faint, format.Position(format.Line(result.File), result.Line)))
+			p.Lines(2, layout.NewText(layout.Faint, layout.Position(layout.Line(result.File), result.Line)))
 			continue
 		}
-		p.Lines(2, format.Details(result, statements))
-		p.Lines(2, format.Steps(result))
-		p.Lines(2, format.RerunText(r, result))
+		p.Lines(2, layout.Details(result, statements))
+		p.Lines(2, layout.Steps(result))
+		p.Lines(2, layout.RerunText(r, result))
 		p.Line("")
 	}
 	if shown > detailLimit {
@@ -81,9 +81,9 @@ func (p *writer) knownFailures(r reports.Report) {
 	for _, result := range r.Results {
 		if result.Outcome == reports.KnownFail && !result.IsFinding() {
 			shown = true
-			p.Line(p.Paint(format.SGRYellow, "KNOWN") + " " + format.Line(result.ID))
-			p.Lines(2, format.NewText(format.Plain, format.Line(result.Reason)))
-			p.Lines(2, format.NewText(format.Faint, format.Position(format.Line(result.File), result.Line)))
+			p.Line(p.Paint(layout.SGRYellow, "KNOWN") + " " + layout.Line(result.ID))
+			p.Lines(2, layout.NewText(layout.Plain, layout.Line(result.Reason)))
+			p.Lines(2, layout.NewText(layout.Faint, layout.Position(layout.Line(result.File), result.Line)))
 		}
 	}
 	if shown {
@@ -96,8 +96,8 @@ func (p *writer) wordingNotes(r reports.Report) {
 	const limit = 5
 	results := r.WithOtherWording()
 	for _, result := range results[:min(limit, len(results))] {
-		p.Line(p.Paint(format.SGRYellow, "NOTE") + " " + format.Line(result.ID))
-		p.Lines(2, format.WordingNotes(result))
+		p.Line(p.Paint(layout.SGRYellow, "NOTE") + " " + layout.Line(result.ID))
+		p.Lines(2, layout.WordingNotes(result))
 	}
 	if len(results) > limit {
 		p.Line(fmt.Sprintf("and %d more, which report.html and report.json list", len(results)-limit))
@@ -113,13 +113,13 @@ func (p *writer) notRun(r reports.Report) {
 	var cases, steps []string
 	for _, result := range r.Results {
 		if result.Outcome == reports.NotRun {
-			cases = append(cases, format.Line(result.NotRunReason()))
+			cases = append(cases, layout.Line(result.NotRunReason()))
 		}
 		for _, left := range result.LeftOut {
-			if _, reason, ok := strings.Cut(format.Line(left), ": "); ok { // the text before it is the step
+			if _, reason, ok := strings.Cut(layout.Line(left), ": "); ok { // the text before it is the step
 				left = reason
 			}
-			steps = append(steps, format.Line(left))
+			steps = append(steps, layout.Line(left))
 		}
 	}
 	p.tally("not run: ", "case", cases)
@@ -140,13 +140,13 @@ func (p *writer) tally(label, noun string, reasons []string) {
 	}
 	slices.SortStableFunc(distinct, func(a, b string) int { return cmp.Compare(counts[b], counts[a]) })
 	for _, reason := range distinct {
-		p.Lines(0, format.NewText(format.Plain, label+format.Plural(counts[reason], noun, noun+"s")+": "+reason))
+		p.Lines(0, layout.NewText(layout.Plain, label+layout.Plural(counts[reason], noun, noun+"s")+": "+reason))
 	}
 }
 
 // coverage writes how many of the applicable behaviors held, by kind and level.
 func (p *writer) coverage(r reports.Report) {
-	for _, kind := range []fixtures.Kind{fixtures.Documented, fixtures.Observed} {
+	for _, kind := range []format.Kind{format.Documented, format.Observed} {
 		var parts []string
 		for _, c := range r.Coverage {
 			if c.Kind == kind && c.All() > 0 {
@@ -162,12 +162,12 @@ func (p *writer) coverage(r reports.Report) {
 
 // Escape returns a text that is safe to print, whatever bytes it had. Control characters except
 // newline and tab become visible symbols, and CI systems find no commands in it.
-func Escape(text string) string { return format.Clean(text) }
+func Escape(text string) string { return layout.Clean(text) }
 
 // Describe returns a description of a case that did not pass: its position in the fixture, its
 // failures and its steps.
 func Describe(r reports.Result) string {
-	t := format.NewText(format.Bad, format.Line(r.ID))
-	t = append(t, format.Details(r, nil)...)
-	return append(t, format.Steps(r)...).String()
+	t := layout.NewText(layout.Bad, layout.Line(r.ID))
+	t = append(t, layout.Details(r, nil)...)
+	return append(t, layout.Steps(r)...).String()
 }

@@ -7,44 +7,37 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
-	"path"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
-	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apimachinery/pkg/util/wait"
-	"k8s.io/apiserver/pkg/cel/openapi/resolver"
-	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/rest"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
 
 // setupUser returns the user that prepares the API server for steps. No webhook is called for it.
 func setupUser() User { return User{"gatehouse-setup", []string{"system:masters"}} }
 
+// served lets Resource embed client.Resource without hiding its field Resource.
+type served = client.Resource
+
 // Resource is a resource that the API server serves.
 type Resource struct {
-	schema.GroupVersionResource
-	Kind         string
-	IsNamespaced bool
-	Subresources []string
+	served
 	// Definition is nil for a built-in resource.
 	Definition *apiextensionsv1.CustomResourceDefinition
 }
-
-// Has reports whether the resource has a subresource.
-func (r *Resource) Has(subresource string) bool { return slices.Contains(r.Subresources, subresource) }
 
 // Versions returns the other served versions of a custom resource.
 func (r *Resource) Versions() []string {
@@ -70,20 +63,14 @@ func (r *Resource) DefinedVersion() apiextensionsv1.CustomResourceDefinitionVers
 }
 
 // collection returns the URL path of the objects in the namespace of an object.
-func (r Resource) collection(object Object) string {
-	prefix := path.Join("/apis", r.Group, r.Version)
-	if r.Group == "" {
-		prefix = "/api/" + r.Version
-	}
-	if namespace, _ := get(object, "metadata", "namespace").(string); r.IsNamespaced {
-		prefix += "/namespaces/" + url.PathEscape(cmp.Or(namespace, metav1.NamespaceDefault))
-	}
-	return prefix + "/" + r.Resource
-}
+func (r Resource) collection(object Object) string { return r.Path(namespaceOf(object), "", "") }
 
 // path returns the URL path of an object.
-func (r Resource) path(object Object) string {
-	return r.collection(object) + "/" + url.PathEscape(nameOf(object))
+func (r Resource) path(object Object) string { return r.Path(namespaceOf(object), nameOf(object), "") }
+
+func namespaceOf(object Object) string {
+	namespace, _ := get(object, "metadata", "namespace").(string)
+	return cmp.Or(namespace, metav1.NamespaceDefault)
 }
 
 // Schemas keeps the schemas of built-in kinds, which take long to read. It is safe for concurrent use.
@@ -91,49 +78,31 @@ type Schemas struct{ byKind sync.Map }
 
 // api is a client of the API server.
 type api struct {
-	client    runner.Client
-	discovery discovery.DiscoveryInterface
+	client    *client.Client
 	resources map[schema.GroupVersionKind]*Resource
 	schemas   *Schemas
 }
 
 func newAPI(config *rest.Config, schemas *Schemas) (*api, error) {
-	client, err := runner.NewClient(config)
-	if err != nil {
-		return nil, err
-	}
-	discoverer, err := discovery.NewDiscoveryClientForConfig(config)
-	return &api{client: client, discovery: discoverer, schemas: cmp.Or(schemas, &Schemas{})}, err
+	c, err := client.New(config)
+	return &api{client: c, schemas: cmp.Or(schemas, &Schemas{})}, err
 }
 
 // discover reads which resources the API server serves.
-func (a *api) discover(definitions []*apiextensionsv1.CustomResourceDefinition) error {
-	_, lists, err := a.discovery.ServerGroupsAndResources()
-	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) {
-		return fmt.Errorf("discovery: %w", err)
+func (a *api) discover(ctx context.Context, definitions []*apiextensionsv1.CustomResourceDefinition) error {
+	all, err := a.client.Resources(ctx)
+	if err != nil {
+		return err
 	}
 	a.resources = map[schema.GroupVersionKind]*Resource{}
-	for _, list := range lists {
-		version, _ := schema.ParseGroupVersion(list.GroupVersion) // the discovery client has parsed it
-		for _, served := range list.APIResources {
-			if strings.Contains(served.Name, "/") {
-				continue
+	for _, listed := range all {
+		r := &Resource{served: listed}
+		for _, definition := range definitions {
+			if definition.Name == r.GroupResource().String() {
+				r.Definition = definition
 			}
-			r := &Resource{GroupVersionResource: version.WithResource(served.Name), Kind: served.Kind,
-				IsNamespaced: served.Namespaced}
-			for _, other := range list.APIResources {
-				if subresource, found := strings.CutPrefix(other.Name, served.Name+"/"); found {
-					r.Subresources = append(r.Subresources, subresource)
-				}
-			}
-			slices.Sort(r.Subresources)
-			for _, definition := range definitions {
-				if definition.Name == r.GroupResource().String() {
-					r.Definition = definition
-				}
-			}
-			a.resources[version.WithKind(served.Kind)] = r
 		}
+		a.resources[r.GroupVersion().WithKind(r.Kind)] = r
 	}
 	return nil
 }
@@ -152,8 +121,7 @@ func (a *api) SchemaOf(object Object) *generate.Schema {
 	kind := r.GroupVersion().WithKind(r.Kind)
 	read, _ := a.schemas.byKind.LoadOrStore(kind, sync.OnceValue(func() *generate.Schema {
 		converted := &generate.Schema{}
-		openAPI := resolver.ClientDiscoveryResolver{Discovery: a.discovery}
-		if published, err := openAPI.ResolveSchema(kind); err == nil {
+		if published, err := a.client.Schema(kind); err == nil {
 			data, _ := json.Marshal(published) // both types are JSON Schemas
 			_ = json.Unmarshal(data, converted)
 		}
@@ -185,22 +153,23 @@ func (a *api) send(ctx context.Context, user User, method, path string, body any
 	} else if method == http.MethodPatch {
 		contentType = string(types.MergePatchType)
 	}
-	answer, err := a.client.Send(ctx, fixtures.User{Name: user.Name, Groups: user.Groups}, method, path,
-		contentType, data)
+	answer, err := a.client.Do(ctx, &client.Request{
+		Method: method, Path: path, ContentType: contentType, Body: data,
+		User: &format.User{Name: user.Name, Groups: user.Groups},
+	})
 	if err != nil {
 		return response{err: err}
 	}
-	r := response{code: answer.Code, auditID: answer.AuditID}
-	if r.code < http.StatusMultipleChoices {
+	r := response{code: answer.Code, auditID: answer.AuditID, err: answer.Err()}
+	failure, hasFailed := errors.AsType[*apierrors.StatusError](r.err)
+	if !hasFailed {
 		r.object, _ = answer.Object.(Object) // subresources may answer with text
 		return r
 	}
-	var status metav1.Status
-	_ = utiljson.Unmarshal(answer.Body, &status)
-	if status.Details != nil {
-		r.causes = status.Details.Causes
+	r.reason = failure.ErrStatus.Reason
+	if details := failure.ErrStatus.Details; details != nil {
+		r.causes = details.Causes
 	}
-	r.reason, r.err = status.Reason, errors.New(cmp.Or(status.Message, string(answer.Body)))
 	return r
 }
 

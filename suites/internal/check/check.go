@@ -15,7 +15,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )

@@ -17,7 +17,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
@@ -124,7 +124,7 @@ func (e *Env) Close() error {
 
 // installManifests creates the objects that the webhook's server needs.
 func (e *Env) installManifests(ctx context.Context) error {
-	if err := e.discover(nil); err != nil {
+	if err := e.discover(ctx, nil); err != nil {
 		return err
 	}
 	for _, object := range e.Manifests.Installed {
@@ -343,7 +343,7 @@ func (e *Env) lacks(need Need) string {
 }
 
 // RunCases runs cases in the format of the fixtures while the webhooks are registered.
-func (e *Env) RunCases(ctx context.Context, cases []*fixtures.LoadedCase) (_ []reports.Result, err error) {
+func (e *Env) RunCases(ctx context.Context, cases []*format.LoadedCase) (_ []reports.Result, err error) {
 	e.arrange(ctx, Step{}, true)
 	server, stop, err := runner.Connect(e.target)
 	if err != nil {

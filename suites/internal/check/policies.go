@@ -35,7 +35,7 @@ type Policies struct {
 }
 
 // StartPolicies is like Start, for an Env that tests policies. All its fields may be zero. Call Use next.
-func (e *Env) StartPolicies(t runner.Target, policies *Policies) (err error) {
+func (e *Env) StartPolicies(ctx context.Context, t runner.Target, policies *Policies) (err error) {
 	e.target, e.Policies, e.Config = t, policies, &config.File{}
 	e.Manifests = &manifests.Set{CRDs: policies.Definitions}
 	for _, match := range policies.Matches {
@@ -45,7 +45,7 @@ func (e *Env) StartPolicies(t runner.Target, policies *Policies) (err error) {
 	if e.api, err = newAPI(t.RESTConfig(), e.Schemas); err != nil {
 		return err
 	}
-	return e.discover(policies.Definitions)
+	return e.discover(ctx, policies.Definitions)
 }
 
 // Use replaces the samples, lets their users do everything, and creates objects that the steps need. Namespaces

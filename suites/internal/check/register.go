@@ -170,7 +170,8 @@ func (e *Env) forwardConversions(ctx context.Context) error {
 		at := e.forwarder.forward(h)
 		patch := generate.With(Object{}, Object{"service": nil, "url": *at.URL}, "spec", "conversion", "webhook", "clientConfig")
 		get(patch, "spec", "conversion", "webhook", "clientConfig").(Object)["caBundle"] = at.CABundle
-		path := "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/" + h.Configuration
+		definitions := e.ResourceOf(Object{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition"})
+		path := definitions.Path("", h.Configuration, "")
 		if err := e.prepare(ctx, http.MethodPatch, path, patch).err; err != nil {
 			return fmt.Errorf("set the address of the conversion webhook of %s: %w", h.Configuration, err)
 		}

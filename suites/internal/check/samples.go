@@ -15,15 +15,16 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
-	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
 // Sample is an object from which inputs are made.
@@ -36,6 +37,8 @@ type Sample struct {
 	Message string `json:"message,omitempty"`
 	// User creates the object. The default is samples.user.
 	User *User `json:"user,omitempty"`
+
+	workload *Sample // for a WorkloadPod
 }
 
 // UnmarshalJSON decodes a sample. Integers in its object become int64, as everywhere.
@@ -158,13 +161,13 @@ func (e *Env) ReadSamples(sandbox *manifest.Sandbox) error {
 // prepareSamples creates the objects in samples.setup, adds generated samples, and creates the
 // namespaces and the permissions that the samples need.
 func (e *Env) prepareSamples(ctx context.Context) error {
-	if err := errors.Join(e.discover(e.Manifests.CRDs), e.install(ctx, e.NewNamespace(Namespace))); err != nil {
+	if err := errors.Join(e.discover(ctx, e.Manifests.CRDs), e.install(ctx, e.NewNamespace(Namespace))); err != nil {
 		return err
 	}
 	var samples []*Sample
 	for _, s := range e.Written {
 		if e.ResourceOf(s.Object) == nil { // samples.setup may have its definition
-			if err := errors.Join(e.waitUntilInEffect(ctx), e.discover(e.Manifests.CRDs)); err != nil {
+			if err := errors.Join(e.waitUntilInEffect(ctx), e.discover(ctx, e.Manifests.CRDs)); err != nil {
 				return err
 			}
 		}
@@ -181,7 +184,7 @@ func (e *Env) prepareSamples(ctx context.Context) error {
 			return &reports.InputError{Err: fmt.Errorf("%s: the API server rejects the object: %w", s.Position, err)}
 		}
 	}
-	e.Samples, e.state.setup = slices.Concat(samples, e.generatedSamples(samples), e.pods(samples)), e.Setup
+	e.Samples, e.state.setup = slices.Concat(samples, e.generatedSamples(samples), e.pods(ctx, samples)), e.Setup
 	for _, s := range e.Samples {
 		name, _ := get(s.Object, "metadata", "namespace").(string)
 		namespace := e.NewNamespace(name)
@@ -301,45 +304,65 @@ func names(h *manifests.Webhook, r *Resource) bool {
 
 // pods returns the pods that controllers create for the workloads in the manifests and in
 // samples.admitted, and one in kube-system. It returns nil if no webhook is for pods.
-func (e *Env) pods(written []*Sample) []*Sample {
-	newPod := func(template any, namespace any, name string, source Source) *Sample {
-		pod := generate.Edits{
-			{Op: generate.Set, Path: generate.Path{"apiVersion"}, Value: "v1"},
-			{Op: generate.Set, Path: generate.Path{"kind"}, Value: "Pod"},
-			{Op: generate.Set, Path: generate.Path{"metadata", "namespace"}, Value: namespace},
-			{Op: generate.Remove, Path: generate.Path{"metadata", "name"}},
-			{Op: generate.Set, Path: generate.Path{"metadata", "generateName"}, Value: name + "-"},
-			{Op: generate.Set, Path: generate.Path{"metadata", "labels", "pod-template-hash"}, Value: "5d8f7c9b6"},
-		}.Apply(template.(Object))
-		return &Sample{Object: pod, Source: source, User: ServiceAccount(metav1.NamespaceSystem, "replicaset-controller")}
+func (e *Env) pods(ctx context.Context, written []*Sample) []*Sample {
+	system := Object{
+		"apiVersion": "v1", "kind": "Pod",
+		"metadata": Object{"namespace": metav1.NamespaceSystem, "generateName": "gatehouse-system-"},
+		"spec":     Object{"containers": []any{Object{"name": "main", "image": "registry.k8s.io/kube-proxy:v1"}}},
 	}
-	var pods []*Sample
-	for _, object := range generate.Builtin() {
-		if object.GetKind() != "Pod" {
-			continue
-		}
-		if !e.Matches(e.ResourceOf(object.Object), "", admissionregistrationv1.Create) {
-			return nil
-		}
-		// The pods of a cluster need privileges.
-		spec := Object{"containers": []any{Object{"name": "main", "image": "registry.k8s.io/kube-proxy:v1"}}}
-		pods = append(pods, newPod(Object{"spec": spec}, metav1.NamespaceSystem, "gatehouse-system", SystemPod))
+	if !e.Matches(e.ResourceOf(system), "", admissionregistrationv1.Create) {
+		return nil
+	}
+	pods := []*Sample{
+		{Object: system, Source: SystemPod, User: ServiceAccount(metav1.NamespaceSystem, "replicaset-controller")},
 	}
 	for _, w := range e.Manifests.Workloads {
-		if template, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&w.Template); err == nil {
-			pods = append(pods, newPod(template, w.Namespace, w.Name, OwnPod))
+		workload := generate.With(w.Object.Object, w.Namespace, "metadata", "namespace")
+		pod := &Sample{Object: workload}
+		if w.Kind != "Pod" {
+			pod = e.podOf(ctx, workload)
+		}
+		if pod != nil {
+			pod.Source, pod.Position = OwnPod, w.Object.Position
+			pods = append(pods, pod)
 		}
 	}
 	for _, s := range written {
-		template, _ := get(s.Object, "spec", "template").(Object)
-		r := e.ResourceOf(s.Object)
-		if s.Source == Admitted && get(template, "spec", "containers") != nil &&
-			scheme.Scheme.IsGroupRegistered(r.Group) {
-			pods = append(pods, newPod(template, get(s.Object, "metadata", "namespace"), nameOf(s.Object), WorkloadPod))
-			pods[len(pods)-1].Position = s.Position
+		if s.Source != Admitted {
+			continue
+		}
+		if pod := e.podOf(ctx, s.Object); pod != nil {
+			pod.Source, pod.Position, pod.workload = WorkloadPod, s.Position, s
+			pods = append(pods, pod)
 		}
 	}
 	return pods
+}
+
+// podOf returns the first pod of a workload. It returns nil for other objects, and for a workload that
+// the API server rejects.
+func (e *Env) podOf(ctx context.Context, workload Object) *Sample {
+	r := e.ResourceOf(workload)
+	if r == nil || r.Kind == "Pod" || !workloads.Is(schema.GroupKind{Group: r.Group, Kind: r.Kind}) {
+		return nil
+	}
+	// The namespace may not exist yet, and the API server adds the defaults.
+	answer := e.prepare(ctx, http.MethodPost, r.Path(Namespace, "", "")+"?dryRun=All",
+		generate.With(AsWritten(workload), Namespace, "metadata", "namespace"))
+	if answer.err != nil {
+		return nil
+	}
+	pod, controller, err := workloads.Pod(ctx, answer.object)
+	if err != nil {
+		return nil
+	}
+	pod.Namespace = namespaceOf(workload)
+	pod.OwnerReferences = nil                                             // the owner does not exist
+	object, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(pod) // no error for this type
+	// The names of real pods have a hash, which changes with the template. Keys must not.
+	object = generate.Without(generate.Without(object, "status"), "metadata", "name")
+	object = generate.With(object, nameOf(workload)+"-", "metadata", "generateName")
+	return &Sample{Object: object, User: ServiceAccount(metav1.NamespaceSystem, controller)}
 }
 
 // authorizeUsers lets the users of steps read and write the resources of the samples. It grants nothing

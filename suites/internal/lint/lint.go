@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 )
 

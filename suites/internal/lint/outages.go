@@ -54,8 +54,8 @@ func (c *checker) ownObjects() []ownObject {
 		objects[0].labels = service.Labels
 	}
 	for _, workload := range c.set.WorkloadsOf(ref) {
-		if slices.Contains([]string{"Deployment", "DaemonSet", "StatefulSet"}, workload.Kind) {
-			objects = append(objects, ownObject{"apps", workload.Kind, workload.Name, workload.Labels})
+		if group := workload.Object.GroupVersionKind().Group; group == "apps" { // pods and jobs are not edited
+			objects = append(objects, ownObject{group, workload.Kind, workload.Name, workload.Labels})
 		}
 		for _, volume := range workload.Template.Spec.Volumes {
 			if volume.Secret != nil {

@@ -5,8 +5,11 @@ import (
 	"reflect"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
 func bypassChecks() []*check.Check {
@@ -88,14 +91,9 @@ func inLaterRequests(p *check.Pass, report func(*check.Result, string)) {
 			report(r, "kubectl scale can make the same change later")
 		}
 	}
-	if resource.Kind == "Pod" && resource.Group == "" {
-		inOtherContainers(p, old, generate.Path{"spec"}, report)
-	}
-	for _, spec := range []generate.Path{{"spec", "template", "spec"},
-		{"spec", "jobTemplate", "spec", "template", "spec"}} {
-		if spec.Child("containers").Get(old) != nil && p.Policies != nil { // a webhook may check the pods later
-			inOtherContainers(p, old, spec, report)
-		}
+	template, isWorkload := workloads.TemplatePath(schema.GroupKind{Group: resource.Group, Kind: resource.Kind})
+	if isWorkload && (len(template) == 0 || p.Policies != nil) { // a webhook may check the pods of a workload later
+		inOtherContainers(p, old, generate.Path(template).Child("spec"), report)
 	}
 }
 

@@ -9,7 +9,8 @@ func sampleFaults() []fault {
 		{rule: "own-pods", name: "denies its own pods", want: "v1 Pod server-*",
 			replace: []string{widgets, pods, "namespace: webhook}]\n", "namespace: webhook}]\n---\n" +
 				"{apiVersion: apps/v1, kind: Deployment, metadata: {name: server, namespace: webhook}, " +
-				"spec: {template: {spec: {containers: [{name: server, image: server}]}}}}\n"},
+				"spec: {selector: {matchLabels: {app: server}}, template: {metadata: {labels: {app: server}}, " +
+				"spec: {containers: [{name: server, image: server}]}}}}\n"},
 			validate: func(r *review) { r.denyIf(r.Namespace == "webhook" && !r.isFixed, "the namespace has no tenant") }},
 		{rule: "samples.admitted", name: "denies a sample in one of two versions with the same name", want: "example.com/v2 Widget small",
 			replace: twoVersions, admitted: widget + "\n---\n" + strings.Replace(widget, "/v1", "/v2", 1),

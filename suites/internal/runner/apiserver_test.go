@@ -21,21 +21,22 @@ import (
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/client-go/rest"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 // caseOf loads a fixture file with one case.
-func caseOf(t *testing.T, text string) *fixtures.LoadedCase {
+func caseOf(t *testing.T, text string) *format.LoadedCase {
 	t.Helper()
-	set, err := fixtures.Load(fstest.MapFS{
+	set, err := format.Load(fstest.MapFS{
 		"behaviors.yaml": {Data: []byte(`
 areas: [{id: area, title: Area, description: An area.}]
 behaviors: [{id: webhook.x, area: area, statement: It is so., level: must, kind: documented, sources: [x], api: [v1]}]
 `)},
 		"area/file.yaml": {Data: []byte("title: it is so\n" + strings.TrimPrefix(text, "\n") +
 			"\nbehaviors: [webhook.x]\ncases: [{name: one}]\n")},
-	}, fixtures.Options{})
+	}, format.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +47,7 @@ func itoa(n int) string { return strconv.Itoa(n) }
 
 // apiServer is a minimal REST API for tests of the runner. It stores objects in a map.
 type apiServer struct {
-	client *client
+	client *client.Client
 	server *httptest.Server
 	reject string            // the resource whose creation is rejected
 	dieAt  string            // the resource whose creation makes the server stop
@@ -66,7 +67,7 @@ func newAPIServer(t *testing.T) (*apiServer, *fakeTarget) {
 	t.Cleanup(s.server.Close)
 	config := &rest.Config{Host: s.server.URL}
 	var err error
-	if s.client, err = newClient(config); err != nil {
+	if s.client, err = client.New(config); err != nil {
 		t.Fatal(err)
 	}
 	return s, &fakeTarget{api: s, config: config, version: "v1.37.3"}
@@ -222,8 +223,8 @@ func (f *fakeTarget) Explain(auditID string) string { return "decided on " + aud
 func (f *fakeTarget) Logs() string                  { return "last line\n" }
 func (f *fakeTarget) StaticDir() string             { return "" }
 func (f *fakeTarget) Stop() error                   { return nil }
-func (f *fakeTarget) Abilities() sets.Set[fixtures.Need] {
-	return sets.New(fixtures.NeedAudit, fixtures.NeedRawStore, fixtures.NeedBuiltInParams)
+func (f *fakeTarget) Abilities() sets.Set[format.Need] {
+	return sets.New(format.NeedAudit, format.NeedRawStore, format.NeedBuiltInParams)
 }
 
 func (f *fakeTarget) WaitUntilEffective(_ context.Context, resources ...schema.GroupResource) error {

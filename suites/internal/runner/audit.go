@@ -12,12 +12,12 @@ import (
 
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // checkAudit compares a request's audit events with the expectations of a step.
-func (r *run) checkAudit(ctx context.Context, expect fixtures.Expect, auditID string) ([]reports.Failure, error) {
+func (r *run) checkAudit(ctx context.Context, expect format.Expect, auditID string) ([]reports.Failure, error) {
 	if len(expect.AuditAnnotations) == 0 && expect.AuditEvent == nil {
 		return nil, nil
 	}
@@ -40,7 +40,7 @@ func (r *run) checkAudit(ctx context.Context, expect fixtures.Expect, auditID st
 // checkAuditAnnotations compares the annotations of a request's audit events, of all stages
 // together, with the expected ones.
 func checkAuditAnnotations(
-	expected map[string]fixtures.AuditValues, events []auditv1.Event,
+	expected map[string]format.AuditValues, events []auditv1.Event,
 ) ([]reports.Failure, error) {
 	annotations := map[string]string{}
 	for _, e := range events {
@@ -57,7 +57,7 @@ func checkAuditAnnotations(
 // checkAuditValues compares the values of the annotations with these keys, in order, with the
 // expected patterns.
 func checkAuditValues(
-	at string, expected fixtures.AuditValues, annotations map[string]string, keys []string,
+	at string, expected format.AuditValues, annotations map[string]string, keys []string,
 ) ([]reports.Failure, error) {
 	switch {
 	case len(expected) == 0 && len(keys) > 0:
@@ -106,7 +106,7 @@ func matchingKeys(annotations map[string]string, key string) []string {
 }
 
 // checkAuditEvent checks that a request's last audit event contains the expected fields.
-func checkAuditEvent(expected fixtures.Object, events []auditv1.Event) ([]reports.Failure, error) {
+func checkAuditEvent(expected format.Object, events []auditv1.Event) ([]reports.Failure, error) {
 	if expected == nil {
 		return nil, nil
 	}

@@ -7,7 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 func TestCheckAuditAnnotations(t *testing.T) {
@@ -18,7 +18,7 @@ func TestCheckAuditAnnotations(t *testing.T) {
 			"round_1_index_3": "k",
 		}},
 	}
-	type values = map[string]fixtures.AuditValues
+	type values = map[string]format.AuditValues
 	for name, test := range map[string]struct {
 		expected values
 		want     []string
@@ -54,16 +54,16 @@ func TestCheckAuditEvent(t *testing.T) {
 			ResponseStatus: &metav1.Status{Code: 403, Message: "no"}},
 	}
 	for name, test := range map[string]struct {
-		expected fixtures.Object
+		expected format.Object
 		events   []auditv1.Event
 		want     []string
 	}{
 		"nothing expected": {nil, nil, nil},
-		"the last": {fixtures.Object{"stage": "ResponseComplete", "verb": "create", "requestObject": nil},
+		"the last": {format.Object{"stage": "ResponseComplete", "verb": "create", "requestObject": nil},
 			events, nil},
-		"differs": {fixtures.Object{"responseStatus": map[string]any{"code": 400, "message": "no"}}, events,
+		"differs": {format.Object{"responseStatus": map[string]any{"code": 400, "message": "no"}}, events,
 			[]string{"expect.auditEvent.responseStatus.code"}},
-		"none": {fixtures.Object{"verb": "create"}, nil, []string{"expect.auditEvent"}},
+		"none": {format.Object{"verb": "create"}, nil, []string{"expect.auditEvent"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			failures, err := checkAuditEvent(test.expected, test.events)

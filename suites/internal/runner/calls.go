@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
-	"github.com/gatehouse-dev/gatehouse/fixtures/expr"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/expr"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -53,13 +53,13 @@ func oldVersion(c call) (uid, version string) {
 
 // expectedCall is one expected call, with its path in the fixture.
 type expectedCall struct {
-	fixtures.Call
+	format.Call
 	path string
 }
 
 // checkCalls compares the webhook calls of a step with the expected groups of calls. Groups must
 // follow each other in order. The calls within a group may arrive in any order.
-func checkCalls(expected fixtures.Calls, calls []call) ([]reports.Failure, error) {
+func checkCalls(expected format.Calls, calls []call) ([]reports.Failure, error) {
 	groups := expand(expected)
 	var first []segment // the first possible split, whose differences are reported
 	var invalid error
@@ -100,7 +100,7 @@ func checkCalls(expected fixtures.Calls, calls []call) ([]reports.Failure, error
 }
 
 // expand repeats each call that is expected several times.
-func expand(expected fixtures.Calls) [][]expectedCall {
+func expand(expected format.Calls) [][]expectedCall {
 	groups := make([][]expectedCall, len(expected))
 	for i, group := range expected {
 		for j, c := range group {

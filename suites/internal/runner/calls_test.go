@@ -5,7 +5,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 // called returns a call of a webhook with this request.
@@ -24,14 +24,14 @@ func calledInOrder(t *testing.T, webhooks ...string) []call {
 	return calls
 }
 
-func one(c fixtures.Call) fixtures.CallGroup { return fixtures.CallGroup{c} }
+func one(c format.Call) format.CallGroup { return format.CallGroup{c} }
 
-func by(name string) fixtures.Call { return fixtures.Call{Hook: name} }
+func by(name string) format.Call { return format.Call{Hook: name} }
 
-func optional(name string) fixtures.Call { return fixtures.Call{Hook: name, Optional: true} }
+func optional(name string) format.Call { return format.Call{Hook: name, Optional: true} }
 
-func inOrder(names ...string) fixtures.Calls {
-	var calls fixtures.Calls
+func inOrder(names ...string) format.Calls {
+	var calls format.Calls
 	for _, name := range names {
 		calls = append(calls, one(by(name)))
 	}
@@ -39,9 +39,9 @@ func inOrder(names ...string) fixtures.Calls {
 }
 
 func TestCallsInOrder(t *testing.T) {
-	anyOrder := func(calls ...fixtures.Call) fixtures.Calls { return fixtures.Calls{calls} }
+	anyOrder := func(calls ...format.Call) format.Calls { return format.Calls{calls} }
 	for name, test := range map[string]struct {
-		expected fixtures.Calls
+		expected format.Calls
 		calls    []string
 		ok       bool
 	}{
@@ -56,18 +56,18 @@ func TestCallsInOrder(t *testing.T) {
 		"a group in another order":   {anyOrder(by("a"), by("b")), []string{"b", "a"}, true},
 		"a group with one missing":   {anyOrder(by("a"), by("b")), []string{"b"}, false},
 		"a group with one twice":     {anyOrder(by("a"), by("b")), []string{"a", "a"}, false},
-		"groups do not mix":          {fixtures.Calls{{by("a"), by("b")}, {by("c")}}, []string{"a", "c", "b"}, false},
-		"groups one after the other": {fixtures.Calls{{by("a"), by("b")}, {by("c")}}, []string{"b", "a", "c"}, true},
-		"times": {fixtures.Calls{one(fixtures.Call{Hook: "a", Times: 2}), one(by("b"))},
+		"groups do not mix":          {format.Calls{{by("a"), by("b")}, {by("c")}}, []string{"a", "c", "b"}, false},
+		"groups one after the other": {format.Calls{{by("a"), by("b")}, {by("c")}}, []string{"b", "a", "c"}, true},
+		"times": {format.Calls{one(format.Call{Hook: "a", Times: 2}), one(by("b"))},
 			[]string{"a", "a", "b"}, true},
-		"times, once": {fixtures.Calls{one(fixtures.Call{Hook: "a", Times: 2}), one(by("b"))},
+		"times, once": {format.Calls{one(format.Call{Hook: "a", Times: 2}), one(by("b"))},
 			[]string{"a", "b"}, false},
-		"a received optional call": {fixtures.Calls{one(optional("a")), one(by("b"))}, []string{"a", "b"}, true},
-		"a missing optional call":  {fixtures.Calls{one(optional("a")), one(by("b"))}, []string{"b"}, true},
-		"required calls have priority over optional ones": {fixtures.Calls{one(optional("a")), one(by("a"))},
+		"a received optional call": {format.Calls{one(optional("a")), one(by("b"))}, []string{"a", "b"}, true},
+		"a missing optional call":  {format.Calls{one(optional("a")), one(by("b"))}, []string{"b"}, true},
+		"required calls have priority over optional ones": {format.Calls{one(optional("a")), one(by("a"))},
 			[]string{"a"}, true},
-		"only a missing optional call":    {fixtures.Calls{one(optional("a"))}, nil, true},
-		"an optional call received twice": {fixtures.Calls{one(optional("a"))}, []string{"a", "a"}, false},
+		"only a missing optional call":    {format.Calls{one(optional("a"))}, nil, true},
+		"an optional call received twice": {format.Calls{one(optional("a"))}, []string{"a", "a"}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			failures, err := checkCalls(test.expected, calledInOrder(t, test.calls...))
@@ -82,60 +82,60 @@ func TestCallsInOrder(t *testing.T) {
 }
 
 func TestCallsContent(t *testing.T) {
-	expect := func(webhook string, request fixtures.Object, asserts ...string) fixtures.Call {
-		return fixtures.Call{Hook: webhook, Request: request, Assert: asserts}
+	expect := func(webhook string, request format.Object, asserts ...string) format.Call {
+		return format.Call{Hook: webhook, Request: request, Assert: asserts}
 	}
 	create, update := `{operation: CREATE, object: {metadata: {name: x}}}`,
 		`{operation: UPDATE, object: {metadata: {name: x}}, oldObject: {metadata: {name: x}}}`
 	for name, test := range map[string]struct {
-		expected fixtures.Calls
+		expected format.Calls
 		calls    [][2]string // webhook and request
 		want     []string
 	}{
-		"request is a subset": {fixtures.Calls{one(expect("a", fixtures.Object{"operation": "CREATE"}))},
+		"request is a subset": {format.Calls{one(expect("a", format.Object{"operation": "CREATE"}))},
 			[][2]string{{"a", create}}, nil},
 		"request differs": {
-			fixtures.Calls{one(expect("a", fixtures.Object{"operation": "DELETE", "object": nil}))},
+			format.Calls{one(expect("a", format.Object{"operation": "DELETE", "object": nil}))},
 			[][2]string{{"a", create}},
 			[]string{"expect.calls[0].request.object", "expect.calls[0].request.operation"},
 		},
 		"second call differs": {
-			fixtures.Calls{one(by("a")), one(expect("b", fixtures.Object{"operation": "CREATE"}))},
+			format.Calls{one(by("a")), one(expect("b", format.Object{"operation": "CREATE"}))},
 			[][2]string{{"a", create}, {"b", update}},
 			[]string{"expect.calls[1].request.operation"},
 		},
 		"calls of a group differ in content": {
-			fixtures.Calls{{expect("a", fixtures.Object{"operation": "UPDATE"}),
-				expect("a", fixtures.Object{"operation": "CREATE"})}},
+			format.Calls{{expect("a", format.Object{"operation": "UPDATE"}),
+				expect("a", format.Object{"operation": "CREATE"})}},
 			[][2]string{{"a", create}, {"a", update}}, nil,
 		},
 		"a call of a group that does not match": {
-			fixtures.Calls{{expect("a", fixtures.Object{"operation": "UPDATE"}),
-				expect("b", fixtures.Object{"operation": "UPDATE"})}},
+			format.Calls{{expect("a", format.Object{"operation": "UPDATE"}),
+				expect("b", format.Object{"operation": "UPDATE"})}},
 			[][2]string{{"b", create}, {"a", update}}, []string{"expect.calls[0][1].request.operation"},
 		},
 		"an optional call by content": {
-			fixtures.Calls{{fixtures.Call{Hook: "a", Optional: true},
-				expect("a", fixtures.Object{"operation": "CREATE"})}},
+			format.Calls{{format.Call{Hook: "a", Optional: true},
+				expect("a", format.Object{"operation": "CREATE"})}},
 			[][2]string{{"a", create}}, nil,
 		},
 		"a received optional call must match": {
-			fixtures.Calls{one(fixtures.Call{Hook: "a", Optional: true,
-				Request: fixtures.Object{"operation": "UPDATE"}})},
+			format.Calls{one(format.Call{Hook: "a", Optional: true,
+				Request: format.Object{"operation": "UPDATE"}})},
 			[][2]string{{"a", create}}, []string{"expect.calls[0].request.operation"},
 		},
 		"finds the matching split": {
-			fixtures.Calls{one(fixtures.Call{Hook: "a", Optional: true,
-				Request: fixtures.Object{"operation": "UPDATE"}}),
-				one(expect("a", fixtures.Object{"operation": "CREATE"})), one(optional("a"))},
+			format.Calls{one(format.Call{Hook: "a", Optional: true,
+				Request: format.Object{"operation": "UPDATE"}}),
+				one(expect("a", format.Object{"operation": "CREATE"})), one(optional("a"))},
 			[][2]string{{"a", create}, {"a", update}}, nil,
 		},
 		"every call of times is checked": {
-			fixtures.Calls{one(fixtures.Call{Hook: "a", Times: 2, Request: fixtures.Object{"operation": "CREATE"}})},
+			format.Calls{one(format.Call{Hook: "a", Times: 2, Request: format.Object{"operation": "CREATE"}})},
 			[][2]string{{"a", create}, {"a", update}}, []string{"expect.calls[0].request.operation"},
 		},
 		"asserts are true": {
-			fixtures.Calls{one(by("a")),
+			format.Calls{one(by("a")),
 				one(expect("b", nil, "object.metadata.name == 'x'", "oldObject.metadata.name == 'x'",
 					"request.operation == 'UPDATE'",
 					"review.request == request", "calls.size() == 2 && calls[0].request.operation == 'CREATE'",
@@ -143,11 +143,11 @@ func TestCallsContent(t *testing.T) {
 			[][2]string{{"a", create}, {"b", update}}, nil,
 		},
 		"an assert is false": {
-			fixtures.Calls{one(expect("a", nil, "true", "request.operation == 'UPDATE'"))}, [][2]string{{"a", create}},
+			format.Calls{one(expect("a", nil, "true", "request.operation == 'UPDATE'"))}, [][2]string{{"a", create}},
 			[]string{"expect.calls[0].assert[1]"},
 		},
 		"an assert on a missing field is false": {
-			fixtures.Calls{one(expect("a", nil, "request.missing == 'UPDATE'"))}, [][2]string{{"a", create}},
+			format.Calls{one(expect("a", nil, "request.missing == 'UPDATE'"))}, [][2]string{{"a", create}},
 			[]string{"expect.calls[0].assert[0]"},
 		},
 	} {
@@ -168,7 +168,7 @@ func TestCallsContent(t *testing.T) {
 }
 
 func TestCallsReportReceivedCalls(t *testing.T) {
-	failures, err := checkCalls(fixtures.Calls{one(by("a")), {by("b"), optional("c")}}, calledInOrder(t, "b", "a"))
+	failures, err := checkCalls(format.Calls{one(by("a")), {by("b"), optional("c")}}, calledInOrder(t, "b", "a"))
 	if err != nil || len(failures) != 1 {
 		t.Fatalf("failures %+v, error %v; want one failure", failures, err)
 	}
@@ -179,7 +179,7 @@ func TestCallsReportReceivedCalls(t *testing.T) {
 }
 
 func TestCallsRejectInvalidAssert(t *testing.T) {
-	_, err := checkCalls(fixtures.Calls{one(fixtures.Call{Hook: "a", Assert: []string{"request."}})},
+	_, err := checkCalls(format.Calls{one(format.Call{Hook: "a", Assert: []string{"request."}})},
 		calledInOrder(t, "a"))
 	if err == nil {
 		t.Error("no error for an assert that cannot be compiled")

@@ -16,7 +16,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 // cleanupTimeout is how long the deletion of a case's objects may take.
@@ -94,15 +95,15 @@ func isNamespace(path string) bool {
 // Remove deletes the objects at these paths in order; see OnLeftovers. The error names all objects
 // that it could not delete.
 func (s *Server) Remove(ctx context.Context, paths []string) error {
-	return s.client.removeAll(ctx, paths)
+	return removeAll(ctx, s.client, paths)
 }
 
 // removeAll implements Remove. An object that cannot be deleted does not keep the others.
-func (c *client) removeAll(ctx context.Context, paths []string) error {
+func removeAll(ctx context.Context, c *client.Client, paths []string) error {
 	deadline := time.Now().Add(cleanupTimeout)
 	var all error
 	for _, path := range paths {
-		err := c.remove(ctx, path, deadline)
+		err := remove(ctx, c, path, deadline)
 		if err != nil {
 			all = joinErrors(all, fmt.Errorf("%s was not deleted: %w", path, err))
 		}
@@ -120,8 +121,8 @@ func (s *Server) WaitUntilGone(ctx context.Context, paths []string) error {
 	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
 	defer cancel()
 	for _, path := range paths {
-		if isNamespace(path) && !s.can.Has(fixtures.NeedControllers) {
-			if err := s.client.finalizeNamespace(ctx, path); err != nil {
+		if isNamespace(path) && !s.can.Has(format.NeedControllers) {
+			if err := finalizeNamespace(ctx, s.client, path); err != nil {
 				return fmt.Errorf("finish the deletion of %s: %w", path, err)
 			}
 		}
@@ -138,13 +139,13 @@ func (s *Server) WaitUntilGone(ctx context.Context, paths []string) error {
 
 // finalizeNamespace removes the finalizers of a deleted namespace. It does nothing if the namespace
 // does not exist.
-func (c *client) finalizeNamespace(ctx context.Context, path string) error {
-	a, err := c.do(ctx, &request{method: http.MethodGet, path: path})
-	if err != nil || a.code == http.StatusNotFound {
+func finalizeNamespace(ctx context.Context, c *client.Client, path string) error {
+	a, err := c.Do(ctx, &client.Request{Method: http.MethodGet, Path: path})
+	if err != nil || a.Code == http.StatusNotFound {
 		return err
 	}
 	var namespace corev1.Namespace
-	if err := json.Unmarshal(a.body, &namespace); err != nil {
+	if err := json.Unmarshal(a.Body, &namespace); err != nil {
 		return err
 	}
 	namespace.Spec.Finalizers = nil
@@ -152,37 +153,37 @@ func (c *client) finalizeNamespace(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	a, err = c.do(ctx, &request{method: http.MethodPut, path: path + "/finalize", contentType: runtime.ContentTypeJSON,
-		body: body})
-	if err == nil && !a.succeeded() && a.code != http.StatusNotFound {
-		err = fmt.Errorf("code %d: %s", a.code, a.problem())
+	a, err = c.Do(ctx, &client.Request{Method: http.MethodPut, Path: path + "/finalize", ContentType: runtime.ContentTypeJSON,
+		Body: body})
+	if err == nil && !a.Succeeded() && a.Code != http.StatusNotFound {
+		err = fmt.Errorf("code %d: %s", a.Code, a.Problem())
 	}
 	return err
 }
 
 // remove deletes an object and its finalizers. Until the deadline, it retries while the server
 // rejects the deletion, since deleted webhooks and policies can stay in effect for a moment.
-func (c *client) remove(ctx context.Context, path string, deadline time.Time) error {
+func remove(ctx context.Context, c *client.Client, path string, deadline time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, max(time.Until(deadline), 0)+cleanupTimeout)
 	defer cancel()
-	deletion := &request{method: http.MethodDelete, path: path, query: url.Values{
+	deletion := &client.Request{Method: http.MethodDelete, Path: path, Query: url.Values{
 		"gracePeriodSeconds": {"0"}, "propagationPolicy": {"Background"},
 	}}
 	var rejection error
 	err := wait.PollUntilContextCancel(ctx, 200*time.Millisecond, true, func(ctx context.Context) (bool, error) {
 		action := "DELETE"
-		a, err := c.do(ctx, deletion)
-		if err == nil && a.succeeded() && len(finalizers(a.object)) > 0 && !hasServerFinalizers(path) {
+		a, err := c.Do(ctx, deletion)
+		if err == nil && a.Succeeded() && len(finalizers(a.Object)) > 0 && !hasServerFinalizers(path) {
 			action = "remove the finalizers"
-			a, err = c.do(ctx, mergePatch(path, `{"metadata":{"finalizers":null}}`))
+			a, err = c.Do(ctx, mergePatch(path, `{"metadata":{"finalizers":null}}`))
 		}
 		switch {
 		case err != nil:
 			return false, err
-		case a.succeeded() || a.code == http.StatusNotFound:
+		case a.Succeeded() || a.Code == http.StatusNotFound:
 			return true, nil
 		}
-		rejection = fmt.Errorf("%s: code %d: %s", action, a.code, a.problem())
+		rejection = fmt.Errorf("%s: code %d: %s", action, a.Code, a.Problem())
 		if time.Now().After(deadline) {
 			return false, rejection
 		}
@@ -194,8 +195,8 @@ func (c *client) remove(ctx context.Context, path string, deadline time.Time) er
 	return err
 }
 
-func mergePatch(path, patch string) *request {
-	return &request{method: http.MethodPatch, path: path, contentType: string(types.MergePatchType), body: []byte(patch)}
+func mergePatch(path, patch string) *client.Request {
+	return &client.Request{Method: http.MethodPatch, Path: path, ContentType: string(types.MergePatchType), Body: []byte(patch)}
 }
 
 // hasServerFinalizers reports whether the finalizers of the object at this path belong to the API

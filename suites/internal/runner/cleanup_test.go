@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 func TestLeftoversInOrder(t *testing.T) {
@@ -85,7 +85,7 @@ func TestRemove(t *testing.T) {
 			for line, answers := range test.replies {
 				server.replies(line, answers...)
 			}
-			if err := server.client.remove(context.Background(), test.path, time.Now().Add(time.Minute)); err != nil {
+			if err := remove(context.Background(), server.client, test.path, time.Now().Add(time.Minute)); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(test.want, server.requests()); diff != "" {
@@ -100,12 +100,12 @@ func TestRemoveAfterDeadline(t *testing.T) {
 	server := newFakeServer(t)
 	server.replies("DELETE /api/v1/nodes/x", `500 {"message":"cannot delete"}`)
 	past := time.Now().Add(-time.Hour)
-	if err := server.client.remove(t.Context(), "/api/v1/nodes/x", past); err == nil ||
+	if err := remove(t.Context(), server.client, "/api/v1/nodes/x", past); err == nil ||
 		!strings.Contains(err.Error(), "cannot delete") {
 		t.Errorf("got %v, want the server's reason", err)
 	}
 	server.replies("DELETE /api/v1/nodes/y", `200 {}`)
-	if err := server.client.remove(t.Context(), "/api/v1/nodes/y", past); err != nil {
+	if err := remove(t.Context(), server.client, "/api/v1/nodes/y", past); err != nil {
 		t.Error(err)
 	}
 }
@@ -135,11 +135,11 @@ func TestRemoveReportsReason(t *testing.T) {
 func TestWaitUntilGone(t *testing.T) {
 	const path = "/api/v1/namespaces/x"
 	for name, test := range map[string]struct {
-		can  sets.Set[fixtures.Need]
+		can  sets.Set[format.Need]
 		want []string
 	}{
 		"without controllers": {nil, []string{"GET " + path, "PUT " + path + "/finalize", "GET " + path}},
-		"with controllers":    {sets.New(fixtures.NeedControllers), []string{"GET " + path, "GET " + path}},
+		"with controllers":    {sets.New(format.NeedControllers), []string{"GET " + path, "GET " + path}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := newFakeServer(t)

@@ -9,13 +9,14 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apiserver/pkg/authentication/user"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 // isFromController reports whether a review is for a request that a component of a cluster
 // sent, and not the step's user. Controllers, the scheduler and kubelets write objects of a case at
 // any time, and the case's webhooks are called for that too.
-func (s *Server) isFromController(ctx context.Context, review map[string]any, sender *fixtures.User) (bool, error) {
+func (s *Server) isFromController(ctx context.Context, review map[string]any, sender *format.User) (bool, error) {
 	name, _, _ := unstructured.NestedString(review, "request", "userInfo", "username")
 	switch {
 	case !strings.HasPrefix(name, "system:"), name == user.APIServerUser, name == user.Anonymous:
@@ -29,10 +30,10 @@ func (s *Server) isFromController(ctx context.Context, review map[string]any, se
 
 // findUsername returns the name of the suite's own user, or "" if the server does not say it.
 func (s *Server) findUsername(ctx context.Context) (string, error) {
-	reviews := resource{GroupVersionResource: authenticationv1.SchemeGroupVersion.WithResource("selfsubjectreviews")}
-	got, err := s.client.do(ctx, &request{method: http.MethodPost, path: reviews.path("", "", ""), body: []byte("{}")})
+	reviews := client.Resource{GroupVersionResource: authenticationv1.SchemeGroupVersion.WithResource("selfsubjectreviews")}
+	got, err := s.client.Do(ctx, &client.Request{Method: http.MethodPost, Path: reviews.Path("", "", ""), Body: []byte("{}")})
 	if err != nil {
 		return "", err
 	}
-	return got.field("status", "userInfo", "username"), nil
+	return got.Field("status", "userInfo", "username"), nil
 }

@@ -3,14 +3,14 @@ package runner
 import (
 	"fmt"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
-	"github.com/gatehouse-dev/gatehouse/fixtures/expr"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/expr"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // checkConversions looks for each expected call among the calls of conversion webhooks. If no call
 // matches, it returns the differences from the most similar one.
-func checkConversions(expected []fixtures.Conversion, calls []call) ([]reports.Failure, error) {
+func checkConversions(expected []format.Conversion, calls []call) ([]reports.Failure, error) {
 	var failures []reports.Failure
 	for i, want := range expected {
 		path := fmt.Sprintf("expect.conversions[%d]", i)
@@ -36,7 +36,7 @@ func checkConversions(expected []fixtures.Conversion, calls []call) ([]reports.F
 	return failures, nil
 }
 
-func checkConversion(path string, want fixtures.Conversion, got call) ([]reports.Failure, error) {
+func checkConversion(path string, want format.Conversion, got call) ([]reports.Failure, error) {
 	var found checks
 	if want.Request != nil {
 		expected, err := normalize(want.Request)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 func TestConversions(t *testing.T) {
@@ -14,38 +14,38 @@ func TestConversions(t *testing.T) {
 		toV1 = `{uid: r1, desiredAPIVersion: g/v1, objects: [{apiVersion: g/v2, metadata: {name: x}}]}`
 		toV2 = `{uid: r2, desiredAPIVersion: g/v2, objects: [{apiVersion: g/v1, metadata: {name: x}}, {apiVersion: g/v1, metadata: {name: y}}]}`
 	)
-	expect := func(webhook string, request fixtures.Object, asserts ...string) fixtures.Conversion {
-		return fixtures.Conversion{Hook: webhook, Request: request, Assert: asserts}
+	expect := func(webhook string, request format.Object, asserts ...string) format.Conversion {
+		return format.Conversion{Hook: webhook, Request: request, Assert: asserts}
 	}
 	for name, test := range map[string]struct {
-		expected []fixtures.Conversion
+		expected []format.Conversion
 		calls    [][2]string // webhook and request
 		want     []string
 	}{
 		"unexpected calls are ignored": {nil, [][2]string{{"a", toV1}, {"b", toV2}}, nil},
-		"one among others": {[]fixtures.Conversion{expect("a", fixtures.Object{"desiredAPIVersion": "g/v2"})},
+		"one among others": {[]format.Conversion{expect("a", format.Object{"desiredAPIVersion": "g/v2"})},
 			[][2]string{{"a", toV1}, {"a", toV2}, {"a", toV1}}, nil},
 		"in another order": {
-			[]fixtures.Conversion{expect("a", fixtures.Object{"desiredAPIVersion": "g/v2"}),
-				expect("a", fixtures.Object{"desiredAPIVersion": "g/v1"})},
+			[]format.Conversion{expect("a", format.Object{"desiredAPIVersion": "g/v2"}),
+				expect("a", format.Object{"desiredAPIVersion": "g/v1"})},
 			[][2]string{{"a", toV1}, {"a", toV2}}, nil,
 		},
-		"a missing call": {[]fixtures.Conversion{expect("a", nil)}, nil, []string{"expect.conversions[0]"}},
-		"another server": {[]fixtures.Conversion{expect("a", nil)}, [][2]string{{"b", toV1}},
+		"a missing call": {[]format.Conversion{expect("a", nil)}, nil, []string{"expect.conversions[0]"}},
+		"another server": {[]format.Conversion{expect("a", nil)}, [][2]string{{"b", toV1}},
 			[]string{"expect.conversions[0]"}},
 		"reports the most similar call": {
-			[]fixtures.Conversion{expect("a", nil), expect("a",
-				fixtures.Object{"uid": "r2", "desiredAPIVersion": "g/v3"})},
+			[]format.Conversion{expect("a", nil), expect("a",
+				format.Object{"uid": "r2", "desiredAPIVersion": "g/v3"})},
 			[][2]string{{"a", toV1}, {"a", toV2}}, []string{"expect.conversions[1].request.desiredAPIVersion"},
 		},
 		"asserts are true": {
-			[]fixtures.Conversion{expect("a", nil, "objects.size() == 2",
+			[]format.Conversion{expect("a", nil, "objects.size() == 2",
 				"objects.all(o, o.apiVersion != request.desiredAPIVersion)", "review.request.uid == 'r2'",
 				"url == 'https://a'")},
 			[][2]string{{"a", toV1}, {"a", toV2}}, nil,
 		},
 		"an assert is false": {
-			[]fixtures.Conversion{expect("a", nil, "objects.size() > 0", "objects.size() == 3")},
+			[]format.Conversion{expect("a", nil, "objects.size() > 0", "objects.size() == 3")},
 			[][2]string{{"a", toV1}},
 			[]string{"expect.conversions[0].assert[1]"},
 		},
@@ -67,7 +67,7 @@ func TestConversions(t *testing.T) {
 }
 
 func TestConversionsRejectInvalidAssert(t *testing.T) {
-	_, err := checkConversions([]fixtures.Conversion{{Hook: "a", Assert: []string{"object == 1"}}},
+	_, err := checkConversions([]format.Conversion{{Hook: "a", Assert: []string{"object == 1"}}},
 		calledInOrder(t, "a"))
 	if err == nil || !strings.Contains(err.Error(), "expect.conversions[0].assert[0]") {
 		t.Errorf("error %v, want one about the assert", err)

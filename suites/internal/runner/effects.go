@@ -6,20 +6,19 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	schedulingv1 "k8s.io/api/scheduling/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 const (
@@ -46,7 +45,7 @@ var customResourceDefinitions = apiextensionsv1.Resource("customresourcedefiniti
 // namespaces, and custom resource definitions.
 type pendingEffects struct {
 	server  *Server
-	needs   []fixtures.Need
+	needs   []format.Need
 	params  sets.Set[schema.GroupResource]
 	pending sets.Set[schema.GroupResource]
 	// missingKinds are the param kinds of policies that the server did not serve when the policy
@@ -54,7 +53,7 @@ type pendingEffects struct {
 	missingKinds sets.Set[schema.GroupVersionKind]
 }
 
-func newPendingEffects(s *Server, needs []fixtures.Need) *pendingEffects {
+func newPendingEffects(s *Server, needs []format.Need) *pendingEffects {
 	return &pendingEffects{
 		server: s, needs: needs, params: sets.New[schema.GroupResource](), pending: sets.New[schema.GroupResource](),
 		missingKinds: sets.New[schema.GroupVersionKind](),
@@ -62,26 +61,26 @@ func newPendingEffects(s *Server, needs []fixtures.Need) *pendingEffects {
 }
 
 // add adds a successful write.
-func (e *pendingEffects) add(ctx context.Context, a *action, got *answer) error {
+func (e *pendingEffects) add(ctx context.Context, a *action, got *client.Response) error {
 	resource := a.resource.GroupResource()
 	switch {
 	case resource == customResourceDefinitions:
-		if a.request.method != http.MethodPost && a.request.method != http.MethodDelete {
+		if a.request.Method != http.MethodPost && a.request.Method != http.MethodDelete {
 			e.pending.Insert(resource) // no wait for new definitions: waitUntilServed checks them
 		}
 		return e.waitUntilServed(ctx, a, got)
 	case resource.Group == admissionregistrationv1.GroupName:
-		if err := e.addPolicy(ctx, got.object); err != nil {
+		if err := e.addPolicy(ctx, got.Object); err != nil {
 			return err
 		}
 		e.pending.Insert(resource)
-	case e.params.Has(resource), resource == priorityClasses && slices.Contains(e.needs, fixtures.NeedInTreePlugins):
+	case e.params.Has(resource), resource == priorityClasses && slices.Contains(e.needs, format.NeedInTreePlugins):
 		e.pending.Insert(resource)
-	case resource.Group == rbacv1.GroupName && !(a.request.method == http.MethodPost && roles().Has(resource)):
+	case resource.Group == rbacv1.GroupName && !(a.request.Method == http.MethodPost && roles().Has(resource)):
 		// a new role has no effect without a binding
 		e.pending.Insert(resource)
 		e.pending = e.pending.Union(roles())
-	case resource.Group == "" && resource.Resource == "namespaces" && a.request.method != http.MethodPost:
+	case resource.Group == "" && resource.Resource == "namespaces" && a.request.Method != http.MethodPost:
 		// the server looks up namespaces that its caches do not have, so only changes can be
 		// delayed
 		e.pending.Insert(resource)
@@ -108,8 +107,8 @@ func (e *pendingEffects) addPolicy(ctx context.Context, object any) error {
 
 // addParams adds a kind whose objects are params.
 func (e *pendingEffects) addParams(ctx context.Context, kind schema.GroupVersionKind) error {
-	found, err := e.server.kinds.ofKind(ctx, kind)
-	var missing *notServedError
+	found, err := e.server.client.ResourceOf(ctx, kind)
+	var missing *client.NotServedError
 	if errors.As(err, &missing) {
 		e.missingKinds.Insert(kind)
 		return nil
@@ -139,31 +138,29 @@ func (e *pendingEffects) wait(ctx context.Context) error {
 // WaitForConfigurations waits until all earlier changes of webhook configurations and policies are
 // in effect. A deleted policy still applies for up to a second.
 func (s *Server) WaitForConfigurations(ctx context.Context) error {
-	served, err := s.kinds.discover(ctx, admissionregistrationv1.SchemeGroupVersion)
+	served, err := s.client.Discover(ctx, admissionregistrationv1.SchemeGroupVersion)
 	if err != nil {
 		return err
 	}
 	effects := newPendingEffects(s, nil)
 	for _, r := range served {
-		if !strings.Contains(r.Name, "/") {
-			effects.pending.Insert(admissionregistrationv1.Resource(r.Name))
-		}
+		effects.pending.Insert(r.GroupResource())
 	}
 	return effects.wait(ctx)
 }
 
 // waitUntilServed waits until the server serves all versions of a custom resource definition.
-func (e *pendingEffects) waitUntilServed(ctx context.Context, a *action, got *answer) error {
+func (e *pendingEffects) waitUntilServed(ctx context.Context, a *action, got *client.Response) error {
 	definition := apiextensionsv1.CustomResourceDefinition{}
-	object, _ := got.object.(map[string]any)
+	object, _ := got.Object.(map[string]any)
 	if object["kind"] != "CustomResourceDefinition" {
 		return nil // a deletion returns a Status
 	}
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &definition); err != nil {
 		return fmt.Errorf("decode the custom resource definition: %w", err)
 	}
-	e.server.kinds.forget(definition.Spec.Group)
-	if a.request.method == http.MethodDelete {
+	e.server.client.Forget(definition.Spec.Group)
+	if a.request.Method == http.MethodDelete {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, establishTimeout)
@@ -198,13 +195,13 @@ func (e *pendingEffects) waitForResource(
 	ctx context.Context, definition string, gvr schema.GroupVersionResource,
 ) error {
 	return wait.PollUntilContextCancel(ctx, 50*time.Millisecond, true, func(ctx context.Context) (bool, error) {
-		_, listed, err := e.server.kinds.find(ctx, gvr.GroupVersion(),
-			func(r metav1.APIResource) bool { return r.Name == gvr.Resource })
+		_, listed, err := e.server.client.Find(ctx, gvr.GroupVersion(),
+			func(r client.Resource) bool { return r.Resource == gvr.Resource })
 		if err != nil {
 			return false, err
 		}
 		if listed {
-			isServed, err := e.server.exists(ctx, resource{GroupVersionResource: gvr}.path("", "", ""))
+			isServed, err := e.server.exists(ctx, client.Resource{GroupVersionResource: gvr}.Path("", "", ""))
 			if isServed || err != nil {
 				return isServed, err
 			}
@@ -217,14 +214,14 @@ func (e *pendingEffects) waitForResource(
 // whyNeverServed returns why the definition at this path is not served, if it is gone, has the names of
 // another custom resource, or has an invalid caBundle. Otherwise, it returns "".
 func (e *pendingEffects) whyNeverServed(ctx context.Context, path string) (string, error) {
-	got, err := e.server.client.do(ctx, &request{method: http.MethodGet, path: path})
-	if err == nil && got.code == http.StatusNotFound {
+	got, err := e.server.client.Do(ctx, &client.Request{Method: http.MethodGet, Path: path})
+	if err == nil && got.Code == http.StatusNotFound {
 		return "it was deleted", nil
-	} else if err != nil || got.code != http.StatusOK {
+	} else if err != nil || got.Code != http.StatusOK {
 		return "", err
 	}
 	definition := apiextensionsv1.CustomResourceDefinition{}
-	object, _ := got.object.(map[string]any)
+	object, _ := got.Object.(map[string]any)
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &definition); err != nil {
 		return "", fmt.Errorf("decode the custom resource definition: %w", err)
 	}

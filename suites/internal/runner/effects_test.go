@@ -10,6 +10,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 // TestWaitForDeletedDefinition checks that the wait ends if discovery still lists a resource whose definition is gone.
@@ -20,14 +22,14 @@ func TestWaitForDeletedDefinition(t *testing.T) {
 	})
 	server := httptest.NewServer(mux)
 	defer server.Close()
-	c, err := newClient(&rest.Config{Host: server.URL})
+	c, err := client.New(&rest.Config{Host: server.URL})
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	things := schema.GroupVersionResource{Group: "example.com", Version: "v1", Resource: "things"}
-	effects := newPendingEffects(&Server{client: c, kinds: newKinds(c)}, nil)
+	effects := newPendingEffects(&Server{client: c}, nil)
 	if err := effects.waitForResource(ctx, "/definition", things); err != nil {
 		t.Error(err)
 	}

@@ -2,72 +2,46 @@ package runner
 
 import (
 	"fmt"
-	"net/http"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/yaml"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
-	"github.com/gatehouse-dev/gatehouse/fixtures/expr"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/expr"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
-// answer is a response, as decoded JSON for expectations and for references such as
-// ${steps.ID.PATH}.
-type answer struct {
-	code     int
-	body     []byte
-	object   any // the decoded body; nil if it is empty or not JSON
-	headers  map[string]any
-	warnings []string
-	auditID  string
-	duration time.Duration
-}
-
-// variables returns the response as CEL variables, which references use too.
-func (a *answer) variables() map[string]any {
-	warnings := make([]any, len(a.warnings))
-	for i, w := range a.warnings {
+// variablesOf returns a response as CEL variables, which references use too.
+func variablesOf(a *client.Response) map[string]any {
+	warnings := make([]any, len(a.Warnings))
+	for i, w := range a.Warnings {
 		warnings[i] = w
 	}
-	return map[string]any{"object": a.object, "code": int64(a.code), "headers": a.headers, "warnings": warnings}
-}
-
-func (a *answer) succeeded() bool { return a.code < http.StatusBadRequest }
-
-// field returns a string field of the answer's object, or "" if it does not exist.
-func (a *answer) field(path ...string) string {
-	v := a.object
-	for _, name := range path {
-		m, _ := v.(map[string]any)
-		v = m[name]
-	}
-	s, _ := v.(string)
-	return s
+	return map[string]any{"object": a.Object, "code": int64(a.Code), "headers": a.Headers, "warnings": warnings}
 }
 
 // checkAnswer compares a response with the expectations of a step, except for webhook calls, stored
 // objects and audit events. An error means that the expectation itself is invalid: for example, a
 // pattern or condition does not compile.
-func checkAnswer(expect fixtures.Expect, a *answer, s fixtures.Strictness) ([]reports.Failure, error) {
+func checkAnswer(expect format.Expect, a *client.Response, s format.Strictness) ([]reports.Failure, error) {
 	var found checks
 	found.add(checkOutcome(expect, a, s))
 	if expect.Object != nil {
 		expected, err := normalize(expect.Object)
-		found.add(subset("expect.object", expected, a.object), err)
+		found.add(subset("expect.object", expected, a.Object), err)
 	}
-	found.add(checkAsserts("expect.assert", expr.Step, expect.Assert, a.variables(), a.object))
-	found.add(checkWarnings(expect.Warnings, a.warnings, s))
+	found.add(checkAsserts("expect.assert", expr.Step, expect.Assert, variablesOf(a), a.Object))
+	found.add(checkWarnings(expect.Warnings, a.Warnings, s))
 	isExpected := func(warning string) bool { return strings.Contains(warning, expect.Warned) }
-	if expect.Warned != "" && !slices.ContainsFunc(a.warnings, isExpected) {
+	if expect.Warned != "" && !slices.ContainsFunc(a.Warnings, isExpected) {
 		found.add([]reports.Failure{difference("expect.warned", "no warning contains this text", expect.Warned,
-			a.warnings)}, nil)
+			a.Warnings)}, nil)
 	}
 	return found.failures, found.err
 }
@@ -85,56 +59,47 @@ func (f *checks) add(failures []reports.Failure, err error) {
 	}
 }
 
-func checkOutcome(expect fixtures.Expect, a *answer, s fixtures.Strictness) ([]reports.Failure, error) {
+func checkOutcome(expect format.Expect, a *client.Response, s format.Strictness) ([]reports.Failure, error) {
 	if expect.Denied != nil || expect.Invalid != nil {
 		return checkRejection(expect, a), nil
 	}
 	if expect.Error != nil {
-		if a.succeeded() {
+		if a.Succeeded() {
 			return []reports.Failure{{
 				Path: "expect.error", Message: fmt.Sprintf(
-					"the request succeeded with code %d, but it should have failed", a.code),
+					"the request succeeded with code %d, but it should have failed", a.Code),
 				Expected: toYAML(expect.Error),
 			}}, nil
 		}
 		return checkError(expect.Error, a, s)
 	}
-	if !a.succeeded() {
+	if !a.Succeeded() {
 		return []reports.Failure{{
-			Path: "expect", Message: fmt.Sprintf("the request failed with code %d: %s", a.code, a.problem()),
-			Actual: a.text(),
+			Path: "expect", Message: fmt.Sprintf("the request failed with code %d: %s", a.Code, a.Problem()),
+			Actual: textOf(a),
 		}}, nil
 	}
-	if expect.Code != 0 && expect.Code != a.code {
-		return []reports.Failure{difference("expect.code", fmt.Sprintf("the code is %d", a.code), expect.Code, a.code)},
+	if expect.Code != 0 && expect.Code != a.Code {
+		return []reports.Failure{difference("expect.code", fmt.Sprintf("the code is %d", a.Code), expect.Code, a.Code)},
 			nil
 	}
 	return nil, nil
 }
 
-// problem returns the error message of a failed request in one line.
-func (a *answer) problem() string {
-	if message := a.field("message"); message != "" {
-		return message
+// textOf returns the body of a response as YAML, or unchanged if it is not JSON.
+func textOf(a *client.Response) string {
+	if a.Object == nil {
+		return string(a.Body)
 	}
-	line, _, _ := strings.Cut(strings.TrimSpace(string(a.body)), "\n")
-	return line
+	return toYAML(a.Object)
 }
 
-// text returns the response body as YAML, or unchanged if it is not JSON.
-func (a *answer) text() string {
-	if a.object == nil {
-		return string(a.body)
-	}
-	return toYAML(a.object)
-}
-
-func checkError(want *fixtures.ExpectError, a *answer, s fixtures.Strictness) ([]reports.Failure, error) {
+func checkError(want *format.ExpectError, a *client.Response, s format.Strictness) ([]reports.Failure, error) {
 	var failures []reports.Failure
-	if want.Code != 0 && want.Code != a.code {
+	if want.Code != 0 && want.Code != a.Code {
 		failures = append(failures, reports.Failure{
-			Path: "expect.error.code", Message: fmt.Sprintf("the code is %d: %s", a.code, a.problem()),
-			Expected: toYAML(want.Code), Actual: toYAML(a.code),
+			Path: "expect.error.code", Message: fmt.Sprintf("the code is %d: %s", a.Code, a.Problem()),
+			Expected: toYAML(want.Code), Actual: toYAML(a.Code),
 		})
 	}
 	status, err := decodeStatus(a)
@@ -144,7 +109,7 @@ func checkError(want *fixtures.ExpectError, a *answer, s fixtures.Strictness) ([
 		}
 		return append(failures, reports.Failure{
 			Path: "expect.error", Message: "the response is not a Status: " + err.Error(), Expected: toYAML(want),
-			Actual: a.text(),
+			Actual: textOf(a),
 		}), nil
 	}
 	if want.Reason != "" && want.Reason != string(status.Reason) {
@@ -170,8 +135,8 @@ func checkError(want *fixtures.ExpectError, a *answer, s fixtures.Strictness) ([
 	return append(failures, details...), err
 }
 
-func decodeStatus(a *answer) (*metav1.Status, error) {
-	object, ok := a.object.(map[string]any)
+func decodeStatus(a *client.Response) (*metav1.Status, error) {
+	object, ok := a.Object.(map[string]any)
 	if !ok {
 		return nil, fmt.Errorf("it is not a JSON object")
 	}
@@ -184,7 +149,7 @@ func decodeStatus(a *answer) (*metav1.Status, error) {
 }
 
 func checkDetails(
-	want *fixtures.ExpectError, details *metav1.StatusDetails, s fixtures.Strictness,
+	want *format.ExpectError, details *metav1.StatusDetails, s format.Strictness,
 ) ([]reports.Failure, error) {
 	if details == nil {
 		details = &metav1.StatusDetails{}
@@ -207,7 +172,7 @@ func checkDetails(
 
 // checkCauses looks for each expected cause. A cause of the response can match only one of them.
 func checkCauses(
-	want *fixtures.ExpectError, causes []metav1.StatusCause, s fixtures.Strictness,
+	want *format.ExpectError, causes []metav1.StatusCause, s format.Strictness,
 ) ([]reports.Failure, error) {
 	fields, messages := make([]*regexp.Regexp, len(want.Causes)), make([]*regexp.Regexp, len(want.Causes))
 	for i, cause := range want.Causes {
@@ -232,7 +197,7 @@ func checkCauses(
 		}
 	}
 	count := len(causes)
-	if s == fixtures.Contract { // some versions validate twice, and then repeat a cause
+	if s == format.Contract { // some versions validate twice, and then repeat a cause
 		count = sets.New(causes...).Len()
 	}
 	if want.OnlyCauses && count > len(want.Causes) {
@@ -244,7 +209,7 @@ func checkCauses(
 
 // checkWarnings compares the warnings with the expected patterns, in order. If expected is nil, any
 // warnings are allowed.
-func checkWarnings(expected, actual []string, s fixtures.Strictness) ([]reports.Failure, error) {
+func checkWarnings(expected, actual []string, s format.Strictness) ([]reports.Failure, error) {
 	if expected == nil {
 		return nil, nil
 	}

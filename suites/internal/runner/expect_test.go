@@ -6,15 +6,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/utils/ptr"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
-func answered(t *testing.T, code int, body string, warnings ...string) *answer {
+func answered(t *testing.T, code int, body string, warnings ...string) *client.Response {
 	t.Helper()
-	a := &answer{code: code, headers: map[string]any{"content-type": []any{"application/json"}}, warnings: warnings,
-		body: []byte(body)}
+	a := &client.Response{Code: code, Headers: map[string]any{"content-type": []any{"application/json"}}, Warnings: warnings,
+		Body: []byte(body)}
 	if body != "" && body[0] == '{' {
-		a.object = parse(t, body)
+		a.Object = parse(t, body)
 	}
 	return a
 }
@@ -40,105 +41,105 @@ func policyBody(message string) string {
 
 func TestCheckAnswer(t *testing.T) {
 	for name, test := range map[string]struct {
-		expect fixtures.Expect
+		expect format.Expect
 		code   int
 		body   string
 		warn   []string
 		want   []string
 	}{
-		"success":         {fixtures.Expect{}, 201, podBody, nil, nil},
-		"failure instead": {fixtures.Expect{}, 403, deniedBody, nil, []string{"expect"}},
-		"success instead": {fixtures.Expect{Error: &fixtures.ExpectError{}}, 201, podBody, nil,
+		"success":         {format.Expect{}, 201, podBody, nil, nil},
+		"failure instead": {format.Expect{}, 403, deniedBody, nil, []string{"expect"}},
+		"success instead": {format.Expect{Error: &format.ExpectError{}}, 201, podBody, nil,
 			[]string{"expect.error"}},
-		"code":       {fixtures.Expect{Code: 200}, 201, podBody, nil, []string{"expect.code"}},
-		"right code": {fixtures.Expect{Code: 201}, 201, podBody, nil, nil},
-		"object": {fixtures.Expect{Object: map[string]any{"kind": "Pod",
+		"code":       {format.Expect{Code: 200}, 201, podBody, nil, []string{"expect.code"}},
+		"right code": {format.Expect{Code: 201}, 201, podBody, nil, nil},
+		"object": {format.Expect{Object: map[string]any{"kind": "Pod",
 			"metadata": map[string]any{"name": "y"}}}, 200, podBody, nil, []string{"expect.object.metadata.name"}},
-		"object without a body": {fixtures.Expect{Object: map[string]any{}}, 200, "", nil, []string{"expect.object"}},
-		"assert": {fixtures.Expect{Assert: []string{"object.kind == 'Pod'", "code == 200",
+		"object without a body": {format.Expect{Object: map[string]any{}}, 200, "", nil, []string{"expect.object"}},
+		"assert": {format.Expect{Assert: []string{"object.kind == 'Pod'", "code == 200",
 			"headers['content-type'][0] == 'application/json'", "warnings == []"}}, 200, podBody, nil, nil},
-		"assert fails": {fixtures.Expect{Assert: []string{"object.kind == 'Node'"}}, 200, podBody, nil,
+		"assert fails": {format.Expect{Assert: []string{"object.kind == 'Node'"}}, 200, podBody, nil,
 			[]string{"expect.assert[0]"}},
-		"assert on nothing": {fixtures.Expect{Assert: []string{"object.spec.x == 1"}}, 200, podBody, nil,
+		"assert on nothing": {format.Expect{Assert: []string{"object.spec.x == 1"}}, 200, podBody, nil,
 			[]string{"expect.assert[0]"}},
-		"any failure": {fixtures.Expect{Error: &fixtures.ExpectError{}}, 500, "plain text", nil, nil},
-		"error code of no Status": {fixtures.Expect{Error: &fixtures.ExpectError{Code: 500}}, 503, "plain text", nil,
+		"any failure": {format.Expect{Error: &format.ExpectError{}}, 500, "plain text", nil, nil},
+		"error code of no Status": {format.Expect{Error: &format.ExpectError{Code: 500}}, 503, "plain text", nil,
 			[]string{"expect.error.code"}},
-		"reason of no Status": {fixtures.Expect{Error: &fixtures.ExpectError{Code: 500, Reason: "InternalError"}},
+		"reason of no Status": {format.Expect{Error: &format.ExpectError{Code: 500, Reason: "InternalError"}},
 			500, "plain text", nil, []string{"expect.error"}},
-		"error": {fixtures.Expect{Error: &fixtures.ExpectError{Code: 403, Reason: "Forbidden",
+		"error": {format.Expect{Error: &format.ExpectError{Code: 403, Reason: "Forbidden",
 			Message: "denied: .o$"}}, 403, deniedBody, nil, nil},
 		"error of another kind": {
-			fixtures.Expect{Error: &fixtures.ExpectError{Code: 422, Reason: "Invalid", Message: "^denied"}}, 403,
+			format.Expect{Error: &format.ExpectError{Code: 422, Reason: "Invalid", Message: "^denied"}}, 403,
 			deniedBody, nil,
 			[]string{"expect.error.code", "expect.error.reason", "expect.error.message"},
 		},
-		"details": {fixtures.Expect{Error: &fixtures.ExpectError{Details: fixtures.Object{"name": "b", "group": nil}}},
+		"details": {format.Expect{Error: &format.ExpectError{Details: format.Object{"name": "b", "group": nil}}},
 			422, invalidBody, nil, []string{"expect.error.details.name"}},
-		"causes": {fixtures.Expect{Error: &fixtures.ExpectError{Causes: []fixtures.Cause{
+		"causes": {format.Expect{Error: &format.ExpectError{Causes: []format.Cause{
 			{Field: "spec.b", Reason: "FieldValueInvalid"}, {Field: "spec.a"},
 			{Field: "spec.a", Reason: "FieldValueRequired", Message: "Required"},
 		}}}, 422, invalidBody, nil, nil},
-		"missing cause": {fixtures.Expect{Error: &fixtures.ExpectError{Causes: []fixtures.Cause{
+		"missing cause": {format.Expect{Error: &format.ExpectError{Causes: []format.Cause{
 			{Field: "spec.a", Message: "too small"}, {Field: "spec.a", Message: "too small"},
 		}}}, 422, invalidBody, nil, []string{"expect.error.causes[1]"}},
-		"only causes": {fixtures.Expect{Error: &fixtures.ExpectError{OnlyCauses: true,
-			Causes: []fixtures.Cause{{Field: "spec.a"}, {Field: "spec.b"}}}}, 422, invalidBody, nil,
+		"only causes": {format.Expect{Error: &format.ExpectError{OnlyCauses: true,
+			Causes: []format.Cause{{Field: "spec.a"}, {Field: "spec.b"}}}}, 422, invalidBody, nil,
 			[]string{"expect.error.onlyCauses"}},
-		"all causes": {fixtures.Expect{Error: &fixtures.ExpectError{OnlyCauses: true,
-			Causes: []fixtures.Cause{{Field: "spec.a"}, {Field: "spec.a"}, {Field: "spec.b"}}}}, 422, invalidBody,
+		"all causes": {format.Expect{Error: &format.ExpectError{OnlyCauses: true,
+			Causes: []format.Cause{{Field: "spec.a"}, {Field: "spec.a"}, {Field: "spec.b"}}}}, 422, invalidBody,
 			nil, nil},
-		"no causes": {fixtures.Expect{Error: &fixtures.ExpectError{Causes: []fixtures.Cause{{Field: "spec.a"}}}}, 403,
+		"no causes": {format.Expect{Error: &format.ExpectError{Causes: []format.Cause{{Field: "spec.a"}}}}, 403,
 			deniedBody, nil, []string{"expect.error.causes[0]"}},
 
-		"denied": {fixtures.Expect{Denied: ptr.To("too (bad)")}, 422,
+		"denied": {format.Expect{Denied: ptr.To("too (bad)")}, 422,
 			policyBody("ValidatingAdmissionPolicy 'p' with binding 'b' denied request: too (bad)"), nil, nil},
-		"denied by a webhook": {fixtures.Expect{Denied: ptr.To("")}, 400,
+		"denied by a webhook": {format.Expect{Denied: ptr.To("")}, 400,
 			policyBody(`admission webhook \"w\" denied the request without explanation`), nil, nil},
-		"denied with another message": {fixtures.Expect{Denied: ptr.To("good")}, 422,
+		"denied with another message": {format.Expect{Denied: ptr.To("good")}, 422,
 			policyBody("ValidatingAdmissionPolicy 'p' with binding 'b' denied request: bad"), nil,
 			[]string{"expect.denied"}},
-		"a text that every denial has": {fixtures.Expect{Denied: ptr.To("denied")}, 422,
+		"a text that every denial has": {format.Expect{Denied: ptr.To("denied")}, 422,
 			policyBody("ValidatingAdmissionPolicy 'p' with binding 'b' denied request: bad"), nil,
 			[]string{"expect.denied"}},
-		"denied because a param is missing": {fixtures.Expect{Denied: ptr.To("no params")}, 422,
+		"denied because a param is missing": {format.Expect{Denied: ptr.To("no params")}, 422,
 			policyBody("ValidatingAdmissionPolicy 'p' with binding 'b' denied request: failed to configure binding: " +
 				"no params found for policy binding with `Deny` parameterNotFoundAction"), nil, nil},
-		"allowed instead of denied": {fixtures.Expect{Denied: ptr.To("")}, 201, podBody, nil,
+		"allowed instead of denied": {format.Expect{Denied: ptr.To("")}, 201, podBody, nil,
 			[]string{"expect.denied"}},
-		"invalid instead of denied": {fixtures.Expect{Denied: ptr.To("a")}, 422, invalidBody, nil,
+		"invalid instead of denied": {format.Expect{Denied: ptr.To("a")}, 422, invalidBody, nil,
 			[]string{"expect.denied"}},
-		"failed instead of denied": {fixtures.Expect{Denied: ptr.To("a")}, 422,
+		"failed instead of denied": {format.Expect{Denied: ptr.To("a")}, 422,
 			policyBody("ValidatingAdmissionPolicy 'p' with binding 'b' denied request: expression 'object.a' " +
 				"resulted in error: no such key: a"), nil, []string{"expect.denied"}},
-		"mutating policy failed": {fixtures.Expect{Denied: ptr.To("")}, 422,
+		"mutating policy failed": {format.Expect{Denied: ptr.To("")}, 422,
 			policyBody("policy 'p' with binding 'b' denied request: a"), nil, []string{"expect.denied"}},
-		"invalid":                   {fixtures.Expect{Invalid: ptr.To("is invalid")}, 422, invalidBody, nil, nil},
-		"invalid for another cause": {fixtures.Expect{Invalid: ptr.To("b")}, 422, invalidBody, nil, []string{"expect.invalid"}},
-		"failed rule instead of invalid": {fixtures.Expect{Invalid: ptr.To("needs b")}, 422, failedRuleBody, nil,
+		"invalid":                   {format.Expect{Invalid: ptr.To("is invalid")}, 422, invalidBody, nil, nil},
+		"invalid for another cause": {format.Expect{Invalid: ptr.To("b")}, 422, invalidBody, nil, []string{"expect.invalid"}},
+		"failed rule instead of invalid": {format.Expect{Invalid: ptr.To("needs b")}, 422, failedRuleBody, nil,
 			[]string{"expect.invalid"}},
-		"failed rule": {fixtures.Expect{Invalid: ptr.To("no such key: b")}, 422, failedRuleBody, nil, nil},
-		"invalid besides a failed rule": {fixtures.Expect{Invalid: ptr.To("spec.a: Required value")}, 422,
+		"failed rule": {format.Expect{Invalid: ptr.To("no such key: b")}, 422, failedRuleBody, nil, nil},
+		"invalid besides a failed rule": {format.Expect{Invalid: ptr.To("spec.a: Required value")}, 422,
 			failedRuleBody, nil, nil},
-		"denied instead of invalid": {fixtures.Expect{Invalid: ptr.To("")}, 422,
+		"denied instead of invalid": {format.Expect{Invalid: ptr.To("")}, 422,
 			policyBody("ValidatingAdmissionPolicy 'p' with binding 'b' denied request: bad"), nil,
 			[]string{"expect.invalid"}},
-		"forbidden instead of invalid": {fixtures.Expect{Invalid: ptr.To("")}, 403, deniedBody, nil,
+		"forbidden instead of invalid": {format.Expect{Invalid: ptr.To("")}, 403, deniedBody, nil,
 			[]string{"expect.invalid"}},
-		"warned":                 {fixtures.Expect{Warned: "(b)"}, 200, podBody, []string{"a", "a (b) c"}, nil},
-		"not warned":             {fixtures.Expect{Warned: "d"}, 200, podBody, []string{"a"}, []string{"expect.warned"}},
-		"warnings do not matter": {fixtures.Expect{}, 200, podBody, []string{"w"}, nil},
-		"no warnings": {fixtures.Expect{Warnings: []string{}}, 200, podBody, []string{"w"},
+		"warned":                 {format.Expect{Warned: "(b)"}, 200, podBody, []string{"a", "a (b) c"}, nil},
+		"not warned":             {format.Expect{Warned: "d"}, 200, podBody, []string{"a"}, []string{"expect.warned"}},
+		"warnings do not matter": {format.Expect{}, 200, podBody, []string{"w"}, nil},
+		"no warnings": {format.Expect{Warnings: []string{}}, 200, podBody, []string{"w"},
 			[]string{"expect.warnings"}},
-		"warnings": {fixtures.Expect{Warnings: []string{"a.*", "b"}}, 200, podBody,
+		"warnings": {format.Expect{Warnings: []string{"a.*", "b"}}, 200, podBody,
 			[]string{"a b c", "b"}, nil},
-		"warnings match as whole": {fixtures.Expect{Warnings: []string{"a|b"}}, 200, podBody, []string{"ab"},
+		"warnings match as whole": {format.Expect{Warnings: []string{"a|b"}}, 200, podBody, []string{"ab"},
 			[]string{"expect.warnings[0]"}},
-		"warnings in order": {fixtures.Expect{Warnings: []string{"a", "b"}}, 200, podBody, []string{"b", "a"},
+		"warnings in order": {format.Expect{Warnings: []string{"a", "b"}}, 200, podBody, []string{"b", "a"},
 			[]string{"expect.warnings[0]", "expect.warnings[1]"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			failures, err := checkAnswer(test.expect, answered(t, test.code, test.body, test.warn...), fixtures.Exact)
+			failures, err := checkAnswer(test.expect, answered(t, test.code, test.body, test.warn...), format.Exact)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -150,14 +151,14 @@ func TestCheckAnswer(t *testing.T) {
 }
 
 func TestCheckAnswerRejectsInvalidExpectations(t *testing.T) {
-	for name, expect := range map[string]fixtures.Expect{
-		"message": {Error: &fixtures.ExpectError{Message: "("}},
-		"cause":   {Error: &fixtures.ExpectError{Causes: []fixtures.Cause{{Message: "("}}}},
-		"warning": {Error: &fixtures.ExpectError{}, Warnings: []string{"("}},
-		"assert":  {Error: &fixtures.ExpectError{}, Assert: []string{"object."}},
+	for name, expect := range map[string]format.Expect{
+		"message": {Error: &format.ExpectError{Message: "("}},
+		"cause":   {Error: &format.ExpectError{Causes: []format.Cause{{Message: "("}}}},
+		"warning": {Error: &format.ExpectError{}, Warnings: []string{"("}},
+		"assert":  {Error: &format.ExpectError{}, Assert: []string{"object."}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, err := checkAnswer(expect, answered(t, 403, deniedBody, "w"), fixtures.Exact); err == nil {
+			if _, err := checkAnswer(expect, answered(t, 403, deniedBody, "w"), format.Exact); err == nil {
 				t.Error("no error")
 			}
 		})

@@ -27,16 +27,16 @@ func (r *run) addLabels(a *action) error {
 		return nil
 	}
 	object := &unstructured.Unstructured{}
-	if err := json.Unmarshal(a.request.body, &object.Object); err != nil {
+	if err := json.Unmarshal(a.request.Body, &object.Object); err != nil {
 		return err
 	}
 	isNamed := object.GetName() != "" || object.GetGenerateName() != "" // reviews are not stored
-	isOwn := a.request.method == http.MethodPost || r.left.owns(a.objectPath(nil))
-	if !isNamed || !isOwn || a.resource.namespaced && a.namespace == r.vars.Namespace {
+	isOwn := a.request.Method == http.MethodPost || r.left.owns(a.objectPath(nil))
+	if !isNamed || !isOwn || a.resource.IsNamespaced && a.namespace == r.vars.Namespace {
 		return nil
 	}
 	object.SetLabels(labels.Merge(runLabels, object.GetLabels()))
 	var err error
-	a.request.body, err = json.Marshal(object.Object)
+	a.request.Body, err = json.Marshal(object.Object)
 	return err
 }

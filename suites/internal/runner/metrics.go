@@ -12,31 +12,32 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 // readMetrics returns the current value of each metric.
-func (s *Server) readMetrics(ctx context.Context, metrics []fixtures.Metric) ([]float64, error) {
+func (s *Server) readMetrics(ctx context.Context, metrics []format.Metric) ([]float64, error) {
 	if len(metrics) == 0 {
 		return nil, nil
 	}
-	got, err := s.client.do(ctx, &request{method: http.MethodGet, path: "/metrics",
-		headers: map[string]string{"Accept": "text/plain"}})
+	got, err := s.client.Do(ctx, &client.Request{Method: http.MethodGet, Path: "/metrics",
+		Headers: map[string]string{"Accept": "text/plain"}})
 	if err != nil {
 		return nil, err
 	}
-	if !got.succeeded() {
-		return nil, fmt.Errorf("GET /metrics: code %d: %s", got.code, got.problem())
+	if !got.Succeeded() {
+		return nil, fmt.Errorf("GET /metrics: code %d: %s", got.Code, got.Problem())
 	}
-	return sumSamples(got.body, metrics)
+	return sumSamples(got.Body, metrics)
 }
 
 // sumSamples returns for each metric the sum of its samples in a page with Prometheus' text format.
-func sumSamples(page []byte, metrics []fixtures.Metric) ([]float64, error) {
+func sumSamples(page []byte, metrics []format.Metric) ([]float64, error) {
 	var wanted bytes.Buffer // the page has thousands of other lines, which take long to parse
 	for line := range bytes.Lines(page) {
-		isNamed := func(m fixtures.Metric) bool { return bytes.HasPrefix(line, []byte(m.Name)) }
+		isNamed := func(m format.Metric) bool { return bytes.HasPrefix(line, []byte(m.Name)) }
 		if wanted.Len() == 0 || slices.ContainsFunc(metrics, isNamed) { // the first line shows a wrong format
 			wanted.Write(line)
 		}
@@ -64,7 +65,7 @@ func sumSamples(page []byte, metrics []fixtures.Metric) ([]float64, error) {
 }
 
 // selects reports whether a series has the name and the labels of a metric.
-func selects(metric fixtures.Metric, series model.Metric) bool {
+func selects(metric format.Metric, series model.Metric) bool {
 	if string(series[model.MetricNameLabel]) != metric.Name {
 		return false
 	}
@@ -79,7 +80,7 @@ func selects(metric fixtures.Metric, series model.Metric) bool {
 // checkMetrics compares the current metrics with the expectations. before are their values before the
 // step.
 func (s *Server) checkMetrics(
-	ctx context.Context, expected []fixtures.Metric, before []float64,
+	ctx context.Context, expected []format.Metric, before []float64,
 ) ([]reports.Failure, error) {
 	after, err := s.readMetrics(ctx, expected)
 	if err != nil {
@@ -99,7 +100,7 @@ func (s *Server) checkMetrics(
 }
 
 // compareMetric describes the expectation of a metric, and reports whether the values meet it.
-func compareMetric(metric fixtures.Metric, before, after float64) (want string, isMet bool) {
+func compareMetric(metric format.Metric, before, after float64) (want string, isMet bool) {
 	switch {
 	case metric.Value != nil:
 		return fmt.Sprint(*metric.Value), after == float64(*metric.Value)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 func TestSumSamples(t *testing.T) {
@@ -17,7 +17,7 @@ seconds_bucket{le="+Inf"} 8
 seconds_sum 0.5
 seconds_count 8
 `
-	got, err := sumSamples([]byte(page), []fixtures.Metric{
+	got, err := sumSamples([]byte(page), []format.Metric{
 		{Name: "calls"},
 		{Name: "calls", Labels: map[string]string{"name": "a"}},
 		{Name: "calls", Labels: map[string]string{"name": "b", "code": "500"}},
@@ -34,17 +34,17 @@ seconds_count 8
 
 func TestCompareMetric(t *testing.T) {
 	for _, test := range []struct {
-		metric        fixtures.Metric
+		metric        format.Metric
 		before, after float64
 		isMet         bool
 	}{
-		{fixtures.Metric{Increase: new(1)}, 2, 3, true},
-		{fixtures.Metric{Increase: new(1)}, 1, 1, false},
-		{fixtures.Metric{Increase: new(1)}, 1, 3, false},
-		{fixtures.Metric{Grows: true}, 1, 1.5, true},
-		{fixtures.Metric{Grows: true}, 1, 1, false},
-		{fixtures.Metric{Value: new(1)}, 1, 1, true},
-		{fixtures.Metric{Value: new(1)}, 1, 2, false},
+		{format.Metric{Increase: new(1)}, 2, 3, true},
+		{format.Metric{Increase: new(1)}, 1, 1, false},
+		{format.Metric{Increase: new(1)}, 1, 3, false},
+		{format.Metric{Grows: true}, 1, 1.5, true},
+		{format.Metric{Grows: true}, 1, 1, false},
+		{format.Metric{Value: new(1)}, 1, 1, true},
+		{format.Metric{Value: new(1)}, 1, 2, false},
 	} {
 		if want, isMet := compareMetric(test.metric, test.before, test.after); isMet != test.isMet {
 			t.Errorf("from %v to %v, with the expectation %s: got %t", test.before, test.after, want, isMet)

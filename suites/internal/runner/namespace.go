@@ -14,7 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 // namespaceTimeout is how long the server may take to create the default objects in a new
@@ -42,7 +43,7 @@ func uniqueName(id string) string {
 
 // createNamespace creates the case's namespace and waits until controllers have created the default
 // objects in it. Otherwise, the case could observe their creation.
-func (s *Server) createNamespace(ctx context.Context, name string, settings fixtures.Namespace) error {
+func (s *Server) createNamespace(ctx context.Context, name string, settings format.Namespace) error {
 	labels := map[string]string{managedByLabel: manager}
 	if s.release.Binary.LessThan(version.MajorMinor(1, 21)) { // later servers add this label themselves
 		labels[corev1.LabelMetadataName] = name
@@ -53,7 +54,7 @@ func (s *Server) createNamespace(ctx context.Context, name string, settings fixt
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Namespace"},
 		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: labels, Annotations: settings.Annotations},
 	}
-	if _, err := s.client.post(ctx, "/api/v1/namespaces", namespace); err != nil {
+	if _, err := s.client.Post(ctx, "/api/v1/namespaces", namespace); err != nil {
 		return fmt.Errorf("create the case's namespace: %w", err)
 	}
 	defaultObjects, err := s.defaultObjects(ctx)
@@ -90,9 +91,9 @@ func (s *Server) findDefaultObjects(ctx context.Context) ([]string, error) {
 }
 
 func (s *Server) exists(ctx context.Context, path string) (bool, error) {
-	a, err := s.client.do(ctx, &request{method: http.MethodGet, path: path})
+	a, err := s.client.Do(ctx, &client.Request{Method: http.MethodGet, Path: path})
 	if err != nil {
 		return false, err
 	}
-	return a.code == http.StatusOK, nil
+	return a.Code == http.StatusOK, nil
 }

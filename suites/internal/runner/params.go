@@ -12,16 +12,17 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
-// defineParams creates fixtures.ParamDefinitions, unless another process of the run has done that, and
+// defineParams creates format.ParamDefinitions, unless another process of the run has done that, and
 // waits until they are served. They stay until the target stops.
 func (s *Server) defineParams(ctx context.Context) (schema.GroupVersion, error) {
 	ctx, cancel := context.WithTimeout(ctx, establishTimeout)
 	defer cancel()
-	version := fixtures.ParamsVersion(cmp.Or(s.target.Labels()[RunLabel], "suite"))
-	for _, definition := range fixtures.ParamDefinitions(version) {
+	version := format.ParamsVersion(cmp.Or(s.target.Labels()[RunLabel], "suite"))
+	for _, definition := range format.ParamDefinitions(version) {
 		if err := s.define(ctx, version, definition.Unstructured()); err != nil {
 			return version, fmt.Errorf("define %s: %w", definition.Unstructured().GetName(), err)
 		}
@@ -35,18 +36,18 @@ func (s *Server) define(ctx context.Context, version schema.GroupVersion, defini
 	if err != nil {
 		return err
 	}
-	definitions := resource{GroupVersionResource: customResourceDefinitions.WithVersion(
+	definitions := client.Resource{GroupVersionResource: customResourceDefinitions.WithVersion(
 		apiextensionsv1.SchemeGroupVersion.Version)}
-	got, err := s.client.do(ctx, &request{
-		method: http.MethodPost, path: definitions.path("", "", ""), contentType: runtime.ContentTypeJSON, body: body,
+	got, err := s.client.Do(ctx, &client.Request{
+		Method: http.MethodPost, Path: definitions.Path("", "", ""), ContentType: runtime.ContentTypeJSON, Body: body,
 	})
 	if err != nil {
 		return err
 	}
-	if !got.succeeded() && got.code != http.StatusConflict {
-		return fmt.Errorf("code %d: %s", got.code, got.problem())
+	if !got.Succeeded() && got.Code != http.StatusConflict {
+		return fmt.Errorf("code %d: %s", got.Code, got.Problem())
 	}
 	plural, _, _ := unstructured.NestedString(definition.Object, "spec", "names", "plural")
-	path := definitions.path("", definition.GetName(), "")
+	path := definitions.Path("", definition.GetName(), "")
 	return newPendingEffects(s, nil).waitForResource(ctx, path, version.WithResource(plural))
 }

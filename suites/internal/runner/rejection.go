@@ -8,8 +8,9 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 var (
@@ -32,30 +33,30 @@ func IsPolicyFailure(message string) bool {
 
 // checkRejection checks the expectations denied and invalid: that the request was rejected for this
 // reason, with a message that contains the expected text.
-func checkRejection(expect fixtures.Expect, a *answer) []reports.Failure {
+func checkRejection(expect format.Expect, a *client.Response) []reports.Failure {
 	path, text, outcome := "expect.denied", expect.Denied, "denied"
 	if expect.Invalid != nil {
 		path, text, outcome = "expect.invalid", expect.Invalid, "invalid"
 	}
-	if a.succeeded() {
+	if a.Succeeded() {
 		failure := reports.Failure{Path: path, Message: "the request was allowed, but it should have been " + outcome}
-		if len(a.warnings) > 0 {
-			failure.Advice = "if the policy should only warn, expect {warned: TEXT}: the warning was " + a.warnings[0]
+		if len(a.Warnings) > 0 {
+			failure.Advice = "if the policy should only warn, expect {warned: TEXT}: the warning was " + a.Warnings[0]
 		}
 		return []reports.Failure{failure}
 	}
-	message := a.problem()
-	isDenied, isInvalid := denial.MatchString(message), a.field("reason") == string(metav1.StatusReasonInvalid)
+	message := a.Problem()
+	isDenied, isInvalid := denial.MatchString(message), a.Field("reason") == string(metav1.StatusReasonInvalid)
 	failure := reports.Failure{Path: path}
 	switch {
 	case expect.Invalid != nil && (isDenied || !isInvalid):
 		failure.Message = fmt.Sprintf("the request failed with code %d, but not because the object is invalid: %s",
-			a.code, message)
+			a.Code, message)
 		if strings.Contains(message, "unknown field") {
 			failure.Advice = "correct the field, or expect {error: {code: 400, message: unknown field}}"
 		}
 	case expect.Denied != nil && !isDenied:
-		failure.Message = fmt.Sprintf("no policy denied the request. It failed with code %d: %s", a.code, message)
+		failure.Message = fmt.Sprintf("no policy denied the request. It failed with code %d: %s", a.Code, message)
 		if isInvalid {
 			failure.Advice = "correct the object: the API server evaluates validating policies only for valid objects"
 		}
@@ -78,10 +79,10 @@ func checkRejection(expect fixtures.Expect, a *answer) []reports.Failure {
 
 // withoutFailedRules returns the error message of a failed request without the messages of validation
 // rules that could not be evaluated. The API server appends these to the error.
-func withoutFailedRules(a *answer) string {
-	message := a.problem()
+func withoutFailedRules(a *client.Response) string {
+	message := a.Problem()
 	var status metav1.Status
-	if json.Unmarshal(a.body, &status) != nil || status.Details == nil {
+	if json.Unmarshal(a.Body, &status) != nil || status.Details == nil {
 		return message
 	}
 	for _, cause := range status.Details.Causes {

@@ -17,7 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	genericrequest "k8s.io/apiserver/pkg/endpoints/request"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 // defaultFieldManager is the field manager for server-side apply if the step does not set one.
@@ -28,37 +29,37 @@ const defaultWatchSeconds = "10"
 
 // action is a step as an HTTP request, with what the runner needs to know about it.
 type action struct {
-	request *request
+	request *client.Request
 	// resource is the requested resource. It is empty if an http step does not request a resource.
-	resource resource
+	resource client.Resource
 	// namespace and name identify the step's object. The name is empty for collections and
 	// generated names.
 	namespace, name string
 	// object is the object that a create, an update or an apply sends, or nil for other verbs.
-	object fixtures.Object
+	object format.Object
 	// writes reports whether the request changes stored objects if it succeeds.
 	writes bool
 }
 
 // objectPath returns the path of the step's object, or "" if the step does not have one. It takes a
 // generated name from the response.
-func (a *action) objectPath(got *answer) string {
+func (a *action) objectPath(got *client.Response) string {
 	name := a.name
-	if name == "" && got != nil && a.request.method == http.MethodPost {
-		name = got.field("metadata", "name")
+	if name == "" && got != nil && a.request.Method == http.MethodPost {
+		name = got.Field("metadata", "name")
 	}
 	if name == "" || a.resource.Resource == "" {
 		return ""
 	}
-	return a.resource.path(a.namespace, name, "")
+	return a.resource.Path(a.namespace, name, "")
 }
 
 // prepare returns the request for a step. The namespace argument is the case's own namespace.
-func prepare(ctx context.Context, kinds *kinds, step fixtures.Step, namespace string) (*action, error) {
+func prepare(ctx context.Context, c *client.Client, step format.Step, namespace string) (*action, error) {
 	if step.HTTP != nil {
 		return prepareHTTP(step)
 	}
-	p := preparation{kinds: kinds, step: step, namespace: namespace}
+	p := preparation{client: c, step: step, namespace: namespace}
 	switch {
 	case step.Create != nil:
 		return p.write(ctx, http.MethodPost, step.Create)
@@ -96,7 +97,7 @@ func prepare(ctx context.Context, kinds *kinds, step fixtures.Step, namespace st
 			return nil, err
 		}
 		query.Set("watch", "true")
-		a.request.watch = true
+		a.request.Watch = true
 		if err := p.complete(a, http.MethodGet, query); err != nil {
 			return nil, err
 		}
@@ -119,27 +120,27 @@ func prepare(ctx context.Context, kinds *kinds, step fixtures.Step, namespace st
 }
 
 type preparation struct {
-	kinds     *kinds
-	step      fixtures.Step
+	client    *client.Client
+	step      format.Step
 	namespace string
 }
 
 // forObject returns an action for a named object, without a method.
-func (p *preparation) forObject(ctx context.Context, object fixtures.Object) (*action, error) {
+func (p *preparation) forObject(ctx context.Context, object format.Object) (*action, error) {
 	u := object.Unstructured()
 	r, err := p.find(ctx, u.GetAPIVersion(), u.GetKind())
 	if err != nil {
 		return nil, err
 	}
 	a := &action{resource: r, namespace: p.namespaceOf(u.GetNamespace()), name: u.GetName(),
-		request: &request{user: p.step.User}}
-	a.request.path = r.path(a.namespace, a.name, p.step.Subresource)
+		request: &client.Request{User: p.step.User}}
+	a.request.Path = r.Path(a.namespace, a.name, p.step.Subresource)
 	return a, nil
 }
 
 // forCollection returns an action for a collection, without a method, and a query with the
 // selectors.
-func (p *preparation) forCollection(ctx context.Context, c *fixtures.Collection) (*action, url.Values, error) {
+func (p *preparation) forCollection(ctx context.Context, c *format.Collection) (*action, url.Values, error) {
 	r, err := p.find(ctx, c.APIVersion, c.Kind)
 	if err != nil {
 		return nil, nil, err
@@ -151,20 +152,20 @@ func (p *preparation) forCollection(ctx context.Context, c *fixtures.Collection)
 	if c.FieldSelector != "" {
 		query.Set("fieldSelector", c.FieldSelector)
 	}
-	a := &action{resource: r, namespace: p.namespaceOf(""), request: &request{user: p.step.User}}
-	a.request.path = r.path(a.namespace, "", p.step.Subresource)
+	a := &action{resource: r, namespace: p.namespaceOf(""), request: &client.Request{User: p.step.User}}
+	a.request.Path = r.Path(a.namespace, "", p.step.Subresource)
 	return a, query, nil
 }
 
-func (p *preparation) find(ctx context.Context, apiVersion, kind string) (resource, error) {
+func (p *preparation) find(ctx context.Context, apiVersion, kind string) (client.Resource, error) {
 	gv, err := schema.ParseGroupVersion(apiVersion)
 	if err != nil {
-		return resource{}, fmt.Errorf("apiVersion: %w", err)
+		return client.Resource{}, fmt.Errorf("apiVersion: %w", err)
 	}
 	if p.step.Resource != "" {
-		return p.kinds.named(ctx, p.step.Resource, gv)
+		return p.client.ResourceNamed(ctx, p.step.Resource, gv)
 	}
-	return p.kinds.ofKind(ctx, gv.WithKind(kind))
+	return p.client.ResourceOf(ctx, gv.WithKind(kind))
 }
 
 func (p *preparation) namespaceOf(objectNamespace string) string {
@@ -178,16 +179,16 @@ func (p *preparation) namespaceOf(objectNamespace string) string {
 }
 
 // write returns the action of a create or an update.
-func (p *preparation) write(ctx context.Context, method string, object fixtures.Object) (*action, error) {
+func (p *preparation) write(ctx context.Context, method string, object format.Object) (*action, error) {
 	a, err := p.forObject(ctx, object)
 	if err != nil {
 		return nil, err
 	}
 	if method == http.MethodPost && p.step.Subresource == "" {
-		a.request.path = a.resource.path(a.namespace, "", "")
+		a.request.Path = a.resource.Path(a.namespace, "", "")
 	}
-	a.object, a.writes, a.request.contentType = object, !p.step.DryRun, runtime.ContentTypeJSON
-	if a.request.body, err = json.Marshal(object); err != nil {
+	a.object, a.writes, a.request.ContentType = object, !p.step.DryRun, runtime.ContentTypeJSON
+	if a.request.Body, err = json.Marshal(object); err != nil {
 		return nil, err
 	}
 	return a, p.complete(a, method, url.Values{})
@@ -214,10 +215,10 @@ func (p *preparation) patch(ctx context.Context) (*action, error) {
 	default:
 		return nil, fmt.Errorf("the patch has no body: set json, merge, strategic or apply")
 	}
-	if a.request.body, err = json.Marshal(body); err != nil {
+	if a.request.Body, err = json.Marshal(body); err != nil {
 		return nil, err
 	}
-	a.request.contentType, a.writes = string(patchType), !p.step.DryRun
+	a.request.ContentType, a.writes = string(patchType), !p.step.DryRun
 	return a, p.complete(a, http.MethodPatch, query)
 }
 
@@ -237,8 +238,8 @@ func (p *preparation) remove(a *action, query url.Values) error {
 		}
 	}
 	body, err := json.Marshal(options)
-	a.request.method, a.request.query = http.MethodDelete, query
-	a.request.body, a.request.contentType = body, runtime.ContentTypeJSON
+	a.request.Method, a.request.Query = http.MethodDelete, query
+	a.request.Body, a.request.ContentType = body, runtime.ContentTypeJSON
 	return err
 }
 
@@ -250,12 +251,12 @@ func (p *preparation) complete(a *action, method string, query url.Values) error
 	if p.step.FieldManager != "" {
 		query.Set("fieldManager", p.step.FieldManager)
 	}
-	a.request.method, a.request.query = method, query
+	a.request.Method, a.request.Query = method, query
 	return addOptions(query, p.step.Options)
 }
 
 // addOptions adds options to a query. A list becomes a repeated parameter.
-func addOptions(query url.Values, options fixtures.Object) error {
+func addOptions(query url.Values, options format.Object) error {
 	for _, name := range slices.Sorted(maps.Keys(options)) {
 		values, isList := options[name].([]any)
 		if !isList {
@@ -291,23 +292,23 @@ func parameter(v any) (string, error) {
 }
 
 // prepareHTTP returns the request of an http step.
-func prepareHTTP(step fixtures.Step) (*action, error) {
+func prepareHTTP(step format.Step) (*action, error) {
 	method := step.HTTP.Method
 	if method == "" {
 		method = http.MethodGet
 	}
-	r := &request{method: method, path: step.HTTP.Path, headers: step.HTTP.Headers, user: step.User,
-		anonymous: step.HTTP.Anonymous}
+	r := &client.Request{Method: method, Path: step.HTTP.Path, Headers: step.HTTP.Headers, User: step.User,
+		Anonymous: step.HTTP.Anonymous}
 	switch body := step.HTTP.Body.(type) {
 	case nil:
 	case string:
-		r.body = []byte(body)
+		r.Body = []byte(body)
 	default:
 		data, err := json.Marshal(body)
 		if err != nil {
 			return nil, err
 		}
-		r.body, r.contentType = data, runtime.ContentTypeJSON
+		r.Body, r.ContentType = data, runtime.ContentTypeJSON
 	}
 	a := &action{request: r, writes: method != http.MethodGet}
 	if object, ok := step.HTTP.Body.(map[string]any); ok && method == http.MethodPost {
@@ -318,21 +319,21 @@ func prepareHTTP(step fixtures.Step) (*action, error) {
 
 // readPath sets the action's resource, namespace and name from the path of an http step.
 func (a *action) readPath() error {
-	target, err := url.Parse(a.request.path)
+	target, err := url.Parse(a.request.Path)
 	if err != nil {
 		return err
 	}
 	factory := genericrequest.RequestInfoFactory{
 		APIPrefixes: sets.NewString("api", "apis"), GrouplessAPIPrefixes: sets.NewString("api"),
 	}
-	info, err := factory.NewRequestInfo(&http.Request{Method: a.request.method, URL: target})
+	info, err := factory.NewRequestInfo(&http.Request{Method: a.request.Method, URL: target})
 	if err != nil {
 		return err
 	}
 	if info.IsResourceRequest {
 		namespaced := info.Namespace != "" && info.Resource != "namespaces"
 		gvr := schema.GroupVersionResource{Group: info.APIGroup, Version: info.APIVersion, Resource: info.Resource}
-		a.resource = resource{GroupVersionResource: gvr, namespaced: namespaced}
+		a.resource = client.Resource{GroupVersionResource: gvr, IsNamespaced: namespaced}
 		a.namespace, a.name = info.Namespace, info.Name
 	}
 	return nil

@@ -2,7 +2,9 @@ package runner
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"net/http"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -10,161 +12,166 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/ptr"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
-// discovered returns a cache with some kinds, on a server that serves no other kinds.
-func discovered(t *testing.T) *kinds {
-	k := newKinds(newFakeServer(t).client)
-	k.served[schema.GroupVersion{Version: "v1"}] = []metav1.APIResource{
-		{Name: "pods", Kind: "Pod", Namespaced: true},
-		{Name: "pods/eviction", Kind: "Eviction", Namespaced: true, Group: "policy", Version: "v1"},
-		{Name: "configmaps", Kind: "ConfigMap", Namespaced: true},
-		{Name: "namespaces", Kind: "Namespace"},
+// discovered returns a client of a server that serves some kinds.
+func discovered(t *testing.T) *client.Client {
+	server := newFakeServer(t)
+	for path, resources := range map[string][]metav1.APIResource{
+		"/api/v1": {
+			{Name: "pods", Kind: "Pod", Namespaced: true},
+			{Name: "pods/eviction", Kind: "Eviction", Namespaced: true, Group: "policy", Version: "v1"},
+			{Name: "configmaps", Kind: "ConfigMap", Namespaced: true},
+			{Name: "namespaces", Kind: "Namespace"},
+		},
+		"/apis/apps/v1": {{Name: "deployments", Kind: "Deployment", Namespaced: true}},
+	} {
+		server.answer["GET "+path] = func(w http.ResponseWriter, _ string) {
+			_ = json.NewEncoder(w).Encode(metav1.APIResourceList{APIResources: resources})
+		}
 	}
-	k.served[schema.GroupVersion{Group: "apps", Version: "v1"}] = []metav1.APIResource{
-		{Name: "deployments", Kind: "Deployment", Namespaced: true},
-	}
-	return k
+	return server.client
 }
 
 func TestPrepare(t *testing.T) {
-	configMap := fixtures.Object{"apiVersion": "v1", "kind": "ConfigMap", "metadata": map[string]any{"name": "a"}}
-	elsewhere := fixtures.Object{"apiVersion": "v1", "kind": "ConfigMap",
+	configMap := format.Object{"apiVersion": "v1", "kind": "ConfigMap", "metadata": map[string]any{"name": "a"}}
+	elsewhere := format.Object{"apiVersion": "v1", "kind": "ConfigMap",
 		"metadata": map[string]any{"name": "a", "namespace": "other"}}
-	namespace := fixtures.Object{"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]any{"name": "a"}}
-	pod := fixtures.Object{"apiVersion": "v1", "kind": "Pod", "metadata": map[string]any{"name": "a"}}
+	namespace := format.Object{"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]any{"name": "a"}}
+	pod := format.Object{"apiVersion": "v1", "kind": "Pod", "metadata": map[string]any{"name": "a"}}
 	body := `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a"}}`
 	for name, test := range map[string]struct {
-		step                    fixtures.Step
+		step                    format.Step
 		line, contentType, body string
 		writes                  bool
 		object                  string
 	}{
-		"create": {fixtures.Step{Create: configMap}, "POST /api/v1/namespaces/own/configmaps", "application/json", body,
+		"create": {format.Step{Create: configMap}, "POST /api/v1/namespaces/own/configmaps", "application/json", body,
 			true, "/api/v1/namespaces/own/configmaps/a"},
 		"create elsewhere": {
-			fixtures.Step{Create: elsewhere}, "POST /api/v1/namespaces/other/configmaps", "application/json",
+			format.Step{Create: elsewhere}, "POST /api/v1/namespaces/other/configmaps", "application/json",
 			`{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a","namespace":"other"}}`, true,
 			"/api/v1/namespaces/other/configmaps/a",
 		},
 		"create in the namespace of the step": {
-			fixtures.Step{Create: elsewhere, Namespace: ptr.To("third")}, "POST /api/v1/namespaces/third/configmaps",
+			format.Step{Create: elsewhere, Namespace: ptr.To("third")}, "POST /api/v1/namespaces/third/configmaps",
 			"application/json",
 			`{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a","namespace":"other"}}`, true,
 			"/api/v1/namespaces/third/configmaps/a",
 		},
 		"create cluster-scoped": {
-			fixtures.Step{Create: namespace}, "POST /api/v1/namespaces", "application/json",
+			format.Step{Create: namespace}, "POST /api/v1/namespaces", "application/json",
 			`{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"a"}}`, true, "/api/v1/namespaces/a",
 		},
 		"create with options": {
-			fixtures.Step{Create: configMap, DryRun: true, FieldManager: "me",
-				Options: fixtures.Object{"fieldValidation": "Strict"}},
+			format.Step{Create: configMap, DryRun: true, FieldManager: "me",
+				Options: format.Object{"fieldValidation": "Strict"}},
 			"POST /api/v1/namespaces/own/configmaps?dryRun=All&fieldManager=me&fieldValidation=Strict",
 			"application/json",
 			body, false, "/api/v1/namespaces/own/configmaps/a",
 		},
 		"create a subresource": {
-			fixtures.Step{Create: fixtures.Object{"apiVersion": "policy/v1", "kind": "Eviction",
+			format.Step{Create: format.Object{"apiVersion": "policy/v1", "kind": "Eviction",
 				"metadata": map[string]any{"name": "a"}}, Resource: "pods", Subresource: "eviction"},
 			"POST /api/v1/namespaces/own/pods/a/eviction", "application/json",
 			`{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":"a"}}`,
 			true, "/api/v1/namespaces/own/pods/a",
 		},
-		"update": {fixtures.Step{Update: configMap}, "PUT /api/v1/namespaces/own/configmaps/a", "application/json",
+		"update": {format.Step{Update: configMap}, "PUT /api/v1/namespaces/own/configmaps/a", "application/json",
 			body,
 			true, "/api/v1/namespaces/own/configmaps/a"},
 		"update a subresource of a resource named in full": {
-			fixtures.Step{Update: fixtures.Object{"apiVersion": "autoscaling/v1", "kind": "Scale",
+			format.Step{Update: format.Object{"apiVersion": "autoscaling/v1", "kind": "Scale",
 				"metadata": map[string]any{"name": "a"}}, Resource: "deployments.v1.apps", Subresource: "scale"},
 			"PUT /apis/apps/v1/namespaces/own/deployments/a/scale", "application/json",
 			`{"apiVersion":"autoscaling/v1","kind":"Scale","metadata":{"name":"a"}}`, true,
 			"/apis/apps/v1/namespaces/own/deployments/a",
 		},
 		"JSON patch": {
-			fixtures.Step{Patch: configMap, JSON: []fixtures.Object{{"op": "remove", "path": "/x"}}},
+			format.Step{Patch: configMap, JSON: []format.Object{{"op": "remove", "path": "/x"}}},
 			"PATCH /api/v1/namespaces/own/configmaps/a", "application/json-patch+json", `[{"op":"remove","path":"/x"}]`,
 			true, "/api/v1/namespaces/own/configmaps/a",
 		},
 		"merge patch": {
-			fixtures.Step{Patch: configMap, Merge: fixtures.Object{"data": nil}},
+			format.Step{Patch: configMap, Merge: format.Object{"data": nil}},
 			"PATCH /api/v1/namespaces/own/configmaps/a", "application/merge-patch+json", `{"data":null}`, true,
 			"/api/v1/namespaces/own/configmaps/a",
 		},
 		"strategic merge patch": {
-			fixtures.Step{Patch: configMap, Strategic: fixtures.Object{}}, "PATCH /api/v1/namespaces/own/configmaps/a",
+			format.Step{Patch: configMap, Strategic: format.Object{}}, "PATCH /api/v1/namespaces/own/configmaps/a",
 			"application/strategic-merge-patch+json", `{}`, true,
 			"/api/v1/namespaces/own/configmaps/a",
 		},
 		"apply": {
-			fixtures.Step{Patch: configMap, Apply: configMap, Options: fixtures.Object{"force": true}},
+			format.Step{Patch: configMap, Apply: configMap, Options: format.Object{"force": true}},
 			"PATCH /api/v1/namespaces/own/configmaps/a?fieldManager=gatehouse&force=true",
 			"application/apply-patch+yaml",
 			body, true, "/api/v1/namespaces/own/configmaps/a",
 		},
 		"apply as a manager": {
-			fixtures.Step{Patch: configMap, Apply: configMap, FieldManager: "me"},
+			format.Step{Patch: configMap, Apply: configMap, FieldManager: "me"},
 			"PATCH /api/v1/namespaces/own/configmaps/a?fieldManager=me", "application/apply-patch+yaml", body, true,
 			"/api/v1/namespaces/own/configmaps/a",
 		},
-		"delete": {fixtures.Step{Delete: configMap}, "DELETE /api/v1/namespaces/own/configmaps/a", "", "", true,
+		"delete": {format.Step{Delete: configMap}, "DELETE /api/v1/namespaces/own/configmaps/a", "", "", true,
 			"/api/v1/namespaces/own/configmaps/a"},
-		"delete dry run": {fixtures.Step{Delete: configMap, DryRun: true},
+		"delete dry run": {format.Step{Delete: configMap, DryRun: true},
 			"DELETE /api/v1/namespaces/own/configmaps/a?dryRun=All", "", "", false,
 			"/api/v1/namespaces/own/configmaps/a"},
 		"delete with options": {
-			fixtures.Step{Delete: configMap, DryRun: true, Options: fixtures.Object{"gracePeriodSeconds": 0}},
+			format.Step{Delete: configMap, DryRun: true, Options: format.Object{"gracePeriodSeconds": 0}},
 			"DELETE /api/v1/namespaces/own/configmaps/a", "application/json",
 			`{"apiVersion":"v1","dryRun":["All"],"gracePeriodSeconds":0,"kind":"DeleteOptions"}`, false,
 			"/api/v1/namespaces/own/configmaps/a",
 		},
 		"delete a collection": {
-			fixtures.Step{DeleteCollection: &fixtures.Collection{APIVersion: "v1", Kind: "ConfigMap",
+			format.Step{DeleteCollection: &format.Collection{APIVersion: "v1", Kind: "ConfigMap",
 				LabelSelector: "a=b"}},
 			"DELETE /api/v1/namespaces/own/configmaps?labelSelector=a%3Db", "", "", true, "",
 		},
-		"get": {fixtures.Step{Get: configMap}, "GET /api/v1/namespaces/own/configmaps/a", "", "", false,
+		"get": {format.Step{Get: configMap}, "GET /api/v1/namespaces/own/configmaps/a", "", "", false,
 			"/api/v1/namespaces/own/configmaps/a"},
-		"list": {fixtures.Step{List: &fixtures.Collection{APIVersion: "v1", Kind: "ConfigMap",
+		"list": {format.Step{List: &format.Collection{APIVersion: "v1", Kind: "ConfigMap",
 			FieldSelector: "metadata.name=a"}}, "GET /api/v1/namespaces/own/configmaps?fieldSelector=metadata.name%3Da",
 			"",
 			"", false, ""},
 		"list everywhere": {
-			fixtures.Step{List: &fixtures.Collection{APIVersion: "v1", Kind: "ConfigMap"}, Namespace: ptr.To("")},
+			format.Step{List: &format.Collection{APIVersion: "v1", Kind: "ConfigMap"}, Namespace: ptr.To("")},
 			"GET /api/v1/configmaps", "", "", false, "",
 		},
 		"watch": {
-			fixtures.Step{Watch: &fixtures.Collection{APIVersion: "apps/v1", Kind: "Deployment"},
-				Options: fixtures.Object{"timeoutSeconds": int64(1)}},
+			format.Step{Watch: &format.Collection{APIVersion: "apps/v1", Kind: "Deployment"},
+				Options: format.Object{"timeoutSeconds": int64(1)}},
 			"GET /apis/apps/v1/namespaces/own/deployments?timeoutSeconds=1&watch=true", "", "", false, "",
 		},
 		"watch without a time": {
-			fixtures.Step{Watch: &fixtures.Collection{APIVersion: "v1", Kind: "Namespace"}},
+			format.Step{Watch: &format.Collection{APIVersion: "v1", Kind: "Namespace"}},
 			"GET /api/v1/namespaces?timeoutSeconds=10&watch=true", "", "", false, "",
 		},
 		"connect": {
-			fixtures.Step{Connect: pod, Subresource: "exec", Options: fixtures.Object{"command": []any{"ls", "-l"},
+			format.Step{Connect: pod, Subresource: "exec", Options: format.Object{"command": []any{"ls", "-l"},
 				"stdin": true}},
 			"POST /api/v1/namespaces/own/pods/a/exec?command=ls&command=-l&stdin=true", "", "", false,
 			"/api/v1/namespaces/own/pods/a",
 		},
-		"connect by another method": {fixtures.Step{Connect: pod, Subresource: "proxy", Method: "GET"},
+		"connect by another method": {format.Step{Connect: pod, Subresource: "proxy", Method: "GET"},
 			"GET /api/v1/namespaces/own/pods/a/proxy", "", "", false, "/api/v1/namespaces/own/pods/a"},
-		"http": {fixtures.Step{HTTP: &fixtures.HTTPRequest{Path: "/healthz?verbose"}},
+		"http": {format.Step{HTTP: &format.HTTPRequest{Path: "/healthz?verbose"}},
 			"GET /healthz?verbose", "", "", false, ""},
 		"http with an object": {
-			fixtures.Step{HTTP: &fixtures.HTTPRequest{
+			format.Step{HTTP: &format.HTTPRequest{
 				Method: "PUT", Path: "/api/v1/namespaces/b/configmaps/a?dryRun=All",
 				Body: map[string]any{"x": 1}}},
 			"PUT /api/v1/namespaces/b/configmaps/a?dryRun=All", "application/json", `{"x":1}`, true,
 			"/api/v1/namespaces/b/configmaps/a",
 		},
 		"http on a namespace": {
-			fixtures.Step{HTTP: &fixtures.HTTPRequest{Method: "DELETE", Path: "/api/v1/namespaces/b"}},
+			format.Step{HTTP: &format.HTTPRequest{Method: "DELETE", Path: "/api/v1/namespaces/b"}},
 			"DELETE /api/v1/namespaces/b", "", "", true, "/api/v1/namespaces/b",
 		},
-		"http with text": {fixtures.Step{HTTP: &fixtures.HTTPRequest{Method: "POST", Path: "/x", Body: "{"}}, "POST /x",
+		"http with text": {format.Step{HTTP: &format.HTTPRequest{Method: "POST", Path: "/x", Body: "{"}}, "POST /x",
 			"", "{", true, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -172,7 +179,7 @@ func TestPrepare(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got := []any{a.request.line(), a.request.contentType, string(a.request.body), a.writes, a.objectPath(nil)}
+			got := []any{a.request.Line(), a.request.ContentType, string(a.request.Body), a.writes, a.objectPath(nil)}
 			want := []any{test.line, test.contentType, test.body, test.writes, test.object}
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Errorf("line, content type, body, writes, object (-want +got):\n%s", diff)
@@ -182,12 +189,12 @@ func TestPrepare(t *testing.T) {
 }
 
 func TestPrepareErrors(t *testing.T) {
-	pod := fixtures.Object{"apiVersion": "v1", "kind": "Pod", "metadata": map[string]any{"name": "a"}}
-	for name, step := range map[string]fixtures.Step{
+	pod := format.Object{"apiVersion": "v1", "kind": "Pod", "metadata": map[string]any{"name": "a"}}
+	for name, step := range map[string]format.Step{
 		"no verb":            {},
 		"a patch of no kind": {Patch: pod},
-		"a nested parameter": {Get: pod, Options: fixtures.Object{"x": map[string]any{}}},
-		"a broken version":   {Get: fixtures.Object{"apiVersion": "a/b/c", "kind": "Pod"}},
+		"a nested parameter": {Get: pod, Options: format.Object{"x": map[string]any{}}},
+		"a broken version":   {Get: format.Object{"apiVersion": "a/b/c", "kind": "Pod"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if _, err := prepare(context.Background(), discovered(t), step, "own"); err == nil {
@@ -198,7 +205,7 @@ func TestPrepareErrors(t *testing.T) {
 }
 
 func TestObjectPathOfAGeneratedName(t *testing.T) {
-	step := fixtures.Step{Create: fixtures.Object{"apiVersion": "v1", "kind": "Pod",
+	step := format.Step{Create: format.Object{"apiVersion": "v1", "kind": "Pod",
 		"metadata": map[string]any{"generateName": "a-"}}}
 	a, err := prepare(context.Background(), discovered(t), step, "own")
 	if err != nil {
@@ -215,9 +222,9 @@ func TestObjectPathOfAGeneratedName(t *testing.T) {
 
 func TestNotServed(t *testing.T) {
 	server := newFakeServer(t)
-	_, err := newKinds(server.client).ofKind(context.Background(),
+	_, err := server.client.ResourceOf(context.Background(),
 		schema.GroupVersionKind{Group: "example.com", Version: "v1", Kind: "Thing"})
-	var missing *notServedError
+	var missing *client.NotServedError
 	if !errors.As(err, &missing) {
 		t.Errorf("error %v, want that it is not served", err)
 	}

@@ -6,12 +6,12 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // Describe returns a result without an outcome, for a case that has not run.
-func Describe(c *fixtures.LoadedCase) reports.Result {
+func Describe(c *format.LoadedCase) reports.Result {
 	return reports.Result{
 		ID: c.ID, Title: c.Title, Area: c.Area, Behaviors: c.Behaviors, File: c.Position.File, Line: c.Position.Line,
 	}
@@ -19,7 +19,7 @@ func Describe(c *fixtures.LoadedCase) reports.Result {
 
 // AllResults returns a result for every case. The result of a case that did not run gives the
 // reason: it was not selected, or the run was interrupted.
-func AllResults(cases, selected []*fixtures.LoadedCase, results map[string]reports.Result,
+func AllResults(cases, selected []*format.LoadedCase, results map[string]reports.Result,
 	selection reports.Selection, interrupted string) []reports.Result {
 	selectedIDs := sets.New[string]()
 	for _, one := range selected {
@@ -43,6 +43,6 @@ func AllResults(cases, selected []*fixtures.LoadedCase, results map[string]repor
 }
 
 // InFocus reports whether the regular expression of --focus matches the id or the title of a case.
-func InFocus(focus *regexp.Regexp, c *fixtures.LoadedCase) bool {
+func InFocus(focus *regexp.Regexp, c *format.LoadedCase) bool {
 	return focus.MatchString(c.ID) || focus.MatchString(c.Title)
 }

@@ -5,12 +5,12 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 func TestAllResults(t *testing.T) {
-	cases := []*fixtures.LoadedCase{{ID: "rules/a/1"}, {ID: "rules/a/2"}, {ID: "order/b/3"}}
+	cases := []*format.LoadedCase{{ID: "rules/a/1"}, {ID: "rules/a/2"}, {ID: "order/b/3"}}
 	ran := map[string]reports.Result{"rules/a/1": {ID: "rules/a/1", Outcome: reports.Pass}}
 	got := map[string]string{}
 	for _, r := range AllResults(cases, cases[:2], ran, reports.Selection{Focus: "rules"}, "why it ended\nat length") {

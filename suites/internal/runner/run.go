@@ -14,15 +14,16 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
 )
 
 // RunWithRetry is like [Run], but runs a case a second time if it ended in an error although the
 // server responds: a connection may have been lost. It never does so after a mismatch or a failed
 // cleanup. The result lists the first error in Retries.
-func RunWithRetry(ctx context.Context, s *Server, c *fixtures.LoadedCase) reports.Result {
+func RunWithRetry(ctx context.Context, s *Server, c *format.LoadedCase) reports.Result {
 	first, canRetry := runOnce(ctx, s, c)
 	if !canRetry || ctx.Err() != nil || s.CheckAlive(ctx) != nil {
 		return first
@@ -35,13 +36,13 @@ func RunWithRetry(ctx context.Context, s *Server, c *fixtures.LoadedCase) report
 // Run runs one case on the server and deletes its objects, even if the case failed or ctx was
 // canceled. The outcome is reports.Error if the suite or the environment failed. If the case found
 // a fault before that, the outcome is reports.Fail, and the last failure is the error.
-func Run(ctx context.Context, s *Server, c *fixtures.LoadedCase) reports.Result {
+func Run(ctx context.Context, s *Server, c *format.LoadedCase) reports.Result {
 	result, _ := runOnce(ctx, s, c)
 	return result
 }
 
 // runOnce implements Run. It also reports whether the case ended in an error that allows a retry.
-func runOnce(ctx context.Context, s *Server, c *fixtures.LoadedCase) (_ reports.Result, canRetry bool) {
+func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (_ reports.Result, canRetry bool) {
 	result := Describe(c)
 	result.Start = time.Now()
 	if cause, reason := s.whyNotRun(ctx, c); reason != "" {
@@ -93,8 +94,8 @@ var errUnchecked = errors.New("the step was not checked completely")
 // run is the state of one running case. It is not safe for concurrent use.
 type run struct {
 	server   *Server
-	c        *fixtures.LoadedCase
-	vars     fixtures.Vars
+	c        *format.LoadedCase
+	vars     format.Vars
 	webhooks *webhookserver.Servers
 	users    *users
 	effects  *pendingEffects
@@ -110,7 +111,7 @@ type run struct {
 	transcript []reports.Step
 }
 
-func newRun(s *Server, c *fixtures.LoadedCase) *run {
+func newRun(s *Server, c *format.LoadedCase) *run {
 	name := uniqueName(c.ID)
 	left := &leftovers{namespace: name + "-ns", caseName: name, onChange: func(all []string) {
 		if s.OnLeftovers != nil {
@@ -120,9 +121,9 @@ func newRun(s *Server, c *fixtures.LoadedCase) *run {
 	return &run{
 		server: s, c: c, left: left, effects: newPendingEffects(s, c.Needs), part: "namespace",
 		users: &users{server: s, caseName: name, left: left}, staticFiles: sets.New[string](),
-		vars: fixtures.Vars{
+		vars: format.Vars{
 			Case: name, Namespace: left.namespace,
-			Webhooks: map[string]fixtures.WebhookAddress{}, Steps: map[string]map[string]any{},
+			Webhooks: map[string]format.WebhookAddress{}, Steps: map[string]map[string]any{},
 		},
 	}
 }
@@ -180,7 +181,7 @@ func (r *run) openWebhookServers() error {
 		return err
 	}
 	for name, config := range r.webhooks.ClientConfigs() {
-		r.vars.Webhooks[name] = fixtures.WebhookAddress{
+		r.vars.Webhooks[name] = format.WebhookAddress{
 			URL: config.URL, CABundle: config.CABundle, Host: config.Host, Port: config.Port, Path: config.Path,
 		}
 	}
@@ -213,8 +214,8 @@ func (r *run) setUp(ctx context.Context) error {
 	}
 	type entry struct {
 		part     string
-		object   fixtures.Object
-		manifest *fixtures.Manifest // nil if the object is in the fixture
+		object   format.Object
+		manifest *format.Manifest // nil if the object is in the fixture
 	}
 	var entries, configurations []entry
 	for _, m := range r.c.Manifests {
@@ -241,9 +242,9 @@ func (r *run) setUp(ctx context.Context) error {
 // Install creates manifests that several cases use, and waits until they are in effect. It
 // returns the paths of the objects, for Remove, or the failure if the API server rejects a
 // manifest.
-func Install(ctx context.Context, s *Server, manifests []*fixtures.Manifest) (
+func Install(ctx context.Context, s *Server, manifests []*format.Manifest) (
 	paths []string, rejected []reports.Failure, err error) {
-	r := newRun(s, &fixtures.LoadedCase{LikeKubectl: true})
+	r := newRun(s, &format.LoadedCase{LikeKubectl: true})
 	for _, m := range manifests {
 		r.part = m.Position.String()
 		if err := r.create(ctx, m.Object, m); err != nil || len(r.failures) > 0 {
@@ -255,12 +256,12 @@ func Install(ctx context.Context, s *Server, manifests []*fixtures.Manifest) (
 
 // create creates an object of the setup, which must succeed. For manifests, unknown fields are
 // errors, as with kubectl.
-func (r *run) create(ctx context.Context, object fixtures.Object, m *fixtures.Manifest) error {
-	step := fixtures.Step{Create: object}
+func (r *run) create(ctx context.Context, object format.Object, m *format.Manifest) error {
+	step := format.Step{Create: object}
 	if m != nil {
-		step.Options = fixtures.Object{"fieldValidation": metav1.FieldValidationStrict}
+		step.Options = format.Object{"fieldValidation": metav1.FieldValidationStrict}
 	}
-	a, err := prepare(ctx, r.server.kinds, step, r.vars.Namespace)
+	a, err := prepare(ctx, r.server.client, step, r.vars.Namespace)
 	if err != nil {
 		return r.failUnlessServed(err)
 	}
@@ -268,10 +269,10 @@ func (r *run) create(ctx context.Context, object fixtures.Object, m *fixtures.Ma
 	if err != nil {
 		return err
 	}
-	if !got.succeeded() {
+	if !got.Succeeded() {
 		failure := reports.Failure{
-			Message: fmt.Sprintf("the object was rejected with code %d%s: %s", got.code, faultPosition(m, got),
-				got.problem()),
+			Message: fmt.Sprintf("the object was rejected with code %d%s: %s", got.Code, faultPosition(m, got),
+				got.Problem()),
 		}
 		if m != nil && !m.IsAdmissionConfiguration() && !m.IsDefinition() {
 			failure.Advice = "if a case should send this object, name its file there, as in {create: FILE}; all other " +
@@ -292,7 +293,7 @@ func (r *run) create(ctx context.Context, object fixtures.Object, m *fixtures.Ma
 // table that tests policies, the kind is wrong or its definition is missing. It returns all other
 // errors.
 func (r *run) failUnlessServed(err error) error {
-	var missing *notServedError
+	var missing *client.NotServedError
 	if !r.c.LikeKubectl || !errors.As(err, &missing) {
 		return err
 	}
@@ -307,8 +308,8 @@ var keyInPath = regexp.MustCompile(`\[([^]"]*[^]"0-9][^]"]*)\]`)
 
 // faultPosition returns the position of the field in the manifest that the server rejected, or ""
 // if it is unknown.
-func faultPosition(m *fixtures.Manifest, got *answer) string {
-	status, _ := got.object.(map[string]any)
+func faultPosition(m *format.Manifest, got *client.Response) string {
+	status, _ := got.Object.(map[string]any)
 	causes, _, _ := unstructured.NestedSlice(status, "details", "causes")
 	if m == nil || len(causes) == 0 {
 		return ""
@@ -337,38 +338,38 @@ func (r *run) waitForEffects(ctx context.Context) error {
 
 // send sends a request, and adds it to the transcript, to the leftovers and to the pending effects.
 // If it cannot add the effects, it returns the response with the error.
-func (r *run) send(ctx context.Context, a *action) (*answer, error) {
+func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	if err := r.addLabels(a); err != nil {
 		return nil, err
 	}
 	path := a.objectPath(nil)
-	creates := a.object != nil && a.request.method != http.MethodPut
+	creates := a.object != nil && a.request.Method != http.MethodPut
 	forget := func() {}
 	if a.writes && (creates || r.left.inOwnNamespace(path)) { // any write can add a finalizer
 		forget = r.left.addExpected(path)
 	}
-	r.transcript = append(r.transcript, reports.Step{Step: r.part, Request: a.request.line(),
-		Body: string(a.request.body)})
-	got, err := r.server.client.do(ctx, a.request)
+	r.transcript = append(r.transcript, reports.Step{Step: r.part, Request: a.request.Line(),
+		Body: string(a.request.Body)})
+	got, err := r.server.client.Do(ctx, a.request)
 	if err != nil {
 		return nil, err
 	}
 	entry := &r.transcript[len(r.transcript)-1]
-	entry.Code, entry.Answer, entry.Warnings = got.code, string(got.body), got.warnings
-	entry.AuditID, entry.Duration = got.auditID, got.duration
+	entry.Code, entry.Answer, entry.Warnings = got.Code, string(got.Body), got.Warnings
+	entry.AuditID, entry.Duration = got.AuditID, got.Duration
 	if r.server.OnAnswer != nil {
 		r.server.OnAnswer(r.c.ID, *entry)
 	}
 	forget()
-	if !a.writes || !got.succeeded() {
+	if !a.writes || !got.Succeeded() {
 		return got, nil
 	}
 	path = a.objectPath(got)
-	if got.code != http.StatusCreated && !r.left.owns(path) {
+	if got.Code != http.StatusCreated && !r.left.owns(path) {
 		r.server.hasChangedOthers.Store(true)
 	}
-	if got.code == http.StatusCreated || len(finalizers(got.object)) > 0 && r.left.owns(path) {
-		r.left.add(path, got.object)
+	if got.Code == http.StatusCreated || len(finalizers(got.Object)) > 0 && r.left.owns(path) {
+		r.left.add(path, got.Object)
 	}
 	return got, r.effects.add(ctx, a, got)
 }
@@ -376,7 +377,7 @@ func (r *run) send(ctx context.Context, a *action) (*answer, error) {
 // drain adds the webhook calls since the last drain to the transcript. It returns admission calls
 // and conversion calls separately. If a webhook server could not respond as configured, that is an
 // error of the suite. It drops the calls for requests of controllers; sender is the step's user.
-func (r *run) drain(ctx context.Context, sender *fixtures.User) (calls, conversions []call, err error) {
+func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversions []call, err error) {
 	if r.webhooks == nil {
 		return nil, nil, nil
 	}
@@ -398,7 +399,7 @@ func (r *run) drain(ctx context.Context, sender *fixtures.User) (calls, conversi
 		case c.Err != nil:
 			return nil, nil, fmt.Errorf("webhook server %s: %w", c.Webhook, c.Err)
 		}
-		received := call{webhook: c.Webhook, review: decoded, headers: lowerCase(c.Headers), url: c.URL,
+		received := call{webhook: c.Webhook, review: decoded, headers: client.LowerCase(c.Headers), url: c.URL,
 			protocol: c.Protocol, serverName: c.ServerName}
 		if c.Conversion {
 			conversions = append(conversions, received)

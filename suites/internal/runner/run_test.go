@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -408,7 +408,7 @@ func TestNewRejectsInvalidVersions(t *testing.T) {
 }
 
 func TestEveryNeedHasDescription(t *testing.T) {
-	for _, need := range fixtures.Needs() {
+	for _, need := range format.Needs() {
 		if abilities[need] == "" {
 			t.Errorf("%s has no description", need)
 		}

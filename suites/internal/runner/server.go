@@ -14,8 +14,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/version"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
 )
 
@@ -30,17 +31,16 @@ type Server struct {
 	// request and response as in transcripts. Set OnAnswer before the first case runs.
 	OnAnswer func(id string, step reports.Step)
 	// Strictness says whether a difference in wording fails a case. Otherwise, the result notes it.
-	Strictness fixtures.Strictness
+	Strictness format.Strictness
 	// KeepNamespaces leaves the namespace of each case on the server, with the objects in it. To delete
 	// a namespace costs a server more than most cases do.
 	KeepNamespaces bool
 
 	target   Target
 	webhooks *webhookserver.Pool
-	client   *client
-	kinds    *kinds
-	can      sets.Set[fixtures.Need]
-	release  fixtures.Release
+	client   *client.Client
+	can      sets.Set[format.Need]
+	release  format.Release
 
 	hasChangedOthers atomic.Bool
 
@@ -59,13 +59,13 @@ func New(t Target, pool *webhookserver.Pool) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the target's version %q: %w", t.Info().VersionText(), err)
 	}
-	c, err := newClient(t.RESTConfig())
+	c, err := client.New(t.RESTConfig())
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{target: t, webhooks: pool, client: c, kinds: newKinds(c), can: t.Abilities().Clone(), release: release}
+	s := &Server{target: t, webhooks: pool, client: c, can: t.Abilities().Clone(), release: release}
 	if pool == nil {
-		s.can.Delete(fixtures.NeedHooks)
+		s.can.Delete(format.NeedHooks)
 	}
 	s.defaultObjects = cached(s.findDefaultObjects)
 	s.username = cached(s.findUsername)
@@ -107,9 +107,9 @@ func (e *DeadError) Unwrap() error { return e.Err }
 // CheckAlive returns a *DeadError if the server no longer responds. It returns nil if ctx is done,
 // because then it cannot find out.
 func (s *Server) CheckAlive(ctx context.Context) error {
-	a, err := s.client.do(ctx, &request{method: http.MethodGet, path: "/version"})
-	if err == nil && a.code != http.StatusOK {
-		err = fmt.Errorf("GET /version: code %d: %s", a.code, a.problem())
+	a, err := s.client.Do(ctx, &client.Request{Method: http.MethodGet, Path: "/version"})
+	if err == nil && a.Code != http.StatusOK {
+		err = fmt.Errorf("GET /version: code %d: %s", a.Code, a.Problem())
 	}
 	if err == nil || ctx.Err() != nil {
 		return nil
@@ -119,22 +119,22 @@ func (s *Server) CheckAlive(ctx context.Context) error {
 
 // whyNotRun returns the reason why the case cannot run on this server, as a cause and as text. Both
 // are empty if the case can run.
-func (s *Server) whyNotRun(ctx context.Context, c *fixtures.LoadedCase) (reports.NotRunCause, string) {
+func (s *Server) whyNotRun(ctx context.Context, c *format.LoadedCase) (reports.NotRunCause, string) {
 	if versions, isExcluded := c.Excludes(s.release); isExcluded {
 		return reports.CauseVersion, fmt.Sprintf("the case applies to %s, but the target is %s", versions,
 			s.target.Info().VersionText())
 	}
 	// The ledger does not say what such a server should do, so the behaviors stay unproven.
-	if c.Since == nil && !c.LikeKubectl && s.release.Emulated.LessThan(version.MustParse(fixtures.OldestVersion)) {
+	if c.Since == nil && !c.LikeKubectl && s.release.Emulated.LessThan(version.MustParse(format.OldestVersion)) {
 		return reports.CauseTarget, fmt.Sprintf("the case is written for Kubernetes %s and later, but the target is %s",
-			fixtures.OldestVersion, s.target.Info().VersionText())
+			format.OldestVersion, s.target.Info().VersionText())
 	}
 	reason := s.missingNeeds(c.Needs)
 	if reason == "" {
 		return s.missingResource(ctx, c.WorkloadResources)
 	}
 	// If a Kubernetes version does not serve these, no target of that version can run the case.
-	for _, need := range fixtures.RemovedVersions() {
+	for _, need := range format.RemovedVersions() {
 		if slices.Contains(c.Needs, need) && !s.can.Has(need) {
 			return reports.CauseVersion, reason
 		}
@@ -146,8 +146,8 @@ func (s *Server) whyNotRun(ctx context.Context, c *fixtures.LoadedCase) (reports
 func (s *Server) missingResource(ctx context.Context, resources []schema.GroupResource) (reports.NotRunCause, string) {
 	for _, gr := range resources {
 		// The case itself reports other errors, when it looks for the resource again.
-		_, err := s.kinds.named(ctx, gr.Resource+".v1."+gr.Group, schema.GroupVersion{})
-		if errors.As(err, new(*notServedError)) {
+		_, err := s.client.ResourceNamed(ctx, gr.Resource+".v1."+gr.Group, schema.GroupVersion{})
+		if errors.As(err, new(*client.NotServedError)) {
 			return reports.CauseTarget, "the target does not serve " + gr.String()
 		}
 	}
@@ -155,25 +155,25 @@ func (s *Server) missingResource(ctx context.Context, resources []schema.GroupRe
 }
 
 // abilities describes each need as the end of the sentence "the target cannot ...".
-var abilities = map[fixtures.Need]string{
-	fixtures.NeedHooks:                "call the suite's webhook servers (see --webhook-address)",
-	fixtures.NeedAudit:                "return audit events",
-	fixtures.NeedMetrics:              "return admission metrics",
-	fixtures.NeedRawStore:             "store objects without admission and validation",
-	fixtures.NeedControllers:          "run kube-controller-manager",
-	fixtures.NeedRestart:              "restart its API server",
-	fixtures.NeedNodes:                "run pods",
-	fixtures.NeedInTreePlugins:        "run the default admission plugins, such as Priority",
-	fixtures.NeedStaticConfigurations: "read webhook configurations and policies from files",
-	fixtures.NeedBuiltInParams: "delete a policy with params of a built-in kind without harm to other policies " +
+var abilities = map[format.Need]string{
+	format.NeedHooks:                "call the suite's webhook servers (see --webhook-address)",
+	format.NeedAudit:                "return audit events",
+	format.NeedMetrics:              "return admission metrics",
+	format.NeedRawStore:             "store objects without admission and validation",
+	format.NeedControllers:          "run kube-controller-manager",
+	format.NeedRestart:              "restart its API server",
+	format.NeedNodes:                "run pods",
+	format.NeedInTreePlugins:        "run the default admission plugins, such as Priority",
+	format.NeedStaticConfigurations: "read webhook configurations and policies from files",
+	format.NeedBuiltInParams: "delete a policy with params of a built-in kind without harm to other policies " +
 		"(kubernetes/kubernetes#130887)",
-	fixtures.NeedLegacyWorkloads:       "serve workloads in apps/v1beta1, apps/v1beta2 and extensions/v1beta1",
-	fixtures.NeedV1beta1Configurations: "serve webhook configurations in admissionregistration.k8s.io/v1beta1",
+	format.NeedLegacyWorkloads:       "serve workloads in apps/v1beta1, apps/v1beta2 and extensions/v1beta1",
+	format.NeedV1beta1Configurations: "serve webhook configurations in admissionregistration.k8s.io/v1beta1",
 }
 
 // missingNeeds returns a text that lists the needs that the target does not meet, or "" if it meets
 // all.
-func (s *Server) missingNeeds(needs []fixtures.Need) string {
+func (s *Server) missingNeeds(needs []format.Need) string {
 	var missing []string
 	for _, need := range needs {
 		if !s.can.Has(need) {

@@ -11,11 +11,13 @@ import (
 	"testing"
 
 	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 // fakeServer is an HTTP server that responds with its functions and records the requests.
 type fakeServer struct {
-	client *client
+	client *client.Client
 	answer map[string]func(w http.ResponseWriter, body string) // by method and path, such as "GET /version"
 
 	mu    sync.Mutex
@@ -40,7 +42,7 @@ func newFakeServer(t *testing.T) *fakeServer {
 	}))
 	t.Cleanup(server.Close)
 	var err error
-	if f.client, err = newClient(&rest.Config{Host: server.URL}); err != nil {
+	if f.client, err = client.New(&rest.Config{Host: server.URL}); err != nil {
 		t.Fatal(err)
 	}
 	return f

@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -22,7 +22,7 @@ import (
 const reloadTimeout = 90 * time.Second
 
 // changeStaticFile runs a step with a staticFile, and waits until the metrics are as expected.
-func (r *run) changeStaticFile(ctx context.Context, step fixtures.Step) error {
+func (r *run) changeStaticFile(ctx context.Context, step format.Step) error {
 	before, err := r.server.readMetrics(ctx, step.Expect.Metrics)
 	if err != nil {
 		return err

@@ -14,8 +14,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 const (
@@ -57,7 +58,7 @@ func (r *run) step(ctx context.Context, index int) error {
 			return r.failUnlessServed(err)
 		}
 	}
-	a, err := prepare(ctx, r.server.kinds, step, r.vars.Namespace)
+	a, err := prepare(ctx, r.server.client, step, r.vars.Namespace)
 	if err != nil {
 		return r.failUnlessServed(err)
 	}
@@ -77,17 +78,17 @@ func (r *run) step(ctx context.Context, index int) error {
 		}
 	}
 	if step.ID != "" {
-		r.vars.Steps[step.ID] = got.variables()
+		r.vars.Steps[step.ID] = variablesOf(got)
 	}
 	return r.waitForEffects(ctx)
 }
 
 // noteWording notes where the wording differs in an answer that has met the expectations.
-func (r *run) noteWording(expect fixtures.Expect, got *answer) error {
-	if r.server.Strictness == fixtures.Exact || expect.Error == nil && expect.Warnings == nil {
+func (r *run) noteWording(expect format.Expect, got *client.Response) error {
+	if r.server.Strictness == format.Exact || expect.Error == nil && expect.Warnings == nil {
 		return nil
 	}
-	differences, err := checkAnswer(expect, got, fixtures.Exact)
+	differences, err := checkAnswer(expect, got, format.Exact)
 	for _, d := range differences {
 		r.wording = append(r.wording, r.failure(d))
 	}
@@ -96,12 +97,12 @@ func (r *run) noteWording(expect fixtures.Expect, got *answer) error {
 
 // adaptLikeKubectl changes a step as kubectl does: unknown fields are errors, and an update without
 // a resourceVersion gets that of the stored object.
-func (r *run) adaptLikeKubectl(ctx context.Context, step *fixtures.Step) error {
+func (r *run) adaptLikeKubectl(ctx context.Context, step *format.Step) error {
 	const validation = "fieldValidation"
 	if (step.Create != nil || step.Update != nil || step.Patch != nil) && step.Options[validation] == nil {
 		step.Options = maps.Clone(step.Options)
 		if step.Options == nil {
-			step.Options = fixtures.Object{}
+			step.Options = format.Object{}
 		}
 		step.Options[validation] = metav1.FieldValidationStrict
 	}
@@ -109,24 +110,24 @@ func (r *run) adaptLikeKubectl(ctx context.Context, step *fixtures.Step) error {
 	if step.Update == nil || object.GetResourceVersion() != "" {
 		return nil
 	}
-	get := fixtures.Step{Get: step.Update, Resource: step.Resource, Namespace: step.Namespace}
-	read, err := prepare(ctx, r.server.kinds, get, r.vars.Namespace)
+	get := format.Step{Get: step.Update, Resource: step.Resource, Namespace: step.Namespace}
+	read, err := prepare(ctx, r.server.client, get, r.vars.Namespace)
 	if err != nil {
 		return err
 	}
-	stored, err := r.server.client.do(ctx, read.request)
-	if err != nil || !stored.succeeded() {
+	stored, err := r.server.client.Do(ctx, read.request)
+	if err != nil || !stored.Succeeded() {
 		return err // without a stored object, the update fails
 	}
 	object = object.DeepCopy()
-	object.SetResourceVersion(stored.field("metadata", "resourceVersion"))
+	object.SetResourceVersion(stored.Field("metadata", "resourceVersion"))
 	step.Update = object.Object
 	return nil
 }
 
 // attempt sends the step's request once and compares the result with the expectations. It also
 // returns the failures that it found before an error.
-func (r *run) attempt(ctx context.Context, step fixtures.Step, a *action) (*answer, []reports.Failure, error) {
+func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client.Response, []reports.Failure, error) {
 	metrics, err := r.server.readMetrics(ctx, step.Expect.Metrics)
 	if err != nil {
 		return nil, nil, err
@@ -134,7 +135,7 @@ func (r *run) attempt(ctx context.Context, step fixtures.Step, a *action) (*answ
 	got, err := r.send(ctx, a)
 	// API servers may abort a request whose own deadline passes while they write the answer.
 	isAborted := utilnet.IsProbableEOF(err) || errors.As(err, new(http2.StreamError))
-	if isAborted && strings.Contains(a.request.line(), "timeout=") {
+	if isAborted && strings.Contains(a.request.Line(), "timeout=") {
 		r.retries = append(r.retries, r.failure(reports.Failure{Message: err.Error()}))
 		if _, _, err := r.drain(ctx, step.User); err != nil {
 			return nil, nil, err
@@ -158,7 +159,7 @@ func (r *run) attempt(ctx context.Context, step fixtures.Step, a *action) (*answ
 	found.add(checkCalls(step.Expect.Calls, lastAttempts(calls)))
 	found.add(checkConversions(step.Expect.Conversions, conversions))
 	found.add(r.checkStored(ctx, step.Expect.Stored, a, got))
-	found.add(r.checkAudit(ctx, step.Expect, got.auditID))
+	found.add(r.checkAudit(ctx, step.Expect, got.AuditID))
 	found.add(r.server.checkMetrics(ctx, step.Expect.Metrics, metrics))
 	return got, found.failures, found.err
 }
@@ -166,8 +167,8 @@ func (r *run) attempt(ctx context.Context, step fixtures.Step, a *action) (*answ
 // retry repeats a step until it meets its expectations or the time is over. The transcript keeps
 // only the last attempt.
 func (r *run) retry(
-	ctx context.Context, step fixtures.Step, a *action, got *answer, failures []reports.Failure, err error,
-) (*answer, []reports.Failure, error) {
+	ctx context.Context, step format.Step, a *action, got *client.Response, failures []reports.Failure, err error,
+) (*client.Response, []reports.Failure, error) {
 	deadline := time.Now().Add(eventuallyTimeout)
 	for err == nil && len(failures) > 0 && time.Now().Before(deadline) {
 		select {
@@ -186,12 +187,12 @@ func (r *run) retry(
 
 // checkStored compares the stored object with the expectation: true, false, or some fields of the
 // object.
-func (r *run) checkStored(ctx context.Context, expected any, a *action, got *answer) ([]reports.Failure, error) {
+func (r *run) checkStored(ctx context.Context, expected any, a *action, got *client.Response) ([]reports.Failure, error) {
 	if expected == nil {
 		return nil, nil
 	}
 	if fields, ok := expected.(map[string]any); ok && fields["apiVersion"] != nil {
-		version := fixtures.Object(fields).Unstructured().GroupVersionKind().Version
+		version := format.Object(fields).Unstructured().GroupVersionKind().Version
 		inVersion := *a
 		inVersion.resource.Version, a = version, &inVersion
 	}
@@ -199,23 +200,23 @@ func (r *run) checkStored(ctx context.Context, expected any, a *action, got *ans
 	if path == "" {
 		return nil, fmt.Errorf("expect.stored: the step does not have an object with a name")
 	}
-	stored, err := r.server.client.do(ctx, &request{method: http.MethodGet, path: path})
+	stored, err := r.server.client.Do(ctx, &client.Request{Method: http.MethodGet, Path: path})
 	if err != nil {
 		return nil, err
 	}
 	return checkStoredObject(path, expected, stored)
 }
 
-func checkStoredObject(path string, expected any, stored *answer) ([]reports.Failure, error) {
+func checkStoredObject(path string, expected any, stored *client.Response) ([]reports.Failure, error) {
 	const at = "expect.stored"
 	switch {
-	case stored.code != http.StatusOK && stored.code != http.StatusNotFound:
-		return nil, fmt.Errorf("GET %s: code %d: %s", path, stored.code, stored.problem())
-	case expected == false && stored.code == http.StatusOK:
-		return []reports.Failure{{Path: at, Message: "the object should not be stored", Actual: stored.text()}}, nil
+	case stored.Code != http.StatusOK && stored.Code != http.StatusNotFound:
+		return nil, fmt.Errorf("GET %s: code %d: %s", path, stored.Code, stored.Problem())
+	case expected == false && stored.Code == http.StatusOK:
+		return []reports.Failure{{Path: at, Message: "the object should not be stored", Actual: textOf(stored)}}, nil
 	case expected == false:
 		return nil, nil
-	case stored.code == http.StatusNotFound:
+	case stored.Code == http.StatusNotFound:
 		return []reports.Failure{{Path: at, Message: "the object is not stored", Expected: toYAML(expected)}}, nil
 	case expected == true:
 		return nil, nil
@@ -224,19 +225,19 @@ func checkStoredObject(path string, expected any, stored *answer) ([]reports.Fai
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", at, err)
 	}
-	return subset(at, want, stored.object), nil
+	return subset(at, want, stored.Object), nil
 }
 
 // storeRaw writes an object directly to the store. If a namespaced object does not name its
 // namespace, it uses the case's own.
-func (r *run) storeRaw(ctx context.Context, step fixtures.Step) error {
-	create := fixtures.Step{Create: step.Raw, Resource: step.Resource, Namespace: step.Namespace}
-	a, err := prepare(ctx, r.server.kinds, create, r.vars.Namespace)
+func (r *run) storeRaw(ctx context.Context, step format.Step) error {
+	create := format.Step{Create: step.Raw, Resource: step.Resource, Namespace: step.Namespace}
+	a, err := prepare(ctx, r.server.client, create, r.vars.Namespace)
 	if err != nil {
 		return err
 	}
 	object := step.Raw.Unstructured().DeepCopy()
-	if a.resource.namespaced && object.GetNamespace() == "" {
+	if a.resource.IsNamespaced && object.GetNamespace() == "" {
 		object.SetNamespace(a.namespace)
 	}
 	body, err := json.Marshal(object.Object)
@@ -252,7 +253,7 @@ func (r *run) storeRaw(ctx context.Context, step fixtures.Step) error {
 	}
 	forget()
 	r.left.add(path, object.Object)
-	if err := r.effects.add(ctx, a, &answer{code: http.StatusOK, object: object.Object}); err != nil {
+	if err := r.effects.add(ctx, a, &client.Response{Code: http.StatusOK, Object: object.Object}); err != nil {
 		return err
 	}
 	return r.waitForEffects(ctx)

@@ -18,6 +18,8 @@ import (
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 // Leftover is an object that a run has created and not deleted.
@@ -52,7 +54,7 @@ func FindLeftovers(ctx context.Context, config *rest.Config, id string) ([]Lefto
 			break // the server does not answer
 		}
 		for _, o := range objects {
-			left := Leftover{Run: o.Labels[RunLabel], Path: r.path(o.Namespace, o.Name, ""), name: o.Name,
+			left := Leftover{Run: o.Labels[RunLabel], Path: r.Path(o.Namespace, o.Name, ""), name: o.Name,
 				isDefinition: r.GroupResource() == customResourceDefinitions}
 			if left.isDefinition {
 				definitions.Insert(o.Name)
@@ -74,7 +76,7 @@ func RemoveLeftovers(ctx context.Context, config *rest.Config, leftovers []Lefto
 	if len(leftovers) == 0 {
 		return nil
 	}
-	c, err := newClient(config)
+	c, err := client.New(config)
 	if err != nil {
 		return err
 	}
@@ -87,7 +89,7 @@ func RemoveLeftovers(ctx context.Context, config *rest.Config, leftovers []Lefto
 	for _, left := range leftovers {
 		switch {
 		case left.isDefinition: // if the server rejects the patch, it will reject the deletion too
-			_, err = c.do(ctx, mergePatch(left.Path, `{"spec":{"conversion":{"strategy":"None","webhook":null}}}`))
+			_, err = c.Do(ctx, mergePatch(left.Path, `{"spec":{"conversion":{"strategy":"None","webhook":null}}}`))
 			errs = append(errs, err)
 		case isNamespace(left.Path):
 			blocking, err := l.withFinalizers(ctx, left.name)
@@ -96,20 +98,20 @@ func RemoveLeftovers(ctx context.Context, config *rest.Config, leftovers []Lefto
 		paths = append(paths, left.Path)
 	}
 	slices.SortStableFunc(paths, func(a, b string) int { return deletionRank(a) - deletionRank(b) })
-	return errors.Join(append(errs, c.removeAll(ctx, paths))...)
+	return errors.Join(append(errs, removeAll(ctx, c, paths))...)
 }
 
 // lister lists the metadata of objects.
 type lister struct {
 	client    metadata.Interface
 	core      corev1client.CoreV1Interface
-	resources []resource // those that can be listed and deleted, the built-in ones first
+	resources []client.Resource // those that can be listed and deleted, the built-in ones first
 }
 
 func newLister(ctx context.Context, config *rest.Config) (*lister, error) {
 	config = rest.CopyConfig(config)
-	config.QPS, config.Timeout, config.WarningHandler = -1, requestTimeout, rest.NoWarnings{}
-	client, err := metadata.NewForConfig(config)
+	config.QPS, config.Timeout, config.WarningHandler = -1, client.Timeout, rest.NoWarnings{}
+	reader, err := metadata.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("create a client: %w", err)
 	}
@@ -121,24 +123,25 @@ func newLister(ctx context.Context, config *rest.Config) (*lister, error) {
 	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) { // an extension server may be down
 		return nil, fmt.Errorf("discover the resources: %w", err)
 	}
-	var builtIn, others []resource
+	var builtIn, others []client.Resource
 	for _, list := range discovery.FilteredBy(discovery.SupportsAllVerbs{Verbs: []string{"list", "delete"}}, lists) {
 		gv, err := schema.ParseGroupVersion(list.GroupVersion)
 		if err != nil {
 			return nil, fmt.Errorf("discover the resources: %w", err)
 		}
 		for _, r := range list.APIResources {
-			if found := (resource{gv.WithResource(r.Name), r.Namespaced}); found.isBuiltIn() {
+			found := client.Resource{GroupVersionResource: gv.WithResource(r.Name), IsNamespaced: r.Namespaced}
+			if isBuiltIn(found) {
 				builtIn = append(builtIn, found)
 			} else {
 				others = append(others, found)
 			}
 		}
 	}
-	return &lister{client: client, core: typed.CoreV1(), resources: append(builtIn, others...)}, nil
+	return &lister{client: reader, core: typed.CoreV1(), resources: append(builtIn, others...)}, nil
 }
 
-func (r resource) isBuiltIn() bool {
+func isBuiltIn(r client.Resource) bool {
 	return scheme.Scheme.IsGroupRegistered(r.Group) || r.GroupResource() == customResourceDefinitions
 }
 
@@ -162,7 +165,7 @@ func (l *lister) blockedNamespaces(ctx context.Context) (sets.Set[string], error
 // withFinalizers returns the paths of the objects in a namespace that have finalizers.
 func (l *lister) withFinalizers(ctx context.Context, namespace string) (paths []string, firstErr error) {
 	for _, r := range l.resources {
-		if !r.namespaced {
+		if !r.IsNamespaced {
 			continue
 		}
 		objects, err := l.list(ctx, r, namespace, "")
@@ -171,7 +174,7 @@ func (l *lister) withFinalizers(ctx context.Context, namespace string) (paths []
 		}
 		for _, o := range objects {
 			if len(o.Finalizers) > 0 {
-				paths = append(paths, r.path(namespace, o.Name, ""))
+				paths = append(paths, r.Path(namespace, o.Name, ""))
 			}
 		}
 	}
@@ -180,14 +183,14 @@ func (l *lister) withFinalizers(ctx context.Context, namespace string) (paths []
 
 // list returns the objects that match a label selector. It ignores errors of resources that are not
 // built in, because a broken extension of the cluster must not stop the cleanup.
-func (l *lister) list(ctx context.Context, r resource, namespace, selector string) (
+func (l *lister) list(ctx context.Context, r client.Resource, namespace, selector string) (
 	[]metav1.PartialObjectMetadata, error) {
 	list, err := l.client.Resource(r.GroupVersionResource).Namespace(namespace).
 		List(ctx, metav1.ListOptions{LabelSelector: selector})
 	switch {
 	case err == nil:
 		return list.Items, nil
-	case r.isBuiltIn():
+	case isBuiltIn(r):
 		return nil, fmt.Errorf("list %s: %w", r.GroupResource(), err)
 	}
 	return nil, nil

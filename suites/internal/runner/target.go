@@ -9,7 +9,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -18,7 +18,7 @@ import (
 type Target interface {
 	Info() reports.TargetInfo
 	RESTConfig() *rest.Config
-	Abilities() sets.Set[fixtures.Need]
+	Abilities() sets.Set[format.Need]
 	WebhookAddress() string
 	Labels() map[string]string
 	WaitUntilEffective(ctx context.Context, resources ...schema.GroupResource) error

@@ -2,9 +2,7 @@ package runner
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"net/http"
 	"reflect"
 	"slices"
 
@@ -13,7 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/authentication/user"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 // users grants the users of a case their rights.
@@ -21,16 +20,16 @@ type users struct {
 	server   *Server
 	caseName string
 	left     *leftovers
-	known    []fixtures.User
+	known    []format.User
 }
 
 // grant grants a user its rights and waits until they are in effect. It does nothing if the user
 // already has them.
-func (u *users) grant(ctx context.Context, who *fixtures.User) error {
+func (u *users) grant(ctx context.Context, who *format.User) error {
 	if who == nil || slices.Contains(who.Groups, user.SystemPrivilegedGroup) {
 		return nil
 	}
-	sameRights := func(k fixtures.User) bool { return k.Name == who.Name && reflect.DeepEqual(k.Allow, who.Allow) }
+	sameRights := func(k format.User) bool { return k.Name == who.Name && reflect.DeepEqual(k.Allow, who.Allow) }
 	if slices.ContainsFunc(u.known, sameRights) {
 		return nil
 	}
@@ -47,7 +46,7 @@ func (u *users) grant(ctx context.Context, who *fixtures.User) error {
 
 // policyRules returns the RBAC rules of a user. If the fixture does not list any, the user may do
 // everything.
-func policyRules(allow []fixtures.Object) ([]rbacv1.PolicyRule, error) {
+func policyRules(allow []format.Object) ([]rbacv1.PolicyRule, error) {
 	if allow == nil {
 		return []rbacv1.PolicyRule{
 			{Verbs: []string{rbacv1.VerbAll}, APIGroups: []string{rbacv1.APIGroupAll},
@@ -77,14 +76,14 @@ func (u *users) bind(ctx context.Context, name string, rules []rbacv1.PolicyRule
 		Subjects: []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.UserKind, Name: name}},
 		RoleRef:  rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: meta.Name},
 	}
-	roles := resource{GroupVersionResource: version.WithResource("clusterroles")}
-	bindings := resource{GroupVersionResource: version.WithResource("clusterrolebindings")}
+	roles := client.Resource{GroupVersionResource: version.WithResource("clusterroles")}
+	bindings := client.Resource{GroupVersionResource: version.WithResource("clusterrolebindings")}
 	for _, made := range []struct {
-		resource
+		client.Resource
 		object any
 	}{{roles, role}, {bindings, binding}} {
-		u.left.addExpected(made.path("", meta.Name, ""))
-		if _, err := u.server.client.post(ctx, made.path("", "", ""), made.object); err != nil {
+		u.left.addExpected(made.Path("", meta.Name, ""))
+		if _, err := u.server.client.Post(ctx, made.Path("", "", ""), made.object); err != nil {
 			return err
 		}
 	}
@@ -94,20 +93,4 @@ func (u *users) bind(ctx context.Context, name string, rules []rbacv1.PolicyRule
 		return fmt.Errorf("wait until its rights take effect: %w", err)
 	}
 	return nil
-}
-
-// post creates an object as the administrator.
-func (c *client) post(ctx context.Context, path string, object any) (*answer, error) {
-	body, err := json.Marshal(object)
-	if err != nil {
-		return nil, err
-	}
-	a, err := c.do(ctx, &request{method: http.MethodPost, path: path, contentType: runtime.ContentTypeJSON, body: body})
-	if err != nil {
-		return nil, err
-	}
-	if !a.succeeded() {
-		return nil, fmt.Errorf("POST %s: code %d: %s", path, a.code, a.problem())
-	}
-	return a, nil
 }

@@ -3,28 +3,28 @@ package runner
 import (
 	"testing"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 func TestWording(t *testing.T) {
 	const repeatedBody = `{"kind": "Status", "reason": "Invalid", "details": {"causes": [
 	  {"reason": "FieldValueInvalid", "message": "is immutable", "field": "spec.a"},
 	  {"reason": "FieldValueInvalid", "message": "is immutable", "field": "spec.a"}]}}`
-	message := func(pattern string) fixtures.Expect {
-		return fixtures.Expect{Error: &fixtures.ExpectError{Message: pattern}}
+	message := func(pattern string) format.Expect {
+		return format.Expect{Error: &format.ExpectError{Message: pattern}}
 	}
-	onlyCause := func(cause fixtures.Cause) fixtures.Expect {
-		return fixtures.Expect{Error: &fixtures.ExpectError{Causes: []fixtures.Cause{cause}, OnlyCauses: true}}
+	onlyCause := func(cause format.Cause) format.Expect {
+		return format.Expect{Error: &format.ExpectError{Causes: []format.Cause{cause}, OnlyCauses: true}}
 	}
-	cause := func(field, reason, message string) fixtures.Expect {
-		return fixtures.Expect{Error: &fixtures.ExpectError{Causes: []fixtures.Cause{
+	cause := func(field, reason, message string) format.Expect {
+		return format.Expect{Error: &format.ExpectError{Causes: []format.Cause{
 			{Field: field, Reason: reason, Message: message}}}}
 	}
-	warnings := func(patterns ...string) fixtures.Expect {
-		return fixtures.Expect{Error: &fixtures.ExpectError{Code: 422}, Warnings: patterns}
+	warnings := func(patterns ...string) format.Expect {
+		return format.Expect{Error: &format.ExpectError{Code: 422}, Warnings: patterns}
 	}
 	for name, test := range map[string]struct {
-		expect          fixtures.Expect
+		expect          format.Expect
 		body            string
 		contract, exact bool // whether the answer passes
 	}{
@@ -38,13 +38,13 @@ func TestWording(t *testing.T) {
 		"a part of a field":      {cause("spec<<[0]>>.b", "", ""), invalidBody, true, false},
 		"another field":          {cause("spec<<[0]>>.c", "", ""), invalidBody, false, false},
 		"a field is no pattern":  {cause("spe..b", "", ""), invalidBody, false, false},
-		"a repeated cause":       {onlyCause(fixtures.Cause{Field: "spec.a"}), repeatedBody, true, false},
-		"a further cause":        {onlyCause(fixtures.Cause{Field: "spec.a"}), invalidBody, false, false},
+		"a repeated cause":       {onlyCause(format.Cause{Field: "spec.a"}), repeatedBody, true, false},
+		"a further cause":        {onlyCause(format.Cause{Field: "spec.a"}), invalidBody, false, false},
 		"a warning":              {warnings("error: <<out of range>>"), deniedBody, true, false},
 		"a missing warning":      {warnings("<<a>>", "<<b>>"), deniedBody, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			passes := map[fixtures.Strictness]bool{fixtures.Contract: test.contract, fixtures.Exact: test.exact}
+			passes := map[format.Strictness]bool{format.Contract: test.contract, format.Exact: test.exact}
 			for s, want := range passes {
 				failures, err := checkAnswer(test.expect, answered(t, 422, test.body, "error: no such index"), s)
 				if err != nil || (len(failures) == 0) != want {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 func TestConversions(t *testing.T) {
@@ -19,7 +19,7 @@ func TestConversions(t *testing.T) {
 	const metadata = `"kind":"Thing","metadata":{"name":"a","uid":"o1"}`
 	for name, test := range map[string]struct {
 		versions map[string]map[string]string // nil means the versions above
-		answers  []fixtures.Answer
+		answers  []format.Answer
 		version  string // of the review; empty means v1
 		to       string
 		objects  string
@@ -70,26 +70,26 @@ func TestConversions(t *testing.T) {
 			want: `{"apiVersion":"apiextensions.k8s.io/v1beta1","kind":"ConversionReview","response":{"uid":"r1","result":{"status":"Success"},"convertedObjects":[]}}`,
 		},
 		"a failure": {
-			answers: []fixtures.Answer{{When: "objects[0].spec.a == 1",
-				Status: fixtures.Object{"status": "Failure", "message": "no"}}},
+			answers: []format.Answer{{When: "objects[0].spec.a == 1",
+				Status: format.Object{"status": "Failure", "message": "no"}}},
 			to: "v3", objects: `[{"apiVersion":"g/v1",` + metadata + `,"spec":{"a":1}}]`,
 			want: `{"apiVersion":"apiextensions.k8s.io/v1","kind":"ConversionReview","response":{"uid":"r1","result":{"status":"Failure","message":"no"},
 				"convertedObjects":[{"apiVersion":"g/v3",` + metadata + `,"spec":{"a":1}}]}}`,
 		},
 		"a patch of each object": {
-			answers: []fixtures.Answer{{Patch: []fixtures.Object{{"op": "replace", "path": "/metadata/uid",
+			answers: []format.Answer{{Patch: []format.Object{{"op": "replace", "path": "/metadata/uid",
 				"value": "other"}}}},
 			to: "v2", objects: `[{"apiVersion":"g/v1",` + metadata + `}]`,
 			want: `[{"apiVersion":"g/v2","kind":"Thing","metadata":{"name":"a","uid":"other"}}]`,
 		},
 		"a review that is changed": {
-			answers: []fixtures.Answer{{Review: fixtures.Object{"response": map[string]any{"uid": "other",
+			answers: []format.Answer{{Review: format.Object{"response": map[string]any{"uid": "other",
 				"convertedObjects": nil}}}},
 			to: "v2", objects: `[{"apiVersion":"g/v1",` + metadata + `}]`,
 			want: `{"apiVersion":"apiextensions.k8s.io/v1","kind":"ConversionReview","response":{"uid":"other","result":{"status":"Success"}}}`,
 		},
 		"a patch that does not apply is the fixture's failure": {
-			answers: []fixtures.Answer{{Patch: []fixtures.Object{{"op": "remove", "path": "/none"}}}},
+			answers: []format.Answer{{Patch: []format.Object{{"op": "remove", "path": "/none"}}}},
 			to:      "v2", objects: `[{"apiVersion":"g/v1",` + metadata + `}]`, code: http.StatusInternalServerError,
 			err: "apply the answer's patch",
 		},
@@ -101,7 +101,7 @@ func TestConversions(t *testing.T) {
 			if test.version == "" {
 				test.version = "v1"
 			}
-			servers := open(t, pool, map[string]fixtures.Webhook{
+			servers := open(t, pool, map[string]format.Webhook{
 				"conversion": {Versions: test.versions, Answer: test.answers}})
 			config := servers.ClientConfigs()["conversion"]
 			code, body, _, err := post(t, clientFor(t, config, ""), config.URL, `{"apiVersion":"apiextensions.k8s.io/`+

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 const configMapReview = `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","request":{"uid":"u1","operation":"CREATE",
@@ -32,7 +32,7 @@ func openPool(t *testing.T, address string) *Pool {
 }
 
 // open opens the servers of a case and sets their answers.
-func open(t *testing.T, pool *Pool, webhooks map[string]fixtures.Webhook) *Servers {
+func open(t *testing.T, pool *Pool, webhooks map[string]format.Webhook) *Servers {
 	t.Helper()
 	servers, err := pool.Open("area/case.yaml:row", webhooks)
 	if err != nil {

@@ -5,12 +5,12 @@ import (
 	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 func TestPathsCannotBeGuessed(t *testing.T) {
 	path := func() string {
-		return open(t, openPool(t, "127.0.0.1"), map[string]fixtures.Webhook{"hook": {}}).ClientConfigs()["hook"].Path
+		return open(t, openPool(t, "127.0.0.1"), map[string]format.Webhook{"hook": {}}).ClientConfigs()["hook"].Path
 	}
 	if first, second := path(), path(); first == second || first != strings.ToLower(first) {
 		t.Errorf("the paths are %s and %s, want different ones without capitals", first, second)
@@ -19,7 +19,7 @@ func TestPathsCannotBeGuessed(t *testing.T) {
 
 func TestLargeCalls(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
-	servers := open(t, pool, map[string]fixtures.Webhook{"front": {}})
+	servers := open(t, pool, map[string]format.Webhook{"front": {}})
 	front := servers.ClientConfigs()["front"]
 	client := clientFor(t, front, "")
 
@@ -30,7 +30,7 @@ func TestLargeCalls(t *testing.T) {
 }
 
 func TestTooManyCalls(t *testing.T) {
-	servers := open(t, openPool(t, "127.0.0.1"), map[string]fixtures.Webhook{"hook": {}})
+	servers := open(t, openPool(t, "127.0.0.1"), map[string]format.Webhook{"hook": {}})
 	accepted, body := 0, make([]byte, 1<<20)
 	for range 300 {
 		call := &Call{Raw: body}

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 // Pool holds the listeners and certificates of the webhook servers of one process. Its methods are
@@ -32,7 +32,7 @@ import (
 type Pool struct {
 	address        address
 	authority      *certs.Authority
-	otherAuthority *certs.Authority // the authority in the CA bundles of fixtures.TLSUnknownCA
+	otherAuthority *certs.Authority // the authority in the CA bundles of format.TLSUnknownCA
 
 	mu        sync.Mutex
 	listeners map[portKind]*listener
@@ -45,8 +45,8 @@ type portKind string
 
 const (
 	normalPort    portKind = ""
-	wrongNamePort portKind = portKind(fixtures.TLSWrongName)
-	expiredPort   portKind = portKind(fixtures.TLSExpired)
+	wrongNamePort portKind = portKind(format.TLSWrongName)
+	expiredPort   portKind = portKind(format.TLSExpired)
 	rejectingPort portKind = "rejecting"
 	http2Port     portKind = "http2"
 )
@@ -82,7 +82,7 @@ func NewPool(address string) (*Pool, error) {
 // servers respond with status 500 until Script is called. The id, such as a case's id, becomes part
 // of the URLs. They also have a random part, because the servers accept calls from everybody who knows
 // a URL.
-func (p *Pool) Open(id string, webhooks map[string]fixtures.Webhook) (*Servers, error) {
+func (p *Pool) Open(id string, webhooks map[string]format.Webhook) (*Servers, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
@@ -126,17 +126,17 @@ func pathSegment(id string) string {
 
 // clientConfig opens the port for a webhook server and returns how API servers reach it. The caller
 // holds the lock.
-func (p *Pool) clientConfig(segment, name string, webhook fixtures.Webhook) (ClientConfig, error) {
+func (p *Pool) clientConfig(segment, name string, webhook format.Webhook) (ClientConfig, error) {
 	bundle, kind := p.authority.PEM(), normalPort
 	switch webhook.TLS {
 	case "":
-	case fixtures.TLSUnknownCA:
+	case format.TLSUnknownCA:
 		bundle = p.otherAuthority.PEM()
-	case fixtures.TLSWrongName, fixtures.TLSExpired:
+	case format.TLSWrongName, format.TLSExpired:
 		kind = portKind(webhook.TLS)
 	default:
 		return ClientConfig{}, fmt.Errorf("tls: %q is not supported: use %s, %s or %s",
-			webhook.TLS, fixtures.TLSUnknownCA, fixtures.TLSWrongName, fixtures.TLSExpired)
+			webhook.TLS, format.TLSUnknownCA, format.TLSWrongName, format.TLSExpired)
 	}
 	if webhook.HTTP2 && kind == normalPort {
 		kind = http2Port

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 // TestParallel runs many cases at the same time, each with parallel calls. Every case must see only
@@ -19,10 +19,10 @@ func TestParallel(t *testing.T) {
 	var group sync.WaitGroup
 	for n := range cases {
 		group.Go(func() {
-			webhooks := map[string]fixtures.Webhook{}
+			webhooks := map[string]format.Webhook{}
 			for h := range webhooksPerCase {
-				webhooks[fmt.Sprintf("h%d", h)] = fixtures.Webhook{
-					Answer: []fixtures.Answer{{Warnings: []string{fmt.Sprintf("case %d webhook %d", n, h)}}}}
+				webhooks[fmt.Sprintf("h%d", h)] = format.Webhook{
+					Answer: []format.Answer{{Warnings: []string{fmt.Sprintf("case %d webhook %d", n, h)}}}}
 			}
 			servers, err := pool.Open("same/id", webhooks)
 			if err != nil {
@@ -94,10 +94,10 @@ func TestParseAddress(t *testing.T) {
 // returns an error if all ports are in use.
 func TestPorts(t *testing.T) {
 	taken := openPool(t, "127.0.0.1")
-	first := open(t, taken, map[string]fixtures.Webhook{"h": {}}).ClientConfigs()["h"].Port
+	first := open(t, taken, map[string]format.Webhook{"h": {}}).ClientConfigs()["h"].Port
 	pool := openPool(t, fmt.Sprintf("127.0.0.1:%d-%d", first, first+20))
-	configs := open(t, pool, map[string]fixtures.Webhook{"h": {}, "expired": {TLS: fixtures.TLSExpired},
-		"unknown": {TLS: fixtures.TLSUnknownCA}, "refused": {Refuse: true}}).ClientConfigs()
+	configs := open(t, pool, map[string]format.Webhook{"h": {}, "expired": {TLS: format.TLSExpired},
+		"unknown": {TLS: format.TLSUnknownCA}, "refused": {Refuse: true}}).ClientConfigs()
 	ports := map[int][]string{}
 	for name, config := range configs {
 		if config.Port <= first || config.Port > first+20 {
@@ -109,7 +109,7 @@ func TestPorts(t *testing.T) {
 		t.Errorf("ports %v, want three: normal, expired certificate, and rejecting connections", ports)
 	}
 	full := openPool(t, fmt.Sprintf("127.0.0.1:%d", first))
-	if _, err := full.Open("c", map[string]fixtures.Webhook{"h": {}}); !errors.Is(err, syscall.EADDRINUSE) {
+	if _, err := full.Open("c", map[string]format.Webhook{"h": {}}); !errors.Is(err, syscall.EADDRINUSE) {
 		t.Errorf("Open on a port in use: error %v, want EADDRINUSE", err)
 	}
 }

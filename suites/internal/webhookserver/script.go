@@ -10,8 +10,8 @@ import (
 	jsonpatch "gopkg.in/evanphx/json-patch.v4"
 	admissionv1 "k8s.io/api/admission/v1"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
-	"github.com/gatehouse-dev/gatehouse/fixtures/expr"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/expr"
 )
 
 // script is a responder that gives the first answer whose condition is true.
@@ -23,10 +23,10 @@ type scriptedAnswer struct {
 	patch []byte          // JSON; nil means no patch
 	merge []byte          // the JSON merge patch for the review; nil means no change
 	delay time.Duration
-	fixtures.Answer
+	format.Answer
 }
 
-func newScript(webhook fixtures.Webhook) (responder, error) {
+func newScript(webhook format.Webhook) (responder, error) {
 	scope := expr.Answer
 	if webhook.Versions != nil {
 		scope = expr.Conversion
@@ -46,7 +46,7 @@ func newScript(webhook fixtures.Webhook) (responder, error) {
 }
 
 // newScriptedAnswer compiles an answer. Its errors start with the name of the field.
-func newScriptedAnswer(scope expr.Scope, answer fixtures.Answer) (scriptedAnswer, error) {
+func newScriptedAnswer(scope expr.Scope, answer format.Answer) (scriptedAnswer, error) {
 	a := scriptedAnswer{Answer: answer}
 	var err error
 	if answer.When != "" {

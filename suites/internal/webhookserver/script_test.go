@@ -11,14 +11,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 func TestAnswers(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
 	for _, test := range []struct {
 		name    string
-		answers []fixtures.Answer
+		answers []format.Answer
 		review  string
 		want    string // the response as JSON
 		code    int    // 0 means 200
@@ -30,18 +30,18 @@ func TestAnswers(t *testing.T) {
 		},
 		{
 			name:    "status denies",
-			answers: []fixtures.Answer{{Status: fixtures.Object{"code": 403, "message": "no"}}},
+			answers: []format.Answer{{Status: format.Object{"code": 403, "message": "no"}}},
 			want:    `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":false,"status":{"code":403,"message":"no"}}}`,
 		},
 		{
 			name:    "allowed with a status",
-			answers: []fixtures.Answer{{Status: fixtures.Object{"message": "well"}, Allowed: pointer(true)}},
+			answers: []format.Answer{{Status: format.Object{"message": "well"}, Allowed: pointer(true)}},
 			want:    `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":true,"status":{"message":"well"}}}`,
 		},
 		{
 			name: "everything",
-			answers: []fixtures.Answer{{
-				Patch:    []fixtures.Object{{"op": "remove", "path": "/data"}},
+			answers: []format.Answer{{
+				Patch:    []format.Object{{"op": "remove", "path": "/data"}},
 				Warnings: []string{"w"}, AuditAnnotations: map[string]string{"k": "v"},
 			}},
 			want: `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":true,
@@ -49,7 +49,7 @@ func TestAnswers(t *testing.T) {
 		},
 		{
 			name:    "an empty patch is sent",
-			answers: []fixtures.Answer{{Patch: []fixtures.Object{}}},
+			answers: []format.Answer{{Patch: []format.Object{}}},
 			want: `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":true,
 				"patchType":"JSONPatch","patch":"W10="}}`,
 		},
@@ -61,34 +61,34 @@ func TestAnswers(t *testing.T) {
 		},
 		{
 			name: "review is merged",
-			answers: []fixtures.Answer{{Review: fixtures.Object{"kind": nil, "apiVersion": "v1",
+			answers: []format.Answer{{Review: format.Object{"kind": nil, "apiVersion": "v1",
 				"response": map[string]any{"uid": "wrong", "allowed": nil, "more": []any{1}}}}},
 			want: `{"apiVersion":"v1","response":{"uid":"wrong","more":[1]}}`,
 		},
 		{
 			name: "the first answer whose condition is true",
-			answers: []fixtures.Answer{
-				{When: "request.operation == 'DELETE'", Status: fixtures.Object{"message": "1"}},
+			answers: []format.Answer{
+				{When: "request.operation == 'DELETE'", Status: format.Object{"message": "1"}},
 				{When: "object.metadata.labels.a == 'b' && oldObject == null && options == null",
-					Status: fixtures.Object{"message": "2"}},
-				{Status: fixtures.Object{"message": "3"}},
+					Status: format.Object{"message": "2"}},
+				{Status: format.Object{"message": "3"}},
 			},
 			want: `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":false,"status":{"message":"2"}}}`,
 		},
 		{
 			name:    "no condition is true",
-			answers: []fixtures.Answer{{When: "call == 2", Status: fixtures.Object{"message": "1"}}},
+			answers: []format.Answer{{When: "call == 2", Status: format.Object{"message": "1"}}},
 			want:    `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","response":{"uid":"u1","allowed":true}}`,
 		},
 		{
 			name:    "a condition that fails is the fixture's failure",
-			answers: []fixtures.Answer{{When: "object.spec.x == 1"}},
+			answers: []format.Answer{{When: "object.spec.x == 1"}},
 			code:    http.StatusInternalServerError,
 			err:     "answer[0].when",
 		},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			servers := open(t, pool, map[string]fixtures.Webhook{"first": {Answer: test.answers}})
+			servers := open(t, pool, map[string]format.Webhook{"first": {Answer: test.answers}})
 			config := servers.ClientConfigs()["first"]
 			review := test.review
 			if review == "" {
@@ -142,18 +142,18 @@ func TestScriptErrors(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
 	for _, test := range []struct {
 		name   string
-		answer fixtures.Answer
+		answer format.Answer
 		want   string
 	}{
-		{"condition", fixtures.Answer{When: "nothing == 1"},
+		{"condition", format.Answer{When: "nothing == 1"},
 			`webhook h: answer[1].when: "nothing == 1": undeclared reference to 'nothing' (in container '')`},
-		{"delay", fixtures.Answer{Delay: "2 seconds"},
+		{"delay", format.Answer{Delay: "2 seconds"},
 			`webhook h: answer[1].delay: "2 seconds" is not a duration: use a value such as 2s or 300ms`},
-		{"code", fixtures.Answer{HTTP: &fixtures.HTTPAnswer{Code: 42}},
+		{"code", format.Answer{HTTP: &format.HTTPAnswer{Code: 42}},
 			`webhook h: answer[1].http.code: 42 is not supported: use a status code from 200 to 999`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			webhooks := map[string]fixtures.Webhook{"h": {Answer: []fixtures.Answer{{}, test.answer}}}
+			webhooks := map[string]format.Webhook{"h": {Answer: []format.Answer{{}, test.answer}}}
 			servers, err := pool.Open("c", webhooks)
 			if err != nil {
 				t.Fatal(err)
@@ -164,18 +164,18 @@ func TestScriptErrors(t *testing.T) {
 			}
 		})
 	}
-	if _, err := pool.Open("c", map[string]fixtures.Webhook{"h": {TLS: "odd"}}); err == nil ||
+	if _, err := pool.Open("c", map[string]format.Webhook{"h": {TLS: "odd"}}); err == nil ||
 		!strings.Contains(err.Error(), `tls: "odd" is not supported`) {
 		t.Errorf("an unknown TLS fault is accepted: %v", err)
 	}
-	if _, err := pool.Open("c", map[string]fixtures.Webhook{"a-b": {}, "a_b": {}}); err == nil {
+	if _, err := pool.Open("c", map[string]format.Webhook{"a-b": {}, "a_b": {}}); err == nil {
 		t.Error("two webhooks with the same URL are accepted")
 	}
 }
 
 func TestUnscripted(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
-	servers, err := pool.Open("c", map[string]fixtures.Webhook{"h": {}})
+	servers, err := pool.Open("c", map[string]format.Webhook{"h": {}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -188,19 +188,19 @@ func TestUnscripted(t *testing.T) {
 	if calls := drain(t, servers); len(calls) != 1 || calls[0].Err == nil {
 		t.Errorf("recorded %+v, want one call with an error", calls)
 	}
-	if err := servers.Script(map[string]fixtures.Webhook{"other": {}}); err == nil {
+	if err := servers.Script(map[string]format.Webhook{"other": {}}); err == nil {
 		t.Error("Script accepts a webhook that has not been opened")
 	}
 }
 
 func TestFaults(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
-	answered := func(http *fixtures.HTTPAnswer) fixtures.Webhook {
-		return fixtures.Webhook{Answer: []fixtures.Answer{{HTTP: http}}}
+	answered := func(http *format.HTTPAnswer) format.Webhook {
+		return format.Webhook{Answer: []format.Answer{{HTTP: http}}}
 	}
 	for _, test := range []struct {
 		name    string
-		webhook fixtures.Webhook
+		webhook format.Webhook
 		// what the client gets
 		err        func(error) bool
 		code       int
@@ -211,50 +211,50 @@ func TestFaults(t *testing.T) {
 		calls        int
 		recordedCode int
 	}{
-		{name: "sound", webhook: fixtures.Webhook{}, code: 200, calls: 1, recordedCode: 200},
-		{name: "the name of a Service", webhook: fixtures.Webhook{}, serverName: "webhook.ns.svc", code: 200, calls: 1,
+		{name: "sound", webhook: format.Webhook{}, code: 200, calls: 1, recordedCode: 200},
+		{name: "the name of a Service", webhook: format.Webhook{}, serverName: "webhook.ns.svc", code: 200, calls: 1,
 			recordedCode: 200},
-		{name: "unknown authority", webhook: fixtures.Webhook{TLS: fixtures.TLSUnknownCA},
+		{name: "unknown authority", webhook: format.Webhook{TLS: format.TLSUnknownCA},
 			err: isError[x509.UnknownAuthorityError]},
-		{name: "wrong name", webhook: fixtures.Webhook{TLS: fixtures.TLSWrongName}, err: isError[x509.HostnameError]},
+		{name: "wrong name", webhook: format.Webhook{TLS: format.TLSWrongName}, err: isError[x509.HostnameError]},
 		{
-			name: "expired", webhook: fixtures.Webhook{TLS: fixtures.TLSExpired},
+			name: "expired", webhook: format.Webhook{TLS: format.TLSExpired},
 			err: func(err error) bool {
 				invalid := x509.CertificateInvalidError{}
 				return errors.As(err, &invalid) && invalid.Reason == x509.Expired
 			},
 		},
-		{name: "refused", webhook: fixtures.Webhook{Refuse: true},
+		{name: "refused", webhook: format.Webhook{Refuse: true},
 			err: func(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) }},
 		{
-			name: "code and headers", webhook: answered(&fixtures.HTTPAnswer{Code: 503,
+			name: "code and headers", webhook: answered(&format.HTTPAnswer{Code: 503,
 				Headers: map[string]string{"X-Test": "yes"}}),
 			code: 503, header: "yes", calls: 1, recordedCode: 503,
 		},
 		{
-			name: "body", webhook: answered(&fixtures.HTTPAnswer{Body: pointer("no JSON")}),
+			name: "body", webhook: answered(&format.HTTPAnswer{Body: pointer("no JSON")}),
 			code: 200, body: func(s string) bool { return s == "no JSON" }, calls: 1, recordedCode: 200,
 		},
 		{
-			name: "empty body", webhook: answered(&fixtures.HTTPAnswer{Body: pointer("")}),
+			name: "empty body", webhook: answered(&format.HTTPAnswer{Body: pointer("")}),
 			code: 200, body: func(s string) bool { return s == "" }, calls: 1, recordedCode: 200,
 		},
 		{
-			name: "body size", webhook: answered(&fixtures.HTTPAnswer{BodySize: 1 << 20}),
+			name: "body size", webhook: answered(&format.HTTPAnswer{BodySize: 1 << 20}),
 			code: 200, body: func(s string) bool {
 				return strings.HasPrefix(s[1<<20-1:], ` {"apiVersion"`) && strings.TrimSpace(s[:1<<20]) == ""
 			}, calls: 1, recordedCode: 200,
 		},
 		{
-			name: "truncated", webhook: answered(&fixtures.HTTPAnswer{Truncate: 10}),
+			name: "truncated", webhook: answered(&format.HTTPAnswer{Truncate: 10}),
 			err:  func(err error) bool { return errors.Is(err, io.ErrUnexpectedEOF) },
 			body: func(s string) bool { return len(s) == 10 }, code: 200, calls: 1, recordedCode: 200,
 		},
-		{name: "closed", webhook: answered(&fixtures.HTTPAnswer{Close: true}),
+		{name: "closed", webhook: answered(&format.HTTPAnswer{Close: true}),
 			err: func(err error) bool { return errors.Is(err, io.EOF) }, calls: 1},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			servers := open(t, pool, map[string]fixtures.Webhook{"h": test.webhook})
+			servers := open(t, pool, map[string]format.Webhook{"h": test.webhook})
 			config := servers.ClientConfigs()["h"]
 			code, body, headers, err := post(t, clientFor(t, config, test.serverName), config.URL, configMapReview)
 			if test.err == nil && err != nil || test.err != nil && (err == nil || !test.err(err)) {

@@ -13,7 +13,7 @@ import (
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 const (
@@ -94,7 +94,7 @@ func (s *Servers) ClientConfigs() map[string]ClientConfig {
 }
 
 // Script sets the answers of the servers. An error names the webhook and the invalid answer.
-func (s *Servers) Script(webhooks map[string]fixtures.Webhook) error {
+func (s *Servers) Script(webhooks map[string]format.Webhook) error {
 	for _, name := range slices.Sorted(maps.Keys(webhooks)) {
 		respond, err := newScript(webhooks[name])
 		if err != nil {

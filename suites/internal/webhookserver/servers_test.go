@@ -10,14 +10,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 // TestDelay checks that a delayed response ends when the caller gives up, and that Drain waits for
 // calls in progress.
 func TestDelay(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
-	servers := open(t, pool, map[string]fixtures.Webhook{"slow": {Answer: []fixtures.Answer{{Delay: "1h"}}}})
+	servers := open(t, pool, map[string]format.Webhook{"slow": {Answer: []format.Answer{{Delay: "1h"}}}})
 	config := servers.ClientConfigs()["slow"]
 	client := clientFor(t, config, "")
 
@@ -54,8 +54,8 @@ func TestDelay(t *testing.T) {
 // called since the last Drain.
 func TestWaitFor(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
-	servers := open(t, pool, map[string]fixtures.Webhook{
-		"first":  {Answer: []fixtures.Answer{{WaitFor: []string{"second"}}}},
+	servers := open(t, pool, map[string]format.Webhook{
+		"first":  {Answer: []format.Answer{{WaitFor: []string{"second"}}}},
 		"second": {},
 	})
 	post := func(ctx context.Context, name string) error {
@@ -111,7 +111,7 @@ func TestWaitFor(t *testing.T) {
 // TestClose checks that closing servers cancels calls in progress and removes the URLs.
 func TestClose(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
-	servers := open(t, pool, map[string]fixtures.Webhook{"slow": {Answer: []fixtures.Answer{{Delay: "1h"}}}})
+	servers := open(t, pool, map[string]format.Webhook{"slow": {Answer: []format.Answer{{Delay: "1h"}}}})
 	config := servers.ClientConfigs()["slow"]
 	client := clientFor(t, config, "")
 	ended := make(chan error)
@@ -147,8 +147,8 @@ func TestClose(t *testing.T) {
 // a new sequence, and that each server continues to count its calls.
 func TestSequence(t *testing.T) {
 	pool := openPool(t, "127.0.0.1")
-	numbered := fixtures.Webhook{Answer: []fixtures.Answer{{When: "call == 3", Warnings: []string{"third"}}}}
-	servers := open(t, pool, map[string]fixtures.Webhook{"a": numbered, "b": numbered})
+	numbered := format.Webhook{Answer: []format.Answer{{When: "call == 3", Warnings: []string{"third"}}}}
+	servers := open(t, pool, map[string]format.Webhook{"a": numbered, "b": numbered})
 	configs := servers.ClientConfigs()
 	client := clientFor(t, configs["a"], "")
 	sequence := func(webhooks ...string) (answers []string) {
@@ -194,7 +194,7 @@ func TestConnection(t *testing.T) {
 		{name: "the client does not support HTTP/2", serverHTTP2: true, protocol: "HTTP/1.1"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			servers := open(t, openPool(t, "127.0.0.1"), map[string]fixtures.Webhook{"h": {HTTP2: test.serverHTTP2}})
+			servers := open(t, openPool(t, "127.0.0.1"), map[string]format.Webhook{"h": {HTTP2: test.serverHTTP2}})
 			config := servers.ClientConfigs()["h"]
 			client := clientFor(t, config, test.serverName)
 			client.Transport.(*http.Transport).ForceAttemptHTTP2 = test.clientHTTP2

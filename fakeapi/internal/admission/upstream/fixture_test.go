@@ -22,25 +22,25 @@ import (
 	clientscheme "k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/yaml"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 // fixture returns a conformance case that fails because of a difference. It expects the outcome want, and checks
 // only what is different in got.
 func fixture(c *cluster, q request, want, got outcome) string {
-	file := fixtures.File{
+	file := format.File{
 		Title: "A difference from k8s.io/apiserver", Serial: true, Webhooks: c.servers(), Setup: setup(c, q),
-		Steps: steps(q), Cases: []fixtures.Case{{Name: "found-by-fuzzing"}},
+		Steps: steps(q), Cases: []format.Case{{Name: "found-by-fuzzing"}},
 	}
 	last := &file.Steps[len(file.Steps)-1]
-	last.DryRun, last.User = q.DryRun, &fixtures.User{Name: "jane", UID: "7", Allow: []fixtures.Object{
+	last.DryRun, last.User = q.DryRun, &format.User{Name: "jane", UID: "7", Allow: []format.Object{
 		{"verbs": []string{"create", "get", "update", "delete"}, "apiGroups": []string{"*"}, "resources": []string{"*"}},
 		{"verbs": []string{"get"}, "nonResourceURLs": []string{"*"}},
 	}}
 	last.Expect = expectation(want, got)
 	switch {
 	case last.Connect != nil && want.Error == "": // the pod does not run
-		last.Expect.Error, last.Expect.Object = &fixtures.ExpectError{Code: http.StatusBadRequest}, nil
+		last.Expect.Error, last.Expect.Object = &format.ExpectError{Code: http.StatusBadRequest}, nil
 	case last.Subresource == "scale": // its metadata is that of the deployment
 		last.Expect.Object = nil
 	}
@@ -52,11 +52,11 @@ func fixture(c *cluster, q request, want, got outcome) string {
 }
 
 // servers returns the webhook servers by their names in fixtures.
-func (c *cluster) servers() map[string]fixtures.Webhook {
-	servers := map[string]fixtures.Webhook{}
+func (c *cluster) servers() map[string]format.Webhook {
+	servers := map[string]format.Webhook{}
 	add := func(config *admissionregistrationv1.WebhookClientConfig) {
 		path := strings.Split(*config.URL, "/")
-		servers[path[len(path)-2]] = fixtures.Webhook{Answer: scriptOf(*config.URL).answers()}
+		servers[path[len(path)-2]] = format.Webhook{Answer: scriptOf(*config.URL).answers()}
 	}
 	for _, configuration := range c.MutatingWebhookConfigurations {
 		for i := range configuration.Webhooks {
@@ -71,12 +71,12 @@ func (c *cluster) servers() map[string]fixtures.Webhook {
 	return servers
 }
 
-func (s script) answers() []fixtures.Answer {
-	answer := fixtures.Answer{Warnings: s.Warnings, AuditAnnotations: s.Annotations}
+func (s script) answers() []format.Answer {
+	answer := format.Answer{Warnings: s.Warnings, AuditAnnotations: s.Annotations}
 	if s.OnlyWith != "" {
 		answer.When = fmt.Sprintf("object != null && '%s' in object.?metadata.?labels.orValue({})", s.OnlyWith)
 	}
-	response := fixtures.Object{}
+	response := format.Object{}
 	if s.Deny != nil {
 		answer.Allowed, answer.Status = new(false), toObject(s.Deny)
 	}
@@ -91,30 +91,30 @@ func (s script) answers() []fixtures.Answer {
 	}
 	switch s.Fault {
 	case "status 500":
-		answer.HTTP = &fixtures.HTTPAnswer{Code: http.StatusInternalServerError, Body: new("broken"),
+		answer.HTTP = &format.HTTPAnswer{Code: http.StatusInternalServerError, Body: new("broken"),
 			Headers: map[string]string{"Content-Type": "text/plain"}}
 	case "close":
-		answer.HTTP = &fixtures.HTTPAnswer{Close: true}
+		answer.HTTP = &format.HTTPAnswer{Close: true}
 	case "not JSON":
-		answer.HTTP = &fixtures.HTTPAnswer{Body: new("{")}
+		answer.HTTP = &format.HTTPAnswer{Body: new("{")}
 	case "empty":
-		answer.HTTP = &fixtures.HTTPAnswer{Body: new("")}
+		answer.HTTP = &format.HTTPAnswer{Body: new("")}
 	case "no response":
-		answer.Review = fixtures.Object{"response": nil}
+		answer.Review = format.Object{"response": nil}
 	case "other uid":
 		response["uid"] = "other"
 	case "other version":
-		answer.Review = fixtures.Object{"apiVersion": "admission.k8s.io/v1beta1"}
+		answer.Review = format.Object{"apiVersion": "admission.k8s.io/v1beta1"}
 	}
 	if len(response) > 0 {
-		answer.Patch, answer.Review = nil, fixtures.Object{"response": response}
+		answer.Patch, answer.Review = nil, format.Object{"response": response}
 	}
-	return []fixtures.Answer{answer}
+	return []format.Answer{answer}
 }
 
 // setup returns the objects of a cluster, and the object of the request if it exists.
-func setup(c *cluster, q request) []fixtures.Object {
-	var objects []fixtures.Object
+func setup(c *cluster, q request) []format.Object {
+	var objects []format.Object
 	add := func(object runtime.Object) {
 		encoded := toObject(object)
 		metadata := encoded["metadata"].(map[string]any)
@@ -186,11 +186,11 @@ const widgetDefinition = `{
 }`
 
 // steps returns the request as steps of a fixture.
-func steps(q request) []fixtures.Step {
+func steps(q request) []format.Step {
 	e := endpoints[q.Endpoint]
 	apiVersion, kind := e.kind.ToAPIVersionAndKind()
-	name := fixtures.Object{"apiVersion": apiVersion, "kind": kind, "metadata": map[string]any{"name": q.Name}}
-	step := fixtures.Step{Subresource: e.subresource}
+	name := format.Object{"apiVersion": apiVersion, "kind": kind, "metadata": map[string]any{"name": q.Name}}
+	step := format.Step{Subresource: e.subresource}
 	if !e.isCluster {
 		step.Namespace = &q.Namespace
 	}
@@ -201,26 +201,26 @@ func steps(q request) []fixtures.Step {
 		step.Delete = name
 	case admission.Connect:
 		name["apiVersion"], name["kind"] = "v1", "Pod"
-		step.Connect, step.Options = name, fixtures.Object{"command": []string{"date"}}
+		step.Connect, step.Options = name, format.Object{"command": []string{"date"}}
 	case admission.Update:
 		step.Update = decodeObject(q.Object)
 		if e.subresource == "scale" {
 			step.Resource = "deployments.v1.apps"
 		}
 		if kind == widgets.Kind { // custom resources cannot be updated without a resourceVersion
-			read := fixtures.Step{ID: "stored", Get: name, Namespace: step.Namespace}
+			read := format.Step{ID: "stored", Get: name, Namespace: step.Namespace}
 			step.Update["metadata"].(map[string]any)["resourceVersion"] =
 				"${steps.stored.object.metadata.resourceVersion}"
-			return []fixtures.Step{read, step}
+			return []format.Step{read, step}
 		}
 	}
-	return []fixtures.Step{step}
+	return []format.Step{step}
 }
 
 // expectation describes an outcome. It leaves out what is the same in another outcome, except the error and the
 // order of calls.
-func expectation(want, other outcome) fixtures.Expect {
-	expect := fixtures.Expect{Calls: calls(want.Reviews, other.Reviews)}
+func expectation(want, other outcome) format.Expect {
+	expect := format.Expect{Calls: calls(want.Reviews, other.Reviews)}
 	if want.Error != "" {
 		expect.Error = expectedError(want.Error)
 	} else if string(want.Object) != string(other.Object) {
@@ -236,15 +236,15 @@ func expectation(want, other outcome) fixtures.Expect {
 	}
 	for key := range other.Annotations {
 		if _, found := want.Annotations[key]; !found {
-			expect.AuditAnnotations = map[string]fixtures.AuditValues{key: nil}
+			expect.AuditAnnotations = map[string]format.AuditValues{key: nil}
 		}
 	}
 	for key, value := range want.Annotations {
 		if value != other.Annotations[key] {
 			if expect.AuditAnnotations == nil {
-				expect.AuditAnnotations = map[string]fixtures.AuditValues{}
+				expect.AuditAnnotations = map[string]format.AuditValues{}
 			}
-			expect.AuditAnnotations[key] = fixtures.AuditValues{regexp.QuoteMeta(value)}
+			expect.AuditAnnotations[key] = format.AuditValues{regexp.QuoteMeta(value)}
 		}
 	}
 	return expect
@@ -254,13 +254,13 @@ func expectation(want, other outcome) fixtures.Expect {
 var post = regexp.MustCompile(`Post "[^"]*"`)
 
 // expectedError returns the expectation for a text of describeError.
-func expectedError(text string) *fixtures.ExpectError {
+func expectedError(text string) *format.ExpectError {
 	var status metav1.Status
 	if json.Unmarshal([]byte(text), &status) != nil {
 		status.Code = http.StatusInternalServerError
 		_, status.Message, _ = strings.Cut(text, ": ") // the text begins with the Go type of the error
 	}
-	expected := &fixtures.ExpectError{Code: int(status.Code), Reason: string(status.Reason)}
+	expected := &format.ExpectError{Code: int(status.Code), Reason: string(status.Reason)}
 	for i, part := range post.Split(status.Message, -1) {
 		if i > 0 {
 			expected.Message += ".*"
@@ -285,7 +285,7 @@ behaviors:
 - {id: fuzz.found, area: fuzz-found, statement: It is as in k8s.io/apiserver., level: must, kind: observed, sources: [x], api: [v1]}
 `
 		files := fstest.MapFS{"behaviors.yaml": {Data: []byte(ledger)}, "fuzz-found/found.yaml": {Data: []byte(text)}}
-		if _, err := fixtures.Load(files, fixtures.Options{}); err != nil {
+		if _, err := format.Load(files, format.Options{}); err != nil {
 			t.Fatalf("seed %d: %v\n%s", seed, err, text)
 		}
 	}
@@ -293,15 +293,15 @@ behaviors:
 
 // calls returns the expected calls for the reviews that a webhookServer recorded, with the requests that are not in
 // other. Validating webhooks are called at the same time.
-func calls(reviews, other []string) fixtures.Calls {
-	var calls fixtures.Calls
-	var validating fixtures.CallGroup
+func calls(reviews, other []string) format.Calls {
+	var calls format.Calls
+	var validating format.CallGroup
 	for _, text := range reviews {
 		path, encoded, _ := strings.Cut(text, " ")
 		hook, _, _ := strings.Cut(path, "/")
-		call := fixtures.Call{Hook: hook}
+		call := format.Call{Hook: hook}
 		if !slices.Contains(other, text) {
-			var review struct{ Request fixtures.Object }
+			var review struct{ Request format.Object }
 			if err := json.Unmarshal([]byte(encoded), &review); err != nil {
 				panic(err)
 			}
@@ -312,7 +312,7 @@ func calls(reviews, other []string) fixtures.Calls {
 		if strings.HasPrefix(hook, "v") {
 			validating = append(validating, call)
 		} else {
-			calls = append(calls, fixtures.CallGroup{call})
+			calls = append(calls, format.CallGroup{call})
 		}
 	}
 	if validating != nil {
@@ -321,7 +321,7 @@ func calls(reviews, other []string) fixtures.Calls {
 	return calls
 }
 
-func toObject(value any) fixtures.Object {
+func toObject(value any) format.Object {
 	encoded, err := json.Marshal(value)
 	if err != nil {
 		panic(err)
@@ -329,8 +329,8 @@ func toObject(value any) fixtures.Object {
 	return decodeObject(encoded)
 }
 
-func decodeObject(data []byte) fixtures.Object {
-	var object fixtures.Object
+func decodeObject(data []byte) format.Object {
+	var object format.Object
 	if err := json.Unmarshal(data, &object); err != nil {
 		panic(err)
 	}

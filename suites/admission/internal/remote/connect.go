@@ -17,7 +17,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -40,12 +40,12 @@ type Target struct {
 	client   *http.Client
 }
 
-func (c *Target) Info() reports.TargetInfo           { return c.handover.Info }
-func (c *Target) RESTConfig() *rest.Config           { return rest.CopyConfig(c.config) }
-func (c *Target) Abilities() sets.Set[fixtures.Need] { return sets.New(c.handover.Needs...) }
-func (c *Target) WebhookAddress() string             { return c.handover.WebhookAddress }
-func (c *Target) Labels() map[string]string          { return c.handover.Labels }
-func (c *Target) StaticDir() string                  { return c.handover.StaticDir }
+func (c *Target) Info() reports.TargetInfo         { return c.handover.Info }
+func (c *Target) RESTConfig() *rest.Config         { return rest.CopyConfig(c.config) }
+func (c *Target) Abilities() sets.Set[format.Need] { return sets.New(c.handover.Needs...) }
+func (c *Target) WebhookAddress() string           { return c.handover.WebhookAddress }
+func (c *Target) Labels() map[string]string        { return c.handover.Labels }
+func (c *Target) StaticDir() string                { return c.handover.StaticDir }
 
 func (c *Target) WaitUntilEffective(ctx context.Context, resources ...schema.GroupResource) error {
 	return c.call(ctx, waitPath, resources, nil)

@@ -15,7 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
@@ -31,7 +31,7 @@ type Handover struct {
 	// The other fields are the results of the Target's methods Info, Abilities, WebhookAddress,
 	// Labels and StaticDir.
 	Info           reports.TargetInfo `json:"info"`
-	Needs          []fixtures.Need    `json:"needs"`
+	Needs          []format.Need      `json:"needs"`
 	WebhookAddress string             `json:"webhookAddress"`
 	Labels         map[string]string  `json:"labels"`
 	StaticDir      string             `json:"staticDir"`

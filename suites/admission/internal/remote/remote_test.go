@@ -15,7 +15,7 @@ import (
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/client-go/rest"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/admission/internal/remote"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
@@ -35,8 +35,8 @@ func (r *recorder) Info() reports.TargetInfo {
 	return reports.TargetInfo{Name: "recorder", Version: "v1.2.3", Flags: []string{"--a=b"}}
 }
 func (r *recorder) RESTConfig() *rest.Config { return rest.CopyConfig(&r.config) }
-func (r *recorder) Abilities() sets.Set[fixtures.Need] {
-	return sets.New(fixtures.NeedAudit, fixtures.NeedHooks)
+func (r *recorder) Abilities() sets.Set[format.Need] {
+	return sets.New(format.NeedAudit, format.NeedHooks)
 }
 func (r *recorder) Labels() map[string]string { return nil }
 func (r *recorder) WebhookAddress() string    { return "127.0.0.1" }

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 )
 
 // Placeholders returns the names that Run may contain as ${NAME}.

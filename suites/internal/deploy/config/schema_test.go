@@ -12,7 +12,7 @@ import (
 	validation "github.com/santhosh-tekuri/jsonschema/v6"
 	"sigs.k8s.io/yaml"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 )
 
 //go:generate go test -run TestSchemaIsUpToDate -update

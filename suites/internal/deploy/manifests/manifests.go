@@ -10,8 +10,6 @@ import (
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	appsv1 "k8s.io/api/apps/v1"
-	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
@@ -22,7 +20,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
 // Set holds the objects of the manifests.
@@ -64,6 +63,8 @@ type Secret struct {
 
 // Workload is a pod, or the pod template of another object.
 type Workload struct {
+	// Object is the manifest.
+	Object                manifest.Object
 	Kind, Namespace, Name string
 	Labels                map[string]string
 	// Replicas is 0 if the manifest does not set it.
@@ -169,7 +170,8 @@ func (s *Set) add(o manifest.Object) error {
 		s.Secrets = append(s.Secrets, Secret{secret, o.Position})
 	case "ServiceAccount":
 		s.ServiceAccounts = append(s.ServiceAccounts, Account{namespaceOrDefault(o.GetNamespace()), o.GetName()})
-	case "Deployment", "DaemonSet", "StatefulSet", "Pod", "Job":
+	}
+	if workloads.Is(gvk.GroupKind()) {
 		return s.addWorkload(o)
 	}
 	if !slices.Contains(installedKinds, gvk.Kind) {
@@ -191,32 +193,16 @@ func namespaceOrDefault(namespace string) string {
 	return namespace
 }
 
-// addWorkload keeps only the pod template, because Gatehouse starts the webhook's server itself.
+// addWorkload adds a workload. It is not installed, because Gatehouse starts the webhook's server itself.
 func (s *Set) addWorkload(o manifest.Object) error {
-	var template corev1.PodTemplateSpec
-	var err error
-	replicas, _, _ := unstructured.NestedInt64(o.Object, "spec", "replicas")
-	switch o.GetKind() {
-	case "Deployment", "DaemonSet", "StatefulSet":
-		podTemplate, _, _ := unstructured.NestedFieldNoCopy(o.Object, "spec", "template")
-		workload := &appsv1.Deployment{} // all three kinds have the template in the same field
-		err = runtime.DefaultUnstructuredConverter.FromUnstructured(
-			map[string]any{"spec": map[string]any{"template": podTemplate}}, workload)
-		template = workload.Spec.Template
-	case "Job":
-		job := &batchv1.Job{}
-		err, template = convert(o, job), job.Spec.Template
-	case "Pod":
-		pod := &corev1.Pod{}
-		err = convert(o, pod)
-		template = corev1.PodTemplateSpec{ObjectMeta: pod.ObjectMeta, Spec: pod.Spec}
-	}
+	template, err := workloads.Template(o.Unstructured)
 	if err != nil {
 		return err
 	}
+	replicas, _, _ := unstructured.NestedInt64(o.Object, "spec", "replicas")
 	s.Workloads = append(s.Workloads, Workload{
-		Kind: o.GetKind(), Namespace: namespaceOrDefault(o.GetNamespace()), Name: o.GetName(), Labels: o.GetLabels(),
-		Replicas: int32(replicas), Template: template,
+		Object: o, Kind: o.GetKind(), Namespace: namespaceOrDefault(o.GetNamespace()), Name: o.GetName(),
+		Labels: o.GetLabels(), Replicas: int32(replicas), Template: template,
 	})
 	return nil
 }

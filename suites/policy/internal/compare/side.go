@@ -10,8 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
-	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
@@ -31,8 +31,8 @@ type Side struct {
 	// Coverage counts the results of the side's expressions.
 	Coverage *rules.Coverage
 
-	manifests []*fixtures.Manifest // for a webhook, only the definitions
-	tested    []*fixtures.Manifest // the policies and the definitions whose expressions count
+	manifests []*format.Manifest // for a webhook, only the definitions
+	tested    []*format.Manifest // the policies and the definitions whose expressions count
 	samples   []*check.Sample
 	env       *check.Env // before start, it is set only for a webhook
 	server    server.Server
@@ -65,7 +65,7 @@ func Read(sandbox *manifest.Sandbox, path string, bind bool) (*Side, error) {
 		switch {
 		case server.IsShared(m):
 			s.tested = append(s.tested, m)
-			if m.IsPolicy() && !bind && !slices.ContainsFunc(needed, func(b *fixtures.Manifest) bool {
+			if m.IsPolicy() && !bind && !slices.ContainsFunc(needed, func(b *format.Manifest) bool {
 				return rules.Binds(b, m)
 			}) {
 				return nil, fmt.Errorf("%s: the policy %s has no binding, so it has no effect: add one, or use --bind",
@@ -116,7 +116,7 @@ func (s *Side) readWebhook(sandbox *manifest.Sandbox) error {
 		return err
 	}
 	for _, o := range s.env.Manifests.Installed {
-		if m := (&fixtures.Manifest{Object: o.Object, Position: tree.Position{File: s.Path}}); m.IsDefinition() {
+		if m := (&format.Manifest{Object: o.Object, Position: tree.Position{File: s.Path}}); m.IsDefinition() {
 			s.manifests = append(s.manifests, m)
 		}
 	}
@@ -139,7 +139,7 @@ func (s *Side) readWebhook(sandbox *manifest.Sandbox) error {
 // their number.
 func (s *Side) borrow(other *Side) (count int) {
 	for _, m := range other.manifests {
-		isSame := func(own *fixtures.Manifest) bool { return own.IsDefinition() && own.Name() == m.Name() }
+		isSame := func(own *format.Manifest) bool { return own.IsDefinition() && own.Name() == m.Name() }
 		if !m.IsDefinition() || slices.ContainsFunc(s.manifests, isSame) {
 			continue
 		}

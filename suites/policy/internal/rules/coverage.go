@@ -5,23 +5,23 @@ import (
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 )
 
 // Coverage counts the results of the expressions in policies and definitions.
 type Coverage struct {
-	order  []*fixtures.Manifest
-	counts map[*fixtures.Manifest]*reports.PolicyCoverage
+	order  []*format.Manifest
+	counts map[*format.Manifest]*reports.PolicyCoverage
 	// same has, for each definition, the rules of other versions that count as one: see ruleList.
-	same map[*fixtures.Manifest]map[string]string
+	same map[*format.Manifest]map[string]string
 }
 
 // NewCoverage returns empty counts for policies and definitions.
-func NewCoverage(manifests []*fixtures.Manifest) *Coverage {
-	c := &Coverage{order: manifests, counts: map[*fixtures.Manifest]*reports.PolicyCoverage{},
-		same: map[*fixtures.Manifest]map[string]string{}}
+func NewCoverage(manifests []*format.Manifest) *Coverage {
+	c := &Coverage{order: manifests, counts: map[*format.Manifest]*reports.PolicyCoverage{},
+		same: map[*format.Manifest]map[string]string{}}
 	for _, m := range manifests {
 		expressions := []reports.ExpressionCoverage{}
 		if m.IsDefinition() {
@@ -55,12 +55,12 @@ func (c *Coverage) Policies() []reports.PolicyCoverage {
 
 // First returns the path of the same rule in the first version of a definition that has it. It returns other
 // paths unchanged.
-func (c *Coverage) First(m *fixtures.Manifest, path string) string {
+func (c *Coverage) First(m *format.Manifest, path string) string {
 	return cmp.Or(c.same[m][path], path)
 }
 
 // Add counts the evaluations in the steps of a decision. The server has the manifests.
-func (c *Coverage) Add(manifests []*fixtures.Manifest, steps []decision.Step) {
+func (c *Coverage) Add(manifests []*format.Manifest, steps []decision.Step) {
 	for _, step := range steps {
 		m := Owner(manifests, check.Expression{Kind: step.Plugin, Name: step.Configuration})
 		if c.counts[m] == nil {

@@ -16,7 +16,7 @@ import (
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"k8s.io/apiserver/pkg/cel/environment"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
@@ -30,7 +30,7 @@ type rule struct {
 // ruleList collects the validation rules of a CustomResourceDefinition and their
 // messageExpressions.
 type ruleList struct {
-	manifest *fixtures.Manifest
+	manifest *format.Manifest
 	rules    []rule
 	// same has the paths of rules that are the same in an earlier version, with the path there.
 	same map[string]string
@@ -39,7 +39,7 @@ type ruleList struct {
 // rulesOf returns the rules of a definition, optionally with the costs that an API server estimates.
 // A rule that several versions have counts once. There are no rules if the definition is invalid: the API
 // server will reject it.
-func rulesOf(m *fixtures.Manifest, hasCosts bool) ruleList {
+func rulesOf(m *format.Manifest, hasCosts bool) ruleList {
 	l := ruleList{manifest: m, same: map[string]string{}}
 	var definition apiextensionsv1.CustomResourceDefinition
 	if runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, &definition) != nil {

@@ -15,16 +15,16 @@ import (
 	"k8s.io/apiserver/pkg/util/webhook"
 	"k8s.io/client-go/kubernetes/scheme"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
-	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
 // Checks returns the checks that show what an API server knows about the manifests without any request.
-func Checks(all []*fixtures.Manifest) []*check.Check {
-	forEach := func(run func(*check.Pass, *fixtures.Manifest)) func(*check.Pass) {
+func Checks(all []*format.Manifest) []*check.Check {
+	forEach := func(run func(*check.Pass, *format.Manifest)) func(*check.Pass) {
 		return func(p *check.Pass) {
 			for _, m := range all {
 				run(p, m)
@@ -52,7 +52,7 @@ func Checks(all []*fixtures.Manifest) []*check.Check {
 	}}
 }
 
-func report(p *check.Pass, m *fixtures.Manifest, path, cause, message string) {
+func report(p *check.Pass, m *format.Manifest, path, cause, message string) {
 	p.Report(check.Finding{Expression: check.Expression{Kind: m.Kind().Kind, Name: m.Name(), Path: path},
 		Cause: cause, Message: message, IsCertain: true})
 }
@@ -66,7 +66,7 @@ var typeError = regexp.MustCompile(
 // checkTypes reports the warnings of the type check. API servers check each expression for each kind,
 // also if it is meant for only some of them. So an error counts if all kinds have it, or if none of them has
 // a field with the name anywhere.
-func checkTypes(p *check.Pass, m *fixtures.Manifest) {
+func checkTypes(p *check.Pass, m *format.Manifest) {
 	if m.Kind().Kind != "ValidatingAdmissionPolicy" {
 		return
 	}
@@ -100,7 +100,7 @@ func errorsFor(kinds []*check.Resource, warning string) string {
 }
 
 func typeWarnings(ctx context.Context, env *check.Env,
-	m *fixtures.Manifest) []admissionregistrationv1.ExpressionWarning {
+	m *format.Manifest) []admissionregistrationv1.ExpressionWarning {
 	var policy admissionregistrationv1.ValidatingAdmissionPolicy
 	stored, err := env.Read(ctx, m.Object)
 	if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(stored, &policy) != nil ||
@@ -111,7 +111,7 @@ func typeWarnings(ctx context.Context, env *check.Env,
 }
 
 // Matched returns the resources that the rules of a policy name, not only by a subresource.
-func Matched(env *check.Env, policy *fixtures.Manifest) []*check.Resource {
+func Matched(env *check.Env, policy *format.Manifest) []*check.Resource {
 	match := &manifests.Webhook{MutatingWebhook: matchOf(SpecOf(policy).MatchConstraints,
 		admissionregistrationv1.MatchResources{})}
 	match.MatchPolicy = new(admissionregistrationv1.Exact)
@@ -121,7 +121,7 @@ func Matched(env *check.Env, policy *fixtures.Manifest) []*check.Resource {
 }
 
 // checkResources reports the resources in the rules of a policy or a binding that match nothing.
-func checkResources(p *check.Pass, m *fixtures.Manifest) {
+func checkResources(p *check.Pass, m *format.Manifest) {
 	if !m.IsAdmissionConfiguration() {
 		return
 	}
@@ -187,7 +187,7 @@ func whyUnmatched(served []*check.Resource, rule admissionregistrationv1.Rule, p
 
 // checkServed reports a caBundle with which API servers do not establish a definition. The test server does
 // not get the conversion webhook, so it cannot say that.
-func checkServed(p *check.Pass, m *fixtures.Manifest) {
+func checkServed(p *check.Pass, m *format.Manifest) {
 	if !m.IsDefinition() {
 		return
 	}

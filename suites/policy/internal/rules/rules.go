@@ -14,8 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
-	"github.com/gatehouse-dev/gatehouse/fixtures/tree"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
@@ -32,7 +32,7 @@ type Spec struct {
 }
 
 // SpecOf returns the spec of a policy or a binding. It is incomplete if the API server rejects the manifest.
-func SpecOf(m *fixtures.Manifest) Spec {
+func SpecOf(m *format.Manifest) Spec {
 	var spec Spec
 	fields, _ := m.Object["spec"].(generate.Object)
 	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &spec)
@@ -45,31 +45,31 @@ func (s Spec) Params() schema.GroupVersionKind {
 }
 
 // DefinitionOf returns a CustomResourceDefinition. It is incomplete if the API server rejects the manifest.
-func DefinitionOf(m *fixtures.Manifest) *apiextensionsv1.CustomResourceDefinition {
+func DefinitionOf(m *format.Manifest) *apiextensionsv1.CustomResourceDefinition {
 	definition := &apiextensionsv1.CustomResourceDefinition{}
 	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, definition)
 	return definition
 }
 
 // IsBinding reports whether a manifest is the binding of a policy.
-func IsBinding(m *fixtures.Manifest) bool {
+func IsBinding(m *format.Manifest) bool {
 	return m.IsAdmissionConfiguration() && strings.HasSuffix(m.Kind().Kind, "Binding")
 }
 
 // Binds reports whether a manifest is a binding of a policy.
-func Binds(m, policy *fixtures.Manifest) bool {
+func Binds(m, policy *format.Manifest) bool {
 	return m.Kind().Kind == policy.Kind().Kind+"Binding" && SpecOf(m).PolicyName == policy.Name()
 }
 
 // Selects reports whether the paramRef of a binding has the name or the labels of an object.
-func Selects(binding *fixtures.Manifest, object fixtures.Object) bool {
+func Selects(binding *format.Manifest, object format.Object) bool {
 	ref, u := SpecOf(binding).ParamRef, object.Unstructured()
 	return ref != nil && (ref.Name == u.GetName() ||
 		ref.Selector != nil && manifests.Selects(ref.Selector, u.GetLabels()))
 }
 
 // Needs reports whether a policy has the params of a definition, or names its resource in a rule.
-func Needs(policy *fixtures.Manifest, d *apiextensionsv1.CustomResourceDefinition) bool {
+func Needs(policy *format.Manifest, d *apiextensionsv1.CustomResourceDefinition) bool {
 	spec := SpecOf(policy)
 	isMatched := func(pattern string) bool { return manifests.MatchesPattern(pattern, d.Spec.Names.Plural) }
 	names := func(rule admissionregistrationv1.NamedRuleWithOperations) bool {
@@ -83,7 +83,7 @@ func Needs(policy *fixtures.Manifest, d *apiextensionsv1.CustomResourceDefinitio
 type Validation struct{ Path, Text string }
 
 // Validations returns the validations of a policy or a definition.
-func Validations(m *fixtures.Manifest) []Validation {
+func Validations(m *format.Manifest) []Validation {
 	var all []Validation
 	for _, e := range expressionsIn(m) {
 		if (check.Expression{Kind: m.Kind().Kind, Path: e.path}).IsValidation() {
@@ -94,7 +94,7 @@ func Validations(m *fixtures.Manifest) []Validation {
 }
 
 // Owner returns the manifest that has an expression, or nil.
-func Owner(manifests []*fixtures.Manifest, x check.Expression) *fixtures.Manifest {
+func Owner(manifests []*format.Manifest, x check.Expression) *format.Manifest {
 	for _, m := range manifests {
 		if m.Kind().Kind == x.Kind && m.Name() == x.Name {
 			return m
@@ -104,7 +104,7 @@ func Owner(manifests []*fixtures.Manifest, x check.Expression) *fixtures.Manifes
 }
 
 // Message returns the message of the validation with an expression, or "" if it is computed or absent.
-func Message(m *fixtures.Manifest, expression string) string {
+func Message(m *format.Manifest, expression string) string {
 	steps, _ := tree.ParsePath(expression) // expressionsIn has written it
 	var path generate.Path
 	for _, step := range steps[:len(steps)-1] {
@@ -119,7 +119,7 @@ func Message(m *fixtures.Manifest, expression string) string {
 
 // Describe returns what checks must know about the manifests. The rules of the policies and the
 // definitions in tested are under test. Any of the objects may be a param.
-func Describe(manifests, tested []*fixtures.Manifest, objects []generate.Object) *check.Policies {
+func Describe(manifests, tested []*format.Manifest, objects []generate.Object) *check.Policies {
 	words := WordsOf(tested)
 	p := &check.Policies{Hints: words.Hints(objects), KnowsOperation: words.Uses("oldObject", "oldSelf", "request")}
 	for _, m := range manifests {
@@ -195,7 +195,7 @@ var policyFields = []struct {
 }
 
 // expressionsIn returns the expressions of a policy or a definition.
-func expressionsIn(m *fixtures.Manifest) []expression {
+func expressionsIn(m *format.Manifest) []expression {
 	var found []expression
 	if m.IsDefinition() {
 		for _, rule := range rulesOf(m, false).rules {

@@ -13,7 +13,7 @@ import (
 	apiservercel "k8s.io/apiserver/pkg/cel"
 	"k8s.io/apiserver/pkg/cel/environment"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
@@ -31,7 +31,7 @@ func newWords() *Words {
 }
 
 // WordsOf returns the words of the policies and the definitions among the manifests.
-func WordsOf(manifests []*fixtures.Manifest) *Words {
+func WordsOf(manifests []*format.Manifest) *Words {
 	w := newWords()
 	env := environment.MustBaseEnvSet(environment.DefaultCompatibilityVersion()).StoredExpressionsEnv()
 	for _, m := range manifests {

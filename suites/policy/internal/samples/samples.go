@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
@@ -31,7 +31,7 @@ func Scenes(all []*tables.Table) []*Scene {
 	var scenes []*Scene
 	byContent := map[string]*Scene{}
 	for _, table := range all {
-		var bindings []fixtures.Object
+		var bindings []format.Object
 		for _, m := range table.Manifests {
 			if m.IsAdmissionConfiguration() && !m.IsPolicy() {
 				bindings = append(bindings, m.Object)
@@ -61,12 +61,12 @@ func Scenes(all []*tables.Table) []*Scene {
 	return scenes
 }
 
-func (s *Scene) namespace() string { return fixtures.Object(s.Namespace).Unstructured().GetName() }
+func (s *Scene) namespace() string { return format.Object(s.Namespace).Unstructured().GetName() }
 
 // Portable returns the samples without the namespace of the scene.
 func (s *Scene) Portable() []*check.Sample {
 	for _, sample := range s.Samples {
-		if fixtures.Object(sample.Object).Unstructured().GetNamespace() == s.namespace() {
+		if format.Object(sample.Object).Unstructured().GetNamespace() == s.namespace() {
 			sample.Object = generate.Without(sample.Object, "metadata", "namespace")
 		}
 	}
@@ -74,34 +74,34 @@ func (s *Scene) Portable() []*check.Sample {
 }
 
 // sceneOf returns the scene of one case, or nil.
-func sceneOf(table *tables.Table, c *fixtures.LoadedCase, namespace string) *Scene {
-	vars := fixtures.Vars{Case: "sample", Namespace: namespace}
+func sceneOf(table *tables.Table, c *format.LoadedCase, namespace string) *Scene {
+	vars := format.Vars{Case: "sample", Namespace: namespace}
 	settings, err := c.ResolveNamespace(vars)
 	setup, setupErr := c.ResolveSetup(vars)
-	if err != nil || setupErr != nil || slices.ContainsFunc(c.Created, func(o fixtures.Object) bool {
-		m := &fixtures.Manifest{Object: o}
+	if err != nil || setupErr != nil || slices.ContainsFunc(c.Created, func(o format.Object) bool {
+		m := &format.Manifest{Object: o}
 		return m.IsDefinition() || m.IsAdmissionConfiguration()
 	}) {
 		return nil
 	}
-	own := fixtures.Object{"apiVersion": "v1", "kind": "Namespace"}.Unstructured()
+	own := format.Object{"apiVersion": "v1", "kind": "Namespace"}.Unstructured()
 	own.SetName(namespace)
 	own.SetLabels(settings.Labels)
 	own.SetAnnotations(settings.Annotations)
 	s := &Scene{Table: table, Context: rows.Context{Namespace: own.Object}, Objects: server.Objects(table.Manifests)}
-	shared, subjects := setup[:min(table.SharedSetup, len(setup))], []fixtures.Object{}
+	shared, subjects := setup[:min(table.SharedSetup, len(setup))], []format.Object{}
 	for i := range c.Steps {
 		step, err := c.ResolveStep(i, vars)
 		if err != nil { // it refers to the answer of another step
 			continue
 		}
-		for _, object := range []fixtures.Object{step.Create, step.Update} {
+		for _, object := range []format.Object{step.Create, step.Update} {
 			if object != nil && step.Subresource == "" {
 				s.add(object, step, step.Expect.Fails(), shared)
 			}
 		}
 		for _, object := range setup {
-			if slices.ContainsFunc([]fixtures.Object{step.Update, step.Patch, step.Delete}, isSameAs(object)) {
+			if slices.ContainsFunc([]format.Object{step.Update, step.Patch, step.Delete}, isSameAs(object)) {
 				subjects = append(subjects, object)
 				s.add(object, step, false, shared)
 			}
@@ -119,7 +119,7 @@ func sceneOf(table *tables.Table, c *fixtures.LoadedCase, namespace string) *Sce
 }
 
 // add adds an object of a step. It gets another name if the setup of the table has it, so that a row can create it.
-func (s *Scene) add(object fixtures.Object, step fixtures.Step, isDenied bool, shared []fixtures.Object) {
+func (s *Scene) add(object format.Object, step format.Step, isDenied bool, shared []format.Object) {
 	u := object.Unstructured().DeepCopy()
 	u.SetResourceVersion("")
 	if step.Namespace != nil {
@@ -138,8 +138,8 @@ func (s *Scene) add(object fixtures.Object, step fixtures.Step, isDenied bool, s
 	s.Samples = append(s.Samples, sample)
 }
 
-func isSameAs(a fixtures.Object) func(fixtures.Object) bool {
-	return func(b fixtures.Object) bool {
+func isSameAs(a format.Object) func(format.Object) bool {
+	return func(b format.Object) bool {
 		x, y := a.Unstructured(), b.Unstructured()
 		return b != nil && x.GetKind() == y.GetKind() && x.GetName() == y.GetName()
 	}

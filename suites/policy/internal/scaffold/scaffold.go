@@ -13,7 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
@@ -30,19 +30,19 @@ var ErrNoCase = errors.New("found no case")
 
 // Table returns a table for a policy or a definition, to be written into the directory of its manifest. It
 // takes bindings, params, definitions and sample objects from all.
-func Table(ctx context.Context, subject *fixtures.Manifest, all []*fixtures.Manifest, schemas *check.Schemas) (
+func Table(ctx context.Context, subject *format.Manifest, all []*format.Manifest, schemas *check.Schemas) (
 	_ string, err error) {
 	all = byDistance(subject, all)
 	needed := neededBy(subject, all)
 	manifests := tables.Complete(needed)
 	s := &server.Server{Options: target.Options{Name: target.FakeAPI}, Schemas: schemas}
 	defer func() { err = errors.Join(err, s.Stop()) }()
-	env, err := s.Start(ctx, manifests, []*fixtures.Manifest{subject})
+	env, err := s.Start(ctx, manifests, []*format.Manifest{subject})
 	if err != nil {
 		return "", err
 	}
 	w := &writer{ctx: ctx, env: env, subject: subject, all: all, denied: map[string]*check.Result{},
-		versions: rules.NewCoverage([]*fixtures.Manifest{subject})}
+		versions: rules.NewCoverage([]*format.Manifest{subject})}
 	if err := w.prepare(manifests); err != nil {
 		return "", err
 	}
@@ -63,14 +63,14 @@ func Table(ctx context.Context, subject *fixtures.Manifest, all []*fixtures.Mani
 }
 
 // byDistance returns the manifests, those in the nearest directories first.
-func byDistance(subject *fixtures.Manifest, all []*fixtures.Manifest) []*fixtures.Manifest {
-	return slices.SortedStableFunc(slices.Values(all), func(a, b *fixtures.Manifest) int {
+func byDistance(subject *format.Manifest, all []*format.Manifest) []*format.Manifest {
+	return slices.SortedStableFunc(slices.Values(all), func(a, b *format.Manifest) int {
 		return cmp.Compare(strings.Count(relative(subject, a), "../"), strings.Count(relative(subject, b), "../"))
 	})
 }
 
 // relative returns the path of the file of a manifest in the table for a subject.
-func relative(subject, m *fixtures.Manifest) string {
+func relative(subject, m *format.Manifest) string {
 	path, err := filepath.Rel(filepath.Dir(subject.Position.File), m.Position.File)
 	if err != nil {
 		path = m.Position.File
@@ -80,39 +80,39 @@ func relative(subject, m *fixtures.Manifest) string {
 
 // neededBy returns a subject and what it needs: the bindings in the first file that has some, their params,
 // and the definitions of the params and of the resources in its rules.
-func neededBy(subject *fixtures.Manifest, all []*fixtures.Manifest) []*fixtures.Manifest {
-	needed, spec := []*fixtures.Manifest{subject}, rules.SpecOf(subject)
-	addFirst := func(is func(*fixtures.Manifest) bool) {
+func neededBy(subject *format.Manifest, all []*format.Manifest) []*format.Manifest {
+	needed, spec := []*format.Manifest{subject}, rules.SpecOf(subject)
+	addFirst := func(is func(*format.Manifest) bool) {
 		if i := slices.IndexFunc(all, is); i >= 0 && !slices.Contains(needed, all[i]) {
 			needed = append(needed, all[i])
 		}
 	}
-	isParam := func(m *fixtures.Manifest) bool { return m.Object.Unstructured().GroupVersionKind() == spec.Params() }
+	isParam := func(m *format.Manifest) bool { return m.Object.Unstructured().GroupVersionKind() == spec.Params() }
 	file := ""
 	for _, binding := range all {
 		if !rules.Binds(binding, subject) || cmp.Or(file, binding.Position.File) != binding.Position.File {
 			continue
 		}
 		needed, file = append(needed, binding), binding.Position.File
-		addFirst(func(m *fixtures.Manifest) bool { return isParam(m) && rules.Selects(binding, m.Object) })
+		addFirst(func(m *format.Manifest) bool { return isParam(m) && rules.Selects(binding, m.Object) })
 	}
 	if file == "" {
 		addFirst(isParam)
 	}
 	for _, m := range all {
 		if m.IsDefinition() && subject.IsPolicy() && rules.Needs(subject, rules.DefinitionOf(m)) {
-			addFirst(func(other *fixtures.Manifest) bool { return other.IsDefinition() && other.Name() == m.Name() })
+			addFirst(func(other *format.Manifest) bool { return other.IsDefinition() && other.Name() == m.Name() })
 		}
 	}
 	return needed
 }
 
 // references returns the entries of the field manifests. The first one of needed is the subject.
-func references(needed, all []*fixtures.Manifest) []string {
+func references(needed, all []*format.Manifest) []string {
 	var entries []string
 	for _, m := range needed {
 		entry := relative(needed[0], m)
-		if slices.ContainsFunc(all, func(other *fixtures.Manifest) bool {
+		if slices.ContainsFunc(all, func(other *format.Manifest) bool {
 			return other.Position.File == m.Position.File && !slices.Contains(needed, other)
 		}) {
 			entry += "#" + m.Name()
@@ -125,8 +125,8 @@ func references(needed, all []*fixtures.Manifest) []string {
 }
 
 // prepare creates the namespace of the cases, and the params that the manifests lack.
-func (w *writer) prepare(manifests []*fixtures.Manifest) error {
-	words := rules.WordsOf([]*fixtures.Manifest{w.subject})
+func (w *writer) prepare(manifests []*format.Manifest) error {
+	words := rules.WordsOf([]*format.Manifest{w.subject})
 	namespace := w.env.NewNamespace(check.Namespace)
 	path := generate.Path{"metadata", "labels", corev1.LabelMetadataName}
 	w.namespace, _ = path.Get(namespace).(string)
@@ -157,7 +157,7 @@ func (w *writer) prepare(manifests []*fixtures.Manifest) error {
 }
 
 // newParam returns a param for a binding, with the fields that the policy reads, or nil if it needs none.
-func (w *writer) newParam(words *rules.Words, binding *fixtures.Manifest) object {
+func (w *writer) newParam(words *rules.Words, binding *format.Manifest) object {
 	kind, ref := rules.SpecOf(w.subject).ParamKind, rules.SpecOf(binding).ParamRef
 	param := object{"apiVersion": kind.APIVersion, "kind": kind.Kind}
 	if ref == nil || w.env.ResourceOf(param) == nil {

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
@@ -27,8 +27,8 @@ const (
 type writer struct {
 	ctx       context.Context
 	env       *check.Env
-	subject   *fixtures.Manifest
-	all       []*fixtures.Manifest
+	subject   *format.Manifest
+	all       []*format.Manifest
 	shared    rows.Context    // the fields of the table
 	namespace string          // of the objects, if a selector asks for a name
 	versions  *rules.Coverage // knows the rules that several versions have
@@ -115,7 +115,7 @@ func (w *writer) resources() []*check.Resource {
 // sample returns the object of a resource with which the search begins: for a definition, one of its author.
 func (w *writer) sample(r *check.Resource) object {
 	sample := w.env.NewSample(r, "sample")
-	if i := slices.IndexFunc(w.all, func(m *fixtures.Manifest) bool {
+	if i := slices.IndexFunc(w.all, func(m *format.Manifest) bool {
 		return w.subject.IsDefinition() && w.env.ResourceOf(m.Object) == r && m.Name() != ""
 	}); i >= 0 {
 		sample = w.all[i].Object

@@ -10,7 +10,7 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
@@ -35,17 +35,17 @@ type Server struct {
 }
 
 // IsShared reports whether cases may share a manifest.
-func IsShared(m *fixtures.Manifest) bool { return m.IsDefinition() || m.IsPolicy() }
+func IsShared(m *format.Manifest) bool { return m.IsDefinition() || m.IsPolicy() }
 
 // installs reports whether Install creates a manifest. A real API server gets a policy after its params, because
 // only then the runner can find out when both are in effect.
-func (s *Server) installs(m *fixtures.Manifest) bool {
+func (s *Server) installs(m *format.Manifest) bool {
 	return m.IsDefinition() || m.IsPolicy() && s.Options.Name == target.FakeAPI
 }
 
 // Install replaces the policies and the definitions by those among the manifests. It returns failures if
 // the API server rejects one of them. On fakeapi, nothing else is left of earlier cases.
-func (s *Server) Install(ctx context.Context, manifests []*fixtures.Manifest) (rejected []reports.Failure, err error) {
+func (s *Server) Install(ctx context.Context, manifests []*format.Manifest) (rejected []reports.Failure, err error) {
 	if s.Options.Name == target.FakeAPI {
 		err = s.Stop()
 	} else if s.Target != nil {
@@ -60,7 +60,7 @@ func (s *Server) Install(ctx context.Context, manifests []*fixtures.Manifest) (r
 	if err != nil {
 		return nil, err
 	}
-	var shared []*fixtures.Manifest
+	var shared []*format.Manifest
 	for _, m := range manifests {
 		if s.installs(m) {
 			shared = append(shared, WithoutConversion(m))
@@ -84,12 +84,12 @@ func (s *Server) open(ctx context.Context) (err error) {
 }
 
 // Omits reports whether cases run without a manifest. A real API server cannot skip a webhook that matches.
-func (s *Server) Omits(m *fixtures.Manifest) bool {
+func (s *Server) Omits(m *format.Manifest) bool {
 	return m.IsWebhookConfiguration() && s.Options.Name != target.FakeAPI
 }
 
 // Run runs a case, and waits until its objects are gone and no longer in effect.
-func (s *Server) Run(ctx context.Context, c *fixtures.LoadedCase) (reports.Result, error) {
+func (s *Server) Run(ctx context.Context, c *format.LoadedCase) (reports.Result, error) {
 	own := *c
 	own.Manifests = slices.DeleteFunc(slices.Clone(c.Manifests), s.installs)
 	own.Manifests = slices.DeleteFunc(own.Manifests, s.Omits)
@@ -112,17 +112,17 @@ func (s *Server) Run(ctx context.Context, c *fixtures.LoadedCase) (reports.Resul
 
 // Start installs manifests and returns an Env for those in tested. A rejected manifest is a
 // *reports.InputError.
-func (s *Server) Start(ctx context.Context, manifests, tested []*fixtures.Manifest) (*check.Env, error) {
+func (s *Server) Start(ctx context.Context, manifests, tested []*format.Manifest) (*check.Env, error) {
 	if err := asError(s.Install(ctx, manifests)); err != nil {
 		return nil, err
 	}
 	env := &check.Env{Schemas: s.Schemas}
-	return env, env.StartPolicies(s.Target, rules.Describe(manifests, tested, Objects(manifests)))
+	return env, env.StartPolicies(ctx, s.Target, rules.Describe(manifests, tested, Objects(manifests)))
 }
 
 // AddPolicies creates the policies among the manifests that Start has left out. Their params must exist.
-func (s *Server) AddPolicies(ctx context.Context, manifests []*fixtures.Manifest) error {
-	isDone := func(m *fixtures.Manifest) bool { return !m.IsPolicy() || s.installs(m) }
+func (s *Server) AddPolicies(ctx context.Context, manifests []*format.Manifest) error {
+	isDone := func(m *format.Manifest) bool { return !m.IsPolicy() || s.installs(m) }
 	_, rejected, err := runner.Install(ctx, s.Runner, slices.DeleteFunc(slices.Clone(manifests), isDone))
 	return asError(rejected, err)
 }
@@ -135,7 +135,7 @@ func asError(rejected []reports.Failure, err error) error {
 }
 
 // Objects returns the objects among the manifests that policies may read, such as params and namespaces.
-func Objects(manifests []*fixtures.Manifest) []check.Object {
+func Objects(manifests []*format.Manifest) []check.Object {
 	var objects []check.Object
 	for _, m := range manifests {
 		if !m.IsDefinition() && !m.IsAdmissionConfiguration() {
@@ -155,14 +155,14 @@ func (s *Server) Stop() error {
 }
 
 // HasConversionWebhook reports whether a manifest is a definition that Install changes.
-func HasConversionWebhook(m *fixtures.Manifest) bool {
+func HasConversionWebhook(m *format.Manifest) bool {
 	return m.IsDefinition() && generate.Path{"spec", "conversion",
 		"strategy"}.Get(generate.Object(m.Object)) == "Webhook"
 }
 
 // WithoutConversion returns a definition that needs no conversion webhook. Its objects are stored in an
 // additional version that keeps all fields, so they can be read back in the version in which they were written.
-func WithoutConversion(m *fixtures.Manifest) *fixtures.Manifest {
+func WithoutConversion(m *format.Manifest) *format.Manifest {
 	if !HasConversionWebhook(m) {
 		return m
 	}

@@ -1,0 +1,76 @@
+package layout
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/pmezard/go-difflib/difflib"
+)
+
+// The maximum number of lines of an expected or actual value, and of bytes in each line.
+const (
+	diffLimit     = 500
+	diffLineLimit = 4 << 10
+)
+
+// Difference compares an expected with an actual value. If one has several lines, it shows a
+// line-by-line diff.
+func Difference(expected, actual string) Text {
+	var t Text
+	a, b := ValueLines(expected), ValueLines(actual)
+	if len(a) <= 1 && len(b) <= 1 {
+		t.addValue(Removed, "expected: ", a)
+		t.addValue(Added, "actual:   ", b)
+		return t
+	}
+	if len(a) == 0 || len(b) == 0 {
+		t.addValue(Removed, "expected:", a)
+		t.addValue(Added, "actual:", b)
+		return t
+	}
+	t.Add(Faint, 2, "expected (-), actual (+):")
+	const context = 3
+	for i, group := range difflib.NewMatcher(a, b).GetGroupedOpCodes(context) {
+		if i > 0 {
+			t.Add(Faint, 2, "  ...")
+		}
+		for _, op := range group {
+			if op.Tag == 'e' {
+				t.addLines(Plain, "    ", a[op.I1:op.I2])
+				continue
+			}
+			t.addLines(Removed, "  - ", a[op.I1:op.I2])
+			t.addLines(Added, "  + ", b[op.J1:op.J2])
+		}
+	}
+	return t
+}
+
+// addValue adds a value without comparing it. A single line follows its label; several lines start
+// below it.
+func (t *Text) addValue(s Style, label string, lines []string) {
+	switch {
+	case len(lines) == 1:
+		t.addLines(s, "  "+label, lines)
+	case len(lines) > 1:
+		t.Add(Faint, 2, "%s", label)
+		t.addLines(s, "    ", lines)
+	}
+}
+
+// ValueLines returns the cleaned lines of a value. It cuts off the end of very long values.
+func ValueLines(s string) []string {
+	s = strings.TrimRight(Clean(s), "\n")
+	if s == "" {
+		return nil
+	}
+	lines := strings.Split(s, "\n")
+	if len(lines) > diffLimit {
+		lines = append(slices.Clip(lines[:diffLimit]), fmt.Sprintf("... %d more lines", len(lines)-diffLimit))
+	}
+	for i := range lines {
+		lines[i] = Cut(lines[i], diffLineLimit)
+	}
+	return lines
+}

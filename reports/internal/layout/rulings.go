@@ -1,0 +1,110 @@
+package layout
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// rulingPriority groups the rulings. Only those of the first group that occurs are shown.
+var rulingPriority = [][]reports.Ruling{
+	{reports.RulingInvalid},
+	{
+		reports.RulingDenied, reports.RulingFailed, reports.RulingFailedOpen,
+		reports.RulingWarned, reports.RulingAudited, reports.RulingChanged,
+	},
+	{reports.RulingAllowed},
+	{reports.RulingSkipped},
+}
+
+// Rulings summarizes the decisions of the policies on a case. It shows denials, failures, warnings
+// and changes if there are any, otherwise the policies that allowed the request, otherwise those
+// that did not apply. Among the last, policies that were skipped by an expression are shown before
+// those that were skipped by rules or selectors.
+func Rulings(all []reports.Decided) string {
+	const maxRulings = 3
+	for _, group := range rulingPriority {
+		var decisive, others []string
+		for _, d := range all {
+			text := rulingText(d)
+			switch {
+			case !slices.Contains(group, d.Ruling) || slices.Contains(decisive, text):
+			case d.Ruling == reports.RulingSkipped && len(d.Expressions) == 0:
+				others = append(others, text)
+			default:
+				decisive = append(decisive, text)
+			}
+		}
+		switch {
+		case len(decisive) > maxRulings:
+			return fmt.Sprintf("%s; and %d more", strings.Join(decisive[:maxRulings], "; "), len(decisive)-maxRulings)
+		case len(decisive) > 0:
+			return strings.Join(decisive, "; ")
+		case len(others) == 1:
+			return others[0]
+		case len(others) > 1:
+			return fmt.Sprintf("%s; and %d more", others[0], len(others)-1)
+		}
+	}
+	return ""
+}
+
+// schemaPath has the steps of the path of a validation rule that are not in the path of the field.
+var schemaPath = strings.NewReplacer(".properties", "", ".items", "[]", ".additionalProperties", "[]",
+	".x-kubernetes-validations", " rule", "].rule", "]")
+
+// ShortPath returns the path of an expression without its obvious parts. For a validation rule, it
+// returns the path of the field that has the rule.
+func ShortPath(p string) string {
+	if _, inSchema, ok := strings.Cut(p, ".openAPIV3Schema"); ok {
+		return strings.Trim(schemaPath.Replace(inSchema), ". ")
+	}
+	p = strings.TrimPrefix(p, "spec.")
+	for _, suffix := range []string{".expression", ".applyConfiguration", ".jsonPatch"} {
+		p = strings.TrimSuffix(p, suffix)
+	}
+	return p
+}
+
+// rulingText returns, for example: denied by require-owner validations[0] (policy.yaml:21).
+func rulingText(d reports.Decided) string {
+	by := map[reports.Ruling]string{
+		reports.RulingInvalid:    "invalid: ",
+		reports.RulingDenied:     "denied by ",
+		reports.RulingFailed:     "failed in ",
+		reports.RulingFailedOpen: "failed open in ",
+		reports.RulingWarned:     "warned by ",
+		reports.RulingAudited:    "audited by ",
+		reports.RulingChanged:    "changed by ",
+		reports.RulingAllowed:    "allowed by ",
+		reports.RulingSkipped:    "did not apply: ",
+	}[d.Ruling]
+	text := by + d.Policy
+	for _, expression := range d.Expressions {
+		text += " " + ShortPath(expression)
+	}
+	switch {
+	case len(d.Expressions) > 0 && d.File != "":
+		text += fmt.Sprintf(" (%s:%d)", path.Base(d.File), d.Line)
+	case d.Ruling == reports.RulingInvalid:
+		return "invalid: " + Cut(Line(d.Reason), 100)
+	case len(d.Expressions) == 0 && slices.Contains([]reports.Ruling{reports.RulingFailed, reports.RulingFailedOpen,
+		reports.RulingSkipped}, d.Ruling):
+		text += ": " + Cut(Line(d.Reason), 100)
+	}
+	return Line(text)
+}
+
+// Uncovered says which result of an expression no case covers.
+func Uncovered(p reports.PolicyCoverage, e reports.ExpressionCoverage) string {
+	return fmt.Sprintf("%s: %s %s: %s", e.Missing(), p.Name, ShortPath(e.Path), Cut(Line(e.Expression), 80))
+}
+
+// CoverageLine summarizes the expression coverage of policy tests.
+func CoverageLine(t reports.PolicyTests) string {
+	covered, all := t.Covered()
+	return fmt.Sprintf("%d of %d expression outcomes were covered", covered, all)
+}

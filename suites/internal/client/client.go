@@ -1,0 +1,165 @@
+// Package client finds the resources of an API server and sends requests to it. It sends plain HTTP
+// requests, so that suites see the exact status, headers and body of every response.
+//
+// Start with [New], [Client.ResourceOf] and [Client.Do].
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
+	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
+	"k8s.io/client-go/discovery"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/transport"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+)
+
+// Timeout is how long a response may take. API servers time out after a minute themselves.
+const Timeout = 90 * time.Second
+
+// Client is a client of one API server. It is safe for concurrent use.
+type Client struct {
+	base      *url.URL
+	admin     *http.Client
+	anonymous *http.Client
+	discovery *discovery.DiscoveryClient
+
+	mu     sync.Mutex
+	served map[schema.GroupVersion][]Resource
+}
+
+// New returns a client whose administrator has the credentials of the configuration.
+func New(config *rest.Config) (*Client, error) {
+	base, _, err := rest.DefaultServerUrlFor(config)
+	if err != nil {
+		return nil, fmt.Errorf("the target's address: %w", err)
+	}
+	admin, err := rest.HTTPClientFor(config)
+	if err != nil {
+		return nil, fmt.Errorf("create an HTTP client: %w", err)
+	}
+	anonymous, err := rest.HTTPClientFor(rest.AnonymousClientConfig(config))
+	if err != nil {
+		return nil, fmt.Errorf("create an anonymous HTTP client: %w", err)
+	}
+	discoverer, err := discovery.NewDiscoveryClientForConfigAndClient(config, admin)
+	if err != nil {
+		return nil, fmt.Errorf("create a discovery client: %w", err)
+	}
+	return &Client{
+		base: base, admin: admin, anonymous: anonymous, discovery: discoverer,
+		served: map[schema.GroupVersion][]Resource{},
+	}, nil
+}
+
+// Request is one HTTP request to the API server.
+type Request struct {
+	Method      string
+	Path        string
+	Query       url.Values
+	ContentType string
+	Headers     map[string]string
+	Body        []byte
+	// User is impersonated. Without it, the administrator sends the request, unless Anonymous is set.
+	User      *format.User
+	Anonymous bool
+	// Watch makes the client return after the first event, which becomes the object of the response.
+	Watch bool
+}
+
+// Line returns the request line for transcripts.
+func (r *Request) Line() string {
+	if len(r.Query) == 0 {
+		return r.Method + " " + r.Path
+	}
+	return r.Method + " " + r.Path + "?" + r.Query.Encode()
+}
+
+// Do sends a request and returns the response, whatever its status. An error means that there is no
+// complete response.
+func (c *Client) Do(ctx context.Context, r *Request) (*Response, error) {
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	target := strings.TrimSuffix(c.base.String(), "/") + r.Path
+	if len(r.Query) > 0 {
+		target += "?" + r.Query.Encode()
+	}
+	req, err := http.NewRequestWithContext(ctx, r.Method, target, bytes.NewReader(r.Body))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", r.Line(), err)
+	}
+	req.Header.Set("Accept", "application/json")
+	if r.ContentType != "" {
+		req.Header.Set("Content-Type", r.ContentType)
+	}
+	for name, value := range r.Headers {
+		req.Header.Set(name, value)
+	}
+	start := time.Now()
+	response, err := c.httpClient(r).Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	a := &Response{Code: response.StatusCode, AuditID: response.Header.Get(auditv1.HeaderAuditID),
+		Headers: LowerCase(response.Header)}
+	warnings, _ := utilnet.ParseWarningHeaders(response.Header.Values("Warning"))
+	for _, w := range warnings {
+		a.Warnings = append(a.Warnings, w.Text)
+	}
+	if err := a.read(response.Body, r.Watch); err != nil {
+		return nil, fmt.Errorf("%s: read the response: %w", r.Line(), err)
+	}
+	a.Duration = time.Since(start)
+	return a, nil
+}
+
+// Post creates an object as the administrator. A response with an error code is an error.
+func (c *Client) Post(ctx context.Context, path string, object any) (*Response, error) {
+	body, err := json.Marshal(object)
+	if err != nil {
+		return nil, err
+	}
+	a, err := c.Do(ctx, &Request{Method: http.MethodPost, Path: path, ContentType: runtime.ContentTypeJSON, Body: body})
+	if err != nil {
+		return nil, err
+	}
+	if !a.Succeeded() {
+		return nil, fmt.Errorf("POST %s: code %d: %s", path, a.Code, a.Problem())
+	}
+	return a, nil
+}
+
+// Close closes the idle connections.
+func (c *Client) Close() { utilnet.CloseIdleConnectionsFor(c.admin.Transport) }
+
+// httpClient returns the HTTP client with the credentials for the request.
+func (c *Client) httpClient(r *Request) *http.Client {
+	if r.Anonymous {
+		return c.anonymous
+	}
+	if r.User == nil {
+		return c.admin
+	}
+	base := c.admin.Transport
+	if base == nil {
+		base = http.DefaultTransport
+	}
+	impersonating := *c.admin
+	impersonating.Transport = transport.NewImpersonatingRoundTripper(transport.ImpersonationConfig{
+		UserName: r.User.Name, UID: r.User.UID, Groups: r.User.Groups, Extra: r.User.Extra,
+	}, base)
+	return &impersonating
+}

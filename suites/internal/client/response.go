@@ -1,0 +1,113 @@
+package client
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/client-go/kubernetes/scheme"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+)
+
+// Response is a response of an API server.
+type Response struct {
+	Code int
+	Body []byte
+	// Object is the decoded body. It is nil if the body is empty or not JSON.
+	Object any
+	// Headers has a list of strings for each name, in lower case.
+	Headers  map[string]any
+	Warnings []string
+	AuditID  string
+	Duration time.Duration
+}
+
+// Succeeded reports whether the status code is not that of an error.
+func (a *Response) Succeeded() bool { return a.Code < http.StatusBadRequest }
+
+// Field returns a string field of the object, or "" if it does not exist.
+func (a *Response) Field(path ...string) string {
+	v := a.Object
+	for _, name := range path {
+		m, _ := v.(map[string]any)
+		v = m[name]
+	}
+	s, _ := v.(string)
+	return s
+}
+
+// Problem returns the error message of a failed request in one line.
+func (a *Response) Problem() string {
+	if message := a.Field("message"); message != "" {
+		return message
+	}
+	line, _, _ := strings.Cut(strings.TrimSpace(string(a.Body)), "\n")
+	return line
+}
+
+// Err returns nil if the request has succeeded, and else an *apierrors.StatusError. The body may be
+// JSON or protobuf.
+func (a *Response) Err() error {
+	if a.Succeeded() {
+		return nil
+	}
+	var status metav1.Status
+	_, _, err := scheme.Codecs.UniversalDeserializer().Decode(a.Body, nil, &status)
+	if err != nil || status.Message == "" {
+		status.Code, status.Message = int32(a.Code), string(a.Body)
+	}
+	return &apierrors.StatusError{ErrStatus: status}
+}
+
+// read reads the body of a response. An upgraded connection has no body.
+func (a *Response) read(body io.Reader, watch bool) error {
+	if a.Code == http.StatusSwitchingProtocols {
+		return nil
+	}
+	var err error
+	if watch && a.Succeeded() {
+		a.Body, err = firstEvent(body)
+	} else {
+		a.Body, err = manifest.ReadAll(body, manifest.MaxBody)
+	}
+	if err != nil {
+		return err
+	}
+	var object any
+	if err := utiljson.Unmarshal(a.Body, &object); err == nil {
+		a.Object = object
+	}
+	return nil
+}
+
+// firstEvent reads one JSON value. It returns nil if the stream ends first.
+func firstEvent(body io.Reader) ([]byte, error) {
+	var event json.RawMessage
+	limited := &io.LimitedReader{R: body, N: manifest.MaxBody}
+	switch err := json.NewDecoder(limited).Decode(&event); {
+	case limited.N == 0:
+		return nil, manifest.TooLargeError(manifest.MaxBody)
+	case err != nil && err != io.EOF:
+		return nil, err
+	}
+	return event, nil
+}
+
+// LowerCase returns headers in the form of Response.Headers.
+func LowerCase(header http.Header) map[string]any {
+	headers := map[string]any{}
+	for name, values := range header {
+		list := make([]any, len(values))
+		for i, v := range values {
+			list[i] = v
+		}
+		headers[strings.ToLower(name)] = list
+	}
+	return headers
+}

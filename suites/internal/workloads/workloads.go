@@ -1,0 +1,98 @@
+// Package workloads knows the kinds that run pods: where their pod template is, and what the
+// controllers of kube-controller-manager create for them.
+//
+// [Template] reads a manifest. [Children] builds the objects of one controller, and [Pod] follows
+// them to the first pod.
+package workloads
+
+import (
+	"context"
+
+	corev1 "k8s.io/api/core/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/kubernetes/pkg/api/legacyscheme"
+)
+
+// TemplatePath returns the path of the pod template in a built-in kind, and whether it has one. The
+// path is empty for a pod.
+func TemplatePath(kind schema.GroupKind) (path []string, isWorkload bool) {
+	switch kind.String() {
+	case "Pod":
+		return nil, true
+	case "ReplicationController", "Deployment.apps", "ReplicaSet.apps", "StatefulSet.apps", "DaemonSet.apps",
+		"Job.batch":
+		return []string{"spec", "template"}, true
+	case "CronJob.batch":
+		return []string{"spec", "jobTemplate", "spec", "template"}, true
+	}
+	return nil, false
+}
+
+// Is reports whether a kind is a pod or a built-in workload.
+func Is(kind schema.GroupKind) bool {
+	_, isWorkload := TemplatePath(kind)
+	return isWorkload
+}
+
+// Template returns the pod template of a workload, or the metadata and the spec of a pod.
+func Template(workload *unstructured.Unstructured) (corev1.PodTemplateSpec, error) {
+	path, _ := TemplatePath(workload.GroupVersionKind().GroupKind())
+	var template corev1.PodTemplateSpec
+	fields, _, err := unstructured.NestedMap(workload.Object, path...)
+	if err != nil {
+		return template, err
+	}
+	err = runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &template)
+	return template, err
+}
+
+// Pod returns the first pod of a workload, and the service account in kube-system that creates it.
+// The workload must be the answer of an API server. Pod returns nil for a pod and for other kinds.
+func Pod(ctx context.Context, workload map[string]any) (pod *corev1.Pod, controller string, err error) {
+	manifest := unstructured.Unstructured{Object: workload}
+	kind := manifest.GroupVersionKind()
+	if path, _ := TemplatePath(kind.GroupKind()); len(path) == 0 {
+		return nil, "", nil
+	}
+	parent, err := legacyscheme.Scheme.New(kind)
+	if err != nil {
+		return nil, "", err
+	}
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(workload, parent); err != nil {
+		return nil, "", err
+	}
+	for {
+		children := Children(ctx, parent)
+		last := children[len(children)-1] // revisions and claims come first
+		if pod, isPod := last.Object.(*corev1.Pod); isPod {
+			pod.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Pod"))
+			return pod, last.Controller, nil
+		}
+		parent = last.Object
+	}
+}
+
+// HasPodSpec reports whether the schema of a custom resource describes the containers of a pod
+// anywhere. Its operator then probably creates pods, but only the operator knows how.
+func HasPodSpec(s *apiextensionsv1.JSONSchemaProps) bool {
+	if s == nil {
+		return false
+	}
+	if items := s.Properties["containers"].Items; items != nil && items.Schema != nil {
+		if _, hasImage := items.Schema.Properties["image"]; hasImage {
+			return true
+		}
+	}
+	for _, property := range s.Properties {
+		if HasPodSpec(&property) {
+			return true
+		}
+	}
+	if s.Items != nil && HasPodSpec(s.Items.Schema) {
+		return true
+	}
+	return s.AdditionalProperties != nil && HasPodSpec(s.AdditionalProperties.Schema)
+}
