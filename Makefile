@@ -55,8 +55,8 @@ versions: build ## Run the suite on a real kube-apiserver of each version; write
 NOT_TESTED := /hack/compare /hack/generate/kubectl /hack/release
 PACKAGES    = $(GO) list ./... | grep -v $(NOT_TESTED:%=-e %$$)
 
-# These tests build modules of their own, run the whole conformance suite, or fill the memory: see test-slow.
-SLOW := ^(TestModule|TestGinkgoCommand|TestPublishedModule|TestAllObjectsHaveTheLabel|TestMemory.*)$$
+# These tests build modules of their own, run all cases or all checks, or fill the memory: see test-slow.
+SLOW := ^(TestModule|TestGinkgoCommand|TestPublishedModule|TestAllObjectsHaveTheLabel|TestFindingsOccurAgain|TestNoInputIsIgnored|TestMemory.*)$$
 # With a higher GOGC, tests that start many API servers need a quarter less CPU time.
 TEST  = GOGC=400 $(GO) test -vet=off -short -timeout 20m $(TESTFLAGS)
 
@@ -79,7 +79,8 @@ test-race: ## Run the tests of concurrent code with the race detector, which nee
 
 .PHONY: test-slow
 test-slow: ## Run the slow tests that test leaves out. CI and release run them.
-	$(GO) test -vet=off -run '$(SLOW)' -timeout 20m $(TESTFLAGS) ./cmd/gatehouse ./fakeapi ./hack/release
+	$(GO) test -vet=off -run '$(SLOW)' -timeout 20m $(TESTFLAGS) ./cmd/gatehouse ./fakeapi ./hack/release \
+	  ./suites/internal/properties
 
 .PHONY: lint
 lint: ## Check gofmt, go vet and staticcheck.

@@ -1,40 +1,22 @@
-// Package reports turns the results of cases into a verdict.
+// Package reports holds what every command of Gatehouse finds, and turns it into a verdict.
 //
-// [New] makes a [Report] from a [Run]: the ledger, the target, the selection and the results.
-// report.json holds the whole Report ([WriteJSON], [ReadJSON]), so all other formats can be written
-// later from that file, and [Merge] can combine the shards of a run into one report.
+// A command begins with a [Checklist] of all that the user has given it. Only an evaluation takes an
+// [Item] off that list, and whatever is left at the end is a [Gap]. What an evaluation shows is a
+// [Finding], which breaks a [Rule]. Both are in a [Result]. A [Baseline] can accept them, and [New]
+// adds the verdict. The first row that matches decides:
 //
-// Package output writes reports in all formats, and compares them.
+//	verdict                 when                                                     exit status
+//	failed, not conformant  there is a failure; with Strict, a warning or a gap      1
+//	error                   the environment failed, the run was interrupted, or      3
+//	                        nothing was checked
+//	partial                 there is a gap                                           0
+//	passed, conformant      anything else                                            0
 //
-// # Verdicts
+// What only some commands have is a section of the result: cases, a [Ledger], the coverage of
+// expressions. No format asks which command has made a result.
 //
-// Each case has an [Outcome]: pass, fail, known-fail, not-run, warn or error. Only webhook checks
-// warn: the webhook breaks a recommendation, which affects the verdict only in strict mode.
+// report.json holds the whole [Report] ([WriteJSON], [ReadJSON]), and [Merge] combines the shards of a
+// run. Package output writes all formats, and compares reports.
 //
-// Each behavior in the ledger has a [BehaviorVerdict]. It follows from the outcomes of the cases that
-// cover the behavior. The first rule that matches decides:
-//
-//   - failed: a case failed or warned, including known failures
-//   - held: at least one case passed
-//   - not applicable: the ledger excludes the target's version, or no case applies to the target
-//   - unproven: anything else
-//
-// The run has a [Verdict]. The first rule that matches decides:
-//
-//   - error: results contradict each other or the ledger, or no case was executed
-//   - not conformant: a case failed that is not a known failure, or the list of known failures is wrong,
-//     or a webhook check in strict mode has warnings
-//   - error: a case ended in an error, or the run was interrupted
-//   - partial: only a selection or a shard was run, or an applicable must behavior is unproven
-//   - conformant with known failures: all failures are known failures
-//   - conformant: anything else
-//
-// Runs of policy tests have the verdicts passed and failed instead of conformant and not conformant.
-//
-// For people, [Report.Summary] gives the verdict on a webhook check in words, such as "failed: 2 bugs,
-// 3 warnings".
-//
-// A target can be conformant even if its should and may behaviors are unproven. But a failed case
-// counts at every level: cases for should and may behaviors only check what every server that has the
-// behavior must do. If a target differs on purpose, list the case as a known failure.
+// The API of this package may change. The schema of report.json has a version.
 package reports

@@ -3,21 +3,23 @@ package reports_test
 import (
 	"fmt"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// This example derives the verdict on a run.
+// This example checks only one of two files.
 func Example() {
-	report := reports.New(reports.Run{
-		Ledger: &format.Ledger{Behaviors: []format.Behavior{
-			{ID: "pods.create", Area: "pods", Level: format.Must, Kind: format.Documented},
-		}},
-		Target: reports.TargetInfo{Name: "kubeconfig", Version: "v1.37.3"},
-		Results: []reports.Result{
-			{ID: "pods/create/plain", Area: "pods", Behaviors: []string{"pods.create"}, Outcome: reports.Fail},
-		},
-	})
-	fmt.Println(report.Verdict, report.ExitStatus, report.Reasons)
-	// Output: not conformant 1 [1 case failed: pods/create/plain]
+	var list reports.Checklist
+	for _, name := range []string{"dev.yaml", "prod.yaml"} {
+		list.Add(reports.Item{Kind: reports.KindFile, Name: name}, reports.Gap{Reason: "nothing has read it"})
+	}
+	list.Check(reports.Item{Kind: reports.KindFile, Name: "dev.yaml"})
+
+	result := reports.Result{Unit: reports.KindFile}
+	result.AddChecklist(&list)
+	report := reports.New(result)
+	fmt.Println(report.Summary)
+	fmt.Println(report.Gaps[0].Key)
+	// Output:
+	// partial: 1 of 2 files checked
+	// gap file prod.yaml
 }

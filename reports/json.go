@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"slices"
 
 	kjson "sigs.k8s.io/json"
@@ -23,7 +24,7 @@ func WriteJSON(w io.Writer, r Report) error {
 }
 
 // ReadJSON reads a report that WriteJSON wrote. It returns an error if the file has another schema
-// version, unknown fields, or counts or verdicts that do not follow from the results. All errors
+// version, unknown fields, or a verdict that does not follow from the result. All errors
 // begin with name, such as the name of the file.
 func ReadJSON(name string, data []byte) (Report, error) {
 	r, err := readJSON(data)
@@ -52,7 +53,7 @@ func readJSON(data []byte) (Report, error) {
 	if err := errors.Join(append(strict, err)...); err != nil {
 		return Report{}, err
 	}
-	if err := cmp.Or(checkKind(r), checkWords(r)); err != nil {
+	if err := checkWords(r); err != nil {
 		return Report{}, err
 	}
 	if err := checkVerdict(r); err != nil {
@@ -83,12 +84,15 @@ func locate(data []byte, err error) error {
 // checkWords returns an error if a field has a value outside its closed list.
 func checkWords(r Report) error {
 	var errs []error
-	for i, b := range r.Behaviors {
-		at := fmt.Sprintf("behaviors[%d]", i)
+	for i, f := range r.Findings {
+		errs = append(errs, checkWord(fmt.Sprintf("findings[%d].level", i), f.Level))
+	}
+	for i, b := range cmp.Or(r.Ledger, &Ledger{}).Behaviors {
+		at := fmt.Sprintf("ledger.behaviors[%d]", i)
 		errs = append(errs, checkWord(at+".level", b.Level), checkWord(at+".kind", b.Kind))
 	}
-	for i, result := range r.Results {
-		at := fmt.Sprintf("results[%d]", i)
+	for i, result := range r.Cases {
+		at := fmt.Sprintf("cases[%d]", i)
 		errs = append(errs, checkWord(at+".outcome", result.Outcome))
 		for j, d := range result.Decided {
 			errs = append(errs, checkWord(fmt.Sprintf("%s.decided[%d].ruling", at, j), d.Ruling))
@@ -113,30 +117,20 @@ func checkWord[W word](path string, w W) error {
 	return fmt.Errorf("%s: %q is not supported: use one of %q", path, w, w.Values())
 }
 
-// checkVerdict returns an error if the report's verdict, counts, reasons or order differ from what
-// the results give.
+// checkVerdict returns an error if the verdict or the ledger of a report does not follow from the rest.
 func checkVerdict(r Report) error {
-	want := assemble(r.run())
-	if want.Verdict != r.Verdict || want.ExitStatus != r.ExitStatus {
-		return fmt.Errorf("the verdict is %q with exit status %d, but the results give %q with %d",
-			r.Verdict, r.ExitStatus, want.Verdict, want.ExitStatus)
+	want := New(r.Result)
+	if want.Verdict != r.Verdict || want.ExitStatus != r.ExitStatus || want.Summary != r.Summary {
+		return fmt.Errorf("the verdict is %q with exit status %d, but the result gives %q with %d",
+			r.Summary, r.ExitStatus, want.Summary, want.ExitStatus)
 	}
-	for i, b := range want.Behaviors {
-		if got := r.Behaviors[i]; got.Verdict != b.Verdict {
-			return fmt.Errorf("behaviors[%d].verdict: behavior %s is %q, but the cases give %q", i, b.ID,
-				got.Verdict, b.Verdict)
+	for _, c := range r.Cases {
+		if c.Outcome == Fail && !slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Case == c.ID }) {
+			return fmt.Errorf("the case %s has failed, but no finding says so", c.ID)
 		}
 	}
-	gotData, err := marshal(r)
-	if err != nil {
-		return err
-	}
-	wantData, err := marshal(want)
-	if err != nil {
-		return err
-	}
-	if !bytes.Equal(gotData, wantData) {
-		return errors.New("the counts, reasons or order do not match the results")
+	if r.Ledger != nil && !reflect.DeepEqual(r.Ledger, newLedger(r.Ledger.source(), r.Target, r.Cases)) {
+		return errors.New("the ledger does not follow from the cases")
 	}
 	return nil
 }

@@ -25,12 +25,9 @@ func TestJSONGolden(t *testing.T) {
 // TestJSONRoundTrip checks that a report read from report.json gives the same output, byte for
 // byte, in every format.
 func TestJSONRoundTrip(t *testing.T) {
-	empty := samples.Run()
-	interrupted := samples.BadRun()
-	interrupted.Interrupted = "signal: interrupt"
-	for name, run := range map[string]reports.Run{"conformant": samples.Run(samples.Passing()...),
-		"not conformant": samples.BadRun(),
-		"empty":          empty, "interrupted": interrupted} {
+	runs := samples.Runs()
+	delete(runs, "hostile") // it has an unknown outcome
+	for name, run := range runs {
 		t.Run(name, func(t *testing.T) {
 			r := reports.New(run)
 			back, err := reports.ReadJSON("report.json", []byte(samples.JSON(t, r)))
@@ -67,31 +64,29 @@ func TestReadJSONRejects(t *testing.T) {
 		"a list":        {"", "[]", "out/report.json: line 1, column 1: json: cannot unmarshal array"},
 		"another file": {"", `{"kind":"Status"}`,
 			"out/report.json: not a Gatehouse report: schemaVersion is missing"},
-		"a newer version": {`"schemaVersion": 1`, `"schemaVersion": 2`,
-			"out/report.json: schemaVersion 2 is not supported: this version of Gatehouse reads 1"},
+		"a newer version": {`"schemaVersion": 2`, `"schemaVersion": 3`,
+			"out/report.json: schemaVersion 3 is not supported: this version of Gatehouse reads 2"},
 		"a file that was cut":   {whole[len(whole)/2:], "", "unexpected end of JSON input"},
 		"two files in one":      {"", whole + whole, "after top-level value"},
 		"an unknown field":      {`"suite":`, `"suit":`, `unknown field "suit"`},
-		"an unknown field deep": {`"statement":`, `"claim":`, `unknown field "behaviors[0].claim"`},
+		"an unknown field deep": {`"statement":`, `"claim":`, `unknown field "rules[0].claim"`},
 		"a field in other case": {`"exitStatus":`, `"ExitStatus":`, `unknown field "ExitStatus"`},
 		"a field twice": {`"suite": "v0.1.0",`, `"suite": "v0.1.0", "suite": "v0.2.0",`,
 			`duplicate field "suite"`},
 		"a wrong type": {`"exitStatus": 1`, `"exitStatus": "1"`,
 			"cannot unmarshal string into Go struct field Report.exitStatus of type int"},
 		"an unknown outcome": {`"outcome": "pass"`, `"outcome": "flaky"`,
-			`results[0].outcome: "flaky" is not supported: use one of ["pass" "fail" "known-fail" "not-run" "warn" "error"]`},
+			`cases[0].outcome: "flaky" is not supported: use one of ["pass" "fail" "not-run" "error"]`},
 		"an unknown cause": {`"cause": "target"`, `"cause": "moon"`,
-			`results[2].cause: "moon" is not supported: use one of ["version" "inapplicable" "target" "deselected" "manifest" "interrupted"]`},
-		"an unknown level": {"\"level\": \"should\",\n      \"kind\": \"observed\",\n      \"sources\"",
-			"\"level\": \"shall\",\n      \"kind\": \"observed\",\n      \"sources\"",
-			`behaviors[2].level: "shall" is not supported: use one of ["must" "should" "may"]`},
-		"a mended verdict": {`"verdict": "not conformant"`, `"verdict": "conformant"`,
-			`the verdict is "conformant" with exit status 1, but the results give "not conformant" with 1`},
-		"a mended exit status": {`"exitStatus": 1`, `"exitStatus": 0`,
-			`the verdict is "not conformant" with exit status 0, but the results give "not conformant" with 1`},
-		"a mended behavior": {`"verdict": "failed"`, `"verdict": "held"`,
-			`behaviors[0].verdict: behavior webhook.match.operations.create is "held", but the cases give "failed"`},
-		"a mended count": {`"pass": 1`, `"pass": 2`, "the counts, reasons or order do not match the results"},
+			`cases[2].cause: "moon" is not supported: use one of ["version" "target" "deselected" "manifest" "interrupted"]`},
+		"an unknown level": {`"level": "failure"`, `"level": "fatal"`,
+			`findings[0].level: "fatal" is not supported: use one of ["failure" "warning" "note"]`},
+		"a mended verdict":     {`"verdict": "not conformant"`, `"verdict": "conformant"`, "but the result gives"},
+		"a mended exit status": {`"exitStatus": 1`, `"exitStatus": 0`, "with exit status 0, but the result gives"},
+		"a mended behavior":    {`"verdict": "failed"`, `"verdict": "held"`, "the ledger does not follow from the cases"},
+		"a case without its finding": {`"case": "matching-rules/operations/update"`, `"case": "other"`,
+			"the case matching-rules/operations/update has failed, but no finding says so"},
+		"a mended count": {`"pass": 1`, `"pass": 2`, "the ledger does not follow from the cases"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			data := tc.new
@@ -115,7 +110,7 @@ func TestReadJSONRejects(t *testing.T) {
 // TestJSONOfAnyBytes checks that a report with invalid UTF-8 can be written and read.
 func TestJSONOfAnyBytes(t *testing.T) {
 	run := samples.Run(samples.Result("create", 12, reports.Fail, "webhook.match.operations.create"))
-	run.Results[0].Failures = []reports.Failure{{Message: "\xff\xfe\x00<>&\u2028", Actual: "\x1b"}}
+	run.Cases[0].Failures = []reports.Failure{{Message: "\xff\xfe\x00<>&\u2028", Actual: "\x1b"}}
 	data := samples.JSON(t, reports.New(run))
 	if _, err := reports.ReadJSON("report.json", []byte(data)); err != nil {
 		t.Error(err)
@@ -126,7 +121,7 @@ func TestJSONOfAnyBytes(t *testing.T) {
 }
 
 func TestPolicyReportReadsBack(t *testing.T) {
-	r := reports.New(samples.PolicyRun(90))
+	r := reports.New(samples.PolicyRun())
 	var out bytes.Buffer
 	if err := reports.WriteJSON(&out, r); err != nil {
 		t.Fatal(err)
@@ -135,34 +130,12 @@ func TestPolicyReportReadsBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(r.PolicyTests, read.PolicyTests); diff != "" {
+	if diff := cmp.Diff(r.Coverage, read.Coverage); diff != "" {
 		t.Errorf("policies (-want +got):\n%s", diff)
 	}
 	broken := strings.Replace(out.String(), `"ruling": "denied"`, `"ruling": "rejected"`, 1)
 	if _, err := reports.ReadJSON("report.json", []byte(broken)); err == nil ||
 		!strings.Contains(err.Error(), `decided[0].ruling: "rejected" is not supported`) {
 		t.Errorf("error %v of a ruling that does not exist", err)
-	}
-}
-
-// TestWebhookCheckRoundTrip checks that report.json of a webhook check does not change when it is
-// read and written.
-func TestWebhookCheckRoundTrip(t *testing.T) {
-	var first, second bytes.Buffer
-	if err := reports.WriteJSON(&first, reports.New(samples.WebhookRun())); err != nil {
-		t.Fatal(err)
-	}
-	if err := validateJSON(t, compileSchema(t), first.Bytes()); err != nil {
-		t.Error(err)
-	}
-	read, err := reports.ReadJSON("report.json", first.Bytes())
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := reports.WriteJSON(&second, read); err != nil {
-		t.Fatal(err)
-	}
-	if first.String() != second.String() {
-		t.Error("report.json changes when it is read and written")
 	}
 }

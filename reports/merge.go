@@ -1,14 +1,10 @@
 package reports
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
 	"slices"
-	"time"
-
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 // NamedReport is a report with a name for messages, such as the name of its file.
@@ -19,7 +15,7 @@ type NamedReport struct {
 
 // Merge combines the reports of the shards of one run into the report that a run without shards
 // would have given. It returns an error if the reports do not belong to the same run, because their
-// target, ledger, selection or known failures differ, or if a shard or the result of a case occurs
+// target, ledger or selection differ, or if a shard or the result of a case occurs
 // twice. It returns a single report unchanged.
 func Merge(parts ...NamedReport) (Report, error) {
 	switch len(parts) {
@@ -28,14 +24,12 @@ func Merge(parts ...NamedReport) (Report, error) {
 	case 1:
 		return parts[0].Report, nil
 	}
-	merged := parts[0].Report.run()
+	merged := parts[0].Report.Result
 	for _, p := range parts[1:] {
 		if err := sameRun(parts[0], p); err != nil {
 			return Report{}, fmt.Errorf("%s and %s cannot be merged: %w", parts[0].Name, p.Name, err)
 		}
-		merged.Start = slices.MinFunc([]time.Time{merged.Start, p.Report.Start}, time.Time.Compare)
-		merged.End = slices.MaxFunc([]time.Time{merged.End, p.Report.End}, time.Time.Compare)
-		merged.Interrupted = cmp.Or(merged.Interrupted, p.Report.Interrupted)
+		merged.Include(p.Report.Result)
 	}
 	var err error
 	if merged.Selection.Shard, err = mergeShards(parts); err != nil {
@@ -44,10 +38,11 @@ func Merge(parts ...NamedReport) (Report, error) {
 	if merged.Selection.Shard == "" {
 		merged.Selection.Times = ""
 	}
-	if merged.Results, err = mergeResults(parts); err != nil {
+	if merged.Cases, err = mergeCases(parts); err != nil {
 		return Report{}, err
 	}
-	return assemble(merged), nil
+	merged.redoLedger()
+	return New(merged), nil
 }
 
 // MergeRuns groups reports by run and merges the shards of each run. The merged reports are in the
@@ -76,37 +71,18 @@ func MergeRuns(parts ...NamedReport) ([]Report, error) {
 	return merged, nil
 }
 
-// run returns the run from which the report was made. Its known failures are already marked.
-func (r Report) run() Run {
-	ledger := &format.Ledger{}
-	for _, b := range r.Behaviors {
-		ledger.Behaviors = append(ledger.Behaviors, b.Behavior)
-	}
-	for _, a := range r.Areas {
-		ledger.Areas = append(ledger.Areas, a.Area)
-	}
-	return Run{
-		Kind:  r.Kind,
-		Suite: r.Suite, Command: r.Command, Ledger: ledger, Target: r.Target, Webhook: r.Webhook,
-		Selection:   r.Selection,
-		Exact:       r.Exact,
-		Known:       r.Known,
-		Interrupted: r.Interrupted, Start: r.Start, End: r.End, Results: r.Results,
-		PolicyTests: r.PolicyTests,
-		Preflight:   r.Preflight,
-	}
-}
-
 // sameRun returns an error that names the difference if two reports are not of the same run. It
 // ignores the shards.
 func sameRun(a, b NamedReport) error {
 	x, y := a.Report, b.Report
 	for _, field := range []struct{ name, x, y string }{
+		{"command", x.Name, y.Name},
 		{"target", x.Target.Name, y.Target.Name},
 		{"version", x.Target.VersionText(), y.Target.VersionText()},
 		{"server", x.Target.Server, y.Target.Server},
 		{"version of Gatehouse", x.Suite, y.Suite},
 		{"--exact", fmt.Sprint(x.Exact), fmt.Sprint(y.Exact)},
+		{"--strict", fmt.Sprint(x.Strict), fmt.Sprint(y.Strict)},
 		{"--focus", x.Selection.Focus, y.Selection.Focus},
 		{"--labels", x.Selection.Labels, y.Selection.Labels},
 	} {
@@ -117,10 +93,10 @@ func sameRun(a, b NamedReport) error {
 	if shards := x.Selection.Shard != "" && y.Selection.Shard != ""; shards && x.Selection.Times != y.Selection.Times {
 		return errors.New("their cases were distributed with different --times")
 	}
-	if !reflect.DeepEqual(x.Known, y.Known) {
-		return errors.New("their known failures are different")
+	if x.Ledger == nil || y.Ledger == nil {
+		return errors.New("only runs of the conformance suite have shards")
 	}
-	if !reflect.DeepEqual(x.run().Ledger, y.run().Ledger) {
+	if !reflect.DeepEqual(x.Ledger.source(), y.Ledger.source()) {
 		return errors.New("their ledgers are different")
 	}
 	return nil
@@ -153,17 +129,17 @@ func mergeShards(parts []NamedReport) (string, error) {
 	return joinShards(all), nil
 }
 
-// mergeResults returns one result for each case. A shard can also report the cases of other shards,
+// mergeCases returns one result for each case. A shard can also report the cases of other shards,
 // as not run; the result of the shard that ran the case wins.
-func mergeResults(parts []NamedReport) ([]Result, error) {
-	var results []Result
+func mergeCases(parts []NamedReport) ([]Case, error) {
+	var results []Case
 	type place struct {
 		index int
 		part  string
 	}
 	places := map[string]place{}
 	for _, p := range parts {
-		for _, r := range p.Report.Results {
+		for _, r := range p.Report.Cases {
 			at, ok := places[r.ID]
 			switch {
 			case !ok:
@@ -179,31 +155,4 @@ func mergeResults(parts []NamedReport) ([]Result, error) {
 		}
 	}
 	return results, nil
-}
-
-// ledgerFor returns the part of the ledger that covers a result: its behaviors and their areas.
-func ledgerFor(ledger *format.Ledger, r Result) *format.Ledger {
-	out := &format.Ledger{}
-	areas := map[string]bool{r.Area: true}
-	for _, b := range ledger.Behaviors {
-		if slices.Contains(r.Behaviors, b.ID) {
-			out.Behaviors = append(out.Behaviors, b)
-			areas[b.Area] = true
-		}
-	}
-	for _, a := range ledger.Areas {
-		if areas[a.ID] {
-			out.Areas = append(out.Areas, a)
-		}
-	}
-	return out
-}
-
-// ForCase returns a report that covers only one case of r, given by its result.
-func (r Report) ForCase(result Result) Report {
-	run := r.run()
-	run.Ledger = ledgerFor(run.Ledger, result)
-	run.Selection, run.Known, run.Interrupted, run.Results = Selection{}, nil, "", []Result{result}
-	run.Start, run.End = result.Start, result.Start.Add(result.Duration)
-	return assemble(run)
 }

@@ -2,6 +2,7 @@ package reports_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,54 +13,49 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
 )
 
-// shard returns the report of shard i of n. If tell is set, it contains the cases of the other
-// shards as not run.
-func shard(whole reports.Run, i, n int, tell bool) reports.NamedReport {
-	run := whole
-	run.Selection.Shard, run.Selection.Times = reports.Shard{i, n}.String(), "of one file"
-	run.Results = nil
-	for j, r := range whole.Results {
+// shard returns the report of shard i of n, which has the cases of the other shards as not run.
+func shard(whole reports.Result, i, n int) reports.NamedReport {
+	selection := whole.Selection
+	selection.Shard, selection.Times = reports.Shard{i, n}.String(), "of one file"
+	cases := slices.Clone(whole.Cases)
+	for j, c := range cases {
 		if j%n != i-1 {
-			if !tell {
-				continue
-			}
-			r = reports.Result{ID: r.ID, Title: r.Title, Area: r.Area, Behaviors: r.Behaviors, File: r.File,
-				Line:    r.Line,
-				Outcome: reports.NotRun, Cause: reports.CauseDeselected}
+			cases[j] = reports.Case{ID: c.ID, Title: c.Title, Area: c.Area, Behaviors: c.Behaviors, File: c.File,
+				Line: c.Line, Outcome: reports.NotRun, Cause: reports.CauseDeselected}
 		}
-		run.Results = append(run.Results, r)
 	}
+	run := samples.Selected(selection, cases...)
+	run.Suite, run.Target = whole.Suite, whole.Target
+	run.Ledger.Behaviors[0].Level = whole.Ledger.Behaviors[0].Level
 	return reports.NamedReport{fmt.Sprintf("%d.json", i), reports.New(run)}
 }
 
 func TestMergeShardsIsOneRun(t *testing.T) {
-	focused := samples.Run(samples.Passing()...)
-	focused.Selection.Focus = "operations"
-	deselected := &focused.Results[2]
-	deselected.Outcome, deselected.Cause, deselected.Start, deselected.Duration = reports.NotRun,
-		reports.CauseDeselected, time.Time{}, 0
-	for name, run := range map[string]reports.Run{"conformant": samples.Run(samples.Passing()...),
-		"not conformant": samples.BadRun(),
-		"focused":        focused} {
-		for _, tell := range []bool{false, true} {
-			for n := 2; n <= 6; n++ {
-				t.Run(fmt.Sprintf("%s, %d shards, others told %t", name, n, tell), func(t *testing.T) {
-					var parts []reports.NamedReport
-					for i := n; i >= 1; i-- {
-						p := shard(run, i, n, tell)
-						p.Report.Start, p.Report.End = p.Report.Start.Add(time.Duration(i-1)*time.Minute),
-							p.Report.End.Add(-time.Duration(i-1)*time.Second)
-						parts = append(parts, p)
-					}
-					got, err := reports.Merge(parts...)
-					if err != nil {
-						t.Fatal(err)
-					}
-					if diff := cmp.Diff(samples.JSON(t, reports.New(run)), samples.JSON(t, got)); diff != "" {
-						t.Errorf("(-one run +merged):\n%s", diff)
-					}
-				})
-			}
+	cases := samples.Passing()
+	cases[2].Outcome, cases[2].Cause = reports.NotRun, reports.CauseDeselected
+	cases[2].Reason, cases[2].Start, cases[2].Duration = "not selected by --focus operations", time.Time{}, 0
+	for name, run := range map[string]reports.Result{
+		"conformant": samples.Run(samples.Passing()...), "partial": samples.Run(samples.Passing()[:2]...),
+		"not conformant": samples.Run(samples.BadRun().Cases...),
+		"focused":        samples.Selected(reports.Selection{Focus: "operations"}, cases...),
+	} {
+		for n := 2; n <= 6; n++ {
+			t.Run(fmt.Sprintf("%s, %d shards", name, n), func(t *testing.T) {
+				var parts []reports.NamedReport
+				for i := n; i >= 1; i-- {
+					p := shard(run, i, n)
+					p.Report.Start = p.Report.Start.Add(time.Duration(i-1) * time.Minute)
+					p.Report.End = p.Report.End.Add(-time.Duration(i-1) * time.Second)
+					parts = append(parts, p)
+				}
+				got, err := reports.Merge(parts...)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if diff := cmp.Diff(samples.JSON(t, reports.New(run)), samples.JSON(t, got)); diff != "" {
+					t.Errorf("(-one run +merged):\n%s", diff)
+				}
+			})
 		}
 	}
 }
@@ -77,47 +73,47 @@ func TestMergeOneReport(t *testing.T) {
 
 func TestMergeSomeShards(t *testing.T) {
 	run := samples.Run(samples.Passing()...)
-	two, err := reports.Merge(shard(run, 3, 3, false), shard(run, 1, 3, false))
+	two, err := reports.Merge(shard(run, 3, 3), shard(run, 1, 3))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if two.Verdict != reports.Partial || two.Selection.Shard != "1/3,3/3" {
+	if two.Verdict != reports.VerdictPassed || two.Selection.Shard != "1/3,3/3" {
 		t.Errorf("got %s of shards %s", two.Verdict, two.Selection.Shard)
 	}
-	all, err := reports.Merge(reports.NamedReport{"two", two}, shard(run, 2, 3, false))
+	all, err := reports.Merge(reports.NamedReport{"two", two}, shard(run, 2, 3))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if all.Verdict != reports.Conformant || all.Selection.Partial() {
+	if all.Verdict != reports.VerdictConformant || all.Selection.Partial() {
 		t.Errorf("got %s of %q", all.Verdict, all.Selection)
 	}
 }
 
 func TestMergeInterrupted(t *testing.T) {
 	run := samples.Run(samples.Passing()...)
-	second := shard(run, 2, 2, false)
-	second.Report.Interrupted = "signal: interrupt"
-	got, err := reports.Merge(shard(run, 1, 2, false), second)
+	second := shard(run, 2, 2)
+	second.Report.Error = "signal: interrupt"
+	got, err := reports.Merge(shard(run, 1, 2), second)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Verdict != reports.Inconclusive || got.Interrupted != "signal: interrupt" {
-		t.Errorf("got %s, interrupted %q", got.Verdict, got.Interrupted)
+	if got.Verdict != reports.VerdictError || got.Error != "signal: interrupt" {
+		t.Errorf("got %s, interrupted %q", got.Verdict, got.Error)
 	}
 }
 
 func TestMergeRejects(t *testing.T) {
 	run := samples.Run(samples.Passing()...)
-	one, two := shard(run, 1, 2, false), shard(run, 2, 2, false)
-	changed := func(change func(*reports.Run)) reports.NamedReport {
+	one, two := shard(run, 1, 2), shard(run, 2, 2)
+	changed := func(change func(*reports.Result)) reports.NamedReport {
 		other := samples.Run(samples.Passing()...)
 		change(&other)
-		return shard(other, 2, 2, false)
+		return shard(other, 2, 2)
 	}
 	again := one
 	again.Name = "again.json"
 	twice := two
-	twice.Report.Results = one.Report.Results
+	twice.Report.Cases = one.Report.Cases
 	otherwise := two
 	otherwise.Report.Selection.Times = "of another"
 	damaged := two
@@ -128,28 +124,25 @@ func TestMergeRejects(t *testing.T) {
 		want  string
 	}{
 		"nothing": {nil, "no reports to merge"},
-		"another target": {[]reports.NamedReport{one, changed(func(r *reports.Run) { r.Target.Name = "fakeapi" })},
+		"another target": {[]reports.NamedReport{one, changed(func(r *reports.Result) { r.Target.Name = "fakeapi" })},
 			`1.json and 2.json cannot be merged: their target is different: "envtest" and "fakeapi"`},
-		"another version": {[]reports.NamedReport{one, changed(func(r *reports.Run) { r.Target.Version = "v1.36.0" })},
+		"another version": {[]reports.NamedReport{one, changed(func(r *reports.Result) { r.Target.Version = "v1.36.0" })},
 			`their version is different: "v1.37.3" and "v1.36.0"`},
-		"another server": {[]reports.NamedReport{one, changed(func(r *reports.Run) { r.Target.Server = "https://x" })},
+		"another server": {[]reports.NamedReport{one, changed(func(r *reports.Result) { r.Target.Server = "https://x" })},
 			`their server is different: "" and "https://x"`},
-		"another Gatehouse": {[]reports.NamedReport{one, changed(func(r *reports.Run) { r.Suite = "v0.2.0" })},
+		"another Gatehouse": {[]reports.NamedReport{one, changed(func(r *reports.Result) { r.Suite = "v0.2.0" })},
 			`their version of Gatehouse is different: "v0.1.0" and "v0.2.0"`},
-		"another focus": {[]reports.NamedReport{one, changed(func(r *reports.Run) { r.Selection.Focus = "x" })},
+		"another focus": {[]reports.NamedReport{one, changed(func(r *reports.Result) { r.Selection.Focus = "x" })},
 			`their --focus is different: "" and "x"`},
-		"other labels": {[]reports.NamedReport{one, changed(func(r *reports.Run) { r.Selection.Labels = "x" })},
+		"other labels": {[]reports.NamedReport{one, changed(func(r *reports.Result) { r.Selection.Labels = "x" })},
 			`their --labels is different: "" and "x"`},
 		"other times": {[]reports.NamedReport{one, otherwise}, `their cases were distributed with different --times`},
 		"another ledger": {[]reports.NamedReport{
-			one, changed(func(r *reports.Run) { r.Ledger.Behaviors[0].Level = "may" })},
+			one, changed(func(r *reports.Result) { r.Ledger.Behaviors[0].Level = "may" })},
 			`their ledgers are different`},
-		"other known failures": {[]reports.NamedReport{one, changed(func(r *reports.Run) {
-			r.Known = []reports.KnownFailure{{ID: "x", Expires: "2026-12-31"}}
-		})}, `their known failures are different`},
 		"a whole run":   {[]reports.NamedReport{one, {"whole.json", reports.New(run)}}, "whole.json is a complete run"},
 		"a shard twice": {[]reports.NamedReport{one, again}, "shard 1/2 is in 1.json and in again.json"},
-		"another number": {[]reports.NamedReport{one, shard(run, 3, 3, false)},
+		"another number": {[]reports.NamedReport{one, shard(run, 3, 3)},
 			"1.json is one of 2 shards, but 3.json is one of 3"},
 		"a case executed twice": {[]reports.NamedReport{one, twice},
 			"case matching-rules/operations/create has a result in 1.json and in 2.json"},

@@ -13,8 +13,10 @@ type TextOptions struct {
 	Width int
 	// Color enables ANSI colors.
 	Color bool
-	// All lists every rule of a webhook check, including rules that passed, and more findings.
+	// All shows all findings with all their evidence, and what has passed.
 	All bool
+	// Out is the directory with the report files, which is named before the verdict. It may be empty.
+	Out string
 }
 
 // TerminalOptions returns the options for writing to a file. The width is that of the terminal, or

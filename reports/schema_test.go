@@ -33,11 +33,11 @@ func TestSchemaFitsReports(t *testing.T) {
 func TestSchemaRejects(t *testing.T) {
 	schema := compileSchema(t)
 	for name, change := range map[string]func(map[string]any){
-		"another version":    func(r map[string]any) { r["schemaVersion"] = 2 },
+		"another version":    func(r map[string]any) { r["schemaVersion"] = 1 },
 		"an unknown field":   func(r map[string]any) { r["color"] = "red" },
 		"a missing field":    func(r map[string]any) { delete(r, "verdict") },
 		"an unknown verdict": func(r map[string]any) { r["verdict"] = "perfect" },
-		"results of no list": func(r map[string]any) { r["results"] = map[string]any{} },
+		"cases of no list":   func(r map[string]any) { r["cases"] = map[string]any{} },
 	} {
 		var report map[string]any
 		if err := json.Unmarshal([]byte(samples.JSON(t, reports.New(samples.BadRun()))), &report); err != nil {

@@ -11,7 +11,7 @@ import (
 // timesFile is the part of report.json that holds the durations of the cases.
 type timesFile struct {
 	SchemaVersion int        `json:"schemaVersion"`
-	Results       []timeOfID `json:"results"`
+	Cases         []timeOfID `json:"cases"`
 }
 
 type timeOfID struct {
@@ -23,10 +23,10 @@ type timeOfID struct {
 // WriteTimes writes the durations of the cases. The file is much smaller than report.json. Keep it
 // to distribute the cases of later runs evenly over shards.
 func WriteTimes(w io.Writer, r Report) error {
-	file := timesFile{SchemaVersion: SchemaVersion, Results: []timeOfID{}}
-	for _, result := range r.Results {
+	file := timesFile{SchemaVersion: SchemaVersion, Cases: []timeOfID{}}
+	for _, result := range r.Cases {
 		if result.Outcome != NotRun && result.Duration > 0 {
-			file.Results = append(file.Results, timeOfID{result.ID, result.Duration})
+			file.Cases = append(file.Cases, timeOfID{result.ID, result.Duration})
 		}
 	}
 	data, err := json.MarshalIndent(file, "", " ")
@@ -53,10 +53,10 @@ func ReadTimes(name string, data []byte) (map[string]time.Duration, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	times := make(map[string]time.Duration, len(file.Results))
-	for i, r := range file.Results {
+	times := make(map[string]time.Duration, len(file.Cases))
+	for i, r := range file.Cases {
 		if r.Duration < 0 {
-			return nil, fmt.Errorf("%s: results[%d].duration: %d is negative", name, i, r.Duration)
+			return nil, fmt.Errorf("%s: cases[%d].duration: %d is negative", name, i, r.Duration)
 		}
 		if r.Duration > 0 {
 			times[r.ID] = r.Duration

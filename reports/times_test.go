@@ -39,12 +39,12 @@ func TestTimes(t *testing.T) {
 func TestReadTimesRejects(t *testing.T) {
 	for name, tc := range map[string]struct{ file, want string }{
 		"no JSON":      {"{\"schemaVersion\": 1,\n]", "f: line 2, column 1: invalid character"},
-		"another file": {`{"results": []}`, "f: not a Gatehouse report or times file"},
+		"another file": {`{"cases": []}`, "f: not a Gatehouse report or times file"},
 		"another version": {`{"schemaVersion": 9}`,
-			"f: schemaVersion 9 is not supported: this version of Gatehouse reads 1"},
-		"a wrong type": {`{"schemaVersion": 1, "results": [{"id": "a", "duration": "1s"}]}`, "f: line 1, column"},
-		"a negative time": {`{"schemaVersion": 1, "results": [{"id": "a", "duration": -1}]}`,
-			"f: results[0].duration: -1 is negative"},
+			"f: schemaVersion 9 is not supported: this version of Gatehouse reads 2"},
+		"a wrong type": {`{"schemaVersion": 2, "cases": [{"id": "a", "duration": "1s"}]}`, "f: line 1, column"},
+		"a negative time": {`{"schemaVersion": 2, "cases": [{"id": "a", "duration": -1}]}`,
+			"f: cases[0].duration: -1 is negative"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if _, err := reports.ReadTimes("f", []byte(tc.file)); err == nil ||

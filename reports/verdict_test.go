@@ -1,86 +1,145 @@
-package reports
+package reports_test
 
 import (
 	"testing"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	gocmp "github.com/google/go-cmp/cmp"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
 )
 
-func TestBehaviorVerdict(t *testing.T) {
-	of := func(o Outcome) Result { return Result{Outcome: o} }
-	notRun := func(c NotRunCause, reason string) Result { return Result{Outcome: NotRun, Cause: c, Reason: reason} }
-	version := notRun(CauseVersion, "since 1.40")
-
-	for name, tc := range map[string]struct {
-		covering []Result
-		want     BehaviorVerdict
-		reason   string
-	}{
-		"no case":                       {nil, Unproven, "no case"},
-		"one pass":                      {[]Result{of(Pass)}, Held, ""},
-		"a fail outweighs passes":       {[]Result{of(Pass), of(Fail), of(Pass)}, Failed, ""},
-		"a known failure is a failure":  {[]Result{of(Pass), of(KnownFail)}, Failed, ""},
-		"a fail outweighs an error":     {[]Result{of(Error), of(Fail)}, Failed, ""},
-		"a pass beside a case not run":  {[]Result{notRun(CauseTarget, "x"), of(Pass)}, Held, ""},
-		"a pass beside an error":        {[]Result{of(Error), of(Pass)}, Held, ""},
-		"an error alone proves nothing": {[]Result{of(Error)}, Unproven, "error"},
-		"an error and another version":  {[]Result{version, of(Error)}, Unproven, "error"},
-		"the target cannot": {[]Result{notRun(CauseTarget, "target cannot: nodes")}, Unproven,
-			"target cannot: nodes"},
-		"deselected, without a reason":    {[]Result{notRun(CauseDeselected, "")}, Unproven, "deselected"},
-		"interrupted":                     {[]Result{notRun(CauseInterrupted, "interrupted")}, Unproven, "interrupted"},
-		"no cause given":                  {[]Result{notRun("", "who knows")}, Unproven, "who knows"},
-		"all cases are of other versions": {[]Result{version, version}, NotApplicable, "since 1.40"},
-		"one case is of this version": {[]Result{version, notRun(CauseTarget, "target cannot: audit")}, Unproven,
-			"target cannot: audit"},
-		"a pass beside another version": {[]Result{version, of(Pass)}, Held, ""},
-	} {
-		t.Run(name, func(t *testing.T) {
-			got, reason := behaviorVerdict(tc.covering)
-			if got != tc.want || reason != tc.reason {
-				t.Errorf("got %s (%s), want %s (%s)", got, reason, tc.want, tc.reason)
-			}
-		})
+// newResult returns a result in which one of two webhooks may be a gap, with findings of some levels.
+func newResult(hasGap bool, levels ...reports.Level) reports.Result {
+	r := reports.Result{Unit: reports.KindWebhook, Start: samples.Start}
+	var list reports.Checklist
+	list.Check(reports.Item{Kind: reports.KindWebhook, Name: "a"})
+	if hasGap {
+		list.Add(reports.Item{Kind: reports.KindWebhook, Name: "b"}, reports.Gap{Reason: "not reached"})
 	}
+	r.AddChecklist(&list)
+	for _, level := range levels {
+		r.Add(reports.Rule{ID: "rule", Level: level}, reports.Finding{Key: string(level)})
+	}
+	return r
 }
 
-func TestExclusion(t *testing.T) {
-	since := format.Behavior{ID: "webhook.a", Since: "1.30"}
-	until := format.Behavior{ID: "webhook.b", Until: "1.21"}
-	for name, tc := range map[string]struct {
-		behavior format.Behavior
-		version  string
-		want     string
-	}{
-		"always":                   {format.Behavior{ID: "webhook.c"}, "v1.37.3", ""},
-		"before since":             {since, "v1.29.9", "only in Kubernetes 1.30 and later"},
-		"at since":                 {since, "v1.30.0", ""},
-		"a pre-release of since":   {since, "v1.30.0-alpha.1", ""},
-		"after since, as a number": {since, "v1.100.0", ""},
-		"at until, any patch":      {until, "v1.21.14", ""},
-		"after until":              {until, "v1.22.0", "only in Kubernetes 1.21 and earlier"},
-		"a vendor's version":       {until, "v1.22.3-gke.1+abc", "only in Kubernetes 1.21 and earlier"},
-		"an unreadable version":    {since, "main", ""},
-		"what webhooks owe": {format.Behavior{ID: "contract.uid"}, "v1.37.3",
-			"applies to webhooks, not to API servers"},
-		"what webhooks owe, version ?": {format.Behavior{ID: "contract.uid"}, "",
-			"applies to webhooks, not to API servers"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			if got := exclusion(tc.behavior, TargetInfo{Version: tc.version}, false); got != tc.want {
-				t.Errorf("got %q, want %q", got, tc.want)
-			}
-		})
+func TestVerdict(t *testing.T) {
+	const failure, warning, note = reports.LevelFailure, reports.LevelWarning, reports.LevelNote
+	with := func(r reports.Result, change func(*reports.Result)) reports.Result {
+		change(&r)
+		return r
 	}
-}
-
-func TestExitStatus(t *testing.T) {
-	for v, want := range map[Verdict]int{
-		Conformant: 0, ConformantWithKnownFailures: 0, Partial: 0, NotConformant: 1, Inconclusive: 3,
-		"": 3, "unheard-of": 3,
-	} {
-		if got := v.ExitStatus(); got != want {
-			t.Errorf("%q: got %d, want %d", v, got, want)
+	strict := func(r *reports.Result) { r.Strict = true }
+	interrupted := func(r *reports.Result) { r.Error = "signal: interrupt\nmore" }
+	unchecked := func(r *reports.Result) { r.Checked = []reports.Item{{Kind: reports.KindRule, Name: "rule"}} }
+	accepted := func(r *reports.Result) {
+		for i := range r.Findings {
+			r.Findings[i].Accepted = "known"
 		}
+		for i := range r.Gaps {
+			r.Gaps[i].Accepted = "known"
+		}
+	}
+	failing, inError := samples.Passing(), samples.Passing()
+	failing[0].Outcome, inError[0].Outcome = reports.Fail, reports.Error
+	selection := reports.Selection{Focus: "x"}
+	for _, tt := range []struct {
+		result reports.Result
+		status int
+		want   string
+	}{
+		{newResult(false), 0, "passed: 1 of 1 webhook checked"},
+		{newResult(false, note, warning), 0, "passed: 1 of 1 webhook checked, 1 warning"},
+		{newResult(true, warning), 0, "partial: 1 of 2 webhooks checked, 1 warning"},
+		{newResult(true, warning, failure), 1, "failed: 1 of 2 webhooks checked, 1 failure, 1 warning"},
+		{with(newResult(false, note), strict), 0, "passed: 1 of 1 webhook checked"},
+		{with(newResult(false, warning), strict), 1, "failed: 1 of 1 webhook checked, 1 warning (--strict)"},
+		{with(newResult(true), strict), 1, "failed: 1 of 2 webhooks checked (--strict)"},
+		{with(with(newResult(true, failure, warning), strict), accepted), 0,
+			"passed: 1 of 2 webhooks checked, 3 accepted by the baseline"},
+		{with(newResult(false), interrupted), 3, "error: 1 of 1 webhook checked (signal: interrupt)"},
+		{with(with(newResult(true), strict), interrupted), 3, "error: 1 of 2 webhooks checked (signal: interrupt)"},
+		{with(newResult(false, failure), interrupted), 1, "failed: 1 of 1 webhook checked, 1 failure (signal: interrupt)"},
+		{with(newResult(true), unchecked), 3, "error: 0 of 1 webhook checked (nothing was checked)"},
+		{with(with(newResult(true, failure), unchecked), accepted), 3,
+			"error: 0 of 1 webhook checked, 2 accepted by the baseline (nothing was checked)"},
+		{with(newResult(false), func(r *reports.Result) { r.Selection = selection }), 0,
+			"passed: 1 of 1 webhook checked (a selection: --focus x)"},
+
+		{samples.Run(samples.Passing()...), 0, "conformant: 3 of 3 behaviors checked"},
+		{samples.Run(samples.Passing()[:2]...), 0, "partial: 2 of 3 behaviors checked"},
+		{samples.Selected(selection, samples.Passing()[:2]...), 0,
+			"passed: 2 of 2 behaviors checked (a selection: --focus x)"},
+		{samples.Run(failing...), 1, "not conformant: 3 of 3 behaviors checked, 1 failure"},
+		{with(samples.Run(failing...), accepted), 0, "passed: 3 of 3 behaviors checked, 1 accepted by the baseline"},
+		{samples.Run(inError...), 3,
+			"error: 2 of 3 behaviors checked (1 case ended in an error: matching-rules/operations/create)"},
+		{samples.Run(), 3, "error: 0 of 3 behaviors checked (nothing was checked)"},
+		{samples.Run(append(samples.Passing(), samples.Passing()[0])...), 3,
+			"error: 3 of 3 behaviors checked (case matching-rules/operations/create has two results)"},
+		{samples.Run(append(samples.Passing(), samples.Result("x", 1, reports.Pass, "unknown"))...), 3,
+			"error: 3 of 3 behaviors checked (case matching-rules/operations/x covers a behavior that is not in the ledger)"},
+	} {
+		if got := reports.New(tt.result); got.Summary != tt.want || got.ExitStatus != tt.status {
+			t.Errorf("got %q with status %d, want %q with %d", got.Summary, got.ExitStatus, tt.want, tt.status)
+		}
+	}
+}
+
+func TestChecklist(t *testing.T) {
+	item := func(name string, requests int) reports.Item {
+		return reports.Item{Kind: reports.KindFile, Name: name, Requests: requests}
+	}
+	var list reports.Checklist
+	list.Add(item("forgotten", 0), reports.Gap{Reason: "unread"})
+	list.Add(item("read", 0), reports.Gap{Reason: "unread"})
+	list.Check(item("read", 1))
+	list.Check(item("read", 2))
+	list.Skip(item("half", 0), reports.Gap{Key: "shared", Reason: "a part"})
+	list.Check(item("half", 1))
+	list.Add(item("other", 0), reports.Gap{Key: "shared", Reason: "a part"})
+	var got reports.Result
+	got.AddChecklist(&list)
+	want := reports.Result{Checked: []reports.Item{item("read", 3)}, Gaps: []reports.Gap{
+		{Key: "gap file forgotten", Reason: "unread", Items: []reports.Item{item("forgotten", 0)}},
+		{Key: "gap shared", Reason: "a part", Items: []reports.Item{item("half", 0), item("other", 0)}},
+	}}
+	if diff := gocmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestBehaviors(t *testing.T) {
+	later := samples.Result("later", 90, reports.NotRun, "webhook.match.later")
+	later.Cause = reports.CauseTarget
+	run := samples.Run(append(samples.BadRun().Cases, later)...)
+	var got []string
+	for _, b := range run.Ledger.Behaviors {
+		got = append(got, b.ID+" "+string(b.Verdict)+" "+b.Reason)
+	}
+	want := []string{
+		"webhook.match.operations.create failed ",
+		"webhook.match.scope.namespaced failed ",
+		"webhook.match.wildcard failed ",
+		"webhook.match.later not-applicable only in Kubernetes 1.40 and later",
+		"webhook.order.by-name unproven a case ended in an error",
+		"webhook.order.parallel unproven target cannot: nodes",
+		"metrics.rejections unproven it has no case",
+	}
+	if diff := gocmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+	wantTotal := reports.Counts{
+		CaseCounts:     reports.CaseCounts{Pass: 1, Fail: 2, NotRun: 2, Error: 1},
+		BehaviorCounts: reports.BehaviorCounts{Failed: 3, Unproven: 3, NotApplicable: 1},
+	}
+	if run.Ledger.Total != wantTotal {
+		t.Errorf("got the counts %+v, want %+v", run.Ledger.Total, wantTotal)
+	}
+	// A case that has run counts more than the versions in the ledger.
+	early := samples.Run(samples.Result("later", 1, reports.Pass, "webhook.match.later"))
+	if b := early.Ledger.Behaviors[3]; b.Verdict != reports.Held {
+		t.Errorf("%s is %s", b.ID, b.Verdict)
 	}
 }

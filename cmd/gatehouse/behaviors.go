@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -10,7 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // behaviorsFlags are the flags of gatehouse behaviors.
@@ -24,19 +26,21 @@ func behaviorsCommand() *cobra.Command {
 	var flags behaviorsFlags
 	command := &cobra.Command{
 		Use:   "behaviors [--area AREA] [--changed FROM..TO] [ID]",
-		Short: "List or explain the documented behaviors of admission",
+		Short: "List or explain the behaviors of admission, and the rules of all commands",
 		Long: `Lists the behaviors in the ledger, the list of what the suite checks, by area. With an ID,
 explains one behavior: what must be true, how strictly (must, should or may), where it is documented, and
 which cases cover it. With the beginning of an ID, lists the behaviors whose ids start with it.
 
-The line of each area says how many of its behaviors are covered by cases. The area webhook-contract has no
-cases: it contains the rules for webhooks that gatehouse webhook checks.
+The line of each area says how many of its behaviors are covered by cases.
+
+The rules that the findings of all commands name come last. They are listed and explained in the same way.
 
 --changed lists what an upgrade of Kubernetes changes: for each minor version, the behaviors that end (-) and
 those that begin (+).`,
 		Example: `  gatehouse behaviors --area matching-rules
   gatehouse behaviors webhook.rules.operation.
   gatehouse behaviors webhook.rules.operation.create
+  gatehouse behaviors contract.idempotent
   gatehouse behaviors --changed 1.33..1.37`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -44,7 +48,7 @@ those that begin (+).`,
 			if err != nil {
 				return exitError{exitUsage, err}
 			}
-			return behaviors(withWebhookRules(*set), flags, strings.Join(args, ""), cmd.OutOrStdout())
+			return behaviors(set, flags, strings.Join(args, ""), cmd.OutOrStdout())
 		},
 	}
 	command.Flags().StringVar(&flags.area, "area", "", "list only the behaviors of this `AREA`")
@@ -59,23 +63,21 @@ those that begin (+).`,
 	return command
 }
 
-// withWebhookRules returns a copy of a set whose ledger also has the rules of gatehouse webhook.
-func withWebhookRules(set format.Set) *format.Set {
-	rules := webhook.Ledger()
-	set.Ledger = new(*set.Ledger)
-	set.Ledger.Areas = slices.Concat(set.Ledger.Areas, rules.Areas)
-	set.Ledger.Behaviors = slices.Concat(set.Ledger.Behaviors, rules.Behaviors)
-	return &set
-}
-
 // behaviors explains the behavior with this id, or lists the behaviors that the flags and id select.
 // The id may be empty.
 func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) error {
 	selected, area := set.Ledger.Behaviors, flags.area
+	rules := rulesWithPrefix(id)
+	if i := slices.IndexFunc(rules, func(r reports.Rule) bool { return r.ID == id }); i >= 0 {
+		return explainRule(rules[i], out)
+	}
+	if area != "" || flags.changed != "" {
+		rules = nil
+	}
 	if id != "" {
 		found, err := set.Ledger.Find(id)
-		if err != nil {
-			return exitError{exitUsage, err}
+		if err != nil && len(rules) == 0 {
+			return usageError("%w%s", err, tree.DidYouMean(id, idsOf(catalog())))
 		}
 		selected = found
 	}
@@ -91,7 +93,7 @@ func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) 
 	if len(selected) == 1 && selected[0].ID == id {
 		return explainBehavior(set, selected[0], out)
 	}
-	return listBehaviors(set, selected, area, out)
+	return cmp.Or(listBehaviors(set, selected, area, out), listRules(rules, len(selected) > 0, out))
 }
 
 // listBehaviors writes one line for each behavior, under the heading of its area.
@@ -109,15 +111,9 @@ func listBehaviors(set *format.Set, selected []format.Behavior, area string, out
 			heading = b.Area
 			a, _ := set.Ledger.Area(b.Area)
 			covered := coverage(set, func(b format.Behavior) bool { return b.Area == a.ID })
-			if isWebhookRule(set, b) {
-				covered = "checked by gatehouse webhook"
-			}
 			fmt.Fprintf(w, "%s: %s (%s)\n", a.ID, a.Description, covered)
 		}
 		cases := countCases(len(set.CasesCovering(b.ID)))
-		if isWebhookRule(set, b) {
-			cases = "gatehouse webhook"
-		}
 		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", b.ID, b.Level, b.Kind, cases)
 	}
 	if area == "" && len(selected) == len(set.Ledger.Behaviors) {
@@ -127,13 +123,12 @@ func listBehaviors(set *format.Set, selected []format.Behavior, area string, out
 }
 
 // coverage returns, for each level, how many of the selected behaviors have a case that covers them.
-// It does not count the rules of gatehouse webhook, which have no cases.
 func coverage(set *format.Set, selected func(format.Behavior) bool) string {
 	var parts []string
 	for _, level := range []format.Level{format.Must, format.Should, format.May} {
 		covered, all := 0, 0
 		for _, b := range set.Ledger.Behaviors {
-			if b.Level != level || !selected(b) || isWebhookRule(set, b) {
+			if b.Level != level || !selected(b) {
 				continue
 			}
 			all++
@@ -146,12 +141,6 @@ func coverage(set *format.Set, selected func(format.Behavior) bool) string {
 		}
 	}
 	return strings.Join(parts, ", ")
-}
-
-// isWebhookRule reports whether gatehouse webhook checks a behavior, instead of the cases of fixtures.
-func isWebhookRule(set *format.Set, b format.Behavior) bool {
-	area, _ := set.Ledger.Area(b.Area)
-	return area.CheckedBy == format.CheckedByWebhook
 }
 
 func countCases(n int) string {
@@ -182,10 +171,6 @@ func explainBehavior(set *format.Set, b format.Behavior, out io.Writer) error {
 	writeList(w, "Sources:", b.Sources)
 	if b.Notes != "" {
 		fmt.Fprintf(w, "Notes:\t%s\n", b.Notes)
-	}
-	if isWebhookRule(set, b) {
-		fmt.Fprintf(w, "Checked by:\tgatehouse webhook\n")
-		return w.Flush()
 	}
 	var cases []string
 	for _, c := range set.CasesCovering(b.ID) {

@@ -3,9 +3,12 @@ package main
 import (
 	"bytes"
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
@@ -17,7 +20,6 @@ func behaviorsSet(t *testing.T) *format.Set {
 areas:
 - {id: rules, title: Rules, description: Which requests match.}
 - {id: order, title: Order, description: What comes first.}
-- {id: contract, title: Contract, description: Rules for webhooks., checkedBy: webhook}
 behaviors:
 - id: hook.rules.create
   area: rules
@@ -31,8 +33,6 @@ behaviors:
   notes: Not an update.
 - {id: hook.rules.update, area: rules, statement: S., level: may, kind: observed, sources: [the server], api: [v1, v1beta1]}
 - {id: hook.order, area: order, statement: S., level: must, kind: observed, sources: [the server], api: [v1]}
-- {id: contract.generate-name, area: contract, statement: S., level: must, kind: documented, sources: [the server], api: [v1]}
-- {id: contract.probes, area: contract, statement: S., level: should, kind: documented, sources: [the server], api: [v1]}
 `)},
 		"rules/create.yaml": {Data: []byte(`title: Create
 behaviors: [hook.rules.create]
@@ -63,10 +63,6 @@ func TestBehaviors(t *testing.T) {
 order: What comes first. (must 0 of 1)
   hook.order  must  observed  no case
 
-contract: Rules for webhooks. (checked by gatehouse webhook)
-  contract.generate-name  must    documented  gatehouse webhook
-  contract.probes         should  documented  gatehouse webhook
-
 covered in total: must 1 of 2, may 0 of 1
 `},
 		{name: "area", area: "order", want: `order: What comes first. (must 0 of 1)
@@ -84,24 +80,23 @@ Area:        rules (Rules)
 Level:       must
 Kind:        documented, confirmed on kube-apiserver v1.37.3
 Applies to:  v1, since Kubernetes 1.30
-Ledger:      dir/behaviors.yaml:7:3
+Ledger:      dir/behaviors.yaml:6:3
 Sources:     k8s.io/api RuleWithOperations.operations
              the server
 Notes:       Not an update.
 Cases:       rules/create/one (dir/rules/create.yaml:6)
              rules/create/two (dir/rules/create.yaml:7)
 `},
-		{name: "id of a rule", id: "contract.generate-name", want: `contract.generate-name
+		{name: "beginning of the ids of rules", id: "baseline.", want: `  baseline.expired  note  No entry of the baseline has expired.
+  baseline.unused   note  Each entry of the baseline accepts a finding or a gap.
+`},
+		{name: "id of a rule", id: "baseline.expired", want: `baseline.expired
 
-  S.
+  No entry of the baseline has expired.
 
-Area:        contract (Contract)
-Level:       must
-Kind:        documented
-Applies to:  v1
-Ledger:      dir/behaviors.yaml:19:3
-Sources:     the server
-Checked by:  gatehouse webhook
+Level:   note
+Change:  Fix the cause, or set a later date.
+Source:  reports/README.md
 `},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -109,10 +104,24 @@ Checked by:  gatehouse webhook
 			if err := behaviors(set, behaviorsFlags{area: test.area}, test.id, &out); err != nil {
 				t.Fatal(err)
 			}
-			if got := out.String(); got != test.want {
+			got, _, hasRules := strings.Cut(out.String(), "\nrules of the commands:\n  case ")
+			if got != test.want || hasRules != (test.area+test.id == "") {
 				t.Errorf("got:\n%s\nwant:\n%s", got, test.want)
 			}
 		})
+	}
+}
+
+// TestCatalog checks that each rule has an id of its own, and all that reports show.
+func TestCatalog(t *testing.T) {
+	t.Parallel()
+	ids := sets.New[string]()
+	for _, rule := range catalog() {
+		if ids.Has(rule.ID) || !slices.Contains(rule.Level.Values(), string(rule.Level)) ||
+			!strings.HasSuffix(rule.Statement, ".") || rule.Source == "" {
+			t.Errorf("want a new id, a level, a sentence and a source: %+v", rule)
+		}
+		ids.Insert(rule.ID)
 	}
 }
 

@@ -21,6 +21,10 @@ func flagArguments(set *pflag.FlagSet, except ...string) []string {
 		if slices.Contains(except, f.Name) {
 			return
 		}
+		if f.Value.String() == f.NoOptDefVal && f.Value.Type() == "bool" {
+			args = append(args, "--"+f.Name)
+			return
+		}
 		values := []string{f.Value.String()}
 		if several, ok := f.Value.(pflag.SliceValue); ok {
 			values = several.GetSlice()

@@ -51,7 +51,7 @@ func TestRunAgain(t *testing.T) {
 		"policies": {
 			[]string{"policy", "test", "../../suites/policy/testdata/decided", "--coverage-min", "1"},
 			"../../suites/policy/testdata/decided/test/not-as-expected",
-			"gatehouse policy test ../../suites/policy/testdata/decided",
+			"gatehouse policy test --coverage-min=1 ../../suites/policy/testdata/decided",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -82,7 +82,7 @@ func TestRunAgain(t *testing.T) {
 			}
 			again, _, _ := runIn(shellWords(t, command)[1:])
 			var ran []string
-			for _, result := range again.Results {
+			for _, result := range again.Cases {
 				if result.Outcome != reports.NotRun {
 					ran = append(ran, result.ID)
 				}

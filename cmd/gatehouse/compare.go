@@ -26,9 +26,10 @@ The requests create, update and delete samples and variations of them. The sampl
 objects and cases in both directories, those of a webhook, and generated ones. If only one side has a definition,
 the other one gets it without its validation rules.
 
-A run without a difference does not prove that the rules are equivalent: see the coverage.
+A run without a difference does not prove that the rules are equivalent. An expression or a constraint that
+differs between the sides is a gap unless a request has shown a difference, or it was both true and false.
 
-Exit status: 0 no difference, 1 a difference, 2 invalid flag or file, 3 the environment failed.`,
+` + exitStatuses,
 		Example: `  gatehouse compare webhook:gatehouse.yaml config/crd --samples config/samples
   gatehouse compare ../main/policies policies --samples dump.yaml`,
 		Args: cobra.ExactArgs(2),
@@ -37,8 +38,9 @@ Exit status: 0 no difference, 1 a difference, 2 invalid flag or file, 3 the envi
 				return err
 			}
 			defer options.Sandbox.Close()
-			r.command = commandLine(cmd, args, "out")
-			options.Old, options.New, options.Progress = args[0], args[1], func(text string) { cmd.PrintErrln(text) }
+			options.Old, options.New, options.Focus = args[0], args[1], r.focus
+			options.Command, options.Progress = rerunLine(cmd, args), progressOf(cmd)
+			options.Strict, options.Baseline, options.WriteBaseline = r.strict, r.baseline, r.writeBaseline
 			return r.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
 				options.OnStart = onStart
 				return policy.Compare(cmd.Context(), options)
@@ -50,7 +52,7 @@ Exit status: 0 no difference, 1 a difference, 2 invalid flag or file, 3 the envi
 		"also send the objects in this `FILE|DIR`, such as a dump of a cluster; may be repeated")
 	set.BoolVar(&options.Bind, "bind", false, "bind policies that have no binding; without it, they are an error")
 	set.IntVar(&options.Inputs, "inputs", policy.DefaultInputs, "try at most `N` variations of each sample")
-	set.StringVar(&r.out, "out", "", "write junit.xml, results.sarif, report.json, report.html and report.md to this `DIR`")
+	r.addFlags(command, "the samples whose kind matches this regular `EXPRESSION`")
 	addTargetFlags(command, &options.Target, "", target.FakeAPI, target.Envtest)
 	addKubernetesVersionFlag(command)
 	return command

@@ -1,14 +1,12 @@
 package main
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/admission"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
 // completeOneOf completes a word from a fixed list.
@@ -69,7 +67,7 @@ func completeArea(_ *cobra.Command, _ []string, word string) ([]string, cobra.Sh
 		return nil, cobra.ShellCompDirectiveError
 	}
 	var found []string
-	for _, a := range slices.Concat(ledger.Areas, webhook.Ledger().Areas) {
+	for _, a := range ledger.Areas {
 		if strings.HasPrefix(a.ID, word) {
 			found = append(found, cobra.CompletionWithDesc(a.ID, a.Title))
 		}
@@ -87,10 +85,13 @@ func completeBehavior(_ *cobra.Command, args []string, word string) ([]string, c
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	var found []string
-	for _, b := range slices.Concat(ledger.Behaviors, webhook.Ledger().Behaviors) {
+	for _, b := range ledger.Behaviors {
 		if strings.HasPrefix(b.ID, word) {
 			found = append(found, cobra.CompletionWithDesc(b.ID, b.Statement))
 		}
+	}
+	for _, rule := range rulesWithPrefix(word) {
+		found = append(found, cobra.CompletionWithDesc(rule.ID, rule.Statement))
 	}
 	return found, cobra.ShellCompDirectiveNoFileComp
 }

@@ -1,15 +1,12 @@
 package main
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/admission"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
@@ -17,8 +14,8 @@ import (
 // conformanceFlags are the flags of gatehouse conformance.
 type conformanceFlags struct {
 	admission.RunOptions
-	out, flavor string
-	watch, yes  bool
+	reporter
+	watch, yes bool
 }
 
 func conformanceCommand() *cobra.Command {
@@ -43,35 +40,33 @@ its features follow that version, and its fixes follow the program. Texts that K
 compared with those of the newest version; a difference is a note, and a failure only with --exact.
 
 Selection. --focus selects cases by id or title; --labels by area, behavior, level (must, should, may),
-serial, and by what they need from the target. The verdict of a run with a selection is "partial", never
+serial, and by what they need from the target. The verdict of a run with a selection is "passed", never
 "conformant". --shard runs one of N parts, for example on several machines; gatehouse report merges their
 reports. With --times, all parts take about equally long.
 
-Known failures. --known is a YAML list of cases that are known to fail. Each entry has id, reason, expires
-(the last day, such as 2026-12-31) and optionally link. Until it expires, a known failure does not fail the
-run. The run fails if a listed case passes, if an entry has expired, or if no case has its id.
+Known failures. --baseline FILE --write-baseline writes the failures to a YAML file, in which you can add a reason
+and an expiry date to each entry. With --baseline FILE, these failures do not fail the run.
 
-Reports. --out writes junit.xml, results.sarif, report.json, report.html and report.md. For each failed case it
-also writes a directory failures/CASE with the fixture, the requests, the reviews and the responses, which
-gatehouse replay can run again. The files are first written before the run starts, so a killed run leaves
-reports that say that it did not end.
+Reports. For each failed case, --out also writes a directory failures/CASE with the fixture, the requests, the
+reviews and the responses, which gatehouse replay can run again. The files are first written before the run
+starts, so a killed run leaves reports that say that it did not end.
 
 Environment. KUBECONFIG and KUBEBUILDER_ASSETS are used as defaults. NO_COLOR and TERM=dumb turn colors off.
 If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.
 
-Exit status: 0 conformant, or all selected cases passed; 1 not conformant; 2 invalid flag or input file; 3 the
-environment or the suite failed.`,
+` + exitStatuses,
 		Example: `  gatehouse conformance --out out
   gatehouse conformance --target envtest --focus matching-rules/
   gatehouse conformance --target kubeconfig --kubeconfig ~/.kube/config --webhook-address 192.0.2.7:9443
   gatehouse conformance --labels 'must && !serial' --shard 1/3 --times times.json --out out
-  gatehouse conformance --known known.yaml --out out --junit-flavor gitlab
+  gatehouse conformance --baseline baseline.yaml --out out --junit-flavor gitlab
   gatehouse conformance --builtin fixtures --watch --focus matching-rules/operations/`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			surviveClosedOutput()
-			flags.Command = commandLine(cmd, nil, "focus", "labels", "shard", "times", "known", "out", "junit-flavor",
-				"procs", "watch", "yes")
+			flags.Command = rerunLine(cmd, nil, "labels", "shard", "times", "procs", "yes")
+			flags.Selection.Focus = flags.focus
+			flags.Strict, flags.Baseline, flags.WriteBaseline = flags.strict, flags.baseline, flags.writeBaseline
 			flags.Confirm = confirmation(cmd, flags.yes)
 			if flags.watch {
 				return watchConformance(cmd, flags)
@@ -86,8 +81,6 @@ environment or the suite failed.`,
 		"the address at which the cluster reaches webhook servers on this machine, as `HOST[:PORT[-LAST]]`")
 	addEmulationFlags(command)
 	emulateOnTarget(command, &flags.Target)
-	set.StringVar(&flags.Selection.Focus, "focus", "",
-		"run only the cases whose id or title matches this regular `EXPRESSION`")
 	set.StringVar(&flags.Selection.Labels, "labels", "",
 		"run only the cases that match this Ginkgo label `FILTER`, such as 'must && !serial'")
 	set.StringVar(&flags.Selection.Shard, "shard", "", "run only part I of N of the selected cases, as `I/N`")
@@ -98,10 +91,7 @@ environment or the suite failed.`,
 	set.StringVar(&flags.Builtin, "builtin", "",
 		"read the built-in cases from this `DIR`, such as fixtures/ in a checkout, instead of the binary")
 	set.BoolVar(&flags.Exact, "exact", false, "also fail cases in which only the wording of a message differs")
-	set.StringVar(&flags.Known, "known", "", "the list of known failures: a YAML `FILE` of id, reason, link, expires")
-	set.StringVar(&flags.out, "out", "",
-		"write junit.xml, results.sarif, report.json, report.html, report.md and failures/ to this `DIR`")
-	addFlavorFlag(command, &flags.flavor)
+	flags.addFlags(command, "the cases whose id or title matches this regular `EXPRESSION`")
 	set.IntVar(&flags.Procs, "procs", 0,
 		"the number of processes that run cases; 0 chooses a number for the target and the machine")
 	set.BoolVar(&flags.watch, "watch", false,
@@ -110,35 +100,25 @@ environment or the suite failed.`,
 	setCompletion(command, "webhook-address", cobra.NoFileCompletions)
 	setCompletion(command, "labels", completeLabels)
 	setCompletion(command, "focus", completeFocus)
-	completeFiles(command, map[string][]string{"times": {"json"}, "known": {"yaml", "yml"}}, "fixtures", "builtin",
-		"out")
+	completeFiles(command, map[string][]string{"times": {"json"}}, "fixtures", "builtin")
 	return command
 }
 
 // runConformanceSuite runs the cases and writes the reports. Its error has the exit status.
 func runConformanceSuite(ctx context.Context, cmd *cobra.Command, flags conformanceFlags) error {
-	if err := cmp.Or(flags.Target.Check(), checkFlavor(flags.flavor)); err != nil {
+	if err := flags.Target.Check(); err != nil {
 		return exitError{exitUsage, err}
 	}
 	executable, err := os.Executable()
 	if err != nil {
 		return err
 	}
-	flags.Worker, flags.Progress = []string{executable, workerArgument}, unescaped(cmd.ErrOrStderr())
-	r := reporter{out: flags.out, flavor: flags.flavor, command: flags.Command, grace: graceOnCluster}
-	flags.Failures = r.failures()
-	err = r.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
+	flags.Worker, flags.Progress = []string{executable, workerArgument}, progressOf(cmd)
+	flags.Failures, flags.grace = flags.failures(), graceOnCluster
+	return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
 		flags.OnStart = onStart
 		return admission.Run(ctx, flags.RunOptions)
 	})
-	if found, _ := output.FindBundles(flags.Failures); len(found) > 0 && isVerdict(err) {
-		replay := "to run them again: gatehouse replay"
-		if flags.Target.Name == target.Kubeconfig {
-			replay = "to compare with a plain kube-apiserver: gatehouse replay --target " + target.Envtest
-		}
-		fmt.Fprintf(cmd.OutOrStdout(), "failed cases: %s; %s %s\n", flags.Failures, replay, flags.Failures)
-	}
-	return err
 }
 
 // workerArgument is the hidden command that runs a worker of gatehouse conformance.

@@ -169,7 +169,7 @@ func TestMissingPermissions(t *testing.T) {
 	check(t, err)
 
 	got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", deniedCase)...)
-	if got.status != exitEnvironment || got.report.Verdict != reports.Inconclusive {
+	if got.status != exitEnvironment || got.report.Verdict != reports.VerdictError {
 		t.Errorf("exit status %d, verdict %s; want %d and an error", got.status, got.report.Verdict, exitEnvironment)
 	}
 	output := got.stdout + got.stderr
@@ -199,7 +199,7 @@ func TestRetryIsInAllReports(t *testing.T) {
 	if got.status != 0 {
 		t.Errorf("exit status %d, want 0: %s", got.status, got.stdout)
 	}
-	const retry = "vap-evaluation/outcome/one-false was retried after an error"
+	const retry = "it was retried after an error"
 	expectTexts(t, "the output", got.stdout, retry)
 	for _, file := range reportFiles {
 		expectTexts(t, file, readFile(t, filepath.Join(got.out, file)), retry)
@@ -366,7 +366,7 @@ func checkLabelsOfRun(t *testing.T, filter string, controllers ...string) {
 	}
 	mu.Lock()
 	defer mu.Unlock()
-	if labeled.Len() < got.report.Total.CaseCounts.Pass || unlabeled.Len() > 0 {
+	if labeled.Len() < got.report.Ledger.Total.CaseCounts.Pass || unlabeled.Len() > 0 {
 		t.Errorf("%d namespaces have the label; these objects do not: %q", labeled.Len(), sets.List(unlabeled))
 	}
 }
@@ -422,5 +422,5 @@ func TestServerWithoutWorkloads(t *testing.T) {
 	if got.status != 0 {
 		t.Errorf("exit status %d, want 0: %s%s", got.status, got.stdout, got.stderr)
 	}
-	expectTexts(t, "the output", got.stdout, "1 case: the target does not serve deployments.apps")
+	expectTexts(t, "the output", got.stdout, "the target does not serve deployments.apps", "partial: 1 of 2 behaviors")
 }

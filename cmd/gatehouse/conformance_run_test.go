@@ -89,7 +89,7 @@ func runConformance(t *testing.T, ctx context.Context, args ...string) conforman
 // outcomes returns the outcomes of the cases that writeFixtures wrote, by name.
 func (r conformanceResult) outcomes() map[string]reports.Outcome {
 	list := map[string]reports.Outcome{}
-	for _, result := range r.report.Results {
+	for _, result := range r.report.Cases {
 		if name, ok := strings.CutPrefix(result.ID, "demo-objects/read/"); ok {
 			list[name] = result.Outcome
 		}
@@ -117,11 +117,7 @@ func TestConformance(t *testing.T) {
 	if got.report.Target.Name != "fakeapi" || got.report.Target.Version == "" {
 		t.Errorf("target %+v", got.report.Target)
 	}
-	for _, path := range []string{"junit.xml", "report.json"} {
-		if !strings.Contains(got.stdout, path) {
-			t.Errorf("%s is not named in the output:\n%s", path, got.stdout)
-		}
-	}
+	expectTexts(t, "the output", got.stdout, "reports: "+got.out)
 }
 
 func TestConformanceWithFailure(t *testing.T) {
@@ -145,7 +141,7 @@ func TestConformanceWithFailure(t *testing.T) {
 func TestConformanceWithNothingExecuted(t *testing.T) {
 	t.Parallel()
 	got := runCases(t, t.Context(), "- {name: elsewhere, needs: [nodes], set: {want: \"y\"}}\n")
-	if got.status != exitEnvironment || got.report.Verdict != reports.Inconclusive {
+	if got.status != exitEnvironment || got.report.Verdict != reports.VerdictError {
 		t.Errorf("exit status %d, verdict %s; want %d and an error", got.status, got.report.Verdict, exitEnvironment)
 	}
 }
@@ -155,65 +151,46 @@ func TestConformanceInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("enough"))
 	got := runCases(t, ctx, "- {name: one, set: {want: \"y\"}}\n")
-	if got.status != exitEnvironment || got.report.Interrupted == "" {
-		t.Errorf("exit status %d, interrupted %q; want %d and why", got.status, got.report.Interrupted, exitEnvironment)
+	if got.status != exitEnvironment || got.report.Error == "" {
+		t.Errorf("exit status %d, interrupted %q; want %d and why", got.status, got.report.Error, exitEnvironment)
 	}
 	if diff := cmp.Diff(map[string]reports.Outcome{"one": reports.NotRun}, got.outcomes()); diff != "" {
 		t.Errorf("outcomes (-want +got):\n%s", diff)
 	}
 }
 
-// TestConformanceKnown checks that known failures do not fail a run, and that a wrong or expired
-// list of them does.
-func TestConformanceKnown(t *testing.T) {
+// TestConformanceBaseline checks that an accepted failure does not fail a run, until its entry expires.
+func TestConformanceBaseline(t *testing.T) {
 	t.Parallel()
 	const rows = `
 - {name: right, set: {want: "y"}}
 - {name: wrong, set: {want: z}}
 `
+	const entry = "- key: case demo-objects/read/wrong\n  reason: as our proxy does\n"
 	for name, test := range map[string]struct {
-		known   string
-		verdict reports.Verdict
-		said    []string // expected in the terminal output and in JUnit
+		baseline string
+		verdict  reports.Verdict
+		text     string // expected in the terminal output and in JUnit
 	}{
-		"a known failure": {
-			"- {id: demo-objects/read/wrong, reason: as our proxy does, expires: 9999-12-31}",
-			reports.ConformantWithKnownFailures,
-			[]string{"as our proxy does", "1 known failure"},
-		},
+		"an accepted failure": {entry, reports.VerdictPassed, "as our proxy does"},
 		"an expired entry": {
-			"- {id: demo-objects/read/wrong, reason: as our proxy does, expires: 2020-12-31}", reports.NotConformant,
-			[]string{"known failure, expired on 2020-12-31: as our proxy does"},
+			entry + "  expires: 2020-12-31", reports.VerdictNotConformant, "expired on 2020-12-31: case demo-objects/read/wrong",
 		},
-		"an unexpected pass": {
-			"- {id: demo-objects/read/wrong, reason: x, expires: 9999-12-31}\n- {id: demo-objects/read/right, reason: as our proxy does, expires: 9999-12-31}",
-			reports.NotConformant,
-			[]string{"listed as a known failure (as our proxy does), but it passed: remove it from the list"},
+		"a case that passes": {
+			entry + "- key: case demo-objects/read/right", reports.VerdictPassed, "no longer occurs: case demo-objects/read/right",
 		},
-		"no such case": {
-			"- {id: demo-objects/read/wrong, reason: x, expires: 9999-12-31}\n- {id: demo-objects/read/gone, reason: x, expires: 9999-12-31}",
-			reports.NotConformant,
-			[]string{"the known failure demo-objects/read/gone names a case that does not exist"},
+		"an unknown case": {
+			entry + "- key: case demo-objects/read/gone", reports.VerdictPassed, "no longer occurs: case demo-objects/read/gone",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			file := filepath.Join(t.TempDir(), "known.yaml")
-			if err := os.WriteFile(file, []byte(test.known), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			got := runCases(t, t.Context(), rows, "--known", file)
+			got := runCases(t, t.Context(), rows, "--all", "--baseline",
+				writeFile(t, t.TempDir(), "b.yaml", test.baseline))
 			if got.report.Verdict != test.verdict || got.status != test.verdict.ExitStatus() {
 				t.Errorf("%s with exit status %d, want %s", got.report.Verdict, got.status, test.verdict)
 			}
-			for _, text := range test.said {
-				if unwrapped := strings.Join(strings.Fields(got.stdout), " "); !strings.Contains(unwrapped, text) ||
-					!strings.Contains(got.junit, text) {
-					t.Errorf("%q is not in the summary or not in JUnit:\n%s\n%s", text, got.stdout, got.junit)
-				}
-			}
-			if len(got.report.Known) == 0 {
-				t.Error("report.json does not contain the list")
-			}
+			expectTexts(t, "the output", strings.Join(strings.Fields(got.stdout), " "), test.text)
+			expectTexts(t, "JUnit", got.junit, test.text)
 		})
 	}
 }
@@ -225,7 +202,7 @@ func TestReplay(t *testing.T) {
 	got := runCases(t, t.Context(), "- {name: right, set: {want: \"y\"}}\n- {name: wrong, set: {want: z}}\n")
 	failures := filepath.Join(got.out, "failures")
 	bundle := filepath.Join(failures, "demo-objects", "read", "wrong")
-	if !strings.Contains(got.stdout, "gatehouse replay "+failures) {
+	if !strings.Contains(got.stdout, "gatehouse replay "+bundle) {
 		t.Errorf("the summary does not say how to run it again:\n%s", got.stdout)
 	}
 	replay := func(args ...string) (status int, said string) {
@@ -233,8 +210,7 @@ func TestReplay(t *testing.T) {
 		status = run(t.Context(), append([]string{"replay"}, args...), &stdout, &stderr)
 		return status, stdout.String() + stderr.String()
 	}
-	if status, said := replay(bundle); status != exitNotConformant ||
-		!strings.Contains(said, "the result is the same as before") {
+	if status, said := replay(bundle); status != exitNotConformant || !strings.Contains(said, "FAIL case demo-objects/read/wrong") {
 		t.Errorf("as it is: exit status %d, said %s", status, said)
 	}
 	table := filepath.Join(bundle, "fixture", "demo-objects", "read.yaml")
@@ -242,15 +218,15 @@ func TestReplay(t *testing.T) {
 	if err := os.WriteFile(table, []byte(mended), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if status, said := replay(failures); status != 0 || !strings.Contains(said, "the case passes now") {
+	if status, said := replay(failures); status != 0 || !strings.Contains(said, "passed: 1 of 1 case checked") {
 		t.Errorf("mended: exit status %d, said %s", status, said)
 	}
 	for name, test := range map[string]struct {
 		args []string
 		want string
 	}{
-		"no directory":      {nil, "want the directory of a failed case"},
-		"no bundle":         {[]string{t.TempDir()}, "found no failed case"},
+		"no directory":      {nil, "want the directory of a saved finding"},
+		"no bundle":         {[]string{t.TempDir()}, "found no saved finding"},
 		"missing directory": {[]string{"/nonexistent"}, "/nonexistent"},
 		"unknown target":    {[]string{bundle, "--target", "kind"}, `"kind" for "--target" flag: want fakeapi or envtest`},
 		"wrong flag": {[]string{bundle, "--assets", "x"},
@@ -291,7 +267,7 @@ func TestMergedShards(t *testing.T) {
 					append([]string{"--builtin", builtin, "--shard", shard}, flags...)...)
 				args = append(args, "--from", got.out)
 				// With times, a shard may consist of a single slow case.
-				if n := got.report.Total.CaseCounts.Executed(); n == 0 || flags == nil && (n < 2 || n > 4) {
+				if n := got.report.Ledger.Total.CaseCounts.Executed(); n == 0 || flags == nil && (n < 2 || n > 4) {
 					t.Errorf("shard %s executes %d of 8 cases", shard, n)
 				}
 			}
@@ -312,8 +288,8 @@ func TestMergedShards(t *testing.T) {
 // withoutTimes returns the report without start times and durations.
 func withoutTimes(r reports.Report) reports.Report {
 	r.Start, r.End = time.Time{}, time.Time{}
-	for i := range r.Results {
-		r.Results[i].Start, r.Results[i].Duration = time.Time{}, 0
+	for i := range r.Cases {
+		r.Cases[i].Start, r.Cases[i].Duration = time.Time{}, 0
 	}
 	return r
 }
@@ -327,8 +303,8 @@ func TestConformanceWatch(t *testing.T) {
 	go func() { ended <- run(ctx, []string{"conformance", "--builtin", dir, "--watch"}, output, output) }()
 	defer func() { cancel(); <-ended }()
 	g := gomega.NewWithT(t)
-	g.Eventually(output, time.Minute).Should(gbytes.Say("(?s)verdict: conformant.*waiting for changes"))
+	g.Eventually(output, time.Minute).Should(gbytes.Say("(?s)\\nconformant: .*waiting for changes"))
 	table := filepath.Join(dir, "demo-objects", "read.yaml")
 	check(t, os.WriteFile(table, []byte(readFile(t, table)+"- {name: two, set: {want: z}}\n"), 0o600))
-	g.Eventually(output, time.Minute).Should(gbytes.Say("(?s)FAIL demo-objects/read/two.*verdict: not conformant"))
+	g.Eventually(output, time.Minute).Should(gbytes.Say("(?s)FAIL demo-objects/read/two.*\nnot conformant: "))
 }

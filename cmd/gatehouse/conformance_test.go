@@ -40,7 +40,7 @@ func TestConformanceUsage(t *testing.T) {
 		"near a flag": {[]string{"--tarjet", "x"}, `unknown flag: --tarjet; did you mean "--target"?`},
 		"flavor": {[]string{"--junit-flavor", "gitlub"},
 			`--junit-flavor is "gitlub": want portable, gitlab, github or testgrid; did you mean`},
-		"missing known file": {[]string{"--known", "/nonexistent"}, "open /nonexistent"},
+		"missing baseline":   {[]string{"--baseline", "/nonexistent"}, "open /nonexistent"},
 		"missing times file": {[]string{"--times", "/nonexistent"}, "open /nonexistent"},
 		"nothing to watch": {[]string{"--watch"},
 			"--watch: set --fixtures or --builtin to the directories to watch"},

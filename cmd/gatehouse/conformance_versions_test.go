@@ -22,7 +22,7 @@ func TestConformanceExact(t *testing.T) {
 - {name: same, set: {want: "y"}}
 `
 	noted := runCases(t, t.Context(), rows)
-	if noted.report.Verdict != reports.Conformant || len(noted.report.WithOtherWording()) != 1 {
+	if noted.report.Verdict != reports.VerdictConformant || noted.report.Rule("case.wording").ID == "" {
 		t.Errorf("want a conformant run with one note, got:\n%s", noted.stdout)
 	}
 	page, err := os.ReadFile(filepath.Join(noted.out, "report.html"))
@@ -30,13 +30,13 @@ func TestConformanceExact(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, text := range map[string]string{"stdout": noted.stdout, "junit.xml": noted.junit, "page": string(page)} {
-		if !strings.Contains(text, "other wording at ") {
+		if !strings.Contains(text, "case.wording") {
 			t.Errorf("%s does not show the note:\n%s", name, text)
 		}
 	}
 
 	exact := runCases(t, t.Context(), rows, "--exact")
-	if exact.status != exitNotConformant || exact.report.Total.CaseCounts.Fail != 1 {
+	if exact.status != exitNotConformant || exact.report.Ledger.Total.CaseCounts.Fail != 1 {
 		t.Errorf("with --exact, want one failure, got:\n%s", exact.stdout)
 	}
 	var out bytes.Buffer
@@ -89,7 +89,7 @@ func TestConformanceEmulation(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := map[string]reports.Outcome{}
-	for _, result := range read[0].Report.Results {
+	for _, result := range read[0].Report.Cases {
 		if result.Cause != reports.CauseDeselected {
 			got[result.ID] = result.Outcome
 		}

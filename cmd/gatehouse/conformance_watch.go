@@ -40,7 +40,8 @@ func watchConformance(cmd *cobra.Command, flags conformanceFlags) error {
 	}
 	return watchCommand(cmd, dirs, func(ctx context.Context, changed []string) error {
 		flags := flags
-		if flags.Files = changedFiles(dirs, changed); len(flags.Files) > 0 && flags.Selection.Focus == "" {
+		flags.Files = changedFiles(dirs, changed)
+		if len(flags.Files) > 0 && flags.Selection.Focus == "" {
 			flags.Selection.Focus = focusOn(flags.Files)
 		}
 		return runConformanceSuite(ctx, cmd, flags)
@@ -55,7 +56,8 @@ func changedFiles(dirs, changed []string) []string {
 		file := ""
 		for _, dir := range dirs {
 			inside, err := filepath.Rel(dir, name)
-			if inside = filepath.ToSlash(inside); err == nil && strings.Count(inside, "/") == 1 &&
+			inside = filepath.ToSlash(inside)
+			if err == nil && strings.Count(inside, "/") == 1 &&
 				!strings.HasPrefix(inside, "../") {
 				file = inside
 			}

@@ -37,11 +37,9 @@ Then the command edits these objects, and warns about rules that fail, exceed th
 Conversion webhooks are not called.
 
 The built-in API server needs no setup. --target envtest sends the objects to a real API server, which does not
-report the results of single rules. --out writes junit.xml, results.sarif, report.json, report.html and
-report.md.
+report the results of single rules.
 
-Exit status: 0 all cases passed (there may be warnings), 1 a case failed, the coverage is below --coverage-min,
-or there are warnings with --strict, 2 invalid flag, manifest or table, 3 the environment failed.`,
+` + exitStatuses,
 		Example: `  gatehouse crd test config/crd
   gatehouse crd test --crds config/crd/bases --coverage-min 90 test/crd`,
 		Args: func(_ *cobra.Command, args []string) error {

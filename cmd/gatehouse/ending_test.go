@@ -22,7 +22,7 @@ func TestFirstSignalEndsReading(t *testing.T) {
 	t.Parallel()
 	for _, line := range []string{
 		"preflight pipe --out out", "policy test pipe", "serve --load pipe", "report --from pipe",
-		"webhook --config pipe", "conformance --known pipe",
+		"webhook --config pipe", "conformance --baseline pipe",
 	} {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()

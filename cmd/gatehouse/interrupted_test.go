@@ -27,6 +27,7 @@ func reportingCommands(t *testing.T) map[string][]string {
 	return map[string][]string{
 		"conformance": {"conformance", "--builtin", writeFixtures(t, "- {name: one, set: {want: \"y\"}}\n")},
 		"policy test": {"policy", "test", "../../suites/policy/examples/service-account-use"},
+		"preflight":   {"preflight", preflightExample + "cluster.yaml"},
 		"webhook":     {"webhook", "--config", filepath.Join(dir, "gatehouse.yaml")},
 	}
 }
@@ -65,9 +66,8 @@ func TestInterruptedRunsReport(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if c := report.Total.CaseCounts; report.Verdict != reports.Inconclusive || c.Executed() > 0 ||
-				c.NotRun == 0 {
-				t.Errorf("verdict %s, %+v", report.Verdict, c)
+			if !strings.HasPrefix(report.Summary, "error: 0 of ") || len(report.Gaps) == 0 {
+				t.Errorf("got %d gaps and %s", len(report.Gaps), report.Summary)
 			}
 		})
 	}

@@ -39,7 +39,7 @@ func TestLimitsOfInputs(t *testing.T) {
 		"serve --admission-control-config-file aliases.yaml": "aliases.yaml:37:3" + tooMany,
 		"policy test second.yaml":                            "second.yaml:39:3" + tooMany,
 		"webhook --config aliases.yaml":                      "aliases.yaml:37:3" + tooMany,
-		"conformance --known aliases.yaml":                   "aliases.yaml:37:3" + tooMany,
+		"conformance --baseline aliases.yaml":                "aliases.yaml:37:3" + tooMany,
 		"serve --load /dev/zero":                             tooLarge,
 		"policy test /dev/zero":                              tooLarge,
 		"report --from /dev/zero":                            tooLarge,

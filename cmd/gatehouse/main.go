@@ -54,9 +54,6 @@ func exitWith(status int) error {
 	return exitError{status, errors.New("")}
 }
 
-// isVerdict reports whether exitWith has returned the error.
-func isVerdict(err error) bool { return err == nil || err.Error() == "" }
-
 func usageError(format string, args ...any) error {
 	return exitError{exitUsage, fmt.Errorf(format, args...)}
 }
@@ -169,7 +166,7 @@ func rootCommand() *cobra.Command {
 		Long: `Gatehouse tests Kubernetes admission. It contains a fake API server for tests, a conformance
 suite for API servers, and checks for webhooks and admission policies.
 
-Exit status: 0 passed, 1 failed or not conformant, 2 invalid flag or input file, 3 the environment failed.`,
+` + exitStatuses,
 		Example: `  gatehouse conformance --out out
   gatehouse serve --explain
   gatehouse behaviors webhook.rules.

@@ -36,19 +36,14 @@ type tableFlags struct {
 
 // addTableFlags adds the flags that all commands that run tables have.
 func addTableFlags(command *cobra.Command, flags *tableFlags) {
+	flags.addFlags(command, "the cases whose id or title matches this regular `EXPRESSION`")
 	set := command.Flags()
-	set.StringVar(&flags.Focus, "focus", "", "run only the cases whose id or title matches this regular `EXPRESSION`")
-	set.StringVar(&flags.out, "out", "",
-		"write junit.xml, results.sarif, report.json, report.html and report.md to this `DIR`")
 	set.IntVar(&flags.CoverageMin, "coverage-min", 0,
 		"fail if the cases cover less than this `PERCENT` of the expressions' outcomes")
 	set.BoolVar(&flags.Explain, "explain", false, "print what was decided in each case, and why, also if it passed")
 	set.BoolVar(&flags.watch, "watch", false, "run again whenever YAML files in the given directories change")
 	set.IntVar(&flags.Inputs, "inputs", policy.DefaultInputs,
 		"try at most `N` variations of each object in the cases; 0 generates no requests")
-	set.BoolVar(&flags.Strict, "strict", false, "let warnings fail the run")
-	set.StringVar(&flags.Baseline, "baseline", "", "let the known warnings in this `FILE` pass")
-	set.BoolVar(&flags.WriteBaseline, "write-baseline", false, "write all warnings to the file of --baseline")
 	flags.Target.Name = target.FakeAPI
 	addTargetFlags(command, &flags.Target, "", target.FakeAPI, target.Envtest)
 	addKubernetesVersionFlag(command)
@@ -59,8 +54,8 @@ func policyTestCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "test DIR|FILE...",
 		Short: "Run tables of cases against admission policies",
-		Long: `Runs tables of cases against policies. Reports which expression decided each case, and which
-expressions were never true or never false in any case.
+		Long: `Runs tables of cases against policies. With --all, it also reports which expression decided each case,
+and which expressions were never true or never false. A policy that applies to no case is a gap.
 
 A DIR contains manifests (policies, bindings, and the definitions, params and namespaces that they need) and
 tables. Tables are YAML files with cases:
@@ -80,11 +75,9 @@ fields and resources. A warning has a row that shows the mistake, which you can 
 generate. It ignores objects that the policies do not need.
 
 The built-in API server needs no setup. --target envtest runs the cases on a real API server, one after the
-other and without coverage and warnings. --out writes junit.xml, results.sarif, report.json,
-report.html and report.md.
+other and without coverage and warnings.
 
-Exit status: 0 all cases passed (there may be warnings), 1 a case failed, the coverage is below --coverage-min,
-or there are warnings with --strict, 2 invalid flag, manifest or table, 3 the environment failed.`,
+` + exitStatuses,
 		Example: `  gatehouse policy test policies/
   gatehouse policy test --coverage-min 100 --out out policies/
   gatehouse policy test --policies overlays/prod tests/
@@ -111,15 +104,13 @@ or there are warnings with --strict, 2 invalid flag, manifest or table, 3 the en
 // runTablesCommand runs the tables at these paths, with --watch after every change again until ctx
 // is done.
 func runTablesCommand(cmd *cobra.Command, flags tableFlags, paths []string) error {
-	flags.command = commandLine(cmd, paths, "focus", "out", "coverage-min", "explain", "watch", "write-baseline")
-	flags.Paths, flags.Stdin, flags.Progress = paths, cmd.InOrStdin(), func(text string) { cmd.PrintErrln(text) }
+	flags.Paths, flags.Stdin, flags.Focus = paths, cmd.InOrStdin(), flags.focus
+	flags.Command, flags.Progress = rerunLine(cmd, paths, "explain"), progressOf(cmd)
+	flags.Strict, flags.Baseline, flags.WriteBaseline = flags.strict, flags.baseline, flags.writeBaseline
 	if flags.Inputs == 0 {
 		flags.Inputs = -1
 	}
 	test := func(ctx context.Context) (err error) {
-		if err := checkBaseline(ctx, flags.Baseline, flags.WriteBaseline); err != nil {
-			return err
-		}
 		if flags.Sandbox, err = newSandbox(ctx, slices.Concat(paths, flags.Manifests)...); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -51,7 +52,9 @@ func initTables(cmd *cobra.Command, options policy.InitOptions) (err error) {
 	}
 	defer options.Sandbox.Close()
 	options.Log = func(line string) { fmt.Fprintln(cmd.OutOrStdout(), line) }
-	if err := policy.Init(cmd.Context(), options); err != nil {
+	if err := policy.Init(cmd.Context(), options); errors.Is(err, policy.ErrInvalid) {
+		return exitError{exitNotConformant, err}
+	} else if err != nil {
 		return err
 	}
 	options.Log(fmt.Sprintf("next: read the tables, and run %s test %s", cmd.Parent().CommandPath(), options.Dir))

@@ -24,26 +24,26 @@ func TestPolicyTest(t *testing.T) {
 		stdout string
 		stderr string
 	}{
-		"passed": {[]string{examples + "required-labels"}, 0, "verdict: passed", ""},
-		"deciding rule": {[]string{examples + "required-labels"}, 0,
-			"no-labels                           denied by required-labels validations[0] (policy.yaml:22)", ""},
-		"coverage": {[]string{examples + "required-labels", "--coverage-min", "100"}, 0,
+		"passed": {[]string{examples + "required-labels"}, 0, "passed: ", ""},
+		"deciding rule": {[]string{examples + "required-labels", "--all"}, 0,
+			"no-labels  denied by required-labels validations[0] (policy.yaml:22)", ""},
+		"coverage": {[]string{examples + "required-labels", "--coverage-min", "100", "--all"}, 0,
 			"required-labels        9 of 9  100%", ""},
 		"explained": {[]string{examples + "required-labels", "--explain"}, 0,
-			"        CREATE deployments.apps all-there-", ""},
-		"a failure":           {[]string{decided, "--focus", "not-as-expected"}, 1, "FAIL  not-as-expected", ""},
+			"  CREATE deployments.apps all-there-", ""},
+		"a failure":           {[]string{decided, "--focus", "not-as-expected"}, 1, "FAIL case " + decided + "/test/not-as-expected", ""},
 		"too little coverage": {[]string{decided, "--coverage-min", "100"}, 1, "but at least 100% is required", ""},
-		"a selection":         {[]string{decided, "--focus", "/denied"}, 0, "verdict: partial", ""},
+		"a selection":         {[]string{decided, "--focus", "/denied"}, 0, "passed: 1 of 1 case checked (a selection: --focus /denied)", ""},
 		"no binding": {[]string{"../../suites/policy/testdata/unbound"}, exitUsage, "",
 			"unbound/policy.yaml:1:1: the policy unbound has no binding, so it has no effect"},
-		"bound by a flag": {[]string{"../../suites/policy/testdata/unbound", "--bind"}, 0,
+		"bound by a flag": {[]string{"../../suites/policy/testdata/unbound", "--bind", "--all"}, 0,
 			"denied by unbound validations[0]", ""},
 		"generated policies": {[]string{generated + "tests", "--policies", generated + "policies.yaml",
-			"--coverage-min", "100"}, 0, "denied by generated validations[0] (policies.yaml:22)", ""},
+			"--coverage-min", "100", "--all"}, 0, "denied by generated validations[0] (policies.yaml:22)", ""},
 		"missing policies": {[]string{generated + "tests", "--policies", "none.yaml"}, exitUsage, "",
 			"none.yaml: no such file or directory"},
 		"a rejected manifest": {[]string{decided + "/rejected"}, 1,
-			"not run: 1 case: the API server rejected the manifest at", ""},
+			"the API server rejects the manifest at", ""},
 		"no arguments": {nil, exitUsage, "", "want at least one directory or file with policies and tables"},
 		"no table": {[]string{examples + "required-labels/policy.yaml"}, exitUsage, "",
 			"denied, invalid, valid; gatehouse policy init writes first tests"},
@@ -55,7 +55,7 @@ func TestPolicyTest(t *testing.T) {
 		"unknown target": {[]string{decided, "--target", "x"}, exitUsage, "",
 			`"x" for "--target" flag: want fakeapi or envtest`},
 		"coverage on envtest": {[]string{decided, "--target", "envtest", "--coverage-min", "1"}, exitUsage, "",
-			"--baseline work only with --target fakeapi"},
+			"--coverage-min works only with --target fakeapi"},
 		"no assets": {[]string{decided, "--target", "envtest", "--assets", "/nonexistent"}, exitEnvironment,
 			"", "/nonexistent"},
 	} {
@@ -95,8 +95,8 @@ func TestPolicyTestInputs(t *testing.T) {
 		var stdout, stderr bytes.Buffer
 		root := rootCommand()
 		root.SetIn(bytes.NewReader(policy))
-		status := execute(t.Context(), root, []string{"policy", "test", example + "test.yaml", "--policies", source},
-			&stdout, &stderr)
+		status := execute(t.Context(), root,
+			[]string{"policy", "test", example + "test.yaml", "--all", "--policies", source}, &stdout, &stderr)
 		if status != 0 || !strings.Contains(stdout.String(), want) {
 			t.Errorf("--policies %s: status %d, %s%s; want %s", source, status, stdout.String(), stderr.String(), want)
 		}
@@ -119,9 +119,9 @@ func TestPolicyTestWatch(t *testing.T) {
 	}()
 	lines := bufio.NewScanner(output)
 	for _, step := range []struct{ table, want string }{
-		{"", "denied by team-label"},
+		{"", "\npassed: "},
 		{"cases: [{create: good.yaml, expects: allowed}]", `unknown field "expects"`},
-		{"cases: [{create: good.yaml, expect: denied}, {create: bad.yaml, expect: denied}]", "verdict: failed"},
+		{"cases: [{create: good.yaml, expect: denied}, {create: bad.yaml, expect: denied}]", "\nfailed: "},
 	} {
 		if step.table != "" {
 			if err := reports.WriteFile(filepath.Join(dir, "test.yaml"), func(w io.Writer) error {
@@ -181,10 +181,9 @@ func TestPolicyWarnings(t *testing.T) {
 		status int
 		want   string
 	}{
-		{[]string{"--strict", "--inputs", "0"}, 0, "Not checked: generated requests"},
-		{[]string{"--strict", "--baseline", baseline, "--write-baseline"}, 0, "1 known failure"},
-		{[]string{"--strict", "--out", out}, 1,
-			"WARN ../../suites/policy/testdata/mistake/policy.yaml:8: policy.bypass"},
+		{[]string{"--strict", "--inputs", "0"}, 0, "0 generated requests"},
+		{[]string{"--strict", "--baseline", baseline, "--write-baseline"}, 0, "1 accepted by the baseline"},
+		{[]string{"--strict", "--out", out}, 1, "WARN policy.bypass team-label"},
 	} {
 		var stdout, stderr bytes.Buffer
 		args := append([]string{"policy", "test", "../../suites/policy/testdata/mistake"}, tt.flags...)
@@ -210,7 +209,7 @@ func TestCompareRules(t *testing.T) {
 		status int
 		want   string
 	}{
-		{[]string{after, after, "--samples", after + "/good.yaml"}, 0, "verdict: no difference in "},
+		{[]string{after, after, "--samples", after + "/good.yaml"}, 0, "passed: 2 of 2 samples checked"},
 		{[]string{before, after, "--bind", "--out", t.TempDir()}, 1,
 			"is allowed by the old rules and rejected by the new ones"},
 		{[]string{before, after}, exitUsage, "has no binding, so it has no effect: add one, or use --bind"},
@@ -235,8 +234,8 @@ func TestPolicyTestWithoutPolicies(t *testing.T) {
 		status int
 		says   string
 	}{
-		"0":  {0, "the manifests contain no expressions\n"},
-		"50": {1, "the manifests contain no expressions, but a coverage of at least 50% is required"},
+		"0":  {0, "passed: 1 of 1 case checked\n"},
+		"50": {1, "the manifests contain no expressions, but at least 50% is required"},
 	} {
 		var stdout, stderr bytes.Buffer
 		if status := run(t.Context(), []string{"policy", "test", dir, "--coverage-min", coverageMin}, &stdout,
@@ -266,8 +265,8 @@ func TestPolicyTestReports(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r.Verdict != reports.TestsFailed || r.Total.CaseCounts.Fail != 2 || len(r.PolicyTests.Policies) != 3 {
-		t.Errorf("verdict %s, %+v, %d policies", r.Verdict, r.Total.CaseCounts, len(r.PolicyTests.Policies))
+	if r.Verdict != reports.VerdictFailed || !strings.Contains(r.Summary, ", 2 failures") || len(r.Coverage) != 3 {
+		t.Errorf("%s, with the coverage of %d policies", r.Summary, len(r.Coverage))
 	}
 	if junit, err := os.ReadFile(filepath.Join(out, "junit.xml")); err != nil ||
 		!bytes.Contains(junit, []byte(`<property name="expression-coverage"`)) {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"os"
 	"runtime/debug"
 	"slices"
@@ -26,8 +25,7 @@ The command starts an API server with the objects of --cluster and applies the m
 kustomizations, or - for standard input. For each workload, it also sends what its controller would create, and
 charges quotas for all replicas. It reports each denial with its position, and lists what it could not check.
 
-Exit status: 0 passed (there may be warnings), 1 failed (with --strict, also because of warnings), 2 invalid
-flag or file, 3 the environment failed.`,
+` + exitStatuses,
 		Example: `  gatehouse preflight deploy/
   gatehouse preflight snapshot > cluster.yaml
   helm template shop chart/ | gatehouse preflight --cluster cluster.yaml --namespace shop -
@@ -38,8 +36,7 @@ flag or file, 3 the environment failed.`,
 				defer debug.SetGCPercent(debug.SetGCPercent(gcPercentAtStart))
 			}
 			ctx := cmd.Context()
-			err := cmp.Or(checkOutput(ctx, "--write", options.WriteDir),
-				checkBaseline(ctx, options.Baseline, options.WriteBaseline))
+			err := checkOutput(ctx, "--write", options.WriteDir)
 			if err != nil {
 				return err
 			}
@@ -48,9 +45,10 @@ flag or file, 3 the environment failed.`,
 				return err
 			}
 			defer options.Sandbox.Close()
-			reporter.command = commandLine(cmd, paths, "out", "write", "write-baseline")
-			options.Manifests, options.Stdin = paths, cmd.InOrStdin()
-			options.Progress = func(text string) { cmd.PrintErrln(text) }
+			options.Manifests, options.Stdin, options.Focus = paths, cmd.InOrStdin(), reporter.focus
+			options.Command, options.Progress = rerunLine(cmd, paths, "write"), progressOf(cmd)
+			options.Strict = reporter.strict
+			options.Baseline, options.WriteBaseline = reporter.baseline, reporter.writeBaseline
 			if !cmd.Flags().Changed("kubernetes-version") {
 				options.UseVersion = kubeapiserver.SetNearestRelease
 			}
@@ -72,13 +70,9 @@ flag or file, 3 the environment failed.`,
 		"call the webhooks of a Service at this address, as `NAMESPACE/NAME:PORT=HOST:PORT`, or those with a url,\n"+
 			"as HOST:PORT=HOST:PORT; may be repeated")
 	addKubernetesVersionFlag(command)
-	set.BoolVar(&options.Strict, "strict", false, "let warnings fail the check")
-	set.StringVar(&options.Baseline, "baseline", "", "let the known findings in this `FILE` pass")
-	set.BoolVar(&options.WriteBaseline, "write-baseline", false, "write all findings to the file of --baseline")
 	set.BoolVar(&options.Explain, "explain", false, "print the admission decision for each request, and the reasons")
 	set.StringVar(&options.WriteDir, "write", "", "write the admitted objects and pods to objects.yaml and pods.yaml in this `DIR`")
-	set.StringVar(&reporter.out, "out", "",
-		"write junit.xml, results.sarif, report.json, report.html and report.md to this `DIR`")
+	reporter.addFlags(command, "the objects whose file, or whose kind and name, matches this regular `EXPRESSION`")
 	command.AddCommand(snapshotCommand())
 	return command
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -17,6 +18,7 @@ func TestPreflightReadme(t *testing.T) {
 	status, output := runLine(t, "preflight", "--cluster", preflightExample+"cluster.yaml", "--namespace", "shop",
 		preflightExample+"shop.yaml")
 	output = strings.ReplaceAll(output, preflightExample, "")
+	output = regexp.MustCompile(` in [\d.]+s on `).ReplaceAllString(output, " in 0.1s on ")
 	if status != exitNotConformant || !strings.Contains(readFile(t, "../../README.md"), "shop.yaml\n"+output+"```") {
 		t.Errorf("status %d, and the README does not have the output:\n%s", status, output)
 	}
@@ -31,11 +33,11 @@ func TestPreflightFiles(t *testing.T) {
 	var output strings.Builder
 	execute(t.Context(), root, []string{"preflight", "--cluster", preflightExample + "cluster.yaml", "-n", "shop",
 		"--explain", "--as", "ci", "--as-group", "robots", "--out", dir, "--write", dir, "-"}, &output, &output)
-	expectTexts(t, "output", output.String(), "-:18 CronJob shop/report (shop/templates/all.yaml): its pods are denied",
+	expectTexts(t, "output", output.String(), "stdin:18 (shop/templates/all.yaml): its pods are denied",
 		"CREATE services shop/web (v1 Service) by ci: allowed", "by system:serviceaccount:kube-system:job-controller")
 	for name, want := range map[string]string{
 		"results.sarif": `shop/templates/all.yaml" }, "region"`, "junit.xml": "maximum memory usage",
-		"report.html": "CronJob shop/report", "report.md": "kind ExternalSecret", "report.json": `"admitted": 2`,
+		"report.html": "CronJob shop/report", "report.md": "ExternalSecret", "report.json": `"verdict": "failed"`,
 		"objects.yaml": "sessionAffinity: None", "pods.yaml": "memory: 400Mi",
 	} {
 		expectTexts(t, name, readFile(t, filepath.Join(dir, name)), want)
@@ -56,12 +58,12 @@ func TestPreflightStatus(t *testing.T) {
 		status int
 		want   string
 	}{
-		{[]string{deprecated}, 0, "passed: 1 of 1 object admitted, 1 warning"},
-		{[]string{deprecated, "--strict"}, exitNotConformant, "in strict mode"},
+		{[]string{deprecated}, 0, "passed: 1 of 1 object checked, 1 warning"},
+		{[]string{deprecated, "--strict"}, exitNotConformant, "1 warning (--strict)"},
 		{[]string{changed, "--from", old}, exitNotConformant, "field is immutable"},
-		{[]string{changed, "--from", old, "--baseline", baseline, "--write-baseline"}, 0, "Wrote 1 finding"},
-		{[]string{changed, "--from", old, "--baseline", baseline}, 0, "1 known failure"},
-		{[]string{filepath.Join(dir, "chart")}, exitUsage, `use the output of "helm template`},
+		{[]string{changed, "--from", old, "--baseline", baseline, "--write-baseline"}, 0, "wrote 1 entry"},
+		{[]string{changed, "--from", old, "--baseline", baseline}, 0, "1 accepted by the baseline"},
+		{[]string{filepath.Join(dir, "chart")}, exitEnvironment, "helm template"},
 		{[]string{old, "--service", "a/b=c"}, exitUsage, "--service a/b: want HOST:PORT"},
 		{[]string{old, "--kubernetes-version", "1.20"}, exitUsage, "use 1.34 to"},
 		{[]string{"snapshot", "--kubeconfig", filepath.Join(dir, "missing")}, exitUsage, "read the kubeconfig"},

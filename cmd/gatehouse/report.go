@@ -5,7 +5,9 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -18,6 +20,7 @@ import (
 type reportFlags struct {
 	from  []string
 	files output.Files
+	paths map[string]*string // by format
 	times string
 }
 
@@ -33,8 +36,7 @@ side; only --html and --markdown can contain several runs.
 --times writes the duration of each case to a small file. Pass it to gatehouse conformance --times, so that
 all shards take about equally long.
 
-Exit status: that of the run, or the worst of several runs: 0 conformant, 1 not conformant, 3 the environment
-failed. 2 means an invalid flag or report.`,
+Exit status: that of the run, or the worst of several runs: 0, 1 or 3. 2 means an invalid flag or report.`,
 		Example: `  gatehouse report --from out/report.json --junit junit.xml --junit-flavor testgrid
   gatehouse report --from shard-*/report.json --json report.json --junit junit.xml
   gatehouse report --from out/report.json --sarif results.sarif
@@ -55,19 +57,17 @@ failed. 2 means an invalid flag or report.`,
 	}
 	set := command.Flags()
 	set.StringArrayVar(&flags.from, "from", nil, "read this report.json `FILE`; may be repeated")
-	set.StringVar(&flags.files.JUnit, "junit", "", "write JUnit XML to this `FILE`")
+	extensions := map[string][]string{"from": {"json"}, "times": {"json"}}
+	flags.paths = map[string]*string{}
+	for _, format := range output.Formats() {
+		flags.paths[format.Name] = set.String(format.Name, "", "write "+format.Description+" to this `FILE`")
+		extensions[format.Name] = []string{strings.TrimPrefix(filepath.Ext(format.File), ".")}
+	}
 	addFlavorFlag(command, &flags.files.JUnitFlavor)
 	set.StringVar(&flags.files.Bundles, "bundles", "",
-		"the `DIR` of the failed cases, relative to the GitLab project; junit.xml links to it")
-	set.StringVar(&flags.files.SARIF, "sarif", "", "write the problems as SARIF, for code scanning, to this `FILE`")
-	set.StringVar(&flags.files.JSON, "json", "", "write report.json to this `FILE`")
-	set.StringVar(&flags.files.HTML, "html", "", "write an HTML page to this `FILE`")
-	set.StringVar(&flags.files.Markdown, "markdown", "", "write a Markdown summary to this `FILE`")
+		"the `DIR` of the saved findings, relative to the GitLab project; junit.xml links to it")
 	set.StringVar(&flags.times, "times", "", "write how long each case took to this `FILE`")
-	completeFiles(command, map[string][]string{
-		"from": {"json"}, "junit": {"xml"}, "sarif": {"sarif"}, "json": {"json"}, "html": {"html"}, "markdown": {"md"},
-		"times": {"json"},
-	}, "bundles")
+	completeFiles(command, extensions, "bundles")
 	command.AddCommand(reportDiffCommand(), reportMatrixCommand())
 	return command
 }
@@ -88,8 +88,14 @@ func report(flags reportFlags, stdout io.Writer) error {
 	if err != nil {
 		return exitError{exitUsage, err}
 	}
-	if len(runs) > 1 && (flags.files.JUnit+flags.files.SARIF+flags.files.JSON+flags.times != "") {
-		return usageError("--junit, --sarif, --json and --times can contain only one run, but --from has %d: "+
+	flags.files.Paths = map[string]string{}
+	holdsOne := flags.times != ""
+	for _, format := range output.Formats() {
+		flags.files.Paths[format.Name] = *flags.paths[format.Name]
+		holdsOne = holdsOne || !format.IsForPeople && *flags.paths[format.Name] != ""
+	}
+	if len(runs) > 1 && holdsOne {
+		return usageError("only --html and --markdown can contain several runs, but --from has %d: "+
 			"convert each run separately", len(runs))
 	}
 	if flags.times != "" {

@@ -12,13 +12,14 @@ func reportDiffCommand() *cobra.Command {
 	var markdown string
 	command := &cobra.Command{
 		Use:   "diff BEFORE AFTER",
-		Short: "Compare two reports by their behaviors",
+		Short: "Compare two reports by their behaviors or findings",
 		Long: `Shows which behaviors changed between two reports of the same server or of two servers: broken,
 worse (it failed before, and more cases fail now), fixed, no longer run, run now, new, removed, and slower
 (the cases that passed both times take more than twice as long, and at least 100 ms longer). BEFORE and AFTER
-are report.json files, or directories that contain one.
+are report.json files, or directories that contain one. For reports of other commands than conformance, it shows
+which findings and gaps are new or gone.
 
-Exit status: 0 nothing broke, 1 a behavior is broken or worse, 2 invalid flag or report, 3 a file cannot be
+Exit status: 0 nothing broke, 1 something is broken or worse, 2 invalid flag or report, 3 a file cannot be
 written.`,
 		Example: `  gatehouse report diff main/report.json out/report.json
   gatehouse report diff out/v1.36 out/v1.37 --markdown changes.md`,
@@ -44,8 +45,7 @@ func reportDiff(before, after, markdown string, stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
-	isWorse, err := output.Diff(unescaped(stdout), parts[0], parts[1], output.Files{Markdown: markdown},
-		textOptions(stdout))
+	isWorse, err := output.Diff(unescaped(stdout), parts[0], parts[1], markdown, textOptions(stdout))
 	if err == nil && isWorse {
 		return exitWith(exitNotConformant)
 	}
@@ -91,5 +91,5 @@ func reportMatrix(from []string, html, markdown string, stdout io.Writer) error 
 	if err != nil {
 		return err
 	}
-	return output.Matrix(unescaped(stdout), parts, output.Files{HTML: html, Markdown: markdown}, textOptions(stdout))
+	return output.Matrix(unescaped(stdout), parts, html, markdown, textOptions(stdout))
 }

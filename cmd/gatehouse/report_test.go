@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,7 +24,7 @@ func shardReports(t *testing.T, outcomes ...reports.Outcome) (whole string, shar
 	t.Helper()
 	dir := t.TempDir()
 	ledger := &format.Ledger{Areas: []format.Area{{ID: "area", Title: "Area"}}}
-	run := reports.Run{Target: reports.TargetInfo{Name: "fakeapi", Version: "v1.37.3"}, Start: time.Unix(0, 0),
+	run := reports.Result{Target: reports.TargetInfo{Name: "fakeapi", Version: "v1.37.3"}, Start: time.Unix(0, 0),
 		End: time.Unix(60, 0)}
 	for i, o := range outcomes {
 		id := string(rune('a' + i))
@@ -31,24 +32,33 @@ func shardReports(t *testing.T, outcomes ...reports.Outcome) (whole string, shar
 			ID: "webhook." + id, Area: "area", Statement: "It is so.", Level: format.Must,
 			Kind: format.Documented, Sources: []string{"x"}, API: []string{"v1"},
 		})
-		run.Results = append(run.Results, reports.Result{
+		run.Cases = append(run.Cases, reports.Case{
 			ID: "area/file/" + id, Area: "area", Behaviors: []string{"webhook." + id},
 			File: "fixtures/area/file.yaml", Line: i + 1, Outcome: o, Start: time.Unix(int64(i), 0),
 		})
 	}
-	run.Ledger = ledger
-	write := func(name string, run reports.Run) string {
+	write := func(name string, run reports.Result) string {
+		run.Unit = reports.KindBehavior
+		cases := run.Cases
+		run.Cases = nil
+		run.AddCases(cases)
+		run.AddLedger(ledger)
 		path := filepath.Join(dir, name)
-		if err := (output.Files{JSON: path}).Write(reports.New(run)); err != nil {
+		if err := (output.Files{Paths: map[string]string{"json": path}}).Write(reports.New(run)); err != nil {
 			t.Fatal(err)
 		}
 		return path
 	}
 	whole = write("whole.json", run)
-	for i, r := range run.Results {
+	for i, r := range run.Cases {
 		part := run
-		part.Results = []reports.Result{r}
-		part.Selection.Shard = reports.Shard{Index: i + 1, Count: len(run.Results)}.String()
+		part.Cases = slices.Clone(run.Cases)
+		for j := range part.Cases {
+			if j != i {
+				part.Cases[j].Outcome, part.Cases[j].Cause = reports.NotRun, reports.CauseDeselected
+			}
+		}
+		part.Selection.Shard = reports.Shard{Index: i + 1, Count: len(run.Cases)}.String()
 		shards = append(shards, write(r.ID[len(r.ID)-1:]+".json", part))
 	}
 	return whole, shards
@@ -71,9 +81,9 @@ func TestReport(t *testing.T) {
 		status   int
 		verdict  string
 	}{
-		"conformant":     {[]reports.Outcome{reports.Pass, reports.Pass}, 0, "verdict: conformant\n"},
-		"not conformant": {[]reports.Outcome{reports.Pass, reports.Fail}, 1, "verdict: not conformant\n"},
-		"error":          {[]reports.Outcome{reports.Pass, reports.Error}, 3, "verdict: error\n"},
+		"conformant":     {[]reports.Outcome{reports.Pass, reports.Pass}, 0, "\nconformant: 2 of 2 behaviors checked\n"},
+		"not conformant": {[]reports.Outcome{reports.Pass, reports.Fail}, 1, "\nnot conformant: 2 of 2 behaviors checked, 1 failure\n"},
+		"error":          {[]reports.Outcome{reports.Pass, reports.Error}, 3, "\nerror: 1 of 2 behaviors checked (1 case ended in an error: area/file/b)\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			whole, shards := shardReports(t, tc.outcomes...)
@@ -122,7 +132,7 @@ func TestReportSideBySide(t *testing.T) {
 		if status != tc.status {
 			t.Errorf("%d runs: exit status %d (%v), want %d", len(tc.from), status, err, tc.status)
 		}
-		if got := strings.Count(stdout, "verdict: "); got != len(tc.from) {
+		if got := strings.Count(stdout, " behaviors checked"); got != len(tc.from) {
 			t.Errorf("%d runs: %d verdicts are shown", len(tc.from), got)
 		}
 		last := fmt.Sprintf("fakeapi v1.37.3 (%d)", len(tc.from))
@@ -163,7 +173,7 @@ func TestReportErrors(t *testing.T) {
 		"reports of two runs": {[]string{"--from", whole, shards[0]}, exitUsage,
 			whole + " is a complete run"},
 		"two runs in one file": {[]string{"--junit", "x.xml", "--from", whole, whole}, exitUsage,
-			"--junit, --sarif, --json and --times can contain only one run, but --from has 2"},
+			"only --html and --markdown can contain several runs, but --from has 2"},
 		"unwritable file": {[]string{"--from", whole, "--junit", dir}, exitEnvironment, "writing " + dir},
 		"unknown flag":    {[]string{"--form", whole}, exitUsage, "unknown flag: --form"},
 	} {

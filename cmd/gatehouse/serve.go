@@ -190,7 +190,8 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 	switch flags.auditLog {
 	case "":
 	case "-":
-		if options.Audit.Log = stdout; !isTerminal(stdout) { // a program reads the events
+		options.Audit.Log = stdout
+		if !isTerminal(stdout) { // a program reads the events
 			options.Audit.Log = unescaped(stdout)
 		}
 	default:

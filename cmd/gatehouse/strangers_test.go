@@ -137,17 +137,18 @@ func listen(t *testing.T) string {
 func TestKustomizationRunsNothing(t *testing.T) {
 	t.Parallel()
 	const base = "file:///none/none.git?ref=--upload-pack=touch%20$PWD/../outside/mark%3B"
-	c := newCheckout(t, map[string]string{"test.yaml": plainTable})
+	c := newCheckout(t, map[string]string{"test.yaml": plainTable, "a.yaml": plainObject})
 	remote := strings.ReplaceAll(base, "$PWD", c.dir)
 	c.write(t, map[string]string{
 		"deploy/kustomization.yaml": fmt.Sprintf("resources: [%q]", remote),
 		"gatehouse.yaml":            "{manifests: [deploy], url: 'https://127.0.0.1:9/'}",
 	})
-	for _, line := range []string{
-		"preflight deploy", "preflight --cluster deploy test.yaml", "policy test --policies deploy test.yaml",
-		"crd test --crds deploy test.yaml", "compare --samples deploy . .", "serve --load deploy", "webhook",
+	for line, status := range map[string]int{
+		"preflight deploy": exitEnvironment, "preflight --strict --cluster deploy a.yaml": exitNotConformant,
+		"policy test --policies deploy test.yaml": exitUsage, "crd test --crds deploy test.yaml": exitUsage,
+		"compare --samples deploy . .": exitUsage, "serve --load deploy": exitUsage, "webhook": exitUsage,
 	} {
-		c.expect(t, line, exitUsage, "deploy/kustomization.yaml: it needs", remote,
+		c.expect(t, line, status, "deploy/kustomization.yaml", "it needs", remote,
 			"kustomize build deploy | gatehouse preflight -")
 	}
 }
@@ -166,9 +167,9 @@ func TestKustomizationFetchesNothing(t *testing.T) {
 		"inline":       `transformers: ["apiVersion: builtin\nkind: PatchTransformer\nmetadata: {name: a}\npath: URL.yaml"]`,
 	} {
 		files["deploy/"+name+"/kustomization.yaml"] = strings.ReplaceAll(text, "URL", url)
-		want = append(want, fmt.Sprintf(`%s/kustomization.yaml: it needs "%s`, name, url))
+		want = append(want, fmt.Sprintf("%s/kustomization.yaml it needs \"%s", name, url))
 	}
-	newCheckout(t, files).expect(t, "preflight deploy", exitUsage, want...)
+	newCheckout(t, files).expect(t, "preflight deploy", exitEnvironment, want...)
 }
 
 // TestKustomizeCrashes also checks that a build does not affect the next one in the same process.
@@ -181,12 +182,8 @@ func TestKustomizeCrashes(t *testing.T) {
 		"2-good/kustomization.yaml": "{resources: [../a.yaml], patches: [{path: ../a.yaml}]}",
 		"3-null/kustomization.yaml": "{resources: [../a.yaml], replacements: [{source: {kind: ConfigMap}, targets: [null]}]}",
 	})
-	output, _ := c.command(t, "preflight 1-open 2-good 3-null").CombinedOutput()
-	if lines := strings.Split(strings.TrimSpace(string(output)), "\n"); len(lines) != 2 {
-		t.Errorf("want one line for each broken kustomization:\n%s", output)
-	}
-	c.expect(t, "preflight 1-open 3-null", exitUsage, "1-open/kustomization.yaml: kustomize has crashed",
-		"3-null/kustomization.yaml: kustomize has crashed")
+	c.expect(t, "preflight 1-open 2-good 3-null", exitNotConformant, "1-open/kustomization.yaml: kustomize has crashed",
+		"3-null/kustomization.yaml: kustomize has crashed", "failed: 1 of 1 object and")
 }
 
 func TestCompareRunsOnlyNamedWebhooks(t *testing.T) {
@@ -260,7 +257,7 @@ func checkWebhooksOfTables(t *testing.T, target string) {
 `, strings.TrimSpace(plainObject), fmt.Sprintf(configuration, "setup", "{url: '"+url+"'}", "Ignore"),
 			fmt.Sprintf(configuration, "own", `"${webhook.own}"`, "Fail"), url),
 	})
-	c.expect(t, "policy test . --target "+target, 0, "Not checked: the webhook", "beside", "not called")
+	c.expect(t, "policy test . --target "+target, 0, "NOT CHECKED", "beside", "not called")
 }
 
 func TestPathsStayInTheWorkTree(t *testing.T) {
@@ -277,10 +274,6 @@ func TestPathsStayInTheWorkTree(t *testing.T) {
 		"link to a file": {
 			map[string]string{"dir/a.yaml": "-> ../../outside/object.yaml"},
 			[]string{"preflight dir", "policy test dir", "crd test dir", "compare dir dir", "policy init dir"}, outside,
-		},
-		"link to a directory": {
-			map[string]string{"dir/a.yaml": plainObject, "dir/more": "-> $PWD/../outside"},
-			[]string{"preflight dir", "policy test dir"}, outside,
 		},
 		"link instead of the named directory": {
 			map[string]string{"dir": "-> ../outside"},
@@ -305,10 +298,6 @@ func TestPathsStayInTheWorkTree(t *testing.T) {
 			map[string]string{"dir/a.yaml": "fifo"}, []string{"preflight dir", "policy test dir", "serve --load dir"},
 			"dir/a.yaml: not a regular file",
 		},
-		"pipe as a resource": {
-			map[string]string{"dir/kustomization.yaml": "resources: [a]", "dir/a": "fifo"}, []string{"preflight dir"},
-			"not a regular file",
-		},
 		"output directory": {
 			map[string]string{"a.yaml": plainObject, "out": "-> ../outside", "baseline": "-> ../outside/empty"},
 			[]string{
@@ -319,7 +308,7 @@ func TestPathsStayInTheWorkTree(t *testing.T) {
 		"own formats": {
 			map[string]string{"a.yaml": plainObject, "file": "-> ../outside/text"},
 			[]string{
-				"preflight a.yaml --baseline file", "conformance --known file", "conformance --times file",
+				"preflight a.yaml --baseline file", "conformance --baseline file", "conformance --times file",
 				"webhook --config file", "report --from file",
 			}, "gatehouse: file:",
 		},
@@ -332,6 +321,19 @@ func TestPathsStayInTheWorkTree(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestUnreadPathsAreReported has paths that do not end the run, because the rest can be checked.
+func TestUnreadPathsAreReported(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t, map[string]string{
+		"dir/policy.yaml": plainPolicy, "dir/test.yaml": plainTable, "dir/more": "-> $PWD/../outside",
+		"built/kustomization.yaml": "resources: [a]", "built/a": "fifo",
+	})
+	for _, line := range []string{"preflight dir", "policy test dir"} {
+		c.expect(t, line, 0, "NOT CHECKED file dir/more", "leads out of the Git work tree", "partial: ")
+	}
+	c.expect(t, "preflight built", exitNotConformant, "not a regular file")
 }
 
 // TestLongPaths uses a link whose path is too long for the system calls that would show its target.
@@ -348,7 +350,7 @@ func TestLongPaths(t *testing.T) {
 		t.Skipf("this system has a lower limit for links: %v", err)
 	}
 	c.write(t, map[string]string{"dir/kustomization.yaml": "resources: [short/" + link + "]"})
-	c.expect(t, "preflight --explain dir", exitUsage, "file name too long")
+	c.expect(t, "preflight --explain dir", exitNotConformant, "file name too long")
 }
 
 func TestSchemaWithoutProperties(t *testing.T) {
@@ -356,7 +358,7 @@ func TestSchemaWithoutProperties(t *testing.T) {
 	newCheckout(t, map[string]string{"crd.yaml": `{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition,
   metadata: {name: things.example.com}, spec: {group: example.com, scope: Namespaced, names: {plural: things, kind: Thing},
   versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}`,
-	}).expect(t, "compare . .", 0, "no difference")
+	}).expect(t, "compare . .", 0, "passed: ")
 }
 
 func TestLinksInsideAreFollowed(t *testing.T) {
@@ -369,7 +371,7 @@ func TestLinksInsideAreFollowed(t *testing.T) {
 		"real/dir": "-> ../shared/dir", "real/loop": "-> .",
 		"real/built/kustomization.yaml": "resources: [../../shared/4.yaml]",
 	})
-	c.expect(t, "preflight deploy ../named", 0, "5 of 5 objects admitted")
+	c.expect(t, "preflight deploy ../named", 0, "5 of 5 objects checked")
 }
 
 func TestLinksBelowOutputsAreReplaced(t *testing.T) {
@@ -382,6 +384,6 @@ func TestLinksBelowOutputsAreReplaced(t *testing.T) {
 	c.expect(t, "preflight --out out --write written a.yaml", 0)
 	expectTexts(t, "objects.yaml", readFile(t, filepath.Join(c.dir, "written/objects.yaml")), "kind: ConfigMap")
 	fixtures := writeFixtures(t, "- {name: one, set: {want: wrong}}\n")
-	c.expect(t, "conformance --out out --builtin "+fixtures, exitNotConformant, "failed cases: out/failures")
+	c.expect(t, "conformance --out out --builtin "+fixtures, exitNotConformant, "gatehouse replay out/failures/")
 	c.expect(t, "policy init policies", exitUsage, "would be written through the link policies/linked")
 }

@@ -116,16 +116,20 @@ func TestWebhook(t *testing.T) {
 		code  int
 		want  []string
 	}{
-		{"gatehouse.yaml", nil, 0, []string{"under test: colors.test.example.com (validating)", "\npassed, with "}},
-		{"gatehouse.yaml", []string{"--strict"}, 1, []string{" in strict mode\n"}},
-		{"wrong.yaml", nil, 1, []string{"FAIL contract.samples.denied",
-			"colors.test.example.com: the object is admitted", "change: Deny the object", "\nfailed: 1 bug, "}},
-		{"wrong.yaml", []string{"--focus", "contract.answers", "--inputs", "1"}, 0, []string{"Valid variations: 1,"}},
+		{"gatehouse.yaml", nil, 0, []string{
+			"WARN contract.registration.timeout-small colors.test.example.com (validating)",
+			"Gatehouse has not started the webhook's process", "\npartial: 1 of 1 webhook and ",
+		}},
+		{"gatehouse.yaml", []string{"--strict"}, 1, []string{" 1 warning (--strict)\n"}},
+		{"wrong.yaml", nil, 1, []string{
+			"FAIL contract.samples.denied", "blue.yaml:1: the object is admitted", "change: Deny the object", "\nfailed: ",
+		}},
+		{"wrong.yaml", []string{"--focus", "contract.answers", "--inputs", "1"}, 0, []string{"; 1 valid variation,"}},
 		{"wrong.yaml", []string{"--focus", "no-such-rule"}, 2, nil},
 		{"wrong.yaml", []string{"--inputs", "0"}, 2, nil},
 		{"wrong.yaml", []string{"--baseline", baseline}, 2, nil},
-		{"wrong.yaml", []string{"--baseline", baseline, "--write-baseline"}, 0, []string{"Wrote 2 findings"}},
-		{"wrong.yaml", []string{"--baseline", baseline, "--strict"}, 0, []string{"KNOWN contract.samples.denied"}},
+		{"wrong.yaml", []string{"--baseline", baseline, "--write-baseline"}, 0, []string{"wrote 3 entries"}},
+		{"wrong.yaml", []string{"--baseline", baseline, "--strict"}, 0, []string{"3 accepted by the baseline"}},
 		{"none.yaml", nil, 2, nil},
 	} {
 		t.Run(strings.Join(append(test.flags, test.file), " "), func(t *testing.T) {
@@ -144,9 +148,9 @@ func TestWebhook(t *testing.T) {
 			if test.code == 2 {
 				return
 			}
-			if test.code == 1 { // also a warning fails its replay
+			if strings.Contains(stdout.String(), "FAIL") {
 				status, output := runLine(t, "replay", filepath.Join(out, "failures"))
-				if status != 1 || !strings.Contains(output, "WARN contract.registration.timeout-small") {
+				if status != 1 || !strings.Contains(output, "FAIL contract.samples.denied") {
 					t.Errorf("replay: exit status %d\n%s", status, output)
 				}
 			}
@@ -158,8 +162,8 @@ func TestWebhook(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if report.ExitStatus != test.code || report.Webhook == nil {
-				t.Errorf("report.json has exit status %d, webhook %v", report.ExitStatus, report.Webhook)
+			if report.ExitStatus != test.code {
+				t.Errorf("report.json has exit status %d", report.ExitStatus)
 			}
 		})
 	}

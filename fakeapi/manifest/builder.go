@@ -42,8 +42,14 @@ type buildRequest struct {
 }
 
 type buildResponse struct {
-	YAML    []byte
+	YAML []byte
+	// Files were read, by their paths without links.
+	Files   []string
 	Problem string
+	// IsRefused means that the Problem is a limit or the Sandbox, and not a mistake.
+	IsRefused bool
+	// Remote is the URL or the repository that the build needs.
+	Remote string
 	// IsLast means that the process must be replaced, because the build still runs.
 	IsLast bool
 }
@@ -63,12 +69,12 @@ func newBuilder(ctx context.Context, command []string) *builder {
 	return &builder{ctx: ctx, command: command}
 }
 
-func (b *builder) build(request buildRequest) ([]byte, error) {
+func (b *builder) build(request buildRequest) (buildResponse, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.child == nil {
 		if err := b.start(); err != nil {
-			return nil, cmp.Or(context.Cause(b.ctx), fmt.Errorf("%w: %w", ErrBuilder, err))
+			return buildResponse{}, cmp.Or(context.Cause(b.ctx), fmt.Errorf("%w: %w", ErrBuilder, err))
 		}
 	}
 	var response buildResponse
@@ -77,17 +83,14 @@ func (b *builder) build(request buildRequest) ([]byte, error) {
 		err = b.responses.Decode(&response)
 	}
 	if err != nil { // such as after log.Fatal or a stack overflow
-		crash := fmt.Errorf("kustomize has crashed (%w): run \"kustomize build %s\" to see why", b.stop(),
+		crash := fmt.Sprintf(`kustomize has crashed (%v): run "kustomize build %s" to see why`, b.stop(),
 			request.Directory)
-		return nil, cmp.Or(context.Cause(b.ctx), crash)
+		return buildResponse{Problem: crash}, context.Cause(b.ctx)
 	}
 	if response.IsLast {
 		_ = b.stop() // the response has the reason
 	}
-	if response.Problem != "" {
-		return nil, errors.New(response.Problem)
-	}
-	return response.YAML, nil
+	return response, nil
 }
 
 func (b *builder) start() error {
@@ -162,7 +165,7 @@ func ServeBuilds() error {
 func awaitBuild(built <-chan buildResponse, requests <-chan buildRequest) buildResponse {
 	exceeded := func(limit any) buildResponse {
 		const text = "the build needs more than %v: look for bases that are included many times"
-		return buildResponse{Problem: fmt.Sprintf(text, limit), IsLast: true}
+		return buildResponse{Problem: fmt.Sprintf(text, limit), IsRefused: true, IsLast: true}
 	}
 	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	timeout, ticks := time.After(maxBuildTime), time.Tick(20*time.Millisecond)
@@ -191,16 +194,11 @@ func serveBuild(request buildRequest, transport *refusingTransport) buildRespons
 	files := &buildFiles{
 		FileSystem: filesys.MakeFsInMemory(), sandbox: &Sandbox{isConfined: request.IsConfined, reach: request.Reach},
 	}
-	data, err := kustomize(files, request.Directory)
-	if err == nil {
-		return buildResponse{YAML: data}
+	response := kustomize(files, request.Directory)
+	if response.Problem != "" {
+		response.Remote = cmp.Or(transport.refused, files.remoteBase(response.Problem))
 	}
-	if remote := cmp.Or(transport.refused, files.remoteBase(err)); remote != "" {
-		const text = "it needs %q, but Gatehouse fetches nothing for a kustomization: if you trust it, build it " +
-			"yourself, as in: kustomize build %s | gatehouse preflight -"
-		err = fmt.Errorf(text, remote, request.Directory)
-	}
-	return buildResponse{Problem: err.Error()}
+	return response
 }
 
 // refusingTransport sends no requests.

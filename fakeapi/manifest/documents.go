@@ -16,39 +16,44 @@ import (
 
 // Parse returns the objects in the content of a file. It uses the name of the file only for
 // positions.
-func Parse(file string, data []byte) ([]Object, error) { return parse(file, data, false) }
+func Parse(file string, data []byte) ([]Object, error) {
+	objects, _, err := parse(file, data, false)
+	return objects, err
+}
 
-// parse is like Parse, but can ignore documents that are not Kubernetes objects.
-func parse(file string, data []byte, ignoreOthers bool) ([]Object, error) {
-	var objects []Object
+// parse is like Parse. If mayBeForeign is true, it returns the positions of the documents of other tools.
+func parse(file string, data []byte, mayBeForeign bool) (objects []Object, foreign []Position, _ error) {
 	var problems []error
 	documents, err := Split(file, data)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for _, d := range documents {
-		found, err := d.objects(ignoreOthers)
-		if err != nil {
-			err = fmt.Errorf("%s: %w", d.object(nil).Where(), err)
-			if errors.Is(err, errTemplate) { // the other documents have the same problem
-				return nil, err
-			}
-			problems = append(problems, err)
+		found, err := d.objects(mayBeForeign)
+		at := d.object(nil)
+		switch {
+		case errors.Is(err, errForeign):
+			foreign = append(foreign, at.Position)
+		case errors.Is(err, errTemplate): // the other documents have the same problem
+			return nil, nil, &InvalidError{Position: at.Position, Err: fmt.Errorf("document %d: %w", at.Document, err)}
+		case err != nil:
+			problems = append(problems,
+				&InvalidError{Position: at.Position, Err: fmt.Errorf("document %d: %w", at.Document, err)})
 		}
 		objects = append(objects, found...)
 	}
-	if len(problems) > 0 {
-		return nil, errors.Join(problems...)
-	}
-	return objects, nil
+	return objects, foreign, errors.Join(problems...)
 }
 
-var errTemplate = errors.New(`if this is the template of a chart, use the output of "helm template" instead`)
+var (
+	errTemplate = errors.New(`if this is the template of a chart, use the output of "helm template" instead`)
+	errForeign  = errors.New("the document belongs to another tool")
+)
 
 // Objects returns the object of the document, or the items of a List. Its error has no position.
 func (d *Document) Objects() ([]Object, error) { return d.objects(false) }
 
-func (d *Document) objects(ignoreOthers bool) ([]Object, error) {
+func (d *Document) objects(mayBeForeign bool) ([]Object, error) {
 	content, err := d.decode()
 	if err != nil && strings.Contains(d.Text, "{{") {
 		err = fmt.Errorf("%w; %w", err, errTemplate)
@@ -58,8 +63,9 @@ func (d *Document) objects(ignoreOthers bool) ([]Object, error) {
 	}
 	fields, _ := content.(map[string]any)
 	object := d.object(fields)
-	if err := checkKind(d.file, object.Unstructured); err != nil && ignoreOthers && !resemblesObject(fields) {
-		return nil, nil
+	_, isText := content.(string) // no tool has such files, so it is the rest of something else
+	if err := checkKind(d.file, object.Unstructured); err != nil && mayBeForeign && !resemblesObject(fields) && !isText {
+		return nil, errForeign
 	} else if err != nil {
 		return nil, err
 	}

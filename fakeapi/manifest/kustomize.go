@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -20,65 +21,44 @@ import (
 // a directory with a kustomization. The kustomization can use all files in the Sandbox, as with
 // "--load-restrictor LoadRestrictionsNone".
 func (s *Sandbox) Build(directory string) ([]byte, error) {
-	file := s.kustomizationFile(directory)
-	if file == "" {
+	if s.kustomizationFile(directory) == "" {
 		return nil, nil
 	}
-	var data []byte
-	var err error
-	if s == nil {
-		data, err = kustomize(&buildFiles{FileSystem: filesys.MakeFsOnDisk()}, directory)
-	} else {
-		data, err = s.builder.build(buildRequest{Directory: directory, IsConfined: s.isConfined, Reach: s.reach})
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
-	}
-	return append([]byte{}, data...), nil // not nil, also without objects
-}
-
-// buildAll returns the objects of the kustomizations in the directories. It omits kustomizations that are a
-// part of another one, and objects that an earlier one contains, too.
-func (s *Sandbox) buildAll(directories []string) ([]Object, error) {
-	isPart := map[string]bool{}
-	for _, directory := range directories {
-		k := s.readKustomization(s.kustomizationFile(directory))
-		for _, part := range slices.Concat(k.Resources, k.Components) {
-			isPart[filepath.Join(directory, part)] = true
-		}
-	}
-	var objects []Object
-	var problems []error
-	firstIn := map[[4]string]string{} // one kustomization may have an object in several versions
-	for _, directory := range directories {
-		if isPart[directory] {
-			continue
-		}
-		built, err := s.buildObjects(directory)
-		problems = append(problems, err)
-		for _, o := range built {
-			id := [...]string{o.GroupVersionKind().Group, o.GetKind(), o.GetNamespace(), o.GetName()}
-			if firstIn[id] == "" || firstIn[id] == directory {
-				firstIn[id] = directory
-				objects = append(objects, o)
-			}
-		}
-	}
-	return objects, errors.Join(problems...)
-}
-
-// buildObjects returns the objects of a kustomization. Their lines are those of the output of "kustomize build".
-func (s *Sandbox) buildObjects(directory string) ([]Object, error) {
-	data, err := s.Build(directory)
+	built, err := s.build(directory)
 	if err != nil {
 		return nil, err
 	}
-	objects, err := Parse(directory+" (built)", data)
-	file := s.kustomizationFile(directory)
-	for i := range objects {
-		objects[i].Kustomization = file
+	return append([]byte{}, built.YAML...), nil // not nil, also without objects
+}
+
+// build builds the kustomization in a directory.
+func (s *Sandbox) build(directory string) (built buildResponse, err error) {
+	if s == nil {
+		built = kustomize(&buildFiles{FileSystem: filesys.MakeFsOnDisk()}, directory)
+	} else {
+		built, err = s.builder.build(buildRequest{Directory: directory, IsConfined: s.isConfined, Reach: s.reach})
 	}
-	return objects, err
+	file := s.kustomizationFile(directory)
+	switch {
+	case err != nil:
+		return built, fmt.Errorf("%s: %w", file, err)
+	case built.Remote != "":
+		return built, &SkippedError{
+			Path:   file,
+			Reason: fmt.Sprintf("it needs %q, but Gatehouse fetches nothing for a kustomization", built.Remote),
+			Remedy: fmt.Sprintf("If you trust it, run: kustomize build %s | gatehouse preflight -", directory),
+		}
+	case built.IsRefused:
+		return built, fmt.Errorf("%s: %s", file, built.Problem)
+	case built.Problem != "":
+		return built, &InvalidError{Position: Position{File: file}, Err: errors.New(built.Problem)}
+	}
+	return built, nil
+}
+
+// HasKustomization reports whether a directory has a kustomization.
+func (s *Sandbox) HasKustomization(directory string) bool {
+	return s.kustomizationFile(directory) != ""
 }
 
 // kustomizationFile returns the path of the kustomization in a directory, or "".
@@ -103,7 +83,24 @@ func (s *Sandbox) readKustomization(file string) types.Kustomization {
 }
 
 // kustomize builds a kustomization in this process.
-func kustomize(files *buildFiles, directory string) (_ []byte, err error) {
+func kustomize(files *buildFiles, directory string) buildResponse {
+	data, err := runKustomize(files, directory)
+	if err != nil && files.refusal == nil && files.hasSecrets {
+		// The error may quote the values of a generated Secret. The same build without them shows whether
+		// they are the cause, and its error has none.
+		files.omitsSecrets = true
+		if _, err = runKustomize(files, directory); err == nil {
+			err = errors.New("a secretGenerator is invalid: want KEY=VALUE in literals and envs, and files that " +
+				"exist. kustomize build shows the whole error, which has the values")
+		}
+	}
+	if err != nil {
+		return buildResponse{Problem: err.Error(), IsRefused: files.refusal != nil}
+	}
+	return buildResponse{YAML: data, Files: files.read}
+}
+
+func runKustomize(files *buildFiles, directory string) (_ []byte, err error) {
 	defer func() {
 		if reason := recover(); reason != nil {
 			err = fmt.Errorf("kustomize has crashed, probably because of a mistake in this file: %v", reason)
@@ -121,7 +118,8 @@ func kustomize(files *buildFiles, directory string) (_ []byte, err error) {
 	}
 	data, err := resources.AsYaml()
 	if len(data) > MaxFile {
-		return nil, fmt.Errorf("the output: %w", TooLargeError(MaxFile))
+		files.refusal = fmt.Errorf("the output: %w", TooLargeError(MaxFile))
+		return nil, files.refusal
 	}
 	return data, err
 }
@@ -136,6 +134,10 @@ type buildFiles struct {
 	refusal error
 	// kustomizations are the paths of those that the build has read, in order.
 	kustomizations []string
+	// read has all files that the build has read, by their paths without links.
+	read []string
+	// hasSecrets means that a kustomization generates a Secret. If omitsSecrets is set, these have no values.
+	hasSecrets, omitsSecrets bool
 }
 
 // ReadFile implements filesys.FileSystem.
@@ -154,10 +156,23 @@ func (f *buildFiles) ReadFile(path string) ([]byte, error) {
 		f.refusal = fmt.Errorf("%s:%w", path, err)
 		return nil, f.refusal
 	}
-	if slices.Contains(konfig.RecognizedKustomizationFileNames(), filepath.Base(path)) {
-		f.kustomizations = append(f.kustomizations, path)
+	f.read = append(f.read, identityOf(path))
+	if !slices.Contains(konfig.RecognizedKustomizationFileNames(), filepath.Base(path)) {
+		return data, nil
 	}
-	return data, nil
+	f.kustomizations = append(f.kustomizations, path)
+	var k types.Kustomization
+	if k.Unmarshal(data) != nil || len(k.SecretGenerator) == 0 {
+		return data, nil
+	}
+	f.hasSecrets = true
+	if !f.omitsSecrets {
+		return data, nil
+	}
+	for i := range k.SecretGenerator {
+		k.SecretGenerator[i].KvPairSources = types.KvPairSources{}
+	}
+	return json.Marshal(k)
 }
 
 // CleanedAbs implements filesys.FileSystem.
@@ -178,8 +193,8 @@ func (f *buildFiles) check(path string) error {
 
 // remoteBase returns the remote base for which a build has looked for git, or "" if it has failed for
 // another reason. Kustomize's error does not always name the base.
-func (f *buildFiles) remoteBase(failure error) string {
-	if !strings.Contains(failure.Error(), exec.ErrNotFound.Error()) { // kustomize does not wrap it
+func (f *buildFiles) remoteBase(failure string) string {
+	if !strings.Contains(failure, exec.ErrNotFound.Error()) { // kustomize does not wrap it
 		return ""
 	}
 	for _, file := range slices.Backward(f.kustomizations) {

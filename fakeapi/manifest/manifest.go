@@ -3,6 +3,8 @@
 //
 // The package also limits the memory that input can use: [ReadFile] and [ReadAll] replace the
 // functions of the standard library, and [CheckYAML] rejects aliases that stand for too much.
+//
+// The API of this package may change.
 package manifest
 
 import (
@@ -54,7 +56,8 @@ func (o Object) Locate(path ...any) Position {
 // the files that end with .yaml, .yml or .json, in order of their paths, including subdirectories. Then it
 // builds the kustomizations in subdirectories, except those that are a part of another one. It ignores
 // directories whose names begin with a dot, and documents that are not Kubernetes objects. If a document
-// is a List, Read returns its items instead. The error contains all problems.
+// is a List, Read returns its items instead. The error contains all problems; see [InvalidError] and
+// [SkippedError].
 //
 // Read trusts its input: a kustomization can read any file, fetch a URL and start git. For files from
 // strangers, use a [Sandbox].
@@ -62,80 +65,9 @@ func Read(paths ...string) ([]Object, error) { return (*Sandbox)(nil).Read(nil, 
 
 // Read is like the function [Read], but reads the path "-" from stdin, unless that is nil.
 func (s *Sandbox) Read(stdin io.Reader, paths ...string) ([]Object, error) {
-	if stdin == nil {
-		stdin = os.Stdin
-	}
-	var objects []Object
-	var problems []error
-	for _, path := range paths {
-		read, err := s.readPath(path, stdin)
-		objects, problems = append(objects, read...), append(problems, err)
-	}
-	return objects, errors.Join(problems...)
-}
-
-func (s *Sandbox) readPath(path string, stdin io.Reader) ([]Object, error) {
-	if path == "-" {
-		data, err := ReadAll(stdin, MaxFile)
-		if err != nil {
-			return nil, fmt.Errorf("read standard input: %w", err)
-		}
-		return Parse("stdin", data)
-	}
-	info, err := s.Stat(path)
-	if err != nil {
-		return nil, err
-	}
-	if info.IsDir() {
-		return s.readDirectory(path)
-	}
-	data, err := s.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	return Parse(path, data)
-}
-
-// readDirectory reads a directory. See Read.
-func (s *Sandbox) readDirectory(directory string) ([]Object, error) {
-	var objects []Object
-	var problems []error
-	found := false
-	add := func(read []Object, err error) {
-		found = true
-		objects, problems = append(objects, read...), append(problems, err)
-	}
-	var kustomizations []string
-	enter := func(dir string) bool {
-		switch {
-		case s.kustomizationFile(dir) != "":
-			kustomizations = append(kustomizations, dir)
-		case s.exists(dir, "Chart.yaml") && s.exists(dir, "templates"):
-			add(nil, fmt.Errorf("%[1]s: this is a Helm chart: use the output of \"helm template %[1]s\" instead", dir))
-		default:
-			return true
-		}
-		return false
-	}
-	visit := func(file string) {
-		data, err := s.ReadFile(file)
-		if err != nil {
-			add(nil, err)
-			return
-		}
-		add(parse(file, data, true))
-	}
-	var err error
-	if enter(directory) {
-		err = s.Walk(directory, enter, visit)
-	}
-	if len(kustomizations) > 0 {
-		add(s.buildAll(kustomizations))
-	}
-	if err == nil && !found {
-		err = fmt.Errorf("%s: the directory has no .yaml, .yml or .json files", directory)
-	}
-	return objects, errors.Join(append(problems, err)...)
+	r := &reader{sandbox: s}
+	r.read(stdin, paths)
+	return r.Objects, errors.Join(r.problems...)
 }
 
 // exists reports whether a directory in the Sandbox has an entry. The entry can be a link to anywhere.

@@ -187,7 +187,8 @@ func (s *Sandbox) find(name string) (root, inside string, err error) {
 // Walk calls visit for each YAML and JSON file in a directory and its subdirectories, in order of their
 // paths. It skips a subdirectory if its name begins with a dot, or if enter returns false for it. It
 // follows links to directories last, and enters each directory only once. The error names each entry
-// that cannot be read, such as a pipe or a link that leads out of the Sandbox.
+// that cannot be read, such as a pipe or a link that leads out of the Sandbox; for a link to a
+// directory, it is a *SkippedError.
 func (s *Sandbox) Walk(dir string, enter func(dir string) bool, visit func(file string)) error {
 	if err := s.Check(dir); err != nil {
 		return err
@@ -221,8 +222,11 @@ func (w *walker) walk(dir string, isFirst bool) {
 		return
 	}
 	w.entered[resolved] = true
-	if err := w.sandbox.Check(dir); err != nil {
-		w.problems = append(w.problems, err)
+	if w.sandbox.Check(dir) != nil { // such as the output of a build tool
+		w.problems = append(w.problems, &SkippedError{
+			Path: dir, Reason: "the link leads out of the Git work tree, or into .git",
+			Remedy: "Name its target on the command line.",
+		})
 		return
 	}
 	entries, err := os.ReadDir(dir)

@@ -27,7 +27,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/preflight"
 	"github.com/gatehouse-dev/gatehouse/suites/target/assets"
 )
@@ -92,12 +91,13 @@ func predict(t *testing.T, cluster, stdin string, applied map[manifest.ID]error)
 		t.Fatal(err)
 	}
 	got := verdicts{}
-	for _, r := range report.Results {
-		verdict := map[string]string{"preflight.objects": "denied", "preflight.pods": "pods denied"}[r.Behaviors[0]]
+	verdictOf := map[string]string{
+		"preflight.objects": "denied", "preflight.pods": "pods denied", "preflight.references": "pods denied",
+	}
+	for _, f := range report.Findings {
 		for id := range applied {
-			if verdict != "" && (r.Outcome == reports.Fail || r.Outcome == reports.Warn) &&
-				strings.HasPrefix(r.Title+" ", id.String()+" ") {
-				got.add(id, verdict, r.Failures[0].Message)
+			if verdictOf[f.Rule] != "" && f.Item.Name == id.String() {
+				got.add(id, verdictOf[f.Rule], f.Message)
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package output
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -13,115 +14,91 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
-// Bundle holds a case that failed or ended in an error, with everything needed to run it again.
+// Bundle is a saved finding, or a saved case that ended in an error, with all that is needed to run it
+// again.
 type Bundle struct {
-	// Report covers only this case: the server with its version and flags, and the result with its
-	// transcript.
+	// Dir is its directory.
+	Dir string
+	// Report has only this finding or case, and describes the run in which it occurred.
 	Report reports.Report
-	// Fixture is a fixture directory that contains only this case: the contents of its files by
-	// path.
-	Fixture map[string][]byte
 }
 
-// The files in the directory of a bundle.
+// The files that each bundle has.
 const (
+	findingFile    = "finding.json"
 	transcriptFile = "transcript.txt"
-	reportFile     = "report.json"
-	fixtureDir     = "fixture"
 )
 
-// Bundles returns the bundles of the cases that failed or ended in an error, without known
-// failures. The set must contain these cases.
-func Bundles(r reports.Report, set *format.Set) ([]Bundle, error) {
-	var bundles []Bundle
-	for _, result := range r.Results {
-		if !layout.HasBundle(result) {
-			continue
-		}
-		files, err := set.Extract(result.ID)
-		if err != nil {
-			return nil, err
-		}
-		bundles = append(bundles, Bundle{Report: r.ForCase(result), Fixture: files})
-	}
-	return bundles, nil
-}
-
-// Write writes the bundle to its directory below dir. It follows no link there, and replaces dir if that
-// is one. It continues after an error and returns all errors.
-func (b Bundle) Write(dir string) error {
-	parent := filepath.Dir(filepath.Clean(dir))
-	own := path.Join(filepath.Base(dir), layout.BundlePath(b.Report.Results[0].ID))
-	put := func(name string, write func(io.Writer) error) error {
-		return reports.WriteBelow(parent, path.Join(own, name), 0o644, write)
-	}
-	putText := func(name, text string) error {
-		return put(name, func(w io.Writer) error {
-			_, err := io.WriteString(w, text)
+// Save writes the bundle of a finding to the directory f.Saved. inputs are the files from which the
+// command can run it again, by their paths in the bundle. Save follows no link below the root of the
+// bundles, and replaces the root if that is one. It continues after an error and returns all errors.
+func Save(r reports.Result, f reports.Finding, inputs map[string][]byte) error {
+	root := filepath.Clean(f.Saved.Root)
+	put := func(name string, content []byte) error {
+		name = path.Join(filepath.Base(root), f.Saved.Name, name)
+		return reports.WriteBelow(filepath.Dir(root), name, 0o644, func(w io.Writer) error {
+			_, err := w.Write(content)
 			return err
 		})
 	}
+	saved := only(r, f)
+	withStatements := saved
+	withStatements.Ledger = r.Ledger
+	entry := layout.Entries(withStatements)[0]
 	errs := []error{
-		putText(layout.BundleReadme, b.readme(filepath.Join(parent, own))), putText(transcriptFile, b.transcript()),
+		put(layout.BundleReadme, []byte(readme(saved, entry))), put(transcriptFile, []byte(transcript(saved, entry))),
 	}
-	for _, name := range slices.Sorted(maps.Keys(b.Fixture)) {
-		errs = append(errs, putText(path.Join(fixtureDir, name), string(b.Fixture[name])))
+	for _, name := range slices.Sorted(maps.Keys(inputs)) {
+		errs = append(errs, put(name, inputs[name]))
 	}
-	// Write the report last: a directory that has one holds a complete bundle.
-	errs = append(errs, put(reportFile, func(w io.Writer) error { return reports.WriteJSON(w, b.Report) }))
-	return errors.Join(errs...)
+	// Write the finding last: a directory that has one holds a complete bundle.
+	var data bytes.Buffer
+	errs = append(errs, reports.WriteJSON(&data, saved))
+	return errors.Join(append(errs, put(findingFile, data.Bytes()))...)
+}
+
+// BundleName returns the name for the bundle of a case. It stays in the root, whatever the id is.
+func BundleName(id string) string { return strings.TrimPrefix(path.Clean("/"+id), "/") }
+
+// only returns a report of a run with only one finding, or with the case that it stands for.
+func only(r reports.Result, f reports.Finding) reports.Report {
+	part := reports.Result{
+		Name: r.Name, Subject: r.Subject, Suite: r.Suite, Command: r.Command, Target: r.Target, Exact: r.Exact,
+		Start: r.Start, End: r.End, Unit: f.Item.Kind, Checked: []reports.Item{f.Item},
+	}
+	if c := r.Case(f.Case); c != nil {
+		part.AddCases([]reports.Case{*c})
+	} else {
+		part.Findings, part.Rules = []reports.Finding{f}, []reports.Rule{r.Rule(f.Rule)}
+	}
+	return reports.New(part)
 }
 
 // readme returns the README, which explains the files of the bundle.
-func (b Bundle) readme(dir string) string {
-	r, target := b.Report.Results[0], b.Report.Target
-	outcome := "failed"
-	if r.Outcome == reports.Error {
-		outcome = "ended in an error"
-	}
-	at := ""
-	if !r.Start.IsZero() { // unknown if the process that ran the case died
-		at = " at " + r.Start.UTC().Format(time.RFC3339)
-	}
-	text := fmt.Sprintf("The case `%s` (%s) %s on %s%s: %s. "+
-		"`%s/` contains only this case, with its values filled in; the original is at %s. "+
-		"`%s` shows all requests, webhook calls and responses. "+
-		"`%s` is the machine-readable report, with the version and flags of the server. "+
-		"Run the case again with this command; add `--target fakeapi` or `--target envtest` to choose the server:",
-		layout.Line(r.ID), layout.Line(r.Title), outcome, layout.ServerName(target), at, firstProblem(r),
-		fixtureDir, layout.Position(layout.Line(r.File), r.Line), transcriptFile, reportFile)
-	paragraph := strings.ReplaceAll(strings.Join(layout.Wrap(text, readmeWidth), "\n"), "\n  ", "\n")
-	return paragraph + "\n\n    gatehouse replay " + layout.Line(dir) + "\n"
+func readme(r reports.Report, e layout.Entry) string {
+	const width = 118
+	text := fmt.Sprintf("`gatehouse %s` found this on %s at %s: %s. "+
+		"`%s` shows the evidence, and `%s` has it for programs, with the version and flags of the server. "+
+		"The other files are the input, which you can edit. "+
+		"Run it again with this command; add `--target fakeapi` or `--target envtest` to choose the server:",
+		layout.Line(r.Name), layout.ServerName(r.Target), r.Start.Format(time.RFC3339),
+		strings.TrimSuffix(e.OneLine(), "."), transcriptFile, findingFile)
+	paragraph := strings.ReplaceAll(strings.Join(layout.Wrap(text, width), "\n"), "\n  ", "\n")
+	return paragraph + "\n\n    " + e.Replay() + "\n"
 }
 
-// firstProblem returns the first failure of a case in one line.
-func firstProblem(r reports.Result) string {
-	if r.Outcome != reports.Fail || len(r.Failures) == 0 {
-		return layout.Summary(r)
-	}
-	f := r.Failures[0]
-	return layout.Line(strings.Trim(f.Step+"."+f.Path, ".") + ": " + f.Message)
-}
-
-// readmeWidth is the number of columns of a bundle's README.
-const readmeWidth = 118
-
-// transcript returns the failures of the case and all its requests, webhook calls and responses.
-func (b Bundle) transcript() string {
-	r := b.Report.Results[0]
-	t := layout.NewText(layout.Bad, layout.Line(r.ID))
-	t = append(t, layout.Details(r, layout.Statements(b.Report))...)
-	t.Add(layout.Plain, 0, "\nserver: %s", layout.Line(layout.ServerName(b.Report.Target)+" "+b.Report.Target.Server))
-	for _, flag := range b.Report.Target.Flags {
+// transcript returns the finding with all its requests, webhook calls and responses.
+func transcript(r reports.Report, e layout.Entry) string {
+	t := slices.Concat(layout.NewText(layout.Bad, e.Heading()), e.Proof(layout.AllLines), e.Advice())
+	t.Add(layout.Plain, 0, "\nserver: %s", layout.Line(layout.ServerName(r.Target)+" "+r.Target.Server))
+	for _, flag := range r.Target.Flags {
 		t.Add(layout.Plain, 2, "%s", flag)
 	}
-	t.Add(layout.Plain, 0, "\nsteps:")
-	for _, s := range r.Transcript {
+	for _, s := range e.Requests() {
 		t.Add(layout.Plain, 0, "\n%s", layout.RequestLine(s))
 		t.AddEvents(2, s, maxBody)
 	}
@@ -132,36 +109,39 @@ func (b Bundle) transcript() string {
 // only smaller bodies, so nothing is cut off.
 const maxBody = 16 << 20
 
-// ReadBundle reads the bundle in a directory. It returns the report and the case, ready to run
-// again.
-func ReadBundle(dir string) (reports.Report, *format.LoadedCase, error) {
-	named, err := Read(dir)
-	if err != nil {
-		return reports.Report{}, nil, err
+// ReadBundles reads the bundles in directories and below them. Its error is a *reports.InputError,
+// also if a directory has no bundle.
+func ReadBundles(dirs ...string) ([]Bundle, error) {
+	var bundles []Bundle
+	for _, dir := range dirs {
+		found, err := findBundles(dir)
+		if err == nil && len(found) == 0 {
+			err = fmt.Errorf("%s: found no saved finding: want a directory with %s, such as out/failures", dir,
+				findingFile)
+		}
+		if err != nil {
+			return nil, &reports.InputError{Err: err}
+		}
+		for _, name := range found {
+			named, err := Read(filepath.Join(name, findingFile))
+			if err != nil {
+				return nil, err
+			}
+			bundles = append(bundles, Bundle{name, named.Report})
+		}
 	}
-	r := named.Report
-	fixture := filepath.Join(dir, fixtureDir)
-	set, err := format.Load(os.DirFS(fixture), format.Options{Name: fixture})
-	if err != nil {
-		return reports.Report{}, nil, err
-	}
-	if len(r.Results) != 1 || len(set.Cases) != 1 || r.Results[0].ID != set.Cases[0].ID {
-		return reports.Report{}, nil, fmt.Errorf(
-			"%s: not the bundle of a case: %s has %d cases and %s has %d, want the same single case in both",
-			dir, reportFile, len(r.Results), fixtureDir, len(set.Cases))
-	}
-	return r, set.Cases[0], nil
+	return bundles, nil
 }
 
-// FindBundles returns the directories of all bundles in dir, in order. It returns dir itself if
+// findBundles returns the directories of all bundles in dir, in order. It returns dir itself if
 // that is a bundle.
-func FindBundles(dir string) ([]string, error) {
+func findBundles(dir string) ([]string, error) {
 	var found []string
 	err := filepath.WalkDir(dir, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.IsDir() {
 			return err
 		}
-		for _, part := range []string{reportFile, filepath.Join(fixtureDir, format.LedgerFile)} {
+		for _, part := range []string{findingFile, transcriptFile} {
 			if _, err := os.Stat(filepath.Join(name, part)); err != nil {
 				return nil
 			}
@@ -175,7 +155,7 @@ func FindBundles(dir string) ([]string, error) {
 // RemoveBundles removes the bundles in dir and the directories that become empty. It does nothing
 // if dir does not exist.
 func RemoveBundles(dir string) error {
-	found, err := FindBundles(dir)
+	found, err := findBundles(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

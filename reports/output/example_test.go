@@ -6,28 +6,21 @@ import (
 	"log"
 	"os"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
 
 // This example writes a report in all formats.
 func Example() {
-	report := reports.New(reports.Run{
-		Ledger: &format.Ledger{Behaviors: []format.Behavior{
-			{ID: "pods.create", Area: "pods", Level: format.Must, Kind: format.Documented},
-		}},
-		Target: reports.TargetInfo{Name: "kubeconfig", Version: "v1.37.3"},
-		Results: []reports.Result{
-			{ID: "pods/create/plain", Area: "pods", Behaviors: []string{"pods.create"}, Outcome: reports.Pass},
-		},
+	report := reports.New(reports.Result{
+		Name: "preflight", Unit: reports.KindObject, Checked: []reports.Item{{Kind: reports.KindObject, Name: "Pod web"}},
 	})
 	dir, err := os.MkdirTemp("", "reports-")
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer os.RemoveAll(dir)
-	if err := output.InDirectory(dir).Write(report); err != nil {
+	if err := (output.Files{Dir: dir}).Write(report); err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println(fs.Glob(os.DirFS(dir), "*"))

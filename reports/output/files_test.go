@@ -18,11 +18,8 @@ import (
 func TestFilesWrite(t *testing.T) {
 	dir := t.TempDir()
 	r := reports.New(samples.BadRun())
-	files := Files{
-		JSON: filepath.Join(dir, "report.json"), JUnit: filepath.Join(dir, "junit.xml"),
-		HTML: filepath.Join(dir, "report.html"), Markdown: filepath.Join(dir, "report.md"),
-		StepSummary: filepath.Join(dir, "summary.md"),
-	}
+	files := Files{Dir: dir, StepSummary: filepath.Join(dir, "summary.md")}
+	in := func(name string) string { return filepath.Join(dir, name) }
 	if err := os.WriteFile(files.StepSummary, []byte("an earlier step\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -35,21 +32,21 @@ func TestFilesWrite(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]string{
-		files.JSON: data.String(), files.JUnit: xml.String(), files.HTML: page.String(),
-		files.Markdown:    summary.String(),
+		in("report.json"): data.String(), in("junit.xml"): xml.String(), in("report.html"): page.String(),
+		in("report.md"):   summary.String(),
 		files.StepSummary: "an earlier step\n" + summary.String(),
 	} {
 		if fileText(t, path) != want {
 			t.Errorf("%s holds something else than its writer writes", path)
 		}
 	}
-	if err := files.Write(r, r); err == nil || fileText(t, files.JSON) != data.String() {
+	if err := files.Write(r, r); err == nil || fileText(t, in("report.json")) != data.String() {
 		t.Errorf("two runs in files of one: %v", err)
 	}
 
 	other := filepath.Join(t.TempDir(), "junit.xml")
-	err := Files{JSON: dir, JUnit: other}.Write(r)
-	if err == nil || fileText(t, other) != xml.String() {
+	err := Files{Paths: map[string]string{"sarif": dir, "json": other}}.Write(r)
+	if err == nil || fileText(t, other) != data.String() {
 		t.Errorf("got %v", err)
 	}
 	if err := (Files{}).Write(r); err != nil {

@@ -3,43 +3,56 @@ package output
 import (
 	"errors"
 	"io"
+	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/diff"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/terminal"
 )
 
-// WriteText writes the summary of a report for a terminal: the failures, the counts and the verdict.
+// WriteText writes a report for a terminal: the findings, the gaps, the counts and the verdict.
 func WriteText(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	return terminal.Write(w, r, o)
 }
 
 // Describe explains a case that did not pass: its position, its failures and its steps.
-func Describe(r reports.Result) string { return terminal.Describe(r) }
+func Describe(r reports.Case) string { return terminal.Describe(r) }
+
+// Findings describes the failures and warnings of a report for which keep returns true, with their evidence.
+func Findings(r reports.Report, keep func(reports.Finding) bool) string {
+	var text layout.Text
+	for _, e := range layout.Entries(r) {
+		if e.Level != reports.LevelNote && keep(e.Finding) {
+			text = slices.Concat(text, layout.NewText(layout.Bad, e.Label+" "+e.Heading()), e.Text())
+		}
+	}
+	return text.String()
+}
 
 // Escape makes the control characters in a text visible, so that a terminal does not execute them.
 // The writers of this package escape what they quote.
 func Escape(text string) string { return terminal.Escape(text) }
 
-// Diff writes which behaviors have changed between two reports: as text to w, and to the Markdown
-// file of files. It reports whether a behavior is broken or worse than before.
-func Diff(w io.Writer, before, after reports.NamedReport, files Files, o reports.TextOptions) (bool, error) {
+// Diff writes which behaviors or findings have changed between two reports: as text to w, and to a
+// Markdown file, unless its path is empty. It reports whether something is broken or worse than before.
+func Diff(w io.Writer, before, after reports.NamedReport, markdown string, o reports.TextOptions) (bool, error) {
 	c := diff.Compare(before, after)
 	return c.HasRegressions(), errors.Join(
-		writeTo(files.Markdown, func(w io.Writer) error { return diff.WriteMarkdown(w, c) }),
+		writeTo(markdown, func(w io.Writer) error { return diff.WriteMarkdown(w, c) }),
 		diff.WriteText(w, c, o))
 }
 
 // Matrix writes the verdicts on all behaviors, with a column for each report: as text to w, and to
-// the HTML and Markdown files of files. It returns a *reports.InputError if the reports cannot be
-// compared.
-func Matrix(w io.Writer, columns []reports.NamedReport, files Files, o reports.TextOptions) error {
+// an HTML and a Markdown file, unless their paths are empty. It returns a *reports.InputError if the
+// reports cannot be compared.
+func Matrix(w io.Writer, columns []reports.NamedReport, html, markdown string, o reports.TextOptions) error {
 	m, err := diff.NewMatrix(columns...)
 	if err != nil {
 		return &reports.InputError{Err: err}
 	}
 	return errors.Join(
-		writeTo(files.HTML, func(w io.Writer) error { return diff.WriteMatrixHTML(w, m) }),
-		writeTo(files.Markdown, func(w io.Writer) error { return diff.WriteMatrixMarkdown(w, m) }),
+		writeTo(html, func(w io.Writer) error { return diff.WriteMatrixHTML(w, m) }),
+		writeTo(markdown, func(w io.Writer) error { return diff.WriteMatrixMarkdown(w, m) }),
 		diff.WriteMatrix(w, m, o))
 }

@@ -9,10 +9,8 @@ import (
 	"path"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -43,20 +41,25 @@ type RunOptions struct {
 	// Times is a file with the durations of cases in an earlier run, by which shards are balanced: a
 	// report.json, or the output of reports.WriteTimes.
 	Times string
-	// Known is a file with known failures; see reports.ReadKnown.
-	Known string
 	// Worker is the command line of a program that calls [RunWorker]. It is required.
 	Worker []string
 	// Procs is the number of workers. The default depends on the target and the machine.
 	Procs int
-	// Command is the command line for the report; see reports.Run.
-	Command []string
 	// Failures is the directory that gets an output.Bundle for each failed case, or "".
 	Failures string
-	// Progress shows the progress and each failure at once. It may be nil.
-	Progress io.Writer
+
+	// Strict makes warnings and gaps fail the run.
+	Strict bool
+	// Baseline is a file with the findings and gaps that are accepted; see reports.Baseline. If
+	// WriteBaseline is true, the run first replaces them by its own.
+	Baseline      string
+	WriteBaseline bool
+	// Command is the command line with which the report says how to run it again. It may be nil.
+	Command []string
 	// OnStart gets a report that says that the run has not ended; see output.Suite. It may be nil.
 	OnStart func(unfinished reports.Report) error
+	// Progress shows how far a long run is. It may be nil.
+	Progress io.Writer
 }
 
 func (o Options) source() source { return source{o.Builtin, o.Fixtures} }
@@ -102,7 +105,6 @@ type job struct {
 	RunOptions
 	set      *format.Set
 	selected []*format.LoadedCase
-	known    []reports.KnownFailure
 	times    map[string]time.Duration
 }
 
@@ -125,29 +127,11 @@ func newJob(o RunOptions) (j *job, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if j.known, err = o.readKnown(); err != nil {
-		return nil, err
-	}
 	if j.set, err = o.source().load(o.Files...); err != nil {
 		return nil, err
 	}
 	j.selected, err = selector.selectCases(j.set)
 	return j, err
-}
-
-// readKnown returns the known failures, without those of cases in files that are not read.
-func (o RunOptions) readKnown() ([]reports.KnownFailure, error) {
-	if o.Known == "" {
-		return nil, nil
-	}
-	data, err := manifest.ReadFile(o.Known)
-	if err != nil {
-		return nil, err
-	}
-	known, err := reports.ReadKnown(o.Known, data)
-	return slices.DeleteFunc(known, func(k reports.KnownFailure) bool {
-		return len(o.Files) > 0 && !slices.Contains(o.Files, fileOf(k.ID))
-	}), err
 }
 
 // procs returns the number of workers. Some cases wait for slow webhooks, so more workers than

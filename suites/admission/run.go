@@ -6,71 +6,71 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
-	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
 
 // Run runs the selected cases in worker processes and returns the report. When ctx is done, the running
 // cases clean up and the others are left out. Run returns a *reports.InputError if the options or the
-// files that they name are invalid. Any other error means that the environment failed; if the run had
-// started by then, the report has the results so far.
+// files that they name are invalid. Any other error means that the environment failed or that ctx is done;
+// if the run had started by then, the report has the results so far.
 func Run(ctx context.Context, o RunOptions) (reports.Report, error) {
 	j, err := newJob(o)
 	if err != nil {
 		return reports.Report{}, &reports.InputError{Err: err}
 	}
-	if err := j.confirm(cmp.Or(o.Progress, io.Discard), j.selected); err != nil {
-		return reports.Report{}, err
-	}
-	start := time.Now()
-	if o.OnStart != nil {
-		unfinished := outcome{target: reports.TargetInfo{Name: o.Target.Name}, interrupted: reports.NotEnded}
-		if err := o.OnStart(j.report(start, start, unfinished)); err != nil {
-			return reports.Report{}, err
+	onStart := func(unfinished reports.Report) error {
+		if err := j.confirm(cmp.Or(o.Progress, io.Discard), j.selected); err != nil || o.OnStart == nil {
+			return err
 		}
+		return o.OnStart(unfinished)
 	}
+	return driver.Run(ctx, driver.Options{
+		Name: commandName, Subject: "Admission of " + o.Target.Name, Unit: reports.KindBehavior, Selection: j.Selection,
+		Strict: o.Strict, Command: o.Command, Target: o.Target.Name,
+		Baseline: o.Baseline, WriteBaseline: o.WriteBaseline, OnStart: onStart,
+	}, driver.Job{Run: j.run, WouldFind: j.wouldFind, Save: j.save})
+}
+
+const commandName = "conformance"
+
+func (j *job) run(ctx context.Context, result *reports.Result) error {
 	var removeErr error
-	if o.Failures != "" {
-		removeErr = output.RemoveBundles(o.Failures)
+	if j.Failures != "" {
+		removeErr = output.RemoveBundles(j.Failures)
 	}
-	shown := progress.New(o.Progress, costs(j.selected, j.times))
+	shown := progress.NewCases(j.Progress, costs(j.selected, j.times))
 	w := newWorkers(j.RunOptions, shown)
-	err = w.runGroups(ctx, j.selected)
+	err := w.runGroups(ctx, j.selected)
 	shown.End()
-	report := j.report(start, time.Now(), w.outcome)
-	return report, errors.Join(err, removeErr, j.writeBundles(report))
+	result.Target, result.Exact, result.Error = w.target, j.Exact, w.interrupted
+	result.Subject = strings.TrimSpace(result.Subject + " " + w.target.VersionText())
+	result.AddCases(runner.AllResults(j.set.Cases, j.selected, w.results, j.Selection, w.interrupted))
+	result.AddLedger(j.set.Ledger)
+	return errors.Join(err, removeErr)
+}
+
+// wouldFind reports whether the run would have found a key of the baseline.
+func (j *job) wouldFind(r reports.Result, key string) bool {
+	i := slices.IndexFunc(r.Cases, func(c reports.Case) bool { return c.Key() == key })
+	if i >= 0 {
+		return r.Cases[i].Outcome == reports.Pass
+	}
+	return !j.Selection.Partial() && len(j.Files) == 0
 }
 
 // outcome is what the workers have done.
 type outcome struct {
 	target      reports.TargetInfo
-	results     map[string]reports.Result // of the cases that ran, by id
-	interrupted string                    // why the run ended early, or ""
-}
-
-func (j *job) report(start, end time.Time, o outcome) reports.Report {
-	return reports.New(reports.Run{
-		Suite: reports.SuiteVersion(), Command: j.Command, Ledger: j.set.Ledger, Target: o.target,
-		Selection: j.Selection, Exact: j.Exact, Known: j.known, Start: start, End: end, Interrupted: o.interrupted,
-		Results: runner.AllResults(j.set.Cases, j.selected, o.results, j.Selection, o.interrupted),
-	})
-}
-
-func (j *job) writeBundles(r reports.Report) error {
-	if j.Failures == "" {
-		return nil
-	}
-	bundles, err := output.Bundles(r, j.set)
-	for _, b := range bundles {
-		err = errors.Join(err, b.Write(j.Failures))
-	}
-	return err
+	results     map[string]reports.Case // of the cases that ran, by id
+	interrupted string                  // why the run ended early, or ""
 }
 
 // runGroups runs the cases. Those that need a server with other settings run last, on a second one.

@@ -1,8 +1,6 @@
 package admission
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -125,21 +123,14 @@ func TestLabels(t *testing.T) {
 	}
 }
 
-// TestFiles checks that only the named files are read, and that known failures in others are ignored.
+// TestFiles checks that only the named files are read.
 func TestFiles(t *testing.T) {
-	known := filepath.Join(t.TempDir(), "known.yaml")
-	if err := os.WriteFile(known, []byte("- {id: other/file/x, reason: x, expires: 9999-12-31}\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
 	const file = "matching-rules/operations.yaml"
-	j, err := newJob(RunOptions{Options: Options{Files: []string{file}}, Known: known})
+	j, err := newJob(RunOptions{Options: Options{Files: []string{file}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if slices.ContainsFunc(j.set.Cases, func(c *format.LoadedCase) bool { return fileOf(c.ID) != file }) {
 		t.Error("other files were read")
-	}
-	if len(j.known) > 0 {
-		t.Errorf("got the known failures %v, want none", j.known)
 	}
 }

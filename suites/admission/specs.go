@@ -120,7 +120,7 @@ func labelsOf(ledger *format.Ledger, c *format.LoadedCase) []string {
 
 // runCase runs a case. If the case ends in an error because the server no longer responds, it also
 // returns why.
-func runCase(ctx context.Context, server *runner.Server, c *format.LoadedCase) (_ reports.Result, dead error) {
+func runCase(ctx context.Context, server *runner.Server, c *format.LoadedCase) (_ reports.Case, dead error) {
 	result := runner.RunWithRetry(ctx, server, c)
 	if result.Outcome == reports.Error {
 		dead = server.CheckAlive(ctx)
@@ -129,7 +129,7 @@ func runCase(ctx context.Context, server *runner.Server, c *format.LoadedCase) (
 }
 
 // assert ends the running spec according to the results of runCase.
-func assert(result reports.Result, dead error) {
+func assert(result reports.Case, dead error) {
 	switch {
 	case dead != nil:
 		ginkgo.AbortSuite(dead.Error())

@@ -56,7 +56,8 @@ func runWorker(ctx context.Context, stdin io.Reader, messages io.Writer) error {
 	out := &messageWriter{encoder: json.NewEncoder(messages)}
 	spec, mine := -1, -1
 	describe(set, func(specCtx context.Context, c *format.LoadedCase) {
-		if spec++; mine < spec {
+		spec++
+		if mine < spec {
 			select {
 			case mine = <-numbers:
 			case <-ctx.Done():

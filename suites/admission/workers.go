@@ -38,8 +38,8 @@ type workerPlan struct {
 // workerMessage is a line that a worker prints for its parent process. Exactly one field is set.
 type workerMessage struct {
 	// Started is the id of a case that starts.
-	Started string          `json:"started,omitempty"`
-	Result  *reports.Result `json:"result,omitempty"`
+	Started string        `json:"started,omitempty"`
+	Result  *reports.Case `json:"result,omitempty"`
 	// Dead says why the API server is considered dead.
 	Dead string `json:"dead,omitempty"`
 }
@@ -57,17 +57,17 @@ type workers struct {
 	lastExit string               // why the last worker ended, or the last that failed, with its output
 }
 
-// display shows the progress of a run. See progress.Display.
+// display shows the progress of a run. See progress.Cases.
 type display interface {
 	Print(text string)
 	Started(id string)
-	Finished(reports.Result)
+	Finished(reports.Case)
 	Tick()
 }
 
 func newWorkers(o RunOptions, progress display) *workers {
 	return &workers{
-		outcome: outcome{target: reports.TargetInfo{Name: o.Target.Name}, results: map[string]reports.Result{}},
+		outcome: outcome{target: reports.TargetInfo{Name: o.Target.Name}, results: map[string]reports.Case{}},
 		options: o, progress: progress, plan: workerPlan{Source: o.source(), Exact: o.Exact},
 	}
 }
@@ -191,7 +191,7 @@ func (w *workers) handle(e workerEvent, live []*worker) {
 }
 
 // finished records the result of a case.
-func (w *workers) finished(r reports.Result) {
+func (w *workers) finished(r reports.Case) {
 	w.results[r.ID] = r
 	w.progress.Finished(r)
 }

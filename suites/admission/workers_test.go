@@ -49,7 +49,7 @@ func fakeWorker() int {
 		}
 		id := plan.Cases[number]
 		messages.Encode(workerMessage{Started: id})
-		result := reports.Result{ID: id, Outcome: reports.Pass}
+		result := reports.Case{ID: id, Outcome: reports.Pass}
 		switch id[strings.LastIndex(id, "/")+1:] {
 		case "crash":
 			fmt.Fprintln(os.Stderr, "last words")
@@ -154,10 +154,10 @@ func TestWorkers(t *testing.T) {
 // onStart is a display that calls a function when a case starts.
 type onStart func()
 
-func (f onStart) Started(string)        { f() }
-func (onStart) Print(string)            {}
-func (onStart) Finished(reports.Result) {}
-func (onStart) Tick()                   {}
+func (f onStart) Started(string)      { f() }
+func (onStart) Print(string)          {}
+func (onStart) Finished(reports.Case) {}
+func (onStart) Tick()                 {}
 
 func TestRunWorkerWithInvalidPlan(t *testing.T) {
 	for name, input := range map[string]string{

@@ -28,7 +28,7 @@ func TestMatchers(t *testing.T) {
 	skipped := decision.Record{Steps: []decision.Step{{Name: "v.kb.io", Outcome: decision.Skipped, Reason: "no rule"}}}
 	called := decision.Record{Steps: []decision.Step{{Name: "v.kb.io", Outcome: decision.Allowed,
 		Call: &decision.Call{}}}}
-	failed := reports.Result{ID: "a/b/c", Outcome: reports.Fail, Failures: []reports.Failure{{Message: "is absent"}}}
+	failed := reports.Case{ID: "a/b/c", Outcome: reports.Fail, Failures: []reports.Failure{{Message: "is absent"}}}
 	for name, test := range map[string]struct {
 		actual  any
 		matcher types.GomegaMatcher
@@ -61,9 +61,9 @@ func TestMatchers(t *testing.T) {
 		"another called":    {called, HaveCalledWebhook("m.kb.io"), `a call of the webhook "m.kb.io"`},
 		"not called":        {called, Not(HaveCalledWebhook("v.kb.io")), "Expected no call"},
 		"no decisions":      {[]decision.Record{}, Not(HaveCalledWebhook("v.kb.io")), "got no decisions"},
-		"passed":            {reports.Result{Outcome: reports.Pass}, HavePassed(), ""},
+		"passed":            {reports.Case{Outcome: reports.Pass}, HavePassed(), ""},
 		"failed":            {failed, HavePassed(), "is absent"},
-		"no outcome":        {reports.Result{ID: "a/b/c"}, HavePassed(), "a/b/c"},
+		"no outcome":        {reports.Case{ID: "a/b/c"}, HavePassed(), "a/b/c"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got string

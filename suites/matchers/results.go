@@ -9,22 +9,22 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
 
-// HavePassed succeeds if the actual value is the reports.Result of a case that has passed. Its failure
+// HavePassed succeeds if the actual value is the reports.Case of a case that has passed. Its failure
 // message is the explanation that the reports have.
 func HavePassed() types.GomegaMatcher { return passed{} }
 
 type passed struct{}
 
 func (passed) Match(actual any) (bool, error) {
-	result, ok := actual.(reports.Result)
+	result, ok := actual.(reports.Case)
 	if !ok {
-		return false, fmt.Errorf("HavePassed got a %T, want a reports.Result", actual)
+		return false, fmt.Errorf("HavePassed got a %T, want a reports.Case", actual)
 	}
 	return result.Outcome == reports.Pass, nil
 }
 
 func (passed) FailureMessage(actual any) string {
-	result := actual.(reports.Result)
+	result := actual.(reports.Case)
 	if result.Outcome == reports.Error {
 		return "ERROR " + output.Describe(result)
 	}
@@ -32,5 +32,5 @@ func (passed) FailureMessage(actual any) string {
 }
 
 func (passed) NegatedFailureMessage(actual any) string {
-	return "Expected the case " + actual.(reports.Result).ID + " not to pass"
+	return "Expected the case " + actual.(reports.Case).ID + " not to pass"
 }

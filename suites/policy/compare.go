@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
+	"io"
+	"regexp"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
@@ -33,38 +35,59 @@ type CompareOptions struct {
 	// Target is the API server to start for each side: fakeapi, which is the default, or envtest.
 	Target target.Options
 
+	// Focus is a regular expression that selects samples by their kinds.
+	Focus string
+
+	// Strict makes warnings and gaps fail the run.
+	Strict bool
+	// Baseline is a file with the findings and gaps that are accepted; see reports.Baseline. If
+	// WriteBaseline is true, the run first replaces them by its own.
+	Baseline      string
+	WriteBaseline bool
+	// Command is the command line with which the report says how to run it again. It may be nil.
+	Command []string
 	// OnStart gets a report that says that the run has not ended; see output.Suite. It may be nil.
 	OnStart func(unfinished reports.Report) error
-	// Progress gets a line about a long run every few seconds. It may be nil.
-	Progress func(text string)
+	// Progress shows how far a long run is. It may be nil.
+	Progress io.Writer
 }
 
-// Compare sends the same creates, updates and deletes to two sets of rules. The report has a failed result for
-// each kind of difference in the verdict or in the resulting object. A report without one does not prove that the
+func differenceRule() reports.Rule {
+	return reports.Rule{
+		ID: "compare.difference", Level: reports.LevelFailure, Source: readme,
+		Statement: "Both sides decide each request in the same way, and give the same object.",
+		Change:    "If the difference is intended, accept it in a baseline.",
+	}
+}
+
+// Compare sends the same creates, updates and deletes to two sets of rules. The report has a failure for each
+// kind of difference in the verdict or in the resulting object. A report without one does not prove that the
 // rules are equivalent. Errors are as for Test.
 func Compare(ctx context.Context, o CompareOptions) (reports.Report, error) {
-	c, err := newComparison(o)
-	if err != nil {
-		return reports.Report{}, &reports.InputError{Err: err}
+	var c *compare.Comparison
+	read := func(*reports.Baseline) (err error) {
+		c, err = newComparison(o)
+		return err
 	}
-	start := time.Now()
-	if o.OnStart != nil {
-		if err := o.OnStart(comparisonReport(c, start, reports.NotEnded)); err != nil {
-			return reports.Report{}, err
-		}
+	run := func(ctx context.Context, result *reports.Result) error {
+		shown := progress.New(o.Progress)
+		defer shown.End()
+		c.Progress = shown.Show
+		defer reportComparison(result, c)
+		return c.Run(ctx)
 	}
-	interrupted := ""
-	if err = c.Run(ctx); ctx.Err() != nil {
-		interrupted, err = context.Cause(ctx).Error(), nil
-	} else if err != nil {
-		interrupted = "a side has failed"
-	}
-	return comparisonReport(c, start, interrupted), err
+	wouldFind := func(reports.Result, string) bool { return o.Focus == "" && c.Inputs >= DefaultInputs }
+	return driver.Run(ctx, driver.Options{
+		Name: "compare", Subject: o.Old + " compared with " + o.New, Unit: reports.KindSample,
+		Selection: reports.Selection{Focus: o.Focus}, Strict: o.Strict, Command: o.Command,
+		Target: cmp.Or(o.Target.Name, target.FakeAPI), Baseline: o.Baseline, WriteBaseline: o.WriteBaseline,
+		OnStart: o.OnStart,
+	}, driver.Job{Read: read, Run: run, WouldFind: wouldFind})
 }
 
 func newComparison(o CompareOptions) (c *compare.Comparison, err error) {
 	o.Target.Name = cmp.Or(o.Target.Name, target.FakeAPI)
-	c = &compare.Comparison{Inputs: cmp.Or(o.Inputs, DefaultInputs), Target: o.Target, Progress: o.Progress,
+	c = &compare.Comparison{Inputs: cmp.Or(o.Inputs, DefaultInputs), Target: o.Target,
 		Info: reports.TargetInfo{Name: o.Target.Name}}
 	if o.Inputs < 0 {
 		return nil, fmt.Errorf("--inputs: got %d, want a positive number", o.Inputs)
@@ -72,51 +95,45 @@ func newComparison(o CompareOptions) (c *compare.Comparison, err error) {
 	if err := cmp.Or(target.CheckPrivate(o.Target.Name), o.Target.Check()); err != nil {
 		return nil, err
 	}
+	if c.Focus, err = regexp.Compile(o.Focus); err != nil {
+		return nil, fmt.Errorf("--focus: %w", err)
+	}
 	objects, err := o.Sandbox.Read(nil, o.Samples...)
 	for _, object := range objects {
-		c.Samples = append(c.Samples, &check.Sample{Object: object.Object})
+		c.Samples = append(c.Samples, &check.Sample{Object: object.Object, Position: object.Position})
 	}
 	var oldErr, newErr error
-	c.Old, oldErr = compare.Read(o.Sandbox, o.Old, o.Bind)
-	c.New, newErr = compare.Read(o.Sandbox, o.New, o.Bind)
+	c.Old, oldErr = compare.Read(o.Sandbox, "old", o.Old, o.Bind)
+	c.New, newErr = compare.Read(o.Sandbox, "new", o.New, o.Bind)
 	return c, errors.Join(err, oldErr, newErr)
 }
 
-func comparisonReport(c *compare.Comparison, start time.Time, interrupted string) reports.Report {
-	tests := &reports.PolicyTests{
-		Policies: []reports.PolicyCoverage{}, Unrecorded: c.Target.Name != target.FakeAPI, Notes: c.Notes,
-		Comparison: &reports.Comparison{Old: c.Old.Path, New: c.New.Path, Requests: c.Requests},
+// reportComparison adds the differences, the checklist and the coverage to a result.
+func reportComparison(result *reports.Result, c *compare.Comparison) {
+	result.Target = c.Info
+	result.Statistics = append([]string{reports.Count(c.Requests, "request")}, c.Statistics...)
+	for _, d := range c.Differences {
+		result.Add(differenceRule(), d.Finding)
 	}
-	for _, side := range []struct {
-		name string
-		*compare.Side
-	}{{"old", c.Old}, {"new", c.New}} {
+	var list reports.Checklist
+	c.List(&list)
+	for _, key := range c.Unconfirmed {
+		list.Add(reports.Item{Kind: reports.KindRule, Name: differenceRule().ID},
+			reports.Gap{Reason: "a difference did not occur again: " + key})
+	}
+	result.AddChecklist(&list)
+	for _, s := range c.Unsent {
+		driver.AddUnused(result, s.Item(), "it was not sent, because no rule matches it or a side does not serve it")
+	}
+	for _, side := range []*compare.Side{c.Old, c.New} {
+		for _, file := range side.Foreign {
+			driver.AddUnused(result, driver.FileItem(file), "it is neither a table nor a Kubernetes object")
+		}
 		for _, p := range side.Coverage.Policies() {
-			if p.Name = side.name + ": " + p.Name; !tests.Unrecorded {
-				tests.Policies = append(tests.Policies, p)
+			p.Name = side.Name + ": " + p.Name
+			if c.Target.Name == target.FakeAPI {
+				result.Coverage = append(result.Coverage, p)
 			}
 		}
 	}
-	var results []reports.Result
-	for _, d := range c.Differences {
-		result := reports.Result{
-			ID: "differences/" + d.Key, Title: d.Summary, Area: "differences", File: d.Position.File,
-			Line:    d.Position.Line,
-			Outcome: reports.Fail,
-			Failures: []reports.Failure{{Message: d.Summary, Expected: d.Old, Actual: d.New,
-				Key: "difference: " + d.Key, Object: d.Row}},
-		}
-		hideSecrets(&result, d.Objects)
-		results = append(results, result)
-	}
-	if len(results) == 0 && c.Requests > 0 && interrupted == "" {
-		results = append(results, reports.Result{ID: "differences/none",
-			Title: "Both sides decide each request in the same way.",
-			Area:  "differences", File: c.New.Path, Outcome: reports.Pass})
-	}
-	return reports.New(reports.Run{
-		Kind:  reports.KindComparison,
-		Suite: reports.SuiteVersion(), Ledger: &format.Ledger{}, Target: c.Info, Start: start, End: time.Now(),
-		Interrupted: interrupted, Results: results, PolicyTests: tests,
-	})
 }

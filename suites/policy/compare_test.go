@@ -14,11 +14,11 @@ import (
 	admissionv1 "k8s.io/api/admission/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 )
 
-// compare compares two sides, and checks that the text has the wanted parts, and a difference for each one.
+// compare compares two sides, and checks that the text has the wanted parts, and that there is a difference or
+// a gap for each one.
 func compare(t *testing.T, o policy.CompareOptions, want ...string) {
 	t.Helper()
 	o.Bind, o.Inputs = true, 40
@@ -27,9 +27,7 @@ func compare(t *testing.T, o policy.CompareOptions, want ...string) {
 		t.Fatal(err)
 	}
 	got := strings.Join(strings.Fields(text(report)), " ")
-	if len(want) == 0 && (report.Verdict != reports.TestsPassed ||
-		!strings.Contains(got, "verdict: no difference in ")) ||
-		len(want) > 0 && report.ExitStatus != 1 || len(findings(report)) != len(want) ||
+	if len(report.Findings)+len(report.Gaps) != len(want) || report.ExitStatus != min(len(report.Findings), 1) ||
 		slices.ContainsFunc(want, func(part string) bool { return !strings.Contains(got, part) }) {
 		t.Errorf("want the differences %q, got:\n%s", want, text(report))
 	}
@@ -45,11 +43,19 @@ func TestCompare(t *testing.T) {
 		want             []string
 	}{
 		"the same in other words": {
+			manifest: size(`x-kubernetes-validations: [{rule: <<self <= 9|||self < 10>>}]`),
+		},
+		"a constraint that no request shows": {
 			manifest: size(`<<maximum: 9|||x-kubernetes-validations: [{rule: self < 10}]>>`),
+			want:     []string{"NOT CHECKED constraint CustomResourceDefinition disks.example.com v1.properties.spec"},
+		},
+		"an expression that is always true": {
+			manifest: validating + forConfigMaps + `  validations: [{expression: "<<true|||object.kind.lowerAscii() != ''>>"}]`,
+			want:     []string{"expressions: old: p validations[0], new: p validations[0]", "was not both true and false"},
 		},
 		"a limit": {
 			manifest: size(`x-kubernetes-validations: [{rule: self < <<10|||11>>}]`),
-			want:     []string{"manifest.yaml:19 CREATE of this Disk is rejected by the old rules and allowed by the new ones"},
+			want:     []string{"manifest.yaml:19: CREATE of this Disk is rejected by the old rules and allowed by the new ones"},
 		},
 		"an update": {
 			manifest: size(`<<|||x-kubernetes-validations: [{rule: self >= oldSelf}]>>`), sample: disk("size: 5"),
@@ -62,7 +68,7 @@ func TestCompare(t *testing.T) {
 		"a deletion": {
 			manifest: validating + `    - {apiGroups: [""], apiVersions: [v1], operations: [DELETE], resources: [services]}
   validations: [{expression: "<<true|||!has(oldObject.metadata.labels)>>"}]`,
-			want: []string{"DELETE of this Service is allowed by the old rules"},
+			want: []string{"DELETE of this Service is allowed by the old rules", "NOT CHECKED expression old: p"},
 		},
 		"a value of a selector": {
 			manifest: validating + forConfigMaps + `    namespaceSelector:
@@ -84,7 +90,7 @@ func TestCompare(t *testing.T) {
   validations: [{expression: "!has(object.data) || !('secret' in object.data)"}]`,
 			sample: configMap("a: b, c: d, secret: e"),
 			want: []string{
-				"new: allowed - name: difference namespace: {labels: {env: production}} create: {apiVersion: v1, data: {secret: e},",
+				"new: allowed the request as a case: - name: difference namespace: {labels: {env: production}} create: {apiVersion: v1, data: {secret: e},",
 				"namespace: {labels: {stage: production}} create: {apiVersion: v1, data: {secret: e},",
 			},
 		},

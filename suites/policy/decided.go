@@ -9,19 +9,20 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 )
 
 // decided returns the decisions of the policies in a step of a case, with the positions of the expressions
 // that caused them.
-func decided(c *format.LoadedCase, at string, record decision.Record) []reports.Decided {
+func decided(c *format.LoadedCase, at string, record decision.Record, hider secrets.Hider) []reports.Decided {
 	var all []reports.Decided
 	for _, step := range record.Steps {
 		isInvalid := step.Plugin == reports.Definition && step.Outcome == decision.Denied
 		if step.Configuration == "" || !isInvalid && !strings.HasSuffix(step.Plugin, "AdmissionPolicy") {
 			continue
 		}
-		d := reports.Decided{Step: at, Policy: step.Configuration, Binding: step.Name, Reason: step.Reason}
+		d := reports.Decided{Step: at, Policy: step.Configuration, Binding: step.Name, Reason: hider.Hide(step.Reason)}
 		d.Ruling, d.Expressions = ruling(step)
 		if m := rules.Owner(c.Manifests, check.Expression{Kind: step.Plugin, Name: step.Configuration}); m != nil {
 			where := m.Position

@@ -15,7 +15,7 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	for _, result := range report.Results {
+	for _, result := range report.Cases {
 		fmt.Println(path.Base(result.ID), result.Outcome, result.Decided[0].Ruling)
 	}
 	fmt.Println(report.Verdict)

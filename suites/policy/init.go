@@ -32,10 +32,14 @@ type InitOptions struct {
 	Log func(line string)
 }
 
+// ErrInvalid means that Init has found a manifest that cannot be read, or that the API server rejects.
+var ErrInvalid = errors.New("some manifests are invalid")
+
 // Init writes a table beside each policy or definition that has none. The table has a case that is allowed
 // for each kind, and a case for each validation for which a generated object is denied. Init never
 // replaces a file or writes through a link below Dir, and writes the same for the same manifests. If it
-// has found no table and could write none, it returns a *reports.InputError.
+// has found no table and could write none, it returns a *reports.InputError. If a manifest is
+// invalid, it writes the other tables and returns ErrInvalid.
 func Init(ctx context.Context, o InitOptions) error {
 	logf := func(format string, args ...any) {
 		if o.Log != nil {
@@ -46,16 +50,21 @@ func Init(ctx context.Context, o InitOptions) error {
 	if err != nil {
 		return &reports.InputError{Err: err}
 	}
-	for _, line := range slices.Concat(files.Notes, files.Problems) {
-		logf("%s", line)
+	if len(files.Foreign) > 0 {
+		logf("%s", tables.Describe(files.Foreign))
 	}
-	all := slices.DeleteFunc(files.Manifests, func(m *format.Manifest) bool {
-		return m.IsDefinition() && len(rules.DefinitionOf(m).Spec.Versions) == 0 // a patch of a kustomization
-	})
+	for _, skipped := range files.Skipped {
+		logf("skipped %v", skipped)
+	}
+	for _, problem := range files.Problems {
+		logf("%v", problem)
+	}
+	invalid, _ := manifest.Extract[*manifest.InvalidError](errors.Join(files.Problems...))
+	all := slices.DeleteFunc(files.Manifests, isPatch)
 	var schemas check.Schemas
-	subjects, tested := underTest(all, o.Definitions), 0
-	for _, m := range subjects {
-		path, isAlone := tablePath(m, subjects)
+	candidates, tested := underTest(all, o.Definitions), 0
+	for _, m := range candidates {
+		path, isAlone := tablePath(m, candidates)
 		beside := func(table string) bool { return isAlone && filepath.Dir(table) == filepath.Dir(path) }
 		if _, err := os.Lstat(path); err == nil || slices.ContainsFunc(files.Tables, beside) {
 			logf("skipped %s: it has a table in %s", m.Name(), filepath.Dir(path))
@@ -67,6 +76,11 @@ func Init(ctx context.Context, o InitOptions) error {
 			continue
 		}
 		text, err := scaffold.Table(ctx, m, all, &schemas)
+		if rejected, _ := manifest.Extract[*manifest.InvalidError](err); len(rejected) > 0 {
+			logf("skipped %s: %v", m.Name(), err)
+			invalid = append(invalid, rejected...)
+			continue
+		}
 		if errors.Is(err, scaffold.ErrNoCase) || errors.As(err, new(*reports.InputError)) {
 			logf("skipped %s (%s): %v", m.Name(), m.Position, err)
 			continue
@@ -81,12 +95,19 @@ func Init(ctx context.Context, o InitOptions) error {
 		tested++
 	}
 	switch {
-	case len(subjects) == 0:
-		return &reports.InputError{Err: fmt.Errorf("%s: found no %s", o.Dir, subjectKinds(o.Definitions))}
+	case len(invalid) > 0:
+		return ErrInvalid
+	case len(candidates) == 0:
+		return &reports.InputError{Err: fmt.Errorf("%s: found no %s", o.Dir, testedKinds(o.Definitions))}
 	case tested == 0:
 		return &reports.InputError{Err: fmt.Errorf("%s: could not write any table", o.Dir)}
 	}
 	return nil
+}
+
+// isPatch reports whether a manifest is the patch of a kustomization for a definition.
+func isPatch(m *format.Manifest) bool {
+	return m.IsDefinition() && len(rules.DefinitionOf(m).Spec.Versions) == 0
 }
 
 // dirs returns the directories to read.
@@ -101,10 +122,10 @@ func (o InitOptions) dirs() []string {
 	return dirs
 }
 
-// tablePath returns the path of the table for a subject, and reports whether its directory has no other one.
-func tablePath(m *format.Manifest, subjects []*format.Manifest) (path string, isAlone bool) {
+// tablePath returns the path of the table for a manifest, and reports whether its directory has no other one.
+func tablePath(m *format.Manifest, candidates []*format.Manifest) (path string, isAlone bool) {
 	dir := filepath.Dir(m.Position.File)
-	if slices.ContainsFunc(subjects, func(other *format.Manifest) bool {
+	if slices.ContainsFunc(candidates, func(other *format.Manifest) bool {
 		return other != m && filepath.Dir(other.Position.File) == dir
 	}) {
 		return filepath.Join(dir, "test-"+filepath.Base(m.Name())+".yaml"), false
@@ -138,8 +159,8 @@ func createFile(path, text string) error {
 	return nil
 }
 
-// subjectKinds names the kinds for which Init writes tables.
-func subjectKinds(isDefinitions bool) string {
+// testedKinds names the kinds for which Init writes tables.
+func testedKinds(isDefinitions bool) string {
 	if isDefinitions {
 		return "CustomResourceDefinition"
 	}

@@ -1,6 +1,7 @@
 package policy_test
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -18,7 +19,10 @@ func initTables(t *testing.T, o policy.InitOptions) string {
 	t.Helper()
 	var log strings.Builder
 	o.Log = func(line string) { log.WriteString(strings.ReplaceAll(line, o.Dir+"/", "") + "\n") }
-	if err := policy.Init(t.Context(), o); err != nil {
+	switch err := policy.Init(t.Context(), o); {
+	case errors.Is(err, policy.ErrInvalid):
+		log.WriteString("error: " + err.Error())
+	case err != nil:
 		t.Fatal(err, log.String())
 	}
 	return log.String()
@@ -41,7 +45,8 @@ func TestInitExamples(t *testing.T) {
 		t.Errorf("want a table for each of %d policies:\n%s", len(policies), log)
 	}
 	report := run(t, policy.Options{Paths: []string{dir}, Inputs: -1})
-	if covered, all := report.PolicyTests.Covered(); report.Verdict != reports.TestsPassed || covered*100 < all*80 {
+	if covered, all := reports.Covered(report.Coverage); report.Verdict != reports.VerdictPassed ||
+		covered*100 < all*80 {
 		t.Errorf("want that all cases pass and cover most expressions:\n%s", text(report))
 	}
 }
@@ -63,7 +68,7 @@ func TestInit(t *testing.T) {
 	dir := writeFiles(t, files)
 	log := initTables(t, policy.InitOptions{Dir: dir})
 	for _, want := range []string{"objects: package.yml, tests.json.", "broken.yaml:", "skipped exec",
-		"wrote test-size.yaml"} {
+		"wrote test-size.yaml", "error: some manifests are invalid"} {
 		if !strings.Contains(log, want) {
 			t.Errorf("want %q in the log:\n%s", want, log)
 		}
@@ -87,7 +92,8 @@ cases:
 	if diff := cmp.Diff(want, string(table)); err != nil || diff != "" {
 		t.Errorf("the table (-want +got): %v\n%s", err, diff)
 	}
-	if report := run(t, policy.Options{Paths: []string{path}, Inputs: -1}); report.Verdict != reports.TestsPassed {
+	report := run(t, policy.Options{Paths: []string{path}, Inputs: -1})
+	if report.Summary != "partial: 2 of 2 cases and 1 of 2 policies checked" { // exec has no case
 		t.Error(text(report))
 	}
 	if log := initTables(t, policy.InitOptions{Dir: dir}); !strings.Contains(log, "skipped size: it has a table") {
@@ -111,7 +117,7 @@ func TestInitDefinitions(t *testing.T) {
 	initTables(t, policy.InitOptions{Dir: dir, Definitions: true})
 	table, _ := os.ReadFile(filepath.Join(dir, "bases", "test.yaml"))
 	report := run(t, policy.Options{Paths: []string{dir}, Definitions: true, CoverageMin: 75, Inputs: -1})
-	if report.Verdict != reports.TestsPassed || len(report.Results) != 3 || !strings.Contains(string(table), "SSD-1") {
+	if report.Verdict != reports.VerdictPassed || len(report.Cases) != 3 || !strings.Contains(string(table), "SSD-1") {
 		t.Errorf("want three cases from the sample:\n%s%s", table, text(report))
 	}
 }

@@ -15,16 +15,15 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
-
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/baseline"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -51,70 +50,83 @@ type Options struct {
 	Focus string
 	// CoverageMin is the percentage of the expressions' outcomes that the cases must cover.
 	CoverageMin int
-	// Explain adds the server's decisions to the results of cases that pass, too.
+	// Explain adds the server's decisions on the cases that pass to the result.
 	Explain bool
 	// Inputs is the largest number of variations of each object of a case. The default is DefaultInputs. If
 	// it is negative, no requests are generated.
 	Inputs int
-	// Strict makes warnings fail the run.
-	Strict bool
-	// Baseline is a file with known warnings, which do not count. If WriteBaseline is true, Test first
-	// replaces them by all its warnings.
-	Baseline      string
-	WriteBaseline bool
 	// Target is the API server to start: fakeapi, which is the default, or envtest. Only fakeapi gives
 	// coverage and warnings.
 	Target target.Options
 
+	// Strict makes warnings and gaps fail the run.
+	Strict bool
+	// Baseline is a file with the findings and gaps that are accepted; see reports.Baseline. If
+	// WriteBaseline is true, the run first replaces them by its own.
+	Baseline      string
+	WriteBaseline bool
+	// Command is the command line with which the report says how to run it again. It may be nil.
+	Command []string
 	// OnStart gets a report that says that the run has not ended; see output.Suite. It may be nil.
 	OnStart func(unfinished reports.Report) error
-	// Progress gets a line about a long run every few seconds. It may be nil.
-	Progress func(text string)
+	// Progress shows how far a long run is. It may be nil.
+	Progress io.Writer
 }
 
 // Test runs the cases and the generated requests. It returns a *reports.InputError if the options or the
-// files that they name are invalid. Any other error means that the environment failed; if the run had started
-// by then, the report has the results so far.
+// tables are invalid. Any other error means that the environment failed or that ctx is done; if the run had
+// started by then, the report has the results so far.
 func Test(ctx context.Context, o Options) (reports.Report, error) {
-	j, err := newJob(o)
-	if err != nil {
-		return reports.Report{}, &reports.InputError{Err: err}
-	}
-	return j.test(ctx)
+	const maxNames = 2
+	j := newJob(o)
+	return driver.Run(ctx, driver.Options{
+		Name: j.command() + " test", Subject: reports.Some(o.Paths, maxNames), Unit: reports.KindCase,
+		Selection: reports.Selection{Focus: o.Focus}, Strict: o.Strict, Command: o.Command, Target: j.Target.Name,
+		Baseline: o.Baseline, WriteBaseline: o.WriteBaseline, OnStart: o.OnStart,
+	}, driver.Job{Read: j.read, Run: j.test, WouldFind: j.wouldFind})
 }
 
-// job is a test whose files have been read.
+// Rules returns the rules of Test and Compare.
+func Rules() []reports.Rule {
+	var all []reports.Rule
+	for _, c := range slices.Concat(rules.Checks(nil), properties.Policies()) {
+		all = append(all, c.Documented())
+	}
+	return append(all, coverageRule(), minimumRule(), differenceRule())
+}
+
+// job is one call of Test.
 type job struct {
 	Options
 	set      *tables.Set
 	selected []*tables.Table // with only the selected cases
-	known    sets.Set[string]
 }
 
-// newJob reads the files that the options name. Every error is a mistake of the user.
-func newJob(o Options) (j *job, err error) {
+func newJob(o Options) *job {
 	o.Inputs, o.Target.Name = cmp.Or(o.Inputs, DefaultInputs), cmp.Or(o.Target.Name, target.FakeAPI)
-	j = &job{Options: o}
+	return &job{Options: o}
+}
+
+// read reads the files that the options name.
+func (j *job) read(*reports.Baseline) error {
+	o := j.Options
 	if err := j.checkOptions(); err != nil {
-		return nil, err
+		return err
 	}
 	focus, err := regexp.Compile(o.Focus)
 	if err != nil {
-		return nil, fmt.Errorf("--focus: %w", err)
-	}
-	if j.known, err = baseline.Read(o.Baseline, rulePrefix, o.WriteBaseline); err != nil {
-		return nil, err
+		return fmt.Errorf("--focus: %w", err)
 	}
 	sources, err := readSources(o.Sandbox, o.Manifests, o.Stdin)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	options := tables.Options{Manifests: sources, Bind: o.Bind, Definitions: o.Definitions, Sandbox: o.Sandbox}
 	j.set, err = tables.Load(options, o.Paths...)
 	if errors.Is(err, tables.ErrNoTests) {
-		return nil, fmt.Errorf("%w; gatehouse %s init writes first tests", err, j.command())
+		return fmt.Errorf("%w; gatehouse %s init writes first tests", err, j.command())
 	} else if err != nil {
-		return nil, err
+		return err
 	}
 	for _, table := range j.set.Tables {
 		part := *table
@@ -126,9 +138,9 @@ func newJob(o Options) (j *job, err error) {
 		}
 	}
 	if len(j.selected) == 0 {
-		return nil, fmt.Errorf("--focus %s selects 0 of the %d cases", o.Focus, len(j.set.Cases))
+		return fmt.Errorf("--focus %s selects 0 of the %d cases", o.Focus, len(j.set.Cases))
 	}
-	return j, nil
+	return nil
 }
 
 func (j *job) checkOptions() error {
@@ -137,9 +149,9 @@ func (j *job) checkOptions() error {
 		return errors.New("want at least one directory or file with tables")
 	case j.CoverageMin < 0 || j.CoverageMin > 100:
 		return fmt.Errorf("--coverage-min is %d: want 0 to 100", j.CoverageMin)
-	case j.Target.Name != target.FakeAPI && (j.CoverageMin > 0 || j.Strict || j.Baseline != ""):
-		return fmt.Errorf("--coverage-min, --strict and --baseline work only with --target %s, because other API "+
-			"servers do not record evaluations", target.FakeAPI)
+	case j.Target.Name != target.FakeAPI && j.CoverageMin > 0:
+		return fmt.Errorf("--coverage-min works only with --target %s, because other API servers do not record "+
+			"evaluations", target.FakeAPI)
 	}
 	return cmp.Or(target.CheckPrivate(j.Target.Name), j.Target.Check())
 }
@@ -179,22 +191,27 @@ func readSources(sandbox *manifest.Sandbox, paths []string, stdin io.Reader) ([]
 	return sources, nil
 }
 
-// test runs the job and returns its report.
-func (j *job) test(ctx context.Context) (reports.Report, error) {
-	start, r := time.Now(), newRun(j)
-	if j.OnStart != nil {
-		if err := j.OnStart(r.report(start, reports.NotEnded, nil)); err != nil {
-			return reports.Report{}, err
-		}
+// test runs the job, and adds what it finds to a result.
+func (j *job) test(ctx context.Context, result *reports.Result) error {
+	r := newRun(j)
+	defer r.shown.End()
+	err := cmp.Or(r.runAll(ctx), ctx.Err())
+	if err == nil && j.Focus == "" {
+		err = r.validateUntested(ctx)
 	}
-	err := r.runAll(ctx)
-	if ctx.Err() != nil {
-		return r.report(start, context.Cause(ctx).Error(), r.warningResults()), nil
-	} else if err != nil {
-		return r.report(start, "the environment failed", r.warningResults()), err
+	r.report(result, err == nil)
+	return err
+}
+
+// wouldFind reports whether the run would have found a key of the baseline. Requests are generated only from
+// cases that pass.
+func (j *job) wouldFind(r reports.Result, key string) bool {
+	hasPassed := func(c reports.Case) bool { return c.Outcome == reports.Pass }
+	if i := slices.IndexFunc(r.Cases, func(c reports.Case) bool { return c.Key() == key }); i >= 0 {
+		return hasPassed(r.Cases[i])
 	}
-	err = r.updateBaseline()
-	return r.report(start, "", r.warningResults()), err
+	return j.Focus == "" && j.Inputs >= DefaultInputs && j.Target.Name == target.FakeAPI &&
+		!slices.ContainsFunc(r.Cases, func(c reports.Case) bool { return !hasPassed(c) })
 }
 
 // casesOf returns the cases of tables.

@@ -2,6 +2,7 @@ package policy_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -54,15 +55,17 @@ func text(r reports.Report) string {
 	return out.String()
 }
 
-func findings(r reports.Report) []reports.Result {
-	return slices.DeleteFunc(slices.Clone(r.Results), func(result reports.Result) bool { return !result.IsFinding() })
+// warningsOf returns the warnings.
+func warningsOf(r reports.Report) []reports.Finding {
+	isOther := func(f reports.Finding) bool { return f.Level != reports.LevelWarning }
+	return slices.DeleteFunc(slices.Clone(r.Findings), isOther)
 }
 
 // TestExamples checks that all examples pass without warnings, and that their cases cover every expression.
 func TestExamples(t *testing.T) {
 	t.Parallel()
 	report := run(t, policy.Options{Paths: []string{"examples"}, CoverageMin: 100, Strict: true, Inputs: 40})
-	if report.Verdict != reports.TestsPassed || len(report.PolicyTests.Policies) < 12 {
+	if report.Verdict != reports.VerdictPassed || len(report.Coverage) < 12 {
 		t.Error(text(report))
 	}
 }
@@ -81,7 +84,7 @@ cases:
 - {name: no-policy, delete: {apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: {name: p}}}
 - {name: policy-again, create: ` + configMap("") + `, expect: denied}`,
 	}))
-	if report.Verdict != reports.TestsPassed {
+	if report.Verdict != reports.VerdictPassed {
 		t.Error(text(report))
 	}
 }
@@ -98,7 +101,7 @@ func TestExplanation(t *testing.T) {
 		"policies.yaml": policies.String(),
 		"test.yaml":     "bind: true\ncases: [{name: a, create: " + configMap("a: '7'") + "}]",
 	}))
-	got := output.Describe(report.Results[0])
+	got := output.Describe(report.Cases[0])
 	if !strings.Contains(got, "policy p7") || strings.Contains(got, "p6") ||
 		!strings.Contains(got, "that did not matter") {
 		t.Errorf("want only the policy p7:\n%s", got)
@@ -108,19 +111,16 @@ func TestExplanation(t *testing.T) {
 		"policy.yaml": validating + forPods + "  validations: [{expression: \"object.metadata.name != 'b'\"}]",
 		"test.yaml":   "bind: true\ncases: [{name: a, create: " + pod("name: a", "image: a") + ", expect: denied}]",
 	}))
-	if got := output.Describe(report.Results[0]); !strings.Contains(got, `"a" != "b" is true`) {
+	if got := output.Describe(report.Cases[0]); !strings.Contains(got, `"a" != "b" is true`) {
 		t.Errorf("want the reason why the policy allows the pod:\n%s", got)
 	}
 }
 
 // lines returns one line for each result: the case and the decisions with their expressions. It
 // omits policies that do not match the request by their rules or selectors.
-func lines(results []reports.Result) []string {
+func lines(results []reports.Case) []string {
 	var all []string
 	for _, r := range results {
-		if r.IsFinding() {
-			continue
-		}
 		line := filepath.Base(r.ID) + " " + string(r.Outcome)
 		for _, d := range r.Decided {
 			if d.Ruling != reports.RulingSkipped || len(d.Expressions) > 0 {
@@ -136,6 +136,8 @@ func TestDecisions(t *testing.T) {
 	t.Parallel()
 	report := runCases(t, "testdata/decided")
 	want := []string{
+		"rejected-manifest not-run",
+		"not-reported-again not-run",
 		"skipped-by-rules pass",
 		"skipped-by-a-condition pass; skipped spec.matchConditions[0].expression",
 		"allowed pass; allowed",
@@ -145,10 +147,8 @@ func TestDecisions(t *testing.T) {
 		"failed pass; failed spec.validations[1].expression spec.variables[0].expression",
 		"changed pass; changed spec.mutations[0].jsonPatch.expression",
 		"not-as-expected fail; denied spec.validations[0].expression",
-		"rejected-manifest fail",
-		"not-reported-again not-run",
 	}
-	if diff := cmp.Diff(want, lines(report.Results)); diff != "" {
+	if diff := cmp.Diff(want, lines(report.Cases)); diff != "" {
 		t.Errorf("results (-want +got):\n%s", diff)
 	}
 }
@@ -157,20 +157,50 @@ func TestDecisions(t *testing.T) {
 // rejected. Unknown fields are errors, as with kubectl.
 func TestRejectedManifests(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct{ dir, step, message string }{
+	for _, tt := range []struct{ dir, at, message string }{
 		{"testdata/unknown-field", "testdata/unknown-field/policy.yaml:2:1",
 			`unknown field "spec.failurepolicy"`},
 		{"testdata/decided/rejected", "testdata/decided/rejected/policy.yaml:2:1",
 			"code 422, at testdata/decided/rejected/policy.yaml:9:17: "},
-		{"testdata/unserved", "steps[0]", "apps/v1 Deploymen is not served"},
+		{"testdata/unserved", "testdata/unserved/", "apps/v1 Deploymen is not served"},
 	} {
-		result := runCases(t, tt.dir).Results[0]
-		if len(result.Failures) != 1 {
-			t.Fatalf("%s: %s, %d failures", tt.dir, result.Outcome, len(result.Failures))
+		report := runCases(t, tt.dir)
+		if !strings.Contains(report.Summary, "checked, 1 failure") {
+			t.Fatalf("%s: %s", tt.dir, text(report))
 		}
-		if f := result.Failures[0]; f.Step != tt.step || !strings.Contains(f.Message, tt.message) {
-			t.Errorf("rejected at %s with %s; want %s and %s", f.Step, f.Message, tt.step, tt.message)
+		if f := report.Findings[0]; !strings.HasPrefix(f.Position.String(), tt.at) ||
+			!strings.Contains(f.Message, tt.message) {
+			t.Errorf("rejected at %s with %s; want %s and %s", f.Position, f.Message, tt.at, tt.message)
 		}
+	}
+}
+
+// TestPoliciesWithoutCases checks that each policy is validated or is a gap, also if no table has it.
+func TestPoliciesWithoutCases(t *testing.T) {
+	t.Parallel()
+	named := func(name, expression string) string {
+		return strings.Replace(validating, "{name: p}", "{name: "+name+"}", 1) + forConfigMaps +
+			"  validations: [{expression: '" + expression + "'}]\n---\n"
+	}
+	report := runCases(t, writeFiles(t, map[string]string{
+		"a/policy.yaml": named("tested", "true") + strings.Replace(named("unmatched", "true"), "configmaps", "pods", 1),
+		"a/test.yaml":   "bind: true\ncases: [{name: a, create: " + configMap("") + "}]",
+		"b/policy.yaml": named("untested", "true") + named("first", "a ==") + named("second", "oldSelf"),
+	}))
+	var got []string
+	for _, f := range report.Findings {
+		if f.Level == reports.LevelFailure {
+			got = append(got, f.Item.Name)
+		}
+	}
+	for _, gap := range report.Gaps {
+		got = append(got, gap.Key)
+	}
+	want := []string{
+		"ValidatingAdmissionPolicy first", "ValidatingAdmissionPolicy second", "gap policy unmatched", "gap policy untested",
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 
@@ -178,7 +208,7 @@ func TestCoverage(t *testing.T) {
 	t.Parallel()
 	report := runCases(t, "testdata/decided")
 	got := map[string]reports.ExpressionCoverage{}
-	for _, p := range report.PolicyTests.Policies {
+	for _, p := range report.Coverage {
 		for _, e := range p.Expressions {
 			e.Expression = ""
 			got[p.Name+" "+strings.TrimPrefix(e.Path, "spec.")] = e
@@ -214,17 +244,17 @@ func TestCustomResources(t *testing.T) {
 		"another-class pass; invalid " + schema + "properties.class.x-kubernetes-validations[0].rule",
 		"defaults pass", "unknown-fields pass", "fast pass",
 	}
-	got := lines(report.Results)
+	got := lines(report.Cases)
 	slices.Sort(want)
 	slices.Sort(got)
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("results (-want +got):\n%s", diff)
 	}
-	if len(report.PolicyTests.Policies) != 1 {
-		t.Fatalf("the coverage of %d definitions", len(report.PolicyTests.Policies))
+	if len(report.Coverage) != 1 {
+		t.Fatalf("the coverage of %d definitions", len(report.Coverage))
 	}
 	var rules []string
-	for _, e := range report.PolicyTests.Policies[0].Expressions {
+	for _, e := range report.Coverage[0].Expressions {
 		rules = append(rules, fmt.Sprintf("%d %s: true %t, false %t, cost %t", e.Line, e.Expression, e.True > 0,
 			e.False > 0, e.Cost > 0))
 	}
@@ -243,7 +273,7 @@ func TestInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	report, err := policy.Test(ctx, policy.Options{Paths: []string{"testdata/decided"}})
-	if err != nil || report.Verdict != reports.Inconclusive || report.Total.CaseCounts.Executed() > 0 {
+	if !errors.Is(err, context.Canceled) || report.Verdict != reports.VerdictError || report.Tallies()[0].Checked > 0 {
 		t.Errorf("error %v, report:\n%s", err, text(report))
 	}
 }
@@ -259,7 +289,7 @@ func TestEnvtest(t *testing.T) {
 		{Paths: []string{"crd-example"}, Definitions: true},
 	} {
 		options.Target.Name = target.Envtest
-		if report := run(t, options); report.Verdict != reports.TestsPassed || !report.PolicyTests.Unrecorded {
+		if report := run(t, options); report.Verdict != reports.VerdictPartial || report.Gaps[0].Key != "gap decisions" {
 			t.Error(text(report))
 		}
 	}

@@ -5,20 +5,23 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"reflect"
 	"runtime"
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
@@ -30,16 +33,23 @@ import (
 // run is the state of a job that runs.
 type run struct {
 	*job
-	groups  []*group
-	schemas check.Schemas
+	groups    []*group
+	schemas   check.Schemas
+	shown     *progress.Display
+	caseCount int
 
 	mu       sync.Mutex
 	info     reports.TargetInfo
-	results  map[string]reports.Result // of the cases that have run, by id
+	results  map[string]reports.Case // of the cases that have run, by id
 	coverage *rules.Coverage
-	notes    []string
-	shownAt  time.Time // of the last line of progress
-	checked  int       // groups whose generated requests are done
+	// applied counts the requests of cases to which a policy or a definition has applied.
+	applied map[*format.Manifest]int
+	// invalid are the manifests that the API server rejects.
+	invalid []*manifest.InvalidError
+	// uncalled are the webhooks that match requests, by name.
+	uncalled     sets.Set[string]
+	explanations map[string][]reports.Evidence // by the id of the case
+	checked      int                           // groups whose generated requests are done
 }
 
 // group is a list of tables with the same policies and definitions, which share an API server.
@@ -47,7 +57,9 @@ type group struct {
 	tables []*tables.Table
 	// passed are the tables with only the cases that have passed.
 	passed   []*tables.Table
-	warnings []reports.Result
+	warnings []warning
+	// doubts are the checks with a finding that did not occur again.
+	doubts   []check.Finding
 	requests int // generated ones
 }
 
@@ -61,8 +73,12 @@ func sharedOf(table *tables.Table) []*format.Manifest {
 }
 
 func newRun(j *job) *run {
-	r := &run{job: j, info: reports.TargetInfo{Name: j.Target.Name}, results: map[string]reports.Result{},
-		coverage: rules.NewCoverage(underTest(j.set.Manifests, j.Definitions)), notes: j.set.Notes, shownAt: time.Now()}
+	r := &run{
+		job: j, caseCount: len(casesOf(j.selected)), shown: progress.New(j.Progress),
+		info:    reports.TargetInfo{Name: j.Target.Name},
+		results: map[string]reports.Case{}, coverage: rules.NewCoverage(j.tested()),
+		applied: map[*format.Manifest]int{}, uncalled: sets.New[string](), explanations: map[string][]reports.Evidence{},
+	}
 	isSame := func(a, b *format.Manifest) bool {
 		return a == b || a.Position == b.Position && reflect.DeepEqual(a.Object, b.Object)
 	}
@@ -74,11 +90,6 @@ func newRun(j *job) *run {
 			i, r.groups = len(r.groups), append(r.groups, &group{})
 		}
 		r.groups[i].tables = append(r.groups[i].tables, table)
-	}
-	for _, m := range underTest(j.set.Manifests, true) {
-		if j.Definitions && server.HasConversionWebhook(m) {
-			r.notes = append(r.notes, "Not checked: the conversion of "+m.Name()+", which needs its webhook: see gatehouse webhook.")
-		}
 	}
 	return r
 }
@@ -123,11 +134,11 @@ func (r *run) runGroup(ctx context.Context, s *server.Server, g *group) error {
 	if ctx.Err() != nil {
 		return nil
 	}
-	rejected, err := s.Install(ctx, g.manifests())
+	rejected, err := manifest.Extract[*manifest.InvalidError](s.Install(ctx, g.manifests()))
 	if err != nil {
 		return err
 	}
-	r.locked(func() { r.info = s.Target.Info() })
+	r.locked(func() { r.info, r.invalid = s.Target.Info(), append(r.invalid, rejected...) })
 	for _, table := range g.tables {
 		passed := *table
 		passed.Cases = nil
@@ -135,18 +146,21 @@ func (r *run) runGroup(ctx context.Context, s *server.Server, g *group) error {
 			if ctx.Err() != nil {
 				return nil
 			}
-			result := runner.Describe(c)
-			if result.Outcome, result.Failures = reports.Fail, rejected; len(rejected) == 0 {
+			var result reports.Case
+			if len(rejected) > 0 {
+				result = withoutManifest(c, rejected[0])
+			} else {
 				result, err = r.runCase(ctx, s, g, c)
 			}
 			r.locked(func() { r.results[c.ID] = result })
 			if err == nil && s.Runner.HasChangedOthers() {
-				_, err = s.Install(ctx, g.manifests())
+				err = s.Install(ctx, g.manifests())
 			}
 			if err != nil {
 				return err
 			}
-			if r.progress(); result.Outcome == reports.Pass {
+			r.progress()
+			if result.Outcome == reports.Pass {
 				passed.Cases = append(passed.Cases, c)
 			}
 		}
@@ -160,13 +174,17 @@ func (r *run) runGroup(ctx context.Context, s *server.Server, g *group) error {
 }
 
 // runCase runs a case, and adds the decisions of policies to its result.
-func (r *run) runCase(ctx context.Context, s *server.Server, g *group, c *format.LoadedCase) (reports.Result, error) {
+func (r *run) runCase(ctx context.Context, s *server.Server, g *group, c *format.LoadedCase) (reports.Case, error) {
 	var answered []reports.Step
 	s.Runner.OnAnswer = func(_ string, step reports.Step) { answered = append(answered, step) }
 	result, err := s.Run(ctx, c)
 	s.Runner.OnAnswer = nil
+	if rejected := rejectedManifest(c, result); rejected != nil {
+		r.locked(func() { r.invalid = append(r.invalid, rejected) })
+		return withoutManifest(c, rejected), err
+	}
 	result.Transcript = slices.DeleteFunc(result.Transcript, func(s reports.Step) bool {
-		return isManifest(s.Step) && s.Code == http.StatusCreated // says nothing about the case
+		return manifestOf(c, s.Step) != nil && s.Code == http.StatusCreated // says nothing about the case
 	})
 	for i := range result.Failures {
 		if f := &result.Failures[i]; f.Path == "expect" {
@@ -175,54 +193,120 @@ func (r *run) runCase(ctx context.Context, s *server.Server, g *group, c *format
 	}
 	for _, m := range c.Manifests {
 		if s.Omits(m) {
-			r.note("Not checked: the webhooks of " + m.Name() + ", which are not called: see gatehouse webhook.")
+			r.locked(func() { r.uncalled.Insert(m.Name()) })
 		}
 	}
 	recorder, records := s.Target.(runner.DecisionRecorder)
 	if !records {
 		return result, err
 	}
+	hider := runner.Hider(c)
+	decisions := func(step reports.Step) (all []decision.Record) {
+		for _, record := range recorder.Decisions(step.AuditID) {
+			all = append(all, hider.Record(record))
+		}
+		return all
+	}
 	for _, step := range answered {
 		isStep := strings.HasPrefix(step.Step, "steps[")
 		if isStep && r.Explain && result.Outcome == reports.Pass {
-			result.Transcript = append(result.Transcript, step)
+			explanation := reports.Evidence{Title: c.ID + " " + step.Step, Text: explain(decisions(step))}
+			r.locked(func() { r.explanations[c.ID] = append(r.explanations[c.ID], explanation) })
 		}
 		for _, record := range recorder.Decisions(step.AuditID) {
-			r.locked(func() { r.coverage.Add(c.Manifests, record.Steps) })
-			g.addErrors(c, record.Steps)
-			r.noteSkippedWebhooks(record.Steps)
+			r.count(c, record, isStep)
+			g.addErrors(c, record.Steps, hider)
 			if isStep {
-				result.Decided = append(result.Decided, decided(c, step.Step, record)...)
+				result.Decided = append(result.Decided, decided(c, step.Step, record, hider)...)
 			}
 		}
 	}
 	for i, step := range result.Transcript {
-		result.Transcript[i].Decision = explain(recorder.Decisions(step.AuditID))
+		result.Transcript[i].Decision = explain(decisions(step))
 	}
-	hideSecrets(&result, slices.Concat(c.Created, objectsOf(c.Manifests)))
 	return result, err
 }
 
-// noteSkippedWebhooks adds a note for each webhook that matches, but was not called.
-func (r *run) noteSkippedWebhooks(steps []decision.Step) {
-	for _, step := range steps {
+// count records what a request of a case has evaluated. Only a step counts as a test of a policy.
+func (r *run) count(c *format.LoadedCase, record decision.Record, isStep bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.coverage.Add(c.Manifests, record.Steps)
+	for _, step := range record.Steps {
 		if step.Unreachable {
-			r.note("Not checked: the webhook " + step.Name + ", which matches but is not called: see gatehouse webhook.")
+			r.uncalled.Insert(step.Name)
+		}
+	}
+	for _, m := range underTest(c.Manifests, r.Definitions) {
+		hasApplied := func(step decision.Step) bool {
+			return step.Plugin == m.Kind().Kind && step.Configuration == m.Name() && step.Outcome != decision.Skipped
+		}
+		isDefined := m.IsDefinition() && m.Name() == record.Request.Resource.GroupResource().String()
+		if isStep && (isDefined || slices.ContainsFunc(record.Steps, hasApplied)) {
+			r.applied[m]++
 		}
 	}
 }
 
-// note adds a note to the report, unless it has the same one.
-func (r *run) note(text string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !slices.Contains(r.notes, text) {
-		r.notes = append(r.notes, text)
+// manifestOf returns the manifest that a part of a case creates, or nil.
+func manifestOf(c *format.LoadedCase, part string) *format.Manifest {
+	for _, m := range c.Manifests {
+		if m.Position.String() == part {
+			return m
+		}
 	}
+	return nil
 }
 
-// isManifest reports whether a part of a case is the position of a manifest.
-func isManifest(part string) bool { return strings.Contains(part, ":") }
+// rejectedManifest returns the error if a case has failed because of one of its manifests, or nil.
+func rejectedManifest(c *format.LoadedCase, result reports.Case) *manifest.InvalidError {
+	if result.Outcome != reports.Fail {
+		return nil
+	}
+	if m := manifestOf(c, result.Failures[0].Step); m != nil {
+		return runner.Rejection(m, result.Failures[0])
+	}
+	return nil
+}
+
+// withoutManifest returns the result of a case that needs a manifest that the API server rejects.
+func withoutManifest(c *format.LoadedCase, rejected *manifest.InvalidError) reports.Case {
+	result := runner.Describe(c)
+	result.Outcome, result.Cause = reports.NotRun, reports.CauseManifest
+	result.Reason = fmt.Sprintf("the API server rejects the manifest at %s", rejected.Position)
+	return result
+}
+
+// validateUntested asks an API server about the policies and the definitions that no case has installed.
+func (r *run) validateUntested(ctx context.Context) (err error) {
+	s := server.Server{Options: r.Target}
+	defer func() { err = errors.Join(err, s.Stop()) }()
+	for _, m := range r.tested() {
+		hasIt := func(g *group) bool { return slices.Contains(g.manifests(), m) }
+		if slices.ContainsFunc(r.groups, hasIt) || r.mayBePatch(m) {
+			continue
+		}
+		if s.Target == nil {
+			if err := s.Install(ctx, nil); err != nil {
+				return err
+			}
+		}
+		rejected, err := manifest.Extract[*manifest.InvalidError](s.Validate(ctx, m))
+		if err != nil {
+			return err
+		}
+		r.invalid = append(r.invalid, rejected...)
+	}
+	return nil
+}
+
+// mayBePatch reports whether a manifest is beside a kustomization and has the name of an earlier or later one.
+func (r *run) mayBePatch(m *format.Manifest) bool {
+	isSame := func(other *format.Manifest) bool {
+		return other != m && other.Kind() == m.Kind() && other.Name() == m.Name()
+	}
+	return r.Sandbox.HasKustomization(filepath.Dir(m.Position.File)) && slices.ContainsFunc(r.set.Manifests, isSame)
+}
 
 func (r *run) locked(do func()) {
 	r.mu.Lock()
@@ -230,67 +314,13 @@ func (r *run) locked(do func()) {
 	do()
 }
 
-// progress shows how far the run is, at most every two seconds.
+// progress shows how far the run is.
 func (r *run) progress() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.Progress == nil || time.Since(r.shownAt) < 2*time.Second {
-		return
-	}
-	text := fmt.Sprintf("%d of %d cases", len(r.results), len(casesOf(r.selected)))
+	text := fmt.Sprintf("%d of %d cases", len(r.results), r.caseCount)
 	if r.Inputs > 0 && r.Target.Name == target.FakeAPI {
 		text += fmt.Sprintf(", generated requests for %d of %d sets of manifests", r.checked, len(r.groups))
 	}
-	r.Progress(text)
-	r.shownAt = time.Now()
-}
-
-// report returns the report of the run so far. interrupted says why it is incomplete.
-func (r *run) report(start time.Time, interrupted string, warnings []reports.Result) reports.Report {
-	selection := reports.Selection{Focus: r.Focus}
-	tests := &reports.PolicyTests{CoverageMin: r.CoverageMin, Strict: r.Strict, Policies: []reports.PolicyCoverage{},
-		Unrecorded: r.Target.Name != target.FakeAPI, Notes: slices.Clone(r.notes)}
-	requests := 0
-	for _, g := range r.groups {
-		requests += g.requests
-	}
-	switch {
-	case tests.Unrecorded:
-		tests.Notes = append(tests.Notes,
-			"Not checked: types, errors and generated requests, which need --target fakeapi.")
-	case requests == 0:
-		tests.Policies = r.coverage.Policies()
-		tests.Notes = append(tests.Notes, "Not checked: generated requests.")
-	default:
-		tests.Policies = r.coverage.Policies()
-		tests.Notes = append(tests.Notes, fmt.Sprintf("Generated requests: %d.", requests))
-	}
-	results := runner.AllResults(r.set.Cases, casesOf(r.selected), r.results, selection, interrupted)
-	reportManifestsOnce(results)
-	return reports.New(reports.Run{
-		Kind:  reports.KindPolicy,
-		Suite: reports.SuiteVersion(), Ledger: &format.Ledger{}, Target: r.info, Selection: selection, Start: start,
-		End: time.Now(), Interrupted: interrupted, Results: append(results, warnings...), PolicyTests: tests,
-	})
-}
-
-// reportManifestsOnce replaces the results of cases that failed because of the same manifest as an
-// earlier case.
-func reportManifestsOnce(results []reports.Result) {
-	reportedBy := map[string]string{}
-	for i, result := range results {
-		if result.Outcome != reports.Fail || !isManifest(result.Failures[0].Step) {
-			continue
-		}
-		position := result.Failures[0].Step
-		if reportedBy[position] == "" {
-			reportedBy[position] = result.ID
-			continue
-		}
-		results[i] = reports.Result{
-			ID: result.ID, Title: result.Title, Area: result.Area, File: result.File, Line: result.Line,
-			Outcome: reports.NotRun, Cause: reports.CauseManifest,
-			Reason: fmt.Sprintf("the API server rejected the manifest at %s: see %s", position, reportedBy[position]),
-		}
-	}
+	r.shown.Show(text)
 }

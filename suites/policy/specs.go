@@ -1,31 +1,37 @@
 package policy
 
 import (
+	"bytes"
 	"slices"
+	"strings"
 
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/gomega"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/matchers"
 )
 
 // Specs adds a container to a Ginkgo suite. It has a table for each table of the options, with an entry for
-// each case, and a last spec that fails if the verdict does, for example because of CoverageMin or Strict. That
-// spec shows the warnings. Test runs once, before the first spec. Specs returns true, as Describe does.
+// each case, and a last spec that fails exactly if gatehouse policy test would. That spec shows the
+// warnings and the gaps. Test runs once, before the first spec. Specs returns true, as Describe does.
 func Specs(o Options) bool {
 	return ginkgo.Describe("policies", ginkgo.Ordered, ginkgo.ContinueOnFailure, func() {
-		j, err := newJob(o)
-		if err != nil {
-			ginkgo.It("has valid tables", func() { ginkgo.Fail(output.Escape(err.Error())) })
-			return
+		j := newJob(o)
+		if o.Stdin != nil { // it can be read only once
+			data, _ := manifest.ReadAll(o.Stdin, manifest.MaxFile) // Test reports that the manifests are missing
+			j.Stdin, o.Stdin = bytes.NewReader(data), bytes.NewReader(data)
 		}
+		_ = j.read(nil) // Test reports the error
 		var report reports.Report
 		expect := gomega.NewGomega(ginkgo.Fail).Expect
 		ginkgo.BeforeAll(func(ctx ginkgo.SpecContext) {
-			report, err = j.test(ctx)
-			expect(err).To(gomega.Succeed())
+			var err error
+			if report, err = Test(ctx, o); err != nil {
+				ginkgo.Fail(output.Escape(err.Error()))
+			}
 		})
 		for _, table := range j.selected {
 			var entries []ginkgo.TableEntry
@@ -33,22 +39,23 @@ func Specs(o Options) bool {
 				entries = append(entries, ginkgo.Entry(c.ID, c.ID))
 			}
 			ginkgo.DescribeTable(table.Path, func(id string) {
-				i := slices.IndexFunc(report.Results, func(r reports.Result) bool { return r.ID == id })
-				if report.Results[i].Outcome == reports.NotRun {
-					ginkgo.Skip(output.Escape(report.Results[i].NotRunReason()))
+				result := report.Case(id)
+				isAccepted := func(f reports.Finding) bool { return f.Case == id && f.Accepted != "" }
+				if result.Outcome == reports.NotRun {
+					ginkgo.Skip(output.Escape(result.NotRunReason()))
+				} else if slices.ContainsFunc(report.Findings, isAccepted) {
+					ginkgo.Skip("the baseline accepts the failure")
 				}
-				expect(report.Results[i]).To(matchers.HavePassed())
+				expect(*result).To(matchers.HavePassed())
 			}, entries)
 		}
-		ginkgo.It("has the required coverage, and no warnings that fail", func() {
-			for _, r := range report.Results {
-				if r.Outcome == reports.Warn {
-					ginkgo.AddReportEntry("warning", output.Describe(r))
-				}
+		ginkgo.It("verdict", func() {
+			var text strings.Builder
+			_ = output.WriteText(&text, report, reports.TextOptions{}) // a Builder returns no errors
+			if report.ExitStatus != 0 {
+				ginkgo.Fail(text.String())
 			}
-			if report.Total.CaseCounts.Fail == 0 { // otherwise, other specs have failed
-				expect(report.ExitStatus).To(gomega.BeZero(), "%v", report.Reasons)
-			}
+			ginkgo.AddReportEntry("verdict", text.String())
 		})
 	})
 }

@@ -13,19 +13,21 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/transport"
 	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
 // This file applies the manifests, and sends what controllers would create for them.
 
-// subject is a manifest with the results of its requests.
-type subject struct {
+// submission is a manifest with the results of its requests.
+type submission struct {
 	manifest.Object
 	// typed is the stored object if its kind matters for quotas.
 	typed runtime.Object
@@ -35,10 +37,20 @@ type subject struct {
 	chargeID manifest.ID
 
 	findings []finding
-	// gaps say what was not checked for the object, such as "webhook example.com".
-	gaps []string
-	// skippedMutation names a webhook that might have changed the object or its children.
+	// isAnswered means that the API server has answered for the object, or that it is known what it would
+	// answer. Otherwise, the object has the gap unlessAnswered.
+	isAnswered     bool
+	unlessAnswered reports.Gap
+	// hasSentPods means that the API server has answered for the pods of a workload. hasUnknownPods means that
+	// an operator creates them.
+	hasSentPods, hasUnknownPods bool
+	// omissions are what else could deny the object or its children.
+	omissions      []omission
+	calledWebhooks []string
+	// skippedMutation names a mutating webhook that was not called for the object or its children.
 	skippedMutation string
+	// isUnconverted means that the object replaces one that was stored without its conversion webhook.
+	isUnconverted bool
 	// isUnknown means that the kind has no definition.
 	isUnknown bool
 	// isStored means that the API server has the object, and isDenied that it has denied it or a child.
@@ -50,23 +62,32 @@ type subject struct {
 	pod       *corev1.Pod
 }
 
+// omission is an item that is not checked, and the reason.
+type omission struct {
+	item reports.Item
+	gap  reports.Gap
+}
+
+func newSubmission(o manifest.Object) *submission {
+	return &submission{Object: o, unlessAnswered: reports.Gap{Key: "run", Reason: "the run has ended early"}}
+}
+
+func (s *submission) omit(kind reports.ItemKind, name, reason, remedy string) {
+	item, gap := reports.Item{Kind: kind, Name: name}, reports.Gap{Reason: reason, Remedy: remedy}
+	s.omissions = append(s.omissions, omission{item, gap})
+}
+
 // admitManifests applies the manifests. It returns an error only if the check cannot continue.
 func (c *checker) admitManifests(ctx context.Context) error {
-	subjects := map[manifest.Object]*subject{}
-	for _, o := range c.manifests {
-		subjects[o] = &subject{Object: o}
-		c.subjects = append(c.subjects, subjects[o])
+	submissions := map[manifest.Object]*submission{}
+	for _, s := range c.submissions {
+		submissions[s.Object] = s
 	}
-	ordered := slices.Clone(c.manifests)
-	manifest.Sort(ordered, slices.Concat(c.cluster, c.old)...)
-	// Webhooks apply to all other objects, as they do from the second installation on.
-	at := len(filter(ordered, isDefinition, true))
-	ordered = slices.Insert(filter(ordered, isWebhookConfiguration, false), at,
-		filter(ordered, isWebhookConfiguration, true)...)
+	ordered := c.inOrder()
 	last := map[manifest.ID]manifest.Object{}
 	for i, o := range ordered {
 		c.showProgress("objects", i, len(ordered))
-		s := subjects[o]
+		s := submissions[o]
 		if err := cmp.Or(c.admit(ctx, s), ctx.Err()); err != nil {
 			return fmt.Errorf("%s: %s: %w", place(o), o.ID(), err)
 		}
@@ -78,11 +99,21 @@ func (c *checker) admitManifests(ctx context.Context) error {
 	return nil
 }
 
+// inOrder returns the manifests in the order in which they are applied.
+func (c *checker) inOrder() []manifest.Object {
+	ordered := slices.Clone(c.manifests)
+	manifest.Sort(ordered, slices.Concat(c.cluster, c.old)...)
+	// Webhooks apply to all other objects, as they do from the second installation on.
+	afterDefinitions := len(filter(ordered, isDefinition, true))
+	webhooks, others := filter(ordered, isWebhookConfiguration, true), filter(ordered, isWebhookConfiguration, false)
+	return slices.Insert(others, afterDefinitions, webhooks...)
+}
+
 func isDefinition(o manifest.Object) bool {
 	return o.GetKind() == "Namespace" || o.GetKind() == "CustomResourceDefinition"
 }
 
-func (c *checker) admit(ctx context.Context, s *subject) error {
+func (c *checker) admit(ctx context.Context, s *submission) error {
 	if err := c.storeQuotas(ctx, s.GetNamespace(), false); err != nil {
 		return err
 	}
@@ -98,27 +129,25 @@ func (c *checker) admit(ctx context.Context, s *subject) error {
 			return stored.Warnings, err
 		})
 	})
-	kind := s.GroupVersionKind()
-	if s.isUnknown = errors.Is(a.err, manifest.ErrNoDefinition); s.isUnknown {
-		s.gaps = append(s.gaps, "kind "+kind.Kind)
+	s.isUnknown = errors.Is(a.err, manifest.ErrNoDefinition)
+	if s.isUnknown {
+		c.evaluateUnknown(s)
 		return nil
 	}
-	if version, ok := c.converted[kind.GroupKind()]; ok && version != kind.Version {
-		s.gaps = append(s.gaps, "conversion webhook of "+kind.Kind)
-		if c.replaced[s.ID()] != nil { // the old object was stored without conversion
-			s.skippedMutation = "for conversion"
-		}
+	if err := a.environmentError(); err != nil {
+		return err
 	}
-	if kind.Kind == "PersistentVolumeClaim" && len(c.Cluster) == 0 && c.isResized(s) {
-		s.gaps = append(s.gaps, "whether storage classes allow expansion")
-	}
+	kind := s.GroupVersionKind()
+	s.isAnswered, s.hasUnknownPods = true, c.withPods.Has(kind)
+	c.findOmissions(s)
 	if !c.evaluate(s, ruleObjects, "it is", a) {
 		if _, exists := c.stored[s.ID()]; kind.Kind == "Namespace" && !exists { // so that its objects are checked
 			_ = c.store(ctx, newObject(coreID("Namespace", "", s.GetName()), nil)) // fails without a name
 		}
 		return nil
 	}
-	if s.isStored = true; c.WriteDir != "" {
+	s.isStored = true
+	if c.WriteDir != "" {
 		s.json = stored.JSON
 	}
 	if err := c.register(ctx, s, stored); err != nil {
@@ -127,10 +156,15 @@ func (c *checker) admit(ctx context.Context, s *subject) error {
 	if q, ok := s.typed.(*corev1.ResourceQuota); ok {
 		c.budgetOf(q.Namespace).setQuota(q, nil)
 	}
-	if !s.IsHook() || kind.Kind != "Job" {
-		return c.admitChildren(ctx, s, s.typed, 1)
+	if s.IsHook() && kind.Kind == "Job" {
+		return c.admitHookPods(ctx, s)
 	}
-	// The pods of a hook end before the next step, and an early hook runs before the other pods exist.
+	return c.admitChildren(ctx, s, s.typed, 1)
+}
+
+// admitHookPods sends the pods of a Job that is a hook. They end before the next step, and those of an early
+// hook run before the other pods exist.
+func (c *checker) admitHookPods(ctx context.Context, s *submission) error {
 	defer c.budgetOf(s.GetNamespace()).setCharges(s.chargeID, s.charges[0])
 	when := s.GetAnnotations()["helm.sh/hook"] + s.GetAnnotations()["argocd.argoproj.io/hook"]
 	if strings.Contains(when, "post-") || strings.Contains(when, "PostSync") {
@@ -139,9 +173,62 @@ func (c *checker) admit(ctx context.Context, s *subject) error {
 	return c.admitChildren(ctx, s, s.typed, 0)
 }
 
+// findOmissions adds what the cluster would ask about an object, but the check cannot.
+func (c *checker) findOmissions(s *submission) {
+	kind := s.GroupVersionKind()
+	if version, ok := c.converted[kind.GroupKind()]; ok && version != kind.Version {
+		s.omit(reports.KindWebhook, kind.GroupKind().String()+" (conversion)", "it is not called", callWebhook)
+		s.isUnconverted = c.replaced[s.ID()] != nil
+	}
+	if kind.Kind == "PersistentVolumeClaim" && len(c.Cluster) == 0 && c.isResized(s) {
+		s.omit(kindCondition, "allowVolumeExpansion", "a claim changes its size, but the storage classes are unknown",
+			"Describe the cluster with --cluster.")
+	}
+}
+
+// evaluateUnknown decides on an object whose kind has no definition: it fails if the cluster is known to
+// lack one, and else it is a gap.
+func (c *checker) evaluateUnknown(s *submission) {
+	kind := s.GroupVersionKind()
+	if _, isKnown := c.isLacking[kind.Group]; !isKnown {
+		c.isLacking[kind.Group] = c.lacksGroup(kind.Group)
+	}
+	if c.isLacking[kind.Group] {
+		s.isAnswered = true
+		s.deny(ruleDefinitions, "", "the cluster does not serve the group %s, and no manifest defines %s", kind.Group,
+			kind.Kind)
+		return
+	}
+	s.unlessAnswered = reports.Gap{
+		Key: "kind " + kind.GroupKind().String(), Reason: "the kind has no definition",
+		Remedy: "Add its CustomResourceDefinition to the manifests or to --cluster.",
+	}
+}
+
+// lacksGroup reports whether the snapshot proves that the cluster will not serve an API group.
+func (c *checker) lacksGroup(group string) bool {
+	if !c.snapshot.hasAllDefinitions() || slices.Contains(c.snapshot.Groups, group) || len(c.survey.Skipped) > 0 {
+		return false
+	}
+	mayDefine := func(o manifest.Object) bool {
+		defined, _, _ := unstructured.NestedString(o.Object, "spec", "group")
+		return defined == group || installsManifests(o.ID().GroupKind)
+	}
+	return len(c.survey.Invalid) == 0 && !slices.ContainsFunc(slices.Concat(c.cluster, c.old, c.manifests), mayDefine)
+}
+
+// installsManifests reports whether an object of a kind stands for a chart or for other manifests, which a
+// controller fetches and applies.
+func installsManifests(kind schema.GroupKind) bool {
+	return slices.Contains([]string{
+		"HelmRelease.helm.toolkit.fluxcd.io", "Kustomization.kustomize.toolkit.fluxcd.io", "Application.argoproj.io",
+		"ApplicationSet.argoproj.io", "HelmChart.helm.cattle.io", "Subscription.operators.coreos.com",
+	}, kind.String())
+}
+
 // isResized reports whether a claim asks for another size than the one that it replaces.
-func (c *checker) isResized(s *subject) bool {
-	size := func(s *subject) any {
+func (c *checker) isResized(s *submission) bool {
+	size := func(s *submission) any {
 		value, _, _ := unstructured.NestedFieldNoCopy(s.Unstructured.Object, "spec", "resources", "requests", "storage")
 		return fmt.Sprint(value)
 	}
@@ -149,7 +236,7 @@ func (c *checker) isResized(s *subject) bool {
 }
 
 // admitChildren sends one of each kind of child, and charges quotas for all of them.
-func (c *checker) admitChildren(ctx context.Context, s *subject, parent runtime.Object, parents int) error {
+func (c *checker) admitChildren(ctx context.Context, s *submission, parent runtime.Object, parents int) error {
 	for _, child := range workloads.Children(ctx, parent) {
 		count, what := parents*child.Count, "its "+child.Noun
 		if err := c.storeQuotas(ctx, s.GetNamespace(), count == 0); err != nil {
@@ -161,7 +248,12 @@ func (c *checker) admitChildren(ctx context.Context, s *subject, parent runtime.
 			return a
 		}
 		pod, _ := child.Object.(*corev1.Pod)
-		if !c.evaluate(s, rulePods, what, c.sendPod(ctx, s, rulePods, what, cmp.Or(pod, &corev1.Pod{}), send)) {
+		a := c.sendPod(ctx, s, rulePods, what, cmp.Or(pod, &corev1.Pod{}), send)
+		if err := a.environmentError(); err != nil {
+			return err
+		}
+		s.hasSentPods = s.hasSentPods || pod != nil
+		if !c.evaluate(s, rulePods, what, a) {
 			continue
 		}
 		if pod != nil && c.WriteDir != "" {
@@ -169,7 +261,8 @@ func (c *checker) admitChildren(ctx context.Context, s *subject, parent runtime.
 		}
 		all := newCharge(c.evaluators, child.Resource.GroupResource(), admitted, count)
 		fitting, _ := c.budgetOf(s.GetNamespace()).room(all)
-		if c.charge(s, all.times(fitting)); fitting < count { // let the API server say why
+		c.charge(s, all.times(fitting))
+		if fitting < count { // let the API server say why
 			if err := c.storeQuotas(ctx, s.GetNamespace(), false); err != nil {
 				return err
 			}
@@ -191,7 +284,8 @@ func (c *checker) storeQuotas(ctx context.Context, namespace string, isEmpty boo
 	}
 	for _, q := range b.quotas {
 		status := *q
-		if status.ResourceVersion = ""; isEmpty {
+		status.ResourceVersion = ""
+		if isEmpty {
 			status.Status.Used = zeros(q.Spec.Hard)
 		}
 		if err := c.store(ctx, status); err != nil {
@@ -226,7 +320,7 @@ func referencesOf(pod *corev1.Pod, namespace string) map[string]reference {
 // sendPod calls send, which may send the pod. If the pod needs objects that do not exist, it reports and
 // creates them and tries again, so that they do not hide other problems.
 func (c *checker) sendPod(
-	ctx context.Context, s *subject, rule, what string, pod *corev1.Pod, send func() answer,
+	ctx context.Context, s *submission, rule, what string, pod *corev1.Pod, send func() answer,
 ) answer {
 	references, a := referencesOf(pod, s.GetNamespace()), send()
 	for a.err != nil {
@@ -238,13 +332,14 @@ func (c *checker) sendPod(
 		if ref.Name == "" || !c.isMissing(ctx, ref) || c.store(ctx, newObject(ref.ID, ref.fields)) != nil {
 			break
 		}
-		c.assumed[ref.ID], a = reasonOf(denied[0]), send()
+		c.assumed[ref.ID] = reasonOf(denied[0])
+		a = send()
 	}
 	for _, plugin := range slices.Sorted(maps.Keys(references)) {
 		switch reason, ref := c.assumed[references[plugin].ID], references[plugin]; {
 		case reason == "":
 		case len(c.Cluster) == 0:
-			s.warn(rule, ref.String(), "%s denied unless the cluster has the %s: %s", what, ref, reason)
+			s.warn(ruleReferences, ref.String(), "%s denied unless the cluster has the %s: %s", what, ref, reason)
 		default:
 			s.deny(rule, ref.String(), "%s denied, because the %s does not exist: %s", what, ref, reason)
 		}
@@ -256,13 +351,14 @@ func (c *checker) isMissing(ctx context.Context, ref reference) bool {
 	resource := client.Resource{
 		GroupVersionResource: ref.WithVersion("v1").GroupVersion().WithResource(ref.resource), IsNamespaced: true,
 	}
-	response, err := c.client.Do(ctx, &client.Request{Method: http.MethodGet, Path: resource.Path(ref.Namespace, ref.Name, "")})
+	response, err := c.client.Do(ctx,
+		&client.Request{Method: http.MethodGet, Path: resource.Path(ref.Namespace, ref.Name, "")})
 	return err == nil && response.Code == http.StatusNotFound
 }
 
 // checkRollingUpdates warns of workloads whose quotas have no room for the additional pods of an update.
 func (c *checker) checkRollingUpdates() {
-	for _, s := range c.subjects {
+	for _, s := range c.submissions {
 		b, old := c.budgetOf(s.GetNamespace()), c.replaced[s.ID()]
 		if s.isDenied || len(b.quotas) == 0 {
 			continue
@@ -286,7 +382,7 @@ func (c *checker) checkRollingUpdates() {
 		if limiting != "" {
 			id := coreID("ResourceQuota", s.GetNamespace(), limiting)
 			s.warn(ruleRollingUpdate, limiting, "a rolling update adds %s, for which %s has no room",
-				count(surge, "pod"), c.describe(id))
+				reports.Count(surge, "pod"), c.describe(id))
 		}
 	}
 }

@@ -141,6 +141,15 @@ type answer struct {
 	record decision.Record
 }
 
+// environmentError returns the error if the API server has not answered, or not in time.
+func (a answer) environmentError() error {
+	_, hasNoAnswer := errors.AsType[*url.Error](a.err)
+	if hasNoAnswer || apierrors.IsTimeout(a.err) || apierrors.IsServerTimeout(a.err) {
+		return a.err
+	}
+	return nil
+}
+
 // as returns the answer to the last write that a function sends as a user.
 func (a *api) as(user transport.ImpersonationConfig, send func() (warnings []string, err error)) answer {
 	a.user, a.auditID = user, ""

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log"
 
-	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/preflight"
 )
 
@@ -18,13 +17,11 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	for _, result := range report.Results {
-		if result.Outcome == reports.Fail {
-			fmt.Println(result.Failures[0].Key)
-		}
-	}
-	fmt.Println(report.Verdict, report.Preflight.NotChecked)
+	fmt.Println(report.Findings[0].Key)
+	fmt.Println(report.Gaps[0].Key)
+	fmt.Println(report.Summary)
 	// Output:
-	// preflight.pods CronJob shop/report: LimitRanger
-	// failed [kind ExternalSecret (1 object)]
+	// preflight.pods CronJob shop/report LimitRanger
+	// gap kind ExternalSecret.external-secrets.io
+	// failed: 3 of 4 objects checked, 1 failure
 }

@@ -11,59 +11,75 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 )
 
 // This file turns the answers of the API server into findings.
 
-// finding is a problem of a subject.
+// finding is a problem of a submission.
 type finding struct {
 	rule string
-	// cause distinguishes the findings of a rule in a baseline. It is not a message, which can contain
-	// generated names and the usage of quotas.
-	cause     string
-	message   string
-	advice    string
-	isWarning bool
+	// cause distinguishes the findings of a rule in a baseline. It has only ids and paths.
+	cause   string
+	message string
+	// level replaces that of the rule.
+	level reports.Level
 }
 
-func (s *subject) warn(rule, cause, format string, args ...any) {
-	f := finding{rule: rule, cause: cause, message: fmt.Sprintf(format, args...), isWarning: true}
-	s.findings = append(s.findings, f)
+// warn adds a finding of a rule with the level warning.
+func (s *submission) warn(rule, cause, format string, args ...any) {
+	s.findings = append(s.findings, finding{rule: rule, cause: cause, message: fmt.Sprintf(format, args...)})
 }
 
-// deny adds a failure, or a warning if a webhook might have prevented it.
-func (s *subject) deny(rule, cause, format string, args ...any) {
-	f := finding{rule: rule, cause: cause, message: fmt.Sprintf(format, args...), isWarning: s.skippedMutation != ""}
-	if f.isWarning {
-		f.message += " (the webhook " + s.skippedMutation + " was not called, and might change this)"
+// deny adds a failure. Few mutating webhooks repair an object, so one that was not called is only named.
+func (s *submission) deny(rule, cause, format string, args ...any) {
+	f := finding{rule: rule, cause: cause, message: fmt.Sprintf(format, args...)}
+	if s.skippedMutation != "" {
+		f.message += " (the mutating webhook " + s.skippedMutation +
+			" was not called: if it prevents this, accept the finding in a baseline)"
+	}
+	if s.isUnconverted { // the cause may be the old object, which the cluster has in another form
+		f.level = reports.LevelWarning
+		f.message += " (the conversion webhook was not called for the old object, and might change this)"
 	}
 	s.findings, s.isDenied = append(s.findings, f), true
 }
 
-// evaluate adds the findings in an answer to a subject, and reports whether the request was admitted. what
+const callWebhook = "Start the webhook and name its address with --service, or accept the gap in a baseline."
+
+// addWebhooks records which webhooks were called for a request, and which would have been.
+func (s *submission) addWebhooks(record decision.Record) {
+	for _, step := range record.Steps {
+		switch {
+		case step.Unreachable:
+			s.omit(reports.KindWebhook, step.Name, "it matches objects, but is not called", callWebhook)
+			if step.Phase == decision.Mutating {
+				s.skippedMutation = cmp.Or(s.skippedMutation, step.Name)
+			}
+		case step.Call != nil:
+			s.calledWebhooks = append(s.calledWebhooks, step.Name)
+		}
+	}
+}
+
+// evaluate adds the findings in an answer to a submission, and reports whether the request was admitted. what
 // begins a message, such as "its pods are".
-func (c *checker) evaluate(s *subject, rule, what string, a answer) bool {
+func (c *checker) evaluate(s *submission, rule, what string, a answer) bool {
+	a.record = c.hider.Record(a.record)
 	if c.Explain && a.record.AuditID != "" {
 		s.decisions = append(s.decisions, a.record)
 	}
-	for _, step := range a.record.Steps {
-		if !step.Unreachable {
-			continue
-		}
-		if s.gaps = append(s.gaps, "webhook "+step.Name); step.Phase == decision.Mutating {
-			s.skippedMutation = cmp.Or(s.skippedMutation, step.Name)
-		}
-	}
-	for _, text := range a.warnings {
-		if !slices.ContainsFunc(s.findings, func(f finding) bool { return f.cause == text }) {
-			s.warn(ruleWarnings, text, "%s", text)
+	s.addWebhooks(a.record)
+	for _, text := range c.hider.HideEach(a.warnings) { // a policy or a webhook may have written them
+		if !slices.ContainsFunc(s.findings, func(f finding) bool { return f.message == text }) {
+			s.warn(ruleWarnings, "", "%s", text)
 		}
 	}
 	if a.err == nil {
@@ -81,19 +97,28 @@ func (c *checker) evaluate(s *subject, rule, what string, a answer) bool {
 			})
 		}
 	}
-	var status *apierrors.StatusError
-	switch {
-	case len(denied) > 0:
-	case errors.As(a.err, &status) && apierrors.IsInvalid(status) && status.ErrStatus.Details != nil &&
-		len(status.ErrStatus.Details.Causes) > 0:
-		for _, cause := range status.ErrStatus.Details.Causes {
-			text := strings.TrimPrefix(cause.Field+": "+cause.Message, "<nil>: ")
-			s.deny(rule, cause.Field, "%s invalid: %s", what, text)
-		}
-	default:
-		s.deny(rule, string(apierrors.ReasonForError(a.err)), "%s rejected: %v", what, a.err)
+	if len(denied) == 0 {
+		c.addRejection(s, rule, what, a.err)
 	}
 	return false
+}
+
+// addRejection adds the findings for a request that the API server itself has rejected.
+func (c *checker) addRejection(s *submission, rule, what string, err error) {
+	failure, isStatus := errors.AsType[*apierrors.StatusError](err)
+	if !isStatus {
+		s.deny(rule, "", "%s rejected: %v", what, err)
+		return
+	}
+	status := c.hider.Status(failure.ErrStatus, secrets.Is(s.Unstructured.Object))
+	if status.Reason != metav1.StatusReasonInvalid || status.Details == nil || len(status.Details.Causes) == 0 {
+		s.deny(rule, string(status.Reason), "%s rejected: %s", what, status.Message)
+		return
+	}
+	for _, cause := range status.Details.Causes {
+		text := strings.TrimPrefix(cause.Field+": "+cause.Message, "<nil>: ")
+		s.deny(rule, cause.Field, "%s invalid: %s", what, text)
+	}
 }
 
 // denials returns the steps of admission that rejected a request.
@@ -156,13 +181,13 @@ func place(o manifest.Object) string { return fmt.Sprintf("%s:%d", o.File, o.Lin
 // warnings, because the cluster admits these manifests.
 func (c *checker) lintWebhooks() error {
 	var objects []manifest.Object
-	configurations := map[string]*subject{}
-	for _, s := range c.subjects {
+	configurations := map[manifest.Position]*submission{}
+	for _, s := range c.submissions {
 		if s.isStored || s.isUnknown {
 			objects = append(objects, s.Object)
 		}
-		if configurations[place(s.Object)] == nil {
-			configurations[place(s.Object)] = s
+		if configurations[s.Position] == nil {
+			configurations[s.Position] = s
 		}
 	}
 	if !slices.ContainsFunc(objects, isWebhookConfiguration) {
@@ -170,15 +195,12 @@ func (c *checker) lintWebhooks() error {
 	}
 	set, err := manifests.New(objects)
 	if err != nil {
-		return &reports.InputError{Err: err}
+		return err
 	}
-	checks := lint.Checks()
 	for _, f := range lint.Check(set, time.Now()) {
-		rule := checks[slices.IndexFunc(checks, func(rule *check.Check) bool { return rule.ID == f.Rule })]
-		s := configurations[fmt.Sprintf("%s:%d", f.Position.File, f.Position.Line)]
+		s := configurations[f.Position]
 		s.findings = append(s.findings, finding{
-			rule: ruleWebhooks, cause: f.Rule + " " + f.Path, isWarning: true,
-			message: f.Path + ": " + f.Message, advice: rule.Doc.Change,
+			rule: f.Rule, cause: f.Path, level: reports.LevelWarning, message: f.Path + ": " + f.Message,
 		})
 	}
 	return nil

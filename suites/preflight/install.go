@@ -25,6 +25,8 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
@@ -46,7 +48,7 @@ func (c *checker) installExisting(ctx context.Context) error {
 		isApplied.Insert(o.ID(), manifest.ID{GroupKind: o.ID().GroupKind, Name: o.GetName()})
 	}
 	var problems []error
-	var quotas, removed []*subject
+	var quotas, removed []*submission
 	for i, o := range existing {
 		c.showProgress("existing objects", i, len(existing))
 		s, err := c.install(ctx, o, isOld.Has(o))
@@ -57,10 +59,13 @@ func (c *checker) installExisting(ctx context.Context) error {
 		case errors.Is(err, manifest.ErrNoDefinition):
 			continue
 		case isOld.Has(o) || o.GetUID() != "":
-			c.omitted = append(c.omitted, fmt.Sprintf("the existing %s (%s: %v)", o.ID(), place(o), err))
+			c.omissions = append(c.omissions, omission{
+				reports.Item{Kind: kindCondition, Name: o.ID().String(), Position: o.Position},
+				reports.Gap{Reason: "the existing object cannot be installed: " + c.messageOf(o, err)},
+			})
 			continue
 		default:
-			problems = append(problems, fmt.Errorf("%s: %s: %w", place(o), o.ID(), err))
+			problems = append(problems, fmt.Errorf("%s: %s: %s", place(o), o.ID(), c.messageOf(o, err)))
 			continue
 		}
 		if isOld.Has(o) || isApplied.Has(o.ID()) {
@@ -82,6 +87,14 @@ func (c *checker) installExisting(ctx context.Context) error {
 	}
 	c.startBudgets(quotas, removed)
 	return nil
+}
+
+// messageOf returns the error for an object without the values of Secrets.
+func (c *checker) messageOf(o manifest.Object, err error) string {
+	if failure, isStatus := errors.AsType[*apierrors.StatusError](err); isStatus {
+		return c.hider.Status(failure.ErrStatus, secrets.Is(o.Object)).Message
+	}
+	return err.Error()
 }
 
 func filter(objects []manifest.Object, test func(manifest.Object) bool, want bool) []manifest.Object {
@@ -152,7 +165,10 @@ func (c *checker) authorizeUser(ctx context.Context) error {
 		return nil
 	}
 	if c.User != "" {
-		c.omitted = append(c.omitted, "the permissions of "+c.User+" (--cluster has no role bindings)")
+		c.omissions = append(c.omissions, omission{
+			reports.Item{Kind: kindCondition, Name: "permissions"},
+			reports.Gap{Reason: "--cluster has no role bindings, so " + c.User + " may do everything"},
+		})
 	}
 	return c.store(ctx, newObject(clusterID(rbacv1.GroupName, "ClusterRoleBinding", defaultUser), map[string]any{
 		"roleRef":  rbacv1.RoleRef{Kind: "ClusterRole", Name: "cluster-admin"},
@@ -162,7 +178,7 @@ func (c *checker) authorizeUser(ctx context.Context) error {
 
 // install stores an existing object even if admission denies it. It rejects only those invalid objects that
 // somebody has written to describe the cluster.
-func (c *checker) install(ctx context.Context, o manifest.Object, isOld bool) (*subject, error) {
+func (c *checker) install(ctx context.Context, o manifest.Object, isOld bool) (*submission, error) {
 	resource, err := c.loader.Locate(ctx, o)
 	if err != nil {
 		return nil, err
@@ -188,7 +204,7 @@ func (c *checker) install(ctx context.Context, o manifest.Object, isOld bool) (*
 	if err != nil {
 		return nil, err
 	}
-	s := &subject{Object: o}
+	s := &submission{Object: o}
 	if err := c.register(ctx, s, result); err != nil {
 		return nil, err
 	}
@@ -203,12 +219,14 @@ func (c *checker) install(ctx context.Context, o manifest.Object, isOld bool) (*
 	return s, nil
 }
 
-// register records that the API server has stored the object of a subject.
-func (c *checker) register(ctx context.Context, s *subject, stored manifest.Result) (err error) {
+// register records that the API server has stored the object of a submission.
+func (c *checker) register(ctx context.Context, s *submission, stored manifest.Result) (err error) {
 	if _, isUpdate := c.stored[s.ID()]; s.GetKind() == "LimitRange" && !isUpdate {
 		c.limitRanges[s.GetNamespace()] = append(c.limitRanges[s.GetNamespace()], s.ID())
 	}
-	if c.stored[s.ID()] = s.Object; s.GetKind() == "CustomResourceDefinition" {
+	c.stored[s.ID()] = s.Object
+	if s.GetKind() == "CustomResourceDefinition" {
+		c.findPodTemplates(s.Object)
 		return c.skipConversion(ctx, s, stored.JSON)
 	}
 	if kind := s.GroupVersionKind(); isCharged(kind.GroupKind()) {
@@ -217,7 +235,8 @@ func (c *checker) register(ctx context.Context, s *subject, stored manifest.Resu
 			return err
 		}
 	}
-	if s.chargeID = s.ID(); s.GetName() == "" {
+	s.chargeID = s.ID()
+	if s.GetName() == "" {
 		s.chargeID.Name += strconv.Itoa(len(c.budgetOf(s.GetNamespace()).charges))
 	}
 	s.charges = []charge{newCharge(c.evaluators, stored.Resource.GroupResource(), s.typed, 1)}
@@ -227,11 +246,25 @@ func (c *checker) register(ctx context.Context, s *subject, stored manifest.Resu
 
 // isCharged reports whether the content of a kind matters for quotas.
 func isCharged(kind schema.GroupKind) bool {
-	return workloads.Is(kind) || slices.Contains([]string{"Service", "PersistentVolumeClaim", "ResourceQuota"}, kind.String())
+	return workloads.Is(kind) ||
+		slices.Contains([]string{"Service", "PersistentVolumeClaim", "ResourceQuota"}, kind.String())
+}
+
+// findPodTemplates records the versions of a definition whose schema has a pod template.
+func (c *checker) findPodTemplates(definition manifest.Object) {
+	group, _, _ := unstructured.NestedString(definition.Object, "spec", "group")
+	kind, _, _ := unstructured.NestedString(definition.Object, "spec", "names", "kind")
+	versions, _ := generate.Path{"spec", "versions"}.Get(definition.Object).([]any)
+	for _, version := range versions {
+		name, _ := generate.Path{"name"}.Get(version).(string)
+		if workloads.HasPodSpec(generate.Path{"schema", "openAPIV3Schema"}.Get(version)) {
+			c.withPods.Insert(schema.GroupVersionKind{Group: group, Version: name, Kind: kind})
+		}
+	}
 }
 
 // skipConversion removes the conversion webhook from a stored definition, unless it has an address.
-func (c *checker) skipConversion(ctx context.Context, s *subject, stored []byte) error {
+func (c *checker) skipConversion(ctx context.Context, s *submission, stored []byte) error {
 	strategy, _, _ := unstructured.NestedString(s.Unstructured.Object, "spec", "conversion", "strategy")
 	if strategy != string(apiextensionsv1.WebhookConverter) {
 		return nil
@@ -267,7 +300,7 @@ func (c *checker) hasAddress(config *apiextensionsv1.WebhookClientConfig) bool {
 }
 
 // chargeChildren charges what controllers have created for an existing workload.
-func (c *checker) chargeChildren(ctx context.Context, s *subject, parent runtime.Object, parents int) {
+func (c *checker) chargeChildren(ctx context.Context, s *submission, parent runtime.Object, parents int) {
 	for _, child := range workloads.Children(ctx, parent) {
 		object, _ := c.create(ctx, child) // the pods can run although new ones are denied
 		c.charge(s, newCharge(c.evaluators, child.Resource.GroupResource(), object, parents*child.Count))
@@ -275,14 +308,14 @@ func (c *checker) chargeChildren(ctx context.Context, s *subject, parent runtime
 	}
 }
 
-func (c *checker) charge(s *subject, added charge) {
+func (c *checker) charge(s *submission, added charge) {
 	s.charges = append(s.charges, added)
 	c.budgetOf(s.GetNamespace()).setCharges(s.chargeID, s.charges...)
 }
 
 // startBudgets puts the existing quotas into effect. They start from the usage in their status, less the
 // objects that the manifests remove and the pods that they replace.
-func (c *checker) startBudgets(quotas, removed []*subject) {
+func (c *checker) startBudgets(quotas, removed []*submission) {
 	for _, s := range quotas {
 		var reported corev1.ResourceQuota
 		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(s.Unstructured.Object, &reported) // it is stored

@@ -16,9 +16,9 @@ import (
 	"io"
 	"maps"
 	"net"
+	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -27,7 +27,9 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/baseline"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/progress"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 )
 
 // Options configure a check. Only Manifests is required.
@@ -58,56 +60,61 @@ type Options struct {
 	// can select this version, which applies to all fake API servers of the process.
 	UseVersion func(version string) error
 
-	// Strict makes warnings fail the check.
-	Strict bool
-	// Baseline is a file with known findings, which do not fail the check. WriteBaseline writes all
-	// findings to it.
-	Baseline      string
-	WriteBaseline bool
-	// Explain adds the admission decision on each request to the results.
+	// Focus is a regular expression that selects objects by their files, or by their kinds and names, such as
+	// "Deployment shop/web". The others are applied too, but not reported.
+	Focus string
+	// Explain adds the admission decision on each request to the result.
 	Explain bool
 	// WriteDir, if not empty, is a directory for the admitted objects (objects.yaml) and for one pod of each
 	// workload (pods.yaml), with their defaults and mutations.
 	WriteDir string
 
-	// OnStart, if not nil, gets a report without results when the input has been read. An error ends the check.
-	OnStart func(reports.Report) error
-	// Progress, if not nil, gets a line about the check every two seconds.
-	Progress func(string)
+	// Strict makes warnings and gaps fail the run.
+	Strict bool
+	// Baseline is a file with the findings and gaps that are accepted; see reports.Baseline. If
+	// WriteBaseline is true, the run first replaces them by its own.
+	Baseline      string
+	WriteBaseline bool
+	// Command is the command line with which the report says how to run it again. It may be nil.
+	Command []string
+	// OnStart gets a report that says that the run has not ended; see output.Suite. It may be nil.
+	OnStart func(unfinished reports.Report) error
+	// Progress shows how far a long run is. It may be nil.
+	Progress io.Writer
 }
 
 // Check checks manifests and returns the report. It returns a [reports.InputError] if the options or the
-// files are invalid, and another error if the environment fails or ctx is done.
+// files that describe the cluster are invalid, and another error if the environment fails or ctx is done.
 func Check(ctx context.Context, o Options) (reports.Report, error) {
-	run := newRun(o)
-	in, err := o.read()
-	if err != nil {
-		return reports.Report{}, &reports.InputError{Err: err}
-	}
-	if o.OnStart != nil {
-		if err := o.OnStart(reports.New(run)); err != nil {
-			return reports.Report{}, err
-		}
-	}
+	const maxNames = 2
 	c := &checker{
-		Options: o, input: in, shownAt: run.Start,
-		stored: map[manifest.ID]manifest.Object{}, converted: map[schema.GroupKind]string{},
+		Options: o, stored: map[manifest.ID]manifest.Object{}, converted: map[schema.GroupKind]string{},
 		limitRanges: map[string][]manifest.ID{}, assumed: map[manifest.ID]string{},
-		budgets: map[string]*budget{}, replaced: map[manifest.ID]*subject{},
+		budgets: map[string]*budget{}, replaced: map[manifest.ID]*submission{},
+		withPods: sets.New[schema.GroupVersionKind](), isLacking: map[string]bool{},
 	}
-	err = c.check(ctx, &run)
-	if err = cmp.Or(context.Cause(ctx), err); err != nil {
-		run.Interrupted = err.Error()
+	read := func(*reports.Baseline) (err error) {
+		c.input, err = o.read()
+		return err
 	}
-	run.End = time.Now()
-	return reports.New(run), err
+	names := slices.Clone(o.Manifests)
+	if i := slices.Index(names, "-"); i >= 0 {
+		names[i] = "standard input"
+	}
+	return driver.Run(ctx, driver.Options{
+		Name: "preflight", Subject: reports.Some(names, maxNames), Unit: reports.KindObject,
+		Selection: reports.Selection{Focus: o.Focus}, Strict: o.Strict, Command: o.Command, Target: "fakeapi",
+		Baseline: o.Baseline, WriteBaseline: o.WriteBaseline, OnStart: o.OnStart,
+	}, driver.Job{Read: read, Run: c.check})
 }
 
 // input is the content of the files that the options name.
 type input struct {
 	manifests, cluster, old []manifest.Object
 	snapshot                snapshotInfo
-	baseline                sets.Set[string]
+	// survey accounts for the files of the manifests. It also has the problems in those of the others.
+	survey manifest.Survey
+	focus  *regexp.Regexp
 }
 
 func (o Options) read() (in input, err error) {
@@ -127,30 +134,41 @@ func (o Options) read() (in input, err error) {
 	if i := slices.Index(all, "-"); i >= 0 && slices.Contains(all[i+1:], "-") {
 		return in, errors.New(`"-" is given twice, but standard input can be read only once`)
 	}
-	read := func(paths []string) []manifest.Object {
-		objects, err := o.Sandbox.Read(o.Stdin, paths...)
-		if err == nil && len(objects) == 0 && len(paths) > 0 {
-			err = fmt.Errorf("%s: found no Kubernetes objects", strings.Join(paths, ", "))
-		}
-		problems = append(problems, err)
-		for i, object := range objects {
-			if object.File == "stdin" && slices.Contains(paths, "-") {
-				objects[i].File = "-"
-			}
-			if err := objects[i].DefaultNamespace(cmp.Or(o.Namespace, metav1.NamespaceDefault)); err != nil {
-				problems = append(problems, fmt.Errorf("%s: %w", place(objects[i]), err))
-			}
-		}
-		return objects
-	}
 	if len(o.Manifests) == 0 {
 		problems = append(problems, errors.New("no manifests: name a file or directory, or - for standard input"))
 	}
-	in.manifests, in.old = read(o.Manifests), read(o.From)
-	in.snapshot, in.cluster, err = cutSnapshotInfo(read(o.Cluster))
-	problems = append(problems, err)
-	in.baseline, err = baseline.Read(o.Baseline, rulePrefix, o.WriteBaseline)
-	return in, errors.Join(append(problems, err)...)
+	if in.focus, err = regexp.Compile(o.Focus); err != nil {
+		problems = append(problems, fmt.Errorf("--focus: %w", err))
+	}
+	survey, surveyErr := o.readPaths(o.Manifests)
+	old, oldErr := o.readPaths(o.From)
+	cluster, clusterErr := o.readPaths(o.Cluster)
+	in.survey, in.manifests, in.old = survey, survey.Objects, old.Objects
+	in.snapshot, in.cluster, err = cutSnapshotInfo(cluster.Objects)
+	in.survey.Skipped = slices.Concat(in.survey.Skipped, old.Skipped, cluster.Skipped)
+	in.survey.Shadowed = slices.Concat(in.survey.Shadowed, old.Shadowed, cluster.Shadowed)
+	for _, invalid := range slices.Concat(old.Invalid, cluster.Invalid) { // they are not under test
+		problems = append(problems, errors.New(invalid.Error()))
+	}
+	return in, errors.Join(append(problems, surveyErr, oldErr, clusterErr, err)...)
+}
+
+// readPaths reads files, and gives the objects their namespace.
+func (o Options) readPaths(paths []string) (manifest.Survey, error) {
+	survey, err := o.Sandbox.Survey(o.Stdin, paths...)
+	if err == nil && len(paths) > 0 && len(survey.Objects)+len(survey.Invalid)+len(survey.Skipped) == 0 {
+		return survey, fmt.Errorf("%s: found no Kubernetes objects", strings.Join(paths, ", "))
+	}
+	all := survey.Objects
+	survey.Objects = nil
+	for _, object := range all {
+		if err := object.DefaultNamespace(cmp.Or(o.Namespace, metav1.NamespaceDefault)); err != nil {
+			survey.Invalid = append(survey.Invalid, &manifest.InvalidError{Position: object.Position, Err: err})
+		} else {
+			survey.Objects = append(survey.Objects, object)
+		}
+	}
+	return survey, err
 }
 
 // checker is the state of a check.
@@ -172,15 +190,34 @@ type checker struct {
 	// budgets are by namespace.
 	budgets map[string]*budget
 	// replaced has the workloads that ran before the manifests were applied.
-	replaced map[manifest.ID]*subject
+	replaced map[manifest.ID]*submission
 
-	subjects []*subject
-	// omitted says what was not checked, in addition to the gaps of the subjects.
-	omitted []string
-	shownAt time.Time
+	submissions []*submission
+	// isLacking has the results of lacksGroup.
+	isLacking map[string]bool
+	// withPods are the custom kinds whose schema has a pod template.
+	withPods sets.Set[schema.GroupVersionKind]
+	// omissions are what was not checked, in addition to those of the submissions.
+	omissions []omission
+	hider     secrets.Hider
+	shown     *progress.Display
 }
 
-func (c *checker) check(ctx context.Context, run *reports.Run) (err error) {
+// check applies the manifests, and adds what it finds to a result.
+func (c *checker) check(ctx context.Context, result *reports.Result) (err error) {
+	c.shown = progress.New(c.Progress)
+	defer c.shown.End()
+	var objects []map[string]any
+	for _, o := range slices.Concat(c.manifests, c.cluster, c.old) {
+		if secrets.Is(o.Object) {
+			objects = append(objects, o.Object)
+		}
+	}
+	c.hider = secrets.NewHider(objects...)
+	for _, o := range c.manifests {
+		c.submissions = append(c.submissions, newSubmission(o))
+	}
+	defer c.report(result)
 	if c.snapshot.Version != "" && c.UseVersion != nil {
 		if err := c.UseVersion(c.snapshot.Version); err != nil {
 			return fmt.Errorf("use the version %s of the snapshot: %w", c.snapshot.Version, err)
@@ -190,7 +227,7 @@ func (c *checker) check(ctx context.Context, run *reports.Run) (err error) {
 		return err
 	}
 	defer c.stop()
-	run.Target.Version = c.server.Version()
+	result.Target.Version = c.server.Version()
 	if err := c.installExisting(ctx); err != nil {
 		return err
 	}
@@ -201,14 +238,11 @@ func (c *checker) check(ctx context.Context, run *reports.Run) (err error) {
 	if err := c.lintWebhooks(); err != nil {
 		return err
 	}
-	return errors.Join(c.report(run), c.writeObjects())
+	return c.writeObjects()
 }
 
 func (c *checker) showProgress(what string, done, total int) {
-	if c.Progress != nil && time.Since(c.shownAt) > 2*time.Second {
-		c.Progress(fmt.Sprintf("%d of %d %s", done, total, what))
-		c.shownAt = time.Now()
-	}
+	c.shown.Show(fmt.Sprintf("%d of %d %s", done, total, what))
 }
 
 func (c *checker) budgetOf(namespace string) *budget {

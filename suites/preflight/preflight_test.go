@@ -1,6 +1,7 @@
 package preflight_test
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -10,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/preflight"
 )
 
@@ -18,8 +18,10 @@ import (
 type scenario struct {
 	cluster, from, manifests []string
 	options                  preflight.Options
-	// want are the lines of the text report. "..." stands for any text.
+	// want are the lines of the digest, or of the error. "..." stands for any text.
 	want []string
+	// secret is a text that the report must not have.
+	secret string
 }
 
 func (s scenario) check(t *testing.T) (reports.Report, string, error) {
@@ -38,13 +40,34 @@ func (s scenario) check(t *testing.T) (reports.Report, string, error) {
 	o := s.options
 	o.Cluster, o.From, o.Manifests = write("cluster", s.cluster), write("old", s.from), write("new", s.manifests)
 	report, err := preflight.Check(t.Context(), o)
-	var text strings.Builder
+	text := digest(report)
 	if err != nil {
-		text.WriteString(err.Error())
-	} else if err := output.WriteText(&text, report, reports.TextOptions{}); err != nil {
-		t.Fatal(err)
+		text = err.Error()
 	}
-	return report, strings.TrimSpace(strings.ReplaceAll(text.String(), dir+string(filepath.Separator), "")), err
+	return report, strings.ReplaceAll(text, dir+string(filepath.Separator), ""), err
+}
+
+// digest returns a line for each finding that counts and for each gap, and the summary.
+func digest(report reports.Report) string {
+	var lines []string
+	for _, f := range report.Findings {
+		label := strings.TrimPrefix(string(f.Level)+": ", "failure: ")
+		name := strings.TrimSuffix(f.Item.Name+" ("+f.Source+")", " ()")
+		switch {
+		case f.Accepted != "":
+		case f.Level == reports.LevelNote:
+			lines = append(lines, label+f.Message)
+		default:
+			lines = append(lines,
+				fmt.Sprintf("%s:%d  %s%s: %s", f.Position.File, f.Position.Line, label, name, f.Message))
+		}
+	}
+	for _, gap := range report.Gaps {
+		if gap.Accepted == "" {
+			lines = append(lines, gap.Key+": "+gap.Reason)
+		}
+	}
+	return strings.Join(append(lines, report.Summary), "\n")
 }
 
 func (s scenario) run(t *testing.T) {
@@ -53,6 +76,9 @@ func (s scenario) run(t *testing.T) {
 	want := strings.Join(s.want, "\n")
 	if !regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), `\.\.\.`, ".*") + "$").MatchString(text) {
 		t.Errorf("got\n%s\nwant\n%s", text, want)
+	}
+	if data, _ := json.Marshal(report); s.secret != "" && strings.Contains(string(data), s.secret) {
+		t.Errorf("the report has %q:\n%s", s.secret, data)
 	}
 	if err != nil && !errors.As(err, new(*reports.InputError)) {
 		t.Errorf("the error is not about the input: %v", err)
@@ -157,7 +183,8 @@ func TestObjects(t *testing.T) {
 			want: []string{
 				"new:1  Widget shop/w: it is invalid: spec.size: Invalid value: 3: ...",
 				"new:3  Deployment default/d: it is denied by ValidatingAdmissionPolicy p (new:9): ...wrong...",
-				"failed: 3 of 5 objects admitted",
+				"gap workload Deployment default/d: its pods were not sent, because it is not admitted",
+				"failed: 5 of 5 objects and 0 of 1 workload checked, 2 failures",
 			},
 		},
 		"kinds": {
@@ -169,62 +196,108 @@ func TestObjects(t *testing.T) {
 				"new:1  ...: policy/v1beta1 PodDisruptionBudget is not served: use policy/v1 PodDisruptionBudget",
 				"new:3  ...: use apps/v1 Deployment",
 				`new:11  ConfigMap default/f: it is rejected: ...unknown field "date"`,
-				"not checked: kind ClusterPolicy (1 object); kind Widget (2 objects); " +
-					"policies of Gatekeeper, which are not evaluated (team); policies of Kyverno, which are not evaluated (e)",
-				"failed: 0 of 3 objects admitted",
+				"gap kind Widget.example.com: the kind has no definition", "gap kind ClusterPolicy.kyverno.io: ...",
+				"gap policies Gatekeeper: the policies of Gatekeeper are not evaluated", "gap policies Kyverno: ...",
+				"failed: 3 of 6 objects and 0 of 2 policies checked, 3 failures",
 			},
 		},
 		"only unknown kinds": {
 			manifests: []string{widget("w", "")},
-			want:      []string{"not checked: kind Widget (1 object)", "partial: no object could be checked"},
+			want:      []string{"gap kind Widget.example.com: ...", "error: 0 of 1 object checked (nothing was checked)"},
 		},
 		"denied namespace": {
 			cluster:   []string{policy("p", "Deny", "namespaces", "false")},
 			manifests: []string{object("v1 Namespace", "shop", ""), deployment("d, namespace: shop", 1), deployment("d, namespace: new", 1)},
 			want: []string{"new:1  Namespace shop: it is denied by ...",
-				"note: These namespaces are in no file, and were created without labels: new", "failed: 2 of 3 objects admitted"},
+				"note: these namespaces are in no file, and were created without labels: new", "failed: 3 of 3 objects ..."},
 		},
 		"warnings, strict": {
 			manifests: []string{policy("p", "Warn", "deployments, pods", "false"), deployment("a", 1), deployment("b", 1),
 				deployment("b", 2)},
 			options: preflight.Options{Strict: true},
-			want: []string{"new:5  warning: Deployment default/a and 2 other objects: Validation failed for ...: wrong",
+			want: []string{"new:5  warning: Deployment default/a: Validation failed for ...: wrong (also for 2 other objects)",
 				"new:9  warning: Deployment default/b: the manifests also have it at new:7, ...",
-				"failed: 5 of 5 objects admitted, 2 warnings in strict mode"},
+				"failed: 5 of 5 objects checked, 2 warnings (--strict)"},
 		},
 		"the cluster is not checked": {
 			cluster: []string{policy("p", "Deny", "configmaps", "false"), object("v1 ConfigMap", "a", ""), baseline,
 				object("v1 Pod", "p", "spec: {hostPID: true, containers: [{name: c, image: i}]}")},
 			manifests: []string{object("v1 Service", "dns", "spec: {clusterIP: 172.20.0.10, ports: [{port: 53}]}")},
-			want:      []string{"passed: 1 of 1 object admitted"},
+			want:      []string{"passed: 1 of 1 object checked"},
 		},
 		"user without known permissions": {
 			cluster:   []string{policy("p", "Deny", "deployments", "request.userInfo.username == 'ci' && 'a' in request.userInfo.groups")},
 			manifests: []string{deployment("d", 1)}, options: preflight.Options{User: "ci", Groups: []string{"a"}},
-			want: []string{"not checked: the permissions of ci (--cluster has no role bindings)", "passed: 1 of 1 object admitted"},
+			want: []string{"gap cluster condition permissions: --cluster has no role bindings, so ci ...", "partial: ..."},
 		},
 		"user with a role": {
 			cluster: []string{object("rbac.authorization.k8s.io/v1 RoleBinding", "ci",
 				"roleRef: {kind: ClusterRole, name: edit}, subjects: [{kind: User, name: ci}]")},
 			manifests: []string{deployment("d", 1), limits}, options: preflight.Options{User: "ci"},
 			want: []string{`new:3  LimitRange default/l: it is rejected: ...User "ci" cannot create ...`,
-				"failed: 1 of 2 objects admitted"},
+				"failed: 2 of 2 objects ..."},
 		},
 		"policy that asks for permissions": {
 			cluster:   []string{policy("p", "Deny", "pods", "authorizer.group('').resource('secrets').check('get').allowed()")},
 			manifests: []string{object("v1 Pod", "p", "spec: {containers: [{name: c, image: i}]}"), deployment("d", 1)},
-			want:      []string{"new:3  Deployment default/d: its pods are denied by ...", "failed: 1 of 2 objects admitted"},
+			want:      []string{"new:3  Deployment default/d: its pods are denied by ...", "failed: 2 of 2 objects ..."},
 		},
 		"secrets": {
 			cluster: []string{strings.Replace(policy("p", "Deny", "secrets", "false"), "message: wrong",
 				"messageExpression: string(object.data.key)", 1)},
 			manifests: []string{object("v1 Secret", "s", "stringData: {key: very-secret-value}")},
-			want:      []string{"new:1  Secret default/s: ... failed: [hidden]...", "failed: 0 of 1 object admitted"},
+			want:      []string{"new:1  Secret default/s: ... failed: [hidden]...", "failed: 1 of 1 object ..."},
 		},
 		"template": {
 			manifests: []string{"# Source: shop/templates/a.yaml\n" + object("v1 ConfigMap", "A/b", "")},
 			want: []string{"new:2  ConfigMap default/A/b (shop/templates/a.yaml): it is invalid: metadata.name: ...",
-				"failed: 0 of 1 object admitted"},
+				"failed: 1 of 1 object ..."},
+		},
+	})
+}
+
+// TestMissingDefinitions checks that an unknown kind is a failure only if a snapshot proves it.
+func TestMissingDefinitions(t *testing.T) {
+	snapshot := func(fields string) []string {
+		return []string{"{apiVersion: gatehouse.dev/v1, kind: Snapshot, version: v1.37.0, " + fields + "}"}
+	}
+	manifests := []string{widget("w", ""), object("v1 ConfigMap", "c, namespace: default", "")}
+	gap := []string{"gap kind Widget.example.com: ...", "partial: 1 of 2 objects checked"}
+	runAll(t, map[string]scenario{
+		"proved": {cluster: snapshot("groups: [apps]"), manifests: manifests, want: []string{
+			"new:1  Widget default/w: the cluster does not serve the group example.com, and no manifest defines Widget",
+			"failed: 2 of 2 objects checked, 1 failure",
+		}},
+		"no snapshot":         {cluster: []string{limits}, manifests: manifests, want: gap},
+		"an aggregated group": {cluster: snapshot("groups: [example.com]"), manifests: manifests, want: gap},
+		"omitted definitions": {
+			cluster: snapshot("omitted: [{name: customresourcedefinitions, reason: forbidden}]"), manifests: manifests,
+			want: []string{gap[0], "gap cluster condition customresourcedefinitions: ...", "partial: ..."},
+		},
+		"a chart": {
+			cluster:   snapshot("groups: [helm.toolkit.fluxcd.io]"),
+			manifests: append([]string{object("helm.toolkit.fluxcd.io/v2 HelmRelease", "widgets", "")}, manifests...),
+			want:      []string{"gap kind HelmRelease...", gap[0], "partial: 1 of 3 objects checked"},
+		},
+	})
+}
+
+// TestSecrets checks that values are left out of messages about Secrets, and that other messages stay.
+func TestSecrets(t *testing.T) {
+	secret := func(value string) string { return object("v1 Secret", "s", "stringData: {password: "+value+"}") }
+	runAll(t, map[string]scenario{
+		"a number": {manifests: []string{secret("48151623")}, want: []string{"new:1  Secret default/s: ...", "failed: ..."},
+			secret: "48151623"},
+		"a short value in the message of a policy": {
+			cluster: []string{strings.Replace(policy("p", "Deny", "secrets", "false"), "message: wrong",
+				`messageExpression: "'got ' + string(object.data.password)"`, 1)},
+			manifests: []string{secret("zq7")}, secret: "zq7",
+			want: []string{"new:1  Secret default/s: ... failed: got [hidden]...", "failed: ..."},
+		},
+		"a value that is also a name": {
+			manifests: []string{secret("postgres"),
+				workload("Job", "a", "", "", "volumeMounts: [{name: postgres-data, mountPath: /data}]")},
+			want: []string{`new:3  Job default/a: ...Not found: "postgres-data"`, "gap workload ...", "failed: ..."},
 		},
 	})
 }
@@ -244,7 +317,7 @@ func TestPods(t *testing.T) {
 				deployment("b", 1)},
 			want: []string{"new:1  Deployment default/a: " + tooLarge, "new:3  StatefulSet default/a: " + tooLarge,
 				"new:5  DaemonSet default/a: " + tooLarge, "new:7  ReplicaSet default/a: " + tooLarge,
-				"new:9  Job default/a: " + tooLarge, "new:11  CronJob default/a: " + tooLarge, "failed: 1 of 7 objects admitted"},
+				"new:9  Job default/a: " + tooLarge, "new:11  CronJob default/a: " + tooLarge, "failed: 7 of 7 objects ..."},
 		},
 		"all denials": {
 			cluster: []string{limits, baseline, quota("requests.cpu: 1", ""),
@@ -254,20 +327,26 @@ func TestPods(t *testing.T) {
 				`new:1  ...denied by Pod Security in Namespace default (cluster:3): violates PodSecurity "baseline:latest"...`,
 				"new:1  ...denied by ValidatingAdmissionPolicy p (cluster:9): ...",
 				"new:1  ...denied by ResourceQuota q (cluster:5): failed quota: q: must specify requests.cpu for: c",
-				"failed: 0 of 1 object admitted"},
+				"failed: 1 of 1 object ..."},
+		},
+		"those of an operator": {
+			manifests: []string{widget("w", ""), strings.ReplaceAll(definition("", ""), "color: {type: string}",
+				"template: {type: object, properties: {spec: {type: object, properties: {containers: {type: array, "+
+					"items: {type: object, properties: {name: {type: string}, image: {type: string}}}}}}}}")},
+			want: []string{"gap pods Widget.example.com: ...", "partial: 2 of 2 objects and 0 of 1 workload checked"},
 		},
 		"missing references": {
 			manifests: []string{needy("a"), object("v1 Pod", "p", "spec: {serviceAccountName: x, containers: [{name: c, image: i}]}")},
 			want: []string{"new:1  warning: Deployment default/a: its pods are denied unless the cluster has the PriorityClass p: ...",
 				"new:1  warning: ... RuntimeClass r: ...", "new:1  warning: ... ServiceAccount default/x: ...",
 				"new:3  warning: Pod default/p: it is denied unless ... ServiceAccount default/x: ...",
-				"passed: 2 of 2 objects admitted, 4 warnings"},
+				"passed: 2 of 2 objects checked, 4 warnings"},
 		},
 		"missing references in a cluster": {
 			cluster:   []string{limits, object("node.k8s.io/v1 RuntimeClass", "r", "handler: r")},
 			manifests: []string{needy("a"), object("v1 ServiceAccount", "x", "")},
 			want: []string{"new:1  ...: its pods are denied, because the PriorityClass p does not exist: no PriorityClass with name p was found",
-				"new:1  Deployment default/a: " + tooLarge, "failed: 1 of 2 objects admitted"},
+				"new:1  Deployment default/a: " + tooLarge, "failed: 2 of 2 objects ..."},
 		},
 	})
 }
@@ -279,37 +358,37 @@ func TestQuotas(t *testing.T) {
 			manifests: []string{workload("DaemonSet", "a", "", "", ""), workload("CronJob", "b", "", "", ""),
 				workload("Job", "c", "parallelism: 5, completions: 2", "", ""), deployment("d", 5), deployment("e", 0)},
 			want: []string{"new:7  Deployment default/d: 2 of its 5 pods are denied by ResourceQuota q (cluster:1): " +
-				"exceeded quota: q, requested: pods=1, used: pods=8, limited: pods=8", "failed: 4 of 5 objects admitted"},
+				"exceeded quota: q, requested: pods=1, used: pods=8, limited: pods=8", "failed: 5 of 5 objects ..."},
 		},
 		"objects and claims": {
 			manifests: []string{object("v1 ConfigMap", "a", ""), object("v1 ConfigMap", "b", ""),
 				workload("StatefulSet", "s", "replicas: 3, "+claims, "", ""), quota("configmaps: 2, requests.storage: 2Gi", "")},
 			want: []string{"new:3  ConfigMap default/b: it is denied by ResourceQuota q (new:7): exceeded quota...",
-				"new:5  StatefulSet default/s: 1 of its 3 claims are denied by ...", "failed: 2 of 4 objects admitted"},
+				"new:5  StatefulSet default/s: 1 of its 3 claims are denied by ...", "failed: 4 of 4 objects ..."},
 		},
 		"scopes": {
 			cluster:   []string{object("v1 ResourceQuota", "q", "spec: {hard: {pods: 1}, scopes: [NotBestEffort]}")},
 			manifests: []string{deployment("a", 5), workload("Job", "b", "", "", large)},
-			want:      []string{"passed: 2 of 2 objects admitted"},
+			want:      []string{"passed: 2 of 2 objects checked"},
 		},
 		"rolling update": {
 			cluster:   []string{quota("pods: 5", "")},
 			manifests: []string{deployment("a", 4), workload("Deployment", "b", "strategy: {type: Recreate}", "", "")},
 			want: []string{"new:1  warning: Deployment default/a: a rolling update adds 1 pod, for which ResourceQuota q (cluster:1) has no room",
-				"passed: 2 of 2 objects admitted, 1 warning"},
+				"passed: 2 of 2 objects checked, 1 warning"},
 		},
 		"less the old manifests": {
 			cluster: []string{quota("pods: 6, secrets: 2", "pods: 6, secrets: 2")},
 			from:    []string{deployment("a", 3), deployment("b", 2), object("v1 Secret", "kept", ""), object("v1 Secret", "old", "")},
 			manifests: []string{deployment("a", 5), object("v1 Secret", "new", ""),
 				object("v1 Secret", "more", ""), object("v1 Secret", "kept", "")},
-			want: []string{"new:5  Secret default/more: it is denied by ResourceQuota q ...", "failed: 3 of 4 objects admitted"},
+			want: []string{"new:5  Secret default/more: it is denied by ResourceQuota q ...", "failed: 4 of 4 objects ..."},
 		},
 		"rolling update to smaller pods": {
 			cluster:   []string{quota("limits.memory: 1Gi", "limits.memory: 1Gi")},
 			from:      []string{workload("Deployment", "a", "", "", large)},
 			manifests: []string{workload("Deployment", "a", "", "", "resources: {limits: {memory: 1Mi}}")},
-			want:      []string{"new:1  warning: ...a rolling update adds 1 pod...", "passed: 1 of 1 object admitted, 1 warning"},
+			want:      []string{"new:1  warning: ...a rolling update adds 1 pod...", "passed: 1 of 1 object checked, 1 warning"},
 		},
 	})
 }
@@ -324,34 +403,34 @@ func TestUpgrades(t *testing.T) {
 		"immutable fields": {
 			from:      []string{job("same", ""), job("changed", large), job("hook"+hook, large), service},
 			manifests: []string{job("same", ""), job("changed", ""), job("hook"+hook, ""), service},
-			want:      []string{"new:3  Job default/changed: it is invalid: spec.template: ...field is immutable", "failed: 3 of 4 objects admitted"},
+			want: []string{"new:3  Job default/changed: it is invalid: spec.template: ...field is immutable",
+				"gap workload Job default/changed: ...", "failed: 4 of 4 objects ..."},
 		},
 		"transition rules and ratcheting": {
 			cluster:   []string{definition("maximum: 5, x-kubernetes-validations: [{rule: self >= oldSelf}]", "")},
 			from:      []string{widget("same", "size: 9"), widget("smaller", "size: 3")},
 			manifests: []string{widget("same", "size: 9, color: red"), widget("smaller", "size: 2"), widget("new", "size: 9")},
 			want: []string{"new:3  Widget default/smaller: ...failed rule: self >= oldSelf",
-				"new:5  Widget default/new: ...less than or equal to 5", "failed: 1 of 3 objects admitted"},
+				"new:5  Widget default/new: ...less than or equal to 5", "failed: 3 of 3 objects ..."},
 		},
 		"hooks that take time to delete": {
-			from: slowHooks, manifests: slowHooks, want: []string{"passed: 2 of 2 objects admitted"},
+			from: slowHooks, manifests: slowHooks, want: []string{"passed: 2 of 2 objects checked"},
 		},
 		"kept class": {
 			from:      []string{class},
 			manifests: []string{class, workload("Job", "a", "", "priorityClassName: p", "")},
-			want:      []string{"passed: 2 of 2 objects admitted"},
+			want:      []string{"passed: 2 of 2 objects checked"},
 		},
 		"fields of the cluster stay": {
 			cluster:   []string{baseline},
 			manifests: []string{object("v1 Namespace", "default", ""), workload("Job", "a", "", "hostPID: true", "")},
-			want:      []string{"new:3  ...denied by Pod Security...", "failed: 1 of 2 objects admitted"},
+			want:      []string{"new:3  ...denied by Pod Security...", "failed: 2 of 2 objects ..."},
 		},
 		"removed account and version": {
 			from:      []string{object("v1 ServiceAccount", "x", ""), object("batch/v1beta1 CronJob", "a", "")},
 			manifests: []string{workload("CronJob", "a", "", "serviceAccountName: x", "")},
 			want: []string{"new:1  warning: ...ServiceAccount default/x: only the old manifests have it",
-				"not checked: the existing CronJob default/a (old:3: batch/v1beta1 CronJob is not served...)",
-				"passed: 1 of 1 object admitted, 1 warning"},
+				"gap cluster condition CronJob default/a: ...batch/v1beta1 CronJob is not served...", "partial: ..."},
 		},
 	})
 }
@@ -359,10 +438,13 @@ func TestUpgrades(t *testing.T) {
 func TestInvalidInput(t *testing.T) {
 	valid := []string{deployment("a", 1)}
 	runAll(t, map[string]scenario{
-		"all files": {manifests: []string{"kind: ["}, from: []string{"# nothing"},
-			want: []string{"new:1: document 1: ...", "old: found no Kubernetes objects"}},
+		"all files": {manifests: valid, cluster: []string{"kind: ["}, from: []string{"# nothing"},
+			want: []string{"cluster:1: ...", "old: found no Kubernetes objects"}},
+		"a broken manifest": {manifests: []string{"kind: [", deployment("a", 1)},
+			want: []string{"new:1  new: ...", "failed: 1 of 1 object checked, 1 failure"}},
 		"metadata": {manifests: []string{"{apiVersion: v1, kind: Pod, metadata: a}", object("v1 Pod", "a, namespace: [7]", "")},
-			want: []string{"new:1: metadata is a: want a mapping", "new:3: metadata.namespace is [7]: want a string"}},
+			want: []string{"new:1  new: metadata is a: want a mapping",
+				"new:3  new: metadata.namespace is [7]: want a string", "failed: ..."}},
 		"no manifests": {want: []string{"no manifests: ..."}},
 		"cluster": {manifests: valid, cluster: []string{policy("p", "Deny", "pods", "1 +"), object("v1 LimitRange", "l", "spek: {}")},
 			want: []string{"cluster:3: ValidatingAdmissionPolicy p: ...", "...", "...", `cluster:5: LimitRange default/l: ..."spek"`}},
@@ -380,12 +462,12 @@ func TestBaseline(t *testing.T) {
 	t.Parallel()
 	s := scenario{cluster: []string{limits}, manifests: []string{workload("Job", "a", "", "", large), workload("Job", "b", "", "", large)},
 		options: preflight.Options{Baseline: filepath.Join(t.TempDir(), "baseline"), WriteBaseline: true},
-		want:    []string{"note: Wrote 2 findings to the baseline ...", "passed: 0 of 2 objects admitted, 2 known failures"}}
+		want:    []string{"passed: 2 of 2 objects checked, 2 accepted by the baseline"}}
 	s.run(t)
 	s.options.WriteBaseline, s.manifests[0] = false, workload("Job", "c", "", "", large)
 	s.want = []string{"new:1  Job default/c: " + tooLarge,
-		"note: No longer found, so it can be removed from the baseline: preflight.pods Job default/a: LimitRanger",
-		"failed: 0 of 2 objects admitted, 1 known failure"}
+		"note: no longer occurs: preflight.pods Job default/a LimitRanger",
+		"failed: 2 of 2 objects checked, 1 failure, 1 accepted by the baseline"}
 	s.run(t)
 }
 
@@ -406,20 +488,20 @@ func TestClaimsAndHooks(t *testing.T) {
 	web := workload("Deployment", "web", "replicas: 2, strategy: {type: Recreate}", "", "")
 	runAll(t, map[string]scenario{
 		"a claim grows": {cluster: class("allowVolumeExpansion: true"), from: claim("1Gi"), manifests: claim("2Gi"),
-			want: []string{"passed: 1 of 1 object admitted"}},
+			want: []string{"passed: 1 of 1 object checked"}},
 		"its class does not allow that": {cluster: class(""), from: claim("1Gi"), manifests: claim("2Gi"),
 			want: []string{"new:1 ...must support resize", "failed: ..."}},
 		"its class is unknown": {from: claim("1Gi"), manifests: claim("2Gi"),
-			want: []string{"not checked: whether storage classes allow expansion (1 object)", "passed: ..."}},
+			want: []string{"gap cluster condition allowVolumeExpansion: ...", "partial: ..."}},
 		"a claim shrinks": {from: claim("2Gi"), manifests: claim("1Gi"),
-			want: []string{"new:1 ...can not be less than...", "not checked: ...", "failed: ..."}},
+			want: []string{"new:1 ...can not be less than...", "gap cluster condition ...", "failed: ..."}},
 		"ephemeral volumes": {cluster: limit("requests.storage: 5Gi"),
 			manifests: []string{workload("Deployment", "web", "replicas: 2", "volumes: [{name: v, ephemeral: "+
 				"{volumeClaimTemplate: {spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 4Gi}}}}}}]", "")},
 			want: []string{"new:1 ...1 of its 2 claims are denied by ResourceQuota...", "failed: ..."}},
 		"hooks end": {cluster: limit("pods: 2"),
 			manifests: []string{hook("a", "post-install"), web, hook("b", "pre-install")},
-			want:      []string{"passed: 3 of 3 objects admitted"}},
+			want:      []string{"passed: 3 of 3 objects checked"}},
 		"a late hook has no room": {cluster: limit("pods: 2"), manifests: []string{web, hook("a", "post-install")},
 			want: []string{"new:3 ...pods are denied by ResourceQuota...", "failed: ..."}},
 	})

@@ -5,12 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
-	"path"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -19,237 +15,254 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/baseline"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
-const area = "manifests"
+// This file turns what the check has found into a result.
 
-// The ids of the rules.
+// The rules.
 const (
-	rulePrefix        = "preflight."
-	ruleObjects       = rulePrefix + "objects"
-	rulePods          = rulePrefix + "pods"
-	ruleRollingUpdate = rulePrefix + "rolling-update"
-	ruleUnique        = rulePrefix + "unique"
-	ruleWarnings      = rulePrefix + "warnings"
-	ruleWebhooks      = rulePrefix + "webhooks"
+	ruleObjects       = "preflight.objects"
+	rulePods          = "preflight.pods"
+	ruleDefinitions   = "preflight.definitions"
+	ruleReferences    = "preflight.references"
+	ruleRollingUpdate = "preflight.rolling-update"
+	ruleUnique        = "preflight.unique"
+	ruleWarnings      = "preflight.warnings"
+	ruleAssumptions   = "preflight.assumptions"
 )
 
-// newRun returns the description of a check that has not ended.
-func newRun(o Options) reports.Run {
-	now := time.Now()
-	return reports.Run{
-		Kind: reports.KindPreflight, Suite: reports.SuiteVersion(), Start: now, End: now, Interrupted: reports.NotEnded,
-		Target:    reports.TargetInfo{Name: "fakeapi"},
-		Ledger:    &format.Ledger{Areas: []format.Area{{ID: area, Title: "Manifests", Finished: true}}},
-		Preflight: &reports.PreflightInfo{Manifests: o.Manifests, Strict: o.Strict},
-	}
-}
-
-// rules returns all rules, by their ids.
-func rules() map[string]format.Behavior {
-	all := map[string]format.Behavior{}
-	add := func(id string, level format.Level, statement, source string) {
-		all[id] = format.Behavior{
-			ID: id, Area: area, Statement: statement, Kind: format.Documented, Sources: []string{source},
-			Level: level, API: []string{"v1"},
-		}
-	}
+// Rules returns the rules of the check. It also has the rules of package webhook that need only manifests,
+// but as warnings.
+func Rules() []reports.Rule {
 	const docs = "https://kubernetes.io/docs/"
 	const admission = docs + "reference/access-authn-authz/admission-controllers/"
-	add(ruleObjects, format.Must, "The API server admits the object.", admission)
-	add(rulePods, format.Must, "The API server admits what the controller of a workload creates.", admission)
-	add(ruleRollingUpdate, format.Should, "The quotas have room for the additional pods of a rolling update.",
-		docs+"concepts/workloads/controllers/deployment/#max-surge")
-	add(ruleUnique, format.Should, "The manifests contain each object once.",
-		docs+"concepts/overview/working-with-objects/names/")
-	add(ruleWarnings, format.Should, "The API server has no warnings about the object.", admission)
-	add(ruleWebhooks, format.Should, "Webhook configurations pass the checks of manifests in gatehouse webhook.",
-		docs+"concepts/cluster-administration/admission-webhooks-good-practices/")
-	return all
+	return []reports.Rule{{
+		ID: ruleObjects, Level: reports.LevelFailure, Source: admission,
+		Statement: "The API server admits each object.",
+	}, {
+		ID: rulePods, Level: reports.LevelFailure, Source: admission,
+		Statement: "The API server admits what the controller of a workload creates.",
+		Effect:    "The workload can be applied, but its pods do not start.",
+	}, {
+		ID: ruleDefinitions, Level: reports.LevelFailure,
+		Source:    docs + "concepts/extend-kubernetes/api-extension/custom-resources/",
+		Statement: "The cluster or the manifests define the kind of each object.",
+		Change:    "Correct the apiVersion, or install the CustomResourceDefinition first.",
+	}, {
+		ID: ruleReferences, Level: reports.LevelWarning, Source: admission,
+		Statement: "The manifests have the service accounts and the classes that their pods need.",
+		Change:    "Add the object to the manifests, or describe the cluster with --cluster.",
+	}, {
+		ID: ruleRollingUpdate, Level: reports.LevelWarning,
+		Source:    docs + "concepts/workloads/controllers/deployment/#max-surge",
+		Statement: "The quotas have room for the additional pods of a rolling update.",
+	}, {
+		ID: ruleUnique, Level: reports.LevelWarning, Source: docs + "concepts/overview/working-with-objects/names/",
+		Statement: "The manifests contain each object once.",
+	}, {
+		ID: ruleWarnings, Level: reports.LevelWarning, Source: admission,
+		Statement: "The API server has no warnings about an object.",
+	}, {
+		ID: ruleAssumptions, Level: reports.LevelNote, Source: "suites/preflight/README.md",
+		Statement: "The check has the version and the namespaces of the cluster.",
+	}}
 }
 
-// report completes a run: it has a result for each finding, and one for each object without findings.
-func (c *checker) report(run *reports.Run) error {
-	var secretObjects []*unstructured.Unstructured
-	for _, o := range slices.Concat(c.manifests, c.cluster, c.old) {
-		if o.GetKind() == "Secret" {
-			secretObjects = append(secretObjects, o.Unstructured)
-		}
+// The kinds of the items that only this check has.
+const (
+	kindWorkload reports.ItemKind = "workload"
+	// kindCondition is something in the cluster that can deny objects.
+	kindCondition reports.ItemKind = "cluster condition"
+)
+
+// report adds the findings and the checklist to a result.
+func (c *checker) report(result *reports.Result) {
+	rules := map[string]reports.Rule{}
+	for _, rule := range Rules() {
+		rules[rule.ID] = rule
 	}
-	hider, info := secrets.NewHider(secretObjects), run.Preflight
-	warned := map[string]int{} // the number of objects for each warning of the server
-	for _, s := range c.subjects {
-		for i := range s.findings {
-			f := &s.findings[i]
-			if hider.Hide(&f.message, &f.cause); f.rule == ruleWarnings {
-				warned[f.cause]++
-			}
-		}
+	for _, rule := range lint.Checks() {
+		rules[rule.ID] = rule.Documented()
 	}
-	keys, ids, used := sets.New[string](), map[string]int{}, sets.New[string]()
-	for _, s := range c.subjects {
-		var results []reports.Result
+	var list reports.Checklist
+	c.listFiles(result, &list)
+	selected := slices.DeleteFunc(slices.Clone(c.submissions), func(s *submission) bool { return !c.selects(s.Object) })
+	others := countWarnings(selected)
+	for _, s := range selected {
 		for _, f := range s.findings {
-			key, title := strings.TrimSuffix(fmt.Sprintf("%s %s: %s", f.rule, s.ID(), f.cause), ": "), s.title()
+			if finding, isShown := s.newFinding(f, others); isShown {
+				result.Add(rules[f.rule], finding)
+			}
+		}
+		s.list(&list)
+		result.Explanations = append(result.Explanations, c.explain(s)...)
+	}
+	c.listConditions(&list)
+	result.AddChecklist(&list)
+	for _, note := range c.assumptions() {
+		result.Add(rules[ruleAssumptions], note)
+	}
+}
+
+// selects reports whether Options.Focus selects an object.
+func (c *checker) selects(o manifest.Object) bool {
+	return c.focus.MatchString(o.ID().String()) || c.focus.MatchString(cmp.Or(o.Kustomization, o.File))
+}
+
+func objectItem(o manifest.Object) reports.Item {
+	return reports.Item{Kind: reports.KindObject, Name: o.ID().String(), Position: o.Position}
+}
+
+// countWarnings returns for each warning of the API server how many objects have it, besides the first one.
+func countWarnings(all []*submission) map[string]int {
+	others := map[string]int{}
+	for _, s := range all {
+		for _, f := range s.findings {
 			if f.rule == ruleWarnings {
-				others := warned[f.cause] - 1
-				if key, warned[f.cause] = f.rule+" "+f.cause, 0; others < 0 {
-					continue // it is shown once
-				} else if others > 0 {
-					title += " and " + count(others, "other object")
-				}
-			}
-			key = strings.Join(strings.Fields(key), " ")
-			keys.Insert(key)
-			results = append(results, c.resultOf(f, key, title))
-		}
-		if len(results) == 0 {
-			results = []reports.Result{s.resultWithoutFindings()}
-		}
-		results[len(results)-1].Transcript = s.transcript(hider)
-		for _, r := range results {
-			r.ID = path.Join(area, s.GetKind(), s.GetNamespace(), s.ID().Name)
-			if ids[r.ID]++; ids[r.ID] > 1 {
-				r.ID += "#" + strconv.Itoa(ids[r.ID])
-			}
-			r.Area, r.File, r.Line, r.Source = area, s.File, s.Line, cmp.Or(s.Kustomization, s.Template)
-			run.Results = append(run.Results, r)
-			used.Insert(r.Behaviors...)
-		}
-		if !s.isUnknown {
-			info.Objects++
-		}
-		if !s.isUnknown && !s.isDenied {
-			info.Admitted++
-		}
-	}
-	all := rules()
-	for _, id := range sets.List(used) {
-		run.Ledger.Behaviors = append(run.Ledger.Behaviors, all[id])
-	}
-	run.Interrupted, info.NotChecked, info.Notes = "", c.notChecked(), c.notes()
-	hider.HideEach(info.NotChecked)
-	_, gone := baseline.Update(c.baseline, keys, func(string) bool { return true })
-	if info.Notes = append(info.Notes, gone...); !c.WriteBaseline {
-		return nil
-	}
-	note, err := baseline.Write(c.Baseline, "gatehouse preflight", keys)
-	info.Notes = append(info.Notes, note)
-	return err
-}
-
-func (s *subject) title() string {
-	if s.Template != "" {
-		return fmt.Sprintf("%s (%s)", s.ID(), s.Template)
-	}
-	return s.ID().String()
-}
-
-func (c *checker) resultOf(f finding, key, title string) reports.Result {
-	r := reports.Result{
-		Title: title, Behaviors: []string{f.rule}, Outcome: reports.Fail,
-		Failures: []reports.Failure{{Message: f.message, Key: key, Advice: f.advice}},
-	}
-	if c.WriteBaseline || c.baseline.Has(key) {
-		r.Outcome, r.Reason = reports.KnownFail, "in the baseline "+c.Baseline
-	} else if f.isWarning {
-		r.Outcome = reports.Warn
-	}
-	return r
-}
-
-func (s *subject) resultWithoutFindings() reports.Result {
-	r := reports.Result{Title: s.title(), Behaviors: []string{ruleObjects}, Outcome: reports.Pass}
-	if len(s.charges) > 1 {
-		r.Behaviors = append(r.Behaviors, rulePods)
-	}
-	if s.isUnknown {
-		r.Outcome, r.Cause, r.Reason = reports.NotRun, reports.CauseTarget, "the kind has no definition"
-	}
-	return r
-}
-
-// transcript returns the decisions on the requests for a subject.
-func (s *subject) transcript(hider secrets.Hider) []reports.Step {
-	var steps []reports.Step
-	for _, record := range s.decisions {
-		record.AuditID = ""          // it is different in each run
-		if s.GetKind() == "Secret" { // the hider does not find the shortened values in these
-			for i := range record.Steps {
-				record.Steps[i].Changes, record.Steps[i].Evaluations = nil, nil
+				others[f.message]++
 			}
 		}
-		step := reports.Step{
-			Step: record.Request.Kind.Kind, Request: record.Request.Operation, Decision: decision.Explain(record),
-		}
-		hider.Hide(&step.Decision)
-		steps = append(steps, step)
 	}
-	return steps
+	for text := range others {
+		others[text]--
+	}
+	return others
 }
 
-// notChecked returns what the check could not evaluate.
-func (c *checker) notChecked() []string {
-	gaps := map[string]int{}
-	for _, s := range c.subjects {
-		for gap := range sets.New(s.gaps...) {
-			gaps[gap]++
+// newFinding returns a finding as the result has it. A warning of the API server is shown once, and then
+// removed from others.
+func (s *submission) newFinding(f finding, others map[string]int) (_ reports.Finding, isShown bool) {
+	finding := reports.Finding{
+		Level: f.level, Key: s.ID().String() + " " + f.cause, Item: objectItem(s.Object), Position: s.Position,
+		Source: cmp.Or(s.Template, s.Kustomization), Message: f.message,
+	}
+	if f.rule != ruleWarnings {
+		return finding, true
+	}
+	n, isShown := others[f.message]
+	delete(others, f.message)
+	if n > 0 {
+		finding.Message += " (also for " + reports.Count(n, "other object") + ")"
+	}
+	return finding, isShown
+}
+
+// list puts an object, its pods and what could also deny them on a list.
+func (s *submission) list(list *reports.Checklist) {
+	object := objectItem(s.Object)
+	list.Add(object, s.unlessAnswered)
+	if s.isAnswered {
+		list.Check(object)
+	}
+	pods := reports.Item{Kind: kindWorkload, Name: object.Name, Position: object.Position}
+	switch isWorkload := workloads.Is(s.ID().GroupKind) && s.GetKind() != "Pod"; {
+	case s.hasUnknownPods:
+		list.Add(pods, reports.Gap{
+			Key:    "pods " + s.ID().GroupKind.String(),
+			Reason: "the schema has a pod template, but only the operator knows which pods it creates",
+			Remedy: "Add a pod as the operator creates it to the manifests of the check, and accept the gap in a baseline.",
+		})
+	case isWorkload && s.hasSentPods:
+		list.Check(pods)
+	case isWorkload:
+		list.Add(pods, reports.Gap{Reason: "its pods were not sent, because it is not admitted"})
+	}
+	for _, o := range s.omissions {
+		list.Add(o.item, o.gap)
+	}
+	for _, name := range s.calledWebhooks {
+		list.Check(reports.Item{Kind: reports.KindWebhook, Name: name, Requests: 1})
+	}
+}
+
+// listFiles puts the files on a list, and the objects that were not sent.
+func (c *checker) listFiles(result *reports.Result, list *reports.Checklist) {
+	for _, file := range c.survey.Files {
+		if c.focus.MatchString(file) {
+			list.Check(driver.FileItem(file))
 		}
 	}
-	var list []string
-	for _, gap := range slices.Sorted(maps.Keys(gaps)) {
-		list = append(list, fmt.Sprintf("%s (%s)", gap, count(gaps[gap], "object")))
+	for _, skipped := range c.survey.Skipped {
+		if c.focus.MatchString(skipped.Path) {
+			driver.ListSkipped(list, skipped)
+		}
 	}
-	policies := map[string]sets.Set[string]{}
+	for _, invalid := range c.survey.Invalid {
+		if c.focus.MatchString(invalid.Position.File) {
+			driver.AddInvalid(result, invalid)
+		}
+	}
+	for _, at := range c.survey.Foreign {
+		if c.focus.MatchString(at.File) {
+			item := driver.FileItem(at.File)
+			item.Position = at
+			driver.AddUnused(result, item, "it has a document that is not a Kubernetes object")
+		}
+	}
+	for _, o := range filter(c.survey.Shadowed, c.selects, true) {
+		item := objectItem(o)
+		item.Position = manifest.Position{File: o.Kustomization}
+		list.Add(item, reports.Gap{
+			Key:    driver.FileItem(o.Kustomization).String(),
+			Reason: "an earlier kustomization has other objects with the same names as " + o.Kustomization,
+			Remedy: "Name its directory in a run of its own.",
+		})
+	}
+}
+
+// listConditions puts on a list what the cluster has, but the check does not evaluate.
+func (c *checker) listConditions(list *reports.Checklist) {
 	for _, o := range slices.Concat(c.cluster, c.old, c.manifests) {
 		if engine := engineOf(o.ID().GroupKind); engine != "" {
-			if policies[engine] == nil {
-				policies[engine] = sets.New[string]()
-			}
-			policies[engine].Insert(o.GetName())
+			list.Add(reports.Item{Kind: "policy", Name: o.ID().String(), Position: o.Position}, reports.Gap{
+				Key: "policies " + engine, Reason: "the policies of " + engine + " are not evaluated",
+			})
 		}
 	}
-	for _, engine := range slices.Sorted(maps.Keys(policies)) {
-		list = append(list, fmt.Sprintf("policies of %s, which are not evaluated (%s)", engine, some(policies[engine])))
+	for _, o := range c.snapshot.Omitted {
+		list.Add(reports.Item{Kind: kindCondition, Name: o.Name}, reports.Gap{
+			Reason: "the snapshot lacks it: " + o.Reason,
+		})
 	}
-	return slices.Concat(list, c.snapshot.Omitted, c.omitted)
+	for _, o := range c.omissions {
+		list.Add(o.item, o.gap)
+	}
 }
 
-// notes returns the assumptions of the check.
-func (c *checker) notes() []string {
-	var notes []string
-	if c.snapshot.Version != "" {
+// explain returns the decisions on the requests for an object.
+func (c *checker) explain(s *submission) []reports.Evidence {
+	var lines []string
+	for _, record := range s.decisions {
+		record.AuditID = "" // it is different in each run
+		lines = append(lines, decision.Explain(record))
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	return []reports.Evidence{{Title: place(s.Object) + ": " + s.ID().String(), Text: strings.Join(lines, "\n")}}
+}
+
+// assumptions returns notes on where the check differs from the cluster.
+func (c *checker) assumptions() (notes []reports.Finding) {
+	if c.snapshot.Version != "" && c.api != nil {
 		cluster, server := version.MustParseGeneric(c.snapshot.Version), version.MustParseGeneric(c.server.Version())
 		if cluster.Minor() != server.Minor() {
-			notes = append(notes, fmt.Sprintf("The cluster has Kubernetes %s, but was checked as %d.%d.",
-				c.snapshot.Version, server.Major(), server.Minor()))
+			message := fmt.Sprintf("the cluster has Kubernetes %s, but was checked as %d.%d", c.snapshot.Version,
+				server.Major(), server.Minor())
+			notes = append(notes, reports.Finding{Key: "version", Message: message})
 		}
 	}
 	if len(c.Cluster) > 0 && len(c.created) > 0 {
-		notes = append(notes, "These namespaces are in no file, and were created without labels: "+
-			some(sets.New(c.created...)))
+		const maxNames = 5
+		message := "these namespaces are in no file, and were created without labels: " +
+			reports.Some(sets.List(sets.New(c.created...)), maxNames)
+		notes = append(notes, reports.Finding{Key: "namespaces", Message: message})
 	}
 	return notes
-}
-
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
-// some lists the first few names.
-func some(names sets.Set[string]) string {
-	const limit = 5
-	if list := sets.List(names); len(list) > limit+1 {
-		return fmt.Sprintf("%s and %d more", strings.Join(list[:limit], ", "), len(list)-limit)
-	}
-	return strings.Join(sets.List(names), ", ")
 }
 
 // writeObjects writes the files of Options.WriteDir.
@@ -264,7 +277,7 @@ func (c *checker) writeObjects() error {
 		errs = append(errs, o.UnmarshalJSON(data))
 		*list = append(*list, o.WithoutIdentity())
 	}
-	for _, s := range c.subjects {
+	for _, s := range c.submissions {
 		if s.json != nil {
 			add(&objects, s.json)
 		}

@@ -30,8 +30,22 @@ type snapshotInfo struct {
 	metav1.TypeMeta `json:",inline"`
 	// Version is the Kubernetes version of the cluster.
 	Version string `json:"version"`
-	// Omitted describes what the snapshot lacks.
-	Omitted []string `json:"omitted,omitempty"`
+	// Groups are the API groups that the cluster serves, also without a definition.
+	Groups []string `json:"groups,omitempty"`
+	// Omitted is what the snapshot lacks.
+	Omitted []omitted `json:"omitted,omitempty"`
+}
+
+// omitted is a resource or an object that a snapshot lacks.
+type omitted struct {
+	Name   string `json:"name"`
+	Reason string `json:"reason"`
+}
+
+// hasAllDefinitions reports whether there is a snapshot, and whether it knows all definitions of the cluster.
+func (s snapshotInfo) hasAllDefinitions() bool {
+	isDefinitions := func(o omitted) bool { return o.Name == "customresourcedefinitions" }
+	return s.Version != "" && !slices.ContainsFunc(s.Omitted, isDefinitions)
 }
 
 const snapshotAPIVersion, snapshotKind = "gatehouse.dev/v1", "Snapshot"
@@ -58,7 +72,7 @@ func engineOf(kind schema.GroupKind) string {
 // Snapshot writes the version of a cluster and the objects that decide about admission in it, as YAML for
 // Options.Cluster. It only reads from the cluster, and never reads Secrets. It returns a description of
 // each thing that it had to omit, for example for lack of permission. Check lists these as not checked.
-func Snapshot(ctx context.Context, config *rest.Config, w io.Writer) (omitted []string, err error) {
+func Snapshot(ctx context.Context, config *rest.Config, w io.Writer) (omissions []string, err error) {
 	config = rest.CopyConfig(config)
 	config.QPS, config.WarningHandler = -1, rest.NoWarnings{} // it sends one request at a time
 	client, err := discovery.NewDiscoveryClientForConfig(config)
@@ -84,7 +98,17 @@ func Snapshot(ctx context.Context, config *rest.Config, w io.Writer) (omitted []
 	if err := s.read(ctx, lists); err != nil {
 		return nil, err
 	}
-	return s.Omitted, writeYAML(w, append([]any{s.snapshotInfo}, s.objects...))
+	groups, err := client.ServerGroupsWithContext(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("discover the groups of the cluster: %w", err)
+	}
+	for _, group := range groups.Groups {
+		s.Groups = append(s.Groups, group.Name)
+	}
+	for _, o := range s.Omitted {
+		omissions = append(omissions, o.Name+" ("+o.Reason+")")
+	}
+	return omissions, writeYAML(w, append([]any{s.snapshotInfo}, s.objects...))
 }
 
 // snapshot collects the objects of a cluster.
@@ -130,7 +154,7 @@ func (s *snapshot) read(ctx context.Context, lists []*metav1.APIResourceList) er
 		if !isComplete { // without their params, the bindings would deny everything
 			objects = slices.DeleteFunc(objects, func(o manifest.Object) bool { return slices.Contains(params[kind], o) })
 			for _, binding := range params[kind] {
-				s.Omitted = append(s.Omitted, binding.ID().String()+" (the snapshot lacks its params)")
+				s.Omitted = append(s.Omitted, omitted{binding.ID().String(), "its params cannot be read"})
 			}
 		}
 	}
@@ -157,7 +181,7 @@ func (s *snapshot) list(ctx context.Context, kind schema.GroupKind) (objects []m
 		return nil
 	})
 	if apierrors.IsForbidden(err) {
-		s.Omitted = append(s.Omitted, fmt.Sprintf("the cluster's %s (no permission to list them)", resource.Resource))
+		s.Omitted = append(s.Omitted, omitted{resource.Resource, "no permission to list them"})
 		return nil, false, nil
 	}
 	if err != nil {

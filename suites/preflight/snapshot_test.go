@@ -59,15 +59,17 @@ func TestSnapshot(t *testing.T) {
 			workload("Job", "a", "", "serviceAccountName: x", large)},
 		want: []string{"new:3  Widget default/bad: it is denied by ValidatingAdmissionPolicy names (cluster:...",
 			"new:5  Job default/a: its pods are denied by LimitRange l (cluster:...",
-			"not checked: ValidatingAdmissionPolicyBinding secret-names (the snapshot lacks its params)",
-			"note: The cluster has Kubernetes v1.31.4-eks, but was checked as 1.37.", "failed: 1 of 3 objects admitted"},
+			"note: the cluster has Kubernetes v1.31.4-eks, but was checked as 1.37",
+			"gap cluster condition ValidatingAdmissionPolicyBinding secret-names: ...its params cannot be read",
+			"failed: 3 of 3 objects ..."},
 	}.run(t)
 
 	nobody, err := server.UserConfig("nobody")
 	if err != nil {
 		t.Fatal(err)
 	}
-	scenario{cluster: []string{take(nobody)}, manifests: []string{deployment("a", 1)},
-		want: []string{"not checked: ...the cluster's limitranges (no permission to list them)...", "passed: 1 of 1 object admitted"},
-	}.run(t)
+	_, text, _ := scenario{cluster: []string{take(nobody)}, manifests: []string{deployment("a", 1)}}.check(t)
+	if !strings.Contains(text, "gap cluster condition limitranges: ") || !strings.Contains(text, "\npartial: ") {
+		t.Errorf("with the snapshot of a user without permissions, got\n%s", text)
+	}
 }

@@ -207,7 +207,8 @@ func (t *envtestTarget) waitUntilReady(ctx context.Context) error {
 	}
 	var last error
 	isReady := func(ctx context.Context) (bool, error) {
-		if last = client.RESTClient().Get().AbsPath("/readyz").Do(ctx).Error(); last != nil {
+		last = client.RESTClient().Get().AbsPath("/readyz").Do(ctx).Error()
+		if last != nil {
 			return false, nil
 		}
 		_, last = client.CoreV1().Namespaces().Get(ctx, metav1.NamespaceDefault, metav1.GetOptions{})

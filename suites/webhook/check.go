@@ -1,108 +1,99 @@
 package webhook
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
-	"time"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/properties"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// Area is the ledger area that contains the rules.
-const Area = "webhook-contract"
-
 func checks() []*check.Check { return slices.Concat(properties.All(), lint.Checks()) }
 
-// RuleIDs returns the ids of the rules.
-func RuleIDs() []string {
-	var ids []string
+// Rules returns the rules of the check.
+func Rules() []reports.Rule {
+	var rules []reports.Rule
 	for _, c := range checks() {
-		ids = append(ids, c.ID)
+		rules = append(rules, c.Documented())
 	}
-	return ids
-}
-
-// Ledger returns the rules as behaviors. A broken rule with the level must fails a check, and one with
-// the level should is a warning.
-func Ledger() *format.Ledger {
-	ledger := &format.Ledger{Areas: []format.Area{{
-		ID: Area, Title: "The contract of a webhook", CheckedBy: format.CheckedByWebhook, Finished: true,
-		Description: "Rules for webhooks, which protect the API server and its users.",
-	}}}
-	for _, c := range checks() {
-		level := format.Should
-		if c.Level == check.Failure {
-			level = format.Must
-		}
-		ledger.Behaviors = append(ledger.Behaviors, format.Behavior{
-			ID: c.ID, Area: Area, Statement: c.Doc.Statement, Level: level, Kind: format.Documented,
-			Sources: []string{c.Doc.Source}, API: []string{"v1"}, Notes: c.Doc.Change,
-		})
-	}
-	return ledger
+	return rules
 }
 
 // Check checks a webhook and returns the report. It returns an error if the options or the files that
 // they name are invalid (a *reports.InputError), if the environment fails, or if ctx is done. If the check had
 // started by then, the report has the findings so far and says why it did not finish.
 func Check(ctx context.Context, o Options) (reports.Report, error) {
-	j, err := newJob(o)
-	if err != nil {
-		return reports.Report{}, &reports.InputError{Err: err}
+	j := &job{Options: o, cases: map[string]check.Finding{}}
+	options := driver.Options{
+		Name: "webhook", Subject: cmp.Or(o.ConfigFile, "webhooks"), Unit: reports.KindWebhook,
+		Selection: reports.Selection{Focus: o.Focus}, Strict: o.Strict || o.Replay != "", Command: o.Command,
+		Target: cmp.Or(o.Target.Name, target.FakeAPI), Baseline: o.Baseline, WriteBaseline: o.WriteBaseline,
+		OnStart: o.OnStart,
 	}
-	run := j.newRun()
-	if o.OnStart != nil {
-		unfinished := run
-		unfinished.Interrupted = reports.NotEnded
-		unfinished.Results = j.results(nil, unfinished.Interrupted)
-		if err := o.OnStart(reports.New(unfinished)); err != nil {
-			return reports.Report{}, err
-		}
+	if j.isSelection() {
+		options.Unit = reports.KindRule
 	}
-	var outcomes []check.Outcome
-	if o.SaveFindings && o.Failures != "" {
-		err = RemoveCases(o.Failures)
-	}
-	if err == nil {
-		outcomes, err = j.execute(ctx, &run)
-	}
-	if err != nil && ctx.Err() != nil { // errors of requests do not have the cause
-		err = context.Cause(ctx)
-	}
-	if err == nil && j.Baseline != "" {
-		run.Webhook.Notes, err = j.updateBaseline(outcomes, run.Webhook.Notes)
-	}
-	// The webhook can read Secrets, and repeat their data in its answers and its output.
-	hider := secrets.NewHider(j.secrets())
-	if err != nil {
-		run.Interrupted = err.Error()
-		hider.Hide(&run.Interrupted)
-		err = hiddenError{err, run.Interrupted}
-	}
-	results := j.results(outcomes, run.Interrupted)
-	err = errors.Join(err, j.save(outcomes, results, hider))
-	run.End, run.Results, run.Webhook.Names = time.Now(), append(results, run.Results...), j.names()
-	for i := range run.Results {
-		hider.HideResult(&run.Results[i])
-	}
-	hider.HideEach(run.Webhook.Notes)
-	return reports.New(run), err
+	return driver.Run(ctx, options, driver.Job{Read: j.read, Run: j.check, WouldFind: j.wouldFind, Save: j.save})
 }
 
-// execute starts the servers and runs the checks and the author's cases. It adds the target, the notes
-// and the results of the cases to run.
-func (j *job) execute(ctx context.Context, run *reports.Run) (outcomes []check.Outcome, err error) {
+// isSelection reports whether the user has left out some rules, and with them some requests.
+func (j *job) isSelection() bool { return j.Focus != "" || j.Replay != "" }
+
+// check runs the checks and the author's cases.
+func (j *job) check(ctx context.Context, result *reports.Result) error {
+	shown := progress.New(j.Progress)
+	defer shown.End()
+	j.run.Progress = shown.Show
+	var list reports.Checklist
+	for _, c := range j.run.Checks {
+		if j.run.Replay == nil || j.run.Replay.Rule == c.ID {
+			j.selected = append(j.selected, c)
+		}
+	}
+	outcomes, err := j.execute(ctx, result, &list)
+	for _, c := range j.selected {
+		i := slices.IndexFunc(outcomes, func(o check.Outcome) bool { return o.Check == c })
+		if i >= 0 {
+			j.addFindings(result, outcomes[i])
+		}
+		if i < 0 || err != nil {
+			list.Add(ruleItem(c.ID), reports.Gap{Key: "run", Reason: "the run has ended early"})
+		} else {
+			listRule(&list, outcomes[i])
+		}
+	}
+	list.AddCases(result.Cases)
+	result.AddChecklist(&list)
+	driver.AddInvalid(result, j.env.Rejected...)
+	j.describe(result)
+	if _, isInvalid := errors.AsType[*manifest.InvalidError](err); err != nil && !isInvalid {
+		return hiddenError{err, j.env.Hide(err.Error())} // it may have the output of the webhook
+	}
+	return err
+}
+
+// execute starts the servers, runs the checks and the cases, and lists what their requests have reached.
+func (j *job) execute(
+	ctx context.Context, result *reports.Result, list *reports.Checklist,
+) (outcomes []check.Outcome, err error) {
+	if j.SaveFindings && j.Failures != "" {
+		if err := output.RemoveBundles(j.Failures); err != nil {
+			return nil, err
+		}
+	}
 	needsServer := func(c *check.Check) bool { return c.Needs != check.NeedManifests }
 	if slices.ContainsFunc(j.run.Checks, needsServer) || len(j.env.Manifests.Webhooks) == 0 {
 		opened, openErr := target.Open(ctx, j.Target)
@@ -110,76 +101,87 @@ func (j *job) execute(ctx context.Context, run *reports.Run) (outcomes []check.O
 			return nil, openErr
 		}
 		defer func() { err = errors.Join(err, j.env.Close(), opened.Stop()) }()
-		run.Target = opened.Info()
-		if err := j.env.Start(ctx, opened); err != nil {
-			return nil, err
-		}
+		result.Target = opened.Info()
+		err = j.env.Start(ctx, opened)
 	}
-	outcomes, run.Webhook.Notes, err = check.Run(ctx, j.env, j.run)
-	run.Webhook.Unreached = err == nil && j.env.Server != nil && j.Focus+j.Replay == "" &&
-		!slices.ContainsFunc(j.env.Manifests.AllWebhooks(), j.env.Reached)
-	if err == nil && j.tables != nil && j.env.Server != nil {
-		run.Results, err = j.env.RunCases(ctx, j.tables.Cases)
-	}
-	return outcomes, err
-}
-
-// newRun returns the description of a check, without results.
-func (j *job) newRun() reports.Run {
-	now := time.Now()
-	run := reports.Run{
-		Suite: reports.SuiteVersion(), Ledger: Ledger(), Start: now, End: now,
-		Target:    reports.TargetInfo{Name: j.Target.Name},
-		Kind:      reports.KindWebhook,
-		Webhook:   &reports.WebhookInfo{Config: j.env.Config.Path, Strict: j.Strict, Names: j.names()},
-		Selection: reports.Selection{Focus: j.Focus},
-	}
-	if saved := j.run.Replay; saved != nil {
-		run.Ledger.Behaviors = slices.DeleteFunc(run.Ledger.Behaviors,
-			func(b format.Behavior) bool { return b.ID != saved.Rule })
-		return run
-	}
-	for _, o := range j.env.Manifests.Unused {
-		run.Webhook.SetAside = append(run.Webhook.SetAside,
-			fmt.Sprintf("%s %s (%s:%d)", o.GetKind(), o.GetAPIVersion(), o.File, o.Line))
+	if err == nil {
+		outcomes, result.Statistics, err = check.Run(ctx, j.env, j.run)
 	}
 	if j.tables != nil {
-		run.Ledger.Areas = append(run.Ledger.Areas, j.tables.Ledger.Areas...)
-		run.Ledger.Behaviors = append(run.Ledger.Behaviors, j.tables.Ledger.Behaviors...)
-	}
-	for _, skip := range j.env.Config.Skip {
-		run.Known = append(run.Known,
-			reports.KnownFailure{ID: resultID(skip.Rule), Reason: skip.Reason, Expires: skip.Expires})
-	}
-	return run
-}
-
-// names returns the names of the webhooks with their types.
-func (j *job) names() []string {
-	names := []string{}
-	for _, h := range j.env.Manifests.AllWebhooks() {
-		switch {
-		case h.IsConversion:
-			names = append(names, strings.TrimPrefix(h.Name, "conversion.")+" (conversion)")
-		case h.Mutating:
-			names = append(names, h.Name+" (mutating)")
-		default:
-			names = append(names, h.Name+" (validating)")
+		var cases []reports.Case
+		if err == nil && j.env.Server != nil {
+			cases, err = j.env.RunCases(ctx, j.tables.Cases)
+		} else {
+			cases = runner.AllResults(j.tables.Cases, j.tables.Cases, nil, result.Selection, "the webhook does not run")
+		}
+		result.AddCases(cases)
+		for i := range result.Findings {
+			result.Findings[i].Focus = "" // --focus selects rules
 		}
 	}
-	return names
-}
-
-// secrets returns the Secrets in the manifests and in the samples.
-func (j *job) secrets() []*unstructured.Unstructured {
-	objects := slices.Clone(j.env.Manifests.Installed)
-	for _, s := range j.env.Written {
-		objects = append(objects, &unstructured.Unstructured{Object: s.Object})
+	if j.isSelection() {
+		return outcomes, err
 	}
-	return slices.DeleteFunc(objects, func(o *unstructured.Unstructured) bool { return o.GetKind() != "Secret" })
+	unserved, listErr := j.env.ListWebhooks(ctx, list)
+	for _, item := range unserved {
+		driver.AddUnused(result, item, "the API server does not serve it: the manifests have no definition for it")
+	}
+	j.env.ListSamples(list)
+	if err == nil {
+		j.listObjects(result, list)
+	}
+	return outcomes, cmp.Or(err, listErr)
 }
 
-// hiddenError is an error whose text does not contain the data of Secrets.
+// describe adds what was under test, and the number of requests.
+func (j *job) describe(result *reports.Result) {
+	const maxNames = 2
+	var names []string
+	for _, h := range j.env.Manifests.AllWebhooks() {
+		names = append(names, check.WebhookItem(h).Name)
+	}
+	result.Subject = cmp.Or(reports.Some(names, maxNames), result.Subject)
+	if j.env.Requests > 0 {
+		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(j.env.Requests, "request"))
+	}
+}
+
+// listObjects lists the objects that the check has installed or read, and adds a note on each other one.
+func (j *job) listObjects(result *reports.Result, list *reports.Checklist) {
+	unused := sets.New(j.env.Manifests.Unused...)
+	for _, o := range j.env.Manifests.All {
+		item := reports.Item{Kind: reports.KindObject, Name: o.ID().String(), Position: o.Position}
+		if unused.Has(o) {
+			driver.AddUnused(result, item, "the check has no use for this kind, so it is not installed")
+		} else {
+			list.Check(item)
+		}
+	}
+	for _, s := range j.env.Written {
+		if s.Source == "" { // it is in samples.setup
+			item := s.Item()
+			item.Kind = reports.KindObject
+			list.Check(item)
+		}
+	}
+}
+
+// wouldFind reports whether the run would have found a key of the baseline.
+func (j *job) wouldFind(r reports.Result, key string) bool {
+	id, _, _ := strings.Cut(key, " ")
+	i := slices.IndexFunc(checks(), func(c *check.Check) bool { return c.ID == id })
+	if i < 0 {
+		return !j.isSelection()
+	}
+	isInGap := func(gap reports.Gap) bool { return slices.Contains(gap.Items, ruleItem(id)) }
+	isSelected := slices.ContainsFunc(j.selected, func(c *check.Check) bool { return c.ID == id })
+	c := checks()[i]
+	// The finding of a check that observes others may need their requests.
+	hasAllInputs := (c.Scope != check.Inputs || j.run.Inputs >= DefaultInputs) && (c.Observe == nil || !j.isSelection())
+	return isSelected && hasAllInputs && !slices.ContainsFunc(r.Gaps, isInGap)
+}
+
+// hiddenError is an error whose text does not contain the values of Secrets.
 type hiddenError struct {
 	err  error
 	text string

@@ -2,7 +2,7 @@
 // documentation requires and recommends.
 //
 // [Check] starts an API server and the webhook, makes requests for samples and for edits of them, and
-// evaluates the rules in [Ledger]. It confirms each finding, and shrinks its object.
+// evaluates its [Rules]. It confirms each finding, and shrinks its object.
 //
 // [Run] does the same in a Go test, with a subtest for each rule:
 //

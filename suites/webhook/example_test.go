@@ -25,6 +25,6 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println(report.Total.CaseCounts.Pass, "rule passed,", report.Total.CaseCounts.Fail, "failed")
-	// Output: 1 rule passed, 0 failed
+	fmt.Println(report.Summary)
+	// Output: passed: 1 of 1 rule checked (a selection: --focus contract.answers)
 }

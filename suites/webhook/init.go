@@ -48,7 +48,8 @@ func otherConfig(dir string) (string, error) {
 				return strings.HasSuffix(o.GetKind(), suffix)
 			})
 		}
-		if hasWebhook = hasWebhook || has("WebhookConfiguration"); has("WebhookConfiguration") || has("CustomResourceDefinition") {
+		hasWebhook = hasWebhook || has("WebhookConfiguration")
+		if has("WebhookConfiguration") || has("CustomResourceDefinition") {
 			relative, _ := filepath.Rel(dir, path) // no error, because dir contains path
 			files = append(files, fmt.Sprintf("- %q\n", filepath.ToSlash(relative)))
 		}

@@ -19,7 +19,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/baseline"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
@@ -50,12 +49,6 @@ type Options struct {
 	Focus string
 	// Inputs is the largest number of variations of each sample. The default is DefaultInputs.
 	Inputs int
-	// Strict makes warnings fail the check.
-	Strict bool
-	// Baseline is a file with known findings, which do not fail the check. If WriteBaseline is true, the
-	// check first replaces them by all its findings.
-	Baseline      string
-	WriteBaseline bool
 	// RotationWait is the time that the webhook has to serve a renewed certificate. The default is
 	// DefaultRotationWait.
 	RotationWait time.Duration
@@ -72,10 +65,19 @@ type Options struct {
 	// earlier ones, or else in a new temporary directory.
 	SaveFindings bool
 	Failures     string
-	// OnStart gets a report that says that the check has not ended; see output.Suite. It may be nil.
+
+	// Strict makes warnings and gaps fail the run.
+	Strict bool
+	// Baseline is a file with the findings and gaps that are accepted; see reports.Baseline. If
+	// WriteBaseline is true, the run first replaces them by its own.
+	Baseline      string
+	WriteBaseline bool
+	// Command is the command line with which the report says how to run it again. It may be nil.
+	Command []string
+	// OnStart gets a report that says that the run has not ended; see output.Suite. It may be nil.
 	OnStart func(unfinished reports.Report) error
-	// Progress gets a line about a long check every few seconds. It may be nil.
-	Progress func(text string)
+	// Progress shows how far a long run is. It may be nil.
+	Progress io.Writer
 }
 
 // Environment is what a webhook handler in this process may use.
@@ -93,28 +95,34 @@ type job struct {
 	env    *check.Env
 	run    check.Options
 	tables *format.Set // the author's test cases, or nil
+	// selected are the checks whose rules the user has asked for.
+	selected []*check.Check
+	// cases has the confirmed findings, by their keys in the result.
+	cases map[string]check.Finding
 }
 
-// newJob reads the files that the options name. Every error is a mistake of the user.
-func newJob(o Options) (j *job, err error) {
-	j = &job{Options: o, run: check.Options{Inputs: cmp.Or(o.Inputs, DefaultInputs), Progress: o.Progress}}
+// read reads the files that the options name.
+func (j *job) read(baseline *reports.Baseline) error {
+	o := j.Options
+	j.run.Inputs = cmp.Or(o.Inputs, DefaultInputs)
+	j.run.IsKnown = func(f check.Finding) bool { return o.WriteBaseline || baseline.Has(f.Check.ID+" "+f.Key) }
 	if o.Inputs < 0 {
-		return nil, fmt.Errorf("inputs: got %d, want a positive number", o.Inputs)
+		return fmt.Errorf("inputs: got %d, want a positive number", o.Inputs)
 	}
 	if o.RotationWait < 0 {
-		return nil, fmt.Errorf("rotation-wait: got %s, want a positive duration", o.RotationWait)
+		return fmt.Errorf("rotation-wait: got %s, want a positive duration", o.RotationWait)
 	}
 	if err := j.selectChecks(); err != nil {
-		return nil, err
+		return err
 	}
 	file, err := j.readConfig()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	j.Target.Name = cmp.Or(o.Target.Name, string(file.Target), target.FakeAPI)
 	j.Target.NoHistory = len(file.Fixtures) == 0
 	if err := cmp.Or(target.CheckPrivate(j.Target.Name), j.Target.Check()); err != nil {
-		return nil, err
+		return err
 	}
 	j.env = &check.Env{Config: file, RotationWait: cmp.Or(o.RotationWait, DefaultRotationWait)}
 	if o.Handler != nil {
@@ -129,24 +137,32 @@ func newJob(o Options) (j *job, err error) {
 	stdin := bufio.NewReader(cmp.Or[io.Reader](o.Stdin, strings.NewReader("")))
 	if slices.Contains(file.Manifests, "-") {
 		if _, err := stdin.Peek(1); err != nil {
-			return nil, fmt.Errorf(`%s: manifests has "-", but standard input is empty: pipe them into the command`,
+			return fmt.Errorf(`%s: manifests has "-", but standard input is empty: pipe them into the command`,
 				file.Path)
 		}
 	}
 	if j.env.Manifests, err = manifests.Read(o.Sandbox.Unconfined(), paths, stdin); err != nil {
-		return nil, err
+		return err
 	}
 	if file.Run != nil {
 		j.env.Manifests.ServerPort = file.Run.Port
 	}
-	if j.run.Baseline, err = baseline.Read(o.Baseline, reports.WebhookRulePrefix, o.WriteBaseline); err != nil {
-		return nil, err
+	if err := j.env.ReadSamples(o.Sandbox.Unconfined()); err != nil {
+		return err
 	}
-	if err := j.env.ReadSamples(o.Sandbox.Unconfined()); err != nil || o.Replay != "" || o.Focus != "" {
-		return j, err
+	if o.Replay != "" {
+		j.restoreSecrets()
 	}
-	j.tables, err = readTables(file)
-	return j, err
+	if !j.isSelection() {
+		j.tables, err = readTables(file)
+	}
+	return err
+}
+
+const listRules = "gatehouse behaviors contract. lists the rules"
+
+func isRule(id string) bool {
+	return slices.ContainsFunc(checks(), func(c *check.Check) bool { return c.ID == id })
 }
 
 // selectChecks selects the checks that Focus or Replay name.
@@ -156,7 +172,7 @@ func (j *job) selectChecks() error {
 		return fmt.Errorf("focus: %w", err)
 	}
 	isSelected := focus.MatchString
-	if slices.Contains(RuleIDs(), j.Focus) { // the id of one rule can be the beginning of another
+	if isRule(j.Focus) { // the id of one rule can be the beginning of another
 		isSelected = func(id string) bool { return id == j.Focus }
 	}
 	if j.Replay != "" {
@@ -164,7 +180,7 @@ func (j *job) selectChecks() error {
 		if err != nil {
 			return err
 		}
-		j.run.Replay, j.Strict = saved, true
+		j.run.Replay = saved
 		if len(j.Manifests) == 0 {
 			j.ConfigFile = cmp.Or(j.ConfigFile, saved.Config)
 		}
@@ -172,7 +188,7 @@ func (j *job) selectChecks() error {
 	}
 	j.run.Checks = slices.DeleteFunc(checks(), func(c *check.Check) bool { return !isSelected(c.ID) })
 	if len(j.run.Checks) == 0 {
-		return fmt.Errorf("%q selects no rule: gatehouse behaviors --area %s lists them", j.Focus, Area)
+		return fmt.Errorf("%q selects no rule: %s", j.Focus, listRules)
 	}
 	return nil
 }
@@ -187,7 +203,7 @@ func (j *job) readConfig() (*config.File, error) {
 	case j.ConfigFile == "":
 		return &config.File{Manifests: j.Manifests, Dir: "."}, nil
 	}
-	file, err := config.Load(j.ConfigFile, RuleIDs())
+	file, err := config.Load(j.ConfigFile)
 	switch {
 	case err != nil:
 		return nil, err

@@ -2,128 +2,150 @@ package webhook
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
-	"path"
+	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/yaml"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
-// maxFindings is the largest number of findings of a rule in a report.
-const maxFindings = 20
+// This file turns the outcomes of the checks into findings and items.
 
-// resultID returns the id of a rule's result, such as webhook-contract/preserves/values.
-func resultID(rule string) string {
-	return path.Join(Area, strings.ReplaceAll(strings.TrimPrefix(rule, reports.WebhookRulePrefix), ".", "/"))
+func ruleItem(id string) reports.Item { return reports.Item{Kind: reports.KindRule, Name: id} }
+
+// listRule puts a rule on the list, unless it does not apply to the webhooks.
+func listRule(list *reports.Checklist, o check.Outcome) {
+	item := ruleItem(o.Check.ID)
+	isDoubtful := func(f check.Finding) bool { return !isCrash(f) }
+	switch i := slices.IndexFunc(o.Unconfirmed, isDoubtful); {
+	case o.Gap.Reason != "":
+		list.Add(item, o.Gap)
+	case i >= 0 && len(o.Findings) == 0:
+		list.Add(item, reports.Gap{Reason: "a finding did not occur again: " + o.Unconfirmed[i].Message})
+	case o.IsApplicable || len(o.Findings) > 0:
+		list.Check(item)
+	}
 }
 
-// results returns a result for each rule. If the check was interrupted, none of them is a pass.
-func (j *job) results(outcomes []check.Outcome, interrupted string) []reports.Result {
-	var results []reports.Result
-	for _, c := range checks() {
-		r := reports.Result{
-			ID: resultID(c.ID), Title: c.Doc.Statement, Area: Area, Behaviors: []string{c.ID}, File: j.env.Config.Path,
-			Outcome: reports.NotRun,
+func isCrash(f check.Finding) bool { return f.Result != nil && f.Result.Broken != nil }
+
+// addFindings adds the confirmed findings of a check, and a warning for each webhook with a crash that did
+// not occur again.
+func (j *job) addFindings(result *reports.Result, o check.Outcome) {
+	for _, f := range o.Findings {
+		finding := j.newFinding(f)
+		finding.Focus = f.Check.ID
+		if f.Origin != f.Check { // only the other check makes the request
+			finding.Focus = "^(" + regexp.QuoteMeta(f.Check.ID) + "|" + regexp.QuoteMeta(f.Origin.ID) + ")$"
 		}
-		var o check.Outcome
-		i := slices.IndexFunc(outcomes, func(o check.Outcome) bool { return o.Check.ID == c.ID })
-		if i >= 0 {
-			o = outcomes[i]
+		result.Add(f.Check.Documented(), finding)
+		if f.Check.Needs != check.NeedManifests { // there is no request to replay
+			j.cases[result.Findings[len(result.Findings)-1].Key] = f
 		}
-		switch {
-		case j.run.Replay != nil && j.run.Replay.Rule != c.ID:
+	}
+	crashed := sets.New[*manifests.Webhook]()
+	for _, f := range o.Unconfirmed {
+		if !isCrash(f) || crashed.Has(f.Result.Broken.Webhook) {
 			continue
-		case len(o.Findings) > 0:
-			if r.Outcome = reports.Warn; c.Level == check.Failure {
-				r.Outcome = reports.Fail
-			}
-			j.addFindings(&r, o.Findings)
-		case interrupted != "":
-			r.Cause = reports.CauseInterrupted
-			r.Reason, _, _ = strings.Cut(interrupted, "\n")
-		case i < 0:
-			r.Cause = reports.CauseDeselected
-		case len(o.Known) > 0:
-			r.Outcome, r.Reason = reports.KnownFail, "in the baseline "+j.Baseline
-			j.addFindings(&r, o.Known)
-		case o.NotChecked != "":
-			r.Cause, r.Reason = reports.CauseTarget, o.NotChecked
-		case len(o.Unconfirmed) > 0:
-			r.Cause, r.Reason = reports.CauseTarget, "a finding did not occur again: "+o.Unconfirmed[0].Message
-		case !o.IsApplicable:
-			r.Cause, r.Reason = reports.CauseInapplicable, "the rule does not apply to this webhook"
-		default:
-			r.Outcome = reports.Pass
 		}
-		results = append(results, r)
-	}
-	return results
-}
-
-// addFindings adds a failure for each finding to a result, and the request that shows it.
-func (j *job) addFindings(r *reports.Result, findings []check.Finding) {
-	first := findings[0]
-	fail := "fail"
-	if h := first.Webhook; h != nil && !h.FailsClosed() && (first.Result == nil || first.Result.Code < 400 ||
-		first.Result.Broken != nil && first.Result.Broken.Response.Result == nil) {
-		fail = "bypass the webhook"
-	}
-	r.Title = strings.ReplaceAll(first.Check.Doc.Effect, "{fail}", fail)
-	if first.Position.File != "" {
-		r.File, r.Line = first.Position.File, first.Position.Line
-	} else if r.File == "" && first.Webhook != nil {
-		r.File = first.Webhook.Position.File
-	}
-	for i, f := range findings {
-		if i == maxFindings {
-			r.Failures = append(r.Failures, reports.OmittedFailures(len(findings)-i))
-			break
-		}
-		failure := reports.Failure{
-			Message: f.Message, Path: f.Path, Key: f.Keys[0], Advice: cmp.Or(f.Change, f.Check.Doc.Change),
-		}
-		if f.Webhook != nil {
-			failure.Message = f.Webhook.Name + ": " + f.Message
-		}
-		if server := j.env.Server; server != nil && server.IsGo && f.Change == "" {
-			failure.Advice = strings.TrimSpace(failure.Advice + " " + f.Check.Doc.InGo)
-		}
-		if f.Position.File == r.File {
-			failure.Line = f.Position.Line
-		}
-		if f.Result != nil {
-			failure.Output = strings.TrimRight(f.Result.Output, "\n")
-		}
-		if f.Result != nil && f.Result.Title != "" {
-			step := transcript(f)
-			step.Step = fmt.Sprintf("%d: %s", i+1, step.Step)
-			failure.Step, failure.Object = step.Step, objects(f.Result.Step)
-			r.Transcript = append(r.Transcript, step)
-		}
-		r.Failures = append(r.Failures, failure)
+		crashed.Insert(f.Result.Broken.Webhook)
+		finding := j.newFinding(f)
+		finding.Level = reports.LevelWarning
+		finding.Key = f.Result.Broken.Webhook.Name + " unconfirmed" // the next time, it is another request
+		finding.Message += " (this did not occur again for the same request)"
+		result.Add(f.Check.Documented(), finding)
 	}
 }
 
-// transcript returns the request of a finding, with the call that shows the fault.
-func transcript(f check.Finding) reports.Step {
+func (j *job) newFinding(f check.Finding) reports.Finding {
+	finding := reports.Finding{
+		Key: f.Key, Item: ruleItem(f.Check.ID), Position: f.Position, Message: f.Message, Change: f.Change,
+		Evidence: evidenceOf(f),
+	}
+	if f.Path != "" {
+		finding.Message = f.Path + ": " + f.Message
+	}
+	if f.Webhook != nil {
+		finding.Item = check.WebhookItem(f.Webhook)
+		finding.Position = cmp.Or(f.Position, f.Webhook.Position)
+	}
+	config := manifest.Position{File: j.env.Config.Path}
+	finding.Position = cmp.Or(finding.Position, config)
+	if finding.Position.IsGenerated() {
+		finding.Source = config.File
+	}
+	if isBypassed(f) {
+		finding.Effect = strings.ReplaceAll(f.Check.Effect, "{fail}", "bypass the webhook")
+	}
+	if server := j.env.Server; server != nil && server.IsGo && f.Change == "" && f.Check.InGo != "" {
+		finding.Change = f.Check.Change + " " + f.Check.InGo
+	}
+	return finding
+}
+
+// isBypassed reports whether the failurePolicy of the webhook lets the request of a finding pass in a cluster.
+func isBypassed(f check.Finding) bool {
+	if f.Webhook == nil || f.Webhook.FailsClosed() {
+		return false
+	}
 	r := f.Result
-	step := reports.Step{Step: r.Title, Request: r.Request, Code: r.Code, Answer: shorten([]byte(r.Message))}
-	if s := f.Input.Sample; s != nil {
-		step.Step += ": " + strings.TrimSpace(fmt.Sprint(s, " ", f.Input.Edits))
+	return r == nil || r.Code < http.StatusBadRequest || r.Broken != nil && r.Broken.Response.Result == nil
+}
+
+// evidenceOf returns the objects of a finding's request, the webhook's answer and its output.
+func evidenceOf(f check.Finding) (evidence []reports.Evidence) {
+	r := f.Result
+	if r == nil {
+		return nil
 	}
-	if c := decidingCall(f); c != nil {
-		answer := shorten(c.Body)
-		if problem := c.Problem(); problem != "" && answer == "" {
-			answer = problem
+	add := func(title, text string) {
+		text = strings.TrimRight(text, "\n")
+		if text != "" {
+			evidence = append(evidence, reports.Evidence{Title: title, Text: shorten(text)})
 		}
-		step.Calls = []reports.Call{{Hook: c.Webhook.Name, Review: shorten(c.Review), Answer: answer}}
 	}
-	return step
+	title := r.Title
+	if f.Input.Sample != nil {
+		title += " (" + f.Input.String() + ")"
+	}
+	if r.Title != "" {
+		add(title, cmp.Or(objects(r), "no object"))
+	}
+	step := reports.Step{Request: r.Request, Code: r.Code, Answer: r.SafeMessage()}
+	if c := decidingCall(f); c != nil {
+		answer := c.Safe(c.Body)
+		add("answer", cmp.Or(readable(answer), c.Problem()))
+		step.Calls = []reports.Call{{Hook: c.Webhook.Name, Review: shorten(c.Safe(c.Review)), Answer: shorten(answer)}}
+	}
+	add("output of the webhook", r.Output)
+	if step.Request != "" {
+		evidence = append(evidence, reports.Evidence{Step: &step})
+	}
+	return evidence
+}
+
+// readable returns the response in an AdmissionReview with its patch as text, or else the whole answer.
+func readable(answer string) string {
+	var review struct{ Response map[string]any }
+	var patched struct{ Response struct{ Patch []byte } } // decodes base64
+	if json.Unmarshal([]byte(answer), &review) != nil || review.Response == nil {
+		return answer
+	}
+	if json.Unmarshal([]byte(answer), &patched) == nil && json.Valid(patched.Response.Patch) {
+		review.Response["patch"] = json.RawMessage(patched.Response.Patch)
+	}
+	data, _ := json.Marshal(review.Response) // no error for decoded JSON
+	return string(data)
 }
 
 // decidingCall returns the call that shows a finding, or nil.
@@ -139,13 +161,14 @@ func decidingCall(f check.Finding) *check.Call {
 	return nil
 }
 
-// objects returns the objects of a step as YAML.
-func objects(step check.Step) string {
+// objects returns the objects of a request as YAML.
+func objects(r *check.Result) string {
+	step := r.WithoutSecrets()
 	var parts []string
 	add := func(comment string, object check.Object) {
 		if !generate.IsZero(object) || object["metadata"] != nil {
 			text, _ := yaml.Marshal(object) // no error for decoded JSON
-			parts = append(parts, comment+shorten(text))
+			parts = append(parts, comment+string(text))
 		}
 	}
 	switch {
@@ -160,11 +183,11 @@ func objects(step check.Step) string {
 	return strings.Join(parts, "")
 }
 
-// shorten returns at most 32 KiB of a body.
-func shorten(body []byte) string {
+// shorten returns at most 32 KiB of a text.
+func shorten(text string) string {
 	const maxBytes = 32 << 10
-	if len(body) <= maxBytes {
-		return string(body)
+	if len(text) <= maxBytes {
+		return text
 	}
-	return fmt.Sprintf("%s... (%d bytes)", body[:maxBytes], len(body))
+	return fmt.Sprintf("%s... (%d bytes)", text[:maxBytes], len(text))
 }

@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -11,71 +12,76 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
 
-// Run checks a webhook in a Go test and returns the report. It runs a subtest for each rule. The
-// subtest fails if the webhook breaks a required rule, or if Strict is set, a recommended one. It is
-// skipped if the rule could not be evaluated.
+// Run checks a webhook in a Go test and returns the report. The test fails exactly if gatehouse webhook
+// would. It has a subtest for each rule, which is skipped if the rule was not checked, and one for the
+// verdict.
 func Run(t *testing.T, o Options) reports.Report {
 	t.Helper()
-	if o.Progress == nil {
-		o.Progress = func(text string) { t.Log(output.Escape(text)) }
-	}
+	o.Progress = cmp.Or(o.Progress, t.Output())
 	report, err := Check(t.Context(), o)
 	if err != nil {
 		t.Fatal(output.Escape(err.Error()))
 	}
-	for _, note := range report.Webhook.Notes {
-		t.Log(output.Escape(note))
+	for _, rule := range Rules() {
+		t.Run(rule.ID, func(t *testing.T) { assertRule(t, report, rule.ID) })
 	}
-	for _, result := range report.Results {
-		if result.Outcome == reports.Warn { // go test hides the output of subtests that pass
-			t.Logf("warning: %s: %s", result.Behaviors[0], output.Escape(result.Failures[0].Message))
-		}
-		t.Run(strings.TrimPrefix(result.ID, Area+"/"), func(t *testing.T) { assert(t, result, o.Strict) })
-	}
+	t.Run("verdict", func(t *testing.T) { assertVerdict(t, report) })
+	t.Log(output.Escape(report.Summary)) // go test hides the output of subtests that pass
 	return report
 }
 
-// Specs adds a container with a spec for each rule to a Ginkgo suite, and one for the cases in the
-// fixtures of gatehouse.yaml. The specs have the results that the subtests of Run have, and the label
-// must or should. The check runs once, before the first of them. Specs returns true, as Describe does.
+// Specs adds a container to a Ginkgo suite, with the specs that Run has as subtests. That of a rule has
+// its level as a label: failure or warning. The check runs once, before the first of them. Specs returns
+// true, as Describe does.
 func Specs(o Options) bool {
-	return ginkgo.Describe(Area, ginkgo.Ordered, ginkgo.ContinueOnFailure, func() {
-		var results []reports.Result
+	return ginkgo.Describe("webhook", ginkgo.Ordered, ginkgo.ContinueOnFailure, func() {
+		var report reports.Report
 		ginkgo.BeforeAll(func(ctx ginkgo.SpecContext) {
-			report, err := Check(ctx, o)
-			if err != nil {
+			var err error
+			if report, err = Check(ctx, o); err != nil {
 				ginkgo.Fail(output.Escape(err.Error()))
 			}
-			results = report.Results
 		})
-		for _, rule := range Ledger().Behaviors {
+		for _, rule := range Rules() {
 			ginkgo.It(rule.ID+": "+rule.Statement, ginkgo.Label(string(rule.Level)), func() {
-				i := slices.IndexFunc(results, func(r reports.Result) bool { return r.ID == resultID(rule.ID) })
-				if i < 0 {
-					ginkgo.Skip("another rule is replayed")
-				}
-				assert(ginkgo.GinkgoTB(), results[i], o.Strict)
+				assertRule(ginkgo.GinkgoTB(), report, rule.ID)
 			})
 		}
-		ginkgo.It("passes the cases in its fixtures", func() {
-			for _, r := range results {
-				if r.Area != Area && r.Outcome != reports.NotRun {
-					assert(ginkgo.GinkgoTB(), r, o.Strict)
-				}
-			}
+		ginkgo.It("verdict", ginkgo.Label(string(reports.LevelFailure)), func() {
+			assertVerdict(ginkgo.GinkgoTB(), report)
 		})
 	})
 }
 
-// assert fails or skips a test according to the result of its rule.
-func assert(t testing.TB, result reports.Result, isStrict bool) {
-	switch {
-	case result.Outcome == reports.Pass:
-	case result.Outcome == reports.NotRun || result.Outcome == reports.KnownFail:
-		t.Skip(output.Escape(result.NotRunReason()))
-	case result.Outcome == reports.Warn && !isStrict:
-		t.Log("warning:\n" + output.Describe(result))
-	default:
-		t.Error(output.Describe(result))
+// assertRule fails a test if a finding of a rule fails the run, and skips it if the rule was not checked.
+func assertRule(t testing.TB, report reports.Report, id string) {
+	fails := func(f reports.Finding) bool { return f.Rule == id && report.Fails(f) }
+	if text := output.Findings(report, fails); text != "" {
+		t.Error(text)
+		return
+	}
+	if text := output.Findings(report, func(f reports.Finding) bool { return f.Rule == id }); text != "" {
+		t.Log(text)
+	}
+	for _, gap := range report.Gaps {
+		if slices.Contains(gap.Items, ruleItem(id)) {
+			t.Skip("not checked: " + output.Escape(gap.Reason))
+		}
+	}
+	if !slices.Contains(report.Checked, ruleItem(id)) {
+		t.Skip("the rule is not selected, or does not apply to this webhook")
+	}
+}
+
+// assertVerdict fails a test if the run fails.
+func assertVerdict(t testing.TB, report reports.Report) {
+	rest := report
+	rest.Findings = slices.DeleteFunc(slices.Clone(report.Findings), func(f reports.Finding) bool { return isRule(f.Rule) })
+	var text strings.Builder
+	_ = output.WriteText(&text, rest, reports.TextOptions{}) // a Builder returns no errors
+	if report.ExitStatus != 0 {
+		t.Error(text.String())
+	} else {
+		t.Log(text.String())
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -102,15 +103,21 @@ func check(t *testing.T, o webhook.Options) reports.Report {
 	return report
 }
 
-// keys returns the keys of the findings with an outcome.
-func keys(report reports.Report, outcomes ...reports.Outcome) []string {
+// keys returns the keys of the findings with some levels that the baseline does not accept.
+func keys(report reports.Report, levels ...reports.Level) []string {
 	var all []string
-	for _, r := range report.Results {
-		for _, f := range r.Failures {
-			if slices.Contains(outcomes, r.Outcome) {
-				all = append(all, f.Key)
-			}
+	for _, f := range report.Findings {
+		if slices.Contains(levels, f.Level) && f.Accepted == "" {
+			all = append(all, f.Key)
 		}
+	}
+	return all
+}
+
+func gapKeys(report reports.Report) []string {
+	var all []string
+	for _, gap := range report.Gaps {
+		all = append(all, gap.Key)
 	}
 	return all
 }
@@ -119,15 +126,6 @@ func text(report reports.Report) string {
 	var out strings.Builder
 	_ = output.WriteText(&out, report, reports.TextOptions{})
 	return out.String()
-}
-
-func TestCorrectWebhook(t *testing.T) {
-	t.Parallel()
-	o := project(t, nil, nil)
-	o.Strict = true
-	if got := text(webhook.Run(t, o)); strings.Count(got, "\n") > 10 || !strings.HasSuffix(got, "\npassed\n") {
-		t.Errorf("want at most ten lines, of which the last is passed:\n%s", got)
-	}
 }
 
 func TestWebhookThatRegistersItself(t *testing.T) {
@@ -145,7 +143,7 @@ func TestWebhookThatRegistersItself(t *testing.T) {
 		}
 		return newHandler(e)
 	}
-	if report := check(t, o); len(keys(report, reports.Fail)) != 1 {
+	if report := check(t, o); len(keys(report, reports.LevelFailure)) != 1 {
 		t.Errorf("want one failure:\n%s", text(report))
 	}
 }
@@ -160,51 +158,26 @@ func TestFindingIsShrunkAndReplayed(t *testing.T) {
 		}
 	}, nil)
 	report := check(t, o)
-	want := []string{"contract.answers colors.example.com: CREATE: v1 ConfigMap sky without data.shape"}
-	if diff := cmp.Diff(want, keys(report, reports.Fail, reports.Warn)); diff != "" {
+	want := []string{"contract.answers colors.example.com create v1 ConfigMap sky -data.shape"}
+	if diff := cmp.Diff(want, keys(report, reports.LevelFailure, reports.LevelWarning)); diff != "" {
 		t.Fatalf("findings (-want +got):\n%s", diff)
 	}
-	f := report.Results[slices.IndexFunc(report.Results, func(r reports.Result) bool { return r.Outcome == reports.Fail })].Failures[0]
-	const smallest = "apiVersion: v1\ndata:\n  color: blue\nkind: ConfigMap\nmetadata:\n  name: sky\n  namespace: gatehouse-check\n"
-	if f.Object != smallest || !strings.Contains(f.Advice, "Compare a pointer with nil") {
-		t.Errorf("got the advice %q and the object\n%s", f.Advice, f.Object)
+	f := report.Findings[0]
+	const smallest = "apiVersion: v1\ndata:\n  color: blue\nkind: ConfigMap\nmetadata:\n  name: sky\n  namespace: gatehouse-check"
+	if f.Evidence[0].Text != smallest || !strings.Contains(f.Change, "Compare a pointer with nil") {
+		t.Errorf("got the advice %q and the object\n%s", f.Change, f.Evidence[0].Text)
 	}
-	if review, err := os.ReadFile(f.Review); !strings.Contains(string(review), `"data":{"color":"blue"}`) {
+	review, err := os.ReadFile(filepath.Join(f.Saved.Dir(), "review.json"))
+	if !strings.Contains(string(review), `"data":{"color":"blue"}`) {
 		t.Errorf("got the review %s and the error %v", review, err)
 	}
-	replay := webhook.Options{Replay: f.Case, Handler: o.Handler}
-	if again := check(t, replay); !slices.Equal(keys(again, reports.Fail), want) {
+	replay := webhook.Options{Replay: f.Saved.Dir(), Handler: o.Handler}
+	if again := check(t, replay); !slices.Equal(keys(again, reports.LevelFailure), want) {
 		t.Errorf("the replay does not fail in the same way:\n%s", text(again))
 	}
-	if isFixed.Store(true); check(t, replay).ExitStatus != 0 {
+	isFixed.Store(true)
+	if check(t, replay).ExitStatus != 0 {
 		t.Error("the replay fails after the fix")
-	}
-}
-
-func TestBaseline(t *testing.T) {
-	t.Parallel()
-	path := filepath.Join(t.TempDir(), "baseline")
-	run := func(bug func(corev1.ConfigMap), writes bool) reports.Report {
-		o := project(t, bug, nil)
-		o.Focus, o.Baseline, o.WriteBaseline = "contract.answers", path, writes
-		return check(t, o)
-	}
-	written, known := run(needsShape, true), run(needsShape, false)
-	if written.ExitStatus != 0 || known.ExitStatus != 0 ||
-		len(keys(known, reports.KnownFail)) != 1 {
-		t.Errorf("the finding in the baseline is not known:\n%s%s", text(written), text(known))
-	}
-	both := run(func(c corev1.ConfigMap) { needsShape(c); needsLabels(c) }, false)
-	if got := keys(both, reports.Fail); len(got) != 1 || !strings.HasSuffix(got[0], "without metadata.labels.a") {
-		t.Errorf("want only the new bug as a failure:\n%s", text(both))
-	}
-	if fixed := strings.Join(run(nil, false).Webhook.Notes, "\n"); !strings.Contains(fixed, "removed from the baseline: contract.answers") {
-		t.Errorf("the notes do not name the entry that no longer occurs:\n%s", fixed)
-	}
-	short := project(t, nil, nil)
-	short.Focus, short.Baseline, short.Inputs = "contract.answers", path, 1
-	if notes := strings.Join(check(t, short).Webhook.Notes, "\n"); strings.Contains(notes, "baseline") {
-		t.Errorf("the notes name an entry that was not tried:\n%s", notes)
 	}
 }
 
@@ -216,45 +189,10 @@ func TestSlowWebhookHasTheSameFindings(t *testing.T) {
 		o := project(t, func(c corev1.ConfigMap) { time.Sleep(delay); needsShape(c); needsLabels(c) }, nil)
 		o.Focus = "contract.answers"
 		report := check(t, o)
-		found, notes = append(found, keys(report, reports.Fail)), append(notes, report.Webhook.Notes)
+		found, notes = append(found, keys(report, reports.LevelFailure)), append(notes, report.Statistics)
 	}
 	if len(found[0]) != 2 || !slices.Equal(found[0], found[1]) || !slices.Equal(notes[0], notes[1]) {
 		t.Errorf("got the findings %q and the notes %q", found, notes)
-	}
-}
-
-// TestNothingPassesWithoutAnswers checks that no rule about a running webhook passes if it cannot be reached.
-func TestNothingPassesWithoutAnswers(t *testing.T) {
-	t.Parallel()
-	neverStarts := project(t, nil, map[string]string{
-		"gatehouse.yaml": `{manifests: [colors.yaml], run: {command: [sleep, "60"], env: {PORT: "${port}"}, ready: {timeout: 100ms}}}`,
-	})
-	neverStarts.Handler = nil
-	wrongPath := project(t, nil, nil)
-	wrongPath.Handler = func(webhook.Environment) (http.Handler, error) { return http.NotFoundHandler(), nil }
-	unmatched := project(t, nil, map[string]string{
-		"gatehouse.yaml": "manifests: [colors.yaml]", "colors.yaml": strings.Replace(colors, "configmaps", "events", 1),
-	})
-	for want, o := range map[string]webhook.Options{
-		"contract.process.starts": neverStarts, "contract.endpoint.path": wrongPath,
-		"contract.samples.reached": unmatched,
-	} {
-		report := check(t, o)
-		if !slices.ContainsFunc(keys(report, reports.Fail, reports.Warn), func(key string) bool {
-			return strings.HasPrefix(key, want)
-		}) {
-			t.Errorf("no finding of %s:\n%s", want, text(report))
-		}
-		if report.ExitStatus == 0 {
-			t.Errorf("the check passes with a finding of %s", want)
-		}
-		for _, r := range report.Results {
-			id := r.Behaviors[0]
-			isAboutManifests := strings.HasPrefix(id, "contract.registration.") && id != "contract.registration.match-conditions"
-			if r.Outcome == reports.Pass && !isAboutManifests && id != "contract.process.starts" {
-				t.Errorf("%s passes beside %s", id, want)
-			}
-		}
 	}
 }
 
@@ -284,7 +222,7 @@ func TestDeniedSampleMustReachTheWebhook(t *testing.T) {
 		"red.yaml":       "{apiVersion: v1, kind: ConfigMap, metadata: {name: Not_A_Name}}",
 	})
 	o.Focus = "contract.samples.denied"
-	if report := check(t, o); report.Total.CaseCounts.Pass > 0 {
+	if report := check(t, o); len(report.Checked) > 0 {
 		t.Errorf("the rule passes, although only the API server rejects the sample:\n%s", text(report))
 	}
 }
@@ -293,12 +231,11 @@ func TestUselessInputIsAnError(t *testing.T) {
 	t.Parallel()
 	const saved = "failures/1/case.yaml"
 	for want, files := range map[string]map[string]string{
-		"blue.yaml has no objects": {"blue.yaml": "# nothing"},
-		`unknown field "date"`:     {"blue.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, date: {}}"},
-		"standard input is empty":  {"gatehouse.yaml": `manifests: ["-"]`},
-		`"contract.x" is no rule`:  {saved: "{rule: contract.x, origin: contract.answers}"},
-		"object is missing":        {saved: "{rule: contract.answers, origin: contract.answers}"},
-		"dir: stat":                {"gatehouse.yaml": `{manifests: [colors.yaml], run: {command: [sleep, "${port}"], dir: typo}}`},
+		"blue.yaml has no objects":  {"blue.yaml": "# nothing"},
+		"standard input is empty":   {"gatehouse.yaml": `manifests: ["-"]`},
+		`unknown rule "contract.x"`: {saved: "{rule: contract.x, origin: contract.answers}"},
+		"object is missing":         {saved: "{rule: contract.answers, origin: contract.answers}"},
+		"dir: stat":                 {"gatehouse.yaml": `{manifests: [colors.yaml], run: {command: [sleep, "${port}"], dir: typo}}`},
 	} {
 		o := project(t, nil, files)
 		if files[saved] != "" {
@@ -325,7 +262,7 @@ func TestRejectedConfiguration(t *testing.T) {
 		o := project(t, nil, map[string]string{"colors.yaml": replacer.Replace(colors)})
 		o.Focus = "contract.registration.accepted"
 		got := strings.Join(strings.Fields(text(check(t, o))), " ")
-		if !strings.Contains(got, want) || !strings.Contains(got, "failed: 1 bug") {
+		if !strings.Contains(got, want) || !strings.Contains(got, "checked, 1 failure") {
 			t.Errorf("want a failure with %q, got %s", want, got)
 		}
 	}
@@ -343,13 +280,198 @@ cases: [{name: blue, set: {color: blue}}, {name: red, set: {color: red}}]
 `})
 	o.Inputs = 1
 	var got []string
-	for _, r := range check(t, o).Results {
-		if r.Area != webhook.Area {
-			got = append(got, fmt.Sprint(filepath.Base(r.ID), " ", r.Outcome))
-		}
+	for _, r := range check(t, o).Cases {
+		got = append(got, fmt.Sprint(filepath.Base(r.ID), " ", r.Outcome))
 	}
 	if diff := cmp.Diff([]string{"blue pass", "red fail"}, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestCorrectWebhook(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, nil)
+	o.Strict, o.Baseline = true, filepath.Join(t.TempDir(), "baseline.yaml")
+	if err := os.WriteFile(o.Baseline, []byte("[{key: gap process}]"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := text(webhook.Run(t, o)); strings.Count(got, "\n") > 5 || !strings.Contains(got, "\npassed: 1 of 1 webhook ") {
+		t.Errorf("want at most five lines, of which the last is passed:\n%s", got)
+	}
+}
+
+func TestBaseline(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "baseline.yaml")
+	run := func(bug func(corev1.ConfigMap), inputs int, writes bool) reports.Report {
+		o := project(t, bug, nil)
+		o.Baseline, o.Inputs, o.WriteBaseline = path, inputs, writes
+		return check(t, o)
+	}
+	if written, known := run(needsShape, 0, true), run(needsShape, 0, false); written.Summary != known.Summary ||
+		known.Verdict != reports.VerdictPassed {
+		t.Errorf("the baseline does not accept the finding:\n%s%s", text(written), text(known))
+	}
+	both := run(func(c corev1.ConfigMap) { needsShape(c); needsLabels(c) }, 0, false)
+	if got := keys(both, reports.LevelFailure); len(got) != 1 || !strings.HasSuffix(got[0], " -metadata.labels.a") {
+		t.Errorf("want only the new bug as a failure:\n%s", text(both))
+	}
+	if fixed := text(run(nil, 0, false)); !strings.Contains(fixed, "no longer occurs: contract.answers") {
+		t.Errorf("no note names the entry that no longer occurs:\n%s", fixed)
+	}
+	if short := text(run(nil, 1, false)); strings.Contains(short, "baseline.unused") {
+		t.Errorf("a note names an entry that was not tried:\n%s", short)
+	}
+}
+
+func TestUnusedEntryOfASelectedRule(t *testing.T) {
+	t.Parallel()
+	const rule = "contract.registration.timeout-small"
+	o := project(t, nil, map[string]string{
+		"baseline.yaml": "[{key: " + rule + " colors.example.com, reason: slow, expires: 2099-01-01}, {key: contract.order x}]",
+	})
+	o.Focus, o.Baseline = rule, filepath.Join(filepath.Dir(o.ConfigFile), "baseline.yaml")
+	report := check(t, o)
+	if got := keys(report, reports.LevelNote); report.ExitStatus != 0 || len(got) != 1 ||
+		!strings.Contains(got[0], rule) {
+		t.Errorf("want a pass with one note:\n%s", text(report))
+	}
+}
+
+// TestNothingPassesWithoutAnswers checks that no rule about a running webhook passes if it cannot be reached.
+func TestNothingPassesWithoutAnswers(t *testing.T) {
+	t.Parallel()
+	neverStarts := project(t, nil, map[string]string{
+		"gatehouse.yaml": `{manifests: [colors.yaml], run: {command: [sleep, "60"], env: {PORT: "${port}"}, ready: {timeout: 100ms}}}`,
+	})
+	neverStarts.Handler = nil
+	wrongPath := project(t, nil, nil)
+	wrongPath.Handler = func(webhook.Environment) (http.Handler, error) { return http.NotFoundHandler(), nil }
+	unmatched := project(t, nil, map[string]string{
+		"gatehouse.yaml": "manifests: [colors.yaml]", "colors.yaml": strings.Replace(colors, "configmaps", "events", 1),
+	})
+	for want, o := range map[string]webhook.Options{
+		"FAIL contract.process.starts": neverStarts, "FAIL contract.endpoint.path": wrongPath,
+		"error: 0 of 1 webhook": unmatched,
+	} {
+		report := check(t, o)
+		if !strings.Contains(text(report), want) || report.ExitStatus == 0 {
+			t.Errorf("want %s:\n%s", want, text(report))
+		}
+		for _, item := range report.Checked {
+			id := item.Name
+			isAboutManifests := strings.HasPrefix(id, "contract.registration.") && id != "contract.registration.match-conditions"
+			if item.Kind == reports.KindRule && !isAboutManifests && id != "contract.process.starts" {
+				t.Errorf("%s is checked beside %s", id, want)
+			}
+		}
+	}
+}
+
+// TestGaps checks each kind of item that a request must reach.
+func TestGaps(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, map[string]string{
+		"gatehouse.yaml": "{manifests: [colors.yaml], samples: {admitted: [blue.yaml, system.yaml]}}",
+		"system.yaml":    "{apiVersion: v1, kind: ConfigMap, metadata: {name: lost, namespace: kube-system}}",
+		"colors.yaml": strings.Replace(colors, "[configmaps]", "[configmaps, events, unserved]", 1) + "---\n" +
+			strings.NewReplacer("colors", "events", "configmaps", "events").Replace(colors),
+	})
+	// The process registers a webhook while it answers, and removes it again.
+	newHandler := o.Handler
+	o.Inputs, o.Handler = 1, func(e webhook.Environment) (http.Handler, error) {
+		var late admissionregistrationv1.ValidatingWebhookConfiguration
+		_ = yaml.Unmarshal([]byte(strings.NewReplacer("colors", "late", "configmaps", "nodes").Replace(colors)), &late)
+		client := kubernetes.NewForConfigOrDie(e.RESTConfig).AdmissionregistrationV1().ValidatingWebhookConfigurations()
+		register := sync.OnceFunc(func() {
+			_, err := client.Create(t.Context(), &late, metav1.CreateOptions{})
+			if err := errors.Join(err, client.Delete(t.Context(), late.Name, metav1.DeleteOptions{})); err != nil {
+				t.Error(err)
+			}
+		})
+		handler, err := newHandler(e)
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			register()
+			handler.ServeHTTP(w, r)
+		}), err
+	}
+	admin := "---\n{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: all}, " +
+		"roleRef: {kind: ClusterRole, name: cluster-admin}, subjects: [{kind: Group, name: 'system:serviceaccounts'}]}"
+	dir := filepath.Dir(o.ConfigFile)
+	manifests, _ := os.ReadFile(filepath.Join(dir, "colors.yaml"))
+	if err := os.WriteFile(filepath.Join(dir, "colors.yaml"), append(manifests, admin...), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	report := check(t, o)
+	want := []string{
+		"gap resource events of colors.example.com (validating)", "gap webhook events.example.com (validating)",
+		"gap webhook late.example.com (validating)", "gap sample v1 ConfigMap lost " + filepath.Join(dir, "system.yaml"),
+		"gap process",
+	}
+	if diff := cmp.Diff(want, gapKeys(report)); diff != "" || !strings.Contains(text(report), "unserved of colors") {
+		t.Errorf("(-want +got):\n%s\n%s", diff, text(report))
+	}
+}
+
+func TestCrashThatDoesNotOccurAgain(t *testing.T) {
+	t.Parallel()
+	var hasCrashed atomic.Bool
+	o := project(t, func(c corev1.ConfigMap) {
+		if c.GenerateName != "" && !hasCrashed.Swap(true) {
+			panic("only once")
+		}
+	}, nil)
+	o.Focus = "contract.answers"
+	report := check(t, o)
+	if got := keys(report, reports.LevelWarning); len(got) != 1 || !strings.Contains(text(report), "generateName") {
+		t.Errorf("want a warning with its evidence:\n%s", text(report))
+	}
+}
+
+// TestSecretIsReplayed checks that a saved finding has no value of a Secret, and can be replayed all the same.
+func TestSecretIsReplayed(t *testing.T) {
+	t.Parallel()
+	const password = "Y29ycmVjdC1ob3JzZQ=="
+	o := project(t, func(c corev1.ConfigMap) {
+		if c.Data["password"] == password && c.Data["user"] == "" {
+			panic("cannot log in with " + password)
+		}
+	}, map[string]string{
+		"gatehouse.yaml": "{manifests: [colors.yaml], samples: {admitted: [blue.yaml]}}",
+		"colors.yaml":    strings.Replace(colors, "configmaps", "secrets", 1),
+		"blue.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: db}, data: {user: amFuZQ==, password: " +
+			password + "}}",
+	})
+	o.Focus = "contract.answers"
+	report := check(t, o)
+	if len(report.Findings) != 1 {
+		t.Fatalf("want one finding:\n%s", text(report))
+	}
+	saved := report.Findings[0].Saved.Dir()
+	files, _ := filepath.Glob(filepath.Join(saved, "*"))
+	for _, file := range files {
+		if data, _ := os.ReadFile(file); strings.Contains(string(data), password) {
+			t.Errorf("%s has the password:\n%s", file, data)
+		}
+	}
+	if replayed := check(t, webhook.Options{Replay: saved, Handler: o.Handler}); len(replayed.Findings) != 1 {
+		t.Errorf("the replay does not fail:\n%s", text(replayed))
+	}
+}
+
+// TestRunFailsWithTheCommand runs Run in another process, for a webhook that nothing reaches.
+func TestRunFailsWithTheCommand(t *testing.T) {
+	t.Parallel()
+	if os.Getenv("RUN_UNREACHED") != "" {
+		webhook.Run(t,
+			project(t, nil, map[string]string{"colors.yaml": strings.Replace(colors, "configmaps", "events", 1),
+				"gatehouse.yaml": "manifests: [colors.yaml]"}))
+		return
+	}
+	command := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestRunFailsWithTheCommand$")
+	command.Env = append(os.Environ(), "RUN_UNREACHED=1")
+	if output, err := command.CombinedOutput(); err == nil || !strings.Contains(string(output), "nothing was checked") {
+		t.Errorf("got the error %v and\n%s", err, output)
 	}
 }
 
@@ -362,9 +484,9 @@ func TestInterruptedCheckPassesNothing(t *testing.T) {
 			interrupt()
 		}
 	}, nil))
-	if counts := report.Total.CaseCounts; !errors.Is(err, context.Canceled) || report.ExitStatus != 3 ||
-		counts.NotRun != len(webhook.RuleIDs()) {
-		t.Errorf("got the error %v and the counts %+v", err, counts)
+	hasRule := slices.ContainsFunc(report.Checked, func(item reports.Item) bool { return item.Kind == reports.KindRule })
+	if !errors.Is(err, context.Canceled) || report.ExitStatus != 3 || hasRule {
+		t.Errorf("got the error %v and\n%s", err, text(report))
 	}
 }
 
@@ -375,13 +497,13 @@ func TestExample(t *testing.T) {
 		t.Skip("the example needs python3")
 	}
 	report := check(t, webhook.Options{ConfigFile: "example/gatehouse.yaml", Focus: "contract.answers", Inputs: 40})
-	got := text(report)
+	got := strings.ReplaceAll(text(report), "example/manifests.yaml", "manifests.yaml")
 	readme, err := os.ReadFile("README.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, shown, _ := strings.Cut(string(readme), "\nFAIL ")
-	shown, _, _ = strings.Cut(shown, "    output:")
+	shown, _, _ = strings.Cut(shown, "  output of the webhook:")
 	if shown == "" || !strings.Contains(got, shown) || !strings.Contains(got, "KeyError: 'labels'") ||
 		strings.Contains(got, "pointer") {
 		t.Errorf("README.md shows\n%s\nbut the check prints, with the traceback and without advice for Go,\n%s",
@@ -396,7 +518,7 @@ func TestSpecs(t *testing.T) {
 		command := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestSpecs$", "-ginkgo.no-color")
 		command.Env = append(os.Environ(), "RUN_SPECS=1")
 		output, _ := command.CombinedOutput()
-		for _, want := range []string{"2 Passed | 1 Failed", "[It] contract.answers: No valid request", "panic: no shape"} {
+		for _, want := range []string{"1 Passed | 2 Failed", "[It] contract.answers: No valid request", "panic: no shape"} {
 			if !strings.Contains(string(output), want) {
 				t.Errorf("the output lacks %q:\n%s", want, output)
 			}

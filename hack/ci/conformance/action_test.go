@@ -68,11 +68,12 @@ echo '{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {serviceAccountName
 		m.must(t, `[ ! -e "$GITHUB_PATH" ] || PATH=$(cat "$GITHUB_PATH"):/usr/bin:/bin`+"\n"+step.Run, env...)
 	}
 	report := m.report(t, "gatehouse-reports/policies/report.json")
-	if passed := report.Total.CaseCounts.Pass; passed != 3 {
-		t.Errorf("the report has %d passed cases, want 3", passed)
+	if want := "passed: 3 of 3 cases checked"; report.Summary != want {
+		t.Errorf("the report says %q, want %q", report.Summary, want)
 	}
-	if passed := m.report(t, "gatehouse-reports/manifests/report.json").Total.CaseCounts.Pass; passed != 1 {
-		t.Errorf("the report has %d objects without findings, want 1", passed)
+	report = m.report(t, "gatehouse-reports/manifests/report.json")
+	if want := "passed: 1 of 1 object checked"; report.Summary != want {
+		t.Errorf("the report says %q, want %q", report.Summary, want)
 	}
 	if env := string(read(t, filepath.Join(m.dir, "env"))); !strings.Contains(env, "\nENVTEST_USE_ENV=true\n") {
 		t.Errorf("the environment for later steps is\n%s", env)

@@ -125,7 +125,7 @@ func TestIndexedJobWithTimes(t *testing.T) {
 	times := filepath.Join(m.dir, "times.json")
 	if err := os.WriteFile(times,
 		[]byte(
-			`{"schemaVersion": 1, "results": [{"id": "objects/read/a", "duration": 9}, {"id": "objects/read/b", "duration": 1}, {"id": "objects/read/c", "duration": 1}]}`), 0o600); err != nil {
+			`{"schemaVersion": 2, "cases": [{"id": "objects/read/a", "duration": 9}, {"id": "objects/read/b", "duration": 1}, {"id": "objects/read/c", "duration": 1}]}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	log := m.must(t, "sh "+absolute(t, "run-shard"), "TIMES="+times)

@@ -1,5 +1,5 @@
 # A periodic Prow job. TestGrid shows the junit.xml in its artifacts: one row for each case with the metric duration-seconds,
-# and the row "verdict" with the metrics of the run: case-p50-seconds, case-p90-seconds and case-p99-seconds.
+# and the row "run" with the metrics of the run: case-p50-seconds, case-p90-seconds and case-p99-seconds.
 periodics:
 - name: periodic-admission-conformance
   interval: 6h

@@ -1,13 +1,15 @@
-// Package diff compares reports: [Compare] shows how behaviors changed between two reports, and
+// Package diff compares reports: [Compare] shows how behaviors or findings changed between two reports, and
 // [NewMatrix] puts several reports side by side.
 package diff
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
@@ -42,16 +44,15 @@ func (ChangeKind) Values() []string {
 	}
 }
 
-// Change is the change of one behavior.
+// Change is the change of one behavior, finding or gap.
 type Change struct {
 	// Kind is how the behavior changed.
 	Kind ChangeKind
-	// Behavior is the behavior as described in the later report, or in the earlier one if it was
-	// removed.
-	Behavior format.Behavior
-	// Before and After are the verdicts on the behavior. A verdict is empty if the report's ledger
-	// does not contain the behavior.
-	Before, After reports.BehaviorVerdict
+	// ID is the id of a behavior, or a key. Statement is that of the behavior, or the message.
+	ID, Statement string
+	// Before and After are the verdicts on a behavior, or the levels of a finding. They are empty if
+	// the report does not have it.
+	Before, After string
 	// Notes give details, one per line: the failed cases, the reason why no case was run, or the
 	// times.
 	Notes []string
@@ -63,8 +64,10 @@ type Comparison struct {
 	Before, After reports.NamedReport
 	// Changes are sorted by kind, then in the order of the ledger.
 	Changes []Change
-	// Same is the number of unchanged behaviors.
+	// Same is the number of unchanged behaviors, or of findings and gaps.
 	Same int
+	// Noun says which of them are compared.
+	Noun string
 }
 
 // OfKind returns the changes of one kind.
@@ -84,39 +87,15 @@ const (
 	slowerFloor  = 100 * time.Millisecond
 )
 
-// Compare returns how each behavior changed from one report to another. The reports can be of the
-// same server or of different ones.
+// Compare returns how each behavior changed from one report to another, or each finding and gap if a
+// report has no ledger. The reports can be of the same server or of different ones.
 func Compare(before, after reports.NamedReport) Comparison {
-	c := Comparison{Before: before, After: after}
-	was := behaviorsByID(before.Report)
-	is := behaviorsByID(after.Report)
-	earlier, later := layout.ResultsByID(before.Report), layout.ResultsByID(after.Report)
+	c := Comparison{Before: before, After: after, Noun: "behavior"}
 	var all []Change
-	for _, b := range before.Report.Behaviors {
-		if _, there := is[b.ID]; !there {
-			all = append(all, Change{Kind: ChangeRemoved, Behavior: b.Behavior, Before: b.Verdict})
-		}
-	}
-	for _, b := range after.Report.Behaviors {
-		change := Change{Behavior: b.Behavior, Before: was[b.ID].Verdict, After: b.Verdict}
-		change.Kind = changeOf(change.Before, b.Verdict)
-		switch {
-		case change.Kind == "" && b.Verdict == reports.Held:
-			change.Kind, change.Notes = slower(b.Cases, earlier, later)
-		case change.Kind == "" && b.Verdict == reports.Failed:
-			change.Kind, change.Notes = worse(b.Cases, earlier, later)
-		}
-		switch {
-		case change.Kind == "":
-			c.Same++
-			continue
-		case change.Kind == ChangeWorse:
-		case b.Verdict == reports.Failed:
-			change.Notes = failedCases(b.Cases, later)
-		case change.Kind == ChangeNotRun:
-			change.Notes = []string{b.Reason}
-		}
-		all = append(all, change)
+	if before.Report.Ledger != nil && after.Report.Ledger != nil {
+		all = compareBehaviors(before.Report, after.Report)
+	} else {
+		all, c.Noun = compareFindings(before.Report, after.Report), "finding"
 	}
 	for _, kind := range ChangeKind("").Values() {
 		for _, change := range all {
@@ -125,7 +104,79 @@ func Compare(before, after reports.NamedReport) Comparison {
 			}
 		}
 	}
+	c.Same = len(all) - len(c.Changes)
 	return c
+}
+
+// compareBehaviors returns a change for each behavior. It has no kind if the behavior is unchanged.
+func compareBehaviors(before, after reports.Report) (all []Change) {
+	was, is := behaviorsByID(before), behaviorsByID(after)
+	earlier, later := layout.CasesByID(before), layout.CasesByID(after)
+	for _, b := range before.Ledger.Behaviors {
+		if _, there := is[b.ID]; !there {
+			all = append(all, Change{Kind: ChangeRemoved, ID: b.ID, Statement: b.Statement, Before: string(b.Verdict)})
+		}
+	}
+	for _, b := range after.Ledger.Behaviors {
+		change := Change{
+			Kind: changeOf(was[b.ID].Verdict, b.Verdict), ID: b.ID, Statement: b.Statement,
+			Before: string(was[b.ID].Verdict), After: string(b.Verdict),
+		}
+		switch {
+		case change.Kind == "" && b.Verdict == reports.Held:
+			change.Kind, change.Notes = slower(b.Cases, earlier, later)
+		case change.Kind == "" && b.Verdict == reports.Failed:
+			change.Kind, change.Notes = worse(b.Cases, earlier, later)
+		case b.Verdict == reports.Failed:
+			change.Notes = failedCases(b.Cases, later)
+		case change.Kind == ChangeNotRun:
+			change.Notes = []string{b.Reason}
+		}
+		all = append(all, change)
+	}
+	return all
+}
+
+// compareFindings returns a change for each failure, warning and gap, whether a baseline accepts it or not.
+func compareFindings(before, after reports.Report) (all []Change) {
+	was, is := findingsByKey(before), findingsByKey(after)
+	gap := reports.GapRule().ID
+	for _, key := range sets.List(sets.KeySet(was).Union(sets.KeySet(is))) {
+		change := Change{
+			ID: key, Statement: cmp.Or(is[key].Statement, was[key].Statement), Before: was[key].After,
+			After: is[key].After,
+		}
+		switch {
+		case change.Before == change.After:
+		case change.After == gap:
+			change.Kind = ChangeNotRun
+		case change.After == string(reports.LevelFailure):
+			change.Kind = ChangeBroken
+		case change.After != "":
+			change.Kind = ChangeNew
+		case after.Problem() != "" || after.Selection.Partial():
+			change.Kind = ChangeRemoved // the later run may not have looked for it
+		case change.Before == gap:
+			change.Kind = ChangeRun
+		default:
+			change.Kind = ChangeFixed
+		}
+		all = append(all, change)
+	}
+	return all
+}
+
+func findingsByKey(r reports.Report) map[string]Change {
+	all := map[string]Change{}
+	for _, f := range r.Findings {
+		if f.Level != reports.LevelNote {
+			all[f.Key] = Change{Statement: f.Message, After: string(f.Level)}
+		}
+	}
+	for _, gap := range r.Gaps {
+		all[gap.Key] = Change{Statement: gap.Reason, After: reports.GapRule().ID}
+	}
+	return all
 }
 
 // changeOf returns the kind of change between two verdicts, or "" for none. before is empty for a
@@ -150,7 +201,7 @@ func changeOf(before, after reports.BehaviorVerdict) ChangeKind {
 
 // slower returns ChangeSlower if the cases that passed in both reports take much longer now, and ""
 // otherwise.
-func slower(cases []string, earlier, later map[string]reports.Result) (ChangeKind, []string) {
+func slower(cases []string, earlier, later map[string]reports.Case) (ChangeKind, []string) {
 	var earlierTime, laterTime time.Duration
 	for _, id := range cases {
 		if earlier[id].Outcome == reports.Pass && later[id].Outcome == reports.Pass {
@@ -167,7 +218,7 @@ func slower(cases []string, earlier, later map[string]reports.Result) (ChangeKin
 
 // worse returns ChangeWorse and the failed cases if cases fail now that passed before, and ""
 // otherwise.
-func worse(cases []string, earlier, later map[string]reports.Result) (ChangeKind, []string) {
+func worse(cases []string, earlier, later map[string]reports.Case) (ChangeKind, []string) {
 	passed := slices.DeleteFunc(slices.Clone(cases),
 		func(id string) bool { return earlier[id].Outcome != reports.Pass })
 	if failed := failedCases(passed, later); len(failed) > 0 {
@@ -177,12 +228,12 @@ func worse(cases []string, earlier, later map[string]reports.Result) (ChangeKind
 }
 
 // failedCases returns a line for each case that failed: its id and its first failure.
-func failedCases(cases []string, results map[string]reports.Result) []string {
+func failedCases(cases []string, results map[string]reports.Case) []string {
 	var notes []string
 	for _, id := range cases {
 		r := results[id]
 		switch {
-		case r.Outcome != reports.Fail && r.Outcome != reports.KnownFail:
+		case r.Outcome != reports.Fail:
 		case len(r.Failures) > 0:
 			notes = append(notes, layout.Line(id+": "+r.Failures[0].Message))
 		default:
@@ -193,8 +244,8 @@ func failedCases(cases []string, results map[string]reports.Result) []string {
 }
 
 func behaviorsByID(r reports.Report) map[string]reports.Behavior {
-	all := make(map[string]reports.Behavior, len(r.Behaviors))
-	for _, b := range r.Behaviors {
+	all := make(map[string]reports.Behavior, len(r.Ledger.Behaviors))
+	for _, b := range r.Ledger.Behaviors {
 		all[b.ID] = b
 	}
 	return all

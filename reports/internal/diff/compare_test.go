@@ -3,6 +3,7 @@ package diff
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -36,30 +37,30 @@ func TestChangeOf(t *testing.T) {
 }
 
 func TestSlower(t *testing.T) {
-	of := func(o reports.Outcome, d time.Duration) reports.Result {
-		return reports.Result{Outcome: o, Duration: d}
+	of := func(o reports.Outcome, d time.Duration) reports.Case {
+		return reports.Case{Outcome: o, Duration: d}
 	}
 	for name, tc := range map[string]struct {
-		before, after map[string]reports.Result
+		before, after map[string]reports.Case
 		want          ChangeKind
 	}{
-		"more than twice": {map[string]reports.Result{"a": of(reports.Pass, time.Second)},
-			map[string]reports.Result{"a": of(reports.Pass, 2*time.Second+1)}, ChangeSlower},
-		"twice": {map[string]reports.Result{"a": of(reports.Pass, time.Second)},
-			map[string]reports.Result{"a": of(reports.Pass, 2*time.Second)}, ""},
-		"a little more": {map[string]reports.Result{"a": of(reports.Pass, time.Millisecond)},
-			map[string]reports.Result{"a": of(reports.Pass, 100*time.Millisecond)}, ""},
-		"no longer a little": {map[string]reports.Result{"a": of(reports.Pass, time.Millisecond)},
-			map[string]reports.Result{"a": of(reports.Pass, 101*time.Millisecond)}, ChangeSlower},
-		"in the sum": {map[string]reports.Result{"a": of(reports.Pass, time.Second),
+		"more than twice": {map[string]reports.Case{"a": of(reports.Pass, time.Second)},
+			map[string]reports.Case{"a": of(reports.Pass, 2*time.Second+1)}, ChangeSlower},
+		"twice": {map[string]reports.Case{"a": of(reports.Pass, time.Second)},
+			map[string]reports.Case{"a": of(reports.Pass, 2*time.Second)}, ""},
+		"a little more": {map[string]reports.Case{"a": of(reports.Pass, time.Millisecond)},
+			map[string]reports.Case{"a": of(reports.Pass, 100*time.Millisecond)}, ""},
+		"no longer a little": {map[string]reports.Case{"a": of(reports.Pass, time.Millisecond)},
+			map[string]reports.Case{"a": of(reports.Pass, 101*time.Millisecond)}, ChangeSlower},
+		"in the sum": {map[string]reports.Case{"a": of(reports.Pass, time.Second),
 			"b": of(reports.Pass, time.Second)},
-			map[string]reports.Result{"a": of(reports.Pass, 4*time.Second), "b": of(reports.Pass, time.Millisecond)},
+			map[string]reports.Case{"a": of(reports.Pass, 4*time.Second), "b": of(reports.Pass, time.Millisecond)},
 			ChangeSlower},
-		"a case was not run": {map[string]reports.Result{"a": of(reports.NotRun, 0)},
-			map[string]reports.Result{"a": of(reports.Pass, time.Minute)}, ""},
-		"a case is not there": {nil, map[string]reports.Result{"a": of(reports.Pass, time.Minute)}, ""},
-		"a case failed quickly": {map[string]reports.Result{"a": of(reports.Fail, 1)},
-			map[string]reports.Result{"a": of(reports.Pass, time.Minute)}, ""},
+		"a case was not run": {map[string]reports.Case{"a": of(reports.NotRun, 0)},
+			map[string]reports.Case{"a": of(reports.Pass, time.Minute)}, ""},
+		"a case is not there": {nil, map[string]reports.Case{"a": of(reports.Pass, time.Minute)}, ""},
+		"a case failed quickly": {map[string]reports.Case{"a": of(reports.Fail, 1)},
+			map[string]reports.Case{"a": of(reports.Pass, time.Minute)}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got, _ := slower([]string{"a", "b"}, tc.before, tc.after); got != tc.want {
@@ -81,7 +82,7 @@ func changedRuns() (before, after reports.NamedReport) {
 		}
 		return l
 	}
-	result := func(name string, o reports.Outcome, seconds int) reports.Result {
+	result := func(name string, o reports.Outcome, seconds int) reports.Case {
 		r := samples.Result(name, 10, o, "webhook."+name)
 		r.Duration = time.Duration(seconds) * time.Second
 		if o == reports.NotRun {
@@ -92,7 +93,7 @@ func changedRuns() (before, after reports.NamedReport) {
 		}
 		return r
 	}
-	alike := func(o reports.Outcome) reports.Result { // also covers webhook.worse
+	alike := func(o reports.Outcome) reports.Case { // also covers webhook.worse
 		r := result("alike", o, 1)
 		r.Behaviors = []string{"webhook.worse"}
 		return r
@@ -102,15 +103,15 @@ func changedRuns() (before, after reports.NamedReport) {
 		result("slow", reports.Pass, 1), result("left", reports.Pass, 1), result("gone", reports.Pass, 1),
 		result("taken-up", reports.NotRun, 0),
 		result("same", reports.Pass, 1))
-	early.Ledger = ledger("webhook.worse", "webhook.same", "webhook.breaks", "webhook.mended", "webhook.slow",
-		"webhook.left", "webhook.gone", "webhook.taken-up")
+	early = withLedger(early, ledger("webhook.worse", "webhook.same", "webhook.breaks", "webhook.mended", "webhook.slow",
+		"webhook.left", "webhook.gone", "webhook.taken-up"))
 	late := samples.Run(result("worse", reports.Fail, 1), alike(reports.Fail), result("breaks", reports.Fail, 1),
 		result("mended", reports.Pass, 1),
 		result("slow", reports.Pass, 3), result("left", reports.NotRun, 0), result("new", reports.Fail, 1),
 		result("taken-up", reports.Pass, 1),
 		result("same", reports.Pass, 2))
-	late.Ledger = ledger("webhook.worse", "webhook.new", "webhook.same", "webhook.breaks", "webhook.mended",
-		"webhook.slow", "webhook.left", "webhook.taken-up")
+	late = withLedger(late, ledger("webhook.worse", "webhook.new", "webhook.same", "webhook.breaks", "webhook.mended",
+		"webhook.slow", "webhook.left", "webhook.taken-up"))
 	late.Target.Version = "v1.38.0"
 	return reports.NamedReport{Name: "out/a/report.json", Report: reports.New(early)},
 		reports.NamedReport{Name: "out/b/report.json", Report: reports.New(late)}
@@ -121,7 +122,7 @@ func TestCompare(t *testing.T) {
 	c := Compare(before, after)
 	got := map[string]string{}
 	for _, change := range c.Changes {
-		got[change.Behavior.ID] = string(change.Kind) + ": " + strings.Join(change.Notes, "; ")
+		got[change.ID] = string(change.Kind) + ": " + strings.Join(change.Notes, "; ")
 	}
 	want := map[string]string{
 		"webhook.breaks":   "broken: matching-rules/operations/breaks: label `first` is <missing> | *gone*",
@@ -168,12 +169,12 @@ func manyRuns(n int) (before, after reports.NamedReport) {
 		id := "webhook." + strings.Repeat("x", i%50) + "." + string(rune('a'+i%26)) + strings.Repeat("y", i/26)
 		ledger.Behaviors = append(ledger.Behaviors, format.Behavior{ID: id, Area: "area",
 			Statement: strings.Repeat("It is so. ", 100), Level: format.Must, Kind: format.Documented})
-		r := reports.Result{ID: "area/file/" + id, Area: "area", Behaviors: []string{id}, Outcome: reports.Pass}
-		early.Results = append(early.Results, r)
+		r := reports.Case{ID: "area/file/" + id, Area: "area", Behaviors: []string{id}, Outcome: reports.Pass}
+		early.Cases = append(early.Cases, r)
 		r.Outcome, r.Failures = reports.Fail, []reports.Failure{{Message: strings.Repeat("wrong ", 1000)}}
-		late.Results = append(late.Results, r)
+		late.Cases = append(late.Cases, r)
 	}
-	early.Ledger, late.Ledger = ledger, ledger
+	early, late = withLedger(early, ledger), withLedger(late, ledger)
 	return reports.NamedReport{Name: "a", Report: reports.New(early)},
 		reports.NamedReport{Name: "b", Report: reports.New(late)}
 }
@@ -204,5 +205,30 @@ func TestMarkdownIsShort(t *testing.T) {
 		if shown+more != 1000 {
 			t.Errorf("%s: shows %d and counts %d of 1000", name, shown, more)
 		}
+	}
+}
+
+// withLedger returns a run with the same cases and another ledger.
+func withLedger(run reports.Result, ledger *format.Ledger) reports.Result {
+	other := reports.Result{Name: run.Name, Unit: run.Unit, Target: run.Target}
+	other.AddCases(run.Cases)
+	other.AddLedger(ledger)
+	return other
+}
+
+func TestCompareFindings(t *testing.T) {
+	before, after := samples.WebhookRun(), samples.WebhookRun()
+	after.Findings[0].Key, after.Gaps[0].Key = "contract.answers other", "gap webhook other"
+	c := Compare(reports.NamedReport{Report: reports.New(before)}, reports.NamedReport{Report: reports.New(after)})
+	var got []string
+	for _, change := range c.Changes {
+		got = append(got, string(change.Kind)+": "+change.ID)
+	}
+	want := []string{
+		"broken: contract.answers other", "no longer run: gap webhook other", "newly run: gap webhook a.example.com",
+		"fixed: contract.answers create",
+	}
+	if !slices.Equal(got, want) || c.Same != 4 || !c.HasRegressions() {
+		t.Errorf("got %q and %d unchanged, want %q and 4", got, c.Same, want)
 	}
 }

@@ -32,14 +32,14 @@ func WriteText(w io.Writer, c Comparison, o reports.TextOptions) error {
 			continue
 		}
 		t.Add(layout.Plain, 0, "")
-		t.Add(kindStyle(ChangeKind(kind)), 0, "%s: %s", kind, layout.Plural(len(changes), "behavior", "behaviors"))
+		t.Add(kindStyle(ChangeKind(kind)), 0, "%s: %s", kind, reports.Count(len(changes), c.Noun))
 		for i, change := range changes {
 			if i == shownChanges {
 				t.Add(layout.Faint, 2, "and %d more", len(changes)-i)
 				break
 			}
-			t.Add(layout.Plain, 2, "%s (%s)", layout.Line(change.Behavior.ID), verdictsLine(change))
-			t.Add(layout.Faint, 4, "%s", layout.Line(change.Behavior.Statement))
+			t.Add(layout.Plain, 2, "%s (%s)", layout.Line(change.ID), verdictsLine(change))
+			t.Add(layout.Faint, 4, "%s", layout.Line(change.Statement))
 			for _, note := range change.Notes {
 				t.Add(layout.Plain, 4, "%s", layout.Line(note))
 			}
@@ -66,18 +66,15 @@ func partLine(p reports.NamedReport) string {
 }
 
 // verdictOf returns the verdict of a report as people read it.
-func verdictOf(r reports.Report) string {
-	verdict, _ := r.Summary()
-	return layout.Line(verdict)
-}
+func verdictOf(r reports.Report) string { return layout.Line(string(r.Verdict)) }
 
 // verdictsLine returns the verdict and, if it changed, the previous one.
 func verdictsLine(c Change) string {
 	switch {
 	case c.Before == "" || c.Before == c.After:
-		return string(c.After)
+		return c.After
 	case c.After == "":
-		return "was " + string(c.Before)
+		return "was " + c.Before
 	default:
 		return fmt.Sprintf("%s, was %s", c.After, c.Before)
 	}
@@ -85,9 +82,9 @@ func verdictsLine(c Change) string {
 
 func (c Comparison) sameLine() string {
 	if len(c.Changes) == 0 && c.Same != 1 {
-		return fmt.Sprintf("all %s are unchanged", layout.Plural(c.Same, "behavior", "behaviors"))
+		return fmt.Sprintf("all %s are unchanged", reports.Count(c.Same, c.Noun))
 	}
-	return layout.Plural(c.Same, "behavior is unchanged", "behaviors are unchanged")
+	return layout.Plural(c.Same, c.Noun+" is unchanged", c.Noun+"s are unchanged")
 }
 
 // WriteMarkdown writes a comparison as Markdown for a comment on a pull request.
@@ -113,8 +110,8 @@ func WriteMarkdown(w io.Writer, c Comparison) error {
 				fmt.Fprintf(&b, "- and %d more\n", len(changes)-i)
 				break
 			}
-			fmt.Fprintf(&b, "- %s (%s): %s\n", markdownCode(change.Behavior.ID), verdictsLine(change),
-				markdownText(layout.Cut(layout.Line(change.Behavior.Statement), markdownLineLimit)))
+			fmt.Fprintf(&b, "- %s (%s): %s\n", markdownCode(change.ID), verdictsLine(change),
+				markdownText(layout.Cut(layout.Line(change.Statement), markdownLineLimit)))
 			for j, note := range change.Notes {
 				if j == shownNotes {
 					fmt.Fprintf(&b, "  - and %d more\n", len(change.Notes)-j)

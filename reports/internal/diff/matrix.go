@@ -2,6 +2,7 @@ package diff
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -76,6 +77,10 @@ func NewMatrix(parts ...reports.NamedReport) (Matrix, error) {
 	var m Matrix
 	titles := map[string]int{}
 	for _, p := range parts {
+		if p.Report.Ledger == nil {
+			return Matrix{}, fmt.Errorf("%s: only reports of gatehouse conformance have behaviors: use gatehouse report diff",
+				p.Name)
+		}
 		titles[layout.ServerName(p.Report.Target)]++
 	}
 	type place struct{ area, index int }
@@ -86,15 +91,15 @@ func NewMatrix(parts ...reports.NamedReport) (Matrix, error) {
 			title = layout.Line(title + " (" + p.Name + ")")
 		}
 		m.Columns = append(m.Columns, MatrixColumn{Title: title, Report: p.Report})
-		for _, a := range p.Report.Areas {
+		for _, a := range p.Report.Ledger.Areas {
 			if _, there := areas[a.ID]; !there {
 				areas[a.ID] = len(m.Areas)
 				m.Areas = append(m.Areas, MatrixArea{Area: a.Area, Counts: make([]reports.Counts, len(parts))})
 			}
 			m.Areas[areas[a.ID]].Counts[i] = a.Counts
 		}
-		results := layout.ResultsByID(p.Report)
-		for _, b := range p.Report.Behaviors {
+		results := layout.CasesByID(p.Report)
+		for _, b := range p.Report.Ledger.Behaviors {
 			at, there := places[b.ID]
 			if !there {
 				area := &m.Areas[areas[b.Area]]
@@ -110,7 +115,7 @@ func NewMatrix(parts ...reports.NamedReport) (Matrix, error) {
 }
 
 // cellNote explains a verdict other than held.
-func cellNote(b reports.Behavior, results map[string]reports.Result) string {
+func cellNote(b reports.Behavior, results map[string]reports.Case) string {
 	if b.Verdict != reports.Failed {
 		return layout.Line(b.Reason)
 	}

@@ -34,7 +34,7 @@ func TestNewMatrix(t *testing.T) {
 	want := map[string]string{
 		"webhook.breaks": "held | failed: matching-rules/operations/breaks: " + failed,
 		"webhook.worse": "failed: matching-rules/operations/worse: " + failed +
-			" | failed: matching-rules/operations/alike: " + failed + "; and 1 other case",
+			" | failed: matching-rules/operations/worse: " + failed + "; and 1 other case",
 		"webhook.mended":   "failed: matching-rules/operations/mended: " + failed + " | held",
 		"webhook.slow":     "held | held",
 		"webhook.left":     "held | unproven: hooks: the target cannot",
@@ -59,8 +59,8 @@ func TestNewMatrix(t *testing.T) {
 func TestMatrixMoves(t *testing.T) {
 	before, _ := changedRuns()
 	moved, after := samples.Run(samples.Passing()...), reports.NamedReport{}
-	moved.Ledger.Behaviors[0].Area, moved.Ledger.Behaviors[0].ID = "invocation-order", before.Report.Behaviors[0].ID
-	moved.Results = moved.Results[2:]
+	moved.Ledger.Behaviors[0].Area = "invocation-order"
+	moved.Ledger.Behaviors[0].ID = before.Report.Ledger.Behaviors[0].ID
 	after = reports.NamedReport{Name: "b", Report: reports.New(moved)}
 	m, err := NewMatrix(before, after)
 	if err != nil {
@@ -69,7 +69,7 @@ func TestMatrixMoves(t *testing.T) {
 	count := 0
 	for _, a := range m.Areas {
 		for _, b := range a.Behaviors {
-			if b.ID == before.Report.Behaviors[0].ID {
+			if b.ID == before.Report.Ledger.Behaviors[0].ID {
 				count++
 			}
 		}
@@ -119,7 +119,7 @@ func TestMatrixGolden(t *testing.T) {
 // texts of servers.
 func TestMatrixHTMLIsSelfContained(t *testing.T) {
 	hostile := samples.HostileRun()
-	hostile.Results[1].Failures[0].Message = `<script>alert(1)</script> <img src=x onerror=y>`
+	hostile.Cases[1].Failures[0].Message = `<script>alert(1)</script> <img src=x onerror=y>`
 	m, err := NewMatrix(reports.NamedReport{Name: "<b>", Report: reports.New(hostile)},
 		reports.NamedReport{Name: "b", Report: reports.New(hostile)})
 	if err != nil {

@@ -35,7 +35,7 @@ func WriteMatrix(w io.Writer, m Matrix, o reports.TextOptions) error {
 		rows = append(rows, row)
 	}
 	rows = append(rows,
-		m.row("total", func(c MatrixColumn) string { return heldOf(c.Report.Total.BehaviorCounts) }),
+		m.row("total", func(c MatrixColumn) string { return heldOf(c.Report.Ledger.Total.BehaviorCounts) }),
 		m.row("verdict", func(c MatrixColumn) string { return verdictOf(c.Report) }))
 	grid(p, rows)
 	differences := m.Differences()
@@ -44,7 +44,7 @@ func WriteMatrix(w io.Writer, m Matrix, o reports.TextOptions) error {
 	if len(differences) == 0 {
 		t.Add(layout.Plain, 0, "the reports agree on all behaviors")
 	} else {
-		t.Add(layout.Plain, 0, "the reports differ on %s:", layout.Plural(len(differences), "behavior", "behaviors"))
+		t.Add(layout.Plain, 0, "the reports differ on %s:", reports.Count(len(differences), "behavior"))
 	}
 	for _, b := range differences {
 		t.Add(layout.Plain, 2, "%s", layout.Line(b.ID))
@@ -117,6 +117,16 @@ func cellMark(v reports.BehaviorVerdict) string {
 	}
 }
 
+// withOtherWording counts the cases in which the server's wording differs.
+func withOtherWording(r reports.Report) (n int) {
+	for _, c := range r.Cases {
+		if len(c.Wording) > 0 {
+			n++
+		}
+	}
+	return n
+}
+
 // WriteMatrixMarkdown writes a matrix as Markdown: the areas, then the behaviors on which the
 // reports differ.
 func WriteMatrixMarkdown(w io.Writer, m Matrix) error {
@@ -129,8 +139,10 @@ func WriteMatrixMarkdown(w io.Writer, m Matrix) error {
 	b.WriteString("## Admission conformance\n\n")
 	head("area")
 	row(m.row("**verdict**", func(c MatrixColumn) string { return "**" + markdownText(verdictOf(c.Report)) + "**" }))
-	row(m.row("cases executed", func(c MatrixColumn) string { return fmt.Sprint(c.Report.Total.CaseCounts.Executed()) }))
-	row(m.row("with wording notes", func(c MatrixColumn) string { return fmt.Sprint(len(c.Report.WithOtherWording())) }))
+	row(m.row("cases executed", func(c MatrixColumn) string {
+		return fmt.Sprint(c.Report.Ledger.Total.CaseCounts.Executed())
+	}))
+	row(m.row("with wording notes", func(c MatrixColumn) string { return fmt.Sprint(withOtherWording(c.Report)) }))
 	for _, a := range m.Areas {
 		cells := []string{markdownText(cmp.Or(a.Title, a.ID))}
 		for _, c := range a.Counts {
@@ -138,13 +150,13 @@ func WriteMatrixMarkdown(w io.Writer, m Matrix) error {
 		}
 		row(cells)
 	}
-	row(m.row("**total**", func(c MatrixColumn) string { return "**" + heldOf(c.Report.Total.BehaviorCounts) + "**" }))
+	row(m.row("**total**", func(c MatrixColumn) string { return "**" + heldOf(c.Report.Ledger.Total.BehaviorCounts) + "**" }))
 	b.WriteString("\nThe cells of an area show how many of its applicable behaviors held.\n\n")
 	differences := m.Differences()
 	if len(differences) == 0 {
 		b.WriteString("The reports agree on all behaviors.\n")
 	} else {
-		fmt.Fprintf(&b, "### The reports differ on %s\n\n", layout.Plural(len(differences), "behavior", "behaviors"))
+		fmt.Fprintf(&b, "### The reports differ on %s\n\n", reports.Count(len(differences), "behavior"))
 		head("behavior")
 	}
 	for i, d := range differences {
@@ -174,8 +186,9 @@ var matrixPage string
 func WriteMatrixHTML(w io.Writer, m Matrix) error {
 	page, err := template.New("matrix").Funcs(template.FuncMap{
 		"held": heldOf, "mark": cellMark, "clean": layout.Line, "verdict": verdictOf,
-		"class": func(v reports.BehaviorVerdict) string { return cmp.Or(string(v), "absent") },
-		"bad":   func(v reports.Verdict) bool { return v.ExitStatus() != 0 },
+		"withOtherWording": withOtherWording,
+		"class":            func(v reports.BehaviorVerdict) string { return cmp.Or(string(v), "absent") },
+		"bad":              func(v reports.Verdict) bool { return v.ExitStatus() != 0 },
 	}).Parse(matrixPage)
 	if err != nil {
 		return fmt.Errorf("writing HTML: %w", err)

@@ -15,7 +15,7 @@ import (
 func newAreas(all []reports.Report, names []string, shown []problemData) []areaData {
 	anchors := map[string]string{} // by run and case id
 	for _, p := range shown {
-		anchors[p.Run+"\n"+p.ID] = p.Anchor
+		anchors[p.Run+"\n"+p.Case] = p.Anchor
 	}
 	var areas []areaData
 	for _, area := range layout.AreasOfAll(all) {
@@ -33,18 +33,16 @@ func newAreas(all []reports.Report, names []string, shown []problemData) []areaD
 				out.Deselected = append(out.Deselected, b)
 			}
 		}
-		if len(out.Behaviors)+len(out.Deselected) > 0 {
-			areas = append(areas, out)
-		}
+		areas = append(areas, out)
 	}
 	return areas
 }
 
 // isSelected reports whether a run has all areas, or has selected a case in this one.
 func isSelected(all []reports.Report, area string) bool {
-	isSelectedCase := func(r reports.Result) bool { return r.Area == area && r.Cause != reports.CauseDeselected }
+	isSelectedCase := func(r reports.Case) bool { return r.Area == area && r.Cause != reports.CauseDeselected }
 	return slices.ContainsFunc(all, func(r reports.Report) bool {
-		return !r.Selection.Partial() || slices.ContainsFunc(r.Results, isSelectedCase)
+		return !r.Selection.Partial() || slices.ContainsFunc(r.Cases, isSelectedCase)
 	})
 }
 
@@ -52,8 +50,8 @@ func newBehaviors(all []reports.Report, names []string, area string, anchors map
 	var out []behaviorData
 	index := map[string]int{}
 	for run, r := range all {
-		results := layout.ResultsByID(r)
-		for _, b := range r.Behaviors {
+		results := layout.CasesByID(r)
+		for _, b := range layout.LedgerOf(r).Behaviors {
 			if b.Area != area {
 				continue
 			}
@@ -111,24 +109,4 @@ func (b *behaviorData) addCase(id string, o outcomeData) {
 		i = len(b.Cases) - 1
 	}
 	b.Cases[i].Outcomes = append(b.Cases[i].Outcomes, o)
-}
-
-// notRunGroups returns the cases that were not run, grouped by reason.
-func notRunGroups(r reports.Report, name string) []notRunGroup {
-	var groups []notRunGroup
-	index := map[string]int{}
-	for _, result := range r.Results {
-		if result.Outcome != reports.NotRun {
-			continue
-		}
-		reason := layout.Line(result.NotRunReason())
-		i, ok := index[reason]
-		if !ok {
-			i = len(groups)
-			index[reason] = i
-			groups = append(groups, notRunGroup{Run: name, Reason: reason})
-		}
-		groups[i].Cases = append(groups[i].Cases, layout.Line(result.ID))
-	}
-	return groups
 }

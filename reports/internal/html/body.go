@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
@@ -48,7 +49,7 @@ func readable(value any) any {
 			case patch != nil:
 				out["patch (decoded)"] = readable(patch)
 			case key == "managedFields" && len(entries) > 0:
-				out[key] = layout.Plural(len(entries), "entry", "entries")
+				out[key] = reports.Count(len(entries), "entry")
 			default:
 				out[key] = readable(field)
 			}

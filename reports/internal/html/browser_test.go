@@ -112,15 +112,12 @@ func TestInBrowser(t *testing.T) {
 		behaviors, problems int
 		says                string
 	}{
-		"all": {bad, "", 7, 3, ""},
-		"by words and level": {bad, "#?q=SOMETHING+is&level=may", 1, 0,
-			"1 of 7 behaviors, 0 of 3 cases that did not pass"},
-		"by verdict and area": {bad, "#?verdict=failed&area=matching-rules", 3, 3,
-			"3 of 7 behaviors, 3 of 3 cases that did not pass"},
-		"five thousand cases": {many, "#?q=case-4999", 1, 0,
-			"1 of 2500 behaviors, 0 of 100 cases that did not pass"},
-		"a place that is not":    {bad, "#nowhere", 7, 3, ""},
-		"a filter of no meaning": {bad, "#?verdict=odd", 7, 3, ""},
+		"all":                    {bad, "", 7, 2, ""},
+		"by words and level":     {bad, "#?q=SOMETHING+is&level=may", 2, 0, "2 of 7 behaviors, 0 of 2 findings"},
+		"by verdict and area":    {bad, "#?verdict=failed&area=matching-rules", 3, 2, "3 of 7 behaviors, 2 of 2 findings"},
+		"five thousand cases":    {many, "#?q=case-4999", 1, 0, "1 of 2500 behaviors, 0 of 100 findings"},
+		"a place that is not":    {bad, "#nowhere", 7, 2, ""},
+		"a filter of no meaning": {bad, "#?verdict=odd", 7, 2, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			root := browse(t, chromium, tc.page, tc.fragment)
@@ -128,7 +125,7 @@ func TestInBrowser(t *testing.T) {
 				t.Errorf("%d behaviors are shown, want %d", got, tc.behaviors)
 			}
 			if got := len(withClass(root, "problem", false)); got != tc.problems {
-				t.Errorf("%d cases that did not pass are shown, want %d", got, tc.problems)
+				t.Errorf("%d findings are shown, want %d", got, tc.problems)
 			}
 			for n := range root.Descendants() {
 				if id, _ := attribute(n, "id"); id == "shown" && textContent(n) != tc.says {

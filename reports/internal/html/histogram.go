@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
 // histogram shows how long cases took. Each bucket is twice as wide as the one before.
@@ -34,7 +33,7 @@ const (
 )
 
 // newHistogram returns the histogram of the cases that ran, or nil if none did.
-func newHistogram(results []reports.Result) *histogram {
+func newHistogram(results []reports.Case) *histogram {
 	var times []time.Duration
 	for _, r := range results {
 		if r.Duration > 0 {
@@ -52,7 +51,7 @@ func newHistogram(results []reports.Result) *histogram {
 	}
 	h := &histogram{
 		Label: fmt.Sprintf("Durations of %s: half took up to %s, 95%% up to %s, 99%% up to %s, the slowest %s",
-			layout.Plural(len(times), "case", "cases"),
+			reports.Count(len(times), "case"),
 			took(quantile(times, 0.5)), took(quantile(times, 0.95)), took(quantile(times, 0.99)),
 			took(times[len(times)-1])),
 		Width: len(counts) * (barWidth + barGap), Height: histogramHeight,
@@ -66,7 +65,7 @@ func newHistogram(results []reports.Result) *histogram {
 		bar := histogramBar{
 			X: float64(i * (barWidth + barGap)), Y: histogramHeight - 14 - height, Width: barWidth, Height: height,
 			Range: fmt.Sprintf("%s to %s", took(bucketStart(first+i)), took(bucketStart(first+i+1))),
-			Count: layout.Plural(n, "case", "cases"),
+			Count: reports.Count(n, "case"),
 		}
 		if i%3 == 0 {
 			bar.Tick = took(bucketStart(first + i))

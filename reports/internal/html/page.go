@@ -3,6 +3,7 @@ package html
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"html/template"
 	"slices"
 	"strings"
@@ -28,33 +29,34 @@ type (
 		// Deselected are the areas in which no case was selected. Matrix and Areas do not have them.
 		Deselected []areaData
 		HasTimes   bool
-		NotRun     []notRunGroup
+		HasDetails bool     // whether a run has gaps, notes or checked items
 		Verdicts   []string // the verdicts that the filter offers
 		Levels     []string
 		Behaviors  int
-		Policies   bool // whether any run tested policies
-		// ProblemsTitle is the heading of Problems.
-		ProblemsTitle string
-		IsCheck       bool // whether the page shows one check of a webhook or of manifests
 	}
 	runData struct {
 		Name, Verdict, Mark string // Mark is the CSS class of the verdict: good, soft or bad
 		Subject, Meaning    string
-		Reasons, Notes      []string
-		Wording             []string
-		UnderTest           []string
-		Executed            string
-		Policies            []policyData
-		Coverage            string
+		Summary             string
+		Effort              []string
+		Suffix              string // names the run in headings, if the page has several
 		Facts               []fact
+		Gaps                []gapData
+		Notes               []listData // by rule
+		Checked             []listData // by kind
+		Explanations        []fact
+		Policies            []policyData
 		Slowest             []slowCase
 		Latency             *histogram
-		Changes             *changesData
 	}
-	// changesData are the cases whose results changed since an earlier run.
-	changesData struct {
-		Since         string
-		Broken, Fixed []string
+	gapData struct {
+		Heading, Reason, Remedy, Accepted string
+		Items                             []string
+	}
+	// listData is a list that is folded.
+	listData struct {
+		Label, Title, Description string
+		Lines                     []string
 	}
 	fact     struct{ Name, Value string }
 	slowCase struct {
@@ -81,10 +83,6 @@ type (
 		Outcomes []outcomeData
 	}
 	outcomeData struct{ Run, Outcome, Mark, Took, Anchor string }
-	notRunGroup struct {
-		Run, Reason string
-		Cases       []string
-	}
 )
 
 // behaviorVerdicts returns all verdicts on behaviors. Those that need attention come first.
@@ -107,18 +105,18 @@ func newPage(all []reports.Report) (pageData, error) {
 	var titles []string
 	for i, r := range all {
 		run := newRun(r, names[i])
-		run.Subject, page.HasTimes = subjects[i], page.HasTimes || len(run.Slowest) > 0
+		run.Subject = subjects[i]
+		if len(all) > 1 {
+			run.Suffix = ": " + subjects[i]
+		}
+		page.HasTimes = page.HasTimes || len(run.Slowest) > 0
+		page.HasDetails = page.HasDetails || len(run.Gaps)+len(run.Notes)+len(run.Checked)+len(run.Policies) > 0
 		page.Runs = append(page.Runs, run)
-		page.Policies = page.Policies || len(run.Policies) > 0
 		page.Problems = append(page.Problems, problems(r, names[i], len(all) > 1)...)
-		page.NotRun = append(page.NotRun, notRunGroups(r, names[i])...)
 		titles = append(titles, subjects[i]+": "+run.Verdict)
 	}
 	page.Title = "Gatehouse: " + strings.Join(titles, ", ")
-	page.Heading, page.IsCheck = layout.Heading(all), len(all) == 1 && layout.IsCheck(all[0])
-	if page.ProblemsTitle = "Findings"; all[0].Kind == reports.KindConformance {
-		page.ProblemsTitle = "Cases that did not pass"
-	}
+	page.Heading = layout.Heading(all)
 	page.Matrix, page.Total = layout.AreaTable(all)
 	page.Matrix = slices.DeleteFunc(page.Matrix, func(row layout.AreaRow) bool { return !isSelected(all, row.ID) })
 	for _, area := range newAreas(all, names, page.Problems) {
@@ -130,37 +128,20 @@ func newPage(all []reports.Report) (pageData, error) {
 			page.Deselected = append(page.Deselected, area)
 		}
 	}
-	if page.IsCheck || len(all) == 1 && len(page.Matrix) < 2 && page.Behaviors == 0 { // the header has the counts
-		page.Matrix = nil
-	}
 	return page, nil
 }
 
 func newRun(r reports.Report, name string) runData {
-	verdict, reasons := r.Summary()
 	run := runData{
-		Name: name, Verdict: layout.Line(verdict), Mark: layout.VerdictMark(r.Verdict),
-		Meaning: r.Meaning(), Reasons: lines(reasons), Executed: layout.ExecutedLine(r),
-		Slowest: slowest(r.Results), Latency: newHistogram(r.Results),
+		Name: name, Verdict: layout.Line(string(r.Verdict)), Mark: layout.VerdictMark(r.Verdict),
+		Meaning: layout.Meaning(r.Verdict), Summary: layout.Line(r.Summary), Effort: layout.Effort(r),
+		Gaps: newGaps(r), Notes: newNotes(r), Checked: newChecked(r), Policies: newPolicies(r.Coverage),
 	}
-	if r.Kind == reports.KindWebhook {
-		if r.Subject() != strings.Join(r.Webhook.Names, ", ") { // the headline omits some
-			run.UnderTest = lines(r.Webhook.Names)
-		}
-		run.Slowest = nil // the rules share their requests
-		run.Notes = lines(r.Webhook.Notes)
-		if len(r.Webhook.SetAside) > 0 {
-			run.Notes = append(run.Notes, layout.Line("not used by the check: "+strings.Join(r.Webhook.SetAside, ", ")))
-		}
+	if r.Ledger != nil { // its many cases have the same setup, so their times say something about the server
+		run.Slowest, run.Latency = slowest(r.Cases), newHistogram(r.Cases)
 	}
-	for _, result := range r.WithOtherWording() {
-		run.Wording = append(run.Wording, layout.Line(result.ID+": "+layout.WordingNotes(result).String()))
-	}
-	if r.Kind.HasPolicies() {
-		run.Policies, run.Coverage = newPolicies(*r.PolicyTests), layout.CoverageLine(*r.PolicyTests)
-	}
-	if r.Changes != nil && len(r.Changes.Broken)+len(r.Changes.Fixed) > 0 {
-		run.Changes = &changesData{r.Changes.Since.Format(time.DateTime), lines(r.Changes.Broken), lines(r.Changes.Fixed)}
+	for _, e := range r.Explanations {
+		run.Explanations = append(run.Explanations, fact{layout.Line(e.Title), layout.Clean(e.Text)})
 	}
 	for _, f := range []fact{
 		{"began", r.Start.Format(time.RFC3339)},
@@ -168,21 +149,92 @@ func newRun(r reports.Report, name string) runData {
 		{"server", name + " " + r.Target.Server},
 		{"server flags", strings.Join(r.Target.Flags, " ")},
 		{"selection", r.Selection.String()},
+		{"error", r.Error},
 		{"Gatehouse", r.Suite},
 	} {
-		if f.Value = layout.Line(f.Value); f.Value != "" {
+		f.Value = layout.Line(f.Value)
+		if f.Value != "" {
 			run.Facts = append(run.Facts, f)
 		}
 	}
 	return run
 }
 
+func newGaps(r reports.Report) (gaps []gapData) {
+	const maxNames = 5
+	for _, g := range layout.GapGroups(r) {
+		gap := gapData{Heading: g.Heading(maxNames), Reason: g.Reason, Remedy: g.Remedy, Accepted: g.Accepted}
+		for _, item := range g.Items {
+			gap.Items = append(gap.Items, itemLine(item))
+		}
+		gaps = append(gaps, gap)
+	}
+	return gaps
+}
+
+func itemLine(item reports.Item) string {
+	text := item.Name
+	if place := layout.Position(item.Position.File, item.Position.Line); place != "" && place != item.Name {
+		text += " (" + place + ")"
+	}
+	if item.Requests > 0 {
+		text += ": " + reports.Count(item.Requests, "request")
+	}
+	return layout.Line(text)
+}
+
+// newNotes returns the notes, and the findings that the baseline accepts.
+func newNotes(r reports.Report) (notes []listData) {
+	for _, group := range layout.ByRule(layout.Entries(r)) {
+		first := group[0]
+		if first.Label != layout.Note && first.Label != layout.Accepted {
+			continue
+		}
+		list := listData{
+			Label: strings.ToLower(first.Label), Title: layout.Line(first.Rule),
+			Description: layout.Line(first.Effect + " " + first.Change),
+		}
+		for _, e := range group {
+			line := e.OneLine()
+			if e.Accepted != "" {
+				line += " (accepted: " + layout.Line(e.Accepted) + ")"
+			}
+			list.Lines = append(list.Lines, line)
+		}
+		notes = append(notes, list)
+	}
+	return notes
+}
+
+// newChecked returns the items by their kinds, except behaviors, which have a section.
+func newChecked(r reports.Report) (lists []listData) {
+	cases := layout.CasesByID(r)
+	for _, tally := range r.Tallies() {
+		list := listData{Title: layout.Line(reports.Count(tally.Checked, tally.Kind))}
+		for _, item := range r.Checked {
+			if item.Kind != tally.Kind || item.Kind == reports.KindBehavior {
+				continue
+			}
+			line := itemLine(item)
+			if item.Kind == reports.KindCase {
+				c := cases[item.Name]
+				line = strings.TrimSuffix(fmt.Sprintf("%s: %s; %s", line, c.Outcome, layout.Rulings(c.Decided)), "; ")
+			}
+			list.Lines = append(list.Lines, line)
+		}
+		if len(list.Lines) > 0 {
+			lists = append(lists, list)
+		}
+	}
+	return lists
+}
+
 // slowestCount is the number of cases in the table of the slowest cases.
 const slowestCount = 10
 
-func slowest(results []reports.Result) []slowCase {
-	ran := slices.DeleteFunc(slices.Clone(results), func(r reports.Result) bool { return r.Duration == 0 })
-	slices.SortStableFunc(ran, func(a, b reports.Result) int { return cmp.Compare(b.Duration, a.Duration) })
+func slowest(results []reports.Case) []slowCase {
+	ran := slices.DeleteFunc(slices.Clone(results), func(r reports.Case) bool { return r.Duration == 0 })
+	slices.SortStableFunc(ran, func(a, b reports.Case) int { return cmp.Compare(b.Duration, a.Duration) })
 	var slow []slowCase
 	for _, r := range ran[:min(slowestCount, len(ran))] {
 		slow = append(slow, slowCase{

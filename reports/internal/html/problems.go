@@ -1,33 +1,41 @@
 package html
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"github.com/pmezard/go-difflib/difflib"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
-// A case that did not pass, as the page shows it.
+// A finding, or a case that ended in an error, as the page shows it.
 type (
 	problemData struct {
-		Anchor, Run, ID, Title, Area, Outcome, Mark string
-		Place, Reason, Rerun                        string
-		Levels                                      string
-		Several                                     bool // whether the page shows several runs
-		Behaviors                                   []fact
-		Failures                                    []failureData
-		Fixture                                     []excerptData
-		Steps                                       []stepData
-		Notes, LeftOut                              []string
+		Anchor, Run, Label, Mark, Heading string
+		Several                           bool // whether the page shows several runs
+		Failures                          []failureData
+		Effect, Change                    string
+		Key, Replay, Rerun                string
+		Steps                             []stepData
+
+		// These are set if a case shows the finding.
+		Case, Title, Area, Levels, Place string
+		Behaviors, Details               []string
+		Fixture                          []excerptData
 	}
+	// failureData is a message with its evidence.
 	failureData struct {
-		Path, Message, Place, Advice    string
-		Request, Object, Output, Replay string // of a finding
-		Diff                            []diffRow
-		Sides                           [2]string // the headings of Diff
+		Message, Place string
+		Texts          []fact
+		Diffs          []diffData
+	}
+	diffData struct {
+		Sides [2]string
+		Rows  []diffRow
 	}
 	// diffRow is a row of a side-by-side diff.
 	diffRow     struct{ Kind, Expected, Actual string }
@@ -51,42 +59,45 @@ type (
 	}
 )
 
-// problems returns the cases that the page describes in detail. several says whether the page shows
+// problems returns the entries that the page describes in detail. several says whether the page shows
 // several runs.
 func problems(r reports.Report, name string, several bool) []problemData {
-	sides := [2]string{"expected", "actual"}
-	if r.Kind == reports.KindComparison {
-		sides = [2]string{"old", "new"}
-	}
 	levels := map[string]string{}
-	for _, b := range r.Behaviors {
+	for _, b := range layout.LedgerOf(r).Behaviors {
 		levels[b.ID] = string(b.Level)
 	}
-	statements := layout.Statements(r)
 	var out []problemData
-	for _, o := range layout.ProblemOutcomes() {
-		for _, result := range r.Results {
-			if result.Outcome != o {
-				continue
-			}
-			p := newProblem(result, statements, sides)
-			p.Run, p.Several, p.Rerun = name, several, layout.RerunCommand(r, result)
-			p.Anchor = anchor(name + " " + result.ID)
-			var words []string
-			for _, id := range result.Behaviors {
-				words = append(words, levels[id])
-			}
-			p.Levels = strings.Join(words, ",")
-			out = append(out, p)
+	anchors := map[string]int{}
+	for _, e := range layout.Entries(r) {
+		if e.Label == layout.Note || e.Label == layout.Accepted {
+			continue
 		}
+		p := problemData{
+			Run: name, Several: several, Label: e.Label, Mark: "bad", Heading: e.Heading(), Key: layout.Line(e.Key),
+			Effect: layout.Line(e.Effect), Change: layout.Line(e.Change), Replay: e.Replay(), Rerun: e.Rerun,
+			Anchor: anchor("case", name+" "+cmp.Or(e.Case, e.Key)),
+		}
+		if e.Label == layout.Warning && !e.Fails {
+			p.Mark = "soft"
+		}
+		anchors[p.Anchor]++
+		if n := anchors[p.Anchor]; n > 1 {
+			p.Anchor += fmt.Sprint("-", n)
+		}
+		if e.Result != nil {
+			p.addCase(*e.Result, e.Behaviors, levels)
+		} else {
+			p.addEvidence(e)
+		}
+		out = append(out, p)
 	}
 	return out
 }
 
 // anchor returns an element id that needs no escaping in a URL: it contains only the unreserved
 // characters of RFC 3986.
-func anchor(s string) string {
-	return "case-" + strings.Map(func(c rune) rune {
+func anchor(kind, s string) string {
+	return kind + "-" + strings.Map(func(c rune) rune {
 		switch {
 		case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9', strings.ContainsRune("-_.", c):
 			return c
@@ -98,60 +109,59 @@ func anchor(s string) string {
 	}, s)
 }
 
-func newProblem(r reports.Result, statements map[string]string, sides [2]string) problemData {
-	p := problemData{
-		ID: layout.Line(r.ID), Title: layout.Line(r.Title), Area: r.Area, Outcome: string(r.Outcome),
-		Mark:  layout.OutcomeMark(r.Outcome),
-		Place: layout.Line(layout.Position(r.File, r.Line)), Reason: layout.Line(r.Reason),
+func (p *problemData) addEvidence(e layout.Entry) {
+	failure := failureData{Message: strings.TrimSpace(layout.Clean(e.Message)), Place: e.Place()}
+	for _, evidence := range e.Evidence {
+		switch {
+		case evidence.Step != nil:
+			p.Steps = append(p.Steps, newStep(*evidence.Step, false))
+		case evidence.Difference != nil:
+			failure.addDiff(*evidence.Difference)
+		default:
+			failure.Texts = append(failure.Texts, fact{layout.Line(evidence.Title), layout.Clean(evidence.Text)})
+		}
 	}
-	for _, id := range r.Behaviors {
-		p.Behaviors = append(p.Behaviors, fact{layout.Line(id), layout.Line(statements[id])})
+	p.Failures = []failureData{failure}
+}
+
+func (p *problemData) addCase(c reports.Case, behaviors []string, levels map[string]string) {
+	p.Case, p.Title, p.Area, p.Behaviors = layout.Line(c.ID), layout.Line(c.Title), c.Area, lines(behaviors)
+	p.Place = layout.Line(layout.Position(c.File, c.Line))
+	var words []string
+	for _, id := range c.Behaviors {
+		words = append(words, levels[id])
 	}
-	failed := map[int]bool{}
-	failedSteps := map[string]bool{}
-	for i, f := range r.Failures {
-		failure := newFailure(r, f)
-		if i+1 < len(r.Failures) && r.Failures[i+1].Advice == f.Advice {
-			failure.Advice = "" // the next failure shows the same advice
+	p.Levels = strings.Join(words, ",")
+	failedLines, failedSteps := sets.New[int](), sets.New[string]()
+	for _, f := range c.Failures {
+		failure := failureData{
+			Message: strings.TrimSpace(layout.Clean(f.String())),
+			Place:   layout.Line(layout.Position(c.File, cmp.Or(f.Line, c.Line))),
 		}
-		if i == 0 && failure.Place == "" && len(r.Fixture) == 0 && r.Line != 0 { // nothing else shows the place
-			failure.Place = p.Place
-		}
-		if failure.Message == p.Title {
-			p.Title = ""
-		}
-		failure.Sides = sides
+		failure.addDiff(layout.Expectation(f))
 		p.Failures = append(p.Failures, failure)
-		failed[f.Line] = true
-		failedSteps[f.Step] = f.Key == "" // a finding shows its object itself
+		failedLines.Insert(f.Line)
+		failedSteps.Insert(f.Step)
 	}
-	for _, e := range r.Fixture {
+	for _, e := range c.Fixture {
 		var excerpt excerptData
 		for i, text := range strings.Split(layout.Clean(e.Text), "\n") {
-			excerpt.Lines = append(excerpt.Lines, fixtureLine{e.Line + i, text, failed[e.Line+i]})
+			excerpt.Lines = append(excerpt.Lines, fixtureLine{e.Line + i, text, failedLines.Has(e.Line + i)})
 		}
 		p.Fixture = append(p.Fixture, excerpt)
 	}
-	for _, s := range r.Transcript {
-		p.Steps = append(p.Steps, newStep(s, failedSteps[s.Step]))
+	for _, s := range c.Transcript {
+		p.Steps = append(p.Steps, newStep(s, failedSteps.Has(s.Step)))
 	}
-	p.Notes, p.LeftOut = lines(r.Notes), lines(r.LeftOut)
-	return p
+	for _, line := range append(layout.Decisions(c), layout.SkippedSteps(c)...) {
+		p.Details = append(p.Details, line.Text)
+	}
 }
 
-func newFailure(r reports.Result, f reports.Failure) failureData {
-	out := failureData{Path: layout.Line(strings.Trim(f.Step+"."+f.Path, ".")),
-		Message: strings.TrimSpace(layout.Clean(f.Message)),
-		Advice:  layout.Line(f.Advice)}
-	if f.Key != "" {
-		out.Path, out.Request, out.Replay = layout.Line(f.Path), layout.Line(f.Step), layout.ReplayCommand(f)
-		out.Object, out.Output = layout.Clean(f.Object), layout.Clean(f.Output)
+func (f *failureData) addDiff(d reports.Difference) {
+	if rows := sideBySide(layout.ValueLines(d.Values[0]), layout.ValueLines(d.Values[1])); len(rows) > 0 {
+		f.Diffs = append(f.Diffs, diffData{[2]string{layout.Line(d.Names[0]), layout.Line(d.Names[1])}, rows})
 	}
-	if f.Line != 0 {
-		out.Place = layout.Line(layout.Position(r.File, f.Line))
-	}
-	out.Diff = sideBySide(layout.ValueLines(f.Expected), layout.ValueLines(f.Actual))
-	return out
 }
 
 // sideBySide returns a side-by-side diff.
@@ -192,7 +202,8 @@ func newStep(s reports.Step, failed bool) stepData {
 		step.Answer = fmt.Sprint(s.Code)
 	}
 	for _, body := range []fact{{"Sent", s.Body}, {"Answer", s.Answer}} {
-		if body.Value = prettyBody(body.Value); body.Value != "" {
+		body.Value = prettyBody(body.Value)
+		if body.Value != "" {
 			step.Bodies = append(step.Bodies, body)
 		}
 	}

@@ -49,7 +49,7 @@
     document.getElementById("none").hidden = counts.behavior[0] + counts.problem[0] > 0;
     shown.textContent = active
       ? `${counts.behavior[0]} of ${counts.behavior[1]} behaviors` +
-        (counts.problem[1] ? `, ${counts.problem[0]} of ${counts.problem[1]} cases that did not pass` : "")
+        (counts.problem[1] ? `, ${counts.problem[0]} of ${counts.problem[1]} findings` : "")
       : "";
   }
 

@@ -40,7 +40,7 @@ func Write(w io.Writer, all ...reports.Report) error {
 }
 
 var pageTemplate = sync.OnceValues(func() (*template.Template, error) {
-	return template.ParseFS(files, "*.tmpl")
+	return template.New("page.tmpl").Funcs(template.FuncMap{"anchor": anchor}).ParseFS(files, "*.tmpl")
 })
 
 // asset returns the content of an embedded file.

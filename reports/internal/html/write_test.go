@@ -56,27 +56,6 @@ func TestWrite(t *testing.T) {
 	shown.Fixture = []format.Excerpt{{Line: 24, Text: "- name: update\n  steps:\n  - update: {}"}}
 	shown.Transcript = []reports.Step{{Step: "steps[0]", Request: "PUT /x", Body: `{"a":{"b":1}}`, Code: 200}}
 
-	tested := samples.Run(samples.Passing()...)
-	tested.Kind = reports.KindPolicy
-	tested.PolicyTests = &reports.PolicyTests{Policies: []reports.PolicyCoverage{{
-		Kind: "ValidatingAdmissionPolicy", Name: "limits", File: "limits.yaml", Line: 1,
-		Expressions: []reports.ExpressionCoverage{{Path: "spec.validations[0].expression", Line: 9,
-			Expression: "object.spec.replicas < 5", Boolean: true, True: 2}},
-	}}}
-
-	warned := samples.Result("uid", 0, reports.Warn, "contract.uid.echoed")
-	warned.Area, warned.Failures = "webhook-contract",
-		[]reports.Failure{{Message: "it took 7s", Advice: "answer sooner"}}
-	checked := samples.Run(warned)
-	checked.Kind = reports.KindWebhook
-	checked.Webhook = &reports.WebhookInfo{Names: []string{"pods.example.com (validating)"}, Config: "my config.yaml",
-		Notes: []string{"while it is down, pods are refused"}}
-
-	failing := samples.Passing()
-	failing[0].Outcome = reports.Fail
-	earlier, fixed := reports.New(samples.Run(failing...)), reports.New(samples.Run(samples.Passing()...))
-	fixed.Changes = fixed.ChangesSince(&earlier)
-
 	other := reports.New(samples.Run(samples.Passing()...))
 	other.Target.Version = "v1.36.0"
 	for name, tc := range map[string]struct {
@@ -86,14 +65,8 @@ func TestWrite(t *testing.T) {
 		"conformant": {
 			[]reports.Report{reports.New(samples.Run(samples.Passing()...))},
 			[]string{`Admission of envtest v1.37.3 <span class="badge good">conformant</span></h1>`,
-				"3 of 3 cases executed in 1m23s", "Durations of 3 cases: half took up to 10ms"},
-			[]string{`id="problems"`, `id="not-run"`},
-		},
-		"changes since an earlier run": {
-			[]reports.Report{fixed},
-			[]string{"<h2>Since the run of 2026-03-01 12:00:00</h2>\n<p>Passed again:</p>\n" +
-				`<ul class="plain"><li><code>matching-rules/operations/create</code></li></ul>`},
-			[]string{"No longer passed"},
+				"checked 3 behaviors in 83.0s", "Durations of 3 cases: half took up to 10ms"},
+			[]string{`id="problems"`},
 		},
 		"what a server sent is shown, never run": {
 			[]reports.Report{reports.New(samples.Run(append(samples.Passing(), hostile)...))},
@@ -118,22 +91,24 @@ func TestWrite(t *testing.T) {
 			nil,
 		},
 		"policy tests": {
-			[]reports.Report{reports.New(tested)},
-			[]string{"Gatehouse: policy tests", `<a href="#policies">Policies</a>`,
-				"1 of 2 expression outcomes were covered",
-				"<pre>object.spec.replicas &lt; 5</pre></td><td>true 2, false 0</td><td>never false</td>"},
-			nil,
-		},
-		"a webhook check": {
-			[]reports.Report{reports.New(checked)},
+			[]reports.Report{reports.New(samples.PolicyRun())},
 			[]string{
-				`<h1 class="verdict">pods.example.com (validating) <span`,
-				"while it is down, pods are refused", `<span class="badge soft">passed, with 1 warning</span>`,
-				`<span class="badge soft">warn</span>`, "<b>Change:</b> answer sooner",
-				"gatehouse webhook --config &#39;my config.yaml&#39;",
+				"gatehouse policy test", "4 of 7 expression outcomes covered", "<h3>policy idle</h3>",
+				"<pre>[]</pre></td><td>evaluated 0</td><td>never evaluated</td>",
 			},
-			nil,
+			[]string{`id="times"`, `id="areas"`},
 		},
+		"findings and gaps": {
+			[]reports.Report{reports.New(samples.WebhookRun())},
+			[]string{
+				`<h1 class="verdict">pods.example.com <span`, "failed: 1 of 3 webhooks checked, 2 failures, 1 warning",
+				`<span class="badge soft">WARN</span>`, "<b>Change:</b> Copy request.uid", "(accepted: ticket 7)",
+				"gatehouse webhook --focus contract.answers", "gatehouse replay out/failures/contract.answers/create",
+				"<h3>2 webhooks: a.example.com, b.example.com</h3>", "Issuer b: it is not installed",
+			},
+			[]string{`id="times"`, "The timeout is short."},
+		},
+		"hostile findings": {[]reports.Report{reports.New(samples.HostileRun())}, nil, []string{"<script>`", "\x1b"}},
 		"two runs on one target are told apart": {
 			[]reports.Report{reports.New(samples.BadRun()), reports.New(samples.BadRun())},
 			[]string{">Admission of envtest v1.37.3 (1) <", ">Admission of envtest v1.37.3 (2) <"},
@@ -159,14 +134,13 @@ func TestWrite(t *testing.T) {
 
 // TestOrder checks that failures come first, then the coverage, and that what was not selected is folded.
 func TestOrder(t *testing.T) {
-	run := samples.BadRun()
-	run.Selection.Focus = "update"
-	for i, r := range run.Results {
+	cases := samples.BadRun().Cases
+	for i, r := range cases {
 		if r.Outcome != reports.Fail {
-			run.Results[i].Outcome, run.Results[i].Cause = reports.NotRun, reports.CauseDeselected
+			cases[i].Outcome, cases[i].Cause = reports.NotRun, reports.CauseDeselected
 		}
 	}
-	page := write(t, reports.New(run))
+	page := write(t, reports.New(samples.Selected(reports.Selection{Focus: "update"}, cases...)))
 	checkPage(t, page)
 	for _, part := range []string{
 		`id="problems"`, `id="areas"`, `id="behaviors"`, "<summary>Not selected (", "Areas that were not selected (",

@@ -55,7 +55,7 @@ const (
 )
 
 // addFlavor adds the details of the selected flavor to a case.
-func (j *writer) addFlavor(c *caseElement, r reports.Result) {
+func (j *writer) addFlavor(c *caseElement, r reports.Case) {
 	if flavor := j.options.Flavor; r.Outcome == reports.Pass && flavor != GitLab && flavor != TestGrid {
 		for _, retry := range r.Retries {
 			message := layout.Line(retry.Message)
@@ -63,41 +63,42 @@ func (j *writer) addFlavor(c *caseElement, r reports.Result) {
 				problemElement{Message: layout.Cut(message, messageLimit), Type: "environment", Text: escaped(message)})
 		}
 	}
+	j.addPlace(c, format.Position{File: r.File, Line: r.Line}, reports.Saved{})
+	switch j.options.Flavor {
+	case GitHub:
+		c.Properties = properties(j.caseProperties(r)...)
+	case TestGrid:
+		c.Properties = properties(append(j.caseProperties(r), latency(r)...)...)
+	}
+}
+
+// addPlace adds the position of a test case and the link to its saved finding, if the flavor has them.
+func (j *writer) addPlace(c *caseElement, at format.Position, saved reports.Saved) {
 	switch j.options.Flavor {
 	case GitLab:
-		c.File = layout.Line(r.File)
-		if j.options.Bundles != "" && layout.HasBundle(r) {
-			c.SystemOut = withAttachment(c.SystemOut,
-				path.Join(j.options.Bundles, layout.BundlePath(r.ID), layout.BundleReadme))
+		c.File = layout.Line(at.File)
+		if j.options.Bundles != "" && saved.Name != "" {
+			c.SystemOut = withAttachment(c.SystemOut, path.Join(j.options.Bundles, saved.Name, layout.BundleReadme))
 		}
 	case GitHub:
-		c.File, c.Line = layout.Line(r.File), layout.FailureLine(r)
-		c.setProperties(j.caseProperties(r))
-	case TestGrid:
-		c.setProperties(append(j.caseProperties(r), latency(r)...))
+		c.File, c.Line = layout.Line(at.File), at.Line
 	}
 }
 
-// addFlavorToVerdict adds the details of the selected flavor to the test case for the verdict, such
-// as the latency of all cases.
-func (j *writer) addFlavorToVerdict(c *caseElement) {
+// addFlavorToRun adds the details of the selected flavor to the test case for the run, such as the
+// latency of all cases.
+func (j *writer) addFlavorToRun(c *caseElement) {
 	switch j.options.Flavor {
 	case GitHub:
-		c.setProperties([]propertyElement{{propertyKubernetes, j.report.Target.Version}})
+		c.Properties = properties(propertyElement{propertyKubernetes, j.report.Target.Version})
 	case TestGrid:
-		c.setProperties(append([]propertyElement{{propertyKubernetes, j.report.Target.Version}},
-			percentiles(j.report)...))
-	}
-}
-
-func (c *caseElement) setProperties(all []propertyElement) {
-	if set := properties(all...); len(set) > 0 {
-		c.Properties = &propertiesElement{set}
+		c.Properties = properties(append([]propertyElement{{propertyKubernetes, j.report.Target.Version}},
+			percentiles(j.report)...)...)
 	}
 }
 
 // caseProperties returns the properties that describe a case.
-func (j *writer) caseProperties(r reports.Result) []propertyElement {
+func (j *writer) caseProperties(r reports.Case) []propertyElement {
 	set := []propertyElement{{propertyArea, r.Area}}
 	for _, id := range r.Behaviors {
 		set = append(set, propertyElement{propertyBehavior, id})
@@ -107,7 +108,7 @@ func (j *writer) caseProperties(r reports.Result) []propertyElement {
 }
 
 // level returns the strictest level of the behaviors that a case covers.
-func (j *writer) level(r reports.Result) format.Level {
+func (j *writer) level(r reports.Case) format.Level {
 	for _, level := range []format.Level{format.Must, format.Should, format.May} {
 		if slices.ContainsFunc(r.Behaviors, func(id string) bool { return j.levels[id] == level }) {
 			return level
@@ -118,7 +119,7 @@ func (j *writer) level(r reports.Result) format.Level {
 
 // latency returns the duration of a case and of its slowest request. It returns nothing for cases
 // that were not run.
-func latency(r reports.Result) []propertyElement {
+func latency(r reports.Case) []propertyElement {
 	if r.Outcome == reports.NotRun {
 		return nil
 	}
@@ -134,7 +135,7 @@ func latency(r reports.Result) []propertyElement {
 // durations of its cases.
 func percentiles(r reports.Report) []propertyElement {
 	var times []time.Duration
-	for _, result := range r.Results {
+	for _, result := range r.Cases {
 		if result.Outcome != reports.NotRun {
 			times = append(times, result.Duration)
 		}

@@ -87,18 +87,15 @@ func TestGitHubReader(t *testing.T) {
 	const file = "fixtures/matching-rules/operations.yaml"
 	for id, want := range map[string]seen{
 		"create":  {status: "passed", line: 12},
-		"update":  {status: "failed", line: 31, text: "webhook.match.scope.namespaced: label first is missing"},
+		"update":  {status: "failed", line: 31, text: "webhook.match.scope.namespaced: steps[1].expect.object.metadata.labels: label first is missing"},
 		"exec":    {status: "skipped", line: 40},
 		"delete":  {status: "skipped", line: 50},
-		"connect": {status: "failed", line: 60, text: "webhook.order.by-name: connection refused"},
+		"connect": {status: "failed", line: 60, text: "webhook.order.by-name: setup[1]: connection refused"},
 	} {
 		got := cases[file+".matching-rules/operations/"+id]
 		if got.status != want.status || got.line != want.line || got.text != want.text {
 			t.Errorf("%s: got %+v, want %+v", id, got, want)
 		}
-	}
-	if got := cases["verdict.verdict"]; got.status != "failed" {
-		t.Errorf("the verdict: got %+v", got)
 	}
 }
 
@@ -121,7 +118,7 @@ func TestTestGridReader(t *testing.T) {
 	for name, want := range map[string]map[string]float64{
 		"matching-rules.matching-rules/operations/update": {"duration-seconds": 0.01, "slowest-request-seconds": 0.001},
 		"matching-rules.matching-rules/operations/exec":   {}, // it was not run
-		"verdict.verdict": {"duration-seconds": 83, "case-p50-seconds": 0.01, "case-p90-seconds": 0.01,
+		"run.run": {"duration-seconds": 83, "case-p50-seconds": 0.01, "case-p90-seconds": 0.01,
 			"case-p99-seconds": 0.01, "case-p100-seconds": 0.01},
 	} {
 		if diff := cmp.Diff(want, cases[name].metrics); diff != "" {
@@ -132,9 +129,9 @@ func TestTestGridReader(t *testing.T) {
 
 func TestPercentiles(t *testing.T) {
 	of := func(milliseconds ...int) reports.Report {
-		r := reports.Report{Start: samples.Start, End: samples.Start.Add(time.Second)}
+		r := reports.New(reports.Result{Start: samples.Start, End: samples.Start.Add(time.Second)})
 		for _, ms := range milliseconds {
-			r.Results = append(r.Results, reports.Result{
+			r.Cases = append(r.Cases, reports.Case{
 				Outcome: reports.Pass, Duration: time.Duration(ms) * time.Millisecond})
 		}
 		return r

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
@@ -30,15 +32,15 @@ type (
 		Suites   []suiteElement `xml:"testsuite"`
 	}
 	suiteElement struct {
-		Name       string            `xml:"name,attr"`
-		Tests      int               `xml:"tests,attr"`
-		Failures   int               `xml:"failures,attr"`
-		Errors     int               `xml:"errors,attr"`
-		Skipped    int               `xml:"skipped,attr"`
-		Time       string            `xml:"time,attr"`
-		Timestamp  string            `xml:"timestamp,attr"`
-		Properties []propertyElement `xml:"properties>property"`
-		Cases      []caseElement     `xml:"testcase"`
+		Name       string             `xml:"name,attr"`
+		Tests      int                `xml:"tests,attr"`
+		Failures   int                `xml:"failures,attr"`
+		Errors     int                `xml:"errors,attr"`
+		Skipped    int                `xml:"skipped,attr"`
+		Time       string             `xml:"time,attr"`
+		Timestamp  string             `xml:"timestamp,attr"`
+		Properties *propertiesElement `xml:"properties"`
+		Cases      []caseElement      `xml:"testcase"`
 	}
 	propertyElement struct {
 		Name  string `xml:"name,attr"`
@@ -78,27 +80,31 @@ const (
 	messageLimit = 139
 	// bodyLimit is the maximum length in bytes of a request or response body in system-out.
 	bodyLimit = 8 << 10
-	// verdictName is the name of the test case that represents the verdict.
-	verdictName = "verdict"
+	// runName is the name of the test case that stands for the run itself.
+	runName = "run"
 	// classPrefix is the beginning of every class name.
 	classPrefix = "gatehouse"
 )
 
-// Write writes the report as a JUnit XML file for Jenkins, GitLab, TestGrid and others. It has
-// a suite for each area and a test case for each result. The first test case is named verdict: it
-// has a failure if the exit status is 1, and an error if the exit status is 3. Known failures are
-// skipped test cases. Flavors add details that only one reader knows.
+// Write writes the report as a JUnit XML file for Jenkins, GitLab, TestGrid and others. It has a test
+// case for each selected case, for each other finding, for each item that was not checked, and for each
+// other item without a finding. Warnings, gaps and what the baseline accepts are skipped, unless they
+// fail the run. The first test case is named run: it has an error if the run gives no answer and no case
+// says why. Flavors add details that only one reader knows.
 func Write(w io.Writer, r reports.Report, o Options) error {
-	j := &writer{report: r, options: o, statements: layout.Statements(r), levels: map[string]format.Level{},
-		names: uniqueNames{}}
-	for _, b := range r.Behaviors {
+	j := &writer{report: r, options: o, levels: map[string]format.Level{}, names: uniqueNames{}}
+	for _, b := range layout.LedgerOf(r).Behaviors {
 		j.levels[b.ID] = b.Level
 	}
+	entries := layout.Entries(r)
 	out := suitesElement{Name: classPrefix, Time: seconds(r.End.Sub(r.Start))}
-	out.Suites = append(out.Suites, j.verdictSuite())
-	for _, area := range r.Areas {
-		if s, ok := j.areaSuite(area); ok {
-			out.Suites = append(out.Suites, s)
+	out.Suites = slices.Concat([]suiteElement{j.runSuite(entries)}, j.caseSuites(entries))
+	for _, part := range []struct {
+		name  string
+		cases []caseElement
+	}{{"findings", j.findings(entries)}, {"gaps", j.gaps()}, {"checked", j.checked(entries)}} {
+		if len(part.cases) > 0 {
+			out.Suites = append(out.Suites, j.newSuite(part.name, r.Start, part.cases, 0))
 		}
 	}
 	for _, s := range out.Suites {
@@ -116,58 +122,133 @@ func Write(w io.Writer, r reports.Report, o Options) error {
 
 // writer holds what the suites and cases of one file need.
 type writer struct {
-	report     reports.Report
-	options    Options
-	statements map[string]string
-	levels     map[string]format.Level
-	names      uniqueNames
+	report  reports.Report
+	options Options
+	levels  map[string]format.Level
+	names   uniqueNames
 }
 
-// verdictSuite returns the suite with the test case for the verdict. Its properties describe the
-// run.
-func (j *writer) verdictSuite() suiteElement {
+// newTest returns a test case that has passed.
+func (j *writer) newTest(class, name string) caseElement {
+	return caseElement{
+		ClassName: className(class), Name: j.names.unique(cmp.Or(layout.Line(name), "case")), Time: seconds(0),
+	}
+}
+
+func newProblem(kind, message string, details layout.Text) *problemElement {
+	message = cmp.Or(layout.Line(message), kind)
+	return &problemElement{
+		Message: layout.Cut(message, messageLimit), Type: kind, Text: escaped(message + "\n" + details.String()),
+	}
+}
+
+// runSuite returns the suite with the test case for the run. It has the verdict and the notes.
+func (j *writer) runSuite(entries []layout.Entry) suiteElement {
 	r := j.report
-	c := caseElement{ClassName: classPrefix + "." + verdictName, Name: j.names.unique(verdictName), Time: seconds(0)}
-	problem := &problemElement{
-		Message: layout.Cut(layout.Line(layout.VerdictLine(r)), messageLimit),
-		Type:    verdictName,
-		Text:    escaped(layout.VerdictText(r).String()),
+	c := j.newTest(runName, runName)
+	var text layout.Text
+	for _, e := range entries {
+		if e.Label == layout.Note {
+			text.Add(layout.Plain, 0, "%s %s %s", e.Label, e.Rule, e.OneLine())
+		}
 	}
-	switch r.ExitStatus {
-	case 0:
-		c.SystemOut = systemOut(layout.VerdictText(r))
-	case 1:
-		c.Failure = problem
-	default:
-		c.Error = problem
+	text.Add(layout.Plain, 0, "%s\n%s", strings.Join(layout.Effort(r), "\n"), r.Summary)
+	c.SystemOut = systemOut(text)
+	isError := func(e layout.Entry) bool { return e.Label == layout.Error }
+	if problem := r.Problem(); r.Error != "" || problem != "" && !slices.ContainsFunc(entries, isError) {
+		c.Error = newProblem("environment", problem, nil)
 	}
-	j.addFlavorToVerdict(&c)
-	s := newSuite(verdictName, r.Start, []caseElement{c}, 0)
-	s.Properties = append(properties(
-		propertyElement{"verdict", string(r.Verdict)},
-		propertyElement{"exit-status", strconv.Itoa(r.ExitStatus)},
-		propertyElement{"gatehouse-version", r.Suite},
-		propertyElement{"target", r.Target.Name},
-		propertyElement{"kubernetes-version", r.Target.Version},
-		propertyElement{"server", r.Target.Server},
-		propertyElement{"server-flags", strings.Join(r.Target.Flags, " ")},
-		propertyElement{"selection", r.Selection.String()},
-		propertyElement{"interrupted", r.Interrupted},
-	), policyProperties(r.PolicyTests)...)
-	return s
+	j.addFlavorToRun(&c)
+	return j.newSuite(runName, r.Start, []caseElement{c}, 0, append([]propertyElement{
+		{"verdict", string(r.Verdict)},
+		{"exit-status", strconv.Itoa(r.ExitStatus)},
+		{"gatehouse-version", r.Suite},
+		{"server", r.Target.Server},
+		{"server-flags", strings.Join(r.Target.Flags, " ")},
+		{"selection", r.Selection.String()},
+	}, coverageProperties(r.Coverage)...)...)
 }
 
-// policyProperties returns the expression coverage of policy tests: in total and for each
-// expression.
-func policyProperties(t *reports.PolicyTests) []propertyElement {
-	if t == nil || len(t.Policies) == 0 {
+// findings returns a test case for each failure and each warning that is not about a case.
+func (j *writer) findings(entries []layout.Entry) (cases []caseElement) {
+	for _, e := range entries {
+		if e.Result == nil && e.Level != reports.LevelNote {
+			c := j.newTest(e.Rule, e.Key)
+			j.addEntry(&c, e)
+			cases = append(cases, c)
+		}
+	}
+	return cases
+}
+
+// addEntry gives a test case the outcome of an entry.
+func (j *writer) addEntry(c *caseElement, e layout.Entry) {
+	message := e.OneLine()
+	if e.Result != nil { // the test case has its name
+		message = strings.TrimPrefix(strings.Join(e.Result.Behaviors[:min(1, len(e.Behaviors))], "")+": "+e.Message, ": ")
+	}
+	switch {
+	case e.Label == layout.Error:
+		c.Error = newProblem("environment", message, e.Text())
+	case e.Fails:
+		c.Failure = newProblem(cmp.Or(layout.Line(e.Rule), "finding"), message, e.Text())
+	case e.Label == layout.Accepted:
+		c.Skipped = newProblem("accepted", "accepted: "+e.Accepted, e.Text())
+	default:
+		c.Skipped = newProblem("warning", "warning: "+message, e.Text())
+	}
+	j.addPlace(c, e.Position, e.Saved)
+}
+
+// gaps returns a test case for each gap that is not about a case.
+func (j *writer) gaps() (cases []caseElement) {
+	for _, gap := range j.report.Gaps {
+		if slices.ContainsFunc(gap.Items, func(item reports.Item) bool { return item.Kind != reports.KindCase }) {
+			c := j.newTest(reports.GapRule().ID, gap.Key)
+			j.addGap(&c, gap)
+			cases = append(cases, c)
+		}
+	}
+	return cases
+}
+
+// addGap skips a test case, or fails it if the gap fails the run.
+func (j *writer) addGap(c *caseElement, gap reports.Gap) {
+	var text layout.Text
+	text.Add(layout.Plain, 0, "%s\n%s", layout.GapGroup{Items: gap.Items}.Heading(len(gap.Items)), gap.Remedy)
+	problem := newProblem(reports.GapRule().ID, "not checked: "+gap.Reason, text)
+	if j.report.Strict && gap.Accepted == "" && j.report.ExitStatus == 1 {
+		c.Failure, c.Skipped = problem, nil
+	} else {
+		c.Skipped = problem
+	}
+}
+
+// checked returns a test case for each item without a finding, except those that have a section.
+func (j *writer) checked(entries []layout.Entry) (cases []caseElement) {
+	withFinding := sets.New[reports.Item]()
+	for _, e := range entries {
+		if e.Level != reports.LevelNote {
+			withFinding.Insert(e.Item, reports.Item{Kind: reports.KindRule, Name: e.Rule})
+		}
+	}
+	for _, item := range j.report.Checked {
+		if !layout.HasSection(item) && !withFinding.Has(item.WithoutCount()) {
+			cases = append(cases, j.newTest(string(item.Kind), item.String()))
+		}
+	}
+	return cases
+}
+
+// coverageProperties returns the expression coverage: in total and for each expression.
+func coverageProperties(policies []reports.PolicyCoverage) []propertyElement {
+	if len(policies) == 0 {
 		return nil
 	}
-	covered, all := t.Covered()
-	found := []propertyElement{{"expression-coverage", fmt.Sprintf("%d%%: %d of %d outcomes",
-		reports.CoveragePercent(covered, all),
-		covered, all)}}
-	for _, p := range t.Policies {
+	covered, all := reports.Covered(policies)
+	total := fmt.Sprintf("%d%%: %d of %d outcomes", reports.CoveragePercent(covered, all), covered, all)
+	found := []propertyElement{{"expression-coverage", total}}
+	for _, p := range policies {
 		for _, e := range p.Expressions {
 			name := strings.Join([]string{"expression", p.Kind, p.Name, strings.TrimPrefix(e.Path, "spec.")}, "/")
 			value := e.Tally()
@@ -178,63 +259,100 @@ func policyProperties(t *reports.PolicyTests) []propertyElement {
 				layout.Position(p.File, e.Line))})
 		}
 	}
-	return properties(found...)
+	return found
 }
 
-// properties returns the properties that have a value, cleaned.
-func properties(all ...propertyElement) []propertyElement {
+// properties returns the properties that have a value, cleaned, or nil if there are none.
+func properties(all ...propertyElement) *propertiesElement {
 	var set []propertyElement
 	for _, p := range all {
-		if p.Value = layout.Line(p.Value); p.Value != "" {
+		p.Value = layout.Line(p.Value)
+		if p.Value != "" {
 			set = append(set, p)
 		}
 	}
-	return set
+	if len(set) == 0 {
+		return nil
+	}
+	return &propertiesElement{set}
 }
 
-// areaSuite returns the suite of an area. ok is false if the area has no cases.
-func (j *writer) areaSuite(area reports.Area) (suite suiteElement, ok bool) {
-	r := j.report
-	var cases []caseElement
-	var sum time.Duration
-	var start time.Time
-	for _, result := range r.Results {
-		if result.Area != area.ID {
+// caseSuites returns a suite for each area with selected cases.
+func (j *writer) caseSuites(entries []layout.Entry) (suites []suiteElement) {
+	entryOf, gapOf := map[string]layout.Entry{}, map[string]reports.Gap{} // by the id of the case
+	for _, e := range entries {
+		if e.Result != nil {
+			entryOf[e.Case] = e
+		}
+	}
+	for _, gap := range j.report.Gaps {
+		for _, item := range gap.Items {
+			if item.Kind == reports.KindCase {
+				gapOf[item.Name] = gap
+			}
+		}
+	}
+	var areas []string
+	tests, results := map[string][]caseElement{}, map[string][]reports.Case{}
+	for _, r := range j.report.Cases {
+		if r.Cause == reports.CauseDeselected {
 			continue
 		}
+		c := j.newCase(r)
+		if e, hasEntry := entryOf[r.ID]; hasEntry {
+			j.addEntry(&c, e)
+		} else if gap, hasGap := gapOf[r.ID]; hasGap {
+			j.addGap(&c, gap)
+		}
+		if tests[r.Area] == nil {
+			areas = append(areas, r.Area)
+		}
+		tests[r.Area], results[r.Area] = append(tests[r.Area], c), append(results[r.Area], r)
+	}
+	for _, area := range areas {
+		suites = append(suites, j.areaSuite(area, tests[area], results[area]))
+	}
+	return suites
+}
+
+func (j *writer) areaSuite(id string, tests []caseElement, results []reports.Case) suiteElement {
+	r := j.report
+	var sum time.Duration
+	var start time.Time
+	for _, result := range results {
 		if start.IsZero() || !result.Start.IsZero() && result.Start.Before(start) {
 			start = result.Start
 		}
 		sum += max(result.Duration, 0)
-		cases = append(cases, j.newCase(result))
 	}
-	if len(cases) == 0 {
-		return suiteElement{}, false
+	var own []propertyElement
+	for _, area := range layout.LedgerOf(r).Areas {
+		if area.ID == id {
+			b := area.BehaviorCounts
+			own = []propertyElement{
+				{"title", area.Title},
+				{"behaviors-held", strconv.Itoa(b.Held)},
+				{"behaviors-failed", strconv.Itoa(b.Failed)},
+				{"behaviors-unproven", strconv.Itoa(b.Unproven)},
+				{"behaviors-not-applicable", strconv.Itoa(b.NotApplicable)},
+			}
+		}
 	}
-	if start.IsZero() {
-		start = r.Start
-	}
-	s := newSuite(cmp.Or(layout.Line(area.ID), "cases"), start, cases, sum)
-	b := area.BehaviorCounts
-	s.Properties = properties(
-		propertyElement{"title", area.Title},
-		propertyElement{"target", r.Target.Name},
-		propertyElement{"kubernetes-version", r.Target.Version},
-		propertyElement{"behaviors-held", strconv.Itoa(b.Held)},
-		propertyElement{"behaviors-failed", strconv.Itoa(b.Failed)},
-		propertyElement{"behaviors-unproven", strconv.Itoa(b.Unproven)},
-		propertyElement{"behaviors-not-applicable", strconv.Itoa(b.NotApplicable)},
-	)
-	return s, true
+	return j.newSuite(cmp.Or(layout.Line(id), "cases"), cmp.Or(start, r.Start), tests, sum, own...)
 }
 
-func newSuite(name string, start time.Time, cases []caseElement, sum time.Duration) suiteElement {
+// newSuite returns a suite with the properties of the target, and its own.
+func (j *writer) newSuite(
+	name string, start time.Time, cases []caseElement, sum time.Duration, own ...propertyElement,
+) suiteElement {
+	target := []propertyElement{{"target", j.report.Target.Name}, {"kubernetes-version", j.report.Target.Version}}
 	s := suiteElement{
-		Name:      name,
-		Tests:     len(cases),
-		Time:      seconds(sum),
-		Timestamp: start.UTC().Format("2006-01-02T15:04:05"),
-		Cases:     cases,
+		Name:       name,
+		Tests:      len(cases),
+		Time:       seconds(sum),
+		Timestamp:  start.UTC().Format("2006-01-02T15:04:05"),
+		Properties: properties(append(target, own...)...),
+		Cases:      cases,
 	}
 	for _, c := range cases {
 		switch {
@@ -249,36 +367,15 @@ func newSuite(name string, start time.Time, cases []caseElement, sum time.Durati
 	return s
 }
 
-func (j *writer) newCase(r reports.Result) caseElement {
-	c := caseElement{
-		ClassName: className(r.ID),
-		Name:      j.names.unique(cmp.Or(layout.Line(r.ID), "case")),
-		Time:      seconds(r.Duration),
-		SystemOut: systemOut(append(retries(r), transcript(r)...)),
-	}
-	problem := func(kind string) *problemElement {
-		return &problemElement{
-			Message: layout.Cut(layout.Summary(r), messageLimit),
-			Type:    kind,
-			Text:    escaped(layout.Summary(r) + "\n" + layout.Details(r, j.statements).String()),
-		}
-	}
+// newCase returns the test case for a case, without its failure or error.
+func (j *writer) newCase(r reports.Case) caseElement {
+	c := j.newTest(path.Dir(r.ID), r.ID)
+	c.Time, c.SystemOut = seconds(r.Duration), systemOut(append(retries(r), transcript(r)...))
 	switch r.Outcome {
 	case reports.Pass:
-		c.SystemOut = systemOut(slices.Concat(retries(r), layout.WordingNotes(r), layout.Decisions(r),
-			layout.SkippedSteps(r)))
-	case reports.Fail:
-		c.Failure = problem("expectation")
-		c.Failure.Text += escaped(layout.RerunText(j.report, r).String())
-	case reports.KnownFail:
-		c.Skipped = problem("known-failure")
-	case reports.Warn:
-		c.Skipped = problem("warning")
+		c.SystemOut = systemOut(slices.Concat(retries(r), layout.Decisions(r), layout.SkippedSteps(r)))
 	case reports.NotRun:
-		c.Skipped = problem("not-run")
-	default:
-		c.Error = problem("environment")
-		c.Error.Text += escaped(layout.RerunText(j.report, r).String())
+		c.Skipped = newProblem("not-run", "not run: "+r.NotRunReason(), nil)
 	}
 	j.addFlavor(&c, r)
 	return c
@@ -298,10 +395,9 @@ func escaped(s string) string { return xmlEscapes.Replace(s) }
 
 var xmlEscapes = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 
-// className returns the class name of a case: "gatehouse" and the path of the fixture file,
-// separated by dots.
+// className returns a class name: "gatehouse" and the parts of a path or an id, separated by dots.
 func className(id string) string {
-	parts := strings.FieldsFunc(layout.Line(path.Dir(id)),
+	parts := strings.FieldsFunc(layout.Line(id),
 		func(r rune) bool { return r == '/' || r == '.' || r == ' ' })
 	if len(parts) == 0 {
 		parts = []string{"cases"}
@@ -326,7 +422,7 @@ func (u uniqueNames) unique(name string) string {
 }
 
 // retries lists the errors after which a case was run again.
-func retries(r reports.Result) layout.Text {
+func retries(r reports.Case) layout.Text {
 	var t layout.Text
 	for _, retry := range r.Retries {
 		t.Add(layout.Plain, 0, "retried after an error in %s: %s", retry.Step, retry.Message)
@@ -335,7 +431,7 @@ func retries(r reports.Result) layout.Text {
 }
 
 // transcript lists the requests of a case with all bodies, webhook calls and decisions.
-func transcript(r reports.Result) layout.Text {
+func transcript(r reports.Case) layout.Text {
 	var t layout.Text
 	for _, s := range r.Transcript {
 		t.Add(layout.Plain, 0, "%s", layout.RequestLine(s))

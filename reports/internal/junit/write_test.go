@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/xml"
 	"fmt"
+	"path"
 	"strconv"
 	"strings"
 	"testing"
@@ -38,16 +39,6 @@ func writeWith(t *testing.T, r reports.Report, o Options) (*node, []byte) {
 func TestGolden(t *testing.T) {
 	_, data := write(t, reports.New(samples.BadRun()))
 	samples.Golden(t, "junit.xml", data)
-}
-
-func TestVerdictOfWebhookCheck(t *testing.T) {
-	_, data := write(t, reports.New(samples.WebhookRun()))
-	for _, want := range []string{`<failure message="failed: 1 bug, 1 warning" type="verdict">`,
-		`<property name="verdict" value="not conformant">`} {
-		if !strings.Contains(string(data), want) {
-			t.Errorf("the file lacks %q:\n%s", want, data)
-		}
-	}
 }
 
 func TestDialect(t *testing.T) {
@@ -104,8 +95,10 @@ func TestCounts(t *testing.T) {
 					t.Errorf("%s is %s, but there are %d", count, root.attrs[count], whole[count])
 				}
 			}
-			if whole["tests"] != len(run.Results)+1 {
-				t.Errorf("%d cases for %d results and the verdict", whole["tests"], len(run.Results))
+			// The exit status and the dashboard must agree.
+			status := reports.New(run).ExitStatus
+			if (whole["failures"] > 0) != (status == 1) || status != 1 && (whole["errors"] > 0) != (status == 3) {
+				t.Errorf("the exit status is %d, but the counts are %v", status, whole)
 			}
 		})
 	}
@@ -114,8 +107,9 @@ func TestCounts(t *testing.T) {
 // TestReaders checks that Jenkins, GitLab and TestGrid read every outcome correctly, each case
 // under its own name.
 func TestReaders(t *testing.T) {
+	const accepted reports.Outcome = "accepted by the baseline"
 	ids := map[string]reports.Outcome{"create": reports.Pass, "update": reports.Fail, "exec": reports.NotRun,
-		"delete": reports.KnownFail, "connect": reports.Error}
+		"delete": accepted, "connect": reports.Error}
 	class := "gatehouse.matching-rules.operations"
 	for name, reader := range map[string]struct {
 		read   func(*node) (map[string]seen, []string)
@@ -125,17 +119,17 @@ func TestReaders(t *testing.T) {
 		"Jenkins": {
 			readAsJenkins, func(suite, class, name string) string { return class + "." + name },
 			map[reports.Outcome]string{reports.Pass: "passed", reports.Fail: "failed", reports.Error: "failed",
-				reports.KnownFail: "skipped", reports.NotRun: "skipped"},
+				accepted: "skipped", reports.NotRun: "skipped"},
 		},
 		"GitLab": {
 			readAsGitLab, func(suite, class, name string) string { return suite + "_" + class + "_" + name },
 			map[reports.Outcome]string{reports.Pass: "passed", reports.Fail: "failed", reports.Error: "error",
-				reports.KnownFail: "skipped", reports.NotRun: "skipped"},
+				accepted: "skipped", reports.NotRun: "skipped"},
 		},
 		"TestGrid": {
 			readAsTestGrid, func(suite, class, name string) string { return suite + "." + name },
 			map[reports.Outcome]string{reports.Pass: "passed", reports.Fail: "failed", reports.Error: "failed",
-				reports.KnownFail: "skipped", reports.NotRun: "skipped"},
+				accepted: "skipped", reports.NotRun: "skipped"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -144,15 +138,15 @@ func TestReaders(t *testing.T) {
 			for _, f := range faults {
 				t.Error(f)
 			}
-			if len(cases) != len(ids)+1 {
-				t.Errorf("%d cases, want %d", len(cases), len(ids)+1)
+			if len(cases) != len(ids)+2 {
+				t.Errorf("%d cases, want %d, the run and a gap", len(cases), len(ids))
 			}
 			for id, outcome := range ids {
 				got, ok := cases[reader.key("matching-rules", class, "matching-rules/operations/"+id)]
 				if !ok || got.status != reader.status[outcome] {
 					t.Errorf("%s (%s): got status %q, want %q", id, outcome, got.status, reader.status[outcome])
 				}
-				if outcome != reports.Pass && !strings.HasPrefix(got.text, "webhook.") {
+				if (outcome == reports.Fail || outcome == reports.Error) && !strings.HasPrefix(got.text, "webhook.") {
 					t.Errorf("%s: the text %q does not begin with the behavior", id, got.text)
 				}
 				if got.attachment != "" {
@@ -162,8 +156,8 @@ func TestReaders(t *testing.T) {
 					t.Errorf("%s: took %f s", id, got.seconds)
 				}
 			}
-			if got := cases[reader.key("verdict", "gatehouse.verdict", "verdict")]; got.status != "failed" {
-				t.Errorf("the verdict is %q", got.status)
+			if got := cases[reader.key("run", "gatehouse.run", "run")]; got.status != "passed" {
+				t.Errorf("a failure counts twice: the run is %q", got.status)
 			}
 		})
 	}
@@ -186,8 +180,8 @@ func TestNames(t *testing.T) {
 	for name, read := range map[string]func(*node) (map[string]seen, []string){"Jenkins": readAsJenkins,
 		"GitLab": readAsGitLab, "TestGrid": readAsTestGrid} {
 		cases, faults := read(root)
-		if len(cases) != len(run.Results)+1 || len(faults) > 0 {
-			t.Errorf("%s: %d cases, want %d; faults %q", name, len(cases), len(run.Results)+1, faults)
+		if len(cases) != len(names) || len(faults) > 0 {
+			t.Errorf("%s: %d cases, want %d; faults %q", name, len(cases), len(names), faults)
 		}
 		for key, c := range cases {
 			if c.attachment != "" {
@@ -197,48 +191,41 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// TestVerdict checks that the test case named verdict has a failure only if the exit status is
-// 1, and an error only if it is 3.
-func TestVerdict(t *testing.T) {
-	known := samples.BadRun()
-	known.Results = append(samples.Passing()[1:], known.Results[1])
-	errored := samples.Run(samples.Passing()...)
-	errored.Results[0].Outcome = reports.Error
-	runs := samples.Runs()
-	for name, tc := range map[string]struct {
-		run  reports.Run
-		want map[string]int
+// TestOutcomes checks which test cases there are, and that a failure counts once.
+func TestOutcomes(t *testing.T) {
+	strict := samples.WebhookRun()
+	strict.Strict = true
+	cases := samples.Passing()
+	cases[2].Outcome, cases[2].Cause = reports.NotRun, reports.CauseDeselected
+	const failures = "run; contract.answers create failure; contract.answers update failure; "
+	for name, tt := range map[string]struct {
+		run  reports.Result
+		want string
 	}{
-		"conformant":                     {runs["conformant"], map[string]int{}},
-		"conformant with known failures": {known, map[string]int{}},
-		"partial":                        {runs["partial"], map[string]int{}},
-		"not conformant":                 {runs["not conformant"], map[string]int{"failure": 1}},
-		"interrupted":                    {runs["interrupted"], map[string]int{"error": 1}},
-		"nothing":                        {runs["nothing"], map[string]int{"error": 1}},
-		"an error":                       {errored, map[string]int{"error": 1}},
-		"a contradiction":                {runs["hostile"], map[string]int{"error": 1}},
+		"findings": {samples.WebhookRun(), failures + "contract.timeout skipped; contract.answers delete skipped; " +
+			"gap webhook a.example.com skipped; gap webhook b.example.com skipped; rule contract.idempotent"},
+		"strict": {strict, failures + "contract.timeout failure; contract.answers delete skipped; " +
+			"gap webhook a.example.com failure; gap webhook b.example.com failure; rule contract.idempotent"},
+		"a selection": {samples.Selected(reports.Selection{Focus: "operations"}, cases...),
+			"run; matching-rules/operations/create; matching-rules/operations/namespaced"},
+		"nothing": {reports.Result{}, "run error"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			report := reports.New(tc.run)
-			root, _ := write(t, report)
-			c := root.child("testsuite").child("testcase")
-			if c.attrs["name"] != "verdict" {
-				t.Fatalf("the first case is %q", c.attrs["name"])
-			}
-			got := map[string]int{}
-			for _, element := range []string{"failure", "error", "skipped"} {
-				if p := c.child(element); p != nil {
-					got[element]++
-					if !strings.HasPrefix(p.attrs["message"], string(report.Verdict)+": ") ||
-						!strings.Contains(p.text, "verdict: "+string(report.Verdict)) {
-						t.Errorf("neither %q nor %q says why", p.attrs["message"], p.text)
+		root, _ := write(t, reports.New(tt.run))
+		var got []string
+		for _, suite := range root.all("testsuite") {
+			for _, c := range suite.all("testcase") {
+				text := c.attrs["name"]
+				for _, element := range []string{"failure", "error", "skipped"} {
+					if c.child(element) != nil {
+						text += " " + element
 					}
 				}
+				got = append(got, text)
 			}
-			if diff := cmp.Diff(tc.want, got); diff != "" {
-				t.Errorf("exit status %d (-want +got):\n%s", report.ExitStatus, diff)
-			}
-		})
+		}
+		if diff := cmp.Diff(strings.Split(tt.want, "; "), got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
 	}
 }
 
@@ -253,7 +240,8 @@ func TestTimestamps(t *testing.T) {
 	alone.ID, alone.Area = "invocation-order/names/alone", "invocation-order"
 	root, _ := write(t, reports.New(samples.Run(unstarted, late, early, alone)))
 	for _, suite := range root.all("testsuite") {
-		want := map[string]string{"verdict": "2026-03-01T12:00:00", "matching-rules": "2026-03-01T12:00:05",
+		want := map[string]string{"run": "2026-03-01T12:00:00", "gaps": "2026-03-01T12:00:00",
+			"matching-rules":   "2026-03-01T12:00:05",
 			"invocation-order": "2026-03-01T12:00:00"}[suite.attrs["name"]]
 		if got := suite.attrs["timestamp"]; got != want {
 			t.Errorf("%s: got %s, want %s", suite.attrs["name"], got, want)
@@ -270,14 +258,14 @@ func TestClassName(t *testing.T) {
 		"":                                 "gatehouse.cases",
 		"../x y/z":                         "gatehouse.x.y",
 	} {
-		if got := className(id); got != want {
+		if got := className(path.Dir(id)); got != want {
 			t.Errorf("%q: got %q, want %q", id, got, want)
 		}
 	}
 }
 
 func TestPolicyProperties(t *testing.T) {
-	root, _ := write(t, reports.New(samples.PolicyRun(0)))
+	root, _ := write(t, reports.New(samples.PolicyRun()))
 	found := map[string]string{}
 	for _, p := range root.all("testsuite")[0].child("properties").all("property") {
 		found[p.attrs["name"]] = p.attrs["value"]

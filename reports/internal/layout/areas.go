@@ -39,7 +39,7 @@ func AreaTable(all []reports.Report) (rows []AreaRow, total AreaRow) {
 	}
 	total = AreaRow{Title: "Total"}
 	for _, r := range all {
-		total.Cells = append(total.Cells, NewAreaCell(r.Total))
+		total.Cells = append(total.Cells, NewAreaCell(LedgerOf(r).Total))
 	}
 	return rows, total
 }
@@ -49,7 +49,7 @@ func AreasOfAll(all []reports.Report) []format.Area {
 	var areas []format.Area
 	seen := map[string]bool{}
 	for _, r := range all {
-		for _, a := range r.Areas {
+		for _, a := range LedgerOf(r).Areas {
 			if !seen[a.ID] {
 				seen[a.ID] = true
 				areas = append(areas, a.Area)
@@ -61,11 +61,12 @@ func AreasOfAll(all []reports.Report) []format.Area {
 
 // AreaCounts returns the counts of an area in a report. They are zero if the report does not have the area.
 func AreaCounts(r reports.Report, area string) reports.Counts {
-	i := slices.IndexFunc(r.Areas, func(a reports.Area) bool { return a.ID == area })
+	areas := LedgerOf(r).Areas
+	i := slices.IndexFunc(areas, func(a reports.Area) bool { return a.ID == area })
 	if i < 0 {
 		return reports.Counts{}
 	}
-	return r.Areas[i].Counts
+	return areas[i].Counts
 }
 
 // NoCases replaces the count in areas without cases.
@@ -84,8 +85,6 @@ func NewAreaCell(c reports.Counts) AreaCell {
 	}{
 		{c.CaseCounts.Fail, "failed"},
 		{c.CaseCounts.Error, "with an error"},
-		{c.CaseCounts.Warn, "with a warning"},
-		{c.CaseCounts.KnownFail, "known to fail"},
 		{c.CaseCounts.NotRun, "not run"},
 	} {
 		if part.n > 0 {
@@ -135,40 +134,25 @@ func RunNames(all []reports.Report) []string {
 func Subjects(all []reports.Report) []string {
 	subjects := make([]string, len(all))
 	for i, name := range RunNames(all) {
-		switch subject := Line(all[i].Subject()); {
-		case len(all) == 1:
-			subjects[i] = subject
-		case all[i].Kind == reports.KindConformance:
-			subjects[i] = "Admission of " + name
-		default:
-			subjects[i] = subject + " on " + name
+		subjects[i] = Line(all[i].Subject)
+		if server := ServerName(all[i].Target); strings.Contains(subjects[i], server) {
+			subjects[i] = strings.Replace(subjects[i], server, name, 1)
+		} else if len(all) > 1 {
+			subjects[i] += " on " + name
 		}
 	}
 	return subjects
 }
 
 // Heading returns the title for a page or summary of the reports.
-func Heading(all []reports.Report) string {
-	switch {
-	case all[0].Kind == reports.KindWebhook:
-		return "Gatehouse: webhook check"
-	case all[0].Kind == reports.KindComparison:
-		return "Gatehouse: comparison"
-	case all[0].Kind == reports.KindPolicy:
-		return "Gatehouse: policy tests"
-	case all[0].Kind == reports.KindPreflight:
-		return "Gatehouse: preflight check"
-	default:
-		return "Gatehouse: admission conformance"
-	}
-}
+func Heading(all []reports.Report) string { return Line("gatehouse " + all[0].Name) }
 
 // VerdictMark returns the CSS class of a verdict.
 func VerdictMark(v reports.Verdict) string {
 	switch {
 	case v.ExitStatus() != 0:
 		return "bad"
-	case v == reports.Partial:
+	case v == reports.VerdictPartial:
 		return "soft"
 	default:
 		return "good"
@@ -199,10 +183,4 @@ func BehaviorMark(v reports.BehaviorVerdict) string {
 	default:
 		return "none"
 	}
-}
-
-// ProblemOutcomes returns the outcomes of cases that reports describe in detail, in the order in
-// which they appear.
-func ProblemOutcomes() []reports.Outcome {
-	return []reports.Outcome{reports.Fail, reports.Error, reports.Warn, reports.KnownFail}
 }

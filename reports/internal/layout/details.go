@@ -1,36 +1,12 @@
 package layout
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
-
-// Summary returns one line on a case that did not pass. It begins with the first behavior that the
-// case covers.
-func Summary(r reports.Result) string {
-	what := cmp.Or(r.Reason, string(r.Outcome))
-	switch {
-	case r.Outcome == reports.NotRun:
-		what = "not run: " + r.NotRunReason()
-	case r.Outcome == reports.KnownFail:
-		what = "known failure: " + r.Reason
-	case r.Outcome == reports.Warn && len(r.Failures) > 0:
-		what = "warning: " + r.Failures[0].Message
-	case len(r.Failures) == 0:
-	case r.Outcome == reports.Error: // the last one is the error itself
-		what = r.Failures[len(r.Failures)-1].Message
-	default:
-		what = r.Failures[0].Message
-	}
-	if len(r.Behaviors) > 0 {
-		what = r.Behaviors[0] + ": " + what
-	}
-	return Line(what)
-}
 
 // Position returns the position of a line in a file as file:line, or only the file if the line is 0.
 func Position(file string, line int) string {
@@ -40,27 +16,16 @@ func Position(file string, line int) string {
 	return fmt.Sprintf("%s:%d", file, line)
 }
 
-// FailureLine returns the line of the first failure in the fixture, or the line of the case if no
-// failure has one.
-func FailureLine(r reports.Result) int {
-	for _, f := range r.Failures {
-		if f.Line > 0 {
-			return f.Line
-		}
-	}
-	return r.Line
-}
-
 // Details describes a case that did not pass: its position, the behaviors that it covers, and its
 // failures.
-func Details(r reports.Result, statements map[string]string) Text {
+func Details(r reports.Case, behaviors []string) Text {
 	var t Text
 	t.Add(Faint, 0, "%s", Position(r.File, r.Line))
 	if r.Title != "" {
 		t.Add(Plain, 0, "%s", r.Title)
 	}
-	for _, id := range r.Behaviors {
-		t.Add(Plain, 0, "behavior %s", strings.TrimSuffix(id+": "+statements[id], ": "))
+	for _, behavior := range behaviors {
+		t.Add(Plain, 0, "behavior %s", behavior)
 	}
 	if r.Reason != "" {
 		t.Add(Plain, 0, "reason: %s", r.Reason)
@@ -71,20 +36,8 @@ func Details(r reports.Result, statements map[string]string) Text {
 	return append(append(t, Decisions(r)...), SkippedSteps(r)...)
 }
 
-// WordingNotes returns a line for each text of a case whose wording differs from the fixture.
-func WordingNotes(r reports.Result) Text {
-	const limit = 300
-	var t Text
-	flat := func(s string) string { return Cut(Line(strings.Join(strings.Fields(s), " ")), limit) }
-	for _, f := range r.Wording {
-		t.Add(Plain, 0, "other wording at %s: got %s, want %s", Position(Line(r.File), f.Line), flat(f.Actual),
-			flat(f.Expected))
-	}
-	return slices.Compact(t) // several steps can share an expectation
-}
-
 // Decisions returns a line on what admission policies decided, or nothing if they decided nothing.
-func Decisions(r reports.Result) Text {
+func Decisions(r reports.Case) Text {
 	var t Text
 	if what := Rulings(r.Decided); what != "" {
 		t.Add(Plain, 0, "decided: %s", what)
@@ -92,27 +45,23 @@ func Decisions(r reports.Result) Text {
 	return t
 }
 
-func failureText(r reports.Result, f reports.Failure) Text {
+func failureText(r reports.Case, f reports.Failure) Text {
 	var t Text
-	path := strings.Trim(f.Step+"."+f.Path, ".")
-	if path != "" {
-		path += ": "
-	}
-	t.Add(Wrong, 0, "%s%s", path, f.Message)
+	t.Add(Wrong, 0, "%s", f)
 	if f.Line != 0 && f.Line != r.Line {
 		t.Add(Faint, 2, "%s", Position(r.File, f.Line))
 	}
-	t = append(t, Difference(f.Expected, f.Actual)...)
-	t = slices.Concat(t, Evidence(r, f), SavedFiles(f))
-	if f.Advice != "" {
-		t.Add(Plain, 2, "change: %s", f.Advice)
-	}
-	return t
+	return append(t, Difference(Expectation(f))...)
+}
+
+// Expectation returns the expected and the actual value of a failure.
+func Expectation(f reports.Failure) reports.Difference {
+	return reports.Difference{Names: [2]string{"expected", "actual"}, Values: [2]string{f.Expected, f.Actual}}
 }
 
 // Steps lists the requests of a case. It adds the warnings, webhook calls and decisions of the
 // failed steps and of the last step.
-func Steps(r reports.Result) Text {
+func Steps(r reports.Case) Text {
 	var t Text
 	for i, s := range r.Transcript {
 		t.Add(Plain, 2, "%s", RequestLine(s))
@@ -133,7 +82,7 @@ func RequestLine(s reports.Step) string {
 	if s.Code != 0 {
 		answer = fmt.Sprint(s.Code)
 	}
-	return fmt.Sprintf("%s %s -> %s", s.Step, s.Request, answer)
+	return strings.TrimSpace(fmt.Sprintf("%s %s -> %s", s.Step, s.Request, answer))
 }
 
 // AddEvents adds what happened during a step. Each body is cut off after limit bytes; 0 omits the
@@ -167,7 +116,7 @@ func (t *Text) addBody(indent int, name, body string, limit int) {
 }
 
 // SkippedSteps lists the skipped steps.
-func SkippedSteps(r reports.Result) Text {
+func SkippedSteps(r reports.Case) Text {
 	var t Text
 	for _, left := range r.LeftOut {
 		t.Add(Faint, 0, "left out: %s", left)
@@ -175,19 +124,10 @@ func SkippedSteps(r reports.Result) Text {
 	return t
 }
 
-// Statements returns the statements of the behaviors by id.
-func Statements(r reports.Report) map[string]string {
-	statements := make(map[string]string, len(r.Behaviors))
-	for _, b := range r.Behaviors {
-		statements[b.ID] = b.Statement
-	}
-	return statements
-}
-
-// ResultsByID returns the results of a report by the ids of their cases.
-func ResultsByID(r reports.Report) map[string]reports.Result {
-	all := make(map[string]reports.Result, len(r.Results))
-	for _, result := range r.Results {
+// CasesByID returns the cases of a report by their ids.
+func CasesByID(r reports.Report) map[string]reports.Case {
+	all := make(map[string]reports.Case, len(r.Cases))
+	for _, result := range r.Cases {
 		all[result.ID] = result
 	}
 	return all

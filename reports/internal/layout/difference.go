@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/pmezard/go-difflib/difflib"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // The maximum number of lines of an expected or actual value, and of bytes in each line.
@@ -14,22 +16,23 @@ const (
 	diffLineLimit = 4 << 10
 )
 
-// Difference compares an expected with an actual value. If one has several lines, it shows a
-// line-by-line diff.
-func Difference(expected, actual string) Text {
+// Difference compares two values. If both have several lines, it shows a line-by-line diff.
+func Difference(d reports.Difference) Text {
 	var t Text
-	a, b := ValueLines(expected), ValueLines(actual)
+	a, b := ValueLines(d.Values[0]), ValueLines(d.Values[1])
+	first, second := Line(d.Names[0]), Line(d.Names[1])
 	if len(a) <= 1 && len(b) <= 1 {
-		t.addValue(Removed, "expected: ", a)
-		t.addValue(Added, "actual:   ", b)
+		width := max(len(first), len(second)) + len(": ")
+		t.addValue(Removed, fmt.Sprintf("%-*s", width, first+":"), a)
+		t.addValue(Added, fmt.Sprintf("%-*s", width, second+":"), b)
 		return t
 	}
 	if len(a) == 0 || len(b) == 0 {
-		t.addValue(Removed, "expected:", a)
-		t.addValue(Added, "actual:", b)
+		t.addValue(Removed, first+":", a)
+		t.addValue(Added, second+":", b)
 		return t
 	}
-	t.Add(Faint, 2, "expected (-), actual (+):")
+	t.Add(Faint, 2, "%s (-), %s (+):", first, second)
 	const context = 3
 	for i, group := range difflib.NewMatcher(a, b).GetGroupedOpCodes(context) {
 		if i > 0 {

@@ -3,6 +3,8 @@ package layout
 import (
 	"strings"
 	"testing"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 func TestDifference(t *testing.T) {
@@ -20,15 +22,19 @@ func TestDifference(t *testing.T) {
 		},
 		"equal values": {"a\nb", "a\nb", "  expected (-), actual (+):\n"},
 	} {
-		if got := Difference(tc.expected, tc.actual).String(); got != tc.want {
+		if got := differenceOf(tc.expected, tc.actual).String(); got != tc.want {
 			t.Errorf("%s: got\n%s\nwant\n%s", name, got, tc.want)
 		}
 	}
 }
 
 func TestDifferenceOfLongLines(t *testing.T) {
-	got := Difference(strings.Repeat("x", 1<<20), "y")
+	got := differenceOf(strings.Repeat("x", 1<<20), "y")
 	if len(got) != 2 || len(got[0].Text) > diffLineLimit+20 || !strings.HasSuffix(got[0].Text, "…") {
 		t.Errorf("%d lines, the first of %d bytes", len(got), len(got[0].Text))
 	}
+}
+
+func differenceOf(expected, actual string) Text {
+	return Difference(Expectation(reports.Failure{Expected: expected, Actual: actual}))
 }

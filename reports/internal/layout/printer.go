@@ -64,12 +64,12 @@ func (p *Printer) Line(s string) {
 	p.WriteByte('\n')
 }
 
-// Lines writes a text with indentation. It wraps prose but not values, so that values can be
-// copied.
+// Lines writes a text with indentation. It wraps prose but not messages and values, so that they
+// can be searched and copied.
 func (p *Printer) Lines(indent int, t Text) {
 	for _, l := range t {
 		parts := []string{l.Text}
-		if l.Style == Wrong || l.Style == Plain && !strings.HasPrefix(l.Text, " ") {
+		if l.Style == Plain && !strings.HasPrefix(l.Text, " ") {
 			parts = Wrap(l.Text, p.Width-indent)
 		}
 		for _, part := range parts {

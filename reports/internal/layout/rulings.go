@@ -52,23 +52,6 @@ func Rulings(all []reports.Decided) string {
 	return ""
 }
 
-// schemaPath has the steps of the path of a validation rule that are not in the path of the field.
-var schemaPath = strings.NewReplacer(".properties", "", ".items", "[]", ".additionalProperties", "[]",
-	".x-kubernetes-validations", " rule", "].rule", "]")
-
-// ShortPath returns the path of an expression without its obvious parts. For a validation rule, it
-// returns the path of the field that has the rule.
-func ShortPath(p string) string {
-	if _, inSchema, ok := strings.Cut(p, ".openAPIV3Schema"); ok {
-		return strings.Trim(schemaPath.Replace(inSchema), ". ")
-	}
-	p = strings.TrimPrefix(p, "spec.")
-	for _, suffix := range []string{".expression", ".applyConfiguration", ".jsonPatch"} {
-		p = strings.TrimSuffix(p, suffix)
-	}
-	return p
-}
-
 // rulingText returns, for example: denied by require-owner validations[0] (policy.yaml:21).
 func rulingText(d reports.Decided) string {
 	by := map[reports.Ruling]string{
@@ -84,7 +67,7 @@ func rulingText(d reports.Decided) string {
 	}[d.Ruling]
 	text := by + d.Policy
 	for _, expression := range d.Expressions {
-		text += " " + ShortPath(expression)
+		text += " " + reports.ShortPath(expression)
 	}
 	switch {
 	case len(d.Expressions) > 0 && d.File != "":
@@ -96,15 +79,4 @@ func rulingText(d reports.Decided) string {
 		text += ": " + Cut(Line(d.Reason), 100)
 	}
 	return Line(text)
-}
-
-// Uncovered says which result of an expression no case covers.
-func Uncovered(p reports.PolicyCoverage, e reports.ExpressionCoverage) string {
-	return fmt.Sprintf("%s: %s %s: %s", e.Missing(), p.Name, ShortPath(e.Path), Cut(Line(e.Expression), 80))
-}
-
-// CoverageLine summarizes the expression coverage of policy tests.
-func CoverageLine(t reports.PolicyTests) string {
-	covered, all := t.Covered()
-	return fmt.Sprintf("%d of %d expression outcomes were covered", covered, all)
 }

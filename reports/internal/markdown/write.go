@@ -2,7 +2,7 @@
 package markdown
 
 import (
-	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -20,37 +20,44 @@ const Limit = 60_000
 const fence = "```"
 
 // Write writes one or several reports, such as those of several targets, as Markdown for a pull
-// request or a job summary: the verdicts, the cases that did not pass, and the counts by area. If
-// the text would exceed Limit, it omits cases and says how many.
+// request or a job summary: the verdicts, the findings, the gaps, the notes, and the counts by area. If
+// the text would exceed Limit, it omits some and says how many.
 func Write(w io.Writer, all ...reports.Report) error {
 	if len(all) == 0 {
-		return fmt.Errorf("no report to write as Markdown")
+		return errors.New("no report to write as Markdown")
 	}
-	names := layout.RunNames(all)
+	names, subjects := layout.RunNames(all), layout.Subjects(all)
 	var head strings.Builder
-	fmt.Fprintf(&head, "## %s\n\n", layout.Heading(all))
+	fmt.Fprintf(&head, "## %s\n\n", escape(layout.Heading(all)))
+	var findings, gaps, notes []string
 	for i, r := range all {
-		verdict, reasons := r.Summary()
-		fmt.Fprintf(&head, "%s **%s**: %s. %s.\n", mark(r), escape(layout.Subjects(all)[i]), escape(verdict),
-			layout.ExecutedLine(r))
-		for j, reason := range reasons {
-			if head.Len() > Limit/2 {
-				fmt.Fprintf(&head, "- and %d more\n", len(reasons)-j)
-				break
-			}
-			fmt.Fprintf(&head, "- %s\n", escape(layout.Cut(layout.Line(reason), 500)))
+		fmt.Fprintf(&head, "%s **%s**: %s\n- %s\n\n", mark(r), short(subjects[i]), short(r.Summary),
+			short(strings.Join(layout.Effort(r), "; ")))
+		where := ""
+		if len(all) > 1 {
+			where = " on " + escape(names[i])
 		}
-		if r.Kind.HasPolicies() {
-			fmt.Fprintf(&head, "- %s\n", layout.CoverageLine(*r.PolicyTests))
-			for _, note := range r.PolicyTests.Notes[:min(len(r.PolicyTests.Notes), 10)] {
-				fmt.Fprintf(&head, "- %s\n", escape(layout.Cut(layout.Line(note), 500)))
+		for _, group := range layout.ByRule(layout.Entries(r)) {
+			switch group[0].Label {
+			case layout.Accepted:
+			case layout.Note:
+				notes = append(notes, describeNotes(group, where))
+			default:
+				for _, e := range group {
+					findings = append(findings, describe(e, where))
+				}
 			}
 		}
-		head.WriteString("\n")
+		for _, group := range layout.GapGroups(r) {
+			if group.Accepted == "" {
+				gaps = append(gaps, describeGap(group, where))
+			}
+		}
 	}
 	table := areaTable(all, names)
-	body := problems(all, names, Limit-head.Len()-len(table))
-	_, err := io.WriteString(w, head.String()+body+table)
+	room := Limit - head.Len() - len(table)
+	rest := section("Not checked", gaps, room/4) + section("Notes", notes, room/8)
+	_, err := io.WriteString(w, head.String()+section("Findings", findings, room-len(rest))+rest+table)
 	return err
 }
 
@@ -71,11 +78,17 @@ func escape(s string) string {
 		`\]`, "#", `\#`, "@", "&#64;").Replace(layout.Line(s))
 }
 
+// short is like escape, and cuts a long text.
+func short(s string) string { return escape(layout.Cut(layout.Line(s), 500)) }
+
 // code returns the text as a code span.
 func code(s string) string { return "`" + strings.ReplaceAll(layout.Line(s), "`", "'") + "`" }
 
 // areaTable returns a table with a row for each area that has cases.
 func areaTable(all []reports.Report, names []string) string {
+	if len(layout.AreasOfAll(all)) == 0 {
+		return ""
+	}
 	var b strings.Builder
 	b.WriteString("### Areas\n\n| area |")
 	for _, name := range names {
@@ -100,79 +113,51 @@ func areaTable(all []reports.Report, names []string) string {
 	return b.String()
 }
 
-// problems describes the cases that did not pass, in at most limit bytes.
-func problems(all []reports.Report, names []string, limit int) string {
-	var entries []string
-	for i, r := range all {
-		for _, o := range layout.ProblemOutcomes() {
-			for _, result := range r.Results {
-				if result.Outcome == o {
-					entries = append(entries, describeProblem(r, result, names[i], len(all) > 1))
-				}
-			}
-		}
-	}
+// section returns a heading and as many entries as fit into limit bytes.
+func section(title string, entries []string, limit int) string {
 	if len(entries) == 0 {
 		return ""
 	}
-	const reserve = 200 // for the heading and the line that counts the omitted cases
-	b := "### Cases that did not pass\n\n"
+	const reserve = 200 // for the line that counts the omitted entries
+	text := "### " + title + "\n\n"
 	for i, entry := range entries {
-		if len(b)+len(entry)+reserve > limit {
-			return b + fmt.Sprintf("%s not shown here.\n\n",
-				layout.Plural(len(entries)-i, "more case is", "more cases are"))
+		if len(text)+len(entry)+reserve > limit {
+			return text + fmt.Sprintf("\nNot shown here: %d more.\n\n", len(entries)-i)
 		}
-		b += entry
+		text += entry
 	}
-	return b
+	return strings.TrimRight(text, "\n") + "\n\n"
 }
 
-// valueLimit is the maximum length in bytes of an expected or actual value.
-const valueLimit = 1500
+// The limits of the evidence of one finding: in lines for each piece, and in bytes for all.
+const maxLines, maxBytes = 45, 6000
 
-func describeProblem(r reports.Report, result reports.Result, name string, several bool) string {
+func describe(e layout.Entry, where string) string {
 	var b strings.Builder
-	where := ""
-	if several {
-		where = " on " + escape(name)
+	fmt.Fprintf(&b, "<details><summary><b>%s</b>%s <code>%s</code></summary>\n\n", e.Label, where, escapeHTML(e.Heading()))
+	fmt.Fprintf(&b, "%sdiff\n%s\n%s\n\n", fence, strings.TrimRight(layout.Cut(diffMarks(e.Proof(maxLines)), maxBytes), "\n"),
+		fence)
+	for _, line := range e.Advice() {
+		fmt.Fprintf(&b, "%s\n\n", escape(line.Text))
 	}
-	fmt.Fprintf(&b, "<details><summary><b>%s</b>%s: <code>%s</code></summary>\n\n", result.Outcome, where,
-		escapeHTML(result.ID))
-	if r.Kind == reports.KindWebhook { // the title says what users of the cluster see
-		fmt.Fprintf(&b, "%s\n\n", escape(result.Title))
+	if e.Rerun != "" {
+		fmt.Fprintf(&b, "%s\n\n", code(e.Rerun))
 	}
-	fmt.Fprintf(&b, "%s\n\n", code(layout.Position(result.File, result.Line)))
-	statements := layout.Statements(r)
-	for _, id := range result.Behaviors {
-		fmt.Fprintf(&b, "- %s %s\n", code(id), escape(statements[id]))
+	return b.String() + "</details>\n\n"
+}
+
+func describeNotes(notes []layout.Entry, where string) string {
+	text := fmt.Sprintf("- %s%s: %s", code(notes[0].Rule), where, short(notes[0].OneLine()))
+	if more := len(notes) - 1; more > 0 {
+		text += fmt.Sprintf(" (and %d more)", more)
 	}
-	if result.Reason != "" {
-		fmt.Fprintf(&b, "- %s\n", escape(result.Reason))
-	}
-	for _, f := range result.Failures {
-		path := strings.Trim(f.Step+"."+f.Path, ".")
-		if r.Kind == reports.KindPreflight {
-			path = result.Title
-		}
-		fmt.Fprintf(&b, "\n%s: %s\n", code(cmp.Or(path, "case")),
-			escape(layout.Cut(layout.Line(f.Message), valueLimit)))
-		if diff := layout.Difference(layout.Cut(f.Expected, valueLimit), layout.Cut(f.Actual, valueLimit)); len(
-			diff) > 0 {
-			fmt.Fprintf(&b, "\n%sdiff\n%s%s\n", fence, diffMarks(diff), fence)
-		}
-		if r.Kind.HasPolicies() && f.Object != "" {
-			row := strings.ReplaceAll(layout.Row(f).String(), fence, "'''")
-			fmt.Fprintf(&b, "\n%syaml\n%s%s\n", fence, row, fence)
-		}
-		if f.Advice != "" {
-			fmt.Fprintf(&b, "\nChange: %s\n", escape(f.Advice))
-		}
-	}
-	for _, note := range result.Notes {
-		fmt.Fprintf(&b, "\n%s\n", escape(note))
-	}
-	fmt.Fprintf(&b, "\n%s\n\n</details>\n\n", code(layout.RerunCommand(r, result)))
-	return b.String()
+	return text + "\n"
+}
+
+func describeGap(g layout.GapGroup, where string) string {
+	const maxNames = 5
+	return strings.TrimRight(fmt.Sprintf("- %s%s: %s. %s", short(g.Heading(maxNames)), where, short(g.Reason),
+		short(g.Remedy)), " ") + "\n"
 }
 
 func escapeHTML(s string) string {
@@ -184,12 +169,14 @@ func escapeHTML(s string) string {
 func diffMarks(t layout.Text) string {
 	var b strings.Builder
 	for _, l := range t {
-		s := strings.ReplaceAll(strings.TrimPrefix(l.Text, "  "), fence, "'''")
+		s := strings.ReplaceAll(l.Text, fence, "'''")
 		switch l.Style {
 		case layout.Removed:
-			s = "- " + strings.TrimPrefix(s, "- ")
+			s = "- " + strings.TrimPrefix(strings.TrimPrefix(s, "  "), "- ")
 		case layout.Added:
-			s = "+ " + strings.TrimPrefix(s, "+ ")
+			s = "+ " + strings.TrimPrefix(strings.TrimPrefix(s, "  "), "+ ")
+		default:
+			s = "  " + s
 		}
 		b.WriteString(strings.TrimRight(s, " ") + "\n")
 	}

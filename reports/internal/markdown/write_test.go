@@ -20,6 +20,7 @@ func write(t *testing.T, all ...reports.Report) string {
 
 func TestGolden(t *testing.T) {
 	samples.Golden(t, "report.md", []byte(write(t, reports.New(samples.BadRun()))))
+	samples.Golden(t, "webhook.md", []byte(write(t, reports.New(samples.WebhookRun()))))
 }
 
 func TestWriteWithoutReports(t *testing.T) {
@@ -35,27 +36,15 @@ func TestWrite(t *testing.T) {
 	several := write(t, reports.New(samples.Run(samples.Passing()...)),
 		reports.New(samples.Run(append(samples.Passing(), fenced)...)))
 	for _, want := range []string{
-		"✅ **Admission of envtest v1.37.3 (1)**: conformant. 3 of 3 cases executed in 1m23s.\n",
-		"❌ **Admission of envtest v1.37.3 (2)**: not conformant.",
-		"got &#64;everyone \\| &lt;b>",
+		"✅ **Admission of envtest v1.37.3 (1)**: conformant: 3 of 3 behaviors checked\n",
+		"❌ **Admission of envtest v1.37.3 (2)**: not conformant:",
+		"  got @everyone | <b>\n",
 		"  a: 1\n- '''\n-   b: 2\n+   b: 3\n```\n",
-		"<details><summary><b>fail</b> on envtest v1.37.3 (2): <code>matching-rules/operations/update</code></summary>",
+		"<details><summary><b>FAIL</b> on envtest v1.37.3 (2) <code>case matching-rules/operations/update</code></summary>",
 		"| Rules | 2 of 2 | 2 of 3 | 2 of 3 (1 failed) | 1 of 3 |",
 	} {
 		if !strings.Contains(several, want) {
 			t.Errorf("the summary lacks %q:\n%s", want, several)
-		}
-	}
-}
-
-func TestWriteWebhookCheck(t *testing.T) {
-	summary := write(t, reports.New(samples.WebhookRun()))
-	for _, want := range []string{
-		"❌ **pods.example.com (validating)**: failed: 1 bug, 1 warning. 3 of 4 applicable rules checked in 3s.\n\n",
-		"\n\nRequests fail, because the API server rejects the webhook's answer.\n\n",
-	} {
-		if !strings.Contains(summary, want) {
-			t.Errorf("the summary lacks %q:\n%s", want, summary)
 		}
 	}
 }
@@ -65,9 +54,9 @@ func TestWriteWebhookCheck(t *testing.T) {
 func TestLimit(t *testing.T) {
 	run := samples.ManyCases(20_000)
 	long := strings.Repeat("x", 100_000)
-	for i := range run.Results {
-		if run.Results[i].Outcome == reports.Fail {
-			run.Results[i].Failures[0].Message, run.Results[i].Failures[0].Actual = long, long
+	for i := range run.Cases {
+		if run.Cases[i].Outcome == reports.Fail {
+			run.Cases[i].Failures[0].Message, run.Cases[i].Failures[0].Actual = long, long
 		}
 	}
 	summary := write(t, reports.New(run))
@@ -78,7 +67,7 @@ func TestLimit(t *testing.T) {
 		opened == 0 {
 		t.Errorf("%d details are opened and %d closed", opened, closed)
 	}
-	for _, want := range []string{"400 cases failed", "more cases are not shown here",
+	for _, want := range []string{"400 failures", "Not shown here: ",
 		"| Many | 19600 of 20000 (400 failed) |"} {
 		if !strings.Contains(summary, want) {
 			t.Errorf("the summary lacks %q", want)

@@ -35,7 +35,7 @@ func Ledger() *format.Ledger {
 		Areas: []format.Area{
 			{ID: "matching-rules", Title: "Rules", Description: "Which requests a rule selects.", Finished: true},
 			{ID: "invocation-order", Title: "Order", Description: "In which order webhooks run.", Finished: true},
-			{ID: "webhook-contract", Title: "Contract", Description: "What a webhook owes."},
+			{ID: "metrics", Title: "Metrics", Description: "What the server counts."},
 		},
 		Behaviors: []format.Behavior{
 			behavior("matching-rules", "webhook.match.operations.create", format.Must, format.Documented),
@@ -44,7 +44,7 @@ func Ledger() *format.Ledger {
 			later,
 			behavior("invocation-order", "webhook.order.by-name", format.Must, format.Observed),
 			behavior("invocation-order", "webhook.order.parallel", format.May, format.Documented),
-			behavior("webhook-contract", "contract.uid.echoed", format.Must, format.Documented),
+			behavior("metrics", "metrics.rejections", format.May, format.Documented),
 		},
 	}
 }
@@ -55,8 +55,8 @@ func Target() reports.TargetInfo {
 }
 
 // Result returns the result of a case that took 10 ms.
-func Result(name string, line int, outcome reports.Outcome, behaviors ...string) reports.Result {
-	return reports.Result{
+func Result(name string, line int, outcome reports.Outcome, behaviors ...string) reports.Case {
+	return reports.Case{
 		ID: "matching-rules/operations/" + name, Title: "Rules select by operation: " + name, Area: "matching-rules",
 		Behaviors: behaviors, File: "fixtures/matching-rules/operations.yaml", Line: line, Outcome: outcome,
 		Start: Start.Add(time.Duration(line) * time.Second), Duration: 10 * time.Millisecond,
@@ -64,28 +64,40 @@ func Result(name string, line int, outcome reports.Outcome, behaviors ...string)
 }
 
 // Passing returns results for which the sample target is conformant.
-func Passing() []reports.Result {
+func Passing() []reports.Case {
 	order := Result("by-name", 9, reports.Pass, "webhook.order.by-name")
 	order.ID, order.Area, order.File = "invocation-order/names/by-name", "invocation-order",
 		"fixtures/invocation-order/names.yaml"
-	return []reports.Result{
+	return []reports.Case{
 		Result("create", 12, reports.Pass, "webhook.match.operations.create"),
 		Result("namespaced", 20, reports.Pass, "webhook.match.scope.namespaced"),
 		order,
 	}
 }
 
-// Run returns a run with the given results.
-func Run(results ...reports.Result) reports.Run {
-	return reports.Run{
-		Suite: "v0.1.0", Ledger: Ledger(), Target: Target(),
-		Start: Start, End: Start.Add(83 * time.Second), Results: results,
+// Run returns the result of a conformance run with the given cases.
+func Run(cases ...reports.Case) reports.Result { return Selected(reports.Selection{}, cases...) }
+
+// Selected is like Run, for a selection.
+func Selected(selection reports.Selection, cases ...reports.Case) reports.Result {
+	r := begin("conformance", "Admission of envtest v1.37.3", reports.KindBehavior)
+	r.Target, r.End, r.Selection = Target(), Start.Add(83*time.Second), selection
+	r.Command = []string{"gatehouse", "conformance", "--target", "envtest"}
+	r.AddCases(cases)
+	r.AddLedger(Ledger())
+	return r
+}
+
+func begin(name, subject string, unit reports.ItemKind) reports.Result {
+	return reports.Result{
+		Name: name, Subject: subject, Unit: unit, Suite: "v0.1.0", Start: Start, End: Start.Add(3 * time.Second),
+		Target: reports.TargetInfo{Name: "fakeapi", Version: "v1.37.3"}, Command: strings.Fields("gatehouse " + name),
 	}
 }
 
 // BadRun returns a run with a case for every outcome, and with control characters in a server's
 // response.
-func BadRun() reports.Run {
+func BadRun() reports.Result {
 	failed := Result("update", 24, reports.Fail, "webhook.match.scope.namespaced", "webhook.match.wildcard")
 	failed.Failures = []reports.Failure{
 		{
@@ -117,9 +129,13 @@ func BadRun() reports.Run {
 	broken.Failures = []reports.Failure{{Step: "setup[1]", Message: "connection refused"}}
 	leftOut := Result("create", 12, reports.Pass, "webhook.match.operations.create")
 	leftOut.LeftOut = []string{"steps[3]: target cannot: audit"}
-	run := Run(broken, known, notRun, failed, leftOut)
-	run.Known = []reports.KnownFailure{{ID: known.ID, Reason: "answers 500", Link: "https://example.com/1",
-		Expires: "2026-12-31"}}
+	failed.Saved = reports.Saved{Root: "out/failures", Name: failed.ID}
+	run := Run(leftOut, failed, notRun, known, broken)
+	for i, f := range run.Findings {
+		if f.Case == known.ID {
+			run.Findings[i].Accepted = "answers 500"
+		}
+	}
 	return run
 }
 
@@ -155,39 +171,49 @@ func JSON(t *testing.T, r reports.Report) string {
 }
 
 // HostileRun returns results that no correct runner produces. Their report must be readable too.
-func HostileRun() reports.Run {
-	odd := reports.Result{ID: "verdict", Area: "", Outcome: "flaky", File: "x", Duration: -time.Second}
+func HostileRun() reports.Result {
+	odd := reports.Case{ID: "verdict", Area: "", Outcome: "flaky", File: "x", Duration: -time.Second}
 	twice := Result("create", 12, reports.Fail, "webhook.match.operations.create")
 	twice.Failures = []reports.Failure{{Message: "\x00\x1b[2J\r\n\ufffe\xff<![CDATA[ ]]> &amp; \u2028",
 		Expected: "\r\r\n\x7f\u0085", Actual: "[[ATTACHMENT|/etc/passwd]]"}}
 	twice.Transcript = []reports.Step{{Step: "steps[0]", Request: "GET /\xff",
 		Answer: strings.Repeat("é\x00", 50000) + "[[ATTACHMENT|/etc/shadow]]"}}
 	long := Result(strings.Repeat("very-", 60)+"long", 3, reports.NotRun, strings.Repeat("webhook.", 40)+"long")
-	nameless := reports.Result{Area: "matching-rules", Outcome: reports.Error, Duration: -time.Second,
+	nameless := reports.Case{Area: "matching-rules", Outcome: reports.Error, Duration: -time.Second,
 		Failures: []reports.Failure{{Message: strings.Repeat("ü", 200)}}}
-	dotty := reports.Result{ID: "../a b//c.d/x", Area: "area\x00", Outcome: reports.KnownFail, Reason: "\n\n"}
-	return Run(odd, twice, twice, long, nameless, dotty)
+	dotty := reports.Case{ID: "../a b//c.d/x", Area: "area\x00", Outcome: reports.Fail, Reason: "\n\n"}
+	run := Run(odd, twice, twice, long, nameless, dotty)
+	const text = "\x1b[2J\x00\xff<script>``` ]]> [[ATTACHMENT|/etc/passwd]]\n::error::x"
+	item := reports.Item{Kind: text, Name: text, Position: format.Position{File: text}}
+	run.Add(reports.Rule{ID: text, Level: reports.LevelWarning, Effect: text, Change: text}, reports.Finding{
+		Key: text, Item: item, Position: item.Position, Message: text, Focus: text,
+		Evidence: []reports.Evidence{
+			{Title: text, Text: text}, {Difference: &reports.Difference{Names: [2]string{text}, Values: [2]string{text, "a"}}},
+		},
+	})
+	run.Checked = append(run.Checked, item)
+	run.Gaps = append(run.Gaps, reports.Gap{Key: text, Items: []reports.Item{item}, Reason: text, Remedy: text})
+	return run
 }
 
 // Runs returns runs of all kinds by name.
-func Runs() map[string]reports.Run {
+func Runs() map[string]reports.Result {
 	interrupted := Run(Passing()...)
-	interrupted.Interrupted = "signal: interrupt"
-	partial := Run(Passing()...)
-	partial.Selection = reports.Selection{Focus: "a|b", Labels: "!slow", Shard: "1/2"}
-	return map[string]reports.Run{
+	interrupted.Error = "signal: interrupt"
+	selection := Selected(reports.Selection{Focus: "a|b", Labels: "!slow", Shard: "1/2"}, Passing()...)
+	return map[string]reports.Result{
 		"conformant": Run(Passing()...), "not conformant": BadRun(), "nothing": Run(),
 		"interrupted": interrupted,
-		"partial":     partial, "hostile": HostileRun(), "zero": {Ledger: Ledger()},
-		"policy tests": PolicyRun(90),
+		"selection":   selection, "partial": Run(Passing()[:2]...), "hostile": HostileRun(), "zero": {},
+		"policy tests": PolicyRun(), "webhook": WebhookRun(),
 	}
 }
 
-// PolicyRun returns a run of policy tests that requires the given coverage.
-func PolicyRun(coverageMin int) reports.Run {
+// PolicyRun returns a run of policy tests.
+func PolicyRun() reports.Result {
 	const file = "policies/owner/test.yaml"
-	result := func(name string, line int, outcome reports.Outcome, decided ...reports.Decided) reports.Result {
-		return reports.Result{
+	result := func(name string, line int, outcome reports.Outcome, decided ...reports.Decided) reports.Case {
+		return reports.Case{
 			ID: "policies/owner/test/" + name, Title: "Owners: " + name, Area: "policies/owner", File: file, Line: line,
 			Outcome: outcome,
 			Start:   Start, Duration: time.Millisecond, Decided: decided,
@@ -202,48 +228,50 @@ func PolicyRun(coverageMin int) reports.Run {
 	wrong := result("wrong", 9, reports.Fail, decided(reports.RulingAllowed, "every validation is true"))
 	wrong.Failures = []reports.Failure{{Step: "steps[0]", Path: "expect.error",
 		Message: "the request succeeded with code 201", Line: 5}}
-	return reports.Run{
-		Suite: "v0.1.0", Ledger: &format.Ledger{}, Target: reports.TargetInfo{Name: "fakeapi", Version: "v1.37.3"},
-		Start: Start, End: Start.Add(time.Second),
-		Results: []reports.Result{
-			result("owned", 7, reports.Pass, decided(reports.RulingAllowed, "every validation is true")),
-			result("no-owner", 8, reports.Pass, decided(reports.RulingDenied, "validations[0] failed: no owner",
-				"spec.validations[0].expression", "spec.validations[1].expression")),
-			wrong,
-			result("another-kind", 10, reports.Pass, decided(reports.RulingSkipped,
-				"resourceRules[0] requires resource pods, but the request is for configmaps")),
-			result("changed", 11, reports.Pass,
-				decided(reports.RulingAllowed, "every validation is true"), decided(reports.RulingChanged, "",
-					"spec.mutations[0].jsonPatch.expression"),
-				decided(reports.RulingWarned, "", "spec.validations[0].expression")),
-			result("no-params", 12, reports.Pass, decided(reports.RulingFailed, "no params found")),
-		},
-		Kind: reports.KindPolicy,
-		PolicyTests: &reports.PolicyTests{CoverageMin: coverageMin, Policies: []reports.PolicyCoverage{
-			{Kind: "ValidatingAdmissionPolicy", Name: "owner", File: "policies/owner/policy.yaml", Line: 1,
-				Expressions: []reports.ExpressionCoverage{
-					{Path: "spec.variables[0].expression", Line: 8, Expression: "object.metadata.labels", Values: 3},
-					{Path: "spec.validations[0].expression", Line: 12, Expression: "'owner' in variables.labels",
-						Boolean: true,
-						True:    2, False: 1},
-					{Path: "spec.validations[0].messageExpression", Line: 13, Expression: "'no'", Values: 3},
-					{Path: "spec.validations[1].expression", Line: 14, Expression: "true", Boolean: true, True: 2,
-						Errors: 1},
-				}},
-			{Kind: "MutatingAdmissionPolicy", Name: "idle", File: "policies/idle.yaml", Line: 1,
-				Expressions: []reports.ExpressionCoverage{
-					{Path: "spec.mutations[0].jsonPatch.expression", Line: 9, Expression: "[]"},
-				}},
-		}},
+	run := begin("policy test", "policies", reports.KindCase)
+	run.AddCases([]reports.Case{
+		result("owned", 7, reports.Pass, decided(reports.RulingAllowed, "every validation is true")),
+		result("no-owner", 8, reports.Pass, decided(reports.RulingDenied, "validations[0] failed: no owner",
+			"spec.validations[0].expression", "spec.validations[1].expression")),
+		wrong,
+		result("another-kind", 10, reports.Pass, decided(reports.RulingSkipped,
+			"resourceRules[0] requires resource pods, but the request is for configmaps")),
+		result("changed", 11, reports.Pass,
+			decided(reports.RulingAllowed, "every validation is true"), decided(reports.RulingChanged, "",
+				"spec.mutations[0].jsonPatch.expression"),
+			decided(reports.RulingWarned, "", "spec.validations[0].expression")),
+		result("no-params", 12, reports.Pass, decided(reports.RulingFailed, "no params found")),
+	})
+	var list reports.Checklist
+	list.AddCases(run.Cases)
+	list.Check(reports.Item{Kind: "policy", Name: "owner", Requests: 5})
+	list.Add(reports.Item{Kind: "policy", Name: "idle", Position: format.Position{File: "policies/idle.yaml", Line: 1}},
+		reports.Gap{Reason: "it has not applied to the request of any case", Remedy: "Add a case that it matches."})
+	run.AddChecklist(&list)
+	run.Coverage = []reports.PolicyCoverage{
+		{Kind: "ValidatingAdmissionPolicy", Name: "owner", File: "policies/owner/policy.yaml", Line: 1,
+			Expressions: []reports.ExpressionCoverage{
+				{Path: "spec.variables[0].expression", Line: 8, Expression: "object.metadata.labels", Values: 3},
+				{Path: "spec.validations[0].expression", Line: 12, Expression: "'owner' in variables.labels",
+					Boolean: true,
+					True:    2, False: 1},
+				{Path: "spec.validations[0].messageExpression", Line: 13, Expression: "'no'", Values: 3},
+				{Path: "spec.validations[1].expression", Line: 14, Expression: "true", Boolean: true, True: 2,
+					Errors: 1},
+			}},
+		{Kind: "MutatingAdmissionPolicy", Name: "idle", File: "policies/idle.yaml", Line: 1,
+			Expressions: []reports.ExpressionCoverage{
+				{Path: "spec.mutations[0].jsonPatch.expression", Line: 9, Expression: "[]"},
+			}},
 	}
+	return run
 }
 
 // DefinitionRun returns a run of tests of custom resources.
-func DefinitionRun() reports.Run {
-	run := PolicyRun(0)
-	run.Results = nil
+func DefinitionRun() reports.Result {
+	run := begin("crd test", "crds", reports.KindCase)
 	for i, name := range []string{"invalid/no-spec", "invalid/wrong-range", "valid/good"} {
-		result := reports.Result{ID: "crds/" + name, Title: name, Area: "crds", File: "crds/" + name + ".yaml", Line: 1,
+		result := reports.Case{ID: "crds/" + name, Title: name, Area: "crds", File: "crds/" + name + ".yaml", Line: 1,
 			Outcome: reports.Pass, Start: Start, Duration: time.Millisecond}
 		invalid := reports.Decided{Step: "steps[0]", Policy: "boxes.example.com", Ruling: reports.RulingInvalid,
 			File: "crds/crd.yaml", Line: 1, Reason: "spec: Required value"}
@@ -256,11 +284,11 @@ func DefinitionRun() reports.Run {
 				"spec.versions[0].schema.openAPIV3Schema.properties.spec.x-kubernetes-validations[0].rule"}
 			result.Decided = []reports.Decided{invalid}
 		}
-		run.Results = append(run.Results, result)
+		run.AddCases([]reports.Case{result})
+		run.Checked = append(run.Checked, result.Item())
 	}
 	const schema = "spec.versions[0].schema.openAPIV3Schema.properties.spec"
-	run.Kind = reports.KindPolicy
-	run.PolicyTests = &reports.PolicyTests{Policies: []reports.PolicyCoverage{
+	run.Coverage = []reports.PolicyCoverage{
 		{Kind: reports.Definition, Name: "boxes.example.com", File: "crds/crd.yaml", Line: 1,
 			Expressions: []reports.ExpressionCoverage{
 				{Path: schema + ".x-kubernetes-validations[0].rule", Line: 20, Expression: "self.min <= self.max",
@@ -270,83 +298,66 @@ func DefinitionRun() reports.Run {
 				{Path: schema + ".properties.parts.items.x-kubernetes-validations[0].messageExpression", Line: 25,
 					Expression: "'no'", Cost: 300_000},
 			}},
-	}}
+	}
 	return run
 }
 
-// WebhookRun returns the run of a webhook check. The webhook breaks one rule, ignores a
-// recommendation, and passes another rule; two rules are not checked.
-func WebhookRun() reports.Run {
-	rule := func(id, statement string, level format.Level) format.Behavior {
-		return format.Behavior{ID: id, Area: "webhook-contract", Statement: statement, Level: level,
-			Kind: format.Documented, Sources: []string{"s"}, API: []string{"v1"}}
+// WebhookRun returns the run of a webhook check, with findings of all levels, an accepted one, and gaps.
+func WebhookRun() reports.Result {
+	run := begin("webhook", "pods.example.com", reports.KindWebhook)
+	at := format.Position{File: "webhook.yaml", Line: 7}
+	webhook := reports.Item{Kind: reports.KindWebhook, Name: "pods.example.com", Position: at}
+	answers := reports.Rule{
+		ID: "contract.answers", Level: reports.LevelFailure, Statement: "Valid requests get valid answers.",
+		Effect: "Requests fail.", Change: "Copy request.uid into response.uid.",
 	}
-	result := func(id string, o reports.Outcome) reports.Result {
-		return reports.Result{ID: "webhook-contract/" +
-			strings.ReplaceAll(strings.TrimPrefix(id, "contract."), ".", "/"),
-			Area: "webhook-contract", Behaviors: []string{id}, File: "gatehouse.yaml", Outcome: o}
-	}
-	uid := result("contract.response.uid-echoed", reports.Fail)
-	uid.Title = "Requests fail, because the API server rejects the webhook's answer."
-	for _, n := range []string{"1", "2", "3", "4"} {
-		step, dir := n+": CREATE: v1 Pod b", "out/failures/contract.response.uid-echoed/"+n
-		uid.Failures = append(uid.Failures, reports.Failure{
-			Step: step, Message: "pods.example.com: response.uid is \"x\"", Advice: "Copy request.uid into response.uid.",
-			Key: "contract.response.uid-echoed pods.example.com: " + n, Object: "kind: Pod\nmetadata:\n  name: b\n",
-			Output: "answering with uid x", Case: dir, Review: dir + "/review.json",
-		})
-		uid.Transcript = append(uid.Transcript, reports.Step{
-			Step: step, Request: "POST /api/v1/namespaces/a/pods", Code: 500,
-			Calls: []reports.Call{{
-				Hook: "pods.example.com", Review: `{"request":{"uid":"u","operation":"CREATE"}}`,
-				Answer: `{"response":{"uid":"x","allowed":true}}`,
-			}},
-		})
-	}
-	timeout := result("contract.registration.timeout-small", reports.Warn)
-	timeout.File, timeout.Line = "webhook.yaml", 7
-	timeout.Title = "If the webhook hangs, users wait a long time for each request."
-	timeout.Failures = []reports.Failure{{Path: "webhooks[0].timeoutSeconds", Line: 7,
-		Message: "pods.example.com: requests may wait for 30s", Advice: "Set timeoutSeconds to 10 or less."}}
-	memory := result("contract.time.memory", reports.NotRun)
-	memory.Cause, memory.Reason = reports.CauseTarget, "Gatehouse did not start the process"
-	deletion := result("contract.requests.delete", reports.NotRun)
-	deletion.Cause, deletion.Reason = reports.CauseInapplicable, "the rules match no DELETE"
-	name := result("contract.registration.fully-qualified-name", reports.Pass)
-	return reports.Run{
-		Suite: "v0.1.0", Target: reports.TargetInfo{Name: "fakeapi", Version: "v1.37.3+gatehouse"}, Start: Start,
-		End:  Start.Add(3 * time.Second),
-		Kind: reports.KindWebhook,
-		Webhook: &reports.WebhookInfo{
-			Names: []string{"pods.example.com (validating)"}, Config: "gatehouse.yaml",
-			SetAside: []string{"Certificate cert-manager.io/v1 (webhook.yaml:20)"},
-			Notes:    []string{"A create takes 1ms longer with the webhook."},
-		},
-		Ledger: &format.Ledger{
-			Areas: []format.Area{{ID: "webhook-contract", Title: "Contract", Description: "What a webhook owes."}},
-			Behaviors: []format.Behavior{
-				rule("contract.response.uid-echoed", "response.uid equals request.uid.", format.Must),
-				rule("contract.registration.timeout-small", "The registered timeout is short.", format.Should),
-				rule("contract.time.memory", "Memory does not grow.", format.Should),
-				rule("contract.requests.delete", "The webhook handles object null on DELETE.", format.Must),
-				rule("contract.registration.fully-qualified-name", "Names are fully qualified.", format.Must),
+	for _, verb := range []string{"create", "update"} {
+		run.Add(answers, reports.Finding{
+			Key: verb, Item: webhook, Position: at, Message: `response.uid is "x"`, Focus: answers.ID,
+			Saved: reports.Saved{Root: "out/failures", Name: answers.ID + "/" + verb},
+			Evidence: []reports.Evidence{
+				{Title: verb, Text: "kind: Pod\nmetadata:\n  name: b"}, {Title: "output of the webhook", Text: "uid x"},
+				{Step: &reports.Step{Request: "POST /api/v1/namespaces/a/pods", Code: 500, Calls: []reports.Call{{
+					Hook: webhook.Name, Review: `{"request":{"uid":"u"}}`, Answer: `{"response":{"uid":"x"}}`,
+				}}}},
 			},
-		},
-		Results: []reports.Result{uid, timeout, memory, deletion, name},
+		})
 	}
+	run.Add(answers, reports.Finding{Key: "delete", Item: webhook, Position: at, Message: "no uid", Accepted: "ticket 7"})
+	timeout := reports.Rule{ID: "contract.timeout", Level: reports.LevelWarning, Statement: "The timeout is short."}
+	run.Add(timeout, reports.Finding{
+		Item: webhook, Position: format.Position{File: "config (built)", Line: 9}, Source: "config/kustomization.yaml",
+		Message: "requests may wait for 30s",
+	})
+	for _, name := range []string{"Certificate a", "Issuer b"} {
+		item := reports.Item{Kind: reports.KindObject, Name: name}
+		run.Add(reports.UnusedRule(), reports.Finding{Key: name, Item: item, Message: "it is not installed"})
+	}
+	var list reports.Checklist
+	list.Check(webhook)
+	for _, id := range []string{answers.ID, timeout.ID, "contract.idempotent"} {
+		list.Check(reports.Item{Kind: reports.KindRule, Name: id})
+	}
+	for _, name := range []string{"a.example.com", "b.example.com"} {
+		list.Add(reports.Item{Kind: reports.KindWebhook, Name: name, Position: at},
+			reports.Gap{Reason: "no request reaches the webhook", Remedy: "Add a sample."})
+	}
+	run.AddChecklist(&list)
+	run.Statistics = []string{"120 requests"}
+	return run
 }
 
 // ManyCases returns a run with n cases, of which some failed.
-func ManyCases(n int) reports.Run {
+func ManyCases(n int) reports.Result {
 	ledger := &format.Ledger{Areas: []format.Area{{ID: "many", Title: "Many"}}}
-	run := reports.Run{Ledger: ledger, Target: Target(), Start: Start, End: Start.Add(time.Minute)}
+	run := begin("conformance", "Admission", reports.KindBehavior)
 	for i := range n {
 		id := fmt.Sprintf("behavior.%d", i/2)
 		if i%2 == 0 {
 			ledger.Behaviors = append(ledger.Behaviors, format.Behavior{ID: id, Area: "many", Statement: "It is so.",
 				Level: format.Must, Kind: format.Documented})
 		}
-		r := reports.Result{ID: fmt.Sprintf("many/file/case-%d", i), Area: "many", Behaviors: []string{id},
+		r := reports.Case{ID: fmt.Sprintf("many/file/case-%d", i), Area: "many", Behaviors: []string{id},
 			File: "many/file.yaml", Line: i + 1, Outcome: reports.Pass, Start: Start,
 			Duration: time.Duration(i) * time.Millisecond}
 		if i%50 == 0 {
@@ -357,7 +368,8 @@ func ManyCases(n int) reports.Run {
 			r.Transcript = []reports.Step{{Step: "steps[0]", Request: "GET /x", Code: 200,
 				Answer: strings.Repeat(`{"kind":"ConfigMap"}`, 100)}}
 		}
-		run.Results = append(run.Results, r)
+		run.AddCases([]reports.Case{r})
 	}
+	run.AddLedger(ledger)
 	return run
 }

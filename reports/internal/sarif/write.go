@@ -1,18 +1,19 @@
-// Package sarif writes the problems in a report as SARIF (Static Analysis Results Interchange
-// Format), so that GitHub code scanning and editors show them at the lines of the files.
+// Package sarif writes the findings and the gaps of a report as SARIF (Static Analysis Results
+// Interchange Format), so that GitHub code scanning and editors show them at the lines of the files.
 package sarif
 
 import (
 	"cmp"
+	"fmt"
 	"io"
 	"net/url"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/owenrumney/go-sarif/v3/pkg/report/v210/sarif"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
@@ -24,35 +25,30 @@ type Options struct {
 	Directory string
 }
 
-// The rules for cases that cover no behavior. The other rules are the behaviors.
-const (
-	failedCase          = "failed-case"
-	uncoveredExpression = "uncovered-expression"
-)
-
-// Write writes the cases that failed or warned as a SARIF file. For policy tests, it adds the
-// expressions that are not covered. It omits known failures, and problems in generated manifests,
-// because GitHub rejects a file if a result has no position.
+// Write writes a report as a SARIF file. It omits what the baseline accepts. What has no place in a file
+// becomes a notification, because GitHub rejects a file if a result has no position.
 func Write(w io.Writer, r reports.Report, o Options) error {
 	const home = "https://github.com/gatehouse-dev/gatehouse"
-	s := writer{report: r, options: o, run: sarif.NewRunWithInformationURI("Gatehouse", home)}
-	if r.Kind == reports.KindConformance {
-		s.options.Directory = "" // the paths of conformance cases begin at the root of their repository
+	s := writer{options: o, run: sarif.NewRunWithInformationURI("Gatehouse", home)}
+	s.invocation = sarif.NewInvocation().WithExecutionSuccessful(r.Problem() == "")
+	s.notify(sarif.LevelNote, r.Summary)
+	// GitHub replaces the results with the same id.
+	s.run.WithAutomationDetails(sarif.NewRunAutomationDetails().
+		WithID("gatehouse/" + strings.ReplaceAll(layout.Line(r.Name), " ", "/") + "/"))
+	levels := map[string]string{
+		layout.Failure: sarif.LevelError, layout.Warning: sarif.LevelWarning, layout.Note: sarif.LevelNote,
 	}
-	s.run.AddInvocation(sarif.NewInvocation().
-		WithExecutionSuccessful(r.ExitStatus < 3 && r.Interrupted == "").
-		AddToolExecutionNotification(sarif.NewNotification().WithLevel(sarif.LevelNote).
-			WithMessage(sarif.NewTextMessage(layout.VerdictLine(r)))))
-	if len(r.Command) > 1 { // GitHub replaces the results with the same id
-		id := strings.Join(r.Command[:2], "/") + "/"
-		s.run.WithAutomationDetails(sarif.NewRunAutomationDetails().WithID(id))
+	for _, e := range layout.Entries(r) {
+		if level := levels[e.Label]; level != "" {
+			s.addEntry(r.Rule(e.Rule), level, e)
+		}
 	}
-	for _, result := range r.Results {
-		s.addCase(result)
+	for _, gap := range r.Gaps {
+		if gap.Accepted == "" {
+			s.addGap(gap)
+		}
 	}
-	if r.Kind.HasPolicies() && !r.Selection.Partial() && r.Interrupted == "" {
-		s.addExpressions(*r.PolicyTests)
-	}
+	s.run.AddInvocation(s.invocation)
 	file := sarif.NewReport()
 	file.AddRun(s.run)
 	return file.PrettyWrite(w)
@@ -60,82 +56,56 @@ func Write(w io.Writer, r reports.Report, o Options) error {
 
 // writer adds results to a run.
 type writer struct {
-	report  reports.Report
-	options Options
-	run     *sarif.Run
+	options    Options
+	run        *sarif.Run
+	invocation *sarif.Invocation
 }
 
-func (s *writer) addCase(r reports.Result) {
-	level := map[reports.Outcome]string{reports.Fail: sarif.LevelError, reports.Warn: sarif.LevelWarning}[r.Outcome]
-	if level == "" {
+func (s *writer) addEntry(rule reports.Rule, level string, e layout.Entry) {
+	text := layout.NewText(layout.Plain, e.OneLine())
+	if e.Result != nil {
+		text = append(text, layout.Decisions(*e.Result)...)
+	}
+	at := e.Position
+	if at.IsGenerated() {
+		at = format.Position{File: e.Source}
+	}
+	s.add(rule, level, e.Key, at, append(text, e.Advice()...))
+}
+
+// addGap adds a result at the first item of a gap.
+func (s *writer) addGap(gap reports.Gap) {
+	const maxNames = 5
+	var text layout.Text
+	text.Add(layout.Plain, 0, "Not checked: %s: %s", layout.GapGroup{Items: gap.Items}.Heading(maxNames), gap.Reason)
+	if gap.Remedy != "" {
+		text.Add(layout.Plain, 0, "change: %s", gap.Remedy)
+	}
+	var at format.Position
+	if len(gap.Items) > 0 {
+		at = gap.Items[0].Position
+	}
+	s.add(reports.GapRule(), sarif.LevelWarning, gap.Key, at, text)
+}
+
+// add adds a result. The key identifies it in later runs, when its line may be different.
+func (s *writer) add(rule reports.Rule, level, key string, at format.Position, text layout.Text) {
+	id, message := layout.Line(rule.ID), strings.TrimSpace(text.String())
+	if at.File == "" || at.IsGenerated() {
+		s.notify(level, id+": "+message)
 		return
-	}
-	lines := []string{"The case " + path.Base(r.ID) + " failed."}
-	if s.report.Kind == reports.KindWebhook || r.IsFinding() {
-		lines[0] = r.Title // the rule, or what users of the cluster notice
-	}
-	for _, f := range r.Failures {
-		if f.Key != "" && f.Step != "" { // a finding of a webhook check
-			f.Message = f.Step + ": " + f.Message
-		}
-		lines = append(lines, f.Message)
-	}
-	for _, f := range r.Failures {
-		if f.Advice != "" {
-			lines = append(lines, "Change: "+f.Advice)
-		}
-	}
-	if decided := layout.Rulings(r.Decided); decided != "" {
-		lines = append(lines, "Decided: "+decided)
-	}
-	rule := failedCase
-	if len(r.Behaviors) > 0 {
-		rule = r.Behaviors[0]
-	} else if r.IsFinding() {
-		rule, _, _ = strings.Cut(strings.Replace(r.Failures[0].Key, ":", "", 1), " ")
-	}
-	file, line := r.File, layout.FailureLine(r)
-	if isGenerated(file) && s.report.Kind == reports.KindWebhook {
-		file, line = s.report.Webhook.Config, 1
-	} else if (isGenerated(file) || file == "-") && r.Source != "" {
-		file, line = r.Source, 1
-	}
-	s.add(rule, level, r.ID, file, line, lines...)
-}
-
-func (s *writer) addExpressions(t reports.PolicyTests) {
-	for _, p := range t.Policies {
-		for _, e := range p.Expressions {
-			if e.Missing() != "" {
-				s.add(uncoveredExpression, sarif.LevelNote, p.Name+" "+e.Path, p.File, e.Line, layout.Uncovered(p, e))
-			}
-		}
-	}
-}
-
-func isGenerated(file string) bool {
-	return file == "stdin" || strings.HasSuffix(file, " (built)")
-}
-
-// add adds a result, unless the file is not in the repository. The id identifies the result in later
-// runs, when its line may be different.
-func (s *writer) add(rule, level, id, file string, line int, text ...string) {
-	if file == "" || isGenerated(file) {
-		return
-	}
-	var lines []string
-	for _, line := range text {
-		if line = layout.Line(line); !slices.Contains(lines, line) {
-			lines = append(lines, line)
-		}
 	}
 	s.describe(rule)
-	position := sarif.NewPhysicalLocation().WithArtifactLocation(sarif.NewSimpleArtifactLocation(s.uri(file))).
-		WithRegion(sarif.NewRegion().WithStartLine(max(line, 1)))
-	s.run.CreateResultForRule(layout.Line(rule)).WithLevel(level).
-		WithMessage(sarif.NewTextMessage(strings.Join(lines, "\n"))).
+	position := sarif.NewPhysicalLocation().WithArtifactLocation(sarif.NewSimpleArtifactLocation(s.uri(at.File))).
+		WithRegion(sarif.NewRegion().WithStartLine(max(at.Line, 1)))
+	s.run.CreateResultForRule(id).WithLevel(level).WithMessage(sarif.NewTextMessage(message)).
 		AddLocation(sarif.NewLocationWithPhysicalLocation(position)).
-		WithPartialFingerprints(map[string]string{"gatehouse/v1": layout.Line(id)})
+		WithPartialFingerprints(map[string]string{"gatehouse/v1": layout.Line(key)})
+}
+
+func (s *writer) notify(level, text string) {
+	s.invocation.AddToolExecutionNotification(
+		sarif.NewNotification().WithLevel(level).WithMessage(sarif.NewTextMessage(layout.Line(text))))
 }
 
 // uri returns the URI of a file. It is relative to the root of the repository if the file is.
@@ -147,23 +117,9 @@ func (s *writer) uri(file string) string {
 }
 
 // describe adds a rule to the file, or replaces it.
-func (s *writer) describe(rule string) {
-	description, help := "A case failed.",
-		"To see what the API server decided, and why, run gatehouse policy test or gatehouse crd test with --explain."
-	if rule == uncoveredExpression {
-		description = "No case covers one of the results of an expression."
-		help = "Add a case for which the expression is true, and one for which it is false."
-	}
-	if rule != failedCase && rule != uncoveredExpression {
-		description, help = "A generated request or a check of the manifests shows a problem.",
-			"report.html has the request."
-	}
-	i := slices.IndexFunc(s.report.Behaviors, func(b reports.Behavior) bool { return b.ID == rule })
-	if i >= 0 {
-		behavior := s.report.Behaviors[i]
-		description, help = behavior.Statement, "Sources: "+strings.Join(behavior.Sources, ", ")
-	}
-	text := sarif.NewMultiformatMessageString().WithText(cmp.Or(layout.Line(description), rule))
-	s.run.AddRule(layout.Line(rule)).WithShortDescription(text).WithFullDescription(text).
-		WithHelp(sarif.NewMultiformatMessageString().WithText(layout.Line(help)))
+func (s *writer) describe(rule reports.Rule) {
+	statement := sarif.NewMultiformatMessageString().WithText(layout.Line(cmp.Or(rule.Statement, rule.ID)))
+	help := layout.Line(fmt.Sprintf("%s %s gatehouse behaviors %s explains the rule.", rule.Effect, rule.Change, rule.ID))
+	s.run.AddRule(layout.Line(rule.ID)).WithShortDescription(statement).WithFullDescription(statement).
+		WithHelp(sarif.NewMultiformatMessageString().WithText(help))
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // write writes a report and checks that it is valid SARIF.
-func write(t *testing.T, run reports.Run, o Options) *sarif.Run {
+func write(t *testing.T, run reports.Result, o Options) *sarif.Run {
 	t.Helper()
 	var out bytes.Buffer
 	if err := Write(&out, reports.New(run), o); err != nil {
@@ -37,36 +37,27 @@ func TestWriteIsValid(t *testing.T) {
 }
 
 func TestWrite(t *testing.T) {
-	generated := samples.WebhookRun()
-	generated.Results = generated.Results[1:2]
-	generated.Results[0].File = "config/default (built)"
+	const (
+		answers = `error contract.answers webhook.yaml:7: pods.example.com: response.uid is "x" / ` +
+			"effect: Requests fail. / change: Copy request.uid into response.uid."
+		unreached = "no request reaches the webhook / change: Add a sample."
+	)
 	for name, tt := range map[string]struct {
-		run     reports.Run
+		run     reports.Result
 		options Options
 		want    []string // LEVEL RULE FILE:LINE: MESSAGE
 	}{
-		"policies": {samples.PolicyRun(0), Options{Directory: "charts"}, []string{
-			"error failed-case charts/policies/owner/test.yaml:5: The case wrong failed. / " +
-				"the request succeeded with code 201 / Decided: allowed by owner",
-			"note uncovered-expression charts/policies/owner/policy.yaml:14: 1 error: owner validations[1]: true",
-			"note uncovered-expression charts/policies/idle.yaml:9: never evaluated: idle mutations[0]: []",
+		"policies": {samples.PolicyRun(), Options{Directory: "charts"}, []string{
+			"error case charts/policies/owner/test.yaml:5: policies/owner/test/wrong: steps[0].expect.error: " +
+				"the request succeeded with code 201 / decided: allowed by owner",
+			"warning gap charts/policies/idle.yaml:1: Not checked: policy idle: it has not applied to the request of " +
+				"any case / change: Add a case that it matches.",
 		}},
 		"webhook": {samples.WebhookRun(), Options{}, []string{
-			"error contract.response.uid-echoed gatehouse.yaml:1: " +
-				"Requests fail, because the API server rejects the webhook's answer. / " +
-				`1: CREATE: v1 Pod b: pods.example.com: response.uid is "x" / ` +
-				`2: CREATE: v1 Pod b: pods.example.com: response.uid is "x" / ` +
-				`3: CREATE: v1 Pod b: pods.example.com: response.uid is "x" / ` +
-				`4: CREATE: v1 Pod b: pods.example.com: response.uid is "x" / ` +
-				"Change: Copy request.uid into response.uid.",
-			"warning contract.registration.timeout-small webhook.yaml:7: " +
-				"If the webhook hangs, users wait a long time for each request. / " +
-				"pods.example.com: requests may wait for 30s / Change: Set timeoutSeconds to 10 or less.",
-		}},
-		"a generated manifest": {generated, Options{Directory: "operator"}, []string{
-			"warning contract.registration.timeout-small operator/gatehouse.yaml:1: " +
-				"If the webhook hangs, users wait a long time for each request. / " +
-				"pods.example.com: requests may wait for 30s / Change: Set timeoutSeconds to 10 or less.",
+			answers, answers,
+			"warning contract.timeout config/kustomization.yaml:1: pods.example.com: requests may wait for 30s",
+			"warning gap webhook.yaml:7: Not checked: webhook a.example.com: " + unreached,
+			"warning gap webhook.yaml:7: Not checked: webhook b.example.com: " + unreached,
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -97,9 +88,8 @@ func TestPositions(t *testing.T) {
 		"overlay (built)": "",
 		"":                "",
 	} {
-		run := samples.PolicyRun(0)
-		run.PolicyTests.Policies, run.Results = nil, run.Results[2:3]
-		run.Results[0].File = file
+		run := samples.PolicyRun()
+		run.Gaps, run.Findings[0].Position.File = nil, file
 		got := ""
 		for _, r := range write(t, run, Options{Directory: "charts"}).Results {
 			got = *r.Locations[0].PhysicalLocation.ArtifactLocation.URI

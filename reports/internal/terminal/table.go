@@ -2,7 +2,6 @@ package terminal
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -25,14 +24,12 @@ type columnGroup struct {
 	columns []column
 }
 
-// tableColumns returns the columns of the table. The column for warnings appears only if there are
-// any.
-func tableColumns(total reports.Counts) []columnGroup {
-	groups := []columnGroup{
+// tableColumns returns the columns of the table.
+func tableColumns() []columnGroup {
+	return []columnGroup{
 		{"cases", []column{
 			{"pass", layout.SGRGreen, func(c reports.Counts) int { return c.CaseCounts.Pass }},
 			{"fail", layout.SGRRed, func(c reports.Counts) int { return c.CaseCounts.Fail }},
-			{"known", layout.SGRYellow, func(c reports.Counts) int { return c.CaseCounts.KnownFail }},
 			{"not-run", layout.SGRYellow, func(c reports.Counts) int { return c.CaseCounts.NotRun }},
 			{"error", layout.SGRRed, func(c reports.Counts) int { return c.CaseCounts.Error }},
 		}},
@@ -43,11 +40,6 @@ func tableColumns(total reports.Counts) []columnGroup {
 			{"n.a.", layout.SGRFaint, func(c reports.Counts) int { return c.BehaviorCounts.NotApplicable }},
 		}},
 	}
-	if total.CaseCounts.Warn > 0 {
-		warn := column{"warn", layout.SGRYellow, func(c reports.Counts) int { return c.CaseCounts.Warn }}
-		groups[0].columns = slices.Insert(groups[0].columns, 2, warn)
-	}
-	return groups
 }
 
 // table writes the counts of the areas that have cases, and the total. If the run was a selection,
@@ -68,7 +60,7 @@ func (p *writer) table(areas []reports.Area, total reports.Counts, partial bool)
 	}
 	rows = append(rows, reports.Area{Area: format.Area{ID: "total"}, Counts: total})
 
-	columns := tableColumns(total)
+	columns := tableColumns()
 	first, gap := p.tableWidths(rows, columns)
 	head, titles := fmt.Sprintf("%-*s", first, ""), fmt.Sprintf("%-*s", first, "area")
 	for _, g := range columns {
@@ -85,12 +77,12 @@ func (p *writer) table(areas []reports.Area, total reports.Counts, partial bool)
 		p.row(a, columns, first, gap)
 	}
 	if notRun > 0 {
-		p.Line(p.Paint(layout.SGRFaint, layout.Plural(notRun, "area", "areas")+" in which no case was run"))
+		p.Line(p.Paint(layout.SGRFaint, reports.Count(notRun, "area")+" in which no case was run"))
 	}
 	if withoutCases > 0 {
 		p.Line(p.Paint(layout.SGRFaint, fmt.Sprintf("%s: %s",
 			layout.Plural(withoutCases, "area without cases", "areas without cases"),
-			layout.Plural(behaviors, "behavior", "behaviors"))))
+			reports.Count(behaviors, "behavior"))))
 	}
 	p.Line("")
 }

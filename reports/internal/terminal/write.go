@@ -8,147 +8,179 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
-// detailLimit is the number of cases that are described in detail. Further cases are only named.
-const detailLimit = 25
+// The limits of the text without TextOptions.All.
+const (
+	// maxProofs is the number of failures of a rule that get their evidence.
+	maxProofs = 10
+	// maxWarnings is the number of warnings of a rule that are shown. The first one gets its evidence.
+	maxWarnings = 5
+	// maxNames is the number of items that a gap names.
+	maxNames = 5
+	// The numbers of lines of one piece of evidence.
+	linesOfFailure, linesOfWarning = 45, 12
+)
 
-// Write writes the report as text for a terminal: the cases that failed or ended in an error,
-// then the counts by area, then the verdict.
+// Write writes a report as text for a terminal: the findings, the sections, the gaps, and in the last
+// line the verdict. What has passed is only counted, unless All is set.
 func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 	p := &writer{layout.NewPrinter(w, o)}
-	if r.Kind == reports.KindPreflight {
-		p.preflight(r)
-		return p.Flush()
+	for _, e := range r.Explanations {
+		p.Lines(0, layout.EvidenceText(e, layout.AllLines))
 	}
-	if r.Kind == reports.KindWebhook {
-		p.webhookCheck(r)
-		return p.Flush()
+	var notes [][]layout.Entry
+	for _, group := range layout.ByRule(layout.Entries(r)) {
+		switch label := group[0].Label; {
+		case label == layout.Accepted && !p.All:
+		case label == layout.Note || label == layout.Accepted:
+			notes = append(notes, group)
+		default:
+			p.findings(group)
+		}
 	}
-	if r.Kind == reports.KindComparison {
-		p.comparison(r)
-		return p.Flush()
+	if r.Ledger != nil {
+		p.table(r.Ledger.Areas, r.Ledger.Total, r.Selection.Partial())
+		p.levels(r.Ledger.Levels)
 	}
-	p.cases(r, reports.Fail, "FAIL")
-	p.cases(r, reports.Error, "ERROR")
-	p.knownFailures(r)
-	p.wordingNotes(r)
-	if r.Kind.HasPolicies() {
-		p.policyTests(r)
-		p.Lines(0, layout.VerdictText(r))
-		return p.Flush()
+	if p.All {
+		p.cases(r.Cases)
+		p.coverage(r.Coverage)
+		p.checked(r.Checked)
 	}
-	p.table(r.Areas, r.Total, r.Selection.Partial())
-	p.notRun(r)
-	p.coverage(r)
-	p.Lines(0, layout.VerdictText(r))
+	for _, group := range layout.GapGroups(r) {
+		p.gap(group, r.Strict)
+	}
+	for _, group := range notes {
+		p.notes(group)
+	}
+	p.verdict(r)
 	return p.Flush()
 }
 
 // writer writes the parts of a report.
 type writer struct{ *layout.Printer }
 
-// cases describes the cases with the given outcome.
-func (p *writer) cases(r reports.Report, o reports.Outcome, label string) {
-	shown := 0
-	statements := layout.Statements(r)
-	for _, result := range r.Results {
-		if result.Outcome != o {
-			continue
+func (p *writer) heading(label string, fails bool, text string) {
+	color := layout.SGRYellow
+	if fails {
+		color = layout.SGRRed
+	}
+	p.Line(p.Paint(layout.SGRBold+";"+color, label) + " " + p.Paint(layout.SGRBold, text))
+}
+
+// findings writes the failures or the warnings of a rule. It gives the same advice once.
+func (p *writer) findings(entries []layout.Entry) {
+	isWarning := entries[0].Label == layout.Warning && !entries[0].Fails
+	proofs, maxLines, shown := maxProofs, linesOfFailure, entries
+	if p.All {
+		proofs, maxLines = len(entries), layout.AllLines
+	} else if isWarning {
+		proofs, maxLines, shown = 1, linesOfWarning, entries[:min(len(entries), maxWarnings)]
+	}
+	advised := sets.New[layout.TextLine]()
+	for i, e := range shown {
+		p.heading(e.Label, !isWarning, e.Heading())
+		if i >= proofs {
+			e.Evidence, e.Result, e.Focus = nil, nil, ""
 		}
-		shown++
-		p.Line(p.Paint(layout.SGRBold+";"+layout.SGRRed, label) + " " + p.Paint(layout.SGRBold, layout.Line(result.ID)))
-		if shown > detailLimit {
-			p.Lines(2, layout.NewText(layout.Faint, layout.Position(layout.Line(result.File), result.Line)))
-			continue
+		p.Lines(2, e.Proof(maxLines))
+		p.Lines(2, slices.DeleteFunc(e.Advice(), advised.Has))
+		advised.Insert(e.Advice()...)
+		p.Lines(2, e.Commands())
+		if p.All && e.Key != "" {
+			p.Lines(2, layout.NewText(layout.Faint, "key: "+layout.Line(e.Key)))
 		}
-		p.Lines(2, layout.Details(result, statements))
-		p.Lines(2, layout.Steps(result))
-		p.Lines(2, layout.RerunText(r, result))
 		p.Line("")
 	}
-	if shown > detailLimit {
+	if more := len(entries) - len(shown); more > 0 {
+		p.Line(fmt.Sprintf("and %d more of %s (--all shows them)\n", more, layout.Line(entries[0].Rule)))
+	}
+}
+
+func (p *writer) gap(g layout.GapGroup, isStrict bool) {
+	if g.Accepted != "" && !p.All {
+		return
+	}
+	limit := maxNames
+	if p.All {
+		limit = len(g.Items)
+	}
+	p.heading("NOT CHECKED", isStrict && g.Accepted == "", g.Heading(limit))
+	p.Lines(2, layout.NewText(layout.Wrong, g.Reason))
+	if g.Remedy != "" {
+		p.Lines(2, layout.NewText(layout.Plain, "change: "+g.Remedy))
+	}
+	if g.Accepted != "" {
+		p.Lines(2, layout.NewText(layout.Plain, "accepted: "+g.Accepted))
+	}
+	p.Line("")
+}
+
+// notes writes one line for the notes of a rule, or with All a line for each.
+func (p *writer) notes(entries []layout.Entry) {
+	const maxLength = 200
+	line := func(e layout.Entry, text string) {
+		p.Line(p.Paint(layout.SGRFaint, e.Label) + " " + layout.Line(e.Rule) + " " + text)
+	}
+	if !p.All {
+		text := layout.Cut(entries[0].OneLine(), maxLength)
+		if more := len(entries) - 1; more > 0 {
+			text += fmt.Sprintf(" (and %d more: --all)", more)
+		}
+		line(entries[0], text)
+		return
+	}
+	for _, e := range entries {
+		line(e, e.OneLine())
+		if e.Accepted != "" {
+			p.Lines(2, layout.NewText(layout.Faint, layout.Line(e.Accepted)))
+		}
+	}
+}
+
+// cases lists the selected cases, each with what the policies have decided.
+func (p *writer) cases(cases []reports.Case) {
+	colors := map[reports.Outcome]string{
+		reports.Pass: layout.SGRGreen, reports.Fail: layout.SGRRed, reports.Error: layout.SGRRed,
+	}
+	for _, c := range cases {
+		if c.Cause != reports.CauseDeselected {
+			outcome := p.Paint(cmp.Or(colors[c.Outcome], layout.SGRYellow),
+				fmt.Sprintf("%-7s", layout.Line(string(c.Outcome))))
+			p.Line(outcome + " " + layout.Line(c.ID) + "  " + p.Paint(layout.SGRFaint, layout.Rulings(c.Decided)))
+		}
+	}
+	if len(cases) > 0 {
 		p.Line("")
 	}
 }
 
-// knownFailures lists the known failures.
-func (p *writer) knownFailures(r reports.Report) {
-	shown := false
-	for _, result := range r.Results {
-		if result.Outcome == reports.KnownFail && !result.IsFinding() {
-			shown = true
-			p.Line(p.Paint(layout.SGRYellow, "KNOWN") + " " + layout.Line(result.ID))
-			p.Lines(2, layout.NewText(layout.Plain, layout.Line(result.Reason)))
-			p.Lines(2, layout.NewText(layout.Faint, layout.Position(layout.Line(result.File), result.Line)))
+// checked lists the items that have no section of their own.
+func (p *writer) checked(items []reports.Item) {
+	items = slices.DeleteFunc(slices.Clone(items), layout.HasSection)
+	for _, item := range items {
+		text := layout.Line(item.String())
+		if item.Requests > 0 {
+			text += "  " + p.Paint(layout.SGRFaint, reports.Count(item.Requests, "request"))
 		}
+		p.Line(p.Paint(layout.SGRGreen, "checked") + " " + text)
 	}
-	if shown {
+	if len(items) > 0 {
 		p.Line("")
 	}
 }
 
-// wordingNotes shows the first cases in which the server's wording differs.
-func (p *writer) wordingNotes(r reports.Report) {
-	const limit = 5
-	results := r.WithOtherWording()
-	for _, result := range results[:min(limit, len(results))] {
-		p.Line(p.Paint(layout.SGRYellow, "NOTE") + " " + layout.Line(result.ID))
-		p.Lines(2, layout.WordingNotes(result))
-	}
-	if len(results) > limit {
-		p.Line(fmt.Sprintf("and %d more, which report.html and report.json list", len(results)-limit))
-	}
-	if len(results) > 0 {
-		p.Line("")
-	}
-}
-
-// notRun counts the cases that were not run and the steps that were skipped, by reason. The most
-// common one comes first.
-func (p *writer) notRun(r reports.Report) {
-	var cases, steps []string
-	for _, result := range r.Results {
-		if result.Outcome == reports.NotRun {
-			cases = append(cases, layout.Line(result.NotRunReason()))
-		}
-		for _, left := range result.LeftOut {
-			if _, reason, ok := strings.Cut(layout.Line(left), ": "); ok { // the text before it is the step
-				left = reason
-			}
-			steps = append(steps, layout.Line(left))
-		}
-	}
-	p.tally("not run: ", "case", cases)
-	p.tally("left out: ", "step", steps)
-	if len(cases)+len(steps) > 0 {
-		p.Line("")
-	}
-}
-
-// tally writes each reason once, with its number of occurrences.
-func (p *writer) tally(label, noun string, reasons []string) {
-	counts := map[string]int{}
-	var distinct []string
-	for _, reason := range reasons {
-		if counts[reason]++; counts[reason] == 1 {
-			distinct = append(distinct, reason)
-		}
-	}
-	slices.SortStableFunc(distinct, func(a, b string) int { return cmp.Compare(counts[b], counts[a]) })
-	for _, reason := range distinct {
-		p.Lines(0, layout.NewText(layout.Plain, label+layout.Plural(counts[reason], noun, noun+"s")+": "+reason))
-	}
-}
-
-// coverage writes how many of the applicable behaviors held, by kind and level.
-func (p *writer) coverage(r reports.Report) {
+// levels writes how many of the applicable behaviors held, by kind and level.
+func (p *writer) levels(all []reports.LevelCounts) {
 	for _, kind := range []format.Kind{format.Documented, format.Observed} {
 		var parts []string
-		for _, c := range r.Coverage {
+		for _, c := range all {
 			if c.Kind == kind && c.All() > 0 {
 				parts = append(parts, fmt.Sprintf("%s %d of %d", c.Level, c.Held, c.Applicable()))
 			}
@@ -160,14 +192,29 @@ func (p *writer) coverage(r reports.Report) {
 	p.Line("")
 }
 
+func (p *writer) verdict(r reports.Report) {
+	for _, line := range layout.Effort(r) {
+		p.Lines(0, layout.NewText(layout.Plain, line))
+	}
+	if p.Out != "" {
+		p.Line("reports: " + layout.Line(p.Out))
+	}
+	color := layout.SGRGreen
+	if r.ExitStatus != 0 {
+		color = layout.SGRRed
+	} else if r.Verdict == reports.VerdictPartial {
+		color = layout.SGRYellow
+	}
+	p.Line(p.Paint(layout.SGRBold+";"+color, layout.Line(r.Summary)))
+}
+
 // Escape returns a text that is safe to print, whatever bytes it had. Control characters except
 // newline and tab become visible symbols, and CI systems find no commands in it.
 func Escape(text string) string { return layout.Clean(text) }
 
 // Describe returns a description of a case that did not pass: its position in the fixture, its
 // failures and its steps.
-func Describe(r reports.Result) string {
-	t := layout.NewText(layout.Bad, layout.Line(r.ID))
-	t = append(t, layout.Details(r, nil)...)
-	return append(t, layout.Steps(r)...).String()
+func Describe(c reports.Case) string {
+	e := layout.Entry{Finding: c.Finding(), Result: &c, Behaviors: c.Behaviors}
+	return append(layout.NewText(layout.Bad, layout.Line(c.ID)), e.Text()...).String()
 }

@@ -134,8 +134,7 @@ func (a *api) SchemaOf(object Object) *generate.Schema {
 type response struct {
 	code    int // 0 if there is no response
 	object  Object
-	reason  metav1.StatusReason
-	causes  []metav1.StatusCause
+	status  metav1.Status // empty if the request has succeeded
 	auditID string
 	err     error // nil if the request has succeeded
 }
@@ -166,10 +165,7 @@ func (a *api) send(ctx context.Context, user User, method, path string, body any
 		r.object, _ = answer.Object.(Object) // subresources may answer with text
 		return r
 	}
-	r.reason = failure.ErrStatus.Reason
-	if details := failure.ErrStatus.Details; details != nil {
-		r.causes = details.Causes
-	}
+	r.status = failure.ErrStatus
 	return r
 }
 
@@ -201,7 +197,7 @@ func (a *api) install(ctx context.Context, object Object) error {
 	}
 	created := a.create(ctx, object)
 	switch {
-	case created.reason == metav1.StatusReasonAlreadyExists:
+	case created.status.Reason == metav1.StatusReasonAlreadyExists:
 		return nil
 	case created.err != nil || object["kind"] != "Namespace":
 		return created.err
@@ -238,7 +234,7 @@ func (a *api) remove(ctx context.Context, object Object) error {
 		}
 		release := Object{"metadata": Object{"finalizers": nil}}
 		patched := a.prepare(ctx, http.MethodPatch, r.path(object), release)
-		if patched.reason == metav1.StatusReasonInvalid { // the object may be valid only in its own version
+		if patched.status.Reason == metav1.StatusReasonInvalid { // the object may be valid only in its own version
 			patched = a.prepare(ctx, http.MethodPatch, a.ResourceOf(object).path(object), release)
 		}
 		refusal = cmp.Or(refusal, last.err, patched.err)
@@ -259,7 +255,7 @@ func (a *api) Validate(ctx context.Context, object Object) error {
 	if a.ResourceOf(object) == nil {
 		return fmt.Errorf("API servers do not serve %v", object["apiVersion"])
 	}
-	if answer := a.tryCreate(ctx, object); answer.reason != metav1.StatusReasonAlreadyExists {
+	if answer := a.tryCreate(ctx, object); answer.status.Reason != metav1.StatusReasonAlreadyExists {
 		return answer.err
 	}
 	return nil

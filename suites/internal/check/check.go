@@ -13,11 +13,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 )
 
 // Object is a Kubernetes object as decoded JSON.
@@ -25,10 +28,11 @@ type Object = generate.Object
 
 // Check is one rule for webhooks or policies, with its documentation and its code.
 type Check struct {
-	// ID is the name of the rule, such as contract.idempotent.
-	ID    string
-	Level Level
-	Doc   Doc
+	// Rule may have {fail} in its Effect, which stands for what happens to a request without a valid
+	// answer. That depends on failurePolicy.
+	reports.Rule
+	// InGo is added to the advice for webhooks that are written in Go.
+	InGo  string
 	Needs Need
 	Scope Scope
 	// IsKeyedByInput means that each input shows a fault of its own, so the input is a part of the key.
@@ -39,27 +43,11 @@ type Check struct {
 	Observe func(*Pass, *Result)
 }
 
-// Level says whether a finding fails a run.
-type Level int
-
-const (
-	// Warning is for matters of judgment.
-	Warning Level = iota
-	// Failure is for harm that a request of a user shows.
-	Failure
-)
-
-// Doc documents a check.
-type Doc struct {
-	// Statement says what must be true.
-	Statement string
-	// Effect says what users of a cluster see otherwise. {fail} stands for what happens to a request
-	// without a valid answer, which depends on failurePolicy.
-	Effect string
-	// Change says what to change. InGo is added for webhooks that are written in Go.
-	Change, InGo string
-	// Source is the document or the API field behind the rule.
-	Source string
+// Documented returns the rule as a catalog has it.
+func (c *Check) Documented() reports.Rule {
+	rule := c.Rule
+	rule.Effect = strings.ReplaceAll(rule.Effect, "{fail}", "fail")
+	return rule
 }
 
 // Need is what a check works with. If it is missing, the rule is not checked.
@@ -104,12 +92,23 @@ func (in Input) Object() Object { return in.Edits.Apply(in.Sample.Object) }
 // IsEdited reports whether the input differs from its sample.
 func (in Input) IsEdited() bool { return len(in.Edits) > 0 }
 
+// String describes the input, without the values of a Secret.
+func (in Input) String() string {
+	edits := slices.Clone(in.Edits)
+	for i, e := range edits {
+		if secrets.Is(in.Sample.Object) {
+			edits[i].Value = secrets.OmitAt(e.Path, e.Value)
+		}
+	}
+	return strings.TrimSpace(in.Sample.String() + " " + edits.String())
+}
+
 // Finding is one reason why a rule is broken.
 type Finding struct {
 	// Webhook is the webhook at fault. The default is the one that decided Result.
 	Webhook *manifests.Webhook
-	// Cause distinguishes the findings of a check. It must not contain uids, times or the words of a
-	// webhook. The default is the title of the step of Result, or Path.
+	// Cause distinguishes the findings of a check. It is a part of the key, so it has only ids and
+	// paths. The default is the id of the step of Result, or Path.
 	Cause   string
 	Message string
 	// Change replaces the advice of the check.
@@ -129,8 +128,8 @@ type Finding struct {
 	// Check, Origin and Input are set by Report. Origin is the check that made the request.
 	Check, Origin *Check
 	Input         Input
-	// Keys identify the finding in a baseline. There are several if several inputs show one fault.
-	Keys []string
+	// Key identifies the finding among those of its check. It stays the same while the input is shrunk.
+	Key string
 }
 
 // Pass is one run of a check.
@@ -152,7 +151,9 @@ func (p *Pass) Context() context.Context { return p.ctx }
 func (p *Pass) Checked() { p.checked[p.check]++ }
 
 // Skipf records why the check cannot try everything. Then the rule does not pass.
-func (p *Pass) Skipf(format string, args ...any) { p.skipped[p.check] = fmt.Sprintf(format, args...) }
+func (p *Pass) Skipf(format string, args ...any) {
+	p.skipped[p.check] = reports.Gap{Reason: fmt.Sprintf(format, args...)}
+}
 
 // Reportf reports a finding about a request.
 func (p *Pass) Reportf(r *Result, format string, args ...any) {
@@ -164,30 +165,24 @@ func (p *Pass) Report(f Finding) {
 	f.Check, f.Origin, f.Input = p.check, p.origin, p.Input
 	f.Message = strings.TrimSuffix(f.Message, ": ") // the message of a webhook can be empty
 	if r := f.Result; r != nil {
-		f.Cause = cmp.Or(f.Cause, r.Title)
+		f.Cause = cmp.Or(f.Cause, r.ID)
 		if c := r.Deciding(); f.Webhook == nil && c != nil {
 			f.Webhook = c.Webhook
 		}
 	}
 	f.Cause = cmp.Or(f.Cause, f.Path)
-	f.Keys = []string{f.Key()}
+	f.Key = f.KeyFor(f.Input.Edits)
 	p.findings = append(p.findings, f)
 }
 
-// Key returns the key that the finding has for its input.
-func (f Finding) Key() string { return f.key(f.Input.Edits) }
-
-// key returns the key that the finding has for an input with these edits.
-func (f Finding) key(edits generate.Edits) string {
-	words := []string{f.Check.ID}
+// KeyFor returns the key that the finding has for its sample with some edits. It has no values.
+func (f Finding) KeyFor(edits generate.Edits) string {
+	words := []string{f.Expression.Name, f.Cause}
 	if f.Webhook != nil {
-		words = append(words, f.Webhook.Name)
+		words[0] = f.Webhook.Name
 	}
-	if f.Expression.Name != "" {
-		words = append(words, f.Expression.Name)
+	if f.Input.Sample != nil && f.Check.IsKeyedByInput {
+		words = append(words, f.Input.Sample.String(), edits.Paths())
 	}
-	if f.Input.Sample == nil || !f.Check.IsKeyedByInput {
-		return strings.TrimSuffix(strings.Join(words, " ")+": "+f.Cause, ": ")
-	}
-	return strings.TrimSpace(fmt.Sprintf("%s: %s: %s %s", strings.Join(words, " "), f.Cause, f.Input.Sample, edits))
+	return strings.Join(strings.Fields(strings.Join(words, " ")), " ")
 }

@@ -82,7 +82,8 @@ func Errors(step decision.Step) []ExpressionError {
 		case e.Result != decision.Error, step.Outcome == decision.Skipped:
 		case failed.isMessage() && !slices.ContainsFunc(Violations(step), isSent):
 		default:
-			if failed.Reader, failed.Effect = failed.Expression, effectOf(step, failed.Expression); variable != nil {
+			failed.Reader, failed.Effect = failed.Expression, effectOf(step, failed.Expression)
+			if variable != nil {
 				failed.Expression = variable.Expression
 			}
 			found = append(found, failed)
@@ -121,8 +122,10 @@ func (r *Result) addDecisions(t runner.Target, auditID string) {
 			break
 		}
 	}
-	if r.Mutated = r.Body; r.IsChanged() && r.Object != nil {
-		if r.Mutated = AsWritten(r.Object); r.Verb == Create && nameOf(r.Body) == "" {
+	r.Mutated = r.Body
+	if r.IsChanged() && r.Object != nil {
+		r.Mutated = AsWritten(r.Object)
+		if r.Verb == Create && nameOf(r.Body) == "" {
 			r.Mutated = generate.Without(r.Mutated, "metadata", "name") // the API server has generated it
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
 
@@ -25,6 +26,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 )
 
 // Env is a webhook under test behind an API server. Set the first group of fields and call Start.
@@ -57,6 +59,8 @@ type Env struct {
 	Proxy *apiproxy.Proxy
 	// Policies is nil if a webhook is under test.
 	Policies *Policies
+	// Rejected are the workloads in the manifests that the API server rejects.
+	Rejected []*manifest.InvalidError
 	// Requests is the number of steps that were made.
 	Requests int
 	*api
@@ -69,7 +73,9 @@ type Env struct {
 	isBound         bool // the bindings of Policies exist
 	needsRealWrites bool
 	state           state
-	calls, answers  map[*manifests.Webhook]int
+	hider           secrets.Hider
+	counts          counts
+	registrations   *registrations
 	err             error // of the environment
 	restartError    error
 	cleanups        []func() error
@@ -78,18 +84,21 @@ type Env struct {
 // Start installs the manifests on the target, starts the webhook and registers it. A webhook that
 // does not start because of a fault of its own is no error; see StartError. Call Close in any case.
 func (e *Env) Start(ctx context.Context, target runner.Target) (err error) {
-	e.target, e.calls, e.answers = target, map[*manifests.Webhook]int{}, map[*manifests.Webhook]int{}
+	e.target, e.counts, e.hider = target, newCounts(), secrets.NewHider(e.objects()...)
 	if e.api, err = newAPI(target.RESTConfig(), e.Schemas); err != nil {
 		return err
 	}
 	if e.authority, err = certs.NewAuthority("gatehouse-webhook-check"); err != nil {
 		return err
 	}
-	if e.forwarder, err = newForwarder(e.authority); err != nil {
+	if e.forwarder, err = newForwarder(e.authority, e.hider); err != nil {
 		return err
 	}
 	e.cleanups = append(e.cleanups, e.forwarder.server.Stop)
 	if err := e.installManifests(ctx); err != nil {
+		return err
+	}
+	if err := e.watchRegistrations(ctx); err != nil {
 		return err
 	}
 	if err := e.startProxy(ctx); err != nil {
@@ -127,15 +136,47 @@ func (e *Env) installManifests(ctx context.Context) error {
 	if err := e.discover(ctx, nil); err != nil {
 		return err
 	}
+	var rejected []error
 	for _, object := range e.Manifests.Installed {
 		if err := e.install(ctx, object.Object); err != nil {
-			return &reports.InputError{Err: fmt.Errorf("the API server rejects the manifest of %s %s: %w",
-				object.GetKind(), object.GetName(), err)}
+			rejected = append(rejected, e.rejection(object.Object, object.Position, err))
 		}
+	}
+	if len(rejected) > 0 {
+		return errors.Join(rejected...)
 	}
 	e.installConfigurations(ctx)
 	return e.waitUntilInEffect(ctx)
 }
+
+// rejection returns the error for a manifest that was not created. It is a *manifest.InvalidError, unless
+// the API server has not answered.
+func (e *Env) rejection(object Object, at manifest.Position, err error) error {
+	failure, hasAnswered := errors.AsType[*apierrors.StatusError](err)
+	if hasAnswered {
+		err = errors.New(e.hider.Status(failure.ErrStatus, secrets.Is(object)).Message)
+	} else if e.ResourceOf(object) != nil {
+		return err
+	}
+	return &manifest.InvalidError{
+		Position: at, Object: fmt.Sprint(object["kind"], " ", nameOf(object)),
+		Err: fmt.Errorf("the API server rejects the object: %w", err),
+	}
+}
+
+// objects returns all objects that the author has written.
+func (e *Env) objects() (objects []Object) {
+	for _, o := range e.Manifests.Installed {
+		objects = append(objects, o.Object)
+	}
+	for _, s := range e.Written {
+		objects = append(objects, s.Object)
+	}
+	return objects
+}
+
+// Hide returns a text of the webhook without the values of Secrets.
+func (e *Env) Hide(text string) string { return e.hider.Hide(text) }
 
 // waitUntilInEffect waits until all that was installed affects new requests.
 func (e *Env) waitUntilInEffect(ctx context.Context) error {
@@ -232,7 +273,8 @@ func (e *Env) isFaultOfWebhook(err error) bool {
 func (e *Env) WaitUntilIdle(ctx context.Context) {
 	for range 25 {
 		requests := e.Proxy.Follow()
-		if Sleep(ctx, 20*time.Millisecond); len(requests()) == 0 {
+		Sleep(ctx, 20*time.Millisecond)
+		if len(requests()) == 0 {
 			return
 		}
 	}
@@ -257,7 +299,8 @@ func (e *Env) connect(ctx context.Context) error {
 				}
 				shared[identity] = client
 			}
-			if clients[h] = shared[identity]; clients[h].Certificate != nil {
+			clients[h] = shared[identity]
+			if clients[h].Certificate != nil {
 				_, err := clients[h].Certificate.Verify(x509.VerifyOptions{Roots: clients[h].TLS.RootCAs})
 				isTrusted = isTrusted && !errors.As(err, new(x509.UnknownAuthorityError))
 			}
@@ -288,7 +331,8 @@ func (e *Env) Restart(ctx context.Context, isRegistered bool) error {
 	e.forwarder.locked(func() { e.forwarder.isOff = !isRegistered })
 	defer e.forwarder.locked(func() { e.forwarder.isOff = false })
 	server, err := e.Server.Restart(ctx)
-	if e.restartError = err; err != nil {
+	e.restartError = err
+	if err != nil {
 		return err
 	}
 	e.Server = server
@@ -306,51 +350,39 @@ func (e *Env) Recover(ctx context.Context) bool {
 	return true
 }
 
-// Reached reports whether a request of a check has reached a webhook.
-func (e *Env) Reached(h *manifests.Webhook) bool { return e.calls[h] > 0 }
-
-// HasAnswered reports whether a webhook has given a valid answer.
-func (e *Env) HasAnswered(h *manifests.Webhook) bool { return e.answers[h] > 0 }
-
-// count counts the calls of a request, and those with a valid answer.
-func (e *Env) count(r *Result) {
-	for _, c := range r.Calls {
-		if e.calls[c.Webhook]++; c != r.Broken && c.Problem() == "" {
-			e.answers[c.Webhook]++
-		}
-	}
-}
-
-// lacks returns why a check cannot run, or "".
-func (e *Env) lacks(need Need) string {
+// lacks returns why a check cannot run. The gap has no reason if it can.
+func (e *Env) lacks(need Need) reports.Gap {
 	switch {
 	case need == NeedManifests, need == NeedServer:
-		return ""
+		return reports.Gap{}
 	case e.Server == nil:
-		return "the webhook does not start"
+		return reports.Gap{Key: "start", Reason: "the webhook does not start"}
 	case e.restartError != nil:
-		return "the webhook does not start again"
+		return reports.Gap{Key: "restart", Reason: "the webhook does not start again"}
 	}
 	for _, h := range e.Manifests.Webhooks {
-		if e.calls[h] > 0 && e.answers[h] == 0 {
-			return h.Name + " gives no valid answer"
+		if e.Reached(h) && !e.HasAnswered(h) {
+			return reports.Gap{Key: "answers " + h.Name, Reason: h.Name + " gives no valid answer"}
 		}
 	}
 	if need == NeedProxy && e.Config.URL != "" || need == NeedProcess && e.Config.Run == nil {
-		return "Gatehouse has not started the webhook's process: see run in gatehouse.yaml"
+		return reports.Gap{
+			Key: "process", Reason: "Gatehouse has not started the webhook's process",
+			Remedy: "Set run in gatehouse.yaml.",
+		}
 	}
-	return ""
+	return reports.Gap{}
 }
 
 // RunCases runs cases in the format of the fixtures while the webhooks are registered.
-func (e *Env) RunCases(ctx context.Context, cases []*format.LoadedCase) (_ []reports.Result, err error) {
+func (e *Env) RunCases(ctx context.Context, cases []*format.LoadedCase) (_ []reports.Case, err error) {
 	e.arrange(ctx, Step{}, true)
 	server, stop, err := runner.Connect(e.target)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
-	var results []reports.Result
+	var results []reports.Case
 	for _, c := range cases {
 		results = append(results, runner.Run(ctx, server, c))
 	}

@@ -26,17 +26,14 @@ func group(findings []Finding) []Finding {
 		}
 		return rank(a, isRemoval) - rank(b, isRemoval)
 	}) {
-		i := slices.IndexFunc(groups, func(g Finding) bool {
+		hasSameCause := func(g Finding) bool {
 			a, b := pathOf(f), pathOf(g)
 			return g.Webhook == f.Webhook && g.Message == f.Message && g.Path == f.Path &&
 				g.Expression == f.Expression &&
-
 				(len(a) == 0) == (len(b) == 0) && (a.HasPrefix(b) || b.HasPrefix(a))
-		})
-		if i < 0 {
+		}
+		if !slices.ContainsFunc(groups, hasSameCause) {
 			groups = append(groups, f)
-		} else {
-			groups[i].Keys = slices.Concat(groups[i].Keys, f.Keys)
 		}
 	}
 	return groups
@@ -62,12 +59,12 @@ const (
 
 // shrink drops the edits and the fields of an input that a finding does not need.
 func (r *run) shrink(f *Finding) {
-	if f.Origin.Scope != Inputs || f.Result == nil || r.Replay != nil ||
+	if f.Origin.Scope != Inputs || f.Result == nil || r.Replay != nil || r.IsKnown != nil && r.IsKnown(*f) ||
 		slices.ContainsFunc(f.Result.Calls, func(c *Call) bool { return c.Took > 2*time.Second }) {
 		return
 	}
-	find := func(in Input, isPatient bool) *Finding {
-		for _, other := range r.rerun(*f, in, isPatient, true) {
+	find := func(in Input, awaitsInformers bool) *Finding {
+		for _, other := range r.rerun(*f, in, awaitsInformers, true) {
 			if other.Check == f.Check && other.Webhook == f.Webhook && other.Cause == f.Cause &&
 				other.Message == f.Message && other.Expression == f.Expression {
 				return &other
@@ -94,7 +91,7 @@ func (r *run) shrink(f *Finding) {
 		return !best.Edits.Touch(removed...) && try(Input{&smaller, best.Edits, best.IsFromDenied})
 	})
 	if found := find(best, true); found != nil {
-		found.Keys = f.Keys
+		found.Key = f.Key
 		*f = *found
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 )
 
 // forwarder is the webhook server that the API server calls. It passes reviews on to the webhooks
@@ -31,13 +32,14 @@ type forwarder struct {
 
 	mu      sync.Mutex
 	clients map[*manifests.Webhook]*deploy.Client
+	hider   secrets.Hider
 	isOff   bool    // all requests are allowed without a call
 	result  *Result // of the current step, or nil
 	user    User    // of the current step
 }
 
-func newForwarder(authority *certs.Authority) (f *forwarder, err error) {
-	f = &forwarder{mux: http.NewServeMux(), caBundle: authority.PEM()}
+func newForwarder(authority *certs.Authority, hider secrets.Hider) (f *forwarder, err error) {
+	f = &forwarder{mux: http.NewServeMux(), caBundle: authority.PEM(), hider: hider}
 	f.server, err = deploy.Serve(f.mux, authority, nil, "")
 	return f, err
 }
@@ -130,6 +132,7 @@ func answerLimit(h *manifests.Webhook) time.Duration {
 // call sends a body to a webhook under test.
 func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, method, path string, body []byte) *Call {
 	c := &Call{Webhook: h, Review: body, Answer: f.client(h).Do(ctx, method, path, body, answerLimit(h))}
+	f.locked(func() { c.hider = f.hider })
 	var answer admissionv1.AdmissionReview
 	if utiljson.Unmarshal(c.Body, &answer) == nil && answer.Response != nil { // case-sensitive, as API servers
 		c.Response = *answer.Response
@@ -178,7 +181,8 @@ func (f *forwarder) peer(isLast bool) admissionregistrationv1.WebhookClientConfi
 					patch = append(patch, Object{"op": "add", "path": "/" + edit.Path[0], "value": object[edit.Path[0]]})
 				}
 			}
-			if *seen = generate.Without(object, "metadata", "managedFields"); step.Verb == Create {
+			*seen = generate.Without(object, "metadata", "managedFields")
+			if step.Verb == Create {
 				*seen = asInCluster(*seen)
 			}
 		})

@@ -18,6 +18,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 )
 
 // Policies are admission policies and definitions of custom resources that an API server has. They
@@ -36,7 +37,7 @@ type Policies struct {
 
 // StartPolicies is like Start, for an Env that tests policies. All its fields may be zero. Call Use next.
 func (e *Env) StartPolicies(ctx context.Context, t runner.Target, policies *Policies) (err error) {
-	e.target, e.Policies, e.Config = t, policies, &config.File{}
+	e.target, e.Policies, e.Config, e.counts = t, policies, &config.File{}, newCounts()
 	e.Manifests = &manifests.Set{CRDs: policies.Definitions}
 	for _, match := range policies.Matches {
 		e.Manifests.Webhooks = append(e.Manifests.Webhooks, &manifests.Webhook{MutatingWebhook: match})
@@ -51,6 +52,14 @@ func (e *Env) StartPolicies(ctx context.Context, t runner.Target, policies *Poli
 // Use replaces the samples, lets their users do everything, and creates objects that the steps need. Namespaces
 // that exist get the labels. The first namespace is that of the objects and the samples that have none.
 func (e *Env) Use(ctx context.Context, namespaces, objects []Object, samples []*Sample) error {
+	written := slices.Concat(e.objects(), objects)
+	for _, s := range samples {
+		written = append(written, s.Object)
+	}
+	e.hider = secrets.NewHider(written...)
+	if e.forwarder != nil {
+		e.forwarder.locked(func() { e.forwarder.hider = e.hider })
+	}
 	e.bind(ctx, false)
 	errs, own := []error{e.err}, nameOf(namespaces[0])
 	for _, object := range slices.Concat(namespaces, objects) {
@@ -105,7 +114,8 @@ func (e *Env) bind(ctx context.Context, isOn bool) {
 			answer = e.prepare(ctx, http.MethodDelete, e.ResourceOf(binding).path(binding), nil)
 		}
 		if answer.err != nil {
-			if e.err = fmt.Errorf("the binding %s: %w", nameOf(binding), answer.err); answer.code/100 == 4 {
+			e.err = fmt.Errorf("the binding %s: %w", nameOf(binding), answer.err)
+			if answer.code/100 == 4 {
 				e.err = &reports.InputError{Err: e.err}
 			}
 			return
@@ -119,7 +129,9 @@ func (e *Env) bind(ctx context.Context, isOn bool) {
 
 // Send makes a step outside of a check. The error is that of the environment.
 func (e *Env) Send(ctx context.Context, step Step) (*Result, error) {
-	return e.do(ctx, step, false), cmp.Or(e.err, e.restartError)
+	r := e.do(ctx, step, false)
+	e.count(r, Input{})
+	return r, cmp.Or(e.err, e.restartError)
 }
 
 // Resources returns the resources that the API server serves, sorted by group, name and version.

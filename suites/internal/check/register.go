@@ -35,6 +35,11 @@ const (
 	probePrefix = "0-gatehouse-settle-"
 )
 
+// isOwn reports whether a configuration belongs to the check or to the target.
+func isOwn(name string) bool {
+	return strings.Contains(name, ownPrefix) || strings.HasPrefix(name, probePrefix)
+}
+
 func never() []condition { return []condition{{Name: "gatehouse-never", Expression: "false"}} }
 
 func newConfiguration(name string, isMutating bool, entries ...entry) Object {
@@ -107,7 +112,7 @@ func (e *Env) adoptConfigurations(ctx context.Context) (map[*manifests.Webhook][
 		items, _ := list.object["items"].([]any)
 		for _, item := range items {
 			object := item.(Object)
-			if name := nameOf(object); strings.Contains(name, ownPrefix) || strings.HasPrefix(name, probePrefix) {
+			if isOwn(nameOf(object)) {
 				continue
 			}
 			object["apiVersion"], object["kind"] = empty["apiVersion"], empty["kind"]
@@ -121,7 +126,8 @@ func (e *Env) adoptConfigurations(ctx context.Context) (map[*manifests.Webhook][
 		if h.IsConversion || !strings.Contains(string(caBundles[h]), "BEGIN CERTIFICATE") {
 			caBundles[h] = h.ClientConfig.CABundle
 		}
-		if all = slices.Concat(all, []byte("\n"), caBundles[h]); h.IsConversion {
+		all = slices.Concat(all, []byte("\n"), caBundles[h])
+		if h.IsConversion {
 			caBundles[h] = all
 		}
 	}
@@ -149,10 +155,12 @@ func (e *Env) adopt(ctx context.Context, object Object, isMutating bool, caBundl
 			if !isInStored(h) || h.Name != entry.Name {
 				continue
 			}
-			if caBundles[h] = entry.ClientConfig.CABundle; e.isRegistered {
+			caBundles[h] = entry.ClientConfig.CABundle
+			if e.isRegistered {
 				continue
 			}
-			if h.ClientConfig = entry.ClientConfig; len(h.Rules) == 0 {
+			h.ClientConfig = entry.ClientConfig
+			if len(h.Rules) == 0 {
 				h.Rules = entry.Rules
 				h.NamespaceSelector, h.ObjectSelector = entry.NamespaceSelector, entry.ObjectSelector
 			}

@@ -37,29 +37,29 @@ func Sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// do makes a step. If isPatient is true, it lets the webhook's informers and its output catch up.
+// do makes a step. If awaitsInformers is true, it lets the webhook's informers and its output catch up.
 // An error of the environment is kept in e.err, and makes all later steps do nothing.
-func (e *Env) do(ctx context.Context, step Step, isPatient bool) *Result {
-	r := &Result{Step: step}
-	isPatient = isPatient && e.Policies == nil
+func (e *Env) do(ctx context.Context, step Step, awaitsInformers bool) *Result {
+	r := &Result{Step: step, hider: e.hider}
+	awaitsInformers = awaitsInformers && e.Policies == nil
 	if e.err != nil || e.restartError != nil || step.Verb != Create && nameOf(step.Old) == "" ||
-		!e.arrange(ctx, step, isPatient) {
+		!e.arrange(ctx, step, awaitsInformers) {
 		return r
 	}
 	e.bind(ctx, step.Without == 0)
 	e.Requests++
 	r.Previous = e.state.stored
-	user, subject, body := *cmp.Or(step.User, &e.user), step.Old, step.Body
+	user, object, body := *cmp.Or(step.User, &e.user), step.Old, step.Body
 	if step.Verb == Create {
-		subject, body = body, e.withToken(body)
+		object, body = body, e.withToken(body)
 	}
-	resource := e.ResourceOf(subject)
-	method, path := http.MethodPost, resource.path(subject)
+	resource := e.ResourceOf(object)
+	method, path := http.MethodPost, resource.path(object)
 	subresource, options, _ := strings.Cut(step.Subresource, "?")
 	query, _ := url.ParseQuery(options) // the checks write it
 	switch step.Verb {
 	case Create:
-		path = resource.collection(subject)
+		path = resource.collection(object)
 	case Patch:
 		method = http.MethodPatch
 	case Apply:
@@ -67,8 +67,8 @@ func (e *Env) do(ctx context.Context, step Step, isPatient bool) *Result {
 	case Delete:
 		method, body = http.MethodDelete, deleteNow()
 	case DeleteCollection:
-		method, path, body = http.MethodDelete, resource.collection(subject), deleteNow()
-		query.Set("fieldSelector", "metadata.name="+nameOf(subject))
+		method, path, body = http.MethodDelete, resource.collection(object), deleteNow()
+		query.Set("fieldSelector", "metadata.name="+nameOf(object))
 	}
 	if step.IsStrict && method != http.MethodDelete {
 		query.Set("fieldValidation", metav1.FieldValidationStrict)
@@ -81,8 +81,8 @@ func (e *Env) do(ctx context.Context, step Step, isPatient bool) *Result {
 		query.Set("dryRun", metav1.DryRunAll)
 	}
 	path = strings.TrimSuffix(strings.TrimSuffix(path+"/"+subresource, "/")+"?"+query.Encode(), "?")
-	answer := e.record(ctx, r, user, method, path, body, isPatient)
-	r.isConflict = step.Verb == Create && answer.reason == metav1.StatusReasonAlreadyExists
+	answer := e.record(ctx, r, user, method, path, body, awaitsInformers)
+	r.isConflict = step.Verb == Create && answer.status.Reason == metav1.StatusReasonAlreadyExists
 	if !isDryRun {
 		e.state.isChanged = true
 		if step.Verb == Create && r.Code/100 == 2 {
@@ -93,7 +93,9 @@ func (e *Env) do(ctx context.Context, step Step, isPatient bool) *Result {
 }
 
 // record sends a request, and fills in its result.
-func (e *Env) record(ctx context.Context, r *Result, user User, method, path string, body any, isPatient bool) response {
+func (e *Env) record(
+	ctx context.Context, r *Result, user User, method, path string, body any, awaitsInformers bool,
+) response {
 	if e.Policies != nil {
 		answer := e.send(ctx, user, method, path, body)
 		e.fill(r, method+" "+path, answer)
@@ -108,23 +110,30 @@ func (e *Env) record(ctx context.Context, r *Result, user User, method, path str
 	e.fill(r, method+" "+path, answer)
 	r.classify()
 	hasNoAnswer := slices.ContainsFunc(r.Calls, func(c *Call) bool { return c.Err != nil })
-	if isPatient && !r.Allowed() {
+	if awaitsInformers && !r.Allowed() {
 		Sleep(ctx, informerDelay)
 	}
 	if hasNoAnswer && e.Recover(ctx) && r.Broken != nil {
 		r.Problem = "the webhook's process ends"
 	}
-	r.Output = output()
+	r.Output = e.hider.Hide(output())
 	return answer
 }
 
 // fill adds a request and its answer to a result.
 func (e *Env) fill(r *Result, request string, answer response) {
-	r.Request, r.Code, r.Object, r.Causes = request, answer.code, answer.object, answer.causes
-	if answer.code == 0 {
+	r.Request, r.Code, r.Object = request, answer.code, answer.object
+	isOwnTimeout := answer.status.Reason == metav1.StatusReasonTimeout && len(r.Calls) == 0
+	if answer.code == 0 || isOwnTimeout {
 		e.err = answer.err
-	} else if answer.err != nil {
-		r.Message = answer.err.Error()
+	}
+	safe := e.hider.Status(answer.status, r.IsSecret())
+	if r.Patcher() != nil { // the API server may quote what a webhook has written
+		safe.Message = e.hider.Hide(safe.Message)
+	}
+	r.Message, r.safeMessage = answer.status.Message, safe.Message
+	if safe.Details != nil {
+		r.Causes = safe.Details.Causes
 	}
 }
 
@@ -146,7 +155,7 @@ func asInCluster(object Object) Object {
 
 // arrange gives the API server the state that a step needs. It reports whether that is possible: the
 // API server may reject the objects.
-func (e *Env) arrange(ctx context.Context, step Step, isPatient bool) bool {
+func (e *Env) arrange(ctx context.Context, step Step, awaitsInformers bool) bool {
 	setup := step.Setup
 	if setup == nil {
 		setup = e.Setup
@@ -160,12 +169,12 @@ func (e *Env) arrange(ctx context.Context, step Step, isPatient bool) bool {
 	e.removeObject(ctx)
 	isArranged := true
 	if !isSame(setup, e.state.setup) {
-		isArranged, isPatient = e.replaceSetup(ctx, setup) == nil, e.Policies == nil
+		isArranged, awaitsInformers = e.replaceSetup(ctx, setup) == nil, e.Policies == nil
 	}
 	if step.Old != nil && isArranged {
 		isArranged = e.store(ctx, step.Old, step.IsDeleting)
 	}
-	if isPatient {
+	if awaitsInformers {
 		Sleep(ctx, informerDelay)
 	}
 	return isArranged && e.err == nil
@@ -174,7 +183,7 @@ func (e *Env) arrange(ctx context.Context, step Step, isPatient bool) bool {
 // store stores the object of a step, and reports whether the API server has accepted it.
 func (e *Env) store(ctx context.Context, object Object, isDeleting bool) bool {
 	answer := e.create(ctx, e.withToken(object))
-	if answer.reason == metav1.StatusReasonAlreadyExists { // it belongs to the manifests or to a controller
+	if answer.status.Reason == metav1.StatusReasonAlreadyExists { // it belongs to the manifests or to a controller
 		return false
 	}
 	e.state.stored = answer.object
@@ -219,12 +228,12 @@ func (e *Env) replaceSetup(ctx context.Context, setup []Object) error {
 // Convert stores an object and reads it in another version of its kind. The Object of the result has no
 // metadata that the API server sets. Its Code is 0 if the API server rejects the object itself.
 func (p *Pass) Convert(object Object, version string) *Result {
-	step := Step{Title: "GET in version " + version, Old: object}
+	step := Step{ID: "get-" + version, Title: "GET in version " + version, Old: object}
 	return p.remember(step, func() *Result { return p.convert(step, version) })
 }
 
 func (p *Pass) convert(step Step, version string) *Result {
-	e, ctx, object, r := p.Env, p.ctx, step.Old, &Result{Step: step}
+	e, ctx, object, r := p.Env, p.ctx, step.Old, &Result{Step: step, hider: p.hider}
 	if nameOf(object) == "" || !e.arrange(ctx, Step{}, false) {
 		return r
 	}
@@ -234,21 +243,21 @@ func (p *Pass) convert(step Step, version string) *Result {
 	to.Version = version
 	e.state.object, e.state.isChanged = object, true
 	defer e.removeObject(ctx)
-	defer e.count(r)
+	defer e.count(r, p.Input)
 	// A conversion can already fail while the object is written.
-	written := e.record(ctx, r, setupUser(), http.MethodPost, from.collection(object), object, p.isPatient)
+	written := e.record(ctx, r, setupUser(), http.MethodPost, from.collection(object), object, p.awaitsInformers)
 	if written.err == nil && from.Has("status") && !generate.IsZero(object["status"]) {
 		status := Object{"status": object["status"]}
-		written = e.record(ctx, r, setupUser(), http.MethodPatch, from.path(object)+"/status", status, p.isPatient)
+		written = e.record(ctx, r, setupUser(), http.MethodPatch, from.path(object)+"/status", status, p.awaitsInformers)
 	}
-	if written.reason == metav1.StatusReasonAlreadyExists {
+	if written.status.Reason == metav1.StatusReasonAlreadyExists {
 		e.state.object = nil // it belongs to somebody else
 	}
 	if written.code/100 == 4 {
 		return &Result{Step: step}
 	}
 	if written.err != nil ||
-		e.record(ctx, r, setupUser(), http.MethodGet, to.path(object), nil, p.isPatient).err != nil {
+		e.record(ctx, r, setupUser(), http.MethodGet, to.path(object), nil, p.awaitsInformers).err != nil {
 		return r
 	}
 	const revision = "resourceVersion"
@@ -264,5 +273,7 @@ func (p *Pass) convert(step Step, version string) *Result {
 // concurrent use.
 func (p *Pass) Post(method string, to *Call, body []byte) *Call {
 	path := fmt.Sprintf("%s?timeout=%s", to.Webhook.Path(), to.Webhook.Timeout())
-	return p.forwarder.call(p.ctx, to.Webhook, method, path, body)
+	c := p.forwarder.call(p.ctx, to.Webhook, method, path, body)
+	c.Request = to.Request
+	return c
 }

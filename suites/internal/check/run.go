@@ -5,10 +5,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
@@ -21,25 +21,25 @@ type Options struct {
 	Inputs int
 	// Replay, if not nil, limits the run to one case.
 	Replay *Case
-	// Baseline has the keys of known findings.
-	Baseline sets.Set[string]
+	// IsKnown, if not nil, reports whether nobody will read a finding, so that it need not be shrunk.
+	IsKnown func(Finding) bool
 	// ShrinksFully removes the limits for shrinking, which protect against slow webhooks.
 	ShrinksFully bool
-	// OmitsNotes saves the requests that only the notes need.
-	OmitsNotes bool
-	// Progress, if not nil, gets a line about the run at most every two seconds.
+	// OmitsStatistics saves the requests that only the statistics need.
+	OmitsStatistics bool
+	// Progress, if not nil, gets the status of the run.
 	Progress func(string)
 }
 
 // Outcome is the result of a check.
 type Outcome struct {
 	Check *Check
-	// Findings are confirmed. Known are those that the baseline lists.
-	Findings, Known []Finding
+	// Findings are confirmed.
+	Findings []Finding
 	// Unconfirmed are findings that did not occur again.
 	Unconfirmed []Finding
-	// NotChecked says why not everything was tried, or is "".
-	NotChecked string
+	// Gap says why not everything was tried. It has no reason if everything was.
+	Gap reports.Gap
 	// IsApplicable is false if the check found nothing to evaluate.
 	IsApplicable bool
 }
@@ -48,42 +48,40 @@ type Outcome struct {
 type attempt struct {
 	findings []Finding
 	checked  map[*Check]int
-	skipped  map[*Check]string
+	skipped  map[*Check]reports.Gap
 	// results are those of this attempt by their steps, and ofSample those of the unedited sample.
 	results, ofSample map[string]*Result
-	// broken has the titles of the steps that crashed the webhook, and brokenForSample those that did
+	// broken has the ids of the steps that crashed the webhook, and brokenForSample those that did
 	// so for the unedited sample.
 	broken, brokenForSample sets.Set[string]
 	// hanging has the verbs of the steps that got no answer in time.
 	hanging   sets.Set[Verb]
 	observers []*Check
-	// onlyStep, if not "", is the title of the only step to make besides creations.
-	onlyStep  string
-	isPatient bool
+	// onlyStep, if not "", is the id of the only step to make besides creations.
+	onlyStep        string
+	awaitsInformers bool
 }
 
 // omits reports whether a step is of no use.
 func (a *attempt) omits(step Step) bool {
-	return a.brokenForSample.Has(step.Title) || a.hanging.HasAny(step.Verb, Create) ||
-		a.onlyStep != "" && step.Title != a.onlyStep && step.Title != "CREATE"
+	return a.brokenForSample.Has(step.ID) || a.hanging.HasAny(step.Verb, Create) ||
+		a.onlyStep != "" && step.ID != a.onlyStep && step.ID != creationID
 }
 
 // run is the state of a call of Run.
 type run struct {
 	Options
-	ctx      context.Context
-	env      *Env
-	outcomes map[*Check]*Outcome
-	seen     sets.Set[string] // the keys of confirmed findings
-	notes    []string
-	shownAt  time.Time
+	ctx        context.Context
+	env        *Env
+	outcomes   map[*Check]*Outcome
+	seen       sets.Set[string] // the ids and the keys of confirmed findings
+	statistics []string
 }
 
-// Run runs checks. It returns their outcomes in the same order, and notes on what was tried. If the
+// Run runs checks. It returns their outcomes in the same order, and statistics on what was tried. If the
 // environment fails or ctx is done, it also returns an error, and only the findings are valid.
 func Run(ctx context.Context, env *Env, o Options) ([]Outcome, []string, error) {
 	r := &run{Options: o, ctx: ctx, env: env, outcomes: map[*Check]*Outcome{}, seen: sets.New[string]()}
-	r.shownAt = time.Now()
 	for _, c := range o.Checks {
 		r.outcomes[c] = &Outcome{Check: c}
 	}
@@ -106,21 +104,21 @@ func Run(ctx context.Context, env *Env, o Options) ([]Outcome, []string, error) 
 	var outcomes []Outcome
 	for _, c := range o.Checks {
 		outcome := r.outcomes[c]
-		outcome.Findings, outcome.Known = group(outcome.Findings), group(outcome.Known)
+		outcome.Findings = group(outcome.Findings)
 		for i := 0; i < len(outcome.Findings) && (i < maxShrunk || o.ShrinksFully); i++ {
 			r.progress("shrinking the input of a finding of " + c.ID)
 			r.shrink(&outcome.Findings[i])
 		}
-		if c.Scope != Once || !outcome.IsApplicable {
-			outcome.NotChecked = cmp.Or(env.lacks(c.Needs), outcome.NotChecked)
-		}
-		if !outcome.IsApplicable && !isReached && c.Needs < NeedServer && env.Server != nil && o.Replay == nil &&
-			r.hasInputChecks() {
-			outcome.NotChecked = cmp.Or(outcome.NotChecked, "no request reaches a webhook")
+		isUnreached := !isReached && c.Needs < NeedServer && env.Server != nil && o.Replay == nil && r.hasInputChecks()
+		switch lack := env.lacks(c.Needs); {
+		case lack.Reason != "" && (c.Scope != Once || !outcome.IsApplicable):
+			outcome.Gap = lack
+		case isUnreached && !outcome.IsApplicable && outcome.Gap.Reason == "":
+			outcome.Gap = reports.Gap{Key: "requests", Reason: "no request reaches a webhook"}
 		}
 		outcomes = append(outcomes, *outcome)
 	}
-	return outcomes, r.notes, r.err()
+	return outcomes, r.statistics, r.err()
 }
 
 func (r *run) err() error { return cmp.Or(context.Cause(r.ctx), r.env.err) }
@@ -130,16 +128,15 @@ func (r *run) hasInputChecks() bool {
 }
 
 func (r *run) progress(text string) {
-	if r.Progress != nil && time.Since(r.shownAt) > 2*time.Second {
+	if r.Progress != nil {
 		r.Progress(text)
-		r.shownAt = time.Now()
 	}
 }
 
 func (r *run) newAttempt() *attempt {
 	return &attempt{
-		checked: map[*Check]int{}, skipped: map[*Check]string{}, results: map[string]*Result{}, broken: sets.New[string](),
-		hanging:   sets.New[Verb](),
+		checked: map[*Check]int{}, skipped: map[*Check]reports.Gap{}, results: map[string]*Result{},
+		broken: sets.New[string](), hanging: sets.New[Verb](),
 		observers: slices.DeleteFunc(slices.Clone(r.Checks), func(c *Check) bool { return c.Observe == nil }),
 	}
 }
@@ -193,11 +190,11 @@ func (r *run) runInputs() {
 				r.evaluate(c, in, a)
 			}
 		}
-		if !r.OmitsNotes {
+		if !r.OmitsStatistics {
 			tried.add(r.newPass(nil, in, a))
 		}
 	}
-	r.notes = append(r.notes, tried.notes(env)...)
+	r.statistics = tried.statistics(env)
 }
 
 // chooseWrites decides whether steps are dry runs: only if no webhook declares side effects, and the
@@ -220,8 +217,8 @@ func (r *run) chooseWrites() {
 
 // evaluate runs a check, and keeps the new findings that it can confirm.
 func (r *run) evaluate(c *Check, in Input, a *attempt) {
-	if reason := r.env.lacks(c.Needs); reason != "" && c.Scope == Once {
-		r.outcomes[c].NotChecked = reason
+	if gap := r.env.lacks(c.Needs); gap.Reason != "" && c.Scope == Once {
+		r.outcomes[c].Gap = gap
 		return
 	}
 	a.findings = nil
@@ -229,35 +226,32 @@ func (r *run) evaluate(c *Check, in Input, a *attempt) {
 	for checked := range a.checked {
 		r.outcomes[checked].IsApplicable = true
 	}
-	for skipped, reason := range a.skipped {
-		r.outcomes[skipped].NotChecked = reason
+	for skipped, gap := range a.skipped {
+		r.outcomes[skipped].Gap = gap
 	}
-	var again []Finding
+	var repeated []Finding // the findings of further runs of the check
 	for _, f := range a.findings {
 		// An edit is not the cause if the sample has the fault too.
-		if r.seen.HasAny(f.Keys[0], f.key(nil)) {
+		if r.seen.HasAny(f.Check.ID+" "+f.Key, f.Check.ID+" "+f.KeyFor(nil)) {
 			continue
 		}
-		outcome := r.outcomes[f.Check]
-		find := func() int { return slices.IndexFunc(again, func(o Finding) bool { return o.Keys[0] == f.Keys[0] }) }
+		isSame := func(other Finding) bool { return other.Check == f.Check && other.Key == f.Key }
 		if f.IsCertain {
-			again = append(again, f)
+			repeated = append(repeated, f)
 		}
-		for i := 0; i < maxConfirmations && find() < 0 && r.err() == nil; i++ {
-			again = append(again, r.rerun(f, f.Input, true, i == 0)...)
+		for i := 0; i < maxConfirmations && !slices.ContainsFunc(repeated, isSame) && r.err() == nil; i++ {
+			repeated = append(repeated, r.rerun(f, f.Input, true, i == 0)...)
 		}
-		switch i := find(); {
-		case r.err() != nil:
+		if r.err() != nil {
 			return
-		case i < 0:
+		}
+		outcome, i := r.outcomes[f.Check], slices.IndexFunc(repeated, isSame)
+		if i < 0 {
 			outcome.Unconfirmed = append(outcome.Unconfirmed, f)
 			continue
-		case r.Baseline.Has(f.Keys[0]):
-			outcome.Known = append(outcome.Known, again[i])
-		default:
-			outcome.Findings = append(outcome.Findings, again[i])
 		}
-		r.seen.Insert(f.Keys[0])
+		outcome.Findings = append(outcome.Findings, repeated[i])
+		r.seen.Insert(f.Check.ID + " " + f.Key)
 	}
 }
 
@@ -266,10 +260,11 @@ const maxConfirmations = 3
 
 // rerun runs the check that has led to a finding again, with an input. If isShort is true and the
 // finding is about one request, it omits the other steps, although that request may depend on them.
-func (r *run) rerun(f Finding, in Input, isPatient, isShort bool) []Finding {
+func (r *run) rerun(f Finding, in Input, awaitsInformers, isShort bool) []Finding {
 	a := r.newAttempt()
-	if a.isPatient = isPatient; isShort && f.Check.Observe != nil && f.Result != nil && in.Sample != nil {
-		a.onlyStep = f.Result.Title
+	a.awaitsInformers = awaitsInformers
+	if isShort && f.Check.Observe != nil && f.Result != nil && in.Sample != nil {
+		a.onlyStep = f.Result.ID
 	}
 	f.Origin.Run(r.newPass(f.Origin, in, a))
 	return a.findings
@@ -294,17 +289,17 @@ func (c *coverage) add(p *Pass) {
 	}
 }
 
-func (c *coverage) notes(env *Env) []string {
+func (c *coverage) statistics(env *Env) []string {
 	tried, all := 0, 0
 	for r, fields := range c.fields {
 		tried += len(fields)
 		all += len(generate.Fields(env.SchemaOf(Object{"apiVersion": r.GroupVersion().String(), "kind": r.Kind}), nil))
 	}
-	notes := []string{fmt.Sprintf("Samples: %d. Valid variations: %d, with %d of the %d fields in their schemas.",
-		len(env.Samples), c.valid, tried, all)}
-	if c.crashed > 0 {
-		notes = append(notes, fmt.Sprintf("Variations that were not checked further, because the webhook gives no "+
-			"valid answer for them or for their sample: %d.", c.crashed))
+	statistics := []string{
+		fmt.Sprintf("%s, with %d of the %d fields in the schemas", reports.Count(c.valid, "valid variation"), tried, all),
 	}
-	return notes
+	if c.crashed > 0 {
+		statistics = append(statistics, reports.Count(c.crashed, "variation")+" without a valid answer")
+	}
+	return statistics
 }

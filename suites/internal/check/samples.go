@@ -175,13 +175,14 @@ func (e *Env) prepareSamples(ctx context.Context) error {
 			return &reports.InputError{Err: fmt.Errorf("%s: the API server does not serve the kind %v of %v: "+
 				"add its CustomResourceDefinition to the manifests", s.Position, s.Object["kind"], s.Object["apiVersion"])}
 		}
-		if s.Object = e.inNamespace(s.Object, Namespace); s.Source != "" {
+		s.Object = e.inNamespace(s.Object, Namespace)
+		if s.Source != "" {
 			if err := e.decode(ctx, s.Object); err != nil && s.Source == Admitted {
-				return &reports.InputError{Err: fmt.Errorf("%s: %w", s.Position, err)}
+				return e.rejection(s.Object, s.Position, err)
 			}
 			samples = append(samples, s)
 		} else if err := e.installSetup(ctx, s.Object); err != nil {
-			return &reports.InputError{Err: fmt.Errorf("%s: the API server rejects the object: %w", s.Position, err)}
+			return e.rejection(s.Object, s.Position, err)
 		}
 	}
 	e.Samples, e.state.setup = slices.Concat(samples, e.generatedSamples(samples), e.pods(ctx, samples)), e.Setup
@@ -277,7 +278,7 @@ func (e *Env) NewSample(r *Resource, name string) Object {
 	}); i >= 0 {
 		object = builtin[i].Object
 	} else {
-		object = generate.Least(r.GroupVersion().String(), r.Kind, e.SchemaOf(object))
+		object = generate.MinimalObject(r.GroupVersion().String(), r.Kind, e.SchemaOf(object))
 	}
 	for _, h := range e.Manifests.Webhooks {
 		for key, value := range selectedLabels(h, r) {
@@ -318,11 +319,14 @@ func (e *Env) pods(ctx context.Context, written []*Sample) []*Sample {
 	}
 	for _, w := range e.Manifests.Workloads {
 		workload := generate.With(w.Object.Object, w.Namespace, "metadata", "namespace")
-		pod := &Sample{Object: workload}
-		if w.Kind != "Pod" {
-			pod = e.podOf(ctx, workload)
+		pod, err := e.podOf(ctx, workload)
+		if w.Kind == "Pod" {
+			pod = &Sample{Object: workload}
 		}
-		if pod != nil {
+		if err != nil {
+			rejected, other := manifest.Extract[*manifest.InvalidError](e.rejection(workload, w.Object.Position, err))
+			e.Rejected, e.err = append(e.Rejected, rejected...), cmp.Or(e.err, other)
+		} else if pod != nil {
 			pod.Source, pod.Position = OwnPod, w.Object.Position
 			pods = append(pods, pod)
 		}
@@ -331,7 +335,7 @@ func (e *Env) pods(ctx context.Context, written []*Sample) []*Sample {
 		if s.Source != Admitted {
 			continue
 		}
-		if pod := e.podOf(ctx, s.Object); pod != nil {
+		if pod, _ := e.podOf(ctx, s.Object); pod != nil { // a check reports a sample that is rejected
 			pod.Source, pod.Position, pod.workload = WorkloadPod, s.Position, s
 			pods = append(pods, pod)
 		}
@@ -339,22 +343,22 @@ func (e *Env) pods(ctx context.Context, written []*Sample) []*Sample {
 	return pods
 }
 
-// podOf returns the first pod of a workload. It returns nil for other objects, and for a workload that
-// the API server rejects.
-func (e *Env) podOf(ctx context.Context, workload Object) *Sample {
+// podOf returns the first pod of a workload. It returns nil for other objects.
+func (e *Env) podOf(ctx context.Context, workload Object) (*Sample, error) {
 	r := e.ResourceOf(workload)
 	if r == nil || r.Kind == "Pod" || !workloads.Is(schema.GroupKind{Group: r.Group, Kind: r.Kind}) {
-		return nil
+		return nil, nil
 	}
-	// The namespace may not exist yet, and the API server adds the defaults.
-	answer := e.prepare(ctx, http.MethodPost, r.Path(Namespace, "", "")+"?dryRun=All",
-		generate.With(AsWritten(workload), Namespace, "metadata", "namespace"))
+	// The API server adds the defaults. The workload's own namespace may not exist yet, or have it already.
+	const namespace = metav1.NamespacePublic
+	answer := e.prepare(ctx, http.MethodPost, r.Path(namespace, "", "")+"?dryRun=All",
+		generate.With(AsWritten(workload), namespace, "metadata", "namespace"))
 	if answer.err != nil {
-		return nil
+		return nil, answer.err
 	}
 	pod, controller, err := workloads.Pod(ctx, answer.object)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	pod.Namespace = namespaceOf(workload)
 	pod.OwnerReferences = nil                                             // the owner does not exist
@@ -362,7 +366,7 @@ func (e *Env) podOf(ctx context.Context, workload Object) *Sample {
 	// The names of real pods have a hash, which changes with the template. Keys must not.
 	object = generate.Without(generate.Without(object, "status"), "metadata", "name")
 	object = generate.With(object, nameOf(workload)+"-", "metadata", "generateName")
-	return &Sample{Object: object, User: ServiceAccount(metav1.NamespaceSystem, controller)}
+	return &Sample{Object: object, User: ServiceAccount(metav1.NamespaceSystem, controller)}, nil
 }
 
 // authorizeUsers lets the users of steps read and write the resources of the samples. It grants nothing
@@ -414,12 +418,12 @@ func (p *Pass) Variations(limit int) []Input {
 	r := p.ResourceOf(s.Object)
 	for _, other := range p.Samples {
 		if other.Source == Denied && p.ResourceOf(other.Object) == r {
-			add(generate.Toward(s.Object, other.Object), true)
+			add(generate.ValuesOf(s.Object, other.Object), true)
 		}
 	}
 	limit += min(len(inputs), limit) // they should not displace the others
 	if base := p.Base(); base.Allowed() && base.Sent != nil {
-		add(generate.Around(base.Sent, base.Mutated), false)
+		add(generate.InMutatedFields(base.Sent, base.Mutated), false)
 	}
 	if r.IsNamespaced {
 		move := generate.Edit{Op: generate.Set, Path: generate.Path{"metadata", "namespace"}, Value: "default"}

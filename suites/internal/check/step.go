@@ -16,12 +16,15 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 )
 
 // Step is a request, and the state of the API server in which it is made. It does not depend on
 // earlier steps.
 type Step struct {
-	// Title names the request, such as "UPDATE that adds an annotation". It is the same for all inputs.
+	// ID names the request in keys, such as update-annotation. It is the same for all inputs.
+	ID string
+	// Title names it for people, such as "UPDATE that adds an annotation".
 	Title string
 	Verb  Verb
 	// Subresource may have a query, such as exec?command=date.
@@ -95,12 +98,16 @@ type User struct {
 	Groups []string `json:"groups,omitempty"`
 }
 
+const creationID = "create"
+
 // Creation returns the step that creates an object.
-func Creation(object Object) Step { return Step{Title: "CREATE", Verb: Create, Body: object} }
+func Creation(object Object) Step {
+	return Step{ID: creationID, Title: "CREATE", Verb: Create, Body: object}
+}
 
 // Update returns the step that changes a stored object.
-func Update(title string, old, updated Object) Step {
-	return Step{Title: title, Verb: Patch, Old: old, Body: generate.MergePatch(old, updated)}
+func Update(id, title string, old, updated Object) Step {
+	return Step{ID: id, Title: title, Verb: Patch, Old: old, Body: generate.MergePatch(old, updated)}
 }
 
 // Result is what happened to a step. If the step could not be made, Code is 0, and the request is
@@ -136,6 +143,34 @@ type Result struct {
 	APIRequests []apiproxy.Request
 
 	isConflict bool // the object exists already, which the API server finds after admission
+	// safeMessage is Message without the values of Secrets.
+	safeMessage string
+	hider       secrets.Hider
+}
+
+// IsSecret reports whether the step is about a Secret.
+func (s Step) IsSecret() bool { return secrets.Is(s.Old) || secrets.Is(s.Body) }
+
+// SafeMessage returns Message without the values of Secrets.
+func (r *Result) SafeMessage() string { return r.safeMessage }
+
+// WithoutSecrets returns the step without the values of Secrets.
+func (r *Result) WithoutSecrets() Step {
+	step := r.Step
+	step.Body, step.Old = secrets.OmitIn(step.Body, step.Old), secrets.OmitIn(step.Old, nil)
+	return step
+}
+
+// Hide returns a text of a webhook or a policy without the values of Secrets.
+func (r *Result) Hide(text string) string { return r.hider.Hide(text) }
+
+// Conceal returns a change that admission has made to the object without the values of Secrets.
+func (r *Result) Conceal(change generate.Change) generate.Change {
+	if r.IsSecret() {
+		change.Old, change.New = secrets.OmitAt(change.Path, change.Old), secrets.OmitAt(change.Path, change.New)
+	}
+	change.Old, change.New = r.hider.HideIn(change.Old), r.hider.HideIn(change.New)
+	return change
 }
 
 // Call is a call of a webhook.
@@ -147,14 +182,23 @@ type Call struct {
 	deploy.Answer
 	// Response is the content of the answer. It is empty if the webhook has not answered with a review.
 	Response admissionv1.AdmissionResponse
+
+	hider secrets.Hider
 }
 
-// Status returns the status in the answer, which may be empty.
+// Safe returns a review, an answer or a patch of the call without the values of Secrets.
+func (c *Call) Safe(body []byte) string {
+	return c.hider.Body(string(body), c.Request != nil && c.Request.Kind.Kind == "Secret")
+}
+
+// Status returns the status in the answer, which may be empty. Its message has no values of Secrets.
 func (c *Call) Status() metav1.Status {
 	if c.Response.Result == nil {
 		return metav1.Status{}
 	}
-	return *c.Response.Result
+	status := *c.Response.Result
+	status.Message = c.hider.Hide(status.Message)
+	return status
 }
 
 // Problem returns why the call has no answer with a successful status code, or "".
@@ -163,7 +207,7 @@ func (c *Call) Problem() string {
 	case c.Err != nil:
 		return c.Err.Error()
 	case c.Code >= http.StatusMultipleChoices:
-		return fmt.Sprintf("the status is %d, not 200: %s", c.Code, generate.Brief(strings.TrimSpace(string(c.Body))))
+		return fmt.Sprintf("the status is %d, not 200: %s", c.Code, generate.Brief(strings.TrimSpace(c.Safe(c.Body))))
 	}
 	return ""
 }
@@ -184,7 +228,7 @@ func (r *Result) Reason() string {
 	if r.Denial != nil {
 		return r.Denial.Status().Message
 	}
-	message, _, _ := strings.Cut(r.Message, "\n") // a long diff may follow
+	message, _, _ := strings.Cut(r.safeMessage, "\n") // a long diff may follow
 	return message
 }
 
@@ -236,7 +280,7 @@ func (r *Result) classify() {
 				r.Denial = c
 			}
 		case strings.Contains(r.Message, name):
-			_, reason, _ := strings.Cut(strings.ReplaceAll(r.Message, string(c.Request.UID), "UID"), name)
+			_, reason, _ := strings.Cut(strings.ReplaceAll(r.safeMessage, string(c.Request.UID), "UID"), name)
 			problem = "the API server rejects the answer: " + strings.TrimLeft(reason, ": ")
 		}
 		if problem != "" {
@@ -284,7 +328,7 @@ func (p *Pass) Repeat(step Step) *Result {
 	if step.User == nil && p.Sample != nil {
 		step.User = p.Sample.User
 	}
-	r := p.do(p.ctx, step, p.isPatient)
+	r := p.do(p.ctx, step, p.awaitsInformers)
 	// API servers call mutating webhooks before they validate an object.
 	if r.Broken != nil && r.Broken.Webhook.Mutating && step.Verb != Post && !p.Control(step, AllWebhooks).Allowed() {
 		r.Broken, r.Calls = nil, nil
@@ -292,9 +336,9 @@ func (p *Pass) Repeat(step Step) *Result {
 	if isControl || len(r.Calls)+len(r.Decisions) == 0 {
 		return r
 	}
-	p.count(r)
+	p.count(r, p.Input)
 	if r.Broken != nil {
-		p.broken.Insert(step.Title)
+		p.broken.Insert(step.ID)
 	}
 	if r.hangs() { // so that a run does not wait for each step
 		p.hanging.Insert(step.Verb)
@@ -307,8 +351,8 @@ func (p *Pass) Repeat(step Step) *Result {
 	return r
 }
 
-// Quietly makes a step whose result no other check sees.
-func (p *Pass) Quietly(step Step) *Result { return p.do(p.ctx, step, false) }
+// DoUnobserved makes a step whose result no other check sees.
+func (p *Pass) DoUnobserved(step Step) *Result { return p.do(p.ctx, step, false) }
 
 // Control makes a step without some webhooks, to find out whether they are the reason for its result.
 func (p *Pass) Control(step Step, without Webhooks) *Result {

@@ -152,7 +152,9 @@ func resourcesIn(gv schema.GroupVersion, listed []metav1.APIResource) []Resource
 		if strings.Contains(entry.Name, "/") {
 			continue
 		}
-		r := Resource{GroupVersionResource: gv.WithResource(entry.Name), IsNamespaced: entry.Namespaced, Kind: entry.Kind}
+		r := Resource{
+			GroupVersionResource: gv.WithResource(entry.Name), IsNamespaced: entry.Namespaced, Kind: entry.Kind,
+		}
 		for _, other := range listed {
 			if subresource, found := strings.CutPrefix(other.Name, entry.Name+"/"); found {
 				r.Subresources = append(r.Subresources, subresource)

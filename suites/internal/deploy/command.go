@@ -229,7 +229,8 @@ func (p *childProcess) waitUntilReady(ctx context.Context) error {
 	defer cancel()
 	var last error
 	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
-		if last = p.checkReady(ctx); last == nil {
+		last = p.checkReady(ctx)
+		if last == nil {
 			return nil
 		}
 		select {

@@ -45,11 +45,11 @@ func Custom(
 	if version.Schema != nil && version.Schema.OpenAPIV3Schema != nil {
 		schema = version.Schema.OpenAPIV3Schema
 	}
-	return &unstructured.Unstructured{Object: Least(crd.Spec.Group+"/"+version.Name, crd.Spec.Names.Kind, schema)}
+	return &unstructured.Unstructured{Object: MinimalObject(crd.Spec.Group+"/"+version.Name, crd.Spec.Names.Kind, schema)}
 }
 
-// Least is like Custom, for any kind with a schema.
-func Least(apiVersion, kind string, schema *Schema) Object {
+// MinimalObject is like Custom, for any kind with a schema.
+func MinimalObject(apiVersion, kind string, schema *Schema) Object {
 	object := objectOf(schema, 0)
 	if spec, ok := schema.Properties["spec"]; ok && object["spec"] == nil {
 		object["spec"] = valueOf("spec", &spec, 0)

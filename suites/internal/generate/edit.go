@@ -59,7 +59,8 @@ func (p Path) Get(value any) any {
 	for _, name := range p {
 		list, _ := value.([]any)
 		fields, _ := value.(Object)
-		if value = fields[name]; isIndex(name) {
+		value = fields[name]
+		if isIndex(name) {
 			if i, _ := strconv.Atoi(name); i < len(list) {
 				value = list[i]
 			}
@@ -175,6 +176,18 @@ func (edits Edits) String() string {
 		texts[i] = e.String()
 	}
 	return strings.Join(texts, ", ")
+}
+
+// Paths returns the fields that the edits change, without values. One that is removed has a minus sign.
+func (edits Edits) Paths() string {
+	texts := make([]string, len(edits))
+	for i, e := range edits {
+		texts[i] = e.Path.String()
+		if e.Op == Remove {
+			texts[i] = "-" + texts[i]
+		}
+	}
+	return strings.Join(texts, ",")
 }
 
 // Touch reports whether one of the edits changes a field, or something inside of it.

@@ -129,8 +129,8 @@ func TestVariations(t *testing.T) {
 	}
 }
 
-func TestAround(t *testing.T) {
-	got := titles(Around(parse[Object](t, `{spec: {}}`),
+func TestInMutatedFields(t *testing.T) {
+	got := titles(InMutatedFields(parse[Object](t, `{spec: {}}`),
 		parse[Object](t, `{spec: {env: [{name: MODE, value: fast}], policy: {a: 1, b: 2}}}`)))
 	want := []string{
 		`with {"name":"user-MODE","value":"fast"} in spec.env`, `with {"name":"MODE","value":"gatehouse"} in spec.env`,
@@ -141,8 +141,8 @@ func TestAround(t *testing.T) {
 	}
 }
 
-func TestToward(t *testing.T) {
-	got := titles(Toward(parse[Object](t, `{metadata: {name: a}, spec: {b: 1, c: 1}}`),
+func TestValuesOf(t *testing.T) {
+	got := titles(ValuesOf(parse[Object](t, `{metadata: {name: a}, spec: {b: 1, c: 1}}`),
 		parse[Object](t, `{metadata: {name: z, labels: {d: e}}, spec: {b: 1}}`)))
 	want := []string{`with metadata.labels.d: "e"`, "without spec.c", `with metadata.labels.d: "e", without spec.c`}
 	if diff := cmp.Diff(want, got); diff != "" {

@@ -112,7 +112,8 @@ func (v *variator) varyMetadata(object Object) {
 	texts := v.hints.valuesLike("name", word)
 	for _, name := range []string{"labels", "annotations"} {
 		for _, key := range v.keys {
-			if path := (Path{"metadata", name, key}); v.hints.Names.Has(name) {
+			path := Path{"metadata", name, key}
+			if v.hints.Names.Has(name) {
 				v.set(1, path, path.Get(object), word)
 				v.set(6, path, path.Get(object), texts...)
 			}

@@ -313,9 +313,9 @@ func renamed(item any) any {
 	return fields
 }
 
-// Around returns edits of an object in the fields that admission adds to it: a list with an item of
+// InMutatedFields returns edits of an object in the fields that admission adds to it: a list with an item of
 // the user, an item with another value, and an object that has only a part of its defaults.
-func Around(object, mutated Object) []Edits {
+func InMutatedFields(object, mutated Object) []Edits {
 	v := &variator{}
 	addItem := func(list Path, item any) {
 		v.add(0, Append, list, renamed(item))
@@ -346,9 +346,9 @@ func Around(object, mutated Object) []Edits {
 	return v.sorted()
 }
 
-// Toward returns edits that give an object the values of another one: all at once, and each label,
+// ValuesOf returns edits that give an object the values of another one: all at once, and each label,
 // annotation and field of the spec alone.
-func Toward(object, other Object) []Edits {
+func ValuesOf(object, other Object) []Edits {
 	var all Edits
 	add := func(path Path) {
 		if value := path.Get(other); value == nil && path.Get(object) != nil {

@@ -35,7 +35,8 @@ func (g *Group) Start(cmd *exec.Cmd) (*Process, error) {
 		return nil, fmt.Errorf("create a pipe for %s: %w", cmd.Path, err)
 	}
 	defer writer.Close() // the process has its own copy
-	if cmd.Stderr = writer; cmd.Stdout == nil {
+	cmd.Stderr = writer
+	if cmd.Stdout == nil {
 		cmd.Stdout = writer
 	}
 	if g.guard != nil {

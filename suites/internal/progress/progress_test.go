@@ -34,14 +34,16 @@ func TestProgressLeft(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			now := start
-			p := New(nil, test.times)
+			p := NewCases(nil, test.times)
 			p.now = func() time.Time { return now }
 			p.Started(ids[0])
 			for _, id := range ids[:test.done] {
-				p.Finished(reports.Result{ID: id, Outcome: reports.Pass})
+				p.Finished(reports.Case{ID: id, Outcome: reports.Pass})
 			}
 			now = now.Add(test.after)
-			if got := p.status(); got != test.want {
+			p.shownAt = time.Time{}
+			p.Tick()
+			if got := p.status; got != test.want {
 				t.Errorf("got %q, want %q", got, test.want)
 			}
 		})
@@ -49,35 +51,35 @@ func TestProgressLeft(t *testing.T) {
 }
 
 func TestProgress(t *testing.T) {
-	failed := reports.Result{ID: "a/b/c", Outcome: reports.Fail,
-		Failures: []reports.Failure{{Message: "is absent\nat length"}}}
+	failed := reports.Case{ID: "a/b/c", Outcome: reports.Fail, Failures: []reports.Failure{{Message: "is absent\nat length"}}}
+	const clear = "\r\x1b[K"
 	for name, test := range map[string]struct {
-		progress Display
-		want     string
+		display *Display
+		want    string
 	}{
-		"plain lines": {Display{},
-			"go\n1 of 3 cases\nFAIL a/b/c: is absent\n2 of 3 cases, 1 not as expected\n"},
-		"a terminal": {Display{terminal: true, width: 20},
-			"\r\x1b[Kgo\n\r\x1b[K0 of 3 cases" + "\r\x1b[K0 of 3 cases  a/b/c" +
-				"\r\x1b[K1 of 3 cases  a/b/c" + "\r\x1b[K1 of 3 cases  a/b/c" + "\r\x1b[K1 of 3 cases  a/b/c" +
-				"\r\x1b[KFAIL a/b/c: is absent\n\r\x1b[K2 of 3 cases, 1 not" + "\r\x1b[K2 of 3 cases, 1 not" + "\r\x1b[K"},
-		"colors": {Display{color: true},
+		"plain lines": {&Display{}, "go\n1 of 3 cases\nFAIL a/b/c: is absent\n2 of 3 cases, 1 not as expected\n"},
+		"a terminal": {&Display{terminal: true, width: 20},
+			clear + "go\n" + clear + clear + "1 of 3 cases  a/b/c" + clear + "FAIL a/b/c: is absent\n" + clear +
+				"1 of 3 cases  a/b/c" + clear + "2 of 3 cases, 1 not" + clear},
+		"colors": {&Display{color: true},
 			"go\n1 of 3 cases\n\x1b[31mFAIL\x1b[0m a/b/c: is absent\n2 of 3 cases, 1 not as expected\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var out bytes.Buffer
-			p := test.progress
-			p.out, p.total, p.now = &out, 3, func() time.Time { return start }
+			now := start
+			p := &Cases{Display: test.display, cost: map[string]time.Duration{"a": 0, "b": 0, "c": 0}}
+			p.out, p.shownAt, p.now = &out, start, func() time.Time { return now }
+			tickLater := func() {
+				now = now.Add(plainInterval)
+				p.Tick()
+			}
 			p.Print("go")
-			p.Started("a/b/c")
-			p.Finished(reports.Result{ID: "a/b/b", Outcome: reports.Pass})
-			p.ticks = plainTicks - 1
-			p.Tick()
-			p.ticks = plainTicks - 1
-			p.Tick() // nothing new
+			p.Started("a/b/c") // too early for a status
+			p.Finished(reports.Case{ID: "a/b/b", Outcome: reports.Pass})
+			tickLater()
+			tickLater() // nothing new
 			p.Finished(failed)
-			p.ticks = plainTicks - 1
-			p.Tick()
+			tickLater()
 			p.End()
 			if diff := cmp.Diff(test.want, out.String()); diff != "" {
 				t.Errorf("written (-want +got):\n%s", diff)

@@ -5,14 +5,15 @@ import (
 	"errors"
 	"net/http"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
 func answerChecks() []*check.Check {
 	return []*check.Check{{
-		ID: "contract.endpoint.tls", Level: check.Failure, Scope: check.Samples, Run: sendRequests,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.endpoint.tls", Level: reports.LevelFailure,
 			Statement: "The webhook serves a certificate that is valid for its name and that caBundle verifies.",
 			Effect:    "All requests that the webhook matches {fail}, because API servers do not trust its certificate.",
 			Change: "Serve a certificate that caBundle verifies. Its subject alternative names must contain " +
@@ -20,39 +21,45 @@ func answerChecks() []*check.Check {
 				"certificate in ${certDir}. If the server runs at a url, set ca or caBundle.",
 			Source: "k8s.io/api admissionregistration/v1 WebhookClientConfig.caBundle",
 		},
+		Scope: check.Samples, Run: sendRequests,
 		Observe: func(p *check.Pass, r *check.Result) {
-			if p.Checked(); isUntrusted(r) {
+			p.Checked()
+			if isUntrusted(r) {
 				p.Report(check.Finding{Result: r, Cause: "certificate", Message: r.Problem})
 			}
 		},
 	}, {
-		ID: "contract.endpoint.path", Level: check.Failure, Scope: check.Samples, Run: sendRequests,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.endpoint.path", Level: reports.LevelFailure,
 			Statement: "The webhook's server serves the path in its configuration.",
 			Effect:    "All requests that the webhook matches {fail}, because its server does not serve the path.",
 			Change: "Register the path that the server serves, in clientConfig.service.path or in clientConfig.url. " +
 				"Ignore the query parameter timeout, which API servers add.",
 			Source: "k8s.io/api admissionregistration/v1 ServiceReference.path",
 		},
+		Scope: check.Samples, Run: sendRequests,
 		Observe: func(p *check.Pass, r *check.Result) {
-			if p.Checked(); isNotServed(p, r) {
+			p.Checked()
+			if isNotServed(p, r) {
 				p.Report(check.Finding{Result: r, Cause: "path",
 					Message: "the server does not serve the path " + r.Broken.Webhook.Path() + ": status 404"})
 			}
 		},
 	}, {
-		ID: "contract.answers", Level: check.Failure, Scope: check.Inputs, IsKeyedByInput: true, Run: sendRequests,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.answers", Level: reports.LevelFailure,
 			Statement: "No valid request crashes the webhook or gets an answer that the API server rejects.",
 			Effect:    "Valid requests {fail}, because the webhook crashes or the API server rejects its answer.",
 			Change: "Answer each review with status 200 and an AdmissionReview with the same apiVersion and uid, also " +
 				"to deny it. Optional fields may be absent, and lists may be empty. request.oldObject is null for " +
 				"CREATE, request.object is null for DELETE, and request.kind says what the object is.",
-			InGo:   "Compare a pointer with nil before you read it.",
 			Source: reference + "#response",
 		},
+		InGo:  "Compare a pointer with nil before you read it.",
+		Scope: check.Inputs, IsKeyedByInput: true, Run: sendRequests,
 		Observe: func(p *check.Pass, r *check.Result) {
-			if p.Checked(); r.Broken != nil && !isUntrusted(r) && !isNotServed(p, r) {
+			p.Checked()
+			if r.Broken != nil && !isUntrusted(r) && !isNotServed(p, r) {
 				p.Reportf(r, "%s", r.Problem)
 			}
 		},
@@ -112,13 +119,14 @@ func sendRequests(p *check.Pass) {
 // otherRequests returns requests for a sample that do not depend much on its content.
 func otherRequests(p *check.Pass, old object) []check.Step {
 	resource := p.ResourceOf(old)
-	byUser := func(title string, user *check.User) check.Step {
-		return check.Step{Title: title, Body: p.Sample.Object, User: user}
+	byUser := func(id, title string, user *check.User) check.Step {
+		return check.Step{ID: id, Title: title, Body: p.Sample.Object, User: user}
 	}
 	steps := []check.Step{
-		{Title: "CREATE that is no dry run", Body: p.Sample.Object, User: p.Sample.User, Mode: check.Real},
-		byUser("CREATE by a user without groups", &check.User{Name: check.PlainUser}),
-		byUser("CREATE by a controller", check.ServiceAccount("kube-system", "replicaset-controller")),
+		{ID: "create-real", Title: "CREATE that is no dry run", Body: p.Sample.Object, User: p.Sample.User,
+			Mode: check.Real},
+		byUser("create-by-user", "CREATE by a user without groups", &check.User{Name: check.PlainUser}),
+		byUser("create-by-controller", "CREATE by a controller", check.ServiceAccount("kube-system", "replicaset-controller")),
 	}
 	if p.Matches(resource, "", "UPDATE") {
 		steps = append(steps, applying(p, old), annotatingOlder(p))
@@ -136,7 +144,9 @@ func otherRequests(p *check.Pass, old object) []check.Step {
 
 // subresourceStep returns the usual request for a subresource, or false if webhooks get none.
 func subresourceStep(p *check.Pass, old object, subresource string) (check.Step, bool) {
-	step := check.Step{Title: "request for " + subresource, Verb: check.Post, Subresource: subresource, Old: old}
+	step := check.Step{
+		ID: subresource, Title: "request for " + subresource, Verb: check.Post, Subresource: subresource, Old: old,
+	}
 	body := func(apiVersion, kind, field string, value object) object {
 		return object{"apiVersion": apiVersion, "kind": kind, field: value,
 			"metadata": object{"name": get(old, "metadata", "name")}}
@@ -175,6 +185,6 @@ func nodeName(p *check.Pass) any {
 
 // scaling returns the request of kubectl scale.
 func scaling(old object, replicas any) check.Step {
-	return check.Step{Title: "request for scale", Verb: check.Patch, Subresource: "scale", Old: old,
+	return check.Step{ID: "scale", Title: "request for scale", Verb: check.Patch, Subresource: "scale", Old: old,
 		Body: generate.With(object{}, replicas, "spec", "replicas")}
 }

@@ -7,6 +7,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
@@ -19,30 +20,32 @@ func bypassChecks() []*check.Check {
 			"CREATE. Check init containers and ephemeral containers too. The object of a request for scale is a Scale."
 	)
 	return []*check.Check{{
-		ID: "contract.no-bypass", Level: check.Failure, Scope: check.Inputs, IsKeyedByInput: true,
-		Run: func(p *check.Pass) {
-			if p.IsFromDenied || p.Sample.Source == check.Denied {
-				findBypass(p)
-			}
-		},
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.no-bypass", Level: reports.LevelFailure,
 			Statement: "The values of an object in samples.denied cannot be reached by an update, a subresource, " +
 				"another kind of container or another version.",
 			Effect: "Users can bypass the webhook: they can make the same change in another way.",
 			Change: change, Source: source,
 		},
-	}, {
-		ID: "contract.no-bypass.generated", Scope: check.Inputs,
+		Scope: check.Inputs, IsKeyedByInput: true,
 		Run: func(p *check.Pass) {
-			if !p.IsFromDenied && p.IsEdited() {
+			if p.IsFromDenied || p.Sample.Source == check.Denied {
 				findBypass(p)
 			}
 		},
-		Doc: check.Doc{
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.no-bypass.generated", Level: reports.LevelWarning,
 			Statement: "A generated value that one kind of request denies cannot be reached by another.",
 			Effect:    "Users may be able to bypass the webhook: it denies a value only in some requests.",
 			Change:    change + " Ignore this warning if the value is wrong only for a new object.",
 			Source:    source,
+		},
+		Scope: check.Inputs,
+		Run: func(p *check.Pass) {
+			if !p.IsFromDenied && p.IsEdited() {
+				findBypass(p)
+			}
 		},
 	}}
 }
@@ -50,10 +53,10 @@ func bypassChecks() []*check.Check {
 func findBypass(p *check.Pass) {
 	denied, resource := p.Created(), p.ResourceOf(p.Sample.Object)
 	report := func(r *check.Result, how string) {
-		f := check.Finding{Result: r, Webhook: denied.Denial.Webhook, Cause: r.Title,
+		f := check.Finding{Result: r, Webhook: denied.Denial.Webhook,
 			Message: "the webhook denies this in a new object, but " + how + ": " + denied.Reason()}
 		if !p.IsFromDenied && p.IsEdited() {
-			f.Cause = resource.Kind + ": " + r.Title
+			f.Cause = resource.Kind + " " + r.ID
 		}
 		p.Checked()
 		p.Report(f)
@@ -79,7 +82,7 @@ func inLaterRequests(p *check.Pass, report func(*check.Result, string)) {
 	old, resource := p.Base().Stored(), p.ResourceOf(p.Sample.Object)
 	updated := p.Edits.Apply(old)
 	// The stored sample may have defaults with which the value is right.
-	if !p.Do(titled("CREATE of the updated object", check.Creation(updated))).Denied() {
+	if !p.Do(named("create-updated", "CREATE of the updated object", check.Creation(updated))).Denied() {
 		return
 	}
 	if r := p.Do(editing(p)); r.Allowed() && hasEdits(r.Object, updated, p.Edits) {
@@ -135,7 +138,7 @@ func uncheckedCreation(p *check.Pass) {
 	}
 	if r := p.Do(annotating(created.Stored())); r.Denied() && !created.Called(r.Denial.Webhook) &&
 		p.Do(annotating(p.Base().Stored())).Allowed() {
-		p.Report(check.Finding{Result: r, Cause: p.ResourceOf(created.Body).Kind + ": CREATE",
+		p.Report(check.Finding{Result: r, Cause: p.ResourceOf(created.Body).Kind + " create",
 			Message: "the webhook is not called for CREATE, so users can create this invalid object: " + r.Reason()})
 	}
 }
@@ -148,13 +151,13 @@ func inOtherVersion(p *check.Pass, report func(*check.Result, string)) {
 		if !converted.Allowed() {
 			continue
 		}
-		r := p.Do(titled("CREATE in version "+version, check.Creation(converted.Object)))
+		r := p.Do(named("create-in-"+version, "CREATE in version "+version, check.Creation(converted.Object)))
 		if !r.Allowed() {
 			continue
 		}
 		// The conversion may have lost the value that is denied.
 		if back := p.Convert(r.Stored(), resource.Version); back.Allowed() &&
-			p.Do(titled("CREATE of the converted object", check.Creation(back.Object))).Denied() {
+			p.Do(named("create-converted", "CREATE of the converted object", check.Creation(back.Object))).Denied() {
 			report(r, "users can create the same object in version "+version)
 		}
 	}
@@ -179,7 +182,8 @@ func inOtherContainers(p *check.Pass, old object, spec generate.Path, report fun
 	}
 	adding := func(list string, container object) *check.Result {
 		edits := generate.Edits{{Op: generate.Append, Path: spec.Child(list), Value: container}}
-		return p.Do(titled("CREATE with one more of "+list, check.Creation(edits.Apply(p.Sample.Object))))
+		return p.Do(named("create-with-"+list, "CREATE with one more of "+list,
+			check.Creation(edits.Apply(p.Sample.Object))))
 	}
 	replacing := func(names ...string) object {
 		pod := p.Sample.Object
@@ -189,16 +193,19 @@ func inOtherContainers(p *check.Pass, old object, spec generate.Path, report fun
 		return pod
 	}
 	isReason := func(names ...string) bool {
-		return p.Do(titled("CREATE with a part of the denied container", check.Creation(replacing(names...)))).Denied()
+		return p.Do(named("create-container-part", "CREATE with a part of the denied container",
+			check.Creation(replacing(names...)))).Denied()
 	}
 	if isReason("image", "securityContext") {
 		container := with("image", "securityContext")
 		if r := adding("initContainers", container); r.Allowed() {
 			report(r, "allows it in an init container")
 		}
-		debugging := check.Step{Title: "request for ephemeralcontainers", Verb: check.Patch, Old: old,
+		debugging := check.Step{
+			ID: "ephemeralcontainers", Title: "request for ephemeralcontainers", Verb: check.Patch, Old: old,
 			Subresource: "ephemeralcontainers",
-			Body:        generate.With(object{}, []any{generate.Without(container, "resources")}, "spec", "ephemeralContainers")}
+			Body:        generate.With(object{}, []any{generate.Without(container, "resources")}, "spec", "ephemeralContainers"),
+		}
 		if !isPod {
 			return
 		}
@@ -208,7 +215,7 @@ func inOtherContainers(p *check.Pass, old object, spec generate.Path, report fun
 	}
 	if resources := get(denied, "resources"); isPod && !reflect.DeepEqual(resources, get(own, "resources")) &&
 		isReason("resources") {
-		resizing := check.Update("request for resize", old, generate.With(old, resources, "spec", "containers", "0", "resources"))
+		resizing := check.Update("resize", "request for resize", old, generate.With(old, resources, "spec", "containers", "0", "resources"))
 		resizing.Subresource = "resize"
 		if r := p.Do(resizing); r.Allowed() && !r.IsChanged() {
 			report(r, "a resize can make the same change later")

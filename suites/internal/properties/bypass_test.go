@@ -27,7 +27,7 @@ func bypassFaults() []fault {
 			replace: allOfPods, validate: func(r *review) { r.denyLatest("initContainers") }},
 		{rule: "no-bypass", name: "ignores ephemeral containers", want: "kubectl debug", admitted: pod, denied: latest,
 			replace: allOfPods, validate: func(r *review) { r.denyLatest("ephemeralContainers") }},
-		{rule: "no-bypass.generated", name: "validates a value only in new objects", want: "Widget: UPDATE",
+		{rule: "no-bypass.generated", name: "validates a value only in new objects", want: "Widget update;",
 			validate: func(r *review) {
 				r.denyIf(r.get("spec", "size") == int64(-1) && (r.Operation == "CREATE" || r.isFixed), "the size is negative")
 			}},

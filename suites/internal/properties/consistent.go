@@ -1,28 +1,31 @@
 package properties
 
 import (
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
 func consistentChecks() []*check.Check {
 	return []*check.Check{{
-		ID: "contract.consistent", Level: check.Failure, Scope: check.Samples, Run: sameDecision,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.consistent", Level: reports.LevelFailure,
 			Statement: "A request gets the same decision as a dry run, when it is repeated, and in another version.",
 			Effect:    "The same object is sometimes allowed and sometimes denied.",
 			Change: "Decide only by the request and by stored data. Answer a dry run like the real request, and omit " +
 				"only the side effects. Validate all versions of a resource in the same way.",
 			Source: goodPractices,
 		},
+		Scope: check.Samples, Run: sameDecision,
 	}, {
-		ID: "contract.consistent.patches", Scope: check.Samples, Run: samePatch,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.consistent.patches", Level: reports.LevelWarning,
 			Statement: "An object gets the same changes in a dry run, and when the request is repeated.",
 			Effect:    "The same object gets different values each time, and kubectl diff shows another result.",
 			Change:    "Make the same patch for the same object, also in a dry run. Do not use random values or the time.",
 			Source:    goodPractices,
 		},
+		Scope: check.Samples, Run: samePatch,
 	}}
 }
 
@@ -31,8 +34,9 @@ const repetitions = 5
 
 // dryAndReal creates the input as a dry run, and then for real.
 func dryAndReal(p *check.Pass) (dry, stored *check.Result) {
-	return p.Do(check.Step{Title: "CREATE as a dry run", Body: p.Sample.Object, Mode: check.DryRun}),
-		p.Do(check.Step{Title: "CREATE that is no dry run", Body: p.Sample.Object, User: p.Sample.User, Mode: check.Real})
+	return p.Do(check.Step{ID: "create-dry-run", Title: "CREATE as a dry run", Body: p.Sample.Object, Mode: check.DryRun}),
+		p.Do(check.Step{ID: "create-real", Title: "CREATE that is no dry run", Body: p.Sample.Object,
+			User: p.Sample.User, Mode: check.Real})
 }
 
 func sameDecision(p *check.Pass) {
@@ -64,9 +68,9 @@ func sameDecision(p *check.Pass) {
 	}
 	for _, version := range p.ResourceOf(dry.Body).Versions() {
 		if converted := p.Convert(dry.Stored(), version); converted.Allowed() {
-			other := p.Do(titled("CREATE in version "+version, check.Creation(converted.Object)))
+			other := p.Do(named("create-in-"+version, "CREATE in version "+version, check.Creation(converted.Object)))
 			// The object may be denied because it already has the changes of the webhooks.
-			compare(other, p.Do(titled("CREATE of the webhook's own result", check.Creation(dry.Stored()))),
+			compare(other, p.Do(named("create-result", "CREATE of the webhook's own result", check.Creation(dry.Stored()))),
 				"in another version")
 		}
 	}

@@ -8,7 +8,7 @@ func consistentFaults() []fault {
 	return []fault{
 		{rule: "consistent", name: "denies dry runs", want: "if only dryRun differs",
 			validate: func(r *review) { r.denyIf(*r.DryRun && !r.isFixed, "no dry runs") }},
-		{rule: "consistent", name: "denies a repeated deletion", want: "DELETE; the webhook denies this request, but allows it another time",
+		{rule: "consistent", name: "denies a repeated deletion", want: "DELETE: example.com/v1 Widget small; the webhook denies this request, but allows it another time",
 			validate: func(r *review) {
 				if r.Operation == "DELETE" && *r.DryRun {
 					_, isRepeated := r.shared.LoadOrStore(get(r.old, "metadata", "uid"), true)

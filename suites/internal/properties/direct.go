@@ -13,6 +13,7 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/apimachinery/pkg/util/uuid"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
@@ -22,56 +23,62 @@ import (
 
 func directChecks() []*check.Check {
 	return []*check.Check{{
-		ID: "contract.consistent.load", Level: check.Failure, Run: sameUnderLoad,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.consistent.load", Level: reports.LevelFailure,
 			Statement: "Concurrent reviews get the same answers as single ones.",
 			Effect:    "If several users send requests at the same time, some requests {fail} or get the result of another one.",
 			Change:    "Keep the data of a request in local variables: the server handles many requests at the same time.",
-			InGo:      "Run the webhook's tests with -race.",
 			Source:    goodPractices,
 		},
+		InGo: "Run the webhook's tests with -race.",
+		Run:  sameUnderLoad,
 	}, {
-		ID: "contract.preserves.unknown-fields", Run: toleratesUnknownFields,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.preserves.unknown-fields", Level: reports.LevelWarning,
 			Statement: "The webhook ignores fields that it does not know, and keeps them in the object.",
 			Effect:    "After an upgrade of Kubernetes or of a definition, requests {fail} or objects lose new fields.",
 			Change:    "Do not decode reviews strictly. Patch single fields, instead of encoding the whole object.",
 			Source:    "k8s.io/api admission/v1 AdmissionRequest",
 		},
+		Run: toleratesUnknownFields,
 	}, {
-		ID: "contract.time.half-timeout", Run: answersInTime,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.time.half-timeout", Level: reports.LevelWarning,
 			Statement: "The webhook answers 64 concurrent reviews within half of its timeout.",
 			Effect:    "Users wait for the webhook. When the cluster is busy, some requests time out.",
 			Change:    "Do less work during a review: avoid locks and calls to other servers, and read objects from a cache.",
-			InGo:      "By default, client-go sends only 5 requests per second: set QPS and Burst.",
 			Source:    "k8s.io/api admissionregistration/v1 MutatingWebhook.timeoutSeconds",
 		},
+		InGo: "By default, client-go sends only 5 requests per second: set QPS and Burst.",
+		Run:  answersInTime,
 	}, {
-		ID: "contract.time.memory", Needs: check.NeedProcess, Run: keepsNoMemory,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.time.memory", Level: reports.LevelWarning,
 			Statement: "The memory of the webhook's process does not grow with the number of reviews.",
 			Effect:    "The webhook needs more and more memory, until the cluster stops it. Then users' requests {fail}.",
 			Change:    "Do not keep data of a request after its answer: look for maps and lists that only grow.",
 			Source:    goodPractices,
 		},
+		Needs: check.NeedProcess, Run: keepsNoMemory,
 	}, {
-		ID: "contract.endpoint.large-objects", Run: acceptsLargeReviews,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.endpoint.large-objects", Level: reports.LevelWarning,
 			Statement: "The webhook answers a review of 3 MiB.",
 			Effect:    "Requests for very large objects {fail}.",
 			Change: "Accept request bodies of at least 4 MiB: a review may contain an object and its old version, and " +
 				"etcd stores up to 1.5 MiB for each.",
 			Source: "k8s.io/apiserver pkg/server/config.go",
 		},
+		Run: acceptsLargeReviews,
 	}, {
-		ID: "contract.endpoint.malformed-requests", Run: survivesMalformed,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.endpoint.malformed-requests", Level: reports.LevelWarning,
 			Statement: "The webhook still answers reviews after requests that are not reviews.",
 			Effect:    "One request of a scanner or a probe can stop the webhook. Until it runs again, users' requests {fail}.",
 			Change:    "Answer a body that is not an AdmissionReview with status 400, and other methods with status 405.",
 			Source:    reference + "#request",
 		},
+		Run: survivesMalformed,
 	}}
 }
 
@@ -105,9 +112,9 @@ func typicalCalls(p *check.Pass) []*check.Result {
 	return results
 }
 
-// again sends the review of a call with a new uid. It returns the call, and why an API server would
+// resend sends the review of a call with a new uid. It returns the call, and why an API server would
 // reject its answer, or "".
-func again(p *check.Pass, c *check.Call) (*check.Call, string) {
+func resend(p *check.Pass, c *check.Call) (*check.Call, string) {
 	uid := uuid.NewUUID()
 	sent := p.Post(http.MethodPost, c, bytes.Replace(c.Review, []byte(c.Request.UID), []byte(uid), 1))
 	if problem := sent.Problem(); problem != "" || sent.Response.UID == uid || c.Response.UID != c.Request.UID {
@@ -139,9 +146,15 @@ func concurrently(p *check.Pass, count int, send func(i int)) {
 	all.Wait()
 }
 
+// directStep names a review that is sent directly.
+type directStep struct{ id, title string }
+
 // reportCall reports a finding about a direct call, and starts the webhook again if it has ended.
-func reportCall(p *check.Pass, typical *check.Result, c *check.Call, title, message, output string) {
-	r := &check.Result{Step: check.Step{Title: title, Body: typical.Body}, Calls: []*check.Call{c}, Output: output}
+func reportCall(p *check.Pass, typical *check.Result, c *check.Call, sent directStep, message, output string) {
+	r := &check.Result{
+		Step: check.Step{ID: sent.id, Title: sent.title, Body: typical.Body}, Calls: []*check.Call{c},
+		Output: p.Hide(output),
+	}
 	p.Recover(p.Context())
 	p.Reportf(r, "%s", message)
 }
@@ -149,7 +162,7 @@ func reportCall(p *check.Pass, typical *check.Result, c *check.Call, title, mess
 // burst sends the review of a call 64 times at once, and returns the slowest call.
 func burst(p *check.Pass, c *check.Call) *check.Call {
 	calls := make([]*check.Call, 64)
-	concurrently(p, len(calls), func(i int) { calls[i], _ = again(p, c) })
+	concurrently(p, len(calls), func(i int) { calls[i], _ = resend(p, c) })
 	calls = append(slices.DeleteFunc(calls, func(c *check.Call) bool { return c == nil }), c)
 	return slices.MaxFunc(calls, func(a, b *check.Call) int { return int(a.Took - b.Took) })
 }
@@ -157,7 +170,7 @@ func burst(p *check.Pass, c *check.Call) *check.Call {
 func answersInTime(p *check.Pass) {
 	for _, r := range typicalCalls(p) {
 		if slowest := burst(p, r.Calls[0]); slowest.Took > slowest.Webhook.Timeout()/2 {
-			reportCall(p, r, slowest, "concurrent reviews", fmt.Sprintf("one of 64 concurrent reviews takes %s, more than "+
+			reportCall(p, r, slowest, directStep{"concurrent", "concurrent reviews"}, fmt.Sprintf("one of 64 concurrent reviews takes %s, more than "+
 				"half of the timeout of %s", slowest.Took.Round(10*time.Millisecond), slowest.Webhook.Timeout()), "")
 		}
 		p.Recover(p.Context())
@@ -184,7 +197,7 @@ func sameUnderLoad(p *check.Pass) {
 		output := p.Server.Follow()
 		concurrently(p, 256, func(i int) {
 			c := calls[i%len(calls)]
-			sent, found := again(p, c)
+			sent, found := resend(p, c)
 			if sent.Took > c.Webhook.Timeout() { // another check reports the time
 				return
 			}
@@ -194,12 +207,17 @@ func sameUnderLoad(p *check.Pass) {
 		})
 		if wrong != nil && problem == "" {
 			// The answer may depend on something else, such as the time.
-			if alone, _ := again(p, original); outcome(alone) == outcome(original) {
+			if alone, _ := resend(p, original); outcome(alone) == outcome(original) {
 				problem = fmt.Sprintf("the answer is {%s}, but alone it is {%s}", outcome(wrong), outcome(original))
+				if r.IsSecret() {
+					problem = "the answer is not the same as alone"
+				}
+				problem = p.Hide(problem)
 			}
 		}
 		if problem != "" {
-			reportCall(p, r, wrong, "concurrent reviews", "with 64 concurrent reviews, "+problem, output())
+			reportCall(p, r, wrong, directStep{"concurrent", "concurrent reviews"},
+				"with 64 concurrent reviews, "+problem, output())
 		}
 	}
 }
@@ -218,7 +236,7 @@ func keepsNoMemory(p *check.Pass) {
 	const reviews, minGrowth = 640, 4 << 20
 	var sizes [3]int64
 	for i := range sizes {
-		concurrently(p, reviews, func(int) { again(p, c) })
+		concurrently(p, reviews, func(int) { resend(p, c) })
 		size, err := p.Server.Memory()
 		if p.Recover(p.Context()) || err != nil {
 			p.Skipf("the memory of the process cannot be read")
@@ -234,6 +252,7 @@ func keepsNoMemory(p *check.Pass) {
 
 func toleratesUnknownFields(p *check.Pass) {
 	const field = "gatehouseUnknown"
+	step := directStep{"unknown-fields", "review with unknown fields"}
 	for _, r := range typicalCalls(p) {
 		c := r.Calls[0]
 		body := c.Review
@@ -242,11 +261,11 @@ func toleratesUnknownFields(p *check.Pass) {
 		}
 		switch sent := p.Post(http.MethodPost, c, body); {
 		case sent.Problem() != "":
-			reportCall(p, r, sent, "review with unknown fields", sent.Problem(), "")
+			reportCall(p, r, sent, step, sent.Problem(), "")
 		case c.Response.Allowed && !sent.Response.Allowed:
-			reportCall(p, r, sent, "review with unknown fields", "the webhook denies it: "+sent.Status().Message, "")
+			reportCall(p, r, sent, step, "the webhook denies it: "+sent.Status().Message, "")
 		case strings.Contains(string(sent.Response.Patch), `"/`+field+`"`):
-			reportCall(p, r, sent, "review with unknown fields", "the patch removes a field that the webhook does not know", "")
+			reportCall(p, r, sent, step, "the patch removes a field that the webhook does not know", "")
 		}
 	}
 }
@@ -256,8 +275,9 @@ func acceptsLargeReviews(p *check.Pass) {
 	for _, r := range typical[:min(len(typical), 2)] { // webhooks share their server
 		c := r.Calls[0]
 		sent := p.Post(http.MethodPost, c, slices.Concat(c.Review[:1], bytes.Repeat([]byte(" "), 3<<20), c.Review[1:]))
-		if sent.Review = c.Review; sent.Problem() != "" || c.Response.Allowed && !sent.Response.Allowed {
-			reportCall(p, r, sent, "review of 3 MiB", "the webhook does not accept a review of 3 MiB: "+
+		sent.Review = c.Review
+		if sent.Problem() != "" || c.Response.Allowed && !sent.Response.Allowed {
+			reportCall(p, r, sent, directStep{"large", "review of 3 MiB"}, "the webhook does not accept a review of 3 MiB: "+
 				sent.Problem()+sent.Status().Message, "")
 		}
 	}
@@ -266,18 +286,20 @@ func acceptsLargeReviews(p *check.Pass) {
 func survivesMalformed(p *check.Pass) {
 	typical := typicalCalls(p)
 	for _, r := range typical[:min(len(typical), 2)] { // webhooks share their server
-		for _, request := range []struct{ title, method, body string }{
-			{"an empty body", http.MethodPost, ""},
-			{"a body that is not JSON", http.MethodPost, "{"},
-			{"a review without a request", http.MethodPost, `{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview"}`},
-			{"a GET request", http.MethodGet, ""},
+		for _, request := range []struct{ id, title, method, body string }{
+			{"empty", "an empty body", http.MethodPost, ""},
+			{"not-json", "a body that is not JSON", http.MethodPost, "{"},
+			{"no-request", "a review without a request", http.MethodPost,
+				`{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview"}`},
+			{"get", "a GET request", http.MethodGet, ""},
 		} {
 			output := p.Server.Follow()
 			sent := p.Post(request.method, r.Calls[0], []byte(request.body))
-			if _, problem := again(p, r.Calls[0]); problem != "" {
+			if _, problem := resend(p, r.Calls[0]); problem != "" {
 				p.Report(check.Finding{
-					Result: &check.Result{Step: check.Step{Title: request.title}, Calls: []*check.Call{sent},
-						Output: output()},
+					Result: &check.Result{Step: check.Step{ID: request.id, Title: request.title},
+						Calls:  []*check.Call{sent},
+						Output: p.Hide(output())},
 					Message: "the webhook no longer answers valid reviews after " + request.title, IsCertain: true,
 				})
 				_ = p.Restart(p.Context(), false) // so that later checks get answers, if the process is ours

@@ -4,14 +4,15 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
 func idempotentChecks() []*check.Check {
 	return []*check.Check{{
-		ID: "contract.idempotent", Level: check.Failure, Scope: check.Inputs, IsKeyedByInput: true, Run: idempotent,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.idempotent", Level: reports.LevelFailure,
 			Statement: "The webhooks allow an object that they have changed, and do not change it again.",
 			Effect: "Objects change again or are denied when the webhook gets them a second time: " +
 				"for example, they get a second sidecar container.",
@@ -20,6 +21,7 @@ func idempotentChecks() []*check.Check {
 				"restores it from a backup.",
 			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.reinvocationPolicy",
 		},
+		Scope: check.Inputs, IsKeyedByInput: true, Run: idempotent,
 	}}
 }
 
@@ -28,7 +30,7 @@ func idempotent(p *check.Pass) {
 	if !first.Allowed() || first.Patcher() == nil || first.Mutated == nil {
 		return
 	}
-	second := p.Do(titled("CREATE of the webhook's own result", check.Creation(first.Mutated)))
+	second := p.Do(named("create-result", "CREATE of the webhook's own result", check.Creation(first.Mutated)))
 	if second.Denied() {
 		p.Reportf(second, "the webhook denies an object that it has allowed and changed before: %s", second.Reason())
 	}
@@ -37,6 +39,6 @@ func idempotent(p *check.Pass) {
 		return reflect.DeepEqual(change.Path.Get(first.Mutated), change.Path.Get(second.Mutated))
 	})
 	if change, found := structural(changes); found && second.Allowed() {
-		p.Reportf(second, "the webhook changes an object again that it has already changed: %s", change)
+		p.Reportf(second, "the webhook changes an object again that it has already changed: %s", second.Conceal(change))
 	}
 }

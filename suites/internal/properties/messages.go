@@ -1,6 +1,7 @@
 package properties
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"maps"
@@ -10,8 +11,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 )
 
@@ -19,7 +22,7 @@ import (
 
 func messageChecks() []*check.Check {
 	const source = "k8s.io/api admission/v1 AdmissionResponse."
-	newCheck := func(id string, find func(*check.Result, *check.Call) []problem, doc check.Doc) *check.Check {
+	newCheck := func(find func(*check.Result, *check.Call) []problem, rule reports.Rule) *check.Check {
 		observe := func(p *check.Pass, r *check.Result) {
 			p.Checked()
 			for _, c := range r.Calls {
@@ -28,29 +31,33 @@ func messageChecks() []*check.Check {
 				}
 			}
 		}
-		return &check.Check{ID: id, Scope: check.Inputs, Run: sendRequests, Observe: observe, Doc: doc}
+		return &check.Check{Rule: rule, Scope: check.Inputs, Run: sendRequests, Observe: observe}
 	}
 	return []*check.Check{
-		newCheck("contract.messages.secrets", disclosedSecrets, check.Doc{
+		newCheck(disclosedSecrets, reports.Rule{
+			ID: "contract.messages.secrets", Level: reports.LevelWarning,
 			Statement: "Messages, warnings and audit annotations do not contain the values of Secrets.",
 			Effect:    "Passwords and keys from Secrets appear in logs and on terminals.",
 			Change:    "Name the key of a Secret, not its value.",
 			Source:    source + "status",
 		}),
-		newCheck("contract.messages.denials", denialProblems, check.Doc{
+		newCheck(denialProblems, reports.Rule{
+			ID: "contract.messages.denials", Level: reports.LevelWarning,
 			Statement: "A denial has a message, and no code that means an error of the server.",
 			Effect:    "Users do not learn why their request is denied, or clients send it again and again.",
 			Change: "Explain in response.status.message why you deny the request and what would be correct. Omit " +
 				"response.status.code, or use one from 400 to 499. If the code is right, correct the error in the webhook.",
 			Source: source + "status",
 		}),
-		newCheck("contract.messages.warnings", warningProblems, check.Doc{
+		newCheck(warningProblems, reports.Rule{
+			ID: "contract.messages.warnings", Level: reports.LevelWarning,
 			Statement: `A warning is one line of at most 256 characters, without the prefix "Warning:".`,
 			Effect:    "Users may see only a part of the warning, or nothing.",
 			Change:    `Write each warning in one line, preferably of at most 120 characters. Clients add "Warning:".`,
 			Source:    source + "warnings",
 		}),
-		newCheck("contract.messages.audit-annotations", annotationProblems, check.Doc{
+		newCheck(annotationProblems, reports.Rule{
+			ID: "contract.messages.audit-annotations", Level: reports.LevelWarning,
 			Statement: "Audit annotations have valid keys and short values.",
 			Effect:    "The audit log does not contain what the webhook reports, or grows fast.",
 			Change: "Use at most 63 letters, digits, -, _ and . in a key: the API server adds the webhook's name " +
@@ -66,7 +73,8 @@ func disclosedSecrets(r *check.Result, c *check.Call) []problem {
 	if r.Sent["kind"] != "Secret" {
 		return nil
 	}
-	texts := fmt.Sprint(c.Status().Message, c.Response.Warnings, c.Response.AuditAnnotations)
+	texts := fmt.Sprint(cmp.Or(c.Response.Result, &metav1.Status{}).Message, c.Response.Warnings,
+		c.Response.AuditAnnotations)
 	data, _ := r.Sent["data"].(object)
 	for _, key := range slices.Sorted(maps.Keys(data)) {
 		encoded, _ := data[key].(string)
@@ -91,16 +99,16 @@ func denialProblems(r *check.Result, c *check.Call) []problem {
 	return nil
 }
 
-func warningProblems(_ *check.Result, c *check.Call) []problem {
+func warningProblems(r *check.Result, c *check.Call) []problem {
 	var found []problem
 	for _, warning := range c.Response.Warnings {
 		switch length := utf8.RuneCountInString(warning); {
 		case length > 256:
 			found = append(found, problem{"length", fmt.Sprintf("a warning has %d characters: API servers may cut it at 256", length)})
 		case strings.ContainsFunc(warning, unicode.IsControl):
-			found = append(found, problem{"control", fmt.Sprintf("API servers drop the warning %q: it has control characters", warning)})
+			found = append(found, problem{"control", fmt.Sprintf("API servers drop the warning %q: it has control characters", r.Hide(warning))})
 		case strings.HasPrefix(strings.ToLower(strings.TrimSpace(warning)), "warning:"):
-			found = append(found, problem{"prefix", fmt.Sprintf(`the warning %q begins with "Warning:"`, warning)})
+			found = append(found, problem{"prefix", fmt.Sprintf(`the warning %q begins with "Warning:"`, r.Hide(warning))})
 		}
 	}
 	return found

@@ -3,29 +3,32 @@ package properties
 import (
 	"slices"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
 func orderChecks() []*check.Check {
 	return []*check.Check{{
-		ID: "contract.order", Level: check.Failure, Scope: check.Samples, Run: toleratesOthers,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.order", Level: reports.LevelFailure,
 			Statement: "A mutating webhook allows an object whether another webhook changes it before or after.",
 			Effect:    "Requests are denied in clusters that have another mutating webhook.",
 			Change: "Decide only by the fields that your webhook needs: with reinvocationPolicy IfNeeded, it gets its " +
 				"own result with the changes of other webhooks.",
 			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.reinvocationPolicy",
 		},
+		Scope: check.Samples, Run: toleratesOthers,
 	}, {
-		ID: "contract.order.result", Scope: check.Samples, Run: sameInAnyOrder,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.order.result", Level: reports.LevelWarning,
 			Statement: "The final object does not depend on whether another webhook is called before or after.",
 			Effect:    "What other webhooks add later, such as a container, does not get the changes of this webhook.",
 			Change: "Set reinvocationPolicy: IfNeeded. Check each container, instead of a label or an annotation that " +
 				"says that the object is complete.",
 			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.reinvocationPolicy",
 		},
+		Scope: check.Samples, Run: sameInAnyOrder,
 	}}
 }
 
@@ -56,11 +59,13 @@ func inBothOrders(p *check.Pass) (before, after *check.Result) {
 			generate.Edit{Op: generate.Prepend, Path: generate.Path{"spec", "initContainers"},
 				Value: generate.With(added, "peer-first", "name")})
 	}
-	before = p.Do(check.Step{Title: "CREATE after another webhook", Body: created.Body, Before: edits})
+	before = p.Do(check.Step{ID: "create-after-peer", Title: "CREATE after another webhook", Body: created.Body,
+		Before: edits})
 	if !before.Allowed() {
 		return nil, nil
 	}
-	return before, p.Do(check.Step{Title: "CREATE before another webhook", Body: created.Body, After: edits})
+	return before, p.Do(check.Step{ID: "create-before-peer", Title: "CREATE before another webhook",
+		Body: created.Body, After: edits})
 }
 
 func toleratesOthers(p *check.Pass) {
@@ -78,7 +83,8 @@ func sameInAnyOrder(p *check.Pass) {
 	case after.Allowed():
 		changes := generate.Diff(before.Mutated, after.Mutated)
 		if len(changes) > 0 && len(generate.Diff(before.Mutated, p.Repeat(before.Step).Mutated)) == 0 {
-			p.Reportf(after, "the result differs if another webhook is called after this one, not before: %s", changes[0])
+			p.Reportf(after, "the result differs if another webhook is called after this one, not before: %s",
+				after.Conceal(changes[0]))
 		}
 	}
 }

@@ -8,54 +8,64 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 )
+
+const readme = "suites/policy/README.md"
 
 // Policies returns the properties in the form that admission policies and the validation rules of
 // custom resources must have. The checks need a server that records its decisions.
 func Policies() []*check.Check {
 	checks := []*check.Check{errorCheck(), {
-		ID: "policy.bypass", Scope: check.Inputs, Run: policyBypass,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "policy.bypass", Level: reports.LevelWarning, Source: readme,
 			Statement: "What is denied in a new object cannot be reached in another way.",
 			Change: "Match UPDATE and the subresources that change the field: scale, resize or ephemeralcontainers. " +
 				"Check initContainers and ephemeralContainers too, and use the same rules in all versions.",
 		},
+		Scope: check.Inputs, Run: policyBypass,
 	}, {
-		ID: "policy.immutable", Scope: check.Inputs, Run: immutable,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "policy.immutable", Level: reports.LevelWarning, Source: readme,
 			Statement: "A field that cannot be changed cannot be removed and added again.",
 			Change: "Make the field required, or deny its removal. A rule of a definition is not evaluated if its " +
 				"field is absent, so add one to the parent, such as !has(oldSelf.name) || has(self.name).",
 		},
+		Scope: check.Inputs, Run: immutable,
 	}, {
-		ID: "policy.cost", Scope: check.Once, Run: cost,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "policy.cost", Level: reports.LevelWarning, Source: readme,
 			Statement: "The expressions stay within the cost limit for large objects.",
 			Change: "Avoid a loop inside another loop over the same entries. Or limit the number of entries, with " +
 				"maxItems or a validation that has a clear message.",
 		},
+		Scope: check.Once, Run: cost,
 	}, {
-		ID: "policy.idempotent", Scope: check.Inputs, Run: policyIdempotent,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "policy.idempotent", Level: reports.LevelWarning, Source: readme,
 			Statement: "A mutating policy does not change an object again that it has changed.",
 			Change: "Test in a match condition whether the object has the change. The policy gets its own result in " +
 				"updates, in reinvocations, and when a user restores a backup.",
 		},
+		Scope: check.Inputs, Run: policyIdempotent,
 	}, {
-		ID: "policy.valid-result", Scope: check.Inputs, Run: policyRequests, Observe: policyValidResult,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "policy.valid-result", Level: reports.LevelWarning, Source: readme,
 			Statement: "If an object is valid, it is still valid after a mutating policy.",
 			Change: "Use only values that the kind allows. Do not change immutable fields, such as the containers " +
 				"of a pod, in an UPDATE.",
 		},
+		Scope: check.Inputs, Run: policyRequests, Observe: policyValidResult,
 	}, {
-		ID: "policy.removable", Scope: check.Inputs, Run: policyRemovable,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "policy.removable", Level: reports.LevelWarning, Source: readme,
 			Statement: "An object that is older than a policy can be deleted.",
 			Change:    "Remove DELETE from the operations, or let the validation be true for it.",
 		},
+		Scope: check.Inputs, Run: policyRemovable,
 	}}
 	for _, c := range checks {
 		c.Needs = check.NeedServer
@@ -65,12 +75,13 @@ func Policies() []*check.Check {
 
 func errorCheck() *check.Check {
 	return &check.Check{
-		ID: "policy.error", Scope: check.Inputs, Run: policyRequests, Observe: evaluates,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "policy.error", Level: reports.LevelWarning, Source: readme,
 			Statement: "No expression ends in an error for a valid request.",
 			Change: "Test optional fields with has(), or read them as in object.?spec.?replicas.orValue(1). " +
 				"oldObject is null for CREATE, and object is null for DELETE.",
 		},
+		Scope: check.Inputs, Run: policyRequests, Observe: evaluates,
 	}
 }
 
@@ -135,6 +146,7 @@ func evaluates(p *check.Pass, r *check.Result) {
 			if !r.FitsSchema() || !failed.IsRule() && !p.Control(r.Step, check.AllWebhooks).Allowed() {
 				continue
 			}
+			failed.Message = r.Hide(failed.Message)
 			f := ErrorFinding(failed, "for a valid request")
 			f.Result, f.Expect = r, expect
 			p.Report(f)
@@ -150,7 +162,7 @@ func policyBypass(p *check.Pass) {
 	}
 	p.Checked()
 	report := func(r *check.Result, how string) {
-		if r.Title == "UPDATE" && !p.Policies.KnowsOperation && r.Satisfies(*denied.Violation) {
+		if r.ID == "update" && !p.Policies.KnowsOperation && r.Satisfies(*denied.Violation) {
 			return // the stored object has defaults with which the value is right
 		}
 		p.Report(check.Finding{Result: r, Expression: *denied.Violation, Expect: denial(*denied.Violation),
@@ -163,7 +175,7 @@ func policyBypass(p *check.Pass) {
 			break
 		}
 		other := generate.With(denied.Body, resource.Group+"/"+version, "apiVersion")
-		if r := p.Do(titled("CREATE in version "+version, check.Creation(other))); r.Allowed() &&
+		if r := p.Do(named("create-in-"+version, "CREATE in version "+version, check.Creation(other))); r.Allowed() &&
 			hasEdits(r.Object, other, p.Edits) {
 			report(r, "users can create the same object in version "+version)
 		}
@@ -184,11 +196,11 @@ func immutable(p *check.Pass) {
 	updated := p.Edits.Apply(change.Old)
 	for path := p.Edits[0].Path; len(path) > 0 && path.String() != "metadata"; path = path[:len(path)-1] {
 		without := generate.Without(change.Old, path...)
-		removal := p.Do(check.Update("UPDATE that removes a field", change.Old, without))
+		removal := p.Do(check.Update("update-remove", "UPDATE that removes a field", change.Old, without))
 		if !removal.Allowed() || path.Get(removal.Object) != nil {
 			continue
 		}
-		if p.Do(check.Update("UPDATE that adds the field again", without, updated)).Allowed() {
+		if p.Do(check.Update("update-add", "UPDATE that adds the field again", without, updated)).Allowed() {
 			p.Report(check.Finding{
 				Result: removal, Expression: *change.Violation, Cause: change.Violation.Path,
 				Expect: denial(*change.Violation),
@@ -216,7 +228,7 @@ func cost(p *check.Pass) {
 			for _, path := range p.Policies.Hints.Collections(step.Body, schema) {
 				field := path.Field()
 				name := field[max(len(field)-2, 0):].String() // the same in all kinds of workloads
-				if !seen.Has(name) && p.Quietly(step).Allowed() {
+				if !seen.Has(name) && p.DoUnobserved(step).Allowed() {
 					seen.Insert(name)
 					enlarge(p, step, path)
 				}
@@ -232,7 +244,7 @@ func enlarge(p *check.Pass, step check.Step, path generate.Path) {
 	var finding *check.Finding
 	for size := largeSize; size > 1; size /= 2 {
 		step.Body, size = generate.Enlarged(small, p.SchemaOf(small), path, size)
-		r := p.Quietly(step)
+		r := p.DoUnobserved(step)
 		x, isExceeded := exceedsCost(r, path)
 		if !isExceeded {
 			break
@@ -267,15 +279,15 @@ func exceedsCost(r *check.Result, path generate.Path) (check.Expression, bool) {
 	return check.Expression{}, false
 }
 
-// ownResult is the title of the step that only policyIdempotent reports on.
-const ownResult = "CREATE of the policy's own result"
+// ownResult is the id of the step that only policyIdempotent reports on.
+const ownResult = "create-result"
 
 func policyIdempotent(p *check.Pass) {
 	first := p.Created()
 	if !first.Allowed() || !first.IsChanged() {
 		return
 	}
-	second := p.Do(titled(ownResult, check.Creation(first.Mutated)))
+	second := p.Do(named(ownResult, "CREATE of the policy's own result", check.Creation(first.Mutated)))
 	mutation := second.Mutation()
 	if mutation == nil {
 		return
@@ -288,15 +300,16 @@ func policyIdempotent(p *check.Pass) {
 	}
 	if changes := generate.Diff(first.Mutated, second.Mutated); second.Allowed() && len(changes) > 0 {
 		path := changes[0].Path.OutsideLists() // a case compares whole lists
-		f.Expect = object{"object": generate.With(object{}, path.Get(first.Mutated), path...)}
-		f.Message = fmt.Sprintf("the policy changes an object again that it has already changed: %s", changes[0])
+		f.Expect = object{"object": secrets.OmitIn(generate.With(object{}, path.Get(first.Mutated), path...), first.Body)}
+		f.Message = fmt.Sprintf("the policy changes an object again that it has already changed: %s",
+			second.Conceal(changes[0]))
 		p.Report(f)
 	}
 }
 
 func policyValidResult(p *check.Pass, r *check.Result) {
 	mutation := r.Mutation()
-	if mutation == nil || r.Title == ownResult {
+	if mutation == nil || r.ID == ownResult {
 		return
 	}
 	p.Checked()

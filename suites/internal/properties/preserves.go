@@ -5,30 +5,33 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
 func preservesChecks() []*check.Check {
 	return []*check.Check{{
-		ID: "contract.preserves", Level: check.Failure, Scope: check.Inputs, Run: preservesFields,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.preserves", Level: reports.LevelFailure,
 			Statement: "A mutating webhook keeps the fields and list items that users and other webhooks have set.",
 			Effect:    "Objects lose what users or other webhooks added to them.",
 			Change: "Patch only your own fields: add single keys instead of replacing a map, and append to a list " +
 				"with the path /- instead of replacing it.",
-			InGo:   "If the webhook encodes the whole object, it loses the fields that its types do not have: update them.",
 			Source: goodPractices,
 		},
+		InGo:  "If the webhook encodes the whole object, it loses the fields that its types do not have: update them.",
+		Scope: check.Inputs, Run: preservesFields,
 	}, {
-		ID: "contract.preserves.values", Scope: check.Inputs, Run: preservesValues,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.preserves.values", Level: reports.LevelWarning,
 			Statement: "A mutating webhook does not replace a value that the user has set.",
 			Effect:    "Objects get another value than the user has written.",
 			Change:    "Set a default only if the field is absent. Ignore this warning if the webhook enforces the value.",
-			InGo:      "If 0 or false are valid values, make the field a pointer.",
 			Source:    goodPractices,
 		},
+		InGo:  "If 0 or false are valid values, make the field a pointer.",
+		Scope: check.Inputs, Run: preservesValues,
 	}}
 }
 
@@ -88,7 +91,7 @@ func preservesValues(p *check.Pass) {
 		isCompleted := isText && strings.Contains(fmt.Sprint(change.New), before) // such as an image without a tag
 		if change.New != nil && !isCompleted {
 			p.Report(check.Finding{Result: r, Cause: fmt.Sprint(r.Body["kind"], " ", change.Path.Field()),
-				Message: "the patch replaces a value of the user: " + change.String()})
+				Message: "the patch replaces a value of the user: " + r.Conceal(change).String()})
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 func preservesFaults() []fault {
 	return []fault{
-		{rule: "preserves", name: "replaces a list", want: "Widget spec.ports; the patch removes spec.ports[0]",
+		{rule: "preserves", name: "replaces a list", want: "Widget spec.ports; CREATE: example.com/v1 Widget small; the patch removes spec.ports[0]",
 			admitted: strings.Replace(widget, "size: 3", "ports: [{name: web}]", 1),
 			mutate: func(r *review) {
 				ports, _ := r.get("spec", "ports").([]any)

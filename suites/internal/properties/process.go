@@ -12,6 +12,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
@@ -26,47 +27,51 @@ const grantPermission = "Add the missing permission to a Role or ClusterRole of 
 
 func startChecks() []*check.Check {
 	return []*check.Check{{
-		ID: "contract.process.starts", Level: check.Failure, Needs: check.NeedServer, Run: starts,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.process.starts", Level: reports.LevelFailure,
 			Statement: "The webhook's server starts with its own manifests.",
 			Effect:    "All requests that the webhook matches {fail}, because it answers no review.",
 			Change:    "Look for the reason in the output. If the command or its port in gatehouse.yaml is wrong, correct it.",
 			Source:    goodPractices,
 		},
+		Needs: check.NeedServer, Run: starts,
 	}}
 }
 
 func processChecks() []*check.Check {
 	const caBundle = "k8s.io/api admissionregistration/v1 WebhookClientConfig.caBundle"
 	return []*check.Check{{
-		ID: "contract.process.permissions", Needs: check.NeedProxy, Run: hasPermissions,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.process.permissions", Level: reports.LevelWarning,
 			Statement: "The webhook's service account may make the requests that the webhook makes.",
 			Effect:    "The webhook may decide wrongly, because it cannot read or write what it needs.",
 			Change:    grantPermission,
 			Source:    "https://kubernetes.io/docs/reference/access-authn-authz/rbac/",
 		},
+		Needs: check.NeedProxy, Run: hasPermissions,
 	}, {
-		ID: "contract.endpoint.certificate", Run: hasGoodCertificate,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.endpoint.certificate", Level: reports.LevelWarning,
 			Statement: "The webhook's own certificate is strong, lasts 30 days, and has the name that API servers use.",
 			Effect:    "In a cluster or at a later time, API servers may reject the certificate. Then users' requests {fail}.",
 			Change: "Use a certificate for SERVICE.NAMESPACE.svc with an RSA key of at least 2048 bits or an ECDSA " +
 				"key on P-256, and automate its renewal.",
 			Source: caBundle,
 		},
+		Run: hasGoodCertificate,
 	}, {
-		ID: "contract.availability.cert-rotation", Needs: check.NeedProcess, Run: reloadsCertificate,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.availability.cert-rotation", Level: reports.LevelWarning,
 			Statement: "If something in the manifests renews the certificate, the webhook serves the new one.",
 			Effect:    "After the certificate is renewed, users' requests may {fail} until someone restarts the webhook.",
 			Change:    "Read the certificate again when its files change. If the webhook does that later, use --rotation-wait.",
-			InGo:      "Use tls.Config.GetCertificate.",
 			Source:    caBundle,
 		},
+		InGo:  "Use tls.Config.GetCertificate.",
+		Needs: check.NeedProcess, Run: reloadsCertificate,
 	}, {
-		ID: "contract.availability.restart", Level: check.Failure, Needs: check.NeedProcess, Run: restarts,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.availability.restart", Level: reports.LevelFailure,
 			Statement: "The webhook starts again while it is registered and while another API group is down, and " +
 				"answers as before as soon as it is ready.",
 			Effect: "When the webhook restarts, requests {fail} or have a wrong result.",
@@ -74,24 +79,27 @@ func processChecks() []*check.Check {
 				"for the caches before you answer a review.",
 			Source: goodPractices,
 		},
+		Needs: check.NeedProcess, Run: restarts,
 	}, {
-		ID: "contract.availability.graceful-shutdown", Needs: check.NeedProcess, Run: shutsDownGracefully,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.availability.graceful-shutdown", Level: reports.LevelWarning,
 			Statement: "After SIGTERM, the webhook answers the reviews that are in progress.",
 			Effect:    "Each time the webhook restarts, some requests {fail}.",
 			Change:    "After SIGTERM, accept no new connections and finish the reviews in progress.",
-			InGo:      "Use http.Server.Shutdown.",
 			Source:    goodPractices,
 		},
+		InGo:  "Use http.Server.Shutdown.",
+		Needs: check.NeedProcess, Run: shutsDownGracefully,
 	}}
 }
 
 func starts(p *check.Pass) {
-	if p.Checked(); p.StartError == nil {
+	p.Checked()
+	if p.StartError == nil {
 		return
 	}
 	reason, output := splitOutput(p.StartError)
-	f := check.Finding{Cause: "start", Message: reason, Result: &check.Result{Output: output}, IsCertain: true}
+	f := check.Finding{Cause: "start", Message: reason, Result: &check.Result{Output: p.Hide(output)}, IsCertain: true}
 	for _, request := range p.Proxy.Requests() {
 		switch unserved := request.Unserved(p.StartError.Error()); {
 		case request.LacksPermission:
@@ -123,7 +131,8 @@ func forbidden(p *check.Pass, request string) string {
 func hasPermissions(p *check.Pass) {
 	typicalCalls(p)
 	for _, request := range p.Proxy.Requests() {
-		if p.Checked(); request.LacksPermission {
+		p.Checked()
+		if request.LacksPermission {
 			p.Report(check.Finding{Cause: request.Resource(), Message: forbidden(p, request.String())})
 		}
 	}
@@ -212,7 +221,7 @@ func restarts(p *check.Pass) {
 	report := func(cause, message, change string, err error) {
 		reason, output := splitOutput(err)
 		p.Report(check.Finding{Cause: cause, Message: message + ": " + reason, Change: change,
-			Result: &check.Result{Output: output}})
+			Result: &check.Result{Output: p.Hide(output)}})
 	}
 	p.Checked()
 	p.Proxy.DelayLists(listDelay)
@@ -227,13 +236,13 @@ func restarts(p *check.Pass) {
 	p.Proxy.ShowDownGroup(false)
 	switch {
 	case p.Restart(ctx, true) == nil:
-		report("down group", "the webhook cannot start while the server of another API group is down, such as "+
+		report("down-group", "the webhook cannot start while the server of another API group is down, such as "+
 			"metrics-server", allGroups, err)
 	case p.Restart(ctx, false) == nil:
-		report("own requests", "after a crash, the webhook cannot start again, because it matches its own requests",
+		report("own-requests", "after a crash, the webhook cannot start again, because it matches its own requests",
 			"Serve the webhook before you send requests that it matches, or exclude these requests.", err)
 	default:
-		report("second start", "the webhook starts only once",
+		report("second-start", "the webhook starts only once",
 			"Let the process start with what an earlier one left, such as objects on the API server.", err)
 	}
 }
@@ -248,7 +257,8 @@ func answersAfterRestart(p *check.Pass, before []*check.Result, allGroups string
 	// settles reports whether a request gets its old result within some attempts.
 	settles := func(old *check.Result) bool {
 		for range 10 {
-			if check.Sleep(p.Context(), listDelay/4); !differs(old, p.Quietly(old.Step)) {
+			check.Sleep(p.Context(), listDelay/4)
+			if !differs(old, p.DoUnobserved(old.Step)) {
 				return true
 			}
 		}
@@ -256,11 +266,11 @@ func answersAfterRestart(p *check.Pass, before []*check.Result, allGroups string
 	}
 	defer p.Proxy.ShowDownGroup(false)
 	for _, old := range before {
-		early := p.Quietly(old.Step)
+		early := p.DoUnobserved(old.Step)
 		if !differs(old, early) {
 			continue
 		}
-		f := check.Finding{Result: early, Webhook: old.Calls[0].Webhook, Cause: "first requests",
+		f := check.Finding{Result: early, Webhook: old.Calls[0].Webhook, Cause: "first-requests",
 			Message: "right after a restart, the result is not the same as before and later: " +
 				early.Problem + early.Reason()}
 		if early.Broken != nil {
@@ -272,11 +282,14 @@ func answersAfterRestart(p *check.Pass, before []*check.Result, allGroups string
 				"readinessProbe of its pods, so that Gatehouse knows when they get requests")
 			return
 		}
-		if p.Proxy.ShowDownGroup(false); !isSettled && settles(old) {
-			f.Cause, f.Change = "down group", allGroups
+		p.Proxy.ShowDownGroup(false)
+		if !isSettled && settles(old) {
+			f.Cause, f.Change = "down-group", allGroups
 			f.Message = "requests fail while the server of another API group is down, such as metrics-server"
-		} else if f.IsCertain = !isSettled; !isSettled && early.Broken == nil {
+		} else if !isSettled && early.Broken == nil {
 			return
+		} else {
+			f.IsCertain = !isSettled
 		}
 		p.Report(f)
 		return

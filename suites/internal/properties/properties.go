@@ -44,9 +44,9 @@ func creation(s *check.Sample) check.Step {
 	return step
 }
 
-// titled returns a step with another title.
-func titled(title string, step check.Step) check.Step {
-	step.Title = title
+// named returns a step with another id and title.
+func named(id, title string, step check.Step) check.Step {
+	step.ID, step.Title = id, title
 	return step
 }
 
@@ -77,16 +77,17 @@ func editing(p *check.Pass) check.Step {
 	if old == nil || p.Edits.Touch("metadata", "name") || p.Edits.Touch("metadata", "namespace") {
 		return check.Step{Verb: check.Patch}
 	}
-	step := check.Update("UPDATE", old, p.Edits.Apply(old))
+	step := check.Update("update", "UPDATE", old, p.Edits.Apply(old))
 	if p.Edits.Touch("status") && p.ResourceOf(old).Has("status") {
-		step.Title, step.Subresource, step.User = "UPDATE of the status", "status", controller(p)
+		step = named("update-status", "UPDATE of the status", step)
+		step.Subresource, step.User = "status", controller(p)
 	}
 	return step
 }
 
 // annotating returns the update that adds an annotation to a stored object.
 func annotating(old object) check.Step {
-	return check.Step{Title: "UPDATE that adds an annotation", Verb: check.Patch, Old: old,
+	return check.Step{ID: "update-annotation", Title: "UPDATE that adds an annotation", Verb: check.Patch, Old: old,
 		Body: generate.With(object{}, "yes", "metadata", "annotations", "example.com/reviewed")}
 }
 

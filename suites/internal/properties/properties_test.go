@@ -35,8 +35,8 @@ import (
 
 // fault is a webhook with one fault. It is correct if the review or the server says that it is fixed.
 type fault struct {
-	// rule is the id of the rule without "contract.", and want is a part of the key or the message of
-	// the only finding.
+	// rule is the id of the rule without "contract.", and want is a part of the key, the request or the
+	// message of the only finding.
 	rule, name, want string
 	// mutate and validate answer reviews. A webhook is registered for each that is not nil.
 	mutate, validate func(*review)
@@ -62,14 +62,46 @@ func TestChecks(t *testing.T) {
 		t.Run(f.rule+" "+f.name, func(t *testing.T) {
 			t.Parallel()
 			found := f.run(t, false).Findings
-			if len(found) != 1 || !strings.Contains(found[0].Keys[0]+"; "+found[0].Message, f.want) {
+			if len(found) != 1 || !strings.Contains(describe(found), f.want) {
 				t.Errorf("got the findings\n%swant one with %q", describe(found), f.want)
 			}
-			if fixed := f.run(t, true); len(fixed.Findings) > 0 || fixed.NotChecked != "" {
-				t.Errorf("the fixed webhook does not pass: %s\n%s", fixed.NotChecked, describe(fixed.Findings))
+			if fixed := f.run(t, true); len(fixed.Findings) > 0 || fixed.Gap.Reason != "" {
+				t.Errorf("the fixed webhook does not pass: %s\n%s", fixed.Gap.Reason, describe(fixed.Findings))
 			}
 		})
 	}
+}
+
+// TestFindingsOccurAgain runs all checks on each faulty webhook. Then it runs for each finding only the checks
+// that the command after "run it again" selects.
+func TestFindingsOccurAgain(t *testing.T) {
+	for _, f := range faults() {
+		t.Run(f.rule+" "+f.name, func(t *testing.T) {
+			t.Parallel()
+			for _, outcome := range f.runChecks(t, false, All()) {
+				if strings.HasPrefix(outcome.Check.ID, "contract.time.") {
+					continue
+				}
+				for _, finding := range outcome.Findings {
+					var again []check.Finding
+					for _, o := range f.runChecks(t, false, checksWithIDs(finding.Check.ID, finding.Origin.ID)) {
+						again = append(again, o.Findings...)
+					}
+					isSame := func(other check.Finding) bool {
+						return other.Check.ID == finding.Check.ID && other.Key == finding.Key
+					}
+					if !slices.ContainsFunc(again, isSame) {
+						t.Errorf("%s: %salone, it finds\n%s", finding.Check.ID, describe([]check.Finding{finding}),
+							describe(again))
+					}
+				}
+			}
+		})
+	}
+}
+
+func checksWithIDs(ids ...string) []*check.Check {
+	return slices.DeleteFunc(All(), func(c *check.Check) bool { return !slices.Contains(ids, c.ID) })
 }
 
 func TestEveryCheckHasAFault(t *testing.T) {
@@ -77,7 +109,7 @@ func TestEveryCheckHasAFault(t *testing.T) {
 		if !slices.ContainsFunc(faults(), func(f fault) bool { return "contract."+f.rule == c.ID }) {
 			t.Errorf("%s has no faulty webhook", c.ID)
 		}
-		if doc := c.Doc; slices.Contains([]string{doc.Statement, doc.Effect, doc.Change, doc.Source}, "") {
+		if slices.Contains([]string{c.Statement, c.Effect, c.Change, c.Source}, "") {
 			t.Errorf("the documentation of %s is incomplete", c.ID)
 		}
 	}
@@ -85,7 +117,13 @@ func TestEveryCheckHasAFault(t *testing.T) {
 
 func describe(findings []check.Finding) (text string) {
 	for _, f := range findings {
-		text += fmt.Sprintf("%s; %s\n", f.Keys[0], f.Message)
+		text += f.Key + "; "
+		if f.Result != nil && f.Input.Sample != nil {
+			text += fmt.Sprintf("%s: %s; ", f.Result.Title, f.Input)
+		} else if f.Result != nil {
+			text += f.Result.Title + "; "
+		}
+		text += f.Message + "\n"
 	}
 	return text
 }
@@ -158,6 +196,12 @@ var (
 // run runs the check of a fault.
 func (f fault) run(t *testing.T, isFixed bool) check.Outcome {
 	t.Helper()
+	return f.runChecks(t, isFixed, checksWithIDs("contract."+f.rule))[0]
+}
+
+// runChecks runs checks on a new API server and a new webhook.
+func (f fault) runChecks(t *testing.T, isFixed bool, checks []*check.Check) []check.Outcome {
+	t.Helper()
 	env := &check.Env{
 		Config: &config.File{Manifests: []string{"-"}}, Manifests: f.manifests(t, isFixed), RotationWait: time.Second,
 	}
@@ -194,12 +238,11 @@ func (f fault) run(t *testing.T, isFixed bool) check.Outcome {
 	if err := env.Start(t.Context(), opened); err != nil {
 		t.Fatal(err)
 	}
-	checks := slices.DeleteFunc(All(), func(c *check.Check) bool { return c.ID != "contract."+f.rule })
 	outcomes, _, err := check.Run(t.Context(), env, check.Options{Checks: checks, Inputs: 40})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return outcomes[0]
+	return outcomes
 }
 
 func (f fault) manifests(t *testing.T, isFixed bool) *manifests.Set {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
@@ -15,22 +16,24 @@ import (
 
 func referenceChecks() []*check.Check {
 	return []*check.Check{{
-		ID: "contract.removable.references", Level: check.Failure, Run: withoutReferences,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.removable.references", Level: reports.LevelFailure,
 			Statement: "An object can be removed after the objects in samples.setup were deleted.",
 			Effect:    "Some objects can never be removed, nor can their namespaces, which delete objects in any order.",
 			Change:    allowRemovals,
 			Source:    "https://kubernetes.io/docs/concepts/overview/working-with-objects/finalizers/",
 		},
+		Run: withoutReferences,
 	}, {
-		ID: "contract.consistent.caches", Needs: check.NeedProxy, Run: withNewReferences,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.consistent.caches", Level: reports.LevelWarning,
 			Statement: "An object gets the same result if its namespace and the objects in samples.setup are new.",
 			Effect:    "If users create objects together, as kubectl apply and helm install do, some are denied or not changed.",
 			Change: "If the cache of the webhook does not have an object, read it from the API server before you " +
 				"decide: informers see new objects with a delay.",
 			Source: goodPractices,
 		},
+		Needs: check.NeedProxy, Run: withNewReferences,
 	}}
 }
 
@@ -59,19 +62,20 @@ func withoutReferences(p *check.Pass) {
 		}
 	}
 	for _, step := range removals {
-		step.Title, step.Setup = step.Title+", after samples.setup was deleted", []object{}
+		step = named(step.ID+"-without-setup", step.Title+", after samples.setup was deleted", step)
+		step.Setup = []object{}
 		if r := p.Do(step); r.Denied() {
-			p.Report(check.Finding{Result: r, Cause: p.ResourceOf(step.Old).Kind + ": " + step.Title,
+			p.Report(check.Finding{Result: r, Cause: p.ResourceOf(step.Old).Kind + " " + step.ID,
 				Message: "the object stays forever if another object is deleted first: " + r.Reason()})
 		}
 	}
 	// Other checks observe whether the webhook crashes if an object is absent, or lacks a field.
-	create := func(title string, setup []object) {
+	create := func(id, title string, setup []object) {
 		for _, created := range samples {
-			p.Do(check.Step{Title: title, Body: created.Body, User: created.User, Setup: setup})
+			p.Do(check.Step{ID: id, Title: title, Body: created.Body, User: created.User, Setup: setup})
 		}
 	}
-	create("CREATE without samples.setup", []object{})
+	create("create-without-setup", "CREATE without samples.setup", []object{})
 	const perObject = 4
 	for i, other := range p.Setup {
 		edits := slices.DeleteFunc(generate.Variations(other, nil), func(edits generate.Edits) bool {
@@ -80,7 +84,7 @@ func withoutReferences(p *check.Pass) {
 		for _, edit := range edits[:min(len(edits), perObject)] {
 			setup := slices.Clone(p.Setup)
 			setup[i] = edit.Apply(other)
-			create("CREATE with an object in samples.setup "+edit.String(), setup)
+			create("create-with-setup"+edit.Paths(), "CREATE with an object in samples.setup "+edit.String(), setup)
 		}
 	}
 }
@@ -88,23 +92,23 @@ func withoutReferences(p *check.Pass) {
 func withNewReferences(p *check.Pass) {
 	samples := allowedSamples(p)
 	// early makes requests before the webhook's informers see the objects that they need, and again later.
-	early := func(what string, steps []check.Step) {
+	early := func(id, what string, steps []check.Step) {
 		release := p.Proxy.HoldEvents()
 		defer time.AfterFunc(time.Second, release).Stop() // some webhooks wait for their informers
 		var results []*check.Result
 		for _, step := range steps {
-			results = append(results, p.Repeat(titled("CREATE right after "+what, step)))
+			results = append(results, p.Repeat(named("create-right-after-"+id, "CREATE right after "+what, step)))
 		}
 		release()
 		check.Sleep(p.Context(), 100*time.Millisecond)
 		for _, r := range results {
-			later := p.Repeat(titled("CREATE a moment after "+what, r.Step))
+			later := p.Repeat(named("create-after-"+id, "CREATE a moment after "+what, r.Step))
 			change, isChanged := structural(generate.Diff(r.Mutated, later.Mutated))
 			switch {
 			case later.Allowed() && r.Denied():
 				p.Reportf(r, "the webhook denies the object, but allows it a moment later: %s", r.Reason())
 			case later.Allowed() && r.Allowed() && isChanged:
-				p.Reportf(r, "the object lacks a change that the webhook makes a moment later: %s", change)
+				p.Reportf(r, "the object lacks a change that the webhook makes a moment later: %s", r.Conceal(change))
 			}
 		}
 	}
@@ -124,10 +128,11 @@ func withNewReferences(p *check.Pass) {
 		}
 	}
 	if len(inNew) > 0 {
-		early("its namespace", inNew)
+		early("namespace", "its namespace", inNew)
 	}
 	if len(related) > 0 {
-		p.Do(check.Step{Title: "CREATE without samples.setup", Body: related[0].Body, Setup: []object{}})
-		early("samples.setup", related)
+		p.Do(check.Step{ID: "create-without-setup", Title: "CREATE without samples.setup", Body: related[0].Body,
+			Setup: []object{}})
+		early("setup", "samples.setup", related)
 	}
 }

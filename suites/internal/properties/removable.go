@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
@@ -14,46 +15,51 @@ const allowRemovals = "Allow DELETE requests, and updates of objects with a dele
 func removableChecks() []*check.Check {
 	const source = "https://kubernetes.io/docs/concepts/overview/working-with-objects/finalizers/"
 	return []*check.Check{{
-		ID: "contract.removable", Level: check.Failure, Scope: check.Inputs, IsKeyedByInput: true, Run: removable,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.removable", Level: reports.LevelFailure,
 			Statement: "An object that the webhook has allowed can be removed, also by the controllers of Kubernetes.",
 			Effect:    "Some objects can never be removed, nor can their namespaces.",
 			Change:    allowRemovals + " If the webhook denies a deletion on purpose, answer with code 403.",
 			Source:    source,
 		},
+		Scope: check.Inputs, IsKeyedByInput: true, Run: removable,
 	}, {
-		ID: "contract.removable.older", Scope: check.Inputs, Run: removableIfOlder,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.removable.older", Level: reports.LevelWarning,
 			Statement: "An object that is older than the webhook can be corrected and removed.",
 			Effect:    "Objects that are older than a validation may be impossible to correct or to remove.",
 			Change:    allowRemovals + " In other updates, validate the new object, and use the old one to see what changes.",
 			Source:    source,
 		},
+		Scope: check.Inputs, Run: removableIfOlder,
 	}, {
-		ID: "contract.removable.protected", Scope: check.Samples, Run: someAreDeletable,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.removable.protected", Level: reports.LevelWarning,
 			Statement: "The webhook does not deny the deletion of every object of a kind.",
 			Effect:    "Nobody can delete these objects, nor their namespaces.",
 			Change: "For DELETE, read request.oldObject, because request.object is null. Ignore this warning if the " +
 				"webhook protects all of these objects on purpose.",
 			Source: "k8s.io/api admission/v1 AdmissionRequest.oldObject",
 		},
+		Scope: check.Samples, Run: someAreDeletable,
 	}}
 }
 
 func deleting(old object) check.Step {
-	return check.Step{Title: "DELETE", Verb: check.Delete, Old: old}
+	return check.Step{ID: "delete", Title: "DELETE", Verb: check.Delete, Old: old}
 }
 
 func deletingAll(old object) check.Step {
-	return check.Step{Title: "DELETE of a collection", Verb: check.DeleteCollection, Old: old,
+	return check.Step{ID: "delete-collection", Title: "DELETE of a collection", Verb: check.DeleteCollection, Old: old,
 		User: check.ServiceAccount("kube-system", "namespace-controller")}
 }
 
 // finalizing returns the update with which a controller removes the finalizers of a deleted object.
 func finalizing(p *check.Pass, old object) check.Step {
-	step := check.Step{Title: "UPDATE that removes the last finalizers", Verb: check.Patch, IsDeleting: true,
-		Body: object{"metadata": object{"finalizers": nil}}, User: controller(p)}
+	step := check.Step{
+		ID: "finalize", Title: "UPDATE that removes the last finalizers", Verb: check.Patch, IsDeleting: true,
+		Body: object{"metadata": object{"finalizers": nil}}, User: controller(p),
+	}
 	if old != nil {
 		finalizers := generate.Path{"metadata", "finalizers"}
 		step.Old = generate.Edits{
@@ -66,7 +72,7 @@ func finalizing(p *check.Pass, old object) check.Step {
 
 // finalizingOne returns the update with which the garbage collector removes one of several finalizers.
 func finalizingOne(p *check.Pass, old object) check.Step {
-	step := titled("UPDATE that removes one of several finalizers", finalizing(p, old))
+	step := named("finalize-one", "UPDATE that removes one of several finalizers", finalizing(p, old))
 	if all, _ := get(step.Old, "metadata", "finalizers").([]any); len(all) > 0 {
 		step.Body, step.User = generate.With(step.Body, all[:len(all)-1], "metadata", "finalizers"), garbageCollector()
 	}
@@ -79,7 +85,7 @@ func correcting(p *check.Pass, old object) check.Step {
 	if base == nil || !p.IsEdited() || p.Edits.Touch("metadata", "name") || p.Edits.Touch("metadata", "namespace") {
 		return check.Step{Verb: check.Patch}
 	}
-	return check.Update("UPDATE to the sample from an object", old, base)
+	return check.Update("update-correct", "UPDATE to the sample from an object", old, base)
 }
 
 // deniedFinalizing returns the result of a denied update that removes a finalizer, or nil.
@@ -115,7 +121,7 @@ func removable(p *check.Pass) {
 	if p.IsEdited() && !p.Edits.Touch("metadata", "ownerReferences") || !p.Do(deleting(p.Base().Stored())).Allowed() {
 		return
 	}
-	byCollector := titled("DELETE by the garbage collector", deleting(old))
+	byCollector := named("delete-by-collector", "DELETE by the garbage collector", deleting(old))
 	byCollector.User = garbageCollector()
 	for _, step := range []check.Step{byCollector, deletingAll(old)} {
 		if r := p.Do(step); r.Denied() {
@@ -141,7 +147,7 @@ func finalizable(p *check.Pass, old object) {
 func removableIfOlder(p *check.Pass) {
 	created, resource := p.Created(), p.ResourceOf(p.Sample.Object)
 	report := func(r *check.Result, problem string) {
-		p.Report(check.Finding{Result: r, Cause: resource.Kind + ": " + r.Title, Message: problem + ": " + r.Reason()})
+		p.Report(check.Finding{Result: r, Cause: resource.Kind + " " + r.ID, Message: problem + ": " + r.Reason()})
 	}
 	if !p.IsEdited() && p.Matches(resource, "", "UPDATE") {
 		if r := p.Do(annotatingOlder(p)); r.Denied() && p.Do(annotating(created.Stored())).Allowed() {

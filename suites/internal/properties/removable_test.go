@@ -24,7 +24,7 @@ func removableFaults() []fault {
 					r.response.Result.Code = http.StatusInternalServerError
 				}
 			}},
-		{rule: "removable.older", name: "validates objects that are being deleted", want: "Widget: UPDATE that removes the last finalizers",
+		{rule: "removable.older", name: "validates objects that are being deleted", want: "Widget finalize;",
 			validate: func(r *review) {
 				r.denyIf(r.get("spec", "size") == int64(-1) && !(r.isDeleting() && r.isFixed), "the size is negative")
 			}},

@@ -8,6 +8,7 @@ import (
 
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
@@ -15,8 +16,8 @@ import (
 func roundTripChecks() []*check.Check {
 	const source = "https://kubernetes.io/docs/tasks/extend-kubernetes/custom-resources/custom-resource-definition-versioning/"
 	return []*check.Check{{
-		ID: "contract.round-trip", Level: check.Failure, Scope: check.Inputs, Run: roundTrip,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.round-trip", Level: reports.LevelFailure,
 			Statement: "Converting an object to each served version and back gives the same object, with its status " +
 				"and its metadata.",
 			Effect: "Objects lose data when a user or a controller writes them in another version.",
@@ -24,24 +25,27 @@ func roundTripChecks() []*check.Check {
 				"annotation, and restore it on the way back.",
 			Source: source,
 		},
+		Scope: check.Inputs, Run: roundTrip,
 	}, {
-		ID: "contract.round-trip.answers", Level: check.Failure, Scope: check.Inputs, IsKeyedByInput: true,
-		Run: converts,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.round-trip.answers", Level: reports.LevelFailure,
 			Statement: "The conversion webhook converts every object that admission allows.",
 			Effect:    "One such object makes all requests fail that list the resource in another version.",
 			Change: "Optional fields may be absent. Keep the name and the uid of the object. If a value cannot be " +
 				"converted, deny it in admission or in the schema.",
 			Source: source,
 		},
+		Scope: check.Inputs, IsKeyedByInput: true,
+		Run: converts,
 	}, {
-		ID: "contract.round-trip.lists", Scope: check.Samples, Run: convertsLists,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.round-trip.lists", Level: reports.LevelWarning,
 			Statement: "The conversion webhook converts a review with several objects.",
 			Effect:    "Lists fail on an API server that converts several objects at once, as it may.",
 			Change:    "Convert each item of request.objects, and keep their order.",
 			Source:    source,
 		},
+		Scope: check.Samples, Run: convertsLists,
 	}}
 }
 
@@ -106,8 +110,9 @@ func convertsLists(p *check.Pass) {
 		body, _ := json.Marshal(review)
 		sent := p.Post(http.MethodPost, r.Calls[0], body)
 		_ = utiljson.Unmarshal(sent.Body, &answer) // another answer has no second object
-		if p.Checked(); get(answer, "response", "convertedObjects", "1", "metadata", "name") != "second" {
-			reportCall(p, r, sent, "review with two objects", "the answer lacks the second of two objects", "")
+		p.Checked()
+		if get(answer, "response", "convertedObjects", "1", "metadata", "name") != "second" {
+			reportCall(p, r, sent, directStep{"two-objects", "review with two objects"}, "the answer lacks the second of two objects", "")
 		}
 	}
 }
@@ -138,13 +143,15 @@ func roundTrip(p *check.Pass) {
 		}
 		p.Checked()
 		back = new(*back)
-		back.Old, back.Title = original, fmt.Sprintf("conversion from %s to %s and back", resource.Version, version)
+		back.Old = original
+		back.ID, back.Title = "round-trip-"+version, fmt.Sprintf("conversion from %s to %s and back", resource.Version,
+			version)
 		for _, change := range losses(original, back.Object) {
 			p.Report(check.Finding{
 				Result: back, Webhook: p.Converter(resource),
-				Cause: fmt.Sprint(min(resource.Version, version), " and ", max(resource.Version, version), ": ",
+				Cause: fmt.Sprint(min(resource.Version, version), "-", max(resource.Version, version), " ",
 					change.Path.Field()),
-				Message: fmt.Sprintf("in the %s, %s", back.Title, change),
+				Message: fmt.Sprintf("in the %s, %s", back.Title, back.Conceal(change)),
 			})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 )
@@ -13,34 +14,37 @@ import (
 func sampleChecks() []*check.Check {
 	const source = "suites/webhook/README.md"
 	return []*check.Check{{
-		ID: "contract.own-pods", Level: check.Failure, Scope: check.Samples, IsKeyedByInput: true,
-		Run: admits(check.OwnPod),
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.own-pods", Level: reports.LevelFailure,
 			Statement: "The webhook admits the pods of the workloads in its own manifests.",
 			Effect:    "The project itself cannot be installed or started again.",
 			Change:    "Allow these pods, or exclude their namespace with namespaceSelector.",
 			Source:    goodPractices,
 		},
+		Scope: check.Samples, IsKeyedByInput: true,
+		Run: admits(check.OwnPod),
 	}, {
-		ID: "contract.samples.admitted", Level: check.Failure, Scope: check.Samples, IsKeyedByInput: true,
-		Run: admits(check.Admitted, check.WorkloadPod),
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.samples.admitted", Level: reports.LevelFailure,
 			Statement: "The objects in samples.admitted, and the pods of their workloads, can be created.",
 			Effect:    "Users cannot create an object that the webhook must allow.",
 			Change:    "Allow the object. Or correct it, or add the objects that it needs to samples.setup.",
 			Source:    source,
 		},
+		Scope: check.Samples, IsKeyedByInput: true,
+		Run: admits(check.Admitted, check.WorkloadPod),
 	}, {
-		ID: "contract.samples.denied", Level: check.Failure, Scope: check.Samples, IsKeyedByInput: true, Run: denies,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.samples.denied", Level: reports.LevelFailure,
 			Statement: "The objects in samples.denied are denied, with the expected message.",
 			Effect:    "Users can create an object that the webhook must deny, or get another error message.",
 			Change:    "Deny the object with the message that the sample expects, or remove it from samples.denied.",
 			Source:    source,
 		},
+		Scope: check.Samples, IsKeyedByInput: true, Run: denies,
 	}, {
-		ID: "contract.samples.usual", Scope: check.Samples, IsKeyedByInput: true, Run: admitsUsual,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.samples.usual", Level: reports.LevelWarning,
 			Statement: "The webhook admits a plain object of each built-in kind, the pods in kube-system, and pods " +
 				"that controllers create.",
 			Effect: "Requests that most clusters need are denied.",
@@ -48,24 +52,17 @@ func sampleChecks() []*check.Check {
 				"it allows to samples.admitted.",
 			Source: goodPractices,
 		},
+		Scope: check.Samples, IsKeyedByInput: true, Run: admitsUsual,
 	}, {
-		ID: "contract.samples.reached", Run: reachesWebhooks,
-		Doc: check.Doc{
-			Statement: "Some request of the check reaches each webhook.",
-			Effect:    "The webhook may have no effect, or bugs that this check could not find.",
-			Change: "Check the rules, selectors and match conditions. Add the definitions of custom resources to the " +
-				"manifests, and a sample that they match to samples.admitted. Put labels of namespaces into samples.setup.",
-			Source: source,
-		},
-	}, {
-		ID: "contract.registration.match-conditions", Level: check.Failure, Scope: check.Inputs, Run: conditionsEvaluate,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.registration.match-conditions", Level: reports.LevelFailure,
 			Statement: "The match conditions of a webhook that fails closed can be evaluated for each request.",
 			Effect:    "Users' requests fail, even if they do not concern the webhook.",
 			Change: "Test optional fields with has(), and map keys with in. For DELETE, object is null: read " +
 				"oldObject instead. For CREATE, oldObject is null.",
 			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.matchConditions",
 		},
+		Scope: check.Inputs, Run: conditionsEvaluate,
 	}}
 }
 
@@ -107,7 +104,8 @@ func denies(p *check.Pass) {
 	case r.Broken != nil || r.Code == 0:
 		return
 	case r.Allowed():
-		if f.Message = "the object is admitted"; len(r.Calls) > 0 {
+		f.Message = "the object is admitted"
+		if len(r.Calls) > 0 {
 			f.Webhook = r.Calls[len(r.Calls)-1].Webhook // validating webhooks come last
 		}
 	case r.Rejected() && want == "":
@@ -116,7 +114,8 @@ func denies(p *check.Pass) {
 	case !matches && !strings.Contains(r.Message, want):
 		f.Message = fmt.Sprintf("the error message does not match %q: %s", want, r.Reason())
 	}
-	if p.Checked(); f.Message != "" {
+	p.Checked()
+	if f.Message != "" {
 		p.Report(f)
 	}
 }
@@ -131,7 +130,7 @@ func admitsUsual(p *check.Pass) {
 	case source == check.Builtin && r.Denied() && !r.Denial.Webhook.RequiresLabels():
 		p.Reportf(r, "the webhook denies a plain %s: %s", p.Sample.Object["kind"], r.Reason())
 	case r.Allowed() && p.Sample.Object["kind"] == "Pod" && p.Sample.User == nil:
-		step := titled("CREATE by a controller", check.Creation(p.Sample.Object))
+		step := named("create-by-controller", "CREATE by a controller", check.Creation(p.Sample.Object))
 		step.User = check.ServiceAccount("kube-system", "replicaset-controller")
 		if r := p.Do(step); r.Denied() {
 			p.Reportf(r, "the webhook lets a user create this pod, but not a controller: %s", r.Reason())
@@ -139,26 +138,6 @@ func admitsUsual(p *check.Pass) {
 	}
 	if source != check.Admitted && source != check.Denied && len(r.Calls) > 0 {
 		p.Checked()
-	}
-}
-
-func reachesWebhooks(p *check.Pass) {
-	isUnreached := func(h *manifests.Webhook) bool { return !p.Reached(h) }
-	for _, s := range p.Samples { // the other checks may not be selected
-		if slices.ContainsFunc(p.Manifests.AllWebhooks(), isUnreached) {
-			p.Input = check.Input{Sample: s}
-			sendRequests(p)
-			for _, version := range p.ResourceOf(s.Object).Versions() {
-				p.Convert(p.Created().Stored(), version)
-			}
-		}
-	}
-	p.Input = check.Input{}
-	for _, h := range p.Manifests.AllWebhooks() {
-		if p.Checked(); isUnreached(h) {
-			p.Report(check.Finding{Webhook: h, Position: h.Position,
-				Message: "the webhook is not checked, because no request reaches it"})
-		}
 	}
 }
 
@@ -182,7 +161,8 @@ func conditionsEvaluate(p *check.Pass) {
 	}
 	p.Checked()
 	steps := []check.Step{check.Creation(p.Input.Object())}
-	if old := p.Created().Stored(); !p.IsEdited() {
+	if !p.IsEdited() {
+		old := p.Created().Stored()
 		steps = append(steps, annotating(old), deleting(old))
 	}
 	for _, step := range steps {

@@ -19,15 +19,16 @@ func sampleFaults() []fault {
 			admitted: "{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {selector: {matchLabels: {app: web}}, " +
 				"template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: web}]}}}}",
 			validate: func(r *review) { r.denyIf(r.get("metadata", "labels", "app") != nil && !r.isFixed, "unknown app") }},
+		{rule: "samples.admitted", name: "denies the pods of a CronJob", want: "v1 Pod nightly-*", replace: forPods,
+			admitted: "{apiVersion: batch/v1, kind: CronJob, metadata: {name: nightly}, spec: {schedule: '@daily', jobTemplate: " +
+				"{spec: {template: {metadata: {labels: {app: a}}, spec: {restartPolicy: Never, containers: [{name: a, image: a}]}}}}}}",
+			validate: func(r *review) { r.denyIf(r.get("metadata", "labels", "app") != nil && !r.isFixed, "unknown app") }},
 		{rule: "samples.denied", name: "admits a denied sample", want: "the object is admitted",
 			denied:   strings.Replace(widget, "green", "red", 1),
 			validate: func(r *review) { r.denyIf(r.get("spec", "color") == "red" && r.isFixed, "not red") }},
 		{rule: "samples.usual", name: "denies the pods in kube-system", want: "in kube-system", replace: forPods,
 			validate: func(r *review) { r.denyIf(r.Namespace == "kube-system" && !r.isFixed, "the namespace has no tenant") }},
-		{rule: "samples.reached", name: "has a condition that is never true", want: "no request reaches it",
-			replace: []string{"sideEffects:", "matchConditions: [{name: a, expression: \"request.name == 'none'\"}]\n  sideEffects:"},
-			fix:     []string{"==", "!="}},
-		{rule: "registration.match-conditions", name: "has a condition that fails for deletions", want: "DELETE; the API server rejects",
+		{rule: "registration.match-conditions", name: "has a condition that fails for deletions", want: "DELETE: example.com/v1 Widget small; the API server rejects",
 			replace: []string{"sideEffects:", "matchConditions: [{name: a, expression: \"has(object.metadata.name)\"}]\n  sideEffects:"},
 			fix:     []string{"has(object", "object == null || has(object"}},
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
@@ -14,31 +15,34 @@ import (
 func sideEffectChecks() []*check.Check {
 	const source = "k8s.io/api admissionregistration/v1 MutatingWebhook.sideEffects"
 	return []*check.Check{{
-		ID: "contract.no-side-effects", Level: check.Failure, Needs: check.NeedProxy, Scope: check.Samples,
-		Run: func(p *check.Pass) { findWrites(p, check.DryRun, "during a dry run") },
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.no-side-effects", Level: reports.LevelFailure,
 			Statement: "The webhook writes nothing during a dry run.",
 			Effect:    "The cluster changes during a dry run, such as kubectl diff.",
 			Change:    "Do not write anything if request.dryRun is true.",
 			Source:    source,
 		},
+		Needs: check.NeedProxy, Scope: check.Samples,
+		Run: func(p *check.Pass) { findWrites(p, check.DryRun, "during a dry run") },
 	}, {
-		ID: "contract.no-side-effects.declared", Needs: check.NeedProxy, Scope: check.Samples,
-		Run: func(p *check.Pass) { findWrites(p, check.Real, "although sideEffects is None") },
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.no-side-effects.declared", Level: reports.LevelWarning,
 			Statement: "A webhook with sideEffects None writes nothing.",
 			Effect:    "What the webhook wrote for a request remains after the request is rejected.",
 			Change:    "Do not write anything during a review. Or declare sideEffects: NoneOnDryRun.",
 			Source:    source,
 		},
+		Needs: check.NeedProxy, Scope: check.Samples,
+		Run: func(p *check.Pass) { findWrites(p, check.Real, "although sideEffects is None") },
 	}, {
-		ID: "contract.no-side-effects.files", Needs: check.NeedProxy, Scope: check.Samples, Run: findFiles,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.no-side-effects.files", Level: reports.LevelWarning,
 			Statement: "The webhook writes no files in its working directory during reviews.",
 			Effect:    "In a container with a read-only file system, the webhook may not work.",
 			Change:    "Do not write to the working directory.",
 			Source:    source,
 		},
+		Needs: check.NeedProxy, Scope: check.Samples, Run: findFiles,
 	}}
 }
 

@@ -7,15 +7,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
 func validResultChecks() []*check.Check {
 	return []*check.Check{{
-		ID: "contract.valid-result", Level: check.Failure, Scope: check.Inputs, IsKeyedByInput: true,
-		Run: sendRequests, Observe: validResult(false),
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.valid-result", Level: reports.LevelFailure,
 			Statement: "If an object is valid, it is still valid after the patch of a mutating webhook.",
 			Effect:    "Valid requests fail, because the webhook's patch does not apply or makes the object invalid.",
 			Change: "Add a parent such as /metadata/annotations before you add its fields. Use only values that " +
@@ -23,32 +23,37 @@ func validResultChecks() []*check.Check {
 				"such as the containers of a pod, in an UPDATE.",
 			Source: "k8s.io/api admission/v1 AdmissionResponse.patch",
 		},
+		Scope: check.Inputs, IsKeyedByInput: true,
+		Run: sendRequests, Observe: validResult(false),
 	}, {
-		ID: "contract.valid-result.zero-values", Scope: check.Inputs, Run: sendRequests, Observe: validResult(true),
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.valid-result.zero-values", Level: reports.LevelWarning,
 			Statement: "The webhook does not fill an optional field with a zero value that the API server rejects.",
 			Effect:    "Users cannot omit a field that the schema calls optional.",
 			Change:    "Do not add fields without a value. Or make the field required in the schema.",
-			InGo:      "Add omitempty to the JSON tag of the field, or make it a pointer.",
 			Source:    "k8s.io/api admission/v1 AdmissionResponse.patch",
 		},
+		InGo:  "Add omitempty to the JSON tag of the field, or make it a pointer.",
+		Scope: check.Inputs, Run: sendRequests, Observe: validResult(true),
 	}, {
-		ID: "contract.valid-result.containers", Scope: check.Inputs, Run: usableContainers,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.valid-result.containers", Level: reports.LevelWarning,
 			Statement: "Containers that a webhook adds or changes can start, have resources, and leave their node alone.",
 			Effect:    "Pods that the webhook has changed are rejected by quotas, do not start, or harm their node.",
 			Change: "Set requests and limits in the containers that the webhook adds. Set runAsNonRoot: false in " +
 				"those that must run as root. Leave pods with hostNetwork: true unchanged.",
 			Source: "https://kubernetes.io/docs/concepts/policy/resource-quotas/",
 		},
+		Scope: check.Inputs, Run: usableContainers,
 	}, {
-		ID: "contract.valid-result.generated-name", Scope: check.Samples, Run: generatedName,
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "contract.valid-result.generated-name", Level: reports.LevelWarning,
 			Statement: "A mutating webhook does not copy metadata.name if the API server generates the name.",
 			Effect:    "Objects with a generated name, such as the pods of a Deployment, get an incomplete value.",
 			Change:    "Use generateName if the name is empty: API servers generate it after they call mutating webhooks.",
 			Source:    "k8s.io/api admission/v1 AdmissionRequest.name",
 		},
+		Scope: check.Samples, Run: generatedName,
 	}}
 }
 
@@ -109,20 +114,22 @@ func usableContainers(p *check.Pass) {
 	for _, problem := range containerProblems(created.Mutated["spec"]) {
 		if !slices.Contains(before, problem) {
 			p.Report(check.Finding{Result: created, Cause: problem.cause,
-				Message: fmt.Sprintf("after the patch, the container %v %s", problem.container, problem.cause)})
+				Message: fmt.Sprintf("after the patch, the container %v %s", problem.container, problem.message)})
 		}
 	}
 }
 
 type containerProblem struct {
-	container any
-	cause     string
+	container      any
+	cause, message string
 }
 
 func containerProblems(spec any) []containerProblem {
 	var problems []containerProblem
 	for _, container := range containersOf(spec) {
-		add := func(cause string) { problems = append(problems, containerProblem{get(container, "name"), cause}) }
+		add := func(cause, message string) {
+			problems = append(problems, containerProblem{get(container, "name"), cause, message})
+		}
 		security := func(name string) any {
 			if own := get(container, "securityContext", name); own != nil {
 				return own
@@ -130,30 +137,30 @@ func containerProblems(spec any) []containerProblem {
 			return get(spec, "securityContext", name)
 		}
 		if generate.IsZero(get(container, "resources")) && get(spec, "resources") == nil {
-			add("has no requests or limits")
+			add("resources", "has no requests or limits")
 		}
 		if security("runAsNonRoot") == true && security("runAsUser") == int64(0) {
-			add("can never start: it has runAsUser: 0 and runAsNonRoot: true")
+			add("runAsUser", "can never start: it has runAsUser: 0 and runAsNonRoot: true")
 		}
 		capabilities, _ := get(container, "securityContext", "capabilities", "add").([]any)
 		if get(spec, "hostNetwork") == true && slices.Contains(capabilities, "NET_ADMIN") {
-			add("can change the network of its node: it has NET_ADMIN in a pod with hostNetwork")
+			add("hostNetwork", "can change the network of its node: it has NET_ADMIN in a pod with hostNetwork")
 		}
 	}
 	return problems
 }
 
 func generatedName(p *check.Pass) {
-	named := p.Created()
+	withName := p.Created()
 	name, _ := get(p.Sample.Object, "metadata", "name").(string)
-	if !named.Allowed() || named.Patcher() == nil || name == "" {
+	if !withName.Allowed() || withName.Patcher() == nil || name == "" {
 		return
 	}
 	unnamed := generate.With(generate.Without(p.Sample.Object, "metadata", "name"), "gatehouse-", "metadata", "generateName")
-	r := p.Do(titled("CREATE with generateName", check.Creation(unnamed)))
-	for _, change := range generate.Diff(named.Mutated, r.Mutated) {
+	r := p.Do(named("create-generate-name", "CREATE with generateName", check.Creation(unnamed)))
+	for _, change := range generate.Diff(withName.Mutated, r.Mutated) {
 		text, _ := change.Old.(string)
-		isCopied := strings.Contains(text, name) && change.Path.Get(named.Sent) != text
+		isCopied := strings.Contains(text, name) && change.Path.Get(withName.Sent) != text
 		if r.Allowed() && isCopied && change.New == strings.ReplaceAll(text, name, "") {
 			p.Reportf(r, "the webhook copies metadata.name to %s, but the name is still empty", change.Path)
 		}

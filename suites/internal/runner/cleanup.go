@@ -153,8 +153,9 @@ func finalizeNamespace(ctx context.Context, c *client.Client, path string) error
 	if err != nil {
 		return err
 	}
-	a, err = c.Do(ctx, &client.Request{Method: http.MethodPut, Path: path + "/finalize", ContentType: runtime.ContentTypeJSON,
-		Body: body})
+	a, err = c.Do(ctx, &client.Request{
+		Method: http.MethodPut, Path: path + "/finalize", ContentType: runtime.ContentTypeJSON, Body: body,
+	})
 	if err == nil && !a.Succeeded() && a.Code != http.StatusNotFound {
 		err = fmt.Errorf("code %d: %s", a.Code, a.Problem())
 	}
@@ -196,7 +197,9 @@ func remove(ctx context.Context, c *client.Client, path string, deadline time.Ti
 }
 
 func mergePatch(path, patch string) *client.Request {
-	return &client.Request{Method: http.MethodPatch, Path: path, ContentType: string(types.MergePatchType), Body: []byte(patch)}
+	return &client.Request{
+		Method: http.MethodPatch, Path: path, ContentType: string(types.MergePatchType), Body: []byte(patch),
+	}
 }
 
 // hasServerFinalizers reports whether the finalizers of the object at this path belong to the API

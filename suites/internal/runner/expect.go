@@ -15,6 +15,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/expr"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 )
 
 // variablesOf returns a response as CEL variables, which references use too.
@@ -242,7 +243,7 @@ func anchored(pattern string) (*regexp.Regexp, error) {
 
 // toYAML formats a value for failure messages.
 func toYAML(v any) string {
-	data, err := yaml.Marshal(v)
+	data, err := yaml.Marshal(secrets.Omit(v))
 	if err != nil {
 		return fmt.Sprintf("%v (%v)", v, err)
 	}

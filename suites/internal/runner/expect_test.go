@@ -12,8 +12,8 @@ import (
 
 func answered(t *testing.T, code int, body string, warnings ...string) *client.Response {
 	t.Helper()
-	a := &client.Response{Code: code, Headers: map[string]any{"content-type": []any{"application/json"}}, Warnings: warnings,
-		Body: []byte(body)}
+	a := &client.Response{Code: code, Headers: map[string]any{"content-type": []any{"application/json"}},
+		Warnings: warnings, Body: []byte(body)}
 	if body != "" && body[0] == '{' {
 		a.Object = parse(t, body)
 	}

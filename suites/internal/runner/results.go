@@ -11,22 +11,22 @@ import (
 )
 
 // Describe returns a result without an outcome, for a case that has not run.
-func Describe(c *format.LoadedCase) reports.Result {
-	return reports.Result{
+func Describe(c *format.LoadedCase) reports.Case {
+	return reports.Case{
 		ID: c.ID, Title: c.Title, Area: c.Area, Behaviors: c.Behaviors, File: c.Position.File, Line: c.Position.Line,
 	}
 }
 
 // AllResults returns a result for every case. The result of a case that did not run gives the
 // reason: it was not selected, or the run was interrupted.
-func AllResults(cases, selected []*format.LoadedCase, results map[string]reports.Result,
-	selection reports.Selection, interrupted string) []reports.Result {
+func AllResults(cases, selected []*format.LoadedCase, results map[string]reports.Case,
+	selection reports.Selection, interrupted string) []reports.Case {
 	selectedIDs := sets.New[string]()
 	for _, one := range selected {
 		selectedIDs.Insert(one.ID)
 	}
 	why, _, _ := strings.Cut(interrupted, "\n")
-	var all []reports.Result
+	var all []reports.Case
 	for _, one := range cases {
 		result, ran := results[one.ID]
 		if !ran {

@@ -11,7 +11,7 @@ import (
 
 func TestAllResults(t *testing.T) {
 	cases := []*format.LoadedCase{{ID: "rules/a/1"}, {ID: "rules/a/2"}, {ID: "order/b/3"}}
-	ran := map[string]reports.Result{"rules/a/1": {ID: "rules/a/1", Outcome: reports.Pass}}
+	ran := map[string]reports.Case{"rules/a/1": {ID: "rules/a/1", Outcome: reports.Pass}}
 	got := map[string]string{}
 	for _, r := range AllResults(cases, cases[:2], ran, reports.Selection{Focus: "rules"}, "why it ended\nat length") {
 		got[r.ID] = string(r.Outcome) + " " + string(r.Cause) + " " + r.Reason

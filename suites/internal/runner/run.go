@@ -10,10 +10,12 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
@@ -23,7 +25,7 @@ import (
 // RunWithRetry is like [Run], but runs a case a second time if it ended in an error although the
 // server responds: a connection may have been lost. It never does so after a mismatch or a failed
 // cleanup. The result lists the first error in Retries.
-func RunWithRetry(ctx context.Context, s *Server, c *format.LoadedCase) reports.Result {
+func RunWithRetry(ctx context.Context, s *Server, c *format.LoadedCase) reports.Case {
 	first, canRetry := runOnce(ctx, s, c)
 	if !canRetry || ctx.Err() != nil || s.CheckAlive(ctx) != nil {
 		return first
@@ -36,13 +38,13 @@ func RunWithRetry(ctx context.Context, s *Server, c *format.LoadedCase) reports.
 // Run runs one case on the server and deletes its objects, even if the case failed or ctx was
 // canceled. The outcome is reports.Error if the suite or the environment failed. If the case found
 // a fault before that, the outcome is reports.Fail, and the last failure is the error.
-func Run(ctx context.Context, s *Server, c *format.LoadedCase) reports.Result {
+func Run(ctx context.Context, s *Server, c *format.LoadedCase) reports.Case {
 	result, _ := runOnce(ctx, s, c)
 	return result
 }
 
 // runOnce implements Run. It also reports whether the case ended in an error that allows a retry.
-func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (_ reports.Result, canRetry bool) {
+func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (_ reports.Case, canRetry bool) {
 	result := Describe(c)
 	result.Start = time.Now()
 	if cause, reason := s.whyNotRun(ctx, c); reason != "" {
@@ -83,7 +85,7 @@ func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (_ reports.Re
 		parts, lines = append(parts, failure.Step), append(lines, failure.Line)
 	}
 	result.Fixture = c.Excerpts(parts, lines)
-	hideSecrets(&result)
+	r.omitSecrets(&result)
 	return result, canRetry
 }
 
@@ -109,6 +111,8 @@ type run struct {
 	wording    []reports.Failure // the differences that are only in wording
 	leftOut    []string
 	transcript []reports.Step
+	// secretParts are the parts whose requests are about Secrets.
+	secretParts sets.Set[string]
 }
 
 func newRun(s *Server, c *format.LoadedCase) *run {
@@ -121,6 +125,7 @@ func newRun(s *Server, c *format.LoadedCase) *run {
 	return &run{
 		server: s, c: c, left: left, effects: newPendingEffects(s, c.Needs), part: "namespace",
 		users: &users{server: s, caseName: name, left: left}, staticFiles: sets.New[string](),
+		secretParts: sets.New[string](),
 		vars: format.Vars{
 			Case: name, Namespace: left.namespace,
 			Webhooks: map[string]format.WebhookAddress{}, Steps: map[string]map[string]any{},
@@ -239,19 +244,28 @@ func (r *run) setUp(ctx context.Context) error {
 	return r.waitForEffects(ctx)
 }
 
-// Install creates manifests that several cases use, and waits until they are in effect. It
-// returns the paths of the objects, for Remove, or the failure if the API server rejects a
-// manifest.
-func Install(ctx context.Context, s *Server, manifests []*format.Manifest) (
-	paths []string, rejected []reports.Failure, err error) {
+// Install creates manifests that several cases use, and waits until they are in effect. It returns
+// the paths of the objects, for Remove. The error has a *manifest.InvalidError for each manifest that
+// the API server rejects.
+func Install(ctx context.Context, s *Server, manifests []*format.Manifest) (paths []string, _ error) {
 	r := newRun(s, &format.LoadedCase{LikeKubectl: true})
+	var rejected []error
 	for _, m := range manifests {
-		r.part = m.Position.String()
-		if err := r.create(ctx, m.Object, m); err != nil || len(r.failures) > 0 {
-			return r.left.paths, r.failures, err
+		r.part, r.failures = m.Position.String(), nil
+		if err := r.create(ctx, m.Object, m); err != nil {
+			return r.left.paths, err
+		}
+		if len(r.failures) > 0 {
+			rejected = append(rejected, Rejection(m, r.failures[0]))
 		}
 	}
-	return r.left.paths, nil, r.waitForEffects(ctx)
+	return r.left.paths, errors.Join(append(rejected, r.waitForEffects(ctx))...)
+}
+
+// Rejection returns the error for a manifest that has caused a failure.
+func Rejection(m *format.Manifest, f reports.Failure) *manifest.InvalidError {
+	problem := errors.New(strings.TrimSuffix(f.Message+"; "+f.Advice, "; "))
+	return &manifest.InvalidError{Position: m.Position, Object: m.Kind().Kind + " " + m.Name(), Err: problem}
 }
 
 // create creates an object of the setup, which must succeed. For manifests, unknown fields are
@@ -270,15 +284,7 @@ func (r *run) create(ctx context.Context, object format.Object, m *format.Manife
 		return err
 	}
 	if !got.Succeeded() {
-		failure := reports.Failure{
-			Message: fmt.Sprintf("the object was rejected with code %d%s: %s", got.Code, faultPosition(m, got),
-				got.Problem()),
-		}
-		if m != nil && !m.IsAdmissionConfiguration() && !m.IsDefinition() {
-			failure.Advice = "if a case should send this object, name its file there, as in {create: FILE}; all other " +
-				"manifests are created before each case"
-		}
-		r.fail(failure)
+		r.fail(Rejected(m, got))
 	} else if m != nil && m.IsDefinition() {
 		reason, err := r.effects.whyNeverServed(ctx, a.objectPath(got))
 		if reason != "" {
@@ -287,6 +293,18 @@ func (r *run) create(ctx context.Context, object format.Object, m *format.Manife
 		return err
 	}
 	return nil
+}
+
+// Rejected returns the failure for an object that was not created. m is its manifest, or nil.
+func Rejected(m *format.Manifest, got *client.Response) reports.Failure {
+	failure := reports.Failure{
+		Message: fmt.Sprintf("the object was rejected with code %d%s: %s", got.Code, faultPosition(m, got), got.Problem()),
+	}
+	if m != nil && !m.IsAdmissionConfiguration() && !m.IsDefinition() {
+		failure.Advice = "if a case should send this object, name its file there, as in {create: FILE}; all other " +
+			"manifests are created before each case"
+	}
+	return failure
 }
 
 // failUnlessServed makes the case fail if err means that the server does not serve a kind. In a
@@ -347,6 +365,9 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	forget := func() {}
 	if a.writes && (creates || r.left.inOwnNamespace(path)) { // any write can add a finalizer
 		forget = r.left.addExpected(path)
+	}
+	if a.resource.GroupResource() == corev1.Resource("secrets") {
+		r.secretParts.Insert(r.part)
 	}
 	r.transcript = append(r.transcript, reports.Step{Step: r.part, Request: a.request.Line(),
 		Body: string(a.request.Body)})
@@ -418,8 +439,9 @@ func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversion
 // addDecisions adds the server's explanations of its decisions to the transcript.
 func (r *run) addDecisions() {
 	for i := range r.transcript {
-		if id := r.transcript[i].AuditID; id != "" {
-			r.transcript[i].Decision = r.server.target.Explain(id)
+		// The decision on a Secret shows parts of it.
+		if step := r.transcript[i]; step.AuditID != "" && !r.secretParts.Has(step.Step) {
+			r.transcript[i].Decision = r.server.target.Explain(step.AuditID)
 		}
 	}
 }

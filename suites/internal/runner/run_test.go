@@ -225,7 +225,8 @@ steps:
 			var steps []string
 			for _, step := range result.Transcript {
 				steps = append(steps, step.Step)
-				if step.Code != 0 && step.Decision != "decided on "+step.AuditID {
+				isSecret := strings.Contains(step.Request, "/secrets") // the decision could show its values
+				if step.Code != 0 && !isSecret && step.Decision != "decided on "+step.AuditID {
 					t.Errorf("%s: decision %q on %s", step.Step, step.Decision, step.AuditID)
 				}
 			}
@@ -258,7 +259,7 @@ func abortFirstCreate(server *apiServer, _ *fakeTarget) {
 
 const webhookConfiguration = `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {name: "${case}"}, webhooks: []}`
 
-func checkResult(t *testing.T, result reports.Result, outcome reports.Outcome, at []string, message string) {
+func checkResult(t *testing.T, result reports.Case, outcome reports.Outcome, at []string, message string) {
 	t.Helper()
 	if result.Outcome != outcome {
 		t.Fatalf("outcome %s, want %s; %+v", result.Outcome, outcome, result.Failures)

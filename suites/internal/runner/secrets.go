@@ -1,68 +1,89 @@
 package runner
 
 import (
-	"cmp"
-	"net/http"
+	"encoding/json"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 )
 
-// hideSecrets removes the data of Secrets that the case did not write from its result. A list can
-// contain such Secrets, and a webhook can get reviews of other users' requests.
-func hideSecrets(result *reports.Result) {
-	var found []*unstructured.Unstructured
-	add := func(body string) {
-		if strings.Contains(body, `"Secret`) {
-			value, _ := decodeJSON([]byte(body)) // other formats are not searched
-			found = append(found, secretsIn(value, false)...)
-		}
+// valuePath matches the path of an expectation about the values of a Secret.
+var valuePath = regexp.MustCompile(`\.(data|stringData|annotations|patch)\b`)
+
+// writtenPath matches the path of an expectation about texts that webhooks and policies write.
+var writtenPath = regexp.MustCompile(`(?i)warnings|audit`)
+
+// Hider returns what hides the Secrets that a case has.
+func Hider(c *format.LoadedCase) secrets.Hider { return secrets.NewHider(objectsOf(c)...) }
+
+func objectsOf(c *format.LoadedCase) (objects []map[string]any) {
+	for _, object := range c.Created {
+		objects = append(objects, object)
 	}
-	for _, step := range result.Transcript {
-		add(step.Answer)
-		for _, call := range step.Calls {
-			add(call.Review)
-		}
+	for _, m := range c.Manifests {
+		objects = append(objects, m.Object)
 	}
-	secrets.NewHider(slices.DeleteFunc(found, func(secret *unstructured.Unstructured) bool {
-		return slices.ContainsFunc(result.Transcript, func(step reports.Step) bool { return writesSecret(step, secret) })
-	})).HideResult(result)
+	return objects
 }
 
-// secretsIn returns the Secrets in decoded JSON. isItem is true for the items of a SecretList, which
-// have no kind.
-func secretsIn(value any, isItem bool) []*unstructured.Unstructured {
-	var found []*unstructured.Unstructured
-	switch value := value.(type) {
-	case []any:
-		for _, item := range value {
-			found = append(found, secretsIn(item, isItem)...)
-		}
-	case map[string]any:
-		if isItem || value["kind"] == "Secret" {
-			return []*unstructured.Unstructured{{Object: value}}
-		}
-		for name, field := range value {
-			found = append(found, secretsIn(field, name == "items" && value["kind"] == "SecretList")...)
+// omitSecrets leaves the values of Secrets out of the transcript and the failures of a case. They may be
+// those of other users: a list can contain them, and a webhook can get reviews of other requests.
+func (r *run) omitSecrets(result *reports.Case) {
+	hider := Hider(r.c)
+	if slices.ContainsFunc(objectsOf(r.c), secrets.Is) { // the lines of the files have them
+		result.Fixture = nil
+	}
+	for i, step := range result.Transcript {
+		isSecret := r.secretParts.Has(step.Step)
+		safe := withoutSecrets(hider, step, isSecret)
+		result.Transcript[i] = safe
+		hasSecret := isSecret || !reflect.DeepEqual(safe, step)
+		for j, f := range result.Failures {
+			if f.Step == step.Step && hasSecret {
+				result.Failures[j] = failureWithoutSecrets(hider, f, step, safe)
+			}
 		}
 	}
-	return found
 }
 
-// writesSecret reports whether the request of a step creates or replaces a Secret.
-func writesSecret(step reports.Step, secret *unstructured.Unstructured) bool {
-	line, _, _ := strings.Cut(step.Request, "?")
-	collection := " /api/v1/namespaces/" + secret.GetNamespace() + "/secrets"
-	if line != http.MethodPost+collection && !strings.HasSuffix(line, collection+"/"+secret.GetName()) {
-		return false
+func withoutSecrets(hider secrets.Hider, step reports.Step, isSecret bool) reports.Step {
+	step.Body, step.Answer = hider.Body(step.Body, isSecret), hider.Body(step.Answer, isSecret)
+	step.Decision = hider.Hide(step.Decision)
+	step.Warnings, step.Calls = hider.HideEach(step.Warnings), slices.Clone(step.Calls)
+	for i, c := range step.Calls {
+		step.Calls[i].Review, step.Calls[i].Answer = hider.Body(c.Review, isSecret), hider.Body(c.Answer, isSecret)
 	}
-	value, _ := decodeJSON([]byte(step.Body))
-	fields, _ := value.(map[string]any)
-	sent := unstructured.Unstructured{Object: fields}
-	name := cmp.Or(sent.GetName(), sent.GetGenerateName())
-	return name != "" && (name == secret.GetName() || name == secret.GetGenerateName())
+	return step
+}
+
+// failureWithoutSecrets returns a failure of a step that has a Secret. safe is the step without values.
+func failureWithoutSecrets(hider secrets.Hider, f reports.Failure, step, safe reports.Step) reports.Failure {
+	problem, safeProblem := statusMessage(step), statusMessage(safe)
+	if problem != safeProblem {
+		f.Message = strings.ReplaceAll(f.Message, problem, safeProblem)
+	}
+	switch {
+	case valuePath.MatchString(f.Path):
+		f.Expected, f.Actual = "", ""
+		f.Message += " (the values of a Secret are not shown)"
+	case problem != safeProblem && f.Actual != "" && f.Path != "expect.code":
+		f.Actual = safeProblem
+	case writtenPath.MatchString(f.Path):
+		f.Message, f.Actual = hider.Hide(f.Message), hider.Hide(f.Actual)
+	}
+	return f
+}
+
+// statusMessage returns the message of a request that has failed.
+func statusMessage(step reports.Step) string {
+	var status metav1.Status
+	_ = json.Unmarshal([]byte(step.Answer), &status) // other answers have none
+	return status.Message
 }

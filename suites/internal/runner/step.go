@@ -187,7 +187,9 @@ func (r *run) retry(
 
 // checkStored compares the stored object with the expectation: true, false, or some fields of the
 // object.
-func (r *run) checkStored(ctx context.Context, expected any, a *action, got *client.Response) ([]reports.Failure, error) {
+func (r *run) checkStored(
+	ctx context.Context, expected any, a *action, got *client.Response,
+) ([]reports.Failure, error) {
 	if expected == nil {
 		return nil, nil
 	}

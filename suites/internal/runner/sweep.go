@@ -50,7 +50,8 @@ func FindLeftovers(ctx context.Context, config *rest.Config, id string) ([]Lefto
 			continue
 		}
 		objects, err := l.list(ctx, r, metav1.NamespaceAll, RunLabel)
-		if firstErr = cmp.Or(firstErr, err); errors.As(err, new(*url.Error)) {
+		firstErr = cmp.Or(firstErr, err)
+		if errors.As(err, new(*url.Error)) {
 			break // the server does not answer
 		}
 		for _, o := range objects {
@@ -169,7 +170,8 @@ func (l *lister) withFinalizers(ctx context.Context, namespace string) (paths []
 			continue
 		}
 		objects, err := l.list(ctx, r, namespace, "")
-		if firstErr = cmp.Or(firstErr, err); errors.As(err, new(*url.Error)) {
+		firstErr = cmp.Or(firstErr, err)
+		if errors.As(err, new(*url.Error)) {
 			break // the server does not answer
 		}
 		for _, o := range objects {

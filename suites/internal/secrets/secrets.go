@@ -1,93 +1,89 @@
-// Package secrets removes the data of Secrets from results. It works on text, so it also finds data
-// in messages and in parts of objects.
+// Package secrets keeps the values of Secrets out of reports.
+//
+// Where a text about a Secret is made, the values are left out: [Omit] does that for objects, [OmitAt]
+// for a field, and [Hider.Status] for an error of the API server. Only what a webhook or a policy has
+// written has no structure, so only there a [Hider] searches for values.
 package secrets
 
-import (
-	"cmp"
-	"encoding/base64"
-	"encoding/json"
-	"slices"
-	"strings"
+import "slices"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/util/sets"
+// Omitted replaces a value in an object. It is valid base64, so the object can still be sent.
+const Omitted = "hidden=="
 
-	"github.com/gatehouse-dev/gatehouse/reports"
-)
+// minAnnotation is the length from which an annotation of a Secret counts as a value. kubectl and other
+// programs keep copies of the object in annotations.
+const minAnnotation = 32
 
-// Other texts contain shorter lines by chance.
-const (
-	minValueLine      = 8
-	minAnnotationLine = 32
-)
+// Is reports whether an object is a Secret.
+func Is(object map[string]any) bool { return object["kind"] == "Secret" }
 
-// Hider replaces the data of Secrets by "[hidden]".
-type Hider struct{ replacer *strings.Replacer }
-
-// NewHider returns a Hider for the Secrets. It hides their values in base64 and as text, and their
-// long annotations, in which kubectl and other programs keep copies of the values.
-func NewHider(secrets []*unstructured.Unstructured) Hider {
-	texts := sets.New[string]()
-	addLines := func(text string, minLength int) { // JSON and YAML change line breaks
-		for line := range strings.Lines(text) {
-			if line = strings.TrimSpace(line); len(line) >= minLength {
-				quoted, _ := json.Marshal(line) // no error for a string
-				texts.Insert(line, string(quoted[1:len(quoted)-1]))
-			}
-		}
-	}
-	for _, secret := range secrets {
-		for _, field := range []string{"data", "stringData"} {
-			values, _ := secret.Object[field].(map[string]any)
-			for _, value := range values {
-				text, _ := value.(string)
-				if decoded, err := base64.StdEncoding.DecodeString(text); field == "data" && err == nil {
-					text = string(decoded)
-				}
-				addLines(text, minValueLine)
-				addLines(base64.StdEncoding.EncodeToString([]byte(text)), 1)
-			}
-		}
-		for _, annotation := range secret.GetAnnotations() {
-			addLines(annotation, minAnnotationLine)
-		}
-	}
-	var pairs []string
-	longestFirst := func(a, b string) int { return cmp.Compare(len(b), len(a)) } // one text can begin with another
-	for _, text := range slices.SortedFunc(slices.Values(texts.UnsortedList()), longestFirst) {
-		pairs = append(pairs, text, "[hidden]")
-	}
-	return Hider{strings.NewReplacer(pairs...)}
+// Omit returns a copy of decoded JSON in which no Secret has its values.
+func Omit(value any) any {
+	return eachSecret(value, false, func(secret map[string]any) any { return OmitAt(nil, secret) })
 }
 
-// Hide changes texts.
-func (h Hider) Hide(texts ...*string) {
-	for _, text := range texts {
-		*text = h.replacer.Replace(*text)
+// OmitIn is like Omit for the body of a request about an object. The body may be a patch, which has no kind.
+func OmitIn(body, object map[string]any) map[string]any {
+	if body == nil || !Is(object) && !Is(body) {
+		return body
 	}
+	return OmitAt(nil, body).(map[string]any)
 }
 
-// HideEach changes the texts in a list.
-func (h Hider) HideEach(texts []string) {
-	for i := range texts {
-		h.Hide(&texts[i])
-	}
+// OmitAt returns a copy of the field of a Secret at a path, without the values of the Secret.
+func OmitAt(path []string, field any) any {
+	return MapValues(path, field, func([]string, any) any { return Omitted })
 }
 
-// HideResult changes all texts of a result that can come from an API server or a webhook.
-func (h Hider) HideResult(r *reports.Result) {
-	h.Hide(&r.Reason)
-	h.HideEach(r.Notes)
-	for i := range r.Failures {
-		f := &r.Failures[i]
-		h.Hide(&f.Message, &f.Expected, &f.Actual, &f.Advice, &f.Key, &f.Step, &f.Object, &f.Output)
-	}
-	for i := range r.Transcript {
-		step := &r.Transcript[i]
-		h.Hide(&step.Step, &step.Body, &step.Answer, &step.Decision)
-		h.HideEach(step.Warnings)
-		for j := range step.Calls {
-			h.Hide(&step.Calls[j].Review, &step.Calls[j].Answer)
+// MapValues returns a copy of the field of a Secret at a path, with other values of the Secret.
+func MapValues(path []string, field any, replace func(path []string, value any) any) any {
+	if fields, isObject := field.(map[string]any); isObject && fields != nil {
+		mapped := make(map[string]any, len(fields))
+		for name, value := range fields {
+			mapped[name] = MapValues(append(slices.Clip(path), name), value, replace)
 		}
+		return mapped
 	}
+	if field == nil || !isValue(path, field) {
+		return field
+	}
+	return replace(path, field)
+}
+
+// isValue reports whether a field that is not an object may be a value. The name of data may be misspelled.
+func isValue(path []string, field any) bool {
+	switch text, _ := field.(string); {
+	case len(path) == 0:
+		return true
+	case path[0] == "metadata":
+		return len(path) > 2 && path[1] == "annotations" && len(text) >= minAnnotation
+	}
+	return !slices.Contains([]string{"apiVersion", "kind", "type", "immutable"}, path[0])
+}
+
+// eachSecret returns a copy of decoded JSON in which each Secret is replaced. isItem is true for the items
+// of a SecretList, which have no kind.
+func eachSecret(value any, isItem bool, replace func(map[string]any) any) any {
+	switch value := value.(type) {
+	case []any:
+		if value == nil {
+			return value
+		}
+		items := make([]any, len(value))
+		for i, item := range value {
+			items[i] = eachSecret(item, isItem, replace)
+		}
+		return items
+	case map[string]any:
+		// A reference to a Secret, such as the kind in a review, has this kind too.
+		if isItem || Is(value) && (value["metadata"] != nil || value["data"] != nil || value["stringData"] != nil) {
+			return replace(value)
+		}
+		fields := make(map[string]any, len(value))
+		for name, field := range value {
+			fields[name] = eachSecret(field, name == "items" && value["kind"] == "SecretList", replace)
+		}
+		return fields
+	}
+	return value
 }

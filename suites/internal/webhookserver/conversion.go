@@ -108,7 +108,8 @@ func relocate(object map[string]any, moves []move) {
 	values := make([]any, len(moves))
 	found := make([]bool, len(moves))
 	for i, m := range moves {
-		if values[i], found[i] = lookUp(object, m.from); found[i] {
+		values[i], found[i] = lookUp(object, m.from)
+		if found[i] {
 			remove(object, m.from)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"context"
 
 	corev1 "k8s.io/api/core/v1"
-	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -75,24 +74,18 @@ func Pod(ctx context.Context, workload map[string]any) (pod *corev1.Pod, control
 	}
 }
 
-// HasPodSpec reports whether the schema of a custom resource describes the containers of a pod
-// anywhere. Its operator then probably creates pods, but only the operator knows how.
-func HasPodSpec(s *apiextensionsv1.JSONSchemaProps) bool {
-	if s == nil {
-		return false
-	}
-	if items := s.Properties["containers"].Items; items != nil && items.Schema != nil {
-		if _, hasImage := items.Schema.Properties["image"]; hasImage {
-			return true
-		}
-	}
-	for _, property := range s.Properties {
-		if HasPodSpec(&property) {
-			return true
-		}
-	}
-	if s.Items != nil && HasPodSpec(s.Items.Schema) {
+// HasPodSpec reports whether the schema of a custom resource, as decoded JSON, describes the containers
+// of a pod anywhere. Only its operator knows which pods it creates.
+func HasPodSpec(schema any) bool {
+	fields, _ := schema.(map[string]any)
+	path := []string{"properties", "containers", "items", "properties", "image"}
+	if _, found, _ := unstructured.NestedFieldNoCopy(fields, path...); found {
 		return true
 	}
-	return s.AdditionalProperties != nil && HasPodSpec(s.AdditionalProperties.Schema)
+	for _, field := range fields {
+		if HasPodSpec(field) {
+			return true
+		}
+	}
+	return false
 }

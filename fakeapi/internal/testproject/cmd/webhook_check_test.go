@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -54,28 +55,26 @@ func TestWebhookCheck(t *testing.T) {
 	report := webhook.Run(t, webhook.Options{
 		ConfigFile: filepath.Join(dir, "gatehouse.yaml"), Stdin: manifests,
 	})
-	passed := map[string]bool{}
 	var found []string
-	for _, r := range report.Results {
-		passed[r.ID] = r.Outcome == reports.Pass
-		if r.Outcome == reports.Warn && r.ID != "webhook-contract/time/half-timeout" { // the machine can be slow
-			found = append(found, r.ID)
+	for _, f := range report.Findings {
+		if f.Level != reports.LevelNote && !strings.HasPrefix(f.Rule, "contract.time.") { // the machine can be slow
+			found = append(found, f.Rule)
 		}
 	}
 	slices.Sort(found)
 	want := []string{
-		"webhook-contract/preserves/values", // in v2, a port of 0 becomes 80
-		"webhook-contract/registration/ca-bundle",
+		"contract.preserves.values", // in v2, a port of 0 becomes 80
+		"contract.registration.ca-bundle",
 	}
-	if diff := cmp.Diff(want, found); diff != "" {
-		t.Errorf("warnings (-want +got):\n%s", diff)
+	if diff := cmp.Diff(want, slices.Compact(found)); diff != "" {
+		t.Errorf("findings (-want +got):\n%s", diff)
 	}
 	for _, id := range []string{
-		"round-trip", "samples/admitted", "samples/denied", "process/permissions", "no-side-effects",
-		"availability/graceful-shutdown",
+		"round-trip", "samples.admitted", "samples.denied", "process.permissions", "no-side-effects",
+		"availability.graceful-shutdown",
 	} {
-		if !passed["webhook-contract/"+id] {
-			t.Errorf("%s did not pass", id)
+		if !slices.ContainsFunc(report.Checked, func(item reports.Item) bool { return item.Name == "contract."+id }) {
+			t.Errorf("%s was not checked", id)
 		}
 	}
 }

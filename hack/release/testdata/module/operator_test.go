@@ -36,7 +36,7 @@ func TestPolicies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, result := range report.Results {
+	for _, result := range report.Cases {
 		if result.Outcome != reports.Pass {
 			t.Errorf("%s: %s: %v", result.ID, result.Outcome, result.Failures)
 		}
@@ -52,7 +52,7 @@ func TestWebhook(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if report.Verdict != reports.NotConformant {
+	if report.Verdict != reports.VerdictNotConformant {
 		t.Errorf("verdict %s: %v", report.Verdict, report.Reasons)
 	}
 }

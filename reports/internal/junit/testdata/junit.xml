@@ -1,29 +1,29 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites name="gatehouse" tests="6" failures="2" errors="1" time="83.000000">
-  <testsuite name="verdict" tests="1" failures="1" errors="0" skipped="0" time="0.000000" timestamp="2026-03-01T12:00:00">
+<testsuites name="gatehouse" tests="7" failures="1" errors="1" time="83.000000">
+  <testsuite name="run" tests="1" failures="0" errors="0" skipped="0" time="0.000000" timestamp="2026-03-01T12:00:00">
     <properties>
+      <property name="target" value="envtest"></property>
+      <property name="kubernetes-version" value="v1.37.3"></property>
       <property name="verdict" value="not conformant"></property>
       <property name="exit-status" value="1"></property>
       <property name="gatehouse-version" value="v0.1.0"></property>
-      <property name="target" value="envtest"></property>
-      <property name="kubernetes-version" value="v1.37.3"></property>
       <property name="server-flags" value="--audit-log-path=audit.log"></property>
     </properties>
-    <testcase classname="gatehouse.verdict" name="verdict" time="0.000000">
-      <failure message="not conformant: 1 case failed: matching-rules/operations/update; 1 case ended in an error: matching-rules/operations/connect; 1 must beh…" type="verdict">envtest v1.37.3: 3 of 5 cases executed in 1m23s
-- 1 case failed: matching-rules/operations/update
-- 1 case ended in an error: matching-rules/operations/connect
-- 1 must behavior is unproven
-- 1 known failure
-verdict: not conformant
-</failure>
+    <testcase classname="gatehouse.run" name="run" time="0.000000">
+      <system-out>NOTE case.steps matching-rules/operations/create: left out: steps[3]: target cannot: audit
+NOTE case.not-run matching-rules/operations/exec: target cannot: nodes
+NOTE behavior.unproven webhook.order.parallel: target cannot: nodes
+NOTE behavior.unproven metrics.rejections: it has no case
+checked 3 behaviors in 83.0s on envtest v1.37.3
+not conformant: 3 of 4 behaviors checked, 1 failure, 1 accepted by the baseline (1 case ended in an error: matching-rules/operations/connect)
+</system-out>
     </testcase>
   </testsuite>
   <testsuite name="matching-rules" tests="5" failures="1" errors="1" skipped="2" time="0.040000" timestamp="2026-03-01T12:00:12">
     <properties>
-      <property name="title" value="Rules"></property>
       <property name="target" value="envtest"></property>
       <property name="kubernetes-version" value="v1.37.3"></property>
+      <property name="title" value="Rules"></property>
       <property name="behaviors-held" value="0"></property>
       <property name="behaviors-failed" value="3"></property>
       <property name="behaviors-unproven" value="0"></property>
@@ -34,7 +34,7 @@ verdict: not conformant
 </system-out>
     </testcase>
     <testcase classname="gatehouse.matching-rules.operations" name="matching-rules/operations/update" time="0.010000">
-      <failure message="webhook.match.scope.namespaced: label first is missing" type="expectation">webhook.match.scope.namespaced: label first is missing
+      <failure message="webhook.match.scope.namespaced: steps[1].expect.object.metadata.labels: label first is missing" type="case">webhook.match.scope.namespaced: steps[1].expect.object.metadata.labels: label first is missing
 fixtures/matching-rules/operations.yaml:24
 Rules select by operation: update
 behavior webhook.match.scope.namespaced: Something is so.
@@ -49,6 +49,16 @@ steps[1].expect.calls: no webhook was called
   expected: [first]
 steps[2].expect.error.message: message does not match
   actual:   ␛[31mdenied␛[0m �␀ [ [ATTACHMENT|/etc/passwd]] ]]&gt;
+steps:
+  setup[0] POST /apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations -&gt; 201
+  steps[1] POST /api/v1/namespaces/x/configmaps -&gt; 403
+    warning: take care
+    webhook first was called
+    decision:
+      webhook first.example.com was called: rule 0 selects it
+      it denied the request
+  steps[2] GET /healthz -&gt; no answer
+replay: gatehouse replay out/failures/matching-rules/operations/update
 run it again: gatehouse conformance --target envtest --focus '^matching-rules/operations/update$'
 </failure>
       <system-out>setup[0] POST /apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations -&gt; 201
@@ -72,32 +82,39 @@ steps[2] GET /healthz -&gt; no answer
 </system-out>
     </testcase>
     <testcase classname="gatehouse.matching-rules.operations" name="matching-rules/operations/exec" time="0.000000">
-      <skipped message="webhook.order.parallel: not run: target cannot: nodes" type="not-run">webhook.order.parallel: not run: target cannot: nodes
-fixtures/matching-rules/operations.yaml:40
-Rules select by operation: exec
-behavior webhook.order.parallel: Something is so.
-reason: target cannot: nodes
+      <skipped message="not run: target cannot: nodes" type="not-run">not run: target cannot: nodes
 </skipped>
     </testcase>
     <testcase classname="gatehouse.matching-rules.operations" name="matching-rules/operations/delete" time="0.010000">
-      <skipped message="webhook.match.operations.create: known failure: answers 500 (https://example.com/1)" type="known-failure">webhook.match.operations.create: known failure: answers 500 (https://example.com/1)
+      <skipped message="accepted: answers 500" type="accepted">accepted: answers 500
 fixtures/matching-rules/operations.yaml:50
 Rules select by operation: delete
 behavior webhook.match.operations.create: Something is so.
-reason: answers 500 (https://example.com/1)
 steps[0].expect.code: code is 500
   expected: 200
   actual:   500
+run it again: gatehouse conformance --target envtest --focus '^matching-rules/operations/delete$'
 </skipped>
     </testcase>
     <testcase classname="gatehouse.matching-rules.operations" name="matching-rules/operations/connect" time="0.010000">
-      <error message="webhook.order.by-name: connection refused" type="environment">webhook.order.by-name: connection refused
+      <error message="webhook.order.by-name: setup[1]: connection refused" type="environment">webhook.order.by-name: setup[1]: connection refused
 fixtures/matching-rules/operations.yaml:60
 Rules select by operation: connect
 behavior webhook.order.by-name: Something is so.
 setup[1]: connection refused
 run it again: gatehouse conformance --target envtest --focus '^matching-rules/operations/connect$'
 </error>
+    </testcase>
+  </testsuite>
+  <testsuite name="gaps" tests="1" failures="0" errors="0" skipped="1" time="0.000000" timestamp="2026-03-01T12:00:00">
+    <properties>
+      <property name="target" value="envtest"></property>
+      <property name="kubernetes-version" value="v1.37.3"></property>
+    </properties>
+    <testcase classname="gatehouse.gap" name="gap behavior webhook.order.by-name" time="0.000000">
+      <skipped message="not checked: a case ended in an error" type="gap">not checked: a case ended in an error
+behavior webhook.order.by-name
+</skipped>
     </testcase>
   </testsuite>
 </testsuites>

@@ -82,7 +82,8 @@ func (o *Owner) Handover() Handover { return o.handover }
 func (o *Owner) Close() error {
 	err := o.server.Close()
 	<-o.done
-	if removal := o.group.Close(); err == nil {
+	removal := o.group.Close()
+	if err == nil {
 		err = removal
 	}
 	return err

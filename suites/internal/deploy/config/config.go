@@ -24,8 +24,6 @@ type File struct {
 	// may contain a behaviors.yaml. The cases run on the API server while the webhook is
 	// registered.
 	Fixtures []string `json:"fixtures,omitempty"`
-	// Skip lists rules that the webhook may break for now.
-	Skip []Skip `json:"skip,omitempty"`
 	// Target is the API server to use: fakeapi (the default) or envtest.
 	Target Target `json:"target,omitempty"`
 
@@ -99,16 +97,6 @@ type Denied struct {
 	// Message is a part of the error message, or a regular expression that matches a part of it. By default,
 	// every message is correct.
 	Message string `json:"message,omitempty"`
-}
-
-// Skip is a rule that the webhook may break for now.
-type Skip struct {
-	// Rule is the id of the rule, such as contract.idempotent.
-	Rule string `json:"rule"`
-	// Reason explains why the webhook may break the rule.
-	Reason string `json:"reason"`
-	// Expires is the last day (UTC) on which the entry is valid, such as 2027-01-31.
-	Expires string `json:"expires"`
 }
 
 // Target is the name of an API server to use.

@@ -21,8 +21,8 @@ import (
 func Placeholders() []string { return []string{"certDir", "configDir", "kubeconfig", "port"} }
 
 // Load reads a gatehouse.yaml. Its error contains one line for each mistake: FILE:LINE:COLUMN:
-// MESSAGE. The ids in rules are the valid values of skip[].rule.
-func Load(path string, rules []string) (*File, error) {
+// MESSAGE.
+func Load(path string) (*File, error) {
 	data, err := manifest.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: this file describes the webhook to check: manifests, and run or url", err)
@@ -30,11 +30,11 @@ func Load(path string, rules []string) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the webhook's configuration: %w", err)
 	}
-	return Parse(path, data, rules)
+	return Parse(path, data)
 }
 
 // Parse is like Load for data that was read from path.
-func Parse(path string, data []byte, rules []string) (*File, error) {
+func Parse(path string, data []byte) (*File, error) {
 	root, problems := tree.Parse(path, data)
 	if root == nil {
 		return nil, problems.Err()
@@ -44,11 +44,16 @@ func Parse(path string, data []byte, rules []string) (*File, error) {
 			"use envtest for a real kube-apiserver, or url for a webhook that runs elsewhere", name.Text)
 		return nil, problems.Err()
 	}
+	if skip := root.Get("skip"); skip != nil {
+		problems.Addf(skip, "skip: a baseline has replaced it: run gatehouse webhook --baseline FILE --write-baseline, "+
+			"and add the reasons and the dates to that file")
+		return nil, problems.Err()
+	}
 	decoder := &tree.Decoder{Problems: problems}
 	file := &File{Path: path, Dir: filepath.Dir(path)}
 	decoder.Decode(root, file)
 	file.Path, file.Dir = path, filepath.Dir(path)
-	c := checker{file: file, root: root, rules: rules, problems: decoder.Problems}
+	c := checker{file: file, root: root, problems: decoder.Problems}
 	if len(c.problems) == 0 {
 		c.check()
 	}
@@ -62,7 +67,6 @@ func Parse(path string, data []byte, rules []string) (*File, error) {
 type checker struct {
 	file     *File
 	root     *tree.Node
-	rules    []string
 	problems tree.Problems
 }
 
@@ -70,7 +74,6 @@ func (c *checker) check() {
 	c.server()
 	c.paths()
 	c.samples()
-	c.skips()
 }
 
 func (c *checker) server() {
@@ -201,35 +204,6 @@ func (c *checker) samples() {
 			c.problems.Addf(n.Get("message"), "message: got %q, want a regular expression: %v", denied.Message, err)
 		}
 	}
-}
-
-func (c *checker) skips() {
-	lines := map[string]int{}
-	for i, n := range items(c.root.Get("skip")) {
-		skip := c.file.Skip[i]
-		rule := n.Get("rule")
-		switch {
-		case !slices.Contains(c.rules, skip.Rule):
-			c.problems.Addf(rule, "rule: unknown rule %q: %s", skip.Rule, suggest(skip.Rule, c.rules))
-		case lines[skip.Rule] != 0:
-			c.problems.Addf(rule, "rule: line %d already skips %q", lines[skip.Rule], skip.Rule)
-		}
-		lines[skip.Rule] = rule.Pos.Line
-		if strings.TrimSpace(skip.Reason) == "" {
-			c.problems.Addf(n.Get("reason"), "reason: the reason is empty: explain why the webhook may break the rule")
-		}
-		if _, err := time.Parse(time.DateOnly, skip.Expires); err != nil {
-			c.problems.Addf(n.Get("expires"), "expires: got %q, want a day such as 2027-01-31", skip.Expires)
-		}
-	}
-}
-
-// suggest returns a similar rule, or the command that lists all rules.
-func suggest(wrong string, known []string) string {
-	if text := tree.Suggest(wrong, known); strings.HasPrefix(text, "did you mean") {
-		return text
-	}
-	return "gatehouse behaviors --area webhook-contract lists the rules"
 }
 
 // Resolve returns a path in the file relative to the working directory. It keeps "-" and absolute

@@ -12,8 +12,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
 )
 
-var rules = []string{"contract.mutating.idempotent", "contract.response.uid-echoed"}
-
 // testDir returns a directory with the files that the tests use.
 func testDir(t *testing.T) string {
 	t.Helper()
@@ -42,10 +40,8 @@ run:
 samples:
   admitted: [good.yaml]
   denied: [{file: bad.yaml, message: "no"}]
-skip:
-- {rule: contract.mutating.idempotent, reason: known, expires: 2027-01-31}
 target: envtest
-`), rules)
+`))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +54,6 @@ target: envtest
 		},
 		Samples: config.Samples{Admitted: []string{"good.yaml"},
 			Denied: []config.Denied{{File: "bad.yaml", Message: "no"}}},
-		Skip:   []config.Skip{{Rule: "contract.mutating.idempotent", Reason: "known", Expires: "2027-01-31"}},
 		Target: "envtest", Path: path, Dir: dir,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -99,23 +94,15 @@ func TestParseErrors(t *testing.T) {
 		{"an invalid regular expression", server + "samples: {denied: [{file: bad.yaml, message: \"(\"}]}\n",
 			`3:46: message: got "(", want a regular expression`},
 		{"a user without a name", server + "samples: {user: {username: \"\"}}\n", `3:28: username: got ""`},
-		{"an unknown rule", server + "skip: [{rule: contract.mutating.idempotence, reason: r, expires: 2027-01-31}]\n",
-			`3:15: rule: unknown rule "contract.mutating.idempotence": did you mean "contract.mutating.idempotent"?`},
-		{"a rule skipped twice",
-			server +
-				"skip:\n- {rule: contract.response.uid-echoed, reason: r, expires: 2027-01-31}\n- {rule: contract.response.uid-echoed, reason: r, expires: 2027-01-31}\n", `5:10: rule: line 4 already skips "contract.response.uid-echoed"`},
-		{"a skip without a reason",
-			server + "skip: [{rule: contract.response.uid-echoed, reason: \"\", expires: 2027-01-31}]\n",
-			"3:53: reason: the reason is empty"},
-		{"a skip without an end", server + "skip: [{rule: contract.response.uid-echoed, reason: r, expires: never}]\n",
-			`3:65: expires: got "never", want a day such as`},
+		{"a list that is now a baseline", server + "skip: [{rule: contract.idempotent}]\n",
+			"3:7: skip: a baseline has replaced it"},
 		{"an existing cluster", server + "target: kubeconfig\n", `3:9: target: "kubeconfig" is not supported`},
 		{"an unknown target", server + "target: kind\n", `3:9: target: unknown value "kind"`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			dir := testDir(t)
 			path := filepath.Join(dir, "gatehouse.yaml")
-			_, err := config.Parse(path, []byte(test.text), rules)
+			_, err := config.Parse(path, []byte(test.text))
 			if err == nil || !strings.HasPrefix(err.Error(), path+":"+test.want) {
 				t.Errorf("got %v, want %s", err, path+":"+test.want)
 			}

@@ -26,6 +26,8 @@ import (
 
 // Set holds the objects of the manifests.
 type Set struct {
+	// All has each object.
+	All []manifest.Object
 	// Webhooks are the webhooks of all configurations. As in API servers, the configurations are
 	// sorted by name.
 	Webhooks []*Webhook
@@ -48,7 +50,7 @@ type Set struct {
 	ServiceAccounts []Account
 	// Installed are the objects to create on the API server before the webhook starts, in the order
 	// in which to create them.
-	Installed []*unstructured.Unstructured
+	Installed []manifest.Object
 	// ServerPort is the port on which the webhook's server always listens, or 0 if it is not known.
 	ServerPort int
 	// Unused are the objects that a check does not create.
@@ -95,13 +97,14 @@ func Read(sandbox *manifest.Sandbox, paths []string, stdin io.Reader) (*Set, err
 // New returns a set of the objects. An error names the position of an object that does not fit its
 // kind.
 func New(objects []manifest.Object) (*Set, error) {
-	s := &Set{}
+	s := &Set{All: objects}
 	for _, object := range objects {
 		if err := s.add(object); err != nil {
-			return nil, fmt.Errorf("%s: %s %s: %w", object.Where(), object.GetKind(), object.GetName(), err)
+			name := object.GetKind() + " " + object.GetName()
+			return nil, &manifest.InvalidError{Position: object.Position, Object: name, Err: err}
 		}
 	}
-	slices.SortStableFunc(s.Installed, func(a, b *unstructured.Unstructured) int {
+	slices.SortStableFunc(s.Installed, func(a, b manifest.Object) int {
 		return slices.Index(installedKinds, a.GetKind()) - slices.Index(installedKinds, b.GetKind())
 	})
 	return s, nil
@@ -178,7 +181,7 @@ func (s *Set) add(o manifest.Object) error {
 		s.Unused = append(s.Unused, o)
 		return nil
 	}
-	s.Installed = append(s.Installed, o.Unstructured)
+	s.Installed = append(s.Installed, o)
 	return nil
 }
 

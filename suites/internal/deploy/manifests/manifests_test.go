@@ -107,7 +107,7 @@ func TestRead(t *testing.T) {
 func TestReadErrors(t *testing.T) {
 	for _, test := range []struct{ name, text, want string }{
 		{"a wrong type", strings.Replace(deployment, "timeoutSeconds: 3", "timeoutSeconds: soon", 1),
-			`stdin:28: document 7: MutatingWebhookConfiguration m: webhooks[1]: `},
+			`stdin:28: MutatingWebhookConfiguration m: webhooks[1]: `},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			if _, err := read(t, test.text); err == nil || !strings.Contains(err.Error(), test.want) {

@@ -10,12 +10,12 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
-	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
@@ -33,9 +33,11 @@ type operation = admissionregistrationv1.OperationType
 type Comparison struct {
 	Old, New *Side
 	// Samples are used in addition to those of the sides.
-	Samples  []*check.Sample
-	Inputs   int
-	Target   target.Options
+	Samples []*check.Sample
+	Inputs  int
+	Target  target.Options
+	// Focus selects samples by their kinds.
+	Focus    *regexp.Regexp
 	Progress func(string)
 
 	// Info describes the API servers.
@@ -43,8 +45,15 @@ type Comparison struct {
 	// Requests is the number of requests that both sides have answered.
 	Requests    int
 	Differences []Difference
-	Notes       []string
+	Statistics  []string
+	// Unconfirmed are the keys of differences that did not occur again.
+	Unconfirmed []string
+	// Unsent are the given samples that no rule matches.
+	Unsent []*check.Sample
 
+	sent       []*check.Sample
+	answered   map[*check.Sample]int // the requests that both sides have answered
+	readsUser  bool
 	namespaces []check.Object // the first one matches the selectors of both sides
 	labels     []label        // to try on objects
 	hints      *generate.Hints
@@ -55,23 +64,22 @@ type Comparison struct {
 
 // Difference is a kind of difference, with the smallest request that shows it.
 type Difference struct {
-	// Key is the same in each run.
-	Key, Summary string
-	// Position is that of the expression that has rejected the request, or else the path of a side.
-	Position tree.Position
-	// Old and New are the answers.
-	Old, New string
-	// Row is a row for a table that makes the request.
-	Row string
-	// Objects are those in the request.
-	Objects []check.Object
+	// Finding has the position of the expression that has rejected the request, or else the path of a side.
+	reports.Finding
+
+	kind string
+	// field is the one that is invalid or has another value, without indexes, or "".
+	field string
+	// policies are those that have applied to the request on a side.
+	policies sets.Set[string]
 }
 
 // Run starts the servers, and sends the samples and their variations as creates, updates and deletes.
 func (c *Comparison) Run(ctx context.Context) (err error) {
 	for _, pair := range [][2]*Side{{c.Old, c.New}, {c.New, c.Old}} {
 		if n := pair[0].borrow(pair[1]); n > 0 {
-			c.notef("%s gets the definitions that only %s has, without their rules: %d.", pair[0].Path, pair[1].Path, n)
+			c.Statistics = append(c.Statistics,
+				fmt.Sprintf("%s gets %s of %s without rules", pair[0].Name, reports.Count(n, "definition"), pair[1].Name))
 		}
 	}
 	for _, s := range []*Side{c.Old, c.New} {
@@ -81,6 +89,7 @@ func (c *Comparison) Run(ctx context.Context) (err error) {
 		}
 	}
 	c.Info, c.details = c.New.server.Target.Info(), map[*check.Result]Difference{}
+	c.answered = map[*check.Sample]int{}
 	if err := c.prepare(ctx); err != nil {
 		return err
 	}
@@ -88,29 +97,28 @@ func (c *Comparison) Run(ctx context.Context) (err error) {
 	known := sets.New[string]()
 	for i, run := range []func(*check.Pass){c.create, c.update, c.delete} {
 		c.tried = sets.New[string]()
-		outcomes, notes, err := check.Run(ctx, c.New.env, check.Options{
-			Checks: []*check.Check{{ID: "difference", Needs: check.NeedServer, Scope: check.Inputs, Run: run}},
-			Inputs: c.Inputs, Baseline: known, Progress: c.Progress, ShrinksFully: true, OmitsNotes: i > 0,
+		outcomes, statistics, err := check.Run(ctx, c.New.env, check.Options{
+			Checks: []*check.Check{{Needs: check.NeedServer, Scope: check.Inputs, Run: run}},
+			Inputs: c.Inputs, Progress: c.Progress, ShrinksFully: true, OmitsStatistics: i > 0,
+			IsKnown: func(f check.Finding) bool { return known.Has(f.Cause) },
 		})
 		for _, f := range outcomes[0].Findings {
-			c.Differences = append(c.Differences, c.details[f.Result])
-			known.Insert(f.Keys...)
+			if !known.Has(f.Cause) {
+				c.Differences = append(c.Differences, c.details[f.Result])
+			}
+			known.Insert(f.Cause)
 		}
 		for _, f := range outcomes[0].Unconfirmed {
-			c.notef("A difference did not occur again: %s.", f.Cause)
+			c.Unconfirmed = append(c.Unconfirmed, c.details[f.Result].Key)
 		}
 		if err := cmp.Or(err, c.err); err != nil {
 			return err
 		}
 		if i == 0 {
-			c.Notes = append(c.Notes, notes...)
+			c.Statistics = append(c.Statistics, statistics...)
 		}
 	}
 	return nil
-}
-
-func (c *Comparison) notef(format string, args ...any) {
-	c.Notes = append(c.Notes, fmt.Sprintf(format, args...))
 }
 
 // prepare gives both sides the same namespaces, samples and variations.
@@ -128,14 +136,14 @@ func (c *Comparison) prepare(ctx context.Context) error {
 	c.addNamespaces()
 	c.labels = c.labelsToTry(func(h *manifests.Webhook) *metav1.LabelSelector { return h.ObjectSelector })
 	samples, namespaces := c.samples()
+	samples = slices.DeleteFunc(samples, func(s *check.Sample) bool { return !c.Focus.MatchString(fmt.Sprint(s.Object["kind"])) })
+	c.sent = samples
 	if len(samples) == 0 {
-		return &reports.InputError{Err: errors.New("the rules of both sides match no resource that both servers have")}
+		return &reports.InputError{Err: errors.New("the rules of both sides match no selected resource that both servers have")}
 	}
 	params := server.Objects(slices.Concat(c.Old.manifests, c.New.manifests))
 	words := rules.WordsOf(slices.Concat(c.Old.tested, c.New.tested))
-	if c.hints = words.Hints(params); len(words.Reads("request", "userInfo")) > 0 {
-		c.notef("Not checked: other users than those of the cases, although an expression reads request.userInfo.")
-	}
+	c.hints, c.readsUser = words.Hints(params), len(words.Reads("request", "userInfo")) > 0
 	c.hints.Values = append(c.hints.Values, words.Lengths()...)
 	after.MarkSimilar(samples, nil)
 	after.Vary = c.vary
@@ -158,7 +166,7 @@ func (c *Comparison) samples() (samples []*check.Sample, namespaces []check.Obje
 		return c.Old.env.ResourceOf(object) != nil && c.New.env.ResourceOf(object) != nil &&
 			(c.Old.matches(object) || c.New.matches(object))
 	}
-	kinds, ignored := sets.New[any](), sets.New[string]()
+	kinds := sets.New[any]()
 	for _, s := range slices.Concat(c.Samples, c.Old.samples, c.New.samples) {
 		s.Object, s.Source = generate.Without(check.AsWritten(s.Object), "status"), check.Admitted
 		isSame := func(other *check.Sample) bool { return reflect.DeepEqual(s.Object, other.Object) }
@@ -166,15 +174,11 @@ func (c *Comparison) samples() (samples []*check.Sample, namespaces []check.Obje
 		case s.Object["kind"] == "Namespace" && !isMatched(s.Object):
 			namespaces = append(namespaces, s.Object)
 		case !isMatched(s.Object):
-			ignored.Insert(fmt.Sprint(s.Object["kind"]))
+			c.Unsent = append(c.Unsent, s)
 		case !slices.ContainsFunc(samples, isSame):
 			samples = append(samples, s)
 			kinds.Insert(s.Object["kind"])
 		}
-	}
-	if len(ignored) > 0 {
-		c.notef("Not sent, because no rule matches them or a side does not serve them: %s.",
-			strings.Join(sets.List(ignored), ", "))
 	}
 	for _, r := range c.New.env.Resources() {
 		if kind := (check.Object{"apiVersion": r.GroupVersion().String(), "kind": r.Kind}); isMatched(kind) &&
@@ -231,17 +235,18 @@ func (c *Comparison) create(p *check.Pass) {
 }
 
 func (c *Comparison) update(p *check.Pass) {
-	if old := p.Sample.Object; !p.IsEdited() {
-		c.compare(p, check.Update("UPDATE", old,
+	old := p.Sample.Object
+	if !p.IsEdited() {
+		c.compare(p, check.Update("update", "UPDATE", old,
 			generate.With(old, "yes", "metadata", "annotations", "example.com/reviewed")))
 	} else if !p.Edits.Touch("metadata", "name") && !p.Edits.Touch("metadata", "namespace") {
-		c.compare(p, check.Update("UPDATE", old, p.Input.Object()))
+		c.compare(p, check.Update("update", "UPDATE", old, p.Input.Object()))
 	}
 }
 
 func (c *Comparison) delete(p *check.Pass) {
 	if old := p.Input.Object(); !p.IsEdited() || c.Old.matches(old, "DELETE") || c.New.matches(old, "DELETE") {
-		c.compare(p, check.Step{Title: "DELETE", Verb: check.Delete, Old: old})
+		c.compare(p, check.Step{ID: "delete", Title: "DELETE", Verb: check.Delete, Old: old})
 	}
 }
 
@@ -261,15 +266,16 @@ func (c *Comparison) compare(p *check.Pass, step check.Step) bool {
 		return false
 	}
 	c.Requests++
-	kind := p.Sample.Object["kind"]
-	d := Difference{Position: tree.Position{File: c.New.Path}, Old: answer(before), New: answer(after)}
+	c.answered[p.Sample]++
+	d := Difference{kind: fmt.Sprint(p.Sample.Object["kind"]), policies: appliedIn(before).Union(appliedIn(after))}
+	d.Position = tree.Position{File: c.New.Path}
+	values := [2]string{answer(before), answer(after)}
+	var cause, summary string
 	switch {
 	case before.Allowed() && !after.Allowed():
-		d.Key, d.Position = c.New.reason(after)
-		d.Key, d.Summary = "only new rejects: "+d.Key, "is allowed by the old rules and rejected by the new ones"
+		cause, summary = c.New.explain(&d, after, p.Edits), "is allowed by the old rules and rejected by the new ones"
 	case !before.Allowed() && after.Allowed():
-		d.Key, d.Position = c.Old.reason(before)
-		d.Key, d.Summary = "only old rejects: "+d.Key, "is rejected by the old rules and allowed by the new ones"
+		cause, summary = c.Old.explain(&d, before, p.Edits), "is rejected by the old rules and allowed by the new ones"
 	case !before.Allowed() || step.Verb == check.Delete:
 		return !before.Allowed()
 	default:
@@ -277,14 +283,32 @@ func (c *Comparison) compare(p *check.Pass, step check.Step) bool {
 		if len(changes) == 0 {
 			return false
 		}
-		d.Key, d.Summary = fmt.Sprintf("other result: %s %s", kind, changes[0].Path.Field()), "gives another object"
-		d.Old, d.New = value(changes[0].Path, changes[0].Old), value(changes[0].Path, changes[0].New)
+		change := after.Conceal(changes[0])
+		d.field = indexes.ReplaceAllString(change.Path.String(), "")
+		d.Key = fmt.Sprintf("other-result %s %s", d.kind, change.Path.Field())
+		cause, summary = d.Key, "gives another object"
+		values = [2]string{value(change.Path, change.Old), value(change.Path, change.New)}
 	}
-	d.Summary = fmt.Sprintf("%s of this %s %s", step.Title, kind, d.Summary)
-	d.Row, d.Objects = c.row(step), []check.Object{step.Old, p.Input.Object(), p.Sample.Object}
+	d.Item = reports.Item{Kind: "kind", Name: d.kind}
+	d.Message, d.Focus = fmt.Sprintf("%s of this %s %s", step.Title, d.kind, summary), "^"+d.kind+"$"
+	d.Evidence = []reports.Evidence{
+		{Difference: &reports.Difference{Names: [2]string{c.Old.Name, c.New.Name}, Values: values}},
+		{Title: "the request as a case", Text: c.row(after.WithoutSecrets())},
+	}
 	c.details[after] = d
-	p.Report(check.Finding{Result: after, Cause: d.Key, Message: d.Key})
+	p.Report(check.Finding{Result: after, Cause: cause, Message: cause})
 	return false
+}
+
+// appliedIn returns the names of the policies that have applied to a request.
+func appliedIn(r *check.Result) sets.Set[string] {
+	names := sets.New[string]()
+	for _, step := range r.Decisions {
+		if step.Plugin != reports.Definition && step.Outcome != decision.Skipped {
+			names.Insert(step.Configuration)
+		}
+	}
+	return names
 }
 
 // changes returns the differences of two resulting objects, except for values that API servers choose.
@@ -326,8 +350,13 @@ func value(path generate.Path, v any) string {
 // particulars matches the parts of a message that depend on the object: values, names and indexes.
 var particulars = regexp.MustCompile(`\{.*\}|"[^"]*"|-?\d+`)
 
-// reason returns what distinguishes a rejection from those for other reasons, and the place of this reason.
-func (s *Side) reason(r *check.Result) (string, tree.Position) {
+// explain adds to a difference why only this side rejects a request. It returns what distinguishes the
+// rejection from those for other reasons. That may be a part of a message, which the key must not have.
+func (s *Side) explain(d *Difference, r *check.Result, edits generate.Edits) (cause string) {
+	d.Key, d.Position = "only-"+s.Name+"-rejects ", tree.Position{File: s.Path}
+	if len(r.Causes) > 0 {
+		d.field = indexes.ReplaceAllString(r.Causes[0].Field, "")
+	}
 	x := r.Violation
 	for _, step := range r.Decisions {
 		if failed := check.Errors(step); x == nil && len(failed) > 0 && r.FitsSchema() {
@@ -336,12 +365,15 @@ func (s *Side) reason(r *check.Result) (string, tree.Position) {
 	}
 	if x != nil {
 		if owner := rules.Owner(s.tested, *x); owner != nil {
-			return x.Name + " " + s.Coverage.First(owner, x.Path), owner.PositionOf(x.Path)
+			d.Key += x.Name + " " + s.Coverage.First(owner, x.Path)
+			d.Position = owner.PositionOf(x.Path)
+			return d.Key
 		}
 	}
-	message := answer(r)
-	if len(r.Causes) > 0 {
-		message = r.Causes[0].Field + ": " + r.Causes[0].Message
+	if len(r.Causes) > 0 && r.Causes[0].Field != "" {
+		d.Key += fmt.Sprint(d.kind, " ", d.field, " ", r.Causes[0].Type)
+		return s.Name + particulars.ReplaceAllString(r.Causes[0].Field+": "+r.Causes[0].Message, "*")
 	}
-	return particulars.ReplaceAllString(message, "*"), tree.Position{File: s.Path}
+	d.Key += fmt.Sprint(d.kind, " ", r.ID, " ", edits.Paths())
+	return s.Name + particulars.ReplaceAllString(answer(r), "*")
 }

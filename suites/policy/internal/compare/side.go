@@ -16,8 +16,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
@@ -27,13 +25,18 @@ import (
 
 // Side is one of the two sets of rules, and its API server.
 type Side struct {
+	// Name is old or new.
+	Name string
 	Path string
+	// Foreign are the files of other tools.
+	Foreign []string
 	// Coverage counts the results of the side's expressions.
 	Coverage *rules.Coverage
 
 	manifests []*format.Manifest // for a webhook, only the definitions
 	tested    []*format.Manifest // the policies and the definitions whose expressions count
 	samples   []*check.Sample
+	skipped   []*manifest.SkippedError
 	env       *check.Env // before start, it is set only for a webhook
 	server    server.Server
 }
@@ -44,22 +47,23 @@ const webhookPrefix = "webhook:"
 
 // Read reads a directory or a file with manifests, or "webhook:FILE", the gatehouse.yaml of a webhook. If
 // bind is true, policies without a binding get one.
-func Read(sandbox *manifest.Sandbox, path string, bind bool) (*Side, error) {
+func Read(sandbox *manifest.Sandbox, name, path string, bind bool) (*Side, error) {
 	if file, isWebhook := strings.CutPrefix(path, webhookPrefix); isWebhook {
-		s := &Side{Path: file, Coverage: rules.NewCoverage(nil)}
+		s := &Side{Name: name, Path: file, Coverage: rules.NewCoverage(nil)}
 		return s, s.readWebhook(sandbox.Unconfined())
 	}
-	s := &Side{Path: path}
+	s := &Side{Name: name, Path: path}
 	files, err := tables.Scan(sandbox, path)
 	if err != nil {
 		return nil, err
 	}
-	if len(files.Manifests) == 0 {
-		files.Problems = append(files.Problems, noRules(path).Error())
+	if len(files.Problems) > 0 && len(files.Manifests) == 0 {
+		files.Problems = append(files.Problems, noRules(path))
 	}
 	if len(files.Problems) > 0 {
-		return nil, errors.New(strings.Join(files.Problems, "\n"))
+		return nil, errors.Join(files.Problems...)
 	}
+	s.Foreign, s.skipped = files.Foreign, files.Skipped
 	needed := tables.Needed(files.Manifests)
 	for _, m := range files.Manifests {
 		switch {
@@ -81,10 +85,15 @@ func Read(sandbox *manifest.Sandbox, path string, bind bool) (*Side, error) {
 		return nil, noRules(path)
 	}
 	set, err := tables.Load(tables.Options{Bind: true, Sandbox: sandbox}, path)
-	if err == nil { // there may be no tests
-		for _, scene := range samples.Scenes(set.Tables) {
-			s.samples = append(s.samples, scene.Portable()...)
+	if err == nil {
+		for _, ofCases := range samples.Sets(set.Tables) {
+			s.samples = append(s.samples, ofCases.Portable()...)
 		}
+	} else if !errors.Is(err, tables.ErrNoTests) {
+		problem, _, _ := strings.Cut(err.Error(), "\n")
+		s.skipped = append(s.skipped, &manifest.SkippedError{
+			Path: path, Reason: "the objects of its cases were not sent: " + problem, Remedy: "Correct the tables.",
+		})
 	}
 	s.Coverage = rules.NewCoverage(s.tested)
 	return s, nil
@@ -96,11 +105,7 @@ func noRules(path string) error {
 }
 
 func (s *Side) readWebhook(sandbox *manifest.Sandbox) error {
-	var ids []string
-	for _, c := range slices.Concat(properties.All(), lint.Checks()) {
-		ids = append(ids, c.ID)
-	}
-	file, err := config.Load(s.Path, ids)
+	file, err := config.Load(s.Path)
 	if err != nil {
 		return err
 	}
@@ -149,7 +154,9 @@ func (s *Side) borrow(other *Side) (count int) {
 		if s.env != nil {
 			set := s.env.Manifests
 			set.CRDs = append(set.CRDs, rules.DefinitionOf(&plain))
-			set.Installed = slices.Insert(set.Installed, 0, &unstructured.Unstructured{Object: plain.Object})
+			set.Installed = slices.Insert(set.Installed, 0, manifest.Object{
+				Unstructured: &unstructured.Unstructured{Object: plain.Object}, Position: m.Position,
+			})
 		}
 	}
 	return count
@@ -177,7 +184,8 @@ func withoutRules(value any) any {
 
 // start starts the API server, and the webhook if the side is one. Call stop in any case.
 func (s *Side) start(ctx context.Context, options target.Options) (err error) {
-	if s.server.Options = options; s.env == nil {
+	s.server.Options = options
+	if s.env == nil {
 		s.manifests = tables.Complete(s.manifests)
 		s.env, err = s.server.Start(ctx, s.manifests, s.tested)
 		return err

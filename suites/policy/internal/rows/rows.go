@@ -130,7 +130,8 @@ func layOut(n *yaml.Node, column int) int {
 	length, key := 0, 0
 	for i, child := range n.Content {
 		size := layOut(child, min(column, 12)+2+key)
-		if length, key = length+size+2, 0; n.Kind == yaml.MappingNode && i%2 == 0 {
+		length, key = length+size+2, 0
+		if n.Kind == yaml.MappingNode && i%2 == 0 {
 			key = size + 2
 		}
 	}

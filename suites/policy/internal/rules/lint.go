@@ -17,10 +17,13 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
+
+const readme = "suites/policy/README.md"
 
 // Checks returns the checks that show what an API server knows about the manifests without any request.
 func Checks(all []*format.Manifest) []*check.Check {
@@ -32,23 +35,26 @@ func Checks(all []*format.Manifest) []*check.Check {
 		}
 	}
 	return []*check.Check{{
-		ID: "policy.types", Needs: check.NeedServer, Run: forEach(checkTypes),
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "policy.types", Level: reports.LevelWarning, Source: readme,
 			Statement: "The expressions fit the schemas of the kinds that the policy matches.",
 			Change:    "Correct the expression. API servers only warn about it, and has() is always false for an unknown field.",
 		},
+		Needs: check.NeedServer, Run: forEach(checkTypes),
 	}, {
-		ID: "policy.resources", Needs: check.NeedServer, Run: forEach(checkResources),
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "policy.resources", Level: reports.LevelWarning, Source: readme,
 			Statement: "The resources in rules exist.",
 			Change:    "Use the group, the version and the plural name that kubectl api-resources shows.",
 		},
+		Needs: check.NeedServer, Run: forEach(checkResources),
 	}, {
-		ID: "policy.served", Needs: check.NeedServer, Run: forEach(checkServed),
-		Doc: check.Doc{
+		Rule: reports.Rule{
+			ID: "policy.served", Level: reports.LevelWarning, Source: readme,
 			Statement: "API servers serve a definition as it is written.",
 			Change:    "Omit caBundle if another program writes it.",
 		},
+		Needs: check.NeedServer, Run: forEach(checkServed),
 	}}
 }
 
@@ -82,7 +88,7 @@ func checkTypes(p *check.Pass, m *format.Manifest) {
 		text := errorsFor(kinds, warning.Warning)
 		for _, match := range typeError.FindAllStringSubmatch(text, -1) {
 			if strings.Count(text, match[0]) >= len(kinds) || match[3] != "" && !fields().Has(match[3]) {
-				report(p, m, warning.FieldRef, warning.FieldRef+": "+match[2], "the type check fails: "+match[2])
+				report(p, m, warning.FieldRef, warning.FieldRef+" "+match[3], "the type check fails: "+match[2])
 			}
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
 )
 
-// Scene has the objects that cases send in the same surroundings.
-type Scene struct {
+// Set has the objects that cases send in the same surroundings.
+type Set struct {
 	// Table is the first table with such a case.
 	Table *tables.Table
 	// Context has the namespace, and the objects that the rows of the cases create.
@@ -26,10 +26,10 @@ type Scene struct {
 	Samples []*check.Sample
 }
 
-// Scenes returns the scenes of the cases. It omits cases that create policies or definitions themselves.
-func Scenes(all []*tables.Table) []*Scene {
-	var scenes []*Scene
-	byContent := map[string]*Scene{}
+// Sets returns the sets of the cases. It omits cases that create policies or definitions themselves.
+func Sets(all []*tables.Table) []*Set {
+	var sampleSets []*Set
+	byContent := map[string]*Set{}
 	for _, table := range all {
 		var bindings []format.Object
 		for _, m := range table.Manifests {
@@ -38,33 +38,33 @@ func Scenes(all []*tables.Table) []*Scene {
 			}
 		}
 		for _, c := range table.Cases {
-			s := sceneOf(table, c, check.Namespace)
+			s := setOf(table, c, check.Namespace)
 			if s == nil {
 				continue
 			}
 			key, _ := json.Marshal([]any{s.Context, s.Objects, bindings}) // no error for decoded JSON
-			scene := byContent[string(key)]
-			if scene == nil { // each scene has its own namespace, because the labels differ
-				scene = sceneOf(table, c, fmt.Sprintf("%s-%d", check.Namespace, len(scenes)+1))
-				scenes, byContent[string(key)] = append(scenes, scene), scene
+			set := byContent[string(key)]
+			if set == nil { // each set has its own namespace, because the labels differ
+				set = setOf(table, c, fmt.Sprintf("%s-%d", check.Namespace, len(sampleSets)+1))
+				sampleSets, byContent[string(key)] = append(sampleSets, set), set
 				continue
 			}
-			for _, sample := range sceneOf(table, c, scene.namespace()).Samples {
-				if !slices.ContainsFunc(scene.Samples, func(other *check.Sample) bool {
+			for _, sample := range setOf(table, c, set.namespace()).Samples {
+				if !slices.ContainsFunc(set.Samples, func(other *check.Sample) bool {
 					return reflect.DeepEqual(sample.Object, other.Object) && reflect.DeepEqual(sample.User, other.User)
 				}) {
-					scene.Samples = append(scene.Samples, sample)
+					set.Samples = append(set.Samples, sample)
 				}
 			}
 		}
 	}
-	return scenes
+	return sampleSets
 }
 
-func (s *Scene) namespace() string { return format.Object(s.Namespace).Unstructured().GetName() }
+func (s *Set) namespace() string { return format.Object(s.Namespace).Unstructured().GetName() }
 
-// Portable returns the samples without the namespace of the scene.
-func (s *Scene) Portable() []*check.Sample {
+// Portable returns the samples without the namespace of the set.
+func (s *Set) Portable() []*check.Sample {
 	for _, sample := range s.Samples {
 		if format.Object(sample.Object).Unstructured().GetNamespace() == s.namespace() {
 			sample.Object = generate.Without(sample.Object, "metadata", "namespace")
@@ -73,8 +73,8 @@ func (s *Scene) Portable() []*check.Sample {
 	return s.Samples
 }
 
-// sceneOf returns the scene of one case, or nil.
-func sceneOf(table *tables.Table, c *format.LoadedCase, namespace string) *Scene {
+// setOf returns the set of one case, or nil.
+func setOf(table *tables.Table, c *format.LoadedCase, namespace string) *Set {
 	vars := format.Vars{Case: "sample", Namespace: namespace}
 	settings, err := c.ResolveNamespace(vars)
 	setup, setupErr := c.ResolveSetup(vars)
@@ -88,8 +88,8 @@ func sceneOf(table *tables.Table, c *format.LoadedCase, namespace string) *Scene
 	own.SetName(namespace)
 	own.SetLabels(settings.Labels)
 	own.SetAnnotations(settings.Annotations)
-	s := &Scene{Table: table, Context: rows.Context{Namespace: own.Object}, Objects: server.Objects(table.Manifests)}
-	shared, subjects := setup[:min(table.SharedSetup, len(setup))], []format.Object{}
+	s := &Set{Table: table, Context: rows.Context{Namespace: own.Object}, Objects: server.Objects(table.Manifests)}
+	shared, changed := setup[:min(table.SharedSetup, len(setup))], []format.Object{}
 	for i := range c.Steps {
 		step, err := c.ResolveStep(i, vars)
 		if err != nil { // it refers to the answer of another step
@@ -102,16 +102,17 @@ func sceneOf(table *tables.Table, c *format.LoadedCase, namespace string) *Scene
 		}
 		for _, object := range setup {
 			if slices.ContainsFunc([]format.Object{step.Update, step.Patch, step.Delete}, isSameAs(object)) {
-				subjects = append(subjects, object)
+				changed = append(changed, object)
 				s.add(object, step, false, shared)
 			}
 		}
 	}
 	for i, object := range setup {
-		if slices.ContainsFunc(subjects, isSameAs(object)) {
+		if slices.ContainsFunc(changed, isSameAs(object)) {
 			continue
 		}
-		if s.Objects = append(s.Objects, object); i >= len(shared) {
+		s.Objects = append(s.Objects, object)
+		if i >= len(shared) {
 			s.Setup = append(s.Setup, object)
 		}
 	}
@@ -119,7 +120,7 @@ func sceneOf(table *tables.Table, c *format.LoadedCase, namespace string) *Scene
 }
 
 // add adds an object of a step. It gets another name if the setup of the table has it, so that a row can create it.
-func (s *Scene) add(object format.Object, step format.Step, isDenied bool, shared []format.Object) {
+func (s *Set) add(object format.Object, step format.Step, isDenied bool, shared []format.Object) {
 	u := object.Unstructured().DeepCopy()
 	u.SetResourceVersion("")
 	if step.Namespace != nil {

@@ -27,7 +27,7 @@ const (
 type writer struct {
 	ctx       context.Context
 	env       *check.Env
-	subject   *format.Manifest
+	tested    *format.Manifest
 	all       []*format.Manifest
 	shared    rows.Context    // the fields of the table
 	namespace string          // of the objects, if a selector asks for a name
@@ -39,7 +39,7 @@ type writer struct {
 
 // cases returns the rows of the table: an allowed case for each kind, and a denied one for each validation.
 func (w *writer) cases() string {
-	validations := rules.Validations(w.subject)
+	validations := rules.Validations(w.tested)
 	isComplete := func() bool {
 		return !slices.ContainsFunc(validations, func(e rules.Validation) bool { return w.denied[e.Path] == nil })
 	}
@@ -48,7 +48,7 @@ func (w *writer) cases() string {
 	resources, count := w.resources(), 0
 	for _, r := range resources {
 		name := strings.ToLower(r.Kind)
-		if w.subject.IsDefinition() {
+		if w.tested.IsDefinition() {
 			name += "-" + r.Version
 		}
 		request := w.request(r)
@@ -68,7 +68,7 @@ func (w *writer) cases() string {
 		}
 	}
 	for i, validation := range validations {
-		at := w.subject.PositionOf(validation.Path)
+		at := w.tested.PositionOf(validation.Path)
 		fmt.Fprintf(&text, "# %s:%d: %s\n", path.Base(at.File), at.Line, brief(validation.Text))
 		if denied := w.denied[validation.Path]; denied == nil {
 			text.WriteString("# Add a case for which this is false. No generated object is one.\n")
@@ -99,10 +99,10 @@ func brief(expression string) string {
 
 // resources returns each version of a definition, or one version of each resource that a policy matches.
 func (w *writer) resources() []*check.Resource {
-	if w.subject.IsDefinition() {
+	if w.tested.IsDefinition() {
 		return slices.DeleteFunc(w.env.Resources(), func(r *check.Resource) bool { return r.Definition == nil })
 	}
-	matched := slices.CompactFunc(rules.Matched(w.env, w.subject), func(a, b *check.Resource) bool {
+	matched := slices.CompactFunc(rules.Matched(w.env, w.tested), func(a, b *check.Resource) bool {
 		return a.Kind == b.Kind
 	})
 	const many = 30 // only wildcards match so many
@@ -116,7 +116,7 @@ func (w *writer) resources() []*check.Resource {
 func (w *writer) sample(r *check.Resource) object {
 	sample := w.env.NewSample(r, "sample")
 	if i := slices.IndexFunc(w.all, func(m *format.Manifest) bool {
-		return w.subject.IsDefinition() && w.env.ResourceOf(m.Object) == r && m.Name() != ""
+		return w.tested.IsDefinition() && w.env.ResourceOf(m.Object) == r && m.Name() != ""
 	}); i >= 0 {
 		sample = w.all[i].Object
 	}
@@ -126,14 +126,14 @@ func (w *writer) sample(r *check.Resource) object {
 	return generate.With(sample, cmp.Or(w.namespace, check.Namespace), "metadata", "namespace")
 }
 
-// request returns a function that makes the simplest request with an object that the subject matches.
+// request returns a function that makes the simplest request with an object that the tested manifest matches.
 func (w *writer) request(r *check.Resource) func(object) check.Step {
 	return func(o object) check.Step {
 		switch {
 		case w.env.Matches(r, "", "CREATE"):
 			return check.Creation(o)
 		case w.env.Matches(r, "", "UPDATE"):
-			return check.Update("", o, generate.With(o, "yes", "metadata", "annotations", "example.com/reviewed"))
+			return check.Update("", "", o, generate.With(o, "yes", "metadata", "annotations", "example.com/reviewed"))
 		}
 		return check.Step{Verb: check.Delete, Old: o}
 	}
@@ -144,7 +144,7 @@ func (w *writer) send(step check.Step) *check.Result {
 	step.IsStrict = true
 	r, err := w.env.Send(w.ctx, step)
 	w.err = cmp.Or(w.err, err)
-	if path := w.versions.First(w.subject, violated(r)); path != "" && w.denied[path] == nil {
+	if path := w.versions.First(w.tested, violated(r)); path != "" && w.denied[path] == nil {
 		w.denied[path] = r
 	}
 	return r
@@ -160,7 +160,7 @@ func violated(r *check.Result) string {
 	return ""
 }
 
-// distance says how far a request is from one that the subject evaluates and allows. The first number
+// distance says how far a request is from one that the tested manifest evaluates and allows. The first number
 // is the most important one. The last number is smaller if more parts of the expressions are true.
 type distance [3]int
 
@@ -174,9 +174,9 @@ const (
 )
 
 func (w *writer) distance(r *check.Result) distance {
-	d, applies := distance{isViolation, len(r.Causes)}, w.subject.IsDefinition() && r.Code != 0
+	d, applies := distance{isViolation, len(r.Causes)}, w.tested.IsDefinition() && r.Code != 0
 	for _, step := range r.Decisions {
-		applies = applies || step.Configuration == w.subject.Name() && step.Outcome != decision.Skipped
+		applies = applies || step.Configuration == w.tested.Name() && step.Outcome != decision.Skipped
 		d[1] += len(check.Violations(step)) + len(check.Errors(step))
 		for _, e := range step.Evaluations {
 			for _, part := range e.Parts {
@@ -192,7 +192,7 @@ func (w *writer) distance(r *check.Result) distance {
 	case !applies, d[1] == 0 && !r.Allowed():
 		d[0] = isInvalid
 	case d[1] > 0:
-	case w.subject.Kind().Kind == "MutatingAdmissionPolicy" && !r.IsChanged():
+	case w.tested.Kind().Kind == "MutatingAdmissionPolicy" && !r.IsChanged():
 		return distance{isUnchanged}
 	default:
 		return distance{isAllowed}
@@ -206,7 +206,7 @@ func (w *writer) allowed(o object, request func(object) check.Step) (object, *ch
 	for range maxEdits {
 		base, start := o, w.distance(best)
 		vary := w.env.Vary
-		if start[0] == isInvalid { // the subject says nothing about the fields that are missing
+		if start[0] == isInvalid { // the tested manifest says nothing about the fields that are missing
 			vary = generate.Variations
 		}
 		for _, edits := range w.variations(base, vary) {
@@ -252,7 +252,7 @@ func (w *writer) vary(base object, isComplete func() bool) {
 		sendAll(check.Creation)
 	}
 	if w.env.Matches(r, "", "UPDATE") && (w.env.Policies.KnowsOperation || !w.env.Matches(r, "", "CREATE")) {
-		sendAll(func(o object) check.Step { return check.Update("", base, o) })
+		sendAll(func(o object) check.Step { return check.Update("", "", base, o) })
 	}
 	if w.env.Matches(r, "", "DELETE") {
 		sendAll(func(o object) check.Step { return check.Step{Verb: check.Delete, Old: o} })
@@ -268,12 +268,12 @@ func (w *writer) shrink(o object, holds func(object) bool) object {
 // shrinkDenied returns the result of a request with a smaller object that the same validation denies.
 func (w *writer) shrinkDenied(denied *check.Result) *check.Result {
 	step := denied.Step
-	subject := &step.Old
+	shrunk := &step.Old
 	if step.Verb == check.Create {
-		subject = &step.Body
+		shrunk = &step.Body
 	}
-	*subject = w.shrink(*subject, func(smaller object) bool {
-		*subject = smaller
+	*shrunk = w.shrink(*shrunk, func(smaller object) bool {
+		*shrunk = smaller
 		return violated(w.send(step)) == violated(denied)
 	})
 	return w.send(step)
@@ -282,14 +282,14 @@ func (w *writer) shrinkDenied(denied *check.Result) *check.Result {
 // expectation returns the field expect of a case with a result.
 func (w *writer) expectation(r *check.Result) any {
 	if path := violated(r); path != "" {
-		outcome, message := "denied", rules.Message(w.subject, path)
+		outcome, message := "denied", rules.Message(w.tested, path)
 		hasWarning := func(step decision.Step) bool { return len(step.Warnings) > 0 }
 		switch {
 		case r.Allowed() && slices.ContainsFunc(r.Decisions, hasWarning):
-			return object{"warned": cmp.Or(message, w.subject.Name())}
+			return object{"warned": cmp.Or(message, w.tested.Name())}
 		case r.Allowed(): // the binding only audits
 			return "allowed"
-		case w.subject.IsDefinition():
+		case w.tested.IsDefinition():
 			outcome = "invalid"
 		}
 		if message == "" {

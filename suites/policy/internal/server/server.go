@@ -3,16 +3,21 @@ package server
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
@@ -43,9 +48,10 @@ func (s *Server) installs(m *format.Manifest) bool {
 	return m.IsDefinition() || m.IsPolicy() && s.Options.Name == target.FakeAPI
 }
 
-// Install replaces the policies and the definitions by those among the manifests. It returns failures if
-// the API server rejects one of them. On fakeapi, nothing else is left of earlier cases.
-func (s *Server) Install(ctx context.Context, manifests []*format.Manifest) (rejected []reports.Failure, err error) {
+// Install replaces the policies and the definitions by those among the manifests. The error has a
+// *manifest.InvalidError for each one that the API server rejects. On fakeapi, nothing else is left of earlier
+// cases.
+func (s *Server) Install(ctx context.Context, manifests []*format.Manifest) (err error) {
 	if s.Options.Name == target.FakeAPI {
 		err = s.Stop()
 	} else if s.Target != nil {
@@ -58,7 +64,7 @@ func (s *Server) Install(ctx context.Context, manifests []*format.Manifest) (rej
 		s.Runner, err = runner.New(s.Target, s.Webhooks)
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	var shared []*format.Manifest
 	for _, m := range manifests {
@@ -66,8 +72,32 @@ func (s *Server) Install(ctx context.Context, manifests []*format.Manifest) (rej
 			shared = append(shared, WithoutConversion(m))
 		}
 	}
-	s.paths, rejected, err = runner.Install(ctx, s.Runner, shared)
-	return rejected, err
+	s.paths, err = runner.Install(ctx, s.Runner, shared)
+	return err
+}
+
+// Validate returns a *manifest.InvalidError if the API server rejects a policy or a definition in a dry run.
+func (s *Server) Validate(ctx context.Context, m *format.Manifest) error {
+	c, err := client.New(s.Target.RESTConfig())
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	resource, err := c.ResourceOf(ctx, m.Object.Unstructured().GroupVersionKind())
+	if _, isUnserved := errors.AsType[*client.NotServedError](err); isUnserved {
+		return runner.Rejection(m, reports.Failure{Message: err.Error()})
+	} else if err != nil {
+		return err
+	}
+	body, _ := json.Marshal(WithoutConversion(m).Object) // no error for decoded JSON
+	response, err := c.Do(ctx, &client.Request{
+		Method: http.MethodPost, Path: resource.Path("", "", ""), ContentType: "application/json", Body: body,
+		Query: url.Values{"dryRun": {metav1.DryRunAll}, "fieldValidation": {metav1.FieldValidationStrict}},
+	})
+	if err != nil || response.Succeeded() || response.Code == http.StatusConflict {
+		return err
+	}
+	return runner.Rejection(m, runner.Rejected(m, response))
 }
 
 // open starts an API server that connects only to the webhook servers of cases.
@@ -89,7 +119,7 @@ func (s *Server) Omits(m *format.Manifest) bool {
 }
 
 // Run runs a case, and waits until its objects are gone and no longer in effect.
-func (s *Server) Run(ctx context.Context, c *format.LoadedCase) (reports.Result, error) {
+func (s *Server) Run(ctx context.Context, c *format.LoadedCase) (reports.Case, error) {
 	own := *c
 	own.Manifests = slices.DeleteFunc(slices.Clone(c.Manifests), s.installs)
 	own.Manifests = slices.DeleteFunc(own.Manifests, s.Omits)
@@ -110,10 +140,9 @@ func (s *Server) Run(ctx context.Context, c *format.LoadedCase) (reports.Result,
 	return result, nil
 }
 
-// Start installs manifests and returns an Env for those in tested. A rejected manifest is a
-// *reports.InputError.
+// Start installs manifests and returns an Env for those in tested. The errors are those of Install.
 func (s *Server) Start(ctx context.Context, manifests, tested []*format.Manifest) (*check.Env, error) {
-	if err := asError(s.Install(ctx, manifests)); err != nil {
+	if err := s.Install(ctx, manifests); err != nil {
 		return nil, err
 	}
 	env := &check.Env{Schemas: s.Schemas}
@@ -123,14 +152,7 @@ func (s *Server) Start(ctx context.Context, manifests, tested []*format.Manifest
 // AddPolicies creates the policies among the manifests that Start has left out. Their params must exist.
 func (s *Server) AddPolicies(ctx context.Context, manifests []*format.Manifest) error {
 	isDone := func(m *format.Manifest) bool { return !m.IsPolicy() || s.installs(m) }
-	_, rejected, err := runner.Install(ctx, s.Runner, slices.DeleteFunc(slices.Clone(manifests), isDone))
-	return asError(rejected, err)
-}
-
-func asError(rejected []reports.Failure, err error) error {
-	if err == nil && len(rejected) > 0 {
-		return &reports.InputError{Err: fmt.Errorf("%s: %s", rejected[0].Step, rejected[0].Message)}
-	}
+	_, err := runner.Install(ctx, s.Runner, slices.DeleteFunc(slices.Clone(manifests), isDone))
 	return err
 }
 

@@ -3,13 +3,14 @@ package policy_test
 import (
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 )
 
@@ -217,8 +218,8 @@ func TestMistakes(t *testing.T) {
 				return run(t, options)
 			}
 			report := test(false, table)
-			warnings, rows := findings(report), ""
-			if report.Total.CaseCounts.Fail > 0 || report.Verdict != reports.TestsFailed ||
+			warnings, rows := warningsOf(report), ""
+			if failedCases(report) > 0 || report.Verdict != reports.VerdictFailed ||
 				len(warnings) != len(tt.want) {
 				t.Fatalf("want only %d warnings, got:\n%s", len(tt.want), text(report))
 			}
@@ -229,15 +230,15 @@ func TestMistakes(t *testing.T) {
 			}
 			count := 0
 			for _, warning := range warnings {
-				if row := warning.Failures[0].Object; row != "" {
-					rows, count = rows+row, count+1
+				if len(warning.Evidence) > 0 {
+					rows, count = rows+warning.Evidence[0].Text, count+1
 				}
 			}
-			if corrected := test(true, table+rows); corrected.Verdict != reports.TestsPassed {
+			if corrected := test(true, table+rows); corrected.Verdict != reports.VerdictPassed {
 				t.Errorf("with the correction:\n%s", text(corrected))
 			}
 			if options.Inputs = -1; count > 0 {
-				if pasted := test(false, table+rows); pasted.Total.CaseCounts.Fail != count {
+				if pasted := test(false, table+rows); failedCases(pasted) != count {
 					t.Errorf("want that the rows fail:\n%s%s", rows, text(pasted))
 				}
 			}
@@ -245,15 +246,20 @@ func TestMistakes(t *testing.T) {
 	}
 }
 
-func hasWarning(warnings []reports.Result, want string) bool {
+func hasWarning(warnings []reports.Finding, want string) bool {
 	parts := strings.SplitN(want, " ", 3)
-	for _, w := range warnings {
-		if f := w.Failures[0]; strings.Contains(output.Describe(w), "manifest.yaml:"+parts[0]+"\n") &&
-			strings.HasPrefix(f.Key, parts[1]+" ") && strings.Contains(f.Message, parts[2]) {
-			return true
-		}
+	return slices.ContainsFunc(warnings, func(w reports.Finding) bool {
+		return filepath.Base(w.Position.File) == "manifest.yaml" && strconv.Itoa(w.Position.Line) == parts[0] &&
+			w.Rule == parts[1] && strings.Contains(w.Message, parts[2])
+	})
+}
+
+func failedCases(report reports.Report) int {
+	var counts reports.CaseCounts
+	for _, c := range report.Cases {
+		counts.Add(c.Outcome)
 	}
-	return false
+	return counts.Fail
 }
 
 // TestErrorInCase checks an error that failurePolicy hides from a case.
@@ -268,7 +274,7 @@ func TestErrorInCase(t *testing.T) {
 	})
 	report := run(t, policy.Options{Paths: []string{dir}, Inputs: -1})
 	const want = "9 policy.error fails in the case empty, so the request passes unchecked: no such key: data"
-	if covered, _ := report.PolicyTests.Covered(); covered > 0 || !hasWarning(findings(report), want) ||
+	if covered, _ := reports.Covered(report.Coverage); covered > 0 || !hasWarning(warningsOf(report), want) ||
 		report.ExitStatus != 0 {
 		t.Errorf("want no coverage and the warning %q, got:\n%s", want, text(report))
 	}
@@ -280,22 +286,23 @@ func TestBaseline(t *testing.T) {
 	dir := writeFiles(t, map[string]string{
 		"manifest.yaml": version(mistake.manifest, false),
 		"test.yaml":     "cases: [{name: a, create: " + mistake.good + "}]",
-		"baseline":      "policy.cost p: gone\n",
+		"baseline":      "- key: policy.cost p gone\n",
 	})
 	options := policy.Options{Paths: []string{dir}, Bind: true, Strict: true, Baseline: filepath.Join(dir, "baseline")}
-	if got := text(run(t, options)); !strings.Contains(got, "removed from the baseline: policy.cost p: gone") ||
-		!strings.Contains(got, "verdict: failed") {
+	if got := text(run(t, options)); !strings.Contains(got, "no longer occurs: policy.cost p gone") ||
+		!strings.Contains(got, "\nfailed: ") {
 		t.Errorf("with another warning in the baseline:\n%s", got)
 	}
 	options.WriteBaseline = true
 	run(t, options)
 	written, err := os.ReadFile(options.Baseline)
-	_, keys, _ := strings.Cut(string(written), "\n")
-	if diff := cmp.Diff("policy.bypass p: UPDATE\n", keys); err != nil || diff != "" {
+	_, keys, _ := strings.Cut(string(written), "\n- ")
+	if diff := cmp.Diff("key: policy.bypass p update\n", keys); err != nil || diff != "" {
 		t.Errorf("the baseline (-want +got): %v\n%s", err, diff)
 	}
 	options.WriteBaseline = false
-	if report := run(t, options); report.Verdict != reports.TestsPassed || report.Total.CaseCounts.KnownFail != 1 {
+	report := run(t, options)
+	if report.Verdict != reports.VerdictPassed || !strings.HasSuffix(report.Summary, " 1 accepted by the baseline") {
 		t.Errorf("with the written baseline:\n%s", text(report))
 	}
 }
@@ -313,10 +320,10 @@ func TestDefinitionsThatNeedMore(t *testing.T) {
 		manifest string
 		want     []string
 	}{
-		"conversion": {definition + second, []string{"pass  a", "manifest.yaml:25: policy.served", "InvalidCABundle",
-			"Not checked: the conversion of disks.example.com"}},
+		"conversion": {definition + second, []string{"1 of 1 case and", "manifest.yaml:25: ", "InvalidCABundle",
+			"NOT CHECKED webhook disks.example.com (conversion)"}},
 		"conflict": {definition + "---\n" + strings.ReplaceAll(definition, "disks", "drives"),
-			[]string{"manifest.yaml:20:1: the definition is not served: "}},
+			[]string{"manifest.yaml:20: the definition is not served: "}},
 	} {
 		got := text(run(t, policy.Options{Definitions: true, Paths: []string{writeFiles(t, map[string]string{
 			"manifest.yaml": tt.manifest,

@@ -17,13 +17,13 @@ type (
 )
 
 // newPolicies returns the tested policies.
-func newPolicies(t reports.PolicyTests) (policies []policyData) {
-	for _, p := range t.Policies {
+func newPolicies(all []reports.PolicyCoverage) (policies []policyData) {
+	for _, p := range all {
 		policy := policyData{Name: layout.Line(p.Name), Kind: layout.Line(p.Kind),
 			Place: layout.Line(layout.Position(p.File, p.Line)), Mark: "good"}
-		covered, all := p.Covered()
-		policy.Coverage = fmt.Sprintf("%d of %d outcomes", covered, all)
-		if covered < all {
+		covered, outcomes := p.Covered()
+		policy.Coverage = fmt.Sprintf("%d of %d outcomes", covered, outcomes)
+		if covered < outcomes {
 			policy.Mark = "soft"
 		}
 		for _, e := range p.Expressions {

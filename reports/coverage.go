@@ -5,39 +5,6 @@ import (
 	"strings"
 )
 
-// PolicyTests holds the expression coverage of a run of policy tests.
-type PolicyTests struct {
-	// CoverageMin is the required expression coverage in percent, or 0 if none is required.
-	CoverageMin int `json:"coverageMin,omitempty"`
-	// Unrecorded is true if the server does not record its decisions, so that the coverage is
-	// unknown.
-	Unrecorded bool `json:"unrecorded,omitempty"`
-	// Policies are the tested policies, or the definitions of the tested custom resources, by file
-	// and line. The list is empty if the server does not record its decisions.
-	Policies []PolicyCoverage `json:"policies"`
-	// Strict says that warnings fail the run.
-	Strict bool `json:"strict,omitempty"`
-	// Notes say what was tried, and what was not checked.
-	Notes []string `json:"notes,omitempty"`
-	// Comparison is set if the run compares two sets of rules. Each failed result is then a difference.
-	Comparison *Comparison `json:"comparison,omitempty"`
-}
-
-// Comparison describes a run that compares two sets of rules.
-type Comparison struct {
-	// Old and New are the paths of the two sides.
-	Old string `json:"old"`
-	New string `json:"new"`
-	// Requests is the number of requests that both sides have answered.
-	Requests int `json:"requests"`
-}
-
-// Warnings is the area of the results that are warnings about policies or definitions.
-const Warnings = "warnings"
-
-// IsFinding reports whether a result is about what a check has found, and not about a case of a table.
-func (r Result) IsFinding() bool { return len(r.Failures) > 0 && r.Failures[0].Key != "" }
-
 // Definition is the kind of a PolicyCoverage for the validation rules of a custom resource.
 const Definition = "CustomResourceDefinition"
 
@@ -83,14 +50,14 @@ const RuleBudget = 10_000_000
 
 // outcomes returns the number of possible results of the expression, and how many of them occurred.
 func (e ExpressionCoverage) outcomes() (covered, all int) {
-	covered, all = count(e.Values > 0), 1
+	covered, all = oneIf(e.Values > 0), 1
 	if e.Boolean {
-		covered, all = count(e.True > 0)+count(e.False > 0), 2
+		covered, all = oneIf(e.True > 0)+oneIf(e.False > 0), 2
 	}
-	return covered * count(e.Errors == 0), all
+	return covered * oneIf(e.Errors == 0), all
 }
 
-func count(is bool) int {
+func oneIf(is bool) int {
 	if is {
 		return 1
 	}
@@ -101,7 +68,7 @@ func count(is bool) int {
 func (e ExpressionCoverage) Missing() string {
 	switch {
 	case e.Errors > 0:
-		return plural(e.Errors, "error", "errors")
+		return Count(e.Errors, "error")
 	case e.True+e.False+e.Values == 0:
 		return "never evaluated"
 	case !e.Boolean || e.True > 0 && e.False > 0:
@@ -148,8 +115,8 @@ func (e ExpressionCoverage) CostShare() string {
 
 // Covered returns the number of possible results of all expressions, and how many of them occurred.
 // A boolean expression has two, true and false; any other expression has one.
-func (t PolicyTests) Covered() (covered, all int) {
-	for _, p := range t.Policies {
+func Covered(policies []PolicyCoverage) (covered, all int) {
+	for _, p := range policies {
 		c, a := p.Covered()
 		covered, all = covered+c, all+a
 	}
@@ -173,19 +140,6 @@ func CoveragePercent(covered, all int) int {
 		return 100
 	}
 	return covered * 100 / all
-}
-
-// shortfall returns the reason why the expression coverage is too low, or "" if it is sufficient.
-func (t PolicyTests) shortfall() string {
-	covered, all := t.Covered()
-	if all == 0 && t.CoverageMin > 0 {
-		return fmt.Sprintf("the manifests contain no expressions, but a coverage of at least %d%% is required",
-			t.CoverageMin)
-	}
-	if got := CoveragePercent(covered, all); got < t.CoverageMin {
-		return fmt.Sprintf("expression coverage is %d%%, but at least %d%% is required", got, t.CoverageMin)
-	}
-	return ""
 }
 
 // Decided is the decision of one policy on one request.
@@ -241,4 +195,21 @@ func (Ruling) Values() []string {
 		string(RulingAudited),
 		string(RulingChanged), string(RulingAllowed), string(RulingSkipped),
 	}
+}
+
+// schemaPath has the steps of the path of a validation rule that are not in the path of the field.
+var schemaPath = strings.NewReplacer(".properties", "", ".items", "[]", ".additionalProperties", "[]",
+	".x-kubernetes-validations", " rule", "].rule", "]")
+
+// ShortPath returns the path of an expression without its obvious parts. For a validation rule, it
+// returns the path of the field that has the rule.
+func ShortPath(p string) string {
+	if _, inSchema, ok := strings.Cut(p, ".openAPIV3Schema"); ok {
+		return strings.Trim(schemaPath.Replace(inSchema), ". ")
+	}
+	p = strings.TrimPrefix(p, "spec.")
+	for _, suffix := range []string{".expression", ".applyConfiguration", ".jsonPatch"} {
+		p = strings.TrimSuffix(p, suffix)
+	}
+	return p
 }

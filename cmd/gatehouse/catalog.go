@@ -1,0 +1,57 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/policy"
+	"github.com/gatehouse-dev/gatehouse/suites/preflight"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+)
+
+// catalog returns the rules of all commands.
+func catalog() []reports.Rule {
+	return slices.Concat(reports.Rules(), webhook.Rules(), policy.Rules(), preflight.Rules())
+}
+
+func rulesWithPrefix(prefix string) []reports.Rule {
+	return slices.DeleteFunc(catalog(), func(r reports.Rule) bool { return !strings.HasPrefix(r.ID, prefix) })
+}
+
+func idsOf(rules []reports.Rule) []string {
+	var ids []string
+	for _, rule := range rules {
+		ids = append(ids, rule.ID)
+	}
+	return ids
+}
+
+// listRules writes one line for each rule. hasHeading is for a list that follows another one.
+func listRules(rules []reports.Rule, hasHeading bool, out io.Writer) error {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	if hasHeading && len(rules) > 0 {
+		fmt.Fprintln(w, "\nrules of the commands:")
+	}
+	for _, rule := range rules {
+		fmt.Fprintf(w, "  %s\t%s\t%s\n", rule.ID, rule.Level, rule.Statement)
+	}
+	return w.Flush()
+}
+
+// explainRule writes all about a rule.
+func explainRule(rule reports.Rule, out io.Writer) error {
+	fmt.Fprintf(out, "%s\n\n  %s\n\n", rule.ID, rule.Statement)
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	for _, row := range [][2]string{
+		{"Level", string(rule.Level)}, {"Otherwise", rule.Effect}, {"Change", rule.Change}, {"Source", rule.Source},
+	} {
+		if row[1] != "" {
+			fmt.Fprintf(w, "%s:\t%s\n", row[0], row[1])
+		}
+	}
+	return w.Flush()
+}

@@ -1,0 +1,210 @@
+package main
+
+import (
+	"encoding/json"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"os/exec"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// example is the input of a command.
+type example struct {
+	dir, line string
+	// unused are objects that nothing uses. Each is added to the directory, and to the file extended.
+	unused   []string
+	extended string
+	// readsOnlyNamed means that the command reads only the files that it is told to.
+	readsOnlyNamed bool
+}
+
+const (
+	unusedObject = "{apiVersion: v1, kind: Service, metadata: {name: unused}, spec: {ports: [{port: 80}]}}"
+	unusedKind   = "{apiVersion: example.com/v1, kind: Unused, metadata: {name: unused}}"
+	unusedPolicy = `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: {name: unused},
+  spec: {validations: [{expression: "object.metadata.name != ''"}], matchConstraints: {resourceRules: [
+    {operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [services]}]}}}`
+	unusedWebhook = `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration,
+  metadata: {name: unused}, webhooks: [{name: unused.example.com, sideEffects: None, admissionReviewVersions: [v1],
+    clientConfig: {url: "https://replicas.example.com/validate"}, matchConditions: [{name: never, expression: "false"}],
+    rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [services]}]}]}`
+)
+
+func examples() map[string]example {
+	const firstTest = "../../suites/policy/examples/first-test"
+	all := []string{unusedObject, unusedKind, unusedPolicy, unusedWebhook}
+	return map[string]example{
+		"preflight":   {dir: preflightExample, line: "preflight -n shop new", unused: all, extended: "shop.yaml"},
+		"policy test": {dir: firstTest, line: "policy test --inputs 1 new", unused: all, extended: "policy.yaml"},
+		"crd test": {
+			dir: "../../suites/policy/crd-example", line: "crd test --inputs 1 new", unused: all, extended: "crd.yaml",
+		},
+		"compare": {dir: firstTest, line: "compare --inputs 1 --bind old new", unused: all, extended: "policy.yaml"},
+		"webhook": {
+			dir: "../../suites/webhook/example", line: "webhook --inputs 1 --config new/gatehouse.yaml",
+			unused: all, extended: "manifests.yaml", readsOnlyNamed: true,
+		},
+	}
+}
+
+// files returns the files of the example by their paths.
+func (e example) files(t *testing.T) map[string]string {
+	files := map[string]string{}
+	check(t, fs.WalkDir(os.DirFS(e.dir), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			files[name] = readFile(t, path.Join(e.dir, name))
+		}
+		return err
+	}))
+	return files
+}
+
+// changes returns, by a description, the changed file of each mistake and of each addition.
+func (e example) changes(files map[string]string) map[string]map[string]string {
+	const separator = "\n---\n"
+	mistakes := map[string]string{"apiVersion: ": "apiVersion: wrong.", "metadata:": "metadate:"}
+	changes := map[string]map[string]string{}
+	for name, text := range files {
+		if path.Ext(name) != ".yaml" {
+			continue
+		}
+		changes[name+" is no YAML"] = map[string]string{name: "a: ["}
+		changes[name+" is a text"] = map[string]string{name: "nonsense"}
+		documents := strings.Split(text, separator)
+		for i, document := range documents {
+			for field, broken := range mistakes {
+				if strings.Contains(document, "\nkind: ") {
+					changed := slices.Clone(documents)
+					changed[i] = strings.Replace(document, field, broken, 1)
+					changes[fmt.Sprintf("object %d of %s has %s", i, name, broken)] = map[string]string{
+						name: strings.Join(changed, separator),
+					}
+				}
+			}
+		}
+	}
+	for i, object := range e.unused {
+		changes[fmt.Sprintf("object %d is appended", i)] = map[string]string{
+			e.extended: files[e.extended] + separator + object,
+		}
+		if !e.readsOnlyNamed {
+			changes[fmt.Sprintf("object %d is in a new file", i)] = map[string]string{"unused.yaml": object}
+		}
+	}
+	return changes
+}
+
+// account runs the command on changed files, and returns the keys of its findings and gaps, and the counts of
+// what it has checked. For an invalid input, it returns the error.
+func (e example) account(t *testing.T, files, changed map[string]string) (lines []string) {
+	c := newCheckout(t, nil)
+	for name, text := range files {
+		c.write(t, map[string]string{"old/" + name: text, "new/" + name: text})
+	}
+	for name, text := range changed {
+		c.write(t, map[string]string{"new/" + name: text})
+	}
+	output, err := c.command(t, e.line+" --output json").Output()
+	if exit, isExit := errors.AsType[*exec.ExitError](err); isExit && exit.ExitCode() == exitUsage {
+		return []string{string(exit.Stderr)}
+	}
+	report, readErr := reports.ReadJSON("the output", output)
+	if readErr != nil {
+		t.Fatalf("with the files %q: %v; %v", changed, err, readErr)
+	}
+	for _, f := range report.Findings {
+		if !strings.HasPrefix(f.Rule, "contract.time.") { // the machine can be slow
+			lines = append(lines, f.Key)
+		}
+	}
+	for _, gap := range report.Gaps {
+		for _, item := range gap.Items {
+			lines = append(lines, gap.Key+": "+item.String())
+		}
+	}
+	for _, tally := range report.Tallies() {
+		lines = append(lines, reports.Count(tally.Checked, tally.Kind))
+	}
+	return lines
+}
+
+// TestNoInputIsIgnored breaks each file and each object in the example of each command, and adds objects that
+// nothing uses. Each such run must have a new finding or gap, or another count of what was checked.
+func TestNoInputIsIgnored(t *testing.T) {
+	t.Parallel()
+	for command, e := range examples() {
+		t.Run(command, func(t *testing.T) {
+			t.Parallel()
+			if _, err := exec.LookPath("python3"); err != nil && command == "webhook" {
+				t.Skip("the example needs python3")
+			}
+			files := e.files(t)
+			before := e.account(t, files, nil)
+			changes := e.changes(files)
+			for _, name := range slices.Sorted(maps.Keys(changes)) {
+				after := e.account(t, files, changes[name])
+				if !slices.ContainsFunc(after, func(line string) bool { return !slices.Contains(before, line) }) {
+					t.Errorf("%s, but the report has nothing new: %q", name, after)
+				}
+			}
+		})
+	}
+}
+
+// TestSharedFlags checks that the flags for reports mean the same for all commands.
+func TestSharedFlags(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t, map[string]string{
+		"webhook.yaml": colorsManifest, "gatehouse.yaml": "{manifests: [webhook.yaml], url: 'https://127.0.0.1:9'}", "pod.yaml": "kind: [",
+		"a.yaml": plainObject, "old/policy.yaml": plainPolicy,
+		"new/policy.yaml": strings.Replace(plainPolicy, "true", "false", 1), "new/test.yaml": plainTable,
+	})
+	check(t, os.CopyFS(path.Join(c.dir, "crds"), os.DirFS("../../suites/policy/crd-example")))
+	c.write(t, map[string]string{"crds/valid/wrong.yaml": readFile(t, path.Join(c.dir, "crds/invalid/no-size.yaml"))})
+	for _, line := range []string{
+		"conformance --builtin " + writeFixtures(t, "- {name: one, set: {want: wrong}}\n"), "webhook --focus timeout-small",
+		"preflight a.yaml pod.yaml", "policy test new --inputs 0", "crd test crds --inputs 0", "compare old new --inputs 1",
+	} {
+		name, _, _ := strings.Cut(line, " ")
+		t.Run(name, func(t *testing.T) {
+			line := line + " --strict"
+			for format, decode := range map[string]func([]byte, any) error{
+				"json": json.Unmarshal, "sarif": json.Unmarshal, "junit --junit-flavor gitlab": xml.Unmarshal,
+			} {
+				command := c.command(t, line+" --output "+format)
+				output, _ := command.Output() // the status says it, too
+				if err := decode(output, &struct{}{}); err != nil ||
+					command.ProcessState.ExitCode() != exitNotConformant {
+					t.Errorf("--output %s: %s, %v:\n%s", format, command.ProcessState, err, output)
+				}
+			}
+			line += " --baseline " + name + ".baseline"
+			c.expect(t, line+" --write-baseline", 0, "accepted by the baseline")
+			c.expect(t, line+" --all --out out", 0, "ACCEPTED", "reports: out")
+		})
+	}
+}
+
+// TestKustomizationsThatAreNotBuilt checks that what only they have is a gap.
+func TestKustomizationsThatAreNotBuilt(t *testing.T) {
+	t.Parallel()
+	const kustomization = "resources: [a.yaml]"
+	c := newCheckout(t, map[string]string{
+		"apps/kustomization.yaml": kustomization, "apps/a.yaml": plainObject,
+		"apps/shop/kustomization.yaml": kustomization, "apps/shop/a.yaml": unusedObject,
+		"overlays/dev/kustomization.yaml": kustomization, "overlays/dev/a.yaml": plainObject,
+		"overlays/prod/kustomization.yaml": kustomization,
+		"overlays/prod/a.yaml":             strings.Replace(plainObject, "metadata:", "wrong: 1, metadata:", 1),
+	})
+	c.expect(t, "preflight apps", 0, "NOT CHECKED", "apps/shop/kustomization.yaml", "partial: ")
+	c.expect(t, "preflight --strict overlays", exitNotConformant, "overlays/prod")
+}

@@ -1,0 +1,111 @@
+package reports_test
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	gocmp "github.com/google/go-cmp/cmp"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+func writeBaseline(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "baseline.yaml")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// apply applies a baseline to a result. The run would have found all keys but "untried".
+func apply(t *testing.T, path string, isWritten bool, r reports.Result) reports.Report {
+	t.Helper()
+	baseline, err := reports.ReadBaseline(path, isWritten)
+	if err == nil {
+		err = baseline.Apply(&r, func(key string) bool { return key != "untried" })
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return reports.New(r)
+}
+
+func TestBaselineAccepts(t *testing.T) {
+	path := writeBaseline(t, `
+- {key: rule failure, reason: ticket 7, expires: 2026-03-01}
+- {key: rule warning, expires: 2026-02-28}
+- {key: gap webhook b}
+- {key: gone}
+- {key: untried}`)
+	report := apply(t, path, false, newResult(true, reports.LevelFailure, reports.LevelWarning))
+	var got []string
+	for _, f := range report.Findings {
+		got = append(got, fmt.Sprintf("%s %s, line %d: %s", f.Level, f.Key, f.Position.Line, f.Accepted))
+	}
+	want := []string{
+		"failure rule failure, line 0: ticket 7", "warning rule warning, line 0: ",
+		"note baseline.expired rule warning, line 3: ", "note baseline.unused gone, line 5: ",
+	}
+	if diff := gocmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+	if want := "passed: 1 of 2 webhooks checked, 1 warning, 2 accepted by the baseline"; report.Summary != want {
+		t.Errorf("got %q, want %q", report.Summary, want)
+	}
+}
+
+func TestBaselineIsWritten(t *testing.T) {
+	const before = "[{key: rule failure, reason: 'see: #7', expires: 2030-01-01}, {key: gone}, {key: untried}]"
+	path := writeBaseline(t, before)
+	result := func() reports.Result {
+		r := newResult(true, reports.LevelFailure, reports.LevelNote)
+		r.Add(reports.Rule{ID: "odd", Level: reports.LevelWarning}, reports.Finding{Key: "a: [b] #c"})
+		return r
+	}
+	interrupted := result()
+	interrupted.Error = "signal: interrupt"
+	apply(t, path, true, interrupted)
+	if data, _ := os.ReadFile(path); string(data) != before {
+		t.Errorf("an interrupted run has written\n%s", data)
+	}
+	written := apply(t, path, true, result())
+	data, _ := os.ReadFile(path)
+	const want = `- key: gap webhook b
+- key: "odd a: [b] #c"
+- key: rule failure
+  reason: "see: #7"
+  expires: 2030-01-01
+- key: untried
+`
+	if !strings.HasSuffix(string(data), "comments.\n"+want) {
+		t.Errorf("got\n%s\nwant\n%s", data, want)
+	}
+	if read := apply(t, path, false, result()); read.Verdict != reports.VerdictPassed ||
+		read.Summary != written.Summary {
+		t.Errorf("got %q while writing, and %q later", written.Summary, read.Summary)
+	}
+}
+
+func TestReadBaselineRejects(t *testing.T) {
+	for text, want := range map[string]string{
+		"PASSWORD=sesame":                 ":1:1: got a single value, want a list of entries",
+		"- {reason: x}":                   `"key" is missing`,
+		"- {key: a, until: 2030-01-01}":   `unknown field "until"`,
+		"- {key: a}\n- {key: a}":          ":2:9: key: line 1 has the same key",
+		"- {key: a, expires: 31.12.2030}": `expires: got "31.12.2030", want the last day`,
+	} {
+		_, err := reports.ReadBaseline(writeBaseline(t, text), false)
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "sesame") {
+			t.Errorf("%s: got %v, want %s", text, err, want)
+		}
+	}
+	if _, err := reports.ReadBaseline(filepath.Join(t.TempDir(), "absent"), false); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("an absent file: got %v", err)
+	}
+}

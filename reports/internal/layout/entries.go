@@ -1,0 +1,248 @@
+package layout
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// Entry is a finding, or a case that ended in an error, with all that formats show about it.
+type Entry struct {
+	// Finding has the effect and the advice of its rule, unless it has its own.
+	reports.Finding
+	// Label is FAIL, ERROR, WARN, NOTE or ACCEPTED.
+	Label string
+	// Fails says that the entry fails the run.
+	Fails bool
+	// Result is the case that shows the finding, or nil. Behaviors are those that it covers, each with
+	// its statement.
+	Result    *reports.Case
+	Behaviors []string
+	// Rerun is the command line that shows the finding again, or "".
+	Rerun string
+}
+
+// The labels of entries.
+const (
+	Failure  = "FAIL"
+	Error    = "ERROR"
+	Warning  = "WARN"
+	Note     = "NOTE"
+	Accepted = "ACCEPTED"
+)
+
+// Entries returns the entries of a report in the order of the labels. Those of a rule are together.
+func Entries(r reports.Report) []Entry {
+	statements := map[string]string{}
+	for _, b := range LedgerOf(r).Behaviors {
+		statements[b.ID] = b.Statement
+	}
+	cases := CasesByID(r)
+	var entries []Entry
+	add := func(f reports.Finding, label string) {
+		rule := r.Rule(f.Rule)
+		f.Effect, f.Change = cmp.Or(f.Effect, rule.Effect), cmp.Or(f.Change, rule.Change)
+		e := Entry{Finding: f, Label: label, Fails: r.Fails(f), Rerun: rerunCommand(r.Command, f.Focus)}
+		if c, hasCase := cases[f.Case]; hasCase && f.Item.Kind == reports.KindCase {
+			e.Result = &c
+			for _, id := range c.Behaviors {
+				e.Behaviors = append(e.Behaviors, strings.TrimSuffix(id+": "+statements[id], ": "))
+			}
+		}
+		entries = append(entries, e)
+	}
+	for _, f := range r.Findings {
+		add(f, labelOf(f))
+	}
+	for _, c := range r.Cases {
+		if c.Outcome == reports.Error {
+			add(c.Finding(), Error)
+		}
+	}
+	labels, first := []string{Failure, Error, Warning, Note, Accepted}, map[string]int{}
+	for i, e := range slices.Backward(entries) {
+		first[e.Rule] = i
+	}
+	slices.SortStableFunc(entries, func(a, b Entry) int {
+		return cmp.Or(slices.Index(labels, a.Label)-slices.Index(labels, b.Label), first[a.Rule]-first[b.Rule])
+	})
+	return entries
+}
+
+func labelOf(f reports.Finding) string {
+	switch {
+	case f.Accepted != "":
+		return Accepted
+	case f.Level == reports.LevelNote:
+		return Note
+	case f.Level == reports.LevelWarning:
+		return Warning
+	}
+	return Failure
+}
+
+// ByRule splits entries into those with the same label and rule.
+func ByRule(entries []Entry) (groups [][]Entry) {
+	for i, e := range entries {
+		if i == 0 || e.Label != entries[i-1].Label || e.Rule != entries[i-1].Rule {
+			groups = append(groups, nil)
+		}
+		groups[len(groups)-1] = append(groups[len(groups)-1], e)
+	}
+	return groups
+}
+
+// Heading returns the id of the rule, and what breaks it.
+func (e Entry) Heading() string {
+	if e.Item.Kind == reports.KindRule {
+		return Line(e.Rule)
+	}
+	return Line(e.Rule + " " + e.Item.Name)
+}
+
+// Place returns the position as file:line, with the file from which it was generated.
+func (e Entry) Place() string {
+	place := Position(e.Position.File, e.Position.Line)
+	if e.Source != "" {
+		place += " (" + e.Source + ")"
+	}
+	return Line(place)
+}
+
+// Located returns the message after its place.
+func (e Entry) Located() string {
+	return strings.TrimPrefix(e.Place()+": "+e.Message, ": ")
+}
+
+// OneLine returns what breaks the rule, and the message.
+func (e Entry) OneLine() string {
+	return Line(strings.TrimPrefix(cmp.Or(e.Item.Name, e.Place())+": "+e.Message, ": "))
+}
+
+// Proof returns the message and the evidence. It shortens each text to at most maxLines lines.
+func (e Entry) Proof(maxLines int) Text {
+	if e.Result != nil {
+		return append(Details(*e.Result, e.Behaviors), Steps(*e.Result)...)
+	}
+	var t Text
+	t.Add(Wrong, 0, "%s", e.Located())
+	for _, evidence := range e.Evidence {
+		t = append(t, EvidenceText(evidence, maxLines)...)
+	}
+	return t
+}
+
+// Advice returns the effect, and what to change.
+func (e Entry) Advice() Text {
+	var t Text
+	if e.Effect != "" {
+		t.Add(Plain, 0, "effect: %s", Line(e.Effect))
+	}
+	if e.Change != "" {
+		t.Add(Plain, 0, "change: %s", Line(e.Change))
+	}
+	return t
+}
+
+// Commands returns the command lines that show the entry again. Writers do not wrap them.
+func (e Entry) Commands() Text {
+	var t Text
+	if replay := e.Replay(); replay != "" {
+		t.Add(Faint, 0, "replay: %s", replay)
+	}
+	if e.Focus != "" && e.Rerun != "" {
+		t.Add(Faint, 0, "run it again: %s", e.Rerun)
+	}
+	return t
+}
+
+// Replay returns the command line that runs a saved finding again, or "".
+func (e Entry) Replay() string {
+	if e.Saved.Name == "" {
+		return ""
+	}
+	return "gatehouse replay " + shellQuote(Line(e.Saved.Dir()))
+}
+
+// AllLines is a value of maxLines for formats that are not read on one screen.
+const AllLines = 500
+
+// Text returns all about an entry.
+func (e Entry) Text() Text { return slices.Concat(e.Proof(AllLines), e.Advice(), e.Commands()) }
+
+// EvidenceText returns a piece of evidence. It shortens a text to at most maxLines lines.
+func EvidenceText(e reports.Evidence, maxLines int) Text {
+	var t Text
+	text := excerpt(e.Text, maxLines)
+	switch {
+	case e.Step != nil:
+		t.Add(Faint, 0, "%s", RequestLine(*e.Step))
+	case e.Difference != nil:
+		t = Difference(*e.Difference)
+	case !strings.Contains(text, "\n"):
+		t.Add(Faint, 0, "%s: %s", e.Title, text)
+	default:
+		t.Add(Faint, 0, "%s:", e.Title)
+		t.Add(Faint, 2, "%s", text)
+	}
+	return t
+}
+
+// excerpt returns the first and the last lines of a text, and cuts long lines. A stack trace of Go names
+// the place first, and one of Python last.
+func excerpt(text string, maxLines int) string {
+	const maxLength = 300
+	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
+	if omitted := len(lines) - maxLines; omitted > 1 {
+		first := maxLines - maxLines/3
+		lines = slices.Replace(lines, first, first+omitted, fmt.Sprintf("... %d lines", omitted))
+	}
+	for i, line := range lines {
+		if characters := []rune(line); len(characters) > maxLength && maxLines < AllLines {
+			lines[i] = string(characters[:maxLength]) + " ..."
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+func rerunCommand(command []string, focus string) string {
+	words := slices.Clone(command)
+	if focus != "" && len(words) > 0 {
+		words = append(words, "--focus", focus)
+	}
+	for i, word := range words {
+		words[i] = shellQuote(Line(word))
+	}
+	return strings.Join(words, " ")
+}
+
+// plainWord matches what a POSIX shell leaves as it is.
+var plainWord = regexp.MustCompile(`^[\w./:=@%+,-]+$`)
+
+func shellQuote(s string) string {
+	if plainWord.MatchString(s) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}
+
+// Requests returns the requests that show an entry.
+func (e Entry) Requests() []reports.Step {
+	if e.Result != nil {
+		return e.Result.Transcript
+	}
+	var steps []reports.Step
+	for _, evidence := range e.Evidence {
+		if evidence.Step != nil {
+			steps = append(steps, *evidence.Step)
+		}
+	}
+	return steps
+}
+
+// BundleReadme is the file that explains a saved finding.
+const BundleReadme = "README.md"

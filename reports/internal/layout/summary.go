@@ -1,0 +1,100 @@
+package layout
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// GapGroup has the items that were not checked for the same reason.
+type GapGroup struct {
+	Reason, Remedy, Accepted string
+	Items                    []reports.Item
+	Keys                     []string
+}
+
+// GapGroups returns the gaps of a report by their reasons.
+func GapGroups(r reports.Report) []GapGroup {
+	var groups []GapGroup
+	index := map[[3]string]int{}
+	for _, gap := range r.Gaps {
+		id := [...]string{Line(gap.Reason), Line(gap.Remedy), Line(gap.Accepted)}
+		if _, isKnown := index[id]; !isKnown {
+			index[id] = len(groups)
+			groups = append(groups, GapGroup{Reason: id[0], Remedy: id[1], Accepted: id[2]})
+		}
+		g := &groups[index[id]]
+		g.Items, g.Keys = append(g.Items, gap.Items...), append(g.Keys, Line(gap.Key))
+	}
+	return groups
+}
+
+// Heading names at most limit items, such as "2 webhooks: a.example.com, b.example.com".
+func (g GapGroup) Heading(limit int) string {
+	if len(g.Items) == 1 {
+		return Line(g.Items[0].String())
+	}
+	var names []string
+	for _, item := range g.Items {
+		names = append(names, Line(item.Name))
+	}
+	return countsOf(reports.Result{Checked: g.Items}) + ": " + reports.Some(names, limit)
+}
+
+// countsOf returns how many items of each kind were checked.
+func countsOf(r reports.Result) string {
+	var counts []string
+	for _, t := range r.Tallies() {
+		if t.Checked > 0 {
+			counts = append(counts, reports.Count(t.Checked, t.Kind))
+		}
+	}
+	return Line(strings.Join(counts, ", "))
+}
+
+// Effort says how much was tried, and in its last line what was checked, on which server, and how long
+// that took.
+func Effort(r reports.Report) (lines []string) {
+	statistics := slices.Clone(r.Statistics)
+	if covered, all := reports.Covered(r.Coverage); all > 0 {
+		statistics = append(statistics, fmt.Sprintf("%d of %s covered", covered, reports.Count(all, "expression outcome")))
+	}
+	if len(statistics) > 0 {
+		lines = append(lines, Line(strings.Join(statistics, "; ")))
+	}
+	took := r.End.Sub(r.Start).Round(100 * time.Millisecond).Seconds()
+	return append(lines, Line(fmt.Sprintf("checked %s in %.1fs on %s %s", cmp.Or(countsOf(r.Result), "nothing"), took,
+		ServerName(r.Target), r.Target.Server)))
+}
+
+// Meaning says in one sentence what a verdict means for the reader.
+func Meaning(v reports.Verdict) string {
+	switch v {
+	case reports.VerdictConformant:
+		return "Admission on this API server works as documented."
+	case reports.VerdictNotConformant:
+		return "Admission on this API server differs from what is documented."
+	case reports.VerdictPassed:
+		return "Nothing has failed, and nothing is left to check, except for what a baseline accepts."
+	case reports.VerdictPartial:
+		return "Nothing has failed, but not everything was checked."
+	case reports.VerdictFailed:
+		return "Something has to be changed, or accepted in a baseline."
+	}
+	return "This run gives no answer: it did not end, its environment failed, or it checked nothing."
+}
+
+// ServerName returns the name and version of a target.
+func ServerName(t reports.TargetInfo) string { return Line(t.Name + " " + t.VersionText()) }
+
+// LedgerOf returns the ledger of a report, which is empty if it has none.
+func LedgerOf(r reports.Report) *reports.Ledger { return cmp.Or(r.Ledger, &reports.Ledger{}) }
+
+// HasSection reports whether a report has a section with the items of this kind.
+func HasSection(item reports.Item) bool {
+	return item.Kind == reports.KindCase || item.Kind == reports.KindBehavior
+}

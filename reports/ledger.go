@@ -1,0 +1,337 @@
+package reports
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+)
+
+// Ledger has the verdicts on the behaviors of an API server. They follow from the cases.
+type Ledger struct {
+	// Total are the counts over all areas.
+	Total Counts `json:"total"`
+	// Areas are the areas, in the order of the ledger, with their counts.
+	Areas []Area `json:"areas"`
+	// Levels counts the behaviors by kind and level.
+	Levels []LevelCounts `json:"levels"`
+	// Behaviors are the behaviors, in the order of the ledger, with their verdicts.
+	Behaviors []Behavior `json:"behaviors"`
+}
+
+// Area is an area of the ledger with the counts of its behaviors and cases.
+type Area struct {
+	format.Area
+	Counts
+}
+
+// Behavior is a behavior of the ledger with its verdict. It does not include the ledger's notes for
+// authors.
+type Behavior struct {
+	format.Behavior
+	// Verdict says whether the behavior held.
+	Verdict BehaviorVerdict `json:"verdict"`
+	// Reason says why the behavior is unproven or not applicable.
+	Reason string `json:"reason,omitempty"`
+	// Cases are the ids of the cases that cover the behavior.
+	Cases []string `json:"cases"`
+}
+
+// Counts are the numbers of cases and behaviors in a report or in one of its areas.
+type Counts struct {
+	// CaseCounts count the cases by outcome.
+	CaseCounts CaseCounts `json:"caseCounts"`
+	// BehaviorCounts count the behaviors by verdict.
+	BehaviorCounts BehaviorCounts `json:"behaviorCounts"`
+}
+
+// CaseCounts count cases by outcome.
+type CaseCounts struct {
+	// Pass counts the cases that passed.
+	Pass int `json:"pass"`
+	// Fail counts the cases that failed.
+	Fail int `json:"fail"`
+	// NotRun counts the cases that were not run.
+	NotRun int `json:"notRun"`
+	// Error counts the cases that ended in an error.
+	Error int `json:"error"`
+}
+
+// Executed returns the number of cases that passed or failed.
+func (c CaseCounts) Executed() int { return c.Pass + c.Fail }
+
+// All returns the number of cases.
+func (c CaseCounts) All() int { return c.Executed() + c.NotRun + c.Error }
+
+// Add counts a case with the given outcome.
+func (c *CaseCounts) Add(o Outcome) {
+	switch o {
+	case Pass:
+		c.Pass++
+	case Fail:
+		c.Fail++
+	case NotRun:
+		c.NotRun++
+	case Error:
+		c.Error++
+	}
+}
+
+// BehaviorCounts count behaviors by verdict.
+type BehaviorCounts struct {
+	// Held counts the behaviors that held.
+	Held int `json:"held"`
+	// Failed counts the behaviors that failed.
+	Failed int `json:"failed"`
+	// Unproven counts the behaviors that are neither proved nor disproved.
+	Unproven int `json:"unproven"`
+	// NotApplicable counts the behaviors that the target is not expected to have.
+	NotApplicable int `json:"notApplicable"`
+}
+
+// Applicable returns the number of behaviors that the target is expected to have.
+func (c BehaviorCounts) Applicable() int { return c.Held + c.Failed + c.Unproven }
+
+// All returns the number of behaviors.
+func (c BehaviorCounts) All() int { return c.Applicable() + c.NotApplicable }
+
+func (c *BehaviorCounts) add(v BehaviorVerdict) {
+	switch v {
+	case Held:
+		c.Held++
+	case Failed:
+		c.Failed++
+	case Unproven:
+		c.Unproven++
+	case NotApplicable:
+		c.NotApplicable++
+	}
+}
+
+// LevelCounts count the behaviors of one kind and level.
+type LevelCounts struct {
+	// Kind says whether the behaviors are documented or observed.
+	Kind format.Kind `json:"kind"`
+	// Level says whether servers must, should or may have the behaviors.
+	Level format.Level `json:"level"`
+	BehaviorCounts
+}
+
+// BehaviorVerdict says whether a behavior held, according to the cases that cover it.
+type BehaviorVerdict string
+
+const (
+	// Held: at least one case passed and none failed.
+	Held BehaviorVerdict = "held"
+	// Failed: a case failed, even if the baseline accepts that.
+	Failed BehaviorVerdict = "failed"
+	// Unproven: no case passed or failed.
+	Unproven BehaviorVerdict = "unproven"
+	// NotApplicable: the target is not expected to have the behavior, because of its version.
+	NotApplicable BehaviorVerdict = "not-applicable"
+)
+
+// Values returns all verdicts on a behavior.
+func (BehaviorVerdict) Values() []string {
+	return []string{string(Held), string(Failed), string(Unproven), string(NotApplicable)}
+}
+
+// AddLedger adds the verdicts on the behaviors that the cases of the result cover. A behavior is checked
+// if one of its cases has run. Otherwise, it is a gap if it has the level must, and else a note.
+func (r *Result) AddLedger(ledger *format.Ledger) {
+	r.Error = cmp.Or(r.Error, contradiction(ledger, r.Cases))
+	r.Ledger = newLedger(ledger, r.Target, r.Cases)
+	deselected, applicable := sets.New[string](), sets.New[string]()
+	for _, c := range r.Cases {
+		if c.Cause == CauseDeselected {
+			deselected.Insert(c.ID)
+		} else if c.Cause != CauseVersion {
+			applicable.Insert(c.ID)
+		}
+		if c.Cause == CauseVersion || c.Cause == CauseTarget {
+			r.Add(notRunRule(), Finding{Key: c.ID, Item: c.Item(), Position: c.Item().Position, Message: c.NotRunReason()})
+		}
+	}
+	var list Checklist
+	for _, b := range r.Ledger.Behaviors {
+		item := Item{Kind: KindBehavior, Name: b.ID}
+		isLeftOut := r.Selection.Partial() && !applicable.HasAny(b.Cases...)
+		mayBeInOtherShard := r.Selection.Shard != "" && deselected.HasAny(b.Cases...)
+		switch {
+		case b.Verdict == Held || b.Verdict == Failed:
+			list.Check(item)
+		case b.Verdict == NotApplicable || isLeftOut || mayBeInOtherShard:
+		case b.Level == format.Must:
+			list.Add(item, Gap{Reason: b.Reason})
+		default:
+			r.Add(optionalRule(), Finding{Key: b.ID, Item: item, Message: b.Reason})
+		}
+	}
+	r.AddChecklist(&list)
+}
+
+// redoLedger replaces what AddLedger has added to the parts of a merged result.
+func (r *Result) redoLedger() {
+	accepted := map[string]string{}
+	for _, gap := range r.Gaps {
+		accepted[gap.Key] = cmp.Or(accepted[gap.Key], gap.Accepted)
+	}
+	r.Checked, r.Gaps = nil, nil
+	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool {
+		return f.Rule == notRunRule().ID || f.Rule == optionalRule().ID
+	})
+	r.Rules = slices.DeleteFunc(r.Rules, func(rule Rule) bool { return rule == notRunRule() || rule == optionalRule() })
+	for i, c := range r.Cases {
+		if c.Cause == CauseDeselected {
+			r.Cases[i].Reason = "not selected by " + r.Selection.String()
+		}
+	}
+	order := func(f Finding) int {
+		return slices.IndexFunc(r.Cases, func(c Case) bool { return c.ID == f.Item.Name })
+	}
+	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return order(a) - order(b) })
+	r.AddLedger(r.Ledger.source())
+	for i, gap := range r.Gaps {
+		r.Gaps[i].Accepted = accepted[gap.Key]
+	}
+}
+
+// contradiction returns a reason for which no verdict on a behavior is reliable, or "".
+func contradiction(ledger *format.Ledger, cases []Case) string {
+	behaviors, ids := sets.New[string](), sets.New[string]()
+	for _, b := range ledger.Behaviors {
+		if behaviors.Has(b.ID) {
+			return "behavior " + b.ID + " is in the ledger twice"
+		}
+		behaviors.Insert(b.ID)
+	}
+	for _, c := range cases {
+		switch {
+		case ids.Has(c.ID):
+			return "case " + c.ID + " has two results"
+		case !slices.Contains(c.Outcome.Values(), string(c.Outcome)):
+			return fmt.Sprintf("case %s has the unknown outcome %q", c.ID, c.Outcome)
+		case !behaviors.HasAll(c.Behaviors...):
+			return "case " + c.ID + " covers a behavior that is not in the ledger"
+		}
+		ids.Insert(c.ID)
+	}
+	return ""
+}
+
+func newLedger(source *format.Ledger, target TargetInfo, cases []Case) *Ledger {
+	l := &Ledger{Areas: []Area{}, Behaviors: behaviorsOf(source, target, cases)}
+	index := map[string]int{}
+	countsOf := func(area format.Area) *Counts {
+		if _, isKnown := index[area.ID]; !isKnown {
+			index[area.ID] = len(l.Areas)
+			l.Areas = append(l.Areas, Area{Area: area})
+		}
+		return &l.Areas[index[area.ID]].Counts
+	}
+	for _, area := range source.Areas {
+		countsOf(area)
+	}
+	for _, b := range l.Behaviors {
+		countsOf(format.Area{ID: b.Area}).BehaviorCounts.add(b.Verdict)
+		l.Total.BehaviorCounts.add(b.Verdict)
+	}
+	for _, c := range cases {
+		countsOf(format.Area{ID: c.Area}).CaseCounts.Add(c.Outcome)
+		l.Total.CaseCounts.Add(c.Outcome)
+	}
+	l.Levels = levelsOf(l.Behaviors)
+	return l
+}
+
+// source returns the ledger without verdicts and counts.
+func (l *Ledger) source() *format.Ledger {
+	source := &format.Ledger{}
+	for _, b := range l.Behaviors {
+		source.Behaviors = append(source.Behaviors, b.Behavior)
+	}
+	for _, a := range l.Areas {
+		source.Areas = append(source.Areas, a.Area)
+	}
+	return source
+}
+
+// behaviorsOf returns the behaviors of the ledger with their verdicts.
+func behaviorsOf(ledger *format.Ledger, target TargetInfo, results []Case) []Behavior {
+	covering := map[string][]Case{}
+	for _, r := range results {
+		for _, id := range r.Behaviors {
+			covering[id] = append(covering[id], r)
+		}
+	}
+	behaviors := make([]Behavior, len(ledger.Behaviors))
+	for i, entry := range ledger.Behaviors {
+		entry.Notes, entry.Position = "", format.Position{}
+		b := Behavior{Behavior: entry, Cases: []string{}}
+		for _, r := range covering[b.ID] {
+			b.Cases = append(b.Cases, r.ID)
+		}
+		b.Verdict, b.Reason = behaviorVerdict(covering[b.ID])
+		if excluded := exclusion(entry, target); b.Verdict == Unproven && excluded != "" {
+			b.Verdict, b.Reason = NotApplicable, excluded
+		}
+		behaviors[i] = b
+	}
+	return behaviors
+}
+
+// behaviorVerdict returns the verdict on a behavior from the results of the cases that cover it. If
+// the behavior is unproven or not applicable, it also returns the reason.
+func behaviorVerdict(covering []Case) (BehaviorVerdict, string) {
+	count := CaseCounts{}
+	var notRun *Case // for another reason than the version; a selected one, if possible
+	for i, r := range covering {
+		count.Add(r.Outcome)
+		if r.Outcome == NotRun && r.Cause != CauseVersion && (notRun == nil || notRun.Cause == CauseDeselected) {
+			notRun = &covering[i]
+		}
+	}
+	switch {
+	case len(covering) == 0:
+		return Unproven, "it has no case"
+	case count.Fail > 0:
+		return Failed, ""
+	case count.Pass > 0:
+		return Held, ""
+	case count.Error > 0:
+		return Unproven, "a case ended in an error"
+	case notRun != nil:
+		return Unproven, notRun.NotRunReason()
+	default:
+		return NotApplicable, covering[0].NotRunReason()
+	}
+}
+
+// exclusion returns the reason why a behavior does not apply to the target, or "" if it applies.
+func exclusion(b format.Behavior, target TargetInfo) string {
+	if release, err := target.Release(); err == nil && !b.Versions().Contains(release) {
+		return "only in " + b.Versions().String()
+	}
+	return ""
+}
+
+// levelsOf returns a row for every kind and level, even if it is empty, so that all reports have
+// the same rows.
+func levelsOf(behaviors []Behavior) []LevelCounts {
+	var rows []LevelCounts
+	for _, kind := range []format.Kind{format.Documented, format.Observed} {
+		for _, level := range []format.Level{format.Must, format.Should, format.May} {
+			row := LevelCounts{Kind: kind, Level: level}
+			for _, b := range behaviors {
+				if b.Kind == kind && b.Level == level {
+					row.add(b.Verdict)
+				}
+			}
+			rows = append(rows, row)
+		}
+	}
+	return rows
+}

@@ -1,0 +1,102 @@
+package reports
+
+// Rules returns the rules that all commands share.
+func Rules() []Rule {
+	return []Rule{
+		caseRule(), wordingRule(), retryRule(), stepsRule(), notRunRule(), optionalRule(),
+		GapRule(), ValidRule(), UnusedRule(), expiredRule(), staleRule(),
+	}
+}
+
+const (
+	tablesSource  = "fixtures/README.md"
+	reportsSource = "reports/README.md"
+)
+
+func caseRule() Rule {
+	return Rule{
+		ID: "case", Level: LevelFailure, Source: tablesSource,
+		Statement: "Each request of a case has the result that the case expects.",
+	}
+}
+
+func wordingRule() Rule {
+	return Rule{
+		ID: "case.wording", Level: LevelNote, Source: reportsSource,
+		Statement: "Messages are worded as in the newest Kubernetes.",
+		Effect:    "Kubernetes does not promise these texts, so they fail only with --exact.",
+	}
+}
+
+func retryRule() Rule {
+	return Rule{
+		ID: "case.retried", Level: LevelNote, Source: reportsSource,
+		Statement: "A case runs without an error of the environment, such as a lost connection.",
+	}
+}
+
+func stepsRule() Rule {
+	return Rule{
+		ID: "case.steps", Level: LevelNote, Source: tablesSource,
+		Statement: "The API server can run all steps of a case.",
+	}
+}
+
+func notRunRule() Rule {
+	return Rule{
+		ID: "case.not-run", Level: LevelNote, Source: tablesSource,
+		Statement: "The API server can run all conformance cases.",
+		Effect:    "A required behavior for which no case has run is a gap.",
+	}
+}
+
+func optionalRule() Rule {
+	return Rule{
+		ID: "behavior.unproven", Level: LevelNote, Source: reportsSource,
+		Statement: "A case has run for each behavior with the level should or may.",
+		Effect:    "An API server is conformant without these behaviors.",
+	}
+}
+
+// GapRule returns the rule for formats that need one for a gap.
+func GapRule() Rule {
+	return Rule{
+		ID: "gap", Level: LevelWarning, Source: reportsSource,
+		Statement: "Everything that the command gets is checked.",
+		Effect:    "The verdict is partial, and with --strict the run fails.",
+		Change:    "Follow the advice of the gap, or accept it in a baseline.",
+	}
+}
+
+// ValidRule returns the rule that a manifest breaks if it cannot be read or installed.
+func ValidRule() Rule {
+	return Rule{
+		ID: "input.valid", Level: LevelFailure, Source: reportsSource,
+		Statement: "Each manifest and each kustomization can be read, and the API server accepts what it needs.",
+		Effect:    "It cannot be installed in a cluster.",
+	}
+}
+
+// UnusedRule returns the rule for the parts of the input that are of no concern to a command.
+func UnusedRule() Rule {
+	return Rule{
+		ID: "input.unused", Level: LevelNote, Source: reportsSource,
+		Statement: "The command has a use for each file and each object that it reads.",
+	}
+}
+
+func expiredRule() Rule {
+	return Rule{
+		ID: "baseline.expired", Level: LevelNote, Source: reportsSource,
+		Statement: "No entry of the baseline has expired.",
+		Change:    "Fix the cause, or set a later date.",
+	}
+}
+
+func staleRule() Rule {
+	return Rule{
+		ID: "baseline.unused", Level: LevelNote, Source: reportsSource,
+		Statement: "Each entry of the baseline accepts a finding or a gap.",
+		Change:    "Remove the entry, or run the command with --write-baseline.",
+	}
+}

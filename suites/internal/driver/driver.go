@@ -1,0 +1,141 @@
+// Package driver has the course that all commands take: read the input, say that the run has begun, run,
+// apply the baseline, save the findings, and give the verdict. Call [Run].
+package driver
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"time"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// Options are those that the options of all suites have.
+type Options struct {
+	// Name, Subject, Unit, Selection, Strict and Command are copied to the result.
+	Name, Subject string
+	Unit          reports.ItemKind
+	Selection     reports.Selection
+	Strict        bool
+	Command       []string
+	// Target is the name of the API server.
+	Target string
+
+	Baseline      string
+	WriteBaseline bool
+	OnStart       func(unfinished reports.Report) error
+}
+
+// Job is what distinguishes the commands.
+type Job struct {
+	// Read, if not nil, reads the input. Its error is a mistake of the user, or a *manifest.InvalidError.
+	Read func(*reports.Baseline) error
+	// Run makes the requests. It adds to the result all that it has found, also if it returns an error.
+	Run func(context.Context, *reports.Result) error
+	// WouldFind reports whether the run would have found a key of the baseline. By default, it would
+	// unless it is a selection.
+	WouldFind func(r reports.Result, key string) bool
+	// Save, if not nil, saves the findings for gatehouse replay.
+	Save func(*reports.Result) error
+}
+
+// Run runs a job and returns its report. A manifest that is invalid is a failure in the report. For
+// another mistake in the input, Run returns a *reports.InputError. Any other error means that the
+// environment failed or that ctx is done; if OnStart was called, the report has the findings so far.
+func Run(ctx context.Context, o Options, job Job) (reports.Report, error) {
+	result := begin(o)
+	baseline, baselineErr := reports.ReadBaseline(o.Baseline, o.WriteBaseline)
+	var err error
+	if job.Read != nil {
+		err = job.Read(baseline)
+	}
+	invalid, err := manifest.Extract[*manifest.InvalidError](err)
+	if err := errors.Join(err, baselineErr); err != nil {
+		return reports.Report{}, &reports.InputError{Err: err}
+	}
+	if o.OnStart != nil {
+		if err := o.OnStart(reports.New(result)); err != nil {
+			return reports.Report{}, err
+		}
+	}
+	result.Error = ""
+	if len(invalid) == 0 {
+		invalid, err = manifest.Extract[*manifest.InvalidError](job.Run(ctx, &result))
+	}
+	AddInvalid(&result, invalid...)
+	if ctx.Err() != nil { // errors of requests do not have the cause
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		result.Error = err.Error()
+	}
+	wouldFind := func(key string) bool { return !o.Selection.Partial() }
+	if job.WouldFind != nil {
+		wouldFind = func(key string) bool { return job.WouldFind(result, key) }
+	}
+	err = errors.Join(err, baseline.Apply(&result, wouldFind))
+	result.End = time.Now()
+	if job.Save != nil {
+		err = errors.Join(err, job.Save(&result))
+	}
+	if err != nil {
+		result.Error = err.Error()
+	}
+	return reports.New(result), err
+}
+
+// begin returns the result of a run that starts now, and has not ended.
+func begin(o Options) reports.Result {
+	now := time.Now()
+	r := reports.Result{
+		Name: o.Name, Subject: o.Subject, Unit: o.Unit, Selection: o.Selection, Strict: o.Strict, Command: o.Command,
+		Target: reports.TargetInfo{Name: o.Target}, Start: now, End: now, Error: reports.NotEnded,
+	}
+	if info, ok := debug.ReadBuildInfo(); ok {
+		r.Suite = info.Main.Version
+	}
+	return r
+}
+
+// AddInvalid adds a failure for each manifest that cannot be read or installed, unless the result has it.
+func AddInvalid(r *reports.Result, all ...*manifest.InvalidError) {
+	for _, invalid := range all {
+		f := reports.Finding{
+			Key: invalid.Position.File + " " + invalid.Object, Position: invalid.Position, Message: invalid.Err.Error(),
+			Item: reports.Item{Kind: reports.KindObject, Name: invalid.Object},
+		}
+		if invalid.Object == "" {
+			f.Item = FileItem(invalid.Position.File)
+		}
+		isSame := func(other reports.Finding) bool { return other.Position == f.Position && other.Message == f.Message }
+		if !slices.ContainsFunc(r.Findings, isSame) {
+			r.Add(reports.ValidRule(), f)
+		}
+	}
+}
+
+// FileItem returns the item for a file.
+func FileItem(path string) reports.Item {
+	path = filepath.ToSlash(path)
+	return reports.Item{Kind: reports.KindFile, Name: path, Position: manifest.Position{File: path}}
+}
+
+// AddUnused adds a note on a part of the input for which the command has no use.
+func AddUnused(r *reports.Result, item reports.Item, reason string) {
+	r.Add(reports.UnusedRule(), reports.Finding{Key: item.String(), Item: item, Position: item.Position, Message: reason})
+}
+
+// ListSkipped puts files on a list that were not read.
+func ListSkipped(list *reports.Checklist, all ...*manifest.SkippedError) {
+	for _, skipped := range all {
+		gap := reports.Gap{Reason: skipped.Reason, Remedy: skipped.Remedy}
+		if skipped.Group != "" {
+			gap.Key = FileItem(skipped.Group).String()
+		}
+		list.Skip(FileItem(skipped.Path), gap)
+	}
+}

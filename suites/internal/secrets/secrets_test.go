@@ -1,0 +1,63 @@
+package secrets
+
+import (
+	"encoding/base64"
+	"regexp"
+	"strings"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+func TestBody(t *testing.T) {
+	const (
+		data    = `"data":{"a":"c2VzYW1l"}`
+		applied = `"metadata":{"annotations":{"applied":"{\"kind\":\"Secret\",\"stringData\":{\"a\":\"sesame\"}}"}}`
+		invalid = `Invalid value: \"map[a:sesame]\": not a string`
+	)
+	patch := base64.StdEncoding.EncodeToString([]byte(`[{"op":"add","path":"/stringData/a","value":"sesame"}]`))
+	for name, tt := range map[string]struct {
+		body     string
+		isSecret bool
+		keeps    string
+	}{
+		"a list":        {body: `{"kind":"SecretList","items":[{"metadata":{"name":"db"},` + data + `}]}`, keeps: `"db"`},
+		"a review":      {body: `{"request":{"kind":{"kind":"Secret","version":"v1"},"object":{"kind":"Secret",` + data + `}}}`, keeps: `"v1"`},
+		"an annotation": {body: `{"kind":"Secret",` + applied + `}`, keeps: "applied"},
+		"a typo":        {body: `{"kind":"Secret","metadata":{},"stringdata":{"a":"sesame"}}`, keeps: "stringdata"},
+		"a merge patch": {body: `{` + data + `}`, isSecret: true, keeps: `"a"`},
+		"a JSON patch":  {body: `[{"op":"add","path":"/data/a","value":"c2VzYW1l"}]`, isSecret: true, keeps: "/data/a"},
+		"an answer":     {body: `{"response":{"uid":"u","patch":"` + patch + `"}}`, isSecret: true, keeps: `"u"`},
+		"an error": {
+			body: `{"kind":"Status","message":"patch: ` + invalid + `","details":{"causes":[` +
+				`{"reason":"FieldValueInvalid","field":"patch","message":"` + invalid + `"}]}}`,
+			isSecret: true, keeps: "patch: Invalid value: not a string",
+		},
+	} {
+		got := Hider{}.Body(tt.body, tt.isSecret)
+		if regexp.MustCompile("c2VzYW1l|sesame|"+patch).MatchString(got) || !strings.Contains(got, tt.keeps) {
+			t.Errorf("%s: got %s, want no value, but %s", name, got, tt.keeps)
+		}
+	}
+}
+
+func TestHide(t *testing.T) {
+	h := NewHider(map[string]any{"kind": "Secret", "data": map[string]any{"a": "cG9zdGdyZXM=", "b": "/w=="},
+		"stringData": map[string]any{"pin": int64(8374), "short": "no", "lines": "first \"line\"\nsecond line"}})
+	for text, want := range map[string]string{
+		"user postgres, cG9zdGdyZXM=":   "user [hidden], [hidden]",
+		"pin 8374, port 18374":          "pin [hidden], port 18374",
+		"no way":                        "no way",
+		`"first \"line\"\nsecond line"`: `"[hidden]\n[hidden]"`,
+	} {
+		if got := h.Hide(text); got != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+	// The API server quotes only the object of the request.
+	cause := metav1.StatusCause{Type: metav1.CauseTypeFieldValueNotFound, Message: `Not found: "postgres-data"`}
+	status := metav1.Status{Message: cause.Message, Details: &metav1.StatusDetails{Causes: []metav1.StatusCause{cause}}}
+	if got := h.Status(status, false).Message; got != cause.Message {
+		t.Errorf("the message about a pod is %s", got)
+	}
+}

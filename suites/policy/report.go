@@ -1,0 +1,218 @@
+package policy
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
+)
+
+// This file turns what a run has found into a result.
+
+const readme = "suites/policy/README.md"
+
+func coverageRule() reports.Rule {
+	return reports.Rule{
+		ID: "policy.coverage", Level: reports.LevelNote, Source: readme,
+		Statement: "Each expression is true for one case, and false for another.",
+		Change:    "Add a case for the result that is missing.",
+	}
+}
+
+func minimumRule() reports.Rule {
+	return reports.Rule{
+		ID: "policy.coverage-min", Level: reports.LevelFailure, Source: readme,
+		Statement: "The cases cover as many outcomes of expressions as --coverage-min requires.",
+		Change:    "Add cases. --all lists the outcomes that are missing.",
+	}
+}
+
+// The kinds of the items that only these tests have.
+const (
+	kindTable      reports.ItemKind = "table"
+	kindPolicy     reports.ItemKind = "policy"
+	kindDefinition reports.ItemKind = "definition"
+	kindManifest   reports.ItemKind = "other manifest"
+)
+
+// tested returns the policies or the definitions that the user has given.
+func (j *job) tested() []*format.Manifest {
+	return slices.DeleteFunc(underTest(j.set.Manifests, j.Definitions), isPatch)
+}
+
+func manifestItem(m *format.Manifest) reports.Item {
+	switch {
+	case m.IsPolicy():
+		return reports.Item{Kind: kindPolicy, Name: m.Name(), Position: m.Position}
+	case m.IsDefinition():
+		return reports.Item{Kind: kindDefinition, Name: m.Name(), Position: m.Position}
+	}
+	return reports.Item{Kind: kindManifest, Name: m.Kind().Kind + " " + m.Name(), Position: m.Position}
+}
+
+// report adds the cases, the findings and the checklist to a result. isComplete says whether the run has ended.
+func (r *run) report(result *reports.Result, isComplete bool) {
+	result.Target = r.info
+	driver.AddInvalid(result, r.invalid...)
+	result.AddCases(runner.AllResults(r.set.Cases, casesOf(r.selected), r.results, result.Selection, "the run has ended early"))
+	for _, c := range result.Cases {
+		result.Explanations = append(result.Explanations, r.explanations[c.ID]...)
+	}
+	var list reports.Checklist
+	list.AddCases(result.Cases)
+	r.listTables(&list)
+	r.listTested(&list)
+	r.addWarnings(result, &list)
+	if r.Focus == "" {
+		r.listOthers(result, &list)
+	}
+	result.AddChecklist(&list)
+	if r.Target.Name == target.FakeAPI {
+		result.Coverage = r.coverage.Policies()
+	}
+	if isComplete && r.Focus == "" { // a selection of cases does not evaluate all expressions
+		r.addCoverage(result)
+	}
+}
+
+// hasRun reports whether a case has passed or failed.
+func (r *run) hasRun(c *format.LoadedCase) bool {
+	return r.results[c.ID].Outcome == reports.Pass || r.results[c.ID].Outcome == reports.Fail
+}
+
+func (r *run) listTables(list *reports.Checklist) {
+	for _, table := range r.set.Tables {
+		item := reports.Item{Kind: kindTable, Name: table.Path, Position: format.Position{File: table.Path}}
+		if slices.ContainsFunc(table.Cases, r.hasRun) {
+			list.Check(item)
+		} else if r.Focus == "" {
+			list.Add(item, reports.Gap{Reason: "no case of the table has run"})
+		}
+	}
+}
+
+// listTested lists the policies or the definitions, and the webhooks that were not called.
+func (r *run) listTested(list *reports.Checklist) {
+	const seeWebhook = "Check it with gatehouse webhook, and accept the gap in a baseline."
+	for _, m := range r.tested() {
+		item := manifestItem(m)
+		item.Requests = r.applied[m]
+		isInvalid := slices.ContainsFunc(r.invalid, func(e *manifest.InvalidError) bool {
+			return e.Position == m.Position
+		})
+		switch {
+		case item.Requests > 0 || isInvalid:
+			list.Check(item)
+		case r.Focus != "":
+		case r.Target.Name != target.FakeAPI:
+			list.Add(item, reports.Gap{
+				Key: "decisions", Reason: "this API server does not record what applies to a request",
+				Remedy: "Run the tests with --target fakeapi too, which also generates requests.",
+			})
+		default:
+			list.Add(item, reports.Gap{
+				Reason: "it has not applied to the request of any case",
+				Remedy: fmt.Sprintf("Add a case that it matches. gatehouse %s init writes a first table.", r.command()),
+			})
+		}
+		if item.Requests > 0 && server.HasConversionWebhook(m) {
+			conversion := reports.Item{Kind: reports.KindWebhook, Name: m.Name() + " (conversion)", Position: m.Position}
+			list.Add(conversion, reports.Gap{Reason: "the versions are tested without conversion", Remedy: seeWebhook})
+		}
+	}
+	for _, name := range sets.List(r.uncalled) {
+		list.Add(reports.Item{Kind: reports.KindWebhook, Name: name},
+			reports.Gap{Reason: "it is among the manifests, but is not called", Remedy: seeWebhook})
+	}
+}
+
+// listOthers accounts for the files and the objects that are not under test.
+func (r *run) listOthers(result *reports.Result, list *reports.Checklist) {
+	installed, isTested := sets.New[*format.Manifest](), sets.New(r.tested()...)
+	for _, table := range r.set.Tables {
+		installed.Insert(table.Manifests...)
+	}
+	for _, m := range slices.Concat(r.set.Manifests, r.set.Ignored) {
+		switch item := manifestItem(m); {
+		case isTested.Has(m):
+		case !installed.Has(m):
+			driver.AddUnused(result, item, "no table uses it")
+		case len(r.invalid) == 0:
+			item.Kind = kindManifest
+			list.Check(item)
+		}
+	}
+	for _, file := range r.set.Foreign {
+		driver.AddUnused(result, driver.FileItem(file), "it is neither a table nor a Kubernetes object")
+	}
+	driver.ListSkipped(list, r.set.Skipped...)
+}
+
+// addWarnings adds each warning once.
+func (r *run) addWarnings(result *reports.Result, list *reports.Checklist) {
+	seen, requests := sets.New[[2]string](), 0
+	for _, g := range r.groups {
+		requests += g.requests
+		for _, w := range g.warnings {
+			if id := [...]string{w.rule.ID, w.Key}; !seen.Has(id) {
+				seen.Insert(id)
+				result.Add(w.rule, w.Finding)
+			}
+		}
+		for _, f := range g.doubts {
+			list.Add(reports.Item{Kind: reports.KindRule, Name: f.Check.ID},
+				reports.Gap{Reason: "a finding did not occur again: " + f.Message})
+		}
+	}
+	result.Statistics = append(result.Statistics, reports.Count(requests, "generated request"))
+}
+
+// isEvaluated reports whether a case has reached the expressions of a policy. Those of a definition
+// need only an object with their field.
+func isEvaluated(p reports.PolicyCoverage) bool {
+	return p.Kind == reports.Definition || slices.ContainsFunc(p.Expressions, func(e reports.ExpressionCoverage) bool {
+		return e.True+e.False+e.Values+e.Errors > 0
+	})
+}
+
+// addCoverage adds a note for each expression that is not covered, and a failure if too few are.
+func (r *run) addCoverage(result *reports.Result) {
+	const maxLength = 80
+	for _, p := range result.Coverage {
+		if !isEvaluated(p) { // it is a gap, or invalid
+			continue
+		}
+		for _, e := range p.Expressions {
+			if e.Missing() == "" {
+				continue
+			}
+			text := strings.Join(strings.Fields(e.Expression), " ")
+			if characters := []rune(text); len(characters) > maxLength {
+				text = string(characters[:maxLength]) + "..."
+			}
+			result.Add(coverageRule(), reports.Finding{
+				Key: p.Name + " " + e.Path, Position: format.Position{File: p.File, Line: e.Line},
+				Message: fmt.Sprintf("%s: %s %s: %s", e.Missing(), p.Name, reports.ShortPath(e.Path), text),
+			})
+		}
+	}
+	covered, all := reports.Covered(result.Coverage)
+	message := fmt.Sprintf("expression coverage is %d%%", reports.CoveragePercent(covered, all))
+	if all == 0 {
+		message = "the manifests contain no expressions"
+	}
+	if r.CoverageMin > 0 && (all == 0 || reports.CoveragePercent(covered, all) < r.CoverageMin) {
+		result.Add(minimumRule(), reports.Finding{
+			Message: fmt.Sprintf("%s, but at least %d%% is required", message, r.CoverageMin),
+		})
+	}
+}
