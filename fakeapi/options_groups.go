@@ -71,8 +71,8 @@ type Admission struct {
 	// not see in a cluster.
 	RecordAllDenials bool
 
-	// BriefDecisions makes requests faster: Server.Decisions can omit changes, evaluations, and the
-	// webhooks and policies that do not match.
+	// BriefDecisions makes requests faster: Server.Decisions can omit changes, the webhooks and policies
+	// that do not match, and all evaluations but those of validations that are false.
 	BriefDecisions bool
 
 	// EnablePlugins names built-in admission plugins to run in addition to the default ones, as

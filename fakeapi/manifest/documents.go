@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -55,6 +56,7 @@ func (d *Document) Objects() ([]Object, error) { return d.objects(false) }
 
 func (d *Document) objects(mayBeForeign bool) ([]Object, error) {
 	content, err := d.decode()
+	err = withoutSecrets(err, d.Text)
 	if err != nil && strings.Contains(d.Text, "{{") {
 		err = fmt.Errorf("%w; %w", err, errTemplate)
 	}
@@ -64,7 +66,8 @@ func (d *Document) objects(mayBeForeign bool) ([]Object, error) {
 	fields, _ := content.(map[string]any)
 	object := d.object(fields)
 	_, isText := content.(string) // no tool has such files, so it is the rest of something else
-	if err := checkKind(d.file, object.Unstructured); err != nil && mayBeForeign && !resemblesObject(fields) && !isText {
+	if err := checkKind(d.file, object.Unstructured); err != nil && mayBeForeign && !resemblesObject(content) &&
+		!isText {
 		return nil, errForeign
 	} else if err != nil {
 		return nil, err
@@ -87,8 +90,30 @@ func (d *Document) objects(mayBeForeign bool) ([]Object, error) {
 }
 
 // resemblesObject reports whether a document that lacks apiVersion or kind is meant to be an object.
-func resemblesObject(fields map[string]any) bool {
-	return fields["metadata"] != nil && (fields["apiVersion"] != nil || fields["kind"] != nil)
+func resemblesObject(content any) bool {
+	if items, isList := content.([]any); isList {
+		return slices.ContainsFunc(items, resemblesObject)
+	}
+	fields, _ := content.(map[string]any)
+	hasType := false
+	for name := range fields {
+		hasType = hasType || strings.EqualFold(name, "apiVersion") || strings.EqualFold(name, "kind")
+	}
+	return hasType && fields["metadata"] != nil
+}
+
+// secretKind matches a text that has a Secret, which may not be valid YAML.
+var secretKind = regexp.MustCompile(`kind"?: *["']?Secret\b`)
+
+var lineNumber = regexp.MustCompile(`\bline \d+: `)
+
+// withoutSecrets returns the error of a parser for a text. Parsers quote what they cannot read.
+func withoutSecrets(err error, text string) error {
+	if err == nil || !secretKind.MatchString(text) {
+		return err
+	}
+	const problem = "a Secret cannot be parsed: a value may need quotes (the parser's message could show the value)"
+	return errors.New(lineNumber.FindString(err.Error()) + problem)
 }
 
 func (d *Document) object(fields map[string]any) Object {

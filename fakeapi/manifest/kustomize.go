@@ -95,6 +95,7 @@ func kustomize(files *buildFiles, directory string) buildResponse {
 		}
 	}
 	if err != nil {
+		err = withoutSecrets(err, err.Error()) // it may quote a patch
 		return buildResponse{Problem: err.Error(), IsRefused: files.refusal != nil}
 	}
 	return buildResponse{YAML: data, Files: files.read}

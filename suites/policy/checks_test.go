@@ -280,6 +280,35 @@ func TestErrorInCase(t *testing.T) {
 	}
 }
 
+// TestPoliciesWithOneName checks that each of them has a warning with its own key.
+func TestPoliciesWithOneName(t *testing.T) {
+	t.Parallel()
+	mistake, files := mistakes["no update"], map[string]string{}
+	for _, dir := range []string{"a/", "b/"} {
+		files[dir+"manifest.yaml"] = version(mistake.manifest, false)
+		files[dir+"test.yaml"] = "cases: [{name: a, create: " + mistake.good + "}]"
+	}
+	report := run(t, policy.Options{Paths: []string{writeFiles(t, files)}, Bind: true})
+	if got := warningsOf(report); len(got) != 2 || got[0].Key == got[1].Key {
+		t.Errorf("want two keys, got:\n%s", text(report))
+	}
+}
+
+func TestBindingWithoutPolicy(t *testing.T) {
+	t.Parallel()
+	dir := writeFiles(t, map[string]string{
+		"manifest.yaml": validating + forConfigMaps + `  validations: [{expression: "true"}]
+---
+{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: b},
+  spec: {policyName: misspelled, validationActions: [Deny]}}`,
+		"test.yaml": "cases: [{name: a, create: " + configMap("") + "}]",
+	})
+	report := run(t, policy.Options{Paths: []string{dir}, Bind: true, Inputs: -1})
+	if len(report.Gaps) != 1 || !strings.Contains(report.Gaps[0].Reason, "no manifest has the policy misspelled") {
+		t.Errorf("want a gap, got:\n%s", text(report))
+	}
+}
+
 func TestBaseline(t *testing.T) {
 	t.Parallel()
 	mistake := mistakes["no update"]

@@ -65,6 +65,32 @@ func TestCompare(t *testing.T) {
 			manifest: size(`default: <<1|||2>>`),
 			want:     []string{"gives another object old: spec.size: 1 new: spec.size: 2"},
 		},
+		"two defaults": {
+			manifest: definition + "            properties: {a: {type: integer, default: <<1|||2>>}, b: {type: integer<<|||, default: 3>>}}",
+			want:     []string{"new: spec.a: 2", "old: spec.b is absent"},
+		},
+		"a subresource": {
+			manifest: size("") + "\n    subresources: {<<|||status: {}>>}",
+			want:     []string{"NOT CHECKED constraint CustomResourceDefinition disks.example.com subresources.v1.status"},
+		},
+		"a warning": {
+			manifest: validating + forConfigMaps + `  validations: [{expression: "has(object.data)", message: empty}]
+---
+{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: p},
+  spec: {policyName: p, validationActions: [<<Audit|||Warn>>]}}`,
+			want: []string{"gets more warnings from the new rules"},
+		},
+		"the name of a variable": {
+			manifest: validating + forConfigMaps + `  variables: [{name: <<a|||b>>, expression: "object.spec.absent"}]
+  validations: [{expression: "true"}]`,
+			want: []string{"old: p variables[0]", "new: p variables[0]"},
+		},
+		"a webhook": {
+			manifest: size("") + `<<|||
+---
+{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {name: w}}>>`,
+			want: []string{"NOT CHECKED webhook new: w"},
+		},
 		"a deletion": {
 			manifest: validating + `    - {apiGroups: [""], apiVersions: [v1], operations: [DELETE], resources: [services]}
   validations: [{expression: "<<true|||!has(oldObject.metadata.labels)>>"}]`,

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
@@ -142,10 +144,16 @@ func (r *run) listOthers(result *reports.Result, list *reports.Checklist) {
 		installed.Insert(table.Manifests...)
 	}
 	for _, m := range slices.Concat(r.set.Manifests, r.set.Ignored) {
+		isBound := func(policy *format.Manifest) bool { return rules.Binds(m, policy) }
 		switch item := manifestItem(m); {
 		case isTested.Has(m):
 		case !installed.Has(m):
 			driver.AddUnused(result, item, "no table uses it")
+		case rules.IsBinding(m) && !slices.ContainsFunc(r.set.Manifests, isBound):
+			list.Add(item, reports.Gap{
+				Reason: "no manifest has the policy " + rules.SpecOf(m).PolicyName + ", so the binding has no effect",
+				Remedy: "Correct spec.policyName, or add the policy.",
+			})
 		case len(r.invalid) == 0:
 			item.Kind = kindManifest
 			list.Check(item)
@@ -159,12 +167,16 @@ func (r *run) listOthers(result *reports.Result, list *reports.Checklist) {
 
 // addWarnings adds each warning once.
 func (r *run) addWarnings(result *reports.Result, list *reports.Checklist) {
-	seen, requests := sets.New[[2]string](), 0
+	fileOf, requests := map[[2]string]string{}, 0 // by the rule and the key
 	for _, g := range r.groups {
 		requests += g.requests
 		for _, w := range g.warnings {
-			if id := [...]string{w.rule.ID, w.Key}; !seen.Has(id) {
-				seen.Insert(id)
+			if file, isKnown := fileOf[[2]string{w.rule.ID, w.Key}]; isKnown && file != w.Position.File {
+				w.Key += " " + filepath.ToSlash(w.Position.File) // two files have a policy with this name
+			}
+			id := [2]string{w.rule.ID, w.Key}
+			if _, isKnown := fileOf[id]; !isKnown {
+				fileOf[id] = w.Position.File
 				result.Add(w.rule, w.Finding)
 			}
 		}

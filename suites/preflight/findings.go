@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -72,14 +73,16 @@ func (s *submission) addWebhooks(record decision.Record) {
 // evaluate adds the findings in an answer to a submission, and reports whether the request was admitted. what
 // begins a message, such as "its pods are".
 func (c *checker) evaluate(s *submission, rule, what string, a answer) bool {
+	original := a.record // for keys, which have no values
 	a.record = c.hider.Record(a.record)
 	if c.Explain && a.record.AuditID != "" {
 		s.decisions = append(s.decisions, a.record)
 	}
 	s.addWebhooks(a.record)
-	for _, text := range c.hider.HideEach(a.warnings) { // a policy or a webhook may have written them
+	for _, warning := range a.warnings {
+		text := c.hider.Hide(warning) // a policy or a webhook may have written it
 		if !slices.ContainsFunc(s.findings, func(f finding) bool { return f.message == text }) {
-			s.warn(ruleWarnings, "", "%s", text)
+			s.warn(ruleWarnings, sourceOf(warning, original), "%s", text)
 		}
 	}
 	if a.err == nil {
@@ -87,8 +90,9 @@ func (c *checker) evaluate(s *submission, rule, what string, a answer) bool {
 	}
 	c.budgetOf(s.GetNamespace()).isStored = false // the server may have charged the denied object
 	denied := denials(a.record)
-	for _, step := range denied {
+	for i, step := range denied {
 		cause, description := c.culpritOf(step, s.GetNamespace())
+		cause += " " + violatedParts(denials(original)[i])
 		s.deny(rule, cause, "%s denied by %s: %s", what, description, reasonOf(step))
 		if step.Plugin == "PodSecurity" { // its warning about the workload says the same
 			level, _, _ := strings.Cut(strings.TrimPrefix(reasonOf(step), "violates "), ": ")
@@ -119,6 +123,39 @@ func (c *checker) addRejection(s *submission, rule, what string, err error) {
 		text := strings.TrimPrefix(cause.Field+": "+cause.Message, "<nil>: ")
 		s.deny(rule, cause.Field, "%s invalid: %s", what, text)
 	}
+}
+
+// warnedField matches the path with which the API server begins a warning about a field.
+var warnedField = regexp.MustCompile(`^(metadata|spec)\.\S+?: `)
+
+// sourceOf returns what distinguishes a warning in a baseline: the step of admission that has sent it, or else
+// its field.
+func sourceOf(warning string, record decision.Record) string {
+	for _, step := range record.Steps {
+		if slices.Contains(step.Warnings, warning) {
+			return strings.Join([]string{cmp.Or(step.Name, step.Plugin), violatedParts(step)}, " ")
+		}
+	}
+	return strings.TrimSuffix(warnedField.FindString(warning), ": ")
+}
+
+// podSecurityDetails matches what Pod Security adds to the name of a check, such as " (hostPID=true)".
+var podSecurityDetails = regexp.MustCompile(` \([^()]*\)`)
+
+// violatedParts returns the validations of a policy that are false, or the checks of Pod Security that fail.
+// So the entry of a baseline for one of them does not accept another.
+func violatedParts(step decision.Step) string {
+	if step.Plugin == "PodSecurity" {
+		_, checks, _ := strings.Cut(strings.Join(append([]string{step.Reason}, step.Warnings...), " "), `": `)
+		return podSecurityDetails.ReplaceAllString(checks, "")
+	}
+	var paths []string
+	for _, e := range step.Evaluations {
+		if e.Result == decision.False && strings.HasPrefix(e.Expression, "spec.validations[") {
+			paths = append(paths, reports.ShortPath(e.Expression))
+		}
+	}
+	return strings.Join(slices.Compact(paths), " ")
 }
 
 // denials returns the steps of admission that rejected a request.

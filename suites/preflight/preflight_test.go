@@ -215,9 +215,11 @@ func TestObjects(t *testing.T) {
 			manifests: []string{policy("p", "Warn", "deployments, pods", "false"), deployment("a", 1), deployment("b", 1),
 				deployment("b", 2)},
 			options: preflight.Options{Strict: true},
-			want: []string{"new:5  warning: Deployment default/a: Validation failed for ...: wrong (also for 2 other objects)",
+			want: []string{"new:5  warning: Deployment default/a: Validation failed for ...: wrong",
+				"new:7  warning: Deployment default/b: Validation failed ...",
+				"new:9  warning: Deployment default/b: Validation failed ...",
 				"new:9  warning: Deployment default/b: the manifests also have it at new:7, ...",
-				"failed: 5 of 5 objects checked, 2 warnings (--strict)"},
+				"failed: 5 of 5 objects checked, 4 warnings (--strict)"},
 		},
 		"the cluster is not checked": {
 			cluster: []string{policy("p", "Deny", "configmaps", "false"), object("v1 ConfigMap", "a", ""), baseline,
@@ -288,6 +290,10 @@ func TestSecrets(t *testing.T) {
 	runAll(t, map[string]scenario{
 		"a number": {manifests: []string{secret("48151623")}, want: []string{"new:1  Secret default/s: ...", "failed: ..."},
 			secret: "48151623"},
+		"a list": {manifests: []string{object("v1 Secret", "s", "data: {a: [48151623]}")}, secret: "48151623",
+			want: []string{"new:1  Secret default/s: ...", "failed: ..."}},
+		"invalid YAML": {manifests: []string{secret("*zq7")}, secret: "zq7",
+			want: []string{"new:1  new: ...a Secret cannot be parsed...", "failed: ..."}},
 		"a short value in the message of a policy": {
 			cluster: []string{strings.Replace(policy("p", "Deny", "secrets", "false"), "message: wrong",
 				`messageExpression: "'got ' + string(object.data.password)"`, 1)},
@@ -445,6 +451,8 @@ func TestInvalidInput(t *testing.T) {
 		"metadata": {manifests: []string{"{apiVersion: v1, kind: Pod, metadata: a}", object("v1 Pod", "a, namespace: [7]", "")},
 			want: []string{"new:1  new: metadata is a: want a mapping",
 				"new:3  new: metadata.namespace is [7]: want a string", "failed: ..."}},
+		"almost objects": {manifests: []string{"{apiversion: v1, Kind: Pod, metadata: {}}", "[" + deployment("a", 1) + "]"},
+			want: []string{"new:1  new: ...no apiVersion", "new:3  new: ...", "failed: ..."}},
 		"no manifests": {want: []string{"no manifests: ..."}},
 		"cluster": {manifests: valid, cluster: []string{policy("p", "Deny", "pods", "1 +"), object("v1 LimitRange", "l", "spek: {}")},
 			want: []string{"cluster:3: ValidatingAdmissionPolicy p: ...", "...", "...", `cluster:5: LimitRange default/l: ..."spek"`}},
@@ -469,6 +477,31 @@ func TestBaseline(t *testing.T) {
 		"note: no longer occurs: preflight.pods Job default/a LimitRanger",
 		"failed: 2 of 2 objects checked, 1 failure, 1 accepted by the baseline"}
 	s.run(t)
+}
+
+// TestKeys checks that the entry of a baseline for one violation accepts no other.
+func TestKeys(t *testing.T) {
+	t.Parallel()
+	warning := strings.Replace(baseline, "enforce", "warn", 1)
+	for want, s := range map[string]scenario{
+		"preflight.pods Job default/a PodSecurity host namespaces, privileged": {
+			cluster:   []string{baseline},
+			manifests: []string{workload("Job", "a", "", "hostPID: true", "securityContext: {privileged: true}")},
+		},
+		"preflight.warnings Job default/a PodSecurity host namespaces": {
+			cluster: []string{warning}, manifests: []string{workload("Job", "a", "", "hostPID: true", "")},
+		},
+		"preflight.objects ConfigMap default/a ValidatingAdmissionPolicy p validations[0]": {
+			cluster: []string{policy("p", "Deny", "configmaps", "false")}, manifests: []string{object("v1 ConfigMap", "a", "")},
+		},
+		"preflight.warnings Pod default/a spec.containers[0].env[1]": {
+			manifests: []string{object("v1 Pod", "a", "spec: {containers: [{name: c, image: i, env: [{name: a}, {name: a}]}]}")},
+		},
+	} {
+		if report, text, _ := s.check(t); len(report.Findings) != 1 || report.Findings[0].Key != want {
+			t.Errorf("want only the key %q, got %+v:\n%s", want, report.Findings, text)
+		}
+	}
 }
 
 func TestClaimsAndHooks(t *testing.T) {

@@ -91,12 +91,12 @@ func (c *checker) report(result *reports.Result) {
 	var list reports.Checklist
 	c.listFiles(result, &list)
 	selected := slices.DeleteFunc(slices.Clone(c.submissions), func(s *submission) bool { return !c.selects(s.Object) })
-	others := countWarnings(selected)
 	for _, s := range selected {
 		for _, f := range s.findings {
-			if finding, isShown := s.newFinding(f, others); isShown {
-				result.Add(rules[f.rule], finding)
-			}
+			result.Add(rules[f.rule], reports.Finding{
+				Level: f.level, Key: s.ID().String() + " " + f.cause, Item: objectItem(s.Object), Position: s.Position,
+				Source: cmp.Or(s.Template, s.Kustomization), Message: f.message,
+			})
 		}
 		s.list(&list)
 		result.Explanations = append(result.Explanations, c.explain(s)...)
@@ -115,40 +115,6 @@ func (c *checker) selects(o manifest.Object) bool {
 
 func objectItem(o manifest.Object) reports.Item {
 	return reports.Item{Kind: reports.KindObject, Name: o.ID().String(), Position: o.Position}
-}
-
-// countWarnings returns for each warning of the API server how many objects have it, besides the first one.
-func countWarnings(all []*submission) map[string]int {
-	others := map[string]int{}
-	for _, s := range all {
-		for _, f := range s.findings {
-			if f.rule == ruleWarnings {
-				others[f.message]++
-			}
-		}
-	}
-	for text := range others {
-		others[text]--
-	}
-	return others
-}
-
-// newFinding returns a finding as the result has it. A warning of the API server is shown once, and then
-// removed from others.
-func (s *submission) newFinding(f finding, others map[string]int) (_ reports.Finding, isShown bool) {
-	finding := reports.Finding{
-		Level: f.level, Key: s.ID().String() + " " + f.cause, Item: objectItem(s.Object), Position: s.Position,
-		Source: cmp.Or(s.Template, s.Kustomization), Message: f.message,
-	}
-	if f.rule != ruleWarnings {
-		return finding, true
-	}
-	n, isShown := others[f.message]
-	delete(others, f.message)
-	if n > 0 {
-		finding.Message += " (also for " + reports.Count(n, "other object") + ")"
-	}
-	return finding, isShown
 }
 
 // list puts an object, its pods and what could also deny them on a list.

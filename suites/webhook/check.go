@@ -43,7 +43,9 @@ func Check(ctx context.Context, o Options) (reports.Report, error) {
 		Target: cmp.Or(o.Target.Name, target.FakeAPI), Baseline: o.Baseline, WriteBaseline: o.WriteBaseline,
 		OnStart: o.OnStart,
 	}
-	if j.isSelection() {
+	if o.Replay != "" {
+		options.Unit = kindSaved
+	} else if o.Focus != "" {
 		options.Unit = reports.KindRule
 	}
 	return driver.Run(ctx, options, driver.Job{Read: j.read, Run: j.check, WouldFind: j.wouldFind, Save: j.save})
@@ -69,9 +71,12 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 		if i >= 0 {
 			j.addFindings(result, outcomes[i])
 		}
-		if i < 0 || err != nil {
+		switch {
+		case i < 0 || err != nil:
 			list.Add(ruleItem(c.ID), reports.Gap{Key: "run", Reason: "the run has ended early"})
-		} else {
+		case j.Replay != "":
+			listSaved(&list, j.Replay, outcomes[i])
+		default:
 			listRule(&list, outcomes[i])
 		}
 	}

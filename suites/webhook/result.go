@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -33,6 +34,17 @@ func listRule(list *reports.Checklist, o check.Outcome) {
 	case i >= 0 && len(o.Findings) == 0:
 		list.Add(item, reports.Gap{Reason: "a finding did not occur again: " + o.Unconfirmed[i].Message})
 	case o.IsApplicable || len(o.Findings) > 0:
+		list.Check(item)
+	}
+}
+
+const kindSaved reports.ItemKind = "saved finding"
+
+// listSaved puts a saved finding on the list. It is checked if it occurs again, or if its rule was evaluated.
+func listSaved(list *reports.Checklist, dir string, o check.Outcome) {
+	item := reports.Item{Kind: kindSaved, Name: filepath.ToSlash(dir)}
+	list.Add(item, reports.Gap{Reason: cmp.Or(o.Gap.Reason, "its request does not reach the webhook")})
+	if len(o.Findings) > 0 || o.IsApplicable && o.Gap.Reason == "" && len(o.Unconfirmed) == 0 {
 		list.Check(item)
 	}
 }

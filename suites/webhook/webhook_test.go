@@ -179,6 +179,13 @@ func TestFindingIsShrunkAndReplayed(t *testing.T) {
 	if check(t, replay).ExitStatus != 0 {
 		t.Error("the replay fails after the fix")
 	}
+	manifests := filepath.Join(filepath.Dir(o.ConfigFile), "colors.yaml")
+	if err := os.WriteFile(manifests, []byte(strings.Replace(colors, "configmaps", "secrets", 1)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if unmatched := check(t, replay); unmatched.ExitStatus == 0 || len(unmatched.Gaps) != 1 {
+		t.Errorf("want a gap if the request does not reach the webhook:\n%s", text(unmatched))
+	}
 }
 
 func TestSlowWebhookHasTheSameFindings(t *testing.T) {

@@ -132,11 +132,12 @@ func (a *api) SchemaOf(object Object) *generate.Schema {
 
 // response is a response of the API server.
 type response struct {
-	code    int // 0 if there is no response
-	object  Object
-	status  metav1.Status // empty if the request has succeeded
-	auditID string
-	err     error // nil if the request has succeeded
+	code     int // 0 if there is no response
+	object   Object
+	status   metav1.Status // empty if the request has succeeded
+	auditID  string
+	warnings []string
+	err      error // nil if the request has succeeded
 }
 
 // send sends a request as a user. A body of a PATCH request is a merge patch, unless the URL has a
@@ -159,7 +160,7 @@ func (a *api) send(ctx context.Context, user User, method, path string, body any
 	if err != nil {
 		return response{err: err}
 	}
-	r := response{code: answer.Code, auditID: answer.AuditID, err: answer.Err()}
+	r := response{code: answer.Code, auditID: answer.AuditID, warnings: answer.Warnings, err: answer.Err()}
 	failure, hasFailed := errors.AsType[*apierrors.StatusError](r.err)
 	if !hasFailed {
 		r.object, _ = answer.Object.(Object) // subresources may answer with text

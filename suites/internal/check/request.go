@@ -123,6 +123,7 @@ func (e *Env) record(
 // fill adds a request and its answer to a result.
 func (e *Env) fill(r *Result, request string, answer response) {
 	r.Request, r.Code, r.Object = request, answer.code, answer.object
+	r.Warnings = e.hider.HideEach(answer.warnings)
 	isOwnTimeout := answer.status.Reason == metav1.StatusReasonTimeout && len(r.Calls) == 0
 	if answer.code == 0 || isOwnTimeout {
 		e.err = answer.err

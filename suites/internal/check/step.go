@@ -121,6 +121,8 @@ type Result struct {
 	Object  Object
 	Message string
 	Causes  []metav1.StatusCause
+	// Warnings are those of the response, without the values of Secrets.
+	Warnings []string
 	// Previous is Old as the API server has stored it.
 	Previous Object
 	// Sent and Mutated are the object before and after the mutating webhooks, with the defaults of
@@ -158,6 +160,7 @@ func (r *Result) SafeMessage() string { return r.safeMessage }
 func (r *Result) WithoutSecrets() Step {
 	step := r.Step
 	step.Body, step.Old = secrets.OmitIn(step.Body, step.Old), secrets.OmitIn(step.Old, nil)
+	step.Body, step.Old = r.hider.HideAnnotations(step.Body), r.hider.HideAnnotations(step.Old)
 	return step
 }
 

@@ -24,7 +24,7 @@ var writtenPath = regexp.MustCompile(`(?i)warnings|audit`)
 func Hider(c *format.LoadedCase) secrets.Hider { return secrets.NewHider(objectsOf(c)...) }
 
 func objectsOf(c *format.LoadedCase) (objects []map[string]any) {
-	for _, object := range c.Created {
+	for _, object := range slices.Concat(c.Created, c.Updates) {
 		objects = append(objects, object)
 	}
 	for _, m := range c.Manifests {

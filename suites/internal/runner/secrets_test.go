@@ -18,3 +18,10 @@ func TestRunHidesSecrets(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestHiderKnowsPatches(t *testing.T) {
+	c := caseOf(t, "steps: [{patch: {apiVersion: v1, kind: Secret, metadata: {name: a}}, merge: {stringData: {a: sesame}}}]")
+	if got := Hider(c).Hide("got sesame"); got != "got [hidden]" {
+		t.Errorf("got %q", got)
+	}
+}

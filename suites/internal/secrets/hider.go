@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -33,7 +34,12 @@ type Hider struct{ values *regexp.Regexp }
 // JSON and in base64.
 func NewHider[T any](objects ...T) Hider {
 	texts := sets.New[string]()
-	add := func(path []string, value any) any {
+	var add func(path []string, value any) any
+	add = func(path []string, value any) any {
+		items, _ := value.([]any) // a mistake, which an error may quote
+		for _, item := range items {
+			add(path, item)
+		}
 		text := fmt.Sprint(value)
 		if decoded, err := base64.StdEncoding.DecodeString(text); err == nil && path[0] == "data" {
 			text = string(decoded)
@@ -111,6 +117,18 @@ func (h Hider) HideIn(value any) any {
 	return value
 }
 
+// HideAnnotations returns a copy of a Secret without the values that a webhook or a policy has copied to its
+// annotations. It returns other objects as they are.
+func (h Hider) HideAnnotations(object map[string]any) map[string]any {
+	metadata, _ := object["metadata"].(map[string]any)
+	if !Is(object) || metadata["annotations"] == nil {
+		return object
+	}
+	object, metadata = maps.Clone(object), maps.Clone(metadata)
+	object["metadata"], metadata["annotations"] = metadata, h.HideIn(metadata["annotations"])
+	return object
+}
+
 // Status returns the error of an API server without values. isSecret says whether the request is about a
 // Secret. The API server itself quotes only fields of the request, and says which. Any other message may
 // come from a webhook or a policy.
@@ -167,7 +185,7 @@ func (h Hider) Body(body string, isSecret bool) string {
 	if utiljson.Unmarshal([]byte(body), &value) != nil {
 		return h.Hide(body)
 	}
-	safe := Omit(value)
+	safe := eachSecret(Omit(value), false, func(secret map[string]any) any { return h.HideAnnotations(secret) })
 	var status metav1.Status
 	switch fields, _ := safe.(map[string]any); {
 	case fields["kind"] == "Status" && utiljson.Unmarshal([]byte(body), &status) == nil:

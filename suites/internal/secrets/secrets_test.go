@@ -61,3 +61,11 @@ func TestHide(t *testing.T) {
 		t.Errorf("the message about a pod is %s", got)
 	}
 }
+
+func TestCopyInAnnotation(t *testing.T) {
+	const body = `{"kind":"Secret","metadata":{"annotations":{"copy":"sesame","other":"text"}},"stringData":{"a":"sesame"}}`
+	hider := NewHider(map[string]any{"kind": "Secret", "stringData": map[string]any{"a": "sesame"}})
+	if got := hider.Body(body, true); strings.Contains(got, "sesame") || !strings.Contains(got, `"other":"text"`) {
+		t.Errorf("got %s", got)
+	}
+}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/interpreter"
-
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -20,7 +19,12 @@ import (
 // traces false validations and errors; with traceAll, it traces all expressions.
 func newObserver(ctx context.Context, step *decision.Step, param runtime.Object, traceAll bool) cel.Observe {
 	if !record.Wanted(ctx) {
-		return func(context.Context, *cel.Evaluation, *cel.Expression, cel.Result) {}
+		return func(_ context.Context, _ *cel.Evaluation, x *cel.Expression, r cel.Result) {
+			if x.Purpose == cel.Validation && r.Value == types.False { // a brief record has only these
+				step.Evaluations = append(step.Evaluations,
+					decision.Evaluation{Expression: x.Path, Result: decision.False})
+			}
+		}
 	}
 	name := paramName(param)
 	isSecret := param != nil && param.GetObjectKind().GroupVersionKind() == corev1.SchemeGroupVersion.WithKind("Secret")

@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -58,8 +59,14 @@ type Comparison struct {
 	labels     []label        // to try on objects
 	hints      *generate.Hints
 	tried      sets.Set[string] // the edits of the current verb
-	details    map[*check.Result]Difference
+	details    map[detailKey]Difference
 	err        error
+}
+
+// detailKey identifies a difference that one request has shown.
+type detailKey struct {
+	result *check.Result
+	cause  string
 }
 
 // Difference is a kind of difference, with the smallest request that shows it.
@@ -88,7 +95,7 @@ func (c *Comparison) Run(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	c.Info, c.details = c.New.server.Target.Info(), map[*check.Result]Difference{}
+	c.Info, c.details = c.New.server.Target.Info(), map[detailKey]Difference{}
 	c.answered = map[*check.Sample]int{}
 	if err := c.prepare(ctx); err != nil {
 		return err
@@ -104,12 +111,12 @@ func (c *Comparison) Run(ctx context.Context) (err error) {
 		})
 		for _, f := range outcomes[0].Findings {
 			if !known.Has(f.Cause) {
-				c.Differences = append(c.Differences, c.details[f.Result])
+				c.Differences = append(c.Differences, c.details[detailKey{f.Result, f.Cause}])
 			}
 			known.Insert(f.Cause)
 		}
 		for _, f := range outcomes[0].Unconfirmed {
-			c.Unconfirmed = append(c.Unconfirmed, c.details[f.Result].Key)
+			c.Unconfirmed = append(c.Unconfirmed, c.details[detailKey{f.Result, f.Cause}].Key)
 		}
 		if err := cmp.Or(err, c.err); err != nil {
 			return err
@@ -269,34 +276,45 @@ func (c *Comparison) compare(p *check.Pass, step check.Step) bool {
 	c.answered[p.Sample]++
 	d := Difference{kind: fmt.Sprint(p.Sample.Object["kind"]), policies: appliedIn(before).Union(appliedIn(after))}
 	d.Position = tree.Position{File: c.New.Path}
-	values := [2]string{answer(before), answer(after)}
-	var cause, summary string
-	switch {
-	case before.Allowed() && !after.Allowed():
-		cause, summary = c.New.explain(&d, after, p.Edits), "is allowed by the old rules and rejected by the new ones"
-	case !before.Allowed() && after.Allowed():
-		cause, summary = c.Old.explain(&d, before, p.Edits), "is rejected by the old rules and allowed by the new ones"
-	case !before.Allowed() || step.Verb == check.Delete:
-		return !before.Allowed()
-	default:
-		changes := c.changes(p.Context(), before, after)
-		if len(changes) == 0 {
-			return false
+	d.Item, d.Focus = reports.Item{Kind: "kind", Name: d.kind}, "^"+d.kind+"$"
+	report := func(cause, summary string, values [2]string) {
+		d.Message = fmt.Sprintf("%s of this %s %s", step.Title, d.kind, summary)
+		d.Evidence = []reports.Evidence{
+			{Difference: &reports.Difference{Names: [2]string{c.Old.Name, c.New.Name}, Values: values}},
+			{Title: "the request as a case", Text: c.row(after.WithoutSecrets())},
 		}
-		change := after.Conceal(changes[0])
+		c.details[detailKey{after, cause}] = d
+		p.Report(check.Finding{Result: after, Cause: cause, Message: cause})
+	}
+	answers := [2]string{answer(before), answer(after)}
+	switch {
+	case !before.Allowed() && !after.Allowed():
+		return true
+	case !after.Allowed():
+		report(c.New.explain(&d, after, p.Edits), "is allowed by the old rules and rejected by the new ones", answers)
+		return false
+	case !before.Allowed():
+		report(c.Old.explain(&d, before, p.Edits), "is rejected by the old rules and allowed by the new ones", answers)
+		return false
+	}
+	// The texts of warnings may differ, as those of denials.
+	if len(before.Warnings) != len(after.Warnings) {
+		side := c.Old
+		if len(after.Warnings) > len(before.Warnings) {
+			side = c.New
+		}
+		d.Key = fmt.Sprintf("%s-warns %s", side.Name, d.kind)
+		report(d.Key, "gets more warnings from the "+side.Name+" rules", answers)
+	}
+	if step.Verb == check.Delete {
+		return false
+	}
+	for _, change := range c.changes(p.Context(), before, after) {
+		change = after.Conceal(change)
 		d.field = indexes.ReplaceAllString(change.Path.String(), "")
 		d.Key = fmt.Sprintf("other-result %s %s", d.kind, change.Path.Field())
-		cause, summary = d.Key, "gives another object"
-		values = [2]string{value(change.Path, change.Old), value(change.Path, change.New)}
+		report(d.Key, "gives another object", [2]string{value(change.Path, change.Old), value(change.Path, change.New)})
 	}
-	d.Item = reports.Item{Kind: "kind", Name: d.kind}
-	d.Message, d.Focus = fmt.Sprintf("%s of this %s %s", step.Title, d.kind, summary), "^"+d.kind+"$"
-	d.Evidence = []reports.Evidence{
-		{Difference: &reports.Difference{Names: [2]string{c.Old.Name, c.New.Name}, Values: values}},
-		{Title: "the request as a case", Text: c.row(after.WithoutSecrets())},
-	}
-	c.details[after] = d
-	p.Report(check.Finding{Result: after, Cause: cause, Message: cause})
 	return false
 }
 
@@ -335,7 +353,7 @@ func (c *Comparison) row(step check.Step) string {
 
 func answer(r *check.Result) string {
 	if r.Allowed() {
-		return "allowed"
+		return strings.Join(append([]string{"allowed"}, r.Warnings...), "; warning: ")
 	}
 	return cmp.Or(r.Problem, r.Reason())
 }

@@ -45,6 +45,7 @@ func (c *Comparison) List(list *reports.Checklist) {
 		c.listExpressions(list, pair[0], pair[1])
 		driver.ListSkipped(list, pair[0].skipped...)
 		pair[0].listWebhooks(list)
+		pair[0].listUncalled(list, pair[1])
 	}
 	c.listConstraints(list)
 	if c.readsUser {
@@ -69,23 +70,51 @@ func (s *Side) listWebhooks(list *reports.Checklist) {
 	}
 }
 
+// listUncalled lists the webhook configurations in the directory of a side, unless the other one has the same.
+func (s *Side) listUncalled(list *reports.Checklist, other *Side) {
+	for _, m := range s.uncalled {
+		isSame := func(o *format.Manifest) bool { return reflect.DeepEqual(m.Object, o.Object) }
+		if !slices.ContainsFunc(other.uncalled, isSame) {
+			list.Add(reports.Item{Kind: reports.KindWebhook, Name: s.Name + ": " + m.Name(), Position: m.Position},
+				reports.Gap{
+					Reason: "its configuration differs between the sides, but it is not called",
+					Remedy: "To compare a webhook, name its gatehouse.yaml as " + webhookPrefix + "FILE.",
+				})
+		}
+	}
+}
+
 // indexes matches the positions of items in a path.
 var indexes = regexp.MustCompile(`\[\d+\]`)
 
+// identity is equal for the expressions that have the same meaning on both sides.
+type identity struct{ kind, owner, list, variable, text string }
+
+func (s *Side) identify(p reports.PolicyCoverage, e reports.ExpressionCoverage) identity {
+	id := identity{
+		kind: p.Kind, owner: p.Name, list: indexes.ReplaceAllString(reports.ShortPath(e.Path), ""), text: e.Expression,
+	}
+	owner := rules.Owner(s.tested, check.Expression{Kind: p.Kind, Name: p.Name})
+	variables, _ := generate.Path{"spec", "variables"}.Get(generate.Object(owner.Object)).([]any)
+	for i, variable := range variables {
+		if e.Path == fmt.Sprintf("spec.variables[%d].expression", i) {
+			id.variable = fmt.Sprint(generate.Path{"name"}.Get(variable))
+		}
+	}
+	return id
+}
+
 // listExpressions lists the expressions of a side that the other one does not have in the same place.
 func (c *Comparison) listExpressions(list *reports.Checklist, side, other *Side) {
-	identity := func(p reports.PolicyCoverage, e reports.ExpressionCoverage) [4]string {
-		return [...]string{p.Kind, p.Name, indexes.ReplaceAllString(reports.ShortPath(e.Path), ""), e.Expression}
-	}
-	shared := sets.New[[4]string]()
+	shared := sets.New[identity]()
 	for _, p := range other.Coverage.Policies() {
 		for _, e := range p.Expressions {
-			shared.Insert(identity(p, e))
+			shared.Insert(other.identify(p, e))
 		}
 	}
 	for _, p := range side.Coverage.Policies() {
 		for _, e := range p.Expressions {
-			if shared.Has(identity(p, e)) {
+			if shared.Has(side.identify(p, e)) {
 				continue
 			}
 			item := reports.Item{
@@ -146,7 +175,7 @@ func byName(manifests []*format.Manifest) map[string]*format.Manifest {
 }
 
 // constraintsOf returns the fields of a manifest that can decide about a request, except for expressions. For
-// a definition, these are the schemas by version.
+// a definition, these are the scope, and the schemas and subresources by version.
 func constraintsOf(m *format.Manifest) generate.Object {
 	object := generate.Object(m.Object)
 	if !m.IsDefinition() {
@@ -160,11 +189,14 @@ func constraintsOf(m *format.Manifest) generate.Object {
 		}
 		return generate.With(object, generate.Object{"labels": labels}, "metadata")
 	}
-	schemas := generate.Object{}
+	subresources := generate.Object{}
+	schemas := generate.Object{"scope": generate.Path{"spec", "scope"}.Get(object), "subresources": subresources}
 	versions, _ := generate.Path{"spec", "versions"}.Get(object).([]any)
 	for _, version := range versions {
 		if fields, _ := version.(generate.Object); fields["served"] == true {
-			schemas[fmt.Sprint(fields["name"])] = withoutRules(generate.Path{"schema", "openAPIV3Schema"}.Get(fields))
+			name := fmt.Sprint(fields["name"])
+			schemas[name] = withoutRules(generate.Path{"schema", "openAPIV3Schema"}.Get(fields))
+			subresources[name] = fields["subresources"]
 		}
 	}
 	return schemas

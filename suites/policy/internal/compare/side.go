@@ -37,7 +37,8 @@ type Side struct {
 	tested    []*format.Manifest // the policies and the definitions whose expressions count
 	samples   []*check.Sample
 	skipped   []*manifest.SkippedError
-	env       *check.Env // before start, it is set only for a webhook
+	uncalled  []*format.Manifest // the webhook configurations in a directory
+	env       *check.Env         // before start, it is set only for a webhook
 	server    server.Server
 }
 
@@ -75,6 +76,9 @@ func Read(sandbox *manifest.Sandbox, name, path string, bind bool) (*Side, error
 				return nil, fmt.Errorf("%s: the policy %s has no binding, so it has no effect: add one, or use --bind",
 					m.Position, m.Name())
 			}
+		case m.IsWebhookConfiguration():
+			s.uncalled = append(s.uncalled, m)
+			continue
 		case !slices.Contains(needed, m):
 			s.samples = append(s.samples, &check.Sample{Object: m.Object, Position: m.Position})
 			continue
