@@ -52,7 +52,7 @@ func TestWebhook(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if report.Verdict != reports.VerdictNotConformant {
-		t.Errorf("verdict %s: %v", report.Verdict, report.Reasons)
+	if report.Verdict != reports.VerdictFailed {
+		t.Errorf("got %s, want a failure", report.Summary)
 	}
 }
