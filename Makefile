@@ -43,6 +43,15 @@ endif
 
 OLDER_VERSIONS = $(shell grep '^1' hack/envtest-assets/versions | cut -d. -f1,2)
 
+# These have downloads. The others must be compiled, which takes a quarter of an hour for each.
+DOWNLOADED_VERSIONS = 1.30 1.31 1.32 1.33 1.34
+
+.PHONY: older-versions
+older-versions: build ## Run the cases of FOCUS on the real kube-apiserver of each version that needs no compiling.
+	@failed=0; for version in $(DOWNLOADED_VERSIONS); do \
+	  $(MAKE) --no-print-directory conformance TARGET=envtest KUBERNETES=$$version KUBEBUILDER_ASSETS= || failed=1; \
+	done; exit $$failed
+
 .PHONY: versions
 versions: build ## Run the suite on a real kube-apiserver of each version; write fixtures/VERSIONS.md and out/versions.html.
 	@failed=0; for version in $(OLDER_VERSIONS) ''; do \
@@ -56,7 +65,7 @@ NOT_TESTED := /hack/compare /hack/generate/kubectl /hack/release
 PACKAGES    = $(GO) list ./... | grep -v $(NOT_TESTED:%=-e %$$)
 
 # These tests build modules of their own, run all cases or all checks, or fill the memory: see test-slow.
-SLOW := ^(TestModule|TestGinkgoCommand|TestPublishedModule|TestAllObjectsHaveTheLabel|TestFindingsOccurAgain|TestNoInputIsIgnored|TestMemory.*)$$
+SLOW := ^(TestModule|TestGinkgoCommand|TestPublishedModule|TestAllObjectsHaveTheLabel|TestOtherWordingIsConformant|TestFindingsOccurAgain|TestNoInputIsIgnored|TestMemory.*)$$
 # With a higher GOGC, tests that start many API servers need a quarter less CPU time.
 TEST  = GOGC=400 $(GO) test -vet=off -short -timeout 20m $(TESTFLAGS)
 

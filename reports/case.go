@@ -19,6 +19,9 @@ const (
 	Pass Outcome = "pass"
 	// Fail: the case ran and something was not as expected.
 	Fail Outcome = "fail"
+	// Tolerated: the case has failed, but the server is still conformant. Either its release has a known
+	// fault, or the behaviors are optional. Reason says which.
+	Tolerated Outcome = "tolerated"
 	// NotRun: the case was not run; Reason says why.
 	NotRun Outcome = "not-run"
 	// Error: the suite or the environment failed, so the case says nothing about the behavior.
@@ -27,8 +30,11 @@ const (
 
 // Values returns the closed list of outcomes.
 func (Outcome) Values() []string {
-	return []string{string(Pass), string(Fail), string(NotRun), string(Error)}
+	return []string{string(Pass), string(Fail), string(Tolerated), string(NotRun), string(Error)}
 }
+
+// IsExecuted reports whether the case says something about the server.
+func (o Outcome) IsExecuted() bool { return o == Pass || o == Fail || o == Tolerated }
 
 // NotRunCause is the kind of reason why a case was not run.
 type NotRunCause string
@@ -65,6 +71,8 @@ type Case struct {
 	Area string `json:"area"`
 	// Behaviors are the ids of the ledger behaviors that the case covers.
 	Behaviors []string `json:"behaviors,omitempty"`
+	// Fault is the id of the known fault that the case shows, if the server has it.
+	Fault string `json:"fault,omitempty"`
 	// File is the fixture's path, relative to the repository or to the directory given with --fixtures.
 	File string `json:"file"`
 	// Line is the line of the case in File.
@@ -73,7 +81,7 @@ type Case struct {
 	Outcome Outcome `json:"outcome"`
 	// Cause is the kind of reason why the case was not run. It is set only if Outcome is not-run.
 	Cause NotRunCause `json:"cause,omitempty"`
-	// Reason explains in one line why the case was not run.
+	// Reason explains in one line why the case was not run, or is tolerated.
 	Reason string `json:"reason,omitempty"`
 	// Failures are the expectations that did not hold, in order. If Outcome is error, the last one
 	// says what went wrong.
@@ -204,6 +212,9 @@ func (r *Result) AddCases(cases []Case) {
 		note := func(rule Rule, line int, message string) {
 			at := format.Position{File: c.File, Line: cmp.Or(line, c.Line)}
 			r.Add(rule, Finding{Key: c.ID, Item: c.Item(), Position: at, Message: message})
+		}
+		if c.Outcome == Tolerated && c.Fault == "" {
+			note(optionalRule(), 0, c.Finding().Message)
 		}
 		for _, f := range slices.Compact(slices.Clone(c.Wording)) {
 			note(wordingRule(), f.Line, fmt.Sprintf("got %s, want %s", f.Actual, f.Expected))

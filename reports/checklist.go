@@ -105,11 +105,11 @@ func (l *Checklist) Check(item Item) {
 	e.requests += item.Requests
 }
 
-// AddCases puts the selected cases on the list. A case is checked if it has passed or failed.
+// AddCases puts the selected cases on the list. A case is checked if it was executed.
 func (l *Checklist) AddCases(cases []Case) {
 	for _, c := range cases {
 		switch {
-		case c.Outcome == Pass || c.Outcome == Fail:
+		case c.Outcome.IsExecuted():
 			l.Check(c.Item())
 		case c.Outcome == Error:
 			l.Add(c.Item(), Gap{Reason: "it ended in an error"})

@@ -129,6 +129,11 @@ func checkVerdict(r Report) error {
 			return fmt.Errorf("the case %s has failed, but no finding says so", c.ID)
 		}
 	}
+	for _, f := range cmp.Or(r.Ledger, &Ledger{}).Faults {
+		if !f.HasValidReleases() {
+			return fmt.Errorf("the fault %s has an invalid release: want one such as 1.34.3", f.ID)
+		}
+	}
 	if r.Ledger != nil && !reflect.DeepEqual(r.Ledger, newLedger(r.Ledger.source(), r.Target, r.Cases)) {
 		return errors.New("the ledger does not follow from the cases")
 	}

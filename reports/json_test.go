@@ -76,7 +76,7 @@ func TestReadJSONRejects(t *testing.T) {
 		"a wrong type": {`"exitStatus": 1`, `"exitStatus": "1"`,
 			"cannot unmarshal string into Go struct field Report.exitStatus of type int"},
 		"an unknown outcome": {`"outcome": "pass"`, `"outcome": "flaky"`,
-			`cases[0].outcome: "flaky" is not supported: use one of ["pass" "fail" "not-run" "error"]`},
+			`cases[0].outcome: "flaky" is not supported: use one of ["pass" "fail" "tolerated" "not-run" "error"]`},
 		"an unknown cause": {`"cause": "target"`, `"cause": "moon"`,
 			`cases[2].cause: "moon" is not supported: use one of ["version" "target" "deselected" "manifest" "interrupted"]`},
 		"an unknown level": {`"level": "failure"`, `"level": "fatal"`,

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -12,6 +13,8 @@ import (
 
 // Ledger has the verdicts on the behaviors of an API server. They follow from the cases.
 type Ledger struct {
+	// Profile is the set of behaviors that the run is about.
+	Profile format.Profile `json:"profile"`
 	// Total are the counts over all areas.
 	Total Counts `json:"total"`
 	// Areas are the areas, in the order of the ledger, with their counts.
@@ -20,6 +23,8 @@ type Ledger struct {
 	Levels []LevelCounts `json:"levels"`
 	// Behaviors are the behaviors, in the order of the ledger, with their verdicts.
 	Behaviors []Behavior `json:"behaviors"`
+	// Faults are the known faults of Kubernetes, with their states on this server.
+	Faults []Fault `json:"faults,omitempty"`
 }
 
 // Area is an area of the ledger with the counts of its behaviors and cases.
@@ -34,7 +39,7 @@ type Behavior struct {
 	format.Behavior
 	// Verdict says whether the behavior held.
 	Verdict BehaviorVerdict `json:"verdict"`
-	// Reason says why the behavior is unproven or not applicable.
+	// Reason says why the behavior has neither held nor failed.
 	Reason string `json:"reason,omitempty"`
 	// Cases are the ids of the cases that cover the behavior.
 	Cases []string `json:"cases"`
@@ -54,14 +59,16 @@ type CaseCounts struct {
 	Pass int `json:"pass"`
 	// Fail counts the cases that failed.
 	Fail int `json:"fail"`
+	// Tolerated counts the cases that failed because of a known fault, or that are optional.
+	Tolerated int `json:"tolerated"`
 	// NotRun counts the cases that were not run.
 	NotRun int `json:"notRun"`
 	// Error counts the cases that ended in an error.
 	Error int `json:"error"`
 }
 
-// Executed returns the number of cases that passed or failed.
-func (c CaseCounts) Executed() int { return c.Pass + c.Fail }
+// Executed returns the number of cases that say something about the server.
+func (c CaseCounts) Executed() int { return c.Pass + c.Fail + c.Tolerated }
 
 // All returns the number of cases.
 func (c CaseCounts) All() int { return c.Executed() + c.NotRun + c.Error }
@@ -73,6 +80,8 @@ func (c *CaseCounts) Add(o Outcome) {
 		c.Pass++
 	case Fail:
 		c.Fail++
+	case Tolerated:
+		c.Tolerated++
 	case NotRun:
 		c.NotRun++
 	case Error:
@@ -86,6 +95,8 @@ type BehaviorCounts struct {
 	Held int `json:"held"`
 	// Failed counts the behaviors that failed.
 	Failed int `json:"failed"`
+	// Lacking counts the behaviors with a case that is tolerated.
+	Lacking int `json:"lacking"`
 	// Unproven counts the behaviors that are neither proved nor disproved.
 	Unproven int `json:"unproven"`
 	// NotApplicable counts the behaviors that the target is not expected to have.
@@ -93,7 +104,7 @@ type BehaviorCounts struct {
 }
 
 // Applicable returns the number of behaviors that the target is expected to have.
-func (c BehaviorCounts) Applicable() int { return c.Held + c.Failed + c.Unproven }
+func (c BehaviorCounts) Applicable() int { return c.Held + c.Failed + c.Lacking + c.Unproven }
 
 // All returns the number of behaviors.
 func (c BehaviorCounts) All() int { return c.Applicable() + c.NotApplicable }
@@ -104,6 +115,8 @@ func (c *BehaviorCounts) add(v BehaviorVerdict) {
 		c.Held++
 	case Failed:
 		c.Failed++
+	case Lacking:
+		c.Lacking++
 	case Unproven:
 		c.Unproven++
 	case NotApplicable:
@@ -128,19 +141,21 @@ const (
 	Held BehaviorVerdict = "held"
 	// Failed: a case failed, even if the baseline accepts that.
 	Failed BehaviorVerdict = "failed"
+	// Lacking: a case is tolerated, because of a known fault or because the behavior is optional.
+	Lacking BehaviorVerdict = "lacking"
 	// Unproven: no case passed or failed.
 	Unproven BehaviorVerdict = "unproven"
-	// NotApplicable: the target is not expected to have the behavior, because of its version.
+	// NotApplicable: the target is not expected to have the behavior, because of its version or its profile.
 	NotApplicable BehaviorVerdict = "not-applicable"
 )
 
 // Values returns all verdicts on a behavior.
 func (BehaviorVerdict) Values() []string {
-	return []string{string(Held), string(Failed), string(Unproven), string(NotApplicable)}
+	return []string{string(Held), string(Failed), string(Lacking), string(Unproven), string(NotApplicable)}
 }
 
-// AddLedger adds the verdicts on the behaviors that the cases of the result cover. A behavior is checked
-// if one of its cases has run. Otherwise, it is a gap if it has the level must, and else a note.
+// AddLedger adds the verdicts on the behaviors that the cases of the result cover, and the known faults of
+// the server. A behavior of the profile is checked if one of its cases has run. Otherwise, it is a gap.
 func (r *Result) AddLedger(ledger *format.Ledger) {
 	r.Error = cmp.Or(r.Error, contradiction(ledger, r.Cases))
 	r.Ledger = newLedger(ledger, r.Target, r.Cases)
@@ -161,16 +176,15 @@ func (r *Result) AddLedger(ledger *format.Ledger) {
 		isLeftOut := r.Selection.Partial() && !applicable.HasAny(b.Cases...)
 		mayBeInOtherShard := r.Selection.Shard != "" && deselected.HasAny(b.Cases...)
 		switch {
-		case b.Verdict == Held || b.Verdict == Failed:
+		case b.Verdict == Held || b.Verdict == Failed || b.Verdict == Lacking:
 			list.Check(item)
 		case b.Verdict == NotApplicable || isLeftOut || mayBeInOtherShard:
-		case b.Level == format.Must:
-			list.Add(item, Gap{Reason: b.Reason})
 		default:
-			r.Add(optionalRule(), Finding{Key: b.ID, Item: item, Message: b.Reason})
+			list.Add(item, Gap{Reason: b.Reason})
 		}
 	}
 	r.AddChecklist(&list)
+	r.addFaults()
 }
 
 // redoLedger replaces what AddLedger has added to the parts of a merged result.
@@ -179,11 +193,13 @@ func (r *Result) redoLedger() {
 	for _, gap := range r.Gaps {
 		accepted[gap.Key] = cmp.Or(accepted[gap.Key], gap.Accepted)
 	}
+	for _, f := range r.Findings {
+		accepted[f.Key] = cmp.Or(accepted[f.Key], f.Accepted)
+	}
 	r.Checked, r.Gaps = nil, nil
-	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool {
-		return f.Rule == notRunRule().ID || f.Rule == optionalRule().ID
-	})
-	r.Rules = slices.DeleteFunc(r.Rules, func(rule Rule) bool { return rule == notRunRule() || rule == optionalRule() })
+	isOfLedger := func(rule string) bool { return rule == notRunRule().ID || strings.HasPrefix(rule, faultPrefix) }
+	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool { return isOfLedger(f.Rule) })
+	r.Rules = slices.DeleteFunc(r.Rules, func(rule Rule) bool { return isOfLedger(rule.ID) })
 	for i, c := range r.Cases {
 		if c.Cause == CauseDeselected {
 			r.Cases[i].Reason = "not selected by " + r.Selection.String()
@@ -196,6 +212,9 @@ func (r *Result) redoLedger() {
 	r.AddLedger(r.Ledger.source())
 	for i, gap := range r.Gaps {
 		r.Gaps[i].Accepted = accepted[gap.Key]
+	}
+	for i, f := range r.Findings {
+		r.Findings[i].Accepted = accepted[f.Key]
 	}
 }
 
@@ -223,7 +242,10 @@ func contradiction(ledger *format.Ledger, cases []Case) string {
 }
 
 func newLedger(source *format.Ledger, target TargetInfo, cases []Case) *Ledger {
-	l := &Ledger{Areas: []Area{}, Behaviors: behaviorsOf(source, target, cases)}
+	l := &Ledger{
+		Profile: target.Profile(), Areas: []Area{}, Behaviors: behaviorsOf(source, target, cases),
+		Faults: faultsOf(source, target, cases),
+	}
 	index := map[string]int{}
 	countsOf := func(area format.Area) *Counts {
 		if _, isKnown := index[area.ID]; !isKnown {
@@ -253,6 +275,9 @@ func (l *Ledger) source() *format.Ledger {
 	for _, b := range l.Behaviors {
 		source.Behaviors = append(source.Behaviors, b.Behavior)
 	}
+	for _, f := range l.Faults {
+		source.Faults = append(source.Faults, f.Fault)
+	}
 	for _, a := range l.Areas {
 		source.Areas = append(source.Areas, a.Area)
 	}
@@ -278,13 +303,16 @@ func behaviorsOf(ledger *format.Ledger, target TargetInfo, results []Case) []Beh
 		if excluded := exclusion(entry, target); b.Verdict == Unproven && excluded != "" {
 			b.Verdict, b.Reason = NotApplicable, excluded
 		}
+		if !target.Profile().Has(entry) {
+			b.Verdict, b.Reason = NotApplicable, "only in the profile "+string(entry.Profile)
+		}
 		behaviors[i] = b
 	}
 	return behaviors
 }
 
 // behaviorVerdict returns the verdict on a behavior from the results of the cases that cover it. If
-// the behavior is unproven or not applicable, it also returns the reason.
+// the behavior has neither held nor failed, it also returns the reason.
 func behaviorVerdict(covering []Case) (BehaviorVerdict, string) {
 	count := CaseCounts{}
 	var notRun *Case // for another reason than the version; a selected one, if possible
@@ -299,6 +327,8 @@ func behaviorVerdict(covering []Case) (BehaviorVerdict, string) {
 		return Unproven, "it has no case"
 	case count.Fail > 0:
 		return Failed, ""
+	case count.Tolerated > 0:
+		return Lacking, covering[slices.IndexFunc(covering, func(c Case) bool { return c.Outcome == Tolerated })].Reason
 	case count.Pass > 0:
 		return Held, ""
 	case count.Error > 0:

@@ -228,6 +228,15 @@ func (t TargetInfo) Release() (format.Release, error) {
 	return format.Release{Binary: binary, Emulated: emulated}, err
 }
 
+// Profile returns the profile that the suite checks on the server. On an existing cluster, it can only use
+// the API.
+func (t TargetInfo) Profile() format.Profile {
+	if t.Name == "kubeconfig" {
+		return format.ProfileAPI
+	}
+	return format.ProfileServer
+}
+
 // VersionText returns the versions of the server for people, such as "v1.37.3 emulating 1.35".
 func (t TargetInfo) VersionText() string {
 	if t.EmulatedVersion == "" {

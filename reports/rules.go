@@ -52,9 +52,9 @@ func notRunRule() Rule {
 
 func optionalRule() Rule {
 	return Rule{
-		ID: "behavior.unproven", Level: LevelNote, Source: reportsSource,
-		Statement: "A case has run for each behavior with the level should or may.",
-		Effect:    "An API server is conformant without these behaviors.",
+		ID: "case.optional", Level: LevelNote, Source: tablesSource,
+		Statement: "The API server also has the behaviors with the level may.",
+		Effect:    "Clients must not rely on these, so their cases fail only with --exact.",
 	}
 }
 

@@ -172,6 +172,9 @@ func summary(r Result, verdict Verdict) string {
 		parts = append(parts, fmt.Sprintf("%d accepted by the baseline", n.accepted))
 	}
 	var remarks []string
+	if r.Ledger != nil {
+		remarks = append(remarks, "profile "+string(r.Ledger.Profile))
+	}
 	if verdict == VerdictFailed && n.failures == 0 {
 		remarks = append(remarks, "--strict")
 	}

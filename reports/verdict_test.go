@@ -67,19 +67,23 @@ func TestVerdict(t *testing.T) {
 		{with(newResult(false), func(r *reports.Result) { r.Selection = selection }), 0,
 			"passed: 1 of 1 webhook checked (a selection: --focus x)"},
 
-		{samples.Run(samples.Passing()...), 0, "conformant: 3 of 3 behaviors checked"},
-		{samples.Run(samples.Passing()[:2]...), 0, "partial: 2 of 3 behaviors checked"},
+		{samples.Run(samples.Passing()...), 0, "conformant: 6 of 6 behaviors checked (profile server)"},
+		{samples.Run(samples.Passing()[:2]...), 0, "partial: 3 of 6 behaviors checked (profile server)"},
 		{samples.Selected(selection, samples.Passing()[:2]...), 0,
-			"passed: 2 of 2 behaviors checked (a selection: --focus x)"},
-		{samples.Run(failing...), 1, "not conformant: 3 of 3 behaviors checked, 1 failure"},
-		{with(samples.Run(failing...), accepted), 0, "passed: 3 of 3 behaviors checked, 1 accepted by the baseline"},
+			"passed: 3 of 3 behaviors checked (profile server; a selection: --focus x)"},
+		{samples.Run(failing...), 1, "not conformant: 6 of 6 behaviors checked, 1 failure (profile server)"},
+		{with(samples.Run(failing...), accepted), 0,
+			"passed: 6 of 6 behaviors checked, 1 accepted by the baseline (profile server)"},
+		{samples.FaultyRun(), 0, "conformant: 6 of 6 behaviors checked, 1 warning (profile server)"},
+		{with(samples.FaultyRun(), strict), 1, "failed: 6 of 6 behaviors checked, 1 warning (profile server; --strict)"},
 		{samples.Run(inError...), 3,
-			"error: 2 of 3 behaviors checked (1 case ended in an error: matching-rules/operations/create)"},
-		{samples.Run(), 3, "error: 0 of 3 behaviors checked (nothing was checked)"},
+			"error: 4 of 6 behaviors checked (profile server; 1 case ended in an error: matching-rules/operations/create)"},
+		{samples.Run(), 3, "error: 0 of 6 behaviors checked (profile server; nothing was checked)"},
 		{samples.Run(append(samples.Passing(), samples.Passing()[0])...), 3,
-			"error: 3 of 3 behaviors checked (case matching-rules/operations/create has two results)"},
+			"error: 6 of 6 behaviors checked (profile server; case matching-rules/operations/create has two results)"},
 		{samples.Run(append(samples.Passing(), samples.Result("x", 1, reports.Pass, "unknown"))...), 3,
-			"error: 3 of 3 behaviors checked (case matching-rules/operations/x covers a behavior that is not in the ledger)"},
+			"error: 6 of 6 behaviors checked (profile server; case matching-rules/operations/x covers a behavior that " +
+				"is not in the ledger)"},
 	} {
 		if got := reports.New(tt.result); got.Summary != tt.want || got.ExitStatus != tt.status {
 			t.Errorf("got %q with status %d, want %q with %d", got.Summary, got.ExitStatus, tt.want, tt.status)

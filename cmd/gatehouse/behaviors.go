@@ -19,13 +19,14 @@ import (
 type behaviorsFlags struct {
 	area    string
 	changed string
+	faults  string
 	dirs    []string
 }
 
 func behaviorsCommand() *cobra.Command {
 	var flags behaviorsFlags
 	command := &cobra.Command{
-		Use:   "behaviors [--area AREA] [--changed FROM..TO] [ID]",
+		Use:   "behaviors [--area AREA] [--changed FROM..TO] [--faults RELEASE] [ID]",
 		Short: "List or explain the behaviors of admission, and the rules of all commands",
 		Long: `Lists the behaviors in the ledger, the list of what the suite checks, by area. With an ID,
 explains one behavior: what must be true, how strictly (must, should or may), where it is documented, and
@@ -36,12 +37,16 @@ The line of each area says how many of its behaviors are covered by cases.
 The rules that the findings of all commands name come last. They are listed and explained in the same way.
 
 --changed lists what an upgrade of Kubernetes changes: for each minor version, the behaviors that end (-) and
-those that begin (+).`,
+those that begin (+).
+
+--faults lists the known faults of a release of Kubernetes. It needs no cluster, and so does not know what a
+vendor has fixed.`,
 		Example: `  gatehouse behaviors --area matching-rules
   gatehouse behaviors webhook.rules.operation.
   gatehouse behaviors webhook.rules.operation.create
   gatehouse behaviors contract.idempotent
-  gatehouse behaviors --changed 1.33..1.37`,
+  gatehouse behaviors --changed 1.33..1.37
+  gatehouse behaviors --faults 1.33.4`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			set, err := format.LoadAll(flags.dirs...)
@@ -54,10 +59,12 @@ those that begin (+).`,
 	command.Flags().StringVar(&flags.area, "area", "", "list only the behaviors of this `AREA`")
 	command.Flags().StringVar(&flags.changed, "changed", "",
 		"list only what changes between two Kubernetes versions, as `FROM..TO`")
+	command.Flags().StringVar(&flags.faults, "faults", "", "list the known faults of this `RELEASE`, such as 1.33.4")
 	command.Flags().StringArrayVar(&flags.dirs, "fixtures", nil,
 		"also read the fixtures and the ledger in this `DIR`; may be repeated")
 	command.ValidArgsFunction = completeBehavior
 	setCompletion(command, "changed", cobra.NoFileCompletions)
+	setCompletion(command, "faults", cobra.NoFileCompletions)
 	setCompletion(command, "area", completeArea)
 	completeFiles(command, nil, "fixtures")
 	return command
@@ -66,8 +73,14 @@ those that begin (+).`,
 // behaviors explains the behavior with this id, or lists the behaviors that the flags and id select.
 // The id may be empty.
 func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) error {
+	if flags.faults != "" && id+flags.area+flags.changed != "" {
+		return usageError("--faults cannot be used with an ID, --area or --changed")
+	}
+	if flags.faults != "" {
+		return listFaults(set.Ledger.Faults, flags.faults, out)
+	}
 	selected, area := set.Ledger.Behaviors, flags.area
-	rules := rulesWithPrefix(id)
+	rules := rulesWithPrefix(set.Ledger, id)
 	if i := slices.IndexFunc(rules, func(r reports.Rule) bool { return r.ID == id }); i >= 0 {
 		return explainRule(rules[i], out)
 	}
@@ -77,7 +90,7 @@ func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) 
 	if id != "" {
 		found, err := set.Ledger.Find(id)
 		if err != nil && len(rules) == 0 {
-			return usageError("%w%s", err, tree.DidYouMean(id, idsOf(catalog())))
+			return usageError("%w%s", err, tree.DidYouMean(id, idsOf(catalog(set.Ledger))))
 		}
 		selected = found
 	}
@@ -161,6 +174,7 @@ func explainBehavior(set *format.Set, b format.Behavior, out io.Writer) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "Area:\t%s (%s)\n", area.ID, area.Title)
 	fmt.Fprintf(w, "Level:\t%s\n", b.Level)
+	fmt.Fprintf(w, "Profile:\t%s\n", cmp.Or(b.Profile, format.ProfileAPI))
 	kind := string(b.Kind)
 	if b.Confirmed != "" {
 		kind += ", confirmed on kube-apiserver " + b.Confirmed

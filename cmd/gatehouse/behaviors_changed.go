@@ -1,15 +1,18 @@
 package main
 
 import (
+	"bufio"
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	utilversion "k8s.io/apimachinery/pkg/util/version"
 	baseversion "k8s.io/component-base/version"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // parseUpgrade parses the value of --changed, such as 1.33..1.37.
@@ -52,4 +55,22 @@ func listChanges(selected []format.Behavior, upgrade string, out io.Writer) erro
 	}
 	_, err = io.WriteString(out, strings.Join(sections, "\n"))
 	return err
+}
+
+// listFaults writes the known faults of a release.
+func listFaults(faults []format.Fault, text string, out io.Writer) error {
+	release, err := utilversion.ParseGeneric(text)
+	if err != nil || len(release.Components()) != 3 || release.Major() != 1 ||
+		release.LessThan(utilversion.MustParse(format.OldestVersion)) {
+		return usageError("--faults is %q: want a release of Kubernetes %s or later, such as 1.33.4", text,
+			format.OldestVersion)
+	}
+	faults = slices.DeleteFunc(slices.Clone(faults), func(f format.Fault) bool { return !f.Affects(release) })
+	w := bufio.NewWriter(out)
+	fmt.Fprintf(w, "Kubernetes %s has %s in admission.\n", release, reports.Count(len(faults), "known fault"))
+	for _, f := range faults {
+		fmt.Fprintf(w, "\n%s: %s\n  %s\n  %s (%s)\n", reports.FaultRule(f).ID, f.Outlook(release), f.Symptom, f.Issue,
+			f.Confirmation())
+	}
+	return w.Flush()
 }

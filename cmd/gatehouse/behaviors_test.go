@@ -78,6 +78,7 @@ covered in total: must 1 of 2, may 0 of 1
 
 Area:        rules (Rules)
 Level:       must
+Profile:     api
 Kind:        documented, confirmed on kube-apiserver v1.37.3
 Applies to:  v1, since Kubernetes 1.30
 Ledger:      dir/behaviors.yaml:6:3
@@ -115,8 +116,10 @@ Source:  reports/README.md
 // TestCatalog checks that each rule has an id of its own, and all that reports show.
 func TestCatalog(t *testing.T) {
 	t.Parallel()
+	set, err := format.Builtin()
+	check(t, err)
 	ids := sets.New[string]()
-	for _, rule := range catalog() {
+	for _, rule := range catalog(set.Ledger) {
 		if ids.Has(rule.ID) || !slices.Contains(rule.Level.Values(), string(rule.Level)) ||
 			!strings.HasSuffix(rule.Statement, ".") || rule.Source == "" {
 			t.Errorf("want a new id, a level, a sentence and a source: %+v", rule)
@@ -157,5 +160,23 @@ func TestBehaviorsCommand(t *testing.T) {
 				t.Errorf("got:\n%s\nwant it to contain %q", out.String(), test.stdout)
 			}
 		})
+	}
+}
+
+func TestFaults(t *testing.T) {
+	t.Parallel()
+	set, err := format.Builtin()
+	check(t, err)
+	var out strings.Builder
+	check(t, behaviors(set, behaviorsFlags{faults: "v1.31.4-eks-1"}, "", &out))
+	expectTexts(t, "the list", out.String(), "fault.contains-cidr: fixed in v1.32.4", "fault.frozen-params: not fixed yet",
+		"pull/130450 (seen on 1.31.4, 1.32.3; absent on 1.33.4)", "(not confirmed)")
+	if strings.Contains(out.String(), "range-is-full") {
+		t.Errorf("the list has a fault of later releases:\n%s", &out)
+	}
+	for _, release := range []string{"1.33", "1.20.1", "latest"} {
+		if err := behaviors(set, behaviorsFlags{faults: release}, "", &out); err == nil {
+			t.Errorf("--faults %s is accepted", release)
+		}
 	}
 }

@@ -7,19 +7,24 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 	"github.com/gatehouse-dev/gatehouse/suites/preflight"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
-// catalog returns the rules of all commands.
-func catalog() []reports.Rule {
-	return slices.Concat(reports.Rules(), webhook.Rules(), policy.Rules(), preflight.Rules())
+// catalog returns the rules of all commands, and one for each known fault in a ledger.
+func catalog(ledger *format.Ledger) []reports.Rule {
+	rules := slices.Concat(reports.Rules(), webhook.Rules(), policy.Rules(), preflight.Rules())
+	for _, f := range ledger.Faults {
+		rules = append(rules, reports.FaultRule(f))
+	}
+	return rules
 }
 
-func rulesWithPrefix(prefix string) []reports.Rule {
-	return slices.DeleteFunc(catalog(), func(r reports.Rule) bool { return !strings.HasPrefix(r.ID, prefix) })
+func rulesWithPrefix(ledger *format.Ledger, prefix string) []reports.Rule {
+	return slices.DeleteFunc(catalog(ledger), func(r reports.Rule) bool { return !strings.HasPrefix(r.ID, prefix) })
 }
 
 func idsOf(rules []reports.Rule) []string {

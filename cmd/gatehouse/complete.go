@@ -90,7 +90,7 @@ func completeBehavior(_ *cobra.Command, args []string, word string) ([]string, c
 			found = append(found, cobra.CompletionWithDesc(b.ID, b.Statement))
 		}
 	}
-	for _, rule := range rulesWithPrefix(word) {
+	for _, rule := range rulesWithPrefix(ledger, word) {
 		found = append(found, cobra.CompletionWithDesc(rule.ID, rule.Statement))
 	}
 	return found, cobra.ShellCompDirectiveNoFileComp

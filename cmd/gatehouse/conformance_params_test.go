@@ -29,7 +29,7 @@ func TestBuiltInParamsStayOffClusters(t *testing.T) {
 	if counts := got.report.Ledger.Total.CaseCounts; got.status != 0 || counts.Pass != 1 {
 		t.Errorf("exit status %d and %+v, want 0 and one case that passes", got.status, counts)
 	}
-	expectTexts(t, "the output", got.stdout, "built-in-params", "kubernetes/kubernetes#130887")
+	expectTexts(t, "the output", got.stdout, "disposable: the target cannot run a case that may harm it")
 	if left := cluster.leftovers(t); len(left) > 0 {
 		t.Errorf("the run did not delete %v", left)
 	}

@@ -130,7 +130,7 @@ func TestConformanceWithFailure(t *testing.T) {
 		got.outcomes()); diff != "" {
 		t.Errorf("outcomes (-want +got):\n%s", diff)
 	}
-	if !strings.Contains(got.stderr, "FAIL demo-objects/read/wrong: has the wrong value") {
+	if !strings.Contains(got.stderr, "FAIL demo-objects/read/wrong: steps[0].expect.object.data.x: has the wrong") {
 		t.Errorf("the failure was not shown while it ran:\n%s", got.stderr)
 	}
 	if !strings.Contains(got.stdout, "expect.object.data.x") || !strings.Contains(got.junit, "expect.object.data.x") {

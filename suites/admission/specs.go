@@ -67,7 +67,7 @@ func Specs(o Options) error {
 		g.Expect(err).To(gomega.Succeed())
 	})
 	describe(set, func(ctx context.Context, c *format.LoadedCase) {
-		assert(runCase(ctx, servers[c], c))
+		assert(runner.RunWithRetry(ctx, servers[c], c))
 	})
 	ginkgo.ReportAfterSuite("cases executed", func(report ginkgo.Report) {
 		specs := report.SpecReports.WithLeafNodeType(types.NodeTypeIt)
@@ -118,23 +118,15 @@ func labelsOf(ledger *format.Ledger, c *format.LoadedCase) []string {
 	return slices.Compact(labels)
 }
 
-// runCase runs a case. If the case ends in an error because the server no longer responds, it also
-// returns why.
-func runCase(ctx context.Context, server *runner.Server, c *format.LoadedCase) (_ reports.Case, dead error) {
-	result := runner.RunWithRetry(ctx, server, c)
-	if result.Outcome == reports.Error {
-		dead = server.CheckAlive(ctx)
-	}
-	return result, dead
-}
-
-// assert ends the running spec according to the results of runCase.
+// assert ends the running spec according to the results of runner.RunWithRetry.
 func assert(result reports.Case, dead error) {
 	switch {
 	case dead != nil:
 		ginkgo.AbortSuite(dead.Error())
 	case result.Outcome == reports.NotRun:
 		ginkgo.Skip(result.Reason)
+	case result.Outcome == reports.Tolerated:
+		ginkgo.Skip("tolerated: " + result.Reason)
 	}
 	gomega.NewGomega(ginkgo.Fail).Expect(result).To(matchers.HavePassed())
 }

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
 
 // RunWorker is the main function of a process that [Run] has started. It takes over the standard
@@ -70,7 +71,7 @@ func runWorker(ctx context.Context, stdin io.Reader, messages io.Writer) error {
 		defer stop(nil)
 		defer context.AfterFunc(ctx, func() { stop(context.Cause(ctx)) })()
 		out.write(workerMessage{Started: c.ID})
-		result, dead := runCase(linked, server, c)
+		result, dead := runner.RunWithRetry(linked, server, c)
 		out.write(workerMessage{Result: &result})
 		if dead != nil {
 			out.write(workerMessage{Dead: dead.Error()})

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"time"
 
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
@@ -12,8 +13,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 )
 
-// startControllerManager starts kube-controller-manager. It does not wait until the controllers work.
-func startControllerManager(group *process.Group, binary string, plane *envtest.ControlPlane) (*process.Process, error) {
+// startControllerManager starts kube-controller-manager. It does not wait until the controllers work. As a
+// kubelet does, it starts the process again if it ends: a case can show a fault that crashes it.
+func startControllerManager(
+	group *process.Group, binary string, plane *envtest.ControlPlane,
+) (stop func() error, _ error) {
 	user, err := plane.AddUser(envtest.User{Name: controllersUser, Groups: []string{"system:masters"}}, &rest.Config{})
 	if err != nil {
 		return nil, fmt.Errorf("create a user for the controller manager: %w", err)
@@ -26,21 +30,41 @@ func startControllerManager(group *process.Group, binary string, plane *envtest.
 	if err := os.WriteFile(kubeconfigFile, kubeconfig, 0o600); err != nil {
 		return nil, err
 	}
-	manager, err := group.Start(exec.Command(binary, controllerManagerFlags(kubeconfigFile, group.Dir)...))
+	start := func() (*process.Process, error) {
+		return group.Start(exec.Command(binary, controllerManagerFlags(kubeconfigFile, group.Dir)...))
+	}
+	manager, err := start()
 	if err != nil {
 		return nil, fmt.Errorf("start the controller manager: %w", err)
 	}
-	return manager, nil
+	stopping, stopped := make(chan struct{}), make(chan error)
+	go func() { stopped <- keepRunning(manager, start, stopping) }()
+	return func() error {
+		close(stopping)
+		return <-stopped
+	}, nil
 }
 
-// stopControllerManager stops the process. It returns an error if the process has ended earlier.
-func stopControllerManager(manager *process.Process) error {
-	if err := manager.Exit(); err != nil {
-		return fmt.Errorf("the controller manager stopped unexpectedly: %w; the end of its log:\n%s", err,
-			manager.Output())
+// keepRunning replaces a process whenever it ends, until stopping is closed. Then it stops the process.
+func keepRunning(manager *process.Process, start func() (*process.Process, error), stopping <-chan struct{}) error {
+	const pause = time.Second
+	for {
+		select {
+		case <-stopping:
+			if !manager.Stop(stopTimeout) {
+				return fmt.Errorf("the controller manager did not stop within %v", stopTimeout)
+			}
+			return nil
+		case <-manager.Done():
+		}
+		select {
+		case <-stopping:
+			return nil // the cases that have needed it say so
+		case <-time.After(pause):
+		}
+		var err error
+		if manager, err = start(); err != nil {
+			return fmt.Errorf("start the controller manager again: %w", err)
+		}
 	}
-	if !manager.Stop(stopTimeout) {
-		return fmt.Errorf("the controller manager did not stop within %v", stopTimeout)
-	}
-	return nil
 }

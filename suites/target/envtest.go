@@ -39,17 +39,17 @@ const (
 // envtestTarget is a kube-apiserver with its own etcd, started by controller-runtime's envtest.
 type envtestTarget struct {
 	*prober
-	processes         *process.Group
-	plane             *envtest.ControlPlane
-	controllerManager *process.Process      // nil if the cases do not need controllers
-	hasStaticFiles    bool                  // see format.NeedStaticConfigurations
-	removedVersions   sets.Set[format.Need] // the removed API versions that the server still serves
-	admin             *rest.Config
-	info              reports.TargetInfo
-	store             rawStore
-	audit             *auditLog
-	log               *process.Tail
-	egress            *egressProxy // nil unless the server is isolated
+	processes       *process.Group
+	plane           *envtest.ControlPlane
+	stopControllers func() error          // nil if the cases do not need controllers
+	hasStaticFiles  bool                  // see format.NeedStaticConfigurations
+	removedVersions sets.Set[format.Need] // the removed API versions that the server still serves
+	admin           *rest.Config
+	info            reports.TargetInfo
+	store           rawStore
+	audit           *auditLog
+	log             *process.Tail
+	egress          *egressProxy // nil unless the server is isolated
 
 	mu      sync.Mutex // held while the API server starts or stops
 	stopped bool
@@ -193,7 +193,7 @@ func (t *envtestTarget) connect(found binaries, withControllers bool) error {
 		mapper:  restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(client)),
 	}
 	if withControllers {
-		t.controllerManager, err = startControllerManager(t.processes, found.controllerManager, t.plane)
+		t.stopControllers, err = startControllerManager(t.processes, found.controllerManager, t.plane)
 	}
 	return err
 }
@@ -231,8 +231,8 @@ func (t *envtestTarget) RESTConfig() *rest.Config { return rest.CopyConfig(t.adm
 
 func (t *envtestTarget) Abilities() sets.Set[format.Need] {
 	can := sets.New(format.NeedHooks, format.NeedAudit, format.NeedRawStore, format.NeedRestart,
-		format.NeedInTreePlugins, format.NeedMetrics, format.NeedBuiltInParams)
-	if t.controllerManager != nil {
+		format.NeedInTreePlugins, format.NeedMetrics, format.NeedDisposable)
+	if t.stopControllers != nil {
 		can.Insert(format.NeedControllers)
 	}
 	if t.hasStaticFiles {
@@ -285,8 +285,8 @@ func (t *envtestTarget) Stop() error {
 	if t.prober != nil {
 		t.prober.close()
 	}
-	if t.controllerManager != nil {
-		errs = append(errs, stopControllerManager(t.controllerManager))
+	if t.stopControllers != nil {
+		errs = append(errs, t.stopControllers())
 	}
 	if t.plane != nil {
 		errs = append(errs, t.plane.Stop())

@@ -92,7 +92,7 @@ func (t *fakeTarget) RESTConfig() *rest.Config { return t.server.RESTConfig() }
 
 func (t *fakeTarget) Abilities() sets.Set[format.Need] {
 	can := sets.New(format.NeedHooks, format.NeedAudit, format.NeedRawStore, format.NeedRestart,
-		format.NeedInTreePlugins, format.NeedControllers, format.NeedMetrics, format.NeedBuiltInParams)
+		format.NeedInTreePlugins, format.NeedControllers, format.NeedMetrics, format.NeedDisposable)
 	if t.removedVersions {
 		can.Insert(format.RemovedVersions()...)
 	}

@@ -1,7 +1,6 @@
 package target
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -120,7 +119,6 @@ func findAbilities(
 	can, err := findNeeds(ctx, client, append([]needCheck{
 		{format.NeedControllers, hasControllers},
 		{format.NeedInTreePlugins, hasPlugins},
-		{format.NeedMetrics, hasMetrics},
 		{format.NeedNodes, hasNodes},
 	}, removedVersionChecks()...))
 	if err == nil && options.WebhookAddress != "" {
@@ -172,15 +170,6 @@ func hasPlugins(ctx context.Context, client kubernetes.Interface) (bool, error) 
 		return false, nil
 	}
 	return err == nil && pod.Spec.Priority != nil, err
-}
-
-// hasMetrics looks for a stable metric that the earlier requests of the suite have created.
-func hasMetrics(ctx context.Context, client kubernetes.Interface) (bool, error) {
-	page, err := client.Discovery().RESTClient().Get().AbsPath("/metrics").DoRaw(ctx)
-	if errors.As(err, new(*apierrors.StatusError)) { // a proxy or a provider may hide the page
-		return false, nil
-	}
-	return bytes.Contains(page, []byte("apiserver_admission_step_admission_duration_seconds")), err
 }
 
 func hasNodes(ctx context.Context, client kubernetes.Interface) (bool, error) {

@@ -42,7 +42,7 @@ func testKubeconfig(t *testing.T, server *envtestTarget) {
 		info.Server != strings.TrimSuffix(server.RESTConfig().Host, "/") {
 		t.Errorf("info %+v", info)
 	}
-	abilities := sets.New(format.NeedHooks, format.NeedInTreePlugins, format.NeedMetrics)
+	abilities := sets.New(format.NeedHooks, format.NeedInTreePlugins)
 	if diff := cmp.Diff(abilities, cluster.Abilities()); diff != "" {
 		t.Errorf("abilities (-want +got):\n%s", diff)
 	}

@@ -148,16 +148,15 @@ func (p *prober) dryRunLease(ctx context.Context, lane, round string) string {
 	return err.Error()
 }
 
-// hasMissingKey reports whether the answer comes from a match condition that read this annotation.
-func hasMissingKey(answer, annotation string) bool {
-	return strings.Contains(answer, "no such key: "+annotation)
-}
+// markOf returns a text that only a sentinel with this token has. It is in its names and in its expression,
+// because the words of an error differ between servers.
+func markOf(token string) string { return "settled-" + token }
 
-// failingCondition returns a match condition that fails because the annotation does not exist.
-func failingCondition(annotation string) []any {
+// failingCondition returns a match condition that fails because an annotation does not exist.
+func failingCondition(token string) []any {
 	return []any{map[string]any{
-		"name":       "settled",
-		"expression": fmt.Sprintf("object.metadata.annotations['%s'] == ''", annotation),
+		"name":       markOf(token),
+		"expression": fmt.Sprintf("object.metadata.annotations['%s'] == ''", markOf(token)),
 	}}
 }
 
@@ -175,7 +174,7 @@ func (p *prober) matchLane(lane string, into map[string]any, rules string) map[s
 	return into
 }
 
-// webhookSuffix follows the token in the name of a sentinel's webhook.
+// webhookSuffix follows the mark in the name of a sentinel's webhook.
 const webhookSuffix = ".settle.gatehouse.dev"
 
 // webhook returns a webhook that rejects requests with an error that contains the token. It is
@@ -183,7 +182,7 @@ const webhookSuffix = ".settle.gatehouse.dev"
 // fails instead.
 func (p *prober) webhook(lane, token string) map[string]any {
 	webhook := map[string]any{
-		"name":                    token + webhookSuffix,
+		"name":                    markOf(token) + webhookSuffix,
 		"clientConfig":            map[string]any{"url": "https://127.0.0.1:1/"},
 		"failurePolicy":           "Fail",
 		"sideEffects":             "None",
@@ -197,9 +196,7 @@ func (p *prober) webhook(lane, token string) map[string]any {
 }
 
 // isRejectedBy reports whether the answer comes from the webhook or policy with this token.
-func isRejectedBy(answer, token string) bool {
-	return hasMissingKey(answer, token) || strings.Contains(answer, token+webhookSuffix)
-}
+func isRejectedBy(answer, token string) bool { return strings.Contains(answer, markOf(token)) }
 
 // checkToken is the check function for sentinels whose condition reads an annotation named like the
 // token.

@@ -93,7 +93,7 @@ func (p *prober) priorityProbe() probe {
 				return true, ""
 			}
 			// Any other error comes from a later plugin or has nothing to do with the class.
-			return !strings.Contains(err.Error(), "no PriorityClass with name"), err.Error()
+			return !strings.Contains(err.Error(), p.sentinel(token)), err.Error()
 		},
 	}
 }

@@ -43,7 +43,7 @@ func (p *prober) definitionProbe() probe {
 			if err == nil {
 				return false, "the object was admitted"
 			}
-			return strings.Contains(err.Error(), token+": Required value"), err.Error()
+			return strings.Contains(err.Error(), token), err.Error()
 		},
 	}
 }

@@ -73,7 +73,7 @@ func (p *prober) mapping(ctx context.Context, gvk schema.GroupVersionKind) (*met
 // request. The binding selects the param by label, because the server reads a param that is
 // selected by name from the store if its cache does not have it.
 func (p *prober) paramProbe(kind policyKind, mapping *meta.RESTMapping) probe {
-	const missingKey = "param-settled"
+	const param = "param"
 	gvk := mapping.GroupVersionKind
 	namespace := ""
 	if mapping.Scope.Name() == meta.RESTScopeNameNamespace {
@@ -98,23 +98,23 @@ func (p *prober) paramProbe(kind policyKind, mapping *meta.RESTMapping) probe {
 			}
 			condition := fmt.Sprintf(
 				"params.metadata.labels['%s'] != object.metadata.labels['%s'] || object.metadata.annotations['%s'] == ''",
-				roundLabel, roundLabel, missingKey)
+				roundLabel, roundLabel, markOf(param))
 			return p.writePolicy(ctx, kind, lane,
 				map[string]any{
 					"paramKind":       map[string]any{"apiVersion": gvk.GroupVersion().String(), "kind": gvk.Kind},
-					"matchConditions": []any{map[string]any{"name": "settled", "expression": condition}},
+					"matchConditions": []any{map[string]any{"name": markOf(param), "expression": condition}},
 				},
 				map[string]any{"paramRef": paramRef})
 		},
 		check: func(ctx context.Context, lane, token string) (bool, string) {
 			answer := p.dryRunLease(ctx, lane, token)
-			return hasMissingKey(answer, missingKey), answer
+			return isRejectedBy(answer, param), answer
 		},
 	}
 	if isBuiltIn(mapping.Resource.Group) {
 		// Keep the sentinel. When the last policy with params of a built-in kind is deleted,
 		// kube-apiserver (v1.37.3) never watches that kind again, and later policies would see old
-		// params forever. See format.NeedBuiltInParams.
+		// params forever. See format.NeedDisposable.
 		return result
 	}
 	if strings.HasSuffix(mapping.Resource.Group, format.ParamsDomain) {
@@ -128,7 +128,7 @@ func (p *prober) paramProbe(kind policyKind, mapping *meta.RESTMapping) probe {
 		if err == nil {
 			err = pollUntil(ctx, func() (bool, string) {
 				answer := p.dryRunLease(ctx, lane, "")
-				return strings.Contains(answer, "no params found"), answer
+				return strings.Contains(answer, p.sentinel(lane)), answer
 			})
 		}
 		for _, gvr := range []schema.GroupVersionResource{kind.bindings, kind.policies} {

@@ -182,13 +182,13 @@ func findingsByKey(r reports.Report) map[string]Change {
 // changeOf returns the kind of change between two verdicts, or "" for none. before is empty for a
 // new behavior.
 func changeOf(before, after reports.BehaviorVerdict) ChangeKind {
-	known := func(v reports.BehaviorVerdict) bool { return v == reports.Held || v == reports.Failed }
+	known := func(v reports.BehaviorVerdict) bool { return v != reports.Unproven && v != reports.NotApplicable }
 	switch {
 	case before == "":
 		return ChangeNew
-	case before != reports.Failed && after == reports.Failed:
+	case before != reports.Failed && after == reports.Failed, before == reports.Held && after == reports.Lacking:
 		return ChangeBroken
-	case before == reports.Failed && after == reports.Held:
+	case (before == reports.Failed || before == reports.Lacking) && after == reports.Held:
 		return ChangeFixed
 	case known(before) && !known(after):
 		return ChangeNotRun
@@ -235,7 +235,7 @@ func failedCases(cases []string, results map[string]reports.Case) []string {
 		switch {
 		case r.Outcome != reports.Fail:
 		case len(r.Failures) > 0:
-			notes = append(notes, layout.Line(id+": "+r.Failures[0].Message))
+			notes = append(notes, layout.Line(id+": "+r.Failures[0].String()))
 		default:
 			notes = append(notes, layout.Line(id))
 		}

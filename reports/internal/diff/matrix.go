@@ -69,6 +69,30 @@ func (m Matrix) Differences() []MatrixBehavior {
 	return all
 }
 
+// MatrixFault is a known fault with its states in all reports.
+type MatrixFault struct {
+	format.Fault
+	// States are in the order of the columns. A state is empty if the report does not know the fault.
+	States []reports.FaultState
+}
+
+// Faults returns the known faults that at least one server has.
+func (m Matrix) Faults() []MatrixFault {
+	var all []MatrixFault
+	for i, c := range m.Columns {
+		for _, f := range c.Report.Ledger.Faults {
+			at := slices.IndexFunc(all, func(other MatrixFault) bool { return other.ID == f.ID })
+			if at < 0 {
+				at, all = len(all), append(all, MatrixFault{f.Fault, make([]reports.FaultState, len(m.Columns))})
+			}
+			all[at].States[i] = f.State
+		}
+	}
+	return slices.DeleteFunc(all, func(f MatrixFault) bool {
+		return !slices.Contains(f.States, reports.FaultSeen) && !slices.Contains(f.States, reports.FaultByVersion)
+	})
+}
+
 // NewMatrix returns the comparison of the reports.
 func NewMatrix(parts ...reports.NamedReport) (Matrix, error) {
 	if len(parts) == 0 {

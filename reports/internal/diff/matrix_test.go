@@ -142,3 +142,18 @@ func TestMatrixHTMLIsSelfContained(t *testing.T) {
 		}
 	}
 }
+
+func TestMatrixOfReleases(t *testing.T) {
+	later := samples.Run(append(samples.Passing(), samples.Result("later", 1, reports.Pass, "webhook.match.later"))...)
+	later.Target.Version = "v1.40.0"
+	m, err := NewMatrix(reports.NamedReport{Name: "a", Report: reports.New(samples.FaultyRun())},
+		reports.NamedReport{Name: "b", Report: reports.New(later)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var page bytes.Buffer
+	if err := WriteMatrixMarkdown(&page, m); err != nil {
+		t.Fatal(err)
+	}
+	samples.Golden(t, "releases.md", page.Bytes())
+}

@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"html/template"
 	"io"
+	"slices"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
@@ -108,6 +110,8 @@ func cellMark(v reports.BehaviorVerdict) string {
 		return "✓ held"
 	case reports.Failed:
 		return "✗ failed"
+	case reports.Lacking:
+		return "! lacking"
 	case reports.Unproven:
 		return "? unproven"
 	case reports.NotApplicable:
@@ -115,6 +119,25 @@ func cellMark(v reports.BehaviorVerdict) string {
 	default:
 		return "not in ledger"
 	}
+}
+
+// faultMark returns the state of a fault as a symbol and a word.
+func faultMark(s reports.FaultState) string {
+	switch s {
+	case reports.FaultSeen:
+		return "✗ seen"
+	case reports.FaultByVersion:
+		return "? by version"
+	}
+	return ""
+}
+
+// fixOf says in which releases a fault is fixed.
+func fixOf(f format.Fault) string {
+	if len(f.Fixed) == 0 {
+		return "not fixed yet"
+	}
+	return "fixed in " + strings.Join(f.Fixed, ", ")
 }
 
 // withOtherWording counts the cases in which the server's wording differs.
@@ -127,55 +150,131 @@ func withOtherWording(r reports.Report) (n int) {
 	return n
 }
 
-// WriteMatrixMarkdown writes a matrix as Markdown: the areas, then the behaviors on which the
-// reports differ.
+// WriteMatrixMarkdown writes a matrix as Markdown: the known faults, the behaviors that begin and end, the
+// other differences, and the areas.
 func WriteMatrixMarkdown(w io.Writer, m Matrix) error {
-	var b strings.Builder
-	row := func(cells []string) { b.WriteString("| " + strings.Join(cells, " | ") + " |\n") }
-	head := func(first string) {
-		row(m.row(first, func(c MatrixColumn) string { return markdownText(c.Title) }))
-		b.WriteString("|---" + strings.Repeat("|---", len(m.Columns)) + "|\n")
-	}
-	b.WriteString("## Admission conformance\n\n")
-	head("area")
-	row(m.row("**verdict**", func(c MatrixColumn) string { return "**" + markdownText(verdictOf(c.Report)) + "**" }))
-	row(m.row("cases executed", func(c MatrixColumn) string {
+	page := &markdownMatrix{Matrix: m}
+	page.text.WriteString("## Admission conformance\n\n")
+	page.head("server")
+	page.line(m.row("**verdict**", func(c MatrixColumn) string { return "**" + markdownText(verdictOf(c.Report)) + "**" }))
+	page.line(m.row("cases executed", func(c MatrixColumn) string {
 		return fmt.Sprint(c.Report.Ledger.Total.CaseCounts.Executed())
 	}))
-	row(m.row("with wording notes", func(c MatrixColumn) string { return fmt.Sprint(withOtherWording(c.Report)) }))
-	for _, a := range m.Areas {
-		cells := []string{markdownText(cmp.Or(a.Title, a.ID))}
-		for _, c := range a.Counts {
-			cells = append(cells, heldOf(c.BehaviorCounts))
+	page.line(m.row("with wording notes", func(c MatrixColumn) string { return fmt.Sprint(withOtherWording(c.Report)) }))
+	page.faults()
+	page.changes()
+	page.differences()
+	page.areas()
+	_, err := io.WriteString(w, page.text.String())
+	return err
+}
+
+// markdownMatrix writes the parts of a matrix.
+type markdownMatrix struct {
+	Matrix
+	text strings.Builder
+}
+
+func (p *markdownMatrix) line(cells []string) {
+	p.text.WriteString("| " + strings.Join(cells, " | ") + " |\n")
+}
+
+func (p *markdownMatrix) head(first string) {
+	p.line(p.row(first, func(c MatrixColumn) string { return markdownText(c.Title) }))
+	p.text.WriteString("|---" + strings.Repeat("|---", len(p.Columns)) + "|\n")
+}
+
+func (p *markdownMatrix) faults() {
+	faults := p.Faults()
+	if len(faults) == 0 {
+		return
+	}
+	p.text.WriteString("\n### Known faults\n\nA fault is *seen* if a case has shown it. " +
+		"*By version* means that the release has it, but that no case has tried it.\n\n")
+	p.head("fault")
+	for _, f := range faults {
+		cells := []string{fmt.Sprintf("%s<br>%s, %s: %s", markdownText(f.Symptom), markdownCode(f.ID),
+			markdownText(fixOf(f.Fault)), markdownText(f.Issue))}
+		for _, state := range f.States {
+			cells = append(cells, faultMark(state))
 		}
-		row(cells)
+		p.line(cells)
 	}
-	row(m.row("**total**", func(c MatrixColumn) string { return "**" + heldOf(c.Report.Ledger.Total.BehaviorCounts) + "**" }))
-	b.WriteString("\nThe cells of an area show how many of its applicable behaviors held.\n\n")
-	differences := m.Differences()
+}
+
+// changes lists for each server the behaviors that apply to it but not to the one before, and the reverse.
+func (p *markdownMatrix) changes() {
+	heading := "\n### Changes\n"
+	for i := 1; i < len(p.Columns); i++ {
+		var list string
+		for _, b := range p.Differences() {
+			before, after := b.Cells[i-1].Verdict == reports.NotApplicable, b.Cells[i].Verdict == reports.NotApplicable
+			if before && !after {
+				list += fmt.Sprintf("- %s (%s)\n", markdownText(b.Statement), markdownCode(b.ID))
+			} else if after && !before {
+				list += fmt.Sprintf("- No longer true: %s (%s)\n", markdownText(b.Statement), markdownCode(b.ID))
+			}
+		}
+		if n := strings.Count(list, "\n"); n > 0 {
+			fmt.Fprintf(&p.text, "%s\n<details%s><summary>%s: %s</summary>\n\n%s\n</details>\n", heading, openIfShort(n),
+				markdownText(p.Columns[i].Title), reports.Count(n, "change"), list)
+			heading = ""
+		}
+	}
+}
+
+func openIfShort(lines int) string {
+	const maxLines = 20
+	if lines > maxLines {
+		return ""
+	}
+	return " open"
+}
+
+// differences lists the behaviors whose verdicts differ between the servers to which they apply, except for
+// those that known faults explain.
+func (p *markdownMatrix) differences() {
+	differences := slices.DeleteFunc(p.Differences(), func(b MatrixBehavior) bool {
+		return !slices.ContainsFunc(b.Cells, func(c MatrixCell) bool {
+			return c.Verdict != reports.Held && c.Verdict != reports.NotApplicable &&
+				(c.Verdict != reports.Lacking || b.Level == format.May)
+		})
+	})
 	if len(differences) == 0 {
-		b.WriteString("The reports agree on all behaviors.\n")
-	} else {
-		fmt.Fprintf(&b, "### The reports differ on %s\n\n", reports.Count(len(differences), "behavior"))
-		head("behavior")
+		return
 	}
+	fmt.Fprintf(&p.text, "\n### The reports differ on %s\n\n", reports.Count(len(differences), "behavior"))
+	p.head("behavior")
 	for i, d := range differences {
-		if b.Len() > markdownLimit {
-			fmt.Fprintf(&b, "\nand %d more\n", len(differences)-i)
+		if p.text.Len() > markdownLimit {
+			fmt.Fprintf(&p.text, "\nand %d more\n", len(differences)-i)
 			break
 		}
 		cells := []string{markdownCode(d.ID) + "<br>" + markdownText(d.Statement)}
 		for _, c := range d.Cells {
 			cell := cellMark(c.Verdict)
-			if c.Note != "" && c.Verdict != reports.Held && c.Verdict != reports.NotApplicable {
+			if c.Note != "" && (c.Verdict == reports.Failed || c.Verdict == reports.Unproven) {
 				cell += ": " + markdownText(layout.Cut(c.Note, markdownLineLimit))
 			}
 			cells = append(cells, cell)
 		}
-		row(cells)
+		p.line(cells)
 	}
-	_, err := io.WriteString(w, b.String())
-	return err
+}
+
+func (p *markdownMatrix) areas() {
+	p.text.WriteString("\n### Areas\n\nThe cells show how many of the applicable behaviors held.\n\n")
+	p.head("area")
+	for _, a := range p.Areas {
+		cells := []string{markdownText(cmp.Or(a.Title, a.ID))}
+		for _, c := range a.Counts {
+			cells = append(cells, heldOf(c.BehaviorCounts))
+		}
+		p.line(cells)
+	}
+	p.line(p.row("**total**", func(c MatrixColumn) string {
+		return "**" + heldOf(c.Report.Ledger.Total.BehaviorCounts) + "**"
+	}))
 }
 
 //go:embed matrix.tmpl
@@ -186,9 +285,9 @@ var matrixPage string
 func WriteMatrixHTML(w io.Writer, m Matrix) error {
 	page, err := template.New("matrix").Funcs(template.FuncMap{
 		"held": heldOf, "mark": cellMark, "clean": layout.Line, "verdict": verdictOf,
-		"withOtherWording": withOtherWording,
-		"class":            func(v reports.BehaviorVerdict) string { return cmp.Or(string(v), "absent") },
-		"bad":              func(v reports.Verdict) bool { return v.ExitStatus() != 0 },
+		"withOtherWording": withOtherWording, "faultMark": faultMark, "fix": fixOf,
+		"class": func(v reports.BehaviorVerdict) string { return cmp.Or(string(v), "absent") },
+		"bad":   func(v reports.Verdict) bool { return v.ExitStatus() != 0 },
 	}).Parse(matrixPage)
 	if err != nil {
 		return fmt.Errorf("writing HTML: %w", err)

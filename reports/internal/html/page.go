@@ -87,7 +87,7 @@ type (
 
 // behaviorVerdicts returns all verdicts on behaviors. Those that need attention come first.
 func behaviorVerdicts() []string {
-	return []string{string(reports.Failed), string(reports.Unproven), string(reports.Held),
+	return []string{string(reports.Failed), string(reports.Lacking), string(reports.Unproven), string(reports.Held),
 		string(reports.NotApplicable)}
 }
 

@@ -333,6 +333,7 @@ func (j *writer) areaSuite(id string, tests []caseElement, results []reports.Cas
 				{"title", area.Title},
 				{"behaviors-held", strconv.Itoa(b.Held)},
 				{"behaviors-failed", strconv.Itoa(b.Failed)},
+				{"behaviors-lacking", strconv.Itoa(b.Lacking)},
 				{"behaviors-unproven", strconv.Itoa(b.Unproven)},
 				{"behaviors-not-applicable", strconv.Itoa(b.NotApplicable)},
 			}
@@ -374,6 +375,8 @@ func (j *writer) newCase(r reports.Case) caseElement {
 	switch r.Outcome {
 	case reports.Pass:
 		c.SystemOut = systemOut(slices.Concat(retries(r), layout.Decisions(r), layout.SkippedSteps(r)))
+	case reports.Tolerated:
+		c.Skipped = newProblem("tolerated", "tolerated: "+r.Reason, layout.Details(r, nil))
 	case reports.NotRun:
 		c.Skipped = newProblem("not-run", "not run: "+r.NotRunReason(), nil)
 	}

@@ -138,8 +138,8 @@ func TestReaders(t *testing.T) {
 			for _, f := range faults {
 				t.Error(f)
 			}
-			if len(cases) != len(ids)+2 {
-				t.Errorf("%d cases, want %d, the run and a gap", len(cases), len(ids))
+			if len(cases) != len(ids)+4 {
+				t.Errorf("%d cases, want %d, the run and three gaps", len(cases), len(ids))
 			}
 			for id, outcome := range ids {
 				got, ok := cases[reader.key("matching-rules", class, "matching-rules/operations/"+id)]

@@ -84,6 +84,7 @@ func NewAreaCell(c reports.Counts) AreaCell {
 		word string
 	}{
 		{c.CaseCounts.Fail, "failed"},
+		{c.CaseCounts.Tolerated, "tolerated"},
 		{c.CaseCounts.Error, "with an error"},
 		{c.CaseCounts.NotRun, "not run"},
 	} {
@@ -178,7 +179,7 @@ func BehaviorMark(v reports.BehaviorVerdict) string {
 		return "good"
 	case reports.Failed:
 		return "bad"
-	case reports.Unproven:
+	case reports.Unproven, reports.Lacking:
 		return "soft"
 	default:
 		return "none"

@@ -85,6 +85,9 @@ func RequestLine(s reports.Step) string {
 	return strings.TrimSpace(fmt.Sprintf("%s %s -> %s", s.Step, s.Request, answer))
 }
 
+// maxRepeatedCalls is the number of calls of one webhook in a row that are shown one by one.
+const maxRepeatedCalls = 3
+
 // AddEvents adds what happened during a step. Each body is cut off after limit bytes; 0 omits the
 // bodies.
 func (t *Text) AddEvents(indent int, s reports.Step, bodies int) {
@@ -93,10 +96,20 @@ func (t *Text) AddEvents(indent int, s reports.Step, bodies int) {
 	for _, w := range s.Warnings {
 		t.Add(Faint, indent, "warning: %s", w)
 	}
-	for _, c := range s.Calls {
-		t.Add(Faint, indent, "webhook %s was called", c.Hook)
-		t.addBody(indent, "review", c.Review, bodies)
-		t.addBody(indent, "response", c.Answer, bodies)
+	for calls := s.Calls; len(calls) > 0; {
+		n := 1 // calls of one webhook in a row; only the first one has its bodies
+		for n < len(calls) && calls[n].Hook == calls[0].Hook {
+			n++
+		}
+		if n <= maxRepeatedCalls {
+			n = 1
+			t.Add(Faint, indent, "webhook %s was called", calls[0].Hook)
+		} else {
+			t.Add(Faint, indent, "webhook %s was called %d times", calls[0].Hook, n)
+		}
+		t.addBody(indent, "review", calls[0].Review, bodies)
+		t.addBody(indent, "response", calls[0].Answer, bodies)
+		calls = calls[n:]
 	}
 	if s.Decision != "" {
 		t.Add(Faint, indent, "decision:")

@@ -36,12 +36,12 @@ func TestWrite(t *testing.T) {
 	several := write(t, reports.New(samples.Run(samples.Passing()...)),
 		reports.New(samples.Run(append(samples.Passing(), fenced)...)))
 	for _, want := range []string{
-		"✅ **Admission of envtest v1.37.3 (1)**: conformant: 3 of 3 behaviors checked\n",
+		"✅ **Admission of envtest v1.37.3 (1)**: conformant: 6 of 6 behaviors checked (profile server)\n",
 		"❌ **Admission of envtest v1.37.3 (2)**: not conformant:",
 		"  got @everyone | <b>\n",
 		"  a: 1\n- '''\n-   b: 2\n+   b: 3\n```\n",
 		"<details><summary><b>FAIL</b> on envtest v1.37.3 (2) <code>case matching-rules/operations/update</code></summary>",
-		"| Rules | 2 of 2 | 2 of 3 | 2 of 3 (1 failed) | 1 of 3 |",
+		"| Rules | 2 of 2 | 3 of 3 | 2 of 3 (1 failed) | 2 of 3 |",
 	} {
 		if !strings.Contains(several, want) {
 			t.Errorf("the summary lacks %q:\n%s", want, several)

@@ -33,8 +33,8 @@ func Ledger() *format.Ledger {
 	later.Since = "1.40"
 	return &format.Ledger{
 		Areas: []format.Area{
-			{ID: "matching-rules", Title: "Rules", Description: "Which requests a rule selects.", Finished: true},
-			{ID: "invocation-order", Title: "Order", Description: "In which order webhooks run.", Finished: true},
+			{ID: "matching-rules", Title: "Rules", Description: "Which requests a rule selects."},
+			{ID: "invocation-order", Title: "Order", Description: "In which order webhooks run."},
 			{ID: "metrics", Title: "Metrics", Description: "What the server counts."},
 		},
 		Behaviors: []format.Behavior{
@@ -65,14 +65,31 @@ func Result(name string, line int, outcome reports.Outcome, behaviors ...string)
 
 // Passing returns results for which the sample target is conformant.
 func Passing() []reports.Case {
-	order := Result("by-name", 9, reports.Pass, "webhook.order.by-name")
+	order := Result("by-name", 9, reports.Pass, "webhook.order.by-name", "webhook.order.parallel", "metrics.rejections")
 	order.ID, order.Area, order.File = "invocation-order/names/by-name", "invocation-order",
 		"fixtures/invocation-order/names.yaml"
 	return []reports.Case{
-		Result("create", 12, reports.Pass, "webhook.match.operations.create"),
+		Result("create", 12, reports.Pass, "webhook.match.operations.create", "webhook.match.wildcard"),
 		Result("namespaced", 20, reports.Pass, "webhook.match.scope.namespaced"),
 		order,
 	}
+}
+
+// FaultyRun returns a conformant run of a release with known faults. A case shows one of them, another one
+// has no case, and the third is fixed. The server also lacks an optional behavior.
+func FaultyRun() reports.Result {
+	ledger := Ledger()
+	ledger.Faults = []format.Fault{
+		{ID: "shown", Symptom: "A rule matches too much.", Issue: "https://example.com/1", Fixed: []string{"1.37.5"}},
+		{ID: "race", Symptom: "A rule sometimes does not match.", Issue: "https://example.com/2"},
+		{ID: "old", Symptom: "No rule matches.", Issue: "https://example.com/3", Fixed: []string{"1.36.0"}},
+	}
+	shown := Result("faulty", 30, reports.Tolerated, "webhook.match.wildcard")
+	shown.Fault, shown.Reason = "shown", "known fault shown"
+	shown.Failures = []reports.Failure{{Step: "steps[0]", Path: "expect.calls", Message: "a webhook was called"}}
+	optional := Result("optional", 40, reports.Tolerated, "webhook.order.parallel")
+	optional.Reason, optional.Failures = "the behavior is optional", shown.Failures
+	return withLedger(ledger, reports.Selection{}, append(Passing(), shown, optional))
 }
 
 // Run returns the result of a conformance run with the given cases.
@@ -80,11 +97,15 @@ func Run(cases ...reports.Case) reports.Result { return Selected(reports.Selecti
 
 // Selected is like Run, for a selection.
 func Selected(selection reports.Selection, cases ...reports.Case) reports.Result {
+	return withLedger(Ledger(), selection, cases)
+}
+
+func withLedger(ledger *format.Ledger, selection reports.Selection, cases []reports.Case) reports.Result {
 	r := begin("conformance", "Admission of envtest v1.37.3", reports.KindBehavior)
 	r.Target, r.End, r.Selection = Target(), Start.Add(83*time.Second), selection
 	r.Command = []string{"gatehouse", "conformance", "--target", "envtest"}
 	r.AddCases(cases)
-	r.AddLedger(Ledger())
+	r.AddLedger(ledger)
 	return r
 }
 

@@ -30,12 +30,14 @@ func tableColumns() []columnGroup {
 		{"cases", []column{
 			{"pass", layout.SGRGreen, func(c reports.Counts) int { return c.CaseCounts.Pass }},
 			{"fail", layout.SGRRed, func(c reports.Counts) int { return c.CaseCounts.Fail }},
+			{"tolerated", layout.SGRYellow, func(c reports.Counts) int { return c.CaseCounts.Tolerated }},
 			{"not-run", layout.SGRYellow, func(c reports.Counts) int { return c.CaseCounts.NotRun }},
 			{"error", layout.SGRRed, func(c reports.Counts) int { return c.CaseCounts.Error }},
 		}},
 		{"behaviors", []column{
 			{"held", layout.SGRGreen, func(c reports.Counts) int { return c.BehaviorCounts.Held }},
 			{"failed", layout.SGRRed, func(c reports.Counts) int { return c.BehaviorCounts.Failed }},
+			{"lacking", layout.SGRYellow, func(c reports.Counts) int { return c.BehaviorCounts.Lacking }},
 			{"unproven", layout.SGRYellow, func(c reports.Counts) int { return c.BehaviorCounts.Unproven }},
 			{"n.a.", layout.SGRFaint, func(c reports.Counts) int { return c.BehaviorCounts.NotApplicable }},
 		}},

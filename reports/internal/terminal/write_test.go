@@ -29,6 +29,7 @@ func TestTextGolden(t *testing.T) {
 		"text-narrow.txt":         {samples.BadRun(), reports.TextOptions{Width: 60}},
 		"text-color.txt":          {samples.BadRun(), reports.TextOptions{Color: true}},
 		"text-conformant.txt":     {samples.Run(samples.Passing()...), reports.TextOptions{}},
+		"text-faults.txt":         {samples.FaultyRun(), reports.TextOptions{}},
 		"text-nothing.txt":        {samples.Run(), reports.TextOptions{}},
 		"text-policies.txt":       {samples.PolicyRun(), reports.TextOptions{}},
 		"text-definitions.txt":    {samples.DefinitionRun(), reports.TextOptions{All: true}},
@@ -92,7 +93,7 @@ func TestTextManyFailures(t *testing.T) {
 	if got := strings.Count(out, "FAIL "); got != 500 {
 		t.Errorf("%d cases named, want 500", got)
 	}
-	if !strings.HasSuffix(out, "\nnot conformant: 1 of 3 behaviors checked, 500 failures\n") {
+	if !strings.HasSuffix(out, "\nnot conformant: 1 of 6 behaviors checked, 500 failures (profile server)\n") {
 		t.Error("the verdict is not the last line")
 	}
 }

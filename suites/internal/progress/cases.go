@@ -55,7 +55,7 @@ func (p *Cases) Finished(c reports.Case) {
 		label = "\x1b[31m" + label + "\x1b[0m"
 	}
 	if len(c.Failures) > 0 {
-		message = ": " + firstLine(c.Failures[0].Message)
+		message = ": " + firstLine(c.Finding().Message)
 	}
 	p.print(label + " " + output.Escape(c.ID+message))
 }

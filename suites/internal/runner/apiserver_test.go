@@ -33,6 +33,7 @@ func caseOf(t *testing.T, text string) *format.LoadedCase {
 		"behaviors.yaml": {Data: []byte(`
 areas: [{id: area, title: Area, description: An area.}]
 behaviors: [{id: webhook.x, area: area, statement: It is so., level: must, kind: documented, sources: [x], api: [v1]}]
+faults: [{id: bug, symptom: It is not so., issue: x, fixed: [1.35.0], absentOn: [1.35.0]}]
 `)},
 		"area/file.yaml": {Data: []byte("title: it is so\n" + strings.TrimPrefix(text, "\n") +
 			"\nbehaviors: [webhook.x]\ncases: [{name: one}]\n")},
@@ -224,7 +225,7 @@ func (f *fakeTarget) Logs() string                  { return "last line\n" }
 func (f *fakeTarget) StaticDir() string             { return "" }
 func (f *fakeTarget) Stop() error                   { return nil }
 func (f *fakeTarget) Abilities() sets.Set[format.Need] {
-	return sets.New(format.NeedAudit, format.NeedRawStore, format.NeedBuiltInParams)
+	return sets.New(format.NeedAudit, format.NeedRawStore, format.NeedDisposable)
 }
 
 func (f *fakeTarget) WaitUntilEffective(_ context.Context, resources ...schema.GroupResource) error {

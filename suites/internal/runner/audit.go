@@ -21,6 +21,10 @@ func (r *run) checkAudit(ctx context.Context, expect format.Expect, auditID stri
 	if len(expect.AuditAnnotations) == 0 && expect.AuditEvent == nil {
 		return nil, nil
 	}
+	if reason := r.server.missingNeeds([]format.Need{format.NeedAudit}); reason != "" { // see NeedsIn
+		r.leftOut = append(r.leftOut, r.part+".expect: "+reason)
+		return nil, nil
+	}
 	if auditID == "" {
 		return []reports.Failure{
 			{Path: "expect", Message: "the response has no Audit-ID header, so its audit events cannot be found"}}, nil

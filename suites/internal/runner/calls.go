@@ -2,12 +2,14 @@ package runner
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/expr"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 )
 
 // call is a webhook call that was received, as decoded JSON for expectations.
@@ -85,6 +87,8 @@ func checkCalls(expected format.Calls, calls []call) ([]reports.Failure, error) 
 	for i, c := range calls {
 		names[i] = c.webhook
 	}
+	wanted := withoutRepetitions(callNames(groups))
+	names = withoutRepetitions(names)
 	message := "the webhook calls are wrong"
 	switch {
 	case len(calls) == 0:
@@ -94,8 +98,8 @@ func checkCalls(expected format.Calls, calls []call) ([]reports.Failure, error) 
 	}
 	return []reports.Failure{{
 		Path:     "expect.calls",
-		Message:  fmt.Sprintf("%s: expected %s, got %s", message, inline(callNames(groups)), inline(names)),
-		Expected: toYAML(callNames(groups)), Actual: toYAML(names),
+		Message:  fmt.Sprintf("%s: expected %s, got %s", message, inline(wanted), inline(names)),
+		Expected: toYAML(wanted), Actual: toYAML(names),
 	}}, nil
 }
 
@@ -266,15 +270,15 @@ func checkCall(want expectedCall, calls []call, index int) ([]reports.Failure, e
 		"protocol": got.protocol, "serverName": got.serverName,
 		"object": got.request()["object"], "oldObject": got.request()["oldObject"], "options": got.request()["options"],
 	}
-	failed, err := checkAsserts(want.path+".assert", expr.Call, want.Assert, variables, got.review)
+	failed, err := checkAsserts(want.path+".assert", expr.Call, want.Assert, variables)
 	return append(failures, failed...), err
 }
 
-// checkAsserts evaluates conditions. The actual argument is the value that failures show. An
+// checkAsserts evaluates conditions. A failure shows the values that its condition reads. An
 // error means that a condition does not compile. A condition that cannot be evaluated, for example
 // because a field is missing, counts as false.
 func checkAsserts(
-	path string, scope expr.Scope, conditions []string, variables map[string]any, actual any,
+	path string, scope expr.Scope, conditions []string, variables map[string]any,
 ) ([]reports.Failure, error) {
 	var failures []reports.Failure
 	for i, condition := range conditions {
@@ -284,16 +288,15 @@ func checkAsserts(
 			return nil, fmt.Errorf("%s: %q: %w", at, condition, err)
 		}
 		holds, err := compiled.Holds(variables)
-		switch {
-		case err != nil:
-			failures = append(failures, reports.Failure{
-				Path: at, Message: "cannot be evaluated: " + err.Error(), Expected: condition, Actual: toYAML(actual),
-			})
-		case !holds:
-			failures = append(failures, reports.Failure{
-				Path: at, Message: "is false: " + condition, Expected: condition, Actual: toYAML(actual),
-			})
+		if holds {
+			continue
 		}
+		message := "is false: " + condition
+		if err != nil {
+			message = "cannot be evaluated: " + err.Error()
+		}
+		safe, _ := secrets.Omit(variables).(map[string]any)
+		failures = append(failures, reports.Failure{Path: at, Message: message, Actual: toYAML(compiled.Reads(safe))})
 	}
 	return failures, nil
 }
@@ -325,6 +328,29 @@ func callNames(groups [][]expectedCall) []any {
 		}
 	}
 	return list
+}
+
+// withoutRepetitions replaces each long run of one name by the name and a count, also in nested lists.
+func withoutRepetitions(list []any) []any {
+	const maxRun = 3
+	short := []any{}
+	for len(list) > 0 {
+		n := 1
+		for n < len(list) && reflect.DeepEqual(list[n], list[0]) {
+			n++
+		}
+		nested, isNested := list[0].([]any)
+		switch {
+		case isNested:
+			short, n = append(short, withoutRepetitions(nested)), 1
+		case n > maxRun:
+			short = append(short, fmt.Sprintf("%v (%d times)", list[0], n))
+		default:
+			short = append(short, list[:n]...)
+		}
+		list = list[n:]
+	}
+	return short
 }
 
 // inline formats nested lists of names on one line.

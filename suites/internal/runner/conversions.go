@@ -46,6 +46,6 @@ func checkConversion(path string, want format.Conversion, got call) ([]reports.F
 		"review": got.review, "request": anyMap(got.request()), "objects": got.request()["objects"],
 		"headers": got.headers, "url": got.url,
 		"protocol": got.protocol, "serverName": got.serverName,
-	}, got.review))
+	}))
 	return found.failures, found.err
 }

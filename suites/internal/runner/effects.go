@@ -22,8 +22,9 @@ import (
 )
 
 const (
-	// effectTimeout is how long it may take until configurations are in effect.
-	effectTimeout = 60 * time.Second
+	// effectTimeout is how long it may take until configurations are in effect. A target gives up
+	// earlier, and says why.
+	effectTimeout = 150 * time.Second
 	// establishTimeout is how long it may take until the server serves a new custom resource.
 	establishTimeout = 60 * time.Second
 )
@@ -129,11 +130,13 @@ func (e *pendingEffects) wait(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, effectTimeout)
 	defer cancel()
 	if err := e.server.target.WaitUntilEffective(ctx, e.pending.UnsortedList()...); err != nil {
-		return fmt.Errorf("wait until configurations take effect: %w", err)
+		return fmt.Errorf("%w: %w", errCannotWait, err)
 	}
 	e.pending = sets.New[schema.GroupResource]()
 	return nil
 }
+
+var errCannotWait = errors.New("the suite cannot find out when changes take effect")
 
 // WaitForConfigurations waits until all earlier changes of webhook configurations and policies are
 // in effect. A deleted policy still applies for up to a second.

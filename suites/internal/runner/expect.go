@@ -37,7 +37,7 @@ func checkAnswer(expect format.Expect, a *client.Response, s format.Strictness) 
 		expected, err := normalize(expect.Object)
 		found.add(subset("expect.object", expected, a.Object), err)
 	}
-	found.add(checkAsserts("expect.assert", expr.Step, expect.Assert, variablesOf(a), a.Object))
+	found.add(checkAsserts("expect.assert", expr.Step, expect.Assert, variablesOf(a)))
 	found.add(checkWarnings(expect.Warnings, a.Warnings, s))
 	isExpected := func(warning string) bool { return strings.Contains(warning, expect.Warned) }
 	if expect.Warned != "" && !slices.ContainsFunc(a.Warnings, isExpected) {
@@ -224,7 +224,12 @@ func checkWarnings(expected, actual []string, s format.Strictness) ([]reports.Fa
 	}
 	if len(patterns) != len(actual) {
 		message := fmt.Sprintf("got %d warnings, want %d", len(actual), len(expected))
-		return []reports.Failure{difference("expect.warnings", message, expected, actual)}, nil
+		failure := difference("expect.warnings", message, expected, actual)
+		if len(actual) == 0 {
+			failure.Advice = "if all cases lack their warnings, check that the server and each proxy before it " +
+				"pass Warning headers on"
+		}
+		return []reports.Failure{failure}, nil
 	}
 	var failures []reports.Failure
 	for i, pattern := range patterns {

@@ -39,6 +39,8 @@ type action struct {
 	object format.Object
 	// writes reports whether the request changes stored objects if it succeeds.
 	writes bool
+	// noWait means that the runner does not wait until the write is in effect.
+	noWait bool
 }
 
 // objectPath returns the path of the step's object, or "" if the step does not have one. It takes a

@@ -12,9 +12,13 @@ import (
 
 // Describe returns a result without an outcome, for a case that has not run.
 func Describe(c *format.LoadedCase) reports.Case {
-	return reports.Case{
+	result := reports.Case{
 		ID: c.ID, Title: c.Title, Area: c.Area, Behaviors: c.Behaviors, File: c.Position.File, Line: c.Position.Line,
 	}
+	if c.Fault != nil {
+		result.Fault = c.Fault.ID
+	}
+	return result
 }
 
 // AllResults returns a result for every case. The result of a case that did not run gives the
@@ -45,4 +49,22 @@ func AllResults(cases, selected []*format.LoadedCase, results map[string]reports
 // InFocus reports whether the regular expression of --focus matches the id or the title of a case.
 func InFocus(focus *regexp.Regexp, c *format.LoadedCase) bool {
 	return focus.MatchString(c.ID) || focus.MatchString(c.Title)
+}
+
+// applyLedger changes the outcome of a case that has a known fault, or that is optional. An exact run holds
+// what the ledger says about the server, also its faults.
+func (s *Server) applyLedger(c *format.LoadedCase, result *reports.Case) {
+	info, isExact := s.target.Info(), s.Strictness == format.Exact
+	switch {
+	case result.Outcome == reports.Fail && c.Fault != nil && info.Excuses(*c.Fault):
+		result.Outcome, result.Reason = reports.Tolerated, "known fault "+c.Fault.ID
+	case result.Outcome == reports.Fail && c.IsOptional() && !isExact:
+		result.Outcome, result.Reason = reports.Tolerated, "the behavior is optional"
+	case result.Outcome == reports.Pass && c.Fault != nil && info.Affects(*c.Fault) && isExact:
+		result.Outcome = reports.Fail
+		result.Failures = []reports.Failure{{
+			Message: "the case passes, but the ledger says that this server has the known fault " + c.Fault.ID,
+			Advice:  "correct the ledger, or run the suite without --exact",
+		}}
+	}
 }

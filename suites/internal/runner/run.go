@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,14 +26,26 @@ import (
 // RunWithRetry is like [Run], but runs a case a second time if it ended in an error although the
 // server responds: a connection may have been lost. It never does so after a mismatch or a failed
 // cleanup. The result lists the first error in Retries.
-func RunWithRetry(ctx context.Context, s *Server, c *format.LoadedCase) reports.Case {
-	first, canRetry := runOnce(ctx, s, c)
-	if !canRetry || ctx.Err() != nil || s.CheckAlive(ctx) != nil {
-		return first
+//
+// The error says why no other case can run either: it is a *DeadError, or the suite cannot find out when
+// changes take effect.
+func RunWithRetry(ctx context.Context, s *Server, c *format.LoadedCase) (_ reports.Case, fatal error) {
+	first, retryable := runOnce(ctx, s, c)
+	if first.Outcome != reports.Error {
+		return first, nil
 	}
-	result := Run(ctx, s, c)
+	if dead := s.CheckAlive(ctx); dead != nil || retryable == nil || ctx.Err() != nil {
+		return first, dead
+	}
+	result, again := runOnce(ctx, s, c)
 	result.Retries = slices.Concat(first.Retries, first.Failures, result.Retries)
-	return result
+	switch {
+	case result.Outcome != reports.Error || ctx.Err() != nil:
+		return result, nil
+	case errors.Is(retryable, errCannotWait) && errors.Is(again, errCannotWait):
+		return result, cmp.Or(s.CheckAlive(ctx), again)
+	}
+	return result, s.CheckAlive(ctx)
 }
 
 // Run runs one case on the server and deletes its objects, even if the case failed or ctx was
@@ -43,13 +56,14 @@ func Run(ctx context.Context, s *Server, c *format.LoadedCase) reports.Case {
 	return result
 }
 
-// runOnce implements Run. It also reports whether the case ended in an error that allows a retry.
-func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (_ reports.Case, canRetry bool) {
-	result := Describe(c)
+// runOnce implements Run. It also returns the error in which the case ended, if it allows a retry.
+func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (result reports.Case, retryable error) {
+	defer s.applyLedger(c, &result)
+	result = Describe(c)
 	result.Start = time.Now()
 	if cause, reason := s.whyNotRun(ctx, c); reason != "" {
 		result.Outcome, result.Cause, result.Reason = reports.NotRun, cause, reason
-		return result, false
+		return result, nil
 	}
 	r := newRun(s, c)
 	err := r.execute(ctx)
@@ -58,7 +72,9 @@ func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (_ reports.Ca
 	}
 	err = r.explainError(ctx, err)
 	left := r.cleanUp(ctx, err)
-	canRetry = len(r.failures) == 0 && left == nil && !errors.Is(err, errUnchecked)
+	if len(r.failures) == 0 && left == nil && !errors.Is(err, errUnchecked) {
+		retryable = err
+	}
 	err = joinErrors(err, left)
 	result.Duration = time.Since(result.Start)
 	result.LeftOut, result.Retries, result.Wording = r.leftOut, r.retries, r.wording
@@ -69,7 +85,7 @@ func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (_ reports.Ca
 		result.Outcome = reports.Error
 	default:
 		result.Outcome = reports.Pass
-		return result, false
+		return result, nil
 	}
 	result.Transcript, result.Failures = r.transcript, r.failures
 	if err != nil {
@@ -86,7 +102,7 @@ func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (_ reports.Ca
 	}
 	result.Fixture = c.Excerpts(parts, lines)
 	r.omitSecrets(&result)
-	return result, canRetry
+	return result, retryable
 }
 
 // errUnchecked means that a step got a response, but ended before all expectations were checked. A
@@ -391,6 +407,9 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	}
 	if got.Code == http.StatusCreated || len(finalizers(got.Object)) > 0 && r.left.owns(path) {
 		r.left.add(path, got.Object)
+	}
+	if a.noWait {
+		return got, nil
 	}
 	return got, r.effects.add(ctx, a, got)
 }

@@ -3,8 +3,10 @@ package runner
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -105,7 +107,7 @@ steps:
 			file:    "steps: [{create: " + webhookConfiguration + "}]",
 			prepare: func(_ *apiServer, t *fakeTarget) { t.waitErr = errors.New("too slow") },
 			outcome: reports.Error, at: []string{"steps[0]  2"},
-			message: "wait until configurations take effect: too slow",
+			message: "cannot find out when changes take effect: too slow",
 			steps:   []string{"steps[0]"},
 			waited:  []string{"validatingwebhookconfigurations.admissionregistration.k8s.io"},
 		},
@@ -287,7 +289,7 @@ func TestRunWithRetry(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	result := RunWithRetry(t.Context(), s, caseOf(t, "steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]"))
+	result, _ := RunWithRetry(t.Context(), s, caseOf(t, "steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]"))
 	checkResult(t, result, reports.Pass, nil, "")
 	if len(result.Retries) != 1 || !strings.Contains(result.Retries[0].Message, "EOF") {
 		t.Errorf("retries %+v, want one for the aborted request", result.Retries)
@@ -413,5 +415,52 @@ func TestEveryNeedHasDescription(t *testing.T) {
 		if abilities[need] == "" {
 			t.Errorf("%s has no description", need)
 		}
+	}
+}
+
+func TestKnownFaults(t *testing.T) {
+	const create = "fault: bug\nsteps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}, expect: %s}]"
+	passing, failing := fmt.Sprintf(create, "{code: 201}"), fmt.Sprintf(create, "{code: 200}")
+	for _, test := range []struct {
+		name, version, text string
+		strictness          format.Strictness
+		want                reports.Outcome
+	}{
+		{"the release has it", "v1.34.3", failing, format.Contract, reports.Tolerated},
+		{"the release has the fix", "v1.35.0", failing, format.Contract, reports.Fail},
+		{"the vendor has fixed it", "v1.34.3-eks-1", passing, format.Contract, reports.Pass},
+		{"an exact run holds it", "v1.34.3", passing, format.Exact, reports.Fail},
+	} {
+		_, apiTarget := newAPIServer(t)
+		apiTarget.version = test.version
+		s, err := New(apiTarget, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.Strictness = test.strictness
+		if got := Run(t.Context(), s, caseOf(t, test.text)); got.Outcome != test.want {
+			t.Errorf("%s: got %s, want %s", test.name, got.Outcome, test.want)
+		}
+	}
+}
+
+func TestRunEndsIfItCannotWait(t *testing.T) {
+	_, apiTarget := newAPIServer(t)
+	apiTarget.waitErr = errors.New("too slow")
+	s, err := New(apiTarget, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := caseOf(t, `serial: true
+steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]`)
+	if _, fatal := RunWithRetry(t.Context(), s, c); !errors.Is(fatal, apiTarget.waitErr) {
+		t.Errorf("got %v, want the reason why no case can run", fatal)
+	}
+}
+
+func TestWithoutRepetitions(t *testing.T) {
+	calls := append(slices.Repeat([]any{"a"}, 254), "b", "b", slices.Repeat([]any{"c"}, 4))
+	if got, want := inline(withoutRepetitions(calls)), "[a (254 times), b, b, [c (4 times)]]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

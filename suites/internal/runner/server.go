@@ -129,7 +129,7 @@ func (s *Server) whyNotRun(ctx context.Context, c *format.LoadedCase) (reports.N
 		return reports.CauseTarget, fmt.Sprintf("the case is written for Kubernetes %s and later, but the target is %s",
 			format.OldestVersion, s.target.Info().VersionText())
 	}
-	reason := s.missingNeeds(c.Needs)
+	reason := s.missingNeeds(c.NeedsIn(s.target.Info().Profile()))
 	if reason == "" {
 		return s.missingResource(ctx, c.WorkloadResources)
 	}
@@ -156,17 +156,16 @@ func (s *Server) missingResource(ctx context.Context, resources []schema.GroupRe
 
 // abilities describes each need as the end of the sentence "the target cannot ...".
 var abilities = map[format.Need]string{
-	format.NeedHooks:                "call the suite's webhook servers (see --webhook-address)",
-	format.NeedAudit:                "return audit events",
-	format.NeedMetrics:              "return admission metrics",
-	format.NeedRawStore:             "store objects without admission and validation",
-	format.NeedControllers:          "run kube-controller-manager",
-	format.NeedRestart:              "restart its API server",
-	format.NeedNodes:                "run pods",
-	format.NeedInTreePlugins:        "run the default admission plugins, such as Priority",
-	format.NeedStaticConfigurations: "read webhook configurations and policies from files",
-	format.NeedBuiltInParams: "delete a policy with params of a built-in kind without harm to other policies " +
-		"(kubernetes/kubernetes#130887)",
+	format.NeedHooks:                 "call the suite's webhook servers (see --webhook-address)",
+	format.NeedAudit:                 "return audit events",
+	format.NeedMetrics:               "return admission metrics",
+	format.NeedRawStore:              "store objects without admission and validation",
+	format.NeedControllers:           "run kube-controller-manager",
+	format.NeedRestart:               "restart its API server",
+	format.NeedNodes:                 "run pods",
+	format.NeedInTreePlugins:         "run the default admission plugins, such as Priority",
+	format.NeedStaticConfigurations:  "read webhook configurations and policies from files",
+	format.NeedDisposable:            "run a case that may harm it",
 	format.NeedLegacyWorkloads:       "serve workloads in apps/v1beta1, apps/v1beta2 and extensions/v1beta1",
 	format.NeedV1beta1Configurations: "serve webhook configurations in admissionregistration.k8s.io/v1beta1",
 }

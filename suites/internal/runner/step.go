@@ -62,6 +62,7 @@ func (r *run) step(ctx context.Context, index int) error {
 	if err != nil {
 		return r.failUnlessServed(err)
 	}
+	a.noWait = step.NoWait
 	got, failures, err := r.attempt(ctx, step, a)
 	if step.Eventually {
 		got, failures, err = r.retry(ctx, step, a, got, failures, err)

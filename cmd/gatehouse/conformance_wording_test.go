@@ -1,0 +1,169 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	utilnet "k8s.io/apimachinery/pkg/util/net"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// documentedPhrases are the parts of messages that the documentation of Kubernetes shows.
+var documentedPhrases = []string{
+	"admission webhook", "denied the request", "ValidatingAdmissionPolicy", "with binding", "denied request",
+	"failed expression", "Validation failed for", "is forbidden", "failed rule",
+}
+
+// rewording is a proxy that rewords errors and warnings: it writes the server's own words in capitals. It
+// keeps what clients have sent, what webhooks answer, and what is documented.
+type rewording struct {
+	mu   sync.Mutex
+	kept map[string]map[string]bool // phrases by their first words
+}
+
+var (
+	word = regexp.MustCompile(`[\pL\d_]+`)
+	// datum matches what is not prose, such as a URL, a field path or a uid.
+	datum = regexp.MustCompile(`\S*([\d_/="]|\.\w)\S*`)
+	// separator splits a text at the string literals of CEL, at paths, and at the placeholders for names.
+	separator = regexp.MustCompile(`['"/\n]|CASE|NAMESPACE`)
+)
+
+// keep adds the texts in decoded JSON.
+func (r *rewording) keep(value any) {
+	switch value := value.(type) {
+	case map[string]any:
+		for name, field := range value {
+			r.keep(name)
+			r.keep(field)
+		}
+	case []any:
+		for _, item := range value {
+			r.keep(item)
+		}
+	case string:
+		for _, part := range separator.Split(value, -1) {
+			if at := word.FindStringIndex(part); at != nil {
+				first := part[at[0]:at[1]]
+				if r.kept[first] == nil {
+					r.kept[first] = map[string]bool{}
+				}
+				r.kept[first][strings.TrimSpace(part[at[0]:])] = true
+			}
+		}
+	}
+}
+
+func (r *rewording) keepJSON(data []byte) {
+	var value any
+	if json.Unmarshal(data, &value) != nil {
+		value = string(data)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.keep(value)
+}
+
+func (r *rewording) reword(text string) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	keptUntil, out := 0, []byte(text)
+	for _, at := range word.FindAllStringIndex(text, -1) {
+		for phrase := range r.kept[text[at[0]:at[1]]] {
+			if strings.HasPrefix(text[at[0]:], phrase) {
+				keptUntil = max(keptUntil, at[0]+len(phrase))
+			}
+		}
+		if upper := strings.ToUpper(text[at[0]:at[1]]); at[0] >= keptUntil && len(upper) == at[1]-at[0] {
+			copy(out[at[0]:], upper)
+		}
+	}
+	for _, at := range datum.FindAllStringIndex(text, -1) {
+		copy(out[at[0]:], text[at[0]:at[1]])
+	}
+	return string(out)
+}
+
+// rewordMessages rewords the message of a Status and those of its causes.
+func (r *rewording) rewordMessages(value any) {
+	items, _ := value.([]any)
+	fields, _ := value.(map[string]any)
+	if message, has := fields["message"].(string); has {
+		fields["message"] = r.reword(message)
+	}
+	for _, inner := range slices.AppendSeq(items, maps.Values(fields)) {
+		r.rewordMessages(inner)
+	}
+}
+
+func (r *rewording) handle(w http.ResponseWriter, request *http.Request, next http.Handler) {
+	if request.URL.Query().Has("watch") {
+		next.ServeHTTP(w, request)
+		return
+	}
+	sent, _ := io.ReadAll(request.Body) // the server reports a short body
+	request.Body = io.NopCloser(bytes.NewReader(sent))
+	r.keepJSON(sent)
+	r.keepJSON([]byte(request.URL.Path + "/" + request.Header.Get("Impersonate-User")))
+	for _, values := range request.URL.Query() {
+		r.keepJSON([]byte(strings.Join(values, "/")))
+	}
+	response := httptest.NewRecorder()
+	next.ServeHTTP(response, request)
+	body := response.Body.Bytes()
+	if response.Code == http.StatusCreated {
+		r.keepJSON(body) // it may have a generated name
+	}
+	var status any
+	if response.Code >= http.StatusBadRequest && json.Unmarshal(body, &status) == nil {
+		r.rewordMessages(status)
+		body, _ = json.Marshal(status) // no error for decoded JSON
+	}
+	maps.Copy(w.Header(), response.Header())
+	w.Header().Del("Content-Length")
+	w.Header().Del("Warning")
+	warnings, _ := utilnet.ParseWarningHeaders(response.Header().Values("Warning"))
+	for _, warning := range warnings {
+		header, _ := utilnet.NewWarningHeader(warning.Code, warning.Agent, r.reword(warning.Text)) // it was valid
+		w.Header().Add("Warning", header)
+	}
+	w.WriteHeader(response.Code)
+	_, _ = w.Write(body) // the client may be gone
+}
+
+// TestOtherWordingIsConformant runs the whole suite on a cluster whose messages are worded differently.
+func TestOtherWordingIsConformant(t *testing.T) {
+	set, err := format.Builtin()
+	check(t, err)
+	proxy := &rewording{kept: map[string]map[string]bool{}}
+	for _, phrase := range documentedPhrases {
+		proxy.keep(phrase)
+	}
+	for _, c := range set.Cases {
+		webhooks, err := c.ResolveWebhooks(format.Vars{Case: "CASE", Namespace: "NAMESPACE"})
+		check(t, err)
+		answers, err := json.Marshal(webhooks)
+		check(t, err)
+		proxy.keepJSON(answers)
+	}
+	cluster := startCluster(t, fakeapi.Options{Controllers: []string{"all"}}, proxy.handle)
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address=127.0.0.1", "--procs=32")...)
+	if got.report.Verdict != reports.VerdictConformant || got.report.Ledger.Profile != format.ProfileAPI {
+		t.Errorf("want a conformant run for the profile api:\n%s", got.stdout)
+	}
+	if got.report.Rule("case.wording").ID == "" {
+		t.Error("the report has no note on wording")
+	}
+}

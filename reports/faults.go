@@ -1,0 +1,106 @@
+package reports
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+)
+
+// Fault is a known fault of Kubernetes with its state on a server.
+type Fault struct {
+	format.Fault
+	// State says whether the server has the fault.
+	State FaultState `json:"state"`
+}
+
+// FaultState says whether a server has a known fault, and how that is known.
+type FaultState string
+
+const (
+	// FaultSeen means that a case has shown the fault.
+	FaultSeen FaultState = "seen"
+	// FaultByVersion means that the release has the fault, but that no case has tried it.
+	FaultByVersion FaultState = "by-version"
+	// FaultAbsent means that the release does not have the fault, or that its cases have passed.
+	FaultAbsent FaultState = "absent"
+)
+
+// Values returns all states of a fault.
+func (FaultState) Values() []string {
+	return []string{string(FaultSeen), string(FaultByVersion), string(FaultAbsent)}
+}
+
+const faultPrefix = "fault."
+
+// FaultRule returns the rule that a server breaks if it has a known fault.
+func FaultRule(f format.Fault) Rule {
+	return Rule{
+		ID: faultPrefix + f.ID, Level: LevelWarning, Source: f.Issue,
+		Statement: "The API server does not have this known fault: " + f.Symptom,
+	}
+}
+
+// Affects reports whether the server has a fault, according to its version.
+func (t TargetInfo) Affects(f format.Fault) bool {
+	release, err := t.Release()
+	return err == nil && f.Affects(release.Binary) && !t.lacks(f)
+}
+
+// Excuses reports whether the server may fail the cases of a fault. Emulating an older version turns off
+// the fixes that have a feature gate.
+func (t TargetInfo) Excuses(f format.Fault) bool {
+	release, err := t.Release()
+	if err != nil || t.lacks(f) {
+		return false
+	}
+	return f.Excuses(release.Binary) || t.EmulatedVersion != "" && f.Excuses(release.Emulated)
+}
+
+// lacks reports whether the server is the fake one, and is known to be better than its release.
+func (t TargetInfo) lacks(f format.Fault) bool {
+	return f.NotInFakeAPI && strings.HasSuffix(t.Version, "+gatehouse")
+}
+
+func faultsOf(ledger *format.Ledger, target TargetInfo, cases []Case) (faults []Fault) {
+	for _, f := range ledger.Faults {
+		hasOutcome := func(o Outcome) bool {
+			return slices.ContainsFunc(cases, func(c Case) bool { return c.Fault == f.ID && c.Outcome == o })
+		}
+		f.Notes = ""
+		state := FaultAbsent
+		if hasOutcome(Tolerated) {
+			state = FaultSeen
+		} else if target.Affects(f) && !hasOutcome(Pass) {
+			state = FaultByVersion
+		}
+		faults = append(faults, Fault{f, state})
+	}
+	return faults
+}
+
+// addFaults adds a warning for each fault that a case has shown. Unless the run is a selection, it adds a
+// note for each one that follows from the version.
+func (r *Result) addFaults() {
+	release, _ := r.Target.Release() // without it, no fault is present
+	for _, fault := range r.Ledger.Faults {
+		if fault.State == FaultAbsent || release.Binary == nil {
+			continue
+		}
+		fix := fault.Outlook(release.Binary)
+		f := Finding{Message: fmt.Sprintf("known fault of %s, %s: %s", r.Target.Version, fix, fault.Symptom)}
+		if fault.State == FaultSeen {
+			showsFault := func(c Case) bool { return c.Fault == fault.ID && c.Outcome == Tolerated }
+			c := r.Cases[slices.IndexFunc(r.Cases, showsFault)]
+			shown := c.Finding()
+			f.Focus = shown.Focus
+			f.Evidence = []Evidence{{Title: "issue", Text: fault.Issue}, {Title: "case " + c.ID, Text: shown.Message}}
+			r.Add(FaultRule(fault.Fault), f)
+		} else if !r.Selection.Partial() {
+			f.Level = LevelNote
+			f.Message += " This follows from the version alone; see " + fault.Issue
+			r.Add(FaultRule(fault.Fault), f)
+		}
+	}
+}
