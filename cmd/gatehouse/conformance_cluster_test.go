@@ -357,6 +357,11 @@ func checkLabelsOfRun(t *testing.T, filter string, controllers ...string) {
 			}),
 		},
 	}, nil)
+	if len(controllers) > 0 {
+		configMaps := kubernetes.NewForConfigOrDie(cluster.RESTConfig()).CoreV1().ConfigMaps(metav1.NamespaceDefault)
+		gomega.NewWithT(t).Eventually(configMaps.Get, time.Minute).
+			WithArguments(t.Context(), "kube-root-ca.crt", metav1.GetOptions{}).ShouldNot(gomega.BeNil())
+	}
 	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address", "127.0.0.1", "--labels", filter)...)
 	if got.status != 0 {
 		t.Errorf("exit status %d, want 0:\n%s", got.status, got.stdout)

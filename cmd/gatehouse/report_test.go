@@ -81,9 +81,12 @@ func TestReport(t *testing.T) {
 		status   int
 		verdict  string
 	}{
-		"conformant":     {[]reports.Outcome{reports.Pass, reports.Pass}, 0, "\nconformant: 2 of 2 behaviors checked (profile server)\n"},
-		"not conformant": {[]reports.Outcome{reports.Pass, reports.Fail}, 1, "\nnot conformant: 2 of 2 behaviors checked, 1 failure (profile server)\n"},
-		"error":          {[]reports.Outcome{reports.Pass, reports.Error}, 3, "\nerror: 1 of 2 behaviors checked (1 case ended in an error: area/file/b)\n"},
+		"conformant": {[]reports.Outcome{reports.Pass, reports.Pass}, 0,
+			"\nconformant: 2 of 2 behaviors checked (profile server)\n"},
+		"not conformant": {[]reports.Outcome{reports.Pass, reports.Fail}, 1,
+			"\nnot conformant: 2 of 2 behaviors checked, 1 failure (profile server)\n"},
+		"error": {[]reports.Outcome{reports.Pass, reports.Error}, 3,
+			"\nerror: 1 of 2 behaviors checked (profile server; 1 case ended in an error: area/file/b)\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			whole, shards := shardReports(t, tc.outcomes...)
