@@ -80,7 +80,7 @@ CONCURRENT := fakeapi $(addprefix fakeapi/internal/,admission admission/webhook 
   $(addprefix suites/,admission admission/internal/remote policy target webhook) \
   $(addprefix suites/internal/,deploy deploy/apiproxy process runner webhookserver)
 # These tests send many inputs through the same goroutines as the others in their packages.
-MANY_INPUTS := ^(TestExamples|TestInit.*|TestMistakes|TestCompare|TestBaseline|TestTooManyRequests|Fuzz.*)$$
+MANY_INPUTS := ^(TestExamples|TestInit.*|TestMistakes|TestNotes|TestCompare|TestBaseline|TestTooManyRequests|Fuzz.*)$$
 
 .PHONY: test-race
 test-race: ## Run the tests of concurrent code with the race detector, which needs a C compiler.

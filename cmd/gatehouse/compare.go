@@ -19,18 +19,20 @@ func compareRulesCommand() *cobra.Command {
 		Long: `Sends the same requests to two API servers with different rules, and prints each kind of difference
 in the verdict or in the resulting object, with the smallest object that shows it.
 
-OLD and NEW are each a directory with policies and CustomResourceDefinitions, or webhook:FILE, where FILE is the
-gatehouse.yaml of a webhook. Only such a side runs a command.
+OLD and NEW are each a directory with policies and CustomResourceDefinitions, or git:REF:PATH for a directory in
+a revision, or webhook:FILE, where FILE is the gatehouse.yaml of a webhook. Only the last two run a command.
 
-The requests create, update and delete samples and variations of them. The samples are those of --samples, the
-objects and cases in both directories, those of a webhook, and generated ones. If only one side has a definition,
-the other one gets it without its validation rules.
+A search sends requests at the limits of the expressions and the constraints that differ. Other requests create,
+update and delete samples and variations of them. The samples are those of --samples, the objects and cases in both
+directories and in a directory samples beside them, those of a webhook, and generated ones. If only one side has a
+definition, the other one gets it without its validation rules.
 
 A run without a difference does not prove that the rules are equivalent. An expression or a constraint that
-differs between the sides is a gap unless a request has shown a difference, or it was both true and false.
+differs between the sides and shows no difference is a note if it was both true and false, and else a gap.
 
 ` + exitStatuses,
-		Example: `  gatehouse compare webhook:gatehouse.yaml config/crd --samples config/samples
+		Example: `  gatehouse compare git:origin/main:config/crd config/crd
+  gatehouse compare webhook:gatehouse.yaml config/crd
   gatehouse compare ../main/policies policies --samples dump.yaml`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -51,7 +53,8 @@ differs between the sides is a gap unless a request has shown a difference, or i
 	set.StringArrayVar(&options.Samples, "samples", nil,
 		"also send the objects in this `FILE|DIR`, such as a dump of a cluster; may be repeated")
 	set.BoolVar(&options.Bind, "bind", false, "bind policies that have no binding; without it, they are an error")
-	set.IntVar(&options.Inputs, "inputs", policy.DefaultInputs, "try at most `N` variations of each sample")
+	set.IntVar(&options.Inputs, "inputs", policy.DefaultInputs,
+		"try at most `N` variations of each sample, and as many requests for each expression that differs")
 	r.addFlags(command, "the samples whose kind matches this regular `EXPRESSION`")
 	addTargetFlags(command, &options.Target, "", target.FakeAPI, target.Envtest)
 	addKubernetesVersionFlag(command)

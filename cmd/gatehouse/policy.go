@@ -43,7 +43,7 @@ func addTableFlags(command *cobra.Command, flags *tableFlags) {
 	set.BoolVar(&flags.Explain, "explain", false, "print what was decided in each case, and why, also if it passed")
 	set.BoolVar(&flags.watch, "watch", false, "run again whenever YAML files in the given directories change")
 	set.IntVar(&flags.Inputs, "inputs", policy.DefaultInputs,
-		"try at most `N` variations of each object in the cases; 0 generates no requests")
+		"generate at most `N` requests for each expression; 0 generates none")
 	flags.Target.Name = target.FakeAPI
 	addTargetFlags(command, &flags.Target, "", target.FakeAPI, target.Envtest)
 	addKubernetesVersionFlag(command)

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -10,43 +11,51 @@ import (
 )
 
 func policyInitCommand() *cobra.Command {
-	return &cobra.Command{
+	return withInit(policy.InitOptions{}, &cobra.Command{
 		Use:   "init DIR",
 		Short: "Write first tests for the policies in a directory",
-		Long: `Writes a table beside each policy in DIR and its subdirectories. For each kind that the policy matches,
-the table has a case that is allowed, with the params and the labels that it needs. For each validation, it has
-a case that is denied, if a generated object is one. The cases show what the policy does now: read them.
+		Long: `Writes a table for each policy in DIR and its subdirectories, as DIR/tests/NAME.yaml. The table has a case
+for each sample, and an allowed one for each kind that the policy matches, with the params, the labels and the user
+that it needs. For each validation and each match condition, it has a case for which that is false, if a search
+finds one. The samples are the objects in DIR, and in a directory samples beside it. The cases show what the policy
+does now: read them.
 
 The command skips policies that have a table, and never replaces a file.`,
 		Example: `  gatehouse policy init policies/
   gatehouse policy test policies/`,
-		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return initTables(cmd, policy.InitOptions{Dir: args[0]})
-		},
-	}
+	})
 }
 
 func crdInitCommand() *cobra.Command {
-	return &cobra.Command{
+	return withInit(policy.InitOptions{Definitions: true}, &cobra.Command{
 		Use:   "init DIR",
 		Short: "Write first tests for the definitions in a directory",
-		Long: `Writes a table beside each CustomResourceDefinition in DIR and its subdirectories. For each version, the
-table has a valid object. For each validation rule, it has an invalid one, if a generated object is one. The
-objects are made from those in DIR, or in a directory samples beside it, or else from the schema. The cases show
-what the definition does now: read them.
+		Long: `Writes a table for each CustomResourceDefinition in DIR and its subdirectories, as DIR/tests/NAME.yaml. The
+table has a case for each sample, and a valid object for each version. For each validation rule, it has an invalid
+object or update, if a search finds one. The samples are the objects in DIR, and in a directory samples beside it,
+such as config/samples. The cases show what the definition does now: read them.
 
 The command skips definitions that have a table, and never replaces a file.`,
 		Example: `  gatehouse crd init config/crd
   gatehouse crd test config/crd`,
-		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return initTables(cmd, policy.InitOptions{Dir: args[0], Definitions: true})
-		},
+	})
+}
+
+// withInit lets a command write tables.
+func withInit(options policy.InitOptions, command *cobra.Command) *cobra.Command {
+	command.Args = cobra.ExactArgs(1)
+	command.RunE = func(cmd *cobra.Command, args []string) error {
+		options.Dir = args[0]
+		return initTables(cmd, options)
 	}
+	command.Flags().StringVar(&options.To, "to", "", "write the tables into this `DIR` (default: tests in the argument)")
+	return command
 }
 
 func initTables(cmd *cobra.Command, options policy.InitOptions) (err error) {
+	if err := checkOutput(cmd.Context(), "--to", options.To); err != nil {
+		return err
+	}
 	if options.Sandbox, err = newSandbox(cmd.Context(), options.Dir); err != nil {
 		return err
 	}
@@ -57,6 +66,7 @@ func initTables(cmd *cobra.Command, options policy.InitOptions) (err error) {
 	} else if err != nil {
 		return err
 	}
-	options.Log(fmt.Sprintf("next: read the tables, and run %s test %s", cmd.Parent().CommandPath(), options.Dir))
+	paths := strings.Join(options.TestPaths(), " ")
+	options.Log(fmt.Sprintf("next: read the tables, and run %s test %s", cmd.Parent().CommandPath(), paths))
 	return nil
 }

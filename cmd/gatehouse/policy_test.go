@@ -33,7 +33,7 @@ func TestPolicyTest(t *testing.T) {
 			"  CREATE deployments.apps all-there-", ""},
 		"a failure":           {[]string{decided, "--focus", "not-as-expected"}, 1, "FAIL case " + decided + "/test/not-as-expected", ""},
 		"too little coverage": {[]string{decided, "--coverage-min", "100"}, 1, "but at least 100% is required", ""},
-		"a selection":         {[]string{decided, "--focus", "/denied"}, 0, "passed: 1 of 1 case checked (a selection: --focus /denied)", ""},
+		"a selection":         {[]string{decided, "--focus", "/denied"}, 0, "passed: 1 of 1 case checked, 1 warning (a selection: --focus /denied)", ""},
 		"no binding": {[]string{"../../suites/policy/testdata/unbound"}, exitUsage, "",
 			"unbound/policy.yaml:1:1: the policy unbound has no binding, so it has no effect"},
 		"bound by a flag": {[]string{"../../suites/policy/testdata/unbound", "--bind", "--all"}, 0,
@@ -147,7 +147,7 @@ func TestPolicyTestWatch(t *testing.T) {
 
 func TestPolicyInit(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir, to := t.TempDir(), t.TempDir()
 	policy, err := os.ReadFile("../../suites/policy/examples/first-test/policy.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -156,10 +156,14 @@ func TestPolicyInit(t *testing.T) {
 		t.Fatal(err)
 	}
 	var stdout, stderr bytes.Buffer
-	if status := run(t.Context(), []string{"policy", "init", dir}, &stdout, &stderr); status != 0 {
+	if status := run(t.Context(), []string{"policy", "init", dir, "--to", to}, &stdout, &stderr); status != 0 {
 		t.Fatalf("status %d: %s", status, stderr.String())
 	}
-	text, err := os.ReadFile(filepath.Join(dir, "test.yaml"))
+	_, next, _ := strings.Cut(stdout.String(), "run gatehouse ")
+	if status := run(t.Context(), strings.Fields(next), &stdout, &stderr); status != 0 {
+		t.Errorf("%s: status %d: %s%s", next, status, stdout.String(), stderr.String())
+	}
+	text, err := os.ReadFile(filepath.Join(to, "team-label.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -379,11 +379,11 @@ func TestLinksBelowOutputsAreReplaced(t *testing.T) {
 	c := newCheckout(t, map[string]string{
 		"a.yaml": plainObject, "out/report.md": "-> ../../outside/text", "out/report.json": "fifo",
 		"out/failures": "-> ../../outside", "written/objects.yaml": "-> ../../outside/text",
-		"policies/linked": "-> ../real", "real/policy.yaml": plainPolicy,
+		"policies/tests": "-> ../real", "real/text": "", "policies/policy.yaml": plainPolicy,
 	})
 	c.expect(t, "preflight --out out --write written a.yaml", 0)
 	expectTexts(t, "objects.yaml", readFile(t, filepath.Join(c.dir, "written/objects.yaml")), "kind: ConfigMap")
 	fixtures := writeFixtures(t, "- {name: one, set: {want: wrong}}\n")
 	c.expect(t, "conformance --out out --builtin "+fixtures, exitNotConformant, "gatehouse replay out/failures/")
-	c.expect(t, "policy init policies", exitUsage, "would be written through the link policies/linked")
+	c.expect(t, "policy init policies", exitUsage, "would be written through the link policies/tests")
 }

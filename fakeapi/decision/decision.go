@@ -104,9 +104,12 @@ type Evaluation struct {
 	Result Result `json:"result"`
 	// Error is the error message if Result is Error.
 	Error string `json:"error,omitempty"`
-	// Parts are the evaluated parts of the expression, outermost first. By default, only
-	// validations that are false and expressions that failed have parts. See
-	// fakeapi.Options.TraceExpressions.
+	// WithZeros is set if a validation has failed because of an absent field. It is True or False: the
+	// result if absent fields have their zero values, such as "" and 0.
+	WithZeros Result `json:"withZeros,omitempty"`
+	// Parts are the evaluated parts of the expression, outermost first. In a policy, only validations
+	// that are false and expressions that failed have parts by default. See
+	// fakeapi.Admission.TraceExpressions.
 	Parts []Part `json:"parts,omitempty"`
 }
 
@@ -115,6 +118,8 @@ type Evaluation struct {
 type Part struct {
 	// Expression is the text of the part, such as object.spec.replicas <= params.max.
 	Expression string `json:"expression"`
+	// Function is the function that the part calls, such as int or _<=_, or empty.
+	Function string `json:"function,omitempty"`
 	// Filled is the text with the values of the operands, such as 7 <= 5. It is empty if that adds
 	// no information.
 	Filled string `json:"filled,omitempty"`

@@ -233,8 +233,11 @@ func parentPath(expression string) string {
 //	validations[0].expression: object.spec.replicas <= params.max: 7 <= 5 is false
 func (e Evaluation) lines() []string {
 	prefix := strings.TrimPrefix(e.Expression, "spec.") + ": "
-	if strings.HasPrefix(e.Expression, "spec.versions[") { // the path of a validation rule is long
-		prefix = cmp.Or(e.Field, "the object") + ": "
+	if strings.HasPrefix(e.Expression, "spec.versions[") {
+		if e.Result == True { // a definition may have hundreds
+			return nil
+		}
+		prefix = cmp.Or(e.Field, "the object") + ": " // the path of a validation rule is long
 	}
 	if e.Param != "" {
 		prefix = "param " + e.Param + ": " + prefix

@@ -193,12 +193,17 @@ func (d *Document) Locate(path ...any) Position {
 	if err != nil {
 		return Position{File: d.file, Line: d.firstContent}
 	}
+	parent := at
 	for _, step := range path {
 		next := child(at, step)
 		if next == nil {
 			break
 		}
-		at = next
+		parent, at = at, next
+	}
+	isBlock := at.Kind == yamlnode.MappingNode && at.Style&yamlnode.FlowStyle == 0
+	if i := slices.Index(parent.Content, at); i > 0 && isBlock && parent.Kind == yamlnode.MappingNode {
+		at = parent.Content[i-1] // its own position is that of its first field
 	}
 	if at.Kind == yamlnode.ScalarNode && at.Style&(yamlnode.LiteralStyle|yamlnode.FoldedStyle) != 0 {
 		return Position{File: d.file, Line: d.Line + at.Line}

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,8 +15,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/search"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
 )
 
@@ -23,9 +26,13 @@ import (
 type warning struct {
 	reports.Finding
 	rule reports.Rule
+	// expression is the text of the expression, and fault is check.Finding.Fault.
+	expression, fault string
+	// place names the policy, or the definition and the field.
+	place string
 }
 
-// runChecks checks the manifests of a group, and sends variations of the objects in the cases that passed.
+// runChecks checks the manifests of a group, and searches requests from the objects in the cases that passed.
 func (r *run) runChecks(ctx context.Context, s *server.Server, g *group) error {
 	var manifests []*format.Manifest
 	for _, table := range g.tables {
@@ -35,22 +42,25 @@ func (r *run) runChecks(ctx context.Context, s *server.Server, g *group) error {
 			}
 		}
 	}
-	env := &check.Env{Schemas: &r.schemas}
-	if err := env.StartPolicies(ctx, s.Target, rules.Describe(g.manifests(), nil, nil)); err != nil {
+	policies, err := s.Connect(ctx, g.manifests(), nil)
+	if err != nil {
 		return err
 	}
 	checked := slices.DeleteFunc(manifests, func(m *format.Manifest) bool {
-		isServed := env.ResourceOf(m.Object) != nil // otherwise, the cases have reported it
+		isServed := policies.ResourceOf(m.Object) != nil // otherwise, the cases have reported it
 		return m.IsDefinition() != r.Definitions || !isServed
 	})
-	findings, err := r.findings(ctx, g, env, rules.Checks(checked))
+	findings, err := r.findings(ctx, g, policies, check.Options{Checks: rules.Checks(checked)})
 	for _, f := range findings {
 		g.warnings = append(g.warnings, newWarning(f, manifests))
 	}
 	if err != nil || r.Inputs < 0 {
 		return err
 	}
-	for _, set := range samples.Sets(g.passed) {
+	for i, set := range samples.Sets(g.passed) {
+		if i == 0 {
+			set.Samples = append(set.Samples, samples.Of(r.samples)...)
+		}
 		if err := r.checkSamples(ctx, s, g, set); err != nil {
 			return fmt.Errorf("generate requests for %s: %w", set.Table.Path, err)
 		}
@@ -58,36 +68,54 @@ func (r *run) runChecks(ctx context.Context, s *server.Server, g *group) error {
 	return nil
 }
 
-// checkSamples checks the properties with the samples of a set.
+// checkSamples checks the properties with the samples of a set, and with the requests that a search finds.
 func (r *run) checkSamples(ctx context.Context, s *server.Server, g *group, set *samples.Set) error {
 	manifests := set.Table.Manifests
-	policies := rules.Describe(manifests, underTest(manifests, r.Definitions), set.Objects)
-	env := &check.Env{Schemas: &r.schemas}
-	if err := env.StartPolicies(ctx, s.Target, policies); err != nil {
+	tested := underTest(manifests, r.Definitions)
+	policies, err := s.Connect(ctx, manifests, tested)
+	if err != nil {
 		return err
 	}
 	matched := slices.DeleteFunc(set.Samples, func(sample *check.Sample) bool {
-		resource := env.ResourceOf(sample.Object)
-		return resource == nil || !env.Names(resource)
+		resource := policies.ResourceOf(sample.Object)
+		return resource == nil || !policies.Names(resource)
 	})
-	env.MarkSimilar(matched, policies.Hints)
-	if err := env.Use(ctx, []check.Object{set.Namespace}, set.Objects, matched); err != nil {
+	if err := policies.Use(ctx, []check.Object{set.Namespace}, set.Objects, matched); err != nil {
 		return err
 	}
-	findings, err := r.findings(ctx, g, env, properties.Policies())
-	for _, f := range findings {
-		if rules.Owner(underTest(manifests, r.Definitions), f.Expression) == nil {
+	options := check.Options{Samples: matched}
+	var loops []check.Loop
+	o := search.Options{
+		Server: policies, Manifests: manifests, Namespace: set.Namespace, Samples: matched,
+		Goal: search.Errors, Limit: r.Inputs,
+	}
+	for _, m := range tested {
+		if !slices.ContainsFunc(rules.Matched(policies, m), o.HasSample) { // other tables may have its cases
 			continue
 		}
-		w := newWarning(f, manifests)
-		name := strings.TrimPrefix(f.Check.ID, "policy.") + "-" + rowName(f)
-		w.Evidence = []reports.Evidence{{
-			Title: "a case for " + set.Table.Path, Text: set.Row(name, f.Result.WithoutSecrets(), f.Expect),
-		}}
-		g.warnings = append(g.warnings, w)
+		found := search.Run(ctx, m, o)
+		options.Found, loops = append(options.Found, found.Inputs...), append(loops, found.Loops...)
 	}
-	g.requests += env.Requests
-	return errors.Join(err, env.Release(ctx))
+	options.Checks = properties.Policies(loops)
+	findings, err := r.findings(ctx, g, policies, options)
+	for _, f := range findings {
+		if rules.Owner(tested, f.Expression) != nil {
+			w := newWarning(f, manifests)
+			w.Evidence = append(w.Evidence, requestOf(f, set))
+			g.warnings = append(g.warnings, w)
+		}
+	}
+	g.requests += policies.Requests
+	return errors.Join(err, policies.Release(ctx))
+}
+
+// requestOf returns the request of a finding, if possible as a row for the table of a set.
+func requestOf(f check.Finding, set *samples.Set) reports.Evidence {
+	name, step := strings.TrimPrefix(f.Check.ID, "policy.")+"-"+rowName(f), f.Result.WithoutSecrets()
+	if row := set.Row(name, step, f.Expect); row != "" {
+		return reports.Evidence{Title: "a case for " + set.Table.Path, Text: row}
+	}
+	return reports.Evidence{Title: "the request", Text: step.Title + " for " + f.Input.String()}
 }
 
 // rowName returns a short name that distinguishes the findings of a check.
@@ -99,10 +127,10 @@ func rowName(f check.Finding) string {
 	return fmt.Sprintf("%04x", hash&0xffff)
 }
 
-func (r *run) findings(ctx context.Context, g *group, env *check.Env, checks []*check.Check) ([]check.Finding, error) {
-	outcomes, _, err := check.Run(ctx, env, check.Options{
-		Checks: checks, Inputs: r.Inputs, ShrinksFully: true, OmitsStatistics: true, Progress: func(string) { r.progress() },
-	})
+// findings runs checks, and returns their confirmed findings.
+func (r *run) findings(ctx context.Context, g *group, tested check.UnderTest, o check.Options) ([]check.Finding, error) {
+	o.ShrinksFully, o.OmitsStatistics, o.Progress = true, true, func(string) { r.progress() }
+	outcomes, _, err := check.Run(ctx, tested, o)
 	var findings []check.Finding
 	for _, outcome := range outcomes {
 		findings = append(findings, outcome.Findings...)
@@ -114,7 +142,7 @@ func (r *run) findings(ctx context.Context, g *group, env *check.Env, checks []*
 // addErrors adds a warning for each expression that has failed in a case.
 func (g *group) addErrors(c *format.LoadedCase, steps []decision.Step, hider secrets.Hider) {
 	for _, step := range steps {
-		for _, failed := range check.Errors(step) {
+		for _, failed := range properties.Errors(step) {
 			failed.Message = hider.Hide(failed.Message)
 			f := properties.ErrorFinding(failed, "in the case "+path.Base(c.ID))
 			if rules.Owner(c.Manifests, f.Expression) != nil {
@@ -127,8 +155,72 @@ func (g *group) addErrors(c *format.LoadedCase, steps []decision.Step, hider sec
 // newWarning returns the warning for a finding about an expression in one of the manifests.
 func newWarning(f check.Finding, manifests []*format.Manifest) warning {
 	owner := rules.Owner(manifests, f.Expression)
-	return warning{rule: f.Check.Documented(), Finding: reports.Finding{
-		Key: f.KeyFor(nil), Item: manifestItem(owner), Position: owner.PositionOf(f.Expression.Path),
-		Message: f.Message, Change: f.Change,
-	}}
+	w := warning{
+		rule: f.Check.Documented(), expression: rules.Text(owner, f.Expression.Path), fault: cmp.Or(f.Fault, f.Message),
+		Finding: reports.Finding{
+			Key: f.KeyFor(nil), Level: f.Level, Item: manifestItem(owner), Position: owner.PositionOf(f.Expression.Path),
+			Message: f.Message, Change: f.Change,
+		},
+	}
+	w.place = owner.Position.File + " " + owner.Name()
+	if _, inSchema, isRule := strings.Cut(f.Expression.Path, ".openAPIV3Schema"); isRule {
+		field, _, _ := strings.Cut(inSchema, ".x-kubernetes-validations")
+		w.place += field
+	}
+	if f.Expression.IsCEL() {
+		const limit = 120
+		w.Message += "; the expression: " + rules.Brief(w.expression, limit)
+	}
+	if f.Level == reports.LevelNote { // its one line has room for only the position
+		w.Item = reports.Item{}
+	}
+	return w
+}
+
+// merge returns one warning for each cause. It lists the other places with this cause. If an
+// expression has a warning, it needs no note of the same rule.
+func merge(all []warning) (merged []warning) {
+	isNote := func(w warning) bool { return w.Level == reports.LevelNote }
+	all = slices.Concat(slices.DeleteFunc(slices.Clone(all), isNote),
+		slices.DeleteFunc(slices.Clone(all), func(w warning) bool { return !isNote(w) }))
+	places := map[int][]string{}
+	for _, w := range all {
+		i := slices.IndexFunc(merged, func(other warning) bool {
+			hasSameKey := other.Key == w.Key && other.Position.File == w.Position.File
+			isAlike := other.expression == w.expression || other.place == w.place
+			return other.rule.ID == w.rule.ID && (hasSameKey || isAlike && other.fault == w.fault)
+		})
+		if i < 0 {
+			merged = append(merged, w)
+			continue
+		}
+		place := fmt.Sprintf("%s:%d", w.Position.File, w.Position.Line)
+		if w.Position != merged[i].Position && w.fault == merged[i].fault && !slices.Contains(places[i], place) {
+			places[i] = append(places[i], place)
+		}
+	}
+	for i, others := range places {
+		merged[i].Evidence = append(merged[i].Evidence,
+			reports.Evidence{Title: "the same cause is at", Text: strings.Join(others, "\n")})
+	}
+	return merged
+}
+
+// noteUnapplied adds a note if a case has passed only because no policy has applied to its requests.
+func (g *group) noteUnapplied(c *format.LoadedCase, result reports.Case) {
+	hasApplied := func(d reports.Decided) bool { return d.Ruling != reports.RulingSkipped }
+	if len(result.Decided) == 0 || slices.ContainsFunc(result.Decided, hasApplied) {
+		return
+	}
+	for i := range c.Steps {
+		step, err := c.ResolveStep(i, format.Vars{Case: "case", Namespace: undertest.Namespace})
+		if err == nil && (step.Expect.Skipped != nil || step.Expect.Fails()) {
+			return
+		}
+	}
+	last := result.Decided[len(result.Decided)-1]
+	g.warnings = append(g.warnings, warning{rule: notAppliedRule(), fault: c.ID, Finding: reports.Finding{
+		Key: c.ID, Item: result.Item(), Position: c.Position,
+		Message: fmt.Sprintf("the request is allowed, but no policy has applied to it: %s: %s", last.Policy, last.Reason),
+	}})
 }

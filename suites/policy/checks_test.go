@@ -50,6 +50,14 @@ spec:
           spec:
             type: object
 `
+	// afterStatus fails in each update of a started object without a lane.
+	afterStatus = definition + `            properties: {lane: {type: string}}
+          status: {type: object, properties: {started: {type: boolean}}}
+        x-kubernetes-validations:
+        - rule: >-
+            !has(oldSelf.status) || !has(oldSelf.status.started) ||
+            <<self.spec.lane == oldSelf.spec.lane|||self.spec == oldSelf.spec>>
+    subresources: {status: {}}`
 	forPods       = `    - {apiGroups: [""], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [pods]}` + "\n"
 	forConfigMaps = `    - {apiGroups: [""], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [configmaps]}` + "\n"
 )
@@ -92,7 +100,7 @@ var mistakes = map[string]struct {
 	want []string
 }{
 	"misspelled field": {
-		manifest: validating + forPods + `    - {apiGroups: [apps], apiVersions: [v1], operations: [CREATE], resources: [deployments]}
+		manifest: validating + forPods + `    - {apiGroups: [apps], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [deployments]}
   validations:
   - expression: object.kind != 'Pod' || !has(object.spec.hostNetwork)
   - expression: object.kind == 'Pod' || !has(object.spec.template.spec.<<hostNetwrok|||hostNetwork>>)`,
@@ -178,6 +186,28 @@ var mistakes = map[string]struct {
 		good: disk("size: 1"), bad: disk("size: 10"),
 		want: []string{"19 policy.error no such key: size"},
 	},
+	"rule for objects with a status": {
+		manifest: afterStatus, good: disk(""),
+		want: []string{"23 policy.error no such key: lane"},
+	},
+	"copies of a rule": {
+		manifest: definition + `            properties:
+              a: &limit
+                type: object
+                properties: {low: {type: integer}, high: {type: integer}}
+                x-kubernetes-validations: [{rule: "<<|||!has(self.low) || >>self.low < 9"}, {rule: "<<|||!has(self.low) || >>self.low != 3"}]
+              b: *limit`,
+		good: disk(""),
+		want: []string{"23 policy.error no such key: low; the expression: self.low < 9"},
+	},
+	"match condition without has": {
+		manifest: validating + forConfigMaps + `  matchConditions:
+  - {name: prefix, expression: "object.metadata.name.startsWith('backup-')"}
+  - {name: owner, expression: "object.metadata.<<labels['owner']|||?labels['owner'].orValue('')>> == 'backup'"}
+  validations: [{expression: "true"}]`,
+		good: strings.Replace(configMap(""), "name: a", "name: backup-a, labels: {owner: backup}", 1),
+		want: []string{"10 policy.error no such key"},
+	},
 	"immutable field": {
 		manifest: definition + `            x-kubernetes-validations: [{rule: "<<true|||!has(oldSelf.class) || has(self.class)>>"}]
             properties:
@@ -230,11 +260,12 @@ func TestMistakes(t *testing.T) {
 			}
 			count := 0
 			for _, warning := range warnings {
-				if len(warning.Evidence) > 0 {
+				if len(warning.Evidence) > 0 && strings.HasPrefix(warning.Evidence[0].Title, "a case") {
 					rows, count = rows+warning.Evidence[0].Text, count+1
 				}
 			}
-			if corrected := test(true, table+rows); corrected.Verdict != reports.VerdictPassed {
+			corrected := test(true, table+rows)
+			if corrected.Verdict != reports.VerdictPassed || slices.Contains(corrected.Statistics, "0 generated requests") {
 				t.Errorf("with the correction:\n%s", text(corrected))
 			}
 			if options.Inputs = -1; count > 0 {
@@ -285,7 +316,7 @@ func TestPoliciesWithOneName(t *testing.T) {
 	t.Parallel()
 	mistake, files := mistakes["no update"], map[string]string{}
 	for _, dir := range []string{"a/", "b/"} {
-		files[dir+"manifest.yaml"] = version(mistake.manifest, false)
+		files[dir+"manifest.yaml"] = strings.Replace(version(mistake.manifest, false), `labels"`, `labels && '`+dir+`' != ''"`, 1)
 		files[dir+"test.yaml"] = "cases: [{name: a, create: " + mistake.good + "}]"
 	}
 	report := run(t, policy.Options{Paths: []string{writeFiles(t, files)}, Bind: true})
@@ -363,6 +394,85 @@ func TestDefinitionsThatNeedMore(t *testing.T) {
 			if !strings.Contains(got, want) {
 				t.Errorf("%s: want %q in\n%s", name, want, got)
 			}
+		}
+	}
+}
+
+// TestNotes checks what is true, but is no warning.
+func TestNotes(t *testing.T) {
+	t.Parallel()
+	optionalSpec := strings.Replace(definition, "required: [spec]", "required: []", 1)
+	for name, tt := range map[string]struct {
+		manifest, row string
+		// want has the line, the rule and a part of the message of each note.
+		want []string
+	}{
+		"optional spec, and an ugly message": {
+			manifest: optionalSpec + `            required: [zone, size]
+            x-kubernetes-validations: [{rule: "self.size < 10 || size(self.reason) > 0"}]
+            properties:
+              zone: {type: string, maxLength: 9, x-kubernetes-validations: [{rule: self == oldSelf}]}
+              size: {type: integer, x-kubernetes-validations: [{rule: self == oldSelf}]}
+              reason: {type: string, maxLength: 9}`,
+			row:  "create: " + disk("zone: a, size: 1"),
+			want: []string{"20 policy.error no such key: reason", "17 policy.immutable spec is optional"},
+		},
+		"a string that is no number": {
+			manifest: definition + "            properties: {size: {type: string, x-kubernetes-validations: [{rule: int(self) > 0}]}}",
+			row:      "create: " + disk("size: '1'"),
+			want:     []string{"19 policy.error type conversion error"},
+		},
+		"a field that the type check lacks": {
+			manifest: validating + forPods + `  validations: [{expression: "object.spec.containers.all(c, has(c.resources.limits))"}]`,
+			row:      "create: " + pod("name: a", "image: a, resources: {limits: {cpu: '1'}}"),
+		},
+		"a user with extra": {
+			manifest: validating + forConfigMaps + `  matchConditions: [{name: a, expression: "request.userInfo.username == 'agent'"}]
+  variables: [{name: zone, expression: "request.userInfo.?extra[?'example.com/zone'][0].orValue('')"}]
+  validations:
+  - expression: variables.zone != ''
+  - expression: object.data.zone == variables.zone`,
+			row:  "create: " + configMap("zone: north") + ", user: {name: agent, extra: {example.com/zone: [north]}}",
+			want: []string{"12 policy.error no such key"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			table := "cases: [{name: a, " + tt.row + "}]"
+			dir := writeFiles(t, map[string]string{"manifest.yaml": tt.manifest, "test.yaml": table})
+			isDefinition := strings.Contains(tt.manifest, "kind: CustomResourceDefinition")
+			report := run(t, policy.Options{Paths: []string{dir}, Definitions: isDefinition, Bind: true, Strict: true})
+			notes := slices.DeleteFunc(report.Findings, func(f reports.Finding) bool { return f.Rule == "policy.coverage" })
+			isMissing := func(want string) bool { return !hasWarning(notes, want) }
+			if report.Verdict != reports.VerdictPassed || len(notes) != len(tt.want) ||
+				slices.ContainsFunc(tt.want, isMissing) {
+				t.Errorf("want only the notes %q, got %s and:\n%+v", tt.want, report.Summary, notes)
+			}
+			for _, note := range notes {
+				if row := note.Evidence[0].Text; strings.Contains(row, "expect: allowed") {
+					t.Errorf("the case expects that a wrong request is allowed:\n%s", row)
+				}
+			}
+		})
+	}
+}
+
+func TestSkipped(t *testing.T) {
+	t.Parallel()
+	manifest := validating + forConfigMaps + `  matchConditions: [{name: a, expression: has(object.data)}]
+  validations: [{expression: "true"}]`
+	for row, want := range map[string]string{
+		configMap("") + ", expect: skipped":          "passed: ",
+		configMap("") + ", expect: {skipped: p}":     "passed: ",
+		configMap("") + ", expect: {skipped: other}": `no bound policy with the name "other"`,
+		configMap("a: b") + ", expect: skipped":      "the policy p applies to the request",
+		configMap(""):                                "NOTE policy.not-applied",
+	} {
+		table := "cases: [{name: a, create: " + row + "}, {name: b, create: " + configMap("a: b") + "}]"
+		dir := writeFiles(t, map[string]string{"manifest.yaml": manifest, "test.yaml": "bind: true\n" + table})
+		got := text(runCases(t, dir))
+		if !strings.Contains(got, want) || strings.Contains(row, "expect") && strings.Contains(got, "not-applied") {
+			t.Errorf("%s: want %q in:\n%s", row, want, got)
 		}
 	}
 }

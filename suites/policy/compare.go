@@ -20,17 +20,20 @@ import (
 // CompareOptions say what Compare compares. Old and New are required.
 type CompareOptions struct {
 	// Old and New are each a directory or a file with policies and CustomResourceDefinitions, or
-	// "webhook:" and the path of a gatehouse.yaml. Compare runs the command in that file.
+	// "git:REF:PATH" for one in a revision, or "webhook:" and the path of a gatehouse.yaml. Compare runs git, or the
+	// command in that file.
 	Old, New string
 	// Samples are files and directories with objects to send, such as a dump of a cluster. The objects and
-	// the cases in the directories of both sides, and the samples of a webhook, are sent too.
+	// the cases in the directories of both sides, those in a directory samples beside them, and the samples of a
+	// webhook are sent too.
 	Samples []string
 	// Sandbox, if not nil, reads the files, but does not confine those of a webhook. Without it, they are
 	// trusted: they can name any other file, and a kustomization can fetch a URL and start git.
 	Sandbox *manifest.Sandbox
 	// Bind binds the policies that have no binding. Otherwise, they are an error.
 	Bind bool
-	// Inputs is the largest number of variations of each sample. The default is DefaultInputs.
+	// Inputs is the largest number of variations of each sample, and of requests for each expression or
+	// constraint that differs. The default is DefaultInputs.
 	Inputs int
 	// Target is the API server to start for each side: fakeapi, which is the default, or envtest.
 	Target target.Options
@@ -60,13 +63,21 @@ func differenceRule() reports.Rule {
 	}
 }
 
+func equivalentRule() reports.Rule {
+	return reports.Rule{
+		ID: "compare.no-effect", Level: reports.LevelNote, Source: readme,
+		Statement: "An expression or a constraint that differs between the sides shows a difference.",
+		Change:    "If the change is meant to have an effect, add a sample that shows it.",
+	}
+}
+
 // Compare sends the same creates, updates and deletes to two sets of rules. The report has a failure for each
 // kind of difference in the verdict or in the resulting object. A report without one does not prove that the
 // rules are equivalent. Errors are as for Test.
 func Compare(ctx context.Context, o CompareOptions) (reports.Report, error) {
 	var c *compare.Comparison
 	read := func(*reports.Baseline) (err error) {
-		c, err = newComparison(o)
+		c, err = newComparison(ctx, o)
 		return err
 	}
 	run := func(ctx context.Context, result *reports.Result) error {
@@ -85,7 +96,7 @@ func Compare(ctx context.Context, o CompareOptions) (reports.Report, error) {
 	}, driver.Job{Read: read, Run: run, WouldFind: wouldFind})
 }
 
-func newComparison(o CompareOptions) (c *compare.Comparison, err error) {
+func newComparison(ctx context.Context, o CompareOptions) (c *compare.Comparison, err error) {
 	o.Target.Name = cmp.Or(o.Target.Name, target.FakeAPI)
 	c = &compare.Comparison{Inputs: cmp.Or(o.Inputs, DefaultInputs), Target: o.Target,
 		Info: reports.TargetInfo{Name: o.Target.Name}}
@@ -103,8 +114,8 @@ func newComparison(o CompareOptions) (c *compare.Comparison, err error) {
 		c.Samples = append(c.Samples, &check.Sample{Object: object.Object, Position: object.Position})
 	}
 	var oldErr, newErr error
-	c.Old, oldErr = compare.Read(o.Sandbox, "old", o.Old, o.Bind)
-	c.New, newErr = compare.Read(o.Sandbox, "new", o.New, o.Bind)
+	c.Old, oldErr = compare.Read(ctx, o.Sandbox, "old", o.Old, o.Bind)
+	c.New, newErr = compare.Read(ctx, o.Sandbox, "new", o.New, o.Bind)
 	return c, errors.Join(err, oldErr, newErr)
 }
 
@@ -116,7 +127,12 @@ func reportComparison(result *reports.Result, c *compare.Comparison) {
 		result.Add(differenceRule(), d.Finding)
 	}
 	var list reports.Checklist
-	c.List(&list)
+	for _, item := range c.List(&list) {
+		result.Add(equivalentRule(), reports.Finding{
+			Key: item.String(), Item: item, Position: item.Position,
+			Message: "it differs between the sides and has had all of its results, but no request has shown a difference",
+		})
+	}
 	for _, key := range c.Unconfirmed {
 		list.Add(reports.Item{Kind: reports.KindRule, Name: differenceRule().ID},
 			reports.Gap{Reason: "a difference did not occur again: " + key})

@@ -3,9 +3,12 @@ package policy_test
 import (
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,11 +17,12 @@ import (
 	admissionv1 "k8s.io/api/admission/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 )
 
 // compare compares two sides, and checks that the text has the wanted parts, and that there is a difference or
-// a gap for each one.
+// a gap or a note for each one.
 func compare(t *testing.T, o policy.CompareOptions, want ...string) {
 	t.Helper()
 	o.Bind, o.Inputs = true, 40
@@ -27,7 +31,8 @@ func compare(t *testing.T, o policy.CompareOptions, want ...string) {
 		t.Fatal(err)
 	}
 	got := strings.Join(strings.Fields(text(report)), " ")
-	if len(report.Findings)+len(report.Gaps) != len(want) || report.ExitStatus != min(len(report.Findings), 1) ||
+	if len(report.Findings)+len(report.Gaps) != len(want) ||
+		(report.ExitStatus == 1) != strings.Contains(got, "FAIL ") ||
 		slices.ContainsFunc(want, func(part string) bool { return !strings.Contains(got, part) }) {
 		t.Errorf("want the differences %q, got:\n%s", want, text(report))
 	}
@@ -44,10 +49,38 @@ func TestCompare(t *testing.T) {
 	}{
 		"the same in other words": {
 			manifest: size(`x-kubernetes-validations: [{rule: <<self <= 9|||self < 10>>}]`),
+			want:     []string{"NOTE compare.no-effect old: disks.example.com spec.size rule[0]", "(and 1 more"},
 		},
-		"a constraint that no request shows": {
+		"a constraint as a rule": {
 			manifest: size(`<<maximum: 9|||x-kubernetes-validations: [{rule: self < 10}]>>`),
+			want:     []string{"NOTE compare.no-effect", "(and 1 more"},
+		},
+		"a constraint that no request violates": {
+			manifest: definition + "            properties: {a: {type: string<<|||, pattern: '.*'>>}}",
 			want:     []string{"NOT CHECKED constraint CustomResourceDefinition disks.example.com v1.properties.spec"},
+		},
+		"a constraint deep inside": {
+			manifest: definition + `            properties:
+              a: {type: object, properties: {b: {type: array, items: {type: object, properties: {c: {type: object,
+                properties: {d: {type: object, properties: {e: {type: string, maxLength: <<30|||31>>}}}}}}}}}}`,
+			want: []string{"spec.a.b[0].c.d.e: Too long"},
+		},
+		"a version that looks like a number": {
+			manifest: definition + `            properties: {version: {type: string, default: "<<1.10|||1.1>>"}}`,
+			want:     []string{`old: spec.version: "1.10" new: spec.version: "1.1"`},
+		},
+		"the order of arguments": {
+			manifest: definition + `            properties: {args: {type: array, items: {type: string}, default: [<<rm, x|||x, rm>>]}}`,
+			want:     []string{`old: spec.args: ["rm","x"]`},
+		},
+		"a rule for objects with a status": {
+			manifest: afterStatus,
+			want:     []string{"UPDATE of this Disk is rejected by the old rules"},
+		},
+		"a rule for one user": {
+			manifest: validating + forConfigMaps + `  matchConditions: [{name: a, expression: "'agents' in request.userInfo.groups"}]
+  validations: [{expression: "object.metadata.name != '<<a|||b>>'"}]`,
+			want: []string{"rejected by the old rules", "rejected by the new ones"},
 		},
 		"an expression that is always true": {
 			manifest: validating + forConfigMaps + `  validations: [{expression: "<<true|||object.kind.lowerAscii() != ''>>"}]`,
@@ -109,7 +142,7 @@ func TestCompare(t *testing.T) {
 		},
 		"a length": {
 			manifest: validating + forConfigMaps + `  validations: [{expression: "size(object.metadata.name) < <<21|||20>>"}]`,
-			want:     []string{"name: aaaaaaaaaaaaaaaaaaaa"},
+			want:     []string{"name: sampleaaaaaaaaaaaaaa}"},
 		},
 		"a selector": {
 			manifest: validating + forConfigMaps + `    namespaceSelector: {matchLabels: {<<env|||stage>>: production}}
@@ -166,6 +199,36 @@ webhooks:
 	})
 	old := "webhook:" + filepath.Join(dir, "gatehouse.yaml")
 	compare(t, policy.CompareOptions{Old: old, New: filepath.Join(dir, "wrong")},
-		"old: the size 19 is too large new: allowed")
-	compare(t, policy.CompareOptions{Old: old, New: filepath.Join(dir, "right")})
+		"old: the size 20 is too large new: allowed")
+	compare(t, policy.CompareOptions{Old: old, New: filepath.Join(dir, "right")}, "NOTE compare.no-effect")
+}
+
+// TestCompareRevision compares a directory with its last commit. Only a sample shows the difference.
+func TestCompareRevision(t *testing.T) {
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("the test needs git")
+	}
+	rule := definition + `            properties:
+              code: {type: string, maxLength: 9, x-kubernetes-validations: [{rule: "<<true|||self + self != 'abcabc'>>"}]}`
+	t.Chdir(writeFiles(t, map[string]string{
+		"config/crd/disks.yaml": version(rule, false), "config/samples/disk.yaml": disk("code: abc"),
+	}))
+	for _, args := range []string{"init", "add .", "-c user.name=a -c user.email=a@example.com commit -m first"} {
+		if output, err := exec.Command("git", strings.Fields(args)...).CombinedOutput(); err != nil {
+			t.Fatalf("git %s: %v\n%s", args, err, output)
+		}
+	}
+	if err := os.WriteFile("config/crd/disks.yaml", []byte(version(rule, true)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	compare(t, policy.CompareOptions{Old: "git:HEAD:config/crd", New: "config/crd"},
+		"spec: {code: abc}", "NOT CHECKED expression old: disks.example.com")
+	for side, want := range map[string]string{
+		"git:HEAD": "want git:REF:PATH", "git:HEAD:other": "no such path", "git:--help:config": "git:--help:config: ",
+	} {
+		_, err := policy.Compare(t.Context(), policy.CompareOptions{Old: side, New: "config/crd"})
+		if !errors.As(err, new(*reports.InputError)) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want an error of the input with %q", side, err, want)
+		}
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 )
@@ -19,7 +20,7 @@ func decided(c *format.LoadedCase, at string, record decision.Record, hider secr
 	var all []reports.Decided
 	for _, step := range record.Steps {
 		isInvalid := step.Plugin == reports.Definition && step.Outcome == decision.Denied
-		if step.Configuration == "" || !isInvalid && !strings.HasSuffix(step.Plugin, "AdmissionPolicy") {
+		if !isInvalid && !runner.IsPolicy(step) {
 			continue
 		}
 		d := reports.Decided{Step: at, Policy: step.Configuration, Binding: step.Name, Reason: hider.Hide(step.Reason)}

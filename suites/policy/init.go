@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,13 +9,15 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/scaffold"
 )
 
@@ -22,24 +25,28 @@ import (
 type InitOptions struct {
 	// Dir is the directory with the manifests, which may be in subdirectories.
 	Dir string
-	// Definitions selects the CustomResourceDefinitions instead of the policies. Their cases begin with the
-	// objects in Dir, and in a directory samples beside it or beside its parent, as in config/samples.
+	// To is the directory for the tables. The default is the subdirectory tests of Dir.
+	To string
+	// Definitions selects the CustomResourceDefinitions instead of the policies.
 	Definitions bool
 	// Sandbox, if not nil, reads the files. Without it, links can lead anywhere.
 	Sandbox *manifest.Sandbox
-	// Log gets a line for each table that is written, and for each file or manifest that is skipped. It may
-	// be nil.
+	// Log gets a line for each table that is written, each sample that is rejected, and each file or manifest
+	// that is skipped. It may be nil.
 	Log func(line string)
 }
 
 // ErrInvalid means that Init has found a manifest that cannot be read, or that the API server rejects.
 var ErrInvalid = errors.New("some manifests are invalid")
 
-// Init writes a table beside each policy or definition that has none. The table has a case that is allowed
-// for each kind, and a case for each validation for which a generated object is denied. Init never
-// replaces a file or writes through a link below Dir, and writes the same for the same manifests. If it
-// has found no table and could write none, it returns a *reports.InputError. If a manifest is
-// invalid, it writes the other tables and returns ErrInvalid.
+// Init writes a table for each policy or definition that has none. The table has a case for each sample, a case
+// that is allowed for each kind, and a case for each validation and match condition for which a generated
+// request makes it false. The samples are the objects in Dir, and in a directory samples beside it or beside its
+// parent, as in config/samples.
+//
+// Init never replaces a file or writes through a link below Dir, and writes the same for the same manifests. If
+// it has found no table and could write none, it returns a *reports.InputError. If a manifest is invalid, it
+// writes the other tables and returns ErrInvalid.
 func Init(ctx context.Context, o InitOptions) error {
 	logf := func(format string, args ...any) {
 		if o.Log != nil {
@@ -61,37 +68,42 @@ func Init(ctx context.Context, o InitOptions) error {
 	}
 	invalid, _ := manifest.Extract[*manifest.InvalidError](errors.Join(files.Problems...))
 	all := slices.DeleteFunc(files.Manifests, isPatch)
-	var schemas check.Schemas
+	options := scaffold.Options{Dir: o.tableDir(), Manifests: all, Limit: DefaultInputs, Schemas: &undertest.Schemas{}}
 	candidates, tested := underTest(all, o.Definitions), 0
 	for _, m := range candidates {
-		path, isAlone := tablePath(m, candidates)
-		beside := func(table string) bool { return isAlone && filepath.Dir(table) == filepath.Dir(path) }
-		if _, err := os.Lstat(path); err == nil || slices.ContainsFunc(files.Tables, beside) {
-			logf("skipped %s: it has a table in %s", m.Name(), filepath.Dir(path))
+		path := filepath.Join(options.Dir, tableName(m, candidates))
+		if table := existingTable(m, path, candidates, files.Tables); table != "" {
+			logf("skipped %s: it has the table %s", m.Name(), table)
 			tested++
 			continue
 		}
-		if link := linkBelow(o.dirs(), path); link != "" {
+		if link := linkBelow([]string{o.Dir, o.To}, path); link != "" {
 			logf("skipped %s: its table would be written through the link %s", m.Name(), link)
 			continue
 		}
-		text, err := scaffold.Table(ctx, m, all, &schemas)
-		if rejected, _ := manifest.Extract[*manifest.InvalidError](err); len(rejected) > 0 {
+		table, err := scaffold.New(ctx, m, options)
+		rejected, _ := manifest.Extract[*manifest.InvalidError](err)
+		switch {
+		case len(rejected) > 0:
 			logf("skipped %s: %v", m.Name(), err)
 			invalid = append(invalid, rejected...)
 			continue
-		}
-		if errors.Is(err, scaffold.ErrNoCase) || errors.As(err, new(*reports.InputError)) {
+		case errors.As(err, new(*reports.InputError)):
 			logf("skipped %s (%s): %v", m.Name(), m.Position, err)
 			continue
-		}
-		if err == nil {
-			err = createFile(path, text)
+		case err == nil && table.Text == "":
+			logf("skipped %s (%s): %s", m.Name(), m.Position, strings.Join(table.Unanswered, "; "))
+			continue
+		case err == nil:
+			err = createFile(path, table.Text)
 		}
 		if err != nil {
 			return fmt.Errorf("write a table for %s: %w", m.Name(), err)
 		}
 		logf("wrote %s", path)
+		for _, line := range slices.Concat(table.Rejected, table.Unanswered) {
+			logf("  %s", line)
+		}
 		tested++
 	}
 	switch {
@@ -112,25 +124,56 @@ func isPatch(m *format.Manifest) bool {
 
 // dirs returns the directories to read.
 func (o InitOptions) dirs() []string {
-	dirs := []string{o.Dir}
-	for _, samples := range []string{filepath.Join(o.Dir, "..", "samples"),
-		filepath.Join(o.Dir, "..", "..", "samples")} {
-		if info, err := o.Sandbox.Stat(samples); o.Definitions && err == nil && info.IsDir() {
-			return append(dirs, samples)
-		}
+	if dir := samples.Dir(o.Sandbox, o.Dir); dir != "" {
+		return []string{o.Dir, dir}
 	}
-	return dirs
+	return []string{o.Dir}
 }
 
-// tablePath returns the path of the table for a manifest, and reports whether its directory has no other one.
-func tablePath(m *format.Manifest, candidates []*format.Manifest) (path string, isAlone bool) {
-	dir := filepath.Dir(m.Position.File)
-	if slices.ContainsFunc(candidates, func(other *format.Manifest) bool {
-		return other != m && filepath.Dir(other.Position.File) == dir
-	}) {
-		return filepath.Join(dir, "test-"+filepath.Base(m.Name())+".yaml"), false
+// tableDir returns the directory for the tables. It is not that of the manifests, because kubectl apply
+// rejects tables.
+func (o InitOptions) tableDir() string {
+	dir := o.Dir
+	if info, err := o.Sandbox.Stat(dir); err == nil && !info.IsDir() {
+		dir = filepath.Dir(dir)
 	}
-	return filepath.Join(dir, "test.yaml"), true
+	return cmp.Or(o.To, filepath.Join(dir, "tests"))
+}
+
+// TestPaths returns the paths with which Test finds the manifests and the tables of Init.
+func (o InitOptions) TestPaths() []string {
+	if inside, err := filepath.Rel(o.Dir, o.tableDir()); err == nil && filepath.IsLocal(inside) {
+		return []string{o.Dir}
+	}
+	return []string{o.Dir, o.tableDir()}
+}
+
+// tableName returns the name of the file with the table for a manifest. Several manifests can have one name.
+func tableName(m *format.Manifest, candidates []*format.Manifest) string {
+	name, number := filepath.Base(m.Name()), 1
+	for _, earlier := range candidates[:slices.Index(candidates, m)] {
+		if earlier.Name() == m.Name() {
+			number++
+		}
+	}
+	if number > 1 {
+		name = fmt.Sprint(name, "_", number)
+	}
+	return name + ".yaml"
+}
+
+// existingTable returns path if it exists, or a table beside a manifest that is alone in its directory, or "".
+func existingTable(m *format.Manifest, path string, candidates []*format.Manifest, tables []string) string {
+	if _, err := os.Lstat(path); err == nil {
+		return path
+	}
+	dir := filepath.Dir(m.Position.File)
+	isNeighbor := func(other *format.Manifest) bool { return other != m && filepath.Dir(other.Position.File) == dir }
+	i := slices.IndexFunc(tables, func(table string) bool { return filepath.Dir(table) == dir })
+	if i < 0 || slices.ContainsFunc(candidates, isNeighbor) {
+		return ""
+	}
+	return tables[i]
 }
 
 // linkBelow returns a link on the way from one of the directories to a path in it, or "".
@@ -148,6 +191,9 @@ func linkBelow(dirs []string, path string) string {
 
 // createFile writes a new file, or none if there is an error.
 func createFile(path, text string) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, fs.FileMode(0o644))
 	if err != nil {
 		return err

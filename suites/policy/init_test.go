@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -68,13 +69,13 @@ func TestInit(t *testing.T) {
 	dir := writeFiles(t, files)
 	log := initTables(t, policy.InitOptions{Dir: dir})
 	for _, want := range []string{"objects: package.yml, tests.json.", "broken.yaml:", "skipped exec",
-		"wrote test-size.yaml", "error: some manifests are invalid"} {
+		"wrote tests/size.yaml", "error: some manifests are invalid"} {
 		if !strings.Contains(log, want) {
 			t.Errorf("want %q in the log:\n%s", want, log)
 		}
 	}
 	const want = `title: The policy size
-manifests: [policies.yaml#size, definitions/disks.yaml]
+manifests: [../policies.yaml#size, ../definitions/disks.yaml]
 bind: true
 namespace: {labels: {env: production}}
 setup: [{apiVersion: v1, data: {max: "1"}, kind: ConfigMap, metadata: {name: params}}]
@@ -87,7 +88,7 @@ cases:
   create: {apiVersion: example.com/v1, kind: Disk, metadata: {name: sample}, spec: {}}
   expect: {denied: too large}
 `
-	path := filepath.Join(dir, "test-size.yaml")
+	path := filepath.Join(dir, "tests", "size.yaml")
 	table, err := os.ReadFile(path)
 	if diff := cmp.Diff(want, string(table)); err != nil || diff != "" {
 		t.Errorf("the table (-want +got): %v\n%s", err, diff)
@@ -96,7 +97,7 @@ cases:
 	if report.Summary != "partial: 2 of 2 cases and 1 of 2 policies checked" { // exec has no case
 		t.Error(text(report))
 	}
-	if log := initTables(t, policy.InitOptions{Dir: dir}); !strings.Contains(log, "skipped size: it has a table") {
+	if log := initTables(t, policy.InitOptions{Dir: dir}); !strings.Contains(log, "skipped size: it has the table") {
 		t.Errorf("the second time:\n%s", log)
 	}
 }
@@ -115,9 +116,124 @@ func TestInitDefinitions(t *testing.T) {
 		"samples/disk.yaml":      disk("class: SSD-1"),
 	}), "crd")
 	initTables(t, policy.InitOptions{Dir: dir, Definitions: true})
-	table, _ := os.ReadFile(filepath.Join(dir, "bases", "test.yaml"))
+	table, _ := os.ReadFile(filepath.Join(dir, "tests", "disks.example.com.yaml"))
 	report := run(t, policy.Options{Paths: []string{dir}, Definitions: true, CoverageMin: 75, Inputs: -1})
-	if report.Verdict != reports.VerdictPassed || len(report.Cases) != 3 || !strings.Contains(string(table), "SSD-1") {
-		t.Errorf("want three cases from the sample:\n%s%s", table, text(report))
+	if report.Verdict != reports.VerdictPassed || len(report.Cases) != 4 || !strings.Contains(string(table), "SSD-1") {
+		t.Errorf("want four cases from the sample:\n%s%s", table, text(report))
+	}
+}
+
+// TestInitFindsCases checks that a table has a case for each expression, that it passes, and that Init writes
+// the same again.
+func TestInitFindsCases(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		manifest, samples string
+		// want are parts of the log, of the table, or of the output of Test.
+		want []string
+	}{
+		"a namespace by its name": {
+			manifest: validating + forConfigMaps + `    namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: payments, a: b}}
+  validations: [{expression: "object.metadata.name != 'settings'"}]`,
+			want: []string{"metadata: {name: settings, namespace: payments}"},
+		},
+		"one user": {
+			manifest: validating + forConfigMaps + `  matchConditions: [{name: a, expression: "request.userInfo.username == 'agent'"}]
+  validations:
+  - expression: "'example.com/zone' in request.userInfo.?extra.orValue({})"
+  - expression: "!('guests' in request.userInfo.groups)"`,
+			want: []string{"expect: skipped", "groups: [guests]", "example.com/zone"},
+		},
+		"params and the namespace": {
+			manifest: validating + forPods + `  paramKind: {apiVersion: v1, kind: ConfigMap}
+  validations:
+  - expression: params.data.mode == 'open'
+  - expression: namespaceObject.metadata.?labels.frozen.orValue('') != 'yes'`,
+			want: []string{"{delete: {apiVersion: v1, kind: ConfigMap", `frozen: "yes"`},
+		},
+		"an error in a mutating policy": {
+			manifest: mutating + forConfigMaps + `  matchConditions:
+  - {name: prefix, expression: "object.metadata.?name.orValue('').startsWith('backup-')"}
+  - {name: owner, expression: "object.metadata.labels['owner'] == 'backup'"}
+  mutations:
+  - {patchType: JSONPatch, jsonPatch: {expression: "[JSONPatch{op: 'add', path: '/data', value: {'note': 'kept'}}]"}}`,
+			want: []string{"expect: {object: {data: {note: kept}}}", "WARN policy.error p", "manifest.yaml:11: "},
+		},
+		"a rejected sample": {
+			manifest: definition + `            properties:
+              cache:
+                type: object
+                x-kubernetes-validations: [{rule: "!self.shared || has(self.pool)"}]
+                properties: {shared: {type: boolean}, pool: {type: string}}`,
+			samples: disk("") + "\n---\n" + strings.Replace(disk("cache: {}"), "name: a", "name: b", 1),
+			want: []string{
+				"the sample b is rejected: ", "create: ../../samples/all.yaml#a", "WARN policy.error", "manifest.yaml:22: ",
+			},
+		},
+		"an update of an object with a status": {
+			manifest: version(afterStatus, true),
+			want:     []string{"status: {started: true}"},
+		},
+		"lists, patterns and unions": {
+			manifest: definition + `            x-kubernetes-validations:
+            - {rule: "(self.type == 'Range') == has(self.range)"}
+            required: [type]
+            properties:
+              type: {type: string, enum: [Plain, Range]}
+              range:
+                type: object
+                required: [low, high]
+                properties: {low: {type: integer}, high: {type: integer}}
+                x-kubernetes-validations: [{rule: self.low < self.high}]
+              hosts:
+                type: array
+                maxItems: 5
+                items: {type: string, maxLength: 20, x-kubernetes-validations: [{rule: "self.matches('^[a-z]+[.]com$')"}]}
+                x-kubernetes-validations: [{rule: "self.all(a, self.exists_one(b, a == b))"}, {rule: size(self) < 3}]`,
+			want: []string{"hosts: [a.com, a.com]", "range: {high: 1, low: 1}, type: Range"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := writeFiles(t, map[string]string{"rules/manifest.yaml": tt.manifest, "samples/all.yaml": tt.samples})
+			o := policy.InitOptions{Dir: filepath.Join(dir, "rules")}
+			o.Definitions = strings.HasPrefix(tt.manifest, definition)
+			write := func() string {
+				log := initTables(t, o)
+				paths, _ := filepath.Glob(filepath.Join(o.Dir, "tests", "*"))
+				table, err := os.ReadFile(append(paths, "")[0])
+				if err != nil {
+					t.Fatal(err, log)
+				}
+				return log + "\n\n" + string(table)
+			}
+			first := write()
+			report := run(t, policy.Options{Paths: o.TestPaths(), Definitions: o.Definitions})
+			got := first + text(report)
+			isMissing := func(want string) bool { return !strings.Contains(got, want) }
+			if report.Verdict != reports.VerdictPassed || strings.Contains(got, "# Add a") ||
+				slices.ContainsFunc(tt.want, isMissing) {
+				t.Errorf("want a case for each expression, and %q in:\n%s", tt.want, got)
+			}
+			if err := os.RemoveAll(filepath.Join(o.Dir, "tests")); err != nil {
+				t.Fatal(err)
+			}
+			if diff := cmp.Diff(first, write()); diff != "" {
+				t.Errorf("the second table differs (-first +second):\n%s", diff)
+			}
+		})
+	}
+}
+
+// TestInitWithoutCase checks that the log has the answer to the requests.
+func TestInitWithoutCase(t *testing.T) {
+	t.Parallel()
+	dir := writeFiles(t, map[string]string{
+		"policy.yaml": validating + forConfigMaps + "  validations: [{expression: object.spec.size > 0}]",
+	})
+	var log string
+	err := policy.Init(t.Context(), policy.InitOptions{Dir: dir, Log: func(line string) { log += line }})
+	if !errors.As(err, new(*reports.InputError)) || !strings.Contains(log, "resulted in error: no such key: spec") {
+		t.Errorf("got %v and the log %q", err, log)
 	}
 }

@@ -16,6 +16,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -24,10 +26,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// DefaultInputs is the default for the largest number of variations of an object.
+// DefaultInputs is the default for the largest number of requests for each expression, and of variations
+// of a sample.
 const DefaultInputs = 200
 
 // Options say what Test does. Only Paths is required.
@@ -52,8 +56,8 @@ type Options struct {
 	CoverageMin int
 	// Explain adds the server's decisions on the cases that pass to the result.
 	Explain bool
-	// Inputs is the largest number of variations of each object of a case. The default is DefaultInputs. If
-	// it is negative, no requests are generated.
+	// Inputs is the largest number of generated requests for each expression. The default is DefaultInputs.
+	// If it is negative, no requests are generated.
 	Inputs int
 	// Target is the API server to start: fakeapi, which is the default, or envtest. Only fakeapi gives
 	// coverage and warnings.
@@ -89,10 +93,10 @@ func Test(ctx context.Context, o Options) (reports.Report, error) {
 // Rules returns the rules of Test and Compare.
 func Rules() []reports.Rule {
 	var all []reports.Rule
-	for _, c := range slices.Concat(rules.Checks(nil), properties.Policies()) {
+	for _, c := range slices.Concat(rules.Checks(nil), properties.Policies(nil)) {
 		all = append(all, c.Documented())
 	}
-	return append(all, coverageRule(), minimumRule(), differenceRule())
+	return append(all, notAppliedRule(), coverageRule(), minimumRule(), differenceRule(), equivalentRule())
 }
 
 // job is one call of Test.
@@ -100,6 +104,15 @@ type job struct {
 	Options
 	set      *tables.Set
 	selected []*tables.Table // with only the selected cases
+	// samples are the objects of the project that no table uses.
+	samples       []*format.Manifest
+	unreadSamples []unreadSamples
+}
+
+// unreadSamples says why a directory with samples was not read completely.
+type unreadSamples struct {
+	error
+	dir string
 }
 
 func newJob(o Options) *job {
@@ -140,7 +153,27 @@ func (j *job) read(*reports.Baseline) error {
 	if len(j.selected) == 0 {
 		return fmt.Errorf("--focus %s selects 0 of the %d cases", o.Focus, len(j.set.Cases))
 	}
+	j.readSamples()
 	return nil
+}
+
+// readSamples reads the objects among the manifests that no table uses, and those in directories of samples.
+func (j *job) readSamples() {
+	j.samples = slices.DeleteFunc(slices.Clone(j.set.Manifests), func(m *format.Manifest) bool {
+		uses := func(table *tables.Table) bool { return slices.Contains(table.Manifests, m) }
+		return m.IsDefinition() || m.IsAdmissionConfiguration() || slices.ContainsFunc(j.set.Tables, uses)
+	})
+	dirs := sets.New[string]()
+	for _, path := range slices.Concat(j.Paths, j.Manifests) {
+		dirs.Insert(samples.Dir(j.Sandbox, path))
+	}
+	for _, dir := range sets.List(dirs.Delete("")) {
+		files, err := tables.Scan(j.Sandbox, dir)
+		j.samples = append(j.samples, files.Manifests...)
+		if err := cmp.Or(append(files.Problems, err)...); err != nil {
+			j.unreadSamples = append(j.unreadSamples, unreadSamples{err, dir})
+		}
+	}
 }
 
 func (j *job) checkOptions() error {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -27,6 +26,14 @@ func coverageRule() reports.Rule {
 		ID: "policy.coverage", Level: reports.LevelNote, Source: readme,
 		Statement: "Each expression is true for one case, and false for another.",
 		Change:    "Add a case for the result that is missing.",
+	}
+}
+
+func notAppliedRule() reports.Rule {
+	return reports.Rule{
+		ID: "policy.not-applied", Level: reports.LevelNote, Source: readme,
+		Statement: "A policy applies to the request of a case that expects it to be allowed.",
+		Change:    "Correct the request, so that the policy applies to it. If it must not apply, write expect: skipped.",
 	}
 }
 
@@ -163,27 +170,29 @@ func (r *run) listOthers(result *reports.Result, list *reports.Checklist) {
 		driver.AddUnused(result, driver.FileItem(file), "it is neither a table nor a Kubernetes object")
 	}
 	driver.ListSkipped(list, r.set.Skipped...)
+	for _, problem := range r.unreadSamples {
+		driver.AddUnused(result, driver.FileItem(problem.dir), "the search has not used all samples: "+problem.Error())
+	}
 }
 
-// addWarnings adds each warning once.
+// addWarnings adds a warning for each cause, and the notes about cases.
 func (r *run) addWarnings(result *reports.Result, list *reports.Checklist) {
-	fileOf, requests := map[[2]string]string{}, 0 // by the rule and the key
+	var all []warning
+	requests := 0
 	for _, g := range r.groups {
-		requests += g.requests
-		for _, w := range g.warnings {
-			if file, isKnown := fileOf[[2]string{w.rule.ID, w.Key}]; isKnown && file != w.Position.File {
-				w.Key += " " + filepath.ToSlash(w.Position.File) // two files have a policy with this name
-			}
-			id := [2]string{w.rule.ID, w.Key}
-			if _, isKnown := fileOf[id]; !isKnown {
-				fileOf[id] = w.Position.File
-				result.Add(w.rule, w.Finding)
-			}
-		}
+		all, requests = append(all, g.warnings...), requests+g.requests
 		for _, f := range g.doubts {
 			list.Add(reports.Item{Kind: reports.KindRule, Name: f.Check.ID},
 				reports.Gap{Reason: "a finding did not occur again: " + f.Message})
 		}
+	}
+	keys := sets.New[[2]string]()
+	for _, w := range merge(all) {
+		if keys.Has([2]string{w.rule.ID, w.Key}) { // two files have a policy with this name
+			w.Key += " " + filepath.ToSlash(w.Position.File)
+		}
+		keys.Insert([2]string{w.rule.ID, w.Key})
+		result.Add(w.rule, w.Finding)
 	}
 	result.Statistics = append(result.Statistics, reports.Count(requests, "generated request"))
 }
@@ -207,10 +216,7 @@ func (r *run) addCoverage(result *reports.Result) {
 			if e.Missing() == "" {
 				continue
 			}
-			text := strings.Join(strings.Fields(e.Expression), " ")
-			if characters := []rune(text); len(characters) > maxLength {
-				text = string(characters[:maxLength]) + "..."
-			}
+			text := rules.Brief(e.Expression, maxLength)
 			result.Add(coverageRule(), reports.Finding{
 				Key: p.Name + " " + e.Path, Position: format.Position{File: p.File, Line: e.Line},
 				Message: fmt.Sprintf("%s: %s %s: %s", e.Missing(), p.Name, reports.ShortPath(e.Path), text),

@@ -24,6 +24,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
@@ -34,7 +35,7 @@ import (
 type run struct {
 	*job
 	groups    []*group
-	schemas   check.Schemas
+	schemas   undertest.Schemas
 	shown     *progress.Display
 	caseCount int
 
@@ -96,7 +97,7 @@ func newRun(j *job) *run {
 
 // runAll runs the groups: on fakeapi at the same time, and on envtest one after the other on one server.
 func (r *run) runAll(ctx context.Context) (err error) {
-	first := server.Server{Options: r.Target}
+	first := server.Server{Options: r.Target, Schemas: &r.schemas}
 	first.Options.Needs = target.Needs(casesOf(r.selected))
 	if first.Options.Needs.Has(format.NeedHooks) {
 		if first.Webhooks, err = webhookserver.NewPool("127.0.0.1"); err != nil {
@@ -220,6 +221,9 @@ func (r *run) runCase(ctx context.Context, s *server.Server, g *group, c *format
 				result.Decided = append(result.Decided, decided(c, step.Step, record, hider)...)
 			}
 		}
+	}
+	if result.Outcome == reports.Pass && !r.Definitions {
+		g.noteUnapplied(c, result)
 	}
 	for i, step := range result.Transcript {
 		result.Transcript[i].Decision = explain(decisions(step))

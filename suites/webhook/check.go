@@ -18,6 +18,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -82,10 +83,10 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	}
 	list.AddCases(result.Cases)
 	result.AddChecklist(&list)
-	driver.AddInvalid(result, j.env.Rejected...)
+	driver.AddInvalid(result, j.webhook.Rejected...)
 	j.describe(result)
 	if _, isInvalid := errors.AsType[*manifest.InvalidError](err); err != nil && !isInvalid {
-		return hiddenError{err, j.env.Hide(err.Error())} // it may have the output of the webhook
+		return hiddenError{err, j.webhook.Hide(err.Error())} // it may have the output of the webhook
 	}
 	return err
 }
@@ -100,22 +101,22 @@ func (j *job) execute(
 		}
 	}
 	needsServer := func(c *check.Check) bool { return c.Needs != check.NeedManifests }
-	if slices.ContainsFunc(j.run.Checks, needsServer) || len(j.env.Manifests.Webhooks) == 0 {
+	if slices.ContainsFunc(j.run.Checks, needsServer) || len(j.webhook.Manifests.Webhooks) == 0 {
 		opened, openErr := target.Open(ctx, j.Target)
 		if openErr != nil {
 			return nil, openErr
 		}
-		defer func() { err = errors.Join(err, j.env.Close(), opened.Stop()) }()
+		defer func() { err = errors.Join(err, j.webhook.Close(), opened.Stop()) }()
 		result.Target = opened.Info()
-		err = j.env.Start(ctx, opened)
+		err = j.webhook.Start(ctx, opened)
 	}
 	if err == nil {
-		outcomes, result.Statistics, err = check.Run(ctx, j.env, j.run)
+		outcomes, result.Statistics, err = j.webhook.Check(ctx, j.run)
 	}
 	if j.tables != nil {
 		var cases []reports.Case
-		if err == nil && j.env.Server != nil {
-			cases, err = j.env.RunCases(ctx, j.tables.Cases)
+		if err == nil && j.webhook.Server != nil {
+			cases, err = j.webhook.RunCases(ctx, j.tables.Cases)
 		} else {
 			cases = runner.AllResults(j.tables.Cases, j.tables.Cases, nil, result.Selection, "the webhook does not run")
 		}
@@ -127,11 +128,11 @@ func (j *job) execute(
 	if j.isSelection() {
 		return outcomes, err
 	}
-	unserved, listErr := j.env.ListWebhooks(ctx, list)
+	unserved, listErr := j.webhook.ListWebhooks(ctx, list)
 	for _, item := range unserved {
 		driver.AddUnused(result, item, "the API server does not serve it: the manifests have no definition for it")
 	}
-	j.env.ListSamples(list)
+	j.webhook.ListSamples(list)
 	if err == nil {
 		j.listObjects(result, list)
 	}
@@ -142,19 +143,19 @@ func (j *job) execute(
 func (j *job) describe(result *reports.Result) {
 	const maxNames = 2
 	var names []string
-	for _, h := range j.env.Manifests.AllWebhooks() {
-		names = append(names, check.WebhookItem(h).Name)
+	for _, h := range j.webhook.Manifests.AllWebhooks() {
+		names = append(names, undertest.WebhookItem(h).Name)
 	}
 	result.Subject = cmp.Or(reports.Some(names, maxNames), result.Subject)
-	if j.env.Requests > 0 {
-		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(j.env.Requests, "request"))
+	if j.webhook.Requests > 0 {
+		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(j.webhook.Requests, "request"))
 	}
 }
 
 // listObjects lists the objects that the check has installed or read, and adds a note on each other one.
 func (j *job) listObjects(result *reports.Result, list *reports.Checklist) {
-	unused := sets.New(j.env.Manifests.Unused...)
-	for _, o := range j.env.Manifests.All {
+	unused := sets.New(j.webhook.Manifests.Unused...)
+	for _, o := range j.webhook.Manifests.All {
 		item := reports.Item{Kind: reports.KindObject, Name: o.ID().String(), Position: o.Position}
 		if unused.Has(o) {
 			driver.AddUnused(result, item, "the check has no use for this kind, so it is not installed")
@@ -162,7 +163,7 @@ func (j *job) listObjects(result *reports.Result, list *reports.Checklist) {
 			list.Check(item)
 		}
 	}
-	for _, s := range j.env.Written {
+	for _, s := range j.webhook.Written {
 		if s.Source == "" { // it is in samples.setup
 			item := s.Item()
 			item.Kind = reports.KindObject

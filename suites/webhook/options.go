@@ -23,6 +23,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -92,9 +93,9 @@ type Environment struct {
 // job is a check whose files have been read.
 type job struct {
 	Options
-	env    *check.Env
-	run    check.Options
-	tables *format.Set // the author's test cases, or nil
+	webhook *undertest.Webhook
+	run     check.Options
+	tables  *format.Set // the author's test cases, or nil
 	// selected are the checks whose rules the user has asked for.
 	selected []*check.Check
 	// cases has the confirmed findings, by their keys in the result.
@@ -124,9 +125,9 @@ func (j *job) read(baseline *reports.Baseline) error {
 	if err := cmp.Or(target.CheckPrivate(j.Target.Name), j.Target.Check()); err != nil {
 		return err
 	}
-	j.env = &check.Env{Config: file, RotationWait: cmp.Or(o.RotationWait, DefaultRotationWait)}
+	j.webhook = &undertest.Webhook{Config: file, RotationWait: cmp.Or(o.RotationWait, DefaultRotationWait)}
 	if o.Handler != nil {
-		j.env.Handler = func(config *rest.Config, dir string) (http.Handler, error) {
+		j.webhook.Handler = func(config *rest.Config, dir string) (http.Handler, error) {
 			return o.Handler(Environment{config, dir})
 		}
 	}
@@ -141,13 +142,13 @@ func (j *job) read(baseline *reports.Baseline) error {
 				file.Path)
 		}
 	}
-	if j.env.Manifests, err = manifests.Read(o.Sandbox.Unconfined(), paths, stdin); err != nil {
+	if j.webhook.Manifests, err = manifests.Read(o.Sandbox.Unconfined(), paths, stdin); err != nil {
 		return err
 	}
 	if file.Run != nil {
-		j.env.Manifests.ServerPort = file.Run.Port
+		j.webhook.Manifests.ServerPort = file.Run.Port
 	}
-	if err := j.env.ReadSamples(o.Sandbox.Unconfined()); err != nil {
+	if err := j.webhook.ReadSamples(o.Sandbox.Unconfined()); err != nil {
 		return err
 	}
 	if o.Replay != "" {

@@ -53,7 +53,7 @@ func (j *job) save(result *reports.Result) (err error) {
 
 // inputsOf returns the case of a finding, and the review for curl or a unit test.
 func (j *job) inputsOf(f check.Finding) (map[string][]byte, error) {
-	config, err := filepath.Abs(j.env.Config.Path)
+	config, err := filepath.Abs(j.webhook.Config.Path)
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ type secretValue struct {
 }
 
 func (j *job) secretValues() (values []secretValue) {
-	for i, s := range j.env.Written {
+	for i, s := range j.webhook.Written {
 		if !secrets.Is(s.Object) {
 			continue
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 )
 
 // This file turns the outcomes of the checks into findings and items.
@@ -82,16 +83,16 @@ func (j *job) addFindings(result *reports.Result, o check.Outcome) {
 func (j *job) newFinding(f check.Finding) reports.Finding {
 	finding := reports.Finding{
 		Key: f.Key, Item: ruleItem(f.Check.ID), Position: f.Position, Message: f.Message, Change: f.Change,
-		Evidence: evidenceOf(f),
+		Level: f.Level, Evidence: evidenceOf(f),
 	}
 	if f.Path != "" {
 		finding.Message = f.Path + ": " + f.Message
 	}
 	if f.Webhook != nil {
-		finding.Item = check.WebhookItem(f.Webhook)
+		finding.Item = undertest.WebhookItem(f.Webhook)
 		finding.Position = cmp.Or(f.Position, f.Webhook.Position)
 	}
-	config := manifest.Position{File: j.env.Config.Path}
+	config := manifest.Position{File: j.webhook.Config.Path}
 	finding.Position = cmp.Or(finding.Position, config)
 	if finding.Position.IsGenerated() {
 		finding.Source = config.File
@@ -99,7 +100,7 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 	if isBypassed(f) {
 		finding.Effect = strings.ReplaceAll(f.Check.Effect, "{fail}", "bypass the webhook")
 	}
-	if server := j.env.Server; server != nil && server.IsGo && f.Change == "" && f.Check.InGo != "" {
+	if server := j.webhook.Server; server != nil && server.IsGo && f.Change == "" && f.Check.InGo != "" {
 		finding.Change = f.Check.Change + " " + f.Check.InGo
 	}
 	return finding
@@ -133,7 +134,7 @@ func evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 	if r.Title != "" {
 		add(title, cmp.Or(objects(r), "no object"))
 	}
-	step := reports.Step{Request: r.Request, Code: r.Code, Answer: r.SafeMessage()}
+	step := reports.Step{Request: r.Request, Code: r.Code, Answer: r.SafeMessage}
 	if c := decidingCall(f); c != nil {
 		answer := c.Safe(c.Body)
 		add("answer", cmp.Or(readable(answer), c.Problem()))

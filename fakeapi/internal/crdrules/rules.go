@@ -13,6 +13,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync"
 
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -31,6 +32,8 @@ type Rules struct {
 	schema    *schema.Structural
 	validator *cel.Validator                            // nil if there are no rules
 	rules     map[string]apiextensionsv1.ValidationRule // by path
+	// traced has a function for the path of an expression, which compiles it once.
+	traced sync.Map
 }
 
 // The messages of a rule and of its negation are the path of the rule and one of these.
@@ -109,8 +112,8 @@ func step(name string) string {
 }
 
 // Evaluate returns the results of the rules for an object. old is nil unless the object is updated.
-// The result has one evaluation for each field that a rule was evaluated for. Rules that are not
-// true have the values of their parts, and an evaluation of their messageExpression.
+// The result has one evaluation for each field that a rule was evaluated for. Rules that are
+// false also have an evaluation of their messageExpression.
 func (r *Rules) Evaluate(ctx context.Context, object, old map[string]any) []decision.Evaluation {
 	if r.validator == nil {
 		return nil
@@ -129,20 +132,18 @@ func (r *Rules) Evaluate(ctx context.Context, object, old map[string]any) []deci
 			continue
 		}
 		evaluation.Expression = path + ".rule"
-		evaluations = append(evaluations, evaluation)
-		if evaluation.Result == decision.True {
-			continue
-		}
-		last := &evaluations[len(evaluations)-1]
 		rule := r.rules[path]
-		last.Parts, _ = trace(ctx, root, evaluation.Field, rule, rule.Rule) // without parts, the record is still useful
+		_ = r.trace(ctx, root, rule, rule.Rule, &evaluation) // without parts, the record is still useful
+		evaluations = append(evaluations, evaluation)
 		if rule.MessageExpression == "" || evaluation.Result != decision.False {
 			continue
 		}
 		message := decision.Evaluation{Expression: path + ".messageExpression", Field: evaluation.Field,
 			Result: decision.Value}
-		if parts, err := trace(ctx, root, evaluation.Field, rule, rule.MessageExpression); err != nil {
-			message.Result, message.Error, message.Parts = decision.Error, err.Error(), parts
+		if err := r.trace(ctx, root, rule, rule.MessageExpression, &message); err == nil {
+			message.Parts = nil
+		} else {
+			message.Result, message.Error = decision.Error, err.Error()
 		}
 		evaluations = append(evaluations, message)
 	}

@@ -8,6 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"sigs.k8s.io/yaml"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 )
 
 const definition = `
@@ -91,7 +93,7 @@ func TestEvaluate(t *testing.T) {
 		}},
 		"an error": {version: "v1", object: "{metadata: {name: a}, spec: {min: 2}}", want: []string{
 			`.x-kubernetes-validations[0].rule true`,
-			`spec .properties.spec.allOf[0].x-kubernetes-validations[0].rule error no such key: max: self.min <= self.max: 2 <= self.max failed: no such key: max`,
+			`spec .properties.spec.allOf[0].x-kubernetes-validations[0].rule error no such key: max, with zeros false: self.min <= self.max: 2 <= self.max failed: no such key: max`,
 		}},
 		"keys with dots": {version: "v1",
 			object: `{metadata: {name: a}, spec: {min: 1, max: 1, dotted.name: bad, labels: {a.b: bad, a: good}}}`,
@@ -128,9 +130,14 @@ func TestEvaluate(t *testing.T) {
 			for _, e := range rules.Evaluate(t.Context(), decode(t, tt.object), old) {
 				path := strings.TrimPrefix(e.Expression, "spec.versions[0].schema.openAPIV3Schema")
 				line := strings.TrimSpace(fmt.Sprintf("%s %s %s %s", e.Field, path, e.Result, e.Error))
+				if e.WithZeros != "" {
+					line += ", with zeros " + string(e.WithZeros)
+				}
 				if strings.HasSuffix(path, ".messageExpression") {
 					line = fmt.Sprintf("%s %s %s", e.Field, path, e.Result)
-				} else if len(e.Parts) > 0 {
+				} else if len(e.Parts) == 0 {
+					t.Errorf("%s has no parts", line)
+				} else if e.Result != decision.True {
 					line += ": " + e.Parts[0].Expression
 					if e.Parts[0].Filled != "" {
 						line += ": " + e.Parts[0].Filled

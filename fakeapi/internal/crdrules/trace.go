@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 
 	celgo "github.com/google/cel-go/cel"
 	"github.com/google/cel-go/common/types"
-
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel"
@@ -19,6 +19,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	admissioncel "github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/cel"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/record"
 )
 
 // node is a field of an object with its schema.
@@ -66,25 +67,30 @@ func (n node) find(path string) (node, bool) {
 	return node{}, false
 }
 
-// trace evaluates an expression of a rule for a field, and returns the values of its parts.
-func trace(ctx context.Context, root node, field string, rule apiextensionsv1.ValidationRule, source string) (
-	[]decision.Part, error) {
+// trace evaluates an expression of a rule for the field of an evaluation, and adds the values of its parts.
+func (r *Rules) trace(
+	ctx context.Context, root node, rule apiextensionsv1.ValidationRule, source string, e *decision.Evaluation,
+) error {
 	found, ok := root, true
-	if field != "" {
-		found, ok = root.find("." + field)
+	if e.Field != "" {
+		found, ok = root.find("." + e.Field)
 	}
 	if !ok {
-		return nil, fmt.Errorf("the object has no field %s", field)
+		return fmt.Errorf("the object has no field %s", e.Field)
 	}
-	isResource := field == "" || found.schema.XEmbeddedResource
+	isResource := e.Field == "" || found.schema.XEmbeddedResource
 	optional := rule.OptionalOldSelf != nil && *rule.OptionalOldSelf
-	env, err := environmentOf(model.SchemaDeclType(found.schema, isResource), optional)
+	self := found.schema // the function must not keep the object
+	compile, _ := r.traced.LoadOrStore(e.Expression, sync.OnceValues(func() (*admissioncel.Traced, error) {
+		env, err := environmentOf(model.SchemaDeclType(self, isResource), optional)
+		if err != nil {
+			return nil, err
+		}
+		return admissioncel.CompileTraced(env, source)
+	}))
+	traced, err := compile.(func() (*admissioncel.Traced, error))()
 	if err != nil {
-		return nil, err
-	}
-	traced, err := admissioncel.CompileTraced(env, source)
-	if err != nil {
-		return nil, err
+		return err
 	}
 	structural := found.schema
 	if isResource {
@@ -101,11 +107,15 @@ func trace(ctx context.Context, root node, field string, rule apiextensionsv1.Va
 		variables[cel.OldScopedVarName] = types.OptionalNone
 	}
 	_, evaluated, err := traced.Eval(ctx, variables)
-	var parts []decision.Part
 	for _, p := range evaluated {
-		parts = append(parts, decision.Part{Expression: p.Source, Filled: p.Filled, Value: p.Value, Failed: p.Failed})
+		e.Parts = append(e.Parts, decision.Part{
+			Expression: p.Source, Function: p.Function, Filled: p.Filled, Value: p.Value, Failed: p.Failed,
+		})
 	}
-	return parts, err
+	if e.Result == decision.Error {
+		e.WithZeros = record.ResultOf(traced.WithZeros(ctx, variables))
+	}
+	return err
 }
 
 // environmentOf returns the CEL environment of the rules for a type.

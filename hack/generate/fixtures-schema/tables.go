@@ -41,7 +41,7 @@ func addShortForms(document *jsonschema.Schema) {
 	}
 	expect, _ := step.Properties.Get("expect")
 	expect.AnyOf = append(slices.Clone(expect.AnyOf),
-		&jsonschema.Schema{Type: "string", Enum: []any{"allowed", "denied", "invalid"}})
+		&jsonschema.Schema{Type: "string", Enum: []any{"allowed", "denied", "invalid", "skipped"}})
 	for pair := step.Properties.Oldest(); pair != nil; pair = pair.Next() {
 		if _, ok := row.Properties.Get(pair.Key); !ok {
 			row.Properties.Set(pair.Key, pair.Value)

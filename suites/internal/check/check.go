@@ -1,12 +1,11 @@
 // Package check runs checks of admission, and turns what they report into findings.
 //
 // A [Check] is code that knows no inputs, and an [Input] is data that knows no checks. [Run] gives each
-// input to each check in a [Pass], with which the check sends requests through the API server of an
-// [Env]. Run confirms each finding by running the check again, and shrinks its input.
+// input to each check in a [Pass], with which the check sends requests to what is [UnderTest]. Run
+// confirms each finding by running the check again, and shrinks its input.
 //
-// An Env has a webhook, or else [Policies].
-//
-// Start reading at Check and Step. The checks themselves are in the packages properties and lint.
+// Start reading at Check and Step. The checks themselves are in the packages properties and lint, and
+// package undertest has the webhook and the policies.
 package check
 
 import (
@@ -15,6 +14,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -25,6 +26,25 @@ import (
 
 // Object is a Kubernetes object as decoded JSON.
 type Object = generate.Object
+
+// UnderTest is a webhook, or policies and definitions, behind an API server.
+type UnderTest interface {
+	// ResourceOf returns the resource of an object, or nil if the API server does not serve its kind.
+	ResourceOf(Object) *Resource
+	// SchemaOf returns the schema of an object. It is empty if the API server publishes none.
+	SchemaOf(Object) *generate.Schema
+	// Matches reports whether a request with one of the operations may show something new. It only saves
+	// requests: the API server decides what applies to them.
+	Matches(r *Resource, subresource string, operations ...admissionregistrationv1.OperationType) bool
+	// Send makes a step. After an error of the environment, it does nothing.
+	Send(context.Context, Step) *Result
+	// Count records that a check has evaluated the result of a step for an input.
+	Count(*Result, Input)
+	// Lacks returns why a check cannot run. The gap has no reason if it can.
+	Lacks(Need) reports.Gap
+	// Err returns the first error of the environment.
+	Err() error
+}
 
 // Check is one rule for webhooks or policies, with its documentation and its code.
 type Check struct {
@@ -111,12 +131,16 @@ type Finding struct {
 	// paths. The default is the id of the step of Result, or Path.
 	Cause   string
 	Message string
-	// Change replaces the advice of the check.
+	// Fault is the same for the findings that have one cause if their expressions have the same text, or are in
+	// the same policy or for the same field. The default is Message.
+	Fault string
+	// Change and Level replace those of the check.
 	Change string
+	Level  reports.Level
 	// Result is the request that shows the fault, or nil.
 	Result *Result
-	// Expression is the expression at fault, if policies are under test. Expect is the field expect of a case
-	// for the request of Result.
+	// Expression is the expression at fault, if policies are under test. The default is the one that decided
+	// Result. Expect is the field expect of a case for the request of Result.
 	Expression Expression
 	Expect     any
 	// Position and Path are the place of the fault in a manifest.
@@ -134,12 +158,15 @@ type Finding struct {
 
 // Pass is one run of a check.
 type Pass struct {
-	*Env
+	UnderTest
+	// Samples are all samples of the run.
+	Samples []*Sample
 	// Input has no sample if the scope of the check is Once.
 	Input
 
 	ctx           context.Context
 	check, origin *Check
+	vary          Vary
 	*attempt
 }
 
@@ -147,12 +174,20 @@ type Pass struct {
 func (p *Pass) Context() context.Context { return p.ctx }
 
 // Checked records that the check has found something to evaluate. Do calls it for each request that
-// reaches a webhook. A check that does neither is not applicable.
+// reaches what is under test. A check that does neither is not applicable.
 func (p *Pass) Checked() { p.checked[p.check]++ }
 
 // Skipf records why the check cannot try everything. Then the rule does not pass.
 func (p *Pass) Skipf(format string, args ...any) {
 	p.skipped[p.check] = reports.Gap{Reason: fmt.Sprintf(format, args...)}
+}
+
+// Diff returns the changes between two forms of an object, by its schema.
+func (p *Pass) Diff(from, to Object) []generate.Change {
+	if from == nil || to == nil {
+		return generate.Diff(nil, from, to)
+	}
+	return generate.Diff(p.SchemaOf(from), from, to)
 }
 
 // Reportf reports a finding about a request.
@@ -169,6 +204,7 @@ func (p *Pass) Report(f Finding) {
 		if c := r.Deciding(); f.Webhook == nil && c != nil {
 			f.Webhook = c.Webhook
 		}
+		f.Expression = cmp.Or(f.Expression, r.DecidingExpression())
 	}
 	f.Cause = cmp.Or(f.Cause, f.Path)
 	f.Key = f.KeyFor(f.Input.Edits)

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -8,7 +9,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
 
 // Expression identifies an expression of a policy, or a validation rule of a definition.
@@ -27,15 +27,27 @@ func ExpressionOf(step decision.Step, e decision.Evaluation) Expression {
 // IsRule reports whether the expression belongs to a definition.
 func (x Expression) IsRule() bool { return x.Kind == reports.Definition }
 
+// IsCEL reports whether the path is that of an expression, and not of another field.
+func (x Expression) IsCEL() bool {
+	return strings.HasSuffix(x.Path, "xpression") || strings.HasSuffix(x.Path, "].rule")
+}
+
 // IsVariable reports whether the expression is that of a variable.
 func (x Expression) IsVariable() bool { return strings.HasPrefix(x.Path, "spec.variables[") }
 
+// IsCondition reports whether the expression is a match condition.
+func (x Expression) IsCondition() bool { return strings.HasPrefix(x.Path, "spec.matchConditions[") }
+
+// IsMutation reports whether the expression is that of a mutation.
+func (x Expression) IsMutation() bool { return strings.HasPrefix(x.Path, "spec.mutations[") }
+
 // IsValidation reports whether an object is denied if the expression is false.
 func (x Expression) IsValidation() bool {
-	return (x.IsRule() || strings.HasPrefix(x.Path, "spec.validations[")) && !x.isMessage()
+	return (x.IsRule() || strings.HasPrefix(x.Path, "spec.validations[")) && !x.IsMessage()
 }
 
-func (x Expression) isMessage() bool { return strings.HasSuffix(x.Path, ".messageExpression") }
+// IsMessage reports whether the expression is a messageExpression.
+func (x Expression) IsMessage() bool { return strings.HasSuffix(x.Path, ".messageExpression") }
 
 // Violations returns the validations that were false in a step.
 func Violations(step decision.Step) []Expression {
@@ -57,6 +69,9 @@ type ExpressionError struct {
 	Message string
 	// Effect says what users see.
 	Effect string
+	// RejectsAnyway means that a validation reads an absent field, and would be false for its zero value,
+	// or that it cannot parse a string, such as a quantity. Then only the message is wrong.
+	RejectsAnyway bool
 }
 
 // errorContext matches what API servers write before an error of CEL.
@@ -80,9 +95,10 @@ func Errors(step decision.Step) []ExpressionError {
 			}
 			continue
 		case e.Result != decision.Error, step.Outcome == decision.Skipped:
-		case failed.isMessage() && !slices.ContainsFunc(Violations(step), isSent):
+		case failed.IsMessage() && !slices.ContainsFunc(Violations(step), isSent):
 		default:
 			failed.Reader, failed.Effect = failed.Expression, effectOf(step, failed.Expression)
+			failed.RejectsAnyway = rejectsAnyway(step)
 			if variable != nil {
 				failed.Expression = variable.Expression
 			}
@@ -93,9 +109,22 @@ func Errors(step decision.Step) []ExpressionError {
 	return found
 }
 
+// rejectsAnyway reports whether a validation that has failed is meant to reject the request, and whether its
+// error has that effect.
+func rejectsAnyway(step decision.Step) bool {
+	cannotParse := func(part decision.Part) bool {
+		return part.Failed && part.Filled != "" && generate.Arguments(part.Function) != nil
+	}
+	rejects := func(e decision.Evaluation) bool {
+		isUnparsed := e.Result == decision.Error && slices.ContainsFunc(e.Parts, cannotParse)
+		return ExpressionOf(step, e).IsValidation() && (e.WithZeros == decision.False || isUnparsed)
+	}
+	return step.Outcome != decision.FailedOpen && slices.ContainsFunc(step.Evaluations, rejects)
+}
+
 func effectOf(step decision.Step, failed Expression) string {
 	switch {
-	case failed.isMessage():
+	case failed.IsMessage():
 		return "users do not get its message"
 	case step.Outcome == decision.FailedOpen:
 		return "the request passes unchecked"
@@ -105,30 +134,31 @@ func effectOf(step decision.Step, failed Expression) string {
 	return "the request is rejected with this error"
 }
 
-// addDecisions adds to a result what policies and validation rules have decided.
-func (r *Result) addDecisions(t runner.Target, auditID string) {
-	if recorder, ok := t.(runner.DecisionRecorder); ok {
-		for _, record := range recorder.Decisions(auditID) {
-			for _, step := range record.Steps {
-				if step.Configuration != "" {
-					r.Decisions = append(r.Decisions, step)
-				}
-			}
-		}
-	}
+// Violations returns the validations that were false for the request.
+func (r *Result) Violations() (all []Expression) {
 	for _, step := range r.Decisions {
-		if violated := Violations(step); step.Outcome == decision.Denied && len(violated) > 0 && r.FitsSchema() {
-			r.Violation = &violated[0]
-			break
-		}
+		all = append(all, Violations(step)...)
 	}
-	r.Mutated = r.Body
-	if r.IsChanged() && r.Object != nil {
-		r.Mutated = AsWritten(r.Object)
-		if r.Verb == Create && nameOf(r.Body) == "" {
-			r.Mutated = generate.Without(r.Mutated, "metadata", "name") // the API server has generated it
-		}
+	return all
+}
+
+// Errors returns the errors of expressions that had an effect on the request.
+func (r *Result) Errors() (all []ExpressionError) {
+	for _, step := range r.Decisions {
+		all = append(all, Errors(step)...)
 	}
+	return all
+}
+
+// IsEvaluated reports whether the request has reached an expression of a policy or a definition.
+func (r *Result) IsEvaluated() bool {
+	return slices.ContainsFunc(r.Decisions, func(step decision.Step) bool { return len(step.Evaluations) > 0 })
+}
+
+// DecidingExpression returns the validation that has denied the request, or else the mutation that has changed
+// it, or else the zero value.
+func (r *Result) DecidingExpression() Expression {
+	return *cmp.Or(r.Violation, r.Mutation(), &Expression{})
 }
 
 // FitsSchema reports whether validation rules are the only reasons for which a custom resource is invalid.
@@ -139,6 +169,20 @@ func (r *Result) FitsSchema() bool {
 		}
 	}
 	return true
+}
+
+// IsInvalid reports whether the definition of a custom resource has rejected the object.
+func (r *Result) IsInvalid() bool {
+	return slices.ContainsFunc(r.Decisions, func(step decision.Step) bool {
+		return step.Plugin == reports.Definition && step.Outcome == decision.Denied
+	})
+}
+
+// Loop is a list or a map that an expression reads in nested loops.
+type Loop struct {
+	// Step is allowed, and its Body has an entry at Path.
+	Step Step
+	Path generate.Path
 }
 
 // Satisfies reports whether an expression was true for the request.
@@ -154,7 +198,7 @@ func (r *Result) Satisfies(x Expression) bool {
 func (r *Result) Mutation() *Expression {
 	for _, step := range r.Decisions {
 		for _, e := range step.Evaluations {
-			if len(step.Changes) > 0 && strings.HasPrefix(e.Expression, "spec.mutations[") {
+			if len(step.Changes) > 0 && ExpressionOf(step, e).IsMutation() {
 				return new(ExpressionOf(step, e))
 			}
 		}

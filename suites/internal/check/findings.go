@@ -1,11 +1,9 @@
 package check
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
@@ -111,16 +109,10 @@ type Case struct {
 
 // replay runs the check of a case on its input, and keeps only the findings with its cause.
 func (r *run) replay() {
-	if s := r.Replay.Input.Sample; s != nil && r.env.Server != nil && r.env.ResourceOf(s.Object) == nil {
-		r.env.err = &reports.InputError{Err: fmt.Errorf("the API server does not serve the kind of %s", s)}
-		return
-	}
 	for _, c := range r.Checks {
-		if c.ID != r.Replay.Origin || c.Scope != Once && (r.env.Server == nil || r.Replay.Input.Sample == nil) {
+		cannotRun := c.Scope != Once && (r.tested.Lacks(NeedWebhook).Reason != "" || r.Replay.Input.Sample == nil)
+		if c.ID != r.Replay.Origin || cannotRun {
 			continue
-		}
-		if c.Scope != Once {
-			r.chooseWrites()
 		}
 		r.evaluate(c, r.Replay.Input, r.newAttempt())
 	}

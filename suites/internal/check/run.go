@@ -9,13 +9,17 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
 // Options say what a run does.
 type Options struct {
-	Checks []*Check
+	Checks  []*Check
+	Samples []*Sample
+	// Vary returns the variations of a sample. The default is generate.Variations.
+	Vary Vary
+	// Found are further inputs, which a search has found. Their samples need not be among Samples.
+	Found []Input
 	// Inputs is the largest number of variations of a sample. If there are several generated
 	// samples, each of them gets half as many.
 	Inputs int
@@ -72,7 +76,7 @@ func (a *attempt) omits(step Step) bool {
 type run struct {
 	Options
 	ctx        context.Context
-	env        *Env
+	tested     UnderTest
 	outcomes   map[*Check]*Outcome
 	seen       sets.Set[string] // the ids and the keys of confirmed findings
 	statistics []string
@@ -80,8 +84,11 @@ type run struct {
 
 // Run runs checks. It returns their outcomes in the same order, and statistics on what was tried. If the
 // environment fails or ctx is done, it also returns an error, and only the findings are valid.
-func Run(ctx context.Context, env *Env, o Options) ([]Outcome, []string, error) {
-	r := &run{Options: o, ctx: ctx, env: env, outcomes: map[*Check]*Outcome{}, seen: sets.New[string]()}
+func Run(ctx context.Context, tested UnderTest, o Options) ([]Outcome, []string, error) {
+	if o.Vary == nil {
+		o.Vary = generate.Variations
+	}
+	r := &run{Options: o, ctx: ctx, tested: tested, outcomes: map[*Check]*Outcome{}, seen: sets.New[string]()}
 	for _, c := range o.Checks {
 		r.outcomes[c] = &Outcome{Check: c}
 	}
@@ -100,7 +107,6 @@ func Run(ctx context.Context, env *Env, o Options) ([]Outcome, []string, error) 
 		r.runInputs()
 		runOnce(true)
 	}
-	isReached := slices.ContainsFunc(env.Manifests.AllWebhooks(), env.Reached)
 	var outcomes []Outcome
 	for _, c := range o.Checks {
 		outcome := r.outcomes[c]
@@ -109,22 +115,19 @@ func Run(ctx context.Context, env *Env, o Options) ([]Outcome, []string, error) 
 			r.progress("shrinking the input of a finding of " + c.ID)
 			r.shrink(&outcome.Findings[i])
 		}
-		isUnreached := !isReached && c.Needs < NeedServer && env.Server != nil && o.Replay == nil && r.hasInputChecks()
-		switch lack := env.lacks(c.Needs); {
-		case lack.Reason != "" && (c.Scope != Once || !outcome.IsApplicable):
+		if lack := tested.Lacks(c.Needs); lack.Reason != "" && (c.Scope != Once || !outcome.IsApplicable) {
 			outcome.Gap = lack
-		case isUnreached && !outcome.IsApplicable && outcome.Gap.Reason == "":
-			outcome.Gap = reports.Gap{Key: "requests", Reason: "no request reaches a webhook"}
 		}
 		outcomes = append(outcomes, *outcome)
 	}
 	return outcomes, r.statistics, r.err()
 }
 
-func (r *run) err() error { return cmp.Or(context.Cause(r.ctx), r.env.err) }
+func (r *run) err() error { return cmp.Or(context.Cause(r.ctx), r.tested.Err()) }
 
-func (r *run) hasInputChecks() bool {
-	return slices.ContainsFunc(r.Checks, func(c *Check) bool { return c.Scope != Once })
+// NeedsInputs reports whether some check runs for samples.
+func (o Options) NeedsInputs() bool {
+	return slices.ContainsFunc(o.Checks, func(c *Check) bool { return c.Scope != Once })
 }
 
 func (r *run) progress(text string) {
@@ -142,34 +145,34 @@ func (r *run) newAttempt() *attempt {
 }
 
 func (r *run) newPass(c *Check, in Input, a *attempt) *Pass {
-	return &Pass{Env: r.env, Input: in, ctx: r.ctx, check: c, origin: c, attempt: a}
+	return &Pass{
+		UnderTest: r.tested, Samples: r.Samples, Input: in, ctx: r.ctx, check: c, origin: c, vary: r.Vary, attempt: a,
+	}
 }
 
 // runInputs gives each sample to the checks, and then each of their variations.
 func (r *run) runInputs() {
-	env := r.env
-	if env.Server == nil && env.Policies == nil || !r.hasInputChecks() {
-		return
-	}
-	r.chooseWrites()
+	checks := slices.DeleteFunc(slices.Clone(r.Checks), func(c *Check) bool {
+		return c.Scope == Once || r.tested.Lacks(c.Needs).Reason != ""
+	})
 	ofSample := map[*Sample]*attempt{}
-	for i, s := range env.Samples {
-		r.progress(fmt.Sprintf("%d of %d samples", i, len(env.Samples)))
+	for i, s := range r.Samples {
+		r.progress(fmt.Sprintf("%d of %d samples", i, len(r.Samples)))
 		ofSample[s] = r.newAttempt()
-		for _, c := range r.Checks {
-			if c.Scope != Once && r.err() == nil && (c.Needs != NeedProxy || env.Config.URL == "") {
+		for _, c := range checks {
+			if r.err() == nil {
 				r.evaluate(c, Input{Sample: s}, ofSample[s])
 			}
 		}
 	}
-	if !slices.ContainsFunc(r.Checks, func(c *Check) bool { return c.Scope == Inputs }) {
+	if !slices.ContainsFunc(checks, func(c *Check) bool { return c.Scope == Inputs }) {
 		return
 	}
-	generated := len(slices.DeleteFunc(slices.Clone(env.Samples), func(s *Sample) bool {
+	generated := len(slices.DeleteFunc(slices.Clone(r.Samples), func(s *Sample) bool {
 		return s.Source != Builtin && s.Source != FromSchema
 	}))
-	var inputs []Input
-	for _, s := range env.Samples {
+	inputs := slices.Clone(r.Found)
+	for _, s := range r.Samples {
 		limit := r.Inputs
 		if s.Source != Admitted && generated > 1 {
 			limit = (limit + 1) / 2
@@ -183,9 +186,10 @@ func (r *run) runInputs() {
 		}
 		r.progress(fmt.Sprintf("%d of %d inputs", i, len(inputs)))
 		a := r.newAttempt()
-		a.ofSample, a.brokenForSample = ofSample[in.Sample].results, ofSample[in.Sample].broken
-		a.hanging = ofSample[in.Sample].hanging.Clone()
-		for _, c := range r.Checks {
+		if base := ofSample[in.Sample]; base != nil {
+			a.ofSample, a.brokenForSample, a.hanging = base.results, base.broken, base.hanging.Clone()
+		}
+		for _, c := range checks {
 			if c.Scope == Inputs && len(a.broken) == 0 { // a crash is reported once
 				r.evaluate(c, in, a)
 			}
@@ -194,30 +198,12 @@ func (r *run) runInputs() {
 			tried.add(r.newPass(nil, in, a))
 		}
 	}
-	r.statistics = tried.statistics(env)
-}
-
-// chooseWrites decides whether steps are dry runs: only if no webhook declares side effects, and the
-// samples get the same result both ways.
-func (r *run) chooseWrites() {
-	env := r.env
-	if env.Policies != nil {
-		return
-	}
-	env.needsRealWrites = slices.ContainsFunc(env.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) ||
-		slices.ContainsFunc(env.Samples, func(s *Sample) bool {
-			dry := env.do(r.ctx, Step{Body: s.Object, User: s.User, Mode: DryRun}, false)
-			if dry.hangs() {
-				return false
-			}
-			stored := env.do(r.ctx, Step{Body: s.Object, User: s.User, Mode: Real}, false)
-			return dry.Allowed() != stored.Allowed() || (dry.Patcher() == nil) != (stored.Patcher() == nil)
-		})
+	r.statistics = tried.statistics(r.tested)
 }
 
 // evaluate runs a check, and keeps the new findings that it can confirm.
 func (r *run) evaluate(c *Check, in Input, a *attempt) {
-	if gap := r.env.lacks(c.Needs); gap.Reason != "" && c.Scope == Once {
+	if gap := r.tested.Lacks(c.Needs); gap.Reason != "" && c.Scope == Once {
 		r.outcomes[c].Gap = gap
 		return
 	}
@@ -289,11 +275,11 @@ func (c *coverage) add(p *Pass) {
 	}
 }
 
-func (c *coverage) statistics(env *Env) []string {
+func (c *coverage) statistics(tested UnderTest) []string {
 	tried, all := 0, 0
 	for r, fields := range c.fields {
 		tried += len(fields)
-		all += len(generate.Fields(env.SchemaOf(Object{"apiVersion": r.GroupVersion().String(), "kind": r.Kind}), nil))
+		all += len(generate.Fields(tested.SchemaOf(r.Empty()), nil))
 	}
 	statistics := []string{
 		fmt.Sprintf("%s, with %d of the %d fields in the schemas", reports.Count(c.valid, "valid variation"), tried, all),

@@ -2,11 +2,13 @@ package check
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	admissionv1 "k8s.io/api/admission/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -37,8 +39,12 @@ type Step struct {
 	IsDeleting bool
 	// Setup, if not nil, replaces the objects in samples.setup.
 	Setup []Object
-	// User makes the request. The default is the user of the sample.
-	User *User
+	// Overrides replace the objects with the same names in the setup, or the namespace of the request. They
+	// and the User who makes the request are by default those of the sample.
+	Overrides []Object
+	User      *User
+	// Version is the one in which Get reads Old.
+	Version string
 	// Mode says whether the request is a dry run.
 	Mode Mode
 	// IsStrict makes unknown fields errors, as with kubectl.
@@ -48,6 +54,8 @@ type Step struct {
 	Before, After generate.Edits
 	// Without names webhooks that allow the request without being asked. Any selection turns off all policies.
 	Without Webhooks
+	// AwaitsInformers lets the informers of a webhook and its output catch up.
+	AwaitsInformers bool `json:"-"`
 }
 
 // Verb is the type of a request.
@@ -61,6 +69,7 @@ const (
 	Delete
 	DeleteCollection
 	Post
+	Get
 )
 
 // Mode says whether a request is a dry run.
@@ -86,16 +95,12 @@ const (
 	OtherVersions
 )
 
-// has reports whether the selection has a webhook that gets a request.
-func (s Webhooks) has(h *manifests.Webhook, request *admissionv1.AdmissionRequest) bool {
-	isConverted := h.IsConversion || request.RequestKind != nil && *request.RequestKind != request.Kind
-	return s == AllWebhooks || s == MutatingWebhooks && h.Mutating || s == OtherVersions && isConverted
-}
-
 // User is a user that a step impersonates.
 type User struct {
-	Name   string   `json:"name"`
-	Groups []string `json:"groups,omitempty"`
+	Name   string              `json:"name"`
+	UID    string              `json:"uid,omitempty"`
+	Groups []string            `json:"groups,omitempty"`
+	Extra  map[string][]string `json:"extra,omitempty"`
 }
 
 const creationID = "create"
@@ -126,7 +131,7 @@ type Result struct {
 	// Previous is Old as the API server has stored it.
 	Previous Object
 	// Sent and Mutated are the object before and after the mutating webhooks, with the defaults of
-	// the API server. They are nil if the request did not get that far.
+	// the API server. They are nil if the request did not get that far. For policies, Sent is Body.
 	Sent, Mutated Object
 	// Decisions are those of the policies and definitions under test, if the server records them. Violation
 	// is the validation that denied the request, or nil.
@@ -144,35 +149,37 @@ type Result struct {
 	// APIRequests are the requests that the webhook's process made during the request.
 	APIRequests []apiproxy.Request
 
-	isConflict bool // the object exists already, which the API server finds after admission
-	// safeMessage is Message without the values of Secrets.
-	safeMessage string
-	hider       secrets.Hider
+	// Hangs means that the call in Broken has not ended in time.
+	Hangs bool
+	// IsConflict means that the object exists already, which the API server finds after admission.
+	IsConflict bool
+	// Gap says why the step could not be made, if the user must know.
+	Gap string
+	// SafeMessage is Message without the values of Secrets, which Hider knows.
+	SafeMessage string
+	Hider       secrets.Hider
 }
 
 // IsSecret reports whether the step is about a Secret.
 func (s Step) IsSecret() bool { return secrets.Is(s.Old) || secrets.Is(s.Body) }
 
-// SafeMessage returns Message without the values of Secrets.
-func (r *Result) SafeMessage() string { return r.safeMessage }
-
 // WithoutSecrets returns the step without the values of Secrets.
 func (r *Result) WithoutSecrets() Step {
 	step := r.Step
 	step.Body, step.Old = secrets.OmitIn(step.Body, step.Old), secrets.OmitIn(step.Old, nil)
-	step.Body, step.Old = r.hider.HideAnnotations(step.Body), r.hider.HideAnnotations(step.Old)
+	step.Body, step.Old = r.Hider.HideAnnotations(step.Body), r.Hider.HideAnnotations(step.Old)
 	return step
 }
 
 // Hide returns a text of a webhook or a policy without the values of Secrets.
-func (r *Result) Hide(text string) string { return r.hider.Hide(text) }
+func (r *Result) Hide(text string) string { return r.Hider.Hide(text) }
 
 // Conceal returns a change that admission has made to the object without the values of Secrets.
 func (r *Result) Conceal(change generate.Change) generate.Change {
 	if r.IsSecret() {
 		change.Old, change.New = secrets.OmitAt(change.Path, change.Old), secrets.OmitAt(change.Path, change.New)
 	}
-	change.Old, change.New = r.hider.HideIn(change.Old), r.hider.HideIn(change.New)
+	change.Old, change.New = r.Hider.HideIn(change.Old), r.Hider.HideIn(change.New)
 	return change
 }
 
@@ -185,13 +192,13 @@ type Call struct {
 	deploy.Answer
 	// Response is the content of the answer. It is empty if the webhook has not answered with a review.
 	Response admissionv1.AdmissionResponse
-
-	hider secrets.Hider
+	// Hider knows the values of Secrets.
+	Hider secrets.Hider
 }
 
 // Safe returns a review, an answer or a patch of the call without the values of Secrets.
 func (c *Call) Safe(body []byte) string {
-	return c.hider.Body(string(body), c.Request != nil && c.Request.Kind.Kind == "Secret")
+	return c.Hider.Body(string(body), c.Request != nil && c.Request.Kind.Kind == "Secret")
 }
 
 // Status returns the status in the answer, which may be empty. Its message has no values of Secrets.
@@ -200,7 +207,7 @@ func (c *Call) Status() metav1.Status {
 		return metav1.Status{}
 	}
 	status := *c.Response.Result
-	status.Message = c.hider.Hide(status.Message)
+	status.Message = c.Hider.Hide(status.Message)
 	return status
 }
 
@@ -216,7 +223,7 @@ func (c *Call) Problem() string {
 }
 
 // Allowed reports whether admission has accepted the request.
-func (r *Result) Allowed() bool { return r.Code/100 == 2 || r.isConflict }
+func (r *Result) Allowed() bool { return r.Code/100 == 2 || r.IsConflict }
 
 // Denied reports whether a webhook or a validation has denied the request on purpose.
 func (r *Result) Denied() bool { return r.Denial != nil || r.Violation != nil }
@@ -231,7 +238,7 @@ func (r *Result) Reason() string {
 	if r.Denial != nil {
 		return r.Denial.Status().Message
 	}
-	message, _, _ := strings.Cut(r.safeMessage, "\n") // a long diff may follow
+	message, _, _ := strings.Cut(r.SafeMessage, "\n") // a long diff may follow
 	return message
 }
 
@@ -260,43 +267,10 @@ func (r *Result) Called(h *manifests.Webhook) bool {
 	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return c.Webhook == h })
 }
 
-// hangs reports whether a webhook has not answered in time.
-func (r *Result) hangs() bool {
-	return r.Broken != nil && r.Broken.Took >= answerLimit(r.Broken.Webhook)
-}
-
-// classify finds the call that ended the request. It lets the API server decide which answers are
-// valid: its error names the webhook.
-func (r *Result) classify() {
-	for _, c := range slices.Backward(r.Calls) {
-		if c.Webhook.IsConversion {
-			continue
-		}
-		name, status := fmt.Sprintf("webhook %q", c.Webhook.Name), c.Status()
-		problem := c.Problem()
-		switch {
-		case problem != "":
-		case status.Code >= http.StatusInternalServerError && strings.HasPrefix(status.Message, "panic: "):
-			problem = "the webhook panics:" + strings.TrimPrefix(status.Message, "panic:") // a framework has recovered
-		case strings.Contains(r.Message, name+" denied the request"):
-			if !c.Response.Allowed {
-				r.Denial = c
-			}
-		case strings.Contains(r.Message, name):
-			_, reason, _ := strings.Cut(strings.ReplaceAll(r.safeMessage, string(c.Request.UID), "UID"), name)
-			problem = "the API server rejects the answer: " + strings.TrimLeft(reason, ": ")
-		}
-		if problem != "" {
-			r.Denial, r.Broken, r.Problem = nil, c, problem
-			return
-		}
-	}
-}
-
 // Do makes a step, or returns its result if this input has needed it before.
 func (p *Pass) Do(step Step) *Result {
 	r := p.remembered(step)
-	if len(r.Calls) > 0 && r.Broken == nil {
+	if len(r.Calls) > 0 && r.Broken == nil || r.IsEvaluated() {
 		p.Checked()
 	}
 	return r
@@ -328,10 +302,11 @@ func (p *Pass) Repeat(step Step) *Result {
 	if !isControl && p.omits(step) {
 		return &Result{Step: step}
 	}
-	if step.User == nil && p.Sample != nil {
-		step.User = p.Sample.User
+	if p.Sample != nil {
+		step.User, step.Overrides = cmp.Or(step.User, p.Sample.User), p.Sample.Overrides
 	}
-	r := p.do(p.ctx, step, p.awaitsInformers)
+	step.AwaitsInformers = p.awaitsInformers
+	r := p.Send(p.ctx, step)
 	// API servers call mutating webhooks before they validate an object.
 	if r.Broken != nil && r.Broken.Webhook.Mutating && step.Verb != Post && !p.Control(step, AllWebhooks).Allowed() {
 		r.Broken, r.Calls = nil, nil
@@ -339,11 +314,11 @@ func (p *Pass) Repeat(step Step) *Result {
 	if isControl || len(r.Calls)+len(r.Decisions) == 0 {
 		return r
 	}
-	p.count(r, p.Input)
+	p.Count(r, p.Input)
 	if r.Broken != nil {
 		p.broken.Insert(step.ID)
 	}
-	if r.hangs() { // so that a run does not wait for each step
+	if r.Hangs { // so that a run does not wait for each step
 		p.hanging.Insert(step.Verb)
 	}
 	for _, c := range p.observers {
@@ -355,7 +330,22 @@ func (p *Pass) Repeat(step Step) *Result {
 }
 
 // DoUnobserved makes a step whose result no other check sees.
-func (p *Pass) DoUnobserved(step Step) *Result { return p.do(p.ctx, step, false) }
+func (p *Pass) DoUnobserved(step Step) *Result { return p.Send(p.ctx, step) }
+
+// Convert stores an object and reads it in another version of its kind. The Object of the result has no
+// metadata that the API server sets. Its Code is 0 if the API server rejects the object itself.
+func (p *Pass) Convert(object Object, version string) *Result {
+	step := Step{ID: "get-" + version, Title: "GET in version " + version, Verb: Get, Old: object, Version: version}
+	return p.remember(step, func() *Result {
+		step.AwaitsInformers = p.awaitsInformers
+		r := p.Send(p.ctx, step)
+		p.Count(r, p.Input)
+		if r.Gap != "" {
+			p.Skipf("%s", r.Gap)
+		}
+		return r
+	})
+}
 
 // Control makes a step without some webhooks, to find out whether they are the reason for its result.
 func (p *Pass) Control(step Step, without Webhooks) *Result {
@@ -369,13 +359,13 @@ func (p *Pass) Created() *Result { return p.remembered(Creation(p.Input.Object()
 // Base returns the result of creating the sample of the input.
 func (p *Pass) Base() *Result { return p.remembered(Creation(p.Sample.Object)) }
 
-// Stored returns the object that a CREATE stores. If a webhook denies it, Stored returns the object as
-// it is if it is older than the webhook. It returns nil for other results.
+// Stored returns the object that a CREATE stores. If a webhook or a policy rejects it, Stored returns the
+// object as it is if it is older than these. It returns nil for other results.
 func (r *Result) Stored() Object {
 	object := r.Body
 	if r.Allowed() {
 		object = r.Mutated
-	} else if !r.Denied() {
+	} else if r.IsInvalid() || !r.Denied() && len(r.Errors()) == 0 {
 		return nil
 	}
 	if prefix, _ := get(object, "metadata", "generateName").(string); prefix != "" && nameOf(object) == "" {
@@ -389,4 +379,12 @@ func get(object Object, path ...string) any { return generate.Path(path).Get(obj
 func nameOf(object Object) string {
 	name, _ := get(object, "metadata", "name").(string)
 	return name
+}
+
+// Sleep waits for some time, or until ctx is done.
+func Sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
 }

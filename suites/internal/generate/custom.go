@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apiextensions-apiserver/pkg/apiserver/validation"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/json"
@@ -16,13 +18,13 @@ import (
 // Schema is the schema of an object or of a field.
 type Schema = apiextensionsv1.JSONSchemaProps
 
-// word is the value of strings and keys about which nothing is known.
-const word = "gatehouse"
+// Word is the value of strings and keys about which nothing is known.
+const Word = "gatehouse"
 
 // property returns the schema of a field of an object, or an empty schema.
 func property(s *Schema, name string) *Schema {
-	if entries := s.AdditionalProperties; entries != nil && entries.Schema != nil {
-		return entries.Schema
+	if IsMap(s) {
+		return s.AdditionalProperties.Schema
 	}
 	return new(s.Properties[name])
 }
@@ -110,11 +112,16 @@ func decode(raw *apiextensionsv1.JSON) (any, bool) {
 func objectOf(s *Schema, depth int) Object {
 	out := Object{}
 	for _, name := range requiredFields(s) {
-		if property, ok := s.Properties[name]; ok {
-			out[name] = valueOf(name, &property, depth+1)
+		if field, ok := s.Properties[name]; ok {
+			out[name] = valueOf(name, &field, depth+1)
 		}
 	}
-	if s.AdditionalProperties != nil && s.AdditionalProperties.Schema != nil && s.MinProperties != nil {
+	for _, name := range sortedKeys(s.Properties) {
+		if s.MinProperties != nil && int64(len(out)) < *s.MinProperties && out[name] == nil {
+			out[name] = valueOf(name, property(s, name), depth+1)
+		}
+	}
+	if IsMap(s) && s.MinProperties != nil {
 		for i, value := range copiesOf(s.AdditionalProperties.Schema, *s.MinProperties, depth+1) {
 			out[fmt.Sprintf("key%d", i)] = value
 		}
@@ -177,17 +184,26 @@ func numberOf(s *Schema) float64 {
 	return v
 }
 
-// formats are valid values of the formats that API servers validate.
-var formats = map[string]string{
-	"date": "2027-01-31", "date-time": "2027-01-31T12:00:00Z", "duration": "1m", "email": "jane@example.com",
-	"hostname": "gatehouse.example.com", "ipv4": "192.0.2.1", "ipv6": "2001:db8::1", "cidr": "192.0.2.0/24",
-	"uri": "https://gatehouse.example.com", "uuid": "123e4567-e89b-42d3-a456-426614174000", "byte": "Z2F0ZWhvdXNl",
+// formats has two valid values of each format that API servers validate.
+var formats = map[string][]any{
+	"date":      {"2027-01-31", "2027-02-28"},
+	"date-time": {"2027-01-31T12:00:00Z", "2027-02-28T12:00:00Z"},
+	"duration":  {"1m", "1h"},
+	"email":     {"jane@example.com", "joe@example.org"},
+	"hostname":  {"gatehouse.example.com", "example.org"},
+	"ipv4":      {"192.0.2.1", "198.51.100.1"},
+	"ipv6":      {"2001:db8::1", "2001:db8::2"},
+	"cidr":      {"192.0.2.0/24", "198.51.100.0/24"},
+	"uri":       {"https://gatehouse.example.com", "https://example.org/path"},
+	"uuid":      {"123e4567-e89b-42d3-a456-426614174000", "123e4567-e89b-42d3-a456-426614174001"},
+	"byte":      {"Z2F0ZWhvdXNl", "b3RoZXI="},
 }
 
 func stringOf(s *Schema) string {
-	v, ok := formats[s.Format]
-	if !ok {
-		v = word
+	v := Word
+	if values := formats[s.Format]; values != nil {
+		v = values[0].(string)
+	} else {
 		if matched, err := regexp.MatchString(s.Pattern, v); !matched && err == nil {
 			v = append(matchesOf(s.Pattern), v)[0]
 		}
@@ -231,4 +247,43 @@ func ServedVersions(
 		return strings.Compare(a.Name, b.Name)
 	})
 	return versions
+}
+
+// SchemaAt returns the schema of a field, or an empty schema.
+func SchemaAt(schema *Schema, path Path) *Schema {
+	for _, name := range path {
+		if schema.Type == "array" {
+			schema = items(schema)
+		} else {
+			schema = property(schema, name)
+		}
+	}
+	return schema
+}
+
+// Example returns a value for the field with a name that fits its schema. A list or a map has an entry.
+func Example(name string, schema *Schema) any {
+	value := valueOf(name, schema, 0)
+	if list, isList := value.([]any); isList && len(list) == 0 {
+		return []any{Example(name, items(schema))}
+	}
+	if fields, isObject := value.(Object); isObject && len(fields) == 0 && IsMap(schema) {
+		return Object{Word: Example(name, property(schema, Word))}
+	}
+	return value
+}
+
+// IsMap reports whether a schema is that of an object with any keys, whose values have one type.
+func IsMap(schema *Schema) bool {
+	return schema.AdditionalProperties != nil && schema.AdditionalProperties.Schema != nil
+}
+
+// Fits returns a function that reports whether a value fits a schema, without its validation rules.
+func Fits(schema *Schema) func(value any) bool {
+	var internal apiextensions.JSONSchemaProps
+	err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(schema, &internal, nil)
+	validator, _, validatorErr := validation.NewSchemaValidator(&internal)
+	return func(value any) bool {
+		return err != nil || validatorErr != nil || validator.Validate(value).IsValid() // API servers decide
+	}
 }

@@ -1,14 +1,17 @@
 package generate
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/apimachinery/pkg/util/sets"
 )
 
 // Change is a difference between two objects. Old is nil if a field or a list item was added, and
@@ -29,18 +32,21 @@ func (c Change) String() string {
 	return fmt.Sprintf("%s changes from %s to %s", c.Path, Brief(c.Old), Brief(c.New))
 }
 
-// Diff returns the changes from one object to another. It ignores the order of lists, and how
-// quantities and durations are written.
-func Diff(from, to Object) []Change { return diff(nil, from, to) }
+// Diff returns the changes from one object to another. By the schema, which may be nil, it ignores the order
+// in lists of the types set and map, and how quantities are written. It also ignores how durations and
+// times are written, because the schemas of their Go types are those of any string.
+func Diff(schema *Schema, from, to Object) []Change {
+	return diff(cmp.Or(schema, &Schema{}), nil, from, to)
+}
 
 // Changes is like Diff, but omits the changes in the fields of other changes.
-func Changes(from, to Object, ignored []Change) []Change {
-	return slices.DeleteFunc(Diff(from, to), func(c Change) bool {
+func Changes(schema *Schema, from, to Object, ignored []Change) []Change {
+	return slices.DeleteFunc(Diff(schema, from, to), func(c Change) bool {
 		return slices.ContainsFunc(ignored, func(other Change) bool { return c.Path.HasPrefix(other.Path) })
 	})
 }
 
-func diff(path Path, from, to any) []Change {
+func diff(schema *Schema, path Path, from, to any) []Change {
 	var changes []Change
 	oldFields, wasObject := from.(Object)
 	newFields, isObject := to.(Object)
@@ -48,57 +54,89 @@ func diff(path Path, from, to any) []Change {
 	newItems, isList := to.([]any)
 	switch {
 	case wasObject && isObject:
-		all := maps.Clone(newFields)
-		if all == nil {
-			all = Object{}
-		}
-		maps.Copy(all, oldFields)
-		for _, name := range sortedKeys(all) {
-			changes = append(changes, diff(path.Child(name), oldFields[name], newFields[name])...)
+		for _, name := range sets.List(sets.KeySet(oldFields).Union(sets.KeySet(newFields))) {
+			changes = append(changes, diff(property(schema, name), path.Child(name), oldFields[name], newFields[name])...)
 		}
 	case wasList && isList:
-		for i, item := range pair(oldItems, newItems) {
-			changes = append(changes, diff(path.Child(strconv.Itoa(i)), item.Old, item.New)...)
+		pairs, isReordered := pair(schema, oldItems, newItems)
+		if isReordered && (schema.XListType == nil || *schema.XListType == "atomic") {
+			changes = []Change{{path, from, to}}
 		}
-	case !isEquivalent(from, to):
+		for i, item := range pairs {
+			changes = append(changes, diff(items(schema), path.Child(strconv.Itoa(i)), item.Old, item.New)...)
+		}
+	case !isEquivalent(schema, from, to):
 		changes = []Change{{path, from, to}}
 	}
 	return changes
 }
 
-// pair returns each old item with the new item that it has become, followed by the added items.
-func pair(from, to []any) []Change {
-	pairs, rest := make([]Change, len(from)), slices.Clone(to)
-	nameOf := Path{"name"}.Get
-	for _, isSame := range []func(a, b any) bool{
-		reflect.DeepEqual,
-		func(a, b any) bool { return nameOf(a) != nil && reflect.DeepEqual(nameOf(a), nameOf(b)) },
-		func(a, b any) bool { return nameOf(a) == nil && nameOf(b) == nil },
-	} {
-		for i, item := range from {
-			pairs[i].Old = item
-			j := slices.IndexFunc(rest, func(other any) bool { return isSame(item, other) })
-			if pairs[i].New == nil && j >= 0 {
-				pairs[i].New = rest[j]
-				rest = slices.Delete(rest, j, j+1)
+// pair returns each old item with the new item that it has become, followed by the added items. It reports
+// whether the items that both lists have are in another order.
+func pair(list *Schema, from, to []any) (pairs []Change, isReordered bool) {
+	keys := list.XListMapKeys
+	if len(keys) == 0 {
+		keys = []string{"name"}
+	}
+	keyOf := func(item any) (key []any) {
+		for _, name := range keys {
+			if value := (Path{name}).Get(item); value != nil {
+				key = append(key, value)
+			}
+		}
+		return key
+	}
+	partners := slices.Repeat([]int{-1}, len(from)) // indexes in to
+	match := func(isSame func(a, b any) bool) {
+		for i := range from {
+			for j := 0; j < len(to) && partners[i] < 0; j++ {
+				if !slices.Contains(partners, j) && isSame(from[i], to[j]) {
+					partners[i] = j
+				}
 			}
 		}
 	}
-	for _, item := range rest {
-		pairs = append(pairs, Change{New: item})
+	match(reflect.DeepEqual)
+	match(func(a, b any) bool { return keyOf(a) != nil && reflect.DeepEqual(keyOf(a), keyOf(b)) })
+	isReordered = !slices.IsSorted(slices.DeleteFunc(slices.Clone(partners), func(j int) bool { return j < 0 }))
+	match(func(a, b any) bool { return keyOf(a) == nil && keyOf(b) == nil })
+	for i, j := range partners {
+		pairs = append(pairs, Change{Old: from[i]})
+		if j >= 0 {
+			pairs[i].New = to[j]
+		}
 	}
-	return pairs
+	for j, item := range to {
+		if !slices.Contains(partners, j) {
+			pairs = append(pairs, Change{New: item})
+		}
+	}
+	return pairs, isReordered
 }
 
 // isEquivalent reports whether two values are equal, or the same quantity, duration or time.
-func isEquivalent(a, b any) bool {
+func isEquivalent(schema *Schema, a, b any) bool {
 	if reflect.DeepEqual(a, b) {
 		return true
 	}
 	x, y := fmt.Sprint(a), fmt.Sprint(b)
-	return parseAlike(x, y, resource.ParseQuantity, resource.Quantity.Equal) ||
-		parseAlike(x, y, time.ParseDuration, func(a, b time.Duration) bool { return a == b }) ||
+	if isQuantity(schema) {
+		return parseAlike(x, y, resource.ParseQuantity, resource.Quantity.Equal)
+	}
+	_, wasText := a.(string)
+	_, isText := b.(string)
+	if !wasText || !isText {
+		return !wasText && !isText && x == y // such as 1 and 1.0
+	}
+	return parseAlike(x, y, time.ParseDuration, func(a, b time.Duration) bool { return a == b }) ||
 		parseAlike(x, y, func(s string) (time.Time, error) { return time.Parse(time.RFC3339, s) }, time.Time.Equal)
+}
+
+// isQuantity reports whether a schema is that of resource.Quantity. For a built-in kind, it allows strings and
+// numbers. In a definition, it has a pattern with the suffixes.
+func isQuantity(s *Schema) bool {
+	isNumber := func(alternative Schema) bool { return alternative.Type == "number" }
+	return slices.ContainsFunc(s.OneOf, isNumber) || s.XIntOrString && strings.Contains(s.Pattern, "KMGTPE")
 }
 
 func parseAlike[T any](a, b string, parse func(string) (T, error), equal func(a, b T) bool) bool {
@@ -116,6 +154,32 @@ func IsZero(value any) bool {
 		return !slices.ContainsFunc(value, func(item any) bool { return !IsZero(item) })
 	}
 	return value == nil || reflect.ValueOf(value).IsZero()
+}
+
+// Between returns the edits that make one object into another.
+func Between(from, to Object) Edits { return between(nil, from, to) }
+
+func between(path Path, from, to any) (edits Edits) {
+	oldFields, wasObject := from.(Object)
+	newFields, isObject := to.(Object)
+	oldItems, _ := from.([]any)
+	newItems, _ := to.([]any)
+	switch {
+	case wasObject && isObject:
+		for _, name := range sets.List(sets.KeySet(oldFields).Union(sets.KeySet(newFields))) {
+			edits = append(edits, between(path.Child(name), oldFields[name], newFields[name])...)
+		}
+	case len(oldItems) > 0 && len(oldItems) == len(newItems):
+		for i := range oldItems {
+			edits = append(edits, between(path.Child(strconv.Itoa(i)), oldItems[i], newItems[i])...)
+		}
+	case reflect.DeepEqual(from, to):
+	case to == nil:
+		edits = Edits{{Op: Remove, Path: path}}
+	default:
+		edits = Edits{{Set, path, to}}
+	}
+	return edits
 }
 
 // MergePatch returns the JSON merge patch that makes one object into another.
@@ -137,6 +201,22 @@ func MergePatch(from, to Object) Object {
 		}
 	}
 	return patch
+}
+
+// Merged returns a copy of an object with the changes of a JSON merge patch.
+func Merged(object, patch Object) Object {
+	merged := Object{}
+	maps.Copy(merged, object)
+	for name, value := range patch {
+		merged[name] = value
+		if fields, isObject := value.(Object); isObject {
+			before, _ := object[name].(Object)
+			merged[name] = Merged(before, fields)
+		} else if value == nil {
+			delete(merged, name)
+		}
+	}
+	return merged
 }
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -240,3 +240,12 @@ func Shrink(object Object, accept func(smaller Object, removed Path) bool) Objec
 	}
 	return object
 }
+
+// Inside returns the same edits for an object that is a field of another one.
+func (edits Edits) Inside(path ...string) Edits {
+	edits = slices.Clone(edits)
+	for i := range edits {
+		edits[i].Path = Path(path).Child(edits[i].Path...)
+	}
+	return edits
+}

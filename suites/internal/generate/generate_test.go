@@ -51,14 +51,21 @@ func TestApply(t *testing.T) {
 }
 
 func TestDiff(t *testing.T) {
+	schema := parse[*Schema](t, `properties: {set: {x-kubernetes-list-type: set},
+  ports: {x-kubernetes-list-type: map, x-kubernetes-list-map-keys: [port]},
+  memory: {oneOf: [{type: string}, {type: number}]}}`)
 	for _, test := range []struct{ from, to, want string }{
-		{`{a: [{name: x}, {name: z}], b: [1, 2]}`, `{a: [{name: z}, {name: x}], b: [2, 1]}`, "[]"},
-		{`{a: 64Mi, b: 1h, c: "2027-01-31T13:00:00+01:00"}`, `{a: 64.0Mi, b: 1h0m0s, c: "2027-01-31T12:00:00Z"}`, "[]"},
+		{`{ports: [{port: 1}, {port: 2}], set: [1, 2]}`, `{ports: [{port: 2}, {port: 1}], set: [2, 1]}`, "[]"},
+		{`{args: [rm, x]}`, `{args: [x, rm]}`, `[args changes from ["rm","x"] to ["x","rm"]]`},
+		{`{memory: 64Mi, b: 1h}`, `{memory: 64.0Mi, b: 1h0m0s}`, "[]"},
+		{`{c: "2027-01-31T13:00:00+01:00"}`, `{c: "2027-01-31T12:00:00Z"}`, "[]"},
+		{`{version: "1.10"}`, `{version: "1.1"}`, `[version changes from "1.10" to "1.1"]`},
 		{`{a: [{name: x, v: 1}]}`, `{a: [{name: w}, {name: x, v: 2}]}`, `[a[0].v changes from 1 to 2 a[1] is added: {"name":"w"}]`},
 		{`{a: [{name: x}]}`, `{a: [{name: z}]}`, `[a[0] is removed: {"name":"x"} a[1] is added: {"name":"z"}]`},
 		{`{a: [p, q], b: false}`, `{a: [r]}`, `[a[0] changes from "p" to "r" a[1] is removed: "q" b is removed: false]`},
 	} {
-		if got := fmt.Sprint(Diff(parse[Object](t, test.from), parse[Object](t, test.to))); got != test.want {
+		got := fmt.Sprint(Diff(schema, parse[Object](t, test.from), parse[Object](t, test.to)))
+		if got != test.want {
 			t.Errorf("from %s to %s: got %s, want %s", test.from, test.to, got, test.want)
 		}
 	}
@@ -130,7 +137,7 @@ func TestVariations(t *testing.T) {
 }
 
 func TestInMutatedFields(t *testing.T) {
-	got := titles(InMutatedFields(parse[Object](t, `{spec: {}}`),
+	got := titles(InMutatedFields(nil, parse[Object](t, `{spec: {}}`),
 		parse[Object](t, `{spec: {env: [{name: MODE, value: fast}], policy: {a: 1, b: 2}}}`)))
 	want := []string{
 		`with {"name":"user-MODE","value":"fast"} in spec.env`, `with {"name":"MODE","value":"gatehouse"} in spec.env`,

@@ -14,14 +14,17 @@ var valuesYAML []byte
 
 // values is the content of values.yaml, which explains the fields.
 type values struct {
-	Strings []struct {
-		Names  []string
-		Values []any
-	}
-	Conditions []string
-	Metadata   []Edits
-	Pod        []Edits
-	Kinds      map[string][]Edits
+	Strings, Functions []namedValues
+	Conditions         []string
+	Metadata           []Edits
+	Pod                []Edits
+	Kinds              map[string][]Edits
+}
+
+// namedValues are the values for the fields or the functions with some names.
+type namedValues struct {
+	Names  []string
+	Values []any
 }
 
 var table = sync.OnceValue(func() values {
@@ -37,6 +40,16 @@ func wellKnown(name string) []any {
 	hasSuffix := func(suffix string) bool { return strings.HasSuffix(strings.ToLower(name), suffix) }
 	for _, entry := range table().Strings {
 		if slices.ContainsFunc(entry.Names, hasSuffix) {
+			return entry.Values
+		}
+	}
+	return nil
+}
+
+// Arguments returns strings that a function of CEL can parse, or nil.
+func Arguments(function string) []any {
+	for _, entry := range table().Functions {
+		if slices.Contains(entry.Names, function) {
 			return entry.Values
 		}
 	}

@@ -17,45 +17,61 @@ import (
 // removals of fields and other values for them, and the fields of the schema that the object lacks.
 // The schema may be nil. API servers reject some of the results.
 func Variations(object Object, schema *Schema) []Edits {
-	return (*Hints)(nil).Variations(object, schema)
-}
-
-// Variations is like the function Variations, but follows the hints.
-func (h *Hints) Variations(object Object, schema *Schema) []Edits {
-	root := cmp.Or(schema, &Schema{})
-	v := &variator{hints: h, keys: h.keys(root)}
+	root, v := cmp.Or(schema, &Schema{}), &variator{}
 	for _, edits := range slices.Concat(table().Metadata, table().Kinds[fmt.Sprint(object["kind"])]) {
-		if h.readsAny(edits) {
-			v.found = append(v.found, variation{edits: edits})
-		}
+		v.found = append(v.found, variation{edits: edits})
 	}
 	for _, name := range []string{"annotations", "labels"} {
 		entries, _ := Path{"metadata", name}.Get(object).(Object)
-		if h != nil && !h.Names.Has(name) {
-			continue
-		}
 		if len(entries) > 0 {
 			v.add(0, Remove, Path{"metadata", name}, nil)
 		}
 		for _, key := range sortedKeys(entries) { // API servers hardly validate the values
 			v.add(1, Remove, Path{"metadata", name, key}, nil)
-			v.set(2, Path{"metadata", name, key}, entries[key], "", word, fmt.Sprint(entries[key], ","))
+			v.set(2, Path{"metadata", name, key}, entries[key], "", Word, fmt.Sprint(entries[key], ","))
 		}
 	}
-	v.varyMetadata(object)
-	if h.reads(root, "status") {
-		v.addConditions(root)
-	}
+	v.addConditions(root)
 	v.vary(object, root, nil)
 	return v.sorted()
 }
 
-// variator collects variations.
-type variator struct {
-	hints *Hints
-	keys  []string // of maps, from the hints
-	found []variation
+// Known returns only the variations in values.yaml.
+func Known(object Object) []Edits {
+	all := slices.Concat(table().Metadata, table().Kinds[fmt.Sprint(object["kind"])])
+	var visit func(fields Object, path Path)
+	visit = func(fields Object, path Path) {
+		all = append(all, podEdits(fields, path)...)
+		for _, name := range sortedKeys(fields) {
+			if inner, isObject := fields[name].(Object); isObject {
+				visit(inner, path.Child(name))
+			}
+		}
+	}
+	visit(object, nil)
+	return all
 }
+
+// Others returns edits that give a field another value of its schema, the most useful ones first.
+func Others(value any, schema *Schema, path Path) []Edits {
+	v := &variator{}
+	v.varyValue(value, schema, path)
+	return v.sorted()
+}
+
+// podEdits returns the edits in values.yaml for the fields at a path, if they are the spec of a pod.
+func podEdits(fields Object, path Path) (all []Edits) {
+	if _, isPod := fields["containers"].([]any); !isPod {
+		return nil
+	}
+	for _, edits := range table().Pod {
+		all = append(all, edits.Inside(path...))
+	}
+	return all
+}
+
+// variator collects variations.
+type variator struct{ found []variation }
 
 // variation is a list of edits with a cost. A higher cost means that it shows fewer faults.
 type variation struct {
@@ -94,38 +110,22 @@ func isContent(path Path) bool {
 // vary adds the variations of the fields of an object.
 func (v *variator) vary(fields Object, schema *Schema, path Path) {
 	depth := len(path.Field())
-	if _, isPod := fields["containers"].([]any); isPod {
-		for _, edits := range table().Pod {
-			edits = slices.Clone(edits)
-			for i := range edits {
-				edits[i].Path = path.Child(edits[i].Path...)
-			}
-			if v.hints.readsAny(edits) {
-				v.found = append(v.found, variation{edits, depth / 2})
-			}
-		}
+	for _, edits := range podEdits(fields, path) {
+		v.found = append(v.found, variation{edits, depth / 2})
 	}
 	for _, name := range sortedKeys(fields) {
-		if path := path.Child(name); isContent(path) && v.hints.reads(schema, name) {
+		if path := path.Child(name); isContent(path) {
 			v.add(depth/2, Remove, path, nil)
 			v.varyValue(fields[name], property(schema, name), path)
 		}
 	}
-	for _, name := range slices.Concat(sortedKeys(schema.Properties), v.keysOf(schema)) {
-		if path := path.Child(name); fields[name] == nil && isContent(path) && v.hints.reads(schema, name) {
-			for _, added := range v.additions(name, property(schema, name), v.hints.levels()) {
+	for _, name := range sortedKeys(schema.Properties) {
+		if path := path.Child(name); fields[name] == nil && isContent(path) {
+			for _, added := range additions(name, property(schema, name), addedLevels) {
 				v.add(depth+added.cost, Set, path, added.value)
 			}
 		}
 	}
-}
-
-// keysOf returns the keys to try in an object, if it is a map.
-func (v *variator) keysOf(schema *Schema) []string {
-	if schema.AdditionalProperties == nil {
-		return nil
-	}
-	return v.keys
 }
 
 // varyValue adds the variations of a value that the object has.
@@ -141,9 +141,6 @@ func (v *variator) varyValue(value any, schema *Schema, path Path) {
 		}
 		v.add(cost/2, Append, path, renamed(value[len(value)-1]))
 		v.set(cost, path, value, []any{})
-		if v.hints != nil { // many rules are about duplicates
-			v.add(cost, Append, path, value[0])
-		}
 		if schema.Type == "" { // API servers accept null only where there is no schema
 			v.add(cost+1, Append, path, nil)
 		}
@@ -159,24 +156,7 @@ func (v *variator) varyValue(value any, schema *Schema, path Path) {
 	default:
 		field := path.Field()
 		v.set(cost, path, value, scalars(field[len(field)-1], value, schema)...)
-		for _, hinted := range v.hinted(field[len(field)-1], value, schema) {
-			v.set(cost+1, path, value, hinted)
-			if text, isText := value.(string); isText && len(v.hints.ValuesOf) > 0 { // rules look for parts, too
-				v.set(cost+2, path, value, fmt.Sprint(text, hinted))
-			}
-		}
 	}
-}
-
-// hinted returns the values of the hints for a field, unless it has only a few possible values.
-func (v *variator) hinted(name string, like any, schema *Schema) []any {
-	if _, isBool := like.(bool); isBool || len(schema.Enum) > 0 {
-		return nil
-	}
-	if schema.XIntOrString || len(schema.OneOf) > 0 { // such as a quantity
-		like = word
-	}
-	return v.hints.valuesLike(name, like)
 }
 
 // scalars returns values of the same type as like for a field: the listed, zero and boundary values.
@@ -188,8 +168,8 @@ func scalars(name string, like any, schema *Schema) []any {
 	case bool:
 		return []any{true, false}
 	case string:
-		if formats[schema.Format] != "" {
-			return []any{stringOf(schema)}
+		if values := formats[schema.Format]; values != nil {
+			return values
 		}
 		return slices.Concat(wellKnown(name), []any{"", stringOf(schema)})
 	}
@@ -205,6 +185,9 @@ func scalars(name string, like any, schema *Schema) []any {
 	return values
 }
 
+// addedLevels is the number of levels of optional fields that an edit adds.
+const addedLevels = 2
+
 // addition is a value for an absent field.
 type addition struct {
 	value any
@@ -213,25 +196,25 @@ type addition struct {
 
 // additions returns values for an absent field. Objects have only their required fields, or one more
 // in each of some levels.
-func (v *variator) additions(name string, schema *Schema, levels int) []addition {
+func additions(name string, schema *Schema, levels int) []addition {
 	var found []addition
 	switch least := valueOf(name, schema, 0).(type) {
 	case []any:
-		for _, item := range v.additions(name, items(schema), levels) {
+		for _, item := range additions(name, items(schema), levels) {
 			found = append(found, addition{[]any{item.value}, item.cost})
 		}
 	case Object:
 		found = append(found, addition{least, 0})
-		if entries := schema.AdditionalProperties; entries != nil && entries.Schema != nil {
-			found = append(found, addition{Object{word: valueOf(name, entries.Schema, 0)}, 0})
+		if IsMap(schema) {
+			found = append(found, addition{Object{Word: valueOf(name, property(schema, Word), 0)}, 0})
 		} else if len(schema.Properties) == 0 {
-			found = append(found, addition{Object{word: word}, 0})
+			found = append(found, addition{Object{Word: Word}, 0})
 		}
-		for _, inner := range slices.Concat(sortedKeys(schema.Properties), v.keysOf(schema)) {
-			if least[inner] != nil && v.hints == nil || levels == 0 || !v.hints.reads(schema, inner) {
+		for _, inner := range sortedKeys(schema.Properties) {
+			if least[inner] != nil || levels == 0 {
 				continue
 			}
-			for _, added := range v.additions(inner, property(schema, inner), levels-1) {
+			for _, added := range additions(inner, property(schema, inner), levels-1) {
 				fields := maps.Clone(least)
 				fields[inner] = added.value
 				found = append(found, addition{fields, added.cost + 2})
@@ -243,9 +226,6 @@ func (v *variator) additions(name string, schema *Schema, levels int) []addition
 			if other != least {
 				found = append(found, addition{other, 2 - min(len(schema.Enum), 2)})
 			}
-		}
-		for _, other := range v.hinted(name, least, schema) {
-			found = append(found, addition{other, 3})
 		}
 	}
 	return found
@@ -315,15 +295,15 @@ func renamed(item any) any {
 
 // InMutatedFields returns edits of an object in the fields that admission adds to it: a list with an item of
 // the user, an item with another value, and an object that has only a part of its defaults.
-func InMutatedFields(object, mutated Object) []Edits {
+func InMutatedFields(schema *Schema, object, mutated Object) []Edits {
 	v := &variator{}
 	addItem := func(list Path, item any) {
 		v.add(0, Append, list, renamed(item))
 		if _, hasValue := (Path{"value"}).Get(item).(string); hasValue {
-			v.add(0, Append, list, With(item.(Object), word, "value"))
+			v.add(0, Append, list, With(item.(Object), Word, "value"))
 		}
 	}
-	for _, change := range Diff(object, mutated) {
+	for _, change := range Diff(schema, object, mutated) {
 		if change.Old != nil || !isContent(change.Path) {
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 )
 
 // Checks returns the checks of manifests. Only the first one needs an API server.
@@ -157,7 +158,7 @@ const prefix = "contract.registration."
 func newCheck(rule reports.Rule) *check.Check {
 	run := func(p *check.Pass) {
 		p.Checked()
-		for _, f := range Check(p.Manifests, time.Now()) {
+		for _, f := range Check(undertest.WebhookOf(p).Manifests, time.Now()) {
 			if f.Rule == rule.ID {
 				p.Report(check.Finding{
 					Webhook: f.Webhook, Position: f.Position, Path: f.Path, Message: f.Message, IsCertain: true,
@@ -169,9 +170,10 @@ func newCheck(rule reports.Rule) *check.Check {
 }
 
 func accepted(p *check.Pass) {
-	for _, configuration := range p.Manifests.Configurations {
+	w := undertest.WebhookOf(p)
+	for _, configuration := range w.Manifests.Configurations {
 		p.Checked()
-		if err := p.Validate(p.Context(), configuration.Object); err != nil {
+		if err := w.Validate(p.Context(), configuration.Object); err != nil {
 			p.Report(check.Finding{
 				Position: configuration.Position,
 				Cause:    configuration.GetKind() + " " + configuration.GetName(),

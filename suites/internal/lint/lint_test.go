@@ -21,6 +21,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 )
 
 // base is a correct configuration. The tests replace RULE, and FIELDS with more fields of the
@@ -470,7 +471,7 @@ func TestEachRule(t *testing.T) {
 			", clientConfig: {service: {name: webhook, namespace: ns, path: /validate}}}\n"},
 	}
 	broken := func(text string) (ids []string) {
-		outcomes, _, err := check.Run(t.Context(), &check.Env{Manifests: parse(t, text)},
+		outcomes, _, err := check.Run(t.Context(), &undertest.Webhook{Manifests: parse(t, text)},
 			check.Options{Checks: lint.Checks()[1:]})
 		if err != nil {
 			t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 )
 
 func answerChecks() []*check.Check {
@@ -71,14 +72,16 @@ func isUntrusted(r *check.Result) bool {
 }
 
 func isNotServed(p *check.Pass, r *check.Result) bool {
-	return r.Broken != nil && r.Broken.Code == http.StatusNotFound && !p.HasAnswered(r.Broken.Webhook)
+	return r.Broken != nil && r.Broken.Code == http.StatusNotFound &&
+		!undertest.WebhookOf(p).HasAnswered(r.Broken.Webhook)
 }
 
 // sendRequests makes the requests that users and controllers make for an object. It reports nothing
 // itself: checks observe the results.
 func sendRequests(p *check.Pass) {
 	created := p.Created()
-	if created.Rejected() || p.IsEdited() && created.Broken != nil {
+	isInvalid := created.Rejected() && created.Stored() == nil
+	if isInvalid || p.IsEdited() && created.Broken != nil {
 		return
 	}
 	resource := p.ResourceOf(p.Sample.Object)
@@ -175,12 +178,17 @@ func subresourceStep(p *check.Pass, old object, subresource string) (check.Step,
 
 // nodeName returns the name of the first Node in samples.setup, or any name.
 func nodeName(p *check.Pass) any {
-	for _, other := range p.Setup {
+	const anyName = "gatehouse"
+	w, isWebhook := p.UnderTest.(*undertest.Webhook)
+	if !isWebhook {
+		return anyName
+	}
+	for _, other := range w.Setup {
 		if other["kind"] == "Node" {
 			return get(other, "metadata", "name")
 		}
 	}
-	return "gatehouse"
+	return anyName
 }
 
 // scaling returns the request of kubectl scale.

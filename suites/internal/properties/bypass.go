@@ -50,15 +50,36 @@ func bypassChecks() []*check.Check {
 	}}
 }
 
+func policyBypassCheck() *check.Check {
+	return &check.Check{
+		Rule: reports.Rule{
+			ID: "policy.bypass", Level: reports.LevelWarning, Source: policyGuide,
+			Statement: "What is denied in a new object cannot be reached in another way.",
+			Change: "Match UPDATE and the subresources that change the field: scale, resize or ephemeralcontainers. " +
+				"Check initContainers and ephemeralContainers too, and use the same rules in all versions.",
+		},
+		Scope: check.Inputs,
+		Run: func(p *check.Pass) {
+			if p.Created().Denied() {
+				findBypass(p)
+			}
+		},
+	}
+}
+
 func findBypass(p *check.Pass) {
 	denied, resource := p.Created(), p.ResourceOf(p.Sample.Object)
+	expression := denied.DecidingExpression()
 	report := func(r *check.Result, how string) {
-		f := check.Finding{Result: r, Webhook: denied.Denial.Webhook,
-			Message: "the webhook denies this in a new object, but " + how + ": " + denied.Reason()}
-		if !p.IsFromDenied && p.IsEdited() {
+		name, reason := denier(denied)
+		f := check.Finding{Result: r, Expression: expression, Expect: denial(expression),
+			Message: name + " denies this in a new object, but " + how + reason}
+		if denied.Denial != nil {
+			f.Webhook = denied.Denial.Webhook
+		}
+		if f.Webhook != nil && !p.IsFromDenied && p.IsEdited() {
 			f.Cause = resource.Kind + " " + r.ID
 		}
-		p.Checked()
 		p.Report(f)
 	}
 	if p.Edits.Touch("status") || p.IsEdited() && !p.Base().Allowed() {
@@ -69,11 +90,12 @@ func findBypass(p *check.Pass) {
 		return
 	}
 	p.Checked()
-	if !p.IsEdited() {
+	// API servers evaluate the rules of a definition for all requests in its version.
+	if !p.IsEdited() || expression.IsRule() {
 		inOtherVersion(p, report)
-		return
+	} else {
+		inLaterRequests(p, report)
 	}
-	inLaterRequests(p, report)
 }
 
 // inLaterRequests tries to reach the denied edits of an allowed sample by an update, a subresource or another
@@ -85,7 +107,7 @@ func inLaterRequests(p *check.Pass, report func(*check.Result, string)) {
 	if !p.Do(named("create-updated", "CREATE of the updated object", check.Creation(updated))).Denied() {
 		return
 	}
-	if r := p.Do(editing(p)); r.Allowed() && hasEdits(r.Object, updated, p.Edits) {
+	if r := p.Do(editing(p)); r.Allowed() && hasEdits(p, r.Object, updated) {
 		report(r, "an update can make the same change later")
 		return
 	}
@@ -95,16 +117,17 @@ func inLaterRequests(p *check.Pass, report func(*check.Result, string)) {
 		}
 	}
 	template, isWorkload := workloads.TemplatePath(schema.GroupKind{Group: resource.Group, Kind: resource.Kind})
-	if isWorkload && (len(template) == 0 || p.Policies != nil) { // a webhook may check the pods of a workload later
+	mayCheckPods := len(template) > 0 && p.Created().Denial != nil // a webhook may do that later
+	if isWorkload && !mayCheckPods {
 		inOtherContainers(p, old, generate.Path(template).Child("spec"), report)
 	}
 }
 
 // hasEdits reports whether an object has the wanted values in the edited fields. API servers and
 // mutating webhooks may take a change back.
-func hasEdits(got, want object, edits generate.Edits) bool {
-	for _, change := range generate.Diff(want, got) {
-		for _, edit := range edits {
+func hasEdits(p *check.Pass, got, want object) bool {
+	for _, change := range p.Diff(want, got) {
+		for _, edit := range p.Edits {
 			if change.Path.HasPrefix(edit.Path) && (change.Old != nil || len(change.Path) == len(edit.Path)) ||
 				edit.Path.HasPrefix(change.Path) && !generate.IsZero([]any{change.Old, change.New}) {
 				return false
@@ -143,21 +166,37 @@ func uncheckedCreation(p *check.Pass) {
 	}
 }
 
-// inOtherVersion creates a denied sample in the other versions of its kind.
+// inOtherVersion creates a denied object in the other versions of its kind.
 func inOtherVersion(p *check.Pass, report func(*check.Result, string)) {
 	resource := p.ResourceOf(p.Sample.Object)
+	convert := func(r *check.Result, version string) object {
+		switch {
+		case resource.HasConversionWebhook():
+			if converted := p.Convert(r.Stored(), version); converted.Allowed() {
+				return converted.Object
+			}
+			return nil
+		case r.Object != nil: // without the fields that its version lacks
+			return generate.With(check.AsWritten(r.Object), resource.Group+"/"+version, "apiVersion")
+		}
+		return generate.With(r.Body, resource.Group+"/"+version, "apiVersion")
+	}
 	for _, version := range resource.Versions() {
-		converted := p.Convert(p.Created().Stored(), version)
-		if !converted.Allowed() {
+		converted := convert(p.Created(), version)
+		if converted == nil {
 			continue
 		}
-		r := p.Do(named("create-in-"+version, "CREATE in version "+version, check.Creation(converted.Object)))
+		r := p.Do(named("create-in-"+version, "CREATE in version "+version, check.Creation(converted)))
 		if !r.Allowed() {
 			continue
 		}
 		// The conversion may have lost the value that is denied.
-		if back := p.Convert(r.Stored(), resource.Version); back.Allowed() &&
-			p.Do(named("create-converted", "CREATE of the converted object", check.Creation(back.Object))).Denied() {
+		back := convert(r, resource.Version)
+		if back == nil {
+			continue
+		}
+		again := p.Do(named("create-converted", "CREATE of the converted object", check.Creation(back)))
+		if again.Denied() && again.DecidingExpression() == p.Created().DecidingExpression() {
 			report(r, "users can create the same object in version "+version)
 		}
 	}

@@ -3,7 +3,6 @@ package properties
 import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
 func consistentChecks() []*check.Check {
@@ -82,7 +81,7 @@ func samePatch(p *check.Pass) {
 		return
 	}
 	for _, other := range []*check.Result{p.Repeat(dry.Step), stored} {
-		if changes := generate.Diff(dry.Mutated, other.Mutated); other.Allowed() && len(changes) > 0 {
+		if changes := p.Diff(dry.Mutated, other.Mutated); other.Allowed() && len(changes) > 0 {
 			p.Report(check.Finding{Result: other, Cause: changes[0].Path.Field().String(),
 				Message: "the result differs from that of an earlier dry run in " + changes[0].Path.String()})
 			return

@@ -16,6 +16,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 )
 
 // This file has the checks that send reviews to the webhook directly, because no API server would send
@@ -98,7 +99,7 @@ func typicalCalls(p *check.Pass) []*check.Result {
 		}
 	}
 	for _, s := range p.Samples {
-		if len(results) < len(p.Manifests.Webhooks) && s.Source != check.Denied {
+		if len(results) < len(undertest.WebhookOf(p).Manifests.Webhooks) && s.Source != check.Denied {
 			add(creation(s))
 		}
 	}
@@ -116,7 +117,8 @@ func typicalCalls(p *check.Pass) []*check.Result {
 // reject its answer, or "".
 func resend(p *check.Pass, c *check.Call) (*check.Call, string) {
 	uid := uuid.NewUUID()
-	sent := p.Post(http.MethodPost, c, bytes.Replace(c.Review, []byte(c.Request.UID), []byte(uid), 1))
+	review := bytes.Replace(c.Review, []byte(c.Request.UID), []byte(uid), 1)
+	sent := undertest.WebhookOf(p).Post(p.Context(), http.MethodPost, c, review)
 	if problem := sent.Problem(); problem != "" || sent.Response.UID == uid || c.Response.UID != c.Request.UID {
 		return sent, problem
 	}
@@ -151,11 +153,12 @@ type directStep struct{ id, title string }
 
 // reportCall reports a finding about a direct call, and starts the webhook again if it has ended.
 func reportCall(p *check.Pass, typical *check.Result, c *check.Call, sent directStep, message, output string) {
+	w := undertest.WebhookOf(p)
 	r := &check.Result{
 		Step: check.Step{ID: sent.id, Title: sent.title, Body: typical.Body}, Calls: []*check.Call{c},
-		Output: p.Hide(output),
+		Output: w.Hide(output),
 	}
-	p.Recover(p.Context())
+	w.Recover(p.Context())
 	p.Reportf(r, "%s", message)
 }
 
@@ -173,11 +176,12 @@ func answersInTime(p *check.Pass) {
 			reportCall(p, r, slowest, directStep{"concurrent", "concurrent reviews"}, fmt.Sprintf("one of 64 concurrent reviews takes %s, more than "+
 				"half of the timeout of %s", slowest.Took.Round(10*time.Millisecond), slowest.Webhook.Timeout()), "")
 		}
-		p.Recover(p.Context())
+		undertest.WebhookOf(p).Recover(p.Context())
 	}
 }
 
 func sameUnderLoad(p *check.Pass) {
+	w := undertest.WebhookOf(p)
 	for _, r := range typicalCalls(p) {
 		// The reviews differ in their names, so that the result of another one can be seen.
 		calls := []*check.Call{r.Calls[0]}
@@ -194,7 +198,7 @@ func sameUnderLoad(p *check.Pass) {
 		var once sync.Once
 		var wrong, original *check.Call
 		var problem string
-		output := p.Server.Follow()
+		output := w.Server.Follow()
 		concurrently(p, 256, func(i int) {
 			c := calls[i%len(calls)]
 			sent, found := resend(p, c)
@@ -212,7 +216,7 @@ func sameUnderLoad(p *check.Pass) {
 				if r.IsSecret() {
 					problem = "the answer is not the same as alone"
 				}
-				problem = p.Hide(problem)
+				problem = w.Hide(problem)
 			}
 		}
 		if problem != "" {
@@ -223,6 +227,7 @@ func sameUnderLoad(p *check.Pass) {
 }
 
 func keepsNoMemory(p *check.Pass) {
+	w := undertest.WebhookOf(p)
 	typical := typicalCalls(p)
 	if len(typical) == 0 {
 		return
@@ -237,8 +242,8 @@ func keepsNoMemory(p *check.Pass) {
 	var sizes [3]int64
 	for i := range sizes {
 		concurrently(p, reviews, func(int) { resend(p, c) })
-		size, err := p.Server.Memory()
-		if p.Recover(p.Context()) || err != nil {
+		size, err := w.Server.Memory()
+		if w.Recover(p.Context()) || err != nil {
 			p.Skipf("the memory of the process cannot be read")
 			return
 		}
@@ -259,7 +264,7 @@ func toleratesUnknownFields(p *check.Pass) {
 		for _, before := range []string{`{"`, `"request":{"`, `"object":{"`} {
 			body = bytes.Replace(body, []byte(before), []byte(before+field+`":"a field of a later version","`), 1)
 		}
-		switch sent := p.Post(http.MethodPost, c, body); {
+		switch sent := undertest.WebhookOf(p).Post(p.Context(), http.MethodPost, c, body); {
 		case sent.Problem() != "":
 			reportCall(p, r, sent, step, sent.Problem(), "")
 		case c.Response.Allowed && !sent.Response.Allowed:
@@ -274,7 +279,8 @@ func acceptsLargeReviews(p *check.Pass) {
 	typical := typicalCalls(p)
 	for _, r := range typical[:min(len(typical), 2)] { // webhooks share their server
 		c := r.Calls[0]
-		sent := p.Post(http.MethodPost, c, slices.Concat(c.Review[:1], bytes.Repeat([]byte(" "), 3<<20), c.Review[1:]))
+		review := slices.Concat(c.Review[:1], bytes.Repeat([]byte(" "), 3<<20), c.Review[1:])
+		sent := undertest.WebhookOf(p).Post(p.Context(), http.MethodPost, c, review)
 		sent.Review = c.Review
 		if sent.Problem() != "" || c.Response.Allowed && !sent.Response.Allowed {
 			reportCall(p, r, sent, directStep{"large", "review of 3 MiB"}, "the webhook does not accept a review of 3 MiB: "+
@@ -284,6 +290,7 @@ func acceptsLargeReviews(p *check.Pass) {
 }
 
 func survivesMalformed(p *check.Pass) {
+	w := undertest.WebhookOf(p)
 	typical := typicalCalls(p)
 	for _, r := range typical[:min(len(typical), 2)] { // webhooks share their server
 		for _, request := range []struct{ id, title, method, body string }{
@@ -293,16 +300,16 @@ func survivesMalformed(p *check.Pass) {
 				`{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview"}`},
 			{"get", "a GET request", http.MethodGet, ""},
 		} {
-			output := p.Server.Follow()
-			sent := p.Post(request.method, r.Calls[0], []byte(request.body))
+			output := w.Server.Follow()
+			sent := w.Post(p.Context(), request.method, r.Calls[0], []byte(request.body))
 			if _, problem := resend(p, r.Calls[0]); problem != "" {
 				p.Report(check.Finding{
 					Result: &check.Result{Step: check.Step{ID: request.id, Title: request.title},
 						Calls:  []*check.Call{sent},
-						Output: p.Hide(output())},
+						Output: w.Hide(output())},
 					Message: "the webhook no longer answers valid reviews after " + request.title, IsCertain: true,
 				})
-				_ = p.Restart(p.Context(), false) // so that later checks get answers, if the process is ours
+				_ = w.Restart(p.Context(), false) // so that later checks get answers, if the process is ours
 				return
 			}
 		}

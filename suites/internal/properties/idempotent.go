@@ -7,6 +7,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 )
 
 func idempotentChecks() []*check.Check {
@@ -25,20 +26,49 @@ func idempotentChecks() []*check.Check {
 	}}
 }
 
+func policyIdempotentCheck() *check.Check {
+	return &check.Check{
+		Rule: reports.Rule{
+			ID: "policy.idempotent", Level: reports.LevelWarning, Source: policyGuide,
+			Statement: "A mutating policy does not change an object again that it has changed.",
+			Change: "Test in a match condition whether the object has the change. The policy gets its own result in " +
+				"updates, in reinvocations, and when a user restores a backup.",
+		},
+		Scope: check.Inputs, Run: idempotent,
+	}
+}
+
+// ownResult is the id of the step that only idempotent reports on.
+const ownResult = "create-result"
+
 func idempotent(p *check.Pass) {
 	first := p.Created()
-	if !first.Allowed() || first.Patcher() == nil || first.Mutated == nil {
+	if !first.Allowed() || !first.IsChanged() || first.Mutated == nil {
 		return
 	}
-	second := p.Do(named("create-result", "CREATE of the webhook's own result", check.Creation(first.Mutated)))
-	if second.Denied() {
-		p.Reportf(second, "the webhook denies an object that it has allowed and changed before: %s", second.Reason())
+	mutator := "the webhook"
+	if first.Patcher() == nil {
+		mutator = "the policy"
 	}
-	// A webhook may remove again what the API server has added again, such as default tolerations.
-	changes := slices.DeleteFunc(generate.Diff(second.Sent, second.Mutated), func(change generate.Change) bool {
-		return reflect.DeepEqual(change.Path.Get(first.Mutated), change.Path.Get(second.Mutated))
-	})
-	if change, found := structural(changes); found && second.Allowed() {
-		p.Reportf(second, "the webhook changes an object again that it has already changed: %s", second.Conceal(change))
+	second := p.Do(named(ownResult, "CREATE of "+mutator+"'s own result", check.Creation(first.Mutated)))
+	report := func(expect any, problem string) {
+		p.Report(check.Finding{Result: second, Expect: expect, Message: mutator + " " + problem})
+	}
+	const changesAgain = "changes an object again that it has already changed"
+	switch {
+	case second.Denied():
+		report("allowed", "denies an object that it has allowed and changed before: "+second.Reason())
+	case isMadeInvalid(p, second):
+		report("allowed", changesAgain+", and then it is rejected: "+withoutName(second))
+	case second.Allowed():
+		// A webhook may remove again what the API server has added again, such as default tolerations.
+		changes := slices.DeleteFunc(p.Diff(second.Sent, second.Mutated), func(change generate.Change) bool {
+			return reflect.DeepEqual(change.Path.Get(first.Mutated), change.Path.Get(second.Mutated))
+		})
+		if change, found := structural(changes); found {
+			path := change.Path.OutsideLists() // a case compares whole lists
+			unchanged := secrets.OmitIn(generate.With(object{}, path.Get(first.Mutated), path...), first.Body)
+			report(object{"object": unchanged}, changesAgain+": "+second.Conceal(change).String())
+		}
 	}
 }

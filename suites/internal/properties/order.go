@@ -81,8 +81,8 @@ func sameInAnyOrder(p *check.Pass) {
 	case after.Denied() && !after.Denial.Webhook.Mutating:
 		p.Reportf(after, "the object is denied only if another webhook changes it later: %s", after.Reason())
 	case after.Allowed():
-		changes := generate.Diff(before.Mutated, after.Mutated)
-		if len(changes) > 0 && len(generate.Diff(before.Mutated, p.Repeat(before.Step).Mutated)) == 0 {
+		changes := p.Diff(before.Mutated, after.Mutated)
+		if len(changes) > 0 && len(p.Diff(before.Mutated, p.Repeat(before.Step).Mutated)) == 0 {
 			p.Reportf(after, "the result differs if another webhook is called after this one, not before: %s",
 				after.Conceal(changes[0]))
 		}

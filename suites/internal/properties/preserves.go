@@ -2,8 +2,11 @@ package properties
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+
+	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
@@ -42,45 +45,66 @@ func overwritten(p *check.Pass) (*check.Result, []generate.Change) {
 		return r, nil
 	}
 	p.Checked()
-	changes := generate.Diff(r.Sent, r.Mutated)
-	var added strings.Builder
-	for _, change := range changes {
-		fmt.Fprintln(&added, change.New)
-	}
-	return r, slices.DeleteFunc(changes, func(change generate.Change) bool {
-		field := change.Path.Field()
-		// Webhooks may record the user, as API servers do for a CertificateSigningRequest.
-		isIdentity := slices.ContainsFunc(field, func(name string) bool {
-			return slices.Contains([]string{"username", "uid", "groups", "extra"}, name)
-		})
-		return change.Old == nil || change.Path.Get(r.Body) == nil || field[0] == "status" || isIdentity ||
-			change.New == nil && isIn(change.Old, added.String()) // it is moved, or saved in an annotation
+	return r, slices.DeleteFunc(p.Diff(r.Sent, r.Mutated), func(change generate.Change) bool {
+		return change.Old == nil || change.Path.Get(r.Body) == nil || change.Path[0] == "status" ||
+			recordsUser(r, change.Path)
 	})
 }
 
-// isIn reports whether a text contains all values inside of a value.
-func isIn(value any, text string) bool {
+// recordsUser reports whether a field is a part of the identity of the user who has made the request. Webhooks
+// may record it, as API servers do for a CertificateSigningRequest.
+func recordsUser(r *check.Result, path generate.Path) bool {
+	for i, name := range path {
+		isIdentity := slices.Contains([]string{"username", "uid", "groups", "extra"}, name)
+		if isIdentity && path[:i].Child("username").Get(r.Mutated) == r.Patcher().Request.UserInfo.Username {
+			return true
+		}
+	}
+	return false
+}
+
+// scalarsIn returns the strings, the numbers and the booleans in a value, also those in a string with JSON.
+func scalarsIn(value any) (scalars []any) {
 	switch value := value.(type) {
 	case object:
-		for _, field := range value {
-			if !isIn(field, text) {
-				return false
-			}
-		}
-		return true
+		return scalarsIn(slices.Collect(maps.Values(value)))
 	case []any:
-		return !slices.ContainsFunc(value, func(item any) bool { return !isIn(item, text) })
+		for _, item := range value {
+			scalars = append(scalars, scalarsIn(item)...)
+		}
+		return scalars
+	case string:
+		var decoded any
+		if strings.ContainsAny(value, "{[") && utiljson.Unmarshal([]byte(value), &decoded) == nil {
+			scalars = scalarsIn(decoded)
+		}
 	}
-	return strings.Contains(text, fmt.Sprint(value))
+	return append(scalars, value)
+}
+
+// isMoved reports whether the patch writes all values of a removed field to other places.
+func isMoved(p *check.Pass, r *check.Result, removed generate.Change) bool {
+	var written []any
+	for _, change := range p.Diff(r.Sent, r.Mutated) {
+		written = append(written, scalarsIn(change.New)...)
+	}
+	return !slices.ContainsFunc(scalarsIn(removed.Old), func(value any) bool { return !slices.Contains(written, value) })
 }
 
 func preservesFields(p *check.Pass) {
 	r, changes := overwritten(p)
 	for _, change := range changes {
-		if change.New == nil && !generate.IsZero(change.Old) {
-			p.Report(check.Finding{Result: r, Cause: fmt.Sprint(r.Body["kind"], " ", change.Path.Field()),
-				Message: fmt.Sprintf("the patch removes %s, which the user has set", change.Path)})
+		if change.New != nil || generate.IsZero(change.Old) {
+			continue
 		}
+		f := check.Finding{Result: r, Cause: fmt.Sprint(r.Body["kind"], " ", change.Path.Field()),
+			Message: fmt.Sprintf("the patch removes %s, which the user has set", change.Path)}
+		if isMoved(p, r, change) {
+			f.Level, f.Cause = reports.LevelNote, f.Cause+" moved"
+			f.Message += ", but writes the same value to another field"
+			f.Change = "Nothing, if the webhook moves the field on purpose."
+		}
+		p.Report(f)
 	}
 }
 

@@ -25,6 +25,22 @@ func preservesFaults() []fault {
 					}
 				}
 			}},
+		{rule: "preserves", name: "removes a value that another one contains", want: "removes spec.size",
+			mutate: func(r *review) {
+				r.set("3", "metadata", "annotations", "revision")
+				if !r.isFixed {
+					r.object = generate.Without(r.object, "spec", "size")
+				}
+			}},
+		{rule: "preserves", name: "removes groups, or records those of the user", want: "removes spec.groups",
+			replace:  []string{"color: {", "groups: {type: array, items: {type: string}}\n              username: {"},
+			admitted: strings.Replace(widget, "size: 3, color: green", "groups: [a]", 1),
+			mutate: func(r *review) {
+				r.object = generate.Without(r.object, "spec", "groups")
+				if r.isFixed {
+					r.set(r.UserInfo.Username, "spec", "username")
+				}
+			}},
 		{rule: "preserves.values", name: "takes 0 for absent", want: "spec.size changes from 0 to 3",
 			mutate: func(r *review) {
 				if size := r.get("spec", "size"); size == nil || size == int64(0) && !r.isFixed {

@@ -16,8 +16,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 )
 
 // This file checks the webhook's process: its start, its certificate and its end.
@@ -94,14 +94,15 @@ func processChecks() []*check.Check {
 }
 
 func starts(p *check.Pass) {
+	w := undertest.WebhookOf(p)
 	p.Checked()
-	if p.StartError == nil {
+	if w.StartError == nil {
 		return
 	}
-	reason, output := splitOutput(p.StartError)
-	f := check.Finding{Cause: "start", Message: reason, Result: &check.Result{Output: p.Hide(output)}, IsCertain: true}
-	for _, request := range p.Proxy.Requests() {
-		switch unserved := request.Unserved(p.StartError.Error()); {
+	reason, output := splitOutput(w.StartError)
+	f := check.Finding{Cause: "start", Message: reason, Result: &check.Result{Output: w.Hide(output)}, IsCertain: true}
+	for _, request := range w.Proxy.Requests() {
+		switch unserved := request.Unserved(w.StartError.Error()); {
 		case request.LacksPermission:
 			f.Message, f.Change = "the webhook does not start: "+forbidden(p, request.String()), grantPermission
 		case request.Code == http.StatusUnprocessableEntity:
@@ -124,13 +125,13 @@ func splitOutput(err error) (reason, output string) {
 }
 
 func forbidden(p *check.Pass, request string) string {
-	account := p.Manifests.WebhookAccount()
+	account := undertest.WebhookOf(p).Manifests.WebhookAccount()
 	return fmt.Sprintf("its service account %s/%s is not allowed to %s", account.Namespace, account.Name, request)
 }
 
 func hasPermissions(p *check.Pass) {
 	typicalCalls(p)
-	for _, request := range p.Proxy.Requests() {
+	for _, request := range undertest.WebhookOf(p).Proxy.Requests() {
 		p.Checked()
 		if request.LacksPermission {
 			p.Report(check.Finding{Cause: request.Resource(), Message: forbidden(p, request.String())})
@@ -139,9 +140,10 @@ func hasPermissions(p *check.Pass) {
 }
 
 func hasGoodCertificate(p *check.Pass) {
-	for _, h := range p.Manifests.AllWebhooks() {
-		certificate := p.Client(h).Certificate
-		if certificate == nil || p.IsOwn(certificate) {
+	w := undertest.WebhookOf(p)
+	for _, h := range w.Manifests.AllWebhooks() {
+		certificate := w.Client(h).Certificate
+		if certificate == nil || w.IsOwn(certificate) {
 			continue
 		}
 		p.Checked()
@@ -157,19 +159,20 @@ func hasGoodCertificate(p *check.Pass) {
 }
 
 func reloadsCertificate(p *check.Pass) {
-	h := p.Manifests.AllWebhooks()[0]
-	client := p.Client(h)
-	if len(p.Manifests.Certificates) == 0 && !h.InjectsCABundle() || client.Certificate == nil ||
-		!p.IsOwn(client.Certificate) {
+	w := undertest.WebhookOf(p)
+	h := w.Manifests.AllWebhooks()[0]
+	client := w.Client(h)
+	if len(w.Manifests.Certificates) == 0 && !h.InjectsCABundle() || client.Certificate == nil ||
+		!w.IsOwn(client.Certificate) {
 		return // nothing renews the certificate, or the process does that itself
 	}
-	if err := p.Server.RotateCertificate(); err != nil {
+	if err := w.Server.RotateCertificate(); err != nil {
 		p.Skipf("replace the certificate: %v", err)
 		return
 	}
 	p.Checked()
-	for start := time.Now(); time.Since(start) < p.RotationWait && p.Context().Err() == nil; {
-		if served, err := p.Server.Certificate(p.Context(), client.TLS.ServerName); err == nil &&
+	for start := time.Now(); time.Since(start) < w.RotationWait && p.Context().Err() == nil; {
+		if served, err := w.Server.Certificate(p.Context(), client.TLS.ServerName); err == nil &&
 			!served.Equal(client.Certificate) {
 			return
 		}
@@ -177,28 +180,29 @@ func reloadsCertificate(p *check.Pass) {
 	}
 	p.Report(check.Finding{Webhook: h, IsCertain: true, Message: fmt.Sprintf(
 		"tls.crt and tls.key were replaced, but the server does not present the new certificate within %s",
-		p.RotationWait)})
+		w.RotationWait)})
 }
 
 // shutsDownGracefully sends half of a review, asks the process to end, and then sends the rest.
 func shutsDownGracefully(p *check.Pass) {
+	w := undertest.WebhookOf(p)
 	typical := typicalCalls(p)
 	if len(typical) == 0 {
 		return
 	}
 	ctx, c := p.Context(), typical[0].Calls[0]
-	p.Client(c.Webhook).Close()
-	connection, err := (&tls.Dialer{Config: p.Client(c.Webhook).TLS}).DialContext(ctx, "tcp", p.Server.Address)
+	w.Client(c.Webhook).Close()
+	connection, err := (&tls.Dialer{Config: w.Client(c.Webhook).TLS}).DialContext(ctx, "tcp", w.Server.Address)
 	if err != nil {
 		p.Skipf("connect to the webhook: %v", err)
 		return
 	}
 	half := len(c.Review) / 2
 	fmt.Fprintf(connection, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"+
-		"Connection: close\r\n\r\n%s", c.Webhook.Path(), p.Server.Address, len(c.Review), c.Review[:half])
+		"Connection: close\r\n\r\n%s", c.Webhook.Path(), w.Server.Address, len(c.Review), c.Review[:half])
 	check.Sleep(ctx, 50*time.Millisecond) // so that the server reads the first half
-	_ = p.Server.Terminate()              // if the process has ended, the review gets no answer
-	for i := 0; i < 50 && p.Server.IsListening(ctx); i++ {
+	_ = w.Server.Terminate()              // if the process has ended, the review gets no answer
+	for i := 0; i < 50 && w.Server.IsListening(ctx); i++ {
 		check.Sleep(ctx, 20*time.Millisecond) // the first step of a shutdown; servers may delay it
 	}
 	check.Sleep(ctx, 50*time.Millisecond) // a server that is not graceful closes its connections now
@@ -209,36 +213,37 @@ func shutsDownGracefully(p *check.Pass) {
 		p.Report(check.Finding{Webhook: c.Webhook, Message: "after SIGTERM, the server does not answer a review in progress"})
 	}
 	_ = connection.Close()
-	_ = p.Restart(ctx, false) // another check has reported a process that does not start again
+	_ = w.Restart(ctx, false) // another check has reported a process that does not start again
 }
 
 // listDelay is the time that the API server needs to list objects for the restarted process.
 const listDelay = 400 * time.Millisecond
 
 func restarts(p *check.Pass) {
+	w := undertest.WebhookOf(p)
 	const allGroups = "Ask only for the API groups that the webhook needs, or ignore those that do not answer."
 	ctx, before := p.Context(), typicalCalls(p)
 	report := func(cause, message, change string, err error) {
 		reason, output := splitOutput(err)
 		p.Report(check.Finding{Cause: cause, Message: message + ": " + reason, Change: change,
-			Result: &check.Result{Output: p.Hide(output)}})
+			Result: &check.Result{Output: w.Hide(output)}})
 	}
 	p.Checked()
-	p.Proxy.DelayLists(listDelay)
-	p.Proxy.ShowDownGroup(true)
-	err := p.Restart(ctx, true)
+	w.Proxy.DelayLists(listDelay)
+	w.Proxy.ShowDownGroup(true)
+	err := w.Restart(ctx, true)
 	check.Sleep(ctx, listDelay/4) // nodes learn a little later that a pod is ready
-	p.Proxy.DelayLists(0)
+	w.Proxy.DelayLists(0)
 	if err == nil {
 		answersAfterRestart(p, before, allGroups)
 		return
 	}
-	p.Proxy.ShowDownGroup(false)
+	w.Proxy.ShowDownGroup(false)
 	switch {
-	case p.Restart(ctx, true) == nil:
+	case w.Restart(ctx, true) == nil:
 		report("down-group", "the webhook cannot start while the server of another API group is down, such as "+
 			"metrics-server", allGroups, err)
-	case p.Restart(ctx, false) == nil:
+	case w.Restart(ctx, false) == nil:
 		report("own-requests", "after a crash, the webhook cannot start again, because it matches its own requests",
 			"Serve the webhook before you send requests that it matches, or exclude these requests.", err)
 	default:
@@ -250,8 +255,9 @@ func restarts(p *check.Pass) {
 // answersAfterRestart repeats requests as soon as the restarted webhook is ready, and while an API group
 // is down. It reports a wrong result only if the right one follows later: objects may have changed.
 func answersAfterRestart(p *check.Pass, before []*check.Result, allGroups string) {
+	w := undertest.WebhookOf(p)
 	differs := func(old, now *check.Result) bool {
-		_, isChanged := structural(generate.Diff(old.Mutated, now.Mutated))
+		_, isChanged := structural(p.Diff(old.Mutated, now.Mutated))
 		return now.Broken != nil || old.Allowed() != now.Allowed() || old.Allowed() && isChanged
 	}
 	// settles reports whether a request gets its old result within some attempts.
@@ -264,7 +270,7 @@ func answersAfterRestart(p *check.Pass, before []*check.Result, allGroups string
 		}
 		return false
 	}
-	defer p.Proxy.ShowDownGroup(false)
+	defer w.Proxy.ShowDownGroup(false)
 	for _, old := range before {
 		early := p.DoUnobserved(old.Step)
 		if !differs(old, early) {
@@ -282,7 +288,7 @@ func answersAfterRestart(p *check.Pass, before []*check.Result, allGroups string
 				"readinessProbe of its pods, so that Gatehouse knows when they get requests")
 			return
 		}
-		p.Proxy.ShowDownGroup(false)
+		w.Proxy.ShowDownGroup(false)
 		if !isSettled && settles(old) {
 			f.Cause, f.Change = "down-group", allGroups
 			f.Message = "requests fail while the server of another API group is down, such as metrics-server"
@@ -298,10 +304,11 @@ func answersAfterRestart(p *check.Pass, before []*check.Result, allGroups string
 
 // isReadinessKnown reports whether the webhook gets requests in a cluster as soon as Gatehouse considers it ready.
 func isReadinessKnown(p *check.Pass) bool {
+	w := undertest.WebhookOf(p)
 	var workloads []manifests.Workload
-	for _, h := range p.Manifests.Webhooks {
+	for _, h := range w.Manifests.Webhooks {
 		if ref := h.ClientConfig.Service; ref != nil {
-			workloads = append(workloads, p.Manifests.WorkloadsOf(ref)...)
+			workloads = append(workloads, w.Manifests.WorkloadsOf(ref)...)
 		}
 	}
 	hasProbe := func(w manifests.Workload) bool {
@@ -309,6 +316,6 @@ func isReadinessKnown(p *check.Pass) bool {
 			return c.ReadinessProbe != nil && c.ReadinessProbe.TCPSocket == nil
 		})
 	}
-	ready := p.Config.Run.Ready
+	ready := w.Config.Run.Ready
 	return ready.Path != "" || ready.Port != 0 || len(workloads) > 0 && !slices.ContainsFunc(workloads, hasProbe)
 }

@@ -1,12 +1,12 @@
-// Package properties contains the checks of a running webhook: one file for each property that every
-// webhook must have, and the checks of its samples and its process.
+// Package properties contains the checks that send requests: one file for each property that admission must
+// have, and the checks of a webhook's samples and its process.
 //
 // With m for what admission makes of an object, the properties are: valid requests get valid answers;
 // m(x) is valid; m(m(x)) = m(x); m keeps what users have set; the order of webhooks does not matter;
 // equal requests get equal answers; dry runs write nothing; an allowed object can be updated and
 // removed; a denied one cannot be reached in another way; and conversions lose nothing.
 //
-// [Policies] returns the same properties for admission policies and validation rules.
+// [All] returns the checks for webhooks, and [Policies] those for admission policies and validation rules.
 //
 // A check does not know its inputs. To find more faults, add a value to package generate.
 package properties
@@ -17,9 +17,10 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 )
 
-// All returns the checks. Those that run once are in the order in which they must run.
+// All returns the checks for webhooks. Those that run once are in the order in which they must run.
 func All() []*check.Check {
 	return slices.Concat(
 		startChecks(), answerChecks(), sampleChecks(), validResultChecks(), idempotentChecks(), preservesChecks(),
@@ -27,9 +28,23 @@ func All() []*check.Check {
 		sideEffectChecks(), messageChecks(), referenceChecks(), directChecks(), processChecks())
 }
 
+// Policies returns the checks for admission policies and the validation rules of custom resources. They need a
+// server that records its decisions.
+func Policies(loops []check.Loop) []*check.Check {
+	checks := []*check.Check{
+		errorCheck(), policyBypassCheck(), immutableCheck(), costCheck(loops), policyIdempotentCheck(),
+		policyValidResultCheck(), policyRemovableCheck(),
+	}
+	for _, c := range checks {
+		c.Needs = check.NeedServer
+	}
+	return checks
+}
+
 // Sources that several checks have.
 const (
 	goodPractices = "https://kubernetes.io/docs/concepts/cluster-administration/admission-webhooks-good-practices/"
+	policyGuide   = "suites/policy/README.md"
 	reference     = "https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/"
 )
 
@@ -50,9 +65,13 @@ func named(id, title string, step check.Step) check.Step {
 	return step
 }
 
-// controller returns the user of the controllers in the webhook's process.
+// controller returns the user of the controllers in the webhook's process. Policies have none.
 func controller(p *check.Pass) *check.User {
-	account := p.Manifests.WebhookAccount()
+	w, isWebhook := p.UnderTest.(*undertest.Webhook)
+	if !isWebhook {
+		return nil
+	}
+	account := w.Manifests.WebhookAccount()
 	return check.ServiceAccount(account.Namespace, account.Name)
 }
 
@@ -60,11 +79,27 @@ func garbageCollector() *check.User {
 	return check.ServiceAccount("kube-system", "generic-garbage-collector")
 }
 
+// denier returns what has denied a request, and why if only its message says so.
+func denier(r *check.Result) (name, reason string) {
+	if r.Denial == nil {
+		return "the validation", ""
+	}
+	return "the webhook", ": " + r.Reason()
+}
+
+// denial returns the expectation of a case that an expression denies.
+func denial(x check.Expression) string {
+	if x.IsRule() {
+		return "invalid"
+	}
+	return "denied"
+}
+
 // stored returns the input as it is stored, or nil if no cluster can have it.
 func stored(p *check.Pass) object {
 	created := p.Created()
 	// The code 400 often means that the webhook cannot decode the object. Then its informers cannot either.
-	if p.IsEdited() && created.Denied() && created.Denial.Status().Code == 400 ||
+	if p.IsEdited() && created.Denial != nil && created.Denial.Status().Code == 400 ||
 		p.Edits.Touch("status") && !p.Do(editing(p)).Allowed() {
 		return nil
 	}

@@ -26,10 +26,12 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -62,11 +64,16 @@ func TestChecks(t *testing.T) {
 		t.Run(f.rule+" "+f.name, func(t *testing.T) {
 			t.Parallel()
 			found := f.run(t, false).Findings
-			if len(found) != 1 || !strings.Contains(describe(found), f.want) {
+			if len(found) != 1 || found[0].Level == reports.LevelNote || !strings.Contains(describe(found), f.want) {
 				t.Errorf("got the findings\n%swant one with %q", describe(found), f.want)
 			}
-			if fixed := f.run(t, true); len(fixed.Findings) > 0 || fixed.Gap.Reason != "" {
+			fixed := f.run(t, true)
+			isNote := func(finding check.Finding) bool { return finding.Level == reports.LevelNote }
+			if len(slices.DeleteFunc(fixed.Findings, isNote)) > 0 || fixed.Gap.Reason != "" {
 				t.Errorf("the fixed webhook does not pass: %s\n%s", fixed.Gap.Reason, describe(fixed.Findings))
+			}
+			if !fixed.IsApplicable {
+				t.Error("the check has evaluated nothing for the fixed webhook")
 			}
 		})
 	}
@@ -202,7 +209,7 @@ func (f fault) run(t *testing.T, isFixed bool) check.Outcome {
 // runChecks runs checks on a new API server and a new webhook.
 func (f fault) runChecks(t *testing.T, isFixed bool, checks []*check.Check) []check.Outcome {
 	t.Helper()
-	env := &check.Env{
+	env := &undertest.Webhook{
 		Config: &config.File{Manifests: []string{"-"}}, Manifests: f.manifests(t, isFixed), RotationWait: time.Second,
 	}
 	if isFixed {
@@ -238,7 +245,7 @@ func (f fault) runChecks(t *testing.T, isFixed bool, checks []*check.Check) []ch
 	if err := env.Start(t.Context(), opened); err != nil {
 		t.Fatal(err)
 	}
-	outcomes, _, err := check.Run(t.Context(), env, check.Options{Checks: checks, Inputs: 40})
+	outcomes, _, err := env.Check(t.Context(), check.Options{Checks: checks, Inputs: 40})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 )
 
 // This file checks webhooks that read other objects. Users create, change and delete these in any order.
@@ -49,7 +50,8 @@ func allowedSamples(p *check.Pass) []*check.Result {
 }
 
 func withoutReferences(p *check.Pass) {
-	if len(p.Setup) == 0 {
+	w := undertest.WebhookOf(p)
+	if len(w.Setup) == 0 {
 		return
 	}
 	var removals []check.Step // those that are allowed while the objects exist
@@ -77,12 +79,12 @@ func withoutReferences(p *check.Pass) {
 	}
 	create("create-without-setup", "CREATE without samples.setup", []object{})
 	const perObject = 4
-	for i, other := range p.Setup {
+	for i, other := range w.Setup {
 		edits := slices.DeleteFunc(generate.Variations(other, nil), func(edits generate.Edits) bool {
 			return edits[0].Op != generate.Remove || len(edits) > 1
 		})
 		for _, edit := range edits[:min(len(edits), perObject)] {
-			setup := slices.Clone(p.Setup)
+			setup := slices.Clone(w.Setup)
 			setup[i] = edit.Apply(other)
 			create("create-with-setup"+edit.Paths(), "CREATE with an object in samples.setup "+edit.String(), setup)
 		}
@@ -90,10 +92,11 @@ func withoutReferences(p *check.Pass) {
 }
 
 func withNewReferences(p *check.Pass) {
+	w := undertest.WebhookOf(p)
 	samples := allowedSamples(p)
 	// early makes requests before the webhook's informers see the objects that they need, and again later.
 	early := func(id, what string, steps []check.Step) {
-		release := p.Proxy.HoldEvents()
+		release := w.Proxy.HoldEvents()
 		defer time.AfterFunc(time.Second, release).Stop() // some webhooks wait for their informers
 		var results []*check.Result
 		for _, step := range steps {
@@ -103,7 +106,7 @@ func withNewReferences(p *check.Pass) {
 		check.Sleep(p.Context(), 100*time.Millisecond)
 		for _, r := range results {
 			later := p.Repeat(named("create-after-"+id, "CREATE a moment after "+what, r.Step))
-			change, isChanged := structural(generate.Diff(r.Mutated, later.Mutated))
+			change, isChanged := structural(p.Diff(r.Mutated, later.Mutated))
 			switch {
 			case later.Allowed() && r.Denied():
 				p.Reportf(r, "the webhook denies the object, but allows it a moment later: %s", r.Reason())
@@ -115,14 +118,15 @@ func withNewReferences(p *check.Pass) {
 	name := "gatehouse-" + strings.ToLower(rand.Text()[:8])
 	var inNew, related []check.Step
 	for _, created := range samples {
-		if get(created.Body, "metadata", "namespace") == check.Namespace {
+		if get(created.Body, "metadata", "namespace") == undertest.Namespace {
 			moved := generate.With(created.Body, name, "metadata", "namespace")
 			inNew = append(inNew, check.Step{Body: moved, User: created.User,
-				Setup: append(slices.Clone(p.Setup), p.NewNamespace(name))})
+				Setup: append(slices.Clone(w.Setup), w.NewNamespace(name))})
 		}
 		// Users create other objects long before, such as a policy for many objects.
-		if slices.ContainsFunc(p.Setup, func(other object) bool {
-			return other["kind"] != "Namespace" && isIn(get(other, "metadata", "name"), fmt.Sprint(created.Body))
+		if slices.ContainsFunc(w.Setup, func(other object) bool {
+			name := fmt.Sprint(get(other, "metadata", "name"))
+			return other["kind"] != "Namespace" && strings.Contains(fmt.Sprint(created.Body), name)
 		}) {
 			related = append(related, created.Step)
 		}

@@ -45,6 +45,17 @@ func removableChecks() []*check.Check {
 	}}
 }
 
+func policyRemovableCheck() *check.Check {
+	return &check.Check{
+		Rule: reports.Rule{
+			ID: "policy.removable", Level: reports.LevelWarning, Source: policyGuide,
+			Statement: "An object that is older than a policy can be deleted.",
+			Change:    "Remove DELETE from the operations, or let the validation be true for it.",
+		},
+		Scope: check.Inputs, Run: deletableIfOlder,
+	}
+}
+
 func deleting(old object) check.Step {
 	return check.Step{ID: "delete", Title: "DELETE", Verb: check.Delete, Old: old}
 }
@@ -170,16 +181,25 @@ func removableIfOlder(p *check.Pass) {
 	if !isInvalid {
 		return
 	}
-	if p.Matches(resource, "", "DELETE") {
-		if r := p.Do(deleting(old)); r.Denied() && r.Reason() == created.Reason() {
-			report(r, "nobody can delete an object that is older than this validation")
-		}
-	}
+	deletableIfOlder(p)
 	if p.IsEdited() && p.Matches(resource, "", "UPDATE") {
 		if r := p.Do(correcting(p, old)); r.Denied() && r.Reason() == created.Reason() {
 			report(r, "users cannot correct an object that is older than this validation, because the webhook also "+
 				"validates the old object")
 		}
+	}
+}
+
+// deletableIfOlder checks that the deletion of a denied object is not denied for the same reason.
+func deletableIfOlder(p *check.Pass) {
+	created, resource := p.Created(), p.ResourceOf(p.Sample.Object)
+	if !created.Denied() || !p.Matches(resource, "", "DELETE") {
+		return
+	}
+	if r := p.Do(deleting(created.Stored())); r.Denied() && r.Reason() == created.Reason() {
+		_, reason := denier(r)
+		p.Report(check.Finding{Result: r, Cause: resource.Kind + " " + r.ID, Expect: "allowed",
+			Message: "nobody can delete an object that is older than this validation" + reason})
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 )
 
 func roundTripChecks() []*check.Check {
@@ -52,7 +53,7 @@ func roundTripChecks() []*check.Check {
 // convertible returns the input as the API server decodes it, or nil if there is nothing to convert or
 // admission does not allow it.
 func convertible(p *check.Pass) object {
-	if p.Converter(p.ResourceOf(p.Sample.Object)) == nil {
+	if undertest.WebhookOf(p).Converter(p.ResourceOf(p.Sample.Object)) == nil {
 		return nil
 	}
 	isValid := func(r *check.Result) bool {
@@ -108,7 +109,7 @@ func convertsLists(p *check.Pass) {
 		first, _ := get(review, "request", "objects", "0").(object)
 		review = generate.With(review, []any{first, generate.With(first, "second", "metadata", "name")}, "request", "objects")
 		body, _ := json.Marshal(review)
-		sent := p.Post(http.MethodPost, r.Calls[0], body)
+		sent := undertest.WebhookOf(p).Post(p.Context(), http.MethodPost, r.Calls[0], body)
 		_ = utiljson.Unmarshal(sent.Body, &answer) // another answer has no second object
 		p.Checked()
 		if get(answer, "response", "convertedObjects", "1", "metadata", "name") != "second" {
@@ -146,9 +147,9 @@ func roundTrip(p *check.Pass) {
 		back.Old = original
 		back.ID, back.Title = "round-trip-"+version, fmt.Sprintf("conversion from %s to %s and back", resource.Version,
 			version)
-		for _, change := range losses(original, back.Object) {
+		for _, change := range losses(p, original, back.Object) {
 			p.Report(check.Finding{
-				Result: back, Webhook: p.Converter(resource),
+				Result: back, Webhook: undertest.WebhookOf(p).Converter(resource),
 				Cause: fmt.Sprint(min(resource.Version, version), "-", max(resource.Version, version), " ",
 					change.Path.Field()),
 				Message: fmt.Sprintf("in the %s, %s", back.Title, back.Conceal(change)),
@@ -158,14 +159,14 @@ func roundTrip(p *check.Pass) {
 }
 
 // losses returns the values that an object has lost. If a whole spec or status is lost, it returns its fields.
-func losses(original, converted object) []generate.Change {
+func losses(p *check.Pass, original, converted object) []generate.Change {
 	for _, name := range []string{"spec", "status"} {
 		if converted[name] == nil {
 			converted = generate.With(converted, object{}, name)
 		}
 	}
 	var lost []generate.Change
-	for _, change := range generate.Diff(original, converted) {
+	for _, change := range p.Diff(original, converted) {
 		if change.Old != nil && !generate.IsZero([]any{change.Old, change.New}) && change.Old != "" {
 			lost = append(lost, change)
 		}

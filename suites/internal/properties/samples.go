@@ -9,6 +9,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 )
 
 func sampleChecks() []*check.Check {
@@ -143,7 +144,7 @@ func admitsUsual(p *check.Pass) {
 
 // failedCondition returns the webhook whose match condition made the API server reject a request, or nil.
 func failedCondition(p *check.Pass, r *check.Result) *manifests.Webhook {
-	for _, h := range p.Manifests.Webhooks {
+	for _, h := range undertest.WebhookOf(p).Manifests.Webhooks {
 		for _, condition := range h.MatchConditions {
 			if r.Rejected() && strings.Contains(r.Message, "'"+condition.Expression+"'") {
 				return h
@@ -154,7 +155,7 @@ func failedCondition(p *check.Pass, r *check.Result) *manifests.Webhook {
 }
 
 func conditionsEvaluate(p *check.Pass) {
-	if !slices.ContainsFunc(p.Manifests.Webhooks, func(h *manifests.Webhook) bool {
+	if !slices.ContainsFunc(undertest.WebhookOf(p).Manifests.Webhooks, func(h *manifests.Webhook) bool {
 		return len(h.MatchConditions) > 0
 	}) {
 		return

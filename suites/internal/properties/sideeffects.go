@@ -10,6 +10,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 )
 
 func sideEffectChecks() []*check.Check {
@@ -65,6 +66,7 @@ func writeSteps(p *check.Pass, mode check.Mode) []check.Step {
 // findWrites reports the writes that a request causes. Controllers in the same process write too, so a
 // write counts only if it occurs during each of several calls, and never between them.
 func findWrites(p *check.Pass, mode check.Mode, when string) {
+	w := undertest.WebhookOf(p)
 	for _, step := range writeSteps(p, mode) {
 		r := p.Do(step)
 		writes := writesDuring(r)
@@ -72,11 +74,11 @@ func findWrites(p *check.Pass, mode check.Mode, when string) {
 			continue
 		}
 		for i := 0; i < repetitions && len(writes) > 0; i++ {
-			p.WaitUntilIdle(p.Context())
-			requests := p.Proxy.Follow()
+			w.WaitUntilIdle(p.Context())
+			requests := w.Proxy.Follow()
 			check.Sleep(p.Context(), 20*time.Millisecond)
 			between := writesIn(requests())
-			release := p.Proxy.HoldEvents() // so that controllers do not react to the stored object
+			release := w.Proxy.HoldEvents() // so that controllers do not react to the stored object
 			during := writesDuring(p.Repeat(step))
 			release()
 			maps.DeleteFunc(writes, func(kind, _ string) bool { return during[kind] == "" || between[kind] != "" })
@@ -107,15 +109,16 @@ func writesIn(requests []apiproxy.Request) map[string]string {
 }
 
 func findFiles(p *check.Pass) {
-	before, err := deploy.Snapshot(p.Server.Dir)
+	w := undertest.WebhookOf(p)
+	before, err := deploy.Snapshot(w.Server.Dir)
 	for _, step := range writeSteps(p, check.Real) {
 		if len(p.Repeat(step).Calls) > 0 {
 			p.Checked()
 		}
 	}
-	after, errAfter := deploy.Snapshot(p.Server.Dir)
+	after, errAfter := deploy.Snapshot(w.Server.Dir)
 	if err != nil || errAfter != nil {
-		p.Skipf("cannot read the working directory %s", p.Server.Dir)
+		p.Skipf("cannot read the working directory %s", w.Server.Dir)
 	} else if changed := after.ChangedSince(before); len(changed) > 0 {
 		p.Report(check.Finding{Message: "files in the working directory change during reviews: " + strings.Join(changed, ", ")})
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
@@ -57,28 +58,49 @@ func validResultChecks() []*check.Check {
 	}}
 }
 
+func policyValidResultCheck() *check.Check {
+	return &check.Check{
+		Rule: reports.Rule{
+			ID: "policy.valid-result", Level: reports.LevelWarning, Source: policyGuide,
+			Statement: "If an object is valid, it is still valid after a mutating policy.",
+			Change: "Use only values that the kind allows. Do not change immutable fields, such as the containers " +
+				"of a pod, in an UPDATE.",
+		},
+		Scope: check.Inputs, Run: sendRequests, Observe: validResult(false),
+	}
+}
+
 // validResult returns an observer of patches that make a request fail: either of those that fill an
 // edited field with zero values, or of all others. In the first case, the object may be of no use anyway.
 func validResult(isForZeros bool) func(*check.Pass, *check.Result) {
 	return func(p *check.Pass, r *check.Result) {
-		if r.Patcher() == nil {
+		if !r.IsChanged() || r.ID == ownResult {
 			return
 		}
 		p.Checked()
-		if !r.Rejected() || r.Code == http.StatusConflict || fillsZeros(p, r) != isForZeros ||
-			!p.Control(r.Step, check.AllWebhooks).Allowed() ||
-			p.IsEdited() && p.Control(r.Step, check.MutatingWebhooks).Denied() { // the request would fail anyway
-			return
+		if fillsZeros(p, r) == isForZeros && isMadeInvalid(p, r) {
+			p.Report(check.Finding{Result: r, Expect: "allowed",
+				Message: "the API server rejects the patched object: " + withoutName(r)})
 		}
-		if failsInConversion(r) && !p.Control(r.Step, check.MutatingWebhooks).Allowed() { // not because of the patch
-			return
-		}
-		p.Reportf(r, "the API server rejects the patched object: %s", withoutName(r))
 	}
 }
 
+// isMadeInvalid reports whether the API server rejects a request only because admission has changed its object.
+func isMadeInvalid(p *check.Pass, r *check.Result) bool {
+	hasFailed := func(step decision.Step) bool { return step.Outcome == decision.Failed }
+	switch {
+	case !r.IsChanged(), !r.Rejected(), r.Code == http.StatusConflict, slices.ContainsFunc(r.Decisions, hasFailed):
+		return false
+	case !p.Control(r.Step, check.AllWebhooks).Allowed():
+		return false
+	case failsInConversion(r):
+		return p.Control(r.Step, check.MutatingWebhooks).Allowed()
+	}
+	return !p.IsEdited() || !p.Control(r.Step, check.MutatingWebhooks).Denied() // or the request would fail anyway
+}
+
 func fillsZeros(p *check.Pass, r *check.Result) bool {
-	return slices.ContainsFunc(generate.Diff(r.Sent, r.Mutated), func(change generate.Change) bool {
+	return slices.ContainsFunc(p.Diff(r.Sent, r.Mutated), func(change generate.Change) bool {
 		return r.Mutated != nil && change.Old == nil && hasZero(change.New) &&
 			slices.ContainsFunc(p.Edits, func(edit generate.Edit) bool { return change.Path.HasPrefix(edit.Path) })
 	})
@@ -158,7 +180,7 @@ func generatedName(p *check.Pass) {
 	}
 	unnamed := generate.With(generate.Without(p.Sample.Object, "metadata", "name"), "gatehouse-", "metadata", "generateName")
 	r := p.Do(named("create-generate-name", "CREATE with generateName", check.Creation(unnamed)))
-	for _, change := range generate.Diff(withName.Mutated, r.Mutated) {
+	for _, change := range p.Diff(withName.Mutated, r.Mutated) {
 		text, _ := change.Old.(string)
 		isCopied := strings.Contains(text, name) && change.Path.Get(withName.Sent) != text
 		if r.Allowed() && isCopied && change.New == strings.ReplaceAll(text, name, "") {

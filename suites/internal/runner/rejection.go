@@ -8,6 +8,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
@@ -91,4 +92,39 @@ func withoutFailedRules(a *client.Response) string {
 		}
 	}
 	return message
+}
+
+// checkSkipped checks that the policy with a name has not applied to a request, or none if the name is empty.
+func (r *run) checkSkipped(name *string, auditID string) []reports.Failure {
+	if name == nil {
+		return nil
+	}
+	recorder, records := r.server.target.(DecisionRecorder)
+	if !records {
+		r.leftOut = append(r.leftOut, r.part+".expect.skipped: this API server does not record which policies apply")
+		return nil
+	}
+	isKnown := *name == ""
+	for _, record := range recorder.Decisions(auditID) {
+		for _, step := range record.Steps {
+			if !IsPolicy(step) || *name != "" && step.Configuration != *name {
+				continue
+			}
+			isKnown = true
+			if step.Outcome != decision.Skipped {
+				message := fmt.Sprintf("the policy %s applies to the request", step.Configuration)
+				return []reports.Failure{{Path: "expect.skipped", Message: message}}
+			}
+		}
+	}
+	if !isKnown {
+		message := fmt.Sprintf("the API server has no bound policy with the name %q", *name)
+		return []reports.Failure{{Path: "expect.skipped", Message: message}}
+	}
+	return nil
+}
+
+// IsPolicy reports whether a step of a decision is that of a policy.
+func IsPolicy(step decision.Step) bool {
+	return step.Configuration != "" && strings.HasSuffix(step.Plugin, "AdmissionPolicy")
 }

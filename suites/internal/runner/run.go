@@ -299,16 +299,36 @@ func (r *run) create(ctx context.Context, object format.Object, m *format.Manife
 	if err != nil {
 		return err
 	}
-	if !got.Succeeded() {
+	switch {
+	case !got.Succeeded():
 		r.fail(Rejected(m, got))
-	} else if m != nil && m.IsDefinition() {
+	case m != nil && m.IsDefinition():
 		reason, err := r.effects.whyNeverServed(ctx, a.objectPath(got))
 		if reason != "" {
 			r.fail(reports.Failure{Message: "the definition is not served: " + reason})
 		}
 		return err
+	case r.c.LikeKubectl && (m == nil || !m.IsAdmissionConfiguration()):
+		return r.writeStatus(ctx, a, object)
 	}
 	return nil
+}
+
+// writeStatus gives a new object the status that it is written with, which its creation has ignored.
+func (r *run) writeStatus(ctx context.Context, created *action, object format.Object) error {
+	if status, _ := object["status"].(map[string]any); len(status) == 0 || !created.resource.Has("status") {
+		return nil
+	}
+	step := format.Step{Patch: object, Subresource: "status", Merge: format.Object{"status": object["status"]}}
+	a, err := prepare(ctx, r.server.client, step, r.vars.Namespace)
+	if err != nil {
+		return err
+	}
+	got, err := r.send(ctx, a)
+	if err == nil && !got.Succeeded() {
+		r.fail(Rejected(nil, got))
+	}
+	return err
 }
 
 // Rejected returns the failure for an object that was not created. m is its manifest, or nil.

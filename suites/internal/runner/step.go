@@ -160,6 +160,7 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	found.add(checkCalls(step.Expect.Calls, lastAttempts(calls)))
 	found.add(checkConversions(step.Expect.Conversions, conversions))
 	found.add(r.checkStored(ctx, step.Expect.Stored, a, got))
+	found.add(r.checkSkipped(step.Expect.Skipped, got.AuditID), nil)
 	found.add(r.checkAudit(ctx, step.Expect, got.AuditID))
 	found.add(r.server.checkMetrics(ctx, step.Expect.Metrics, metrics))
 	return got, found.failures, found.err

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/google/cel-go/common/types/ref"
-
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	apiservercel "k8s.io/apiserver/pkg/cel"
 )
@@ -39,6 +38,7 @@ type Observe func(ctx context.Context, e *Evaluation, x *Expression, r Result)
 // values of the policy's variables, each of which is evaluated when it is first read. An Evaluation
 // is not safe for concurrent use, and its input must not change while it is in use.
 type Evaluation struct {
+	scope      *Scope // may be nil
 	activation *activation
 	budget     int64
 	// variables is the cost of the variables that the current expression was the first to read.
@@ -63,7 +63,7 @@ func (s *Scope) EvaluatePatch(ctx context.Context, in *Input, budget int64) (*Ev
 }
 
 func (s *Scope) begin(ctx context.Context, a *activation, budget int64) *Evaluation {
-	e := &Evaluation{activation: a, budget: budget, observe: a.in.Observe}
+	e := &Evaluation{scope: s, activation: a, budget: budget, observe: a.in.Observe}
 	a.bind = func() ref.Val { return s.bind(ctx, e) }
 	return e
 }

@@ -2,6 +2,7 @@ package cel
 
 import (
 	"context"
+	"sync"
 
 	"github.com/google/cel-go/cel"
 	celast "github.com/google/cel-go/common/ast"
@@ -9,7 +10,6 @@ import (
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/interpreter"
 	"github.com/google/cel-go/parser"
-
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 )
 
@@ -19,6 +19,8 @@ import (
 type Part struct {
 	// Source is the text of the subexpression, in the standard format of CEL.
 	Source string
+	// Function is the function that it calls, or empty.
+	Function string
 	// Filled is Source with the values of the operands instead of the operands, such as 7 <= 5. It
 	// is empty if it would add no information.
 	Filled string
@@ -48,6 +50,9 @@ func (e *Evaluation) Trace(ctx context.Context, x *Expression) []Part {
 type Traced struct {
 	program cel.Program
 	ast     *celast.AST // with the original text of macros
+	// withZeros has a program for each guess; see WithZeros.
+	withZeros []func() (cel.Program, error)
+	texts     sync.Map // of subexpressions, by their ids
 }
 
 // CompileTraced compiles an expression.
@@ -66,7 +71,7 @@ func CompileTraced(env *cel.Env, source string) (*Traced, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Traced{program, ast.NativeRep()}, nil
+	return &Traced{program: program, ast: ast.NativeRep(), withZeros: programsWithZeros(env, ast.NativeRep())}, nil
 }
 
 // Eval evaluates the expression with the variables of an activation, as in cel.Program. It returns
@@ -76,7 +81,7 @@ func (x *Traced) Eval(ctx context.Context, activation any) (ref.Val, []Part, err
 	if details == nil {
 		return nil, nil, err
 	}
-	t := &tracer{info: x.ast.SourceInfo(), state: details.State()}
+	t := &tracer{info: x.ast.SourceInfo(), state: details.State(), texts: &x.texts}
 	t.addConditions(x.ast.Expr())
 	return value, t.parts, err
 }
@@ -85,6 +90,7 @@ func (x *Traced) Eval(ctx context.Context, activation any) (ref.Val, []Part, err
 type tracer struct {
 	info  *celast.SourceInfo
 	state interpreter.EvalState
+	texts *sync.Map
 	parts []Part
 }
 
@@ -192,7 +198,11 @@ func (t *tracer) operands(e celast.Expr) []celast.Expr {
 
 func (t *tracer) addPart(e celast.Expr) {
 	value, _ := t.state.Value(e.ID())
-	part := Part{Source: t.unparse(e), Filled: t.textWithValues(e)}
+	text, isKnown := t.texts.Load(e.ID())
+	if !isKnown {
+		text, _ = t.texts.LoadOrStore(e.ID(), t.unparse(e))
+	}
+	part := Part{Source: text.(string), Function: e.AsCall().FunctionName(), Filled: t.textWithValues(e)}
 	part.Value, part.Failed = formatValue(value)
 	t.parts = append(t.parts, part)
 }

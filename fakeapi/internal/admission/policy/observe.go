@@ -44,8 +44,11 @@ func newObserver(ctx context.Context, step *decision.Step, param runtime.Object,
 		if evaluation != nil && (traceAll || failed) && !isCancelled {
 			for _, p := range evaluation.Trace(ctx, x) {
 				e.Parts = append(e.Parts, decision.Part{
-					Expression: p.Source, Filled: p.Filled, Value: p.Value, Failed: p.Failed,
+					Expression: p.Source, Function: p.Function, Filled: p.Filled, Value: p.Value, Failed: p.Failed,
 				})
+			}
+			if e.Result == decision.Error && x.Purpose == cel.Validation {
+				e.WithZeros = record.ResultOf(evaluation.WithZeros(ctx, x))
 			}
 		}
 		if isSecret {

@@ -76,16 +76,24 @@ func (h *Webhook) MatchesEquivalent() bool {
 func (h *Webhook) MatchesResource(
 	r schema.GroupVersionResource, operations ...admissionregistrationv1.OperationType,
 ) bool {
+	return MatchesRules(h.Rules, !h.MatchesEquivalent(), r, operations...)
+}
+
+// MatchesRules is like MatchesResource, for any rules. isExact means that the version must match too.
+func MatchesRules(
+	rules []admissionregistrationv1.RuleWithOperations, isExact bool, r schema.GroupVersionResource,
+	operations ...admissionregistrationv1.OperationType,
+) bool {
 	contains := func(list []string, word string) bool {
 		return slices.Contains(list, "*") || slices.Contains(list, word)
 	}
-	return slices.ContainsFunc(h.Rules, func(rule admissionregistrationv1.RuleWithOperations) bool {
+	return slices.ContainsFunc(rules, func(rule admissionregistrationv1.RuleWithOperations) bool {
 		hasOperation := len(operations) == 0 || slices.ContainsFunc(rule.Operations,
 			func(o admissionregistrationv1.OperationType) bool {
 				return o == admissionregistrationv1.OperationAll || slices.Contains(operations, o)
 			})
 		return hasOperation && contains(rule.APIGroups, r.Group) &&
-			(h.MatchesEquivalent() || contains(rule.APIVersions, r.Version)) &&
+			(!isExact || contains(rule.APIVersions, r.Version)) &&
 			slices.ContainsFunc(rule.Resources, func(pattern string) bool { return MatchesPattern(pattern, r.Resource) })
 	})
 }

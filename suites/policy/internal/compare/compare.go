@@ -20,8 +20,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
@@ -52,15 +52,14 @@ type Comparison struct {
 	// Unsent are the given samples that no rule matches.
 	Unsent []*check.Sample
 
-	sent       []*check.Sample
-	answered   map[*check.Sample]int // the requests that both sides have answered
-	readsUser  bool
-	namespaces []check.Object // the first one matches the selectors of both sides
-	labels     []label        // to try on objects
-	hints      *generate.Hints
-	tried      sets.Set[string] // the edits of the current verb
-	details    map[detailKey]Difference
-	err        error
+	sent        []*check.Sample
+	answered    map[*check.Sample]int // the requests that both sides have answered
+	namespaces  []check.Object        // the first one matches the selectors of both sides
+	labels      []label               // to try on objects
+	constraints []*constraint         // of the definitions, that differ
+	found       []check.Input         // by the search
+	tried       sets.Set[string]      // the edits of the current verb
+	details     map[detailKey]Difference
 }
 
 // detailKey identifies a difference that one request has shown.
@@ -75,6 +74,8 @@ type Difference struct {
 	reports.Finding
 
 	kind string
+	// resource has the form of the name of a definition.
+	resource string
 	// field is the one that is invalid or has another value, without indexes, or "".
 	field string
 	// policies are those that have applied to the request on a side.
@@ -100,11 +101,13 @@ func (c *Comparison) Run(ctx context.Context) (err error) {
 	if err := c.prepare(ctx); err != nil {
 		return err
 	}
+	c.search(ctx)
 	// One verb after the other, so that the stored object seldom changes.
 	known := sets.New[string]()
 	for i, run := range []func(*check.Pass){c.create, c.update, c.delete} {
 		c.tried = sets.New[string]()
-		outcomes, statistics, err := check.Run(ctx, c.New.env, check.Options{
+		outcomes, statistics, err := check.Run(ctx, c.New.rules(), check.Options{
+			Samples: c.sent, Found: c.found, Vary: c.vary,
 			Checks: []*check.Check{{Needs: check.NeedServer, Scope: check.Inputs, Run: run}},
 			Inputs: c.Inputs, Progress: c.Progress, ShrinksFully: true, OmitsStatistics: i > 0,
 			IsKnown: func(f check.Finding) bool { return known.Has(f.Cause) },
@@ -118,7 +121,7 @@ func (c *Comparison) Run(ctx context.Context) (err error) {
 		for _, f := range outcomes[0].Unconfirmed {
 			c.Unconfirmed = append(c.Unconfirmed, c.details[detailKey{f.Result, f.Cause}].Key)
 		}
-		if err := cmp.Or(err, c.err); err != nil {
+		if err := cmp.Or(err, c.Old.rules().Err()); err != nil {
 			return err
 		}
 		if i == 0 {
@@ -130,33 +133,29 @@ func (c *Comparison) Run(ctx context.Context) (err error) {
 
 // prepare gives both sides the same namespaces, samples and variations.
 func (c *Comparison) prepare(ctx context.Context) error {
-	before, after := c.Old.env, c.New.env
+	before, after := c.Old.rules(), c.New.rules()
 	both := generate.Edits{}
-	for _, change := range generate.Diff(before.NewNamespace(check.Namespace), after.NewNamespace(check.Namespace)) {
+	own := before.NewNamespace(undertest.Namespace)
+	for _, change := range generate.Diff(nil, own, after.NewNamespace(undertest.Namespace)) {
 		both = append(both, generate.Edit{Op: generate.Set, Path: change.Path, Value: cmp.Or(change.New, change.Old)})
 	}
-	c.namespaces = []check.Object{both.Apply(before.NewNamespace(check.Namespace))}
+	c.namespaces = []check.Object{both.Apply(own)}
 	if len(both) > 0 {
 		c.namespaces = append(c.namespaces, before.NewNamespace("selected-by-old"),
 			after.NewNamespace("selected-by-new"))
 	}
 	c.addNamespaces()
-	c.labels = c.labelsToTry(func(h *manifests.Webhook) *metav1.LabelSelector { return h.ObjectSelector })
+	c.labels = c.labelsToTry(func(s undertest.Selection) *metav1.LabelSelector { return s.ObjectSelector })
 	samples, namespaces := c.samples()
 	samples = slices.DeleteFunc(samples, func(s *check.Sample) bool { return !c.Focus.MatchString(fmt.Sprint(s.Object["kind"])) })
 	c.sent = samples
 	if len(samples) == 0 {
 		return &reports.InputError{Err: errors.New("the rules of both sides match no selected resource that both servers have")}
 	}
-	params := server.Objects(slices.Concat(c.Old.manifests, c.New.manifests))
-	words := rules.WordsOf(slices.Concat(c.Old.tested, c.New.tested))
-	c.hints, c.readsUser = words.Hints(params), len(words.Reads("request", "userInfo")) > 0
-	c.hints.Values = append(c.hints.Values, words.Lengths()...)
-	after.MarkSimilar(samples, nil)
-	after.Vary = c.vary
+	markSimilar(after, samples)
 	for _, s := range []*Side{c.Old, c.New} {
-		err := s.env.Use(ctx, slices.Concat(c.namespaces, namespaces), server.Objects(s.manifests), samples)
-		if err == nil && s.env.Policies != nil {
+		err := s.rules().Use(ctx, slices.Concat(c.namespaces, namespaces), server.Objects(s.manifests), samples)
+		if err == nil && s.policies != nil {
 			err = s.server.AddPolicies(ctx, s.manifests)
 		}
 		if err != nil {
@@ -166,16 +165,31 @@ func (c *Comparison) prepare(ctx context.Context) error {
 	return nil
 }
 
+// markSimilar marks the samples whose fields all occur in earlier samples of their kind, so that a dump of a
+// cluster is not varied object by object.
+func markSimilar(tested check.UnderTest, samples []*check.Sample) {
+	seen := map[*check.Resource]sets.Set[string]{}
+	for _, s := range samples {
+		r, fields := tested.ResourceOf(s.Object), generate.Fields(tested.SchemaOf(s.Object), s.Object)
+		if seen[r] != nil && seen[r].HasAll(fields...) {
+			s.Source = check.Similar
+		} else {
+			s.Source = check.Admitted
+		}
+		seen[r] = seen[r].Union(sets.New(fields...))
+	}
+}
+
 // samples returns the given samples that a side matches, and a generated one of each other matched kind. It
 // also returns the namespaces among the given samples.
 func (c *Comparison) samples() (samples []*check.Sample, namespaces []check.Object) {
 	isMatched := func(object check.Object) bool {
-		return c.Old.env.ResourceOf(object) != nil && c.New.env.ResourceOf(object) != nil &&
+		return c.Old.rules().ResourceOf(object) != nil && c.New.rules().ResourceOf(object) != nil &&
 			(c.Old.matches(object) || c.New.matches(object))
 	}
 	kinds := sets.New[any]()
 	for _, s := range slices.Concat(c.Samples, c.Old.samples, c.New.samples) {
-		s.Object, s.Source = generate.Without(check.AsWritten(s.Object), "status"), check.Admitted
+		s.Object = generate.Without(check.AsWritten(s.Object), "status")
 		isSame := func(other *check.Sample) bool { return reflect.DeepEqual(s.Object, other.Object) }
 		switch {
 		case s.Object["kind"] == "Namespace" && !isMatched(s.Object):
@@ -187,11 +201,10 @@ func (c *Comparison) samples() (samples []*check.Sample, namespaces []check.Obje
 			kinds.Insert(s.Object["kind"])
 		}
 	}
-	for _, r := range c.New.env.Resources() {
-		if kind := (check.Object{"apiVersion": r.GroupVersion().String(), "kind": r.Kind}); isMatched(kind) &&
-			!kinds.Has(r.Kind) {
+	for _, r := range c.New.rules().Resources() {
+		if kind := r.Empty(); isMatched(kind) && !kinds.Has(r.Kind) {
 			for _, s := range []*Side{c.Old, c.New} { // with the labels that each of them selects
-				object := s.env.NewSample(s.env.ResourceOf(kind), "sample")
+				object := s.rules().NewSample(s.rules().ResourceOf(kind), "sample")
 				if len(samples) == 0 || !reflect.DeepEqual(object, samples[len(samples)-1].Object) {
 					samples = append(samples, &check.Sample{Object: object, Source: check.Admitted})
 				}
@@ -201,13 +214,13 @@ func (c *Comparison) samples() (samples []*check.Sample, namespaces []check.Obje
 	return samples, namespaces
 }
 
-// vary returns the variations of a sample: alternately those for the expressions and those from the schemas.
+// vary returns the variations of a sample: alternately those from the schemas of both sides.
 // Edits that earlier samples of its kind have had come last.
 func (c *Comparison) vary(object check.Object, schema *generate.Schema) []generate.Edits {
-	lists := [][]generate.Edits{c.hints.Variations(object, schema), generate.Variations(object, schema),
-		generate.Variations(object, c.Old.env.SchemaOf(object)), generate.Duplicates(object, schema)}
+	lists := [][]generate.Edits{generate.Variations(object, schema),
+		generate.Variations(object, c.Old.rules().SchemaOf(object)), generate.Duplicates(object, schema)}
 	var fresh, repeated []generate.Edits
-	for i := range max(len(lists[0]), len(lists[1]), len(lists[2]), len(lists[3])) {
+	for i := range max(len(lists[0]), len(lists[1]), len(lists[2])) {
 		for _, list := range lists {
 			if i >= len(list) {
 				continue
@@ -234,7 +247,7 @@ func (c *Comparison) create(p *check.Pass) {
 		c.compare(p, check.Creation(l.on(object)))
 	}
 	for _, namespace := range c.namespaces[1:] {
-		if path := (generate.Path{"metadata", "namespace"}); path.Get(object) == check.Namespace {
+		if path := (generate.Path{"metadata", "namespace"}); path.Get(object) == undertest.Namespace {
 			c.compare(p, check.Creation(generate.With(object, generate.Path{"metadata", "name"}.Get(namespace),
 				path...)))
 		}
@@ -247,7 +260,11 @@ func (c *Comparison) update(p *check.Pass) {
 		c.compare(p, check.Update("update", "UPDATE", old,
 			generate.With(old, "yes", "metadata", "annotations", "example.com/reviewed")))
 	} else if !p.Edits.Touch("metadata", "name") && !p.Edits.Touch("metadata", "namespace") {
-		c.compare(p, check.Update("update", "UPDATE", old, p.Input.Object()))
+		step := check.Update("update", "UPDATE", old, p.Input.Object())
+		if p.Edits.Touch("status") && p.ResourceOf(old).Has("status") {
+			step.Title, step.Subresource = "UPDATE of the status", "status"
+		}
+		c.compare(p, step)
 	}
 }
 
@@ -259,23 +276,36 @@ func (c *Comparison) delete(p *check.Pass) {
 
 // send makes a step on a side.
 func (c *Comparison) send(ctx context.Context, s *Side, step check.Step) *check.Result {
-	r, err := s.env.Send(ctx, step)
-	c.err = cmp.Or(c.err, err)
+	if s.webhook != nil && !s.webhook.Prepare(ctx, step) {
+		return &check.Result{Step: step}
+	}
+	r := s.rules().Send(ctx, step)
+	s.rules().Count(r, check.Input{})
 	s.Coverage.Add(s.tested, r.Decisions)
 	return r
 }
 
-// compare makes a step on both sides and reports a difference. It reports whether both sides reject the request.
-func (c *Comparison) compare(p *check.Pass, step check.Step) bool {
-	step.User = p.Sample.User
-	before, after := c.send(p.Context(), c.Old, step), c.send(p.Context(), c.New, step)
-	if before.Code == 0 || after.Code == 0 { // a side cannot store the old object
-		return false
+// sendToBoth makes a step on both sides. It reports false if a side cannot store the old object.
+func (c *Comparison) sendToBoth(ctx context.Context, step check.Step) (before, after *check.Result, ok bool) {
+	before, after = c.send(ctx, c.Old, step), c.send(ctx, c.New, step)
+	if before.Code == 0 || after.Code == 0 {
+		return before, after, false
 	}
 	c.Requests++
+	c.countConstraints(step)
+	return before, after, true
+}
+
+// compare makes a step on both sides and reports a difference. It reports whether both sides reject the request.
+func (c *Comparison) compare(p *check.Pass, step check.Step) bool {
+	step.User, step.Overrides = p.Sample.User, p.Sample.Overrides
+	before, after, ok := c.sendToBoth(p.Context(), step)
+	if !ok {
+		return false
+	}
 	c.answered[p.Sample]++
 	d := Difference{kind: fmt.Sprint(p.Sample.Object["kind"]), policies: appliedIn(before).Union(appliedIn(after))}
-	d.Position = tree.Position{File: c.New.Path}
+	d.Position, d.resource = tree.Position{File: c.New.Path}, p.ResourceOf(p.Sample.Object).GroupResource().String()
 	d.Item, d.Focus = reports.Item{Kind: "kind", Name: d.kind}, "^"+d.kind+"$"
 	report := func(cause, summary string, values [2]string) {
 		d.Message = fmt.Sprintf("%s of this %s %s", step.Title, d.kind, summary)
@@ -332,12 +362,16 @@ func appliedIn(r *check.Result) sets.Set[string] {
 // changes returns the differences of two resulting objects, except for values that API servers choose.
 func (c *Comparison) changes(ctx context.Context, before, after *check.Result) []generate.Change {
 	from, to := check.AsWritten(before.Object), check.AsWritten(after.Object)
-	chosen := generate.Diff(before.Previous, after.Previous)
-	if len(generate.Changes(from, to, chosen)) == 0 {
+	if before.Object == nil || after.Object == nil { // an object with this name exists
+		return nil
+	}
+	schema := c.New.rules().SchemaOf(to)
+	chosen := generate.Diff(schema, before.Previous, after.Previous)
+	if len(generate.Changes(schema, from, to, chosen)) == 0 {
 		return nil
 	}
 	repeated := check.AsWritten(c.send(ctx, c.Old, before.Step).Object)
-	return generate.Changes(from, to, append(chosen, generate.Diff(from, repeated)...))
+	return generate.Changes(schema, from, to, append(chosen, generate.Diff(schema, from, repeated)...))
 }
 
 func (c *Comparison) row(step check.Step) string {

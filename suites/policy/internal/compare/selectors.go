@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 )
 
 // label is a label that a selector may treat differently from others. A nil value removes it.
@@ -31,19 +31,19 @@ func (l label) on(object check.Object) check.Object {
 
 // labelsToTry returns labels for the keys in one kind of selector: with each value that a side names, with
 // another value, and without one. It returns nothing if both sides have the same selectors.
-func (c *Comparison) labelsToTry(selectorOf func(*manifests.Webhook) *metav1.LabelSelector) []label {
+func (c *Comparison) labelsToTry(selectorOf func(undertest.Selection) *metav1.LabelSelector) []label {
 	var texts [2][]string
 	values := map[string][]string{}
 	for i, s := range []*Side{c.Old, c.New} {
-		for _, h := range s.env.Manifests.Webhooks {
-			selector, _ := metav1.LabelSelectorAsSelector(cmp.Or(selectorOf(h), &metav1.LabelSelector{}))
+		for j, selection := range s.rules().Selections() {
+			selector, _ := metav1.LabelSelectorAsSelector(cmp.Or(selectorOf(selection), &metav1.LabelSelector{}))
 			if selector == nil { // the API server rejects it
 				continue
 			}
 			requirements, _ := selector.Requirements()
 			for _, r := range requirements {
 				values[r.Key()] = append(values[r.Key()], r.ValuesUnsorted()...)
-				texts[i] = append(texts[i], h.Name+" "+r.String())
+				texts[i] = append(texts[i], fmt.Sprint(j, " ", r.String()))
 			}
 		}
 	}
@@ -62,7 +62,8 @@ func (c *Comparison) labelsToTry(selectorOf func(*manifests.Webhook) *metav1.Lab
 
 // addNamespaces adds variations of the first namespace, each with one other label.
 func (c *Comparison) addNamespaces() {
-	for i, l := range c.labelsToTry(func(h *manifests.Webhook) *metav1.LabelSelector { return h.NamespaceSelector }) {
+	selectorOf := func(s undertest.Selection) *metav1.LabelSelector { return s.NamespaceSelector }
+	for i, l := range c.labelsToTry(selectorOf) {
 		namespace := generate.With(l.on(c.namespaces[0]), fmt.Sprint("selected-", i+1), "metadata", "name")
 		if l.key == corev1.LabelMetadataName && l.value != nil { // the API server sets this label
 			namespace = generate.With(c.namespaces[0], l.value, "metadata", "name")

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
@@ -38,23 +40,49 @@ type Side struct {
 	samples   []*check.Sample
 	skipped   []*manifest.SkippedError
 	uncalled  []*format.Manifest // the webhook configurations in a directory
-	env       *check.Env         // before start, it is set only for a webhook
-	server    server.Server
+	// Either webhook is set, or policies after start.
+	webhook  *undertest.Webhook
+	policies *undertest.Policies
+	server   server.Server
+}
+
+// rulesUnderTest is what a comparison needs of a webhook or of policies.
+type rulesUnderTest interface {
+	check.UnderTest
+	Resources() []*check.Resource
+	Selections() []undertest.Selection
+	NewNamespace(name string) check.Object
+	NewSample(r *check.Resource, name string) check.Object
+	Use(ctx context.Context, namespaces, objects []check.Object, samples []*check.Sample) error
+}
+
+func (s *Side) rules() rulesUnderTest {
+	if s.webhook != nil {
+		return s.webhook
+	}
+	return s.policies
 }
 
 // webhookPrefix marks a side as a webhook. The content of a file must not decide that, because a
 // gatehouse.yaml runs a command.
 const webhookPrefix = "webhook:"
 
-// Read reads a directory or a file with manifests, or "webhook:FILE", the gatehouse.yaml of a webhook. If
-// bind is true, policies without a binding get one.
-func Read(sandbox *manifest.Sandbox, name, path string, bind bool) (*Side, error) {
+// Read reads a directory or a file with manifests, "git:REF:PATH" for one in a revision, or "webhook:FILE", the
+// gatehouse.yaml of a webhook. If bind is true, policies without a binding get one.
+func Read(ctx context.Context, sandbox *manifest.Sandbox, name, path string, bind bool) (*Side, error) {
 	if file, isWebhook := strings.CutPrefix(path, webhookPrefix); isWebhook {
 		s := &Side{Name: name, Path: file, Coverage: rules.NewCoverage(nil)}
 		return s, s.readWebhook(sandbox.Unconfined())
 	}
 	s := &Side{Name: name, Path: path}
-	files, err := tables.Scan(sandbox, path)
+	revision, isRevision := strings.CutPrefix(path, gitPrefix)
+	var files tables.Files
+	var err error
+	if isRevision {
+		files, err = scanRevision(ctx, revision)
+	} else {
+		files, err = tables.Scan(sandbox, path)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -88,19 +116,37 @@ func Read(sandbox *manifest.Sandbox, name, path string, bind bool) (*Side, error
 	if len(s.tested) == 0 {
 		return nil, noRules(path)
 	}
-	set, err := tables.Load(tables.Options{Bind: true, Sandbox: sandbox}, path)
+	if !isRevision {
+		s.readSamples(sandbox)
+	}
+	s.Coverage = rules.NewCoverage(s.tested)
+	return s, nil
+}
+
+// readSamples adds the objects of the cases in the side's directory, and those in a directory samples beside it.
+func (s *Side) readSamples(sandbox *manifest.Sandbox) {
+	skip := func(path, what string, err error) {
+		problem, _, _ := strings.Cut(err.Error(), "\n")
+		s.skipped = append(s.skipped, &manifest.SkippedError{
+			Path: path, Reason: what + " were not sent: " + problem, Remedy: "Correct the files.",
+		})
+	}
+	isDefinitions := !slices.ContainsFunc(s.tested, (*format.Manifest).IsPolicy)
+	set, err := tables.Load(tables.Options{Bind: true, Definitions: isDefinitions, Sandbox: sandbox}, s.Path)
 	if err == nil {
 		for _, ofCases := range samples.Sets(set.Tables) {
 			s.samples = append(s.samples, ofCases.Portable()...)
 		}
 	} else if !errors.Is(err, tables.ErrNoTests) {
-		problem, _, _ := strings.Cut(err.Error(), "\n")
-		s.skipped = append(s.skipped, &manifest.SkippedError{
-			Path: path, Reason: "the objects of its cases were not sent: " + problem, Remedy: "Correct the tables.",
-		})
+		skip(s.Path, "the objects of its cases", err)
 	}
-	s.Coverage = rules.NewCoverage(s.tested)
-	return s, nil
+	if dir := samples.Dir(sandbox, s.Path); dir != "" {
+		files, err := tables.Scan(sandbox, dir)
+		s.samples = append(s.samples, samples.Of(files.Manifests)...)
+		if err := cmp.Or(append(files.Problems, err)...); err != nil {
+			skip(dir, "some samples", err)
+		}
+	}
 }
 
 func noRules(path string) error {
@@ -116,21 +162,21 @@ func (s *Side) readWebhook(sandbox *manifest.Sandbox) error {
 	if file.Run == nil && file.URL == "" || slices.Contains(file.Manifests, "-") {
 		return fmt.Errorf(`%s: want "url" or "run", and manifests in files`, s.Path)
 	}
-	s.env = &check.Env{Config: file, OmitsTokens: true}
+	s.webhook = &undertest.Webhook{Config: file, OmitsTokens: true}
 	var paths []string
 	for _, path := range file.Manifests {
 		paths = append(paths, file.Resolve(path))
 	}
-	if s.env.Manifests, err = manifests.Read(sandbox, paths, nil); err != nil {
+	if s.webhook.Manifests, err = manifests.Read(sandbox, paths, nil); err != nil {
 		return err
 	}
-	for _, o := range s.env.Manifests.Installed {
+	for _, o := range s.webhook.Manifests.Installed {
 		if m := (&format.Manifest{Object: o.Object, Position: tree.Position{File: s.Path}}); m.IsDefinition() {
 			s.manifests = append(s.manifests, m)
 		}
 	}
-	err = s.env.ReadSamples(sandbox)
-	for _, written := range s.env.Written {
+	err = s.webhook.ReadSamples(sandbox)
+	for _, written := range s.webhook.Written {
 		sample := &check.Sample{Object: written.Object, Position: written.Position}
 		if user := file.Samples.User; user != nil {
 			sample.User = &check.User{Name: user.Username, Groups: user.Groups}
@@ -140,7 +186,7 @@ func (s *Side) readWebhook(sandbox *manifest.Sandbox) error {
 		}
 	}
 	// The samples may be of kinds that only the other side defines.
-	s.env.Written = slices.DeleteFunc(s.env.Written, func(w *check.Sample) bool { return w.Source != "" })
+	s.webhook.Written = slices.DeleteFunc(s.webhook.Written, func(w *check.Sample) bool { return w.Source != "" })
 	return err
 }
 
@@ -155,8 +201,8 @@ func (s *Side) borrow(other *Side) (count int) {
 		plain := *server.WithoutConversion(m)
 		plain.Object = withoutRules(generate.Object(plain.Object)).(generate.Object)
 		s.manifests, count = append(s.manifests, &plain), count+1
-		if s.env != nil {
-			set := s.env.Manifests
+		if s.webhook != nil {
+			set := s.webhook.Manifests
 			set.CRDs = append(set.CRDs, rules.DefinitionOf(&plain))
 			set.Installed = slices.Insert(set.Installed, 0, manifest.Object{
 				Unstructured: &unstructured.Unstructured{Object: plain.Object}, Position: m.Position,
@@ -189,32 +235,32 @@ func withoutRules(value any) any {
 // start starts the API server, and the webhook if the side is one. Call stop in any case.
 func (s *Side) start(ctx context.Context, options target.Options) (err error) {
 	s.server.Options = options
-	if s.env == nil {
+	if s.webhook == nil {
 		s.manifests = tables.Complete(s.manifests)
-		s.env, err = s.server.Start(ctx, s.manifests, s.tested)
+		s.policies, err = s.server.Start(ctx, s.manifests, s.tested)
 		return err
 	}
 	if s.server.Target, err = target.Open(ctx, options); err != nil {
 		return err
 	}
-	if err := s.env.Start(ctx, s.server.Target); err != nil {
+	if err := s.webhook.Start(ctx, s.server.Target); err != nil {
 		return err
 	}
-	if s.env.StartError != nil {
-		return fmt.Errorf("%s: the webhook does not start: %w", s.Path, s.env.StartError)
+	if s.webhook.StartError != nil {
+		return fmt.Errorf("%s: the webhook does not start: %w", s.Path, s.webhook.StartError)
 	}
 	return nil
 }
 
 func (s *Side) stop() error {
-	if s.env == nil {
+	if s.webhook == nil {
 		return s.server.Stop()
 	}
-	return errors.Join(s.env.Close(), s.server.Stop())
+	return errors.Join(s.webhook.Close(), s.server.Stop())
 }
 
 // matches reports whether the rules of the side name a resource, with one of the operations.
 func (s *Side) matches(object check.Object, operations ...operation) bool {
-	r := s.env.ResourceOf(object)
-	return r != nil && s.env.Matches(r, "", operations...)
+	r := s.rules().ResourceOf(object)
+	return r != nil && s.rules().Matches(r, "", operations...)
 }

@@ -3,6 +3,7 @@ package rows
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -64,24 +65,53 @@ func (c Context) name() string {
 	return name
 }
 
-// Row returns a row that makes a step. It omits the expectation if it is nil.
+// Row returns a row that makes a step, or "" if tables have no form for it. It omits the expectation if it is nil.
 func (c Context) Row(name string, step check.Step, expect any) string {
-	fields := []Field{{"name", name}}
-	if step.Verb == check.Create {
-		fields = append(append(fields, c.Fields()...), Field{"create", c.local(step.Body)})
-	} else {
-		fields = append(fields, c.Fields(step.Old)...)
-		metadata, _ := c.local(step.Old)["metadata"].(object)
-		identity := object{"apiVersion": step.Old["apiVersion"], "kind": step.Old["kind"],
-			"metadata": object{"name": metadata["name"]}}
-		if namespace := metadata["namespace"]; namespace != nil {
-			identity = generate.With(identity, namespace, "metadata", "namespace")
-		}
-		if step.Verb == check.Delete {
-			fields = append(fields, Field{"delete", identity})
+	request := c.request(step)
+	if request == nil {
+		return ""
+	}
+	if expect != nil {
+		request = append(request, Field{"expect", expect})
+	}
+	var steps []any
+	for _, override := range step.Overrides {
+		if override["kind"] == "Namespace" {
+			c.Namespace = override
 		} else {
-			fields = append(fields, Field{"patch", identity}, Field{"merge", step.Body})
+			steps = append(steps, object{"delete": c.identity(override)}, object{"create": c.local(override)})
 		}
+	}
+	if steps != nil {
+		last := object{}
+		for _, field := range request {
+			last[field.Name] = field.Value
+		}
+		request = []Field{{"steps", append(steps, last)}}
+	}
+	surroundings := c.Fields()
+	if step.Old != nil {
+		surroundings = c.Fields(step.Old)
+	}
+	return c.Item(slices.Concat([]Field{{"name", name}}, surroundings, request)...)
+}
+
+// Item returns fields as an item of a list.
+func (c Context) Item(fields ...Field) string {
+	return "- " + strings.ReplaceAll(strings.TrimSuffix(c.Format(fields...), "\n"), "\n", "\n  ") + "\n"
+}
+
+// request returns the fields of a step that describe its request, or nil.
+func (c Context) request(step check.Step) (fields []Field) {
+	switch {
+	case step.Verb == check.Create:
+		fields = []Field{{"create", c.local(step.Body)}}
+	case step.Verb == check.Delete:
+		fields = []Field{{"delete", c.identity(step.Old)}}
+	case step.Verb == check.Patch && !step.IsDeleting:
+		fields = []Field{{"patch", c.identity(step.Old)}, {"merge", step.Body}}
+	default:
+		return nil
 	}
 	if step.Subresource != "" {
 		fields = append(fields, Field{"subresource", step.Subresource})
@@ -89,10 +119,17 @@ func (c Context) Row(name string, step check.Step, expect any) string {
 	if step.User != nil {
 		fields = append(fields, Field{"user", step.User})
 	}
-	if expect != nil {
-		fields = append(fields, Field{"expect", expect})
+	return fields
+}
+
+// identity returns the fields by which a step names an object.
+func (c Context) identity(o object) object {
+	metadata, _ := c.local(o)["metadata"].(object)
+	identity := object{"apiVersion": o["apiVersion"], "kind": o["kind"], "metadata": object{"name": metadata["name"]}}
+	if namespace := metadata["namespace"]; namespace != nil {
+		identity = generate.With(identity, namespace, "metadata", "namespace")
 	}
-	return "- " + strings.ReplaceAll(strings.TrimSuffix(c.Format(fields...), "\n"), "\n", "\n  ") + "\n"
+	return identity
 }
 
 // Format returns fields as YAML. The name of the namespace becomes a reference.

@@ -14,26 +14,30 @@ import (
 type Coverage struct {
 	order  []*format.Manifest
 	counts map[*format.Manifest]*reports.PolicyCoverage
-	// same has, for each definition, the rules of other versions that count as one: see ruleList.
-	same map[*format.Manifest]map[string]string
+	// first has the paths in Expression.First, by the paths of the expressions.
+	first map[*format.Manifest]map[string]string
 }
 
 // NewCoverage returns empty counts for policies and definitions.
 func NewCoverage(manifests []*format.Manifest) *Coverage {
 	c := &Coverage{order: manifests, counts: map[*format.Manifest]*reports.PolicyCoverage{},
-		same: map[*format.Manifest]map[string]string{}}
+		first: map[*format.Manifest]map[string]string{}}
 	for _, m := range manifests {
-		expressions := []reports.ExpressionCoverage{}
+		var all []rule
 		if m.IsDefinition() {
-			list := rulesOf(m, true)
-			for _, rule := range list.rules {
-				expressions = append(expressions, rule.ExpressionCoverage)
-			}
-			c.same[m] = list.same
+			all = rulesOf(m, true)
 		} else {
-			for _, e := range expressionsIn(m) {
+			for _, x := range Expressions(m) {
+				all = append(all, rule{Expression: x, line: m.PositionOf(x.Path).Line})
+			}
+		}
+		expressions := []reports.ExpressionCoverage{}
+		c.first[m] = map[string]string{}
+		for _, x := range all {
+			c.first[m][x.Path] = x.First
+			if x.First == x.Path { // a rule that several versions have counts once
 				expressions = append(expressions, reports.ExpressionCoverage{
-					Path: e.path, Line: m.PositionOf(e.path).Line, Expression: e.text, Boolean: e.isBoolean,
+					Path: x.Path, Line: x.line, Expression: x.Text, Boolean: x.IsBoolean(), Cost: x.cost,
 				})
 			}
 		}
@@ -56,7 +60,7 @@ func (c *Coverage) Policies() []reports.PolicyCoverage {
 // First returns the path of the same rule in the first version of a definition that has it. It returns other
 // paths unchanged.
 func (c *Coverage) First(m *format.Manifest, path string) string {
-	return cmp.Or(c.same[m][path], path)
+	return cmp.Or(c.first[m][path], path)
 }
 
 // Add counts the evaluations in the steps of a decision. The server has the manifests.
@@ -68,9 +72,8 @@ func (c *Coverage) Add(manifests []*format.Manifest, steps []decision.Step) {
 		}
 		expressions := c.counts[m].Expressions
 		for _, evaluation := range step.Evaluations {
-			i := slices.IndexFunc(expressions, func(e reports.ExpressionCoverage) bool {
-				return e.Path == c.First(m, evaluation.Expression)
-			})
+			path := c.First(m, evaluation.Expression)
+			i := slices.IndexFunc(expressions, func(e reports.ExpressionCoverage) bool { return e.Path == path })
 			if i >= 0 {
 				count(&expressions[i], step, evaluation)
 			}

@@ -17,33 +17,33 @@ import (
 	"k8s.io/apiserver/pkg/cel/environment"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
-// rule is an expression of a definition, and the field that it is for.
+// rule is an expression of a definition, with its line and its estimated cost.
 type rule struct {
-	reports.ExpressionCoverage
-	field generate.Path
+	Expression
+	line int
+	cost uint64
 }
 
 // ruleList collects the validation rules of a CustomResourceDefinition and their
 // messageExpressions.
 type ruleList struct {
 	manifest *format.Manifest
+	version  string
 	rules    []rule
-	// same has the paths of rules that are the same in an earlier version, with the path there.
-	same map[string]string
+	// first has the first path of each expression, by its path in a schema and its text.
+	first map[[2]string]string
 }
 
 // rulesOf returns the rules of a definition, optionally with the costs that an API server estimates.
-// A rule that several versions have counts once. There are no rules if the definition is invalid: the API
-// server will reject it.
-func rulesOf(m *format.Manifest, hasCosts bool) ruleList {
-	l := ruleList{manifest: m, same: map[string]string{}}
+// There are no rules if the definition is invalid: the API server will reject it.
+func rulesOf(m *format.Manifest, hasCosts bool) []rule {
+	l := ruleList{manifest: m, first: map[[2]string]string{}}
 	var definition apiextensionsv1.CustomResourceDefinition
 	if runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, &definition) != nil {
-		return l
+		return nil
 	}
 	for i, version := range definition.Spec.Versions {
 		var schema apiextensions.JSONSchemaProps
@@ -56,12 +56,13 @@ func rulesOf(m *format.Manifest, hasCosts bool) ruleList {
 		if hasCosts {
 			context = validation.RootCELContext(&schema)
 		}
+		l.version = version.Name
 		l.add(fmt.Sprintf("spec.versions[%d].schema.openAPIV3Schema", i), nil, &schema, context)
 	}
 	slices.SortStableFunc(l.rules, func(a, b rule) int {
-		return cmp.Or(a.Line-b.Line, strings.Compare(a.Path, b.Path))
+		return cmp.Or(a.line-b.line, strings.Compare(a.Path, b.Path))
 	})
-	return l
+	return l.rules
 }
 
 // add adds the rules of a schema and of the schemas in it. The context is nil where the API server
@@ -71,10 +72,9 @@ func (l *ruleList) add(path string, field generate.Path, schema *apiextensions.J
 	costs, messageCosts := ruleCosts(schema, context)
 	for i, rule := range schema.XValidations {
 		at := fmt.Sprintf("%s.x-kubernetes-validations[%d]", path, i)
-		l.addExpression(at+".rule", field, rule.Rule, reports.ExpressionCoverage{Boolean: true, Cost: costs[i]})
+		l.addExpression(at+".rule", field, rule.Rule, costs[i])
 		if rule.MessageExpression != "" {
-			l.addExpression(at+".messageExpression", field, rule.MessageExpression,
-				reports.ExpressionCoverage{Cost: messageCosts[i]})
+			l.addExpression(at+".messageExpression", field, rule.MessageExpression, messageCosts[i])
 		}
 	}
 	for name, property := range schema.Properties {
@@ -85,26 +85,24 @@ func (l *ruleList) add(path string, field generate.Path, schema *apiextensions.J
 		l.add(path+".properties"+step, field.Child(name), &property, context.ChildPropertyContext(&property, name))
 	}
 	if schema.Items != nil && schema.Items.Schema != nil {
-		l.add(path+".items", field, schema.Items.Schema, context.ChildItemsContext(schema.Items.Schema))
+		l.add(path+".items", field.Child(Any), schema.Items.Schema, context.ChildItemsContext(schema.Items.Schema))
 	}
 	if more := schema.AdditionalProperties; more != nil && more.Schema != nil {
-		l.add(path+".additionalProperties", field, more.Schema, context.ChildAdditionalPropertiesContext(more.Schema))
+		l.add(path+".additionalProperties", field.Child(Any), more.Schema,
+			context.ChildAdditionalPropertiesContext(more.Schema))
 	}
 	for i := range schema.AllOf {
 		l.add(fmt.Sprintf("%s.allOf[%d]", path, i), field, &schema.AllOf[i], nil)
 	}
 }
 
-func (l *ruleList) addExpression(path string, field generate.Path, text string, e reports.ExpressionCoverage) {
-	e.Path, e.Expression, e.Line = path, strings.TrimSpace(text), l.manifest.PositionOf(path).Line
+func (l *ruleList) addExpression(path string, field generate.Path, text string, cost uint64) {
+	x := newExpression(l.manifest, path, text)
 	_, inSchema, _ := strings.Cut(path, ".openAPIV3Schema")
-	for _, other := range l.rules {
-		if strings.HasSuffix(other.Path, ".openAPIV3Schema"+inSchema) && other.Expression == e.Expression {
-			l.same[path] = other.Path
-			return
-		}
-	}
-	l.rules = append(l.rules, rule{e, field})
+	place := [2]string{inSchema, x.Text}
+	l.first[place] = cmp.Or(l.first[place], path)
+	x.Version, x.Field, x.First = l.version, field, l.first[place]
+	l.rules = append(l.rules, rule{x, l.manifest.PositionOf(path).Line, cost})
 }
 
 // ruleCosts returns the estimated costs of the rules of a schema and of their messageExpressions for

@@ -21,6 +21,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 )
 
 const readme = "suites/policy/README.md"
@@ -71,27 +72,71 @@ var typeError = regexp.MustCompile(
 
 // checkTypes reports the warnings of the type check. API servers check each expression for each kind,
 // also if it is meant for only some of them. So an error counts if all kinds have it, or if none of them has
-// a field with the name anywhere.
+// a field with the name anywhere. Their type check also lacks some fields that objects can have.
 func checkTypes(p *check.Pass, m *format.Manifest) {
 	if m.Kind().Kind != "ValidatingAdmissionPolicy" {
 		return
 	}
-	kinds := Matched(p.Env, m)
-	fields := sync.OnceValue(func() sets.Set[string] {
-		var schemas []*generate.Schema
-		for _, r := range kinds {
-			schemas = append(schemas, p.SchemaOf(check.Object{"apiVersion": r.GroupVersion().String(), "kind": r.Kind}))
-		}
-		return generate.FieldNames(schemas...)
-	})
-	for _, warning := range typeWarnings(p.Context(), p.Env, m) {
+	server := p.UnderTest.(*undertest.Policies)
+	kinds := Matched(server, m)
+	fields := sync.OnceValue(func() fieldNames { return fieldNamesOf(server, m, kinds) })
+	for _, warning := range typeWarnings(p.Context(), server, m) {
 		text := errorsFor(kinds, warning.Warning)
 		for _, match := range typeError.FindAllStringSubmatch(text, -1) {
-			if strings.Count(text, match[0]) >= len(kinds) || match[3] != "" && !fields().Has(match[3]) {
-				report(p, m, warning.FieldRef, warning.FieldRef+" "+match[3], "the type check fails: "+match[2])
+			name, isInAll := match[3], strings.Count(text, match[0]) >= len(kinds)
+			if name != "" && fields().isUnchecked(name, Text(m, warning.FieldRef)) {
+				continue
+			}
+			if isInAll || name != "" && !fields().all.Has(name) {
+				report(p, m, warning.FieldRef, warning.FieldRef+" "+name, "the type check fails: "+match[2])
 			}
 		}
 	}
+}
+
+// fieldNames are the names of the fields in some schemas, at any depth.
+type fieldNames struct {
+	all sets.Set[string]
+	// untyped have no single type, such as quantities and the maps of these. The type check omits them.
+	untyped sets.Set[string]
+	// open can have fields that their schemas lack.
+	open sets.Set[string]
+}
+
+// fieldNamesOf returns the variables object, oldObject and params of a policy, and their fields.
+func fieldNamesOf(server *undertest.Policies, policy *format.Manifest, kinds []*check.Resource) fieldNames {
+	names := fieldNames{sets.New[string](), sets.New[string](), sets.New[string]()}
+	for _, r := range kinds {
+		names.add(server.SchemaOf(r.Empty()), "object", "oldObject")
+	}
+	kind := SpecOf(policy).ParamKind
+	if params := (check.Object{"apiVersion": kind.APIVersion, "kind": kind.Kind}); server.ResourceOf(params) != nil {
+		names.add(server.SchemaOf(params), "params")
+	}
+	return names
+}
+
+// add adds a field that has some names, and the fields in it.
+func (f fieldNames) add(schema *generate.Schema, names ...string) {
+	for schema.Type == "array" || generate.IsMap(schema) {
+		schema = generate.SchemaAt(schema, generate.Path{Any})
+	}
+	f.all.Insert(names...)
+	if schema.Type == "" {
+		f.untyped.Insert(names...)
+	}
+	if schema.XPreserveUnknownFields != nil && *schema.XPreserveUnknownFields {
+		f.open.Insert(names...)
+	}
+	for name, field := range schema.Properties {
+		f.add(&field, name)
+	}
+}
+
+// isUnchecked reports whether objects can have a field that an expression reads, although the type check lacks it.
+func (f fieldNames) isUnchecked(name, expression string) bool {
+	selections := regexp.MustCompile(`(\w+)\.\??`+regexp.QuoteMeta(name)+`\b`).FindAllStringSubmatch(expression, -1)
+	return f.untyped.Has(name) || slices.ContainsFunc(selections, func(match []string) bool { return f.open.Has(match[1]) })
 }
 
 // errorsFor returns the paragraphs of a warning that are about some kinds. API servers also check kinds that a
@@ -105,10 +150,11 @@ func errorsFor(kinds []*check.Resource, warning string) string {
 	return strings.Join(paragraphs, "\n")
 }
 
-func typeWarnings(ctx context.Context, env *check.Env,
-	m *format.Manifest) []admissionregistrationv1.ExpressionWarning {
+func typeWarnings(
+	ctx context.Context, server *undertest.Policies, m *format.Manifest,
+) []admissionregistrationv1.ExpressionWarning {
 	var policy admissionregistrationv1.ValidatingAdmissionPolicy
-	stored, err := env.Read(ctx, m.Object)
+	stored, err := server.Read(ctx, m.Object)
 	if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(stored, &policy) != nil ||
 		policy.Status.TypeChecking == nil {
 		return nil
@@ -116,22 +162,12 @@ func typeWarnings(ctx context.Context, env *check.Env,
 	return policy.Status.TypeChecking.ExpressionWarnings
 }
 
-// Matched returns the resources that the rules of a policy name, not only by a subresource.
-func Matched(env *check.Env, policy *format.Manifest) []*check.Resource {
-	match := &manifests.Webhook{MutatingWebhook: matchOf(SpecOf(policy).MatchConstraints,
-		admissionregistrationv1.MatchResources{})}
-	match.MatchPolicy = new(admissionregistrationv1.Exact)
-	return slices.DeleteFunc(env.Resources(), func(r *check.Resource) bool {
-		return !match.MatchesResource(r.GroupVersionResource)
-	})
-}
-
 // checkResources reports the resources in the rules of a policy or a binding that match nothing.
 func checkResources(p *check.Pass, m *format.Manifest) {
 	if !m.IsAdmissionConfiguration() {
 		return
 	}
-	spec, served := SpecOf(m), p.Resources()
+	spec, served := SpecOf(m), p.UnderTest.(*undertest.Policies).Resources()
 	for _, list := range []struct {
 		path  string
 		rules []admissionregistrationv1.NamedRuleWithOperations

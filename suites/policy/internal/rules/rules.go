@@ -1,9 +1,8 @@
 // Package rules reads the manifests of admission policies and of definitions of custom resources: their
-// expressions, the words in these, and what they match. It evaluates nothing.
+// expressions, and what they match. It evaluates nothing.
 package rules
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -15,10 +14,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 )
 
 // Spec has the fields of policies and of bindings, both validating and mutating, that say what they apply to.
@@ -79,20 +78,6 @@ func Needs(policy *format.Manifest, d *apiextensionsv1.CustomResourceDefinition)
 		slices.ContainsFunc(spec.MatchConstraints.ResourceRules, names)
 }
 
-// Validation is the expression of a validation, or a validation rule.
-type Validation struct{ Path, Text string }
-
-// Validations returns the validations of a policy or a definition.
-func Validations(m *format.Manifest) []Validation {
-	var all []Validation
-	for _, e := range expressionsIn(m) {
-		if (check.Expression{Kind: m.Kind().Kind, Path: e.path}).IsValidation() {
-			all = append(all, Validation{e.path, e.text})
-		}
-	}
-	return all
-}
-
 // Owner returns the manifest that has an expression, or nil.
 func Owner(manifests []*format.Manifest, x check.Expression) *format.Manifest {
 	for _, m := range manifests {
@@ -103,25 +88,10 @@ func Owner(manifests []*format.Manifest, x check.Expression) *format.Manifest {
 	return nil
 }
 
-// Message returns the message of the validation with an expression, or "" if it is computed or absent.
-func Message(m *format.Manifest, expression string) string {
-	steps, _ := tree.ParsePath(expression) // expressionsIn has written it
-	var path generate.Path
-	for _, step := range steps[:len(steps)-1] {
-		path = append(path, fmt.Sprint(step))
-	}
-	if path.Child("messageExpression").Get(generate.Object(m.Object)) != nil {
-		return ""
-	}
-	message, _ := path.Child("message").Get(generate.Object(m.Object)).(string)
-	return strings.TrimSpace(message)
-}
-
-// Describe returns what checks must know about the manifests. The rules of the policies and the
-// definitions in tested are under test. Any of the objects may be a param.
-func Describe(manifests, tested []*format.Manifest, objects []generate.Object) *check.Policies {
-	words := WordsOf(tested)
-	p := &check.Policies{Hints: words.Hints(objects), KnowsOperation: words.Uses("oldObject", "oldSelf", "request")}
+// Describe returns the policies and the definitions in tested as something that checks can test. The
+// manifests have their bindings, and further definitions.
+func Describe(manifests, tested []*format.Manifest) *undertest.Policies {
+	p := &undertest.Policies{}
 	for _, m := range manifests {
 		if m.IsDefinition() {
 			p.Definitions = append(p.Definitions, DefinitionOf(m))
@@ -130,20 +100,27 @@ func Describe(manifests, tested []*format.Manifest, objects []generate.Object) *
 		}
 	}
 	for _, m := range tested {
-		if m.IsDefinition() {
-			p.Matches = append(p.Matches, matchOfDefinition(DefinitionOf(m)))
-		}
-		for _, binding := range slices.Backward(manifests) { // samples get the labels for the last match
-			if Binds(binding, m) {
-				p.Matches = append(p.Matches, matchOf(SpecOf(m).MatchConstraints, SpecOf(binding).MatchResources))
-			}
-		}
+		p.Selected = append(p.Selected, Selections(m, manifests)...)
+		p.KnowsOperation = p.KnowsOperation || slices.ContainsFunc(Expressions(m), Expression.KnowsOperation)
 	}
 	return p
 }
 
-// matchOf returns the rules of a policy, and the selectors of both the policy and its binding.
-func matchOf(policy, binding admissionregistrationv1.MatchResources) admissionregistrationv1.MutatingWebhook {
+// Selections returns what a definition selects, or a policy with each of its bindings among the manifests.
+func Selections(m *format.Manifest, manifests []*format.Manifest) (all []undertest.Selection) {
+	if m.IsDefinition() {
+		return []undertest.Selection{selectionOfDefinition(DefinitionOf(m))}
+	}
+	for _, binding := range slices.Backward(manifests) { // samples get the labels for the last selection
+		if Binds(binding, m) {
+			all = append(all, selectionOf(SpecOf(m).MatchConstraints, SpecOf(binding).MatchResources))
+		}
+	}
+	return all
+}
+
+// selectionOf returns the rules of a policy, and the selectors of both the policy and its binding.
+func selectionOf(policy, binding admissionregistrationv1.MatchResources) undertest.Selection {
 	both := func(selectors ...*metav1.LabelSelector) *metav1.LabelSelector {
 		merged := &metav1.LabelSelector{}
 		for _, s := range slices.DeleteFunc(selectors, func(s *metav1.LabelSelector) bool { return s == nil }) {
@@ -154,67 +131,33 @@ func matchOf(policy, binding admissionregistrationv1.MatchResources) admissionre
 		}
 		return merged
 	}
-	match := admissionregistrationv1.MutatingWebhook{
-		MatchPolicy:       new(admissionregistrationv1.Equivalent),
+	selection := undertest.Selection{
 		NamespaceSelector: both(policy.NamespaceSelector, binding.NamespaceSelector),
 		ObjectSelector:    both(policy.ObjectSelector, binding.ObjectSelector),
 	}
 	for _, rule := range policy.ResourceRules {
-		match.Rules = append(match.Rules, rule.RuleWithOperations)
+		selection.Rules = append(selection.Rules, rule.RuleWithOperations)
 	}
-	return match
+	return selection
 }
 
-func matchOfDefinition(d *apiextensionsv1.CustomResourceDefinition) admissionregistrationv1.MutatingWebhook {
-	return admissionregistrationv1.MutatingWebhook{Rules: []admissionregistrationv1.RuleWithOperations{{
+func selectionOfDefinition(d *apiextensionsv1.CustomResourceDefinition) undertest.Selection {
+	return undertest.Selection{Rules: []admissionregistrationv1.RuleWithOperations{{
 		Operations: []admissionregistrationv1.OperationType{"CREATE", "UPDATE"},
 		Rule: admissionregistrationv1.Rule{
-			APIGroups: []string{d.Spec.Group}, APIVersions: []string{"*"}, Resources: []string{d.Spec.Names.Plural},
+			APIGroups: []string{d.Spec.Group}, APIVersions: []string{"*"},
+			Resources: []string{d.Spec.Names.Plural, d.Spec.Names.Plural + "/status"},
 		},
 	}}}
 }
 
-// expression is an expression in a manifest.
-type expression struct {
-	path, text string
-	isBoolean  bool
-	field      generate.Path // of a custom resource, which a validation rule is for
-}
-
-// policyFields are the lists of a policy and the fields of their items that have expressions, in the
-// order of evaluation.
-var policyFields = []struct {
-	list        string
-	expressions []string
-}{
-	{"variables", []string{"expression"}},
-	{"matchConditions", []string{"expression"}},
-	{"validations", []string{"expression", "messageExpression"}},
-	{"auditAnnotations", []string{"valueExpression"}},
-	{"mutations", []string{"applyConfiguration.expression", "jsonPatch.expression"}},
-}
-
-// expressionsIn returns the expressions of a policy or a definition.
-func expressionsIn(m *format.Manifest) []expression {
-	var found []expression
+// Matched returns the resources that a definition serves, or that the rules of a policy name in their version,
+// not only by a subresource.
+func Matched(server *undertest.Policies, m *format.Manifest) []*check.Resource {
+	selection := selectionOf(SpecOf(m).MatchConstraints, admissionregistrationv1.MatchResources{})
 	if m.IsDefinition() {
-		for _, rule := range rulesOf(m, false).rules {
-			found = append(found, expression{path: rule.Path, text: rule.Expression, field: rule.field})
-		}
-		return found
+		selection = selectionOfDefinition(DefinitionOf(m))
 	}
-	for _, fields := range policyFields {
-		items, _ := generate.Path{"spec", fields.list}.Get(generate.Object(m.Object)).([]any)
-		for i, item := range items {
-			for _, name := range fields.expressions {
-				if text, _ := generate.Path(strings.Split(name, ".")).Get(item).(string); text != "" {
-					found = append(found, expression{
-						path: fmt.Sprintf("spec.%s[%d].%s", fields.list, i, name), text: strings.TrimSpace(text),
-						isBoolean: name == "expression" && fields.list != "variables",
-					})
-				}
-			}
-		}
-	}
-	return found
+	selection.IsExact = true
+	return slices.DeleteFunc(server.Resources(), func(r *check.Resource) bool { return !selection.Matches(r, "") })
 }

@@ -1,16 +1,20 @@
-// Package samples turns the cases of tables into samples for checks.
+// Package samples finds the objects from which searches and checks start: those in the cases of tables, and
+// those in the directory samples of a project.
 package samples
 
 import (
 	"encoding/json"
 	"fmt"
+	"path/filepath"
 	"reflect"
 	"slices"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
 )
@@ -38,14 +42,14 @@ func Sets(all []*tables.Table) []*Set {
 			}
 		}
 		for _, c := range table.Cases {
-			s := setOf(table, c, check.Namespace)
+			s := setOf(table, c, undertest.Namespace)
 			if s == nil {
 				continue
 			}
 			key, _ := json.Marshal([]any{s.Context, s.Objects, bindings}) // no error for decoded JSON
 			set := byContent[string(key)]
 			if set == nil { // each set has its own namespace, because the labels differ
-				set = setOf(table, c, fmt.Sprintf("%s-%d", check.Namespace, len(sampleSets)+1))
+				set = setOf(table, c, fmt.Sprintf("%s-%d", undertest.Namespace, len(sampleSets)+1))
 				sampleSets, byContent[string(key)] = append(sampleSets, set), set
 				continue
 			}
@@ -97,13 +101,13 @@ func setOf(table *tables.Table, c *format.LoadedCase, namespace string) *Set {
 		}
 		for _, object := range []format.Object{step.Create, step.Update} {
 			if object != nil && step.Subresource == "" {
-				s.add(object, step, step.Expect.Fails(), shared)
+				s.add(object, step, shared)
 			}
 		}
 		for _, object := range setup {
 			if slices.ContainsFunc([]format.Object{step.Update, step.Patch, step.Delete}, isSameAs(object)) {
 				changed = append(changed, object)
-				s.add(object, step, false, shared)
+				s.add(object, step, shared)
 			}
 		}
 	}
@@ -120,7 +124,7 @@ func setOf(table *tables.Table, c *format.LoadedCase, namespace string) *Set {
 }
 
 // add adds an object of a step. It gets another name if the setup of the table has it, so that a row can create it.
-func (s *Set) add(object format.Object, step format.Step, isDenied bool, shared []format.Object) {
+func (s *Set) add(object format.Object, step format.Step, shared []format.Object) {
 	u := object.Unstructured().DeepCopy()
 	u.SetResourceVersion("")
 	if step.Namespace != nil {
@@ -129,12 +133,9 @@ func (s *Set) add(object format.Object, step format.Step, isDenied bool, shared 
 	if slices.ContainsFunc(shared, isSameAs(object)) {
 		u.SetName(u.GetName() + "-copy")
 	}
-	sample := &check.Sample{Object: u.Object, Source: check.Admitted}
-	if isDenied {
-		sample.Source = check.Denied
-	}
-	if step.User != nil {
-		sample.User = &check.User{Name: step.User.Name, Groups: step.User.Groups}
+	sample := &check.Sample{Object: u.Object, Source: check.Similar}
+	if user := step.User; user != nil {
+		sample.User = &check.User{Name: user.Name, UID: user.UID, Groups: user.Groups, Extra: user.Extra}
 	}
 	s.Samples = append(s.Samples, sample)
 }
@@ -144,4 +145,24 @@ func isSameAs(a format.Object) func(format.Object) bool {
 		x, y := a.Unstructured(), b.Unstructured()
 		return b != nil && x.GetKind() == y.GetKind() && x.GetName() == y.GetName()
 	}
+}
+
+// Dir returns the directory samples beside a directory or beside its parent, as config/samples is beside
+// config/crd. It returns "" if there is none.
+func Dir(sandbox *manifest.Sandbox, dir string) string {
+	for _, up := range []string{"..", "../.."} {
+		path := filepath.Join(dir, up, "samples")
+		if info, err := sandbox.Stat(path); err == nil && info.IsDir() {
+			return path
+		}
+	}
+	return ""
+}
+
+// Of returns a sample for each manifest.
+func Of(manifests []*format.Manifest) (all []*check.Sample) {
+	for _, m := range manifests {
+		all = append(all, &check.Sample{Object: m.Object, Position: m.Position, Source: check.Similar})
+	}
+	return all
 }

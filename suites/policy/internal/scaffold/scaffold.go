@@ -1,78 +1,158 @@
 // Package scaffold writes the first table for a policy or a definition. It asks an API server about each
-// case that it writes, so the table passes. Start reading at [Table].
+// case that it writes, so the table passes. Start reading at [New].
 package scaffold
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/search"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 type object = generate.Object
 
-// ErrNoCase means that a table would be empty.
-var ErrNoCase = errors.New("found no case")
+// Table is the first table for a policy or a definition.
+type Table struct {
+	// Text is empty if there is no case.
+	Text string
+	// Rejected says why samples are rejected, and Unanswered why kinds have no allowed case.
+	Rejected, Unanswered []string
+}
 
-// Table returns a table for a policy or a definition, to be written into the directory of its manifest. It
-// takes bindings, params, definitions and sample objects from all.
-func Table(ctx context.Context, tested *format.Manifest, all []*format.Manifest, schemas *check.Schemas) (
-	_ string, err error) {
-	all = byDistance(tested, all)
+// Options say where a table is, and what it can use.
+type Options struct {
+	// Dir is the directory of the table.
+	Dir string
+	// Manifests have the bindings, the params, the definitions and the samples.
+	Manifests []*format.Manifest
+	// Limit is the largest number of requests for each expression.
+	Limit   int
+	Schemas *undertest.Schemas
+}
+
+// New returns a table for a policy or a definition.
+func New(ctx context.Context, tested *format.Manifest, o Options) (_ *Table, err error) {
+	all := byDistance(tested, o.Manifests)
 	needed := neededBy(tested, all)
 	manifests := tables.Complete(needed)
-	s := &server.Server{Options: target.Options{Name: target.FakeAPI}, Schemas: schemas}
+	s := &server.Server{Options: target.Options{Name: target.FakeAPI}, Schemas: o.Schemas}
 	defer func() { err = errors.Join(err, s.Stop()) }()
-	env, err := s.Start(ctx, manifests, []*format.Manifest{tested})
+	policies, err := s.Start(ctx, manifests, []*format.Manifest{tested})
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	w := &writer{ctx: ctx, env: env, tested: tested, all: all, denied: map[string]*check.Result{},
-		versions: rules.NewCoverage([]*format.Manifest{tested})}
-	if err := w.prepare(manifests); err != nil {
-		return "", err
+	w := &writer{
+		ctx: ctx, server: policies, tested: tested, limit: o.Limit, names: sets.New[string](), table: &Table{},
 	}
-	cases := w.cases()
-	if w.err != nil {
-		return "", w.err
+	written := w.samplesIn(all, needed)
+	seeds := samples.Of(written)
+	namespace, err := w.prepare(manifests, seeds)
+	if err != nil {
+		return nil, err
 	}
+	for i, sample := range seeds {
+		reference := ""
+		if hasOnlySamples(written[i].Position.File, all) && w.isAsWritten(sample, written[i]) {
+			reference = referenceTo(o.Dir, written[i], all)
+		}
+		w.addSample(sample, reference)
+	}
+	found := search.Run(ctx, tested, search.Options{
+		Server: policies, Manifests: manifests, Namespace: namespace, Samples: seeds, Limit: o.Limit,
+	})
+	if len(found.Resources) == 0 {
+		w.table.Unanswered = append(w.table.Unanswered, "the rules name only subresources, or custom resources "+
+			"without a definition: add their CustomResourceDefinitions to the directory")
+	}
+	w.addAllowed(found)
+	w.addViolations(found)
+	if len(w.names) > 0 {
+		w.table.Text = w.header(o.Dir, needed, all) + "cases:\n" + w.text.String()
+	}
+	return w.table, cmp.Or(context.Cause(ctx), policies.Err())
+}
+
+// header returns the fields of a table before its cases.
+func (w *writer) header(dir string, needed, all []*format.Manifest) string {
 	title := "The policy "
-	if tested.IsDefinition() {
+	if w.tested.IsDefinition() {
 		title = "The definition "
 	}
-	fields := []rows.Field{{Name: "title", Value: title + tested.Name()},
-		{Name: "manifests", Value: references(needed, all)}}
-	if tested.IsPolicy() && !slices.ContainsFunc(needed, rules.IsBinding) {
+	fields := []rows.Field{{Name: "title", Value: title + w.tested.Name()},
+		{Name: "manifests", Value: references(dir, needed, all)}}
+	if w.tested.IsPolicy() && !slices.ContainsFunc(needed, rules.IsBinding) {
 		fields = append(fields, rows.Field{Name: "bind", Value: true})
 	}
-	return w.shared.Format(append(fields, w.shared.Fields()...)...) + "cases:\n" + cases, nil
+	return w.shared.Format(append(fields, w.shared.Fields()...)...)
+}
+
+// samplesIn returns the objects among the manifests whose creation the tested one matches.
+func (w *writer) samplesIn(all, needed []*format.Manifest) []*format.Manifest {
+	return slices.DeleteFunc(slices.Clone(all), func(m *format.Manifest) bool {
+		r := w.server.ResourceOf(m.Object)
+		return r == nil || !w.server.Matches(r, "", "CREATE") || !isSample(m, needed)
+	})
+}
+
+// isSample reports whether a case can create a manifest without affecting other cases.
+func isSample(m *format.Manifest, needed []*format.Manifest) bool {
+	return !m.IsDefinition() && !m.IsAdmissionConfiguration() && m.Kind().Kind != "Namespace" &&
+		!slices.Contains(needed, m)
+}
+
+// hasOnlySamples reports whether a case can name a file. That makes all of its objects samples.
+func hasOnlySamples(file string, all []*format.Manifest) bool {
+	needed := tables.Needed(all)
+	return !slices.ContainsFunc(all, func(m *format.Manifest) bool {
+		return m.Position.File == file && !isSample(m, needed)
+	})
+}
+
+// referenceTo returns the text with which a table in a directory names an object, or "" if that is ambiguous.
+func referenceTo(dir string, m *format.Manifest, all []*format.Manifest) string {
+	others := slices.DeleteFunc(slices.Clone(all), func(other *format.Manifest) bool {
+		return other == m || other.Position.File != m.Position.File
+	})
+	switch {
+	case len(others) == 0:
+		return relative(dir, m)
+	case m.Name() == "", slices.ContainsFunc(others, func(other *format.Manifest) bool { return other.Name() == m.Name() }):
+		return ""
+	}
+	return relative(dir, m) + "#" + m.Name()
 }
 
 // byDistance returns the manifests, those in the nearest directories first.
 func byDistance(tested *format.Manifest, all []*format.Manifest) []*format.Manifest {
+	dir := filepath.Dir(tested.Position.File)
 	return slices.SortedStableFunc(slices.Values(all), func(a, b *format.Manifest) int {
-		return cmp.Compare(strings.Count(relative(tested, a), "../"), strings.Count(relative(tested, b), "../"))
+		return cmp.Compare(strings.Count(relative(dir, a), "../"), strings.Count(relative(dir, b), "../"))
 	})
 }
 
-// relative returns the path of the file of a manifest in the table for a policy or definition.
-func relative(tested, m *format.Manifest) string {
-	path, err := filepath.Rel(filepath.Dir(tested.Position.File), m.Position.File)
-	if err != nil {
+// relative returns the path of the file of a manifest in a table in a directory.
+func relative(dir string, m *format.Manifest) string {
+	from, fromErr := filepath.Abs(dir)
+	to, toErr := filepath.Abs(m.Position.File)
+	path, err := filepath.Rel(from, to)
+	if cmp.Or(fromErr, toErr, err) != nil {
 		path = m.Position.File
 	}
 	return filepath.ToSlash(path)
@@ -107,11 +187,11 @@ func neededBy(tested *format.Manifest, all []*format.Manifest) []*format.Manifes
 	return needed
 }
 
-// references returns the entries of the field manifests. The first one of needed is the tested manifest.
-func references(needed, all []*format.Manifest) []string {
+// references returns the entries of the field manifests.
+func references(dir string, needed, all []*format.Manifest) []string {
 	var entries []string
 	for _, m := range needed {
-		entry := relative(needed[0], m)
+		entry := relative(dir, m)
 		if slices.ContainsFunc(all, func(other *format.Manifest) bool {
 			return other.Position.File == m.Position.File && !slices.Contains(needed, other)
 		}) {
@@ -124,60 +204,60 @@ func references(needed, all []*format.Manifest) []string {
 	return entries
 }
 
-// prepare creates the namespace of the cases, and the params that the manifests lack.
-func (w *writer) prepare(manifests []*format.Manifest) error {
-	words := rules.WordsOf([]*format.Manifest{w.tested})
-	namespace := w.env.NewNamespace(check.Namespace)
-	path := generate.Path{"metadata", "labels", corev1.LabelMetadataName}
-	w.namespace, _ = path.Get(namespace).(string)
-	namespace = generate.Without(namespace, path...)
-	for _, field := range []string{"labels", "annotations"} {
-		for _, read := range words.Reads("namespaceObject", "metadata", field) {
-			if path := (generate.Path{"metadata", field, read.Path[0]}); path.Get(namespace) == nil {
-				namespace = generate.With(namespace, fmt.Sprint(cmp.Or[any](read.Value, "1")), path...)
-			}
-		}
-	}
+// prepare creates the namespace of the cases, and the params that the manifests lack. It returns the namespace
+// for generated objects, which is another one if a selector asks for a name.
+func (w *writer) prepare(manifests []*format.Manifest, seeds []*check.Sample) (object, error) {
+	namespace := w.server.NewNamespace(undertest.Namespace)
+	nameLabel := generate.Path{"metadata", "labels", corev1.LabelMetadataName}
+	name, hasName := nameLabel.Get(namespace).(string)
+	namespace = generate.Without(namespace, nameLabel...)
+	w.local.Namespace = object{"metadata": object{"name": undertest.Namespace}}
 	w.shared.Namespace = namespace
+	if hasName {
+		namespace, w.shared.Namespace = generate.With(namespace, name, "metadata", "name"), w.local.Namespace
+	}
+	if hasName && !generate.IsZero(nameLabel[:2].Get(namespace)) { // tables add plain namespaces themselves
+		w.shared.Setup = append(w.shared.Setup, namespace)
+	}
 	objects := server.Objects(manifests)
+	if err := w.server.Use(w.ctx, []object{namespace}, objects, seeds); err != nil {
+		return nil, err
+	}
+	var added []object
 	for _, binding := range manifests {
 		isSelected := func(o object) bool { return rules.Selects(binding, o) }
-		if rules.Binds(binding, w.tested) && !slices.ContainsFunc(objects, isSelected) {
-			if param := w.newParam(words, binding); param != nil {
-				objects, w.shared.Setup = append(objects, param), append(w.shared.Setup, param)
-			}
+		if !rules.Binds(binding, w.tested) || slices.ContainsFunc(slices.Concat(objects, added), isSelected) {
+			continue
+		}
+		if empty := w.emptyParams(binding, namespace); empty != nil {
+			o := search.Options{Server: w.server, Manifests: manifests, Namespace: namespace, Limit: w.limit}
+			added = append(added, search.Params(w.ctx, w.tested, empty, o))
 		}
 	}
-	hints := words.Hints(objects)
-	if words.Uses("namespaceObject") {
-		hints.Values = append(hints.Values, check.Namespace)
-	}
-	w.env.Vary = hints.Variations
-	return w.env.Use(w.ctx, []object{namespace}, objects, nil)
+	w.shared.Setup = append(w.shared.Setup, added...)
+	return namespace, w.server.Use(w.ctx, []object{namespace}, added, nil)
 }
 
-// newParam returns a param for a binding, with the fields that the policy reads, or nil if it needs none.
-func (w *writer) newParam(words *rules.Words, binding *format.Manifest) object {
+// isAsWritten reports whether a case that names a manifest creates the same object as its sample.
+func (w *writer) isAsWritten(sample *check.Sample, m *format.Manifest) bool {
+	namespace := format.Object(sample.Object).Unstructured().GetNamespace()
+	return slices.Contains([]string{"", undertest.Namespace, m.Object.Unstructured().GetNamespace()}, namespace)
+}
+
+// emptyParams returns the smallest params for a binding, or nil if it needs none. namespace is that of the requests.
+func (w *writer) emptyParams(binding *format.Manifest, namespace object) object {
 	kind, ref := rules.SpecOf(w.tested).ParamKind, rules.SpecOf(binding).ParamRef
-	param := object{"apiVersion": kind.APIVersion, "kind": kind.Kind}
-	if ref == nil || w.env.ResourceOf(param) == nil {
+	resource := w.server.ResourceOf(object{"apiVersion": kind.APIVersion, "kind": kind.Kind})
+	if ref == nil || resource == nil {
 		return nil
 	}
-	schema := w.env.SchemaOf(param)
-	param = generate.MinimalObject(kind.APIVersion, kind.Kind, schema)
-	for _, read := range words.Reads("params") {
-		if read.Path.Get(param) == nil && read.Path[0] != "metadata" {
-			value := generate.Example(read.Path[len(read.Path)-1], generate.SchemaAt(schema, read.Path))
-			param = generate.With(param, cmp.Or(read.Value, value), read.Path...)
-		}
-	}
 	metadata := object{"name": cmp.Or(ref.Name, "params")}
-	if ref.Namespace != "" {
-		metadata["namespace"] = ref.Namespace
+	if resource.IsNamespaced {
+		metadata["namespace"] = cmp.Or(ref.Namespace, format.Object(namespace).Unstructured().GetName())
 	}
-	if labels := check.RequiredLabels(ref.Selector); len(labels) > 0 {
+	if labels := undertest.RequiredLabels(ref.Selector); len(labels) > 0 {
 		metadata["labels"] = labels
 	}
-	param["metadata"] = metadata
-	return param
+	empty := generate.MinimalObject(kind.APIVersion, kind.Kind, w.server.SchemaOf(resource.Empty()))
+	return generate.With(empty, metadata, "metadata")
 }

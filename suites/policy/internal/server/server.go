@@ -20,6 +20,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -30,7 +31,7 @@ import (
 type Server struct {
 	Options  target.Options
 	Webhooks *webhookserver.Pool // nil if no case needs webhook servers
-	Schemas  *check.Schemas      // may be nil
+	Schemas  *undertest.Schemas  // may be nil
 
 	// Target and Runner are set by Install.
 	Target target.Target
@@ -140,13 +141,18 @@ func (s *Server) Run(ctx context.Context, c *format.LoadedCase) (reports.Case, e
 	return result, nil
 }
 
-// Start installs manifests and returns an Env for those in tested. The errors are those of Install.
-func (s *Server) Start(ctx context.Context, manifests, tested []*format.Manifest) (*check.Env, error) {
+// Start installs manifests and returns those in tested for checks. The errors are those of Install.
+func (s *Server) Start(ctx context.Context, manifests, tested []*format.Manifest) (*undertest.Policies, error) {
 	if err := s.Install(ctx, manifests); err != nil {
 		return nil, err
 	}
-	env := &check.Env{Schemas: s.Schemas}
-	return env, env.StartPolicies(ctx, s.Target, rules.Describe(manifests, tested, Objects(manifests)))
+	return s.Connect(ctx, manifests, tested)
+}
+
+// Connect is like Start for a server that has the policies and the definitions.
+func (s *Server) Connect(ctx context.Context, manifests, tested []*format.Manifest) (*undertest.Policies, error) {
+	policies := rules.Describe(manifests, tested)
+	return policies, policies.Start(ctx, s.Target, s.Schemas)
 }
 
 // AddPolicies creates the policies among the manifests that Start has left out. Their params must exist.

@@ -1,4 +1,4 @@
-package check
+package undertest
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
@@ -33,9 +34,9 @@ type forwarder struct {
 	mu      sync.Mutex
 	clients map[*manifests.Webhook]*deploy.Client
 	hider   secrets.Hider
-	isOff   bool    // all requests are allowed without a call
-	result  *Result // of the current step, or nil
-	user    User    // of the current step
+	isOff   bool          // all requests are allowed without a call
+	result  *check.Result // of the current step, or nil
+	user    check.User    // of the current step
 }
 
 func newForwarder(authority *certs.Authority, hider secrets.Hider) (f *forwarder, err error) {
@@ -47,7 +48,7 @@ func newForwarder(authority *certs.Authority, hider secrets.Hider) (f *forwarder
 // handle serves reviews at a new URL, which other users of this machine cannot guess. The function
 // gets the review, and the result of the step if the review belongs to it.
 func (f *forwarder) handle(
-	serve func(w http.ResponseWriter, r *http.Request, body []byte, review *admissionv1.AdmissionReview, step *Result),
+	serve func(http.ResponseWriter, *http.Request, []byte, *admissionv1.AdmissionReview, *check.Result),
 ) admissionregistrationv1.WebhookClientConfig {
 	path := "/" + strings.ToLower(rand.Text())
 	f.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
@@ -72,7 +73,7 @@ func (f *forwarder) handle(
 }
 
 // record adds the calls for the requests of a user to a result, until stop is called.
-func (f *forwarder) record(r *Result, user User) (stop func()) {
+func (f *forwarder) record(r *check.Result, user check.User) (stop func()) {
 	f.locked(func() { f.result, f.user = r, user })
 	return func() { f.locked(func() { f.result = nil }) }
 }
@@ -84,7 +85,7 @@ func (f *forwarder) locked(do func()) {
 }
 
 // update changes the result of a step, unless the step has ended.
-func (f *forwarder) update(step *Result, change func()) {
+func (f *forwarder) update(step *check.Result, change func()) {
 	f.locked(func() {
 		if step != nil && step == f.result {
 			change()
@@ -95,9 +96,9 @@ func (f *forwarder) update(step *Result, change func()) {
 // forward returns where API servers reach a webhook under test.
 func (f *forwarder) forward(h *manifests.Webhook) admissionregistrationv1.WebhookClientConfig {
 	return f.handle(func(w http.ResponseWriter, r *http.Request, body []byte, review *admissionv1.AdmissionReview,
-		step *Result,
+		step *check.Result,
 	) {
-		isOff := step != nil && step.Without.has(h, review.Request)
+		isOff := step != nil && isAmong(step.Without, h, review.Request)
 		f.locked(func() { isOff = isOff || f.isOff && !h.IsConversion })
 		switch {
 		case isOff && h.IsConversion:
@@ -130,9 +131,9 @@ func answerLimit(h *manifests.Webhook) time.Duration {
 }
 
 // call sends a body to a webhook under test.
-func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, method, path string, body []byte) *Call {
-	c := &Call{Webhook: h, Review: body, Answer: f.client(h).Do(ctx, method, path, body, answerLimit(h))}
-	f.locked(func() { c.hider = f.hider })
+func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, method, path string, body []byte) *check.Call {
+	c := &check.Call{Webhook: h, Review: body, Answer: f.client(h).Do(ctx, method, path, body, answerLimit(h))}
+	f.locked(func() { c.Hider = f.hider })
 	var answer admissionv1.AdmissionReview
 	if utiljson.Unmarshal(c.Body, &answer) == nil && answer.Response != nil { // case-sensitive, as API servers
 		c.Response = *answer.Response
@@ -165,7 +166,7 @@ func (f *forwarder) disconnect() {
 // object, and makes the changes of the step once.
 func (f *forwarder) peer(isLast bool) admissionregistrationv1.WebhookClientConfig {
 	return f.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
-		step *Result,
+		step *check.Result,
 	) {
 		var patch []Object
 		f.update(step, func() {
@@ -182,7 +183,7 @@ func (f *forwarder) peer(isLast bool) admissionregistrationv1.WebhookClientConfi
 				}
 			}
 			*seen = generate.Without(object, "metadata", "managedFields")
-			if step.Verb == Create {
+			if step.Verb == check.Create {
 				*seen = asInCluster(*seen)
 			}
 		})
@@ -215,4 +216,11 @@ func relabel(w http.ResponseWriter, body []byte) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(review)
+}
+
+// isAmong reports whether a selection has a webhook that gets a request.
+func isAmong(s check.Webhooks, h *manifests.Webhook, request *admissionv1.AdmissionRequest) bool {
+	isConverted := h.IsConversion || request.RequestKind != nil && *request.RequestKind != request.Kind
+	return s == check.AllWebhooks || s == check.MutatingWebhooks && h.Mutating ||
+		s == check.OtherVersions && isConverted
 }

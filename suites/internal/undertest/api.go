@@ -1,4 +1,4 @@
-package check
+package undertest
 
 import (
 	"cmp"
@@ -22,51 +22,25 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
 // setupUser returns the user that prepares the API server for steps. No webhook is called for it.
-func setupUser() User { return User{"gatehouse-setup", []string{"system:masters"}} }
-
-// served lets Resource embed client.Resource without hiding its field Resource.
-type served = client.Resource
-
-// Resource is a resource that the API server serves.
-type Resource struct {
-	served
-	// Definition is nil for a built-in resource.
-	Definition *apiextensionsv1.CustomResourceDefinition
+func setupUser() check.User {
+	return check.User{Name: "gatehouse-setup", Groups: []string{"system:masters"}}
 }
 
-// Versions returns the other served versions of a custom resource.
-func (r *Resource) Versions() []string {
-	var others []string
-	if r.Definition != nil {
-		for _, version := range generate.ServedVersions(r.Definition) {
-			others = append(others, version.Name)
-		}
-	}
-	return slices.DeleteFunc(others, func(name string) bool { return name == r.Version })
+// collectionPath returns the URL path of the objects in the namespace of an object.
+func collectionPath(r *check.Resource, object Object) string {
+	return r.Path(namespaceOf(object), "", "")
 }
 
-// DefinedVersion returns the definition of the version of a custom resource, or the zero value.
-func (r *Resource) DefinedVersion() apiextensionsv1.CustomResourceDefinitionVersion {
-	if r.Definition != nil {
-		for _, version := range r.Definition.Spec.Versions {
-			if version.Name == r.Version {
-				return version
-			}
-		}
-	}
-	return apiextensionsv1.CustomResourceDefinitionVersion{}
+// objectPath returns the URL path of an object.
+func objectPath(r *check.Resource, object Object) string {
+	return r.Path(namespaceOf(object), nameOf(object), "")
 }
-
-// collection returns the URL path of the objects in the namespace of an object.
-func (r Resource) collection(object Object) string { return r.Path(namespaceOf(object), "", "") }
-
-// path returns the URL path of an object.
-func (r Resource) path(object Object) string { return r.Path(namespaceOf(object), nameOf(object), "") }
 
 func namespaceOf(object Object) string {
 	namespace, _ := get(object, "metadata", "namespace").(string)
@@ -79,7 +53,7 @@ type Schemas struct{ byKind sync.Map }
 // api is a client of the API server.
 type api struct {
 	client    *client.Client
-	resources map[schema.GroupVersionKind]*Resource
+	resources map[schema.GroupVersionKind]*check.Resource
 	schemas   *Schemas
 }
 
@@ -94,9 +68,9 @@ func (a *api) discover(ctx context.Context, definitions []*apiextensionsv1.Custo
 	if err != nil {
 		return err
 	}
-	a.resources = map[schema.GroupVersionKind]*Resource{}
+	a.resources = map[schema.GroupVersionKind]*check.Resource{}
 	for _, listed := range all {
-		r := &Resource{served: listed}
+		r := &check.Resource{Served: listed}
 		for _, definition := range definitions {
 			if definition.Name == r.GroupResource().String() {
 				r.Definition = definition
@@ -108,7 +82,7 @@ func (a *api) discover(ctx context.Context, definitions []*apiextensionsv1.Custo
 }
 
 // ResourceOf returns the resource of an object, or nil if the API server does not serve its kind.
-func (a *api) ResourceOf(object Object) *Resource {
+func (a *api) ResourceOf(object Object) *check.Resource {
 	return a.resources[(&unstructured.Unstructured{Object: object}).GroupVersionKind()]
 }
 
@@ -142,7 +116,7 @@ type response struct {
 
 // send sends a request as a user. A body of a PATCH request is a merge patch, unless the URL has a
 // field manager.
-func (a *api) send(ctx context.Context, user User, method, path string, body any) response {
+func (a *api) send(ctx context.Context, user check.User, method, path string, body any) response {
 	var data []byte
 	if fields, isObject := body.(Object); body != nil && (!isObject || fields != nil) {
 		data, _ = json.Marshal(body) // no error for API types
@@ -155,7 +129,7 @@ func (a *api) send(ctx context.Context, user User, method, path string, body any
 	}
 	answer, err := a.client.Do(ctx, &client.Request{
 		Method: method, Path: path, ContentType: contentType, Body: data,
-		User: &format.User{Name: user.Name, Groups: user.Groups},
+		User: &format.User{Name: user.Name, UID: user.UID, Groups: user.Groups, Extra: user.Extra},
 	})
 	if err != nil {
 		return response{err: err}
@@ -182,11 +156,11 @@ func (a *api) create(ctx context.Context, object Object) response {
 		return response{code: http.StatusNotFound,
 			err: fmt.Errorf("it does not serve the kind %v of %v", object["kind"], object["apiVersion"])}
 	}
-	created := a.prepare(ctx, http.MethodPost, r.collection(object), object)
+	created := a.prepare(ctx, http.MethodPost, collectionPath(r, object), object)
 	if created.err != nil || !r.Has("status") || generate.IsZero(object["status"]) {
 		return created
 	}
-	return a.prepare(ctx, http.MethodPatch, r.path(created.object)+"/status", Object{"status": object["status"]})
+	return a.prepare(ctx, http.MethodPatch, objectPath(r, created.object)+"/status", Object{"status": object["status"]})
 }
 
 // install creates an object and its namespace, unless they exist.
@@ -218,7 +192,7 @@ func deleteNow() Object {
 
 // remove deletes an object in spite of its finalizers, and waits until it is gone.
 func (a *api) remove(ctx context.Context, object Object) error {
-	r := *a.ResourceOf(object)
+	r := new(*a.ResourceOf(object))
 	if r.Definition != nil { // the conversion webhook may be broken
 		for _, version := range r.Definition.Spec.Versions {
 			if version.Storage && version.Served {
@@ -229,24 +203,24 @@ func (a *api) remove(ctx context.Context, object Object) error {
 	var last response
 	var refusal error
 	isGone := func(ctx context.Context) (bool, error) {
-		last = a.prepare(ctx, http.MethodDelete, r.path(object), deleteNow())
+		last = a.prepare(ctx, http.MethodDelete, objectPath(r, object), deleteNow())
 		if last.code == 0 || last.code == http.StatusNotFound || last.object["kind"] == "Status" {
 			return true, nil
 		}
 		release := Object{"metadata": Object{"finalizers": nil}}
-		patched := a.prepare(ctx, http.MethodPatch, r.path(object), release)
+		patched := a.prepare(ctx, http.MethodPatch, objectPath(r, object), release)
 		if patched.status.Reason == metav1.StatusReasonInvalid { // the object may be valid only in its own version
-			patched = a.prepare(ctx, http.MethodPatch, a.ResourceOf(object).path(object), release)
+			patched = a.prepare(ctx, http.MethodPatch, objectPath(a.ResourceOf(object), object), release)
 		}
 		refusal = cmp.Or(refusal, last.err, patched.err)
 		if r.Has("finalize") {
-			a.prepare(ctx, http.MethodPut, r.path(object)+"/finalize", newNamespace(nameOf(object), nil))
+			a.prepare(ctx, http.MethodPut, objectPath(r, object)+"/finalize", newNamespace(nameOf(object), nil))
 		}
-		return a.prepare(ctx, http.MethodGet, r.path(object), nil).code == http.StatusNotFound, nil
+		return a.prepare(ctx, http.MethodGet, objectPath(r, object), nil).code == http.StatusNotFound, nil
 	}
 	err := wait.PollUntilContextTimeout(ctx, 10*time.Millisecond, 30*time.Second, true, isGone)
 	if err != nil || last.code == 0 {
-		return fmt.Errorf("remove %s: %w", r.path(object), cmp.Or(refusal, last.err, err))
+		return fmt.Errorf("remove %s: %w", objectPath(r, object), cmp.Or(refusal, last.err, err))
 	}
 	return nil
 }
@@ -271,6 +245,25 @@ func (a *api) decode(ctx context.Context, object Object) error {
 }
 
 func (a *api) tryCreate(ctx context.Context, object Object) response {
-	return a.prepare(ctx, http.MethodPost, a.ResourceOf(object).collection(object)+"?dryRun=All&fieldValidation=Strict",
+	return a.prepare(ctx, http.MethodPost, collectionPath(a.ResourceOf(object), object)+"?dryRun=All&fieldValidation=Strict",
 		generate.Without(object, "metadata", "resourceVersion"))
+}
+
+// Resources returns the resources that the API server serves, sorted by group, name and version.
+func (a *api) Resources() []*check.Resource {
+	var all []*check.Resource
+	for _, r := range a.resources {
+		all = append(all, r)
+	}
+	slices.SortFunc(all, func(a, b *check.Resource) int {
+		return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Resource, b.Resource),
+			cmp.Compare(a.Version, b.Version))
+	})
+	return all
+}
+
+// Read returns the stored form of an object.
+func (a *api) Read(ctx context.Context, object Object) (Object, error) {
+	answer := a.prepare(ctx, http.MethodGet, objectPath(a.ResourceOf(object), object), nil)
+	return answer.object, answer.err
 }

@@ -1,4 +1,4 @@
-package check
+package undertest
 
 import (
 	"cmp"
@@ -24,6 +24,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 )
 
@@ -35,39 +36,39 @@ type counts struct {
 	// resources has the calls of each webhook by resource, whose name may have a subresource.
 	resources map[*manifests.Webhook]map[schema.GroupResource]int
 	// samples has the requests for an unedited sample that have reached a webhook.
-	samples map[*Sample]int
+	samples map[*check.Sample]int
 }
 
 func newCounts() counts {
 	return counts{
 		calls: map[*manifests.Webhook]int{}, answers: map[*manifests.Webhook]int{},
-		resources: map[*manifests.Webhook]map[schema.GroupResource]int{}, samples: map[*Sample]int{},
+		resources: map[*manifests.Webhook]map[schema.GroupResource]int{}, samples: map[*check.Sample]int{},
 	}
 }
 
-// count counts the calls of a request for an input.
-func (e *Env) count(r *Result, in Input) {
+// Count counts the calls of a request for an input.
+func (w *Webhook) Count(r *check.Result, in check.Input) {
 	if len(r.Calls) > 0 && in.Sample != nil && !in.IsEdited() {
-		e.counts.samples[cmp.Or(in.Sample.workload, in.Sample)]++
+		w.counts.samples[cmp.Or(in.Sample.Workload, in.Sample)]++
 	}
 	for _, c := range r.Calls {
-		e.counts.calls[c.Webhook]++
+		w.counts.calls[c.Webhook]++
 		if c != r.Broken && c.Problem() == "" {
-			e.counts.answers[c.Webhook]++
+			w.counts.answers[c.Webhook]++
 		}
-		if e.counts.resources[c.Webhook] == nil {
-			e.counts.resources[c.Webhook] = map[schema.GroupResource]int{}
+		if w.counts.resources[c.Webhook] == nil {
+			w.counts.resources[c.Webhook] = map[schema.GroupResource]int{}
 		}
 		name := path.Join(c.Request.Resource.Resource, c.Request.SubResource)
-		e.counts.resources[c.Webhook][schema.GroupResource{Group: c.Request.Resource.Group, Resource: name}]++
+		w.counts.resources[c.Webhook][schema.GroupResource{Group: c.Request.Resource.Group, Resource: name}]++
 	}
 }
 
 // Reached reports whether a request of a check has reached a webhook.
-func (e *Env) Reached(h *manifests.Webhook) bool { return e.counts.calls[h] > 0 }
+func (w *Webhook) Reached(h *manifests.Webhook) bool { return w.counts.calls[h] > 0 }
 
 // HasAnswered reports whether a webhook has given a valid answer.
-func (e *Env) HasAnswered(h *manifests.Webhook) bool { return e.counts.answers[h] > 0 }
+func (w *Webhook) HasAnswered(h *manifests.Webhook) bool { return w.counts.answers[h] > 0 }
 
 // WebhookItem returns the item for a webhook.
 func WebhookItem(h *manifests.Webhook) reports.Item {
@@ -80,14 +81,9 @@ func WebhookItem(h *manifests.Webhook) reports.Item {
 	return reports.Item{Kind: reports.KindWebhook, Name: name, Position: h.Position}
 }
 
-// Item returns the item for a sample.
-func (s *Sample) Item() reports.Item {
-	return reports.Item{Kind: reports.KindSample, Name: s.String(), Position: s.Position}
-}
-
 // ListSamples puts the author's samples on a list, and checks those that have reached a webhook.
-func (e *Env) ListSamples(list *reports.Checklist) {
-	for _, s := range e.Written {
+func (w *Webhook) ListSamples(list *reports.Checklist) {
+	for _, s := range w.Written {
 		if s.Source == "" {
 			continue
 		}
@@ -97,7 +93,7 @@ func (e *Env) ListSamples(list *reports.Checklist) {
 			Remedy: "Check the rules, selectors and match conditions, and the namespace and the labels of the sample. " +
 				"Put the labels of its namespace into samples.setup.",
 		})
-		item.Requests = e.counts.samples[s]
+		item.Requests = w.counts.samples[s]
 		if item.Requests > 0 {
 			list.Check(item)
 		}
@@ -107,9 +103,9 @@ func (e *Env) ListSamples(list *reports.Checklist) {
 // ListWebhooks puts each webhook on a list that was registered at any time, and checks those that a request
 // has reached. For these, it does the same with the resources that their rules name. It returns the
 // resources that the API server does not serve.
-func (e *Env) ListWebhooks(ctx context.Context, list *reports.Checklist) (unserved []reports.Item, err error) {
-	registered, err := e.registeredWebhooks(ctx)
-	for _, h := range e.Manifests.AllWebhooks() {
+func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (unserved []reports.Item, err error) {
+	registered, err := w.registeredWebhooks(ctx)
+	for _, h := range w.Manifests.AllWebhooks() {
 		item, id := WebhookItem(h), registration{h.Configuration, h.Name, h.Mutating}
 		rules := slices.Concat(h.Rules, registered[id])
 		delete(registered, id)
@@ -118,14 +114,14 @@ func (e *Env) ListWebhooks(ctx context.Context, list *reports.Checklist) (unserv
 			Remedy: "Check the rules, selectors and match conditions. Add the definitions of custom resources to the " +
 				"manifests, and a sample that they match to samples.admitted. Put labels of namespaces into samples.setup.",
 		})
-		item.Requests = e.counts.calls[h]
+		item.Requests = w.counts.calls[h]
 		if item.Requests > 0 {
 			list.Check(item)
-			unserved = append(unserved, e.listResources(list, h, rules)...)
+			unserved = append(unserved, w.listResources(list, h, rules)...)
 		}
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(registered), registration.compare) {
-		late := &manifests.Webhook{Mutating: id.isMutating, Position: manifest.Position{File: e.Config.Path}}
+		late := &manifests.Webhook{Mutating: id.isMutating, Position: manifest.Position{File: w.Config.Path}}
 		late.Name = id.name
 		list.Skip(WebhookItem(late), reports.Gap{
 			Reason: "the process has registered the webhook after the check had begun",
@@ -138,12 +134,12 @@ func (e *Env) ListWebhooks(ctx context.Context, list *reports.Checklist) (unserv
 // kindResource is the kind of the item for a resource in the rules of a webhook.
 const kindResource reports.ItemKind = "resource"
 
-func (e *Env) listResources(list *reports.Checklist, h *manifests.Webhook, rules []rule) (unserved []reports.Item) {
+func (w *Webhook) listResources(list *reports.Checklist, h *manifests.Webhook, rules []rule) (unserved []reports.Item) {
 	for _, named := range resourcesIn(rules) {
 		item := reports.Item{
 			Kind: kindResource, Name: named.String() + " of " + WebhookItem(h).Name, Position: h.Position,
 		}
-		for called, n := range e.counts.resources[h] {
+		for called, n := range w.counts.resources[h] {
 			if (named.Group == "*" || named.Group == called.Group) &&
 				manifests.MatchesPattern(named.Resource, called.Resource) {
 				item.Requests += n
@@ -152,7 +148,7 @@ func (e *Env) listResources(list *reports.Checklist, h *manifests.Webhook, rules
 		switch {
 		case item.Requests > 0:
 			list.Check(item)
-		case strings.Contains(named.String(), "*") || e.serves(named):
+		case strings.Contains(named.String(), "*") || w.serves(named):
 			list.Add(item, reports.Gap{
 				Reason: "no request for the resource reaches the webhook",
 				Remedy: "Add a sample of this kind that the webhook selects to samples.admitted.",
@@ -181,9 +177,9 @@ func resourcesIn(rules []rule) (resources []schema.GroupResource) {
 }
 
 // serves reports whether the API server serves a resource, whose name may have a subresource.
-func (e *Env) serves(named schema.GroupResource) bool {
+func (w *Webhook) serves(named schema.GroupResource) bool {
 	name, subresource, _ := strings.Cut(named.Resource, "/")
-	return slices.ContainsFunc(e.Resources(), func(r *Resource) bool {
+	return slices.ContainsFunc(w.Resources(), func(r *check.Resource) bool {
 		return r.Group == named.Group && r.Resource == name && (subresource == "" || r.Has(subresource))
 	})
 }
@@ -212,12 +208,12 @@ func configurationResources() []schema.GroupVersionResource {
 
 // watchRegistrations records the webhooks on the API server until Close is called. A process may remove a
 // configuration again.
-func (e *Env) watchRegistrations(ctx context.Context) error {
-	client, err := dynamic.NewForConfig(e.target.RESTConfig())
+func (w *Webhook) watchRegistrations(ctx context.Context) error {
+	client, err := dynamic.NewForConfig(w.target.RESTConfig())
 	if err != nil {
 		return err
 	}
-	e.registrations = &registrations{client: client, rules: map[registration][]rule{}}
+	w.registrations = &registrations{client: client, rules: map[registration][]rule{}}
 	for _, resource := range configurationResources() {
 		watcher, err := client.Resource(resource).Watch(ctx, metav1.ListOptions{})
 		if err != nil {
@@ -228,11 +224,11 @@ func (e *Env) watchRegistrations(ctx context.Context) error {
 			defer utilruntime.HandleCrash()
 			for event := range watcher.ResultChan() {
 				if event.Type != watch.Error {
-					_ = e.registrations.add(event.Object) // the list at the end has the same error
+					_ = w.registrations.add(event.Object) // the list at the end has the same error
 				}
 			}
 		})
-		e.cleanups = append(e.cleanups, func() error {
+		w.cleanups = append(w.cleanups, func() error {
 			watcher.Stop()
 			reading.Wait()
 			return nil
@@ -263,8 +259,8 @@ func (r *registrations) add(object runtime.Object) error {
 }
 
 // registeredWebhooks returns the rules of all webhooks that the API server has had until now.
-func (e *Env) registeredWebhooks(ctx context.Context) (map[registration][]rule, error) {
-	r := e.registrations
+func (w *Webhook) registeredWebhooks(ctx context.Context) (map[registration][]rule, error) {
+	r := w.registrations
 	if r == nil {
 		return nil, nil
 	}

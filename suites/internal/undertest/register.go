@@ -1,4 +1,4 @@
-package check
+package undertest
 
 import (
 	"context"
@@ -62,11 +62,11 @@ func accepted(h *manifests.Webhook) entry {
 }
 
 // installConfigurations creates the configurations of the manifests, turned off.
-func (e *Env) installConfigurations(ctx context.Context) {
-	for _, written := range e.Manifests.Configurations {
+func (w *Webhook) installConfigurations(ctx context.Context) {
+	for _, written := range w.Manifests.Configurations {
 		isMutating := written.GetKind() == "MutatingWebhookConfiguration"
 		var entries []entry
-		for _, h := range e.Manifests.Webhooks {
+		for _, h := range w.Manifests.Webhooks {
 			if h.Configuration == written.GetName() && h.Mutating == isMutating {
 				entries = append(entries, accepted(h))
 				entries[len(entries)-1].MatchConditions = never()
@@ -74,25 +74,25 @@ func (e *Env) installConfigurations(ctx context.Context) {
 		}
 		configuration := newConfiguration(written.GetName(), isMutating, entries...)
 		configuration["metadata"] = written.Object["metadata"]
-		e.create(ctx, configuration) // a check reports configurations that the API server rejects
+		w.create(ctx, configuration) // a check reports configurations that the API server rejects
 	}
 }
 
 // waitForWebhooks waits until there is a webhook to check. The process may have to register it first.
-func (e *Env) waitForWebhooks(ctx context.Context) error {
-	e.WaitUntilIdle(ctx)
+func (w *Webhook) waitForWebhooks(ctx context.Context) error {
+	w.WaitUntilIdle(ctx)
 	limit := time.Second
-	if e.Config.Run != nil {
-		limit = e.Config.Run.ReadyTimeout()
+	if w.Config.Run != nil {
+		limit = w.Config.Run.ReadyTimeout()
 	}
 	hasWebhooks := func(context.Context) (bool, error) {
-		_, err := e.adoptConfigurations(ctx)
-		return len(e.Manifests.AllWebhooks()) > 0, err
+		_, err := w.adoptConfigurations(ctx)
+		return len(w.Manifests.AllWebhooks()) > 0, err
 	}
 	err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, limit, true, hasWebhooks)
 	if wait.Interrupted(err) && ctx.Err() == nil {
 		return &reports.InputError{Err: fmt.Errorf("%s: found no webhook in the manifests, and the process has registered none "+
-			"within %s: add a ValidatingWebhookConfiguration or a MutatingWebhookConfiguration", e.Config.Path, limit)}
+			"within %s: add a ValidatingWebhookConfiguration or a MutatingWebhookConfiguration", w.Config.Path, limit)}
 	}
 	return err
 }
@@ -100,12 +100,12 @@ func (e *Env) waitForWebhooks(ctx context.Context) error {
 // adoptConfigurations takes over what the webhook's process has written into configurations: paths,
 // rules of webhooks that had none, and new webhooks. It turns the configurations off again, and returns
 // the caBundle of each webhook.
-func (e *Env) adoptConfigurations(ctx context.Context) (map[*manifests.Webhook][]byte, error) {
+func (w *Webhook) adoptConfigurations(ctx context.Context) (map[*manifests.Webhook][]byte, error) {
 	caBundles := map[*manifests.Webhook][]byte{}
 	for _, isMutating := range []bool{true, false} {
 		empty := newConfiguration("", isMutating)
-		resource := e.ResourceOf(empty)
-		list := e.prepare(ctx, http.MethodGet, resource.collection(empty), nil)
+		resource := w.ResourceOf(empty)
+		list := w.prepare(ctx, http.MethodGet, collectionPath(resource, empty), nil)
 		if list.err != nil {
 			return nil, fmt.Errorf("list %s: %w", resource.Resource, list.err)
 		}
@@ -116,13 +116,13 @@ func (e *Env) adoptConfigurations(ctx context.Context) (map[*manifests.Webhook][
 				continue
 			}
 			object["apiVersion"], object["kind"] = empty["apiVersion"], empty["kind"]
-			if err := e.adopt(ctx, object, isMutating, caBundles); err != nil {
+			if err := w.adopt(ctx, object, isMutating, caBundles); err != nil {
 				return nil, err
 			}
 		}
 	}
 	var all []byte // a process with its own certificate uses it for conversions too
-	for _, h := range e.Manifests.AllWebhooks() {
+	for _, h := range w.Manifests.AllWebhooks() {
 		if h.IsConversion || !strings.Contains(string(caBundles[h]), "BEGIN CERTIFICATE") {
 			caBundles[h] = h.ClientConfig.CABundle
 		}
@@ -134,16 +134,18 @@ func (e *Env) adoptConfigurations(ctx context.Context) (map[*manifests.Webhook][
 	return caBundles, nil
 }
 
-func (e *Env) adopt(ctx context.Context, object Object, isMutating bool, caBundles map[*manifests.Webhook][]byte) error {
+func (w *Webhook) adopt(
+	ctx context.Context, object Object, isMutating bool, caBundles map[*manifests.Webhook][]byte,
+) error {
 	var stored admissionregistrationv1.MutatingWebhookConfiguration
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &stored); err != nil {
 		return err
 	}
 	isInStored := func(h *manifests.Webhook) bool { return h.Configuration == stored.Name && h.Mutating == isMutating }
-	if !slices.ContainsFunc(e.Manifests.Webhooks, isInStored) && !e.isRegistered {
+	if !slices.ContainsFunc(w.Manifests.Webhooks, isInStored) && !w.isRegistered {
 		written := manifest.Object{Unstructured: &unstructured.Unstructured{Object: object}}
-		written.File = e.Config.Path
-		if err := e.Manifests.AddWebhooks(written); err != nil {
+		written.File = w.Config.Path
+		if err := w.Manifests.AddWebhooks(written); err != nil {
 			return err
 		}
 	}
@@ -151,12 +153,12 @@ func (e *Env) adopt(ctx context.Context, object Object, isMutating bool, caBundl
 	for i, entry := range stored.Webhooks {
 		isOn = isOn || !reflect.DeepEqual(entry.MatchConditions, never())
 		stored.Webhooks[i].MatchConditions = never()
-		for _, h := range e.Manifests.Webhooks {
+		for _, h := range w.Manifests.Webhooks {
 			if !isInStored(h) || h.Name != entry.Name {
 				continue
 			}
 			caBundles[h] = entry.ClientConfig.CABundle
-			if e.isRegistered {
+			if w.isRegistered {
 				continue
 			}
 			h.ClientConfig = entry.ClientConfig
@@ -169,18 +171,18 @@ func (e *Env) adopt(ctx context.Context, object Object, isMutating bool, caBundl
 	if !isOn {
 		return nil
 	}
-	return e.prepare(ctx, http.MethodPatch, e.ResourceOf(object).path(object), Object{"webhooks": stored.Webhooks}).err
+	return w.prepare(ctx, http.MethodPatch, objectPath(w.ResourceOf(object), object), Object{"webhooks": stored.Webhooks}).err
 }
 
 // forwardConversions gives the definitions of custom resources the address of the forwarder.
-func (e *Env) forwardConversions(ctx context.Context) error {
-	for _, h := range e.Manifests.Conversions {
-		at := e.forwarder.forward(h)
+func (w *Webhook) forwardConversions(ctx context.Context) error {
+	for _, h := range w.Manifests.Conversions {
+		at := w.forwarder.forward(h)
 		patch := generate.With(Object{}, Object{"service": nil, "url": *at.URL}, "spec", "conversion", "webhook", "clientConfig")
 		get(patch, "spec", "conversion", "webhook", "clientConfig").(Object)["caBundle"] = at.CABundle
-		definitions := e.ResourceOf(Object{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition"})
+		definitions := w.ResourceOf(Object{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition"})
 		path := definitions.Path("", h.Configuration, "")
-		if err := e.prepare(ctx, http.MethodPatch, path, patch).err; err != nil {
+		if err := w.prepare(ctx, http.MethodPatch, path, patch).err; err != nil {
 			return fmt.Errorf("set the address of the conversion webhook of %s: %w", h.Configuration, err)
 		}
 	}
@@ -189,8 +191,8 @@ func (e *Env) forwardConversions(ctx context.Context) error {
 
 // register creates the configurations of the check. The webhooks get failurePolicy Fail and the
 // longest timeout, so that no fault is hidden.
-func (e *Env) register(ctx context.Context) error {
-	e.isRegistered = true
+func (w *Webhook) register(ctx context.Context) error {
+	w.isRegistered = true
 	create := func(name string, isMutating bool, webhook entry) error {
 		webhook.FailurePolicy, webhook.TimeoutSeconds = new(admissionregistrationv1.Fail), new(int32(30))
 		webhook.MatchConditions = append(webhook.MatchConditions, condition{
@@ -198,15 +200,15 @@ func (e *Env) register(ctx context.Context) error {
 			Expression: fmt.Sprintf("request.userInfo.username != %q && "+
 				"!(has(request.name) && request.name.startsWith(%q))", setupUser().Name, probePrefix),
 		})
-		return e.create(ctx, newConfiguration(ownPrefix+name, isMutating, webhook)).err
+		return w.create(ctx, newConfiguration(ownPrefix+name, isMutating, webhook)).err
 	}
-	for i, h := range e.Manifests.Webhooks { // API servers sort configurations by name
+	for i, h := range w.Manifests.Webhooks { // API servers sort configurations by name
 		webhook := accepted(h)
-		webhook.ClientConfig = e.forwarder.forward(h)
+		webhook.ClientConfig = w.forwarder.forward(h)
 		_ = create(fmt.Sprintf("b%04d", i), h.Mutating, webhook) // checks report that it is rejected and not reached
 	}
 	peer := entry{
-		Name: "peer.gatehouse.example.com", ClientConfig: e.forwarder.peer(false), AdmissionReviewVersions: []string{"v1"},
+		Name: "peer.gatehouse.example.com", ClientConfig: w.forwarder.peer(false), AdmissionReviewVersions: []string{"v1"},
 		SideEffects: new(admissionregistrationv1.SideEffectClassNone),
 		Rules: []admissionregistrationv1.RuleWithOperations{{
 			Operations: []admissionregistrationv1.OperationType{admissionregistrationv1.Create},
@@ -215,9 +217,9 @@ func (e *Env) register(ctx context.Context) error {
 		}},
 	}
 	err := create("a", true, peer)
-	peer.ClientConfig = e.forwarder.peer(true)
+	peer.ClientConfig = w.forwarder.peer(true)
 	peer.ReinvocationPolicy = new(admissionregistrationv1.IfNeededReinvocationPolicy)
-	e.forwarder.locked(func() { e.forwarder.isOff = true })
-	defer e.forwarder.locked(func() { e.forwarder.isOff = false })
-	return errors.Join(err, create("c", true, peer), e.waitUntilInEffect(ctx))
+	w.forwarder.locked(func() { w.forwarder.isOff = true })
+	defer w.forwarder.locked(func() { w.forwarder.isOff = false })
+	return errors.Join(err, create("c", true, peer), w.waitUntilInEffect(ctx))
 }

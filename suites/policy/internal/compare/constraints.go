@@ -1,0 +1,232 @@
+package compare
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/search"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
+)
+
+// constraint is a field besides expressions in which the manifests of the sides differ.
+type constraint struct {
+	manifest *format.Manifest
+	path     generate.Path // in the result of constraintsOf
+	// Constraint has no schemas, unless the field is a part of the schema of a definition.
+	search.Constraint
+	// keywords has the keyword of each side that has it, if it makes values valid or invalid.
+	keywords []keyword
+}
+
+// keyword is a keyword of a schema, such as maximum, and says whether it was true and false.
+type keyword struct {
+	fits              func(any) bool
+	wasTrue, wasFalse bool
+}
+
+// differingConstraints returns the constraints, sorted by their manifests and paths.
+func (c *Comparison) differingConstraints() (all []*constraint) {
+	before, after := byName(c.Old.manifests), byName(c.New.manifests)
+	for _, name := range sets.List(sets.KeySet(before).Union(sets.KeySet(after))) {
+		m := cmp.Or(after[name], before[name])
+		if before[name] == nil || after[name] == nil {
+			hasExpressions := server.IsShared(m) || rules.IsBinding(m) && !c.bothHave(m)
+			if !hasExpressions {
+				all = append(all, &constraint{manifest: m})
+			}
+			continue
+		}
+		sides := []generate.Object{constraintsOf(before[name]), constraintsOf(after[name])}
+		for _, path := range differingPaths(sides[0], sides[1]) {
+			k := &constraint{manifest: m, path: path}
+			if m.IsDefinition() && path[0] != "scope" && path[0] != "subresources" {
+				k.readSchemas(sides)
+			}
+			all = append(all, k)
+		}
+	}
+	return all
+}
+
+// readSchemas sets the field, the schemas and the keywords of a constraint in the schema of a version.
+func (k *constraint) readSchemas(sides []generate.Object) {
+	k.Version = k.path[0]
+	end := 1 // of the path of the field's schema
+	for ; end < len(k.path); end++ {
+		if name := k.path[end]; name == "properties" && end+1 < len(k.path) {
+			end++
+			k.Field = k.Field.Child(k.path[end])
+		} else if (name == "items" || name == "additionalProperties") && end+1 < len(k.path) {
+			k.Field = k.Field.Child(rules.Any)
+		} else {
+			break
+		}
+	}
+	for _, side := range sides {
+		fields, exists := k.path[:end].Get(side).(generate.Object)
+		if exists {
+			k.Schemas = append(k.Schemas, asSchema(fields))
+		}
+		if end < len(k.path) && fields[k.path[end]] != nil && isValidation(k.path[end]) {
+			only := asSchema(generate.Object{k.path[end]: fields[k.path[end]]})
+			k.keywords = append(k.keywords, keyword{fits: generate.Fits(only)})
+		}
+	}
+}
+
+func asSchema(fields generate.Object) *generate.Schema {
+	schema := &generate.Schema{}
+	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(fields, schema) // the API server has accepted it
+	return schema
+}
+
+// isValidation reports whether a keyword alone says whether a value is valid.
+func isValidation(keyword string) bool {
+	return strings.HasPrefix(keyword, "min") || strings.HasPrefix(keyword, "max") || slices.Contains(
+		[]string{"enum", "pattern", "format", "required", "multipleOf", "oneOf", "anyOf", "allOf", "not"}, keyword)
+}
+
+// countConstraints notes for which keywords the object of a step is valid and invalid.
+func (c *Comparison) countConstraints(step check.Step) {
+	if step.Verb != check.Create {
+		return
+	}
+	r := c.New.rules().ResourceOf(step.Body)
+	for _, k := range c.constraints {
+		if k.keywords == nil || r.Version != k.Version || r.GroupResource().String() != k.manifest.Name() {
+			continue
+		}
+		for _, value := range valuesAt(step.Body, k.Field) {
+			for i := range k.keywords {
+				word := &k.keywords[i]
+				isValid := word.fits(value)
+				word.wasTrue, word.wasFalse = word.wasTrue || isValid, word.wasFalse || !isValid
+			}
+		}
+	}
+}
+
+// valuesAt returns the values of a field whose path may have rules.Any.
+func valuesAt(value any, path generate.Path) (all []any) {
+	switch {
+	case value == nil:
+		return nil
+	case len(path) == 0:
+		return []any{value}
+	case path[0] != rules.Any:
+		return valuesAt(path[:1].Get(value), path[1:])
+	}
+	items, _ := value.([]any)
+	entries, _ := value.(generate.Object)
+	for _, item := range slices.AppendSeq(slices.Clone(items), maps.Values(entries)) {
+		all = append(all, valuesAt(item, path[1:])...)
+	}
+	return all
+}
+
+// listConstraints lists the constraints, and returns those without an effect.
+func (c *Comparison) listConstraints(list *reports.Checklist) (withoutEffect []reports.Item) {
+	for _, k := range c.constraints {
+		m := k.manifest
+		name := strings.TrimSpace(m.Kind().Kind + " " + m.Name() + " " + k.path.String())
+		item := reports.Item{Kind: kindConstraint, Name: name, Position: m.Position}
+		list.Add(item, reports.Gap{
+			Reason: "it differs between the sides, but no request has shown a difference",
+			Remedy: "Add a sample or a case that depends on it.",
+		})
+		isUncovered := func(word keyword) bool { return !word.wasTrue || !word.wasFalse }
+		switch {
+		case slices.ContainsFunc(c.Differences, func(d Difference) bool { return d.mayFollowFrom(k) }):
+			list.Check(item)
+		case k.keywords != nil && !slices.ContainsFunc(k.keywords, isUncovered):
+			list.Check(item)
+			withoutEffect = append(withoutEffect, item)
+		}
+	}
+	return withoutEffect
+}
+
+// bothHave reports whether both sides have the policy of a binding.
+func (c *Comparison) bothHave(binding *format.Manifest) bool {
+	isBound := func(policy *format.Manifest) bool { return rules.Binds(binding, policy) }
+	return slices.ContainsFunc(c.Old.tested, isBound) && slices.ContainsFunc(c.New.tested, isBound)
+}
+
+func byName(manifests []*format.Manifest) map[string]*format.Manifest {
+	all := map[string]*format.Manifest{}
+	for _, m := range manifests {
+		all[m.Kind().Kind+" "+m.Name()] = m
+	}
+	return all
+}
+
+// constraintsOf returns the fields of a manifest that can decide about a request, except for expressions. For
+// a definition, these are the scope, and the schemas and subresources by version.
+func constraintsOf(m *format.Manifest) generate.Object {
+	object := generate.Object(m.Object)
+	if !m.IsDefinition() {
+		for _, list := range []string{"variables", "matchConditions", "validations", "auditAnnotations", "mutations"} {
+			object = generate.Without(object, "spec", list)
+		}
+		labels := generate.Path{"metadata", "labels"}.Get(object)
+		object = generate.Without(generate.Without(object, "status"), "apiVersion")
+		if m.IsAdmissionConfiguration() {
+			labels = nil // nothing selects it
+		}
+		return generate.With(object, generate.Object{"labels": labels}, "metadata")
+	}
+	subresources := generate.Object{}
+	schemas := generate.Object{"scope": generate.Path{"spec", "scope"}.Get(object), "subresources": subresources}
+	versions, _ := generate.Path{"spec", "versions"}.Get(object).([]any)
+	for _, version := range versions {
+		if fields, _ := version.(generate.Object); fields["served"] == true {
+			name := fmt.Sprint(fields["name"])
+			schemas[name] = withoutRules(generate.Path{"schema", "openAPIV3Schema"}.Get(fields))
+			subresources[name] = fields["subresources"]
+		}
+	}
+	return schemas
+}
+
+// differingPaths returns the paths of the values that differ. It compares lists as a whole.
+func differingPaths(a, b generate.Object) (paths []generate.Path) {
+	for _, name := range sets.List(sets.KeySet(a).Union(sets.KeySet(b))) {
+		inA, isObjectInA := a[name].(generate.Object)
+		inB, isObjectInB := b[name].(generate.Object)
+		switch {
+		case isObjectInA && isObjectInB:
+			for _, inner := range differingPaths(inA, inB) {
+				paths = append(paths, append(generate.Path{name}, inner...))
+			}
+		case name == "description" && !isObjectInA && !isObjectInB: // a text, and not a property with this name
+		case !reflect.DeepEqual(a[name], b[name]):
+			paths = append(paths, generate.Path{name})
+		}
+	}
+	return paths
+}
+
+// mayFollowFrom reports whether a constraint can be the cause of a difference.
+func (d Difference) mayFollowFrom(k *constraint) bool {
+	switch m := k.manifest; {
+	case m.IsPolicy():
+		return d.policies.Has(m.Name())
+	case rules.IsBinding(m):
+		return d.policies.Has(rules.SpecOf(m).PolicyName)
+	case !m.IsDefinition():
+		return len(d.policies) > 0 // it is a param, or something else that policies read
+	}
+	return d.resource == k.manifest.Name() && d.field != "" && d.isAt(k.Field)
+}

@@ -1,0 +1,113 @@
+package rules
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+)
+
+// Any is a name in a path that stands for any item of a list, or any entry of a map.
+const Any = "*"
+
+// Expression is an expression of a policy, or a validation rule of a definition or its messageExpression.
+type Expression struct {
+	check.Expression
+	Text string
+	// Variable is the name of the variable that the expression defines, or "".
+	Variable string
+	// Version and Field say where a definition has the expression. Field may have Any.
+	Version string
+	Field   generate.Path
+	// First is the path of the same rule in the first version that has it. For a policy, it equals Path.
+	First string
+}
+
+// IsBoolean reports whether the expression must be true or false.
+func (x Expression) IsBoolean() bool { return x.IsValidation() || x.IsCondition() }
+
+var operationVariables = regexp.MustCompile(`\b(oldObject|oldSelf|request)\b`)
+
+// KnowsOperation reports whether the result can differ between a creation and an update.
+func (x Expression) KnowsOperation() bool { return operationVariables.MatchString(x.Text) }
+
+// Brief returns the beginning of an expression, on one line.
+func Brief(text string, limit int) string {
+	characters := []rune(strings.Join(strings.Fields(text), " "))
+	if len(characters) > limit {
+		return string(characters[:limit]) + "..."
+	}
+	return string(characters)
+}
+
+// policyFields are the lists of a policy and the fields of their items that have expressions, in the
+// order of evaluation.
+var policyFields = []struct {
+	list        string
+	expressions []string
+}{
+	{"variables", []string{"expression"}},
+	{"matchConditions", []string{"expression"}},
+	{"validations", []string{"expression", "messageExpression"}},
+	{"auditAnnotations", []string{"valueExpression"}},
+	{"mutations", []string{"applyConfiguration.expression", "jsonPatch.expression"}},
+}
+
+// Expressions returns the expressions of a policy, or those in all served versions of a definition.
+func Expressions(m *format.Manifest) (all []Expression) {
+	if m.IsDefinition() {
+		for _, rule := range rulesOf(m, false) {
+			all = append(all, rule.Expression)
+		}
+		return all
+	}
+	for _, fields := range policyFields {
+		items, _ := generate.Path{"spec", fields.list}.Get(generate.Object(m.Object)).([]any)
+		for i, item := range items {
+			for _, name := range fields.expressions {
+				text, _ := generate.Path(strings.Split(name, ".")).Get(item).(string)
+				x := newExpression(m, fmt.Sprintf("spec.%s[%d].%s", fields.list, i, name), text)
+				if x.IsVariable() {
+					x.Variable, _ = generate.Path{"name"}.Get(item).(string)
+				}
+				if text != "" {
+					all = append(all, x)
+				}
+			}
+		}
+	}
+	return all
+}
+
+func newExpression(m *format.Manifest, path, text string) Expression {
+	id := check.Expression{Kind: m.Kind().Kind, Name: m.Name(), Path: path}
+	return Expression{Expression: id, Text: strings.TrimSpace(text), First: path}
+}
+
+// Text returns the text at a path in a manifest, or "" if the field is not a string.
+func Text(m *format.Manifest, path string) string {
+	text, _ := pathOf(path).Get(generate.Object(m.Object)).(string)
+	return strings.TrimSpace(text)
+}
+
+// Message returns the message of the validation with an expression, or "" if it is computed or absent.
+func Message(m *format.Manifest, expression string) string {
+	validation := expression[:strings.LastIndex(expression, ".")]
+	if Text(m, validation+".messageExpression") != "" {
+		return ""
+	}
+	return Text(m, validation+".message")
+}
+
+// pathOf returns the names in the path of a field in a manifest.
+func pathOf(text string) (path generate.Path) {
+	steps, _ := tree.ParsePath(text) // an invalid path names no field
+	for _, step := range steps {
+		path = append(path, fmt.Sprint(step))
+	}
+	return path
+}

@@ -1,0 +1,213 @@
+package scaffold
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/search"
+)
+
+// writer writes the cases of a table.
+type writer struct {
+	ctx    context.Context
+	server *undertest.Policies
+	tested *format.Manifest
+	limit  int // see Options
+	// shared has the fields of the table, and local is the same without them.
+	shared, local rows.Context
+	text          strings.Builder
+	names         sets.Set[string] // of the cases
+	table         *Table
+}
+
+// comment adds a comment on one line.
+func (w *writer) comment(format string, args ...any) {
+	const limit = 200
+	fmt.Fprintf(&w.text, "# %s\n", rules.Brief(fmt.Sprintf(format, args...), limit))
+}
+
+var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
+
+// newName returns a name for a case that no other one has.
+func (w *writer) newName(words ...string) string {
+	wanted := strings.Trim(notInNames.ReplaceAllString(strings.ToLower(strings.Join(words, "-")), "-"), "-")
+	name := wanted
+	for i := 2; w.names.Has(name); i++ {
+		name = fmt.Sprint(wanted, "-", i)
+	}
+	w.names.Insert(name)
+	return name
+}
+
+// addRow adds a case that expects the result that a request has had.
+func (w *writer) addRow(r *check.Result, name ...string) {
+	w.text.WriteString(w.local.Row(w.newName(name...), r.Step, w.expectation(r)))
+}
+
+// addSample adds a case for a sample. reference is how the table can name it, or "".
+func (w *writer) addSample(sample *check.Sample, reference string) {
+	r := w.send(check.Creation(sample.Object))
+	name := cmp.Or(format.Object(sample.Object).Unstructured().GetName(), "generated")
+	if !r.Allowed() {
+		w.comment("This sample is rejected: %s", r.Reason())
+		w.table.Rejected = append(w.table.Rejected,
+			fmt.Sprintf("%s: the sample %s is rejected: %s", sample.Position, name, r.Reason()))
+	}
+	if reference == "" {
+		w.addRow(r, "sample", name)
+		return
+	}
+	w.text.WriteString(w.local.Item(rows.Field{Name: "name", Value: w.newName("sample", name)},
+		rows.Field{Name: "create", Value: reference}, rows.Field{Name: "expect", Value: w.expectation(r)}))
+}
+
+// addAllowed adds an allowed case for each resource.
+func (w *writer) addAllowed(found *search.Results) {
+	for _, resource := range found.Resources {
+		nearest, version := found.Nearest[resource], ""
+		if w.tested.IsDefinition() {
+			version = resource.Version
+		}
+		if found.IsAllowed[resource] {
+			w.addRow(w.shrink(nearest), resource.Kind, version, "allowed")
+			continue
+		}
+		answer := "the API server does not store the object that it needs"
+		if nearest != nil {
+			answer = cmp.Or(nearest.Reason(), "the policy does not apply to it, or finds a violation")
+		}
+		w.comment("Add a %s that is allowed. The answer to the best generated one: %s", resource.Kind, answer)
+		w.table.Unanswered = append(w.table.Unanswered,
+			fmt.Sprintf("found no %s that is allowed; the answer to the best request: %s", resource.Kind, answer))
+	}
+}
+
+// addViolations adds a case for each match condition and each validation, for which it is false.
+func (w *writer) addViolations(found *search.Results) {
+	const limit = 90
+	conditions, validations := 0, 0
+	for _, x := range rules.Expressions(w.tested) {
+		var name string
+		switch {
+		case x.IsCondition():
+			name = fmt.Sprint("skipped-", conditions)
+			conditions++
+		case x.IsValidation() && x.First == x.Path:
+			name = fmt.Sprint("violates-", validations)
+			validations++
+		default:
+			continue
+		}
+		at := w.tested.PositionOf(x.Path)
+		w.comment("%s:%d: %s", path.Base(at.File), at.Line, rules.Brief(x.Text, limit))
+		if r := found.Violations[x.Path]; r != nil {
+			w.text.WriteString(w.local.Row(w.newName(name), w.shrink(r).Step, w.expectationFor(x, r)))
+		} else {
+			w.comment("Add a case for which this is false. No generated request is one.")
+		}
+	}
+}
+
+func (w *writer) send(step check.Step) *check.Result {
+	step.IsStrict = true
+	return w.server.Send(w.ctx, step)
+}
+
+// shrink returns the result of a request with a smaller object, for which the same expressions decide.
+func (w *writer) shrink(r *check.Result) *check.Result {
+	summary := func(r *check.Result) string {
+		return fmt.Sprint(r.Code, len(r.Causes), r.Violations(), len(r.Errors()), r.IsChanged(), w.skippedBy(r))
+	}
+	shrunk := func(step *check.Step) *object {
+		if step.Verb == check.Create {
+			return &step.Body
+		}
+		return &step.Old
+	}
+	generate.Shrink(*shrunk(&r.Step), func(smaller object, removed generate.Path) bool {
+		if removed.String() == "spec" {
+			return false
+		}
+		step := r.Step
+		*shrunk(&step) = smaller
+		next := w.send(step)
+		isSame := summary(next) == summary(r)
+		if isSame {
+			r = next
+		}
+		return isSame
+	})
+	return r
+}
+
+// skippedBy returns why the tested policy has not applied to a request, or "".
+func (w *writer) skippedBy(r *check.Result) (reason string) {
+	for _, step := range r.Decisions {
+		if runner.IsPolicy(step) && step.Outcome != decision.Skipped {
+			return ""
+		} else if runner.IsPolicy(step) {
+			reason = step.Reason
+		}
+	}
+	return reason
+}
+
+// expectationFor returns the field expect of a case for which an expression is false.
+func (w *writer) expectationFor(x rules.Expression, r *check.Result) any {
+	outcome, message := "denied", rules.Message(w.tested, x.Path)
+	hasWarning := func(step decision.Step) bool { return len(step.Warnings) > 0 }
+	switch {
+	case x.IsCondition():
+		return "skipped"
+	case x.IsRule():
+		outcome = "invalid"
+	case r.Allowed() && slices.ContainsFunc(r.Decisions, hasWarning):
+		return object{"warned": cmp.Or(message, w.tested.Name())}
+	case r.Allowed(): // the binding only audits
+		return "allowed"
+	}
+	if message == "" {
+		return outcome
+	}
+	return object{outcome: message}
+}
+
+// expectation returns the field expect of a case with a result.
+func (w *writer) expectation(r *check.Result) any {
+	switch {
+	case r.IsInvalid():
+		return "invalid"
+	case r.Denied() && len(r.Errors()) == 0:
+		return "denied"
+	case !r.Allowed():
+		return object{"error": object{"code": r.Code}}
+	case w.skippedBy(r) != "":
+		return "skipped"
+	case !r.IsChanged():
+		return "allowed"
+	}
+	control := r.Step
+	control.Without = check.AllWebhooks
+	unchanged, again := check.AsWritten(w.send(control).Object), check.AsWritten(w.send(control).Object)
+	fields, schema := object{}, w.server.SchemaOf(r.Mutated)
+	for _, change := range generate.Changes(schema, unchanged, r.Mutated, generate.Diff(schema, unchanged, again)) {
+		path := change.Path.OutsideLists()
+		fields = generate.With(fields, path.Get(r.Mutated), path...)
+	}
+	return object{"object": fields}
+}

@@ -1,0 +1,112 @@
+package search
+
+import (
+	"iter"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+)
+
+// repair edits a request until only an expression objects to it, or until no edit helps. The expression may be
+// nil. isWanted reports whether an edited request is still of use.
+func (s *search) repair(a *attempt, x *target, isWanted func(*attempt) bool) *attempt {
+	const maxEdits = 12
+	for range maxEdits {
+		if a.isClean(x) {
+			break
+		}
+		better := s.improve(a, x, isWanted)
+		if better == nil {
+			break
+		}
+		a = better
+	}
+	return a
+}
+
+// improve returns a request with one more edit that has fewer obstacles, or else the one for which
+// most parts of them are true, or nil.
+func (s *search) improve(a *attempt, x *target, isWanted func(*attempt) bool) (best *attempt) {
+	const maxTries = 40
+	tries, mostParts := 0, a.trueParts(x)
+	for t, edits := range s.repairs(a, x) {
+		for _, request := range t.applied(a.request, edits) {
+			tries++
+			if tries > maxTries || s.isOver() {
+				return best
+			}
+			next := s.try(request, a, edits)
+			order := slices.Compare(next.distance(x), a.distance(x))
+			isSkipped := a.applies && !next.applies && next.Allowed()
+			switch {
+			case order > 0 || isSkipped || !isWanted(next):
+			case order < 0:
+				return next
+			case next.trueParts(x) > mostParts:
+				best, mostParts = next, next.trueParts(x)
+			}
+		}
+	}
+	return best
+}
+
+// repairs returns edits of the fields that are invalid, and of those that the obstacles read.
+func (s *search) repairs(a *attempt, x *target) iter.Seq2[*target, generate.Edits] {
+	return func(yield func(*target, generate.Edits) bool) {
+		each := func(t *target, all ...[]generate.Edits) bool {
+			return !slices.ContainsFunc(slices.Concat(all...), func(edits generate.Edits) bool { return !yield(t, edits) })
+		}
+		for _, cause := range a.Causes {
+			if a.invalid > 0 && !each(&target{}, s.corrections(a.request, parseField(cause.Field))) {
+				return
+			}
+		}
+		for _, o := range a.obstacles {
+			if o.target == x {
+				continue
+			}
+			m := s.movesFor(o.target, a.request, parseField(o.Evaluation.Field))
+			if !each(o.target, m.likely, m.removals, m.plain) {
+				return
+			}
+		}
+	}
+}
+
+// corrections returns edits of a field that the API server finds invalid. An invalid object may lack any field.
+func (s *search) corrections(request object, path generate.Path) []generate.Edits {
+	r := &read{path: path}
+	if len(path) < 2 || request[newObject] == nil || !s.canEdit(path) {
+		return nil
+	}
+	if path = locate(request, s.schema, r, nil); path == nil {
+		return nil
+	}
+	t := &target{}
+	all := slices.Concat(s.likelyEdits(t, request, r, path), s.plainEdits(t, request, path))
+	for ; len(path) > 2; path = path[:len(path)-1] {
+		all = append(all, s.removals(t, request, path)...)
+	}
+	return all
+}
+
+// withRequired returns a request with the fields that the API server has missed, except those that edits have
+// removed. It returns nil if there are none.
+func (s *search) withRequired(a *attempt, edits generate.Edits) object {
+	var reads []*read
+	for _, cause := range a.Causes {
+		path := parseField(cause.Field)
+		isRemoved := slices.ContainsFunc(edits, func(e generate.Edit) bool {
+			return e.Op == generate.Remove && (path.HasPrefix(e.Path) || e.Path.HasPrefix(path))
+		})
+		if cause.Type == metav1.CauseTypeFieldValueRequired && !isRemoved && path.Get(a.request) == nil {
+			reads = append(reads, &read{path: path})
+		}
+	}
+	if a.invalid == 0 || len(reads) == 0 || a.request[newObject] == nil {
+		return nil
+	}
+	return fill(a.request, s.schema, reads)
+}

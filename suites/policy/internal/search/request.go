@@ -1,0 +1,282 @@
+package search
+
+import (
+	"cmp"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	authenticationv1 "k8s.io/api/authentication/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
+)
+
+type object = generate.Object
+
+// A request is one document with these fields, so that all of it can be edited in the same way. It is a
+// creation if it has no old object, and a deletion if it has no new one.
+const (
+	newObject       = "object"
+	oldObject       = "oldObject"
+	user            = "user"
+	namespaceObject = "namespaceObject"
+	params          = "params"
+)
+
+// objectOf returns the new object of a request, or else the old one.
+func objectOf(request object) object { return request[sidesOf(request)[0]].(object) }
+
+// sidesOf returns the fields of a request that have its objects, the new one first.
+func sidesOf(request object) []string {
+	return slices.DeleteFunc([]string{newObject, oldObject}, func(side string) bool { return request[side] == nil })
+}
+
+// withObjects returns a request with other objects, one of which may be nil.
+func withObjects(request, old, updated object) object {
+	request = maps.Clone(request)
+	for side, value := range map[string]object{oldObject: old, newObject: updated} {
+		delete(request, side)
+		if value != nil {
+			request[side] = value
+		}
+	}
+	return request
+}
+
+// userOf returns the user of a request, or nil for the default one.
+func userOf(request object) *check.User {
+	fields, _ := request[user].(object)
+	var info authenticationv1.UserInfo
+	if len(fields) == 0 || runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &info) != nil {
+		return nil
+	}
+	u := &check.User{Name: cmp.Or(info.Username, check.PlainUser), UID: info.UID, Groups: info.Groups}
+	for key, values := range info.Extra {
+		if u.Extra == nil {
+			u.Extra = map[string][]string{}
+		}
+		u.Extra[key] = values
+	}
+	return u
+}
+
+// withUser returns a request with a user, who may be nil.
+func withUser(request object, u *check.User) object {
+	if u == nil {
+		return request
+	}
+	info := &authenticationv1.UserInfo{Username: u.Name, UID: u.UID, Groups: u.Groups}
+	info.Extra = map[string]authenticationv1.ExtraValue{}
+	for key, values := range u.Extra {
+		info.Extra[key] = values
+	}
+	fields, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(info) // no error for an API type
+	return generate.With(request, fields, user)
+}
+
+// stepOf returns the step that sends a request. An update that changes the status is one of the subresource.
+func (s *search) stepOf(request object) check.Step {
+	old, _ := request[oldObject].(object)
+	updated, _ := request[newObject].(object)
+	step := check.Creation(updated)
+	switch {
+	case updated == nil:
+		step = check.Step{ID: "delete", Title: "DELETE", Verb: check.Delete, Old: old}
+	case old != nil:
+		step = check.Update("update", "UPDATE", old, changed(old, updated))
+		if s.resource.Has("status") && !reflect.DeepEqual(old["status"], updated["status"]) {
+			step.Subresource = "status"
+		}
+	}
+	step.IsStrict, step.User = true, userOf(request)
+	// A case can only set the labels of its own namespace.
+	own, _ := nameOf(s.Namespace).(string)
+	isInOwn := namespaceOf(objectOf(request)) == own && strings.HasPrefix(own, undertest.Namespace)
+	for _, name := range []string{namespaceObject, params} {
+		if (name == params || isInOwn) && !reflect.DeepEqual(request[name], s.surroundings[name]) {
+			step.Overrides = append(step.Overrides, request[name].(object))
+		}
+	}
+	return step
+}
+
+// changed returns the new object of an update. It has an annotation if it would equal the old one.
+func changed(old, updated object) object {
+	if reflect.DeepEqual(old, updated) {
+		return generate.With(updated, "yes", "metadata", "annotations", "example.com/reviewed")
+	}
+	return updated
+}
+
+func nameOf(o object) any      { return generate.Path{"metadata", "name"}.Get(o) }
+func namespaceOf(o object) any { return generate.Path{"metadata", "namespace"}.Get(o) }
+
+// requestSchema returns the schema of a request. paramSchema is nil if there are no params.
+func requestSchema(objectSchema, paramSchema *generate.Schema) *generate.Schema {
+	type properties = map[string]generate.Schema
+	text := generate.Schema{Type: "string"}
+	word := generate.Schema{Type: "string", Pattern: `^[!-~]+$`} // it is sent in a header
+	words := generate.Schema{Type: "array", Items: &apiextensionsv1.JSONSchemaPropsOrArray{Schema: &word}}
+	mapOf := func(value generate.Schema) generate.Schema {
+		entries := &apiextensionsv1.JSONSchemaPropsOrBool{Schema: &value}
+		return generate.Schema{Type: "object", AdditionalProperties: entries}
+	}
+	// Definitions do not describe metadata.
+	metadata := generate.Schema{
+		Type: "object", XPreserveUnknownFields: new(true), Required: []string{"name", "namespace"},
+		Properties: properties{
+			"name": text, "generateName": text, "labels": mapOf(text), "annotations": mapOf(text),
+			"namespace": {Type: "string", Pattern: `^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`},
+		},
+	}
+	withMetadata := func(schema *generate.Schema) generate.Schema {
+		complete := *schema
+		complete.Required = append(slices.Clone(schema.Required), "metadata")
+		complete.Properties = properties{}
+		maps.Copy(complete.Properties, schema.Properties)
+		maps.DeleteFunc(complete.Properties, func(name string, _ generate.Schema) bool {
+			return name == "apiVersion" || name == "kind"
+		})
+		complete.Properties["metadata"] = metadata
+		return complete
+	}
+	all := properties{
+		newObject: withMetadata(objectSchema), oldObject: withMetadata(objectSchema),
+		namespaceObject: withMetadata(&generate.Schema{Type: "object"}),
+		user: {Type: "object", Properties: properties{
+			"username": word, "uid": word, "groups": words, "extra": mapOf(words),
+		}},
+	}
+	if paramSchema != nil {
+		all[params] = withMetadata(paramSchema)
+	}
+	return &generate.Schema{Type: "object", Properties: all}
+}
+
+// isUntyped reports whether a schema allows any value.
+func isUntyped(schema *generate.Schema) bool {
+	return schema.Type == "" && !schema.XIntOrString && len(schema.OneOf) == 0
+}
+
+// allows reports whether an object with a schema can have a field.
+func allows(schema *generate.Schema, name string) bool {
+	_, isDeclared := schema.Properties[name]
+	return isDeclared || generate.IsMap(schema) || isUntyped(schema) ||
+		schema.XPreserveUnknownFields != nil && *schema.XPreserveUnknownFields
+}
+
+// locate returns a field of a request that a read means, or nil if the schema has none. The field may be
+// absent. For rules.Any, it takes the item or the entry in near, or else the last one.
+func locate(request object, schema *generate.Schema, r *read, near generate.Path) (path generate.Path) {
+	for i, name := range r.path {
+		value := path.Get(request)
+		list, isList := value.([]any)
+		entries, isObject := value.(object)
+		switch {
+		case i == 0 && (name == newObject || name == oldObject):
+			name = sidesOf(request)[0]
+		case name != rules.Any:
+			if !allows(schema, name) {
+				return nil
+			}
+		case isList || schema.Type == "array" || value == nil && isUntyped(schema):
+			name = strconv.Itoa(max(len(list)-1, 0))
+		case generate.IsMap(schema) || isObject && len(schema.Properties) == 0:
+			name = keyFor(entries, r)
+		default: // the value is already an item
+			continue
+		}
+		if r.path[i] == rules.Any && near.HasPrefix(path) && len(near) > len(path) {
+			name = near[len(path)]
+		}
+		path, schema = path.Child(name), generate.SchemaAt(schema, generate.Path{name})
+	}
+	return path
+}
+
+// keyFor returns the key of a map that a read names, or else its last one, or else a new one.
+func keyFor(entries object, r *read) string {
+	keys := slices.Sorted(maps.Keys(entries))
+	if i := slices.IndexFunc(keys, func(key string) bool { return slices.Contains(r.values, any(key)) }); i >= 0 {
+		return keys[i]
+	}
+	if len(keys) == 0 {
+		return generate.Word
+	}
+	return keys[len(keys)-1]
+}
+
+// setting returns the edits that give a field of a request a value. They add the objects and the lists that
+// contain the field, with their required fields.
+func setting(request object, schema *generate.Schema, path generate.Path, value any) (edits generate.Edits) {
+	for i := 1; i < len(path); i++ {
+		parent, at := path[:i], generate.SchemaAt(schema, path[:i])
+		list, isList := parent.Get(request).([]any)
+		isFull := at.MaxProperties != nil && *at.MaxProperties == 1 && path[:i+1].Get(request) == nil // a union
+		if parent.Get(request) != nil && (!isList || len(list) > 0) && !isFull {
+			continue
+		}
+		var added any = object{}
+		if isUntyped(at) && path[i] == "0" {
+			added = []any{object{}}
+		} else if !generate.IsMap(at) && !isFull {
+			added = generate.Example(fieldName(parent), at)
+		}
+		edits = append(edits, generate.Edit{Op: generate.Set, Path: parent, Value: added})
+	}
+	return append(edits, generate.Edit{Op: generate.Set, Path: path, Value: value})
+}
+
+// fieldName returns the last name in a path that is not an index.
+func fieldName(path generate.Path) string {
+	field := path.Field()
+	return field[len(field)-1]
+}
+
+// valueFor returns a value for an absent field: one of the expression if the schema allows it.
+func valueFor(r *read, schema *generate.Schema, path generate.Path) any {
+	example := generate.Example(fieldName(path), schema)
+	if len(r.values) > 0 && (isScalar(example) || isUntyped(schema)) {
+		fits := generate.Fits(schema)
+		for _, value := range r.values {
+			if value := asTypeOf(schema, value); !generate.IsZero(value) && fits(value) {
+				return value
+			}
+		}
+	}
+	if isUntyped(schema) && (r.isUsed || len(r.sizes) > 0) {
+		return generate.Word
+	}
+	return example
+}
+
+func isScalar(value any) bool {
+	switch value.(type) {
+	case nil, object, []any:
+		return false
+	}
+	return true
+}
+
+// fill returns a request that has the fields of some reads. The new ones have the values of the expression.
+func fill(request object, schema *generate.Schema, reads []*read) object {
+	original := request
+	innerFirst := func(a, b *read) int { return len(b.path) - len(a.path) }
+	for _, r := range slices.SortedStableFunc(slices.Values(reads), innerFirst) {
+		path := locate(request, schema, r, nil)
+		if path == nil || path.Get(original) != nil {
+			continue
+		}
+		if value := path.Get(request); value == nil || isScalar(value) && len(r.values) > 0 {
+			request = setting(request, schema, path, valueFor(r, generate.SchemaAt(schema, path), path)).Apply(request)
+		}
+	}
+	return request
+}
