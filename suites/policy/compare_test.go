@@ -77,6 +77,25 @@ func TestCompare(t *testing.T) {
 			manifest: afterStatus,
 			want:     []string{"UPDATE of this Disk is rejected by the old rules"},
 		},
+		"a rule that also holds for new objects": {
+			manifest: size(`x-kubernetes-validations: [{rule: "self == 7 || type(oldSelf) == int"<<|||, optionalOldSelf: true>>}]`),
+			want:     []string{"CREATE of this Disk is allowed by the old rules", "NOT CHECKED expression old"},
+		},
+		"all instead of exists": {
+			manifest: validating + forPods + `  validations: [{expression: "object.spec.containers.<<exists|||all>>(c, c.image.startsWith('ok/'))"}]`,
+			want:     []string{"CREATE of this Pod is allowed by the old rules"},
+		},
+		"a character in a pattern": {
+			manifest: definition + `            properties: {a: {type: string, pattern: '^[a-z]([a-z<<|||.>>]*[a-z])?$'}}`,
+			want:     []string{"CREATE of this Disk is rejected by the old rules"},
+		},
+		"an audit": {
+			manifest: validating + forConfigMaps + `  validations: [{expression: "has(object.data)<<||| || has(object.binaryData)>>"}]
+---
+{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {name: p},
+  spec: {policyName: p, validationActions: [Audit]}}`,
+			want: []string{"is recorded as a violation only by the old rules"},
+		},
 		"a rule for one user": {
 			manifest: validating + forConfigMaps + `  matchConditions: [{name: a, expression: "'agents' in request.userInfo.groups"}]
   validations: [{expression: "object.metadata.name != '<<a|||b>>'"}]`,

@@ -159,6 +159,18 @@ func TestInitFindsCases(t *testing.T) {
   - {patchType: JSONPatch, jsonPatch: {expression: "[JSONPatch{op: 'add', path: '/data', value: {'note': 'kept'}}]"}}`,
 			want: []string{"expect: {object: {data: {note: kept}}}", "WARN policy.error p", "manifest.yaml:11: "},
 		},
+		"a mutation that reads the user": {
+			manifest: mutating + forConfigMaps + `  mutations:
+  - patchType: ApplyConfiguration
+    applyConfiguration: {expression: "Object{metadata: Object.metadata{labels: {'by': request.userInfo.username}}}"}`,
+			want: []string{"by: admin"},
+		},
+		"a label that must exist, and a Secret": {
+			manifest: validating + `    - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [secrets]}
+  validations: [{expression: "object.metadata.labels['env'] != 'prod'", messageExpression: string(object.data.key)}]`,
+			samples: "{apiVersion: v1, kind: Secret, metadata: {name: a, labels: {env: prod}}, data: {key: c2VjcmV0LXZhbHVl}}",
+			want:    []string{"secret-allowed", "the sample a is rejected: "},
+		},
 		"a rejected sample": {
 			manifest: definition + `            properties:
               cache:
@@ -214,6 +226,9 @@ func TestInitFindsCases(t *testing.T) {
 			if report.Verdict != reports.VerdictPassed || strings.Contains(got, "# Add a") ||
 				slices.ContainsFunc(tt.want, isMissing) {
 				t.Errorf("want a case for each expression, and %q in:\n%s", tt.want, got)
+			}
+			if strings.Contains(got, "c2VjcmV0LXZhbHVl") {
+				t.Errorf("the value of a Secret is shown:\n%s", got)
 			}
 			if err := os.RemoveAll(filepath.Join(o.Dir, "tests")); err != nil {
 				t.Fatal(err)

@@ -80,7 +80,7 @@ func pair(list *Schema, from, to []any) (pairs []Change, isReordered bool) {
 	}
 	keyOf := func(item any) (key []any) {
 		for _, name := range keys {
-			if value := (Path{name}).Get(item); value != nil {
+			if value := (Path{name}).Get(item); value != nil && value != "" {
 				key = append(key, value)
 			}
 		}

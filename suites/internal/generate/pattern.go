@@ -11,14 +11,30 @@ import (
 const maxMatches = 6
 
 // matchesOf returns short strings that match a regular expression: one for each of its alternatives.
-func matchesOf(pattern string) []string { return matches(pattern, false) }
+func matchesOf(pattern string) []string { return style{}.matches(pattern) }
 
-// Matches returns short strings that match a regular expression, with and without its optional parts.
-func Matches(pattern string) []string {
-	return slices.Compact(append(matches(pattern, false), matches(pattern, true)...))
+// Matches returns strings that match a regular expression: the shortest ones, and others with its optional parts,
+// with repetitions, and with other characters of its classes.
+func Matches(pattern string) (all []string) {
+	for _, s := range []style{{}, {repeats: 1}, {3, 1}, {1, 2}, {1, 3}} {
+		for _, match := range s.matches(pattern) {
+			if !slices.Contains(all, match) {
+				all = append(all, match)
+			}
+		}
+	}
+	return all
 }
 
-func matches(pattern string, hasOptional bool) []string {
+// style says which of the strings that match a pattern to choose.
+type style struct {
+	// repeats is how often a part occurs that is optional or may repeat.
+	repeats int
+	// span is the number of the range in a class whose last character is used, or 0 for a plain character.
+	span int
+}
+
+func (s style) matches(pattern string) []string {
 	tree, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil {
 		return nil
@@ -27,36 +43,44 @@ func matches(pattern string, hasOptional bool) []string {
 	if err != nil {
 		return nil
 	}
-	return slices.DeleteFunc(stringsOf(tree, hasOptional), func(s string) bool { return !expression.MatchString(s) })
+	return slices.DeleteFunc(s.stringsOf(tree), func(text string) bool { return !expression.MatchString(text) })
 }
 
 // stringsOf returns at least one string. Some may not match, because it ignores conditions such as \b.
-func stringsOf(tree *syntax.Regexp, hasOptional bool) []string {
+func (s style) stringsOf(tree *syntax.Regexp) []string {
+	repeated := func(times int) (all []string) {
+		if times == 0 {
+			return []string{""}
+		}
+		for _, part := range s.stringsOf(tree.Sub[0]) {
+			all = append(all, strings.Repeat(part, min(times, maxValueSize/max(len(part), 1))))
+		}
+		return all
+	}
 	switch tree.Op {
 	case syntax.OpLiteral:
 		return []string{string(tree.Rune)}
 	case syntax.OpCharClass:
-		for _, preferred := range "a0A" {
-			if class := (&syntax.Inst{Op: syntax.InstRune, Rune: tree.Rune}); class.MatchRune(preferred) {
-				return []string{string(preferred)}
-			}
-		}
-		return []string{string(tree.Rune[:min(len(tree.Rune), 1)])}
+		return []string{s.characterOf(tree.Rune)}
 	case syntax.OpAnyChar, syntax.OpAnyCharNotNL:
 		return []string{"a"}
-	case syntax.OpCapture, syntax.OpPlus:
-		return stringsOf(tree.Sub[0], hasOptional)
-	case syntax.OpQuest, syntax.OpStar:
-		if hasOptional {
-			return stringsOf(tree.Sub[0], hasOptional)
-		}
-		return []string{""}
+	case syntax.OpCapture:
+		return repeated(1)
+	case syntax.OpPlus:
+		return repeated(max(s.repeats, 1))
+	case syntax.OpStar:
+		return repeated(s.repeats)
+	case syntax.OpQuest:
+		return repeated(min(s.repeats, 1))
 	case syntax.OpRepeat:
-		return []string{strings.Repeat(stringsOf(tree.Sub[0], hasOptional)[0], tree.Min)}
+		if tree.Max >= 0 {
+			return repeated(max(tree.Min, min(s.repeats, tree.Max)))
+		}
+		return repeated(max(tree.Min, s.repeats))
 	case syntax.OpAlternate:
 		var all []string
 		for _, alternative := range tree.Sub {
-			all = append(all, stringsOf(alternative, hasOptional)...)
+			all = append(all, s.stringsOf(alternative)...)
 		}
 		return all[:min(len(all), maxMatches)]
 	case syntax.OpConcat:
@@ -64,7 +88,7 @@ func stringsOf(tree *syntax.Regexp, hasOptional bool) []string {
 		for _, part := range tree.Sub {
 			var longer []string
 			for _, beginning := range all {
-				for _, end := range stringsOf(part, hasOptional) {
+				for _, end := range s.stringsOf(part) {
 					longer = append(longer, beginning+end)
 				}
 			}
@@ -74,4 +98,17 @@ func stringsOf(tree *syntax.Regexp, hasOptional bool) []string {
 	default: // such as ^
 		return []string{""}
 	}
+}
+
+// characterOf returns a character of a class, which has the first and the last one of each range.
+func (s style) characterOf(class []rune) string {
+	if last := 2*s.span - 1; last > 0 && last < len(class) && class[last] >= ' ' && class[last] <= '~' {
+		return string(class[last])
+	}
+	for _, preferred := range "a0A" {
+		if (&syntax.Inst{Op: syntax.InstRune, Rune: class}).MatchRune(preferred) {
+			return string(preferred)
+		}
+	}
+	return string(class[:min(len(class), 1)])
 }

@@ -32,11 +32,15 @@ type Policies struct {
 
 	cluster
 	isBound bool
+	used    []Object // by all calls of Use
 }
+
+// userOfCases returns the user who makes the requests of a case that names none.
+func userOfCases() check.User { return check.User{Name: "admin", Groups: []string{"system:masters"}} }
 
 // Start connects to the API server. schemas may be nil.
 func (p *Policies) Start(ctx context.Context, t runner.Target, schemas *Schemas) (err error) {
-	p.target, p.user, p.selections = t, administrator(), func() []Selection { return p.Selected }
+	p.target, p.user, p.selections = t, userOfCases(), func() []Selection { return p.Selected }
 	p.beforeWrite = func(ctx context.Context) { p.bind(ctx, false) }
 	if p.api, err = newAPI(t.RESTConfig(), schemas); err != nil {
 		return err
@@ -46,7 +50,8 @@ func (p *Policies) Start(ctx context.Context, t runner.Target, schemas *Schemas)
 
 // Use creates the objects that the steps for some samples need. Objects without a namespace get the first one.
 func (p *Policies) Use(ctx context.Context, namespaces, objects []Object, samples []*check.Sample) error {
-	p.hider = secrets.NewHider(slices.Concat(objects, objectsOf(samples))...)
+	p.used = slices.Concat(p.used, objects, objectsOf(samples))
+	p.hider = secrets.NewHider(p.used...)
 	p.bind(ctx, false)
 	return p.use(ctx, namespaces, objects, samples)
 }
@@ -140,7 +145,11 @@ func (p *Policies) addDecisions(r *check.Result, auditID string) {
 			break
 		}
 	}
-	r.Sent, r.Mutated = r.Body, r.Body
+	r.Sent = r.Body
+	if r.Verb != check.Create {
+		r.Sent = generate.Merged(r.Old, r.Body)
+	}
+	r.Mutated = r.Sent
 	if r.IsChanged() && r.Object != nil {
 		r.Mutated = check.AsWritten(r.Object)
 		if r.Verb == check.Create && nameOf(r.Body) == "" {

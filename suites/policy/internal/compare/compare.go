@@ -96,7 +96,7 @@ func (c *Comparison) Run(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	c.Info, c.details = c.New.server.Target.Info(), map[detailKey]Difference{}
+	c.Info, c.details = c.New.info(), map[detailKey]Difference{}
 	c.answered = map[*check.Sample]int{}
 	if err := c.prepare(ctx); err != nil {
 		return err
@@ -336,6 +336,10 @@ func (c *Comparison) compare(p *check.Pass, step check.Step) bool {
 		d.Key = fmt.Sprintf("%s-warns %s", side.Name, d.kind)
 		report(d.Key, "gets more warnings from the "+side.Name+" rules", answers)
 	}
+	if side := c.auditor(before, after); side != nil {
+		d.Key = fmt.Sprintf("%s-audits %s", side.Name, d.kind)
+		report(d.Key, "is recorded as a violation only by the "+side.Name+" rules", answers)
+	}
 	if step.Verb == check.Delete {
 		return false
 	}
@@ -346,6 +350,18 @@ func (c *Comparison) compare(p *check.Pass, step check.Step) bool {
 		report(d.Key, "gives another object", [2]string{value(change.Path, change.Old), value(change.Path, change.New)})
 	}
 	return false
+}
+
+// auditor returns the only side that allows a request with a violation for the audit log, or nil.
+func (c *Comparison) auditor(before, after *check.Result) *Side {
+	audits := func(r *check.Result) bool { return len(r.Violations()) > 0 && len(r.Warnings) == 0 }
+	switch {
+	case len(before.Warnings) != len(after.Warnings), audits(before) == audits(after):
+		return nil
+	case audits(before):
+		return c.Old
+	}
+	return c.New
 }
 
 // appliedIn returns the names of the policies that have applied to a request.

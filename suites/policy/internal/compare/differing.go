@@ -80,11 +80,17 @@ func (s *Side) listUncalled(list *reports.Checklist, other *Side) {
 var indexes = regexp.MustCompile(`\[\d+\]`)
 
 // identity is equal for the expressions that have the same meaning on both sides.
-type identity struct{ kind, owner, version, list, variable, text string }
+type identity struct {
+	kind, owner, version, list, variable, text string
+	hasOptionalOld                             bool
+}
 
 func identify(x rules.Expression) identity {
 	list := indexes.ReplaceAllString(reports.ShortPath(x.Path), "")
-	return identity{x.Kind, x.Name, x.Version, list, x.Variable, x.Text}
+	if x.IsMutation() { // their order matters
+		list = x.Path
+	}
+	return identity{x.Kind, x.Name, x.Version, list, x.Variable, x.Text, x.HasOptionalOld}
 }
 
 // identities returns those of all expressions of a side.
@@ -125,6 +131,13 @@ func (c *Comparison) listExpressions(list *reports.Checklist, side, other *Side)
 			isCause := func(d Difference) bool { return d.Position.File == p.File && d.Position.Line == e.Line }
 			isNear := func(d Difference) bool { return d.isNear(x) }
 			isCovered := e.True > 0 && e.False > 0 || !e.Boolean && e.Values > 0
+			if strings.Contains(x.Text, "authorizer") {
+				isCovered = false
+				list.Add(item, reports.Gap{
+					Reason: "it differs between the sides and asks the authorizer, whose answers are not varied",
+					Remedy: "Test it with cases whose users have other permissions, and accept the gap in a baseline.",
+				})
+			}
 			if isCovered || slices.ContainsFunc(c.Differences, isCause) {
 				list.Check(item)
 			}

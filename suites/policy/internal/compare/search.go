@@ -98,6 +98,9 @@ func (c *Comparison) differenceKey(before, after *check.Result) string {
 	if len(before.Warnings) != len(after.Warnings) {
 		key = fmt.Sprint(len(before.Warnings) > len(after.Warnings))
 	}
+	if side := c.auditor(before, after); side != nil {
+		key += side.Name
+	}
 	from, to := check.AsWritten(before.Object), check.AsWritten(after.Object)
 	for _, change := range generate.Diff(c.New.rules().SchemaOf(to), from, to) {
 		key += " " + change.Path.Field().String()

@@ -73,6 +73,7 @@ func (l *ruleList) add(path string, field generate.Path, schema *apiextensions.J
 	for i, rule := range schema.XValidations {
 		at := fmt.Sprintf("%s.x-kubernetes-validations[%d]", path, i)
 		l.addExpression(at+".rule", field, rule.Rule, costs[i])
+		l.rules[len(l.rules)-1].HasOptionalOld = rule.OptionalOldSelf != nil && *rule.OptionalOldSelf
 		if rule.MessageExpression != "" {
 			l.addExpression(at+".messageExpression", field, rule.MessageExpression, messageCosts[i])
 		}

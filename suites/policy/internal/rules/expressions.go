@@ -23,6 +23,8 @@ type Expression struct {
 	// Version and Field say where a definition has the expression. Field may have Any.
 	Version string
 	Field   generate.Path
+	// HasOptionalOld means that a rule with oldSelf is also evaluated without an old value.
+	HasOptionalOld bool
 	// First is the path of the same rule in the first version that has it. For a policy, it equals Path.
 	First string
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
@@ -64,9 +65,13 @@ func (w *writer) addSample(sample *check.Sample, reference string) {
 	r := w.send(check.Creation(sample.Object))
 	name := cmp.Or(format.Object(sample.Object).Unstructured().GetName(), "generated")
 	if !r.Allowed() {
-		w.comment("This sample is rejected: %s", r.Reason())
+		w.comment("This sample is rejected: %s", reasonOf(r))
 		w.table.Rejected = append(w.table.Rejected,
-			fmt.Sprintf("%s: the sample %s is rejected: %s", sample.Position, name, r.Reason()))
+			fmt.Sprintf("%s: the sample %s is rejected: %s", sample.Position, name, reasonOf(r)))
+	}
+	if reference == "" && secrets.Is(sample.Object) {
+		w.comment("Add a case for the Secret at %s. Its values are not copied.", sample.Position)
+		return
 	}
 	if reference == "" {
 		w.addRow(r, "sample", name)
@@ -75,6 +80,12 @@ func (w *writer) addSample(sample *check.Sample, reference string) {
 	w.text.WriteString(w.local.Item(rows.Field{Name: "name", Value: w.newName("sample", name)},
 		rows.Field{Name: "create", Value: reference}, rows.Field{Name: "expect", Value: w.expectation(r)}))
 }
+
+// objectInError matches the beginning of an error, which names the object. The name may be random.
+var objectInError = regexp.MustCompile(`^\S+ "[^"]*" is (invalid|forbidden): `)
+
+// reasonOf returns why a request is rejected, without the values of Secrets.
+func reasonOf(r *check.Result) string { return r.Hide(objectInError.ReplaceAllString(r.Reason(), "")) }
 
 // addAllowed adds an allowed case for each resource.
 func (w *writer) addAllowed(found *search.Results) {
@@ -89,7 +100,7 @@ func (w *writer) addAllowed(found *search.Results) {
 		}
 		answer := "the API server does not store the object that it needs"
 		if nearest != nil {
-			answer = cmp.Or(nearest.Reason(), "the policy does not apply to it, or finds a violation")
+			answer = cmp.Or(reasonOf(nearest), "the policy does not apply to it, or finds a violation")
 		}
 		w.comment("Add a %s that is allowed. The answer to the best generated one: %s", resource.Kind, answer)
 		w.table.Unanswered = append(w.table.Unanswered,

@@ -16,6 +16,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
@@ -74,6 +75,7 @@ func New(ctx context.Context, tested *format.Manifest, o Options) (_ *Table, err
 		}
 		w.addSample(sample, reference)
 	}
+	seeds = slices.DeleteFunc(seeds, func(s *check.Sample) bool { return secrets.Is(s.Object) }) // rows would copy them
 	found := search.Run(ctx, tested, search.Options{
 		Server: policies, Manifests: manifests, Namespace: namespace, Samples: seeds, Limit: o.Limit,
 	})
@@ -174,7 +176,11 @@ func neededBy(tested *format.Manifest, all []*format.Manifest) []*format.Manifes
 			continue
 		}
 		needed, file = append(needed, binding), binding.Position.File
-		addFirst(func(m *format.Manifest) bool { return isParam(m) && rules.Selects(binding, m.Object) })
+		for _, param := range all {
+			if isParam(param) && rules.Selects(binding, param.Object) { // other directories may have copies
+				addFirst(func(m *format.Manifest) bool { return isParam(m) && hasSameName(m, param) })
+			}
+		}
 	}
 	if file == "" {
 		addFirst(isParam)
@@ -185,6 +191,10 @@ func neededBy(tested *format.Manifest, all []*format.Manifest) []*format.Manifes
 		}
 	}
 	return needed
+}
+
+func hasSameName(a, b *format.Manifest) bool {
+	return a.Name() == b.Name() && a.Object.Unstructured().GetNamespace() == b.Object.Unstructured().GetNamespace()
 }
 
 // references returns the entries of the field manifests.

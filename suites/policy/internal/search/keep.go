@@ -25,10 +25,11 @@ func (s *search) keep(a *attempt) {
 		if o.isFalse {
 			s.keepViolation(t, a)
 		}
-		key := fmt.Sprint(o.key, a.Verb, a.isClean(t), a.base != nil, s.twoItems(t, a.request), firstCause(t, a))
+		lists := s.twoItems(t, a.request)
+		key := fmt.Sprint(o.key, a.Verb, a.isClean(t), a.base != nil, lists, firstCause(t, a))
 		if t.seen[key] == nil {
 			t.seen[key] = sets.New[string]()
-			t.queue = append(t.queue, queued{a, o})
+			t.queue = append(t.queue, queued{a, o, len(lists)})
 		}
 		const maxFields = 4 // an edit may be invalid, or of no use in an update
 		if isWorthChecking(t, a, o) && t.seen[key].Len() < maxFields {

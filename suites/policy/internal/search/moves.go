@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 )
 
@@ -33,13 +34,15 @@ func (s *search) movesFor(t *target, request object, near generate.Path) (m move
 			continue
 		}
 		m.likely = appendNew(m.likely, s.likelyEdits(t, request, r, path)...)
+		if r.path[len(r.path)-1] == rules.Any && len(r.path) > len(t.Field)+1 {
+			m.likely = appendNew(m.likely, s.longerLists(request, path[:len(path)-1])...)
+		}
 		if r.isUsed {
 			m.plain = appendNew(m.plain, s.plainEdits(t, request, path)...)
 		}
 		for i := max(2, len(t.Field)+1); i <= len(path); i++ {
 			if prefix := path[:i]; !seen[prefix.String()] {
 				seen[prefix.String()] = true
-				m.likely = append(m.likely, s.longerLists(request, prefix, i < len(path))...)
 				m.removals = append(m.removals, s.removals(t, request, prefix)...)
 			}
 		}
@@ -54,8 +57,8 @@ func (s *search) canEdit(path generate.Path) bool {
 	case path[0] == params:
 		own, _ := s.surroundings[params].(object)
 		// A case replaces params by requests, which the policy must not get and which cannot set a status.
-		return own != nil && own["status"] == nil && path[1] != "metadata" && path[1] != "status" &&
-			!s.Server.Names(s.Server.ResourceOf(own))
+		return own != nil && !secrets.Is(own) && own["status"] == nil &&
+			path[1] != "metadata" && path[1] != "status" && !s.Server.Names(s.Server.ResourceOf(own))
 	case path[0] == user:
 		return true
 	case path[1] != "metadata" || len(path) == 2:
@@ -150,10 +153,10 @@ func (s *search) plainEdits(t *target, request object, path generate.Path) (all 
 	return append(plain, all...)
 }
 
-// longerLists returns edits that add an equal and a different item to a list with one item, if the items are read.
-func (s *search) longerLists(request object, path generate.Path, isInner bool) []generate.Edits {
+// longerLists returns edits that add an equal and a different item to a list with one item.
+func (s *search) longerLists(request object, path generate.Path) []generate.Edits {
 	list, _ := path.Get(request).([]any)
-	if len(list) != 1 || !isInner {
+	if len(list) != 1 {
 		return nil
 	}
 	return appendNew(nil,

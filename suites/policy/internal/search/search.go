@@ -157,6 +157,8 @@ type target struct {
 type queued struct {
 	*attempt
 	outcome
+	// longLists is the number of lists with several items, whose edits can make the items differ.
+	longLists int
 }
 
 func (t *target) readsOld() bool {
@@ -303,7 +305,7 @@ func (s *search) tryKnown() {
 
 // explore searches the outcomes of a target.
 func (s *search) explore(t *target) {
-	if s.isReached(t) && s.Goal == Violations || s.nearest == nil {
+	if s.nearest == nil || s.isEnough(t) {
 		return
 	}
 	earlier := t.queue
@@ -317,7 +319,7 @@ func (s *search) explore(t *target) {
 	for _, op := range s.operationsFor(t) {
 		for _, reads := range [][]*read{all, {field}} {
 			a := s.start(fill(as("CREATE", s.nearest.request), s.schema, reads), op, field)
-			starts = append(starts, queued{a, s.outcomes(a)[t]})
+			starts = append(starts, queued{attempt: a, outcome: s.outcomes(a)[t]})
 			s.addLoops(t, a)
 		}
 	}
@@ -336,6 +338,8 @@ func (s *search) explore(t *target) {
 // operationsFor returns the operations that a target can tell apart.
 func (s *search) operationsFor(t *target) []operation {
 	switch {
+	case t.HasOptionalOld:
+		return []operation{"CREATE", "UPDATE"}
 	case t.IsRule() && t.readsOld():
 		return []operation{"UPDATE"}
 	case t.IsRule() || t.isConstraint:
@@ -364,9 +368,9 @@ func (s *search) start(creation object, op operation, kept *read) *attempt {
 	return s.repair(s.try(as(op, a.request), a, nil), nil, hasField)
 }
 
-// next removes a request from the queue: a clean one that has reached many parts of the expression.
+// next removes a request from the queue: a clean one with long lists that has reached many parts.
 func (t *target) next() queued {
-	rank := func(q queued) []int { return append(q.distance(t), -q.depth) }
+	rank := func(q queued) []int { return append(q.distance(t), -q.longLists, -q.depth) }
 	best := 0
 	for i, q := range t.queue {
 		if slices.Compare(rank(q), rank(t.queue[best])) < 0 {
@@ -391,9 +395,14 @@ func (s *search) isReached(t *target) bool {
 	return found != nil
 }
 
+// isEnough reports whether the goal needs no more requests for a target.
+func (s *search) isEnough(t *target) bool {
+	return s.Goal == Violations && s.isReached(t) && isAllowed(s.nearest)
+}
+
 // expand sends the edits of a request. The first request of a target gets all of them.
 func (s *search) expand(t *target, q queued, isFirst bool) {
-	isDone := func() bool { return s.isOver() || s.Goal == Violations && s.isReached(t) }
+	isDone := func() bool { return s.isOver() || s.isEnough(t) }
 	if isDone() {
 		return
 	}

@@ -47,7 +47,7 @@ func stringsFor(function, text string) (values []any) {
 		}
 		return values
 	case overloads.StartsWith:
-		return []any{text + "a", text, text + ".a", strings.TrimSuffix(text, "/") + "/a"}
+		return []any{text + "a", text, text + ".a", strings.TrimSuffix(text, "/") + "/a", text + "a a"}
 	case overloads.EndsWith:
 		return []any{"a" + text, text, "a." + text}
 	case overloads.Contains, "split", "indexOf", "lastIndexOf":
@@ -56,7 +56,7 @@ func stringsFor(function, text string) (values []any) {
 	if number, err := strconv.ParseInt(text, 10, 32); err == nil {
 		return append([]any{text}, valuesFor(function, number)...)
 	}
-	return []any{text}
+	return appendNew([]any{text}, any(strings.ToUpper(text)))
 }
 
 // sizesFor returns sizes for a field whose size is compared with some literals, or with something else.
