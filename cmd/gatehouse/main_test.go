@@ -43,7 +43,7 @@ func TestRun(t *testing.T) {
 		"flag of another": {[]string{"policy", "test", "--load", "x"}, exitUsage, "",
 			"Run 'gatehouse policy test --help' for usage."},
 		"missing config": {[]string{"webhook", "--config", "none.yaml"}, exitUsage, "",
-			"none.yaml: no such file or directory: this file describes the webhook to check"},
+			"none.yaml: no such file or directory: write it with gatehouse webhook init"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -197,7 +197,7 @@ func TestCompareRunsOnlyNamedWebhooks(t *testing.T) {
 	if _, err := os.Stat(mark); err == nil {
 		t.Error("the command in the file has run")
 	}
-	c.expect(t, "compare main webhook:policies", exitUsage, "the webhook ended before it was ready")
+	c.expect(t, "compare main webhook:policies", exitEnvironment, "the webhook ended before it was ready")
 	if _, err := os.Stat(mark); err != nil {
 		t.Error("the command of a named webhook has not run")
 	}

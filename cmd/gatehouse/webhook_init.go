@@ -18,9 +18,8 @@ func webhookInitCommand() *cobra.Command {
 		Short: "Write gatehouse.yaml for a project",
 		Long: `Writes gatehouse.yaml for the project in DIR, by default the current directory.
 
-For a kubebuilder project, the file has the manifests of config/default, the samples of config/samples if they
-have values, and the flags of the project's manager. For another project, it lists the files with webhook
-configurations and definitions, and you fill in the command that starts the webhook.`,
+The file names the manifests, the program and the samples: for a kubebuilder project config/default, bin/manager
+and config/samples. For another project, you fill in the program. How it runs follows from the manifests.`,
 		Example: `  gatehouse webhook init
   make build && gatehouse webhook`,
 		Args: cobra.MaximumNArgs(1),

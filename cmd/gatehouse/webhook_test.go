@@ -6,6 +6,7 @@ import (
 	"encoding/pem"
 	"net/http/httptest"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -51,12 +52,12 @@ func TestWebhookInit(t *testing.T) {
 			t.Fatalf("status %d, want %d: %s", status, want, &stderr)
 		}
 	}
-	const want = `manifests: [config/default]
+	const want = `manifests: ["config/default"]
 run:
-  command: [bin/manager, "--webhook-cert-path=${certDir}", "--webhook-port=${port}", "--health-probe-bind-address=0", ` +
-		`"--metrics-bind-address=0"]
-samples:
-  admitted: [config/samples]
+  # The arguments, the variables, the files and the ports are those of the workload in the manifests.
+  command: [bin/manager, --leader-elect=false]
+  # containerPaths: true # if the program has paths of its container compiled in
+samples: {admitted: [config/samples]}
 `
 	if got, err := os.ReadFile(filepath.Join(dir, "gatehouse.yaml")); string(got) != want {
 		t.Errorf("got the error %v and\n%s\nwant\n%s", err, got, want)
@@ -79,6 +80,24 @@ func TestWebhookInitForOtherProjects(t *testing.T) {
 	_, output := runLine(t, "webhook", "--focus", "timeout-small")
 	if strings.Count(output, "a request may wait 30s") != 1 || !strings.Contains(output, "deploy/colors.yaml:1") {
 		t.Errorf("got\n%s", output)
+	}
+}
+
+// TestWebhookWithoutAFile checks the example of the guide with flags alone, and replays its finding.
+func TestWebhookWithoutAFile(t *testing.T) {
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("the example needs python3")
+	}
+	out := t.TempDir()
+	t.Chdir("../../suites/webhook/example")
+	status, output := runLine(t, "webhook", "--manifests", "manifests.yaml", "--samples", "large.yaml", "--out", out,
+		"--focus", "contract.answers", "--inputs", "40", "--", "python3", "webhook.py")
+	if status != 1 || !strings.Contains(output, "--focus contract.answers -- python3 webhook.py\n") {
+		t.Fatalf("exit status %d\n%s", status, output)
+	}
+	t.Chdir(out)
+	if status, output := runLine(t, "replay", "failures"); status != 1 || !strings.Contains(output, "KeyError") {
+		t.Errorf("replay: exit status %d\n%s", status, output)
 	}
 }
 

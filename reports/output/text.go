@@ -30,6 +30,9 @@ func Findings(r reports.Report, keep func(reports.Finding) bool) string {
 	return text.String()
 }
 
+// CommandLine returns the words of a command as a POSIX shell reads them.
+func CommandLine(words []string) string { return layout.CommandLine(words) }
+
 // Escape makes the control characters in a text visible, so that a terminal does not execute them.
 // The writers of this package escape what they quote.
 func Escape(text string) string { return terminal.Escape(text) }

@@ -30,7 +30,15 @@ func Rules() []reports.Rule {
 	for _, c := range checks() {
 		rules = append(rules, c.Documented())
 	}
-	return rules
+	return append(rules, omittedRule())
+}
+
+func omittedRule() reports.Rule {
+	return reports.Rule{
+		ID: "webhook.pod", Level: reports.LevelNote, Source: "suites/webhook/README.md",
+		Statement: "The process has all that a kubelet would give its container.",
+		Change:    "If the webhook needs it, add it to the manifests, or set other flags and variables in gatehouse.yaml.",
+	}
 }
 
 // Check checks a webhook and returns the report. It returns an error if the options or the files that
@@ -102,16 +110,17 @@ func (j *job) execute(
 	}
 	needsServer := func(c *check.Check) bool { return c.Needs != check.NeedManifests }
 	if slices.ContainsFunc(j.run.Checks, needsServer) || len(j.webhook.Manifests.Webhooks) == 0 {
-		opened, openErr := target.Open(ctx, j.Target)
-		if openErr != nil {
-			return nil, openErr
+		defer func() { err = errors.Join(err, j.webhook.Close()) }()
+		err = j.webhook.Start(ctx, j.Target)
+		if j.webhook.Target.Name != "" {
+			result.Target = j.webhook.Target
 		}
-		defer func() { err = errors.Join(err, j.webhook.Close(), opened.Stop()) }()
-		result.Target = opened.Info()
-		err = j.webhook.Start(ctx, opened)
 	}
 	if err == nil {
 		outcomes, result.Statistics, err = j.webhook.Check(ctx, j.run)
+	}
+	if failed := j.webhook.StartError; err == nil && failed != nil && !hasFinding(outcomes, "contract.process.starts") {
+		err = failed
 	}
 	if j.tables != nil {
 		var cases []reports.Case
@@ -139,7 +148,11 @@ func (j *job) execute(
 	return outcomes, cmp.Or(err, listErr)
 }
 
-// describe adds what was under test, and the number of requests.
+func hasFinding(outcomes []check.Outcome, rule string) bool {
+	return slices.ContainsFunc(outcomes, func(o check.Outcome) bool { return o.Check.ID == rule && len(o.Findings) > 0 })
+}
+
+// describe adds what was under test, the command that has started it, and the number of requests.
 func (j *job) describe(result *reports.Result) {
 	const maxNames = 2
 	var names []string
@@ -147,6 +160,17 @@ func (j *job) describe(result *reports.Result) {
 		names = append(names, undertest.WebhookItem(h).Name)
 	}
 	result.Subject = cmp.Or(reports.Some(names, maxNames), result.Subject)
+	if words := j.webhook.CommandLine; words != nil {
+		result.Explanations = append(result.Explanations, reports.Evidence{
+			Title: "the command", Text: j.webhook.Hide(output.CommandLine(words)),
+		})
+		workload := j.webhook.Manifests.ServerWorkload().Object
+		for _, omitted := range j.webhook.Container.Omitted {
+			item := reports.Item{Kind: reports.KindObject, Name: workload.ID().String(), Position: workload.Position}
+			note := reports.Finding{Key: omitted, Item: item, Position: item.Position, Message: omitted}
+			result.Add(omittedRule(), note)
+		}
+	}
 	if j.webhook.Requests > 0 {
 		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(j.webhook.Requests, "request"))
 	}
@@ -154,11 +178,11 @@ func (j *job) describe(result *reports.Result) {
 
 // listObjects lists the objects that the check has installed or read, and adds a note on each other one.
 func (j *job) listObjects(result *reports.Result, list *reports.Checklist) {
-	unused := sets.New(j.webhook.Manifests.Unused...)
+	unused := sets.New(j.webhook.Undefined...)
 	for _, o := range j.webhook.Manifests.All {
 		item := reports.Item{Kind: reports.KindObject, Name: o.ID().String(), Position: o.Position}
 		if unused.Has(o) {
-			driver.AddUnused(result, item, "the check has no use for this kind, so it is not installed")
+			driver.AddUnused(result, item, "it is not installed: the manifests have no definition for its kind")
 		} else {
 			list.Check(item)
 		}

@@ -33,13 +33,19 @@ const (
 	DefaultRotationWait = 15 * time.Second
 )
 
-// Options describe the webhook to check and how to check it. Set ConfigFile, or Manifests and Handler,
-// or Replay.
+// Options describe the webhook to check and how to check it. Set ConfigFile, or Manifests and either Program or
+// Handler, or Replay.
 type Options struct {
-	// ConfigFile is the path of a gatehouse.yaml.
+	// ConfigFile is the path of a gatehouse.yaml. The next fields replace what it says.
 	ConfigFile string
 	// Manifests are the files and directories with the manifests of the webhook, as in gatehouse.yaml.
 	Manifests []string
+	// Samples are files and directories with objects that the webhook must admit.
+	Samples []string
+	// Program is the command that stands for the program in the webhook's container, as run.command in
+	// gatehouse.yaml. ContainerPaths is run.containerPaths.
+	Program        []string
+	ContainerPaths bool
 	// Handler returns the webhook's HTTP handler, if the webhook runs in this process. Gatehouse serves
 	// it over HTTPS. It replaces run and url in ConfigFile.
 	Handler func(Environment) (http.Handler, error)
@@ -100,6 +106,8 @@ type job struct {
 	selected []*check.Check
 	// cases has the confirmed findings, by their keys in the result.
 	cases map[string]check.Finding
+	// dir is the directory from which the paths in Options start, or "" for the working directory.
+	dir string
 }
 
 // read reads the files that the options name.
@@ -138,8 +146,7 @@ func (j *job) read(baseline *reports.Baseline) error {
 	stdin := bufio.NewReader(cmp.Or[io.Reader](o.Stdin, strings.NewReader("")))
 	if slices.Contains(file.Manifests, "-") {
 		if _, err := stdin.Peek(1); err != nil {
-			return fmt.Errorf(`%s: manifests has "-", but standard input is empty: pipe them into the command`,
-				file.Path)
+			return errors.New(`manifests has "-", but standard input is empty: pipe them into the command`)
 		}
 	}
 	if j.webhook.Manifests, err = manifests.Read(o.Sandbox.Unconfined(), paths, stdin); err != nil {
@@ -181,9 +188,10 @@ func (j *job) selectChecks() error {
 		if err != nil {
 			return err
 		}
-		j.run.Replay = saved
-		if len(j.Manifests) == 0 {
-			j.ConfigFile = cmp.Or(j.ConfigFile, saved.Config)
+		j.run.Replay = &saved.Case
+		if len(j.Manifests) == 0 && j.ConfigFile == "" {
+			j.ConfigFile, j.Manifests, j.Samples = saved.Config, saved.Manifests, saved.Samples
+			j.Program, j.ContainerPaths, j.dir = saved.Program, saved.ContainerPaths, saved.Dir
 		}
 		isSelected = func(id string) bool { return id == saved.Rule || id == saved.Origin }
 	}
@@ -194,27 +202,50 @@ func (j *job) selectChecks() error {
 	return nil
 }
 
-// readConfig reads ConfigFile, or makes a configuration of the other options.
-func (j *job) readConfig() (*config.File, error) {
-	switch {
-	case j.ConfigFile != "" && len(j.Manifests) > 0:
-		return nil, errors.New("options: both ConfigFile and Manifests are set: use only one of them")
-	case j.ConfigFile == "" && j.Handler == nil:
-		return nil, errors.New("options: set either ConfigFile, or Manifests and Handler")
-	case j.ConfigFile == "":
-		return &config.File{Manifests: j.Manifests, Dir: "."}, nil
+// readConfig reads ConfigFile, and adds the other options to it.
+func (j *job) readConfig() (file *config.File, err error) {
+	file = &config.File{Dir: cmp.Or(j.dir, ".")}
+	if j.ConfigFile != "" {
+		if file, err = config.Load(j.ConfigFile); err != nil {
+			return nil, err
+		}
 	}
-	file, err := config.Load(j.ConfigFile)
+	if j.Manifests != nil {
+		file.Manifests = j.pathsFor(file, j.Manifests...)
+	}
+	if j.Samples != nil {
+		file.Samples.Admitted = j.pathsFor(file, j.Samples...)
+	}
+	if len(j.Program) > 0 {
+		file.Run, file.URL = cmp.Or(file.Run, &config.Run{}), ""
+		file.Run.Command = slices.Clone(j.Program)
+		if strings.Contains(j.Program[0], "/") && j.ConfigFile != "" {
+			file.Run.Command[0] = j.pathsFor(file, j.Program[0])[0]
+		}
+	}
 	switch {
-	case err != nil:
-		return nil, err
 	case j.Handler != nil:
 		file.Run, file.URL = nil, ""
-	case file.Run == nil && file.URL == "":
+	case file.Run != nil:
+		file.Run.ContainerPaths = file.Run.ContainerPaths || j.ContainerPaths
+	case j.ConfigFile == "":
+		return nil, errors.New("the program is missing: name it after --, or set either Program or Handler")
+	case file.URL == "":
 		return nil, fmt.Errorf(`%s: "url" or "run" is missing: set url if the webhook's server is already running, `+
 			"or run to start it", file.Path)
 	}
 	return file, nil
+}
+
+// pathsFor returns paths of the options in the form that a configuration must have.
+func (j *job) pathsFor(file *config.File, paths ...string) []string {
+	paths = slices.Clone(paths)
+	for i, path := range paths {
+		if path != "-" && file.Path != "" && !filepath.IsAbs(path) {
+			paths[i], _ = filepath.Abs(filepath.Join(j.dir, path)) // an empty path is an error later
+		}
+	}
+	return paths
 }
 
 // readTables loads the author's test cases, or returns nil if the file names no fixtures.

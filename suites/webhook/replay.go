@@ -27,6 +27,18 @@ const (
 	reviewFile = "review.json"
 )
 
+// savedCase is the content of caseFile.
+type savedCase struct {
+	// Config is the path of gatehouse.yaml. The next fields are those of Options; their paths start at Dir.
+	Config         string   `json:"config,omitempty"`
+	Manifests      []string `json:"manifests,omitempty"`
+	Samples        []string `json:"samples,omitempty"`
+	Program        []string `json:"program,omitempty"`
+	ContainerPaths bool     `json:"containerPaths,omitempty"`
+	Dir            string   `json:"dir,omitempty"`
+	check.Case     `json:",inline"`
+}
+
 // maxSaved is the largest number of saved findings of a rule.
 const maxSaved = 20
 
@@ -35,7 +47,8 @@ func (j *job) save(result *reports.Result) (err error) {
 	root, counts := j.Failures, map[string]int{}
 	for i, finding := range result.Findings {
 		f, isConfirmed := j.cases[finding.Key]
-		if !j.SaveFindings || !isConfirmed || finding.Accepted != "" || counts[finding.Rule] == maxSaved {
+		isRead := finding.Accepted == "" && finding.Level != reports.LevelNote
+		if !j.SaveFindings || !isConfirmed || !isRead || counts[finding.Rule] == maxSaved {
 			continue
 		}
 		if root == "" {
@@ -53,9 +66,16 @@ func (j *job) save(result *reports.Result) (err error) {
 
 // inputsOf returns the case of a finding, and the review for curl or a unit test.
 func (j *job) inputsOf(f check.Finding) (map[string][]byte, error) {
-	config, err := filepath.Abs(j.webhook.Config.Path)
+	saved := savedCase{Manifests: j.Manifests, Samples: j.Samples, Program: j.Program, ContainerPaths: j.ContainerPaths}
+	dir, err := filepath.Abs(j.dir)
 	if err != nil {
 		return nil, err
+	}
+	if j.Manifests != nil || j.Samples != nil || j.Program != nil {
+		saved.Dir = dir
+	}
+	if j.ConfigFile != "" {
+		saved.Config, _ = filepath.Abs(j.ConfigFile) // it has worked above
 	}
 	input := mapSecretValues(f.Input, func(value any) any {
 		for _, known := range j.secretValues() {
@@ -65,8 +85,8 @@ func (j *job) inputsOf(f check.Finding) (map[string][]byte, error) {
 		}
 		return value // it is generated
 	})
-	text, err := yaml.Marshal(check.Case{Config: config, Rule: f.Check.ID, Origin: f.Origin.ID, Cause: f.Cause,
-		Input: input})
+	saved.Case = check.Case{Rule: f.Check.ID, Origin: f.Origin.ID, Cause: f.Cause, Input: input}
+	text, err := yaml.Marshal(saved)
 	inputs := map[string][]byte{caseFile: text}
 	if c := decidingCall(f); c != nil {
 		inputs[reviewFile] = []byte(c.Safe(c.Review))
@@ -122,13 +142,13 @@ func mapSecretValues(in check.Input, replace func(value any) any) check.Input {
 }
 
 // readCase reads the case in the bundle of a finding.
-func readCase(dir string) (*check.Case, error) {
+func readCase(dir string) (*savedCase, error) {
 	path := filepath.Join(dir, caseFile)
 	data, err := manifest.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	saved := &check.Case{}
+	saved := &savedCase{}
 	if err := errors.Join(manifest.CheckYAML(path, data), yaml.UnmarshalStrict(data, saved)); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

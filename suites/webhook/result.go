@@ -83,7 +83,7 @@ func (j *job) addFindings(result *reports.Result, o check.Outcome) {
 func (j *job) newFinding(f check.Finding) reports.Finding {
 	finding := reports.Finding{
 		Key: f.Key, Item: ruleItem(f.Check.ID), Position: f.Position, Message: f.Message, Change: f.Change,
-		Level: f.Level, Evidence: evidenceOf(f),
+		Level: f.Level, Effect: f.Effect, Evidence: evidenceOf(f),
 	}
 	if f.Path != "" {
 		finding.Message = f.Path + ": " + f.Message
@@ -140,7 +140,7 @@ func evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 		add("answer", cmp.Or(readable(answer), c.Problem()))
 		step.Calls = []reports.Call{{Hook: c.Webhook.Name, Review: shorten(c.Safe(c.Review)), Answer: shorten(answer)}}
 	}
-	add("output of the webhook", r.Output)
+	add("output of the webhook", withOwnFrames(r.Output))
 	if step.Request != "" {
 		evidence = append(evidence, reports.Evidence{Step: &step})
 	}
@@ -186,14 +186,29 @@ func objects(r *check.Result) string {
 	}
 	switch {
 	case step.Verb == check.Patch:
+		if changes := changesOf(step); changes != "" {
+			parts = append(parts, changes)
+		} else {
+			add("# patch:\n", step.Body)
+		}
 		add("# stored:\n", step.Old)
-		add("# patch:\n", step.Body)
 	case step.Body != nil:
 		add("", step.Body)
 	default:
 		add("", step.Old)
 	}
 	return strings.Join(parts, "")
+}
+
+// changesOf returns a line for each change that a patch makes to the stored object.
+func changesOf(step check.Step) (lines string) {
+	if step.Subresource == "scale" { // the patch is for another object
+		return ""
+	}
+	for _, change := range generate.Diff(nil, step.Old, generate.Merged(step.Old, step.Body)) {
+		lines += "# " + change.String() + "\n"
+	}
+	return lines
 }
 
 // shorten returns at most 32 KiB of a text.

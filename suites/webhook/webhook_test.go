@@ -242,6 +242,7 @@ func TestUselessInputIsAnError(t *testing.T) {
 		"standard input is empty":   {"gatehouse.yaml": `manifests: ["-"]`},
 		`unknown rule "contract.x"`: {saved: "{rule: contract.x, origin: contract.answers}"},
 		"object is missing":         {saved: "{rule: contract.answers, origin: contract.answers}"},
+		"on which port":             {"gatehouse.yaml": `{manifests: [colors.yaml], run: {command: [sleep]}}`},
 		"dir: stat":                 {"gatehouse.yaml": `{manifests: [colors.yaml], run: {command: [sleep, "${port}"], dir: typo}}`},
 	} {
 		o := project(t, nil, files)
@@ -348,18 +349,13 @@ func TestUnusedEntryOfASelectedRule(t *testing.T) {
 // TestNothingPassesWithoutAnswers checks that no rule about a running webhook passes if it cannot be reached.
 func TestNothingPassesWithoutAnswers(t *testing.T) {
 	t.Parallel()
-	neverStarts := project(t, nil, map[string]string{
-		"gatehouse.yaml": `{manifests: [colors.yaml], run: {command: [sleep, "60"], env: {PORT: "${port}"}, ready: {timeout: 100ms}}}`,
-	})
-	neverStarts.Handler = nil
 	wrongPath := project(t, nil, nil)
 	wrongPath.Handler = func(webhook.Environment) (http.Handler, error) { return http.NotFoundHandler(), nil }
 	unmatched := project(t, nil, map[string]string{
 		"gatehouse.yaml": "manifests: [colors.yaml]", "colors.yaml": strings.Replace(colors, "configmaps", "events", 1),
 	})
 	for want, o := range map[string]webhook.Options{
-		"FAIL contract.process.starts": neverStarts, "FAIL contract.endpoint.path": wrongPath,
-		"error: 0 of 1 webhook": unmatched,
+		"FAIL contract.endpoint.path": wrongPath, "error: 0 of 1 webhook": unmatched,
 	} {
 		report := check(t, o)
 		if !strings.Contains(text(report), want) || report.ExitStatus == 0 {
@@ -372,6 +368,24 @@ func TestNothingPassesWithoutAnswers(t *testing.T) {
 				t.Errorf("%s is checked beside %s", id, want)
 			}
 		}
+	}
+}
+
+// TestOneBrokenWebhook checks that the rules for its samples are gaps, and that the others are checked.
+func TestOneBrokenWebhook(t *testing.T) {
+	t.Parallel()
+	o := project(t, func(c corev1.ConfigMap) {
+		if c.Kind == "Secret" {
+			panic("not a ConfigMap")
+		}
+	}, map[string]string{
+		"colors.yaml": colors + "---\n" + strings.NewReplacer("colors", "keys", "configmaps", "secrets").Replace(colors),
+	})
+	o.Focus, o.Inputs = "contract.(harmless-update|process.permissions|endpoint.tls)", 1
+	report := check(t, o)
+	if !strings.Contains(text(report), "keys.example.com gives no valid answer") ||
+		report.Verdict != reports.VerdictPartial {
+		t.Errorf("want the verdict partial:\n%s", text(report))
 	}
 }
 

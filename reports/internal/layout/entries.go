@@ -212,8 +212,15 @@ func excerpt(text string, maxLines int) string {
 func rerunCommand(command []string, focus string) string {
 	words := slices.Clone(command)
 	if focus != "" && len(words) > 0 {
-		words = append(words, "--focus", focus)
+		end := slices.Index(append(words, "--"), "--") // the words after it are those of another program
+		words = slices.Insert(words, end, "--focus", focus)
 	}
+	return CommandLine(words)
+}
+
+// CommandLine returns words as a POSIX shell reads them.
+func CommandLine(words []string) string {
+	words = slices.Clone(words)
 	for i, word := range words {
 		words[i] = shellQuote(Line(word))
 	}

@@ -134,9 +134,9 @@ type Finding struct {
 	// Fault is the same for the findings that have one cause if their expressions have the same text, or are in
 	// the same policy or for the same field. The default is Message.
 	Fault string
-	// Change and Level replace those of the check.
-	Change string
-	Level  reports.Level
+	// Effect, Change and Level replace those of the check.
+	Effect, Change string
+	Level          reports.Level
 	// Result is the request that shows the fault, or nil.
 	Result *Result
 	// Expression is the expression at fault, if policies are under test. The default is the one that decided

@@ -52,7 +52,8 @@ const (
 	// maxShrunk is the number of findings of a check whose input is shrunk.
 	maxShrunk = 5
 	// maxShrinks is the number of smaller inputs that are tried for a finding.
-	maxShrinks = 40
+	maxShrinks            = 40
+	maxShrinksWithRestart = 4
 )
 
 // shrink drops the edits and the fields of an input that a finding does not need.
@@ -71,6 +72,9 @@ func (r *run) shrink(f *Finding) {
 		return nil
 	}
 	best, tries := f.Input, 0
+	if f.Result.EndsProcess { // each try may need a restart
+		tries = maxShrinks - maxShrinksWithRestart
+	}
 	try := func(in Input) bool {
 		tries++
 		if tries > maxShrinks && !r.ShrinksFully || r.err() != nil || find(in, false) == nil ||
@@ -96,8 +100,6 @@ func (r *run) shrink(f *Finding) {
 
 // Case is a finding in a form that can be saved and run again.
 type Case struct {
-	// Config is the path of gatehouse.yaml.
-	Config string `json:"config"`
 	// Rule is the id of the broken rule, and Origin that of the check that makes the request.
 	Rule   string `json:"rule"`
 	Origin string `json:"origin"`

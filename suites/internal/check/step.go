@@ -61,7 +61,7 @@ type Step struct {
 // Verb is the type of a request.
 type Verb int
 
-// The verbs. Post is for subresources that are not patched, such as eviction and exec.
+// The verbs. Post and Put are for subresources that are not patched, such as eviction and exec.
 const (
 	Create Verb = iota
 	Patch
@@ -69,6 +69,7 @@ const (
 	Delete
 	DeleteCollection
 	Post
+	Put
 	Get
 )
 
@@ -131,7 +132,7 @@ type Result struct {
 	// Previous is Old as the API server has stored it.
 	Previous Object
 	// Sent and Mutated are the object before and after the mutating webhooks, with the defaults of
-	// the API server. They are nil if the request did not get that far. For policies, Sent is Body.
+	// the API server. They are nil if the request did not get that far. For policies, Sent has no defaults.
 	Sent, Mutated Object
 	// Decisions are those of the policies and definitions under test, if the server records them. Violation
 	// is the validation that denied the request, or nil.
@@ -149,8 +150,8 @@ type Result struct {
 	// APIRequests are the requests that the webhook's process made during the request.
 	APIRequests []apiproxy.Request
 
-	// Hangs means that the call in Broken has not ended in time.
-	Hangs bool
+	// Hangs means that the call in Broken has not ended in time, and EndsProcess that it has ended the process.
+	Hangs, EndsProcess bool
 	// IsConflict means that the object exists already, which the API server finds after admission.
 	IsConflict bool
 	// Gap says why the step could not be made, if the user must know.

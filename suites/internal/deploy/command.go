@@ -1,17 +1,16 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
-	"crypto/tls"
 	"debug/buildinfo"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/pod"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 )
 
@@ -28,49 +28,64 @@ type Command struct {
 	Run config.Run
 	// ConfigDir is the directory of gatehouse.yaml. Relative paths in Run start there.
 	ConfigDir string
-	// Kubeconfig is the content of the kubeconfig file for the webhook.
+	// Container is the one that the process stands for. It may be the zero value.
+	Container pod.Container
+	// Kubeconfig is the content of the kubeconfig file for the webhook, and APIServer is the HOST:PORT in it.
 	Kubeconfig []byte
+	APIServer  string
 	// Authority signs the server's certificate for ServerNames.
 	Authority   *certs.Authority
 	ServerNames []string
+	// OnStart, if not nil, gets the command line before the first process starts.
+	OnStart func(words []string)
+
+	// ports has the ports on this machine for those in the manifests. A restart keeps them.
+	ports map[int]int
 }
 
-// Start starts the command and waits until the server is ready. An error contains the end of the
-// process's output.
+// Start starts the command and waits until the server is ready. The error for a process that has run is a
+// *StartError.
 func Start(ctx context.Context, command Command) (*Server, error) {
-	return start(ctx, command, 5*time.Second)
+	command.ports = map[int]int{}
+	return start(ctx, command, 5*time.Second, true)
 }
 
-// start is like Start. The process has the time grace to end after SIGTERM before it is killed.
-func start(ctx context.Context, command Command, grace time.Duration) (_ *Server, err error) {
+// start is like Start. The process has the time grace to end after SIGTERM before it is killed. For needsPort,
+// see waitUntilReady.
+func start(ctx context.Context, command Command, grace time.Duration, needsPort bool) (_ *Server, err error) {
 	group, err := process.NewGroup("webhook")
 	if err != nil {
 		return nil, err
 	}
-	p := &childProcess{command: command, group: group}
+	p := &childProcess{command: command, group: group, root: filepath.Join(group.Dir, "root"), unmount: func() {}}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, p.close())
 		}
 	}()
-	if err := p.prepare(ctx); err != nil {
+	if err := p.choosePorts(ctx); err != nil {
 		return nil, err
 	}
+	if err := p.writeFiles(ctx); err != nil {
+		return nil, err
+	}
+	started := time.Now()
 	if err := p.start(); err != nil {
 		return nil, err
 	}
-	if err := p.waitUntilReady(ctx); err != nil {
+	if err := p.waitUntilReady(ctx, needsPort); err != nil {
 		return nil, err
 	}
+	command.OnStart = nil
 	return &Server{
-		Address: p.address, Roots: command.Authority.Pool(), Dir: p.workDir, IsGo: p.isGo,
-		memory: p.memory, terminate: p.Terminate, follow: p.Follow, done: p.Done(),
-		rotate: func() error { return writeCertificates(p.certDir, command.Authority, command.ServerNames) },
+		Address: localAddress(p.port), Roots: command.Authority.Pool(), Dir: p.workDir, IsGo: p.isGo,
+		FirstProbe: started.Add(initialDelay(command.Container.Probes)),
+		memory:     p.memory, terminate: p.Terminate, follow: p.Follow, done: p.Done(), rotate: p.writeCertificate,
 		stop: sync.OnceValue(func() error {
 			p.Stop(grace)
 			return p.close()
 		}),
-		restart: func(ctx context.Context) (*Server, error) { return start(ctx, p.command, 0) },
+		restart: func(ctx context.Context, needsPort bool) (*Server, error) { return start(ctx, command, 0, needsPort) },
 	}, nil
 }
 
@@ -79,58 +94,114 @@ type childProcess struct {
 	*process.Process
 	command Command
 	group   *process.Group // its directory contains the files that Gatehouse makes for the process
+	root    string         // has the volumes at their paths in the container
+	unmount func()
 	certDir string
 	workDir string
 	isGo    bool
-	address string            // of the webhook's server
+	port    int               // of the webhook's server
 	values  map[string]string // of the placeholders in config.Run
 }
 
 // close kills the process with its descendants, and removes its files.
 func (p *childProcess) close() error {
-	err := p.group.Close()
-	if p.certDir == "" {
-		return err
-	}
-	return errors.Join(err, restoreCertificates(p.certDir))
+	p.unmount()
+	return p.group.Close()
 }
 
-// prepare chooses the port and makes the files and directories that the command uses.
-func (p *childProcess) prepare(ctx context.Context) error {
+// choosePorts replaces the ports that the arguments and the variables of the container name by free ones. The
+// program has the others compiled in.
+func (p *childProcess) choosePorts(ctx context.Context) (err error) {
+	c, run, ports := p.command.Container, p.command.Run, p.command.ports
+	choose := func(port int) {
+		if ports[port] == 0 && err == nil {
+			ports[port], err = freePort(ctx)
+		}
+	}
+	if run.Port != 0 {
+		ports[c.Port] = run.Port
+	}
+	if run.UsesPort() {
+		choose(c.Port)
+	}
+	for _, text := range p.containerTexts() {
+		pod.WithPorts(text, func(port int) int {
+			if slices.Contains(c.Ports, port) {
+				choose(port)
+			}
+			return port
+		})
+	}
+	p.port = p.localPort(c.Port)
+	if p.port == 0 && err == nil {
+		return errors.New("the manifests do not say on which port the webhook listens: add its Service and its " +
+			"workload, or a flag such as --port=${port} to the command, or set run.port")
+	}
+	needed := []int{p.port}
+	for _, probe := range p.probes() {
+		needed = append(needed, portOf(&probe).IntValue())
+	}
+	for _, port := range needed {
+		if isListening(ctx, localAddress(port)) {
+			return fmt.Errorf("another program already listens on port %d: stop it, or use another port", port)
+		}
+	}
+	return err
+}
+
+// containerTexts returns the arguments and the values of variables that the process gets from its container.
+func (p *childProcess) containerTexts() []string {
 	run := p.command.Run
-	for _, used := range []struct {
-		field string
-		port  int
-	}{{"port", run.Port}, {"ready.port", run.Ready.Port}} {
-		if used.port != 0 && isListening(ctx, net.JoinHostPort("127.0.0.1", strconv.Itoa(used.port))) {
-			return fmt.Errorf("%s: another program already listens on port %d: stop it, or use another port",
-				used.field, used.port)
+	texts := p.containerArgs()
+	for _, variable := range p.command.Container.Env {
+		if _, isReplaced := run.Env[variable.Name]; !isReplaced {
+			texts = append(texts, variable.Value)
 		}
 	}
-	port := run.Port
-	if port == 0 {
-		var err error
-		if port, err = freePort(ctx); err != nil {
-			return err
-		}
-		p.command.Run.Port = port // for Restart
+	return texts
+}
+
+// containerArgs returns the arguments that follow the command.
+func (p *childProcess) containerArgs() []string {
+	run := p.command.Run
+	if run.Args != nil {
+		return nil
 	}
-	p.address = net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
-	p.certDir = filepath.Join(p.group.Dir, "certs")
-	if run.CertDir != "" {
-		var err error
-		if p.certDir, err = filepath.Abs(p.resolve(run.CertDir)); err != nil {
-			return err
-		}
-		if err := saveCertificates(p.certDir); err != nil {
-			return err
-		}
+	return p.command.Container.CommandLine(run.Command)[len(run.Command):]
+}
+
+// localPort returns the port on this machine for one in the manifests.
+func (p *childProcess) localPort(port int) int { return cmp.Or(p.command.ports[port], port) }
+
+// local returns an argument or the value of a variable of the container with the ports and the paths on this machine.
+func (p *childProcess) local(text string) string {
+	text = pod.WithPorts(text, p.localPort)
+	if p.command.Run.ContainerPaths {
+		return text
+	}
+	return p.command.Container.WithRoot(text, p.root)
+}
+
+// tempDir is the directory for temporary files in a container. controller-runtime looks for its certificate in
+// defaultCertDir there.
+const (
+	tempDir        = "/tmp"
+	defaultCertDir = tempDir + "/k8s-webhook-server/serving-certs"
+)
+
+// writeFiles writes the volumes, the kubeconfig and the certificate.
+func (p *childProcess) writeFiles(ctx context.Context) (err error) {
+	mounts := p.command.Container.Mounts
+	if p.unmount, err = mountVolumes(ctx, mounts, p.root); err != nil {
+		return fmt.Errorf("write the volumes: %w", err)
+	}
+	p.certDir = filepath.Join(p.root, defaultCertDir)
+	hasFiles := func(m pod.Mount) bool { return m.Files != nil && strings.HasPrefix(m.Path+"/", defaultCertDir+"/") }
+	if slices.ContainsFunc(mounts, hasFiles) {
+		p.certDir = filepath.Join(p.group.Dir, "certs")
 	}
 	kubeconfig := filepath.Join(p.group.Dir, "kubeconfig")
-	if err := os.WriteFile(kubeconfig, p.command.Kubeconfig, 0o600); err != nil {
-		return err
-	}
-	if err := writeCertificates(p.certDir, p.command.Authority, p.command.ServerNames); err != nil {
+	if err := errors.Join(os.WriteFile(kubeconfig, p.command.Kubeconfig, 0o600), p.writeCertificate()); err != nil {
 		return err
 	}
 	configDir, err := filepath.Abs(p.command.ConfigDir)
@@ -138,16 +209,22 @@ func (p *childProcess) prepare(ctx context.Context) error {
 		return err
 	}
 	p.values = map[string]string{
-		"certDir": p.certDir, "port": strconv.Itoa(port), "kubeconfig": kubeconfig, "configDir": configDir,
+		"certDir": p.certDir, "port": strconv.Itoa(p.port), "kubeconfig": kubeconfig, "configDir": configDir,
 	}
-	p.workDir = filepath.Join(p.group.Dir, "work")
-	if run.Dir != "" {
-		p.workDir = p.resolve(config.Expand(run.Dir, p.values))
-	}
-	if _, err := os.Stat(p.workDir); err != nil && !strings.HasPrefix(p.workDir, p.group.Dir) {
+	p.workDir = p.resolve(config.Expand(p.command.Run.Dir, p.values))
+	if _, err := os.Stat(p.workDir); err != nil {
 		return fmt.Errorf("dir: %w", err)
 	}
-	return os.MkdirAll(p.workDir, 0o755)
+	return nil
+}
+
+// writeCertificate writes a new certificate to ${certDir}.
+func (p *childProcess) writeCertificate() error {
+	files, err := CertificateFiles(p.command.Authority, p.command.ServerNames)
+	if err != nil {
+		return err
+	}
+	return writeVolume(p.certDir, files)
 }
 
 // freePort returns a port that is free on the loopback address.
@@ -171,117 +248,80 @@ func isListening(ctx context.Context, address string) bool {
 	return true
 }
 
-// resolve returns the path relative to the directory of gatehouse.yaml.
+// resolve returns the absolute form of a path that is relative to the directory of gatehouse.yaml.
 func (p *childProcess) resolve(path string) string {
-	if !filepath.IsAbs(path) {
-		path = filepath.Join(p.command.ConfigDir, path)
+	if filepath.IsAbs(path) {
+		return path
 	}
-	return path
+	return filepath.Join(p.values["configDir"], path)
 }
 
-func (p *childProcess) start() (err error) {
+func (p *childProcess) start() error {
 	run := p.command.Run
-	var args []string
-	for _, arg := range run.Command {
-		args = append(args, config.Expand(arg, p.values))
+	var words []string
+	for _, word := range slices.Concat(run.Command, run.Args) {
+		words = append(words, config.Expand(word, p.values))
 	}
-	program := args[0]
-	if strings.Contains(program, "/") && !filepath.IsAbs(program) {
-		absolute, err := filepath.Abs(p.resolve(program))
+	for _, word := range p.containerArgs() {
+		words = append(words, p.local(word))
+	}
+	if p.command.OnStart != nil {
+		p.command.OnStart(slices.Clone(words))
+	}
+	if strings.Contains(words[0], "/") {
+		words[0] = p.resolve(words[0])
+	}
+	program, err := exec.LookPath(words[0])
+	if err != nil {
+		return fmt.Errorf("command: %w: use the path of a program, or the name of one in $PATH", err)
+	}
+	_, err = buildinfo.ReadFile(program) // also true for "go run"
+	p.isGo = err == nil
+	if run.ContainerPaths {
+		wrapper, err := bubblewrap(p.command.Container.Mounts, p.root, p.workDir)
 		if err != nil {
 			return err
 		}
-		program = absolute
+		words = append(wrapper, words...)
 	}
-	cmd := exec.Command(program, args[1:]...)
-	_, err = buildinfo.ReadFile(cmd.Path) // also true for "go run"
-	cmd.Dir, p.isGo = p.workDir, err == nil
-	// If the check runs in a pod, the in-cluster configuration must not lead the webhook to that cluster.
-	cmd.Env = append(os.Environ(), "KUBECONFIG="+p.values["kubeconfig"], "KUBERNETES_SERVICE_HOST=")
-	for name, value := range run.Env {
-		cmd.Env = append(cmd.Env, name+"="+config.Expand(value, p.values))
-	}
+	cmd := exec.Command(words[0], words[1:]...)
+	cmd.Dir, cmd.Env = p.workDir, p.environment()
 	if p.Process, err = p.group.Start(cmd); err != nil {
-		return fmt.Errorf("command: %w: use a path relative to gatehouse.yaml, or the name of a program in $PATH", err)
+		return fmt.Errorf("command: %w", err)
 	}
 	return nil
 }
 
-// ErrNotReady is the error of a command that still runs, but is not ready in time.
-var ErrNotReady = errors.New("the webhook is not ready")
-
-// StartError is the error of a process that has not become ready.
-type StartError struct {
-	Err error
-	// Output is the end of the output of the process.
-	Output string
-}
-
-func (e *StartError) Error() string {
-	return fmt.Sprintf("%v. The end of its output:\n%s", e.Err, e.Output)
-}
-func (e *StartError) Unwrap() error { return e.Err }
-
-// waitUntilReady waits until the server meets the condition in config.Ready.
-func (p *childProcess) waitUntilReady(ctx context.Context) error {
-	timeout := p.command.Run.ReadyTimeout()
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	var last error
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
-		last = p.checkReady(ctx)
-		if last == nil {
-			return nil
-		}
-		select {
-		case <-p.Done():
-			return &StartError{fmt.Errorf("the webhook ended before it was ready (%w)", p.Exit()), p.Output()}
-		case <-ctx.Done():
-			return &StartError{fmt.Errorf("%w after %s: %w", ErrNotReady, timeout, last), p.Output()}
-		case <-time.After(pause):
+// environment returns the variables of the process. A later one replaces an earlier one.
+func (p *childProcess) environment() []string {
+	env := append(os.Environ(), "TMPDIR="+filepath.Join(p.root, tempDir))
+	for _, variable := range p.command.Container.Env {
+		if variable.Name != "PATH" && variable.Name != "HOME" { // the program is not in its image
+			env = append(env, variable.Name+"="+p.local(variable.Value))
 		}
 	}
-}
-
-// checkReady returns nil if the server is ready now.
-func (p *childProcess) checkReady(ctx context.Context) error {
-	ready := p.command.Run.Ready
-	if ready.Path == "" && ready.Port == 0 {
-		connection, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", p.address)
-		if err != nil {
-			return err
-		}
-		return connection.Close()
+	// If the check runs in a pod, the in-cluster configuration must not lead the webhook to that cluster.
+	var host, port string
+	if p.command.Run.ContainerPaths {
+		host, port, _ = net.SplitHostPort(p.command.APIServer)
 	}
-	url := "https://" + p.address + ready.Path
-	if ready.Port != 0 {
-		url = "http://" + net.JoinHostPort("127.0.0.1", strconv.Itoa(ready.Port)) + ready.Path
+	env = append(env, "KUBECONFIG="+p.values["kubeconfig"], "KUBERNETES_SERVICE_HOST="+host,
+		"KUBERNETES_SERVICE_PORT="+port)
+	for name, value := range p.command.Run.Env {
+		env = append(env, name+"="+config.Expand(value, p.values))
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return err
-	}
-	transport := &http.Transport{
-		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true}, // a rule checks the certificate
-		DisableKeepAlives: true,
-	}
-	defer transport.CloseIdleConnections()
-	answer, err := (&http.Client{Transport: transport, Timeout: time.Second}).Do(request)
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	_, _ = io.Copy(io.Discard, answer.Body)
-	if answer.StatusCode != http.StatusOK {
-		return fmt.Errorf("GET %s: %s", url, answer.Status)
-	}
-	return nil
+	return env
 }
 
 // memory returns the resident memory of the process in bytes. It works only on systems that have
 // /proc.
 func (p *childProcess) memory() (uint64, error) {
-	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
+	pid := strconv.Itoa(p.PID())
+	if p.command.Run.ContainerPaths { // the process is that of bubblewrap
+		children, _ := os.ReadFile(filepath.Join("/proc", pid, "task", pid, "children"))
+		pid, _, _ = strings.Cut(string(children), " ")
+	}
+	data, err := os.ReadFile("/proc/" + pid + "/status")
 	if err != nil {
 		return 0, fmt.Errorf("read the webhook's memory: %w", err)
 	}

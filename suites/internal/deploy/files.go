@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 )
 
 // Files describes the files below a directory. It maps the path of each file to its size and
@@ -16,16 +17,21 @@ type Files map[string]string
 // maxFiles is the largest number of files in a snapshot.
 const maxFiles = 10_000
 
-// Snapshot describes the files below a directory, at most 10,000. It returns an empty map if dir is
-// "".
+// Snapshot describes the files below a directory, at most 10,000, without hidden directories such as .git.
+// It returns an empty map if dir is "".
 func Snapshot(dir string) (Files, error) {
 	files := Files{}
 	if dir == "" {
 		return files, nil
 	}
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || len(files) >= maxFiles {
+		switch {
+		case err != nil:
 			return err
+		case len(files) >= maxFiles:
+			return fs.SkipAll
+		case entry.IsDir() && path != dir && strings.HasPrefix(entry.Name(), "."):
+			return fs.SkipDir
 		}
 		info, err := entry.Info()
 		if os.IsNotExist(err) { // deleted in the meantime

@@ -1,7 +1,6 @@
 package deploy_test
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -35,10 +34,11 @@ func TestStartErrors(t *testing.T) {
 		want string
 	}{
 		{"an unknown program", config.Run{Command: []string{"./none"}}, "command: "},
+		{"no port", config.Run{Command: []string{"sleep", "60"}}, "do not say on which port the webhook listens"},
 		{"a used port", config.Run{Command: []string{"sleep", "60"}, Port: usedPort},
-			fmt.Sprintf("port: another program already listens on port %d", usedPort)},
+			fmt.Sprintf("another program already listens on port %d", usedPort)},
 		{"a used port for readiness", config.Run{Command: []string{"sleep", "60"}, Ready: config.Ready{Port: usedPort}},
-			"ready.port: another program already listens"},
+			"another program already listens"},
 		{"a command that ends", config.Run{Command: []string{"sh", "-c", "echo out of order; exit 3"}},
 			"the webhook ended before it was ready (exit status 3). The end of its output:\nout of order"},
 		{"a command that does not serve", config.Run{Command: []string{"sleep", "60"},
@@ -49,6 +49,9 @@ func TestStartErrors(t *testing.T) {
 			"-", "${certDir}", "${kubeconfig}"}}, "all there"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
+			if test.name != "no port" {
+				test.run.Env = map[string]string{"PORT": "${port}"}
+			}
 			_, err := deploy.Start(t.Context(), deploy.Command{
 				Run: test.run, ConfigDir: t.TempDir(), Authority: authority, ServerNames: []string{"a.b.svc"},
 			})
@@ -102,26 +105,5 @@ func TestSnapshot(t *testing.T) {
 	}
 	if got, want := after.ChangedSince(before), []string{"changed", "deleted", "new"}; !slices.Equal(got, want) {
 		t.Errorf("changed %q, want %q", got, want)
-	}
-}
-
-// TestCertDir checks that ${certDir} is absolute, and that the user's files are there again afterward.
-func TestCertDir(t *testing.T) {
-	authority, err := certs.NewAuthority("test")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Chdir(t.TempDir())
-	if err := errors.Join(os.Mkdir("certs", 0o700), os.WriteFile("certs/tls.key", []byte("mine"), 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	run := config.Run{Command: []string{"sh", "-c", `head -1 "$1/tls.key"`, "-", "${certDir}"}, CertDir: "certs"}
-	_, err = deploy.Start(t.Context(), deploy.Command{Run: run, ConfigDir: ".", Authority: authority})
-	if err == nil || !strings.Contains(err.Error(), "PRIVATE KEY") {
-		t.Errorf("got %v, want the output of a command that finds the key", err)
-	}
-	entries, _ := os.ReadDir("certs")
-	if key, _ := os.ReadFile("certs/tls.key"); string(key) != "mine" || len(entries) != 1 {
-		t.Errorf("the key is %q, and the directory has %v; want only the user's key", key, entries)
 	}
 }

@@ -1,6 +1,7 @@
 // Package deploy runs the server of the webhook under test. [Start] starts a command, [Serve] serves
 // a handler in this process, and [Connect] uses a server that is already running. A [Client] sends
-// requests to it. The packages below read its configuration and manifests, and proxy its API calls.
+// requests to it. The packages below read its configuration, its manifests and its pod, and
+// proxy its API calls.
 package deploy
 
 import (
@@ -32,13 +33,15 @@ type Server struct {
 	Dir string
 	// IsGo is true if the server is known to be written in Go.
 	IsGo bool
+	// FirstProbe is the earliest time at which a kubelet would find the process ready.
+	FirstProbe time.Time
 
 	// These functions are nil if the server does not support them.
 	memory    func() (uint64, error)
 	rotate    func() error
 	terminate func() error
 	stop      func() error
-	restart   func(context.Context) (*Server, error)
+	restart   func(ctx context.Context, needsPort bool) (*Server, error)
 	follow    func() func() string
 	done      <-chan struct{}
 }
@@ -121,16 +124,17 @@ func (s *Server) Stop() error {
 	return s.stop()
 }
 
-// Restart stops the process, starts its command again on the same port, and waits until the new server is ready. Stop
-// kills the new process at once, because its end does not matter.
-func (s *Server) Restart(ctx context.Context) (*Server, error) {
+// Restart stops the process, starts its command again on the same port, and waits until its probes succeed. If
+// needsPort is true, it also waits until the port is open. Stop kills the new process at once, because its end does
+// not matter.
+func (s *Server) Restart(ctx context.Context, needsPort bool) (*Server, error) {
 	if s.restart == nil {
 		return nil, ErrNotStarted
 	}
 	if err := s.Stop(); err != nil {
 		return nil, err
 	}
-	return s.restart(ctx)
+	return s.restart(ctx, needsPort)
 }
 
 // Connect returns a server that is already running at a URL. It returns an error if nothing listens

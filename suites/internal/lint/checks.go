@@ -161,7 +161,8 @@ func newCheck(rule reports.Rule) *check.Check {
 		for _, f := range Check(undertest.WebhookOf(p).Manifests, time.Now()) {
 			if f.Rule == rule.ID {
 				p.Report(check.Finding{
-					Webhook: f.Webhook, Position: f.Position, Path: f.Path, Message: f.Message, IsCertain: true,
+					Webhook: f.Webhook, Position: f.Position, Path: f.Path, Message: f.Message, Level: f.Level,
+					IsCertain: true,
 				})
 			}
 		}

@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 )
 
@@ -22,6 +25,8 @@ type Finding struct {
 	Path string
 	// Message describes the mistake.
 	Message string
+	// Level replaces that of the rule, unless it is empty.
+	Level reports.Level
 }
 
 // Check returns the mistakes in the manifests. It compares the validity of certificates with the
@@ -29,7 +34,7 @@ type Finding struct {
 func Check(set *manifests.Set, now time.Time) []Finding {
 	c := &checker{set: set, now: now}
 	for _, h := range set.Webhooks {
-		c.webhook = h
+		c.webhook, c.dead = h, sets.New[ruleEntry]()
 		for _, check := range []func(){
 			// registration.go
 			c.name, c.reviewVersions, c.timeout, c.objectSelector,
@@ -43,6 +48,7 @@ func Check(set *manifests.Set, now time.Time) []Finding {
 		} {
 			check()
 		}
+		c.weighDeadEntries()
 	}
 	c.certificates()
 	return c.findings
@@ -54,6 +60,8 @@ type checker struct {
 	now      time.Time
 	webhook  *manifests.Webhook // the webhook to check
 	findings []Finding
+	// dead are the entries in its rules for which the webhook is never called.
+	dead sets.Set[ruleEntry]
 }
 
 // report adds a finding about a field of the current webhook.

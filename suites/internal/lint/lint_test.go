@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/util/cert"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
@@ -41,6 +42,20 @@ webhooks:
 `
 
 const anyRule = "{operations: [CREATE], apiGroups: [example.com], apiVersions: [v1], resources: [widgets]}"
+
+const autoscalers = "{operations: [CREATE], apiGroups: [autoscaling], apiVersions: [v1], " +
+	"resources: [horizontalpodautoscalers]}"
+
+// TestDeadEntry tests that a rule that never matches is a failure only if the webhook has no other one.
+func TestDeadEntry(t *testing.T) {
+	const dead = `{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [deployments]}`
+	for rules, want := range map[string]reports.Level{dead: "", dead + "\n  - " + anyRule: reports.LevelWarning} {
+		text := strings.NewReplacer("RULE", rules, "FIELDS", "failurePolicy: Ignore").Replace(base)
+		if got := lint.Check(parse(t, text), time.Now()); len(got) != 1 || got[0].Level != want {
+			t.Errorf("got %v, want one finding with the level %q", got, want)
+		}
+	}
+}
 
 // TestCheckInjectedCABundle tests that caBundle may be missing if a role lets a program set it.
 func TestCheckInjectedCABundle(t *testing.T) {
@@ -248,6 +263,9 @@ spec: {template: {metadata: {labels: {unguarded: "yes"}}, spec: {containers: [{n
 			"namespaceSelector: {matchExpressions: [{key: kubernetes.io/metadata.name, operator: NotIn, values: [ns, kube-system]}]}", nil},
 		{"pods with a match condition about the namespace", pods,
 			"matchConditions: [{name: a, expression: \"!(request.namespace in ['ns', 'kube-system'])\"}]", nil},
+		{"pods with a match condition about other namespaces", pods,
+			"matchConditions: [{name: a, expression: \"!(request.namespace in ['other', 'kube-system'])\"}]",
+			[]string{"does-not-block-itself: webhooks[0].namespaceSelector"}},
 		{"pods with a label that a match condition requires", pods,
 			"matchConditions: [{name: a, expression: \"'gateway' in object.metadata.labels\"}]", nil},
 		{"pods without a label that a match condition excludes", pods,
@@ -300,7 +318,11 @@ spec: {template: {metadata: {labels: {unguarded: "yes"}}, spec: {containers: [{n
 			"matchPolicy: Exact", nil},
 		{"Exact with one of two served versions", knobs, "matchPolicy: Exact",
 			[]string{"match-policy-equivalent: webhooks[0].matchPolicy"}},
-		{"Exact for a resource whose versions are unknown", widgets, "matchPolicy: Exact",
+		{"Exact for a resource whose versions are unknown", widgets, "matchPolicy: Exact", nil},
+		{"Exact for a built-in resource with one version",
+			"{operations: [CREATE], apiGroups: [batch], apiVersions: [v1], resources: [cronjobs]}",
+			"matchPolicy: Exact\n  failurePolicy: Ignore", nil},
+		{"Exact for a built-in resource with two versions", autoscalers, "matchPolicy: Exact\n  failurePolicy: Ignore",
 			[]string{"match-policy-equivalent: webhooks[0].matchPolicy"}},
 		{"Equivalent with one of two served versions", knobs, "", nil},
 		{"Equivalent with a version that is not served", strings.Replace(knobs, "[v1]", "[v1alpha1]", 1), "", nil},
@@ -463,7 +485,7 @@ func TestEachRule(t *testing.T) {
 		"ca-bundle":                   {"cert-manager.io/inject-ca-from", "other"},
 		"names-unique":                {"name: test", "name: validating-webhook-configuration"},
 		"object-selector-opt-in-only": {"sideEffects:", "objectSelector: {matchLabels: {a: b}}\n  sideEffects:"},
-		"match-policy-equivalent":     {"sideEffects:", "matchPolicy: Exact\n  sideEffects:"},
+		"match-policy-equivalent":     {"rules:\n", "matchPolicy: Exact\n  rules:\n  - " + autoscalers + "\n"},
 		"timeout-small":               {"sideEffects:", "timeoutSeconds: 30\n  sideEffects:"},
 		"review-version-v1":           {"admissionReviewVersions: [v1]", "admissionReviewVersions: [v1beta1]"},
 		"narrow-rules":                {"[CREATE]", "['*']"},

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -127,7 +128,10 @@ func (c *checker) installation() {
 	if !c.webhook.FailsClosed() || ref == nil || len(c.set.WorkloadsOf(ref)) == 0 || len(c.webhook.MatchConditions) > 0 {
 		return
 	}
-	for _, object := range c.set.Unused {
+	if c.webhook.IsAdopted { // it does not exist before its process runs
+		return
+	}
+	for _, object := range c.set.Installed {
 		i := slices.IndexFunc(c.set.CRDs, func(crd *apiextensionsv1.CustomResourceDefinition) bool {
 			return crd.Spec.Group == object.GroupVersionKind().Group && crd.Spec.Names.Kind == object.GetKind()
 		})
@@ -218,20 +222,18 @@ func (c *checker) matchesNamespace(namespace string) bool {
 	return c.selectsNamespace(namespace) && manifests.Selects(c.webhook.ObjectSelector, nil)
 }
 
-// selectsNamespace reports whether the webhook is called for some requests in a namespace. It assumes that a match
-// condition about namespaces excludes the namespace, and that objects there lack the labels and annotations that a
-// condition requires.
+// selectsNamespace reports whether the webhook is called for a plain pod in a namespace, as far as that depends on
+// its namespaceSelector and its match conditions.
 func (c *checker) selectsNamespace(namespace string) bool {
-	for _, condition := range c.webhook.MatchConditions {
-		expression := condition.Expression
-		requiresMetadata := !strings.Contains(expression, "!") &&
-			(strings.Contains(expression, "metadata.labels") || strings.Contains(expression, "metadata.annotations"))
-		if strings.Contains(expression, namespace) || strings.Contains(expression, "request.namespace") ||
-			requiresMetadata {
-			return false
-		}
-	}
-	return manifests.Selects(c.webhook.NamespaceSelector, c.namespaceLabels(namespace))
+	var template corev1.PodTemplateSpec
+	template.Labels = map[string]string{"app": "plain"} // the pods of workloads have labels
+	return c.selectsPod(namespace, template)
+}
+
+// selectsPod is like selectsNamespace, for the pods of a template.
+func (c *checker) selectsPod(namespace string, template corev1.PodTemplateSpec) bool {
+	return manifests.Selects(c.webhook.NamespaceSelector, c.namespaceLabels(namespace)) &&
+		!isExempt(c.webhook.MatchConditions, namespace, template)
 }
 
 // matchesOwnPods reports whether the webhook is called for one of its own pods, or for those of a Job, which may make
@@ -243,13 +245,13 @@ func (c *checker) matchesOwnPods() bool {
 			needed = append(needed, workload)
 		}
 	}
-	if !c.selectsNamespace(c.ownNamespace()) {
-		return false
+	if len(needed) == 0 {
+		return c.matchesNamespace(c.ownNamespace())
 	}
-	return len(needed) == 0 && manifests.Selects(c.webhook.ObjectSelector, nil) ||
-		slices.ContainsFunc(needed, func(w manifests.Workload) bool {
-			return manifests.Selects(c.webhook.ObjectSelector, w.Template.Labels)
-		})
+	return slices.ContainsFunc(needed, func(w manifests.Workload) bool {
+		return c.selectsPod(c.ownNamespace(), w.Template) &&
+			manifests.Selects(c.webhook.ObjectSelector, w.Template.Labels)
+	})
 }
 
 // namespaceLabels returns the labels of a namespace in the manifests, and the label that every

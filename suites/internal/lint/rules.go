@@ -104,7 +104,7 @@ func (c *checker) webhookConfigurations() {
 		}
 		for _, resource := range []string{"mutatingwebhookconfigurations", "validatingwebhookconfigurations"} {
 			if slices.Contains(rule.Resources, resource) {
-				c.report("rules-match", fmt.Sprintf("rules[%d].resources", i),
+				c.reportDead(i, resource, "resources",
 					"the rule names %s, but API servers never call webhooks for them", resource)
 			}
 		}

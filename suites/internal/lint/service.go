@@ -196,8 +196,9 @@ func (c *checker) serverService(namespace string, port int32) string {
 	for _, service := range c.set.Services {
 		ref := &admissionregistrationv1.ServiceReference{Namespace: namespace, Name: service.Name}
 		host := manifests.ServerName(admissionregistrationv1.WebhookClientConfig{Service: ref})
+		hasHost := func(h *manifests.Webhook) bool { return h.ServerName() == host }
 		if c.set.Service(ref) == service && hasPort(service, port) && len(c.set.WorkloadsOf(ref)) > 0 &&
-			!slices.Contains(c.set.ServerNames(), host) {
+			!slices.ContainsFunc(c.set.AllWebhooks(), hasHost) {
 			return service.Name
 		}
 	}

@@ -10,13 +10,16 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/kubernetes/scheme"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 )
 
 // matchPolicy reports webhooks with matchPolicy Exact whose rules do not name all versions of a
-// resource. The manifests define all versions of their custom resources. Other resources may get
-// new versions at any time.
+// resource. The manifests define all versions of their custom resources.
 func (c *checker) matchPolicy() {
 	if policy := c.webhook.MatchPolicy; policy == nil || *policy != admissionregistrationv1.Exact {
 		return
@@ -25,7 +28,7 @@ func (c *checker) matchPolicy() {
 		if contains(rule.APIVersions, "*") {
 			continue
 		}
-		crds, hasOthers := c.customResources(rule)
+		crds := c.customResources(rule)
 		for _, crd := range crds {
 			if missing := c.unmatchedVersions(crd); len(missing) > 0 {
 				c.report("match-policy-equivalent", "matchPolicy",
@@ -35,11 +38,60 @@ func (c *checker) matchPolicy() {
 				return
 			}
 		}
-		if hasOthers {
+		if other := c.unmatchedBuiltin(rule); !other.Empty() {
 			c.report("match-policy-equivalent", "matchPolicy",
-				"matchPolicy is Exact, and rules[%d] matches only version %s: "+
-					"the webhook does not see requests in other versions", i, strings.Join(rule.APIVersions, ", "))
+				"matchPolicy is Exact, and rules[%d] does not match version %s of %s: the webhook does not see "+
+					"requests in this version", i, other.Version, other.GroupResource())
 			return
+		}
+	}
+}
+
+// unmatchedBuiltin returns a stable version of a built-in resource in a rule that the webhook does not match, or
+// the zero value.
+func (c *checker) unmatchedBuiltin(rule admissionRule) schema.GroupVersionResource {
+	var found []schema.GroupVersionResource
+	for kind := range scheme.Scheme.AllKnownTypes() {
+		resource, _ := meta.UnsafeGuessKindToResource(kind)
+		isStable := !strings.Contains(kind.Version, "alpha") && !strings.Contains(kind.Version, "beta") &&
+			kind.Version != runtime.APIVersionInternal
+		if isStable && scheme.Scheme.Recognizes(kind.GroupVersion().WithKind(kind.Kind+"List")) &&
+			manifests.MatchesRules([]admissionRule{rule}, false, resource) && !c.webhook.MatchesResource(resource) {
+			found = append(found, resource)
+		}
+	}
+	slices.SortFunc(found, func(a, b schema.GroupVersionResource) int { return strings.Compare(a.String(), b.String()) })
+	return append(found, schema.GroupVersionResource{})[0]
+}
+
+// ruleEntry is a resource in the rule with an index.
+type ruleEntry struct {
+	rule     int
+	resource string
+}
+
+func entryOf(rule int, name string) ruleEntry {
+	resource, _, _ := strings.Cut(name, "/")
+	return ruleEntry{rule, resource}
+}
+
+// reportDead reports a field of a rule because of which the webhook is never called for a resource.
+func (c *checker) reportDead(rule int, resource, field, format string, args ...any) {
+	c.dead.Insert(entryOf(rule, resource))
+	c.report("rules-match", fmt.Sprintf("rules[%d].%s", rule, field), format, args...)
+}
+
+// weighDeadEntries makes warnings of the dead entries of a webhook that also has live ones: it still works.
+func (c *checker) weighDeadEntries() {
+	hasLive := false
+	for i, rule := range c.webhook.Rules {
+		for _, name := range rule.Resources {
+			hasLive = hasLive || !c.dead.Has(entryOf(i, name))
+		}
+	}
+	for i, f := range c.findings {
+		if hasLive && f.Webhook == c.webhook && f.Rule == prefix+"rules-match" {
+			c.findings[i].Level = reports.LevelWarning
 		}
 	}
 }
@@ -49,7 +101,7 @@ func (c *checker) matchPolicy() {
 // that they do not serve.
 func (c *checker) resourceVersions() {
 	for i, rule := range c.webhook.Rules {
-		crds, _ := c.customResources(rule)
+		crds := c.customResources(rule)
 		for _, crd := range crds {
 			versions, adjective := servedVersions(crd), "served"
 			if c.webhook.MatchesEquivalent() {
@@ -58,12 +110,12 @@ func (c *checker) resourceVersions() {
 			if !slices.ContainsFunc(versions, func(version string) bool {
 				return contains(rule.APIVersions, version)
 			}) {
-				c.report("rules-match", fmt.Sprintf("rules[%d].apiVersions", i),
+				c.reportDead(i, crd.Spec.Names.Plural, "apiVersions",
 					"rules[%d] matches version %s, but the %s versions of %s are %s: the webhook is never called for this resource",
 					i, strings.Join(rule.APIVersions, ", "), adjective, crd.Name, strings.Join(versions, ", "))
 			}
 			if !matchesScope(rule, admissionregistrationv1.ScopeType(crd.Spec.Scope)) {
-				c.report("rules-match", fmt.Sprintf("rules[%d].scope", i),
+				c.reportDead(i, crd.Spec.Names.Plural, "scope",
 					"rules[%d] matches only objects with the scope %s, but the scope of %s is %s: the webhook is never called for "+
 						"this resource", i, *rule.Scope, crd.Name, crd.Spec.Scope)
 			}
@@ -78,7 +130,7 @@ func hasWildcard(resource string) bool { return strings.HasPrefix(resource, "*")
 func (c *checker) resourceNames() {
 	var defined []string
 	for _, rule := range c.webhook.Rules {
-		if crds, _ := c.customResources(rule); len(crds) > 0 || slices.ContainsFunc(rule.Resources, hasWildcard) {
+		if crds := c.customResources(rule); len(crds) > 0 || slices.ContainsFunc(rule.Resources, hasWildcard) {
 			return
 		}
 		for _, group := range rule.APIGroups {
@@ -94,6 +146,11 @@ func (c *checker) resourceNames() {
 		}
 	}
 	if len(defined) > 0 {
+		for i, rule := range c.webhook.Rules {
+			for _, name := range rule.Resources {
+				c.dead.Insert(entryOf(i, name))
+			}
+		}
 		c.report("rules-match", "rules[0].resources",
 			"no definition has the resource %s, so the webhook is never called: the resources of its group are %s",
 			strings.Join(c.webhook.Rules[0].Resources, ", "), strings.Join(defined, ", "))
@@ -123,18 +180,18 @@ func (c *checker) resourceGroups() {
 			groups := builtinGroups()[resource]
 			if plural := builtinPlural(rule, resource); plural != "" &&
 				!slices.Contains(rule.Resources, plural+strings.TrimPrefix(name, resource)) {
-				c.report("rules-match", fmt.Sprintf("rules[%d].resources", i),
+				c.reportDead(i, resource, "resources",
 					"rules[%d] matches %s, but the name of the resource is %s: the webhook is never called for it",
 					i, name, plural)
 			}
 			if intended := c.misspelledGroup(rule, resource); intended != "" {
-				c.report("rules-match", fmt.Sprintf("rules[%d].apiGroups", i), wrongGroup,
+				c.reportDead(i, resource, "apiGroups", wrongGroup,
 					i, resource, rule.APIGroups[0], intended)
 			}
 			if len(groups) > 0 && !slices.ContainsFunc(rule.APIGroups, func(group string) bool {
 				return group == "*" || slices.Contains(groups, group) || !c.lacks(group, resource)
 			}) {
-				c.report("rules-match", fmt.Sprintf("rules[%d].apiGroups", i), wrongGroup,
+				c.reportDead(i, resource, "apiGroups", wrongGroup,
 					i, resource, strings.Join(rule.APIGroups, ", "), slices.Min(groups))
 			}
 		}
@@ -158,7 +215,7 @@ func builtinPlural(rule admissionRule, resource string) string {
 // has another top-level domain. Otherwise it returns "". Generated rules sometimes have the domain
 // twice.
 func (c *checker) misspelledGroup(rule admissionRule, resource string) string {
-	if crds, _ := c.customResources(rule); len(crds) > 0 || len(rule.APIGroups) != 1 {
+	if crds := c.customResources(rule); len(crds) > 0 || len(rule.APIGroups) != 1 {
 		return ""
 	}
 	withoutTopLevel := func(group string) string { return strings.TrimSuffix(group, path.Ext(group)) }
@@ -191,22 +248,19 @@ func (c *checker) lacks(group, resource string) bool {
 // rule also names other resources.
 func (c *checker) customResources(
 	rule admissionregistrationv1.RuleWithOperations,
-) (crds []*apiextensionsv1.CustomResourceDefinition, hasOthers bool) {
+) (crds []*apiextensionsv1.CustomResourceDefinition) {
 	for _, group := range rule.APIGroups {
 		for _, resource := range rule.Resources {
 			parent, _, _ := strings.Cut(resource, "/")
 			i := slices.IndexFunc(c.set.CRDs, func(crd *apiextensionsv1.CustomResourceDefinition) bool {
 				return crd.Spec.Group == group && crd.Spec.Names.Plural == parent
 			})
-			switch {
-			case i < 0:
-				hasOthers = true
-			case !slices.Contains(crds, c.set.CRDs[i]):
+			if i >= 0 && !slices.Contains(crds, c.set.CRDs[i]) {
 				crds = append(crds, c.set.CRDs[i])
 			}
 		}
 	}
-	return crds, hasOthers
+	return crds
 }
 
 // unmatchedVersions returns the served versions of a custom resource that no rule of the webhook, or of another

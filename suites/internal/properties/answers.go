@@ -170,6 +170,19 @@ func subresourceStep(p *check.Pass, old object, subresource string) (check.Step,
 		step.Body = body("v1", "Binding", "target", object{"kind": "Node", "name": nodeName(p)})
 	case "token":
 		step.Body = body("authentication.k8s.io/v1", "TokenRequest", "spec", object{})
+	case "finalize":
+		step.Verb, step.Body = check.Put, body("v1", "Namespace", "spec", object{})
+	case "ephemeralcontainers":
+		return debugging(old, object{"name": "debugger", "image": "busybox"}), true
+	case "resize":
+		resources, _ := get(old, "spec", "containers", "0", "resources").(object)
+		if get(resources, "requests", "cpu") != nil && get(resources, "limits") == nil { // the QoS class must stay
+			resources = generate.With(resources, "150m", "requests", "cpu")
+		}
+		return resizing(old, resources), true
+	case "approval":
+		approved := object{"type": "Approved", "status": "True", "reason": "Gatehouse"}
+		step.Verb, step.Body = check.Patch, object{"status": object{"conditions": []any{approved}}}
 	default:
 		step.Verb, step.Body = check.Patch, object{}
 	}
@@ -195,4 +208,20 @@ func nodeName(p *check.Pass) any {
 func scaling(old object, replicas any) check.Step {
 	return check.Step{ID: "scale", Title: "request for scale", Verb: check.Patch, Subresource: "scale", Old: old,
 		Body: generate.With(object{}, replicas, "spec", "replicas")}
+}
+
+// debugging returns the request of kubectl debug, which adds a container to a pod.
+func debugging(old, container object) check.Step {
+	return check.Step{
+		ID: "ephemeralcontainers", Title: "request for ephemeralcontainers", Verb: check.Patch, Old: old,
+		Subresource: "ephemeralcontainers", Body: generate.With(object{}, []any{container}, "spec", "ephemeralContainers"),
+	}
+}
+
+// resizing returns the request that gives the first container of a pod other resources.
+func resizing(old object, resources any) check.Step {
+	resized := generate.With(old, resources, "spec", "containers", "0", "resources")
+	step := check.Update("resize", "request for resize", old, resized)
+	step.Subresource = "resize"
+	return step
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"strings"
 )
 
 func answerFaults() []fault {
@@ -31,6 +32,16 @@ func answerFaults() []fault {
 		{rule: "answers", name: "takes a Scale for a widget", want: "request for scale",
 			replace:  []string{"[widgets]", "[widgets, widgets/scale]"},
 			validate: func(r *review) { r.crashIf(r.SubResource == "scale") }},
+		{rule: "answers", name: "fails for kubectl debug", want: "request for ephemeralcontainers", admitted: pod,
+			replace:  []string{widgets, subresourceRule("pods/ephemeralcontainers")},
+			validate: func(r *review) { r.crashIf(r.get("spec", "ephemeralContainers") != nil) }},
+		{rule: "answers", name: "fails for a resize", want: "request for resize", admitted: pod,
+			replace:  []string{widgets, subresourceRule("pods/resize")},
+			validate: func(r *review) { r.crashIf(r.SubResource == "resize") }},
+		{rule: "answers", name: "fails when a namespace is finalized", want: "request for finalize",
+			admitted: "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}",
+			replace:  []string{widgets, subresourceRule("namespaces/finalize")},
+			validate: func(r *review) { r.crashIf(r.SubResource == "finalize") }},
 		{rule: "answers", name: "reads an optional field of the status", want: `UPDATE of the status: example.com/v1 Widget small with status: {"conditions":[{"status":"True","type":"Complete"}]}`,
 			replace:  []string{"[widgets]", "[widgets/status]"},
 			validate: func(r *review) { r.crashIf(r.get("status", "conditions", "0", "type") == "Complete") }},
@@ -42,4 +53,8 @@ func answerFaults() []fault {
 				}
 			}},
 	}
+}
+
+func subresourceRule(name string) string {
+	return strings.NewReplacer("CREATE", "UPDATE", "pods", name).Replace(pods)
 }

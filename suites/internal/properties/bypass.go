@@ -79,6 +79,9 @@ func findBypass(p *check.Pass) {
 		}
 		if f.Webhook != nil && !p.IsFromDenied && p.IsEdited() {
 			f.Cause = resource.Kind + " " + r.ID
+			if f.Webhook.Mutating && !r.Called(f.Webhook) { // it denies what it cannot change, and protects nothing
+				return
+			}
 		}
 		p.Report(f)
 	}
@@ -240,23 +243,16 @@ func inOtherContainers(p *check.Pass, old object, spec generate.Path, report fun
 		if r := adding("initContainers", container); r.Allowed() {
 			report(r, "allows it in an init container")
 		}
-		debugging := check.Step{
-			ID: "ephemeralcontainers", Title: "request for ephemeralcontainers", Verb: check.Patch, Old: old,
-			Subresource: "ephemeralcontainers",
-			Body:        generate.With(object{}, []any{generate.Without(container, "resources")}, "spec", "ephemeralContainers"),
-		}
 		if !isPod {
 			return
 		}
-		if r := p.Do(debugging); r.Allowed() && !r.IsChanged() {
+		if r := p.Do(debugging(old, generate.Without(container, "resources"))); r.Allowed() && !r.IsChanged() {
 			report(r, "kubectl debug can add such a container later")
 		}
 	}
 	if resources := get(denied, "resources"); isPod && !reflect.DeepEqual(resources, get(own, "resources")) &&
 		isReason("resources") {
-		resizing := check.Update("resize", "request for resize", old, generate.With(old, resources, "spec", "containers", "0", "resources"))
-		resizing.Subresource = "resize"
-		if r := p.Do(resizing); r.Allowed() && !r.IsChanged() {
+		if r := p.Do(resizing(old, resources)); r.Allowed() && !r.IsChanged() {
 			report(r, "a resize can make the same change later")
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
@@ -34,6 +35,17 @@ func bypassFaults() []fault {
 		{rule: "no-bypass.generated", name: "is registered only for UPDATE", want: "not called for CREATE",
 			replace: []string{"CREATE, UPDATE", "UPDATE"}, fix: []string{"[UPDATE", "[CREATE, UPDATE"},
 			validate: func(r *review) { r.denyIf(r.get("spec", "size") == int64(-1), "the size is negative") }},
+	}
+}
+
+// TestInjectorNeedsNoUpdates tests that a mutating webhook may deny the new pods that it cannot change.
+func TestInjectorNeedsNoUpdates(t *testing.T) {
+	t.Parallel()
+	injector := fault{rule: "no-bypass.generated", replace: forPods, admitted: pod, mutate: func(r *review) {
+		r.denyIf(r.get("metadata", "annotations") != nil || r.get("metadata", "labels") != nil, "cannot inject")
+	}}
+	if found := injector.run(t, false).Findings; len(found) > 0 {
+		t.Errorf("got the findings\n%s", describe(found))
 	}
 }
 

@@ -4,8 +4,12 @@ import (
 	"reflect"
 	"slices"
 
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/utils/ptr"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 )
@@ -50,9 +54,15 @@ func idempotent(p *check.Pass) {
 	if first.Patcher() == nil {
 		mutator = "the policy"
 	}
-	second := p.Do(named(ownResult, "CREATE of "+mutator+"'s own result", check.Creation(first.Mutated)))
+	second := p.Do(named(ownResult, "CREATE of "+mutator+"'s own result", check.Creation(first.Stored())))
 	report := func(expect any, problem string) {
-		p.Report(check.Finding{Result: second, Expect: expect, Message: mutator + " " + problem})
+		f := check.Finding{Result: second, Expect: expect, Message: mutator + " " + problem}
+		if c := first.Patcher(); c != nil && !getsOwnResult(p, c.Webhook) {
+			f.Level = reports.LevelWarning
+			f.Effect = "If a user restores or copies an object, it is changed again or rejected. With these rules and " +
+				"this reinvocationPolicy, that is the only way in which the webhook gets its own result."
+		}
+		p.Report(f)
 	}
 	const changesAgain = "changes an object again that it has already changed"
 	switch {
@@ -62,8 +72,10 @@ func idempotent(p *check.Pass) {
 		report("allowed", changesAgain+", and then it is rejected: "+withoutName(second))
 	case second.Allowed():
 		// A webhook may remove again what the API server has added again, such as default tolerations.
+		// The API server drops the status of a new object.
 		changes := slices.DeleteFunc(p.Diff(second.Sent, second.Mutated), func(change generate.Change) bool {
-			return reflect.DeepEqual(change.Path.Get(first.Mutated), change.Path.Get(second.Mutated))
+			isDropped := change.Path[0] == "status" && p.ResourceOf(first.Body).Has("status")
+			return isDropped || reflect.DeepEqual(change.Path.Get(first.Mutated), change.Path.Get(second.Mutated))
 		})
 		if change, found := structural(changes); found {
 			path := change.Path.OutsideLists() // a case compares whole lists
@@ -71,4 +83,10 @@ func idempotent(p *check.Pass) {
 			report(object{"object": unchanged}, changesAgain+": "+second.Conceal(change).String())
 		}
 	}
+}
+
+// getsOwnResult reports whether API servers call a webhook with an object that it has changed.
+func getsOwnResult(p *check.Pass, h *manifests.Webhook) bool {
+	isReinvoked := ptr.Deref(h.ReinvocationPolicy, "") == admissionregistrationv1.IfNeededReinvocationPolicy
+	return isReinvoked || h.MatchesResource(p.ResourceOf(p.Sample.Object).GroupVersionResource, "UPDATE")
 }

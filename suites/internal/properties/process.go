@@ -15,7 +15,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 )
@@ -29,9 +28,9 @@ func startChecks() []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.process.starts", Level: reports.LevelFailure,
-			Statement: "The webhook's server starts with its own manifests.",
+			Statement: "The webhook's own roles allow what it needs to start.",
 			Effect:    "All requests that the webhook matches {fail}, because it answers no review.",
-			Change:    "Look for the reason in the output. If the command or its port in gatehouse.yaml is wrong, correct it.",
+			Change:    grantPermission,
 			Source:    goodPractices,
 		},
 		Needs: check.NeedServer, Run: starts,
@@ -95,25 +94,17 @@ func processChecks() []*check.Check {
 
 func starts(p *check.Pass) {
 	w := undertest.WebhookOf(p)
-	p.Checked()
-	if w.StartError == nil {
-		return
+	switch failed := w.StartError; {
+	case failed == nil:
+		p.Checked()
+	case failed.Forbidden != "":
+		p.Report(check.Finding{
+			Cause: "start", Message: "the webhook does not start: " + forbidden(p, failed.Forbidden),
+			Result: &check.Result{Output: w.Hide(failed.Output)}, IsCertain: true,
+		})
+	default:
+		p.Skipf("the webhook does not start")
 	}
-	reason, output := splitOutput(w.StartError)
-	f := check.Finding{Cause: "start", Message: reason, Result: &check.Result{Output: w.Hide(output)}, IsCertain: true}
-	for _, request := range w.Proxy.Requests() {
-		switch unserved := request.Unserved(w.StartError.Error()); {
-		case request.LacksPermission:
-			f.Message, f.Change = "the webhook does not start: "+forbidden(p, request.String()), grantPermission
-		case request.Code == http.StatusUnprocessableEntity:
-			f.Message = fmt.Sprintf("the webhook does not start: the API server considers its request %s invalid",
-				request)
-		case unserved != "":
-			f.Message = "the webhook does not start in a cluster without " + unserved
-			f.Change = "Read these objects only if the API server serves them, or add their definition to the manifests."
-		}
-	}
-	p.Report(f)
 }
 
 // splitOutput returns why a process has not started, and its output.
@@ -166,7 +157,7 @@ func reloadsCertificate(p *check.Pass) {
 		!w.IsOwn(client.Certificate) {
 		return // nothing renews the certificate, or the process does that itself
 	}
-	if err := w.Server.RotateCertificate(); err != nil {
+	if err := w.RotateCertificate(p.Context()); err != nil {
 		p.Skipf("replace the certificate: %v", err)
 		return
 	}
@@ -276,6 +267,13 @@ func answersAfterRestart(p *check.Pass, before []*check.Result, allGroups string
 		if !differs(old, early) {
 			continue
 		}
+		if wait := time.Until(w.Server.FirstProbe); wait > 0 { // until then, the pod gets no requests
+			check.Sleep(p.Context(), wait)
+			early = p.DoUnobserved(old.Step)
+		}
+		if !differs(old, early) {
+			continue
+		}
 		f := check.Finding{Result: early, Webhook: old.Calls[0].Webhook, Cause: "first-requests",
 			Message: "right after a restart, the result is not the same as before and later: " +
 				early.Problem + early.Reason()}
@@ -284,8 +282,8 @@ func answersAfterRestart(p *check.Pass, before []*check.Result, allGroups string
 		}
 		isSettled := settles(old)
 		if isSettled && !isReadinessKnown(p) {
-			p.Skipf("the webhook needs some time after its port is open: set ready in gatehouse.yaml to the " +
-				"readinessProbe of its pods, so that Gatehouse knows when they get requests")
+			p.Skipf("the webhook needs some time after its port is open: add its workload to the manifests, " +
+				"or set run.ready in gatehouse.yaml, so that Gatehouse knows when its pods get requests")
 			return
 		}
 		w.Proxy.ShowDownGroup(false)
@@ -305,17 +303,11 @@ func answersAfterRestart(p *check.Pass, before []*check.Result, allGroups string
 // isReadinessKnown reports whether the webhook gets requests in a cluster as soon as Gatehouse considers it ready.
 func isReadinessKnown(p *check.Pass) bool {
 	w := undertest.WebhookOf(p)
-	var workloads []manifests.Workload
-	for _, h := range w.Manifests.Webhooks {
-		if ref := h.ClientConfig.Service; ref != nil {
-			workloads = append(workloads, w.Manifests.WorkloadsOf(ref)...)
-		}
+	if ready := w.Config.Run.Ready; ready.Path != "" || ready.Port != 0 {
+		return true
 	}
-	hasProbe := func(w manifests.Workload) bool {
-		return slices.ContainsFunc(w.Template.Spec.Containers, func(c corev1.Container) bool {
-			return c.ReadinessProbe != nil && c.ReadinessProbe.TCPSocket == nil
-		})
-	}
-	ready := w.Config.Run.Ready
-	return ready.Path != "" || ready.Port != 0 || len(workloads) > 0 && !slices.ContainsFunc(workloads, hasProbe)
+	workload := w.Manifests.ServerWorkload()
+	return workload != nil && !slices.ContainsFunc(workload.Template.Spec.Containers, func(c corev1.Container) bool {
+		return c.ReadinessProbe != nil && c.ReadinessProbe.HTTPGet == nil && c.ReadinessProbe.TCPSocket == nil
+	})
 }

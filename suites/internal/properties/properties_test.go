@@ -40,6 +40,8 @@ type fault struct {
 	// rule is the id of the rule without "contract.", and want is a part of the key, the request or the
 	// message of the only finding.
 	rule, name, want string
+	// level is that of the finding if it is not that of its rule.
+	level reports.Level
 	// mutate and validate answer reviews. A webhook is registered for each that is not nil.
 	mutate, validate func(*review)
 	// convert converts a widget, whose apiVersion is already the desired one.
@@ -66,6 +68,9 @@ func TestChecks(t *testing.T) {
 			found := f.run(t, false).Findings
 			if len(found) != 1 || found[0].Level == reports.LevelNote || !strings.Contains(describe(found), f.want) {
 				t.Errorf("got the findings\n%swant one with %q", describe(found), f.want)
+			}
+			if len(found) == 1 && f.level != "" && found[0].Level != f.level {
+				t.Errorf("got the level %q, want %q", found[0].Level, f.level)
 			}
 			fixed := f.run(t, true)
 			isNote := func(finding check.Finding) bool { return finding.Level == reports.LevelNote }
@@ -229,20 +234,15 @@ func (f fault) runChecks(t *testing.T, isFixed bool, checks []*check.Check) []ch
 		}
 	} else {
 		env.Config.Run = &config.Run{
-			Command: []string{os.Args[0]}, Ready: config.Ready{Path: "/ready"},
+			Command: []string{os.Args[0]}, Dir: t.TempDir(), Ready: config.Ready{Path: "/ready"},
 			Env: map[string]string{
 				"FAULT": f.name, "FIXED": fmt.Sprint(isFixed), "PORT": "${port}", "CERTS": "${certDir}",
 				"GOGC": "100", // with the value of make test, garbage would look like a leak
 			},
 		}
 	}
-	opened, err := target.Open(t.Context(), target.Options{Name: target.FakeAPI, NoHistory: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer opened.Stop()
 	defer env.Close()
-	if err := env.Start(t.Context(), opened); err != nil {
+	if err := env.Start(t.Context(), target.Options{Name: target.FakeAPI, NoHistory: true}); err != nil {
 		t.Fatal(err)
 	}
 	outcomes, _, err := env.Check(t.Context(), check.Options{Checks: checks, Inputs: 40})

@@ -54,22 +54,9 @@ func withoutReferences(p *check.Pass) {
 	if len(w.Setup) == 0 {
 		return
 	}
-	var removals []check.Step // those that are allowed while the objects exist
 	samples := allowedSamples(p)
 	for _, created := range samples {
-		for _, step := range []check.Step{finalizing(p, created.Stored()), deleting(created.Stored())} {
-			if r := p.Do(step); r.Allowed() && len(r.Calls) > 0 {
-				removals = append(removals, step)
-			}
-		}
-	}
-	for _, step := range removals {
-		step = named(step.ID+"-without-setup", step.Title+", after samples.setup was deleted", step)
-		step.Setup = []object{}
-		if r := p.Do(step); r.Denied() {
-			p.Report(check.Finding{Result: r, Cause: p.ResourceOf(step.Old).Kind + " " + step.ID,
-				Message: "the object stays forever if another object is deleted first: " + r.Reason()})
-		}
+		removeLast(p, created.Stored())
 	}
 	// Other checks observe whether the webhook crashes if an object is absent, or lacks a field.
 	create := func(id, title string, setup []object) {
@@ -86,7 +73,41 @@ func withoutReferences(p *check.Pass) {
 		for _, edit := range edits[:min(len(edits), perObject)] {
 			setup := slices.Clone(w.Setup)
 			setup[i] = edit.Apply(other)
+			creation := check.Step{Body: setup[i], Setup: slices.Delete(slices.Clone(setup), i, i+1)}
+			if p.DoUnobserved(creation).Denied() { // no cluster has such an object
+				continue
+			}
 			create("create-with-setup"+edit.Paths(), "CREATE with an object in samples.setup "+edit.String(), setup)
+		}
+	}
+}
+
+// removeLast removes a stored object after those in samples.setup whose deletion the webhook allows while it exists.
+func removeLast(p *check.Pass, old object) {
+	setup := undertest.WebhookOf(p).Setup
+	if p.Do(deleting(old)).Denied() {
+		return
+	}
+	var removals []check.Step // those that are allowed while the objects exist
+	for _, step := range []check.Step{finalizing(p, old), deleting(old)} {
+		if r := p.Do(step); r.Allowed() && len(r.Calls) > 0 {
+			removals = append(removals, step)
+		}
+	}
+	protected := []object{}
+	for i, other := range setup {
+		step := deleting(other)
+		step.Setup = append(slices.Delete(slices.Clone(setup), i, i+1), old)
+		if removals != nil && p.Matches(p.ResourceOf(other), "", "DELETE") && p.DoUnobserved(step).Denied() {
+			protected = append(protected, other)
+		}
+	}
+	for _, step := range removals {
+		step = named(step.ID+"-without-setup", step.Title+", after samples.setup was deleted", step)
+		step.Setup = protected
+		if r := p.Do(step); r.Denied() {
+			p.Report(check.Finding{Result: r, Cause: p.ResourceOf(old).Kind + " " + step.ID,
+				Message: "the object stays forever if another object is deleted first: " + r.Reason()})
 		}
 	}
 }

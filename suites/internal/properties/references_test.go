@@ -1,6 +1,8 @@
 package properties
 
 import (
+	"bytes"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/informers"
@@ -13,6 +15,20 @@ func referenceFaults() []fault {
 			validate: func(r *review) {
 				_, err := r.client.CoreV1().ConfigMaps(r.Namespace).Get(r.http.Context(), "green", metav1.GetOptions{})
 				r.denyIf(err != nil && r.object != nil && !(r.isDeleting() && r.isFixed), "unknown color")
+			}},
+		{rule: "removable.references", name: "does not protect an object that it needs", setup: palette,
+			want: "after samples.setup was deleted",
+			replace: []string{widgets, widgets + `, {operations: [DELETE], apiGroups: [""], apiVersions: [v1], ` +
+				`resources: [configmaps]}`},
+			validate: func(r *review) {
+				if r.Kind.Kind == "ConfigMap" {
+					path := "/apis/example.com/v1/namespaces/" + r.Namespace + "/widgets"
+					list, _ := r.client.RESTClient().Get().AbsPath(path).DoRaw(r.http.Context())
+					r.denyIf(r.isFixed && bytes.Contains(list, []byte("green")), "a widget has this color")
+					return
+				}
+				_, err := r.client.CoreV1().ConfigMaps(r.Namespace).Get(r.http.Context(), "green", metav1.GetOptions{})
+				r.denyIf(err != nil && r.object != nil, "unknown color")
 			}},
 		{rule: "consistent.caches", name: "trusts its informer", want: "right after its namespace",
 			validate: func(r *review) {

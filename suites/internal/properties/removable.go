@@ -25,7 +25,7 @@ func removableChecks() []*check.Check {
 		Scope: check.Inputs, IsKeyedByInput: true, Run: removable,
 	}, {
 		Rule: reports.Rule{
-			ID: "contract.removable.older", Level: reports.LevelWarning,
+			ID: "contract.removable.older", Level: reports.LevelNote,
 			Statement: "An object that is older than the webhook can be corrected and removed.",
 			Effect:    "Objects that are older than a validation may be impossible to correct or to remove.",
 			Change:    allowRemovals + " In other updates, validate the new object, and use the old one to see what changes.",
@@ -99,9 +99,14 @@ func correcting(p *check.Pass, old object) check.Step {
 	return check.Update("update-correct", "UPDATE to the sample from an object", old, base)
 }
 
+// isProtected reports whether the deletion of an object is denied, so that nobody has to remove its finalizers.
+func isProtected(p *check.Pass, old object) bool {
+	return p.Matches(p.ResourceOf(old), "", "DELETE") && p.Do(deleting(old)).Denied()
+}
+
 // deniedFinalizing returns the result of a denied update that removes a finalizer, or nil.
 func deniedFinalizing(p *check.Pass, old object) *check.Result {
-	if !p.Matches(p.ResourceOf(old), "", "UPDATE") {
+	if !p.Matches(p.ResourceOf(old), "", "UPDATE") || isProtected(p, old) {
 		return nil
 	}
 	for _, step := range []check.Step{finalizing(p, old), finalizingOne(p, old)} {
@@ -150,7 +155,8 @@ func finalizable(p *check.Pass, old object) {
 			"removes it: %s", r.Reason())
 	}
 	r := p.Do(finalizing(p, old))
-	if r.Allowed() && r.Patcher() != nil && hasFinalizers(r) && !hasFinalizers(p.Control(r.Step, check.AllWebhooks)) {
+	if r.Allowed() && r.Patcher() != nil && !isProtected(p, old) && hasFinalizers(r) &&
+		!hasFinalizers(p.Control(r.Step, check.AllWebhooks)) {
 		p.Reportf(r, "the object stays forever, because the webhook adds a finalizer again during its deletion")
 	}
 }

@@ -121,6 +121,11 @@ func denies(p *check.Pass) {
 	}
 }
 
+// isLabeledFor reports whether a generated sample has got labels so that a webhook selects it. Then it is not plain.
+func isLabeledFor(h *manifests.Webhook, sample object) bool {
+	return h.RequiresLabels() || sample["kind"] == "Namespace" && get(sample, "metadata", "labels") != nil
+}
+
 func admitsUsual(p *check.Pass) {
 	r, source := p.Created(), p.Sample.Source
 	switch {
@@ -128,7 +133,7 @@ func admitsUsual(p *check.Pass) {
 		p.Reportf(r, "nobody can create such a pod in kube-system, although the cluster needs it: %s", r.Reason())
 	case source == check.SystemPod && r.Patcher() != nil:
 		p.Reportf(r, "the webhook also changes the pods in kube-system")
-	case source == check.Builtin && r.Denied() && !r.Denial.Webhook.RequiresLabels():
+	case source == check.Builtin && r.Denied() && !isLabeledFor(r.Denial.Webhook, p.Sample.Object):
 		p.Reportf(r, "the webhook denies a plain %s: %s", p.Sample.Object["kind"], r.Reason())
 	case r.Allowed() && p.Sample.Object["kind"] == "Pod" && p.Sample.User == nil:
 		step := named("create-by-controller", "CREATE by a controller", check.Creation(p.Sample.Object))

@@ -89,6 +89,9 @@ func (a *api) ResourceOf(object Object) *check.Resource {
 // SchemaOf returns the schema of an object. It is empty if the API server publishes none.
 func (a *api) SchemaOf(object Object) *generate.Schema {
 	r := a.ResourceOf(object)
+	if r == nil {
+		return &generate.Schema{}
+	}
 	if defined := r.DefinedVersion().Schema; defined != nil {
 		return defined.OpenAPIV3Schema
 	}

@@ -1,7 +1,11 @@
 package undertest
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -32,11 +36,13 @@ func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Outcome, 
 			return nil, nil, &reports.InputError{Err: fmt.Errorf("the API server does not serve the kind of %s", s)}
 		}
 	}
-	if sendsInputs {
-		w.chooseWrites(ctx)
+	outcomes, statistics, err := w.checkOnce(ctx, o, sendsInputs)
+	if err == nil && sendsInputs && o.Replay == nil {
+		var isLate bool
+		if isLate, err = w.registerLate(ctx); isLate && err == nil {
+			outcomes, statistics, err = w.checkOnce(ctx, o, sendsInputs)
+		}
 	}
-	o.Samples = w.samples
-	outcomes, statistics, err := check.Run(ctx, w, o)
 	if !sendsInputs || o.Replay != nil || slices.ContainsFunc(w.Manifests.AllWebhooks(), w.Reached) {
 		return outcomes, statistics, err
 	}
@@ -46,6 +52,54 @@ func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Outcome, 
 		}
 	}
 	return outcomes, statistics, err
+}
+
+func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bool) ([]check.Outcome, []string, error) {
+	if sendsInputs {
+		w.chooseWrites(ctx)
+	}
+	o.Samples = w.samples
+	outcomes, statistics, err := check.Run(ctx, w, o)
+	for _, outcome := range outcomes {
+		for i, f := range outcome.Findings {
+			if f.Result != nil && err == nil && f.Result.Request != "" {
+				outcome.Findings[i].Result = w.withoutDefaults(ctx, *f.Result)
+			}
+		}
+	}
+	return outcomes, statistics, err
+}
+
+// withoutDefaults returns a result whose objects lack what the API server would add to them.
+func (w *Webhook) withoutDefaults(ctx context.Context, r check.Result) *check.Result {
+	shown := &r.Old
+	if r.Verb == check.Create {
+		shown = &r.Body
+	}
+	if *shown == nil || w.ResourceOf(*shown) == nil || w.restartError != nil {
+		return &r
+	}
+	w.removeObject(ctx)
+	complete := func(object Object) Object {
+		path := collectionPath(w.ResourceOf(object), object) + "?dryRun=All"
+		return w.prepare(ctx, http.MethodPost, path, w.withToken(object)).object
+	}
+	want, schema := complete(*shown), w.SchemaOf(*shown)
+	chosen := generate.Diff(schema, want, complete(*shown)) // such as the uid
+	chosen = append(chosen, generate.Change{Path: generate.Path{"metadata", "managedFields"}},
+		generate.Change{Path: generate.Path{"metadata", "creationTimestamp"}})
+	original := *shown
+	*shown = generate.Shrink(original, func(smaller Object, removed generate.Path) bool {
+		if want == nil || removed[0] == "status" && !generate.IsZero(removed.Get(original)) { // a creation ignores it
+			return false
+		}
+		got := complete(smaller)
+		return got != nil && len(generate.Changes(schema, want, got, chosen)) == 0
+	})
+	if r.Verb == check.Patch && r.Subresource != "scale" { // the patch must not seem to add the defaults
+		r.Body = generate.MergePatch(r.Old, generate.Between(original, generate.Merged(original, r.Body)).Apply(r.Old))
+	}
+	return &r
 }
 
 // Use prepares the webhook for other samples than its own. Objects without a namespace get the first one.
@@ -72,8 +126,30 @@ func (w *Webhook) chooseWrites(ctx context.Context) {
 		})
 }
 
-// Send makes a step, and records the calls of the webhooks.
+// Send makes a step, and records the calls of the webhooks. It does not make one again that has ended the process
+// twice.
 func (w *Webhook) Send(ctx context.Context, step check.Step) *check.Result {
+	const maxCrashes, maxReconnects = 2, 3
+	key, _ := json.Marshal([]any{step.Verb, step.Subresource, step.Body, step.Old, step.Without}) // plain data
+	if earlier := w.crashes[string(key)]; len(earlier) == maxCrashes {
+		r := *earlier[0]
+		r.Step = step
+		return &r
+	}
+	r := w.sendOnce(ctx, step)
+	isUntrusted := func(c *check.Call) bool { return errors.As(c.Err, new(*tls.CertificateVerificationError)) }
+	if slices.ContainsFunc(r.Calls, isUntrusted) && w.Config.Run != nil && w.reconnects < maxReconnects {
+		w.reconnects++ // the process may have replaced its certificate and its caBundle
+		w.err = cmp.Or(w.err, w.connect(ctx))
+		r = w.sendOnce(ctx, step)
+	}
+	if r.EndsProcess {
+		w.crashes[string(key)] = append(w.crashes[string(key)], r)
+	}
+	return r
+}
+
+func (w *Webhook) sendOnce(ctx context.Context, step check.Step) *check.Result {
 	r := &check.Result{Step: step, Hider: w.hider}
 	switch {
 	case w.restartError != nil || !w.canSend(step):
@@ -111,7 +187,7 @@ func (w *Webhook) record(ctx context.Context, r *check.Result, user check.User, 
 		check.Sleep(ctx, informerDelay)
 	}
 	if hasNoAnswer && w.Recover(ctx) && r.Broken != nil {
-		r.Problem = "the webhook's process ends"
+		r.Problem, r.EndsProcess = "the webhook's process ends", true
 	}
 	r.Output = w.hider.Hide(output())
 	return answer

@@ -1,9 +1,11 @@
 package undertest
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -13,6 +15,7 @@ import (
 
 	admissionv1 "k8s.io/api/admission/v1"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
@@ -34,13 +37,16 @@ type forwarder struct {
 	mu      sync.Mutex
 	clients map[*manifests.Webhook]*deploy.Client
 	hider   secrets.Hider
-	isOff   bool          // all requests are allowed without a call
-	result  *check.Result // of the current step, or nil
-	user    check.User    // of the current step
+	// conversionCAs has the caBundle that was last written for each conversion webhook.
+	conversionCAs map[*manifests.Webhook][]byte
+	isOff         bool          // all requests are allowed without a call
+	result        *check.Result // of the current step, or nil
+	user          check.User    // of the current step
 }
 
 func newForwarder(authority *certs.Authority, hider secrets.Hider) (f *forwarder, err error) {
 	f = &forwarder{mux: http.NewServeMux(), caBundle: authority.PEM(), hider: hider}
+	f.conversionCAs = map[*manifests.Webhook][]byte{}
 	f.server, err = deploy.Serve(f.mux, authority, nil, "")
 	return f, err
 }
@@ -124,6 +130,39 @@ func (f *forwarder) forward(h *manifests.Webhook) admissionregistrationv1.Webhoo
 	})
 }
 
+// redirectConversions returns where API servers reach a mutating webhook for definitions. It gives their conversion
+// webhooks the address of the forwarder.
+func (f *forwarder) redirectConversions(all []*manifests.Webhook) admissionregistrationv1.WebhookClientConfig {
+	addresses := map[*manifests.Webhook]admissionregistrationv1.WebhookClientConfig{}
+	for _, h := range all {
+		addresses[h] = f.forward(h)
+	}
+	return f.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
+		_ *check.Result,
+	) {
+		var definition apiextensionsv1.CustomResourceDefinition
+		_ = json.Unmarshal(review.Request.Object.Raw, &definition) // the API server has encoded it
+		i := slices.IndexFunc(all, func(h *manifests.Webhook) bool { return h.Configuration == definition.Name })
+		conversion := definition.Spec.Conversion
+		if i < 0 || conversion == nil || conversion.Webhook == nil || conversion.Webhook.ClientConfig == nil {
+			allow(w, review, nil)
+			return
+		}
+		if written := conversion.Webhook.ClientConfig.CABundle; !bytes.Equal(written, f.caBundle) {
+			f.locked(func() { f.conversionCAs[all[i]] = written })
+		}
+		const path = "/spec/conversion/webhook/clientConfig"
+		allow(w, review, []Object{{"op": "add", "path": path, "value": addresses[all[i]]}})
+	})
+}
+
+// writtenCA returns the caBundle that was last written for a conversion webhook.
+func (f *forwarder) writtenCA(h *manifests.Webhook) []byte {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.conversionCAs[h]
+}
+
 // answerLimit returns the time after which a call counts as a hang. It is longer than the webhook's
 // timeout, so that a slow machine causes no findings, and shorter than the forwarder's.
 func answerLimit(h *manifests.Webhook) time.Duration {
@@ -132,7 +171,10 @@ func answerLimit(h *manifests.Webhook) time.Duration {
 
 // call sends a body to a webhook under test.
 func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, method, path string, body []byte) *check.Call {
-	c := &check.Call{Webhook: h, Review: body, Answer: f.client(h).Do(ctx, method, path, body, answerLimit(h))}
+	c := &check.Call{Webhook: h, Review: body, Answer: deploy.Answer{Err: errors.New("the webhook is not ready yet")}}
+	if client := f.client(h); client != nil {
+		c.Answer = client.Do(ctx, method, path, body, answerLimit(h))
+	}
 	f.locked(func() { c.Hider = f.hider })
 	var answer admissionv1.AdmissionReview
 	if utiljson.Unmarshal(c.Body, &answer) == nil && answer.Response != nil { // case-sensitive, as API servers

@@ -114,6 +114,11 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 			Remedy: "Check the rules, selectors and match conditions. Add the definitions of custom resources to the " +
 				"manifests, and a sample that they match to samples.admitted. Put labels of namespaces into samples.setup.",
 		})
+		if w.Config.Run != nil && w.Manifests.IsServedElsewhere(h) {
+			list.Add(item, reports.Gap{
+				Reason: "another workload serves the webhook", Remedy: "Check it in another run, with the program of that one.",
+			})
+		}
 		item.Requests = w.counts.calls[h]
 		if item.Requests > 0 {
 			list.Check(item)
@@ -124,7 +129,7 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 		late := &manifests.Webhook{Mutating: id.isMutating, Position: manifest.Position{File: w.Config.Path}}
 		late.Name = id.name
 		list.Skip(WebhookItem(late), reports.Gap{
-			Reason: "the process has registered the webhook after the check had begun",
+			Reason: "the process has registered the webhook only for a while, or after the check",
 			Remedy: "Add its configuration to the manifests.",
 		})
 	}
@@ -197,6 +202,16 @@ type registrations struct {
 	client dynamic.Interface
 	mu     sync.Mutex
 	rules  map[registration][]rule
+}
+
+// count returns the number of webhooks and rules so far.
+func (r *registrations) count() (n int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, rules := range r.rules {
+		n += 1 + len(rules)
+	}
+	return n
 }
 
 func configurationResources() []schema.GroupVersionResource {

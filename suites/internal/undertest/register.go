@@ -18,11 +18,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
 
 // This file manages two sets of webhook configurations. Those of the manifests exist for the webhook's
-// process, which may change them, and match no request. Those of the check lead to the forwarder.
+// process, which may change them, and get no request. Those of the check lead to the forwarder.
 
 type (
 	entry     = admissionregistrationv1.MutatingWebhook // validating webhooks have a part of its fields
@@ -78,28 +77,56 @@ func (w *Webhook) installConfigurations(ctx context.Context) {
 	}
 }
 
-// waitForWebhooks waits until there is a webhook to check. The process may have to register it first.
+// quietTime is how long a process must not write webhook configurations before they count as complete.
+const quietTime = 1500 * time.Millisecond
+
+// waitForWebhooks waits until there is a webhook to check, and until the process has registered all of its own.
 func (w *Webhook) waitForWebhooks(ctx context.Context) error {
 	w.WaitUntilIdle(ctx)
 	limit := time.Second
 	if w.Config.Run != nil {
 		limit = w.Config.Run.ReadyTimeout()
 	}
-	hasWebhooks := func(context.Context) (bool, error) {
+	known, changedAt := w.registrations.count(), time.Now()
+	isComplete := func(context.Context) (bool, error) {
 		_, err := w.adoptConfigurations(ctx)
-		return len(w.Manifests.AllWebhooks()) > 0, err
+		if count := w.registrations.count(); count != known {
+			known, changedAt = count, time.Now()
+		}
+		isAdopted := func(h *manifests.Webhook) bool { return h.IsAdopted }
+		registersItself := slices.ContainsFunc(w.Manifests.Webhooks, isAdopted)
+		return len(w.Manifests.AllWebhooks()) > 0 && (!registersItself || time.Since(changedAt) > quietTime), err
 	}
-	err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, limit, true, hasWebhooks)
-	if wait.Interrupted(err) && ctx.Err() == nil {
-		return &reports.InputError{Err: fmt.Errorf("%s: found no webhook in the manifests, and the process has registered none "+
-			"within %s: add a ValidatingWebhookConfiguration or a MutatingWebhookConfiguration", w.Config.Path, limit)}
+	err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, limit, true, isComplete)
+	switch {
+	case !wait.Interrupted(err) || ctx.Err() != nil:
+		return err
+	case len(w.Manifests.AllWebhooks()) > 0:
+		return nil
 	}
-	return err
+	return &reports.InputError{Err: fmt.Errorf("found no webhook in the manifests, and the process has registered none "+
+		"within %s: add a ValidatingWebhookConfiguration or a MutatingWebhookConfiguration", limit)}
+}
+
+// registerLate registers the webhooks that the process has added since the last call of register. It reports
+// whether there are any.
+func (w *Webhook) registerLate(ctx context.Context) (bool, error) {
+	registered, err := w.registeredWebhooks(ctx)
+	for _, h := range w.Manifests.Webhooks {
+		delete(registered, registration{h.Configuration, h.Name, h.Mutating})
+	}
+	if len(registered) == 0 || err != nil || w.restartError != nil {
+		return false, err
+	}
+	before := len(w.Manifests.Webhooks)
+	w.isRegistered = false
+	err = inOrder(ctx, w.waitForWebhooks, w.connect, w.register, w.rediscover, w.prepareSamples)
+	return len(w.Manifests.Webhooks) > before, err
 }
 
 // adoptConfigurations takes over what the webhook's process has written into configurations: paths,
-// rules of webhooks that had none, and new webhooks. It turns the configurations off again, and returns
-// the caBundle of each webhook.
+// rules of webhooks that had none, and new webhooks. It turns the configurations off again if the API server
+// would call them, and returns the caBundle of each webhook.
 func (w *Webhook) adoptConfigurations(ctx context.Context) (map[*manifests.Webhook][]byte, error) {
 	caBundles := map[*manifests.Webhook][]byte{}
 	for _, isMutating := range []bool{true, false} {
@@ -128,7 +155,7 @@ func (w *Webhook) adoptConfigurations(ctx context.Context) (map[*manifests.Webho
 		}
 		all = slices.Concat(all, []byte("\n"), caBundles[h])
 		if h.IsConversion {
-			caBundles[h] = all
+			caBundles[h] = slices.Concat(all, []byte("\n"), w.forwarder.writtenCA(h))
 		}
 	}
 	return caBundles, nil
@@ -142,10 +169,8 @@ func (w *Webhook) adopt(
 		return err
 	}
 	isInStored := func(h *manifests.Webhook) bool { return h.Configuration == stored.Name && h.Mutating == isMutating }
-	if !slices.ContainsFunc(w.Manifests.Webhooks, isInStored) && !w.isRegistered {
-		written := manifest.Object{Unstructured: &unstructured.Unstructured{Object: object}}
-		written.File = w.Config.Path
-		if err := w.Manifests.AddWebhooks(written); err != nil {
+	if !w.isRegistered {
+		if err := w.addUnknown(object, stored); err != nil {
 			return err
 		}
 	}
@@ -162,31 +187,57 @@ func (w *Webhook) adopt(
 				continue
 			}
 			h.ClientConfig = entry.ClientConfig
-			if len(h.Rules) == 0 {
+			if len(h.Rules) == 0 || h.IsAdopted {
 				h.Rules = entry.Rules
 				h.NamespaceSelector, h.ObjectSelector = entry.NamespaceSelector, entry.ObjectSelector
 			}
 		}
 	}
-	if !isOn {
+	if !isOn || w.isIsolated {
 		return nil
 	}
 	return w.prepare(ctx, http.MethodPatch, objectPath(w.ResourceOf(object), object), Object{"webhooks": stored.Webhooks}).err
 }
 
-// forwardConversions gives the definitions of custom resources the address of the forwarder.
-func (w *Webhook) forwardConversions(ctx context.Context) error {
-	for _, h := range w.Manifests.Conversions {
-		at := w.forwarder.forward(h)
-		patch := generate.With(Object{}, Object{"service": nil, "url": *at.URL}, "spec", "conversion", "webhook", "clientConfig")
-		get(patch, "spec", "conversion", "webhook", "clientConfig").(Object)["caBundle"] = at.CABundle
-		definitions := w.ResourceOf(Object{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition"})
-		path := definitions.Path("", h.Configuration, "")
-		if err := w.prepare(ctx, http.MethodPatch, path, patch).err; err != nil {
-			return fmt.Errorf("set the address of the conversion webhook of %s: %w", h.Configuration, err)
+// addUnknown adds the webhooks of a stored configuration that the manifests lack.
+func (w *Webhook) addUnknown(object Object, stored admissionregistrationv1.MutatingWebhookConfiguration) error {
+	written := manifest.Object{Unstructured: &unstructured.Unstructured{Object: object}}
+	written.File = w.Config.Path
+	parsed, err := manifests.New([]manifest.Object{written})
+	if err != nil {
+		return err
+	}
+	for _, added := range parsed.Webhooks {
+		isSame := func(h *manifests.Webhook) bool {
+			return h.Configuration == stored.Name && h.Mutating == added.Mutating && h.Name == added.Name
+		}
+		if !slices.ContainsFunc(w.Manifests.Webhooks, isSame) {
+			added.IsAdopted = true
+			w.Manifests.AddWebhook(added)
 		}
 	}
 	return nil
+}
+
+// holdConversions lets the conversion webhooks of all definitions lead to the forwarder, whatever is written there.
+// Some operators keep writing their own issuer into their definitions.
+func (w *Webhook) holdConversions(ctx context.Context) error {
+	if len(w.Manifests.Conversions) == 0 {
+		return nil
+	}
+	holder := entry{
+		Name: "conversions.gatehouse.example.com", ClientConfig: w.forwarder.redirectConversions(w.Manifests.Conversions),
+		AdmissionReviewVersions: []string{"v1"}, SideEffects: new(admissionregistrationv1.SideEffectClassNone),
+		Rules: []admissionregistrationv1.RuleWithOperations{{
+			Operations: []admissionregistrationv1.OperationType{"CREATE", "UPDATE"},
+			Rule: admissionregistrationv1.Rule{
+				APIGroups: []string{"apiextensions.k8s.io"}, APIVersions: []string{"v1"},
+				Resources: []string{"customresourcedefinitions"},
+			},
+		}},
+	}
+	created := w.create(ctx, newConfiguration(ownPrefix+"conversions", true, holder))
+	return errors.Join(created.err, w.waitUntilInEffect(ctx))
 }
 
 // register creates the configurations of the check. The webhooks get failurePolicy Fail and the
@@ -200,9 +251,18 @@ func (w *Webhook) register(ctx context.Context) error {
 			Expression: fmt.Sprintf("request.userInfo.username != %q && "+
 				"!(has(request.name) && request.name.startsWith(%q))", setupUser().Name, probePrefix),
 		})
-		return w.create(ctx, newConfiguration(ownPrefix+name, isMutating, webhook)).err
+		configuration := newConfiguration(ownPrefix+name, isMutating, webhook)
+		w.registered = append(w.registered, configuration)
+		return w.create(ctx, configuration).err
 	}
+	for _, earlier := range w.registered {
+		w.prepare(ctx, http.MethodDelete, objectPath(w.ResourceOf(earlier), earlier), nil)
+	}
+	w.registered = nil
 	for i, h := range w.Manifests.Webhooks { // API servers sort configurations by name
+		if w.Config.Run != nil && w.Manifests.IsServedElsewhere(h) { // ListWebhooks says so
+			continue
+		}
 		webhook := accepted(h)
 		webhook.ClientConfig = w.forwarder.forward(h)
 		_ = create(fmt.Sprintf("b%04d", i), h.Mutating, webhook) // checks report that it is rejected and not reached

@@ -1,7 +1,6 @@
 package undertest
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +15,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
@@ -68,34 +66,24 @@ func (w *Webhook) ReadSamples(sandbox *manifest.Sandbox) error {
 	return errors.Join(errs...)
 }
 
-// prepareSamples creates the objects in samples.setup, adds generated samples, and creates the
-// namespaces and the permissions that the samples need.
+// prepareSamples adds generated samples, and creates the namespaces and the permissions that the samples need.
 func (w *Webhook) prepareSamples(ctx context.Context) error {
-	if err := errors.Join(w.discover(ctx, w.Manifests.CRDs), w.install(ctx, w.NewNamespace(Namespace))); err != nil {
-		return err
-	}
 	var samples []*check.Sample
 	for _, s := range w.Written {
-		if w.ResourceOf(s.Object) == nil { // samples.setup may have its definition
-			if err := errors.Join(w.waitUntilInEffect(ctx), w.discover(ctx, w.Manifests.CRDs)); err != nil {
-				return err
-			}
+		if s.Source == "" {
+			continue
 		}
-		if w.ResourceOf(s.Object) == nil {
-			return &reports.InputError{Err: fmt.Errorf("%s: the API server does not serve the kind %v of %v: "+
-				"add its CustomResourceDefinition to the manifests", s.Position, s.Object["kind"], s.Object["apiVersion"])}
+		r := w.ResourceOf(s.Object)
+		if r == nil {
+			return unservedSample(s)
 		}
-		s.Object = w.inNamespace(s.Object, Namespace)
-		if s.Source != "" {
-			if err := w.decode(ctx, s.Object); err != nil && s.Source == check.Admitted {
-				return w.rejection(s.Object, s.Position, err)
-			}
-			samples = append(samples, s)
-		} else if err := w.installSetup(ctx, s.Object); err != nil {
+		s.Object = w.inNamespace(s.Object, w.namespaceFor(r))
+		if err := w.decode(ctx, s.Object); err != nil && s.Source == check.Admitted {
 			return w.rejection(s.Object, s.Position, err)
 		}
+		samples = append(samples, s)
 	}
-	w.samples, w.state.setup = slices.Concat(samples, w.generatedSamples(samples), w.pods(ctx, samples)), w.Setup
+	w.samples = slices.Concat(samples, w.generatedSamples(samples), w.pods(ctx, samples))
 	for _, s := range w.samples {
 		name, _ := get(s.Object, "metadata", "namespace").(string)
 		namespace := w.NewNamespace(name)
@@ -106,21 +94,25 @@ func (w *Webhook) prepareSamples(ctx context.Context) error {
 			_ = w.install(ctx, namespace) // the API server then rejects the sample, and a check reports that
 		}
 	}
-	return w.authorizeUsers(ctx)
+	if err := w.authorizeUsers(ctx); err != nil {
+		return err
+	}
+	w.moveDeniedSamples(ctx)
+	return nil
 }
 
-// installSetup creates an object of samples.setup. Steps can remove it, unless others depend on it.
-func (w *Webhook) installSetup(ctx context.Context, object Object) error {
-	path := objectPath(w.ResourceOf(object), object)
-	if w.prepare(ctx, http.MethodGet, path, nil).err == nil { // users may add labels to objects of the manifests
-		return w.prepare(ctx, http.MethodPatch, path, object).err
+// moveDeniedSamples moves a generated custom resource to the webhook's own namespace if it is allowed only there.
+func (w *Webhook) moveDeniedSamples(ctx context.Context) {
+	for _, s := range w.samples {
+		if s.Source != check.FromSchema || get(s.Object, "metadata", "namespace") != Namespace {
+			continue
+		}
+		moved := generate.With(s.Object, w.Manifests.Namespace, "metadata", "namespace")
+		if w.Send(ctx, check.Step{Body: s.Object, Mode: check.DryRun}).Denied() &&
+			w.Send(ctx, check.Step{Body: moved, Mode: check.DryRun}).Allowed() {
+			s.Object = moved
+		}
 	}
-	isInside := func(s *check.Sample) bool { return get(s.Object, "metadata", "namespace") == nameOf(object) }
-	if kind := object["kind"]; kind != "CustomResourceDefinition" && nameOf(object) != "" &&
-		(kind != "Namespace" || !slices.ContainsFunc(w.Written, isInside)) {
-		w.Setup = append(w.Setup, object)
-	}
-	return w.install(ctx, object)
 }
 
 // generatedSamples returns a sample of each kind that a webhook needs and samples.admitted lacks.
@@ -142,14 +134,16 @@ func (w *Webhook) generatedSamples(written []*check.Sample) []*check.Sample {
 				continue
 			}
 			object := generate.With(candidate.Object, "gatehouse-"+r.Resource+"-"+r.Version, "metadata", "name")
-			object = w.inNamespace(object, Namespace)
+			object = w.inNamespace(object, selectionOf(h).namespace())
 			labels := selectionOf(h).labels(r)
 			for key, value := range labels {
 				object = generate.With(object, value, "metadata", "labels", key)
 			}
 			if !slices.ContainsFunc(slices.Concat(written, samples), func(s *check.Sample) bool {
 				own, _ := get(s.Object, "metadata", "labels").(Object)
-				return s.Source != check.Denied && w.ResourceOf(s.Object) == r &&
+				namespace := selectionOf(h).namespace()
+				isSelected := !r.IsNamespaced || namespace == Namespace || namespace == namespaceOf(s.Object)
+				return s.Source != check.Denied && w.ResourceOf(s.Object) == r && isSelected &&
 					!slices.ContainsFunc(slices.Collect(maps.Keys(labels)), func(key string) bool {
 						return own[key] == nil
 					})
@@ -177,14 +171,11 @@ func (w *Webhook) pods(ctx context.Context, written []*check.Sample) []*check.Sa
 	}
 	for _, own := range w.Manifests.Workloads {
 		workload := generate.With(own.Object.Object, own.Namespace, "metadata", "namespace")
-		pod, err := w.podOf(ctx, workload)
+		pod, _ := w.podOf(ctx, workload) // Rejected has the error
 		if own.Kind == "Pod" {
-			pod = &check.Sample{Object: workload}
+			pod = &check.Sample{Object: generate.With(workload, own.Name+"-copy", "metadata", "name")}
 		}
-		if err != nil {
-			rejected, other := manifest.Extract[*manifest.InvalidError](w.rejection(workload, own.Object.Position, err))
-			w.Rejected, w.err = append(w.Rejected, rejected...), cmp.Or(w.err, other)
-		} else if pod != nil {
+		if pod != nil {
 			pod.Source, pod.Position = check.OwnPod, own.Object.Position
 			pods = append(pods, pod)
 		}
@@ -247,11 +238,14 @@ func (w *Webhook) authorizeUsers(ctx context.Context) error {
 		}
 	}
 	const role = "gatehouse-samples"
+	granted := Object{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole",
+		"metadata": Object{"name": role}, "rules": rules}
 	return errors.Join(
-		w.install(ctx, Object{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole",
-			"metadata": Object{"name": role}, "rules": rules}),
+		w.install(ctx, granted),
+		w.prepare(ctx, http.MethodPatch, objectPath(w.ResourceOf(granted), granted), granted).err,
 		w.install(ctx, newBinding(role, Object{"kind": "User", "name": w.user.Name},
-			Object{"kind": "User", "name": check.PlainUser}, Object{"kind": "Group", "name": check.ControllerGroup})))
+			Object{"kind": "User", "name": check.PlainUser}, Object{"kind": "Group", "name": check.ControllerGroup})),
+		w.waitUntilInEffect(ctx))
 }
 
 func newBinding(role string, subjects ...Object) Object {

@@ -1,11 +1,13 @@
 package undertest
 
 import (
+	"cmp"
 	"maps"
 	"path"
 	"slices"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -38,6 +40,12 @@ func (s Selection) Matches(r *check.Resource, subresource string, operations ...
 func (s Selection) names(r *check.Resource) bool {
 	isMatched := func(subresource string) bool { return s.Matches(r, subresource) }
 	return isMatched("") || slices.ContainsFunc(r.Subresources, isMatched)
+}
+
+// namespace returns the name that the selector asks for, or else Namespace.
+func (s Selection) namespace() string {
+	name, _ := RequiredLabels(s.NamespaceSelector)[corev1.LabelMetadataName].(string)
+	return cmp.Or(name, Namespace)
 }
 
 // labels returns the labels with which an object of a resource matches the selectors.

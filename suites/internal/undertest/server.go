@@ -83,6 +83,8 @@ func (c *cluster) makeRequest(r *check.Result, send func(user check.User, method
 		path = collectionPath(resource, object)
 	case check.Patch:
 		method = http.MethodPatch
+	case check.Put:
+		method = http.MethodPut
 	case check.Apply:
 		method, query = http.MethodPatch, url.Values{"fieldManager": {"kubectl"}, "force": {"true"}}
 	case check.Delete:
@@ -273,7 +275,7 @@ func (c *cluster) inNamespace(object Object, fallback string) Object {
 func (c *cluster) use(ctx context.Context, namespaces, objects []Object, samples []*check.Sample) error {
 	c.removeObject(ctx)
 	errs, own := []error{c.err}, nameOf(namespaces[0])
-	c.namespaces, c.labeled, c.users = map[string]Object{}, map[string]Object{}, sets.New(administrator().Name)
+	c.namespaces, c.labeled, c.users = map[string]Object{}, map[string]Object{}, sets.New(userOfCases().Name)
 	for _, object := range slices.Concat(namespaces, objects) {
 		switch r := c.ResourceOf(object); {
 		case r == nil || nameOf(object) == "":
@@ -303,7 +305,7 @@ func (c *cluster) use(ctx context.Context, namespaces, objects []Object, samples
 	}
 	binding := newBinding("cluster-admin", subjects...)
 	binding["metadata"] = Object{"generateName": ownPrefix}
-	c.user = administrator()
+	c.user = userOfCases()
 	return errors.Join(append(errs, c.install(ctx, binding), c.waitUntilInEffect(ctx))...)
 }
 

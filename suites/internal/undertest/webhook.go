@@ -24,8 +24,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/pod"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // Webhook is a webhook under test behind an API server. Set the first group of fields and call Start.
@@ -44,31 +46,51 @@ type Webhook struct {
 
 	// Server is the webhook's server. It is nil if StartError says why it has not started.
 	Server     *deploy.Server
-	StartError error
+	StartError *StartError
+	// Container is the one that the process stands for, and CommandLine has the words that have started it. Both
+	// are empty if the manifests have no workload for the webhook.
+	Container   pod.Container
+	CommandLine []string
+	// Target describes the API server.
+	Target reports.TargetInfo
 	// Proxy is between the webhook and the API server.
 	Proxy *apiproxy.Proxy
-	// Rejected are the workloads in the manifests that the API server rejects.
-	Rejected []*manifest.InvalidError
+	// Rejected are the objects in the manifests that the API server rejects, although the webhook can run without
+	// them. Undefined are those of kinds that it does not serve.
+	Rejected  []*manifest.InvalidError
+	Undefined []manifest.Object
 	cluster
 
 	samples       []*check.Sample // the author's and the generated ones
 	authority     *certs.Authority
+	token         string // of the service account
 	forwarder     *forwarder
 	isRegistered  bool
+	registered    []Object // the configurations of the check
 	counts        counts
 	registrations *registrations
 	restartError  error
-	cleanups      []func() error
+	isIsolated    bool // the API server skips all webhooks but those of the check
+	// postponed are the objects that the API server has not accepted without the webhook.
+	postponed      []manifest.Object
+	postponedSetup []*check.Sample
+	// ownSecrets are the Secrets to which Gatehouse has given its certificate.
+	ownSecrets []pod.MountedSecret
+	// crashes has the steps that have ended the process, and recoveries counts them.
+	crashes    map[string][]*check.Result
+	recoveries int
+	reconnects int
+	cleanups   []func() error
 }
 
 // WebhookOf returns the webhook of a check that is only for webhooks.
 func WebhookOf(p *check.Pass) *Webhook { return p.UnderTest.(*Webhook) }
 
-// Start installs the manifests on the target, starts the webhook and registers it. A webhook that
-// does not start because of a fault of its own is no error; see StartError. Call Close in any case.
-func (w *Webhook) Start(ctx context.Context, target runner.Target) (err error) {
-	w.target, w.counts, w.hider = target, newCounts(), secrets.NewHider(w.objects()...)
-	w.addsTokens = !w.OmitsTokens
+// Start starts an API server, installs the manifests, starts the webhook and registers it. A process that does
+// not become ready is no error; see StartError. Call Close in any case.
+func (w *Webhook) Start(ctx context.Context, options target.Options) error {
+	w.counts, w.hider, w.addsTokens = newCounts(), secrets.NewHider(w.objects()...), !w.OmitsTokens
+	w.crashes = map[string][]*check.Result{}
 	w.beforeWrite = func(context.Context) {}  // no webhook is called for the user who prepares steps
 	w.selections = func() (all []Selection) { // the process may change them
 		for _, h := range w.Manifests.Webhooks {
@@ -76,36 +98,28 @@ func (w *Webhook) Start(ctx context.Context, target runner.Target) (err error) {
 		}
 		return all
 	}
-	if w.api, err = newAPI(target.RESTConfig(), nil); err != nil {
+	if w.Config.Run != nil {
+		w.Manifests.Program = w.Config.Run.Command[0]
+	}
+	if err := w.open(ctx, options); err != nil {
 		return err
 	}
-	if w.authority, err = certs.NewAuthority("gatehouse-webhook-check"); err != nil {
-		return err
+	before := []func(context.Context) error{
+		w.installManifests, w.watchRegistrations, w.startProxy, w.prepareSetup, w.startServer,
 	}
-	if w.forwarder, err = newForwarder(w.authority, w.hider); err != nil {
-		return err
-	}
-	w.cleanups = append(w.cleanups, w.forwarder.server.Stop)
-	if err := w.installManifests(ctx); err != nil {
-		return err
-	}
-	if err := w.watchRegistrations(ctx); err != nil {
-		return err
-	}
-	if err := w.startProxy(ctx); err != nil {
-		return err
-	}
-	if w.Server, err = w.startServer(ctx); err != nil {
-		if ctx.Err() == nil && w.isFaultOfWebhook(err) {
-			w.StartError, err = errors.Unwrap(err), nil
-		}
+	if err := inOrder(ctx, before...); err != nil || w.StartError != nil {
 		return err
 	}
 	w.cleanups = append(w.cleanups, func() error {
 		w.forwarder.disconnect()
 		return w.Server.Stop()
 	})
-	for _, step := range []func(context.Context) error{w.waitForWebhooks, w.connect, w.prepareSamples, w.register} {
+	return inOrder(ctx, w.waitForWebhooks, w.connect, w.register, w.installPostponed, w.prepareSamples)
+}
+
+// inOrder calls functions until one returns an error.
+func inOrder(ctx context.Context, steps ...func(context.Context) error) error {
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -113,31 +127,34 @@ func (w *Webhook) Start(ctx context.Context, target runner.Target) (err error) {
 	return nil
 }
 
-// Close stops all that Start has started, except the target.
+// open starts the forwarder and the API server. If it can, it lets that call only the forwarder, so that the
+// process can write its own webhook configurations without any effect.
+func (w *Webhook) open(ctx context.Context, options target.Options) (err error) {
+	if w.authority, err = certs.NewAuthority("gatehouse-webhook-check"); err != nil {
+		return err
+	}
+	if w.forwarder, err = newForwarder(w.authority, w.hider); err != nil {
+		return err
+	}
+	w.cleanups = append(w.cleanups, w.forwarder.server.Stop)
+	w.isIsolated = options.Name == target.FakeAPI && len(w.Config.Fixtures) == 0 // cases have webhook servers
+	options.Isolated, options.Reachable = w.isIsolated, []string{w.forwarder.server.Address}
+	opened, err := target.Open(ctx, options)
+	if err != nil {
+		return err
+	}
+	w.target, w.Target, w.cleanups = opened, opened.Info(), append(w.cleanups, opened.Stop)
+	w.api, err = newAPI(opened.RESTConfig(), nil)
+	return err
+}
+
+// Close stops all that Start has started.
 func (w *Webhook) Close() error {
 	var errs []error
 	for _, cleanup := range slices.Backward(w.cleanups) {
 		errs = append(errs, cleanup())
 	}
 	return errors.Join(errs...)
-}
-
-// installManifests creates the objects that the webhook's server needs.
-func (w *Webhook) installManifests(ctx context.Context) error {
-	if err := w.discover(ctx, nil); err != nil {
-		return err
-	}
-	var rejected []error
-	for _, object := range w.Manifests.Installed {
-		if err := w.install(ctx, object.Object); err != nil {
-			rejected = append(rejected, w.rejection(object.Object, object.Position, err))
-		}
-	}
-	if len(rejected) > 0 {
-		return errors.Join(rejected...)
-	}
-	w.installConfigurations(ctx)
-	return w.waitUntilInEffect(ctx)
 }
 
 // rejection returns the error for a manifest that was not created. It is a *manifest.InvalidError, unless
@@ -183,8 +200,8 @@ func (w *Webhook) startProxy(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	token, _ := get(answer.object, "status", "token").(string)
-	if w.Proxy, err = apiproxy.Start(w.target.RESTConfig(), token, certificate, w.authority.PEM()); err != nil {
+	w.token, _ = get(answer.object, "status", "token").(string)
+	if w.Proxy, err = apiproxy.Start(w.target.RESTConfig(), w.token, certificate, w.authority.PEM()); err != nil {
 		return err
 	}
 	w.cleanups = append(w.cleanups, w.Proxy.Stop)
@@ -192,7 +209,16 @@ func (w *Webhook) startProxy(ctx context.Context) error {
 }
 
 // startServer starts the webhook's server, or connects to it if it is already running.
-func (w *Webhook) startServer(ctx context.Context) (server *deploy.Server, err error) {
+func (w *Webhook) startServer(ctx context.Context) (err error) {
+	w.Server, err = w.newServer(ctx)
+	if failed, hasRun := errors.AsType[*deploy.StartError](err); hasRun {
+		w.StartError = w.explainStart(failed)
+		return nil
+	}
+	return err
+}
+
+func (w *Webhook) newServer(ctx context.Context) (server *deploy.Server, err error) {
 	var content []byte
 	switch {
 	case w.Handler != nil:
@@ -207,17 +233,7 @@ func (w *Webhook) startServer(ctx context.Context) (server *deploy.Server, err e
 		}
 		return deploy.Serve(handler, w.authority, w.Manifests.ServerNames(), dir)
 	case w.Config.Run != nil:
-		if content, err = w.Proxy.Kubeconfig(); err != nil {
-			return nil, err
-		}
-		server, err = deploy.Start(ctx, deploy.Command{
-			Run: *w.Config.Run, ConfigDir: w.Config.Dir, Kubeconfig: content,
-			Authority: w.authority, ServerNames: w.Manifests.ServerNames(),
-		})
-		if err != nil {
-			return nil, &reports.InputError{Err: fmt.Errorf("%s: run: %w", w.Config.Path, err)}
-		}
-		return server, nil
+		return w.startProcess(ctx)
 	case w.Config.CA != "":
 		if content, err = manifest.ReadFile(w.Config.Resolve(w.Config.CA)); err != nil {
 			return nil, &reports.InputError{Err: err}
@@ -230,14 +246,6 @@ func (w *Webhook) startServer(ctx context.Context) (server *deploy.Server, err e
 		return nil, err
 	}
 	return nil, &reports.InputError{Err: err}
-}
-
-// isFaultOfWebhook reports whether a process has not started because of the webhook, and not because of
-// its command in gatehouse.yaml: it runs without listening, or the API server has rejected its requests.
-func (w *Webhook) isFaultOfWebhook(err error) bool {
-	return errors.Is(err, deploy.ErrNotReady) || slices.ContainsFunc(w.Proxy.Requests(), func(r apiproxy.Request) bool {
-		return r.Code == http.StatusForbidden || r.Code == http.StatusUnprocessableEntity || r.Unserved(err.Error()) != ""
-	})
 }
 
 // WaitUntilIdle waits a short time until the webhook's process sends no more requests to the API server.
@@ -278,7 +286,7 @@ func (w *Webhook) connect(ctx context.Context) error {
 		}
 		if isTrusted || w.Config.URL != "" || attempt == 50 {
 			w.forwarder.connect(clients)
-			return w.forwardConversions(ctx)
+			return nil
 		}
 		check.Sleep(ctx, 100*time.Millisecond)
 	}
@@ -293,7 +301,8 @@ func (w *Webhook) IsOwn(certificate *x509.Certificate) bool {
 }
 
 // Restart stops the webhook's process and starts it again. If isRegistered is true, the API server
-// calls the webhook for the requests of the starting process, as in a cluster.
+// calls the webhook for the requests of the starting process, and the process counts as ready as soon as its
+// probes succeed, as in a cluster.
 func (w *Webhook) Restart(ctx context.Context, isRegistered bool) error {
 	if w.Config.Run == nil {
 		return deploy.ErrNotStarted
@@ -301,7 +310,7 @@ func (w *Webhook) Restart(ctx context.Context, isRegistered bool) error {
 	w.forwarder.disconnect()
 	w.forwarder.locked(func() { w.forwarder.isOff = !isRegistered })
 	defer w.forwarder.locked(func() { w.forwarder.isOff = false })
-	server, err := w.Server.Restart(ctx)
+	server, err := w.Server.Restart(ctx, !isRegistered)
 	w.restartError = err
 	if err != nil {
 		return err
@@ -311,13 +320,23 @@ func (w *Webhook) Restart(ctx context.Context, isRegistered bool) error {
 	return nil
 }
 
+// maxRecoveries is how often a process that has ended is started again.
+const maxRecoveries = 12
+
+var errEndsOften = fmt.Errorf("the webhook's process has ended more than %d times", maxRecoveries)
+
 // Recover starts the webhook's process again if it has ended, as Kubernetes does. It reports whether
 // the process had ended.
 func (w *Webhook) Recover(ctx context.Context) bool {
 	if w.Config.Run == nil || !w.Server.HasEnded(ctx) {
 		return false
 	}
-	_ = w.Restart(ctx, false) // later checks say that it has failed
+	w.recoveries++
+	if w.recoveries > maxRecoveries {
+		w.restartError = errEndsOften
+	} else {
+		_ = w.Restart(ctx, false) // later checks say that it has failed
+	}
 	return true
 }
 
@@ -328,13 +347,13 @@ func (w *Webhook) Lacks(need check.Need) reports.Gap {
 		return reports.Gap{}
 	case w.Server == nil:
 		return reports.Gap{Key: "start", Reason: "the webhook does not start"}
+	case errors.Is(w.restartError, errEndsOften):
+		return reports.Gap{Key: "restart", Reason: errEndsOften.Error(), Remedy: "Correct the crashes first."}
 	case w.restartError != nil:
 		return reports.Gap{Key: "restart", Reason: "the webhook does not start again"}
 	}
-	for _, h := range w.Manifests.Webhooks {
-		if w.Reached(h) && !w.HasAnswered(h) {
-			return reports.Gap{Key: "answers " + h.Name, Reason: h.Name + " gives no valid answer"}
-		}
+	if all := w.Manifests.Webhooks; slices.ContainsFunc(all, w.Reached) && !slices.ContainsFunc(all, w.HasAnswered) {
+		return reports.Gap{Key: "answers", Reason: "the webhook gives no valid answer"}
 	}
 	if need == check.NeedProxy && w.Config.URL != "" || need == check.NeedProcess && w.Config.Run == nil {
 		return reports.Gap{

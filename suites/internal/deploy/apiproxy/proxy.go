@@ -384,6 +384,9 @@ func (p *Proxy) since(count int) []Request {
 	return all
 }
 
+// Address returns the HOST:PORT of the proxy.
+func (p *Proxy) Address() string { return p.address }
+
 // RESTConfig returns a client configuration that uses the proxy.
 func (p *Proxy) RESTConfig() *rest.Config {
 	return &rest.Config{

@@ -6,8 +6,9 @@ package config
 type File struct {
 	// Manifests are the files and directories with the manifests that deploy the webhook: webhook
 	// configurations, CustomResourceDefinitions, Services, RBAC objects and others. The value "-"
-	// means standard input, for example the output of kustomize build. Gatehouse ignores kinds that
-	// it does not need. A webhook that registers itself when it starts needs no manifests.
+	// means standard input, for example the output of kustomize build. Gatehouse creates them
+	// before the start, except kinds without a definition.
+	// A webhook that registers itself when it starts needs no manifests.
 	Manifests []string `json:"manifests,omitempty"`
 	// URL is the address of a webhook server that is already running, such as
 	// https://127.0.0.1:9443, without a path. The server's certificate must be valid for the
@@ -32,33 +33,36 @@ type File struct {
 	Dir  string `json:"-"`
 }
 
-// Run describes how Gatehouse starts the webhook's server. In command, env and dir, Gatehouse
-// replaces these placeholders: ${certDir} is the directory with tls.crt, tls.key and ca.crt,
-// ${port} is the port on which to serve, ${kubeconfig} is a kubeconfig file for the API server with
-// the webhook's service account, and ${configDir} is the directory of gatehouse.yaml.
+// Run describes how Gatehouse starts the webhook's server. The arguments, the environment, the files, the
+// ports and the probes are those of the workload in the manifests; set only what must differ. In command,
+// args, env and dir, Gatehouse replaces these placeholders: ${certDir} is a directory with tls.crt, tls.key
+// and ca.crt, ${port} is the port on which to serve, ${kubeconfig} is a kubeconfig file for the API server
+// with the webhook's service account, and ${configDir} is the directory of gatehouse.yaml.
 type Run struct {
-	// Command is the program and its arguments. It does not run in a shell.
+	// Command replaces the program of the container. Its flags replace those with the same names. It does
+	// not run in a shell.
 	Command []string `json:"command"`
-	// Env are environment variables. The program also gets KUBECONFIG and the environment of
+	// Args replace all arguments of the container, also if the list is empty.
+	Args []string `json:"args,omitempty"`
+	// Env are further environment variables. The program also gets KUBECONFIG and the environment of
 	// Gatehouse.
 	Env map[string]string `json:"env,omitempty"`
-	// Dir is the working directory, which the webhook should not change. The default is an empty
-	// directory.
+	// Dir is the working directory, which the webhook should not change. The default is the directory of
+	// gatehouse.yaml.
 	Dir string `json:"dir,omitempty"`
-	// Port is the port on which the webhook serves. The default is a free port.
+	// Port is the port on which the webhook serves. The default is a free port if an argument or a variable
+	// sets it, and else the port in the manifests.
 	Port int `json:"port,omitempty"`
-	// CertDir is the directory from which the webhook reads its certificate. Set it if the webhook
-	// cannot use ${certDir}. The default is a new directory. Files in it are restored after the check.
-	CertDir string `json:"certDir,omitempty"`
-	// Ready describes how Gatehouse detects that the server is ready. Use the readinessProbe of the
-	// webhook's pods. By default, the server is ready if it accepts connections.
+	// ContainerPaths runs the command under bubblewrap, with the volumes and the token of the service account
+	// at their paths in the container. It is for programs that have these paths compiled in, and needs Linux.
+	ContainerPaths bool `json:"containerPaths,omitempty"`
+	// Ready replaces the probes of the container. Without both, the server is ready if it accepts connections.
 	Ready Ready `json:"ready,omitempty"`
 }
 
 // Ready describes how Gatehouse detects that the server is ready.
 type Ready struct {
-	// Path is a path that returns status 200 over HTTPS if the server is ready. If it is absent,
-	// the server is ready if it accepts connections.
+	// Path is a path that succeeds over HTTPS if the server is ready.
 	Path string `json:"path,omitempty"`
 	// Port is the port for readiness requests if it is not the webhook's port. Gatehouse uses HTTP
 	// on this port.

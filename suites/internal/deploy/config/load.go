@@ -25,7 +25,8 @@ func Placeholders() []string { return []string{"certDir", "configDir", "kubeconf
 func Load(path string) (*File, error) {
 	data, err := manifest.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w: this file describes the webhook to check: manifests, and run or url", err)
+		return nil, fmt.Errorf("%w: write it with gatehouse webhook init, or name the manifests and the program: "+
+			"gatehouse webhook --manifests DIR -- PROGRAM", err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the webhook's configuration: %w", err)
@@ -42,6 +43,11 @@ func Parse(path string, data []byte) (*File, error) {
 	if name := root.Get("target"); name != nil && name.Text == "kubeconfig" {
 		problems.Addf(name, "target: %q is not supported, because the check would disturb other users of the cluster: "+
 			"use envtest for a real kube-apiserver, or url for a webhook that runs elsewhere", name.Text)
+		return nil, problems.Err()
+	}
+	if certDir := root.Get("run").Get("certDir"); certDir != nil {
+		problems.Addf(certDir, "certDir: remove it: the certificate is in the volumes of the workload and in the default "+
+			"directory of controller-runtime; for another fixed path, set containerPaths: true")
 		return nil, problems.Err()
 	}
 	if skip := root.Get("skip"); skip != nil {
@@ -106,7 +112,7 @@ func (c *checker) run(n *tree.Node) {
 		c.problems.Addf(n.Get("command"), "command: the list is empty: add the program and its arguments")
 		return
 	}
-	for _, item := range n.Get("command").Items {
+	for _, item := range slices.Concat(n.Get("command").Items, items(n.Get("args"))) {
 		c.placeholders(item)
 	}
 	if env := n.Get("env"); env != nil {
@@ -121,12 +127,6 @@ func (c *checker) run(n *tree.Node) {
 		if port != nil && (port.Value.(int64) < 1 || port.Value.(int64) > 65535) {
 			c.problems.Addf(port, "port: got %s, want a port from 1 to 65535", port.Text)
 		}
-	}
-	usesPort := func(text string) bool { return strings.Contains(text, "${port}") }
-	if run.Port == 0 && !slices.ContainsFunc(run.Command, usesPort) &&
-		!slices.ContainsFunc(slices.Collect(maps.Values(run.Env)), usesPort) {
-		c.problems.Addf(n, "run: Gatehouse does not know the webhook's port: add a flag such as --webhook-port=${port} to "+
-			"command, or set port to the port on which the command listens")
 	}
 	if path := n.Get("ready").Get("path"); path != nil && !strings.HasPrefix(run.Ready.Path, "/") {
 		c.problems.Addf(path, "path: got %q, want an absolute path such as /healthz", run.Ready.Path)
@@ -213,6 +213,12 @@ func (f *File) Resolve(path string) string {
 		return path
 	}
 	return filepath.Join(f.Dir, path)
+}
+
+// UsesPort reports whether the command or a variable has the placeholder ${port}.
+func (r Run) UsesPort() bool {
+	texts := slices.AppendSeq(slices.Concat(r.Command, r.Args), maps.Values(r.Env))
+	return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(text, "${port}") })
 }
 
 // ReadyTimeout returns Ready.Timeout as a duration, or its default.

@@ -82,9 +82,6 @@ func TestParseErrors(t *testing.T) {
 		{"no command", "manifests: [webhook.yaml]\nrun: {command: []}\n", "2:16: command: the list is empty"},
 		{"an unknown placeholder", "manifests: [webhook.yaml]\nrun: {command: [x, \"${certdir}\"], port: 1}\n",
 			`2:20: unknown placeholder ${certdir}: did you mean "certDir"?`},
-		{"a command without a port", "manifests: [webhook.yaml]\nrun: {command: [x]}\n",
-			"2:6: run: Gatehouse does not know the webhook's port: add a flag such as --webhook-port=${port} to command, " +
-				"or set port to the port on which the command listens"},
 		{"a port out of range", "manifests: [webhook.yaml]\nrun: {command: [x], port: 70000}\n",
 			"2:27: port: got 70000, want a port from 1 to 65535"},
 		{"a relative path", "manifests: [webhook.yaml]\nrun: {command: [x], port: 1, ready: {path: healthz}}\n",

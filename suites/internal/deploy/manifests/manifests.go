@@ -4,6 +4,7 @@
 package manifests
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	networkingv1 "k8s.io/api/networking/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -21,6 +23,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
@@ -28,6 +31,8 @@ import (
 type Set struct {
 	// All has each object.
 	All []manifest.Object
+	// Namespace is that of the objects that name none, as for kubectl apply -n.
+	Namespace string
 	// Webhooks are the webhooks of all configurations. As in API servers, the configurations are
 	// sorted by name.
 	Webhooks []*Webhook
@@ -48,13 +53,13 @@ type Set struct {
 	// Workloads are the pod templates. They name the service account of the webhook.
 	Workloads       []Workload
 	ServiceAccounts []Account
-	// Installed are the objects to create on the API server before the webhook starts, in the order
-	// in which to create them.
+	// Installed are the objects to create on the API server, in the order in which to create them. They
+	// lack the webhook configurations.
 	Installed []manifest.Object
 	// ServerPort is the port on which the webhook's server always listens, or 0 if it is not known.
 	ServerPort int
-	// Unused are the objects that a check does not create.
-	Unused []manifest.Object
+	// Program is the command that stands for a container. Its name helps to choose among workloads.
+	Program string
 }
 
 // Secret is a Secret with the position of its manifest.
@@ -97,28 +102,57 @@ func Read(sandbox *manifest.Sandbox, paths []string, stdin io.Reader) (*Set, err
 // New returns a set of the objects. An error names the position of an object that does not fit its
 // kind.
 func New(objects []manifest.Object) (*Set, error) {
-	s := &Set{All: objects}
+	s := &Set{All: objects, Namespace: namespaceOf(objects)}
 	for _, object := range objects {
 		if err := s.add(object); err != nil {
 			name := object.GetKind() + " " + object.GetName()
 			return nil, &manifest.InvalidError{Position: object.Position, Object: name, Err: err}
 		}
 	}
-	slices.SortStableFunc(s.Installed, func(a, b manifest.Object) int {
-		return slices.Index(installedKinds, a.GetKind()) - slices.Index(installedKinds, b.GetKind())
-	})
+	slices.SortStableFunc(s.Installed, func(a, b manifest.Object) int { return rank(a) - rank(b) })
 	return s, nil
 }
 
-// installedKinds are the kinds of the objects to create on the API server, in this order.
-var installedKinds = []string{
+// firstKinds are the kinds that other objects may need, in the order in which to create them.
+var firstKinds = []string{
 	"Namespace", "CustomResourceDefinition", "ServiceAccount", "ClusterRole", "Role", "ClusterRoleBinding",
-	"RoleBinding",
-	"ConfigMap", "Secret", "Service", "PriorityClass", "RuntimeClass",
-	"ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding",
+	"RoleBinding", "ConfigMap", "Secret", "Service", "PriorityClass", "RuntimeClass",
 }
 
-// usedGroups are the API groups whose objects a check may use.
+// IsBasic reports whether an object is of a kind that a webhook or other objects may need to exist.
+func IsBasic(o manifest.Object) bool {
+	return usedGroups.Has(o.GroupVersionKind().Group) && slices.Contains(firstKinds, o.GetKind())
+}
+
+// rank orders the objects to create. Policies come last, so that they do not deny the others.
+func rank(o manifest.Object) int {
+	switch {
+	case IsBasic(o):
+		return slices.Index(firstKinds, o.GetKind())
+	case o.GroupVersionKind().Group == admissionregistrationv1.GroupName:
+		return len(firstKinds) + 1
+	}
+	return len(firstKinds)
+}
+
+// namespaceOf returns the namespace for which manifests are written: that of the Service of a webhook, or of a
+// service account in a binding.
+func namespaceOf(objects []manifest.Object) string {
+	for _, path := range []generate.Path{
+		{"webhooks", "0", "clientConfig", "service", "namespace"},
+		{"spec", "conversion", "webhook", "clientConfig", "service", "namespace"},
+		{"subjects", "0", "namespace"},
+	} {
+		for _, o := range objects {
+			if name, _ := path.Get(o.Object).(string); name != "" {
+				return name
+			}
+		}
+	}
+	return metav1.NamespaceDefault
+}
+
+// usedGroups are the API groups whose objects are read.
 var usedGroups = sets.New("", "apps", "batch", "admissionregistration.k8s.io", "apiextensions.k8s.io",
 	"rbac.authorization.k8s.io", "scheduling.k8s.io", "node.k8s.io", "networking.k8s.io")
 
@@ -126,16 +160,20 @@ func (s *Set) add(o manifest.Object) error {
 	gvk := o.GroupVersionKind()
 	if gvk.GroupKind() == (schema.GroupKind{Group: "cert-manager.io", Kind: "Certificate"}) {
 		names, _, err := unstructured.NestedStringSlice(o.Object, "spec", "dnsNames")
-		s.Certificates = append(s.Certificates, Certificate{o.GetNamespace() + "/" + o.GetName(), names})
-		return err
+		s.Certificates = append(s.Certificates, Certificate{s.namespaceOr(o.GetNamespace()) + "/" + o.GetName(), names})
+		if err != nil {
+			return err
+		}
+	}
+	if !strings.HasSuffix(gvk.Kind, "WebhookConfiguration") || gvk.Group != admissionregistrationv1.GroupName {
+		s.Installed = append(s.Installed, o)
 	}
 	if !usedGroups.Has(gvk.Group) {
-		s.Unused = append(s.Unused, o)
 		return nil
 	}
 	switch gvk.Kind {
 	case "ValidatingWebhookConfiguration", "MutatingWebhookConfiguration":
-		return s.AddWebhooks(o)
+		return s.addConfiguration(o)
 	case "CustomResourceDefinition":
 		crd := &apiextensionsv1.CustomResourceDefinition{}
 		if err := convert(o, crd); err != nil {
@@ -163,8 +201,8 @@ func (s *Set) add(o manifest.Object) error {
 		if err := convert(o, policy); err != nil {
 			return err
 		}
+		policy.Namespace = s.namespaceOr(policy.Namespace)
 		s.NetworkPolicies = append(s.NetworkPolicies, policy)
-		return nil
 	case "Secret":
 		secret := &corev1.Secret{}
 		if err := convert(o, secret); err != nil {
@@ -172,16 +210,11 @@ func (s *Set) add(o manifest.Object) error {
 		}
 		s.Secrets = append(s.Secrets, Secret{secret, o.Position})
 	case "ServiceAccount":
-		s.ServiceAccounts = append(s.ServiceAccounts, Account{namespaceOrDefault(o.GetNamespace()), o.GetName()})
+		s.ServiceAccounts = append(s.ServiceAccounts, Account{s.namespaceOr(o.GetNamespace()), o.GetName()})
 	}
 	if workloads.Is(gvk.GroupKind()) {
 		return s.addWorkload(o)
 	}
-	if !slices.Contains(installedKinds, gvk.Kind) {
-		s.Unused = append(s.Unused, o)
-		return nil
-	}
-	s.Installed = append(s.Installed, o)
 	return nil
 }
 
@@ -189,14 +222,9 @@ func convert(o manifest.Object, into any) error {
 	return runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(o.Object, into, false)
 }
 
-func namespaceOrDefault(namespace string) string {
-	if namespace == "" {
-		return "default"
-	}
-	return namespace
-}
+func (s *Set) namespaceOr(namespace string) string { return cmp.Or(namespace, s.Namespace) }
 
-// addWorkload adds a workload. It is not installed, because Gatehouse starts the webhook's server itself.
+// addWorkload adds a workload.
 func (s *Set) addWorkload(o manifest.Object) error {
 	template, err := workloads.Template(o.Unstructured)
 	if err != nil {
@@ -204,15 +232,15 @@ func (s *Set) addWorkload(o manifest.Object) error {
 	}
 	replicas, _, _ := unstructured.NestedInt64(o.Object, "spec", "replicas")
 	s.Workloads = append(s.Workloads, Workload{
-		Object: o, Kind: o.GetKind(), Namespace: namespaceOrDefault(o.GetNamespace()), Name: o.GetName(),
+		Object: o, Kind: o.GetKind(), Namespace: s.namespaceOr(o.GetNamespace()), Name: o.GetName(),
 		Labels: o.GetLabels(), Replicas: int32(replicas), Template: template,
 	})
 	return nil
 }
 
-// AddWebhooks adds the webhooks of a configuration. It accepts values that the API server would
+// addConfiguration adds the webhooks of a configuration. It accepts values that the API server would
 // reject, because rules report them.
-func (s *Set) AddWebhooks(o manifest.Object) error {
+func (s *Set) addConfiguration(o manifest.Object) error {
 	s.Configurations = append(s.Configurations, o)
 	version := o.GroupVersionKind().Version
 	mutating := o.GetKind() == "MutatingWebhookConfiguration"
@@ -232,32 +260,28 @@ func (s *Set) AddWebhooks(o manifest.Object) error {
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &webhook.MutatingWebhook); err != nil {
 			return fmt.Errorf("webhooks[%d]: %w", i, err)
 		}
-		s.Webhooks = append(s.Webhooks, webhook)
+		s.AddWebhook(webhook)
 	}
+	return nil
+}
+
+// AddWebhook adds a webhook at its place among the others.
+func (s *Set) AddWebhook(h *Webhook) {
+	s.Webhooks = append(s.Webhooks, h)
 	slices.SortStableFunc(s.Webhooks, func(a, b *Webhook) int {
 		return strings.Compare(a.Configuration, b.Configuration)
 	})
-	return nil
 }
 
 // AllWebhooks returns the admission webhooks and the conversion webhooks.
 func (s *Set) AllWebhooks() []*Webhook { return slices.Concat(s.Webhooks, s.Conversions) }
 
 // WebhookAccount returns the service account of the webhook's pods. It is the account of the
-// workload that the webhook's Service selects, else the only ServiceAccount in the manifests, else
-// the account "default" in the Service's namespace.
+// webhook's workload, else the only ServiceAccount in the manifests, else the account "default" in the
+// Service's namespace.
 func (s *Set) WebhookAccount() Account {
-	for _, webhook := range s.AllWebhooks() {
-		ref := webhook.ClientConfig.Service
-		if ref == nil {
-			continue
-		}
-		for _, workload := range s.WorkloadsOf(ref) {
-			if name := workload.Template.Spec.ServiceAccountName; name != "" {
-				return Account{workload.Namespace, name}
-			}
-			return Account{workload.Namespace, "default"}
-		}
+	if w := s.ServerWorkload(); w != nil {
+		return Account{w.Namespace, cmp.Or(w.Template.Spec.ServiceAccountName, "default")}
 	}
 	if len(s.ServiceAccounts) == 1 {
 		return s.ServiceAccounts[0]
@@ -274,7 +298,7 @@ func (s *Set) WebhookAccount() Account {
 func (s *Set) WorkloadsOf(ref *admissionregistrationv1.ServiceReference) []Workload {
 	var found []Workload
 	for _, service := range s.Services {
-		if service.Name != ref.Name || namespaceOrDefault(service.Namespace) != ref.Namespace ||
+		if service.Name != ref.Name || s.namespaceOr(service.Namespace) != ref.Namespace ||
 			len(service.Spec.Selector) == 0 {
 			continue
 		}
@@ -299,7 +323,7 @@ func includes(labels, selector map[string]string) bool {
 // Service returns the Service that ref names, or nil if the manifests do not contain it.
 func (s *Set) Service(ref *admissionregistrationv1.ServiceReference) *corev1.Service {
 	for _, service := range s.Services {
-		if service.Name == ref.Name && namespaceOrDefault(service.Namespace) == ref.Namespace {
+		if service.Name == ref.Name && s.namespaceOr(service.Namespace) == ref.Namespace {
 			return service
 		}
 	}
@@ -307,11 +331,14 @@ func (s *Set) Service(ref *admissionregistrationv1.ServiceReference) *corev1.Ser
 }
 
 // ServerNames returns the names for which the certificate of the webhook's server must be valid:
-// one for each admission webhook and conversion webhook, without duplicates.
+// those of the webhooks, and of the Services that select its pods.
 func (s *Set) ServerNames() []string {
 	names := sets.New[string]()
 	for _, webhook := range s.AllWebhooks() {
 		names.Insert(webhook.ServerName())
+	}
+	for _, service := range s.servicesOf(s.ServerWorkload()) {
+		names.Insert(service.Name + "." + s.namespaceOr(service.Namespace) + ".svc")
 	}
 	names.Delete("")
 	return sets.List(names)

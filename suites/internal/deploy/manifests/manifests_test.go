@@ -72,14 +72,12 @@ func TestRead(t *testing.T) {
 	if diff := cmp.Diff([]string{"hooks.example.com", "webhook.system.svc"}, set.ServerNames()); diff != "" {
 		t.Errorf("server names (-want +got):\n%s", diff)
 	}
-	if len(set.Unused) != 1 || set.Unused[0].GetKind() != "Issuer" || set.Unused[0].Line != 20 {
-		t.Errorf("unused objects %v, want the Issuer in line 20", set.Unused)
-	}
 	var installed []string
 	for _, o := range set.Installed {
 		installed = append(installed, o.GetKind())
 	}
-	if diff := cmp.Diff([]string{"Namespace", "ServiceAccount", "ServiceAccount", "Service"}, installed); diff != "" {
+	inOrder := []string{"Namespace", "ServiceAccount", "ServiceAccount", "Service", "Deployment", "Issuer"}
+	if diff := cmp.Diff(inOrder, installed); diff != "" {
 		t.Errorf("installed (-want +got):\n%s", diff)
 	}
 	type webhook struct {

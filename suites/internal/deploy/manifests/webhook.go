@@ -35,6 +35,8 @@ type Webhook struct {
 	Position tree.Position
 	// IsConversion is true for a conversion webhook, which has only a name and a clientConfig.
 	IsConversion bool
+	// IsAdopted is true if the manifests lack the webhook, and its process has registered it.
+	IsAdopted bool
 }
 
 // String returns the name of the webhook.

@@ -13,6 +13,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
@@ -240,10 +241,7 @@ func (s *Side) start(ctx context.Context, options target.Options) (err error) {
 		s.policies, err = s.server.Start(ctx, s.manifests, s.tested)
 		return err
 	}
-	if s.server.Target, err = target.Open(ctx, options); err != nil {
-		return err
-	}
-	if err := s.webhook.Start(ctx, s.server.Target); err != nil {
+	if err := s.webhook.Start(ctx, options); err != nil {
 		return err
 	}
 	if s.webhook.StartError != nil {
@@ -252,11 +250,19 @@ func (s *Side) start(ctx context.Context, options target.Options) (err error) {
 	return nil
 }
 
+// info describes the API server.
+func (s *Side) info() reports.TargetInfo {
+	if s.webhook != nil {
+		return s.webhook.Target
+	}
+	return s.server.Target.Info()
+}
+
 func (s *Side) stop() error {
 	if s.webhook == nil {
 		return s.server.Stop()
 	}
-	return errors.Join(s.webhook.Close(), s.server.Stop())
+	return s.webhook.Close()
 }
 
 // matches reports whether the rules of the side name a resource, with one of the operations.

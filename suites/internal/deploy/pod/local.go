@@ -1,0 +1,69 @@
+package pod
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// This file adapts a container to a process on this machine.
+
+// CommandLine returns the words of a command that stands for the entry point of a container, followed by the
+// container's arguments. The command replaces the program of the entry point, such as /manager or
+// python3 /app/main.py, and the flags that it has itself.
+func (c *Container) CommandLine(command []string) []string {
+	isFlag := func(word string) bool { return strings.HasPrefix(word, "-") }
+	entryPoint := c.Command
+	for _, word := range command {
+		if !isFlag(word) && len(entryPoint) > 0 && !isFlag(entryPoint[0]) {
+			entryPoint = entryPoint[1:]
+		}
+	}
+	nameOf := func(flag string) string {
+		name, _, _ := strings.Cut(strings.TrimLeft(flag, "-"), "=")
+		return name
+	}
+	words, own := slices.Clone(command), slices.Concat(entryPoint, c.Args)
+	for i := 0; i < len(own); i++ {
+		isSame := func(word string) bool { return isFlag(word) && nameOf(word) == nameOf(own[i]) }
+		switch {
+		case !isFlag(own[i]) || !slices.ContainsFunc(command, isSame):
+			words = append(words, own[i])
+		case !strings.Contains(own[i], "=") && i+1 < len(own) && !isFlag(own[i+1]):
+			i++ // the value of the flag
+		}
+	}
+	return words
+}
+
+// portInText matches a number that is a value, or the end of an address.
+var portInText = regexp.MustCompile(`(^|[=:])(\d{2,5})($|[/,])`)
+
+// WithPorts returns an argument or the value of a variable with other ports. newPort returns that for a number
+// that may be a port, or the same number.
+func WithPorts(text string, newPort func(int) int) string {
+	return portInText.ReplaceAllStringFunc(text, func(match string) string {
+		parts := portInText.FindStringSubmatch(match)
+		port, _ := strconv.Atoi(parts[2]) // it has few digits
+		if replaced := newPort(port); replaced != port {
+			return parts[1] + strconv.Itoa(replaced) + parts[3]
+		}
+		return match
+	})
+}
+
+// pathInText matches an absolute path that is a value, or an item of a list.
+var pathInText = regexp.MustCompile(`(^|[=,\s]|file://)(/[^,\s]*)`)
+
+// WithRoot returns an argument or the value of a variable in which the paths in volumes begin with a directory.
+func (c *Container) WithRoot(text, root string) string {
+	return pathInText.ReplaceAllStringFunc(text, func(match string) string {
+		parts := pathInText.FindStringSubmatch(match)
+		isInMount := func(m Mount) bool { return strings.HasPrefix(parts[2]+"/", m.Path+"/") }
+		if !slices.ContainsFunc(c.Mounts, isInMount) {
+			return match
+		}
+		return parts[1] + root + parts[2]
+	})
+}

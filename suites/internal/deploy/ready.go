@@ -1,0 +1,126 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+)
+
+// StartError is the error of a process that has not become ready.
+type StartError struct {
+	Err error
+	// Output is the end of the output of the process.
+	Output string
+}
+
+func (e *StartError) Error() string {
+	return fmt.Sprintf("%v. The end of its output:\n%s", e.Err, e.Output)
+}
+func (e *StartError) Unwrap() error { return e.Err }
+
+// probes returns what must succeed before the process is ready: run.ready, or the probes of its container.
+func (p *childProcess) probes() (probes []corev1.Probe) {
+	if ready := p.command.Run.Ready; ready.Path != "" || ready.Port != 0 {
+		get := &corev1.HTTPGetAction{Path: ready.Path, Port: intstr.FromInt(p.port), Scheme: corev1.URISchemeHTTPS}
+		if ready.Port != 0 {
+			get.Port, get.Scheme = intstr.FromInt(p.localPort(ready.Port)), corev1.URISchemeHTTP
+		}
+		return []corev1.Probe{{ProbeHandler: corev1.ProbeHandler{HTTPGet: get}}}
+	}
+	for _, written := range p.command.Container.Probes {
+		probe := written.DeepCopy()
+		*portOf(probe) = intstr.FromInt(p.localPort(portOf(probe).IntValue()))
+		probes = append(probes, *probe)
+	}
+	return probes
+}
+
+func portOf(probe *corev1.Probe) *intstr.IntOrString {
+	if probe.HTTPGet != nil {
+		return &probe.HTTPGet.Port
+	}
+	return &probe.TCPSocket.Port
+}
+
+// waitUntilReady waits until the probes have succeeded. If there are none, or if needsPort is true, it also waits
+// until the webhook's port is open.
+func (p *childProcess) waitUntilReady(ctx context.Context, needsPort bool) error {
+	timeout, probes := p.command.Run.ReadyTimeout(), p.probes()
+	if needsPort || len(probes) == 0 {
+		open := &corev1.TCPSocketAction{Port: intstr.FromInt(p.port)}
+		probes = append(probes, corev1.Probe{ProbeHandler: corev1.ProbeHandler{TCPSocket: open}})
+	}
+	deadline := time.After(timeout)
+	for pause := 5 * time.Millisecond; len(probes) > 0; pause = min(2*pause, 100*time.Millisecond) {
+		err := runProbe(ctx, &probes[0])
+		if err == nil {
+			probes = probes[1:]
+			continue
+		}
+		select {
+		case <-p.Done():
+			return &StartError{fmt.Errorf("the webhook ended before it was ready (%w)", p.Exit()), p.Output()}
+		case <-deadline:
+			return &StartError{fmt.Errorf("the webhook is not ready after %s: %w", timeout, err), p.Output()}
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(pause):
+		}
+	}
+	return nil
+}
+
+// runProbe returns nil if a probe succeeds now, by the rules of a kubelet.
+func runProbe(ctx context.Context, probe *corev1.Probe) error {
+	address := localAddress(portOf(probe).IntValue())
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(max(probe.TimeoutSeconds, 1))*time.Second)
+	defer cancel()
+	get := probe.HTTPGet
+	if get == nil {
+		connection, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+		if err != nil {
+			return err
+		}
+		return connection.Close()
+	}
+	scheme := strings.ToLower(string(cmp.Or(get.Scheme, corev1.URISchemeHTTP)))
+	url := scheme + "://" + address + "/" + strings.TrimPrefix(get.Path, "/")
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return err
+	}
+	request.Header.Set("User-Agent", "kube-probe")
+	for _, header := range get.HTTPHeaders {
+		request.Header.Set(header.Name, header.Value)
+	}
+	request.Host = request.Header.Get("Host")
+	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
+	answer, err := transport.RoundTrip(request) // it follows no redirect
+	if err != nil {
+		return err
+	}
+	if answer.StatusCode >= http.StatusBadRequest {
+		err = fmt.Errorf("GET %s: %s", url, answer.Status)
+	}
+	return errors.Join(err, answer.Body.Close())
+}
+
+func localAddress(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
+
+// initialDelay returns the time after the start of a container before which a kubelet does not probe it.
+func initialDelay(probes []corev1.Probe) (delay time.Duration) {
+	for _, probe := range probes {
+		delay = max(delay, time.Duration(probe.InitialDelaySeconds)*time.Second)
+	}
+	return delay
+}

@@ -1,0 +1,312 @@
+package webhook_test
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
+	"sigs.k8s.io/yaml"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+)
+
+// operator has the manifests of runOperator. As in many charts, its objects have no namespace.
+const operator = `
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: operator}
+spec:
+  selector: {matchLabels: {app: operator}}
+  template:
+    metadata: {labels: {app: operator}}
+    spec:
+      serviceAccountName: operator
+      containers:
+      - name: manager
+        image: operator
+        command: [/manager]
+        args: [--address=:9443, --certificate=/operator/certs/cert.pem, --key=/operator/certs/key.pem, --mode=$(MODE)]
+        env:
+        - {name: MODE, valueFrom: {configMapKeyRef: {name: operator, key: mode}}}
+        - {name: OPERATOR_POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+        ports: [{name: https, containerPort: 9443}]
+        readinessProbe: {httpGet: {path: /ready, port: https, scheme: HTTPS}}
+        volumeMounts: [{name: certs, mountPath: /operator/certs}]
+      volumes: [{name: certs, secret: {secretName: certs}}]
+---
+{apiVersion: v1, kind: ServiceAccount, metadata: {name: operator}}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: operator}, data: {mode: usual}}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: operator}
+spec: {selector: {app: operator}, ports: [{port: 443, targetPort: https}]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: operator}
+roleRef: {kind: ClusterRole, name: cluster-admin}
+subjects: [{kind: ServiceAccount, name: operator, namespace: shop}]
+---
+{apiVersion: cert-manager.io/v1, kind: Issuer, metadata: {name: operator}}
+---
+{apiVersion: example.com/v1, kind: Settings, metadata: {name: default}}
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: settings.example.com}
+spec:
+  group: example.com
+  scope: Cluster
+  names: {plural: settings, singular: setting, kind: Settings}
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: operator}
+webhooks:
+- name: operator.example.com
+  clientConfig: {service: {name: operator, namespace: shop}}
+  rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]
+  namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: tenant}}
+  sideEffects: None
+  admissionReviewVersions: [v1]
+`
+
+// TestMain runs the test binary as the operator if it has the environment of its pod.
+func TestMain(m *testing.M) {
+	if os.Getenv("OPERATOR_POD") == "" {
+		os.Exit(m.Run())
+	}
+	fmt.Fprintln(os.Stderr, runOperator(context.Background()))
+	os.Exit(1)
+}
+
+// runOperator reads the objects that it needs, and then serves a webhook that allows everything.
+func runOperator(ctx context.Context) error {
+	flags := flag.NewFlagSet("operator", flag.ExitOnError)
+	address, mode := flags.String("address", "", ""), flags.String("mode", "", "")
+	certificate, key := flags.String("certificate", "", ""), flags.String("key", "", "")
+	_ = flags.Parse(os.Args[1:]) // it exits after an error
+	if log, err := os.OpenFile("starts", os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600); err == nil {
+		fmt.Fprintln(log)
+	}
+	config, err := clientcmd.BuildConfigFromFlags("", os.Getenv("KUBECONFIG"))
+	if *mode == "in-cluster" {
+		config, err = rest.InClusterConfig()
+	}
+	if err != nil {
+		return err
+	}
+	for _, path := range []string{
+		"/apis/example.com/v1/settings/default", "/apis/apps/v1/namespaces/shop/deployments/operator",
+		"/api/v1/namespaces/shop/pods/" + os.Getenv("OPERATOR_POD"),
+	} {
+		if err := kubernetes.NewForConfigOrDie(config).RESTClient().Get().AbsPath(path).Do(ctx).Error(); err != nil {
+			return err
+		}
+	}
+	mux := http.NewServeMux()
+	mux.HandleFunc("/ready", func(w http.ResponseWriter, _ *http.Request) {
+		if *mode == "never-ready" {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	})
+	decide := func(_ context.Context, r admission.Request) admission.Response {
+		if *mode == "crashes" && r.Name == "sky" {
+			os.Exit(1)
+		}
+		return admission.Allowed("")
+	}
+	mux.Handle("/", &admission.Webhook{Handler: admission.HandlerFunc(decide)})
+	return http.ListenAndServeTLS("127.0.0.1"+*address, *certificate, *key, mux)
+}
+
+// operatorProject returns the options for the operator, after pairs of replacements in its manifests.
+func operatorProject(t *testing.T, replacements ...string) webhook.Options {
+	t.Helper()
+	o := project(t, nil, map[string]string{
+		"gatehouse.yaml": "{manifests: [operator.yaml], samples: {admitted: [blue.yaml]}}",
+		"operator.yaml":  strings.NewReplacer(replacements...).Replace(operator),
+	})
+	program, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.Handler, o.Program, o.Inputs, o.Focus = nil, []string{program}, 3, "contract.(answers|process.starts)"
+	return o
+}
+
+func TestProcessRunsAsItsPod(t *testing.T) {
+	t.Parallel()
+	o := operatorProject(t)
+	o.Focus, o.RotationWait = "", time.Millisecond
+	report := check(t, o)
+	got := text(report)
+	if len(report.Gaps) > 0 || keys(report, reports.LevelFailure) != nil || !strings.Contains(got, "1 of 1 webhook") {
+		t.Errorf("want no gap and no failure:\n%s", got)
+	}
+	for _, want := range []string{"/operator/certs/key.pem", "--mode=usual", "Issuer", " requests; "} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the output lacks %q:\n%s", want, got)
+		}
+	}
+}
+
+func TestContainerPaths(t *testing.T) {
+	t.Parallel()
+	o := operatorProject(t, "usual", "in-cluster")
+	if _, err := webhook.Check(t.Context(), o); err == nil || !strings.Contains(err.Error(), "add --container-paths") {
+		t.Errorf("got the error %v, want one that names the flag", err)
+	}
+	if err := exec.CommandContext(t.Context(), "bwrap", "--dev-bind", "/", "/", "true").Run(); err != nil {
+		t.Skipf("bubblewrap does not work here: %v", err)
+	}
+	o.ContainerPaths = true
+	if report := check(t, o); report.Verdict != reports.VerdictPassed {
+		t.Errorf("got\n%s", text(report))
+	}
+}
+
+func TestProcessThatDoesNotStartIsNoFailure(t *testing.T) {
+	t.Parallel()
+	neverReady := operatorProject(t, "usual", "never-ready")
+	file := "{manifests: [operator.yaml], run: {command: [manager], ready: {timeout: 3s}}}"
+	if err := os.WriteFile(neverReady.ConfigFile, []byte(file), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for want, o := range map[string]webhook.Options{
+		"is not ready after 3s":                          neverReady,
+		"GET /apis/example.com/v1/settings/default: 404": operatorProject(t, "{name: default}", "{name: other}"),
+	} {
+		report, err := webhook.Check(t.Context(), o)
+		if err == nil || !strings.Contains(err.Error(), want) || report.ExitStatus != 3 || len(report.Checked) > 0 {
+			t.Errorf("got the error %v and\n%swant exit status 3 and %q", err, text(report), want)
+		}
+	}
+}
+
+func TestProcessThatCrashesIsStartedFewTimes(t *testing.T) {
+	t.Parallel()
+	o := operatorProject(t, "usual", "crashes")
+	o.Inputs = webhook.DefaultInputs
+	report := check(t, o)
+	starts, _ := os.ReadFile(filepath.Join(filepath.Dir(o.ConfigFile), "starts"))
+	if len(keys(report, reports.LevelFailure)) != 1 || len(starts) < 2 || len(starts) > 13 {
+		t.Errorf("got %d starts and\n%s", len(starts), text(report))
+	}
+}
+
+func TestConfigurationsOneAfterAnother(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, map[string]string{"gatehouse.yaml": "samples: {admitted: [blue.yaml]}"})
+	newHandler := o.Handler
+	o.Inputs, o.Handler = 1, func(e webhook.Environment) (http.Handler, error) {
+		client := kubernetes.NewForConfigOrDie(e.RESTConfig).AdmissionregistrationV1().ValidatingWebhookConfigurations()
+		register := func(name string) {
+			var configuration admissionregistrationv1.ValidatingWebhookConfiguration
+			_ = yaml.Unmarshal([]byte(strings.ReplaceAll(colors, "colors", name)), &configuration)
+			if _, err := client.Create(t.Context(), &configuration, metav1.CreateOptions{}); err != nil {
+				t.Error(err)
+			}
+		}
+		register("first")
+		time.AfterFunc(300*time.Millisecond, func() { register("second") })
+		return newHandler(e)
+	}
+	if got := text(check(t, o)); !strings.Contains(got, "2 of 2 webhooks") {
+		t.Errorf("got\n%s", got)
+	}
+}
+
+func TestOwnIssuerInADefinition(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, map[string]string{"gatehouse.yaml": "manifests: [notes.yaml]", "notes.yaml": `
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: notes.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {plural: notes, kind: Note}
+  conversion:
+    strategy: Webhook
+    webhook: {conversionReviewVersions: [v1], clientConfig: {url: "https://notes.example.com/"}}
+  versions:
+  - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}
+  - {name: v2, served: true, storage: false, schema: {openAPIV3Schema: {type: object}}}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: notes}
+roleRef: {kind: ClusterRole, name: cluster-admin}
+subjects: [{kind: Group, name: "system:serviceaccounts"}]
+`})
+	o.Focus, o.Handler = "contract.round-trip.answers", func(e webhook.Environment) (http.Handler, error) {
+		issuer, err := certs.NewAuthority("operator")
+		if err != nil {
+			return nil, err
+		}
+		patch := fmt.Sprintf(`{"spec": {"conversion": {"webhook": {"clientConfig": {"caBundle": %q}}}}}`,
+			base64.StdEncoding.EncodeToString(issuer.PEM()))
+		inject := func() error {
+			return kubernetes.NewForConfigOrDie(e.RESTConfig).RESTClient().Patch(types.MergePatchType).
+				AbsPath("/apis/apiextensions.k8s.io/v1/customresourcedefinitions/notes.example.com").
+				Body([]byte(patch)).Do(t.Context()).Error()
+		}
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if err := errors.Join(inject(), convert(w, r)); err != nil {
+				t.Error(err)
+			}
+		}), inject()
+	}
+	report := check(t, o)
+	isRule := func(item reports.Item) bool { return item.Name == o.Focus }
+	if report.Verdict != reports.VerdictPassed || !slices.ContainsFunc(report.Checked, isRule) {
+		t.Errorf("got\n%s", text(report))
+	}
+}
+
+// convert answers a ConversionReview for versions that do not differ.
+func convert(w http.ResponseWriter, r *http.Request) error {
+	var review struct {
+		Request struct {
+			UID, DesiredAPIVersion string
+			Objects                []map[string]any
+		}
+	}
+	if err := json.NewDecoder(r.Body).Decode(&review); err != nil {
+		return err
+	}
+	for _, object := range review.Request.Objects {
+		object["apiVersion"] = review.Request.DesiredAPIVersion
+	}
+	w.Header().Set("Content-Type", "application/json")
+	return json.NewEncoder(w).Encode(map[string]any{
+		"apiVersion": "apiextensions.k8s.io/v1", "kind": "ConversionReview", "response": map[string]any{
+			"uid": review.Request.UID, "result": map[string]any{"status": "Success"},
+			"convertedObjects": review.Request.Objects,
+		},
+	})
+}
