@@ -124,7 +124,7 @@ fuzz: ## Compare the admission chain with that of k8s.io/apiserver: N=100000 ran
 	  ./fakeapi/internal/admission/upstream
 
 .PHONY: compare
-compare: ## Run the tests that need a real API server or kubectl. Most compare fakeapi with kube-apiserver.
+compare: ## Run the tests that need a real API server, kubectl or Helm. Most compare fakeapi with kube-apiserver.
 	KUBEBUILDER_ASSETS="$$(hack/envtest-assets/build)" $(GO) test -vet=off -count=1 $(TESTFLAGS) \
 	  -run 'TestRandomObjects|TestPreflight|UpToDate|TestKubectl|TestApplyReleases|Envtest' \
 	  ./hack/compare ./hack/generate/exchanges ./hack/generate/kubectl ./cmd/gatehouse ./fakeapi ./suites/policy ./suites/target

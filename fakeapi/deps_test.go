@@ -22,7 +22,7 @@ func TestDependencies(t *testing.T) {
 	}
 	const ours, internal = "github.com/gatehouse-dev/gatehouse/", "github.com/gatehouse-dev/gatehouse/fakeapi/internal/"
 	allowed := []string{
-		ours + "suites/preflight", ours + "suites/internal/workloads",
+		ours + "suites/preflight", ours + "suites/internal/workloads", ours + "suites/internal/deploy/pod",
 		internal + "registry", internal + "plugins", internal + "controllers", ours + "cmd/gatehouse/internal/kubeapiserver",
 	}
 	below := func(path, root string) bool { return path == root || strings.HasPrefix(path, root+"/") }

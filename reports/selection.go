@@ -14,6 +14,8 @@ type Selection struct {
 	Focus string `json:"focus,omitempty"`
 	// Labels is the Ginkgo label filter of --labels.
 	Labels string `json:"labels,omitempty"`
+	// Exclude has the patterns of --exclude.
+	Exclude string `json:"exclude,omitempty"`
 	// Shard is the value of --shard, in the form I/N, where I starts at 1. After a merge of some of
 	// the shards, it lists them, separated by commas.
 	Shard string `json:"shard,omitempty"`
@@ -29,7 +31,9 @@ func (s Selection) Partial() bool { return s != Selection{} }
 // String returns the selection as command-line flags, or "" if it selects all cases.
 func (s Selection) String() string {
 	var flags []string
-	for _, f := range []struct{ name, value string }{{"focus", s.Focus}, {"labels", s.Labels}, {"shard", s.Shard}} {
+	for _, f := range []struct{ name, value string }{
+		{"focus", s.Focus}, {"labels", s.Labels}, {"exclude", s.Exclude}, {"shard", s.Shard},
+	} {
 		if f.value != "" {
 			flags = append(flags, "--"+f.name+" "+f.value)
 		}

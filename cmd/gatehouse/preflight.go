@@ -4,6 +4,7 @@ import (
 	"os"
 	"runtime/debug"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"k8s.io/client-go/tools/clientcmd"
@@ -16,6 +17,7 @@ import (
 func preflightCommand() *cobra.Command {
 	var options preflight.Options
 	var reporter reporter
+	var variables []string
 	command := &cobra.Command{
 		Use:   "preflight FILE|DIR|- ...",
 		Short: "Check whether a cluster will admit manifests and their pods",
@@ -25,8 +27,13 @@ The command starts an API server with the objects of --cluster and applies the m
 kustomizations, or - for standard input. For each workload, it also sends what its controller would create, and
 charges quotas for all replicas. It reports each denial with its position, and lists what it could not check.
 
+It applies the output of Helm as Helm does. In a repository, each kustomization that no other one includes is a
+deployment with its own API server, and the other files are one.
+
 ` + exitStatuses,
 		Example: `  gatehouse preflight deploy/
+  gatehouse preflight --exclude archive --var DOMAIN=example.com .
+  gatehouse preflight --each rendered/*.yaml
   gatehouse preflight snapshot > cluster.yaml
   helm template shop chart/ | gatehouse preflight --cluster cluster.yaml --namespace shop -
   gatehouse preflight --cluster cluster.yaml --from <(helm get manifest shop) new.yaml`,
@@ -40,7 +47,10 @@ charges quotas for all replicas. It reports each denial with its position, and l
 			if err != nil {
 				return err
 			}
-			options.Sandbox, err = newSandbox(ctx, slices.Concat(paths, options.Cluster, options.From)...)
+			if options.Variables, err = parseVariables(variables); err != nil {
+				return err
+			}
+			options.Sandbox, err = newSandbox(ctx, slices.Concat(paths, options.Cluster, options.From, options.Charts)...)
 			if err != nil {
 				return err
 			}
@@ -63,6 +73,18 @@ charges quotas for all replicas. It reports each denial with its position, and l
 		"the `FILE|DIR` with what the cluster already has, such as namespaces, policies and quotas; may be repeated")
 	set.StringArrayVar(&options.From, "from", nil,
 		"check an upgrade from the manifests in this `FILE|DIR`; may be repeated")
+	set.BoolVar(&options.Prune, "prune", false,
+		"delete the objects that only --from has; the output of Helm is always pruned")
+	set.StringVar(&options.Apply, "apply", "",
+		"apply the manifests in this `WAY`: server-side or client-side; default: server-side for Helm and Flux")
+	setCompletion(command, "apply",
+		cobra.FixedCompletions([]string{preflight.ServerSide, preflight.ClientSide}, cobra.ShellCompDirectiveNoFileComp))
+	set.BoolVar(&options.Each, "each", false, "check each argument as a deployment of its own")
+	set.StringArrayVar(&options.Exclude, "exclude", nil,
+		"leave out the files and directories that match this `GLOB`; may be repeated")
+	set.StringArrayVar(&variables, "var", nil, "fill in ${NAME} in the manifests, as `NAME=VALUE`; may be repeated")
+	set.StringArrayVar(&options.Charts, "chart", nil,
+		"the `DIR` of a chart whose output is checked, so that findings name its templates; may be repeated")
 	set.StringVarP(&options.Namespace, "namespace", "n", "default", "the `NAMESPACE` of objects that do not name one")
 	set.StringVar(&options.User, "as", "", "apply the manifests as this `USER`; default: a user with the role cluster-admin")
 	set.StringArrayVar(&options.Groups, "as-group", nil, "a `GROUP` of the user of --as; may be repeated")
@@ -75,6 +97,22 @@ charges quotas for all replicas. It reports each denial with its position, and l
 	reporter.addFlags(command, "the objects whose file, or whose kind and name, matches this regular `EXPRESSION`")
 	command.AddCommand(snapshotCommand())
 	return command
+}
+
+// parseVariables returns the values of --var, or nil.
+func parseVariables(assignments []string) (map[string]string, error) {
+	if len(assignments) == 0 {
+		return nil, nil
+	}
+	variables := map[string]string{}
+	for _, assignment := range assignments {
+		name, value, hasValue := strings.Cut(assignment, "=")
+		if !hasValue || name == "" {
+			return nil, usageError("--var is %q: want NAME=VALUE", assignment)
+		}
+		variables[name] = value
+	}
+	return variables, nil
 }
 
 func snapshotCommand() *cobra.Command {

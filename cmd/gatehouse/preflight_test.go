@@ -33,7 +33,7 @@ func TestPreflightFiles(t *testing.T) {
 	var output strings.Builder
 	execute(t.Context(), root, []string{"preflight", "--cluster", preflightExample + "cluster.yaml", "-n", "shop",
 		"--explain", "--as", "ci", "--as-group", "robots", "--out", dir, "--write", dir, "-"}, &output, &output)
-	expectTexts(t, "output", output.String(), "stdin:18 (shop/templates/all.yaml): its pods are denied",
+	expectTexts(t, "output", output.String(), "shop/templates/all.yaml (stdin:18): its pods are denied",
 		"CREATE services shop/web (v1 Service) by ci: allowed", "by system:serviceaccount:kube-system:job-controller")
 	for name, want := range map[string]string{
 		"results.sarif": `shop/templates/all.yaml" }, "region"`, "junit.xml": "maximum memory usage",
@@ -52,6 +52,9 @@ func TestPreflightStatus(t *testing.T) {
 	deprecated := writeFile(t, dir, "endpoints.yaml", "apiVersion: v1\nkind: Endpoints\nmetadata: {name: a}")
 	check(t, os.MkdirAll(filepath.Join(dir, "chart", "templates"), 0o700))
 	writeFile(t, dir, "chart/Chart.yaml", "apiVersion: v2\nname: shop")
+	writeFile(t, dir, "chart/templates/a.yaml", "")
+	open := writeFile(t, dir, "open.yaml", "apiVersion: v1\nkind: Secret\nmetadata: {name: ${NAME}}")
+	rendered := writeFile(t, dir, "rendered.yaml", "# Source: shop/templates/a.yaml\napiVersion: v1\nkind: Secret")
 	baseline := filepath.Join(dir, "baseline")
 	for _, test := range []struct {
 		args   []string
@@ -64,6 +67,12 @@ func TestPreflightStatus(t *testing.T) {
 		{[]string{changed, "--from", old, "--baseline", baseline, "--write-baseline"}, 0, "wrote 1 entry"},
 		{[]string{changed, "--from", old, "--baseline", baseline}, 0, "1 accepted by the baseline"},
 		{[]string{filepath.Join(dir, "chart")}, exitEnvironment, "helm template"},
+		{[]string{changed, old, "--each", "--apply", "server-side"}, 0, "2 deployments, applied server-side"},
+		{[]string{deprecated, "--from", old, "--prune"}, 0, "1 deletion"},
+		{[]string{deprecated, old, "--exclude", "end*", "--strict"}, 0, "a selection: --exclude end*"},
+		{[]string{open, "--var", "NAME=a"}, 0, "passed"},
+		{[]string{open, "--var", "NAME"}, exitUsage, "want NAME=VALUE"},
+		{[]string{rendered, "--chart", filepath.Join(dir, "chart")}, exitNotConformant, "chart/templates/a.yaml ("},
 		{[]string{old, "--service", "a/b=c"}, exitUsage, "--service a/b: want HOST:PORT"},
 		{[]string{old, "--kubernetes-version", "1.20"}, exitUsage, "use 1.34 to"},
 		{[]string{"snapshot", "--kubeconfig", filepath.Join(dir, "missing")}, exitUsage, "read the kubeconfig"},

@@ -194,8 +194,8 @@ func TestSharedFlags(t *testing.T) {
 	}
 }
 
-// TestKustomizationsThatAreNotBuilt checks that what only they have is a gap.
-func TestKustomizationsThatAreNotBuilt(t *testing.T) {
+// TestAllKustomizationsAreBuilt checks those below others, and those with the names of others.
+func TestAllKustomizationsAreBuilt(t *testing.T) {
 	t.Parallel()
 	const kustomization = "resources: [a.yaml]"
 	c := newCheckout(t, map[string]string{
@@ -205,6 +205,6 @@ func TestKustomizationsThatAreNotBuilt(t *testing.T) {
 		"overlays/prod/kustomization.yaml": kustomization,
 		"overlays/prod/a.yaml":             strings.Replace(plainObject, "metadata:", "wrong: 1, metadata:", 1),
 	})
-	c.expect(t, "preflight apps", 0, "NOT CHECKED", "apps/shop/kustomization.yaml", "partial: ")
-	c.expect(t, "preflight --strict overlays", exitNotConformant, "overlays/prod")
+	c.expect(t, "preflight apps", 0, "2 deployments", "passed: 2 of 2 objects")
+	c.expect(t, "preflight overlays", exitNotConformant, "overlays/prod/a.yaml:1")
 }

@@ -36,6 +36,7 @@ var ErrBuilder = errors.New("start the process that builds kustomizations")
 
 type buildRequest struct {
 	Directory string
+	Overlay   overlay
 	// IsConfined and Reach are those of the Sandbox.
 	IsConfined bool
 	Reach      []string
@@ -44,12 +45,16 @@ type buildRequest struct {
 type buildResponse struct {
 	YAML []byte
 	// Files were read, by their paths without links.
-	Files   []string
+	Files []string
+	// Origins has for each document the file from which it comes, relative to the directory, or "".
+	Origins []string
 	Problem string
 	// IsRefused means that the Problem is a limit or the Sandbox, and not a mistake.
 	IsRefused bool
 	// Remote is the URL or the repository that the build needs.
 	Remote string
+	// Flags are those with which kustomize would start a program that the build needs.
+	Flags string
 	// IsLast means that the process must be replaced, because the build still runs.
 	IsLast bool
 }
@@ -193,6 +198,7 @@ func serveBuild(request buildRequest, transport *refusingTransport) buildRespons
 	transport.refused = ""
 	files := &buildFiles{
 		FileSystem: filesys.MakeFsInMemory(), sandbox: &Sandbox{isConfined: request.IsConfined, reach: request.Reach},
+		overlay: request.Overlay,
 	}
 	response := kustomize(files, request.Directory)
 	if response.Problem != "" {

@@ -1,16 +1,19 @@
 package manifest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
 	yamlnode "go.yaml.in/yaml/v3"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/kubernetes/scheme"
 	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
 )
@@ -18,32 +21,66 @@ import (
 // Parse returns the objects in the content of a file. It uses the name of the file only for
 // positions.
 func Parse(file string, data []byte) ([]Object, error) {
-	objects, _, err := parse(file, data, false)
-	return objects, err
+	content := parser{}.parse(file, data)
+	return content.objects, content.err
 }
 
-// parse is like Parse. If mayBeForeign is true, it returns the positions of the documents of other tools.
-func parse(file string, data []byte, mayBeForeign bool) (objects []Object, foreign []Position, _ error) {
+// parser says how to read a file. The zero value is that of Parse.
+type parser struct {
+	// mayBeForeign allows the documents of other tools.
+	mayBeForeign bool
+	// isLenient allows repeated keys, as kubectl does, and skips templates.
+	isLenient bool
+	// omitsSchemas and variables are those of SurveyOptions.
+	omitsSchemas bool
+	variables    map[string]string
+}
+
+// parsed is the content of a file.
+type parsed struct {
+	objects  []Object
+	foreign  []Position
+	repeated []Repetition
+	err      error
+}
+
+func (p parser) parse(file string, data []byte) (content parsed) {
+	documents := split(string(data))
+	if p.omitsSchemas {
+		omitSchemas(documents)
+	}
+	if err := substitute(documents, p.variables); err != nil {
+		return parsed{err: fmt.Errorf("%s: %w", file, err)}
+	}
+	if err := prepare(file, documents); err != nil {
+		return parsed{err: err}
+	}
 	var problems []error
-	documents, err := Split(file, data)
-	if err != nil {
-		return nil, nil, err
-	}
 	for _, d := range documents {
-		found, err := d.objects(mayBeForeign)
+		found, err := d.objects(p)
 		at := d.object(nil)
+		invalid := &InvalidError{Position: at.Position, Err: fmt.Errorf("document %d: %w", at.Document, err)}
 		switch {
+		case err == nil:
+			content.objects, content.repeated = append(content.objects, found...), append(content.repeated, d.repeated...)
 		case errors.Is(err, errForeign):
-			foreign = append(foreign, at.Position)
+			content.foreign = append(content.foreign, at.Position)
+		case p.isLenient && errors.Is(err, errTemplate):
+			return parsed{err: &SkippedError{
+				Path: file, Reason: "the file is a template",
+				Remedy: "Set its variables with --var, or check the output of the tool that renders it.",
+			}}
 		case errors.Is(err, errTemplate): // the other documents have the same problem
-			return nil, nil, &InvalidError{Position: at.Position, Err: fmt.Errorf("document %d: %w", at.Document, err)}
-		case err != nil:
-			problems = append(problems,
-				&InvalidError{Position: at.Position, Err: fmt.Errorf("document %d: %w", at.Document, err)})
+			return parsed{err: invalid}
+		case p.isLenient:
+			invalid.Position.Line = cmp.Or(lineIn(err), at.Line)
+			fallthrough
+		default:
+			problems = append(problems, invalid)
 		}
-		objects = append(objects, found...)
 	}
-	return objects, foreign, errors.Join(problems...)
+	content.err = errors.Join(problems...)
+	return content
 }
 
 var (
@@ -52,27 +89,26 @@ var (
 )
 
 // Objects returns the object of the document, or the items of a List. Its error has no position.
-func (d *Document) Objects() ([]Object, error) { return d.objects(false) }
+func (d *Document) Objects() ([]Object, error) { return d.objects(parser{}) }
 
-func (d *Document) objects(mayBeForeign bool) ([]Object, error) {
-	content, err := d.decode()
-	err = withoutSecrets(err, d.Text)
-	if err != nil && strings.Contains(d.Text, "{{") {
-		err = fmt.Errorf("%w; %w", err, errTemplate)
-	}
+func (d *Document) objects(p parser) ([]Object, error) {
+	content, err := d.decode(p.isLenient)
 	if err != nil {
-		return nil, err
+		return nil, d.explain(withoutSecrets(err, d.Text), p)
 	}
 	fields, _ := content.(map[string]any)
 	object := d.object(fields)
 	_, isText := content.(string) // no tool has such files, so it is the rest of something else
-	if err := checkKind(d.file, object.Unstructured); err != nil && mayBeForeign && !resemblesObject(content) &&
-		!isText {
+	err = checkKind(d.file, object.Unstructured)
+	switch {
+	case err != nil && p.mayBeForeign && !resemblesObject(content) && !isText:
 		return nil, errForeign
-	} else if err != nil {
+	case err != nil:
 		return nil, err
-	}
-	if !object.IsList() || !strings.HasSuffix(object.GetKind(), "List") {
+	case !object.IsList() || !strings.HasSuffix(object.GetKind(), "List"):
+		if p.mayBeForeign && isConfigurationFile(object) {
+			return nil, errForeign
+		}
 		return []Object{object}, nil
 	}
 	items := fields["items"].([]any)
@@ -87,6 +123,28 @@ func (d *Document) objects(mayBeForeign bool) ([]Object, error) {
 		objects = append(objects, item)
 	}
 	return objects, nil
+}
+
+// explain returns the error for a document that cannot be decoded.
+func (d *Document) explain(err error, p parser) error {
+	isTemplate := d.template == "" && isTemplate(d.Text)
+	hasType := strings.Contains(d.Text, "apiVersion") || strings.Contains(d.Text, "kind")
+	switch {
+	case p.mayBeForeign && !hasType && filepath.Ext(d.file) == ".json": // many tools allow comments
+		return errForeign
+	case isTemplate:
+		return fmt.Errorf("%w; %w", err, errTemplate)
+	}
+	return err
+}
+
+// isConfigurationFile reports whether a document with apiVersion and kind is not meant for an API server, such as
+// a kubeconfig or the file of kind or Skaffold.
+func isConfigurationFile(o Object) bool {
+	kind := o.GroupVersionKind()
+	lacksFields := o.Object["metadata"] == nil && o.Object["spec"] == nil
+	cannotBeDefined := !strings.Contains(kind.Group, ".") && !scheme.Scheme.IsGroupRegistered(kind.Group)
+	return (lacksFields || cannotBeDefined) && !isBuiltInKind(kind.Kind)
 }
 
 // resemblesObject reports whether a document that lacks apiVersion or kind is meant to be an object.
@@ -105,7 +163,15 @@ func resemblesObject(content any) bool {
 // secretKind matches a text that has a Secret, which may not be valid YAML.
 var secretKind = regexp.MustCompile(`kind"?: *["']?Secret\b`)
 
-var lineNumber = regexp.MustCompile(`\bline \d+: `)
+var lineNumber = regexp.MustCompile(`\bline (\d+): `)
+
+// lineIn returns the line that the error of a parser names, or 0.
+func lineIn(err error) (line int) {
+	if match := lineNumber.FindStringSubmatch(err.Error()); match != nil {
+		line, _ = strconv.Atoi(match[1])
+	}
+	return line
+}
 
 // withoutSecrets returns the error of a parser for a text. Parsers quote what they cannot read.
 func withoutSecrets(err error, text string) error {
@@ -161,17 +227,29 @@ type Document struct {
 	// template is the path in Helm's comment "# Source:" before the content.
 	template string
 	node     func() (*yamlnode.Node, error)
+	// whole is the text with its schemas if Text lacks them.
+	whole string
+	// repeated are the keys that decode has found a second time.
+	repeated []Repetition
 }
 
 // Split returns the documents of a file that have content. It uses the name of the file only for
 // positions. It returns an error if the aliases of the file stand for too much; see CheckYAML.
 func Split(file string, data []byte) ([]*Document, error) {
-	var aliases Aliases
 	documents := split(string(data))
+	if err := prepare(file, documents); err != nil {
+		return nil, err
+	}
+	return documents, nil
+}
+
+// prepare checks the aliases in the documents of a file, and makes them ready to be decoded.
+func prepare(file string, documents []*Document) error {
+	var aliases Aliases
 	for _, d := range documents {
 		if err := aliases.addText([]byte(d.Text)); err != nil {
 			err.Line += d.Line - 1
-			return nil, fmt.Errorf("%s:%w", file, err)
+			return fmt.Errorf("%s:%w", file, err)
 		}
 		d.file, d.node = file, sync.OnceValues(func() (*yamlnode.Node, error) {
 			var root yamlnode.Node
@@ -181,7 +259,7 @@ func Split(file string, data []byte) ([]*Document, error) {
 			return root.Content[0], nil
 		})
 	}
-	return documents, nil
+	return nil
 }
 
 // Node returns the syntax tree of the document. Its lines, and that of an error, count from the start of Text.
@@ -261,8 +339,9 @@ func (d *Document) itemLines(items int) []int {
 	return lines
 }
 
-// decode returns the content of the document. Integers remain integers.
-func (d *Document) decode() (any, error) {
+// decode returns the content of the document. Integers remain integers. A key may replace a merged one. If
+// allowsRepeated is true, it may also replace an earlier one.
+func (d *Document) decode(allowsRepeated bool) (any, error) {
 	var content any
 	mistakes, err := kjson.UnmarshalStrict([]byte(d.Text), &content)
 	if err == nil && len(mistakes) == 0 {
@@ -270,14 +349,44 @@ func (d *Document) decode() (any, error) {
 	}
 	encoded, err := yaml.YAMLToJSONStrict([]byte(d.Text))
 	if err != nil {
-		// Add blank lines at the start, so that the line numbers in the error are correct. To do this
-		// for all documents would take quadratic time.
-		encoded, err = yaml.YAMLToJSONStrict([]byte(strings.Repeat("\n", d.Line-1) + d.Text))
+		convert := yaml.YAMLToJSON
+		if root, nodeErr := d.node(); nodeErr == nil {
+			d.repeated = d.repetitionsIn(root)
+		}
+		if len(d.repeated) > 0 && !allowsRepeated {
+			convert = yaml.YAMLToJSONStrict
+		}
+		encoded, err = convert([]byte(d.Text))
+		if err != nil {
+			// Add blank lines at the start, so that the line numbers in the error are correct. To do this
+			// for all documents would take quadratic time.
+			encoded, err = convert([]byte(strings.Repeat("\n", d.Line-1) + d.Text))
+		}
 	}
 	if err == nil {
 		err = kjson.UnmarshalCaseSensitivePreserveInts(encoded, &content)
 	}
 	return content, err
+}
+
+// Repetition is a key that a mapping already has. Its value replaces the earlier one.
+type Repetition struct {
+	Position
+	Key string
+}
+
+func (d *Document) repetitionsIn(n *yamlnode.Node) (found []Repetition) {
+	keys := map[string]bool{}
+	for i, inner := range n.Content {
+		if n.Kind == yamlnode.MappingNode && i%2 == 0 && inner.Kind == yamlnode.ScalarNode && inner.Tag != "!!merge" {
+			if keys[inner.Value] {
+				found = append(found, Repetition{Position{File: d.file, Line: d.Line + inner.Line - 1}, inner.Value})
+			}
+			keys[inner.Value] = true
+		}
+		found = append(found, d.repetitionsIn(inner)...)
+	}
+	return found
 }
 
 // split splits a file at its "---" lines. It leaves out documents without content.
@@ -293,7 +402,11 @@ func split(data string) []*Document {
 			current.Text = strings.Join(lines, "\n") + "\n"
 			documents = append(documents, current)
 		}
-		current, lines = &Document{Line: next}, nil
+		following := &Document{Line: next}
+		if isInCRDs(current.template) { // Helm names such a file only once
+			following.template = current.template
+		}
+		current, lines = following, nil
 	}
 	for i, line := range strings.Split(data, "\n") {
 		number := i + 1

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,9 @@ import (
 
 // ErrNoDefinition means that a kind is not built in, and that no CustomResourceDefinition defines it.
 var ErrNoDefinition = errors.New("the kind has no CustomResourceDefinition")
+
+// ErrNotServed means that the API server knows the group of a kind, but lacks the kind or its version.
+var ErrNotServed = errors.New("is not served")
 
 func (l *Loader) resourceOf(ctx context.Context, kind schema.GroupVersionKind) (metav1.APIResource, error) {
 	resource, isServed := l.resources[kind]
@@ -29,6 +33,8 @@ func (l *Loader) resourceOf(ctx context.Context, kind schema.GroupVersionKind) (
 	var same, similar []schema.GroupVersionKind
 	for _, served := range l.kinds {
 		switch {
+		case served.Kind == kind.Kind && isBuiltIn(served.Group) && isMisspelled(kind.Group, served.Group):
+			same = append(same, served)
 		case served.Group != kind.Group && !(isBuiltIn(kind.Group) && isBuiltIn(served.Group)):
 		case strings.EqualFold(served.Kind, kind.Kind):
 			same = append(same, served)
@@ -40,19 +46,26 @@ func (l *Loader) resourceOf(ctx context.Context, kind schema.GroupVersionKind) (
 	switch candidates := slices.Concat(same, similar); {
 	case len(candidates) > 0:
 		right := candidates[0]
-		return resource, fmt.Errorf("%s is not served: use %s %s", name, right.GroupVersion(), right.Kind)
+		return resource, fmt.Errorf("%s %w: use %s %s", name, ErrNotServed, right.GroupVersion(), right.Kind)
 	case isBuiltIn(kind.Group):
-		return resource, fmt.Errorf("%s is not served: the kind is unknown, removed or not enabled", name)
+		return resource, fmt.Errorf("%s %w: the kind is unknown, removed or not enabled", name, ErrNotServed)
 	}
 	return resource, fmt.Errorf("%s: %w", name, ErrNoDefinition)
 }
 
 func (l *Loader) discover(ctx context.Context) error {
-	_, lists, err := l.discovery.ServerGroupsAndResourcesWithContext(ctx)
+	groups, lists, err := l.discovery.ServerGroupsAndResourcesWithContext(ctx)
 	if err != nil {
 		return fmt.Errorf("discover the kinds of the server: %w", err)
 	}
 	l.resources, l.kinds, l.isOutdated = map[schema.GroupVersionKind]metav1.APIResource{}, nil, false
+	ranks := map[string]int{}
+	for _, group := range groups {
+		for _, version := range group.Versions {
+			ranks[version.GroupVersion] = len(ranks)
+		}
+	}
+	slices.SortFunc(lists, func(a, b *metav1.APIResourceList) int { return ranks[a.GroupVersion] - ranks[b.GroupVersion] })
 	for _, list := range lists {
 		for _, resource := range list.APIResources {
 			if !strings.Contains(resource.Name, "/") {
@@ -68,6 +81,30 @@ func (l *Loader) discover(ctx context.Context) error {
 func isBuiltIn(group string) bool {
 	return !strings.Contains(group, ".") || scheme.Scheme.IsGroupRegistered(group) ||
 		group == "apiextensions.k8s.io" || group == "apiregistration.k8s.io"
+}
+
+// isBuiltInKind reports whether any built-in group has a kind.
+func isBuiltInKind(name string) bool {
+	for kind := range scheme.Scheme.AllKnownTypes() {
+		if kind.Kind == name {
+			return true
+		}
+	}
+	return name == "CustomResourceDefinition" || name == "APIService"
+}
+
+// isMisspelled reports whether a group is a built-in one with a typo, with another domain of Kubernetes, or
+// without a part.
+func isMisspelled(group, builtIn string) bool {
+	if group == builtIn || strings.HasSuffix(group, ".x-k8s.io") { // that of other projects of Kubernetes
+		return false
+	}
+	words := slices.DeleteFunc(strings.Split(group, "."), func(word string) bool {
+		return slices.Contains([]string{"k8s", "kubernetes", "io", "com", "org"}, word)
+	})
+	right := strings.Split(cmp.Or(builtIn, "core"), ".")
+	isOther := func(word string) bool { return !slices.Contains(right, word) }
+	return differInTwoLetters(group, builtIn) || len(words) > 0 && !slices.ContainsFunc(words, isOther)
 }
 
 // differInTwoLetters reports whether two names are equal except for at most two adjacent letters.

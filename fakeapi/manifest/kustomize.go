@@ -13,6 +13,7 @@ import (
 
 	"sigs.k8s.io/kustomize/api/konfig"
 	"sigs.k8s.io/kustomize/api/krusty"
+	kustomizeresource "sigs.k8s.io/kustomize/api/resource"
 	"sigs.k8s.io/kustomize/api/types"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 )
@@ -24,7 +25,7 @@ func (s *Sandbox) Build(directory string) ([]byte, error) {
 	if s.kustomizationFile(directory) == "" {
 		return nil, nil
 	}
-	built, err := s.build(directory)
+	built, err := s.build(directory, overlay{})
 	if err != nil {
 		return nil, err
 	}
@@ -32,11 +33,13 @@ func (s *Sandbox) Build(directory string) ([]byte, error) {
 }
 
 // build builds the kustomization in a directory.
-func (s *Sandbox) build(directory string) (built buildResponse, err error) {
+func (s *Sandbox) build(directory string, added overlay) (built buildResponse, err error) {
 	if s == nil {
-		built = kustomize(&buildFiles{FileSystem: filesys.MakeFsOnDisk()}, directory)
+		built = kustomize(&buildFiles{FileSystem: filesys.MakeFsOnDisk(), overlay: added}, directory)
 	} else {
-		built, err = s.builder.build(buildRequest{Directory: directory, IsConfined: s.isConfined, Reach: s.reach})
+		built, err = s.builder.build(buildRequest{
+			Directory: directory, Overlay: added, IsConfined: s.isConfined, Reach: s.reach,
+		})
 	}
 	file := s.kustomizationFile(directory)
 	switch {
@@ -48,12 +51,81 @@ func (s *Sandbox) build(directory string) (built buildResponse, err error) {
 			Reason: fmt.Sprintf("it needs %q, but Gatehouse fetches nothing for a kustomization", built.Remote),
 			Remedy: fmt.Sprintf("If you trust it, run: kustomize build %s | gatehouse preflight -", directory),
 		}
+	case built.Flags != "":
+		return built, &SkippedError{
+			Path: file, Reason: "it needs Helm or a plugin, but Gatehouse starts no program for a kustomization",
+			Remedy: fmt.Sprintf("If you trust it, run: kustomize build %s %s | gatehouse preflight -", built.Flags,
+				directory),
+		}
 	case built.IsRefused:
 		return built, fmt.Errorf("%s: %s", file, built.Problem)
 	case built.Problem != "":
 		return built, &InvalidError{Position: Position{File: file}, Err: errors.New(built.Problem)}
 	}
 	return built, nil
+}
+
+// overlay is what Flux adds to a kustomization before it builds it. The names in JSON are those of its Kustomization.
+type overlay struct {
+	Namespace  string        `json:"targetNamespace"`
+	NamePrefix string        `json:"namePrefix"`
+	NameSuffix string        `json:"nameSuffix"`
+	Components []string      `json:"components"`
+	Patches    []types.Patch `json:"patches"`
+}
+
+func (o overlay) addTo(k *types.Kustomization) {
+	k.Namespace = cmp.Or(o.Namespace, k.Namespace)
+	k.NamePrefix, k.NameSuffix = cmp.Or(o.NamePrefix, k.NamePrefix), cmp.Or(o.NameSuffix, k.NameSuffix)
+	k.Components, k.Patches = append(k.Components, o.Components...), append(k.Patches, o.Patches...)
+}
+
+// objectsOf parses the output of a kustomization. The lines of the objects are those of this output.
+func (s *Sandbox) objectsOf(directory string, built buildResponse, p parser) parsed {
+	content := p.parse(directory+builtSuffix, built.YAML)
+	file := s.kustomizationFile(directory)
+	inputs := &inputs{sandbox: s}
+	for _, path := range built.Files {
+		inputs.files = append(inputs.files, beside(directory, path))
+	}
+	for i, o := range content.objects {
+		content.objects[i].Kustomization = file
+		if o.Document <= len(built.Origins) && built.Origins[o.Document-1] != "" {
+			content.objects[i].origin = &origin{filepath.Join(directory, built.Origins[o.Document-1]), inputs}
+		}
+	}
+	return content
+}
+
+// partsOf returns the directories that some kustomizations include, by their paths without links.
+func (s *Sandbox) partsOf(directories []string) map[string]bool {
+	isPart := map[string]bool{}
+	for _, directory := range directories {
+		for _, part := range referencesOf(s.readKustomization(s.kustomizationFile(directory))) {
+			isPart[identityOf(filepath.Join(directory, part))] = true
+		}
+	}
+	return isPart
+}
+
+// referencesOf returns the entries of a kustomization that can be other ones.
+func referencesOf(k types.Kustomization) []string {
+	return slices.Concat(k.Resources, k.Components, k.Generators, k.Transformers, k.Validators)
+}
+
+// beside returns a path without links in the form that the path of a directory has.
+func beside(directory, path string) string {
+	inside, err := filepath.Rel(identityOf(directory), path)
+	if err != nil {
+		return path
+	}
+	return filepath.Join(directory, inside)
+}
+
+// identityOf returns the same text for all paths of a file.
+func identityOf(path string) string {
+	resolved, _ := withoutLinks(path) // reading the file reports the error
+	return cmp.Or(resolved, path)
 }
 
 // HasKustomization reports whether a directory has a kustomization.
@@ -84,7 +156,13 @@ func (s *Sandbox) readKustomization(file string) types.Kustomization {
 
 // kustomize builds a kustomization in this process.
 func kustomize(files *buildFiles, directory string) buildResponse {
-	data, err := runKustomize(files, directory)
+	built, err := runKustomize(files, directory)
+	switch {
+	case err != nil && files.hasCharts:
+		return buildResponse{Flags: "--enable-helm"}
+	case types.IsErrOnlyBuiltinPluginsAllowed(err):
+		return buildResponse{Flags: "--enable-alpha-plugins --enable-exec"}
+	}
 	if err != nil && files.refusal == nil && files.hasSecrets {
 		// The error may quote the values of a generated Secret. The same build without them shows whether
 		// they are the cause, and its error has none.
@@ -98,10 +176,10 @@ func kustomize(files *buildFiles, directory string) buildResponse {
 		err = withoutSecrets(err, err.Error()) // it may quote a patch
 		return buildResponse{Problem: err.Error(), IsRefused: files.refusal != nil}
 	}
-	return buildResponse{YAML: data, Files: files.read}
+	return built
 }
 
-func runKustomize(files *buildFiles, directory string) (_ []byte, err error) {
+func runKustomize(files *buildFiles, directory string) (built buildResponse, err error) {
 	defer func() {
 		if reason := recover(); reason != nil {
 			err = fmt.Errorf("kustomize has crashed, probably because of a mistake in this file: %v", reason)
@@ -109,20 +187,32 @@ func runKustomize(files *buildFiles, directory string) (_ []byte, err error) {
 	}()
 	directory, err = absolute(directory) // a relative path can look like a repository
 	if err != nil {
-		return nil, err
+		return built, err
 	}
+	files.kustomizations = nil
 	options := krusty.MakeDefaultOptions()
 	options.LoadRestrictions = types.LoadRestrictionsNone
 	resources, err := krusty.MakeKustomizer(options).Run(files, directory)
 	if err != nil {
-		return nil, cmp.Or(files.refusal, err)
+		return built, cmp.Or(files.refusal, err)
 	}
-	data, err := resources.AsYaml()
-	if len(data) > MaxFile {
+	for _, resource := range resources.Resources() {
+		from, _ := resource.GetOrigin() // a generator has none, or that of its configuration
+		from = cmp.Or(from, &kustomizeresource.Origin{})
+		built.Origins = append(built.Origins, cmp.Or(from.Path, from.ConfiguredIn))
+	}
+	if !files.wantsOrigins {
+		if err := resources.RemoveOriginAnnotations(); err != nil {
+			return built, err
+		}
+	}
+	built.Files = files.read
+	built.YAML, err = resources.AsYaml()
+	if len(built.YAML) > MaxFile {
 		files.refusal = fmt.Errorf("the output: %w", TooLargeError(MaxFile))
-		return nil, files.refusal
+		return buildResponse{}, files.refusal
 	}
-	return data, err
+	return built, err
 }
 
 // buildFiles is the file system of one build. It reads through a Sandbox, and limits aliases.
@@ -130,6 +220,8 @@ type buildFiles struct {
 	// FileSystem has the methods that only remote bases and plugins use.
 	filesys.FileSystem
 	sandbox *Sandbox
+	// overlay is added to the first kustomization.
+	overlay overlay
 
 	// refusal is the error about a limit or the Sandbox. Kustomize would report some such files as missing.
 	refusal error
@@ -139,6 +231,10 @@ type buildFiles struct {
 	read []string
 	// hasSecrets means that a kustomization generates a Secret. If omitsSecrets is set, these have no values.
 	hasSecrets, omitsSecrets bool
+	// hasCharts means that a kustomization needs Helm.
+	hasCharts bool
+	// wantsOrigins means that the first kustomization itself asks for the annotations with origins.
+	wantsOrigins bool
 }
 
 // ReadFile implements filesys.FileSystem.
@@ -162,15 +258,27 @@ func (f *buildFiles) ReadFile(path string) ([]byte, error) {
 		return data, nil
 	}
 	f.kustomizations = append(f.kustomizations, path)
+	return f.adapt(data)
+}
+
+// adapt returns the content of a kustomization for the build.
+func (f *buildFiles) adapt(data []byte) ([]byte, error) {
 	var k types.Kustomization
-	if k.Unmarshal(data) != nil || len(k.SecretGenerator) == 0 {
+	if f.FileSystem == nil || k.Unmarshal(data) != nil || k.CheckEmpty() != nil { // no build, or one that fails
 		return data, nil
 	}
-	f.hasSecrets = true
-	if !f.omitsSecrets {
+	f.hasSecrets = f.hasSecrets || len(k.SecretGenerator) > 0
+	f.hasCharts = f.hasCharts || len(k.HelmCharts)+len(k.HelmChartInflationGenerator) > 0
+	isFirst := len(f.kustomizations) == 1
+	if !isFirst && !f.omitsSecrets {
 		return data, nil
 	}
-	for i := range k.SecretGenerator {
+	if isFirst {
+		f.overlay.addTo(&k)
+		f.wantsOrigins = slices.Contains(k.BuildMetadata, types.OriginAnnotations)
+		k.BuildMetadata = append(k.BuildMetadata, types.OriginAnnotations)
+	}
+	for i := 0; f.omitsSecrets && i < len(k.SecretGenerator); i++ {
 		k.SecretGenerator[i].KvPairSources = types.KvPairSources{}
 	}
 	return json.Marshal(k)
@@ -200,7 +308,7 @@ func (f *buildFiles) remoteBase(failure string) string {
 	}
 	for _, file := range slices.Backward(f.kustomizations) {
 		k := f.sandbox.readKustomization(file)
-		for _, part := range slices.Concat(k.Resources, k.Components, k.Generators, k.Transformers, k.Validators) {
+		for _, part := range referencesOf(k) {
 			isInline := strings.Contains(part, "\n")
 			if _, err := os.Lstat(filepath.Join(filepath.Dir(file), part)); err != nil && !isInline {
 				return part

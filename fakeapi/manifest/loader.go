@@ -7,9 +7,10 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"slices"
 	"sync"
 
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -27,6 +28,8 @@ import (
 type Loader struct {
 	// KeepExisting makes Load leave existing objects as they are.
 	KeepExisting bool
+	// Method says how Load applies objects.
+	Method Method
 
 	discovery *discovery.DiscoveryClient
 	resources map[schema.GroupVersionKind]metav1.APIResource
@@ -35,6 +38,18 @@ type Loader struct {
 	isOutdated bool
 	applied    map[ID]applied
 }
+
+// Method is a way to apply an object.
+type Method int
+
+const (
+	// ThreeWay creates or patches an object, as Helm 3 does.
+	ThreeWay Method = iota
+	// ClientSide also records the manifest in an annotation, as kubectl apply does.
+	ClientSide
+	// ServerSide is a server-side apply that takes over the fields of other managers.
+	ServerSide
+)
 
 // applied is the manifest that a Loader has last applied to an object.
 type applied struct {
@@ -64,8 +79,8 @@ type Result struct {
 }
 
 // Load creates an object, or patches it if it exists. The patch removes the fields that only the
-// previous manifest of the object had. A hook of Helm or Argo CD is deleted and created again instead.
-// Unknown fields are errors. Load also has the effects and errors of Locate.
+// previous manifest of the object had. The object is deleted and created again if its annotations for Helm,
+// Flux or Argo CD say so. Unknown fields are errors. Load also has the effects and errors of Locate.
 func (l *Loader) Load(ctx context.Context, o Object) (result Result, err error) {
 	if result.Resource, err = l.Locate(ctx, o); err != nil {
 		return result, err
@@ -74,11 +89,40 @@ func (l *Loader) Load(ctx context.Context, o Object) (result Result, err error) 
 	if err != nil {
 		return result, err
 	}
+	return resultOf(result.Resource, response)
+}
+
+func resultOf(resource schema.GroupVersionResource, response rest.Result) (Result, error) {
+	result := Result{Resource: resource}
 	for _, warning := range response.Warnings() {
 		result.Warnings = append(result.Warnings, warning.Text)
 	}
 	result.JSON, _ = response.Raw()
 	return result, response.Error()
+}
+
+// Delete deletes an object. It has the effects and errors of Locate.
+func (l *Loader) Delete(ctx context.Context, o Object) (Result, error) {
+	resource, err := l.Locate(ctx, o)
+	if err != nil {
+		return Result{}, err
+	}
+	return resultOf(resource, l.delete(ctx, resource, o))
+}
+
+func (l *Loader) delete(ctx context.Context, resource schema.GroupVersionResource, o Object) rest.Result {
+	return l.request(http.MethodDelete, resource, o).Name(o.GetName()).
+		Param("propagationPolicy", string(metav1.DeletePropagationBackground)).Do(ctx)
+}
+
+// request returns a request for the objects in the namespace of an object.
+func (l *Loader) request(method string, resource schema.GroupVersionResource, o Object) *rest.Request {
+	prefix := "/apis/" + resource.Group
+	if resource.Group == "" {
+		prefix = "/api"
+	}
+	return l.discovery.RESTClient().Verb(method).AbsPath(prefix, resource.Version).Resource(resource.Resource).
+		NamespaceIfScoped(o.GetNamespace(), o.GetNamespace() != "")
 }
 
 // SetExisting records that somebody else has written an object. Load then keeps the fields that the
@@ -87,7 +131,7 @@ func (l *Loader) SetExisting(id ID) { l.applied[id] = applied{} }
 
 // Locate returns the resource of an object, and corrects its namespace: "default" if it is missing, and
 // none if the kind is not namespaced. It returns ErrNoDefinition if the kind needs a definition that
-// the server lacks. For other kinds that are not served, the error names the kind or version to use.
+// the server lacks. For other kinds that are not served, ErrNotServed names the kind or version to use.
 func (l *Loader) Locate(ctx context.Context, o Object) (schema.GroupVersionResource, error) {
 	kind := o.GroupVersionKind()
 	if kind.Empty() {
@@ -109,52 +153,79 @@ func (l *Loader) Locate(ctx context.Context, o Object) (schema.GroupVersionResou
 
 // apply returns the response to the write of an object, or an error if it cannot send it.
 func (l *Loader) apply(ctx context.Context, resource schema.GroupVersionResource, o Object) (rest.Result, error) {
-	body, err := json.Marshal(o.WithoutIdentity())
+	body, err := l.bodyOf(o)
 	if err != nil {
 		return rest.Result{}, err
 	}
 	name := o.GetName()
-	request := func(method string) *rest.Request {
-		prefix := "/apis/" + resource.Group
-		if resource.Group == "" {
-			prefix = "/api"
-		}
-		return l.discovery.RESTClient().Verb(method).AbsPath(prefix, resource.Version).Resource(resource.Resource).
-			NamespaceIfScoped(o.GetNamespace(), o.GetNamespace() != "")
-	}
 	write := func(r *rest.Request, contentType string, body []byte) rest.Result {
 		return r.Param("fieldManager", "gatehouse").Param("fieldValidation", metav1.FieldValidationStrict).
 			SetHeader("Content-Type", contentType).Body(body).Do(ctx)
 	}
-	create := sync.OnceValue(func() rest.Result { return write(request(http.MethodPost), "application/json", body) })
+	patch := func() *rest.Request { return l.request(http.MethodPatch, resource, o).Name(name) }
+	create := func() rest.Result { return write(l.request(http.MethodPost, resource, o), "application/json", body) }
 	if name == "" || len(content.IsPathSegmentName(name)) > 0 {
 		return create(), nil
 	}
+	if l.Method == ServerSide { // the same request creates and updates
+		create = func() rest.Result { return write(patch().Param("force", "true"), string(types.ApplyPatchType), body) }
+	}
 	previous, isKnown := l.applied[o.ID()]
 	l.applied[o.ID()] = applied{body, o.IsHook()}
-	if !isKnown && !l.KeepExisting && create().Error() == nil { // most objects need only this request
-		return create(), nil
+	first := sync.OnceValue(create)
+	if !isKnown && !l.KeepExisting && first().Error() == nil { // most objects need only this request
+		return first(), nil
 	}
-	current := request(http.MethodGet).Name(name).Do(ctx)
+	current := l.request(http.MethodGet, resource, o).Name(name).Do(ctx)
+	replace := func() rest.Result {
+		if deleted := l.delete(ctx, resource, o); deleted.Error() != nil {
+			return deleted
+		}
+		return create()
+	}
+	canBeReplaced := !o.HoldsObjects()
 	switch {
 	case current.Error() != nil:
-		return create(), nil
+		return first(), nil
 	case l.KeepExisting:
 		return current, nil
-	case (o.IsHook() || previous.isHook) && stageOf(o.ID().GroupKind) != stageDefinitions: // these hold other objects
-		deleted := request(http.MethodDelete).Name(name).
-			Param("propagationPolicy", string(metav1.DeletePropagationBackground)).Do(ctx)
-		if deleted.Error() != nil {
-			return deleted, nil
+	case canBeReplaced && (o.isAlwaysReplaced() || previous.isHook):
+		return replace(), nil
+	}
+	var updated rest.Result
+	if l.Method == ServerSide {
+		updated = first()
+	} else {
+		stored, _ := current.Raw()
+		patchType, changes, err := threeWayPatch(o.GroupVersionKind(), previous.json, body, stored)
+		if err != nil {
+			return rest.Result{}, fmt.Errorf("compute the patch: %w", err)
 		}
-		return write(request(http.MethodPost), "application/json", body), nil
+		updated = write(patch(), string(patchType), changes)
 	}
-	stored, _ := current.Raw()
-	patchType, patch, err := threeWayPatch(o.GroupVersionKind(), previous.json, body, stored)
-	if err != nil {
-		return rest.Result{}, fmt.Errorf("compute the patch: %w", err)
+	if canBeReplaced && o.isReplacedIfInvalid() && apierrors.IsInvalid(updated.Error()) {
+		return replace(), nil
 	}
-	return write(request(http.MethodPatch).Name(name), string(patchType), patch), nil
+	return updated, nil
+}
+
+// bodyOf returns the JSON of an object for the method.
+func (l *Loader) bodyOf(o Object) ([]byte, error) {
+	body, err := json.Marshal(o.WithoutIdentity())
+	if l.Method != ClientSide || err != nil {
+		return body, err
+	}
+	annotated := o.DeepCopy()
+	path := []string{"metadata", "annotations", corev1.LastAppliedConfigAnnotation}
+	unstructured.RemoveNestedField(annotated.Object, path...)
+	if field(o, path[:2]...) == nil { // it may be null
+		unstructured.RemoveNestedField(annotated.Object, path[:2]...)
+	}
+	recorded, err := json.Marshal(annotated)
+	if err != nil || unstructured.SetNestedField(annotated.Object, string(recorded)+"\n", path...) != nil {
+		return body, err // the API server rejects the annotations
+	}
+	return json.Marshal(Object{Unstructured: annotated}.WithoutIdentity())
 }
 
 // WithoutIdentity returns the content of the object without the metadata that an API server has added,
@@ -197,14 +268,6 @@ func (o Object) DefaultNamespace(namespace string) error {
 		return fmt.Errorf("metadata.namespace is %v: want a string", value)
 	}
 	return nil
-}
-
-// IsHook reports whether the object is a hook of Helm or Argo CD. Several hooks can have the same name,
-// because each replaces the one before it.
-func (o Object) IsHook() bool {
-	return slices.ContainsFunc([]string{"helm.sh/hook", "argocd.argoproj.io/hook"}, func(annotation string) bool {
-		return field(o, "metadata", "annotations", annotation) != nil
-	})
 }
 
 // ID identifies an object on an API server.

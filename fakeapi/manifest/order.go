@@ -44,6 +44,9 @@ func stageOf(kind schema.GroupKind) int {
 	return stageOthers
 }
 
+// HoldsObjects reports whether the deletion of the object deletes others: it is a namespace or a definition.
+func (o Object) HoldsObjects() bool { return stageOf(o.ID().GroupKind) == stageDefinitions }
+
 // Sort puts objects into an order in which an API server can create them, so that the order of files
 // does not matter: namespaces and definitions, policies with their params, limit ranges and quotas,
 // the accounts, roles and classes that other objects name, and then the rest in its present order.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 )
 
 // application has five objects. Its arguments are its number and that of its namespace.
@@ -60,6 +61,59 @@ kind: ValidatingAdmissionPolicyBinding
 metadata: {name: images-%[1]d}
 spec: {policyName: images-%[1]d, validationActions: [Deny]}
 `
+
+// manyDefinitions returns the arguments of a job that checks 14 objects, of which 4 are custom resources, in a
+// cluster with 173 definitions of 100 kB each.
+func manyDefinitions(directory string) ([]string, error) {
+	var cluster []byte
+	for i := range 173 {
+		cluster = fmt.Appendf(cluster, largeDefinition, i)
+		for field := range 400 {
+			cluster = fmt.Appendf(cluster, "          field%d:\n            description: %s\n            type: string\n",
+				field, strings.Repeat("A few words. ", 14))
+		}
+	}
+	manifests := fmt.Appendf(nil, application+strings.ReplaceAll(application, "app-", "other-"), 0, 0)
+	for i := range 4 {
+		manifests = fmt.Appendf(manifests, "---\n{apiVersion: example.com/v1, kind: Kind0, metadata: {name: a%d}}\n", i)
+	}
+	manifestsFile, clusterFile := filepath.Join(directory, "manifests.yaml"), filepath.Join(directory, "cluster.yaml")
+	return []string{"preflight", "--cluster", clusterFile, manifestsFile},
+		errors.Join(os.WriteFile(manifestsFile, manifests, 0o600), os.WriteFile(clusterFile, cluster, 0o600))
+}
+
+// largeDefinition ends where the fields of its schema begin. Its argument is its number.
+const largeDefinition = `---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: kind%[1]ds.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {kind: Kind%[1]d, plural: kind%[1]ds}
+  versions:
+  - name: v1
+    served: true
+    storage: true
+    schema:
+      openAPIV3Schema:
+        type: object
+        properties:
+`
+
+// manyCharts returns the arguments of a job that checks the output of 160 charts with 10 objects each.
+func manyCharts(directory string) ([]string, error) {
+	arguments := []string{"preflight", "--each"}
+	chart := strings.ReplaceAll(application, "---\n", "---\n# Source: app/templates/all.yaml\n")
+	for i := range 160 {
+		file := filepath.Join(directory, fmt.Sprintf("%d.yaml", i))
+		if err := os.WriteFile(file, fmt.Appendf(fmt.Appendf(nil, chart, 0, i), chart, 1, i), 0o600); err != nil {
+			return nil, err
+		}
+		arguments = append(arguments, file)
+	}
+	return arguments, nil
+}
 
 // preflight returns the arguments of a job that checks objects in a cluster with policies.
 func preflight(objects, policies int) func(string) ([]string, error) {

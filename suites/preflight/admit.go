@@ -7,13 +7,17 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/transport"
 	"k8s.io/utils/ptr"
 
@@ -51,6 +55,9 @@ type submission struct {
 	skippedMutation string
 	// isUnconverted means that the object replaces one that was stored without its conversion webhook.
 	isUnconverted bool
+	// withoutPlaceholders has the problems of a rejected object without the fields that have placeholders. It is
+	// nil if there are no such fields.
+	withoutPlaceholders sets.Set[problem]
 	// isUnknown means that the kind has no definition.
 	isUnknown bool
 	// isStored means that the API server has the object, and isDenied that it has denied it or a child.
@@ -84,54 +91,116 @@ func (c *checker) admitManifests(ctx context.Context) error {
 		submissions[s.Object] = s
 	}
 	ordered := c.inOrder()
+	prune := sync.OnceValue(func() error { return c.prune(ctx) })
 	last := map[manifest.ID]manifest.Object{}
 	for i, o := range ordered {
 		c.showProgress("objects", i, len(ordered))
+		if c.phaseOf(o) >= phaseMain {
+			if err := prune(); err != nil {
+				return err
+			}
+		}
 		s := submissions[o]
+		_, _ = c.loader.Locate(ctx, o) // it corrects the namespace; admit gets the same error
+		if other, isRepeated := last[o.ID()]; isRepeated && o.GetName() != "" && !o.IsHook() && !other.IsHook() {
+			c.repeat(ctx, s, other)
+		}
+		last[o.ID()] = o
 		if err := cmp.Or(c.admit(ctx, s), ctx.Err()); err != nil {
 			return fmt.Errorf("%s: %s: %w", place(o), o.ID(), err)
 		}
-		if other, ok := last[o.ID()]; ok && o.GetName() != "" && !o.IsHook() && !other.IsHook() {
-			s.warn(ruleUnique, "", "the manifests also have it at %s, so this one is an update", place(other))
-		}
-		last[o.ID()] = o
 	}
-	return nil
+	return prune()
+}
+
+// repeat prepares for an object that has the name of an earlier one. Different files often have alternatives, which
+// nobody applies together.
+func (c *checker) repeat(ctx context.Context, s *submission, earlier manifest.Object) {
+	switch {
+	case s.File == earlier.File:
+		s.warn(ruleUnique, "", "the manifests also have it at %s, so this one is an update", place(earlier))
+		return
+	case filepath.Dir(s.File) == filepath.Dir(earlier.File):
+		s.warn(ruleUnique, "", "the same directory also has it at %s: it is checked as a replacement, but "+
+			"kubectl apply would send an update", place(earlier))
+	default:
+		s.findings = append(s.findings, finding{
+			rule: ruleUnique, level: reports.LevelNote, message: "it replaces the object at " + place(earlier),
+		})
+	}
+	if !s.HoldsObjects() {
+		_, _ = c.loader.Delete(ctx, earlier) // it may not exist
+	}
 }
 
 // inOrder returns the manifests in the order in which they are applied.
 func (c *checker) inOrder() []manifest.Object {
 	ordered := slices.Clone(c.manifests)
-	manifest.Sort(ordered, slices.Concat(c.cluster, c.old)...)
+	manifest.Sort(ordered, slices.Concat(c.existing, c.old)...)
 	// Webhooks apply to all other objects, as they do from the second installation on.
-	afterDefinitions := len(filter(ordered, isDefinition, true))
+	afterDefinitions := len(filter(ordered, manifest.Object.HoldsObjects, true))
 	webhooks, others := filter(ordered, isWebhookConfiguration, true), filter(ordered, isWebhookConfiguration, false)
-	return slices.Insert(others, afterDefinitions, webhooks...)
+	return c.inHelmOrder(slices.Insert(others, afterDefinitions, webhooks...))
 }
 
-func isDefinition(o manifest.Object) bool {
-	return o.GetKind() == "Namespace" || o.GetKind() == "CustomResourceDefinition"
+// methodOf returns how an object is applied.
+func (c *checker) methodOf(o manifest.Object) manifest.Method {
+	isServerSide := isFromHelm(o) || c.hasFlux || o.HasSyncOption("ServerSideApply=true")
+	switch {
+	case c.Apply == ServerSide || c.Apply == "" && isServerSide:
+		return manifest.ServerSide
+	case isFromHelm(o) || o.HasSyncOption("Replace=true"):
+		return manifest.ThreeWay
+	}
+	return manifest.ClientSide
+}
+
+// asUser returns the answer to the last write that a function sends as the user who applies the manifests.
+func (c *checker) asUser(send func() (manifest.Result, error)) (result manifest.Result, a answer) {
+	user := transport.ImpersonationConfig{UserName: cmp.Or(c.User, defaultUser), Groups: c.Groups}
+	a = c.as(user, func() (_ []string, err error) {
+		result, err = send()
+		return result.Warnings, err
+	})
+	return result, a
 }
 
 func (c *checker) admit(ctx context.Context, s *submission) error {
 	if err := c.storeQuotas(ctx, s.GetNamespace(), false); err != nil {
 		return err
 	}
+	if c.isLeftUnchanged(s.Object) {
+		s.isAnswered = true
+		s.findings = append(s.findings, finding{rule: ruleAssumptions, message: "Helm does not upgrade what is in crds/"})
+		return nil
+	}
+	if c.evaluateVersion(s) {
+		return nil
+	}
+	c.checkHelmDefinition(s)
+	if c.assumed[s.ID()] != "" { // the real object replaces the one that a hook has needed
+		_, _ = c.loader.Delete(ctx, s.Object)
+	}
+	delete(c.assumed, s.ID())
+	delete(c.absent, s.ID())
 	var pod corev1.Pod
 	if s.GetKind() == "Pod" { // the API server reports invalid fields
 		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(s.Unstructured.Object, &pod)
 	}
 	var stored manifest.Result
-	user := transport.ImpersonationConfig{UserName: cmp.Or(c.User, defaultUser), Groups: c.Groups}
-	a := c.sendPod(ctx, s, ruleObjects, "it is", &pod, func() answer {
-		return c.as(user, func() (_ []string, err error) {
-			stored, err = c.loader.Load(ctx, s.Object)
-			return stored.Warnings, err
-		})
+	a := c.sendPod(ctx, s, ruleObjects, "it is", &pod, func() (a answer) {
+		stored, a = c.asUser(func() (manifest.Result, error) { return c.load(ctx, s.Object, c.methodOf(s.Object)) })
+		return a
 	})
 	s.isUnknown = errors.Is(a.err, manifest.ErrNoDefinition)
 	if s.isUnknown {
 		c.evaluateUnknown(s)
+		return nil
+	}
+	if errors.Is(a.err, manifest.ErrNotServed) && c.isOnlyInCluster(s.GroupVersionKind()) {
+		s.unlessAnswered = reports.Gap{
+			Key: "version " + s.GetAPIVersion(), Reason: "the cluster serves this version, but the server of the check does not",
+		}
 		return nil
 	}
 	if err := a.environmentError(); err != nil {
@@ -140,10 +209,11 @@ func (c *checker) admit(ctx context.Context, s *submission) error {
 	kind := s.GroupVersionKind()
 	s.isAnswered, s.hasUnknownPods = true, c.withPods.Has(kind)
 	c.findOmissions(s)
+	if a.err != nil && len(denials(a.record)) == 0 {
+		s.withoutPlaceholders = c.sendWithoutPlaceholders(ctx, s)
+	}
 	if !c.evaluate(s, ruleObjects, "it is", a) {
-		if _, exists := c.stored[s.ID()]; kind.Kind == "Namespace" && !exists { // so that its objects are checked
-			_ = c.store(ctx, newObject(coreID("Namespace", "", s.GetName()), nil)) // fails without a name
-		}
+		c.ensureNamespace(ctx, s.Object)
 		return nil
 	}
 	s.isStored = true
@@ -205,25 +275,65 @@ func (c *checker) evaluateUnknown(s *submission) {
 	}
 }
 
+// evaluateVersion decides on an object whose version the cluster of a snapshot does not serve, unless a
+// definition may add it. It reports whether it has.
+func (c *checker) evaluateVersion(s *submission) bool {
+	kind := s.GroupVersionKind()
+	served := c.snapshot.versionsOf(kind.Group)
+	defines := func(o manifest.Object) bool {
+		defined, isDefinition := definedKind(o)
+		return isDefinition && defined.Group == kind.Group
+	}
+	isOnlyOurs := served == nil && scheme.Scheme.Recognizes(kind) && len(c.snapshot.APIVersions) > 0
+	if served == nil && !isOnlyOurs || slices.Contains(served, s.GetAPIVersion()) ||
+		slices.ContainsFunc(slices.Concat(c.cluster, c.old, c.all), defines) ||
+		!c.snapshot.hasAllDefinitions() && !scheme.Scheme.Recognizes(kind) {
+		return false
+	}
+	s.isAnswered = true
+	s.deny(ruleObjects, "apiVersion", "the cluster does not serve %s: of this group, it serves %s", s.GetAPIVersion(),
+		cmp.Or(strings.Join(served, ", "), "no version"))
+	return true
+}
+
 // lacksGroup reports whether the snapshot proves that the cluster will not serve an API group.
 func (c *checker) lacksGroup(group string) bool {
-	if !c.snapshot.hasAllDefinitions() || slices.Contains(c.snapshot.Groups, group) || len(c.survey.Skipped) > 0 {
+	if !c.snapshot.hasAllDefinitions() || c.snapshot.versionsOf(group) != nil || len(c.survey.Skipped) > 0 {
 		return false
 	}
 	mayDefine := func(o manifest.Object) bool {
 		defined, _, _ := unstructured.NestedString(o.Object, "spec", "group")
 		return defined == group || installsManifests(o.ID().GroupKind)
 	}
-	return len(c.survey.Invalid) == 0 && !slices.ContainsFunc(slices.Concat(c.cluster, c.old, c.manifests), mayDefine)
+	return len(c.survey.Invalid) == 0 && !slices.ContainsFunc(slices.Concat(c.cluster, c.old, c.all), mayDefine)
+}
+
+// isOnlyInCluster reports whether the cluster serves the version of a built-in kind, which is off in the check.
+func (c *checker) isOnlyInCluster(kind schema.GroupVersionKind) bool {
+	isStable := !strings.Contains(kind.Version, "alpha") && !strings.Contains(kind.Version, "beta")
+	return !isStable && scheme.Scheme.Recognizes(kind) &&
+		slices.Contains(c.snapshot.APIVersions, kind.GroupVersion().String())
 }
 
 // installsManifests reports whether an object of a kind stands for a chart or for other manifests, which a
 // controller fetches and applies.
 func installsManifests(kind schema.GroupKind) bool {
-	return slices.Contains([]string{
-		"HelmRelease.helm.toolkit.fluxcd.io", "Kustomization.kustomize.toolkit.fluxcd.io", "Application.argoproj.io",
-		"ApplicationSet.argoproj.io", "HelmChart.helm.cattle.io", "Subscription.operators.coreos.com",
-	}, kind.String())
+	return renderCommand(kind) != "" ||
+		slices.Contains([]string{"Kustomization.kustomize.toolkit.fluxcd.io", "Subscription.operators.coreos.com"},
+			kind.String())
+}
+
+// renderCommand returns the command that prints the manifests for which an object of a kind stands, or "".
+func renderCommand(kind schema.GroupKind) string {
+	switch kind.String() {
+	case "HelmRelease.helm.toolkit.fluxcd.io":
+		return "flux-local build helmreleases NAME -n NAMESPACE --path DIR"
+	case "HelmChart.helm.cattle.io":
+		return "helm template NAME CHART --include-crds"
+	case "Application.argoproj.io", "ApplicationSet.argoproj.io":
+		return "argocd app manifests NAME"
+	}
+	return ""
 }
 
 // isResized reports whether a claim asks for another size than the one that it replaces.
@@ -338,6 +448,9 @@ func (c *checker) sendPod(
 	for _, plugin := range slices.Sorted(maps.Keys(references)) {
 		switch reason, ref := c.assumed[references[plugin].ID], references[plugin]; {
 		case reason == "":
+		case c.absent[ref.ID] != "":
+			s.deny(rule, ref.String(), "%s denied, because the %s does not exist: %s", what, ref, c.absent[ref.ID])
+		case s.hasPlaceholderIn(ref.Name):
 		case len(c.Cluster) == 0:
 			s.warn(ruleReferences, ref.String(), "%s denied unless the cluster has the %s: %s", what, ref, reason)
 		default:

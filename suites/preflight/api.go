@@ -150,6 +150,12 @@ func (a answer) environmentError() error {
 	return nil
 }
 
+// load applies an object with a method.
+func (a *api) load(ctx context.Context, o manifest.Object, method manifest.Method) (manifest.Result, error) {
+	a.loader.Method = method
+	return a.loader.Load(ctx, o)
+}
+
 // as returns the answer to the last write that a function sends as a user.
 func (a *api) as(user transport.ImpersonationConfig, send func() (warnings []string, err error)) answer {
 	a.user, a.auditID = user, ""

@@ -12,6 +12,7 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	apivalidation "k8s.io/apimachinery/pkg/api/validation"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
@@ -30,6 +31,10 @@ type finding struct {
 	// cause distinguishes the findings of a rule in a baseline. It has only ids and paths.
 	cause   string
 	message string
+	// field is the text that names the field of the finding, if that is not the message.
+	field string
+	// change replaces the advice of the rule.
+	change string
 	// level replaces that of the rule.
 	level reports.Level
 }
@@ -52,6 +57,9 @@ func (s *submission) deny(rule, cause, format string, args ...any) {
 	}
 	s.findings, s.isDenied = append(s.findings, f), true
 }
+
+// advise sets the advice of the last finding.
+func (s *submission) advise(change string) { s.findings[len(s.findings)-1].change = change }
 
 const callWebhook = "Start the webhook and name its address with --service, or accept the gap in a baseline."
 
@@ -81,7 +89,8 @@ func (c *checker) evaluate(s *submission, rule, what string, a answer) bool {
 	s.addWebhooks(a.record)
 	for _, warning := range a.warnings {
 		text := c.hider.Hide(warning) // a policy or a webhook may have written it
-		if !slices.ContainsFunc(s.findings, func(f finding) bool { return f.message == text }) {
+		// The warning about a pod is the end of that about its template.
+		if !slices.ContainsFunc(s.findings, func(f finding) bool { return strings.HasSuffix(f.message, text) }) {
 			s.warn(ruleWarnings, sourceOf(warning, original), "%s", text)
 		}
 	}
@@ -91,6 +100,10 @@ func (c *checker) evaluate(s *submission, rule, what string, a answer) bool {
 	c.budgetOf(s.GetNamespace()).isStored = false // the server may have charged the denied object
 	denied := denials(a.record)
 	for i, step := range denied {
+		if s.hasPlaceholderIn(step.Reason) {
+			s.leaveOpen(rule)
+			continue
+		}
 		cause, description := c.culpritOf(step, s.GetNamespace())
 		cause += " " + violatedParts(denials(original)[i])
 		s.deny(rule, cause, "%s denied by %s: %s", what, description, reasonOf(step))
@@ -107,22 +120,67 @@ func (c *checker) evaluate(s *submission, rule, what string, a answer) bool {
 	return false
 }
 
-// addRejection adds the findings for a request that the API server itself has rejected.
-func (c *checker) addRejection(s *submission, rule, what string, err error) {
+// problem is a reason for which the API server itself rejects a request.
+type problem struct {
+	// cause is a field, or the reason of a status without fields.
+	cause, message string
+	isField        bool
+}
+
+// problemsOf returns the problems in an error.
+func problemsOf(err error, hide func(metav1.Status) metav1.Status) (problems []problem) {
 	failure, isStatus := errors.AsType[*apierrors.StatusError](err)
 	if !isStatus {
-		s.deny(rule, "", "%s rejected: %v", what, err)
-		return
+		return []problem{{message: err.Error()}}
 	}
-	status := c.hider.Status(failure.ErrStatus, secrets.Is(s.Unstructured.Object))
+	status := hide(failure.ErrStatus)
 	if status.Reason != metav1.StatusReasonInvalid || status.Details == nil || len(status.Details.Causes) == 0 {
-		s.deny(rule, string(status.Reason), "%s rejected: %s", what, status.Message)
-		return
+		return []problem{{cause: string(status.Reason), message: status.Message}}
 	}
 	for _, cause := range status.Details.Causes {
-		text := strings.TrimPrefix(cause.Field+": "+cause.Message, "<nil>: ")
-		s.deny(rule, cause.Field, "%s invalid: %s", what, text)
+		problems = append(problems, problem{cause.Field, cause.Message, true})
 	}
+	return problems
+}
+
+func unhidden(status metav1.Status) metav1.Status { return status }
+
+// addRejection adds the finding for a request that the API server itself has rejected.
+func (c *checker) addRejection(s *submission, rule, what string, err error) {
+	hide := func(status metav1.Status) metav1.Status {
+		return c.hider.Status(status, secrets.Is(s.Unstructured.Object))
+	}
+	var causes, texts []string
+	original, verb := problemsOf(err, unhidden), "rejected"
+	for i, p := range problemsOf(err, hide) {
+		if s.isOpen(original[i]) {
+			s.leaveOpen(rule)
+			continue
+		}
+		text := p.message
+		if p.isField {
+			verb, text = "invalid", strings.TrimPrefix(p.cause+": "+c.describeProblem(s, rule, p), "<nil>: ")
+		}
+		causes, texts = append(causes, p.cause), append(texts, text)
+	}
+	if len(texts) == 0 {
+		return
+	}
+	first := causes[0]
+	slices.Sort(causes)
+	s.deny(rule, strings.Join(slices.Compact(causes), " "), "%s %s: %s", what, verb, strings.Join(texts, "; "))
+	if verb == "invalid" {
+		s.findings[len(s.findings)-1].field = first
+	}
+	if c.methodOf(s.Object) == manifest.ClientSide && rule == ruleObjects && isTooLargeToRecord(s.Object) {
+		s.advise("kubectl apply copies the object into an annotation. Apply it with --server-side, and check " +
+			"it with --apply server-side.")
+	}
+}
+
+func isTooLargeToRecord(o manifest.Object) bool {
+	data, _ := o.MarshalJSON() // it comes from JSON
+	return len(data) > apivalidation.TotalAnnotationSizeLimitB
 }
 
 // warnedField matches the path with which the API server begins a warning about a field.
@@ -212,7 +270,14 @@ func (c *checker) describe(id manifest.ID) string {
 	return id.Kind + " " + id.Name
 }
 
-func place(o manifest.Object) string { return fmt.Sprintf("%s:%d", o.File, o.Line) }
+// place returns the file and the line of an object.
+func place(o manifest.Object) string {
+	at := o.Position
+	if o.Kustomization != "" {
+		at = o.Origin()
+	}
+	return manifest.Position{File: at.File, Line: at.Line}.String()
+}
 
 // lintWebhooks adds the findings that a webhook check has for the manifests of webhooks. They are all
 // warnings, because the cluster admits these manifests.
@@ -237,7 +302,7 @@ func (c *checker) lintWebhooks() error {
 	for _, f := range lint.Check(set, time.Now()) {
 		s := configurations[f.Position]
 		s.findings = append(s.findings, finding{
-			rule: f.Rule, cause: f.Path, level: reports.LevelWarning, message: f.Path + ": " + f.Message,
+			rule: f.Rule, cause: f.Path, field: f.Path, level: reports.LevelWarning, message: f.Path + ": " + f.Message,
 		})
 	}
 	return nil

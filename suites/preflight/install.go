@@ -40,15 +40,13 @@ func (c *checker) installExisting(ctx context.Context) error {
 	if err := errors.Join(c.installNamespaces(ctx), c.authorizeUser(ctx)); err != nil {
 		return err
 	}
-	existing, isOld, isApplied := slices.Concat(c.cluster, c.old), sets.New(c.old...), sets.New[manifest.ID]()
+	existing, isOld := slices.Concat(c.existing, c.borrowed, c.old), sets.New(c.old...)
+	isBorrowed, isApplied := sets.New(c.borrowed...), idsOf(c.manifests)
 	manifest.Sort(existing)
 	// Existing objects can be older than the policies that would deny them.
 	existing = slices.Concat(filter(existing, isValidating, false), filter(existing, isValidating, true))
-	for _, o := range c.manifests { // it is not known yet which kinds have a namespace
-		isApplied.Insert(o.ID(), manifest.ID{GroupKind: o.ID().GroupKind, Name: o.GetName()})
-	}
 	var problems []error
-	var quotas, removed []*submission
+	var quotas []*submission
 	for i, o := range existing {
 		c.showProgress("existing objects", i, len(existing))
 		s, err := c.install(ctx, o, isOld.Has(o))
@@ -58,7 +56,11 @@ func (c *checker) installExisting(ctx context.Context) error {
 		case err == nil:
 		case errors.Is(err, manifest.ErrNoDefinition):
 			continue
+		case isBorrowed.Has(o): // its own deployment reports the error
+			c.ensureNamespace(ctx, o)
+			continue
 		case isOld.Has(o) || o.GetUID() != "":
+			c.ensureNamespace(ctx, o)
 			c.omissions = append(c.omissions, omission{
 				reports.Item{Kind: kindCondition, Name: o.ID().String(), Position: o.Position},
 				reports.Gap{Reason: "the existing object cannot be installed: " + c.messageOf(o, err)},
@@ -68,15 +70,14 @@ func (c *checker) installExisting(ctx context.Context) error {
 			problems = append(problems, fmt.Errorf("%s: %s: %s", place(o), o.ID(), c.messageOf(o, err)))
 			continue
 		}
-		if isOld.Has(o) || isApplied.Has(o.ID()) {
+		if isOld.Has(o) || isApplied.has(o) {
 			c.chargeChildren(ctx, s, s.typed, 1)
+		}
+		if isApplied.has(o) || isOld.Has(o) && o.IsHook() {
 			c.replaced[o.ID()] = s
 		}
-		if isOld.Has(o) && !isApplied.Has(o.ID()) {
-			removed = append(removed, s)
-			if o.GetName() != "default" { // a controller creates this account again
-				c.assumed[o.ID()] = "only the old manifests have it"
-			}
+		if kind, isDefinition := definedKind(o); isDefinition {
+			c.isDefined[kind] = true
 		}
 		if _, isQuota := s.typed.(*corev1.ResourceQuota); isQuota {
 			quotas = append(quotas, s)
@@ -85,8 +86,16 @@ func (c *checker) installExisting(ctx context.Context) error {
 	if len(problems) > 0 {
 		return &reports.InputError{Err: errors.Join(problems...)}
 	}
-	c.startBudgets(quotas, removed)
+	c.startBudgets(quotas)
 	return nil
+}
+
+// ensureNamespace stores a plain namespace if an object is one that the API server has rejected, so that the
+// objects in it are checked.
+func (c *checker) ensureNamespace(ctx context.Context, o manifest.Object) {
+	if _, exists := c.stored[o.ID()]; o.GetKind() == "Namespace" && !exists {
+		_ = c.store(ctx, newObject(coreID("Namespace", "", o.GetName()), nil)) // fails without a name
+	}
 }
 
 // messageOf returns the error for an object without the values of Secrets.
@@ -112,10 +121,10 @@ func isWebhookConfiguration(o manifest.Object) bool {
 // installNamespaces creates the namespaces that no file contains, and the objects that controllers create
 // in every namespace.
 func (c *checker) installNamespaces(ctx context.Context) error {
-	all := slices.Concat(c.manifests, c.cluster, c.old)
+	all := slices.Concat(c.manifests, c.existing, c.borrowed, c.old)
 	objects, used := manifest.MissingNamespaces(all), sets.New[string]()
 	for _, o := range all {
-		if !used.Has(o.GetNamespace()) {
+		if o.GetNamespace() != "" && !used.Has(o.GetNamespace()) {
 			used.Insert(o.GetNamespace())
 			objects = append(objects,
 				newObject(coreID("ServiceAccount", o.GetNamespace(), "default"), nil),
@@ -185,13 +194,18 @@ func (c *checker) install(ctx context.Context, o manifest.Object, isOld bool) (*
 	}
 	result := manifest.Result{Resource: resource}
 	isRaw := o.GetUID() != "" && !isOld // an API server has validated it, which takes long for definitions
-	if !isRaw {
-		result, err = c.loader.Load(ctx, o)
+	if isOld && c.methodOf(o) == manifest.ServerSide {
+		result, err = c.load(ctx, o, manifest.ServerSide)
+	}
+	if !isRaw && (result.JSON == nil || err != nil) { // an earlier tool may have applied it
+		result, err = c.load(ctx, o, manifest.ThreeWay)
 	}
 	if !isOld {
 		c.loader.SetExisting(o.ID())
 	}
-	if isRaw || isOld && err != nil || apierrors.IsForbidden(err) {
+	// A custom resource can be older than its schema. No cluster has an invalid object of a built-in kind.
+	isCustom := c.isDefined[o.ID().GroupKind]
+	if isRaw || isOld && isCustom && err != nil || apierrors.IsForbidden(err) {
 		content := o.DeepCopy()
 		content.SetResourceVersion("")
 		if o.GetKind() == "ResourceQuota" {
@@ -252,13 +266,12 @@ func isCharged(kind schema.GroupKind) bool {
 
 // findPodTemplates records the versions of a definition whose schema has a pod template.
 func (c *checker) findPodTemplates(definition manifest.Object) {
-	group, _, _ := unstructured.NestedString(definition.Object, "spec", "group")
-	kind, _, _ := unstructured.NestedString(definition.Object, "spec", "names", "kind")
+	kind, _ := definedKind(definition)
 	versions, _ := generate.Path{"spec", "versions"}.Get(definition.Object).([]any)
 	for _, version := range versions {
 		name, _ := generate.Path{"name"}.Get(version).(string)
 		if workloads.HasPodSpec(generate.Path{"schema", "openAPIV3Schema"}.Get(version)) {
-			c.withPods.Insert(schema.GroupVersionKind{Group: group, Version: name, Kind: kind})
+			c.withPods.Insert(kind.WithVersion(name))
 		}
 	}
 }
@@ -314,8 +327,8 @@ func (c *checker) charge(s *submission, added charge) {
 }
 
 // startBudgets puts the existing quotas into effect. They start from the usage in their status, less the
-// objects that the manifests remove and the pods that they replace.
-func (c *checker) startBudgets(quotas, removed []*submission) {
+// pods that the manifests replace.
+func (c *checker) startBudgets(quotas []*submission) {
 	for _, s := range quotas {
 		var reported corev1.ResourceQuota
 		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(s.Unstructured.Object, &reported) // it is stored
@@ -323,8 +336,5 @@ func (c *checker) startBudgets(quotas, removed []*submission) {
 	}
 	for _, s := range c.replaced {
 		c.budgetOf(s.GetNamespace()).setCharges(s.chargeID, s.charges[:min(1, len(s.charges))]...)
-	}
-	for _, s := range removed {
-		c.budgetOf(s.GetNamespace()).setCharges(s.chargeID)
 	}
 }

@@ -1,29 +1,22 @@
 // Package preflight answers whether a cluster will admit a set of manifests, and the pods of their
 // workloads, without that cluster.
 //
-// [Check] starts a fake API server and installs what the cluster already has. It applies the manifests,
-// sends what controllers would create for them, and reports each denial with its position. [Snapshot]
-// reads from a real cluster what Check needs to know about it.
+// [Check] starts a fake API server for each deployment in the input, and installs what the cluster
+// already has. It applies the manifests, sends what controllers would create for them, and reports each
+// denial with its position. [Snapshot] reads from a real cluster what Check needs to know about it.
 //
-// Start reading at Check, then install.go and admit.go.
+// Start reading at Check, then input.go, install.go and admit.go.
 package preflight
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"net"
-	"regexp"
 	"slices"
 	"strings"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -32,15 +25,37 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 )
 
+// The values of Options.Apply.
+const (
+	ServerSide = "server-side"
+	ClientSide = "client-side"
+)
+
 // Options configure a check. Only Manifests is required.
 type Options struct {
 	// Manifests are the files, directories and kustomizations to check. The path "-" means Stdin.
+	// Each kustomization that no other one includes is a deployment, and the other files are one.
 	Manifests []string
+	// Each makes a deployment of the files in each path of Manifests and of From.
+	Each bool
+	// Exclude has patterns for the files and directories to leave out, as for path.Match. A pattern can match
+	// any part of a path.
+	Exclude []string
+	// Variables fill in ${NAME} in Manifests and From.
+	Variables map[string]string
+	// Charts are the directories of the charts whose output Manifests has. Those in the working directory
+	// and two levels below it are found without it.
+	Charts []string
 	// Cluster has the objects that the cluster already has, such as the output of [Snapshot]. They are
 	// not checked. Without it, a missing ServiceAccount, PriorityClass or RuntimeClass is only a warning.
 	Cluster []string
 	// From has the manifests that are installed now. Manifests are applied over them.
 	From []string
+	// Prune deletes the objects that only From has. The output of Helm is always pruned.
+	Prune bool
+	// Apply is ServerSide or ClientSide. The default is ServerSide for the output of Helm and for an input with
+	// objects of Flux, and else ClientSide.
+	Apply string
 	// Stdin is read for the path "-". The default is standard input.
 	Stdin io.Reader
 	// Sandbox, if not nil, reads the files. Without it, they are trusted: they can name any other file, and
@@ -87,96 +102,62 @@ type Options struct {
 // files that describe the cluster are invalid, and another error if the environment fails or ctx is done.
 func Check(ctx context.Context, o Options) (reports.Report, error) {
 	const maxNames = 2
-	c := &checker{
-		Options: o, stored: map[manifest.ID]manifest.Object{}, converted: map[schema.GroupKind]string{},
-		limitRanges: map[string][]manifest.ID{}, assumed: map[manifest.ID]string{},
-		budgets: map[string]*budget{}, replaced: map[manifest.ID]*submission{},
-		withPods: sets.New[schema.GroupVersionKind](), isLacking: map[string]bool{},
-	}
-	read := func(*reports.Baseline) (err error) {
-		c.input, err = o.read()
-		return err
-	}
+	j := &job{Options: o}
 	names := slices.Clone(o.Manifests)
 	if i := slices.Index(names, "-"); i >= 0 {
 		names[i] = "standard input"
 	}
 	return driver.Run(ctx, driver.Options{
 		Name: "preflight", Subject: reports.Some(names, maxNames), Unit: reports.KindObject,
-		Selection: reports.Selection{Focus: o.Focus}, Strict: o.Strict, Command: o.Command, Target: "fakeapi",
+		Selection: reports.Selection{Focus: o.Focus, Exclude: strings.Join(o.Exclude, " --exclude ")},
+		Strict:    o.Strict, Command: o.Command, Target: "fakeapi",
 		Baseline: o.Baseline, WriteBaseline: o.WriteBaseline, OnStart: o.OnStart,
-	}, driver.Job{Read: read, Run: c.check})
+	}, driver.Job{Read: j.read, Run: j.run})
 }
 
-// input is the content of the files that the options name.
-type input struct {
-	manifests, cluster, old []manifest.Object
-	snapshot                snapshotInfo
-	// survey accounts for the files of the manifests. It also has the problems in those of the others.
-	survey manifest.Survey
-	focus  *regexp.Regexp
-}
-
-func (o Options) read() (in input, err error) {
-	var problems []error
-	if text := validation.IsDNS1123Label(cmp.Or(o.Namespace, metav1.NamespaceDefault)); len(text) > 0 {
-		problems = append(problems, fmt.Errorf("--namespace: %q is invalid: %s", o.Namespace, text[0]))
-	}
-	for _, service := range slices.Sorted(maps.Keys(o.ServiceAddresses)) {
-		if _, _, err := net.SplitHostPort(o.ServiceAddresses[service]); err != nil {
-			problems = append(problems, fmt.Errorf("--service %s: want HOST:PORT: %w", service, err))
-		}
-	}
-	if o.User == "" && len(o.Groups) > 0 {
-		problems = append(problems, errors.New("--as-group needs --as"))
-	}
-	all := slices.Concat(o.Manifests, o.Cluster, o.From)
-	if i := slices.Index(all, "-"); i >= 0 && slices.Contains(all[i+1:], "-") {
-		return in, errors.New(`"-" is given twice, but standard input can be read only once`)
-	}
-	if len(o.Manifests) == 0 {
-		problems = append(problems, errors.New("no manifests: name a file or directory, or - for standard input"))
-	}
-	if in.focus, err = regexp.Compile(o.Focus); err != nil {
-		problems = append(problems, fmt.Errorf("--focus: %w", err))
-	}
-	survey, surveyErr := o.readPaths(o.Manifests)
-	old, oldErr := o.readPaths(o.From)
-	cluster, clusterErr := o.readPaths(o.Cluster)
-	in.survey, in.manifests, in.old = survey, survey.Objects, old.Objects
-	in.snapshot, in.cluster, err = cutSnapshotInfo(cluster.Objects)
-	in.survey.Skipped = slices.Concat(in.survey.Skipped, old.Skipped, cluster.Skipped)
-	in.survey.Shadowed = slices.Concat(in.survey.Shadowed, old.Shadowed, cluster.Shadowed)
-	for _, invalid := range slices.Concat(old.Invalid, cluster.Invalid) { // they are not under test
-		problems = append(problems, errors.New(invalid.Error()))
-	}
-	return in, errors.Join(append(problems, surveyErr, oldErr, clusterErr, err)...)
-}
-
-// readPaths reads files, and gives the objects their namespace.
-func (o Options) readPaths(paths []string) (manifest.Survey, error) {
-	survey, err := o.Sandbox.Survey(o.Stdin, paths...)
-	if err == nil && len(paths) > 0 && len(survey.Objects)+len(survey.Invalid)+len(survey.Skipped) == 0 {
-		return survey, fmt.Errorf("%s: found no Kubernetes objects", strings.Join(paths, ", "))
-	}
-	all := survey.Objects
-	survey.Objects = nil
-	for _, object := range all {
-		if err := object.DefaultNamespace(cmp.Or(o.Namespace, metav1.NamespaceDefault)); err != nil {
-			survey.Invalid = append(survey.Invalid, &manifest.InvalidError{Position: object.Position, Err: err})
-		} else {
-			survey.Objects = append(survey.Objects, object)
-		}
-	}
-	return survey, err
-}
-
-// checker is the state of a check.
-type checker struct {
+// job is the state of Check.
+type job struct {
 	Options
 	input
+	// checkers has one for each deployment.
+	checkers []*checker
+	// version is that of the API servers.
+	version string
+	// charts has the directories of charts by their names, or is nil until they are needed.
+	charts map[string][]string
+	shown  *progress.Display
+}
+
+// run checks the deployments, and adds what it finds to a result.
+func (j *job) run(ctx context.Context, result *reports.Result) error {
+	j.shown = progress.New(j.Progress)
+	defer j.shown.End()
+	for _, d := range j.deployments {
+		j.checkers = append(j.checkers, newChecker(j, d))
+	}
+	defer j.report(result)
+	if j.snapshot.Version != "" && j.UseVersion != nil {
+		if err := j.UseVersion(j.snapshot.Version); err != nil {
+			return fmt.Errorf("use the version %s of the snapshot: %w", j.snapshot.Version, err)
+		}
+	}
+	for _, c := range j.checkers {
+		if err := c.check(ctx); err != nil {
+			return err
+		}
+	}
+	return j.writeObjects()
+}
+
+// checker is the state of the check of one deployment.
+type checker struct {
+	*job
+	*deployment
 	*api
 
+	// existing are the objects of the cluster that the deployment needs, and borrowed are those that other
+	// deployments have for it.
+	existing, borrowed []manifest.Object
 	// stored has the manifests of the objects on the API server.
 	stored map[manifest.ID]manifest.Object
 	// converted has the storage versions of the kinds whose conversion webhook is not called.
@@ -187,12 +168,17 @@ type checker struct {
 	created []string
 	// assumed has the error for each object that a pod needs but that the input lacks.
 	assumed map[manifest.ID]string
+	// absent says why an object that the input has does not exist at this point.
+	absent map[manifest.ID]string
+	// isDefined has the custom kinds that the API server served before the manifests were applied.
+	isDefined map[schema.GroupKind]bool
 	// budgets are by namespace.
 	budgets map[string]*budget
-	// replaced has the workloads that ran before the manifests were applied.
+	// replaced has the objects that the manifests update.
 	replaced map[manifest.ID]*submission
 
-	submissions []*submission
+	// submissions has one for each manifest, and deletions one for each object that the upgrade deletes.
+	submissions, deletions []*submission
 	// isLacking has the results of lacksGroup.
 	isLacking map[string]bool
 	// withPods are the custom kinds whose schema has a pod template.
@@ -200,13 +186,23 @@ type checker struct {
 	// omissions are what was not checked, in addition to those of the submissions.
 	omissions []omission
 	hider     secrets.Hider
-	shown     *progress.Display
 }
 
-// check applies the manifests, and adds what it finds to a result.
-func (c *checker) check(ctx context.Context, result *reports.Result) (err error) {
-	c.shown = progress.New(c.Progress)
-	defer c.shown.End()
+func newChecker(j *job, d *deployment) *checker {
+	c := &checker{
+		job: j, deployment: d, stored: map[manifest.ID]manifest.Object{}, converted: map[schema.GroupKind]string{},
+		limitRanges: map[string][]manifest.ID{}, assumed: map[manifest.ID]string{}, absent: map[manifest.ID]string{},
+		isDefined: map[schema.GroupKind]bool{}, budgets: map[string]*budget{}, replaced: map[manifest.ID]*submission{},
+		withPods: sets.New[schema.GroupVersionKind](), isLacking: map[string]bool{},
+	}
+	for _, o := range d.manifests {
+		c.submissions = append(c.submissions, newSubmission(o))
+	}
+	return c
+}
+
+// check applies the manifests of the deployment to a new API server.
+func (c *checker) check(ctx context.Context) (err error) {
 	var objects []map[string]any
 	for _, o := range slices.Concat(c.manifests, c.cluster, c.old) {
 		if secrets.Is(o.Object) {
@@ -214,20 +210,17 @@ func (c *checker) check(ctx context.Context, result *reports.Result) (err error)
 		}
 	}
 	c.hider = secrets.NewHider(objects...)
-	for _, o := range c.manifests {
-		c.submissions = append(c.submissions, newSubmission(o))
-	}
-	defer c.report(result)
-	if c.snapshot.Version != "" && c.UseVersion != nil {
-		if err := c.UseVersion(c.snapshot.Version); err != nil {
-			return fmt.Errorf("use the version %s of the snapshot: %w", c.snapshot.Version, err)
-		}
+	if err := c.selectExisting(); err != nil {
+		return &reports.InputError{Err: err}
 	}
 	if c.api, err = startAPI(ctx, c.serverOptions()); err != nil {
 		return err
 	}
-	defer c.stop()
-	result.Target.Version = c.server.Version()
+	defer func() {
+		c.stop()
+		c.api = nil // so that its memory is freed
+	}()
+	c.version = c.server.Version()
 	if err := c.installExisting(ctx); err != nil {
 		return err
 	}
@@ -235,14 +228,11 @@ func (c *checker) check(ctx context.Context, result *reports.Result) (err error)
 		return err
 	}
 	c.checkRollingUpdates()
-	if err := c.lintWebhooks(); err != nil {
-		return err
-	}
-	return c.writeObjects()
+	return c.lintWebhooks()
 }
 
 func (c *checker) showProgress(what string, done, total int) {
-	c.shown.Show(fmt.Sprintf("%d of %d %s", done, total, what))
+	c.shown.Show(strings.TrimPrefix(fmt.Sprintf("%s: %d of %d %s", c.name, done, total, what), ": "))
 }
 
 func (c *checker) budgetOf(namespace string) *budget {

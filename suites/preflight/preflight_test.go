@@ -74,9 +74,7 @@ func (s scenario) run(t *testing.T) {
 	t.Helper()
 	report, text, err := s.check(t)
 	want := strings.Join(s.want, "\n")
-	if !regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), `\.\.\.`, ".*") + "$").MatchString(text) {
-		t.Errorf("got\n%s\nwant\n%s", text, want)
-	}
+	expect(t, text, s.want...)
 	if data, _ := json.Marshal(report); s.secret != "" && strings.Contains(string(data), s.secret) {
 		t.Errorf("the report has %q:\n%s", s.secret, data)
 	}
@@ -85,6 +83,15 @@ func (s scenario) run(t *testing.T) {
 	}
 	if isFailed := strings.Contains(want, "failed: "); err == nil && isFailed != (report.ExitStatus == 1) {
 		t.Errorf("the exit status is %d", report.ExitStatus)
+	}
+}
+
+// expect compares a text with lines, in which "..." stands for any text.
+func expect(t *testing.T, text string, lines ...string) {
+	t.Helper()
+	want := strings.Join(lines, "\n")
+	if !regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), `\.\.\.`, ".*") + "$").MatchString(text) {
+		t.Errorf("got\n%s\nwant\n%s", text, want)
 	}
 }
 
@@ -201,6 +208,22 @@ func TestObjects(t *testing.T) {
 				"failed: 3 of 6 objects and 0 of 2 policies checked, 3 failures",
 			},
 		},
+		"advice": {
+			manifests: []string{object("autoscaling/v2beta2 HorizontalPodAutoscaler", "a", ""), object("apps.k8s.io/v1 Deployment", "b", ""),
+				object("networking.k8.io/v1 Ingress", "c", ""), object("rbac.k8s.io/v1 Role", "d", ""),
+				object("batch.volcano.sh/v1alpha1 Job", "e", "")},
+			want: []string{"new:1  ...use autoscaling/v2 HorizontalPodAutoscaler", "new:3  ...use apps/v1 Deployment",
+				"new:5  ...use networking.k8s.io/v1 Ingress", "new:7  ...use rbac.authorization.k8s.io/v1 Role",
+				"gap kind Job.batch.volcano.sh: ...", "failed: ..."},
+		},
+		"two errors": {
+			manifests: []string{object("v1 Service", "A", "")},
+			want:      []string{"new:1  Service default/A: it is invalid: metadata.name: ...; spec.ports: Required value", "failed: ... 1 failure"},
+		},
+		"a warning about a template": {
+			manifests: []string{workload("CronJob", "a", "", "", "env: [{name: a}, {name: a}]")},
+			want:      []string{"new:1  warning: CronJob default/a: spec.jobTemplate...", "passed: ... 1 warning"},
+		},
 		"only unknown kinds": {
 			manifests: []string{widget("w", "")},
 			want:      []string{"gap kind Widget.example.com: ...", "error: 0 of 1 object checked (nothing was checked)"},
@@ -217,8 +240,8 @@ func TestObjects(t *testing.T) {
 			options: preflight.Options{Strict: true},
 			want: []string{"new:5  warning: Deployment default/a: Validation failed for ...: wrong",
 				"new:7  warning: Deployment default/b: Validation failed ...",
-				"new:9  warning: Deployment default/b: Validation failed ...",
 				"new:9  warning: Deployment default/b: the manifests also have it at new:7, ...",
+				"new:9  warning: Deployment default/b: Validation failed ...",
 				"failed: 5 of 5 objects checked, 4 warnings (--strict)"},
 		},
 		"the cluster is not checked": {
@@ -266,20 +289,31 @@ func TestMissingDefinitions(t *testing.T) {
 	manifests := []string{widget("w", ""), object("v1 ConfigMap", "c, namespace: default", "")}
 	gap := []string{"gap kind Widget.example.com: ...", "partial: 1 of 2 objects checked"}
 	runAll(t, map[string]scenario{
-		"proved": {cluster: snapshot("groups: [apps]"), manifests: manifests, want: []string{
+		"proved": {cluster: snapshot("apiVersions: [v1, apps/v1]"), manifests: manifests, want: []string{
 			"new:1  Widget default/w: the cluster does not serve the group example.com, and no manifest defines Widget",
 			"failed: 2 of 2 objects checked, 1 failure",
 		}},
 		"no snapshot":         {cluster: []string{limits}, manifests: manifests, want: gap},
-		"an aggregated group": {cluster: snapshot("groups: [example.com]"), manifests: manifests, want: gap},
+		"an aggregated group": {cluster: snapshot("apiVersions: [v1, example.com/v1]"), manifests: manifests, want: gap},
 		"omitted definitions": {
 			cluster: snapshot("omitted: [{name: customresourcedefinitions, reason: forbidden}]"), manifests: manifests,
 			want: []string{gap[0], "gap cluster condition customresourcedefinitions: ...", "partial: ..."},
 		},
 		"a chart": {
-			cluster:   snapshot("groups: [helm.toolkit.fluxcd.io]"),
+			cluster:   snapshot("apiVersions: [v1, helm.toolkit.fluxcd.io/v2]"),
 			manifests: append([]string{object("helm.toolkit.fluxcd.io/v2 HelmRelease", "widgets", "")}, manifests...),
-			want:      []string{"gap kind HelmRelease...", gap[0], "partial: 1 of 3 objects checked"},
+			want:      []string{"gap kind HelmRelease...", "gap releases HelmRelease...", gap[0], "partial: 1 of 3 objects ..."},
+		},
+		"a version that only the check serves": {
+			cluster:   snapshot("apiVersions: [v1, resource.k8s.io/v1beta1]"),
+			manifests: []string{object("resource.k8s.io/v1 DeviceClass", "a", "")},
+			want: []string{"new:1  ...the cluster does not serve resource.k8s.io/v1: of this group, it serves " +
+				"resource.k8s.io/v1beta1", "failed: ..."},
+		},
+		"a version that only the cluster serves": {
+			cluster:   snapshot("apiVersions: [v1, flowcontrol.apiserver.k8s.io/v1beta3]"),
+			manifests: []string{object("flowcontrol.apiserver.k8s.io/v1beta3 FlowSchema", "a", ""), manifests[1]},
+			want:      []string{"gap version flowcontrol.apiserver.k8s.io/v1beta3: ...", "partial: ..."},
 		},
 	})
 }
@@ -292,6 +326,13 @@ func TestSecrets(t *testing.T) {
 			secret: "48151623"},
 		"a list": {manifests: []string{object("v1 Secret", "s", "data: {a: [48151623]}")}, secret: "48151623",
 			want: []string{"new:1  Secret default/s: ...", "failed: ..."}},
+		"server-side": {manifests: []string{object("v1 Secret", "s", "data: {a: 48151623}")}, secret: "48151623",
+			options: preflight.Options{Apply: preflight.ServerSide}, want: []string{"new:1  Secret default/s: ...", "failed: ..."}},
+		"SOPS": {
+			manifests: []string{object("v1 Secret", "s", "type: kubernetes.io/dockerconfigjson, "+
+				"data: {.dockerconfigjson: 'ENC[AES256_GCM,data:AA]'}, sops: {version: 3.10.0}")},
+			want: []string{"note: SOPS has encrypted ...Secret default/s", "passed: ..."},
+		},
 		"invalid YAML": {manifests: []string{secret("*zq7")}, secret: "zq7",
 			want: []string{"new:1  new: ...a Secret cannot be parsed...", "failed: ..."}},
 		"a short value in the message of a policy": {
@@ -388,7 +429,8 @@ func TestQuotas(t *testing.T) {
 			from:    []string{deployment("a", 3), deployment("b", 2), object("v1 Secret", "kept", ""), object("v1 Secret", "old", "")},
 			manifests: []string{deployment("a", 5), object("v1 Secret", "new", ""),
 				object("v1 Secret", "more", ""), object("v1 Secret", "kept", "")},
-			want: []string{"new:5  Secret default/more: it is denied by ResourceQuota q ...", "failed: 4 of 4 objects ..."},
+			options: preflight.Options{Prune: true},
+			want:    []string{"new:5  Secret default/more: it is denied by ResourceQuota q ...", "failed: 4 of 4 objects ..."},
 		},
 		"rolling update to smaller pods": {
 			cluster:   []string{quota("limits.memory: 1Gi", "limits.memory: 1Gi")},
@@ -409,14 +451,14 @@ func TestUpgrades(t *testing.T) {
 		"immutable fields": {
 			from:      []string{job("same", ""), job("changed", large), job("hook"+hook, large), service},
 			manifests: []string{job("same", ""), job("changed", ""), job("hook"+hook, ""), service},
-			want: []string{"new:3  Job default/changed: it is invalid: spec.template: ...field is immutable",
+			want: []string{"new:3  Job default/changed: it is invalid: spec.template: field is immutable (spec.template.spec.containers[0].resources is removed: ...)",
 				"gap workload Job default/changed: ...", "failed: 4 of 4 objects ..."},
 		},
 		"transition rules and ratcheting": {
 			cluster:   []string{definition("maximum: 5, x-kubernetes-validations: [{rule: self >= oldSelf}]", "")},
 			from:      []string{widget("same", "size: 9"), widget("smaller", "size: 3")},
 			manifests: []string{widget("same", "size: 9, color: red"), widget("smaller", "size: 2"), widget("new", "size: 9")},
-			want: []string{"new:3  Widget default/smaller: ...failed rule: self >= oldSelf",
+			want: []string{"new:3  Widget default/smaller: ...failed rule: self >= oldSelf (spec.size changes from 3 to 2)",
 				"new:5  Widget default/new: ...less than or equal to 5", "failed: 3 of 3 objects ..."},
 		},
 		"hooks that take time to delete": {
@@ -435,8 +477,14 @@ func TestUpgrades(t *testing.T) {
 		"removed account and version": {
 			from:      []string{object("v1 ServiceAccount", "x", ""), object("batch/v1beta1 CronJob", "a", "")},
 			manifests: []string{workload("CronJob", "a", "", "serviceAccountName: x", "")},
-			want: []string{"new:1  warning: ...ServiceAccount default/x: only the old manifests have it",
-				"gap cluster condition CronJob default/a: ...batch/v1beta1 CronJob is not served...", "partial: ..."},
+			options:   preflight.Options{Prune: true},
+			want: []string{"new:1  ...ServiceAccount default/x does not exist: only the old manifests have it",
+				"gap cluster condition CronJob default/a: ...batch/v1beta1 CronJob is not served...", "failed: ..."},
+		},
+		"an invalid old object": {
+			from:      []string{strings.Replace(deployment("d", 1), "selector: {matchLabels: {a: b}}, ", "", 1)},
+			manifests: []string{deployment("d", 1)},
+			want:      []string{"gap cluster condition Deployment default/d: ...spec.selector: Required value...", "partial: ..."},
 		},
 	})
 }
@@ -460,8 +508,9 @@ func TestInvalidInput(t *testing.T) {
 			want: []string{"cluster:1: want a snapshot with a version ..."}},
 		"options": {manifests: valid, options: preflight.Options{
 			Namespace: "Shop", Groups: []string{"a"}, ServiceAddresses: map[string]string{"a/b": "c"},
-			WriteBaseline: true},
+			Prune: true, Apply: "helm", Exclude: []string{"["}, Charts: []string{"none"}, WriteBaseline: true},
 			want: []string{`--namespace: "Shop" is invalid...`, "--service a/b: want HOST:PORT...", "--as-group needs --as",
+				"--prune needs --from", `--apply is "helm": want ...`, `--exclude "[": ...`, "--chart: want ...",
 				"the baseline to write has no name..."}},
 	})
 }

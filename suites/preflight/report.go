@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -62,25 +63,26 @@ func Rules() []reports.Rule {
 		Statement: "The quotas have room for the additional pods of a rolling update.",
 	}, {
 		ID: ruleUnique, Level: reports.LevelWarning, Source: docs + "concepts/overview/working-with-objects/names/",
-		Statement: "The manifests contain each object once.",
+		Statement: "The manifests contain each object once, and each of its fields.",
 	}, {
 		ID: ruleWarnings, Level: reports.LevelWarning, Source: admission,
 		Statement: "The API server has no warnings about an object.",
 	}, {
 		ID: ruleAssumptions, Level: reports.LevelNote, Source: "suites/preflight/README.md",
-		Statement: "The check has the version and the namespaces of the cluster.",
+		Statement: "The check has the version and the namespaces of the cluster, and applies all of the manifests.",
 	}}
 }
 
 // The kinds of the items that only this check has.
 const (
 	kindWorkload reports.ItemKind = "workload"
+	kindDeletion reports.ItemKind = "deletion"
 	// kindCondition is something in the cluster that can deny objects.
 	kindCondition reports.ItemKind = "cluster condition"
 )
 
 // report adds the findings and the checklist to a result.
-func (c *checker) report(result *reports.Result) {
+func (j *job) report(result *reports.Result) {
 	rules := map[string]reports.Rule{}
 	for _, rule := range Rules() {
 		rules[rule.ID] = rule
@@ -89,28 +91,87 @@ func (c *checker) report(result *reports.Result) {
 		rules[rule.ID] = rule.Documented()
 	}
 	var list reports.Checklist
-	c.listFiles(result, &list)
-	selected := slices.DeleteFunc(slices.Clone(c.submissions), func(s *submission) bool { return !c.selects(s.Object) })
-	for _, s := range selected {
-		for _, f := range s.findings {
-			result.Add(rules[f.rule], reports.Finding{
-				Level: f.level, Key: s.ID().String() + " " + f.cause, Item: objectItem(s.Object), Position: s.Position,
-				Source: cmp.Or(s.Template, s.Kustomization), Message: f.message,
+	j.listFiles(result, &list)
+	for _, repeated := range j.survey.Repeated {
+		if j.focus.MatchString(repeated.File) {
+			result.Add(rules[ruleUnique], reports.Finding{
+				Key: repeated.File + " " + repeated.Key, Item: driver.FileItem(repeated.File),
+				Position: repeated.Position,
+				Message:  fmt.Sprintf("the key %q is repeated, so its earlier value is lost", repeated.Key),
 			})
 		}
-		s.list(&list)
-		result.Explanations = append(result.Explanations, c.explain(s)...)
 	}
-	c.listConditions(&list)
+	for _, c := range j.checkers {
+		c.report(result, &list, rules)
+	}
+	j.listConditions(&list)
 	result.AddChecklist(&list)
-	for _, note := range c.assumptions() {
+	for _, note := range j.assumptions() {
 		result.Add(rules[ruleAssumptions], note)
+	}
+	result.Target.Version, result.Statistics = j.version, j.statistics()
+}
+
+// report adds the findings and the items of a deployment.
+func (c *checker) report(result *reports.Result, list *reports.Checklist, rules map[string]reports.Rule) {
+	for i, s := range slices.Concat(c.submissions, c.deletions) {
+		if !c.selects(s.Object) {
+			continue
+		}
+		item := objectItem(s.Object)
+		if i < len(c.submissions) {
+			s.list(list, item)
+		} else {
+			item.Kind = kindDeletion
+			s.listAnswer(list, item)
+		}
+		for _, f := range s.findings {
+			reported := reports.Finding{
+				Level: f.level, Key: s.ID().String() + " " + f.cause, Item: item, Message: f.message, Change: f.change,
+			}
+			if len(c.deployments) > 1 && c.name != "" {
+				reported.Key += " in " + filepath.ToSlash(c.name)
+			}
+			reported.Position, reported.Source = c.locate(s.Object, f)
+			result.Add(rules[f.rule], reported)
+		}
+		result.Explanations = append(result.Explanations, s.explain()...)
+	}
+	for _, o := range c.omissions {
+		list.Add(o.item, o.gap)
 	}
 }
 
-// selects reports whether Options.Focus selects an object.
-func (c *checker) selects(o manifest.Object) bool {
-	return c.focus.MatchString(o.ID().String()) || c.focus.MatchString(cmp.Or(o.Kustomization, o.File))
+// statistics say how the manifests were applied.
+func (j *job) statistics() []string {
+	ways := sets.New[string]()
+	for _, c := range j.checkers {
+		for _, o := range c.manifests {
+			if c.methodOf(o) == manifest.ServerSide {
+				ways.Insert(ServerSide)
+			} else {
+				ways.Insert(ClientSide)
+			}
+		}
+	}
+	if ways.Len() == 0 {
+		return nil
+	}
+	text := "applied " + strings.Join(sets.List(ways), " and ")
+	if len(j.checkers) > 1 {
+		text = reports.Count(len(j.checkers), "deployment") + ", " + text
+	}
+	return []string{text}
+}
+
+// selects reports whether Options.Focus and Options.Exclude select an object.
+func (j *job) selects(o manifest.Object) bool {
+	files := []string{cmp.Or(o.Kustomization, o.File)}
+	if o.Kustomization != "" && (j.Focus != "" || len(j.Exclude) > 0) {
+		files = append(files, o.Origin().File)
+	}
+	return !slices.ContainsFunc(files, j.excludes) &&
+		(j.focus.MatchString(o.ID().String()) || slices.ContainsFunc(files, j.focus.MatchString))
 }
 
 func objectItem(o manifest.Object) reports.Item {
@@ -118,11 +179,13 @@ func objectItem(o manifest.Object) reports.Item {
 }
 
 // list puts an object, its pods and what could also deny them on a list.
-func (s *submission) list(list *reports.Checklist) {
-	object := objectItem(s.Object)
-	list.Add(object, s.unlessAnswered)
-	if s.isAnswered {
-		list.Check(object)
+func (s *submission) list(list *reports.Checklist, object reports.Item) {
+	s.listAnswer(list, object)
+	if command := renderCommand(s.ID().GroupKind); command != "" {
+		list.Add(reports.Item{Kind: "release", Name: object.Name, Position: object.Position}, reports.Gap{
+			Key: "releases " + s.ID().GroupKind.String(), Reason: "a controller renders the manifests of the release",
+			Remedy: "Run: " + command + " | gatehouse preflight -",
+		})
 	}
 	pods := reports.Item{Kind: kindWorkload, Name: object.Name, Position: object.Position}
 	switch isWorkload := workloads.Is(s.ID().GroupKind) && s.GetKind() != "Pod"; {
@@ -137,6 +200,14 @@ func (s *submission) list(list *reports.Checklist) {
 	case isWorkload:
 		list.Add(pods, reports.Gap{Reason: "its pods were not sent, because it is not admitted"})
 	}
+}
+
+// listAnswer puts the item of the request on a list, with what could also deny it.
+func (s *submission) listAnswer(list *reports.Checklist, item reports.Item) {
+	list.Add(item, s.unlessAnswered)
+	if s.isAnswered {
+		list.Check(item)
+	}
 	for _, o := range s.omissions {
 		list.Add(o.item, o.gap)
 	}
@@ -145,62 +216,50 @@ func (s *submission) list(list *reports.Checklist) {
 	}
 }
 
-// listFiles puts the files on a list, and the objects that were not sent.
-func (c *checker) listFiles(result *reports.Result, list *reports.Checklist) {
-	for _, file := range c.survey.Files {
-		if c.focus.MatchString(file) {
+// listFiles puts the files on a list.
+func (j *job) listFiles(result *reports.Result, list *reports.Checklist) {
+	for _, file := range j.survey.Files {
+		if j.focus.MatchString(file) {
 			list.Check(driver.FileItem(file))
 		}
 	}
-	for _, skipped := range c.survey.Skipped {
-		if c.focus.MatchString(skipped.Path) {
+	for _, skipped := range j.survey.Skipped {
+		if j.focus.MatchString(skipped.Path) {
 			driver.ListSkipped(list, skipped)
 		}
 	}
-	for _, invalid := range c.survey.Invalid {
-		if c.focus.MatchString(invalid.Position.File) {
+	for _, invalid := range j.survey.Invalid {
+		if j.focus.MatchString(invalid.Position.File) {
 			driver.AddInvalid(result, invalid)
 		}
 	}
-	for _, at := range c.survey.Foreign {
-		if c.focus.MatchString(at.File) {
+	for _, at := range j.survey.Foreign {
+		if j.focus.MatchString(at.File) {
 			item := driver.FileItem(at.File)
 			item.Position = at
 			driver.AddUnused(result, item, "it has a document that is not a Kubernetes object")
 		}
 	}
-	for _, o := range filter(c.survey.Shadowed, c.selects, true) {
-		item := objectItem(o)
-		item.Position = manifest.Position{File: o.Kustomization}
-		list.Add(item, reports.Gap{
-			Key:    driver.FileItem(o.Kustomization).String(),
-			Reason: "an earlier kustomization has other objects with the same names as " + o.Kustomization,
-			Remedy: "Name its directory in a run of its own.",
-		})
-	}
 }
 
 // listConditions puts on a list what the cluster has, but the check does not evaluate.
-func (c *checker) listConditions(list *reports.Checklist) {
-	for _, o := range slices.Concat(c.cluster, c.old, c.manifests) {
+func (j *job) listConditions(list *reports.Checklist) {
+	for _, o := range slices.Concat(j.cluster, j.allOld, j.all) {
 		if engine := engineOf(o.ID().GroupKind); engine != "" {
 			list.Add(reports.Item{Kind: "policy", Name: o.ID().String(), Position: o.Position}, reports.Gap{
 				Key: "policies " + engine, Reason: "the policies of " + engine + " are not evaluated",
 			})
 		}
 	}
-	for _, o := range c.snapshot.Omitted {
+	for _, o := range j.snapshot.Omitted {
 		list.Add(reports.Item{Kind: kindCondition, Name: o.Name}, reports.Gap{
 			Reason: "the snapshot lacks it: " + o.Reason,
 		})
 	}
-	for _, o := range c.omissions {
-		list.Add(o.item, o.gap)
-	}
 }
 
 // explain returns the decisions on the requests for an object.
-func (c *checker) explain(s *submission) []reports.Evidence {
+func (s *submission) explain() []reports.Evidence {
 	var lines []string
 	for _, record := range s.decisions {
 		record.AuditID = "" // it is different in each run
@@ -213,27 +272,41 @@ func (c *checker) explain(s *submission) []reports.Evidence {
 }
 
 // assumptions returns notes on where the check differs from the cluster.
-func (c *checker) assumptions() (notes []reports.Finding) {
-	if c.snapshot.Version != "" && c.api != nil {
-		cluster, server := version.MustParseGeneric(c.snapshot.Version), version.MustParseGeneric(c.server.Version())
+func (j *job) assumptions() (notes []reports.Finding) {
+	if j.snapshot.Version != "" && j.version != "" {
+		cluster, server := version.MustParseGeneric(j.snapshot.Version), version.MustParseGeneric(j.version)
 		if cluster.Minor() != server.Minor() {
-			message := fmt.Sprintf("the cluster has Kubernetes %s, but was checked as %d.%d", c.snapshot.Version,
+			message := fmt.Sprintf("the cluster has Kubernetes %s, but was checked as %d.%d", j.snapshot.Version,
 				server.Major(), server.Minor())
 			notes = append(notes, reports.Finding{Key: "version", Message: message})
 		}
 	}
-	if len(c.Cluster) > 0 && len(c.created) > 0 {
-		const maxNames = 5
+	const maxNames = 5
+	var created, staying []string
+	for _, c := range j.checkers {
+		created, staying = append(created, c.created...), append(staying, c.staying()...)
+	}
+	if len(j.Cluster) > 0 && len(created) > 0 {
 		message := "these namespaces are in no file, and were created without labels: " +
-			reports.Some(sets.List(sets.New(c.created...)), maxNames)
+			reports.Some(sets.List(sets.New(created...)), maxNames)
 		notes = append(notes, reports.Finding{Key: "namespaces", Message: message})
+	}
+	if len(staying) > 0 {
+		message := "only the old manifests have these objects, and without --prune they stay: " +
+			reports.Some(staying, maxNames)
+		notes = append(notes, reports.Finding{Key: "prune", Message: message})
+	}
+	if len(j.encrypted) > 0 {
+		message := "SOPS has encrypted these objects, so their values are not checked: " +
+			reports.Some(j.encrypted, maxNames)
+		notes = append(notes, reports.Finding{Key: "sops", Message: message})
 	}
 	return notes
 }
 
 // writeObjects writes the files of Options.WriteDir.
-func (c *checker) writeObjects() error {
-	if c.WriteDir == "" {
+func (j *job) writeObjects() error {
+	if j.WriteDir == "" {
 		return nil
 	}
 	var objects, pods []any
@@ -241,9 +314,17 @@ func (c *checker) writeObjects() error {
 	add := func(list *[]any, data []byte) {
 		o := manifest.Object{Unstructured: &unstructured.Unstructured{}}
 		errs = append(errs, o.UnmarshalJSON(data))
+		unstructured.RemoveNestedField(o.Object, "metadata", "annotations", corev1.LastAppliedConfigAnnotation)
+		if len(o.GetAnnotations()) == 0 {
+			o.SetAnnotations(nil)
+		}
 		*list = append(*list, o.WithoutIdentity())
 	}
-	for _, s := range c.submissions {
+	var submissions []*submission
+	for _, c := range j.checkers {
+		submissions = append(submissions, c.submissions...)
+	}
+	for _, s := range submissions {
 		if s.json != nil {
 			add(&objects, s.json)
 		}
@@ -256,7 +337,7 @@ func (c *checker) writeObjects() error {
 	}
 	for name, documents := range map[string][]any{"objects.yaml": objects, "pods.yaml": pods} {
 		write := func(w io.Writer) error { return writeYAML(w, documents) }
-		errs = append(errs, reports.WriteBelow(c.WriteDir, name, 0o600, write)) // it can have Secrets
+		errs = append(errs, reports.WriteBelow(j.WriteDir, name, 0o600, write)) // it can have Secrets
 	}
 	return cmp.Or(errs...)
 }

@@ -30,8 +30,9 @@ type snapshotInfo struct {
 	metav1.TypeMeta `json:",inline"`
 	// Version is the Kubernetes version of the cluster.
 	Version string `json:"version"`
-	// Groups are the API groups that the cluster serves, also without a definition.
-	Groups []string `json:"groups,omitempty"`
+	// APIVersions are those that the cluster serves, also without a definition, such as apps/v1. In each group,
+	// the preferred one is first.
+	APIVersions []string `json:"apiVersions,omitempty"`
 	// Omitted is what the snapshot lacks.
 	Omitted []omitted `json:"omitted,omitempty"`
 }
@@ -46,6 +47,16 @@ type omitted struct {
 func (s snapshotInfo) hasAllDefinitions() bool {
 	isDefinitions := func(o omitted) bool { return o.Name == "customresourcedefinitions" }
 	return s.Version != "" && !slices.ContainsFunc(s.Omitted, isDefinitions)
+}
+
+// versionsOf returns the versions of a group that the cluster serves.
+func (s snapshotInfo) versionsOf(group string) (served []string) {
+	for _, name := range s.APIVersions {
+		if parsed, err := schema.ParseGroupVersion(name); err == nil && parsed.Group == group {
+			served = append(served, name)
+		}
+	}
+	return served
 }
 
 const snapshotAPIVersion, snapshotKind = "gatehouse.dev/v1", "Snapshot"
@@ -103,7 +114,9 @@ func Snapshot(ctx context.Context, config *rest.Config, w io.Writer) (omissions 
 		return nil, fmt.Errorf("discover the groups of the cluster: %w", err)
 	}
 	for _, group := range groups.Groups {
-		s.Groups = append(s.Groups, group.Name)
+		for _, served := range group.Versions {
+			s.APIVersions = append(s.APIVersions, served.GroupVersion)
+		}
 	}
 	for _, o := range s.Omitted {
 		omissions = append(omissions, o.Name+" ("+o.Reason+")")

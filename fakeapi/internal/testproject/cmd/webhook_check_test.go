@@ -18,7 +18,7 @@ import (
 var checkFiles = map[string]string{
 	"gatehouse.yaml": `manifests: ["-"]
 run:
-  command: [%q, --health-probe-bind-address=0, "--webhook-cert-path=${certDir}", "--webhook-port=${port}"]
+  command: [%q, --leader-elect=false]
   env: {` + managerVariable + `: "1"}
 samples:
   admitted: [v1.yaml, v2.yaml, protected.yaml]

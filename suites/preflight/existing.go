@@ -1,0 +1,128 @@
+package preflight
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	rbacv1 "k8s.io/api/rbac/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+)
+
+// This file selects what a deployment needs of the cluster and of the other deployments. To install all of a large
+// cluster would take most of the time of a check.
+
+// ids is a set of objects. Until a Loader has located them, those of kinds without namespaces have a wrong one.
+type ids sets.Set[manifest.ID]
+
+func idsOf(objects []manifest.Object) ids {
+	all := ids{}
+	for _, o := range objects {
+		all[o.ID()], all[withoutNamespace(o.ID())] = sets.Empty{}, sets.Empty{}
+	}
+	return all
+}
+
+// has reports whether the set has an object, which a Loader should have located.
+func (all ids) has(o manifest.Object) bool {
+	id := o.ID()
+	if isShared(o) && o.GetKind() != "ServiceAccount" {
+		id = withoutNamespace(id)
+	}
+	return sets.Set[manifest.ID](all).Has(id)
+}
+
+func withoutNamespace(id manifest.ID) manifest.ID {
+	id.Namespace = ""
+	return id
+}
+
+// isShared reports whether an object serves the deployments that lack it.
+func isShared(o manifest.Object) bool {
+	return o.HoldsObjects() || slices.Contains([]string{
+		"ServiceAccount", "PriorityClass.scheduling.k8s.io", "RuntimeClass.node.k8s.io", "StorageClass.storage.k8s.io",
+		"IngressClass.networking.k8s.io",
+	}, o.ID().GroupKind.String())
+}
+
+// definedKind returns the kind that an object defines, and whether it is a definition.
+func definedKind(o manifest.Object) (kind schema.GroupKind, isDefinition bool) {
+	kind.Group, _, _ = unstructured.NestedString(o.Object, "spec", "group")
+	kind.Kind, _, _ = unstructured.NestedString(o.Object, "spec", "names", "kind")
+	return kind, o.GetKind() == "CustomResourceDefinition"
+}
+
+// selectExisting sets existing and borrowed.
+func (c *checker) selectExisting() error {
+	own := slices.Concat(c.manifests, c.old)
+	isOwn, params, needsRoles := idsOf(own), manifest.ParamsOf(slices.Concat(c.cluster, own)), c.needsRoles()
+	namespaces := sets.New("", c.namespace())
+	for _, o := range own {
+		namespaces.Insert(o.GetNamespace())
+	}
+	isNeeded := func(o manifest.Object) bool {
+		isRole := o.ID().Group == rbacv1.GroupName
+		switch {
+		case o.GetUID() == "" || params.Has(o) || isOwn.has(o) || isOwn.has(newObject(withoutNamespace(o.ID()), nil)):
+			return true // also what somebody has written, whose mistakes are errors
+		case isRole:
+			return needsRoles
+		case engineOf(o.ID().GroupKind) != "":
+			return false
+		case o.GetKind() == "Namespace":
+			return needsRoles || namespaces.Has(o.GetName()) || len(params) > 0
+		}
+		return namespaces.Has(o.GetNamespace())
+	}
+	isDefinition := func(o manifest.Object) bool { return o.GetKind() == "CustomResourceDefinition" }
+	c.existing = filter(filter(c.cluster, isDefinition, false), isNeeded, true)
+
+	kinds := sets.New[string]() // in lower case, so that advice can name the right spelling
+	for _, o := range slices.Concat(own, c.existing) {
+		kinds.Insert(strings.ToLower(o.ID().GroupKind.String()))
+	}
+	for kind := range params {
+		kinds.Insert(strings.ToLower(kind.String()))
+	}
+	definesUsedKind := func(o manifest.Object) bool {
+		kind, _ := definedKind(o)
+		return kinds.Has(strings.ToLower(kind.String()))
+	}
+	for i, o := range c.cluster {
+		if !isDefinition(o) || !definesUsedKind(o) && !isOwn.has(o) {
+			continue
+		}
+		whole, err := o.WithSchemas()
+		if err != nil {
+			return err
+		}
+		c.cluster[i], c.existing = whole, append(c.existing, whole)
+	}
+	c.borrow(slices.Concat(own, c.existing), func(o manifest.Object) bool {
+		switch o.GetKind() {
+		case "CustomResourceDefinition":
+			return definesUsedKind(o)
+		case "Namespace":
+			return namespaces.Has(o.GetName())
+		case "ServiceAccount":
+			return namespaces.Has(o.GetNamespace())
+		}
+		return true
+	})
+	return nil
+}
+
+// borrow sets borrowed to the shared objects of other deployments that are needed and not present.
+func (c *checker) borrow(present []manifest.Object, isNeeded func(manifest.Object) bool) {
+	isPresent := idsOf(present)
+	for _, o := range c.all {
+		if isShared(o) && isNeeded(o) && !isPresent.has(o) {
+			c.borrowed = append(c.borrowed, o)
+			maps.Copy(isPresent, idsOf([]manifest.Object{o}))
+		}
+	}
+}

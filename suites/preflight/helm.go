@@ -1,0 +1,134 @@
+package preflight
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"k8s.io/client-go/kubernetes/scheme"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+)
+
+// This file has the order in which Helm installs a chart. See https://helm.sh/docs/topics/charts_hooks/.
+
+// phase is a part of an installation or an upgrade.
+type phase int
+
+const (
+	// phaseFirst has what exists before Helm runs a hook.
+	phaseFirst phase = iota
+	phaseBefore
+	phaseMain
+	phaseAfter
+	// phaseLast has the hooks for other commands, such as tests.
+	phaseLast
+)
+
+func isFromHelm(o manifest.Object) bool { return o.Template != "" }
+
+// chartOf returns the name of the chart whose output has an object.
+func chartOf(o manifest.Object) string {
+	name, _, _ := strings.Cut(o.Template, "/")
+	return name
+}
+
+func (c *checker) isUpgrade() bool { return len(c.old) > 0 }
+
+// phaseOf returns when Helm creates an object. Other objects are in the main phase.
+func (c *checker) phaseOf(o manifest.Object) phase {
+	if o.IsInCRDs() {
+		return phaseFirst
+	}
+	if !isFromHelm(o) || o.GetAnnotations()["helm.sh/hook"] == "" {
+		return phaseMain
+	}
+	events := strings.Split(strings.ToLower(strings.ReplaceAll(o.GetAnnotations()["helm.sh/hook"], " ", "")), ",")
+	command := "install"
+	if c.isUpgrade() {
+		command = "upgrade"
+	}
+	switch {
+	case slices.Contains(events, "pre-"+command):
+		return phaseBefore
+	case slices.Contains(events, "post-"+command):
+		return phaseAfter
+	case slices.Contains(events, "pre-install") && !workloads.Is(o.ID().GroupKind): // it is left from the installation
+		return phaseFirst
+	}
+	return phaseLast
+}
+
+// compareForHelm orders objects by their phases, and hooks by their weights and then by their names.
+func (c *checker) compareForHelm(a, b manifest.Object) int {
+	weight := func(o manifest.Object) int {
+		n, _ := strconv.Atoi(o.GetAnnotations()["helm.sh/hook-weight"]) // Helm also ignores the error
+		return n
+	}
+	first, second := c.phaseOf(a), c.phaseOf(b)
+	if first != second || first != phaseBefore && first != phaseAfter {
+		return cmp.Compare(first, second)
+	}
+	return cmp.Or(cmp.Compare(weight(a), weight(b)), cmp.Compare(a.GetName(), b.GetName()))
+}
+
+// inHelmOrder moves the hooks among sorted objects to their places. Namespaces and definitions stay first: see
+// checkHelmDefinition. It records the objects that hooks may lack.
+func (c *checker) inHelmOrder(sorted []manifest.Object) []manifest.Object {
+	if !slices.ContainsFunc(sorted, func(o manifest.Object) bool { return isFromHelm(o) && o.IsHook() }) {
+		return sorted
+	}
+	isFirst := func(o manifest.Object) bool { return o.HoldsObjects() || isShared(o) && !isFromHelm(o) }
+	others := filter(sorted, isFirst, false)
+	slices.SortStableFunc(others, c.compareForHelm)
+	for _, o := range filter(others, isShared, true) {
+		id := o.ID()
+		if o.GetKind() != "ServiceAccount" {
+			id = withoutNamespace(id)
+		}
+		c.absent[id] = "Helm creates it later: make it a hook with a lower weight"
+	}
+	return slices.Concat(filter(sorted, isFirst, true), others)
+}
+
+// isLeftUnchanged reports whether an object is in crds/ and exists, so that Helm does not apply it.
+func (c *checker) isLeftUnchanged(o manifest.Object) bool {
+	kind, _ := definedKind(o)
+	return o.IsInCRDs() && c.isDefined[kind]
+}
+
+// checkHelmDefinition denies a custom resource if Helm needs its definition before it creates that. Helm looks up
+// the kinds of all ordinary objects first, and those of a hook when it runs.
+func (c *checker) checkHelmDefinition(s *submission) {
+	kind := s.ID().GroupKind
+	if !isFromHelm(s.Object) || c.isDefined[kind] || scheme.Scheme.IsGroupRegistered(kind.Group) {
+		return
+	}
+	definitions := filter(c.all, func(o manifest.Object) bool {
+		defined, isDefinition := definedKind(o)
+		return isDefinition && defined == kind
+	}, true)
+	// The manifest of a release lacks crds/.
+	knowsCRDs := c.snapshot.hasAllDefinitions() || slices.ContainsFunc(c.old, manifest.Object.IsInCRDs)
+	isInTime := func(definition manifest.Object) bool {
+		switch {
+		case chartOf(definition) != chartOf(s.Object):
+			return true
+		case definition.IsInCRDs():
+			return !c.isUpgrade() || !knowsCRDs
+		}
+		return c.phaseOf(s.Object) != phaseMain && c.compareForHelm(definition, s.Object) < 0
+	}
+	switch {
+	case len(definitions) == 0 || slices.ContainsFunc(definitions, isInTime):
+	case definitions[0].IsInCRDs():
+		s.deny(ruleDefinitions, "", "its definition is new in crds/, which Helm does not install in an upgrade")
+		s.advise("Apply the definition before the upgrade.")
+	default:
+		s.deny(ruleDefinitions, "", "Helm needs its kind before it creates the definition in %s",
+			definitions[0].Template)
+		s.advise("Move the definition to crds/, or make the object a hook that runs after the installation.")
+	}
+}

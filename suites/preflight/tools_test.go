@@ -1,0 +1,171 @@
+package preflight_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/gatehouse-dev/gatehouse/suites/preflight"
+)
+
+// rendered returns objects as Helm prints those of a template. Object n is at line 3n-1.
+func rendered(template string, objects ...string) (documents []string) {
+	for _, o := range objects {
+		documents = append(documents, "# Source: shop/"+template+"\n"+o)
+	}
+	return documents
+}
+
+func annotated(name, annotations string) string { return name + ", annotations: {" + annotations + "}" }
+
+func TestWaysToApply(t *testing.T) {
+	repeated := []string{workload("Deployment", "d", "", "", "env: [{name: PORT}, {name: PORT}]")}
+	rolling := []string{deployment("d", 1)}
+	recreate := []string{workload("Deployment", "d", "strategy: {type: Recreate}", "", "")}
+	huge := func(name string) []string {
+		return []string{object("v1 ConfigMap", name, `data: {a: "{{ pod }}`+strings.Repeat("x", 300_000)+`"}`)}
+	}
+	serverSide := preflight.Options{Apply: preflight.ServerSide}
+	clientSide := preflight.Options{Apply: preflight.ClientSide}
+	passed, duplicate := []string{"passed: 1 of 1 object checked"}, `...duplicate entries for key [name="PORT"]`
+	runAll(t, map[string]scenario{
+		"a repeated variable":              {manifests: repeated, want: []string{"...hides previous...", "passed: ... 1 warning"}},
+		"a repeated variable, server-side": {manifests: repeated, options: serverSide, want: []string{duplicate, "gap ...", "failed: ..."}},
+		"a repeated variable of Helm": {manifests: rendered("templates/a.yaml", repeated...),
+			want: []string{duplicate, "gap ...", "failed: ..."}},
+		"a repeated variable of Flux": {
+			manifests: append([]string{object("source.toolkit.fluxcd.io/v1 GitRepository", "r", "")}, repeated...),
+			want:      []string{duplicate, "gap ...", "gap ...", "failed: ..."},
+		},
+		"Recreate": {from: rolling, manifests: recreate, want: passed},
+		"Recreate, server-side": {from: rolling, manifests: recreate, options: serverSide,
+			want: []string{"...spec.strategy.rollingUpdate: Forbidden...", "gap ...", "failed: ..."}},
+		"a large object":              {manifests: huge("a"), want: []string{"...metadata.annotations: Too long...", "failed: ..."}},
+		"a large object, server-side": {manifests: huge("a"), options: serverSide, want: passed},
+		"a large object of Helm": {manifests: rendered("templates/a.yaml", huge("a")...), options: clientSide,
+			want: passed},
+		"a large object of Argo CD": {
+			manifests: huge(annotated("a", "argocd.argoproj.io/sync-options: Replace=true")), want: passed,
+		},
+		"fields of the cluster stay, server-side": {
+			cluster: []string{baseline}, options: serverSide,
+			manifests: []string{object("v1 Namespace", "default", ""), workload("Job", "a", "", "hostPID: true", "")},
+			want:      []string{"new:3  ...denied by Pod Security...", "failed: ..."},
+		},
+	})
+}
+
+func TestReplacement(t *testing.T) {
+	change := func(annotations string, want ...string) scenario {
+		name := annotated("a", annotations)
+		return scenario{
+			from: []string{workload("Job", name, "", "", "")}, manifests: []string{workload("Job", name, "", "", large)},
+			want: want,
+		}
+	}
+	const passed = "passed: 1 of 1 object checked"
+	runAll(t, map[string]scenario{
+		"Flux":    change("kustomize.toolkit.fluxcd.io/force: Enabled", passed),
+		"Argo CD": change("argocd.argoproj.io/sync-options: 'Force=true, Replace=true'", passed),
+		"Argo CD without Force": change("argocd.argoproj.io/sync-options: Replace=true",
+			"...field is immutable...", "gap ...", "failed: ..."),
+		"what changes in a StatefulSet": {
+			from:      []string{workload("StatefulSet", "a", "replicas: 1, serviceName: a", "", "")},
+			manifests: []string{workload("StatefulSet", "a", "replicas: 2, serviceName: b", "", large)},
+			want:      []string{`...(spec.serviceName changes from "a" to "b")`, "gap ...", "failed: ..."},
+		},
+	})
+}
+
+func TestHelmOrder(t *testing.T) {
+	job := func(annotations string) string {
+		return workload("Job", annotated("migrate", annotations), "", "serviceAccountName: shop", "")
+	}
+	account := func(annotations string) string {
+		return object("v1 ServiceAccount", annotated("shop", annotations), "")
+	}
+	chart := func(objects ...string) []string { return rendered("templates/a.yaml", objects...) }
+	const before, after = "helm.sh/hook: pre-install", "helm.sh/hook: post-install"
+	passed := []string{"passed: 2 of 2 objects checked"}
+	tooEarly := []string{"...ServiceAccount default/shop does not exist: Helm creates it later...", "failed: ..."}
+	plain, crds := definition("maximum: 5", ""), rendered("crds/a.yaml", definition("", ""))
+	const unchanged = "note: Helm does not upgrade what is in crds/"
+	runAll(t, map[string]scenario{
+		"a hook before its account": {manifests: chart(account(""), job(before)), want: tooEarly},
+		"a hook after its account":  {manifests: chart(job(after), account("")), want: passed},
+		"a test":                    {manifests: chart(job("helm.sh/hook: test"), account(after)), want: passed},
+		"hooks by weight": {manifests: chart(job(before), account(before+", helm.sh/hook-weight: '-1'")),
+			want: passed},
+		"hooks by name":        {manifests: chart(account(before), job(before)), want: tooEarly},
+		"a hook of an upgrade": {manifests: chart(job("helm.sh/hook: pre-upgrade"), account("")), want: passed},
+		"an upgrade with a new account": {
+			from:      chart(object("v1 ConfigMap", annotated("a", "helm.sh/resource-policy: keep"), "")),
+			manifests: chart(account(""), job("helm.sh/hook: pre-upgrade")), want: tooEarly,
+		},
+		"an upgrade with the old account": {
+			from: chart(account("")), manifests: chart(account(""), job("helm.sh/hook: pre-upgrade")), want: passed,
+		},
+		"a definition in templates": {manifests: chart(plain, widget("w", "")),
+			want: []string{"...Helm needs its kind before it creates the definition...", "failed: ..."}},
+		"its object in a hook": {manifests: chart(plain, widget(annotated("w", after), "")), want: passed},
+		"the cluster has it":   {cluster: []string{plain}, manifests: chart(plain, widget("w", "")), want: passed},
+		"a definition in crds": {manifests: append(chart(widget("w", "size: 9")), crds...), want: passed},
+		"crds in an upgrade": {
+			from: rendered("crds/a.yaml", plain), manifests: append(chart(widget("w", "size: 9")), crds...),
+			want: []string{"...less than or equal to 5", unchanged, "failed: ..."},
+		},
+	})
+}
+
+func TestPrune(t *testing.T) {
+	defaults := func(annotations string) string {
+		return object("v1 LimitRange", annotated("l", annotations), "spec: {limits: [{type: Container, default: {memory: 1Gi}}]}")
+	}
+	cluster, web := []string{quota("limits.memory: 9Gi", "")}, deployment("web", 1)
+	protection := []string{strings.Replace(policy("p", "Deny", "limitranges", "false"), "CREATE", "DELETE", 1)}
+	denied := []string{"...must specify limits.memory...", "failed: ..."}
+	prune := preflight.Options{Prune: true}
+	runAll(t, map[string]scenario{
+		"without the flag": {cluster: cluster, from: []string{defaults(""), web}, manifests: []string{web},
+			want: []string{"note: ...without --prune they stay: LimitRange default/l", "passed: ..."}},
+		"with the flag": {cluster: cluster, from: []string{defaults(""), web}, manifests: []string{web},
+			options: prune, want: denied},
+		"Helm": {cluster: cluster, from: rendered("templates/a.yaml", defaults(""), web),
+			manifests: rendered("templates/a.yaml", web), want: denied},
+		"kept by Flux": {cluster: cluster, from: []string{defaults("kustomize.toolkit.fluxcd.io/prune: disabled"), web},
+			manifests: []string{web}, options: prune, want: []string{"passed: ..."}},
+		"kept by Argo CD": {cluster: cluster,
+			from:      []string{defaults("argocd.argoproj.io/sync-options: Prune=false"), web},
+			manifests: []string{web}, options: prune, want: []string{"passed: ..."}},
+		"denied": {cluster: protection, from: []string{defaults(""), web}, manifests: []string{web}, options: prune,
+			want: []string{"old:1  LimitRange default/l: its deletion is denied by ValidatingAdmissionPolicy p...", "failed: ..."}},
+		"a quota": {from: []string{quota("pods: 0", ""), web}, manifests: []string{web}, options: prune,
+			want: []string{"passed: ..."}},
+	})
+}
+
+func TestVariables(t *testing.T) {
+	sized := workload("Deployment", "'${APP}'", "replicas: 1", "", "resources: {limits: {memory: '${SIZE:=1Gi}'}}")
+	gap := []string{"gap variables: ...", "gap workload ...", "partial: 1 of 2 objects ..."}
+	other := object("v1 ConfigMap", "c", "data: {script: 'echo ${HOME}'}")
+	runAll(t, map[string]scenario{
+		"open": {manifests: []string{sized, other}, want: gap},
+		"set": {manifests: []string{sized, other}, options: preflight.Options{Variables: map[string]string{"APP": "web"}},
+			want: []string{"passed: 2 of 2 objects checked"}},
+		"set to a wrong value": {
+			manifests: []string{sized}, options: preflight.Options{Variables: map[string]string{"APP": "Web"}},
+			want: []string{`...metadata.name: Invalid value: "Web"...`, "gap workload ...", "failed: ..."},
+		},
+		"beside a mistake": {
+			manifests: []string{object("v1 Service", "'${APP}'", ""), other},
+			want:      []string{"new:1  ...it is invalid: spec.ports: Required value", "gap variables: ...", "failed: ..."},
+		},
+		"beside an unknown field": {
+			manifests: []string{object("v1 ConfigMap", "a", "data: {a: '${A}'}, date: {}")},
+			want:      []string{`new:1  ...unknown field "date"`, "failed: ..."},
+		},
+		"a template": {
+			manifests: []string{object("v1 ConfigMap", "'{{ name }}'", ""), other},
+			want:      []string{"gap templates: ...", "partial: ..."},
+		},
+	})
+}
