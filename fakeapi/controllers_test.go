@@ -136,3 +136,34 @@ func TestControllers(t *testing.T) {
 		})
 	})
 }
+
+// A pod runs when the objects that it needs exist. Until then, an event says which one is missing.
+func TestPodsWaitForObjects(t *testing.T) {
+	t.Parallel()
+	const core = "/api/v1/namespaces/default/"
+	inBubble(t, fakeapi.Options{Controllers: []string{"pods", "volumes", "persistentvolume-binder"}}, func(s script) {
+		s.must("POST /apis/storage.k8s.io/v1/storageclasses",
+			"{metadata: {name: late}, provisioner: gatehouse.dev/volumes, volumeBindingMode: WaitForFirstConsumer}")
+		s.must("POST "+claimsPath, claimOf("unbound", "storageClassName: absent"))
+		s.must("POST "+core+"configmaps", "metadata: {name: empty}")
+		for name, test := range map[string]struct{ spec, event, path, fix string }{
+			"claim": {"volumes: [{name: v, persistentVolumeClaim: {claimName: data}}]",
+				`persistentvolumeclaim \\"data\\" not found`, "POST " + claimsPath, claimOf("data", "storageClassName: late")},
+			"unbound": {"volumes: [{name: v, persistentVolumeClaim: {claimName: unbound}}]", "unbound immediate", "", ""},
+			"secret": {"volumes: [{name: v, secret: {secretName: a}}, {name: w, secret: {secretName: b, optional: true}}]",
+				`FailedMount.*secret \\"a\\" not found`, "POST " + core + "secrets", "metadata: {name: a}"},
+			"key": {"initContainers: [{name: a, image: a, env: [{name: a, valueFrom: {configMapKeyRef: {name: empty, key: k}}}]}]",
+				"couldn't find key k", "PATCH " + core + "configmaps/empty", "data: {k: v}"},
+		} {
+			s.must("POST "+podsPath, podWith(name, test.spec))
+			time.Sleep(time.Minute)
+			s.get(podsPath+"/"+name, `"phase":"Pending"`)
+			s.get(core+"events?fieldSelector=involvedObject.name="+name, test.event)
+			if test.fix != "" {
+				s.must(test.path, test.fix)
+				time.Sleep(time.Minute)
+				s.get(podsPath+"/"+name, `"phase":"Running"`)
+			}
+		}
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -199,4 +200,31 @@ func TestDataURL(t *testing.T) {
 	if got := items(t, start(t, fakeapi.Options{Storage: fakeapi.Storage{URL: url + "/registry"}}), path); got != want {
 		t.Errorf("after a restart there are the config maps\n%s\nwant\n%s", got, want)
 	}
+}
+
+// Each start repairs the default objects, unless an annotation protects them.
+func TestDefaultObjectsAreReconciled(t *testing.T) {
+	t.Parallel()
+	const (
+		role      = rolesPath + "/system:discovery"
+		protected = rolesPath + "/system:basic-user"
+		binding   = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/system:discovery"
+		schema    = "/apis/flowcontrol.apiserver.k8s.io/v1/flowschemas/probes"
+		own       = "rules: [{nonResourceURLs: [/own], verbs: [get]}]"
+	)
+	options := fakeapi.Options{Storage: fakeapi.Storage{Dir: t.TempDir()}}
+	s := script{t, start(t, options)}
+	s.must("PATCH "+role, own)
+	s.must("PATCH "+protected, "{metadata: {annotations: {rbac.authorization.kubernetes.io/autoupdate: 'false'}}, "+own+"}")
+	s.must("PATCH "+binding, "subjects: [{kind: User, name: jane}]")
+	s.must("PATCH "+schema, "spec: {matchingPrecedence: 77}")
+	untouched := s.send("GET "+rolesPath+"/admin", "")
+	s.server.Stop()
+
+	s.server = start(t, options)
+	s.get(role, "/own", "/healthz")
+	s.get(protected, "/own", "!selfsubjectaccessreviews")
+	s.get(binding, "jane", "system:authenticated")
+	s.get(schema, `"matchingPrecedence":2,`)
+	s.get(rolesPath+"/admin", regexp.QuoteMeta(untouched))
 }

@@ -2,15 +2,19 @@ package fakeapi_test
 
 import (
 	"compress/gzip"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
 	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
@@ -155,6 +159,34 @@ func TestConnections(t *testing.T) {
 		got := do(t, server, test.method, test.path, "")
 		if got.code < 500 || !strings.Contains(string(got.body), "no containers run") {
 			t.Errorf("%s %s: %d %s", test.method, test.path, got.code, got.body)
+		}
+	}
+}
+
+// As on a kube-apiserver, a client that prefers CBOR gets the resources of a definition in JSON.
+func TestDiscoveryOfDefinitionsHasNoCBOR(t *testing.T) {
+	if os.Getenv("WITH_CBOR") == "" { // the feature gate applies to the whole process
+		command := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+		command.Env = append(os.Environ(), "WITH_CBOR=1", "KUBE_FEATURE_ClientsAllowCBOR=true",
+			"KUBE_FEATURE_ClientsPreferCBOR=true")
+		if output, err := command.CombinedOutput(); err != nil {
+			t.Errorf("%v\n%s", err, output)
+		}
+		return
+	}
+	if err := utilfeature.DefaultMutableFeatureGate.Set("CBORServingAndStorage=true"); err != nil {
+		t.Fatal(err)
+	}
+	s := script{t, start(t, fakeapi.Options{})}
+	s.must("POST "+definitionsPath, definitionOf("as", "kind: A", ""))
+	found, err := clientFor(t, s.server.RESTConfig()).Discovery().ServerResourcesForGroupVersion("example.com/v1")
+	if err != nil || len(found.APIResources) != 1 {
+		t.Errorf("got %v and the error %v", found, err)
+	}
+	for path, isJSON := range map[string]bool{"/apis/apps/v1": false, "/apis/example.com/v1": true} {
+		answer := do(t, s.server, "GET", path, "", "Accept", "application/json;q=0.9,application/cbor")
+		if json.Valid([]byte(answer.body)) != isJSON {
+			t.Errorf("%s: got %q", path, answer.body)
 		}
 	}
 }

@@ -86,7 +86,8 @@ type Options struct {
 
 	// Logger receives messages about errors inside the server. The zero Logger discards them. The
 	// Kubernetes libraries that the server uses also write a few messages to klog, which has settings
-	// for the whole process.
+	// for the whole process. In a test, this package sets a logger for klog that drops them, and prints all
+	// others to standard error. klog.SetLogger and klog.ClearLogger replace it.
 	Logger logr.Logger
 
 	// The other options are needed less often. Their types describe them.

@@ -3,6 +3,7 @@ package fakeapi_test
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	admissionv1 "k8s.io/api/admission/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	auditinternal "k8s.io/apiserver/pkg/apis/audit"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
@@ -194,6 +196,62 @@ func TestOwnWritesPassWebhooks(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A denial with the code 404 or 409 is like any other.
+func TestOwnWritesAfterOtherCodes(t *testing.T) {
+	t.Parallel()
+	for name, write := range ownWrites() {
+		for _, code := range []int32{http.StatusNotFound, http.StatusConflict} {
+			t.Run(fmt.Sprint(name, " ", code), func(t *testing.T) {
+				var calls atomic.Int32
+				deny := func(context.Context, *fakeapi.WebhookCall) (*admissionv1.AdmissionResponse, error) {
+					calls.Add(1)
+					return &admissionv1.AdmissionResponse{Result: &metav1.Status{Code: code}}, nil
+				}
+				inBubble(t, fakeapi.Options{Faults: fakeapi.Faults{Webhook: deny}}, func(s script) {
+					write.setup(s)
+					rule, condition := write.rule()
+					s.must("POST "+webhooksPath, `{metadata: {name: a}, webhooks: [{name: a.example.com, sideEffects: None,
+  admissionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:1"},
+  rules: `+rule+`, matchConditions: `+condition+`}]}`)
+					write.cause(s)
+					time.Sleep(time.Minute)
+					s.must("DELETE "+webhooksPath+"/a", "")
+					synctest.Wait()
+					s.get(write.path, write.done)
+					if calls.Load() > 100 {
+						s.Errorf("the webhook has got %d calls in a minute", calls.Load())
+					}
+				})
+			})
+		}
+	}
+}
+
+// Policies can read the uid of each user that has one in a cluster, and the id of its credential.
+func TestUsersOfOwnWrites(t *testing.T) {
+	t.Parallel()
+	const isComplete = `request.userInfo.username == 'admin' ||
+  request.userInfo.username == 'system:apiserver' && request.userInfo.uid != '' ||
+  request.userInfo.extra['authentication.kubernetes.io/credential-id'][0].startsWith(
+    has(request.userInfo.uid) ? 'JTI=' : 'X509SHA256=')`
+	inBubble(t, fakeapi.Options{Controllers: []string{"replicaset", "pods"}}, func(s script) {
+		s.must("POST "+policiesPath, fmt.Sprintf(`{metadata: {name: a}, spec: {validations: [{expression: %q}],
+  matchConstraints: {resourceRules: [{apiGroups: ["*"], apiVersions: ["*"], operations: ["*"], resources: ["*/*"]}]}}}`,
+			isComplete))
+		s.must("POST "+bindingsPath, "{metadata: {name: a}, spec: {policyName: a, validationActions: [Deny]}}")
+		s.must("POST /apis/apps/v1/namespaces/default/replicasets", `{metadata: {name: a}, spec: {selector: {matchLabels:
+  {a: b}}, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: a}]}}}}`)
+		for _, name := range []string{"status of a definition", "finalizer of a namespace"} {
+			write := ownWrites()[name]
+			write.setup(s)
+			write.cause(s)
+			time.Sleep(time.Minute)
+			s.get(write.path, write.done)
+		}
+		s.get(podsPath, `"phase":"Running"`)
+	})
 }
 
 // A restarted server does the writes that the earlier one could not do.

@@ -40,7 +40,7 @@ var rows = []row{
 	{"private memory when idle", "MB", idleMemory, idleMemory},
 	{"create a small ConfigMap", "µs", createConfigMaps, createBare},
 	{"… with a mutating webhook", "µs", createWithWebhook, createBare},
-	{"… with 50 policies that match", "µs", createWithPolicies, createBare},
+	{"… with 50 policies that match, each with a variable", "µs", createWithPolicies, createBare},
 	{"time that a webhook adds, compared with its bare HTTPS request", "×", webhookLatency, nil},
 	{"create a ConfigMap, compared with a new gatehouse", "×", relativeCreate, nil},
 	{"… when there are 1,000 other namespaces", "×", besides(addNamespaces), nil},

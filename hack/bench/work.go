@@ -248,9 +248,11 @@ func (s *server) createPolicies(ctx context.Context, count int, namespace string
 					NamespaceSelector: ofPolicy,
 					ResourceRules:     []admissionregistrationv1.NamedRuleWithOperations{{RuleWithOperations: createRule}},
 				},
+				Variables: []admissionregistrationv1.Variable{
+					{Name: "size", Expression: "object.data.map(key, object.data[key].size()).sum()"},
+				},
 				Validations: []admissionregistrationv1.Validation{{Expression: fmt.Sprintf(
-					"object.data.map(key, object.data[key].size()).sum() < %d && object.metadata.name != 'denied-%d'",
-					1000+i, i)}},
+					"variables.size < %d && object.metadata.name != 'denied-%d'", 1000+i, i)}},
 			}}, metav1.CreateOptions{})
 		if err != nil {
 			return err

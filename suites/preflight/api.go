@@ -16,7 +16,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
-	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	"k8s.io/apiserver/pkg/authorization/authorizerfactory"
 	quota "k8s.io/apiserver/pkg/quota/v1"
 	"k8s.io/client-go/kubernetes/scheme"
@@ -176,11 +175,12 @@ func (a *api) create(ctx context.Context, c workloads.Child) (workloads.Object, 
 		return object, answer{err: err}
 	}
 	resource := client.Resource{GroupVersionResource: c.Resource, IsNamespaced: true}
+	who := workloads.Account(metav1.NamespaceSystem, c.Controller)
 	response, err := a.client.Do(ctx, &client.Request{
 		Method: http.MethodPost, Path: resource.Path(object.GetNamespace(), "", ""),
 		Query:       url.Values{"dryRun": {metav1.DryRunAll}, "fieldManager": {"kube-controller-manager"}},
 		ContentType: runtime.ContentTypeProtobuf, Headers: map[string]string{"Accept": runtime.ContentTypeProtobuf},
-		Body: body, User: &format.User{Name: serviceaccount.MakeUsername(metav1.NamespaceSystem, c.Controller)},
+		Body: body, User: &format.User{Name: who.Name, UID: who.UID, Extra: who.Extra},
 	})
 	if err != nil {
 		return object, answer{err: err}

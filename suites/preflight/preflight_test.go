@@ -376,6 +376,10 @@ func TestPods(t *testing.T) {
 				"new:1  ...denied by ResourceQuota q (cluster:5): failed quota: q: must specify requests.cpu for: c",
 				"failed: 1 of 1 object ..."},
 		},
+		"the token of the controller": {
+			cluster:   []string{policy("p", "Deny", "pods", "request.userInfo.uid != '' && size(request.userInfo.extra) == 1")},
+			manifests: []string{deployment("a", 1)}, want: []string{"passed: ..."},
+		},
 		"those of an operator": {
 			manifests: []string{widget("w", ""), strings.ReplaceAll(definition("", ""), "color: {type: string}",
 				"template: {type: object, properties: {spec: {type: object, properties: {containers: {type: array, "+

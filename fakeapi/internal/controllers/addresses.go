@@ -23,7 +23,8 @@ func (b *Builtin) NotReleased(ip string) { b.queue.retry(task{controller: addres
 func (b *Builtin) missingAddresses(ctx context.Context, service *api.Service) []task {
 	var tasks []task
 	for _, ip := range service.Spec.ClusterIPs {
-		if _, err := get[networkingv1.IPAddress](ctx, b, "", ip); apierrors.IsNotFound(err) && ip != api.ClusterIPNone {
+		if _, err := get[networkingv1.IPAddress](ctx, b.registry, "", ip); apierrors.IsNotFound(err) &&
+			ip != api.ClusterIPNone {
 			tasks = append(tasks, task{controller: addressRepair, name: ip})
 		}
 	}
@@ -36,7 +37,7 @@ func (b *Builtin) isUsed(ctx context.Context, address *networking.IPAddress) boo
 	if parent == nil {
 		return false
 	}
-	service, err := get[corev1.Service](ctx, b, parent.Namespace, parent.Name)
+	service, err := get[corev1.Service](ctx, b.registry, parent.Namespace, parent.Name)
 	return err == nil && slices.Contains(service.Spec.ClusterIPs, address.Name)
 }
 
@@ -53,12 +54,14 @@ func (b *Builtin) repairAddress(ctx context.Context, t task) error {
 	}
 	hasAddress := func(s *corev1.Service) bool { return slices.Contains(s.Spec.ClusterIPs, t.name) }
 	owner := slices.IndexFunc(services, hasAddress)
-	address, err := get[networkingv1.IPAddress](ctx, b, "", t.name)
+	address, err := get[networkingv1.IPAddress](ctx, b.registry, "", t.name)
 	switch {
 	case apierrors.IsNotFound(err) && owner >= 0:
 		_, err = client.IPAddresses().Create(ctx, registry.AddressOf(services[owner], t.name), metav1.CreateOptions{})
 	case err == nil && owner < 0 && address.Labels[networkingv1.LabelManagedBy] == ipallocator.ControllerName:
 		err = client.IPAddresses().Delete(ctx, t.name, *metav1.NewPreconditionDeleteOptions(string(address.UID)))
+	default:
+		err = unlessGone(err)
 	}
 	return err
 }

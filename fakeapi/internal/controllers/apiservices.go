@@ -88,7 +88,7 @@ func (b *Builtin) registerVersions(ctx context.Context, t task) error {
 func (b *Builtin) syncAPIService(ctx context.Context, t task) error {
 	object, err := b.registry.Sources().Object(ctx, apiServiceKind, "", t.name)
 	if err != nil {
-		return err
+		return unlessGone(err)
 	}
 	stored := object.(*apiregistrationv1.APIService)
 	condition := helper.NewLocalAvailableAPIServiceCondition()
@@ -116,7 +116,7 @@ func (b *Builtin) whyUnavailable(
 	ctx context.Context, reference *apiregistrationv1.ServiceReference,
 ) (reason, message string, err error) {
 	name := fmt.Sprintf("service/%s in %q", reference.Name, reference.Namespace)
-	service, err := get[corev1.Service](ctx, b, reference.Namespace, reference.Name)
+	service, err := get[corev1.Service](ctx, b.registry, reference.Namespace, reference.Name)
 	if apierrors.IsNotFound(err) {
 		return "ServiceNotFound", name + " is not present", nil
 	}

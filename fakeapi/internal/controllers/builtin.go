@@ -3,6 +3,7 @@ package controllers
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"slices"
@@ -114,12 +115,18 @@ func NewBuiltin(reg *registry.Registry, options BuiltinOptions) *Builtin {
 		}
 	}
 	b.queue = newQueue(klog.NewContext(context.Background(), options.Logger), func(ctx context.Context, t task) error {
-		if err := b.controllers[t.controller].sync(ctx, t); !apierrors.IsNotFound(err) {
-			return err
-		}
-		return nil // the object is gone
+		return b.controllers[t.controller].sync(ctx, t)
 	})
 	return b
+}
+
+// unlessGone returns the error of reading the object of a task, or nil if the object is gone. The same error of a
+// write may be a denial, after which the task must run again.
+func unlessGone(err error) error {
+	if apierrors.IsNotFound(err) {
+		return nil
+	}
+	return err
 }
 
 // Resume does the work that an earlier server with the same objects has left.
@@ -177,7 +184,9 @@ func (b *Builtin) tasksFor(ctx context.Context, object runtime.Object, event wat
 	tasks := b.cleanupsFor(ctx, object, deleted)
 	switch object := object.(type) {
 	case *apiextensions.CustomResourceDefinition:
-		return append(tasks, b.definitionTasks(object)...)
+		isOther := func(t task) bool { return t.controller != names.NamespaceController }
+		waiting := slices.DeleteFunc(b.retries(), isOther) // a namespace may wait for its conversion webhook
+		return slices.Concat(tasks, b.definitionTasks(object), waiting)
 	case *admissionregistration.ValidatingAdmissionPolicy:
 		if !deleted && object.Generation > object.Status.ObservedGeneration {
 			return append(b.retries(),
@@ -257,11 +266,21 @@ func (b *Builtin) cleanupsFor(ctx context.Context, object runtime.Object, delete
 // managerAgent is the user agent of kube-controller-manager, and so its name in managedFields.
 const managerAgent = "kube-controller-manager"
 
-// accountOf returns the service account that a controller has in a cluster.
+// accountOf returns the service account that a controller has in a cluster, where it uses a token.
 func accountOf(name string) *user.DefaultInfo {
+	username := serviceaccount.MakeUsername(metav1.NamespaceSystem, name)
 	return &user.DefaultInfo{
-		Name:   serviceaccount.MakeUsername(metav1.NamespaceSystem, name),
+		Name: username, UID: registry.StableUID(username),
 		Groups: append(serviceaccount.MakeGroupNames(metav1.NamespaceSystem), user.AllAuthenticated),
+		Extra:  map[string][]string{user.CredentialIDKey: {"JTI=" + registry.StableUID("token of "+username)}},
+	}
+}
+
+// certified returns a user that has a client certificate in a cluster.
+func certified(name string, groups ...string) *user.DefaultInfo {
+	return &user.DefaultInfo{
+		Name: name, Groups: append(groups, user.AllAuthenticated),
+		Extra: map[string][]string{user.CredentialIDKey: {fmt.Sprintf("X509SHA256=%x", sha256.Sum256([]byte(name)))}},
 	}
 }
 
@@ -282,12 +301,12 @@ type object[T any] interface {
 }
 
 // get returns a stored object, which must not be changed.
-func get[T any, P object[T]](ctx context.Context, b *Builtin, namespace, name string) (P, error) {
+func get[T any, P object[T]](ctx context.Context, reg *registry.Registry, namespace, name string) (P, error) {
 	kinds, _, err := scheme.Scheme.ObjectKinds(P(new(T)))
 	if err != nil {
 		return nil, err
 	}
-	found, err := b.registry.Sources().Object(ctx, kinds[0], namespace, name)
+	found, err := reg.Sources().Object(ctx, kinds[0], namespace, name)
 	if err != nil {
 		return nil, err
 	}

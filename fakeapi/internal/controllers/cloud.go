@@ -45,7 +45,7 @@ func newVolumes(m *manager) (runner, error) {
 			if err != nil || volume.Annotations[storagehelpers.AnnDynamicallyProvisioned] != provisioner ||
 				volume.Status.Phase != corev1.VolumeReleased ||
 				volume.Spec.PersistentVolumeReclaimPolicy != corev1.PersistentVolumeReclaimDelete {
-				return err
+				return unlessGone(err)
 			}
 			return client.Delete(ctx, name.Name, *metav1.NewPreconditionDeleteOptions(string(volume.UID)))
 		}
@@ -53,7 +53,7 @@ func newVolumes(m *manager) (runner, error) {
 		claim, err := claims.Lister().PersistentVolumeClaims(name.Namespace).Get(name.Name)
 		if err != nil || claim.Spec.VolumeName != "" ||
 			claim.Annotations[storagehelpers.AnnStorageProvisioner] != provisioner {
-			return err
+			return unlessGone(err)
 		}
 		class, err := storageClasses.Get(storagehelpers.GetPersistentVolumeClaimClass(claim))
 		if err != nil {
@@ -96,7 +96,7 @@ func newLoadBalancers(m *manager) (runner, error) {
 		service, err := services.Lister().Services(name.Namespace).Get(name.Name)
 		if err != nil || service.Spec.Type != corev1.ServiceTypeLoadBalancer || service.Spec.LoadBalancerClass != nil ||
 			len(service.Status.LoadBalancer.Ingress) > 0 {
-			return err
+			return unlessGone(err)
 		}
 		service = service.DeepCopy()
 		service.Status.LoadBalancer.Ingress = []corev1.LoadBalancerIngress{

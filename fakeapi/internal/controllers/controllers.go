@@ -204,9 +204,13 @@ func withoutManagedFields(object any) (any, error) {
 // config returns the configuration of a client with the service account that the controller has in
 // a cluster.
 func (m *manager) config(account string) *rest.Config {
-	config, who := rest.CopyConfig(m.admin), accountOf(account)
-	config.UserAgent = managerAgent + "/" + account
-	config.Impersonate = rest.ImpersonationConfig{UserName: who.Name, Groups: who.Groups}
+	return m.configAs(accountOf(account), managerAgent+"/"+account)
+}
+
+func (m *manager) configAs(who *user.DefaultInfo, agent string) *rest.Config {
+	config := rest.CopyConfig(m.admin)
+	config.UserAgent = agent
+	config.Impersonate = rest.ImpersonationConfig{UserName: who.Name, UID: who.UID, Groups: who.Groups, Extra: who.Extra}
 	return config
 }
 

@@ -19,6 +19,8 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/request"
 	"k8s.io/apiserver/pkg/registry/rest"
 	"k8s.io/apiserver/pkg/util/webhook"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/registry"
 )
 
 // This file does the work of the controllers in k8s.io/apiextensions-apiserver/pkg/controller:
@@ -60,7 +62,7 @@ func hasItsNames(d *definition) bool {
 func (b *Builtin) syncDefinition(ctx context.Context, t task) error {
 	stored, err := b.registry.Definition(t.name)
 	if err != nil {
-		return err
+		return unlessGone(err)
 	}
 	d := withOwnStatus(stored)
 	b.acceptNames(d)
@@ -214,7 +216,7 @@ func (b *Builtin) finalizeDefinition(ctx context.Context, t task) error {
 	stored, err := b.registry.Definition(t.name)
 	if err != nil || stored.DeletionTimestamp == nil ||
 		!apiextensions.CRDHasFinalizer(stored, apiextensions.CustomResourceCleanupFinalizer) {
-		return err
+		return unlessGone(err)
 	}
 	d := withOwnStatus(stored)
 	const inProgress, failed = "InstanceDeletionInProgress", "InstanceDeletionFailed"
@@ -247,6 +249,10 @@ func (b *Builtin) finalizeDefinition(ctx context.Context, t task) error {
 // deleteInstances deletes the custom resources of a definition, and returns the number of those
 // that remain. As in a cluster, admission does not see these deletions.
 func (b *Builtin) deleteInstances(ctx context.Context, name string) (remaining int, err error) {
+	isOfDefinition := func(w registry.Write) bool { return w.Resource.String() == name }
+	if err := b.registry.WaitForWrites(ctx, isOfDefinition); err != nil {
+		return 0, err
+	}
 	instances, err := b.registry.Instances(name)
 	if err != nil {
 		return 0, fmt.Errorf("could not list instances: unable to find a custom resource client for %s: %w", name, err)

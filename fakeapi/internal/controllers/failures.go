@@ -32,7 +32,7 @@ func newFailureReporter(m *manager) (runner, error) {
 		event := object.(*corev1.Event)
 		kind, workload, uid, err := m.workloadOf(ctx, event.InvolvedObject)
 		if err != nil {
-			return err
+			return unlessGone(err)
 		}
 		if _, isReported := reported.LoadOrStore(uid, true); !isReported {
 			m.PodsNotCreated(fmt.Sprintf("%s %s/%s", kind, event.InvolvedObject.Namespace, workload), event.Message)

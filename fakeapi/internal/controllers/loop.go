@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/client-go/tools/cache"
@@ -20,7 +19,8 @@ type loop struct {
 	queue  workqueue.TypedRateLimitingInterface[cache.ObjectName]
 }
 
-// newLoop returns a loop that calls sync for each new or changed object of the informers.
+// newLoop returns a loop that calls sync for each new or changed object of the informers, and again after each
+// error. See unlessGone.
 func newLoop(
 	sync func(context.Context, cache.ObjectName) error, informers ...cache.SharedIndexInformer,
 ) (*loop, error) {
@@ -76,7 +76,7 @@ func (l *loop) next(ctx context.Context) bool {
 	}
 	defer l.queue.Done(name)
 	err := l.sync(ctx, name)
-	if err == nil || apierrors.IsNotFound(err) {
+	if err == nil {
 		l.queue.Forget(name)
 		return true
 	}

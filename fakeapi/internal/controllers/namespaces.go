@@ -1,16 +1,21 @@
 package controllers
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/metadata"
 	"k8s.io/kubernetes/pkg/controller/namespace/deletion"
 	"k8s.io/utils/ptr"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/registry"
 )
 
 // deleteNamespace deletes the objects in a terminating namespace, and then the namespace, with the
@@ -18,6 +23,9 @@ import (
 func (b *Builtin) deleteNamespace(ctx context.Context, t task) error {
 	const account = "namespace-controller"
 	if _, err := b.registry.Sources().Namespace(ctx, t.name); err != nil {
+		return unlessGone(err)
+	}
+	if err := b.registry.WaitForWrites(ctx, func(w registry.Write) bool { return w.Namespace == t.name }); err != nil {
 		return err
 	}
 	core, err := corev1client.NewForConfigAndClient(b.as(account))
@@ -28,22 +36,82 @@ func (b *Builtin) deleteNamespace(ctx context.Context, t task) error {
 	if err != nil {
 		return err
 	}
-	// The deleter sends two requests for each resource, so it gets only those that have objects. It
-	// ends the process if it gets no list at all.
+	// The deleter sends two requests for each resource, so it gets only those that have objects or cannot be
+	// listed. It ends the process if it gets no list at all.
+	resources, broken := b.registry.ResourcesIn(t.name), map[schema.GroupVersionResource]bool{}
+	for _, resource := range b.registry.ConvertedResources() {
+		_, err := objects.Resource(resource.GVR).List(ctx, metav1.ListOptions{})
+		broken[resource.GVR] = err != nil && !apierrors.IsNotFound(err)
+		if broken[resource.GVR] && !slices.Contains(resources, resource) {
+			resources = append(resources, resource)
+		}
+	}
 	lists := []*metav1.APIResourceList{{GroupVersion: "v1"}}
-	for _, resource := range b.registry.ResourcesIn(t.name) {
+	for _, resource := range resources {
 		lists = append(lists, &metav1.APIResourceList{
 			GroupVersion: resource.GVR.GroupVersion().String(), APIResources: []metav1.APIResource{resource.Discovery},
 		})
 	}
 	discover := func() ([]*metav1.APIResourceList, error) { return lists, nil }
-	deleter := deletion.NewNamespacedResourcesDeleter(ctx, core.Namespaces(), objects, core, discover,
-		corev1.FinalizerKubernetes)
+	deleter := deletion.NewNamespacedResourcesDeleter(ctx, &fewConflicts{NamespaceInterface: core.Namespaces()},
+		cachedClient{objects, broken}, core, discover, corev1.FinalizerKubernetes)
 	err = deleter.Delete(ctx, t.name)
 	if _, remain := errors.AsType[*deletion.ResourcesRemainingError](err); remain {
 		err = nil
+	} else if err == nil && b.isStuck(ctx, t.name) { // the deleter ignores a denial with the code 404
+		err = errors.New("the namespace still has its finalizer")
 	}
 	return errors.Join(err, b.removeDeletedPods(ctx, t.name))
+}
+
+// isStuck reports whether a terminating namespace has the finalizer of the controller.
+func (b *Builtin) isStuck(ctx context.Context, name string) bool {
+	namespace, err := b.registry.Sources().Namespace(ctx, name)
+	return err == nil && namespace.DeletionTimestamp != nil &&
+		slices.Contains(namespace.Spec.Finalizers, corev1.FinalizerKubernetes)
+}
+
+// fewConflicts ends the loop in which the deleter reads a namespace again after each conflict. A webhook that denies
+// with 409 would make it endless.
+type fewConflicts struct {
+	corev1client.NamespaceInterface
+	reads int
+}
+
+// Get implements corev1client.NamespaceInterface.
+func (c *fewConflicts) Get(ctx context.Context, name string, options metav1.GetOptions) (*corev1.Namespace, error) {
+	c.reads++
+	if c.reads > 1+maxConflicts {
+		return nil, errors.New("each write of the namespace has a conflict")
+	}
+	return c.NamespaceInterface.Get(ctx, name, options)
+}
+
+// cachedClient fails like a client of a kube-apiserver, whose cache has the objects of all namespaces: if one of them
+// cannot be converted, the resource is broken in each namespace.
+type cachedClient struct {
+	metadata.Interface
+	isBroken map[schema.GroupVersionResource]bool
+}
+
+// Resource implements metadata.Interface.
+func (c cachedClient) Resource(resource schema.GroupVersionResource) metadata.Getter {
+	if c.isBroken[resource] {
+		return brokenResource{c.Interface.Resource(resource)}
+	}
+	return c.Interface.Resource(resource)
+}
+
+// brokenResource answers the deletion of a collection with the error of a list of all namespaces.
+type brokenResource struct{ metadata.Getter }
+
+// Namespace implements metadata.Getter.
+func (r brokenResource) Namespace(string) metadata.ResourceInterface { return r }
+
+// DeleteCollection implements metadata.ResourceInterface.
+func (r brokenResource) DeleteCollection(ctx context.Context, _ metav1.DeleteOptions, _ metav1.ListOptions) error {
+	_, err := r.List(ctx, metav1.ListOptions{})
+	return cmp.Or(err, errors.New("the resource could not be listed"))
 }
 
 // removeDeletedPods removes the pods that wait for their grace period, because there is no kubelet
@@ -62,9 +130,7 @@ func (b *Builtin) removeDeletedPods(ctx context.Context, namespace string) error
 		if err == nil {
 			err = removePod(ctx, core, pod)
 		}
-		if !apierrors.IsNotFound(err) {
-			failures = append(failures, err)
-		}
+		failures = append(failures, err)
 	}
 	return errors.Join(failures...)
 }

@@ -2,6 +2,7 @@ package controllers
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"runtime"
@@ -10,6 +11,7 @@ import (
 	"sync/atomic"
 
 	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -18,9 +20,9 @@ import (
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	corelisters "k8s.io/client-go/listers/core/v1"
 	"k8s.io/client-go/tools/cache"
-	recordutil "k8s.io/client-go/tools/record/util"
 	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
+	volumehelpers "k8s.io/component-helpers/storage/volume"
 	"k8s.io/klog/v2"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
 	"k8s.io/utils/ptr"
@@ -56,14 +58,20 @@ func newPods(m *manager) (runner, error) {
 		return nil, err
 	}
 	pods, nodes := m.Core().V1().Pods(), m.Core().V1().Nodes()
-	scheduler := &user.DefaultInfo{Name: user.KubeScheduler, Groups: []string{user.AllAuthenticated}}
+	scheduler := certified(user.KubeScheduler)
 	r := &podRunner{
 		manager: m, scheduler: m.direct(scheduler, "kube-scheduler"), pods: pods.Lister(), nodes: nodes.Lister(),
 	}
 	if r.loop, err = newLoop(r.syncPodOrNode, pods.Informer(), nodes.Informer()); err != nil {
 		return nil, err
 	}
-	return r, r.handle(nodes.Informer(), func(any) { r.enqueueUnassigned() })
+	for _, needed := range []cache.SharedIndexInformer{
+		nodes.Informer(), m.Core().V1().PersistentVolumeClaims().Informer(), m.Core().V1().Secrets().Informer(),
+		m.Core().V1().ConfigMaps().Informer(),
+	} {
+		err = errors.Join(err, r.handle(needed, func(o any) { r.enqueuePending(o.(metav1.Object).GetNamespace()) }))
+	}
+	return r, err
 }
 
 // kubeletLabels returns the labels that every kubelet sets on its node.
@@ -78,11 +86,11 @@ func (r *podRunner) kubelet(node string) corev1client.CoreV1Interface {
 	return r.manager.direct(kubeletOf(node), kubeletAgent)
 }
 
-// enqueueUnassigned looks again for nodes for the pods that have none.
-func (r *podRunner) enqueueUnassigned() {
-	pods, _ := r.pods.List(labels.Everything()) // a lister in memory does not fail
+// enqueuePending looks again at the pending pods in a namespace, or in all if it is empty.
+func (r *podRunner) enqueuePending(namespace string) {
+	pods, _ := r.pods.Pods(namespace).List(labels.Everything()) // a lister in memory does not fail
 	for _, pod := range pods {
-		if pod.Spec.NodeName == "" {
+		if pod.Status.Phase == corev1.PodPending {
 			r.queue.Add(cache.MetaObjectToName(pod))
 		}
 	}
@@ -92,21 +100,40 @@ func (r *podRunner) syncPodOrNode(ctx context.Context, name cache.ObjectName) er
 	if name.Namespace == "" {
 		node, err := r.nodes.Get(name.Name)
 		if err != nil {
-			return err
+			return unlessGone(err)
 		}
 		return r.makeReady(ctx, node)
 	}
 	pod, err := r.pods.Pods(name.Namespace).Get(name.Name)
 	switch {
 	case err != nil:
-		return err
+		return unlessGone(err)
 	case pod.DeletionTimestamp != nil:
 		return r.remove(ctx, pod)
 	case pod.Spec.NodeName == "":
 		return r.assign(ctx, pod)
 	default:
-		return r.writeStatus(ctx, pod, podState(pod))
+		return r.start(ctx, pod)
 	}
+}
+
+// start writes the status of a pod on a node. Its containers wait until the objects that they need exist.
+func (r *podRunner) start(ctx context.Context, pod *corev1.Pod) error {
+	state := podState(pod)
+	if state == "" || pod.Status.Phase != corev1.PodPending {
+		return r.writeStatus(ctx, pod, state)
+	}
+	missing := findMissing(ctx, r.manager.Registry, pod)
+	switch {
+	case missing.state == "":
+		return r.writeStatus(ctx, pod, state)
+	case waitingReason(pod) == missing.state:
+		return nil
+	}
+	if err := r.writeStatus(ctx, pod, missing.state); err != nil {
+		return err
+	}
+	return recordWarning(ctx, r.kubelet(pod.Spec.NodeName), pod, kubeletAgent, missing.reason, missing.message)
 }
 
 // makeReady does what a kubelet does when it starts. It does nothing if the node already has the
@@ -181,10 +208,43 @@ func (r *podRunner) assign(ctx context.Context, pod *corev1.Pod) error {
 	}
 	slices.SortFunc(nodes, func(a, b *corev1.Node) int { return strings.Compare(a.Name, b.Name) })
 	node := nodes[r.assigned.Add(1)%uint64(len(nodes))]
+	if isBound, err := r.bindClaims(ctx, pod, node.Name); !isBound {
+		return err
+	}
 	return r.scheduler.Pods(pod.Namespace).Bind(ctx, &corev1.Binding{
 		ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID},
 		Target:     corev1.ObjectReference{Kind: "Node", Name: node.Name},
 	}, metav1.CreateOptions{})
+}
+
+// bindClaims reports whether the claims of a pod are bound. It tells those that wait for their first consumer its
+// node, and marks the pod if it waits for others.
+func (r *podRunner) bindClaims(ctx context.Context, pod *corev1.Pod, node string) (bool, error) {
+	isBound := true
+	for _, name := range claimsOf(pod) {
+		claim, err := get[corev1.PersistentVolumeClaim](ctx, r.manager.Registry, pod.Namespace, name)
+		if err != nil {
+			return false, r.markUnschedulable(ctx, pod, fmt.Sprintf("persistentvolumeclaim %q not found", name))
+		}
+		if claim.Status.Phase == corev1.ClaimBound {
+			continue
+		}
+		isBound = false
+		className := volumehelpers.GetPersistentVolumeClaimClass(claim)
+		class, err := get[storagev1.StorageClass](ctx, r.manager.Registry, "", className)
+		if err != nil || ptr.Deref(class.VolumeBindingMode, "") != storagev1.VolumeBindingWaitForFirstConsumer {
+			return false, r.markUnschedulable(ctx, pod, "pod has unbound immediate PersistentVolumeClaims")
+		}
+		if claim.Annotations[volumehelpers.AnnSelectedNode] == "" {
+			claim = claim.DeepCopy()
+			metav1.SetMetaDataAnnotation(&claim.ObjectMeta, volumehelpers.AnnSelectedNode, node)
+			_, err := r.scheduler.PersistentVolumeClaims(pod.Namespace).Update(ctx, claim, metav1.UpdateOptions{})
+			if err != nil {
+				return false, err
+			}
+		}
+	}
+	return isBound, nil
 }
 
 // markUnschedulable sets the condition of a pod that fits no node, and records an event if it
@@ -200,14 +260,21 @@ func (r *podRunner) markUnschedulable(ctx context.Context, pod *corev1.Pod, mess
 	if _, err := r.scheduler.Pods(pod.Namespace).UpdateStatus(ctx, pod, metav1.UpdateOptions{}); err != nil {
 		return err
 	}
+	return recordWarning(ctx, r.scheduler, pod, corev1.DefaultSchedulerName, "FailedScheduling", message)
+}
+
+// recordWarning creates an event about a pod.
+func recordWarning(
+	ctx context.Context, client corev1client.CoreV1Interface, pod *corev1.Pod, component, reason, message string,
+) error {
 	now := metav1.Now()
-	_, err := r.scheduler.Events(pod.Namespace).Create(ctx, &corev1.Event{
-		ObjectMeta: metav1.ObjectMeta{Name: recordutil.GenerateEventName(pod.Name, now.UnixNano())},
+	_, err := client.Events(pod.Namespace).Create(ctx, &corev1.Event{
+		ObjectMeta: metav1.ObjectMeta{GenerateName: pod.Name + "-"},
 		InvolvedObject: corev1.ObjectReference{
 			APIVersion: "v1", Kind: "Pod", Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID,
 		},
-		Type: corev1.EventTypeWarning, Reason: "FailedScheduling", Message: message,
-		Source: corev1.EventSource{Component: corev1.DefaultSchedulerName},
+		Type: corev1.EventTypeWarning, Reason: reason, Message: message,
+		Source: corev1.EventSource{Component: component},
 		Count:  1, FirstTimestamp: now, LastTimestamp: now,
 	}, metav1.CreateOptions{})
 	return err
@@ -263,7 +330,7 @@ const kubeletAgent = "kubelet"
 
 // kubeletOf returns the user of the kubelet on a node.
 func kubeletOf(node string) user.Info {
-	return &user.DefaultInfo{Name: "system:node:" + node, Groups: []string{user.NodesGroup, user.AllAuthenticated}}
+	return certified("system:node:"+node, user.NodesGroup)
 }
 
 // removePod ends the grace period of a deleted pod.

@@ -27,6 +27,24 @@ const (
 	stateCrashLoop = "CrashLoopBackOff"
 )
 
+// These are the states of a pod that lacks an object for a volume, or for a variable.
+const (
+	stateNoVolume   = "ContainerCreating"
+	stateNoVariable = "CreateContainerConfigError"
+)
+
+// waitingReason returns why the first container of a pod waits, or "".
+func waitingReason(pod *corev1.Pod) string {
+	if statuses := pod.Status.ContainerStatuses; len(statuses) > 0 && statuses[0].State.Waiting != nil {
+		return statuses[0].State.Waiting.Reason
+	}
+	return ""
+}
+
+func waitsForObjects(pod *corev1.Pod) bool {
+	return waitingReason(pod) == stateNoVolume || waitingReason(pod) == stateNoVariable
+}
+
 // podState returns the state that a pod should have: the value of its annotation, or by default
 // Running if its containers always restart, and Succeeded if not. The value can be Running, NotReady,
 // Succeeded, Failed, CrashLoopBackOff, or any other reason for which containers wait, such as
@@ -38,7 +56,7 @@ func podState(pod *corev1.Pod) string {
 	switch state := pod.Annotations[stateAnnotation]; {
 	case state != "":
 		return state
-	case pod.Status.StartTime != nil && len(pod.Spec.ReadinessGates) == 0:
+	case pod.Status.StartTime != nil && len(pod.Spec.ReadinessGates) == 0 && !waitsForObjects(pod):
 		return ""
 	case pod.Spec.RestartPolicy == corev1.RestartPolicyAlways:
 		return stateRunning

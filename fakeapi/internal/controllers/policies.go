@@ -16,17 +16,18 @@ import (
 // checkTypes writes the result of type checking to the status of a policy. The controller of
 // Kubernetes cannot do that here, because it needs the admission plugin of Kubernetes.
 func (b *Builtin) checkTypes(ctx context.Context, t task) error {
-	policy, err := get[admissionregistrationv1.ValidatingAdmissionPolicy](ctx, b, "", t.name)
+	policy, err := get[admissionregistrationv1.ValidatingAdmissionPolicy](ctx, b.registry, "", t.name)
 	if err != nil || policy.Generation <= policy.Status.ObservedGeneration {
-		return err
+		return unlessGone(err)
 	}
 	client, err := typed.NewForConfigAndClient(b.as(names.ValidatingAdmissionPolicyStatusController))
 	if err != nil {
 		return err
 	}
-	checking := apply.TypeChecking()
+	checking, size := apply.TypeChecking(), 0
 	for _, w := range typecheck.CheckTypes(policy, b.registry.Kinds()) {
 		checking.WithExpressionWarnings(apply.ExpressionWarning().WithFieldRef(w.FieldRef).WithWarning(w.Warning))
+		size += len(w.Warning)
 	}
 	// With the version, the result cannot end up in a later policy of the same name.
 	configuration := apply.ValidatingAdmissionPolicy(policy.Name).WithResourceVersion(policy.ResourceVersion).
@@ -34,7 +35,8 @@ func (b *Builtin) checkTypes(ctx context.Context, t task) error {
 			WithTypeChecking(checking))
 	_, err = client.ValidatingAdmissionPolicies().ApplyStatus(ctx, configuration,
 		metav1.ApplyOptions{FieldManager: "validatingadmissionpolicy-status", Force: true})
-	if !apierrors.IsConflict(err) {
+	const largeSize = 1 << 20
+	if size > largeSize && !apierrors.IsConflict(err) {
 		return nil // the warnings may be too large to store, and each attempt can take seconds
 	}
 	return err

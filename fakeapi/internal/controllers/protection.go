@@ -83,9 +83,9 @@ func protect[T interface {
 }
 
 func (b *Builtin) protectVolume(ctx context.Context, t task) error {
-	volume, err := get[corev1.PersistentVolume](ctx, b, "", t.name)
+	volume, err := get[corev1.PersistentVolume](ctx, b.registry, "", t.name)
 	if err != nil {
-		return err
+		return unlessGone(err)
 	}
 	core, err := corev1client.NewForConfigAndClient(b.as("pv-protection-controller"))
 	if err != nil {
@@ -96,9 +96,9 @@ func (b *Builtin) protectVolume(ctx context.Context, t task) error {
 }
 
 func (b *Builtin) protectClaim(ctx context.Context, t task) error {
-	claim, err := get[corev1.PersistentVolumeClaim](ctx, b, t.namespace, t.name)
+	claim, err := get[corev1.PersistentVolumeClaim](ctx, b.registry, t.namespace, t.name)
 	if err != nil {
-		return err
+		return unlessGone(err)
 	}
 	core, err := corev1client.NewForConfigAndClient(b.as("pvc-protection-controller"))
 	if err != nil {
@@ -160,9 +160,9 @@ func withUnusedCondition(claim *corev1.PersistentVolumeClaim, isUnused bool) *co
 }
 
 func (b *Builtin) protectClass(ctx context.Context, t task) error {
-	class, err := get[storagev1.VolumeAttributesClass](ctx, b, "", t.name)
+	class, err := get[storagev1.VolumeAttributesClass](ctx, b.registry, "", t.name)
 	if err != nil {
-		return err
+		return unlessGone(err)
 	}
 	client, err := storagev1client.NewForConfigAndClient(b.as("volumeattributesclass-protection-controller"))
 	if err != nil {

@@ -23,6 +23,9 @@ const (
 	// can make such a chain endless. Later rounds are in the background, and each waits for
 	// firstRetry.
 	maxDepth = 32
+	// maxConflicts is the number of conflicts in a row after which a task waits for its next attempt. Most
+	// conflicts mean that a client has written the object, but a webhook can also deny with 409.
+	maxConflicts = 3
 )
 
 // task is the work of a controller on one object.
@@ -194,14 +197,20 @@ func (q *queue) work(t task, w *worker) {
 	ctx := webhook.WithBeforeCall(q.ctx, sync.OnceFunc(func() { close(w.callsWebhook) }))
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	conflicts := 0
 	for w.next != nil {
 		r := w.next
 		w.next = nil
 		q.mu.Unlock()
 		err := q.run(ctx, r)
 		q.mu.Lock()
+		conflicts++
+		if !apierrors.IsConflict(err) {
+			conflicts = 0
+		}
+		isNewConflict := 0 < conflicts && conflicts <= maxConflicts && q.backoff.NumRequeues(t) == 0
 		switch {
-		case apierrors.IsConflict(err), err == nil && r.isRepeated:
+		case isNewConflict, err == nil && r.isRepeated:
 			q.addLocked(t, r)
 		case err == nil:
 			q.backoff.Forget(t)

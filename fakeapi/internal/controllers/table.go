@@ -14,7 +14,6 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/metadata"
-	"k8s.io/client-go/rest"
 	"k8s.io/client-go/scale"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/util/flowcontrol"
@@ -192,8 +191,7 @@ func newVolumeBinder(m *manager) (runner, error) {
 
 // newTokens returns the controller that writes tokens into the Secrets that ask for one.
 func newTokens(m *manager) (runner, error) {
-	config := rest.CopyConfig(m.admin)
-	config.UserAgent, config.Impersonate.UserName = managerAgent, user.KubeControllerManager
+	config := m.configAs(certified(user.KubeControllerManager), managerAgent)
 	return serviceaccount.NewTokensController(klog.FromContext(m.ctx), m.Core().V1().ServiceAccounts(),
 		m.Core().V1().Secrets(), kubernetes.NewForConfigOrDie(config),
 		serviceaccount.TokensControllerOptions{TokenGenerator: m.Registry.SecretTokens(), RootCA: m.Admin.CAData})

@@ -102,8 +102,7 @@ var commonObjects = sync.OnceValues(func() ([]internalObject, error) {
 // These can differ from those of an earlier server with the same data.
 var updatedAtStart = []string{"configmaps", "endpoints", "endpointslices", "servicecidrs", "services"}
 
-// bootstrap stores an object without validation or admission. If the object exists, it keeps its
-// metadata and, unless it must be updated, everything else.
+// bootstrap stores an object without validation or admission. If the object exists, it reconciles it.
 func (r *Registry) bootstrap(ctx context.Context, object internalObject) error {
 	wanted := object.DeepCopyObject()
 	metadata := accessor(wanted)
@@ -115,13 +114,13 @@ func (r *Registry) bootstrap(ctx context.Context, object internalObject) error {
 	if !storage.IsExist(err) {
 		return err
 	}
-	if !slices.Contains(updatedAtStart, object.resource.Resource) {
-		return nil
-	}
 	return objects.GuaranteedUpdate(ctx, key, newLike(wanted), false, nil,
 		storage.SimpleUpdate(func(current runtime.Object) (runtime.Object, error) {
-			*objectMeta(wanted) = *objectMeta(current)
-			return wanted, nil
+			if slices.Contains(updatedAtStart, object.resource.Resource) {
+				*objectMeta(wanted) = *objectMeta(current)
+				return wanted, nil
+			}
+			return current, reconcile(current, wanted)
 		}), nil)
 }
 

@@ -96,6 +96,26 @@ func (r *Registry) ResourcesIn(namespace string) []*Resource {
 	return resources
 }
 
+// ConvertedResources returns the namespaced custom resources that have a conversion webhook and objects, each in its
+// preferred version.
+func (r *Registry) ConvertedResources() []*Resource {
+	var resources []*Resource
+	seen := map[string]bool{}
+	for _, resource := range r.Resources() {
+		prefix := "/" + groupPrefix(resource.GVR.GroupResource())
+		if !resource.Custom || !resource.Discovery.Namespaced || resource.Subresource != "" || seen[prefix] ||
+			!r.options.Store.Has(prefix, prefix+"/") {
+			continue
+		}
+		seen[prefix] = true
+		d, err := r.Definition(resource.GVR.GroupResource().String())
+		if err == nil && d.Spec.Conversion != nil && d.Spec.Conversion.Strategy == apiextensions.WebhookConverter {
+			resources = append(resources, resource)
+		}
+	}
+	return resources
+}
+
 // Followed records a write of a built-in controller. If it changes a policy or a role, a client can
 // still update the object with the resourceVersion that it read before: see acceptOlderVersion.
 func (r *Registry) Followed(change store.Change) {

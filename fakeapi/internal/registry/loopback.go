@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/google/uuid"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/authentication/user"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
@@ -16,9 +17,13 @@ const ServerAgent = "kube-apiserver"
 // ServerUser returns the user of the server's own requests.
 func ServerUser() user.Info {
 	return &user.DefaultInfo{
-		Name: user.APIServerUser, Groups: []string{user.AllAuthenticated, user.SystemPrivilegedGroup},
+		Name: user.APIServerUser, UID: StableUID(user.APIServerUser),
+		Groups: []string{user.AllAuthenticated, user.SystemPrivilegedGroup},
 	}
 }
+
+// StableUID returns a UUID that is the same for a name in each run.
+func StableUID(name string) string { return uuid.NewSHA1(uuid.Nil, []byte(name)).String() }
 
 // Client returns the configuration of a client whose requests go to the handlers without a
 // connection. The handlers get the values of the caller's context. The client can send requests

@@ -94,6 +94,8 @@ type Registry struct {
 	// serving lets one call of serveDefinition run at a time.
 	serving sync.Mutex
 
+	inFlight inFlight
+
 	lists lists
 	mu    sync.Mutex
 	// tables holds the stored objects of the built-in resources by key prefix.

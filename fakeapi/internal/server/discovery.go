@@ -20,6 +20,7 @@ import (
 	"k8s.io/apiserver/pkg/endpoints/discovery/aggregated"
 	"k8s.io/apiserver/pkg/endpoints/handlers/negotiation"
 	"k8s.io/apiserver/pkg/endpoints/handlers/responsewriters"
+	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/registry"
 )
@@ -80,7 +81,11 @@ func (d *discoverer) paths() []string {
 // serveVersion handles /api/VERSION and /apis/GROUP/VERSION.
 func (d *discoverer) serveVersion(w http.ResponseWriter, req *http.Request, gv schema.GroupVersion) {
 	resources := discovery.APIResourceListerFunc(func() []metav1.APIResource { return d.apiResources(gv) })
-	discovery.NewAPIVersionHandler(metaCodecs(), gv, resources).ServeHTTP(w, req)
+	codecs := metaCodecs()
+	if len(d.registry.BuiltinVersions(gv.Group)) == 0 { // the server of custom resources has no CBOR for discovery
+		codecs = scheme.Codecs
+	}
+	discovery.NewAPIVersionHandler(codecs, gv, resources).ServeHTTP(w, req)
 }
 
 // serveGroup handles /apis/GROUP.

@@ -51,6 +51,10 @@ func (r *Router) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 		return
 	}
 	gv := schema.GroupVersion{Group: info.APIGroup, Version: info.APIVersion}
+	if info.Subresource == "" && (info.Verb == "create" || info.Verb == "update" || info.Verb == "patch") {
+		write := registry.Write{Resource: gv.WithResource(info.Resource).GroupResource(), Namespace: info.Namespace}
+		defer r.registry.Begin(write)()
+	}
 	target, ok := r.find(gv, info)
 	if !ok {
 		custom := r.registry.Custom(schema.GroupResource{Group: info.APIGroup, Resource: info.Resource})

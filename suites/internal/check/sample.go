@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	utiljson "k8s.io/apimachinery/pkg/util/json"
-	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
 // Sample is an object from which inputs are made.
@@ -69,8 +69,9 @@ const (
 
 // ServiceAccount returns the user of a service account, with access to the resources of the samples.
 func ServiceAccount(namespace, name string) *User {
-	groups := append(serviceaccount.MakeGroupNames(namespace), ControllerGroup)
-	return &User{Name: serviceaccount.MakeUsername(namespace, name), Groups: groups}
+	account := workloads.Account(namespace, name)
+	return &User{Name: account.Name, UID: account.UID, Groups: append(account.Groups, ControllerGroup),
+		Extra: account.Extra}
 }
 
 // Vary returns the edits to try for an object.

@@ -8,10 +8,13 @@ package workloads
 import (
 	"context"
 
+	"github.com/google/uuid"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apiserver/pkg/authentication/serviceaccount"
+	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/kubernetes/pkg/api/legacyscheme"
 )
 
@@ -71,6 +74,17 @@ func Pod(ctx context.Context, workload map[string]any) (pod *corev1.Pod, control
 			return pod, last.Controller, nil
 		}
 		parent = last.Object
+	}
+}
+
+// Account returns the user of a service account, such as that of a controller. Policies may read its uid and the id of
+// its token.
+func Account(namespace, account string) *user.DefaultInfo {
+	name := serviceaccount.MakeUsername(namespace, account)
+	id := uuid.NewSHA1(uuid.Nil, []byte(name)).String()
+	return &user.DefaultInfo{
+		Name: name, UID: id, Groups: serviceaccount.MakeGroupNames(namespace),
+		Extra: map[string][]string{user.CredentialIDKey: {"JTI=" + id}},
 	}
 }
 

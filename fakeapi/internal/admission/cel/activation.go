@@ -6,7 +6,6 @@ import (
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/interpreter"
-
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/cel/common"
@@ -19,8 +18,13 @@ type activation struct {
 	in   *Input
 	bind func() ref.Val // returns the value of variables
 
-	object, oldObject, request, namespace, params ref.Val // nil until first read
-	authorizer, requestResource, variables        ref.Val // nil until first read
+	*requestValues
+	params, variables ref.Val // nil until first read
+}
+
+// requestValues are the values that are the same for all policies of a request. Each is nil until it is first read.
+type requestValues struct {
+	object, oldObject, request, namespace, authorizer, requestResource ref.Val
 }
 
 // objectValue returns an object as a CEL value. Expressions see the fields of its JSON form, but

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/google/cel-go/common/types"
-
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	utilerrors "k8s.io/apimachinery/pkg/util/errors"
 )
@@ -70,7 +69,7 @@ func (c *Conditions) Match(ctx context.Context, in *Input) (matched bool, failed
 		}
 	}(time.Now())
 	input := *in
-	input.Resource, input.Namespace = in.Attributes.GetResource(), nil
+	input.Resource, input.Namespace, input.shared = in.Attributes.GetResource(), nil, nil
 	evaluation := c.scope.Evaluate(ctx, &input, ConditionsBudget)
 	results := make([]Result, len(c.names))
 	for i, condition := range c.compiled() {

@@ -49,13 +49,17 @@ type Evaluation struct {
 // Evaluate returns an Evaluation with the given cost budget. s is nil for expressions that cannot
 // read variables of a policy.
 func (s *Scope) Evaluate(ctx context.Context, in *Input, budget int64) *Evaluation {
-	return s.begin(ctx, &activation{in: in}, budget)
+	values := in.shared
+	if values == nil {
+		values = &requestValues{}
+	}
+	return s.begin(ctx, &activation{in: in, requestValues: values}, budget)
 }
 
 // EvaluatePatch is like Evaluate, for the expressions of mutations: these can use parts of the
 // objects in a patch. It returns an error if an object has no JSON form.
 func (s *Scope) EvaluatePatch(ctx context.Context, in *Input, budget int64) (*Evaluation, error) {
-	a := &activation{in: in}
+	a := &activation{in: in, requestValues: &requestValues{}}
 	if err := a.convertObjects(); err != nil {
 		return nil, err
 	}

@@ -34,7 +34,13 @@ type Input struct {
 	Observe Observe
 	// Unmatched, if not nil, is called if match conditions do not match.
 	Unmatched metrics.Unmatched
+
+	shared *requestValues
 }
+
+// Share makes all later evaluations with the input, and with its copies, create the values of the request only once.
+// After that, only Params, Observe and Unmatched may change, and Authorizer may become nil.
+func (in *Input) Share() { in.shared = &requestValues{} }
 
 // request returns the value of request: the AdmissionRequest that a webhook would receive, without
 // uid and objects.

@@ -23,11 +23,11 @@ func BenchmarkValidate(b *testing.B) {
 			c.Policies = append(c.Policies, named[admissionregistrationv1.ValidatingAdmissionPolicySpec]{
 				Name: fmt.Sprintf("p%d", i),
 				Spec: admissionregistrationv1.ValidatingAdmissionPolicySpec{
-					Validations: []admissionregistrationv1.Validation{
-						{Expression: "object.metadata.?name.orValue('') != 'sentinel'"},
-						{
-							Expression: "has(object.data) && object.data.all(key, key.matches('^[a-z]+$') && object.data[key].size() < 1000)"},
-					}},
+					Variables: []admissionregistrationv1.Variable{{Name: "data", Expression: "object.?data.orValue({})"}},
+					Validations: []admissionregistrationv1.Validation{{Expression: fmt.Sprintf(
+						"variables.data.all(key, variables.data[key].size() < %d) && object.metadata.?name.orValue('') != 'sentinel'",
+						1000+i)}},
+				},
 			})
 			c.Bindings = append(c.Bindings, named[admissionregistrationv1.ValidatingAdmissionPolicyBindingSpec]{
 				Name: fmt.Sprintf("b%d", i),

@@ -21,6 +21,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/cel"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/versions"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
 )
 
@@ -31,6 +32,25 @@ type enforcement struct {
 	metrics    *metrics.Metrics
 	trail      auditTrail
 	denial     *denial // the first denial, which becomes the error of the request
+	// input is that of the last policy. Nearly always, the next one gets the objects in the same version.
+	input *cel.Input
+}
+
+// inputFor returns the input for the expressions of a candidate.
+func (e *enforcement) inputFor(
+	ctx context.Context, options *Options, objects *versions.Objects, c *candidate[*validations],
+) (*cel.Input, error) {
+	if e.input != nil && e.input.Resource == c.resource && e.input.Attributes.VersionedKind == c.kind {
+		return e.input, nil
+	}
+	in, err := newInput(ctx, options, objects, c.kind, c.resource)
+	if err != nil {
+		return nil, err
+	}
+	in.Authorizer = e.authorizer
+	in.Share()
+	e.input = in
+	return in, nil
 }
 
 // denial is the decision of a policy to reject the request.

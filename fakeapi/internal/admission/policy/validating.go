@@ -69,8 +69,7 @@ func (v *Validating) Validate(
 			_, err = requestNamespace(ctx, &v.options, a) // the request fails even if nothing needs the namespace
 		case !c.skipped():
 			var in *cel.Input
-			if in, err = newInput(ctx, &v.options, objects, c.kind, c.resource); err == nil {
-				in.Authorizer = run.authorizer
+			if in, err = run.inputFor(ctx, &v.options, objects, c); err == nil {
 				run.evaluate(ctx, c, in)
 			}
 		}

@@ -1,0 +1,62 @@
+package fakeapi_test
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	admissionv1 "k8s.io/api/admission/v1"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi"
+)
+
+// A create that has passed admission when a deletion begins leaves no object behind.
+func TestNothingOutlivesADeletion(t *testing.T) {
+	t.Parallel()
+	slow := func(context.Context, *fakeapi.WebhookCall) (*admissionv1.AdmissionResponse, error) {
+		time.Sleep(3 * time.Second)
+		return &admissionv1.AdmissionResponse{Allowed: true}, nil
+	}
+	for _, test := range []struct{ holders, holder, name, objects, object string }{
+		{"/api/v1/namespaces", "metadata: {name: a}", "a", "/api/v1/namespaces/a/secrets", "metadata: {name: late}"},
+		{definitionsPath, definitionOf("as", "kind: A", ""), "as.example.com", "/apis/example.com/v1/as",
+			"{apiVersion: example.com/v1, kind: A, metadata: {name: late}}"},
+	} {
+		inBubble(t, fakeapi.Options{Faults: fakeapi.Faults{Webhook: slow}}, func(s script) {
+			s.must("POST "+test.holders, test.holder)
+			s.must("POST "+webhooksPath, `{metadata: {name: a}, webhooks: [{name: a.example.com, sideEffects: None,
+  admissionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:1"},
+  rules: [{apiGroups: ["*"], apiVersions: [v1], operations: [CREATE], resources: [secrets, as]}]}]}`)
+			time.Sleep(time.Minute) // the first creates for a new definition are delayed
+			var creating sync.WaitGroup
+			creating.Go(func() { s.must("POST "+test.objects, test.object) })
+			time.Sleep(time.Second)
+			s.must("DELETE "+test.holders+"/"+test.name, "")
+			creating.Wait()
+			synctest.Wait()
+			s.must("POST "+test.holders, test.holder)
+			s.get(test.objects, "^200", "!late")
+		})
+	}
+}
+
+func TestBrokenConverterKeepsNamespaces(t *testing.T) {
+	t.Parallel()
+	inBubble(t, fakeapi.Options{}, func(s script) {
+		const definition, namespace = definitionsPath + "/things.example.com", "/api/v1/namespaces/unrelated"
+		s.must("POST "+definitionsPath, strings.Replace(thingDefinition(`{"service": {"namespace": "a", "name": "a"}}`),
+			"Cluster", "Namespaced", 1))
+		s.must("POST /apis/example.com/v1/namespaces/default/things",
+			"{apiVersion: example.com/v1, kind: Thing, metadata: {name: a}}")
+		s.must("POST /api/v1/namespaces", "metadata: {name: unrelated}")
+		s.must("DELETE "+namespace, "")
+		time.Sleep(time.Minute)
+		s.get(namespace, "Terminating", `"ContentDeletionFailed","message":"[^"]*conversion webhook`)
+		s.must("PATCH "+definition, "spec: {conversion: {strategy: None, webhook: null}}")
+		synctest.Wait()
+		s.get(namespace, "^404")
+	})
+}
