@@ -1,6 +1,7 @@
 package main
 
 import (
+	"maps"
 	"os"
 	"runtime/debug"
 	"slices"
@@ -56,7 +57,10 @@ deployment with its own API server, and the other files are one.
 			}
 			defer options.Sandbox.Close()
 			options.Manifests, options.Stdin, options.Focus = paths, cmd.InOrStdin(), reporter.focus
-			options.Command, options.Progress = rerunLine(cmd, paths, "write"), progressOf(cmd)
+			options.Command, options.Progress = rerunLine(cmd, paths, "write", "var"), progressOf(cmd)
+			for _, name := range slices.Sorted(maps.Keys(options.Variables)) { // a value may be that of a Secret
+				options.Command = append(options.Command, "--var="+name+"=VALUE")
+			}
 			options.Strict = reporter.strict
 			options.Baseline, options.WriteBaseline = reporter.baseline, reporter.writeBaseline
 			if !cmd.Flags().Changed("kubernetes-version") {

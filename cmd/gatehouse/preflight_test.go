@@ -70,7 +70,7 @@ func TestPreflightStatus(t *testing.T) {
 		{[]string{changed, old, "--each", "--apply", "server-side"}, 0, "2 deployments, applied server-side"},
 		{[]string{deprecated, "--from", old, "--prune"}, 0, "1 deletion"},
 		{[]string{deprecated, old, "--exclude", "end*", "--strict"}, 0, "a selection: --exclude end*"},
-		{[]string{open, "--var", "NAME=a"}, 0, "passed"},
+		{[]string{open, "--var", "NAME=a", "--output", "json"}, 0, `"--var=NAME=VALUE"`},
 		{[]string{open, "--var", "NAME"}, exitUsage, "want NAME=VALUE"},
 		{[]string{rendered, "--chart", filepath.Join(dir, "chart")}, exitNotConformant, "chart/templates/a.yaml ("},
 		{[]string{old, "--service", "a/b=c"}, exitUsage, "--service a/b: want HOST:PORT"},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -34,6 +35,8 @@ type parser struct {
 	// omitsSchemas and variables are those of SurveyOptions.
 	omitsSchemas bool
 	variables    map[string]string
+	// hasMoreVariables means that the cluster has further values, so that defaults may not apply.
+	hasMoreVariables bool
 }
 
 // parsed is the content of a file.
@@ -49,7 +52,7 @@ func (p parser) parse(file string, data []byte) (content parsed) {
 	if p.omitsSchemas {
 		omitSchemas(documents)
 	}
-	if err := substitute(documents, p.variables); err != nil {
+	if err := p.substitute(documents); err != nil {
 		return parsed{err: fmt.Errorf("%s: %w", file, err)}
 	}
 	if err := prepare(file, documents); err != nil {
@@ -142,9 +145,13 @@ func (d *Document) explain(err error, p parser) error {
 // a kubeconfig or the file of kind or Skaffold.
 func isConfigurationFile(o Object) bool {
 	kind := o.GroupVersionKind()
-	lacksFields := o.Object["metadata"] == nil && o.Object["spec"] == nil
+	has := func(field string) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Keys(o.Object)), func(name string) bool {
+			return strings.EqualFold(name, field)
+		})
+	}
 	cannotBeDefined := !strings.Contains(kind.Group, ".") && !scheme.Scheme.IsGroupRegistered(kind.Group)
-	return (lacksFields || cannotBeDefined) && !isBuiltInKind(kind.Kind)
+	return !has("spec") && (!has("metadata") || cannotBeDefined) && !isBuiltInKind(kind.Kind)
 }
 
 // resemblesObject reports whether a document that lacks apiVersion or kind is meant to be an object.

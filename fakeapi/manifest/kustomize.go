@@ -72,12 +72,18 @@ type overlay struct {
 	NameSuffix string        `json:"nameSuffix"`
 	Components []string      `json:"components"`
 	Patches    []types.Patch `json:"patches"`
+	Metadata   struct {
+		Labels map[string]string `json:"labels"`
+	} `json:"commonMetadata"`
 }
 
 func (o overlay) addTo(k *types.Kustomization) {
 	k.Namespace = cmp.Or(o.Namespace, k.Namespace)
 	k.NamePrefix, k.NameSuffix = cmp.Or(o.NamePrefix, k.NamePrefix), cmp.Or(o.NameSuffix, k.NameSuffix)
 	k.Components, k.Patches = append(k.Components, o.Components...), append(k.Patches, o.Patches...)
+	if len(o.Metadata.Labels) > 0 {
+		k.Labels = append(k.Labels, types.Label{Pairs: o.Metadata.Labels})
+	}
 }
 
 // objectsOf parses the output of a kustomization. The lines of the objects are those of this output.

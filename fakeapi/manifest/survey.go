@@ -80,6 +80,7 @@ type surveyor struct {
 	problems []error
 
 	files          []*surveyedFile
+	directories    []string
 	isDirectory    map[string]bool
 	kustomizations map[string]*kustomization
 	inOrder        []*kustomization
@@ -128,7 +129,7 @@ func (v *surveyor) collect(path string) {
 			isEmpty = false
 			return false
 		}
-		v.isDirectory[identityOf(dir)] = true
+		v.isDirectory[identityOf(dir)], v.directories = true, append(v.directories, dir)
 		if v.sandbox.HasKustomization(dir) {
 			isEmpty = false
 			v.addKustomization(dir, dir == path)
@@ -182,14 +183,24 @@ func (v *surveyor) findFlux() {
 			continue
 		}
 		for _, o := range v.sandbox.objectsOf(k.dir, k.plain, v.parserFor(fluxSpec{})).objects {
-			v.flux.add(o, k.file, v.isDirectory)
+			v.problems = append(v.problems, v.flux.add(o, k.file, v.isDirectory))
 		}
 	}
 	for _, f := range v.files {
 		if f.isNamed || v.ownerOf(f.path) == nil {
 			for _, o := range v.parse(f, fluxSpec{}).objects {
-				v.flux.add(o, f.path, v.isDirectory)
+				v.problems = append(v.problems, v.flux.add(o, f.path, v.isDirectory))
 			}
+		}
+	}
+	for _, dir := range v.directories {
+		specs := v.flux[identityOf(dir)]
+		isPlain := len(specs) == 1 && reflect.DeepEqual(specs[0].overlay, overlay{Namespace: specs[0].Namespace})
+		if specs != nil && !isPlain && v.kustomizations[identityOf(dir)] == nil {
+			v.problems = append(v.problems, &SkippedError{
+				Path: dir, Reason: "Flux patches the directory or applies it in several ways, but it has no kustomization",
+				Remedy: "Add a kustomization.yaml to it. Its files are checked only with the first targetNamespace.",
+			})
 		}
 	}
 }
@@ -197,7 +208,7 @@ func (v *surveyor) findFlux() {
 func (v *surveyor) parserFor(spec fluxSpec) parser {
 	p := parser{isLenient: true, omitsSchemas: v.OmitsSchemas, variables: v.Variables}
 	if spec.PostBuild != nil {
-		p.variables = map[string]string{}
+		p.variables, p.hasMoreVariables = map[string]string{}, len(spec.PostBuild.SubstituteFrom) > 0
 		maps.Copy(p.variables, spec.PostBuild.Substitute)
 		maps.Copy(p.variables, v.Variables)
 	}

@@ -17,16 +17,16 @@ var variable = regexp.MustCompile(`\$?\$\{([A-Za-z_]\w*)(:?[-=][^{}\n]*)?\}`)
 var substitutionIsOff = regexp.MustCompile(regexp.QuoteMeta(fluxPrefix) + `substitute"?: *["']?disabled`)
 
 // substitute fills in the variables of documents, as Flux does. It leaves those without a value or a default as
-// they are. If values is nil, it changes nothing.
-func substitute(documents []*Document, values map[string]string) error {
-	size := 0
+// they are. Without variables, it changes nothing.
+func (p parser) substitute(documents []*Document) error {
+	size, values := 0, p.variables
 	fill := func(match string) string {
 		parts := variable.FindStringSubmatch(match)
 		value, isSet := values[parts[1]]
 		switch {
 		case strings.HasPrefix(match, "$$"):
 			return match[1:]
-		case !isSet && parts[2] != "":
+		case !isSet && parts[2] != "" && !p.hasMoreVariables:
 			return strings.TrimPrefix(parts[2], ":")[1:]
 		case !isSet || size > MaxExpansion:
 			return match

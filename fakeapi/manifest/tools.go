@@ -14,9 +14,9 @@ const fluxPrefix = "kustomize.toolkit.fluxcd.io/"
 // IsHook reports whether the object is a hook of Helm or Argo CD. Several hooks can have the same name,
 // because each replaces the one before it.
 func (o Object) IsHook() bool {
-	return slices.ContainsFunc([]string{"helm.sh/hook", "argocd.argoproj.io/hook"}, func(annotation string) bool {
-		return field(o, "metadata", "annotations", annotation) != nil
-	})
+	const argo = "argocd.argoproj.io/hook"
+	return field(o, "metadata", "annotations", "helm.sh/hook") != nil ||
+		field(o, "metadata", "annotations", argo) != nil && !o.hasAnnotation(argo, "Skip")
 }
 
 // IsInCRDs reports whether the object comes from the directory crds of a chart, which Helm installs only once.

@@ -128,6 +128,10 @@ func (c *checker) repeat(ctx context.Context, s *submission, earlier manifest.Ob
 			rule: ruleUnique, level: reports.LevelNote, message: "it replaces the object at " + place(earlier),
 		})
 	}
+	if c.replaced[s.ID()] != nil && !s.HoldsObjects() || decideDifferently(earlier, s.Object) {
+		s.omit(kindCondition, s.ID().String(), "several files have it, so their objects may meet the wrong one",
+			"Name their directories, and add --each.")
+	}
 	if !s.HoldsObjects() {
 		_, _ = c.loader.Delete(ctx, earlier) // it may not exist
 	}
@@ -177,7 +181,11 @@ func (c *checker) admit(ctx context.Context, s *submission) error {
 	if c.evaluateVersion(s) {
 		return nil
 	}
-	c.checkHelmDefinition(s)
+	c.checkHelm(s)
+	if s.GetName() == "" && s.GetGenerateName() != "" && s.GetAnnotations()["argocd.argoproj.io/hook"] == "" {
+		s.warn(ruleWarnings, "metadata.generateName", "metadata.generateName: kubectl create accepts it, but an "+
+			"object needs a name to be applied")
+	}
 	if c.assumed[s.ID()] != "" { // the real object replaces the one that a hook has needed
 		_, _ = c.loader.Delete(ctx, s.Object)
 	}

@@ -1,7 +1,10 @@
 package preflight
 
 import (
+	"cmp"
 	"maps"
+	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -11,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // This file selects what a deployment needs of the cluster and of the other deployments. To install all of a large
@@ -28,12 +32,14 @@ func idsOf(objects []manifest.Object) ids {
 }
 
 // has reports whether the set has an object, which a Loader should have located.
-func (all ids) has(o manifest.Object) bool {
-	id := o.ID()
+func (all ids) has(o manifest.Object) bool { return sets.Set[manifest.ID](all).Has(sharedID(o)) }
+
+// sharedID returns the ID of an object, without a namespace if it is of a shared kind that has none.
+func sharedID(o manifest.Object) manifest.ID {
 	if isShared(o) && o.GetKind() != "ServiceAccount" {
-		id = withoutNamespace(id)
+		return withoutNamespace(o.ID())
 	}
-	return sets.Set[manifest.ID](all).Has(id)
+	return o.ID()
 }
 
 func withoutNamespace(id manifest.ID) manifest.ID {
@@ -116,13 +122,39 @@ func (c *checker) selectExisting() error {
 	return nil
 }
 
-// borrow sets borrowed to the shared objects of other deployments that are needed and not present.
+// borrow sets borrowed to the shared objects of other deployments that are needed and not present. Of several with one
+// name, it takes that with the most similar path, such as infra/prod for apps/prod.
 func (c *checker) borrow(present []manifest.Object, isNeeded func(manifest.Object) bool) {
 	isPresent := idsOf(present)
-	for _, o := range c.all {
-		if isShared(o) && isNeeded(o) && !isPresent.has(o) {
-			c.borrowed = append(c.borrowed, o)
-			maps.Copy(isPresent, idsOf([]manifest.Object{o}))
+	offered := filter(c.all, func(o manifest.Object) bool { return isShared(o) && isNeeded(o) && !isPresent.has(o) },
+		true)
+	own := sets.New(strings.Split(filepath.ToSlash(c.name), "/")...)
+	likeness := func(o manifest.Object) int {
+		dir := filepath.ToSlash(filepath.Dir(cmp.Or(o.Kustomization, o.File)))
+		return own.Intersection(sets.New(strings.Split(dir, "/")...)).Len()
+	}
+	slices.SortStableFunc(offered, func(a, b manifest.Object) int { return likeness(b) - likeness(a) })
+	taken := map[manifest.ID]manifest.Object{}
+	for _, o := range offered {
+		id := sharedID(o)
+		first, isTaken := taken[id]
+		switch {
+		case !isTaken:
+			taken[id], c.borrowed = o, append(c.borrowed, o)
+		case likeness(first) == likeness(o) && decideDifferently(first, o):
+			c.omissions = append(c.omissions, omission{
+				reports.Item{Kind: kindCondition, Name: id.String(), Position: o.Position},
+				reports.Gap{
+					Reason: "the input has it in different forms, and only the first one serves other deployments",
+					Remedy: "Check the deployments of each cluster in a run of their own.",
+				},
+			})
 		}
 	}
+}
+
+// decideDifferently reports whether two forms of a namespace or a definition may lead to different answers.
+func decideDifferently(a, b manifest.Object) bool {
+	return a.GetKind() == "Namespace" && !maps.Equal(a.GetLabels(), b.GetLabels()) ||
+		a.GetKind() == "CustomResourceDefinition" && !reflect.DeepEqual(a.Object["spec"], b.Object["spec"])
 }

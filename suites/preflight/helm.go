@@ -75,7 +75,7 @@ func (c *checker) compareForHelm(a, b manifest.Object) int {
 }
 
 // inHelmOrder moves the hooks among sorted objects to their places. Namespaces and definitions stay first: see
-// checkHelmDefinition. It records the objects that hooks may lack.
+// checkHelm. It records the objects that hooks may lack.
 func (c *checker) inHelmOrder(sorted []manifest.Object) []manifest.Object {
 	if !slices.ContainsFunc(sorted, func(o manifest.Object) bool { return isFromHelm(o) && o.IsHook() }) {
 		return sorted
@@ -84,11 +84,7 @@ func (c *checker) inHelmOrder(sorted []manifest.Object) []manifest.Object {
 	others := filter(sorted, isFirst, false)
 	slices.SortStableFunc(others, c.compareForHelm)
 	for _, o := range filter(others, isShared, true) {
-		id := o.ID()
-		if o.GetKind() != "ServiceAccount" {
-			id = withoutNamespace(id)
-		}
-		c.absent[id] = "Helm creates it later: make it a hook with a lower weight"
+		c.absent[sharedID(o)] = "Helm creates it later: make it a hook with a lower weight"
 	}
 	return slices.Concat(filter(sorted, isFirst, true), others)
 }
@@ -97,6 +93,27 @@ func (c *checker) inHelmOrder(sorted []manifest.Object) []manifest.Object {
 func (c *checker) isLeftUnchanged(o manifest.Object) bool {
 	kind, _ := definedKind(o)
 	return o.IsInCRDs() && c.isDefined[kind]
+}
+
+// knowsCRDs reports whether the input says what an earlier installation has taken from crds/. The manifest of a
+// release lacks that.
+func (c *checker) knowsCRDs() bool {
+	return c.snapshot.hasAllDefinitions() || slices.ContainsFunc(c.old, manifest.Object.IsInCRDs)
+}
+
+// checkHelm adds what depends on the order of Helm, but what the order of the check does not show.
+func (c *checker) checkHelm(s *submission) {
+	c.checkHelmDefinition(s)
+	if s.IsInCRDs() && c.isUpgrade() && !c.knowsCRDs() {
+		s.omit(kindCondition, "crds", "Helm does not upgrade crds/, but the old definitions are unknown",
+			"Add them to --from or to --cluster.")
+	}
+	id := coreID("Namespace", "", s.GetNamespace())
+	namespace, isStored := c.stored[id]
+	isNew := isStored && c.replaced[id] == nil && isFromHelm(namespace) && c.phaseOf(namespace) > phaseBefore
+	if c.phaseOf(s.Object) == phaseBefore && isNew && chartOf(namespace) == chartOf(s.Object) {
+		s.warn(ruleReferences, id.String(), "it is rejected unless the cluster has the %s: Helm creates that later", id)
+	}
 }
 
 // checkHelmDefinition denies a custom resource if Helm needs its definition before it creates that. Helm looks up
@@ -110,14 +127,13 @@ func (c *checker) checkHelmDefinition(s *submission) {
 		defined, isDefinition := definedKind(o)
 		return isDefinition && defined == kind
 	}, true)
-	// The manifest of a release lacks crds/.
-	knowsCRDs := c.snapshot.hasAllDefinitions() || slices.ContainsFunc(c.old, manifest.Object.IsInCRDs)
+	hasOwn := slices.ContainsFunc(definitions, func(o manifest.Object) bool { return chartOf(o) == chartOf(s.Object) })
 	isInTime := func(definition manifest.Object) bool {
 		switch {
 		case chartOf(definition) != chartOf(s.Object):
-			return true
+			return !hasOwn || !isFromHelm(definition) || definition.IsInCRDs()
 		case definition.IsInCRDs():
-			return !c.isUpgrade() || !knowsCRDs
+			return !c.isUpgrade() || !c.knowsCRDs()
 		}
 		return c.phaseOf(s.Object) != phaseMain && c.compareForHelm(definition, s.Object) < 0
 	}

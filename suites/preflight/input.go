@@ -208,10 +208,32 @@ func pair(current, old []manifest.Deployment) (paired []*deployment) {
 			paired = append(paired, &deployment{name: d.Name, old: d.Objects})
 		}
 	}
+	followMoves(paired)
 	if len(paired) == 0 { // the cluster may have mistakes
 		return []*deployment{{}}
 	}
 	return paired
+}
+
+// followMoves gives an old object that its deployment drops to the one in which it is new.
+func followMoves(deployments []*deployment) {
+	newIn := map[manifest.ID]*deployment{}
+	for _, d := range deployments {
+		for _, o := range filter(d.manifests, idsOf(d.old).has, false) {
+			newIn[sharedID(o)] = d
+		}
+	}
+	for _, d := range deployments {
+		isKept := idsOf(d.manifests)
+		d.old = slices.DeleteFunc(d.old, func(o manifest.Object) bool {
+			next := newIn[sharedID(o)]
+			if next == nil || isKept.has(o) {
+				return false
+			}
+			next.old = append(next.old, o)
+			return true
+		})
+	}
 }
 
 // commonEnd returns how many of their last parts two paths share.

@@ -296,6 +296,18 @@ func (j *job) assumptions() (notes []reports.Finding) {
 			reports.Some(staying, maxNames)
 		notes = append(notes, reports.Finding{Key: "prune", Message: message})
 	}
+	var rules []string
+	for _, o := range j.all {
+		kind := o.GetKind()
+		if isValidating(o) || kind == "MutatingAdmissionPolicyBinding" || kind == "LimitRange" || kind == "ResourceQuota" {
+			rules = append(rules, kind+" "+o.GetName())
+		}
+	}
+	if len(rules) > 0 && len(j.checkers) > 1 {
+		message := "these objects apply only to their own deployments, unless --cluster has them too: " +
+			reports.Some(sets.List(sets.New(rules...)), maxNames)
+		notes = append(notes, reports.Finding{Key: "rules", Message: message})
+	}
 	if len(j.encrypted) > 0 {
 		message := "SOPS has encrypted these objects, so their values are not checked: " +
 			reports.Some(j.encrypted, maxNames)

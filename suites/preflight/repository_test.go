@@ -155,3 +155,57 @@ spec:
 	broken := strings.Replace(cluster, "[size]", "[size", 1)
 	expect(t, checkFiles(t, o, map[string]string{"cluster.yaml": broken, "a.yaml": service}), "passed: ...")
 }
+
+// TestNothingHidesInARepository has inputs that must not pass.
+func TestNothingHidesInARepository(t *testing.T) {
+	const one = "resources: [a.yaml]"
+	privileged, open := workload("Job", "a", "", "hostPID: true", ""), object("v1 Namespace", "default", "")
+	flux := func(fields string) string {
+		return object("kustomize.toolkit.fluxcd.io/v1 Kustomization", "a", "spec: {"+fields+"}")
+	}
+	upgrade := preflight.Options{Manifests: []string{"new"}, From: []string{"old"}}
+	job, changed := workload("Job", "a", "", "", ""), workload("Job", "a", "", "", large)
+	for want, test := range map[string]struct {
+		preflight.Options
+		files map[string]string
+	}{
+		"denied by Pod Security": {files: map[string]string{
+			"infra/dev/kustomization.yaml": one, "infra/dev/a.yaml": open,
+			"infra/prod/kustomization.yaml": one, "infra/prod/a.yaml": baseline,
+			"apps/prod/kustomization.yaml": one, "apps/prod/a.yaml": privileged,
+		}},
+		"in different forms": {files: map[string]string{
+			"a/kustomization.yaml": one, "a/a.yaml": open, "b/kustomization.yaml": one, "b/a.yaml": baseline,
+			"c/kustomization.yaml": one, "c/a.yaml": privileged,
+		}},
+		"may meet the wrong one": {files: map[string]string{"a/a.yaml": baseline, "a/b.yaml": privileged,
+			"b/a.yaml": open}},
+		"it has no kustomization": {files: map[string]string{
+			"flux.yaml": flux("path: apps, patches: [{patch: '[]'}]"), "apps/a.yaml": job,
+		}},
+		"is not in the input": {files: map[string]string{"flux.yaml": flux("path: typo"), "apps/a.yaml": job}},
+		"gap variables": {files: map[string]string{
+			"flux.yaml":   flux("path: apps, postBuild: {substituteFrom: [{kind: ConfigMap, name: a}]}"),
+			"apps/a.yaml": object("v1 ConfigMap", "'${NAME:=_}'", ""),
+		}},
+		"field is immutable": {upgrade, map[string]string{
+			"old/a/kustomization.yaml": one, "old/a/a.yaml": job + "\n---\n" + service,
+			"new/a/kustomization.yaml": one, "new/a/a.yaml": service,
+			"new/b/kustomization.yaml": one, "new/b/a.yaml": changed,
+		}},
+		"the old definitions are unknown": {upgrade, map[string]string{
+			"old/a.yaml": rendered("templates/a.yaml", service)[0], "new/a.yaml": rendered("crds/a.yaml", definition("", ""))[0],
+		}},
+		"Helm creates that later": {files: map[string]string{"a.yaml": strings.Join(rendered("templates/a.yaml",
+			object("v1 Namespace", "shop", ""), object("v1 ConfigMap", "a, namespace: shop"+
+				", annotations: {helm.sh/hook: pre-install}", "")), "\n---\n")}},
+		"ex/v1 Widget is not served": {files: map[string]string{"a.yaml": object("ex/v1 Widget", "a", "spec: {}")}},
+		"needs a name":               {files: map[string]string{"a.yaml": object("v1 ConfigMap", "'', generateName: a-", "")}},
+		"kustomization.yaml:0  Service": {files: map[string]string{"a.yaml": service, "kustomization.yaml": `{resources: [a.yaml],
+  patches: [{target: {kind: Service}, patch: '[{"op": "replace", "path": "/spec/ports/0/port", "value": -80}]'}]}`}},
+	} {
+		if got := checkFiles(t, test.Options, test.files); !strings.Contains(got, want) {
+			t.Errorf("want %q, got\n%s", want, got)
+		}
+	}
+}

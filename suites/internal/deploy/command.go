@@ -125,7 +125,7 @@ func (p *childProcess) choosePorts(ctx context.Context) (err error) {
 		choose(c.Port)
 	}
 	for _, text := range p.containerTexts() {
-		pod.WithPorts(text, func(port int) int {
+		pod.WithPorts(text.Name, text.Value, func(port int) int {
 			if slices.Contains(c.Ports, port) {
 				choose(port)
 			}
@@ -150,32 +150,39 @@ func (p *childProcess) choosePorts(ctx context.Context) (err error) {
 }
 
 // containerTexts returns the arguments and the values of variables that the process gets from its container.
-func (p *childProcess) containerTexts() []string {
+func (p *childProcess) containerTexts() []pod.Variable {
 	run := p.command.Run
 	texts := p.containerArgs()
 	for _, variable := range p.command.Container.Env {
 		if _, isReplaced := run.Env[variable.Name]; !isReplaced {
-			texts = append(texts, variable.Value)
+			texts = append(texts, variable)
 		}
 	}
 	return texts
 }
 
-// containerArgs returns the arguments that follow the command.
-func (p *childProcess) containerArgs() []string {
+// containerArgs returns the arguments that follow the command. The name of each is the flag before it, or "".
+func (p *childProcess) containerArgs() (args []pod.Variable) {
 	run := p.command.Run
 	if run.Args != nil {
 		return nil
 	}
-	return p.command.Container.CommandLine(run.Command)[len(run.Command):]
+	flag := ""
+	for _, word := range p.command.Container.CommandLine(run.Command)[len(run.Command):] {
+		args, flag = append(args, pod.Variable{Name: flag, Value: word}), ""
+		if strings.HasPrefix(word, "-") && !strings.Contains(word, "=") {
+			flag = word
+		}
+	}
+	return args
 }
 
 // localPort returns the port on this machine for one in the manifests.
 func (p *childProcess) localPort(port int) int { return cmp.Or(p.command.ports[port], port) }
 
 // local returns an argument or the value of a variable of the container with the ports and the paths on this machine.
-func (p *childProcess) local(text string) string {
-	text = pod.WithPorts(text, p.localPort)
+func (p *childProcess) local(v pod.Variable) string {
+	text := pod.WithPorts(v.Name, v.Value, p.localPort)
 	if p.command.Run.ContainerPaths {
 		return text
 	}
@@ -297,7 +304,7 @@ func (p *childProcess) environment() []string {
 	env := append(os.Environ(), "TMPDIR="+filepath.Join(p.root, tempDir))
 	for _, variable := range p.command.Container.Env {
 		if variable.Name != "PATH" && variable.Name != "HOME" { // the program is not in its image
-			env = append(env, variable.Name+"="+p.local(variable.Value))
+			env = append(env, variable.Name+"="+p.local(variable))
 		}
 	}
 	// If the check runs in a pod, the in-cluster configuration must not lead the webhook to that cluster.

@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
@@ -71,6 +72,13 @@ func (w *Webhook) readContainer(ctx context.Context, workload *manifests.Workloa
 		return err
 	}
 	w.Container = *pod.Read(ctx, own, container, ports, source)
+	for _, secret := range w.ownSecrets {
+		isRequested := func(o manifest.Object) bool { return get(o.Object, "spec", "secretName") == secret.Name }
+		if !slices.ContainsFunc(w.Manifests.All, isRequested) {
+			w.Container.Omitted = append(w.Container.Omitted, "the Secret "+secret.Name+" has a certificate of "+
+				"Gatehouse, although no Certificate in the manifests fills it: something else must, or the pod cannot start")
+		}
+	}
 	return nil
 }
 

@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,8 +16,11 @@ import (
 func (c *Container) CommandLine(command []string) []string {
 	isFlag := func(word string) bool { return strings.HasPrefix(word, "-") }
 	entryPoint := c.Command
-	for _, word := range command {
-		if !isFlag(word) && len(entryPoint) > 0 && !isFlag(entryPoint[0]) {
+	for _, word := range slices.DeleteFunc(slices.Clone(command), isFlag) {
+		same := slices.IndexFunc(entryPoint, func(other string) bool { return path.Base(other) == path.Base(word) })
+		if same >= 0 { // a script follows the flags of its interpreter
+			entryPoint = entryPoint[same+1:]
+		} else if len(entryPoint) > 0 && !isFlag(entryPoint[0]) {
 			entryPoint = entryPoint[1:]
 		}
 	}
@@ -37,14 +41,24 @@ func (c *Container) CommandLine(command []string) []string {
 	return words
 }
 
-// portInText matches a number that is a value, or the end of an address.
-var portInText = regexp.MustCompile(`(^|[=:])(\d{2,5})($|[/,])`)
+var (
+	// portInText matches a number that is a value, or the end of an address on the pod itself.
+	portInText = regexp.MustCompile(`((?:^|=)|(?:^|=|//)(?:localhost|0\.0\.0\.0|127\.0\.0\.1|\[::1?\])?:)(\d{2,5})($|[/,])`)
+	// nameOfPort matches the name of a flag or a variable whose number may be a port.
+	nameOfPort = regexp.MustCompile(`(?i)port|addr|listen|bind`)
+)
 
-// WithPorts returns an argument or the value of a variable with other ports. newPort returns that for a number
-// that may be a port, or the same number.
-func WithPorts(text string, newPort func(int) int) string {
+// WithPorts returns an argument or the value of a variable with other ports. name is that of the variable, the flag
+// before the argument, or "". newPort returns the port for a number that may be one, or the same number.
+func WithPorts(name, text string, newPort func(int) int) string {
+	if flag, _, hasValue := strings.Cut(text, "="); hasValue {
+		name = flag
+	}
 	return portInText.ReplaceAllStringFunc(text, func(match string) string {
 		parts := portInText.FindStringSubmatch(match)
+		if isAddress := strings.HasSuffix(parts[1], ":"); !isAddress && name != "" && !nameOfPort.MatchString(name) {
+			return match
+		}
 		port, _ := strconv.Atoi(parts[2]) // it has few digits
 		if replaced := newPort(port); replaced != port {
 			return parts[1] + strconv.Itoa(replaced) + parts[3]

@@ -77,6 +77,7 @@ func TestCommandLine(t *testing.T) {
 		{"", "serve --b", "hook", "hook serve --b"},
 		{"/hook serve", "", "./hook", "./hook serve"},
 		{"python3 /app/main.py", "--b", "python3 -u main.py", "python3 -u main.py --b"},
+		{"python3 -u /app/main.py --a", "", "python3 main.py", "python3 main.py --a"},
 		{"/manager", "--a=1 -b 2 --c", "manager -a=2 --b=3", "manager -a=2 --b=3 --c"},
 	} {
 		c := pod.Container{Command: strings.Fields(tt.entryPoint), Args: strings.Fields(tt.args)}
@@ -89,10 +90,11 @@ func TestCommandLine(t *testing.T) {
 func TestWithPorts(t *testing.T) {
 	replace := func(port int) int { return map[bool]int{true: 1234, false: port}[port == 8443] }
 	for text, want := range map[string]string{
-		"8443": "1234", "--port=8443": "--port=1234", "https://a:8443/b": "https://a:1234/b", "--port=84430": "--port=84430",
-		"image:v8443": "image:v8443", "--mode=0644": "--mode=0644",
+		"8443": "1234", "--port=8443": "--port=1234", "https://localhost:8443/b": "https://localhost:1234/b", "--port=84430": "--port=84430",
+		"image:v8443": "image:v8443", "--mode=0644": "--mode=0644", "--metrics=:8443": "--metrics=:1234",
+"--threshold=8443": "--threshold=8443", "https://other.svc:8443": "https://other.svc:8443",
 	} {
-		if got := pod.WithPorts(text, replace); got != want {
+		if got := pod.WithPorts("", text, replace); got != want {
 			t.Errorf("%s: got %s, want %s", text, got, want)
 		}
 	}
