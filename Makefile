@@ -25,6 +25,13 @@ help: ## Print this list.
 build: ## Build bin/gatehouse.
 	@hack/build $(GATEHOUSE)
 
+INSTALL_DIR = $(or $(shell go env GOBIN),$(shell go env GOPATH | cut -d: -f1)/bin)
+
+.PHONY: install
+install: build ## Copy bin/gatehouse to where go install would put it: GOBIN, or else GOPATH/bin.
+	@mkdir -p '$(INSTALL_DIR)' && install $(GATEHOUSE) '$(INSTALL_DIR)' && echo 'installed $(INSTALL_DIR)/gatehouse'
+	@case ":$$PATH:" in *':$(INSTALL_DIR):'*) ;; *) echo 'To use it, run: export PATH="$(INSTALL_DIR):$$PATH"' ;; esac
+
 # The fixtures have the wording of the pinned kube-apiserver, and fakeapi must have it too.
 OTHER_SERVER = $(filter kubeconfig,$(TARGET))$(if $(filter envtest,$(TARGET)),$(KUBERNETES)$(KUBEBUILDER_ASSETS))
 WITH_ASSETS  = $(if $(filter envtest,$(TARGET)),assets=$$(hack/envtest-assets/build $(KUBERNETES)) &&)
@@ -65,7 +72,7 @@ NOT_TESTED := /hack/compare /hack/generate/kubectl /hack/release
 PACKAGES    = $(GO) list ./... | grep -v $(NOT_TESTED:%=-e %$$)
 
 # These tests build modules of their own, run all cases or all checks, or fill the memory: see test-slow.
-SLOW := ^(TestModule|TestGinkgoCommand|TestPublishedModule|TestAllObjectsHaveTheLabel|TestOtherWordingIsConformant|TestFindingsOccurAgain|TestNoInputIsIgnored|TestMemory.*)$$
+SLOW := ^(TestDocuments|TestModule|TestGinkgoCommand|TestPublishedModule|TestAllObjectsHaveTheLabel|TestOtherWordingIsConformant|TestFindingsOccurAgain|TestNoInputIsIgnored|TestMemory.*)$$
 # With a higher GOGC, tests that start many API servers need a quarter less CPU time.
 TEST  = GOGC=400 $(GO) test -vet=off -short -timeout 20m $(TESTFLAGS)
 
@@ -107,7 +114,7 @@ bench: build ## Compare the speed of gatehouse and a real kube-apiserver. FOCUS=
 	$(GO) run ./hack/bench $(if $(FOCUS),-focus '$(FOCUS)') $(FLAGS) $(GATEHOUSE)
 
 .PHONY: generate
-generate: ## Update generated files: JSON Schemas and recorded responses of a real kube-apiserver.
+generate: ## Update generated files: JSON Schemas, references, the picture in README.md, and responses of a real kube-apiserver.
 	$(GO) generate ./...
 
 .PHONY: envtest-assets
@@ -126,7 +133,7 @@ fuzz: ## Compare the admission chain with that of k8s.io/apiserver: N=100000 ran
 .PHONY: compare
 compare: ## Run the tests that need a real API server, kubectl or Helm. Most compare fakeapi with kube-apiserver.
 	KUBEBUILDER_ASSETS="$$(hack/envtest-assets/build)" $(GO) test -vet=off -count=1 $(TESTFLAGS) \
-	  -run 'TestRandomObjects|TestPreflight|UpToDate|TestKubectl|TestApplyReleases|Envtest' \
+	  -run 'TestDocuments|TestRandomObjects|TestPreflight|UpToDate|TestKubectl|TestApplyReleases|Envtest' \
 	  ./hack/compare ./hack/generate/exchanges ./hack/generate/kubectl ./cmd/gatehouse ./fakeapi ./suites/policy ./suites/target
 
 .PHONY: peers

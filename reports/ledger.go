@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
@@ -185,6 +186,24 @@ func (r *Result) AddLedger(ledger *format.Ledger) {
 	}
 	r.AddChecklist(&list)
 	r.addFaults()
+	r.noteNewerServer(ledger)
+}
+
+// noteNewerServer adds a note if no behavior is confirmed on the server's minor version or a later one.
+func (r *Result) noteNewerServer(ledger *format.Ledger) {
+	var newest *version.Version
+	for _, b := range ledger.Behaviors {
+		confirmed, err := version.ParseMajorMinor(b.Confirmed)
+		if err == nil && (newest == nil || confirmed.GreaterThan(newest)) {
+			newest = confirmed
+		}
+	}
+	server, err := version.ParseMajorMinor(r.Target.Version)
+	if err != nil || newest == nil || !server.GreaterThan(newest) {
+		return
+	}
+	message := fmt.Sprintf("the server (%s) is newer than the suite (Kubernetes %s)", r.Target.Version, newest)
+	r.Add(newerRule(), Finding{Message: message})
 }
 
 // redoLedger replaces what AddLedger has added to the parts of a merged result.
@@ -197,7 +216,9 @@ func (r *Result) redoLedger() {
 		accepted[f.Key] = cmp.Or(accepted[f.Key], f.Accepted)
 	}
 	r.Checked, r.Gaps = nil, nil
-	isOfLedger := func(rule string) bool { return rule == notRunRule().ID || strings.HasPrefix(rule, faultPrefix) }
+	isOfLedger := func(rule string) bool {
+		return rule == notRunRule().ID || rule == newerRule().ID || strings.HasPrefix(rule, faultPrefix)
+	}
 	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool { return isOfLedger(f.Rule) })
 	r.Rules = slices.DeleteFunc(r.Rules, func(rule Rule) bool { return isOfLedger(rule.ID) })
 	for i, c := range r.Cases {

@@ -3,7 +3,7 @@ package reports
 // Rules returns the rules that all commands share.
 func Rules() []Rule {
 	return []Rule{
-		caseRule(), wordingRule(), retryRule(), stepsRule(), notRunRule(), optionalRule(),
+		caseRule(), wordingRule(), retryRule(), stepsRule(), notRunRule(), optionalRule(), newerRule(),
 		GapRule(), ValidRule(), UnusedRule(), expiredRule(), staleRule(),
 	}
 }
@@ -55,6 +55,15 @@ func optionalRule() Rule {
 		ID: "case.optional", Level: LevelNote, Source: tablesSource,
 		Statement: "The API server also has the behaviors with the level may.",
 		Effect:    "Clients must not rely on these, so their cases fail only with --exact.",
+	}
+}
+
+func newerRule() Rule {
+	return Rule{
+		ID: "server.newer", Level: LevelNote, Source: reportsSource,
+		Statement: "The suite knows the Kubernetes version of the API server.",
+		Effect:    "New features are not checked, and a case can fail because of a deliberate change.",
+		Change:    "Use a newer release of Gatehouse, if there is one.",
 	}
 }
 

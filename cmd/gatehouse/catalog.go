@@ -51,12 +51,18 @@ func listRules(rules []reports.Rule, hasHeading bool, out io.Writer) error {
 func explainRule(rule reports.Rule, out io.Writer) error {
 	fmt.Fprintf(out, "%s\n\n  %s\n\n", rule.ID, rule.Statement)
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	for _, row := range [][2]string{
-		{"Level", string(rule.Level)}, {"Otherwise", rule.Effect}, {"Change", rule.Change}, {"Source", rule.Source},
-	} {
-		if row[1] != "" {
-			fmt.Fprintf(w, "%s:\t%s\n", row[0], row[1])
-		}
+	for _, fact := range factsOf(rule) {
+		fmt.Fprintf(w, "%s:\t%s\n", fact.name, fact.text)
 	}
 	return w.Flush()
+}
+
+// ruleFact is a line in the explanation of a rule.
+type ruleFact struct{ name, text string }
+
+func factsOf(rule reports.Rule) []ruleFact {
+	facts := []ruleFact{
+		{"Level", string(rule.Level)}, {"Otherwise", rule.Effect}, {"Change", rule.Change}, {"Source", rule.Source},
+	}
+	return slices.DeleteFunc(facts, func(fact ruleFact) bool { return fact.text == "" })
 }

@@ -164,7 +164,7 @@ func rootCommand() *cobra.Command {
 		Use:   "gatehouse",
 		Short: "Test Kubernetes admission: API servers, webhooks and policies",
 		Long: `Gatehouse tests Kubernetes admission. It contains a fake API server for tests, a conformance
-suite for API servers, and checks for webhooks and admission policies.
+suite for API servers, and checks for manifests, webhooks and admission policies.
 
 ` + exitStatuses,
 		Example: `  gatehouse conformance --out out

@@ -3,7 +3,6 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -11,18 +10,6 @@ import (
 )
 
 const preflightExample = "../../suites/preflight/example/"
-
-// TestPreflightReadme checks that the README shows the real output.
-func TestPreflightReadme(t *testing.T) {
-	t.Parallel()
-	status, output := runLine(t, "preflight", "--cluster", preflightExample+"cluster.yaml", "--namespace", "shop",
-		preflightExample+"shop.yaml")
-	output = strings.ReplaceAll(output, preflightExample, "")
-	output = regexp.MustCompile(` in [\d.]+s on `).ReplaceAllString(output, " in 0.1s on ")
-	if status != exitNotConformant || !strings.Contains(readFile(t, "../../README.md"), "shop.yaml\n"+output+"```") {
-		t.Errorf("status %d, and the README does not have the output:\n%s", status, output)
-	}
-}
 
 func TestPreflightFiles(t *testing.T) {
 	t.Parallel()

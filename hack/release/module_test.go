@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// TestModule uses Gatehouse in another module, as after "go get", with this checkout in place of a published version.
+// TestModule uses Gatehouse in a new module, with the commands that the guide of fakeapi shows.
 func TestModule(t *testing.T) {
 	root, err := filepath.Abs("../..")
 	if err != nil {
@@ -21,22 +21,25 @@ func TestModule(t *testing.T) {
 		os.CopyFS(filepath.Join(dir, "policies"), os.DirFS("../../suites/policy/examples/first-test"))); err != nil {
 		t.Fatal(err)
 	}
-	const module = "github.com/gatehouse-dev/gatehouse"
-	for _, arguments := range [][]string{
-		{"mod", "init", "example.com/operator"},
-		{"mod", "edit", "-require=" + module + "@v0.1.0", "-replace=" + module + "=" + root},
-		{"mod", "tidy"},
-		{"test", "-vet=off", "./..."},
-	} {
-		command := exec.CommandContext(t.Context(), "go", arguments...)
-		command.Dir = dir
+	guide, err := os.ReadFile("../../fakeapi/README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	recipe := regexp.MustCompile(`(?m)^\$ (go mod .*)$`).FindAllSubmatch(guide, -1)
+	lines := []string{"go mod init example.com/operator"}
+	for _, match := range recipe {
+		lines = append(lines, string(match[1]))
+	}
+	for _, line := range append(lines, "go test -vet=off ./...") {
+		command := exec.CommandContext(t.Context(), "sh", "-c", line)
+		command.Dir, command.Env = dir, append(os.Environ(), "CHECKOUT="+root)
 		if out, err := command.CombinedOutput(); err != nil {
-			t.Fatalf("%v: %v\n%s", command.Args, err, out)
+			t.Fatalf("%s: %v\n%s", line, err, out)
 		}
 	}
 }
 
-// TestGinkgoCommand runs the command that the README shows for Ginkgo, with the cases of one file.
+// TestGinkgoCommand runs the command that CONTRIBUTING.md shows for Ginkgo, with the cases of one file.
 func TestGinkgoCommand(t *testing.T) {
 	dir := t.TempDir()
 	command := exec.CommandContext(t.Context(), "go", "tool", "ginkgo", "-p", "--vet=off", "--output-dir="+dir,

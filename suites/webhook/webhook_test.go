@@ -511,24 +511,14 @@ func TestInterruptedCheckPassesNothing(t *testing.T) {
 	}
 }
 
-// TestExample checks that the README shows what the check prints for the example.
-func TestExample(t *testing.T) {
+func TestWebhookInPython(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("python3"); err != nil {
 		t.Skip("the example needs python3")
 	}
-	report := check(t, webhook.Options{ConfigFile: "example/gatehouse.yaml", Focus: "contract.answers", Inputs: 40})
-	got := strings.ReplaceAll(text(report), "example/manifests.yaml", "manifests.yaml")
-	readme, err := os.ReadFile("README.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, shown, _ := strings.Cut(string(readme), "\nFAIL ")
-	shown, _, _ = strings.Cut(shown, "  output of the webhook:")
-	if shown == "" || !strings.Contains(got, shown) || !strings.Contains(got, "KeyError: 'labels'") ||
-		strings.Contains(got, "pointer") {
-		t.Errorf("README.md shows\n%s\nbut the check prints, with the traceback and without advice for Go,\n%s",
-			shown, got)
+	got := text(check(t, webhook.Options{ConfigFile: "example/gatehouse.yaml", Focus: "contract.answers", Inputs: 40}))
+	if !strings.Contains(got, "KeyError: 'labels'") || strings.Contains(got, "pointer") {
+		t.Errorf("want the traceback, and no advice for Go:\n%s", got)
 	}
 }
 

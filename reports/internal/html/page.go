@@ -56,6 +56,7 @@ type (
 	// listData is a list that is folded.
 	listData struct {
 		Label, Title, Description string
+		RuleURL                   string // only for notes
 		Lines                     []string
 	}
 	fact     struct{ Name, Value string }
@@ -192,7 +193,7 @@ func newNotes(r reports.Report) (notes []listData) {
 		}
 		list := listData{
 			Label: strings.ToLower(first.Label), Title: layout.Line(first.Rule),
-			Description: layout.Line(first.Effect + " " + first.Change),
+			Description: layout.Line(first.Effect + " " + first.Change), RuleURL: layout.RuleURL(first.Rule),
 		}
 		for _, e := range group {
 			line := e.OneLine()

@@ -19,6 +19,7 @@ type (
 		Several                           bool // whether the page shows several runs
 		Failures                          []failureData
 		Effect, Change                    string
+		Rule, RuleURL                     string
 		Key, Replay, Rerun                string
 		Steps                             []stepData
 
@@ -76,6 +77,7 @@ func problems(r reports.Report, name string, several bool) []problemData {
 			Run: name, Several: several, Label: e.Label, Mark: "bad", Heading: e.Heading(), Key: layout.Line(e.Key),
 			Effect: layout.Line(e.Effect), Change: layout.Line(e.Change), Replay: e.Replay(), Rerun: e.Rerun,
 			Anchor: anchor("case", name+" "+cmp.Or(e.Case, e.Key)),
+			Rule:   layout.Line(e.Rule), RuleURL: layout.RuleURL(e.Rule),
 		}
 		if e.Label == layout.Warning && !e.Fails {
 			p.Mark = "soft"

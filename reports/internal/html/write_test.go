@@ -10,6 +10,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
 )
 
@@ -156,6 +157,7 @@ func TestOrder(t *testing.T) {
 // unique.
 func checkPage(t *testing.T, page string) {
 	t.Helper()
+	page = strings.ReplaceAll(page, `<a href="`+layout.RuleURL(""), `<a data-rule="`) // the only links to other pages
 	if found := regexp.MustCompile(`(?i)(src|href)="?(https?:|//)|[^a-z]url\(|@import|<link`).FindString(
 		page); found != "" {
 		t.Errorf("the page loads something: %s", found)

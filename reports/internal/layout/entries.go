@@ -3,6 +3,7 @@ package layout
 import (
 	"cmp"
 	"fmt"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -102,6 +103,15 @@ func (e Entry) Heading() string {
 		return Line(e.Rule)
 	}
 	return Line(e.Rule + " " + e.Item.Name)
+}
+
+// Home is the URL of the project.
+const Home = "https://github.com/gatehouse-dev/gatehouse"
+
+// RuleURL returns the URL of a rule's entry in the reference. GitHub omits the dots of a heading from its
+// anchor.
+func RuleURL(id string) string {
+	return Home + "/blob/main/reports/RULES.md#" + url.QueryEscape(strings.ReplaceAll(id, ".", ""))
 }
 
 // Place returns the position as file:line, with the file from which it was generated.

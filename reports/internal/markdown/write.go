@@ -143,11 +143,16 @@ func describe(e layout.Entry, where string) string {
 	if e.Rerun != "" {
 		fmt.Fprintf(&b, "%s\n\n", code(e.Rerun))
 	}
+	if e.Rule != "" { // an error breaks no rule
+		fmt.Fprintf(&b, "Rule: %s\n\n", ruleLink(e.Rule))
+	}
 	return b.String() + "</details>\n\n"
 }
 
+func ruleLink(id string) string { return fmt.Sprintf("[%s](%s)", code(id), layout.RuleURL(id)) }
+
 func describeNotes(notes []layout.Entry, where string) string {
-	text := fmt.Sprintf("- %s%s: %s", code(notes[0].Rule), where, short(notes[0].OneLine()))
+	text := fmt.Sprintf("- %s%s: %s", ruleLink(notes[0].Rule), where, short(notes[0].OneLine()))
 	if more := len(notes) - 1; more > 0 {
 		text += fmt.Sprintf(" (and %d more)", more)
 	}

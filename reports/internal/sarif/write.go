@@ -28,8 +28,7 @@ type Options struct {
 // Write writes a report as a SARIF file. It omits what the baseline accepts. What has no place in a file
 // becomes a notification, because GitHub rejects a file if a result has no position.
 func Write(w io.Writer, r reports.Report, o Options) error {
-	const home = "https://github.com/gatehouse-dev/gatehouse"
-	s := writer{options: o, run: sarif.NewRunWithInformationURI("Gatehouse", home)}
+	s := writer{options: o, run: sarif.NewRunWithInformationURI("Gatehouse", layout.Home)}
 	s.invocation = sarif.NewInvocation().WithExecutionSuccessful(r.Problem() == "")
 	s.notify(sarif.LevelNote, r.Summary)
 	// GitHub replaces the results with the same id.
@@ -121,5 +120,5 @@ func (s *writer) describe(rule reports.Rule) {
 	statement := sarif.NewMultiformatMessageString().WithText(layout.Line(cmp.Or(rule.Statement, rule.ID)))
 	help := layout.Line(fmt.Sprintf("%s %s gatehouse behaviors %s explains the rule.", rule.Effect, rule.Change, rule.ID))
 	s.run.AddRule(layout.Line(rule.ID)).WithShortDescription(statement).WithFullDescription(statement).
-		WithHelp(sarif.NewMultiformatMessageString().WithText(help))
+		WithHelp(sarif.NewMultiformatMessageString().WithText(help)).WithHelpURI(layout.RuleURL(rule.ID))
 }

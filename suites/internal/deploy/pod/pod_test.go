@@ -92,7 +92,7 @@ func TestWithPorts(t *testing.T) {
 	for text, want := range map[string]string{
 		"8443": "1234", "--port=8443": "--port=1234", "https://localhost:8443/b": "https://localhost:1234/b", "--port=84430": "--port=84430",
 		"image:v8443": "image:v8443", "--mode=0644": "--mode=0644", "--metrics=:8443": "--metrics=:1234",
-"--threshold=8443": "--threshold=8443", "https://other.svc:8443": "https://other.svc:8443",
+		"--threshold=8443": "--threshold=8443", "https://other.svc:8443": "https://other.svc:8443",
 	} {
 		if got := pod.WithPorts("", text, replace); got != want {
 			t.Errorf("%s: got %s, want %s", text, got, want)
