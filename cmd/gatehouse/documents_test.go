@@ -55,13 +55,16 @@ func documents(t *testing.T) map[string]string {
 		switch {
 		case err != nil:
 			return err
-		case path == "out" || path == ".git" || entry.Name() == "testdata":
+		case entry.IsDir() && (path == "out" || path == ".git" || entry.Name() == "testdata"):
 			return fs.SkipDir
 		case strings.HasSuffix(path, ".md"):
 			texts[path] = readFile(t, filepath.Join(repositoryRoot, path))
 		}
 		return nil
 	}))
+	if texts["README.md"] == "" {
+		t.Fatal("README.md is not among the documents")
+	}
 	return texts
 }
 

@@ -65,7 +65,8 @@ tables. Tables are YAML files with cases:
   - {create: bad.yaml, expect: {denied: part of the message}}
 
 Each case runs alone, with the manifests of its table: those that the table lists under manifests, otherwise
-those of --policies, otherwise the manifests in the table's directory.
+those of --policies, otherwise the manifests in the table's directory. An object of --policies also replaces a
+listed one with the same name.
 
 Then the command edits the objects of the cases, and warns about mistakes: expressions that fail or exceed the
 cost limit, denials that users can bypass, mutations that are not idempotent or make objects invalid, and unknown

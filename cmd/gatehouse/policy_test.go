@@ -103,6 +103,20 @@ func TestPolicyTestInputs(t *testing.T) {
 	}
 }
 
+// TestPoliciesReplaceListedOnes checks that --policies also works for tables that init has written.
+func TestPoliciesReplaceListedOnes(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	policy := readFile(t, "../../suites/policy/examples/first-test/policy.yaml")
+	writeFile(t, dir, "policy.yaml", policy)
+	runCommand(t, "policy", "init", dir)
+	weaker := writeFile(t, t.TempDir(), "policy.yaml", strings.ReplaceAll(policy, "[Deny]", "[Warn]"))
+	status, output := runLine(t, "policy", "test", "--inputs=0", "--policies", weaker, dir)
+	if status != exitNotConformant || strings.Contains(output, "NOT CHECKED") {
+		t.Errorf("status %d, want a case that fails, and no gap:\n%s", status, output)
+	}
+}
+
 // TestPolicyTestWatch checks that a change of a table runs it again, also after an invalid one.
 func TestPolicyTestWatch(t *testing.T) {
 	t.Parallel()

@@ -137,6 +137,11 @@ func TestInitFindsCases(t *testing.T) {
   validations: [{expression: "object.metadata.name != 'settings'"}]`,
 			want: []string{"metadata: {name: settings, namespace: payments}"},
 		},
+		"a field that conflicts with another one": {
+			manifest: validating + `    - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods]}
+  validations: [{expression: "object.spec.containers.all(c, !c.?securityContext.?privileged.orValue(false))"}]`,
+			want: []string{"securityContext: {privileged: true}"},
+		},
 		"one user": {
 			manifest: validating + forConfigMaps + `  matchConditions: [{name: a, expression: "request.userInfo.username == 'agent'"}]
   validations:

@@ -198,11 +198,15 @@ func TestProcessThatDoesNotStartIsNoFailure(t *testing.T) {
 	}
 	for want, o := range map[string]webhook.Options{
 		"is not ready after 3s":                          neverReady,
+		"unless you add --container-paths":               operatorProject(t, "--key=/operator/certs/key.pem", "--key=key.pem"),
 		"GET /apis/example.com/v1/settings/default: 404": operatorProject(t, "{name: default}", "{name: other}"),
 	} {
 		report, err := webhook.Check(t.Context(), o)
 		if err == nil || !strings.Contains(err.Error(), want) || report.ExitStatus != 3 || len(report.Checked) > 0 {
 			t.Errorf("got the error %v and\n%swant exit status 3 and %q", err, text(report), want)
+		}
+		if strings.Contains(text(report), "no request reaches the webhook") {
+			t.Errorf("a gap blames the rules of the webhook:\n%s", text(report))
 		}
 	}
 }

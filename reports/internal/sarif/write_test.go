@@ -67,8 +67,13 @@ func TestWrite(t *testing.T) {
 				at := r.Locations[0].PhysicalLocation
 				got = append(got, fmt.Sprintf("%s %s %s:%d: %s", r.Level, *r.RuleID, *at.ArtifactLocation.URI,
 					*at.Region.StartLine, strings.ReplaceAll(*r.Message.Text, "\n", " / ")))
-				if rule := run.Tool.Driver.Rules[r.RuleIndex]; *rule.ID != *r.RuleID || *rule.Help.Text == "" {
+				rule := run.Tool.Driver.Rules[r.RuleIndex]
+				if *rule.ID != *r.RuleID || *rule.Help.Text == "" {
 					t.Errorf("the rule of %s is %s with the help %q", *r.RuleID, *rule.ID, *rule.Help.Text)
+				}
+				want := "reports/RULES.md#" + strings.ReplaceAll(*rule.ID, ".", "")
+				if !strings.HasSuffix(*rule.HelpURI, want) {
+					t.Errorf("the rule %s links to %s, want %s", *rule.ID, *rule.HelpURI, want)
 				}
 			}
 			if diff := cmp.Diff(tt.want, got); diff != "" {

@@ -75,8 +75,8 @@ func (w *Webhook) readContainer(ctx context.Context, workload *manifests.Workloa
 	for _, secret := range w.ownSecrets {
 		isRequested := func(o manifest.Object) bool { return get(o.Object, "spec", "secretName") == secret.Name }
 		if !slices.ContainsFunc(w.Manifests.All, isRequested) {
-			w.Container.Omitted = append(w.Container.Omitted, "the Secret "+secret.Name+" has a certificate of "+
-				"Gatehouse, although no Certificate in the manifests fills it: something else must, or the pod cannot start")
+			w.Container.Omitted = append(w.Container.Omitted, "Gatehouse has put a certificate into the Secret "+
+				secret.Name+"; the manifests do not fill it, so in a cluster something else must")
 		}
 	}
 	return nil
@@ -219,8 +219,14 @@ func (w *Webhook) explainStart(failed *deploy.StartError) *StartError {
 	if cause := w.causeInSetup(failed.Output); cause != "" {
 		e.Forbidden, e.Cause = "", cause
 	}
-	if e.Cause == "" && len(w.Container.Omitted) > 0 {
-		e.Cause = "it does not run exactly as in its pod: " + strings.Join(w.Container.Omitted, "; ")
+	differences := w.Container.Omitted
+	hasVolume := slices.ContainsFunc(w.Container.Mounts, func(m pod.Mount) bool { return m.Path != pod.AccountDir })
+	if hasVolume && !w.Config.Run.ContainerPaths { // not every program names a missing file
+		const paths = "its volumes have other paths, unless you add --container-paths"
+		differences = append([]string{paths}, differences...)
+	}
+	if e.Cause == "" && e.Forbidden == "" && len(differences) > 0 {
+		e.Cause = "it does not run exactly as in its pod: " + strings.Join(differences, "; ")
 	}
 	return e
 }

@@ -114,6 +114,9 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 			Remedy: "Check the rules, selectors and match conditions. Add the definitions of custom resources to the " +
 				"manifests, and a sample that they match to samples.admitted. Put labels of namespaces into samples.setup.",
 		})
+		if w.StartError != nil {
+			list.Add(item, reports.Gap{Reason: "the webhook has not started"})
+		}
 		if w.Config.Run != nil && w.Manifests.IsServedElsewhere(h) {
 			list.Add(item, reports.Gap{
 				Reason: "another workload serves the webhook", Remedy: "Check it in another run, with the program of that one.",

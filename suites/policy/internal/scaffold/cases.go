@@ -129,7 +129,9 @@ func (w *writer) addViolations(found *search.Results) {
 		if r := found.Violations[x.Path]; r != nil {
 			w.text.WriteString(w.local.Row(w.newName(name), w.shrink(r).Step, w.expectationFor(x, r)))
 		} else {
-			w.comment("Add a case for which this is false. No generated request is one.")
+			w.comment("Add a case for which this is false. The search has not found one.")
+			w.table.Unanswered = append(w.table.Unanswered,
+				fmt.Sprintf("found no request for which the expression at %s:%d is false", path.Base(at.File), at.Line))
 		}
 	}
 }

@@ -33,7 +33,7 @@ type object = generate.Object
 type Table struct {
 	// Text is empty if there is no case.
 	Text string
-	// Rejected says why samples are rejected, and Unanswered why kinds have no allowed case.
+	// Rejected says why samples are rejected, and Unanswered which cases are missing.
 	Rejected, Unanswered []string
 }
 
@@ -80,8 +80,8 @@ func New(ctx context.Context, tested *format.Manifest, o Options) (_ *Table, err
 		Server: policies, Manifests: manifests, Namespace: namespace, Samples: seeds, Limit: o.Limit,
 	})
 	if len(found.Resources) == 0 {
-		w.table.Unanswered = append(w.table.Unanswered, "the rules name only subresources, or custom resources "+
-			"without a definition: add their CustomResourceDefinitions to the directory")
+		w.table.Unanswered = append(w.table.Unanswered, "the rules name no resource that the API server has, "+
+			"or only subresources: check the plural names, and add CustomResourceDefinitions to the directory")
 	}
 	w.addAllowed(found)
 	w.addViolations(found)

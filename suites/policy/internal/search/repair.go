@@ -92,6 +92,22 @@ func (s *search) corrections(request object, path generate.Path) []generate.Edit
 	return all
 }
 
+// withoutConflicts returns a request without the siblings of an edited field, if the API server finds them
+// invalid together, such as privileged and allowPrivilegeEscalation. Otherwise it returns nil.
+func withoutConflicts(a *attempt, edits generate.Edits) object {
+	if a.invalid == 0 || len(edits) == 0 {
+		return nil
+	}
+	path := edits[len(edits)-1].Path
+	parent, name := path[:len(path)-1], path[len(path)-1]
+	fields, _ := parent.Get(a.request).(object)
+	namesParent := func(cause metav1.StatusCause) bool { return slices.Equal(parseField(cause.Field), parent) }
+	if len(parent) < 2 || fields[name] == nil || !slices.ContainsFunc(a.Causes, namesParent) {
+		return nil
+	}
+	return generate.Edits{{Op: generate.Set, Path: parent, Value: object{name: fields[name]}}}.Apply(a.request)
+}
+
 // withRequired returns a request with the fields that the API server has missed, except those that edits have
 // removed. It returns nil if there are none.
 func (s *search) withRequired(a *attempt, edits generate.Edits) object {

@@ -443,10 +443,14 @@ func (s *search) addLoops(t *target, a *attempt) {
 	}
 }
 
-// try sends a request that edits have made of another one, which may be nil. It adds required fields.
+// try sends a request that edits have made of another one, which may be nil. It removes the fields that
+// conflict with the edits, and adds required ones.
 func (s *search) try(request object, parent *attempt, edits generate.Edits) *attempt {
 	const maxRounds = 3
 	a := s.send(request, parent)
+	if alone := withoutConflicts(a, edits); alone != nil {
+		a = s.send(alone, parent)
+	}
 	for range maxRounds {
 		if request = s.withRequired(a, edits); request == nil {
 			break
