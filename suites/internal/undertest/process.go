@@ -17,7 +17,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
@@ -73,8 +72,8 @@ func (w *Webhook) readContainer(ctx context.Context, workload *manifests.Workloa
 	}
 	w.Container = *pod.Read(ctx, own, container, ports, source)
 	for _, secret := range w.ownSecrets {
-		isRequested := func(o manifest.Object) bool { return get(o.Object, "spec", "secretName") == secret.Name }
-		if !slices.ContainsFunc(w.Manifests.All, isRequested) {
+		isRequested := func(c manifests.Certificate) bool { return c.SecretName == secret.Name }
+		if !slices.ContainsFunc(w.Manifests.Certificates, isRequested) {
 			w.Container.Omitted = append(w.Container.Omitted, "Gatehouse has put a certificate into the Secret "+
 				secret.Name+"; the manifests do not fill it, so in a cluster something else must")
 		}

@@ -5,6 +5,7 @@ package manifests
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -85,6 +86,8 @@ type Certificate struct {
 	Name string
 	// DNSNames are the names for which the certificate is valid.
 	DNSNames []string
+	// SecretName is the name of the Secret that gets the certificate.
+	SecretName string
 }
 
 // Account is the namespace and the name of a service account.
@@ -160,8 +163,11 @@ func (s *Set) add(o manifest.Object) error {
 	gvk := o.GroupVersionKind()
 	if gvk.GroupKind() == (schema.GroupKind{Group: "cert-manager.io", Kind: "Certificate"}) {
 		names, _, err := unstructured.NestedStringSlice(o.Object, "spec", "dnsNames")
-		s.Certificates = append(s.Certificates, Certificate{s.namespaceOr(o.GetNamespace()) + "/" + o.GetName(), names})
-		if err != nil {
+		secret, _, secretErr := unstructured.NestedString(o.Object, "spec", "secretName")
+		s.Certificates = append(s.Certificates, Certificate{
+			Name: s.namespaceOr(o.GetNamespace()) + "/" + o.GetName(), DNSNames: names, SecretName: secret,
+		})
+		if err := errors.Join(err, secretErr); err != nil {
 			return err
 		}
 	}
