@@ -39,20 +39,21 @@ const (
 // envtestTarget is a kube-apiserver with its own etcd, started by controller-runtime's envtest.
 type envtestTarget struct {
 	*prober
-	processes       *process.Group
-	plane           *envtest.ControlPlane
-	stopControllers func() error          // nil if the cases do not need controllers
-	hasStaticFiles  bool                  // see format.NeedStaticConfigurations
-	removedVersions sets.Set[format.Need] // the removed API versions that the server still serves
-	admin           *rest.Config
-	info            reports.TargetInfo
-	store           rawStore
-	audit           *auditLog
-	log             *process.Tail
-	egress          *egressProxy // nil unless the server is isolated
+	processes         *process.Group
+	plane             *envtest.ControlPlane
+	controllerManager string                // the path of the binary; "" if no controllers run
+	hasStaticFiles    bool                  // see format.NeedStaticConfigurations
+	removedVersions   sets.Set[format.Need] // the removed API versions that the server still serves
+	admin             *rest.Config
+	info              reports.TargetInfo
+	store             rawStore
+	audit             *auditLog
+	log               *process.Tail
+	egress            *egressProxy // nil unless the server is isolated
 
-	mu      sync.Mutex // held while the API server starts or stops
-	stopped bool
+	mu          sync.Mutex   // held while the API server starts or stops
+	stopManager func() error // nil while the controller manager does not run
+	stopped     bool
 }
 
 func openEnvtest(ctx context.Context, options Options) (_ Target, err error) {
@@ -64,10 +65,12 @@ func openEnvtest(ctx context.Context, options Options) (_ Target, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("target %s: %w", Envtest, err)
 	}
-	withControllers := options.Needs.Has(format.NeedControllers) && found.controllerManager != "" &&
-		release.AtLeast(version.MustParse(format.OldestVersion)) // older ones lack one of the controllers
 
 	t := &envtestTarget{audit: newAuditLog(), log: &process.Tail{}}
+	// Older releases lack one of the controllers.
+	if options.Needs.Has(format.NeedControllers) && release.AtLeast(version.MustParse(format.OldestVersion)) {
+		t.controllerManager = found.controllerManager
+	}
 	defer func() {
 		if err != nil {
 			err = errors.Join(fmt.Errorf("target %s: %w", Envtest, err), t.Stop())
@@ -130,7 +133,10 @@ func openEnvtest(ctx context.Context, options Options) (_ Target, err error) {
 		t.info.Flags = append(t.info.Flags, fmt.Sprintf("--%s=%s", name, values[0]))
 	}
 	slices.Sort(t.info.Flags)
-	return t, t.connect(found, withControllers)
+	if err = t.connect(); err != nil {
+		return nil, err
+	}
+	return t, t.startControllers()
 }
 
 func (t *envtestTarget) start(found binaries, flags map[string][]string) error {
@@ -174,8 +180,8 @@ func (t *envtestTarget) start(found binaries, flags map[string][]string) error {
 	return nil
 }
 
-// connect creates the clients that observe the running server, and starts the controller manager.
-func (t *envtestTarget) connect(found binaries, withControllers bool) error {
+// connect creates the clients that observe the running server.
+func (t *envtestTarget) connect() error {
 	user, err := t.plane.AddUser(envtest.User{Name: probeUser, Groups: []string{"system:masters"}},
 		unthrottled(&rest.Config{}))
 	if err != nil {
@@ -192,10 +198,25 @@ func (t *envtestTarget) connect(found binaries, withControllers bool) error {
 		etcdURL: t.plane.Etcd.URL.String(),
 		mapper:  restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(client)),
 	}
-	if withControllers {
-		t.stopControllers, err = startControllerManager(t.processes, found.controllerManager, t.plane)
+	return nil
+}
+
+// startControllers starts the controller manager, if the cases need it.
+func (t *envtestTarget) startControllers() (err error) {
+	if t.controllerManager != "" {
+		t.stopManager, err = startControllerManager(t.processes, t.controllerManager, t.plane)
 	}
 	return err
+}
+
+// stopControllers stops the controller manager, if it runs.
+func (t *envtestTarget) stopControllers() error {
+	stop := t.stopManager
+	if stop == nil {
+		return nil
+	}
+	t.stopManager = nil
+	return stop()
 }
 
 // waitUntilReady waits until the API server has created its default objects: roles, priority
@@ -232,7 +253,7 @@ func (t *envtestTarget) RESTConfig() *rest.Config { return rest.CopyConfig(t.adm
 func (t *envtestTarget) Abilities() sets.Set[format.Need] {
 	can := sets.New(format.NeedHooks, format.NeedAudit, format.NeedRawStore, format.NeedRestart,
 		format.NeedInTreePlugins, format.NeedMetrics, format.NeedDisposable)
-	if t.stopControllers != nil {
+	if t.controllerManager != "" {
 		can.Insert(format.NeedControllers)
 	}
 	if t.hasStaticFiles {
@@ -261,13 +282,20 @@ func (t *envtestTarget) Restart(ctx context.Context) error {
 	if t.stopped {
 		return errors.New("restart the API server: the target has been stopped")
 	}
+	// The watches of a controller manager that kept running would back off for up to a minute.
+	if err := t.stopControllers(); err != nil {
+		return err
+	}
 	if err := t.plane.APIServer.Stop(); err != nil {
 		return fmt.Errorf("stop the API server: %w", err)
 	}
 	if err := t.plane.APIServer.Start(); err != nil {
 		return fmt.Errorf("restart the API server: %w; the end of its log:\n%s", err, t.log)
 	}
-	return t.waitUntilReady(ctx)
+	if err := t.waitUntilReady(ctx); err != nil {
+		return err
+	}
+	return t.startControllers()
 }
 
 func (t *envtestTarget) Explain(string) string { return "" }
@@ -285,9 +313,7 @@ func (t *envtestTarget) Stop() error {
 	if t.prober != nil {
 		t.prober.close()
 	}
-	if t.stopControllers != nil {
-		errs = append(errs, t.stopControllers())
-	}
+	errs = append(errs, t.stopControllers())
 	if t.plane != nil {
 		errs = append(errs, t.plane.Stop())
 	}

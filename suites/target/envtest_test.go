@@ -178,27 +178,6 @@ func TestEnvtest(t *testing.T) {
 		}
 	})
 
-	t.Run("controllers", func(t *testing.T) {
-		if !server.Abilities().Has(format.NeedControllers) {
-			t.Skip("the assets have no kube-controller-manager")
-		}
-		namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "ends"}}
-		if _, err := client.CoreV1().Namespaces().Create(t.Context(), namespace, metav1.CreateOptions{}); err != nil {
-			t.Fatal(err)
-		}
-		if err := client.CoreV1().Namespaces().Delete(t.Context(), "ends", metav1.DeleteOptions{}); err != nil {
-			t.Fatal(err)
-		}
-		err := wait.PollUntilContextTimeout(t.Context(), 50*time.Millisecond, time.Minute, true,
-			func(ctx context.Context) (bool, error) {
-				_, err := client.CoreV1().Namespaces().Get(ctx, "ends", metav1.GetOptions{})
-				return apierrors.IsNotFound(err), nil
-			})
-		if err != nil {
-			t.Errorf("the namespace does not end: %v", err)
-		}
-	})
-
 	t.Run("restart", func(t *testing.T) {
 		before, err := client.CoreV1().ConfigMaps("default").Get(t.Context(), "audited", metav1.GetOptions{})
 		if err != nil {
@@ -218,6 +197,27 @@ func TestEnvtest(t *testing.T) {
 		if _, err := server.AuditEvents(t.Context(),
 			createWithAudit(t, server.RESTConfig(), "audited-later")); err != nil {
 			t.Error(err)
+		}
+	})
+
+	t.Run("controllers after the restart", func(t *testing.T) {
+		if !server.Abilities().Has(format.NeedControllers) {
+			t.Skip("the assets have no kube-controller-manager")
+		}
+		namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "ends"}}
+		if _, err := client.CoreV1().Namespaces().Create(t.Context(), namespace, metav1.CreateOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		if err := client.CoreV1().Namespaces().Delete(t.Context(), "ends", metav1.DeleteOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		err := wait.PollUntilContextTimeout(t.Context(), 50*time.Millisecond, time.Minute, true,
+			func(ctx context.Context) (bool, error) {
+				_, err := client.CoreV1().Namespaces().Get(ctx, "ends", metav1.GetOptions{})
+				return apierrors.IsNotFound(err), nil
+			})
+		if err != nil {
+			t.Errorf("the namespace does not end: %v", err)
 		}
 	})
 
