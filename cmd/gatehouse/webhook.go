@@ -65,7 +65,7 @@ gatehouse behaviors contract. lists the rules.
 	}
 	set := command.Flags()
 	set.StringVar(&flags.ConfigFile, "config", "gatehouse.yaml",
-		"the configuration `FILE`; with a program, there is none by default")
+		"the configuration `FILE`; with a program, only a file that you name is read")
 	set.StringArrayVar(&flags.Manifests, "manifests", nil,
 		"the webhook's manifests: a `FILE|DIR`, a kustomization, or - for standard input; may be repeated")
 	set.StringArrayVar(&flags.Samples, "samples", nil,

@@ -166,7 +166,8 @@ func apply(t *testing.T, config *rest.Config, path string) map[manifest.ID]error
 		if isPending && !slow.Has(o.GetKind()) {
 			waitForControllers(t, config)
 		}
-		if isPending = slow.Has(o.GetKind()); !strings.HasSuffix(o.GetKind(), "WebhookConfiguration") {
+		isPending = slow.Has(o.GetKind())
+		if !strings.HasSuffix(o.GetKind(), "WebhookConfiguration") {
 			unstructured.RemoveNestedField(o.Object, "spec", "conversion")
 			_, err := loader.Load(t.Context(), o)
 			results[o.ID()] = err
@@ -220,7 +221,8 @@ func observePods(t *testing.T, client kubernetes.Interface, observed verdicts) i
 	wanted, roots := map[manifest.ID]int32{}, map[types.UID]manifest.ID{}
 	add := func(group, kind string, o metav1.Object, pods int32) {
 		id := manifest.ID{Namespace: o.GetNamespace(), Name: o.GetName()}
-		if id.Group, id.Kind = group, kind; metav1.GetControllerOf(o) != nil {
+		id.Group, id.Kind = group, kind
+		if metav1.GetControllerOf(o) != nil {
 			id = roots[metav1.GetControllerOf(o).UID]
 		} else {
 			wanted[id] = pods

@@ -268,7 +268,8 @@ func TestMistakes(t *testing.T) {
 			if corrected.Verdict != reports.VerdictPassed || slices.Contains(corrected.Statistics, "0 generated requests") {
 				t.Errorf("with the correction:\n%s", text(corrected))
 			}
-			if options.Inputs = -1; count > 0 {
+			options.Inputs = -1
+			if count > 0 {
 				if pasted := test(false, table+rows); failedCases(pasted) != count {
 					t.Errorf("want that the rows fail:\n%s%s", rows, text(pasted))
 				}

@@ -347,7 +347,8 @@ func (r *podRunner) writeStatus(ctx context.Context, pod *corev1.Pod, state stri
 		return nil
 	}
 	updated := pod.DeepCopy()
-	if updated.Status = *podStatus(pod, state); equality.Semantic.DeepEqual(pod.Status, updated.Status) {
+	updated.Status = *podStatus(pod, state)
+	if equality.Semantic.DeepEqual(pod.Status, updated.Status) {
 		return nil
 	}
 	_, err := r.kubelet(pod.Spec.NodeName).Pods(pod.Namespace).UpdateStatus(ctx, updated, metav1.UpdateOptions{})

@@ -23,9 +23,10 @@ func answerFaults() []fault {
 			validate: func(r *review) { r.crashIf(r.object == nil) }},
 		{rule: "answers", name: "answers with capital letters", want: "the API server rejects the answer",
 			validate: func(r *review) {
-				if r.answer = func(w http.ResponseWriter) {
+				r.answer = func(w http.ResponseWriter) {
 					fmt.Fprintf(w, `{"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": {"UID": %q, "Allowed": true}}`, r.UID)
-				}; r.isFixed {
+				}
+				if r.isFixed {
 					r.answer = nil
 				}
 			}},

@@ -20,7 +20,8 @@ func preservesFaults() []fault {
 		{rule: "preserves", name: "removes a field, or moves it", want: "removes spec.color",
 			mutate: func(r *review) {
 				if color := r.get("spec", "color"); color != nil {
-					if r.object = generate.Without(r.object, "spec", "color"); r.isFixed {
+					r.object = generate.Without(r.object, "spec", "color")
+					if r.isFixed {
 						r.set(color, "metadata", "annotations", "color")
 					}
 				}

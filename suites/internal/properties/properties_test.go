@@ -265,7 +265,8 @@ func (f fault) manifests(t *testing.T, isFixed bool) *manifests.Set {
 			"{conversionReviewVersions: [v1], clientConfig: {service: {name: webhook, namespace: webhook, path: /convert}}}}",
 		).Replace(text)
 	}
-	if text = strings.NewReplacer(f.replace...).Replace(text); isFixed {
+	text = strings.NewReplacer(f.replace...).Replace(text)
+	if isFixed {
 		text = strings.NewReplacer(f.fix...).Replace(text)
 	}
 	set, err := manifests.New(parse(t, text))

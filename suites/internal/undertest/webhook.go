@@ -239,10 +239,12 @@ func (w *Webhook) newServer(ctx context.Context) (server *deploy.Server, err err
 			return nil, &reports.InputError{Err: err}
 		}
 	}
-	if server, err = deploy.Connect(ctx, w.Config.URL, content); err == nil {
+	server, err = deploy.Connect(ctx, w.Config.URL, content)
+	if err == nil {
 		return server, nil
 	}
-	if err = fmt.Errorf("%s: %w", w.Config.Path, err); errors.As(err, new(*net.OpError)) { // it is not running
+	err = fmt.Errorf("%s: %w", w.Config.Path, err)
+	if errors.As(err, new(*net.OpError)) { // it is not running
 		return nil, err
 	}
 	return nil, &reports.InputError{Err: err}

@@ -39,7 +39,8 @@ func WithoutValues(e decision.Evaluation) decision.Evaluation {
 	e.Parts = slices.Clone(e.Parts)
 	for i := range e.Parts {
 		part := &e.Parts[i]
-		if part.Filled = ""; part.Value != "true" && part.Value != "false" {
+		part.Filled = ""
+		if part.Value != "true" && part.Value != "false" {
 			part.Value = hidden
 		}
 	}

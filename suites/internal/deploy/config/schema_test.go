@@ -30,7 +30,8 @@ func TestSchemaIsUpToDate(t *testing.T) {
 	document.Title = "Gatehouse webhook check (gatehouse.yaml)"
 	document.Not = &jsonschema.Schema{Required: []string{"url", "run"}}
 	want, err := json.MarshalIndent(document, "", "  ")
-	if want = append(want, '\n'); err == nil && *update {
+	want = append(want, '\n')
+	if err == nil && *update {
 		err = os.WriteFile(schemaFile, want, 0o644)
 	}
 	if err != nil {
