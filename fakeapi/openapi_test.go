@@ -42,15 +42,16 @@ func TestOpenAPIFollowsDefinitions(t *testing.T) {
 			t.Fatalf("%s %s: %d %s", step.method, step.path, answer.code, answer.body)
 		}
 		if step.words == "" {
+			// A controller removes the definition later, and the documents change just after that.
 			end := time.Now().Add(testTimeout)
-			for do(t, server, http.MethodGet, step.path, "").code != http.StatusNotFound {
+			for contains("/openapi/v3", "apis/example.com/v1") || contains("/openapi/v2", "com.example.v1.Widget") ||
+				do(t, server, http.MethodGet, document, "").code != http.StatusNotFound {
 				if time.Now().After(end) {
-					t.Fatal("the definition is not removed")
+					t.Fatal("the documents still describe the custom resource")
 				}
 			}
-			if contains("/openapi/v3", "apis/example.com/v1") || contains("/openapi/v2", "com.example.v1.Widget") ||
-				do(t, server, http.MethodGet, document, "").code != http.StatusNotFound {
-				t.Error("the documents still describe the custom resource")
+			if do(t, server, http.MethodGet, step.path, "").code != http.StatusNotFound {
+				t.Error("the definition is not removed")
 			}
 			continue
 		}
