@@ -98,7 +98,8 @@ func TestPreflightWithTools(t *testing.T) {
 		}
 	}
 	for name, r := range orderReleases() {
-		t.Run("helm-"+name, func(t *testing.T) { r.compareWithHelm(t, "") })
+		// Without --wait, a post-install hook can run before the API server has established a definition.
+		t.Run("helm-"+name, func(t *testing.T) { r.compareWithHelm(t, "", "--wait") })
 	}
 	account := "{apiVersion: v1, kind: ServiceAccount, metadata: {name: shop}}"
 	pod := "{apiVersion: v1, kind: Pod, metadata: {name: a, annotations: {helm.sh/hook: pre-install}}, " +
