@@ -3,7 +3,6 @@ package reports
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -14,7 +13,6 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
-	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -194,33 +192,31 @@ func (b *Baseline) write(keys sets.Set[string], unused []baselineEntry) error {
 	for _, e := range unused {
 		delete(b.entries, e.Key)
 	}
-	text := "# The findings and gaps that Gatehouse accepts. An entry may have a reason, and a date: expires: 2030-12-31.\n" +
+	const header = "# The findings and gaps that Gatehouse accepts. An entry may have a reason, and a date: expires: 2030-12-31.\n" +
 		"# --write-baseline keeps both, but no comments.\n"
-	if len(b.entries) == 0 {
-		text += "[]\n"
-	}
+	list := &tree.Node{Kind: tree.List}
 	for _, key := range slices.Sorted(maps.Keys(b.entries)) {
-		e := b.entries[key]
-		text += "- key: " + scalar(e.Key)
-		if e.Reason != "" {
-			text += "  reason: " + scalar(e.Reason)
-		}
-		if e.Expires != "" {
-			text += "  expires: " + e.Expires + "\n"
-		}
+		list.Items = append(list.Items, b.entries[key].node())
 	}
 	return WriteFile(b.path, func(w io.Writer) error {
-		_, err := io.WriteString(w, text)
+		_, err := w.Write(append([]byte(header), tree.Encode(list)...))
 		return err
 	})
 }
 
-// scalar returns a text as one line of YAML, so that a change of an entry is a change of a line.
-func scalar(text string) string {
-	var read string
-	if yaml.Unmarshal([]byte(text), &read) == nil && read == text && !strings.Contains(text, "\n") {
-		return text + "\n"
+// node returns the entry with its key first.
+func (e baselineEntry) node() *tree.Node {
+	n := tree.FromAny(map[string]string{"key": e.Key})
+	if e.Reason != "" {
+		n = n.With("reason", tree.FromAny(e.Reason))
 	}
-	quoted, _ := json.Marshal(text) // no error for a string
-	return string(quoted) + "\n"
+	if e.Expires != "" {
+		n = n.With("expires", tree.FromAny(e.Expires))
+	}
+	return n
+}
+
+// newKey returns the key of a finding or a gap, in a form that a baseline can hold.
+func newKey(rule Rule, ids string) string {
+	return strings.Join(strings.Fields(rule.ID+" "+strings.ToValidUTF8(ids, "\ufffd")), " ")
 }

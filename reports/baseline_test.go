@@ -77,10 +77,10 @@ func TestBaselineIsWritten(t *testing.T) {
 	written := apply(t, path, true, result())
 	data, _ := os.ReadFile(path)
 	const want = `- key: gap webhook b
-- key: "odd a: [b] #c"
+- key: 'odd a: [b] #c'
 - key: rule failure
-  reason: "see: #7"
-  expires: 2030-01-01
+  reason: 'see: #7'
+  expires: "2030-01-01"
 - key: untried
 `
 	if !strings.HasSuffix(string(data), "comments.\n"+want) {
@@ -108,4 +108,28 @@ func TestReadBaselineRejects(t *testing.T) {
 	if _, err := reports.ReadBaseline(filepath.Join(t.TempDir(), "absent"), false); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("an absent file: got %v", err)
 	}
+}
+
+// FuzzBaseline checks that a written baseline accepts what it was written for, and keeps the reasons.
+func FuzzBaseline(f *testing.F) {
+	for _, text := range []string{"4711", "no", "null", "a: b #c", "\x7f", "\xff", "a\n b\n", "\u0085"} {
+		f.Add(text, text)
+	}
+	f.Fuzz(func(t *testing.T, name, reason string) {
+		result := func() reports.Result {
+			r := newResult(false, reports.LevelFailure)
+			r.Add(reports.ValidRule(), reports.Finding{Key: name})
+			var list reports.Checklist
+			list.Add(reports.Item{Kind: reports.KindFile, Name: name}, reports.Gap{})
+			r.AddChecklist(&list)
+			return r
+		}
+		reason = strings.ToValidUTF8(reason, "")
+		path := writeBaseline(t, fmt.Sprintf("- {key: rule failure, reason: %+q, expires: 2999-01-01}", reason))
+		apply(t, path, true, result())
+		report := apply(t, path, false, result())
+		if got := report.Findings[0].Accepted; report.Verdict != reports.VerdictPassed || reason != "" && got != reason {
+			t.Errorf("got %q with the reason %q, want passed with %q", report.Summary, got, reason)
+		}
+	})
 }

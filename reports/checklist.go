@@ -130,7 +130,7 @@ func (r *Result) AddChecklist(l *Checklist) {
 			continue
 		}
 		gap := e.gap
-		gap.Key = GapRule().ID + " " + cmp.Or(gap.Key, item.String())
+		gap.Key = newKey(GapRule(), cmp.Or(gap.Key, item.String()))
 		i, isKnown := byKey[gap.Key]
 		if !isKnown {
 			i = len(r.Gaps)

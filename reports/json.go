@@ -9,6 +9,8 @@ import (
 	"io"
 	"reflect"
 	"slices"
+	"unicode"
+	"unicode/utf8"
 
 	kjson "sigs.k8s.io/json"
 )
@@ -164,5 +166,22 @@ func encode(r Report) ([]byte, error) {
 	if err := e.Encode(r); err != nil {
 		return nil, fmt.Errorf("encode the report: %w", err)
 	}
-	return out.Bytes(), nil
+	return escapeForLogs(out.Bytes()), nil
+}
+
+// escapeForLogs escapes what a terminal or a CI system would execute in JSON: control characters, and the
+// second # of commands such as ##[error]. These can occur only in strings.
+func escapeForLogs(data []byte) []byte {
+	escaped := make([]byte, 0, len(data))
+	var previous rune
+	for _, r := range string(data) {
+		isControl := r != '\n' && unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)
+		if isControl || r == '#' && previous == '#' {
+			escaped = fmt.Appendf(escaped, `\u%04x`, r)
+		} else {
+			escaped = utf8.AppendRune(escaped, r)
+		}
+		previous = r
+	}
+	return escaped
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/version"
@@ -68,7 +67,7 @@ const NotEnded = "the run has not ended: it is still running, or it was killed"
 // of this rule. The level of f may be empty.
 func (r *Result) Add(rule Rule, f Finding) {
 	f.Rule, f.Level = rule.ID, cmp.Or(f.Level, rule.Level)
-	f.Key = strings.Join(strings.Fields(rule.ID+" "+f.Key), " ")
+	f.Key = newKey(rule, f.Key)
 	r.Findings = append(r.Findings, f)
 	r.addRule(rule)
 }

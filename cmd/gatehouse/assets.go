@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"strings"
 
+	"al.essio.dev/pkg/shellescape"
 	"github.com/spf13/cobra"
 
 	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/kubeapiserver"
@@ -143,8 +144,7 @@ func printEnvironment(dir string, programs []program, stdout io.Writer) error {
 		variables = append(variables, [2]string{name, filepath.Join(dir, program.name)})
 	}
 	for _, variable := range variables {
-		quoted := "'" + strings.ReplaceAll(variable[1], "'", `'\''`) + "'"
-		if _, err := fmt.Fprintf(stdout, "export %s=%s\n", variable[0], quoted); err != nil {
+		if _, err := fmt.Fprintf(stdout, "export %s=%s\n", variable[0], shellescape.Quote(variable[1])); err != nil {
 			return err
 		}
 	}

@@ -14,7 +14,8 @@ import (
 	"strings"
 
 	utilversion "k8s.io/apimachinery/pkg/util/version"
-	"sigs.k8s.io/yaml"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 )
 
 // indexFile is the name of the index, the same as in envtest's default URL.
@@ -32,7 +33,7 @@ func writeArchive(dir string, release *utilversion.Version, url string, programs
 		return fmt.Errorf("write %s: %w", filepath.Join(dir, name), err)
 	}
 	url = strings.TrimSuffix(url, "/") + "/"
-	index, err := yaml.Marshal(map[string]any{"releases": map[string]any{
+	index, err := tree.Marshal(map[string]any{"releases": map[string]any{
 		"v" + release.String(): map[string]any{name: map[string]string{"hash": hash, "selfLink": url + name}},
 	}})
 	if err != nil {

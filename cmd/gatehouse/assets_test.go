@@ -45,7 +45,7 @@ func runCommand(t *testing.T, args ...string) string {
 
 // TestEnvtest runs the environment of controller-runtime on the programs of gatehouse assets.
 func TestEnvtest(t *testing.T) {
-	variable := regexp.MustCompile(`(?m)^export (\w+)='(.*)'$`)
+	variable := regexp.MustCompile(`(?m)^export (\w+)='?(.*?)'?$`)
 	variables := runCommand(t, "assets", "--env", "--kubernetes-version=1.34", t.TempDir())
 	for _, match := range variable.FindAllStringSubmatch(variables, -1) {
 		t.Setenv(match[1], match[2])

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -12,6 +13,7 @@ import (
 
 func compareRulesCommand() *cobra.Command {
 	var r reporter
+	confined := confinement{reporter: &r, unit: reports.KindSample}
 	options := policy.CompareOptions{Target: target.Options{Name: target.FakeAPI}}
 	command := &cobra.Command{
 		Use:   "compare OLD NEW",
@@ -35,17 +37,15 @@ differs between the sides and shows no difference is a note if it was both true 
   gatehouse compare webhook:gatehouse.yaml config/crd
   gatehouse compare ../main/policies policies --samples dump.yaml`,
 		Args: cobra.ExactArgs(2),
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			if options.Sandbox, err = newSandbox(cmd.Context(), slices.Concat(args, options.Samples)...); err != nil {
-				return err
-			}
-			defer options.Sandbox.Close()
+		RunE: func(cmd *cobra.Command, args []string) error {
 			options.Old, options.New, options.Focus = args[0], args[1], r.focus
 			options.Command, options.Progress = rerunLine(cmd, args), progressOf(cmd)
 			options.Strict, options.Baseline, options.WriteBaseline = r.strict, r.baseline, r.writeBaseline
-			return r.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
-				options.OnStart = onStart
-				return policy.Compare(cmd.Context(), options)
+			return confined.run(cmd.Context(), slices.Concat(args, options.Samples), func(s *manifest.Sandbox) error {
+				return r.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
+					options.Sandbox, options.OnStart = s, onStart
+					return policy.Compare(cmd.Context(), options)
+				})
 			})
 		},
 	}
@@ -56,6 +56,7 @@ differs between the sides and shows no difference is a note if it was both true 
 	set.IntVar(&options.Inputs, "inputs", policy.DefaultInputs,
 		"try at most `N` variations of each sample, and as many requests for each expression that differs")
 	r.addFlags(command, "the samples whose kind matches this regular `EXPRESSION`")
+	confined.addFlags(command)
 	addTargetFlags(command, &options.Target, "", target.FakeAPI, target.Envtest)
 	addKubernetesVersionFlag(command)
 	return command

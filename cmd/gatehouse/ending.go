@@ -76,11 +76,14 @@ func (e *execution) run(ctx context.Context, root *cobra.Command) error {
 	return exitError{exitEnvironment, context.Cause(ctx)}
 }
 
-// panicError saves the stack of a panic in a file, and returns an error of one line that names the file.
-// Call it in a deferred function.
+// panicError returns the internalError for a panic. Call it in a deferred function.
 func panicError(reason any) error {
 	line, _, _ := strings.Cut(fmt.Sprint(reason), "\n")
-	details := fmt.Sprintf("panic: %v\n\n%s", reason, debug.Stack())
+	return internalError(line, fmt.Sprintf("panic: %v\n\n%s", reason, debug.Stack()))
+}
+
+// internalError saves the details of a crash in a file, and returns an error of one line that names the file.
+func internalError(line, details string) error {
 	file, err := os.CreateTemp("", "gatehouse-panic-*.txt")
 	if err == nil {
 		_, err = io.WriteString(file, details)

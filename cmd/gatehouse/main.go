@@ -24,6 +24,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/heap"
 	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/kubeapiserver"
+	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/limit"
 	_ "github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/tempdir"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -74,7 +75,8 @@ func main() {
 	}
 	// The log messages of the Kubernetes libraries are meant for operators of a cluster.
 	klog.SetLogger(logr.Discard())
-	os.Exit(run(ctx, os.Args[1:], os.Stdout, os.Stderr))
+	ctx, worker := limit.Join(ctx)
+	os.Exit(run(context.WithValue(ctx, workerKey{}, worker), os.Args[1:], os.Stdout, os.Stderr))
 }
 
 // untilSignal returns a context that is done when the user asks the command to stop and clean up, or

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -31,12 +32,15 @@ gatehouse policy test runs tables of cases against them, and gatehouse policy in
 type tableFlags struct {
 	policy.Options
 	reporter
-	watch bool
+	confined confinement
+	watch    bool
 }
 
 // addTableFlags adds the flags that all commands that run tables have.
 func addTableFlags(command *cobra.Command, flags *tableFlags) {
 	flags.addFlags(command, "the cases whose id or title matches this regular `EXPRESSION`")
+	flags.confined = confinement{reporter: &flags.reporter, unit: reports.KindCase}
+	flags.confined.addFlags(command)
 	set := command.Flags()
 	set.IntVar(&flags.CoverageMin, "coverage-min", 0,
 		"fail if the cases cover less than this `PERCENT` of the expressions' outcomes")
@@ -111,17 +115,15 @@ func runTablesCommand(cmd *cobra.Command, flags tableFlags, paths []string) erro
 	if flags.Inputs == 0 {
 		flags.Inputs = -1
 	}
-	test := func(ctx context.Context) (err error) {
-		if flags.Sandbox, err = newSandbox(ctx, slices.Concat(paths, flags.Manifests)...); err != nil {
-			return err
-		}
-		defer flags.Sandbox.Close()
-		return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
-			flags.OnStart = onStart
-			return policy.Test(ctx, flags.Options)
+	test := func(ctx context.Context) error {
+		return flags.confined.run(ctx, slices.Concat(paths, flags.Manifests), func(sandbox *manifest.Sandbox) error {
+			return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
+				flags.Sandbox, flags.OnStart = sandbox, onStart
+				return policy.Test(ctx, flags.Options)
+			})
 		})
 	}
-	if !flags.watch {
+	if !flags.watch || isWorker(cmd.Context()) {
 		return test(cmd.Context())
 	}
 	var dirs []string

@@ -3,10 +3,11 @@ package main
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 )
 
@@ -43,30 +44,30 @@ The command skips definitions that have a table, and never replaces a file.`,
 
 // withInit lets a command write tables.
 func withInit(options policy.InitOptions, command *cobra.Command) *cobra.Command {
+	var confined confinement
+	confined.addFlags(command)
 	command.Args = cobra.ExactArgs(1)
 	command.RunE = func(cmd *cobra.Command, args []string) error {
-		options.Dir = args[0]
-		return initTables(cmd, options)
+		return confined.run(cmd.Context(), args, func(sandbox *manifest.Sandbox) error {
+			options.Dir, options.Sandbox = args[0], sandbox
+			return initTables(cmd, options)
+		})
 	}
 	command.Flags().StringVar(&options.To, "to", "", "write the tables into this `DIR` (default: tests in the argument)")
 	return command
 }
 
-func initTables(cmd *cobra.Command, options policy.InitOptions) (err error) {
-	if err := checkOutput(cmd.Context(), "--to", options.To); err != nil {
+func initTables(cmd *cobra.Command, options policy.InitOptions) error {
+	if err := checkPath(cmd.Context(), "--to", options.To); err != nil {
 		return err
 	}
-	if options.Sandbox, err = newSandbox(cmd.Context(), options.Dir); err != nil {
-		return err
-	}
-	defer options.Sandbox.Close()
 	options.Log = func(line string) { fmt.Fprintln(cmd.OutOrStdout(), line) }
 	if err := policy.Init(cmd.Context(), options); errors.Is(err, policy.ErrInvalid) {
 		return exitError{exitNotConformant, err}
 	} else if err != nil {
 		return err
 	}
-	paths := strings.Join(options.TestPaths(), " ")
+	paths := output.CommandLine(options.TestPaths())
 	options.Log(fmt.Sprintf("next: read the tables, and run %s test %s", cmd.Parent().CommandPath(), paths))
 	return nil
 }

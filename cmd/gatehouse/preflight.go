@@ -11,6 +11,7 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/kubeapiserver"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/preflight"
 )
@@ -18,6 +19,7 @@ import (
 func preflightCommand() *cobra.Command {
 	var options preflight.Options
 	var reporter reporter
+	confined := confinement{reporter: &reporter, unit: reports.KindObject}
 	var variables []string
 	command := &cobra.Command{
 		Use:   "preflight FILE|DIR|- ...",
@@ -44,18 +46,13 @@ deployment with its own API server, and the other files are one.
 				defer debug.SetGCPercent(debug.SetGCPercent(gcPercentAtStart))
 			}
 			ctx := cmd.Context()
-			err := checkOutput(ctx, "--write", options.WriteDir)
+			err := checkPath(ctx, "--write", options.WriteDir)
 			if err != nil {
 				return err
 			}
 			if options.Variables, err = parseVariables(variables); err != nil {
 				return err
 			}
-			options.Sandbox, err = newSandbox(ctx, slices.Concat(paths, options.Cluster, options.From, options.Charts)...)
-			if err != nil {
-				return err
-			}
-			defer options.Sandbox.Close()
 			options.Manifests, options.Stdin, options.Focus = paths, cmd.InOrStdin(), reporter.focus
 			options.Command, options.Progress = rerunLine(cmd, paths, "write", "var"), progressOf(cmd)
 			for _, name := range slices.Sorted(maps.Keys(options.Variables)) { // a value may be that of a Secret
@@ -66,9 +63,12 @@ deployment with its own API server, and the other files are one.
 			if !cmd.Flags().Changed("kubernetes-version") {
 				options.UseVersion = kubeapiserver.SetNearestRelease
 			}
-			return reporter.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
-				options.OnStart = onStart
-				return preflight.Check(ctx, options)
+			named := slices.Concat(paths, options.Cluster, options.From, options.Charts)
+			return confined.run(ctx, named, func(sandbox *manifest.Sandbox) error {
+				return reporter.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
+					options.Sandbox, options.OnStart = sandbox, onStart
+					return preflight.Check(ctx, options)
+				})
 			})
 		},
 	}
@@ -99,6 +99,7 @@ deployment with its own API server, and the other files are one.
 	set.BoolVar(&options.Explain, "explain", false, "print the admission decision for each request, and the reasons")
 	set.StringVar(&options.WriteDir, "write", "", "write the admitted objects and pods to objects.yaml and pods.yaml in this `DIR`")
 	reporter.addFlags(command, "the objects whose file, or whose kind and name, matches this regular `EXPRESSION`")
+	confined.addFlags(command)
 	command.AddCommand(snapshotCommand())
 	return command
 }

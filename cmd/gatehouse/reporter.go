@@ -78,8 +78,8 @@ func (r reporter) check(ctx context.Context) error {
 	if known := outputs(); !slices.Contains(known, r.output) {
 		return usageError("--output is %q: want %s%s", r.output, joinOr(known), tree.DidYouMean(r.output, known))
 	}
-	return cmp.Or(checkFlavor(r.flavor), checkOutput(ctx, "--out", r.out),
-		checkBaseline(ctx, r.baseline, r.writeBaseline))
+	return cmp.Or(checkFlavor(r.flavor), checkPath(ctx, "--out", r.out),
+		checkPath(ctx, "--baseline", r.baseline))
 }
 
 // failures returns the directory for failed cases, or "" without --out.
@@ -140,7 +140,7 @@ func progressOf(cmd *cobra.Command) io.Writer { return unescaped(cmd.ErrOrStderr
 
 // removeReports removes the reports and the saved failures of an earlier run from the directory of --out.
 func removeReports(ctx context.Context, dir string) error {
-	if dir == "" || !isDir(dir) || checkOutput(ctx, "--out", dir) != nil {
+	if dir == "" || !isDir(dir) || checkPath(ctx, "--out", dir) != nil {
 		return nil
 	}
 	return errors.Join(output.Remove(dir), output.RemoveBundles(reporter{out: dir}.failures()))
@@ -156,15 +156,6 @@ func outIn(args []string) (dir string) {
 		}
 	}
 	return dir
-}
-
-// checkBaseline is checkOutput for --baseline. A baseline that is only read can be a regular file anywhere,
-// because errors do not quote it.
-func checkBaseline(ctx context.Context, path string, isWritten bool) error {
-	if info, err := os.Stat(path); !isWritten && (err != nil || info.Mode().IsRegular()) {
-		return nil
-	}
-	return checkOutput(ctx, "--baseline", path)
 }
 
 // checkWritable returns one error for an unusable --out, instead of one for each file.

@@ -29,9 +29,9 @@ func newSandbox(ctx context.Context, paths ...string) (*manifest.Sandbox, error)
 	return manifest.NewSandbox(ctx, []string{executable, builderArgument}, paths...)
 }
 
-// checkOutput returns an error if a pull request can have redirected a path to which a command writes: a
+// checkPath returns an error if a pull request can have redirected a path in a flag: a
 // link in the work tree must stay there. The path may be empty. name is that of the flag or the argument.
-func checkOutput(ctx context.Context, name, path string) error {
+func checkPath(ctx context.Context, name, path string) error {
 	if path == "" {
 		return nil
 	}

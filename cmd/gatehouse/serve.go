@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 
+	"al.essio.dev/pkg/shellescape"
 	"github.com/spf13/cobra"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"sigs.k8s.io/yaml"
@@ -244,7 +245,7 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 	if len(flags.controllers) == 0 {
 		fmt.Fprintln(stdout, "gatehouse: no controllers run, so Deployments get no pods; --controllers=all runs them")
 	}
-	fmt.Fprintf(stdout, "export KUBECONFIG=%s\n", path)
+	fmt.Fprintf(stdout, "export KUBECONFIG=%s\n", shellescape.Quote(path))
 	<-ctx.Done()
 	return nil
 }

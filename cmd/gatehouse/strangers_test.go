@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -237,7 +238,8 @@ func checkWebhooksOfTables(t *testing.T, target string) {
   expect: {error: {code: 500}, calls: [own]}
 - name: node
   setup: [{apiVersion: v1, kind: Node, metadata: {name: a}, status: {addresses: [{type: Hostname, address: a.invalid}]}}]
-  http: {path: /api/v1/nodes/a/proxy/}
+  connect: {apiVersion: v1, kind: Node, metadata: {name: a}}
+  subresource: proxy
   expect: {error: {code: 500, message: no preferred addresses}}
 - name: conversion
   setup:
@@ -302,14 +304,14 @@ func TestPathsStayInTheWorkTree(t *testing.T) {
 			map[string]string{"a.yaml": plainObject, "out": "-> ../outside", "baseline": "-> ../outside/empty"},
 			[]string{
 				"preflight a.yaml --out out", "preflight a.yaml --out out/manifests", "preflight a.yaml --write out",
-				"preflight a.yaml --baseline baseline --write-baseline",
+				"preflight a.yaml --baseline baseline --write-baseline", "preflight a.yaml --baseline baseline",
+				"conformance --baseline baseline",
 			}, outside,
 		},
 		"own formats": {
 			map[string]string{"a.yaml": plainObject, "file": "-> ../outside/text"},
 			[]string{
-				"preflight a.yaml --baseline file", "conformance --baseline file", "conformance --times file",
-				"webhook --config file", "report --from file",
+				"conformance --times file", "webhook --config file", "report --from file",
 			}, "gatehouse: file:",
 		},
 	} {
@@ -386,4 +388,112 @@ func TestLinksBelowOutputsAreReplaced(t *testing.T) {
 	fixtures := writeFixtures(t, "- {name: one, set: {want: wrong}}\n")
 	c.expect(t, "conformance --out out --builtin "+fixtures, exitNotConformant, "gatehouse replay out/failures/")
 	c.expect(t, "policy init policies", exitUsage, "would be written through the link policies/tests")
+}
+
+// git runs commands of git in a directory below the work tree.
+func (c checkout) git(t *testing.T, dir string, lines ...string) {
+	t.Helper()
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("git is not installed")
+	}
+	for _, line := range lines {
+		command := exec.CommandContext(t.Context(), "git", strings.Fields("-c user.name=test -c user.email=- "+line)...)
+		command.Dir = filepath.Join(c.dir, dir)
+		if output, err := command.CombinedOutput(); err != nil {
+			t.Fatalf("git %s: %v: %s", line, err, output)
+		}
+	}
+}
+
+// TestRevisionRunsNothing starts compare in a directory that looks like a bare repository, and in a partial clone.
+func TestRevisionRunsNothing(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t, nil)
+	mark := filepath.Join(c.dir, "mark")
+	c.write(t, map[string]string{
+		"sub/rules/policy.yaml": plainPolicy, "sub/objects/keep": "", "sub/HEAD": "ref: refs/heads/main\n",
+		"sub/refs/heads/main": strings.Repeat("1", 40) + "\n",
+		"sub/config": "[core]\nrepositoryformatversion = 1\n[extensions]\npartialClone = origin\n" +
+			"[remote \"origin\"]\nurl = .\nuploadpack = touch " + mark + " && false\n",
+	})
+	c.git(t, ".", "init -b main", "add -A", "commit -m first", "worktree add ../linked",
+		"config uploadpack.allowFilter true", "clone --no-checkout --filter=blob:none file://"+c.dir+" ../partial")
+	for _, test := range []struct {
+		dir, path string
+		status    int
+	}{{"sub", "rules", 0}, {"../linked/sub", "../sub/rules", 0}, {"../partial", "sub/rules", exitUsage}} {
+		command := c.command(t, "compare --inputs 1 git:main:"+test.path+" "+filepath.Join(c.dir, "sub/rules"))
+		command.Dir = filepath.Join(c.dir, test.dir)
+		output, _ := command.CombinedOutput() // the status says it, too
+		if got := command.ProcessState.ExitCode(); got != test.status {
+			t.Errorf("in %s: exit status %d, want %d:\n%s", test.dir, got, test.status, output)
+		}
+	}
+	if _, err := os.Stat(mark); err == nil {
+		t.Error("the command in the file has run")
+	}
+}
+
+// TestMistakesShowNoSecret gives each reader Secrets with typing mistakes.
+func TestMistakesShowNoSecret(t *testing.T) {
+	t.Parallel()
+	files, dirs := map[string]string{"policy.yaml": plainPolicy}, ""
+	for i, mistake := range []string{
+		"\n  a: *V", "\n  a: {V}", "\n  a: [V]", "\n  a: {{V}}", "\n  a: [{b: V}]", "\n  a: !!int V", "\n  a: 'V",
+		"\n  a: b: V", "\n  a:V", "\n  - a: V", " {a:V}", " {null: V}", "\n\ta: V", "\n  a: {V: {V}}", "\n  a:V: b",
+	} {
+		for _, field := range []string{"data", "stringData"} {
+			name := fmt.Sprint(strings.ToLower(field), i)
+			files["plain/"+name+".yaml"] = "apiVersion: v1\nkind: Secret\nmetadata: {name: " + name + "}\n" + field + ":" +
+				strings.ReplaceAll(mistake, "V", precious) + "\n"
+			files[name+"/kustomization.yaml"] = "resources: [../plain/" + name + ".yaml]"
+			dirs += " " + name
+		}
+	}
+	files["plain/indented.yaml"] = "{apiVersion: v1, kind: Secret, metadata: {name: a, labels: {data: {a: " +
+		precious + "}}}}"
+	files["test.yaml"] = "cases: [{create: plain/data1.yaml}, {create: plain/data4.yaml}, {create: plain/data10.yaml}]"
+	c := newCheckout(t, files)
+	for _, line := range []string{
+		"preflight plain", "preflight --apply server-side plain", "preflight" + dirs, "policy test plain",
+		"policy test policy.yaml test.yaml",
+	} {
+		c.expect(t, line+" --all --out out", exitNotConformant)
+		if strings.Contains(readFiles(t, filepath.Join(c.dir, "out")), precious) {
+			t.Errorf("%s: a report has the value", line)
+		}
+	}
+}
+
+func TestCommandsAreQuoted(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t, map[string]string{
+		"$(a)/kustomization.yaml": "resources: ['https://example.com/a.yaml']", "b;/Chart.yaml": "", "b;/values.yaml": "",
+		"c&/policy.yaml": plainPolicy,
+	})
+	c.expect(t, "preflight $(a) b;", exitEnvironment, "kustomize build '$(a)' |", "helm template 'b;'")
+	c.expect(t, "policy init c&", 0, "policy test 'c&'")
+}
+
+func TestOutputHasNoCommands(t *testing.T) {
+	t.Parallel()
+	const name = `name: "###[error]a ##vso[task.a]b \e[2J \x7f \x9b \u202e"`
+	c := newCheckout(t, map[string]string{"a.yaml": strings.Replace(plainObject, "name: a", name, 1)})
+	for _, format := range outputs() {
+		output, _ := c.command(t, "preflight a.yaml --output "+format).CombinedOutput() // the name is invalid
+		expectTexts(t, format, string(output), "task.a")
+		if found := regexp.MustCompile("##(vso)?\\[|[\x1b\x7f\u009b\u202e]").Find(output); found != nil {
+			t.Errorf("--output %s has %q", format, found)
+		}
+	}
+}
+
+func TestTablesLackTheStepsOfFixtures(t *testing.T) {
+	t.Parallel()
+	newCheckout(t, map[string]string{"policy.yaml": plainPolicy, "test.yaml": `cases:
+- {name: a, http: {path: /version}}
+- {name: b, steps: [{staticFile: {directory: mutating-webhooks}}]}
+- {name: c, steps: [{id: a, list: {apiVersion: v1, kind: Pod}}, {http: "${steps.a.object.data}"}]}
+`}).expect(t, "policy test .", exitUsage, "test.yaml:2:19: http is only for", "test.yaml:3:34: staticFile is only for",
+		"test.yaml:4:72: http is only for")
 }

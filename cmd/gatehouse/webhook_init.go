@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"al.essio.dev/pkg/shellescape"
 	"github.com/spf13/cobra"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
@@ -28,7 +29,7 @@ and config/samples. For another project, you fill in the program. How it runs fo
 			if len(args) > 0 {
 				dir = args[0]
 			}
-			if err := checkOutput(cmd.Context(), "DIR", dir); err != nil {
+			if err := checkPath(cmd.Context(), "DIR", dir); err != nil {
 				return err
 			}
 			path := filepath.Join(dir, "gatehouse.yaml")
@@ -40,7 +41,7 @@ and config/samples. For another project, you fill in the program. How it runs fo
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "wrote %s\nnext: %s, and run gatehouse webhook --config %s\n",
-				path, next, path)
+				path, next, shellescape.Quote(path))
 			return nil
 		},
 	}

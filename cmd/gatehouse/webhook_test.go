@@ -52,7 +52,7 @@ func TestWebhookInit(t *testing.T) {
 			t.Fatalf("status %d, want %d: %s", status, want, &stderr)
 		}
 	}
-	const want = `manifests: ["config/default"]
+	const want = `manifests: [config/default]
 run:
   # The arguments, the variables, the files and the ports are those of the workload in the manifests.
   command: [bin/manager, --leader-elect=false]

@@ -34,6 +34,9 @@ const (
 // ErrBuilder means that the child process of a Sandbox could not be started.
 var ErrBuilder = errors.New("start the process that builds kustomizations")
 
+// ErrBuildLimit means that a kustomization needs too much time or memory.
+var ErrBuildLimit = errors.New("the build has exceeded its limit")
+
 type buildRequest struct {
 	Directory string
 	Overlay   overlay
@@ -49,14 +52,16 @@ type buildResponse struct {
 	// Origins has for each document the file from which it comes, relative to the directory, or "".
 	Origins []string
 	Problem string
-	// IsRefused means that the Problem is a limit or the Sandbox, and not a mistake.
+	// Position is that of the Problem, or zero.
+	Position Position
+	// IsRefused means that the Problem is the size of a file or the Sandbox, and not a mistake.
 	IsRefused bool
 	// Remote is the URL or the repository that the build needs.
 	Remote string
 	// Flags are those with which kustomize would start a program that the build needs.
 	Flags string
-	// IsLast means that the process must be replaced, because the build still runs.
-	IsLast bool
+	// Limit is the one that the build exceeds. The process must be replaced, because the build still runs.
+	Limit string
 }
 
 // builder is the parent's side.
@@ -89,10 +94,10 @@ func (b *builder) build(request buildRequest) (buildResponse, error) {
 	}
 	if err != nil { // such as after log.Fatal or a stack overflow
 		crash := fmt.Sprintf(`kustomize has crashed (%v): run "kustomize build %s" to see why`, b.stop(),
-			request.Directory)
+			argument(request.Directory))
 		return buildResponse{Problem: crash}, context.Cause(b.ctx)
 	}
-	if response.IsLast {
+	if response.Limit != "" {
 		_ = b.stop() // the response has the reason
 	}
 	return response, nil
@@ -159,7 +164,7 @@ func ServeBuilds() error {
 		built := make(chan buildResponse, 1)
 		go func() { built <- serveBuild(request, transport) }() // ends with the process, at the latest
 		response := awaitBuild(built, requests)
-		if err := responses.Encode(response); err != nil || response.IsLast {
+		if err := responses.Encode(response); err != nil || response.Limit != "" {
 			return err
 		}
 	}
@@ -168,10 +173,6 @@ func ServeBuilds() error {
 
 // awaitBuild waits until a build ends or exceeds a limit, or until requests is closed.
 func awaitBuild(built <-chan buildResponse, requests <-chan buildRequest) buildResponse {
-	exceeded := func(limit any) buildResponse {
-		const text = "the build needs more than %v: look for bases that are included many times"
-		return buildResponse{Problem: fmt.Sprintf(text, limit), IsRefused: true, IsLast: true}
-	}
 	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	timeout, ticks := time.After(maxBuildTime), time.Tick(20*time.Millisecond)
 	for {
@@ -179,13 +180,13 @@ func awaitBuild(built <-chan buildResponse, requests <-chan buildRequest) buildR
 		case response := <-built:
 			return response
 		case <-requests:
-			return buildResponse{IsLast: true}
+			return buildResponse{Limit: "the lifetime of its parent"}
 		case <-timeout:
-			return exceeded(fmt.Sprintf("%.0f seconds", maxBuildTime.Seconds()))
+			return buildResponse{Limit: fmt.Sprintf("%.0f seconds", maxBuildTime.Seconds())}
 		case <-ticks:
 			metrics.Read(heap)
 			if heap[0].Value.Uint64() > maxBuildMemory {
-				return exceeded(fmt.Sprintf("%d GiB of memory", maxBuildMemory>>30))
+				return buildResponse{Limit: fmt.Sprintf("%d GiB of memory", maxBuildMemory>>30)}
 			}
 		}
 	}
@@ -202,7 +203,7 @@ func serveBuild(request buildRequest, transport *refusingTransport) buildRespons
 	}
 	response := kustomize(files, request.Directory)
 	if response.Problem != "" {
-		response.Remote = cmp.Or(transport.refused, files.remoteBase(response.Problem))
+		response.Remote = cmp.Or(transport.refused, response.Remote)
 	}
 	return response
 }

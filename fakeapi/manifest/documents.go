@@ -1,14 +1,11 @@
 package manifest
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -16,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes/scheme"
 	kjson "sigs.k8s.io/json"
+	"sigs.k8s.io/kustomize/api/konfig"
 	"sigs.k8s.io/yaml"
 )
 
@@ -62,7 +60,7 @@ func (p parser) parse(file string, data []byte) (content parsed) {
 	for _, d := range documents {
 		found, err := d.objects(p)
 		at := d.object(nil)
-		invalid := &InvalidError{Position: at.Position, Err: fmt.Errorf("document %d: %w", at.Document, err)}
+		invalid := d.Invalid(fmt.Errorf("document %d: %w", at.Document, err))
 		switch {
 		case err == nil:
 			content.objects, content.repeated = append(content.objects, found...), append(content.repeated, d.repeated...)
@@ -75,9 +73,6 @@ func (p parser) parse(file string, data []byte) (content parsed) {
 			}}
 		case errors.Is(err, errTemplate): // the other documents have the same problem
 			return parsed{err: invalid}
-		case p.isLenient:
-			invalid.Position.Line = cmp.Or(lineIn(err), at.Line)
-			fallthrough
 		default:
 			problems = append(problems, invalid)
 		}
@@ -97,7 +92,7 @@ func (d *Document) Objects() ([]Object, error) { return d.objects(parser{}) }
 func (d *Document) objects(p parser) ([]Object, error) {
 	content, err := d.decode(p.isLenient)
 	if err != nil {
-		return nil, d.explain(withoutSecrets(err, d.Text), p)
+		return nil, d.explain(d.syntaxError(err), p)
 	}
 	fields, _ := content.(map[string]any)
 	object := d.object(fields)
@@ -126,6 +121,28 @@ func (d *Document) objects(p parser) ([]Object, error) {
 		objects = append(objects, item)
 	}
 	return objects, nil
+}
+
+// syntaxError is the error for a document that is not YAML.
+type syntaxError struct {
+	line    int // in the file
+	message string
+}
+
+func (e *syntaxError) Error() string { return e.message }
+
+func (d *Document) syntaxError(err error) error {
+	line, message := DescribeSyntax(d.Text, err)
+	return &syntaxError{max(d.Line+line-1, d.firstContent), message}
+}
+
+// Invalid adds the position to an error of Objects.
+func (d *Document) Invalid(err error) *InvalidError {
+	at := Position{File: d.file, Line: d.firstContent}
+	if syntax, ok := errors.AsType[*syntaxError](err); ok {
+		at.Line = syntax.line
+	}
+	return &InvalidError{Position: at, Err: err}
 }
 
 // explain returns the error for a document that cannot be decoded.
@@ -167,28 +184,6 @@ func resemblesObject(content any) bool {
 	return hasType && fields["metadata"] != nil
 }
 
-// secretKind matches a text that has a Secret, which may not be valid YAML.
-var secretKind = regexp.MustCompile(`kind"?: *["']?Secret\b`)
-
-var lineNumber = regexp.MustCompile(`\bline (\d+): `)
-
-// lineIn returns the line that the error of a parser names, or 0.
-func lineIn(err error) (line int) {
-	if match := lineNumber.FindStringSubmatch(err.Error()); match != nil {
-		line, _ = strconv.Atoi(match[1])
-	}
-	return line
-}
-
-// withoutSecrets returns the error of a parser for a text. Parsers quote what they cannot read.
-func withoutSecrets(err error, text string) error {
-	if err == nil || !secretKind.MatchString(text) {
-		return err
-	}
-	const problem = "a Secret cannot be parsed: a value may need quotes (the parser's message could show the value)"
-	return errors.New(lineNumber.FindString(err.Error()) + problem)
-}
-
 func (d *Document) object(fields map[string]any) Object {
 	return Object{
 		Unstructured: &unstructured.Unstructured{Object: fields}, Position: Position{File: d.file, Line: d.firstContent},
@@ -203,9 +198,10 @@ func checkKind(file string, object *unstructured.Unstructured) error {
 		return nil
 	case isKustomization(file):
 		const instead = "load the output of \"kustomize build %s\" or \"kubectl kustomize\" instead"
-		return fmt.Errorf("this is a kustomization, not an object: "+instead, filepath.Dir(file))
+		return fmt.Errorf("this is a kustomization, not an object: "+instead, argument(filepath.Dir(file)))
 	case filepath.Base(file) == "Chart.yaml":
-		return fmt.Errorf("this is a Helm chart: use the output of \"helm template %s\" instead", filepath.Dir(file))
+		return fmt.Errorf("this is a Helm chart: use the output of \"helm template %s\" instead",
+			argument(filepath.Dir(file)))
 	case object.GetAPIVersion() == "":
 		return errors.New("not a Kubernetes object: it has no apiVersion")
 	}
@@ -215,8 +211,7 @@ func checkKind(file string, object *unstructured.Unstructured) error {
 // isKustomization reports whether a file has the name of a kustomization. In these files,
 // apiVersion and kind are optional.
 func isKustomization(file string) bool {
-	name := filepath.Base(file)
-	return strings.TrimSuffix(name, filepath.Ext(name)) == "kustomization"
+	return slices.Contains(konfig.RecognizedKustomizationFileNames(), filepath.Base(file))
 }
 
 // Document is a part of a YAML file between "---" lines, for files that can contain other things than
@@ -364,11 +359,6 @@ func (d *Document) decode(allowsRepeated bool) (any, error) {
 			convert = yaml.YAMLToJSONStrict
 		}
 		encoded, err = convert([]byte(d.Text))
-		if err != nil {
-			// Add blank lines at the start, so that the line numbers in the error are correct. To do this
-			// for all documents would take quadratic time.
-			encoded, err = convert([]byte(strings.Repeat("\n", d.Line-1) + d.Text))
-		}
 	}
 	if err == nil {
 		err = kjson.UnmarshalCaseSensitivePreserveInts(encoded, &content)

@@ -3,6 +3,9 @@ package manifest
 import (
 	"errors"
 	"fmt"
+	"strings"
+
+	"al.essio.dev/pkg/shellescape"
 )
 
 // InvalidError is a mistake in a manifest or a kustomization, for which no cluster would get it.
@@ -50,4 +53,12 @@ func Extract[E error](err error) (found []E, rest error) {
 		return []E{one}, nil
 	}
 	return nil, err
+}
+
+// argument returns a path as a word in a command line that users can copy.
+func argument(path string) string {
+	if strings.HasPrefix(path, "-") {
+		path = "./" + path
+	}
+	return shellescape.Quote(path)
 }

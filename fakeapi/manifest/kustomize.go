@@ -34,6 +34,8 @@ func (s *Sandbox) Build(directory string) ([]byte, error) {
 
 // build builds the kustomization in a directory.
 func (s *Sandbox) build(directory string, added overlay) (built buildResponse, err error) {
+	file := s.kustomizationFile(directory)
+	defer s.Begin(file)()
 	if s == nil {
 		built = kustomize(&buildFiles{FileSystem: filesys.MakeFsOnDisk(), overlay: added}, directory)
 	} else {
@@ -41,7 +43,6 @@ func (s *Sandbox) build(directory string, added overlay) (built buildResponse, e
 			Directory: directory, Overlay: added, IsConfined: s.isConfined, Reach: s.reach,
 		})
 	}
-	file := s.kustomizationFile(directory)
 	switch {
 	case err != nil:
 		return built, fmt.Errorf("%s: %w", file, err)
@@ -49,18 +50,22 @@ func (s *Sandbox) build(directory string, added overlay) (built buildResponse, e
 		return built, &SkippedError{
 			Path:   file,
 			Reason: fmt.Sprintf("it needs %q, but Gatehouse fetches nothing for a kustomization", built.Remote),
-			Remedy: fmt.Sprintf("If you trust it, run: kustomize build %s | gatehouse preflight -", directory),
+			Remedy: fmt.Sprintf("If you trust it, run: kustomize build %s | gatehouse preflight -", argument(directory)),
 		}
 	case built.Flags != "":
 		return built, &SkippedError{
 			Path: file, Reason: "it needs Helm or a plugin, but Gatehouse starts no program for a kustomization",
 			Remedy: fmt.Sprintf("If you trust it, run: kustomize build %s %s | gatehouse preflight -", built.Flags,
-				directory),
+				argument(directory)),
 		}
+	case built.Limit != "":
+		return built, fmt.Errorf("%s: %w of %s: look for bases that are included many times", file, ErrBuildLimit,
+			built.Limit)
 	case built.IsRefused:
 		return built, fmt.Errorf("%s: %s", file, built.Problem)
 	case built.Problem != "":
-		return built, &InvalidError{Position: Position{File: file}, Err: errors.New(built.Problem)}
+		at := cmp.Or(built.Position, Position{File: file})
+		return built, &InvalidError{Position: at, Err: errors.New(built.Problem)}
 	}
 	return built, nil
 }
@@ -164,25 +169,20 @@ func (s *Sandbox) readKustomization(file string) types.Kustomization {
 func kustomize(files *buildFiles, directory string) buildResponse {
 	built, err := runKustomize(files, directory)
 	switch {
-	case err != nil && files.hasCharts:
+	case err == nil:
+		return built
+	case files.hasCharts:
 		return buildResponse{Flags: "--enable-helm"}
 	case types.IsErrOnlyBuiltinPluginsAllowed(err):
 		return buildResponse{Flags: "--enable-alpha-plugins --enable-exec"}
+	case files.refusal != nil:
+		return buildResponse{Problem: files.refusal.Error(), IsRefused: true}
 	}
-	if err != nil && files.refusal == nil && files.hasSecrets {
-		// The error may quote the values of a generated Secret. The same build without them shows whether
-		// they are the cause, and its error has none.
-		files.omitsSecrets = true
-		if _, err = runKustomize(files, directory); err == nil {
-			err = errors.New("a secretGenerator is invalid: want KEY=VALUE in literals and envs, and files that " +
-				"exist. kustomize build shows the whole error, which has the values")
-		}
+	at, problem := files.explain(directory, err)
+	if at.File != "" {
+		at.File = beside(directory, at.File)
 	}
-	if err != nil {
-		err = withoutSecrets(err, err.Error()) // it may quote a patch
-		return buildResponse{Problem: err.Error(), IsRefused: files.refusal != nil}
-	}
-	return built
+	return buildResponse{Problem: problem, Position: at, Remote: files.remoteBase(err.Error())}
 }
 
 func runKustomize(files *buildFiles, directory string) (built buildResponse, err error) {
@@ -195,12 +195,11 @@ func runKustomize(files *buildFiles, directory string) (built buildResponse, err
 	if err != nil {
 		return built, err
 	}
-	files.kustomizations = nil
 	options := krusty.MakeDefaultOptions()
 	options.LoadRestrictions = types.LoadRestrictionsNone
 	resources, err := krusty.MakeKustomizer(options).Run(files, directory)
 	if err != nil {
-		return built, cmp.Or(files.refusal, err)
+		return built, err
 	}
 	for _, resource := range resources.Resources() {
 		from, _ := resource.GetOrigin() // a generator has none, or that of its configuration
@@ -235,8 +234,8 @@ type buildFiles struct {
 	kustomizations []string
 	// read has all files that the build has read, by their paths without links.
 	read []string
-	// hasSecrets means that a kustomization generates a Secret. If omitsSecrets is set, these have no values.
-	hasSecrets, omitsSecrets bool
+	// pathErrors are those for the paths that the build could not use, in order.
+	pathErrors []error
 	// hasCharts means that a kustomization needs Helm.
 	hasCharts bool
 	// wantsOrigins means that the first kustomization itself asks for the annotations with origins.
@@ -253,14 +252,14 @@ func (f *buildFiles) ReadFile(path string) ([]byte, error) {
 		f.refusal = err
 	}
 	if err != nil {
-		return nil, err
+		return nil, f.fail(path, err)
 	}
 	if err := (&Aliases{InStrings: true}).addText(data); err != nil {
 		f.refusal = fmt.Errorf("%s:%w", path, err)
 		return nil, f.refusal
 	}
 	f.read = append(f.read, identityOf(path))
-	if !slices.Contains(konfig.RecognizedKustomizationFileNames(), filepath.Base(path)) {
+	if !isKustomization(path) {
 		return data, nil
 	}
 	f.kustomizations = append(f.kustomizations, path)
@@ -273,20 +272,13 @@ func (f *buildFiles) adapt(data []byte) ([]byte, error) {
 	if f.FileSystem == nil || k.Unmarshal(data) != nil || k.CheckEmpty() != nil { // no build, or one that fails
 		return data, nil
 	}
-	f.hasSecrets = f.hasSecrets || len(k.SecretGenerator) > 0
 	f.hasCharts = f.hasCharts || len(k.HelmCharts)+len(k.HelmChartInflationGenerator) > 0
-	isFirst := len(f.kustomizations) == 1
-	if !isFirst && !f.omitsSecrets {
+	if len(f.kustomizations) > 1 {
 		return data, nil
 	}
-	if isFirst {
-		f.overlay.addTo(&k)
-		f.wantsOrigins = slices.Contains(k.BuildMetadata, types.OriginAnnotations)
-		k.BuildMetadata = append(k.BuildMetadata, types.OriginAnnotations)
-	}
-	for i := 0; f.omitsSecrets && i < len(k.SecretGenerator); i++ {
-		k.SecretGenerator[i].KvPairSources = types.KvPairSources{}
-	}
+	f.overlay.addTo(&k)
+	f.wantsOrigins = slices.Contains(k.BuildMetadata, types.OriginAnnotations)
+	k.BuildMetadata = append(k.BuildMetadata, types.OriginAnnotations)
 	return json.Marshal(k)
 }
 
@@ -295,15 +287,29 @@ func (f *buildFiles) CleanedAbs(path string) (filesys.ConfirmedDir, string, erro
 	if err := f.check(path); err != nil {
 		return "", "", err
 	}
-	return filesys.MakeFsOnDisk().CleanedAbs(path)
+	dir, file, err := filesys.MakeFsOnDisk().CleanedAbs(path)
+	return dir, file, f.fail(path, err)
+}
+
+// fail records the error for a path, if there is one, and returns it.
+func (f *buildFiles) fail(path string, err error) error {
+	if err != nil && !isInline(path) && !f.sandbox.isDirectory(path) { // kustomize first tries a base as a file
+		f.pathErrors = append(f.pathErrors, err)
+	}
+	return err
+}
+
+// isInline reports whether an entry of a kustomization is YAML. Kustomize also tries these as paths.
+func isInline(entry string) bool {
+	return strings.ContainsAny(entry, "\n\"") || strings.Contains(entry, ": ")
 }
 
 func (f *buildFiles) check(path string) error {
 	err := f.sandbox.Check(path)
-	if errors.Is(err, errOutside) || errors.Is(err, errInGit) { // kustomize also tries inline YAML as a path
+	if errors.Is(err, errOutside) || errors.Is(err, errInGit) {
 		f.refusal = err
 	}
-	return err
+	return f.fail(path, err)
 }
 
 // remoteBase returns the remote base for which a build has looked for git, or "" if it has failed for
@@ -315,8 +321,7 @@ func (f *buildFiles) remoteBase(failure string) string {
 	for _, file := range slices.Backward(f.kustomizations) {
 		k := f.sandbox.readKustomization(file)
 		for _, part := range referencesOf(k) {
-			isInline := strings.Contains(part, "\n")
-			if _, err := os.Lstat(filepath.Join(filepath.Dir(file), part)); err != nil && !isInline {
+			if _, err := os.Lstat(filepath.Join(filepath.Dir(file), part)); err != nil && !isInline(part) {
 				return part
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -258,14 +259,14 @@ func threeWayPatch(kind schema.GroupVersionKind, previous, next, stored []byte) 
 
 // DefaultNamespace sets the namespace of an object that has none.
 func (o Object) DefaultNamespace(namespace string) error {
-	switch value := field(o, "metadata", "namespace"); value {
+	switch field(o, "metadata", "namespace") {
 	case nil, "":
 		if unstructured.SetNestedField(o.Object, namespace, "metadata", "namespace") != nil {
-			return fmt.Errorf("metadata is %v: want a mapping", o.Object["metadata"])
+			return errors.New("metadata is not a mapping")
 		}
 	case o.GetNamespace():
 	default:
-		return fmt.Errorf("metadata.namespace is %v: want a string", value)
+		return errors.New("metadata.namespace is not a string: write it in quotes")
 	}
 	return nil
 }

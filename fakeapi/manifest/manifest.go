@@ -165,7 +165,7 @@ func (s *Sandbox) chartError(dir string) error {
 	}
 	return &SkippedError{
 		Path: dir, Reason: "this is a Helm chart",
-		Remedy: fmt.Sprintf(`Use the output of "helm template %s" instead.`, dir),
+		Remedy: fmt.Sprintf(`Use the output of "helm template %s" instead.`, argument(dir)),
 	}
 }
 

@@ -76,11 +76,11 @@ func TestParseErrors(t *testing.T) {
 		text string
 		want []string // parts of the error
 	}{
-		"syntax": {"", first + "apiVersion: v1\nkind: [\n", []string{"f.yaml:5: document 2: ", "line 7"}},
+		"syntax": {"", first + "apiVersion: v1\nkind: [\n", []string{"f.yaml:6: document 2: YAML syntax"}},
 		"duplicate key": {"", first + "apiVersion: v1\nkind: A\nkind: B\n",
-			[]string{"f.yaml:5: document 2: ", "line 7", `key "kind" already set`}},
+			[]string{"f.yaml:7: document 2: ", "a key is repeated"}},
 		"duplicate key in JSON": {"", "{\n\"apiVersion\": \"v1\",\n\"kind\": \"A\",\n\"kind\": \"B\"}",
-			[]string{"f.yaml:1: document 1: ", "line 4", `key "kind" already set`}},
+			[]string{"f.yaml:4: document 1: ", "a key is repeated"}},
 		"no kind": {"", "\n\napiVersion: v1\n",
 			[]string{"f.yaml:3: document 1: not a Kubernetes object: it has no kind"}},
 		"no apiVersion": {"", "kind: Pod\n",

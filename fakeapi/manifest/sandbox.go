@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 )
 
@@ -25,12 +26,19 @@ import (
 // The nil Sandbox trusts its input. It reads any path, and builds kustomizations in this process,
 // where a remote base starts git.
 type Sandbox struct {
+	// OnWork, if not nil, gets the files or objects that are being worked on; see Begin. Set it before
+	// the first use.
+	OnWork func(inputs []string)
+
 	isConfined bool
 	// reach has the absolute paths, without links, of the files and directories that can be read.
 	reach []string
 	// named has the paths that the user has named, and that no link of a stranger redirects.
 	named   []string
 	builder *builder
+
+	mu     sync.Mutex
+	inWork []string
 }
 
 var (
@@ -94,12 +102,33 @@ func (s *Sandbox) add(workDir, name string) {
 
 // addWorkTree adds the Git work tree that contains a path, if there is one.
 func (s *Sandbox) addWorkTree(path string) {
+	if top := workTreeOf(path); top != "" {
+		s.reach = append(s.reach, top)
+	}
+}
+
+// WorkTree returns the top of the Git work tree that has the working directory. That is the nearest
+// directory with an entry .git, which no commit can contain.
+func WorkTree() (string, error) {
+	workDir, err := absolute(".")
+	if err != nil {
+		return "", fmt.Errorf("find the working directory: %w", err)
+	}
+	top := workTreeOf(workDir)
+	if top == "" {
+		return "", errors.New("the working directory is not in a Git work tree")
+	}
+	return top, nil
+}
+
+// workTreeOf returns the top of the Git work tree that contains an absolute path, or "".
+func workTreeOf(path string) string {
 	for dir := path; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
-			s.reach = append(s.reach, dir)
-			return
+			return dir
 		}
 	}
+	return ""
 }
 
 // Unconfined returns a Sandbox that reads any path, and builds kustomizations in the child process of s.
@@ -112,6 +141,27 @@ func (s *Sandbox) Unconfined() *Sandbox {
 
 // Close ends the child process, if it runs.
 func (s *Sandbox) Close() { s.builder.close() }
+
+// Begin records that the work on a file or an object begins. If the run exceeds a limit, its last message
+// names the inputs whose work has not ended, or else the last one.
+func (s *Sandbox) Begin(input string) (end func()) {
+	if s == nil || s.OnWork == nil {
+		return func() {}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.inWork = append(s.inWork, input)
+	s.OnWork(s.inWork)
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		i := slices.Index(s.inWork, input)
+		s.inWork = slices.Delete(s.inWork, i, i+1)
+		if len(s.inWork) > 0 {
+			s.OnWork(s.inWork)
+		}
+	}
+}
 
 // trusts reports whether a path needs no check.
 func (s *Sandbox) trusts(name string) bool {
@@ -139,6 +189,7 @@ func (s *Sandbox) Stat(name string) (fs.FileInfo, error) {
 
 // ReadFile is like the function [ReadFile]. Only a file that the user has named can be a pipe or a device.
 func (s *Sandbox) ReadFile(name string) ([]byte, error) {
+	defer s.Begin(name)()
 	if s.trusts(name) {
 		return ReadFile(name)
 	}
@@ -188,7 +239,7 @@ func (s *Sandbox) find(name string) (root, inside string, err error) {
 // paths. It skips a subdirectory if its name begins with a dot, or if enter returns false for it. It
 // follows links to directories last, and enters each directory only once. The error names each entry
 // that cannot be read, such as a pipe or a link that leads out of the Sandbox; for a link to a
-// directory, it is a *SkippedError.
+// directory and for a directory that is too deep, it is a *SkippedError.
 func (s *Sandbox) Walk(dir string, enter func(dir string) bool, visit func(file string)) error {
 	if err := s.Check(dir); err != nil {
 		return err
@@ -200,6 +251,10 @@ func (s *Sandbox) Walk(dir string, enter func(dir string) bool, visit func(file 
 	}
 	return errors.Join(w.problems...)
 }
+
+// maxDepth limits how many directories a path can have. The time to check a path for links grows with the
+// square of its depth.
+const maxDepth = 64
 
 // walker is the state of Walk.
 type walker struct {
@@ -229,6 +284,13 @@ func (w *walker) walk(dir string, isFirst bool) {
 		})
 		return
 	}
+	if strings.Count(resolved, string(filepath.Separator)) > maxDepth {
+		w.problems = append(w.problems, &SkippedError{
+			Path: dir, Reason: fmt.Sprintf("the directory is deeper than the limit of %d levels", maxDepth),
+			Remedy: "Move its files up, or name them on the command line.",
+		})
+		return
+	}
 	entries, err := os.ReadDir(dir)
 	w.problems = append(w.problems, err)
 	for _, entry := range entries {
@@ -245,7 +307,7 @@ func (w *walker) handle(path string, entry fs.DirEntry) {
 		w.walk(path, false)
 	case isDir:
 		w.links = append(w.links, path)
-	case !slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(path)):
+	case !isManifestFile(path):
 	case w.sandbox.Check(path) != nil:
 		w.problems = append(w.problems, w.sandbox.Check(path))
 	case err != nil:
@@ -255,6 +317,10 @@ func (w *walker) handle(path string, entry fs.DirEntry) {
 	default:
 		w.visit(path)
 	}
+}
+
+func isManifestFile(path string) bool {
+	return slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(path))
 }
 
 // absolute is like filepath.Abs, but it treats ".." as the operating system does: after a link, it is

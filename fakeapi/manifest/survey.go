@@ -294,6 +294,7 @@ func (v *surveyor) parse(f *surveyedFile, spec fluxSpec) parsed {
 			return parsed{err: err}
 		}
 	}
+	defer v.sandbox.Begin(f.path)()
 	p := v.parserFor(spec)
 	p.mayBeForeign = !f.isNamed
 	f.content = new(p.parse(f.path, f.data))

@@ -84,6 +84,7 @@ func Compare(ctx context.Context, o CompareOptions) (reports.Report, error) {
 		shown := progress.New(o.Progress)
 		defer shown.End()
 		c.Progress = shown.Show
+		defer o.Sandbox.Begin(result.Subject)()
 		defer reportComparison(result, c)
 		return c.Run(ctx)
 	}
@@ -98,7 +99,7 @@ func Compare(ctx context.Context, o CompareOptions) (reports.Report, error) {
 
 func newComparison(ctx context.Context, o CompareOptions) (c *compare.Comparison, err error) {
 	o.Target.Name = cmp.Or(o.Target.Name, target.FakeAPI)
-	c = &compare.Comparison{Inputs: cmp.Or(o.Inputs, DefaultInputs), Target: o.Target,
+	c = &compare.Comparison{Inputs: cmp.Or(o.Inputs, DefaultInputs), Target: o.Target, Sandbox: o.Sandbox,
 		Info: reports.TargetInfo{Name: o.Target.Name}}
 	if o.Inputs < 0 {
 		return nil, fmt.Errorf("--inputs: got %d, want a positive number", o.Inputs)

@@ -81,7 +81,9 @@ func Init(ctx context.Context, o InitOptions) error {
 			logf("skipped %s: its table would be written through the link %s", m.Name(), link)
 			continue
 		}
+		end := o.Sandbox.Begin(m.Position.String())
 		table, err := scaffold.New(ctx, m, options)
+		end()
 		rejected, _ := manifest.Extract[*manifest.InvalidError](err)
 		switch {
 		case len(rejected) > 0:

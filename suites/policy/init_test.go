@@ -2,6 +2,7 @@ package policy_test
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -256,4 +257,26 @@ func TestInitWithoutCase(t *testing.T) {
 	if !errors.As(err, new(*reports.InputError)) || !strings.Contains(log, "resulted in error: no such key: spec") {
 		t.Errorf("got %v and the log %q", err, log)
 	}
+}
+
+// FuzzInit checks that the table for a policy with any literal can be read, and passes.
+func FuzzInit(f *testing.F) {
+	for _, text := range []string{"\x7f", "no", "${a}", "a\n---\n\n", "\u0085\ufeff", "4711"} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		literal := strings.NewReplacer(`\`, `\\`, `'`, `\'`, "\r", `\r`).Replace(strings.ToValidUTF8(text, ""))
+		dir := writeFiles(t, map[string]string{"policy.yaml": fmt.Sprintf(`
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: a}
+spec:
+  matchConstraints: {resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [configmaps]}]}
+  validations: [{message: wrong, expression: %+q}]
+`, "!has(object.data) || !('a' in object.data) || object.data.a != '''"+literal+"'''")})
+		initTables(t, policy.InitOptions{Dir: dir})
+		if report := runCases(t, dir); report.ExitStatus != 0 || len(report.Cases) < 2 {
+			t.Errorf("got %q, want an allowed and a denied case that pass", report.Summary)
+		}
+	})
 }

@@ -135,6 +135,7 @@ func (r *run) runGroup(ctx context.Context, s *server.Server, g *group) error {
 	if ctx.Err() != nil {
 		return nil
 	}
+	defer r.Sandbox.Begin("the manifests of " + g.tables[0].Path)()
 	rejected, err := manifest.Extract[*manifest.InvalidError](s.Install(ctx, g.manifests()))
 	if err != nil {
 		return err
@@ -176,6 +177,7 @@ func (r *run) runGroup(ctx context.Context, s *server.Server, g *group) error {
 
 // runCase runs a case, and adds the decisions of policies to its result.
 func (r *run) runCase(ctx context.Context, s *server.Server, g *group, c *format.LoadedCase) (reports.Case, error) {
+	defer r.Sandbox.Begin("the case " + c.ID)()
 	var answered []reports.Step
 	s.Runner.OnAnswer = func(_ string, step reports.Step) { answered = append(answered, step) }
 	result, err := s.Run(ctx, c)
@@ -295,7 +297,9 @@ func (r *run) validateUntested(ctx context.Context) (err error) {
 				return err
 			}
 		}
+		end := r.Sandbox.Begin(m.Position.String())
 		rejected, err := manifest.Extract[*manifest.InvalidError](s.Validate(ctx, m))
+		end()
 		if err != nil {
 			return err
 		}

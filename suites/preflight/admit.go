@@ -170,6 +170,7 @@ func (c *checker) asUser(send func() (manifest.Result, error)) (result manifest.
 }
 
 func (c *checker) admit(ctx context.Context, s *submission) error {
+	defer c.begin(s.Object)()
 	if err := c.storeQuotas(ctx, s.GetNamespace(), false); err != nil {
 		return err
 	}

@@ -131,7 +131,7 @@ type problem struct {
 func problemsOf(err error, hide func(metav1.Status) metav1.Status) (problems []problem) {
 	failure, isStatus := errors.AsType[*apierrors.StatusError](err)
 	if !isStatus {
-		return []problem{{message: err.Error()}}
+		return []problem{{message: hide(metav1.Status{Message: err.Error()}).Message}}
 	}
 	status := hide(failure.ErrStatus)
 	if status.Reason != metav1.StatusReasonInvalid || status.Details == nil || len(status.Details.Causes) == 0 {

@@ -103,7 +103,7 @@ func (c *checker) messageOf(o manifest.Object, err error) string {
 	if failure, isStatus := errors.AsType[*apierrors.StatusError](err); isStatus {
 		return c.hider.Status(failure.ErrStatus, secrets.Is(o.Object)).Message
 	}
-	return err.Error()
+	return c.hider.Hide(err.Error())
 }
 
 func filter(objects []manifest.Object, test func(manifest.Object) bool, want bool) []manifest.Object {
@@ -188,6 +188,7 @@ func (c *checker) authorizeUser(ctx context.Context) error {
 // install stores an existing object even if admission denies it. It rejects only those invalid objects that
 // somebody has written to describe the cluster.
 func (c *checker) install(ctx context.Context, o manifest.Object, isOld bool) (*submission, error) {
+	defer c.begin(o)()
 	resource, err := c.loader.Locate(ctx, o)
 	if err != nil {
 		return nil, err

@@ -231,6 +231,11 @@ func (c *checker) check(ctx context.Context) (err error) {
 	return c.lintWebhooks()
 }
 
+// begin records that the work on an object begins.
+func (c *checker) begin(o manifest.Object) (end func()) {
+	return c.Sandbox.Begin(fmt.Sprintf("%s (%s)", o.ID(), o.Position))
+}
+
 func (c *checker) showProgress(what string, done, total int) {
 	c.shown.Show(strings.TrimPrefix(fmt.Sprintf("%s: %d of %d %s", c.name, done, total, what), ": "))
 }

@@ -54,6 +54,7 @@ func (c *checker) prune(ctx context.Context) error {
 }
 
 func (c *checker) admitDeletion(ctx context.Context, s *submission) error {
+	defer c.begin(s.Object)()
 	_, a := c.asUser(func() (manifest.Result, error) { return c.loader.Delete(ctx, s.Object) })
 	isUnknown := errors.Is(a.err, manifest.ErrNoDefinition) || errors.Is(a.err, manifest.ErrNotServed)
 	if isUnknown || apierrors.IsNotFound(a.err) && len(denials(a.record)) == 0 {

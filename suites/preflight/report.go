@@ -228,11 +228,8 @@ func (j *job) listFiles(result *reports.Result, list *reports.Checklist) {
 			driver.ListSkipped(list, skipped)
 		}
 	}
-	for _, invalid := range j.survey.Invalid {
-		if j.focus.MatchString(invalid.Position.File) {
-			driver.AddInvalid(result, invalid)
-		}
-	}
+	isLeftOut := func(invalid *manifest.InvalidError) bool { return !j.focus.MatchString(invalid.Position.File) }
+	driver.AddInvalid(result, slices.DeleteFunc(j.survey.Invalid, isLeftOut)...)
 	for _, at := range j.survey.Foreign {
 		if j.focus.MatchString(at.File) {
 			item := driver.FileItem(at.File)

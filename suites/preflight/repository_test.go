@@ -98,7 +98,7 @@ func TestLooseFiles(t *testing.T) {
 		"tsconfig.json":             "// a comment\n{\"a\": 1,,}",
 		"template.yaml":             "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {{ .Name }}\n",
 		"charts/kustomization.yaml": "helmCharts: [{name: redis, repo: 'https://example.com'}]",
-	}), "broken.yaml:4  broken.yaml: ...", `repeated.yaml:7  warning: repeated.yaml: the key "type" is repeated...`,
+	}), "broken.yaml:5  broken.yaml: ...", `repeated.yaml:7  warning: repeated.yaml: the key "type" is repeated...`,
 		"b/other.yaml:1  warning: Job default/a: the same directory also has it at b/job.yaml:1...",
 		"note: it has a document that is not a Kubernetes object", "note: it has a document that is not a Kubernetes object",
 		"note: it replaces the object at a/job.yaml:1",

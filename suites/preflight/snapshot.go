@@ -20,9 +20,9 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/pager"
-	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 )
 
 // snapshotInfo is the first document of a snapshot.
@@ -205,7 +205,7 @@ func (s *snapshot) list(ctx context.Context, kind schema.GroupKind) (objects []m
 
 func writeYAML(w io.Writer, documents []any) error {
 	for _, document := range documents {
-		text, err := yaml.Marshal(document)
+		text, err := tree.Marshal(document)
 		if err != nil {
 			return err
 		}

@@ -22,9 +22,9 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
-	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 )
@@ -80,7 +80,7 @@ func openEnvtest(ctx context.Context, options Options) (_ Target, err error) {
 		return nil, err
 	}
 	auditPolicyFile := filepath.Join(t.processes.Dir, "audit-policy.yaml")
-	policy, err := yaml.Marshal(auditPolicy())
+	policy, err := tree.Marshal(auditPolicy())
 	if err != nil {
 		return nil, err
 	}

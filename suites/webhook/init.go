@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 )
@@ -28,7 +29,7 @@ func NewConfig(dir string) (text, next string, err error) {
 	} else if source, err = findManifests(dir); err != nil {
 		return "", "", &reports.InputError{Err: err}
 	}
-	text = fmt.Sprintf("manifests: [%q]\n", source)
+	text = string(tree.EncodeShort(tree.FromAny(map[string]any{"manifests": []string{source}})))
 	if source == "" {
 		text = `manifests: ["-"] # such as: helm template NAME CHART -n NAMESPACE --include-crds | gatehouse webhook` + "\n"
 	}

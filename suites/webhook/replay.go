@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -9,9 +10,10 @@ import (
 	"reflect"
 	"slices"
 
-	"sigs.k8s.io/yaml"
+	kjson "sigs.k8s.io/json"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
@@ -86,7 +88,7 @@ func (j *job) inputsOf(f check.Finding) (map[string][]byte, error) {
 		return value // it is generated
 	})
 	saved.Case = check.Case{Rule: f.Check.ID, Origin: f.Origin.ID, Cause: f.Cause, Input: input}
-	text, err := yaml.Marshal(saved)
+	text, err := tree.Marshal(saved)
 	inputs := map[string][]byte{caseFile: text}
 	if c := decidingCall(f); c != nil {
 		inputs[reviewFile] = []byte(c.Safe(c.Review))
@@ -148,8 +150,14 @@ func readCase(dir string) (*savedCase, error) {
 	if err != nil {
 		return nil, err
 	}
+	root, problems := tree.Parse(path, data)
+	if err := problems.Err(); err != nil {
+		return nil, err
+	}
 	saved := &savedCase{}
-	if err := errors.Join(manifest.CheckYAML(path, data), yaml.UnmarshalStrict(data, saved)); err != nil {
+	data, _ = json.Marshal(root.Any()) // no error for decoded JSON
+	mistakes, err := kjson.UnmarshalStrict(data, saved)
+	if err := errors.Join(append(mistakes, err)...); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	for _, id := range []string{saved.Rule, saved.Origin} {

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
-	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
@@ -180,7 +180,7 @@ func objects(r *check.Result) string {
 	var parts []string
 	add := func(comment string, object check.Object) {
 		if !generate.IsZero(object) || object["metadata"] != nil {
-			text, _ := yaml.Marshal(object) // no error for decoded JSON
+			text, _ := tree.Marshal(object) // no error for decoded JSON
 			parts = append(parts, comment+string(text))
 		}
 	}

@@ -28,6 +28,10 @@ func addShortForms(document *jsonschema.Schema) {
 	row, step := document.Definitions["Case"], document.Definitions["Step"]
 	row.Required = nil
 	row.Properties.Delete("behaviors")
+	step.Properties.Delete("http")
+	step.Properties.Delete("staticFile")
+	delete(document.Definitions, "HTTPRequest")
+	delete(document.Definitions, "StaticFile")
 
 	file := &jsonschema.Schema{Type: "string", Description: "The path of a file with the object, relative to the table."}
 	for _, name := range objectFields {

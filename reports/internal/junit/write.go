@@ -411,16 +411,17 @@ func className(id string) string {
 // seconds formats a duration for JUnit.
 func seconds(d time.Duration) string { return strconv.FormatFloat(max(d, 0).Seconds(), 'f', 6, 64) }
 
-// uniqueNames holds the names that are in use. JUnit readers merge cases with the same name, and a
+// uniqueNames counts the uses of names. JUnit readers merge cases with the same name, and a
 // report with contradictory results can have two results with the same id.
-type uniqueNames map[string]bool
+type uniqueNames map[string]int
 
 func (u uniqueNames) unique(name string) string {
 	unique := name
-	for n := 2; u[unique]; n++ {
-		unique = fmt.Sprintf("%s (%d)", name, n)
+	for u[unique] > 0 {
+		u[name]++
+		unique = fmt.Sprintf("%s (%d)", name, u[name])
 	}
-	u[unique] = true
+	u[unique] = 1
 	return unique
 }
 

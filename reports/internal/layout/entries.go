@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
+
+	"al.essio.dev/pkg/shellescape"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
@@ -175,7 +176,7 @@ func (e Entry) Replay() string {
 	if e.Saved.Name == "" {
 		return ""
 	}
-	return "gatehouse replay " + shellQuote(Line(e.Saved.Dir()))
+	return CommandLine([]string{"gatehouse", "replay", e.Saved.Dir()})
 }
 
 // AllLines is a value of maxLines for formats that are not read on one screen.
@@ -232,19 +233,9 @@ func rerunCommand(command []string, focus string) string {
 func CommandLine(words []string) string {
 	words = slices.Clone(words)
 	for i, word := range words {
-		words[i] = shellQuote(Line(word))
+		words[i] = shellescape.Quote(Line(word))
 	}
 	return strings.Join(words, " ")
-}
-
-// plainWord matches what a POSIX shell leaves as it is.
-var plainWord = regexp.MustCompile(`^[\w./:=@%+,-]+$`)
-
-func shellQuote(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
 // Requests returns the requests that show an entry.

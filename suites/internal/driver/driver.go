@@ -7,8 +7,9 @@ import (
 	"errors"
 	"path/filepath"
 	"runtime/debug"
-	"slices"
 	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -54,7 +55,8 @@ func Run(ctx context.Context, o Options, job Job) (reports.Report, error) {
 		err = job.Read(baseline)
 	}
 	invalid, err := manifest.Extract[*manifest.InvalidError](err)
-	if err := errors.Join(err, baselineErr); err != nil {
+	err = errors.Join(err, baselineErr)
+	if err != nil && !errors.Is(err, manifest.ErrBuildLimit) {
 		return reports.Report{}, &reports.InputError{Err: err}
 	}
 	if o.OnStart != nil {
@@ -63,7 +65,7 @@ func Run(ctx context.Context, o Options, job Job) (reports.Report, error) {
 		}
 	}
 	result.Error = ""
-	if len(invalid) == 0 {
+	if err == nil && len(invalid) == 0 {
 		invalid, err = manifest.Extract[*manifest.InvalidError](job.Run(ctx, &result))
 	}
 	AddInvalid(&result, invalid...)
@@ -103,6 +105,11 @@ func begin(o Options) reports.Result {
 
 // AddInvalid adds a failure for each manifest that cannot be read or installed, unless the result has it.
 func AddInvalid(r *reports.Result, all ...*manifest.InvalidError) {
+	identify := func(f reports.Finding) string { return f.Position.String() + " " + f.Message }
+	known := sets.New[string]()
+	for _, f := range r.Findings {
+		known.Insert(identify(f))
+	}
 	for _, invalid := range all {
 		f := reports.Finding{
 			Key: invalid.Position.File + " " + invalid.Object, Position: invalid.Position, Message: invalid.Err.Error(),
@@ -111,8 +118,8 @@ func AddInvalid(r *reports.Result, all ...*manifest.InvalidError) {
 		if invalid.Object == "" {
 			f.Item = FileItem(invalid.Position.File)
 		}
-		isSame := func(other reports.Finding) bool { return other.Position == f.Position && other.Message == f.Message }
-		if !slices.ContainsFunc(r.Findings, isSame) {
+		if !known.Has(identify(f)) {
+			known.Insert(identify(f))
 			r.Add(reports.ValidRule(), f)
 		}
 	}

@@ -86,18 +86,25 @@ func (s style) stringsOf(tree *syntax.Regexp) []string {
 	case syntax.OpConcat:
 		all := []string{""}
 		for _, part := range tree.Sub {
-			var longer []string
-			for _, beginning := range all {
-				for _, end := range s.stringsOf(part) {
-					longer = append(longer, beginning+end)
-				}
-			}
-			all = longer[:min(len(longer), maxMatches)]
+			all = concatenations(all, s.stringsOf(part))
 		}
 		return all
 	default: // such as ^
 		return []string{""}
 	}
+}
+
+// concatenations returns the first strings that have one of the beginnings and one of the ends.
+func concatenations(beginnings, ends []string) (all []string) {
+	for _, beginning := range beginnings {
+		for _, end := range ends[:min(len(ends), maxMatches-len(all))] {
+			if len(beginning) > maxValueSize { // it is too long anyway
+				end = ""
+			}
+			all = append(all, beginning+end)
+		}
+	}
+	return all
 }
 
 // characterOf returns a character of a class, which has the first and the last one of each range.

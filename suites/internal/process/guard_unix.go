@@ -11,9 +11,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"time"
+
+	"al.essio.dev/pkg/shellescape"
 )
 
 const terminateSignal = syscall.SIGTERM
@@ -101,11 +102,9 @@ func (g *Group) Wrap(program string) (string, error) {
 	}
 	path := filepath.Join(g.Dir, filepath.Base(program))
 	script := fmt.Sprintf("#!/bin/sh\necho $$ >%s\nexport %s\nexec %s \"$@\"\n",
-		shellQuote(path+".pid"), g.guard.marker, shellQuote(program))
+		shellescape.Quote(path+".pid"), g.guard.marker, shellescape.Quote(program))
 	if err := os.WriteFile(path, []byte(script), 0o700); err != nil {
 		return "", fmt.Errorf("wrap %s: %w", program, err)
 	}
 	return path, nil
 }
-
-func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }

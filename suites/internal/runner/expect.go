@@ -9,10 +9,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/expr"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
@@ -248,7 +248,7 @@ func anchored(pattern string) (*regexp.Regexp, error) {
 
 // toYAML formats a value for failure messages.
 func toYAML(v any) string {
-	data, err := yaml.Marshal(secrets.Omit(v))
+	data, err := tree.Marshal(secrets.Omit(v))
 	if err != nil {
 		return fmt.Sprintf("%v (%v)", v, err)
 	}

@@ -7,14 +7,14 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"regexp"
+	"regexp/syntax"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
-	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
@@ -27,65 +27,67 @@ const hidden = "[hidden]"
 // words, and those below minWord bytes not at all.
 const minWord, minAnywhere = 3, 8
 
-// Hider hides the values of some Secrets in what webhooks and policies write. The zero value knows none.
-type Hider struct{ values *regexp.Regexp }
+// minBeginning is the length from which the beginning of a value counts too. Messages cut long values.
+const minBeginning = 64
 
-// NewHider returns a Hider for the Secrets anywhere in decoded JSON. It finds their values as text, as
-// JSON and in base64.
+// Hider hides the values of some Secrets in what webhooks and policies write. The zero value knows none.
+type Hider struct {
+	values []string // sorted
+}
+
+// NewHider returns a Hider for the Secrets anywhere in decoded JSON. It finds their values as text, in
+// quotes and in base64.
 func NewHider[T any](objects ...T) Hider {
-	texts := sets.New[string]()
-	var add func(path []string, value any) any
-	add = func(path []string, value any) any {
-		items, _ := value.([]any) // a mistake, which an error may quote
-		for _, item := range items {
-			add(path, item)
-		}
-		text := fmt.Sprint(value)
-		if decoded, err := base64.StdEncoding.DecodeString(text); err == nil && path[0] == "data" {
-			text = string(decoded)
-		}
-		texts.Insert(base64.StdEncoding.EncodeToString([]byte(text)))
-		for line := range strings.Lines(strings.ToValidUTF8(text, "\n")) { // JSON and YAML change line breaks
-			line = strings.TrimSpace(line)
-			quoted, _ := json.Marshal(line) // no error for a string
-			texts.Insert(line, string(quoted[1:len(quoted)-1]))
-		}
+	var h Hider
+	add := func(path []string, value any) any {
+		h.add(path[0], value)
 		return nil
 	}
 	for _, object := range objects {
 		eachSecret(object, false, func(secret map[string]any) any { return MapValues(nil, secret, add) })
 	}
-	var patterns []string
-	longestFirst := func(a, b string) int { return len(b) - len(a) } // one text can begin with another
-	for _, text := range slices.SortedStableFunc(slices.Values(sets.List(texts)), longestFirst) {
-		if len(text) >= minWord {
-			patterns = append(patterns, patternOf(text))
-		}
-	}
-	if len(patterns) == 0 {
-		return Hider{}
-	}
-	return Hider{regexp.MustCompile(strings.Join(patterns, "|"))}
+	slices.Sort(h.values)
+	h.values = slices.Compact(h.values)
+	return h
 }
 
-var wordCharacter = regexp.MustCompile(`\w`)
+// add adds a value below a field at the top of a Secret. A list or a mapping is a mistake, which an error
+// may quote.
+func (h *Hider) add(field string, value any) {
+	switch value := value.(type) {
+	case nil:
+	case []any:
+		for _, item := range value {
+			h.add(field, item)
+		}
+	case map[string]any:
+		for key, inner := range value {
+			h.add(field, key)
+			h.add(field, inner)
+		}
+	default:
+		text := fmt.Sprint(value)
+		h.addText(text)
+		if decoded, err := base64.StdEncoding.DecodeString(text); err == nil && field == "data" {
+			h.addText(string(decoded))
+		} else {
+			h.values = append(h.values, base64.StdEncoding.EncodeToString([]byte(text)))
+		}
+	}
+}
 
-func patternOf(text string) string {
-	const maxLength = 1000 // the rest of a longer line is the rest of a word, such as base64
-	if len(text) >= minAnywhere {
-		pattern := regexp.QuoteMeta(strings.ToValidUTF8(text[:min(len(text), maxLength)], ""))
-		if len(text) > maxLength {
-			pattern += `\S*`
+// addText adds each line of a text, because JSON and YAML change line breaks.
+func (h *Hider) addText(text string) {
+	for line := range strings.Lines(strings.ToValidUTF8(text, "\n")) {
+		line = strings.TrimSpace(line)
+		h.values = append(h.values, line)
+		inJSON, _ := json.Marshal(line) // no error for a string
+		for _, quoted := range []string{string(inJSON), strconv.Quote(line)} {
+			if escaped := quoted[1 : len(quoted)-1]; escaped != line {
+				h.values = append(h.values, escaped)
+			}
 		}
-		return pattern
 	}
-	boundary := func(end string) string {
-		if wordCharacter.MatchString(end) {
-			return `\b`
-		}
-		return ""
-	}
-	return boundary(text[:1]) + regexp.QuoteMeta(text) + boundary(text[len(text)-1:])
 }
 
 // Hide returns a text of a webhook or a policy without the values.
@@ -93,7 +95,47 @@ func (h Hider) Hide(text string) string {
 	if h.values == nil {
 		return text
 	}
-	return h.values.ReplaceAllLiteralString(text, hidden)
+	var safe strings.Builder
+	for start := 0; start < len(text); {
+		if end := h.endOfValue(text, start); end > start {
+			safe.WriteString(hidden)
+			start = end
+		} else {
+			safe.WriteByte(text[start])
+			start++
+		}
+	}
+	return safe.String()
+}
+
+// endOfValue returns the end of the longest value that begins at an offset of a text, or else that offset.
+func (h Hider) endOfValue(text string, start int) int {
+	end, candidates := start, h.values
+	for length := 1; start+length <= len(text); length++ {
+		candidates = withByteAt(candidates, length-1, text[start+length-1])
+		if len(candidates) == 0 {
+			break
+		}
+		isWhole := len(candidates[0]) == length
+		isWord := length >= minWord && !splitsWord(text, start) && !splitsWord(text, start+length)
+		if length >= minBeginning || isWhole && (length >= minAnywhere || isWord) {
+			end = start + length
+		}
+	}
+	return end
+}
+
+// withByteAt returns the sorted texts that have a byte at an offset. All must be equal before this offset.
+func withByteAt(texts []string, offset int, b byte) []string {
+	from := sort.Search(len(texts), func(i int) bool { return len(texts[i]) > offset && texts[i][offset] >= b })
+	texts = texts[from:]
+	return texts[:sort.Search(len(texts), func(i int) bool { return texts[i][offset] > b })]
+}
+
+// splitsWord reports whether an offset of a text is between two characters of a word.
+func splitsWord(text string, offset int) bool {
+	return offset > 0 && offset < len(text) &&
+		syntax.IsWordChar(rune(text[offset-1])) && syntax.IsWordChar(rune(text[offset]))
 }
 
 // HideIn returns a copy of decoded JSON that a webhook or a policy has written, without the values.
@@ -145,6 +187,12 @@ func (h Hider) Status(status metav1.Status, isSecret bool) metav1.Status {
 		isValidation = isValidation || cause.Type != ""
 		status.Message = strings.ReplaceAll(status.Message, cause.Message, safe)
 		status.Details.Causes[i].Message = safe
+		key, isInData := strings.CutPrefix(strings.TrimSuffix(cause.Field, "]"), "data[")
+		if isSecret && isInData && mayHaveValue(key) {
+			const safeField = "data" + hidden
+			status.Message = strings.ReplaceAll(status.Message, cause.Field, safeField)
+			status.Details.Causes[i].Field = safeField
+		}
 	}
 	if !isValidation {
 		status.Message = h.Hide(status.Message)
@@ -244,6 +292,9 @@ func (h Hider) patch(patch any, isSecret bool) any {
 func (h Hider) Record(record decision.Record) decision.Record {
 	isSecret := record.Request.Kind.Kind == "Secret"
 	record.Error, record.Steps = h.Hide(record.Error), slices.Clone(record.Steps)
+	if isSecret { // the API server quotes only the object of the request
+		record.Failure = h.Hide(record.Failure)
+	}
 	for i, step := range record.Steps {
 		if step.Configuration == "" { // Kubernetes' own plugins read no values
 			continue

@@ -5,7 +5,13 @@
 // written has no structure, so only there a [Hider] searches for values.
 package secrets
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/validation"
+)
 
 // Omitted replaces a value in an object. It is valid base64, so the object can still be sent.
 const Omitted = "hidden=="
@@ -15,7 +21,10 @@ const Omitted = "hidden=="
 const minAnnotation = 32
 
 // Is reports whether an object is a Secret.
-func Is(object map[string]any) bool { return object["kind"] == "Secret" }
+func Is(object map[string]any) bool {
+	kind, _ := object["kind"].(string)
+	return strings.EqualFold(kind, "Secret")
+}
 
 // Omit returns a copy of decoded JSON in which no Secret has its values.
 func Omit(value any) any {
@@ -37,9 +46,13 @@ func OmitAt(path []string, field any) any {
 
 // MapValues returns a copy of the field of a Secret at a path, with other values of the Secret.
 func MapValues(path []string, field any, replace func(path []string, value any) any) any {
-	if fields, isObject := field.(map[string]any); isObject && fields != nil {
+	isBelowKey := len(path) > 1 && path[0] != "metadata" // a value in braces is a mapping, with the value as its key
+	if fields, isObject := field.(map[string]any); isObject && fields != nil && !isBelowKey {
 		mapped := make(map[string]any, len(fields))
 		for name, value := range fields {
+			if len(path) == 1 && path[0] != "metadata" && mayHaveValue(name) {
+				name = fmt.Sprint(replace(path, name))
+			}
 			mapped[name] = MapValues(append(slices.Clip(path), name), value, replace)
 		}
 		return mapped
@@ -50,13 +63,17 @@ func MapValues(path []string, field any, replace func(path []string, value any) 
 	return replace(path, field)
 }
 
-// isValue reports whether a field that is not an object may be a value. The name of data may be misspelled.
+// mayHaveValue reports whether a key of a Secret is invalid, so that it may contain its value, as in {password:abc}.
+func mayHaveValue(key string) bool { return len(validation.IsConfigMapKey(key)) > 0 }
+
+// isValue reports whether a field may be a value. The name of data may be misspelled.
 func isValue(path []string, field any) bool {
 	switch text, _ := field.(string); {
 	case len(path) == 0:
 		return true
 	case path[0] == "metadata":
-		return len(path) > 2 && path[1] == "annotations" && len(text) >= minAnnotation
+		isIndentedData := slices.Contains(path, "data") || slices.Contains(path, "stringData")
+		return isIndentedData || len(path) > 2 && path[1] == "annotations" && len(text) >= minAnnotation
 	}
 	return !slices.Contains([]string{"apiVersion", "kind", "type", "immutable"}, path[0])
 }

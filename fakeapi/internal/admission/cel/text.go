@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
@@ -29,15 +30,19 @@ func formatValue(value ref.Val) (text string, failed bool) {
 	return truncate(written.String()), false
 }
 
-// writeValue appends a value to text.
+// isFull reports whether truncate would remove all that is appended to a text.
+func isFull(text *strings.Builder) bool { return text.Len() > maxValueRunes*utf8.UTFMax }
+
+// writeValue appends a value to text, until that is full. A short expression can make a list with billions
+// of items.
 func writeValue(text *strings.Builder, value ref.Val) {
 	switch v := value.(type) {
 	case types.String:
-		text.WriteString(strconv.Quote(string(v)))
+		text.WriteString(strconv.Quote(truncate(string(v))))
 	case types.Null:
 		text.WriteString("null")
 	case types.Bytes:
-		text.WriteString("b" + strconv.Quote(string(v)))
+		text.WriteString("b" + strconv.Quote(string(v[:min(len(v), maxValueRunes*utf8.UTFMax)])))
 	case *types.Optional:
 		if !v.HasValue() {
 			text.WriteString("none")
@@ -46,7 +51,7 @@ func writeValue(text *strings.Builder, value ref.Val) {
 		writeValue(text, v.GetValue())
 	case traits.Lister:
 		text.WriteString("[")
-		for i, it := 0, v.Iterator(); it.HasNext() == types.True; i++ {
+		for i, it := 0, v.Iterator(); it.HasNext() == types.True && !isFull(text); i++ {
 			if i > 0 {
 				text.WriteString(", ")
 			}
@@ -78,6 +83,9 @@ func writeMap(text *strings.Builder, m traits.Mapper) {
 	slices.Sort(order)
 	text.WriteString("{")
 	for i, key := range order {
+		if isFull(text) {
+			break
+		}
 		if i > 0 {
 			text.WriteString(", ")
 		}
@@ -89,9 +97,12 @@ func writeMap(text *strings.Builder, m traits.Mapper) {
 
 // truncate shortens text to maxValueRunes.
 func truncate(text string) string {
-	runes := []rune(text)
-	if len(runes) <= maxValueRunes {
-		return text
+	runes := 0
+	for offset := range text {
+		if runes == maxValueRunes {
+			return text[:offset] + "..."
+		}
+		runes++
 	}
-	return string(runes[:maxValueRunes]) + "..."
+	return text
 }

@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
@@ -40,6 +41,8 @@ type Comparison struct {
 	// Focus selects samples by their kinds.
 	Focus    *regexp.Regexp
 	Progress func(string)
+	// Sandbox learns what is being worked on. It may be nil.
+	Sandbox *manifest.Sandbox
 
 	// Info describes the API servers.
 	Info reports.TargetInfo

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -64,8 +65,17 @@ func isIgnored(file string) bool {
 
 // git runs git, and returns its output.
 func git(ctx context.Context, args ...string) ([]byte, error) {
+	top, err := manifest.WorkTree()
+	if err != nil {
+		return nil, err
+	}
+	// Git must not search for the repository. A commit can make a directory look like a bare one, whose
+	// configuration names programs.
+	options := []string{"--git-dir=" + filepath.Join(top, ".git"), "--work-tree=" + top, "--literal-pathspecs"}
+	command := exec.CommandContext(ctx, "git", append(options, args...)...)
+	// A partial clone would fetch a missing object. Older versions of git know only the second variable.
+	command.Env = append(command.Environ(), "GIT_NO_LAZY_FETCH=1", "GIT_ALLOW_PROTOCOL=")
 	var problems bytes.Buffer
-	command := exec.CommandContext(ctx, "git", append([]string{"--literal-pathspecs"}, args...)...)
 	command.Stderr = &problems
 	stdout, err := command.StdoutPipe()
 	if err != nil {

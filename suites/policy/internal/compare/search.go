@@ -51,7 +51,10 @@ func (c *Comparison) search(ctx context.Context) {
 				continue
 			}
 			c.Progress("searching requests for " + m.Name())
-			if found := search.Run(ctx, m, o); m.IsPolicy() {
+			end := c.Sandbox.Begin(m.Position.String())
+			found := search.Run(ctx, m, o)
+			end()
+			if m.IsPolicy() {
 				c.found = append(c.found, found.Inputs...)
 			}
 		}

@@ -76,6 +76,7 @@ func Read(ctx context.Context, sandbox *manifest.Sandbox, name, path string, bin
 		return s, s.readWebhook(sandbox.Unconfined())
 	}
 	s := &Side{Name: name, Path: path}
+	defer sandbox.Begin(path)()
 	revision, isRevision := strings.CutPrefix(path, gitPrefix)
 	var files tables.Files
 	var err error

@@ -2,12 +2,10 @@
 package rows
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 )
@@ -98,7 +96,7 @@ func (c Context) Row(name string, step check.Step, expect any) string {
 
 // Item returns fields as an item of a list.
 func (c Context) Item(fields ...Field) string {
-	return "- " + strings.ReplaceAll(strings.TrimSuffix(c.Format(fields...), "\n"), "\n", "\n  ") + "\n"
+	return string(tree.EncodeShort(&tree.Node{Kind: tree.List, Items: []*tree.Node{c.node(fields)}}))
 }
 
 // request returns the fields of a step that describe its request, or nil.
@@ -132,48 +130,34 @@ func (c Context) identity(o object) object {
 	return identity
 }
 
-// Format returns fields as YAML. The name of the namespace becomes a reference.
-func (c Context) Format(fields ...Field) string {
-	root := &yaml.Node{Kind: yaml.MappingNode}
-	for _, field := range fields {
-		data, _ := json.Marshal(field.Value) // no error for plain data
-		text := strings.ReplaceAll(string(data), "${", "$${")
-		if c.name() != "" {
-			text = strings.ReplaceAll(text, c.name(), "${namespace}")
-		}
-		var value yaml.Node
-		_ = yaml.Unmarshal([]byte(text), &value) // JSON is YAML
-		layOut(value.Content[0], 4+len(field.Name))
-		root.Content = append(root.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: field.Name}, value.Content[0])
+// Format returns fields as YAML.
+func (c Context) Format(fields ...Field) string { return string(tree.EncodeShort(c.node(fields))) }
+
+// node returns a mapping with the fields. The name of the namespace becomes a reference.
+func (c Context) node(fields []Field) *tree.Node {
+	references := []string{"${", "$${"}
+	if c.name() != "" {
+		references = append(references, c.name(), "${namespace}")
 	}
-	var out strings.Builder
-	encoder := yaml.NewEncoder(&out)
-	encoder.SetIndent(2)
-	encoder.CompactSeqIndent()
-	_ = encoder.Encode(root) // no error for parsed nodes
-	return out.String()
+	mapping := &tree.Node{Kind: tree.Map}
+	for _, field := range fields {
+		value, _ := tree.FromValue(field.Value) // no error for plain data
+		replaceIn(value, strings.NewReplacer(references...))
+		mapping = mapping.With(field.Name, value)
+	}
+	return mapping
 }
 
-// layOut removes needless quotes, and keeps a value on one line if it fits there or has very many entries. It
-// returns the length of this line.
-func layOut(n *yaml.Node, column int) int {
-	const width, manyEntries = 110, 60
-	if n.Kind == yaml.ScalarNode {
-		if n.Tag == "!!str" {
-			_ = n.Encode(n.Value) // no error for a string
-		}
-		return len(n.Value)
+// replaceIn changes all strings and keys in a node.
+func replaceIn(n *tree.Node, replacer *strings.Replacer) {
+	if n.Kind == tree.String {
+		n.Value = replacer.Replace(n.Text)
 	}
-	length, key := 0, 0
-	for i, child := range n.Content {
-		size := layOut(child, min(column, 12)+2+key)
-		length, key = length+size+2, 0
-		if n.Kind == yaml.MappingNode && i%2 == 0 {
-			key = size + 2
-		}
+	for _, item := range n.Items {
+		replaceIn(item, replacer)
 	}
-	if column+length > width && len(n.Content) < manyEntries {
-		n.Style = 0
+	for i, field := range n.Fields {
+		n.Fields[i].Key = replacer.Replace(field.Key)
+		replaceIn(field.Value, replacer)
 	}
-	return length
 }

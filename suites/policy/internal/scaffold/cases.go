@@ -13,6 +13,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
@@ -39,7 +40,8 @@ type writer struct {
 // comment adds a comment on one line.
 func (w *writer) comment(format string, args ...any) {
 	const limit = 200
-	fmt.Fprintf(&w.text, "# %s\n", rules.Brief(fmt.Sprintf(format, args...), limit))
+	text := rules.Brief(fmt.Sprintf(format, args...), limit)
+	fmt.Fprintf(&w.text, "# %s\n", output.Escape(text)) // YAML allows no control characters, even here
 }
 
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)

@@ -6,14 +6,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
@@ -52,6 +55,12 @@ type Options struct {
 func New(ctx context.Context, tested *format.Manifest, o Options) (_ *Table, err error) {
 	all := byDistance(tested, o.Manifests)
 	needed := neededBy(tested, all)
+	for _, m := range needed {
+		if !canBeNamed(relative(o.Dir, m)) {
+			err := fmt.Errorf("a table cannot name the file %q: rename it", m.Position.File)
+			return nil, &reports.InputError{Err: err}
+		}
+	}
 	manifests := tables.Complete(needed)
 	s := &server.Server{Options: target.Options{Name: target.FakeAPI}, Schemas: o.Schemas}
 	defer func() { err = errors.Join(err, s.Stop()) }()
@@ -133,12 +142,19 @@ func referenceTo(dir string, m *format.Manifest, all []*format.Manifest) string 
 		return other == m || other.Position.File != m.Position.File
 	})
 	switch {
+	case !canBeNamed(relative(dir, m) + m.Name()):
+		return ""
 	case len(others) == 0:
 		return relative(dir, m)
 	case m.Name() == "", slices.ContainsFunc(others, func(other *format.Manifest) bool { return other.Name() == m.Name() }):
 		return ""
 	}
 	return relative(dir, m) + "#" + m.Name()
+}
+
+// canBeNamed reports whether a path has no characters with another meaning in a table.
+func canBeNamed(path string) bool {
+	return utf8.ValidString(path) && !strings.ContainsAny(path, "#\n") && !strings.Contains(path, "${")
 }
 
 // byDistance returns the manifests, those in the nearest directories first.

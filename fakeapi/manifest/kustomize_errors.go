@@ -1,0 +1,149 @@
+package manifest
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"go.yaml.in/yaml/v3"
+)
+
+var buildMistakes = sync.OnceValue(func() []mistake {
+	like := regexp.MustCompile
+	return []mistake{
+		{like(`kustomize has crashed`), "kustomize has crashed"},
+		{like(`cycle detected`), "kustomizations include each other"},
+		{like(`loading KV pairs|illegally repeats`), "a generator is invalid: want KEY=VALUE, and each key once"},
+		{like(`already registered id|behavior must be merge|ID conflict`), "two objects have the same kind and name"},
+		{like(`cannot merge or replace`), "a generator changes an object that does not exist"},
+		{like(`no (matches for|resource matches)|unique target`), "no object is the target of a patch"},
+		{like(`unable to parse SM or JSON|must specify a target`), "a patch is invalid, or has no target"},
+		{like(`operation does not apply|Unable to (remove|access)|test failed`), "a JSON patch does not fit its object"},
+		{like(`missing (kind|metadata|Resource metadata)`), "an object lacks its kind or its name"},
+		{like(`(invalid|unsupported) (map key|type)|cannot decode`), "a value that begins with { or ! needs quotes"},
+		{like(`already (defined|set)`), "a key is repeated"},
+		{like(`unknown field`), "a field is unknown"},
+		{like(`cannot unmarshal|wrong node kind`), "a field has the wrong type"},
+		{like(`replacement`), "a replacement does not fit its source or its target"},
+	}
+})
+
+// wrongPath matches the errors for a path that exists, but is of the wrong kind.
+var wrongPath = regexp.MustCompile(`unable to find one of .* in directory '[^']*'|` +
+	`'[^'\n]*'( must resolve to a file\W*$| cannot be absolute)|components: .*: file is not directory`)
+
+// unknownField matches the error for a field that a kustomization cannot have.
+var unknownField = regexp.MustCompile(`invalid Kustomization: json: unknown field "(.*?)"`)
+
+// explain returns the position and the message for the error of a build. The message is that of kustomize only
+// if all files of the build can be parsed, and none has to do with a Secret. The position may be zero.
+func (f *buildFiles) explain(directory string, err error) (at Position, message string) {
+	text, isPublic := err.Error(), true
+	for _, file := range f.kustomizations {
+		if strings.Contains(text, "'"+filepath.Dir(file)+"'") {
+			at.File = file
+		}
+	}
+	for _, pathError := range f.pathErrors {
+		if strings.Contains(text, pathError.Error()) {
+			return at, pathError.Error()
+		}
+	}
+	if aboutPath := wrongPath.FindString(text); aboutPath != "" {
+		return at, aboutPath
+	}
+	if match := unknownField.FindStringSubmatch(text); match != nil {
+		at.File = f.kustomizations[len(f.kustomizations)-1]
+		data, _ := f.sandbox.ReadFile(at.File) // the build has read it
+		at.Line = lineOf(string(data), match[1]+":")
+	}
+	for _, file := range slices.Backward(f.read) {
+		data, readErr := f.sandbox.ReadFile(file)
+		var content inspection
+		content.addText(string(data), 0)
+		isBlamed := isKustomization(file) || strings.Contains(text, filepath.Base(file)) // others may be only data
+		if content.mistake != "" && aboutSyntax.MatchString(text) && isBlamed {
+			return Position{File: file, Line: content.line}, content.mistake
+		}
+		isPublic = isPublic && readErr == nil && content.mistake == "" && !content.mayHaveSecret
+	}
+	if isPublic {
+		return at, text
+	}
+	return at, fmt.Sprintf("%s (the message of kustomize could show a Secret; to see it, run: kustomize build %s)",
+		cmp.Or(describe(err, buildMistakes()), "the build fails"), argument(directory))
+}
+
+// aboutSyntax matches the errors that a text can cause that is not YAML.
+var aboutSyntax = regexp.MustCompile(`\byaml: |unable to parse`)
+
+// inspection is what a file of a build contains, with its inline patches and generators.
+type inspection struct {
+	mayHaveSecret bool
+	// mistake describes the first syntax error, which is at line.
+	mistake string
+	line    int
+}
+
+// addText inspects YAML that follows some lines of the file.
+func (in *inspection) addText(text string, linesBefore int) {
+	decoder := yaml.NewDecoder(strings.NewReader(text))
+	for in.mistake == "" {
+		var document yaml.Node
+		err := decoder.Decode(&document)
+		if errors.Is(err, io.EOF) {
+			return
+		}
+		if err != nil {
+			line, mistake := DescribeSyntax(text, err)
+			in.line, in.mistake = linesBefore+line, mistake
+			return
+		}
+		root := document.Content[0]
+		in.mayHaveSecret = in.mayHaveSecret || mayHoldValues(root)
+		in.addNode(root, "", linesBefore)
+	}
+}
+
+// inlineFields are the fields of kustomize whose values or items can be YAML in a string.
+var inlineFields = []string{
+	"patch", "patches", "patchesStrategicMerge", "paths", "jsonOp", "generators", "transformers", "validators",
+	"resources", "components", "bases",
+}
+
+// addNode inspects the value of a field, or one of its items.
+func (in *inspection) addNode(n *yaml.Node, field string, linesBefore int) {
+	n = cmp.Or(n.Alias, n)
+	in.mayHaveSecret = in.mayHaveSecret || pointsToSecret.MatchString(field+": "+n.Value)
+	if isInline(n.Value) && slices.Contains(inlineFields, field) {
+		if n.Style != yaml.LiteralStyle { // its text begins in the same line
+			linesBefore--
+		}
+		in.addText(n.Value, linesBefore+n.Line)
+	}
+	for i, inner := range n.Content {
+		if n.Kind == yaml.SequenceNode {
+			in.addNode(inner, field, linesBefore)
+		} else if i%2 == 1 {
+			in.addNode(inner, n.Content[i-1].Value, linesBefore)
+		}
+	}
+}
+
+// pointsToSecret matches "FIELD: VALUE" in a Secret, in its generator, or in a patch for it.
+var pointsToSecret = regexp.MustCompile(
+	`(?i)^(kind: Secret(List|Generator)?$|secretGenerator|stringData|path: /?(string)?data\b)`)
+
+// mayHoldValues reports whether a document is plain text, or has data although it is not for a ConfigMap.
+func mayHoldValues(root *yaml.Node) bool {
+	if kind := child(root, "kind"); kind != nil && strings.HasPrefix(kind.Value, "ConfigMap") {
+		return false
+	}
+	return root.Value != "" || child(root, "data") != nil || child(root, "literals") != nil
+}

@@ -1,0 +1,87 @@
+package manifest
+
+import (
+	"cmp"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"unicode"
+)
+
+// Parsers and kustomize quote what they cannot read, which may be the value of a Secret. So their messages
+// only select one of ours.
+
+// mistake is a kind of error of a library.
+type mistake struct {
+	// pattern is a regular expression for a part of the library's message.
+	pattern *regexp.Regexp
+	message string
+}
+
+// describe returns the message of the first mistake that fits an error, or "".
+func describe(err error, mistakes []mistake) string {
+	for _, m := range mistakes {
+		if m.pattern.MatchString(err.Error()) {
+			return m.message
+		}
+	}
+	return ""
+}
+
+var syntaxMistakes = sync.OnceValue(func() []mistake {
+	like := regexp.MustCompile
+	return []mistake{
+		{like(`unknown anchor|alphabetic or numeric`), "a value that begins with * or & needs quotes"},
+		{like(`(invalid|unsupported) map key`), "a key is not a string: a value that begins with { needs quotes"},
+		{like(`already set`), "a key is repeated"},
+		{like(`cannot decode|!!binary|\btag\b`), "a tag is invalid: a value that begins with ! needs quotes"},
+		{like(`tab character`), "the indentation has a tab: use spaces"},
+		{like(`cannot start any token`), "the indentation has a tab, or a value that begins with @, % or ` needs quotes"},
+		{like(`not allowed in this context`), `the indentation is wrong, or a value with ": " or "- " needs quotes`},
+		{like(`expected ',' or '\]'`), `a list lacks "," or "]"`},
+		{like(`expected ',' or '\}'`), `a mapping lacks "," or "}"`},
+		{like(`expected ':'`), `a key lacks ": "`},
+		{like(`expected (key|'-')`), "the indentation is wrong here or below, or text follows a closing quote"},
+		{like(`expected node content`), "a value is missing, or needs quotes"},
+		{like(`unexpected (end of stream|document indicator)`), "a quote is not closed"},
+		{like(`escape|hexdecimal`), `a value in double quotes has an invalid escape: write \\ for a backslash`},
+		{like(`UTF-|control characters|Unicode`), "the text has a control character, or is not UTF-8"},
+		{like(`map merge`), "the value of << is not a mapping or a list of mappings"},
+		{like(`unsupported value`), "JSON has no such number: the value needs quotes"},
+		{like(`excessive aliasing|max depth`), "the values are nested too deeply, or have too many aliases"},
+	}
+})
+
+var (
+	errorLine = regexp.MustCompile(`^yaml: (?:unmarshal errors:\s+)?line (\d+): `)
+	// parserError matches the errors of the library's parser, which counts lines from 0. Its scanner counts
+	// them from 1.
+	parserError   = regexp.MustCompile(`did not find expected (<|node content|'-' indicator|key|',' or)`)
+	unknownAnchor = regexp.MustCompile(`unknown anchor '(.*)' referenced`)
+)
+
+// DescribeSyntax returns the line and the kind of the mistake for which a YAML library has rejected a text.
+// The line counts from 1, and is 0 if it is unknown. The message quotes nothing of the text.
+func DescribeSyntax(text string, err error) (line int, message string) {
+	if match := errorLine.FindStringSubmatch(err.Error()); match != nil {
+		line, _ = strconv.Atoi(match[1])
+	}
+	if parserError.MatchString(err.Error()) {
+		line++
+	}
+	if match := unknownAnchor.FindStringSubmatch(err.Error()); match != nil {
+		line = lineOf(text, "*"+match[1])
+	}
+	lastLine := strings.Count(strings.TrimRightFunc(text, unicode.IsSpace), "\n") + 1
+	return min(line, lastLine), "YAML syntax: " + cmp.Or(describe(err, syntaxMistakes()), "a value may need quotes")
+}
+
+// lineOf returns the first line of a text that contains a part, or 0.
+func lineOf(text, part string) int {
+	before, _, isFound := strings.Cut(text, part)
+	if !isFound {
+		return 0
+	}
+	return strings.Count(before, "\n") + 1
+}
