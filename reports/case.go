@@ -46,6 +46,11 @@ const (
 	CauseVersion NotRunCause = "version"
 	// CauseTarget: the target lacks a capability that the case needs.
 	CauseTarget NotRunCause = "target"
+	// CauseClusterRule: a rule of the cluster's owner has denied or changed a request of the case, or would
+	// do that. Reason names the rule.
+	CauseClusterRule NotRunCause = "cluster-rule"
+	// CauseKind: the target does not serve a built-in kind that the case needs.
+	CauseKind NotRunCause = "kind"
 	// CauseDeselected: the selection excludes the case.
 	CauseDeselected NotRunCause = "deselected"
 	// CauseManifest: the API server rejected a manifest that the case needs. A finding reports it.
@@ -56,8 +61,8 @@ const (
 
 // Values returns the closed list of causes.
 func (NotRunCause) Values() []string {
-	return []string{string(CauseVersion), string(CauseTarget), string(CauseDeselected),
-		string(CauseManifest), string(CauseInterrupted)}
+	return []string{string(CauseVersion), string(CauseTarget), string(CauseClusterRule), string(CauseKind),
+		string(CauseDeselected), string(CauseManifest), string(CauseInterrupted)}
 }
 
 // Case is the result of one case. The runner returns it, and the process of a shard streams it to
@@ -127,6 +132,8 @@ type Failure struct {
 	Actual string `json:"actual,omitempty"`
 	// Advice says how to fix the failure, if that is known.
 	Advice string `json:"advice,omitempty"`
+	// Cause is the error that the case has not expected, without the names of its objects. It may be empty.
+	Cause string `json:"cause,omitempty"`
 }
 
 // String returns the place of the expectation in the case, and the message.
@@ -175,6 +182,9 @@ type Call struct {
 // NotRunReason returns the reason why the case was not run, or the cause if there is no reason.
 func (c Case) NotRunReason() string { return cmp.Or(c.Reason, string(c.Cause)) }
 
+// isPrevented reports whether the setup of the cluster has kept the case from giving an answer.
+func (c Case) isPrevented() bool { return c.Cause == CauseClusterRule || c.Cause == CauseKind }
+
 // Item returns the case as an item.
 func (c Case) Item() Item {
 	return Item{Kind: KindCase, Name: c.ID, Position: format.Position{File: c.File, Line: c.Line}}
@@ -196,7 +206,7 @@ func (c Case) Finding() Finding {
 	if c.Outcome == Error {
 		failure = c.Failures[len(c.Failures)-1]
 	}
-	f.Message, f.Change = failure.String(), failure.Advice
+	f.Message, f.Change, f.Cause = failure.String(), failure.Advice, failure.Cause
 	f.Position.Line = cmp.Or(failure.Line, c.Line)
 	return f
 }

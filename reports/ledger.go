@@ -46,7 +46,7 @@ type Behavior struct {
 	Cases []string `json:"cases"`
 }
 
-// Counts are the numbers of cases and behaviors in a report or in one of its areas.
+// Counts are the numbers of the selected cases and their behaviors in a report or in one of its areas.
 type Counts struct {
 	// CaseCounts count the cases by outcome.
 	CaseCounts CaseCounts `json:"caseCounts"`
@@ -144,7 +144,7 @@ const (
 	Failed BehaviorVerdict = "failed"
 	// Lacking: a case is tolerated, because of a known fault or because the behavior is optional.
 	Lacking BehaviorVerdict = "lacking"
-	// Unproven: no case passed or failed.
+	// Unproven: no case passed or failed, or the setup of the cluster has prevented one.
 	Unproven BehaviorVerdict = "unproven"
 	// NotApplicable: the target is not expected to have the behavior, because of its version or its profile.
 	NotApplicable BehaviorVerdict = "not-applicable"
@@ -167,11 +167,12 @@ func (r *Result) AddLedger(ledger *format.Ledger) {
 		} else if c.Cause != CauseVersion {
 			applicable.Insert(c.ID)
 		}
-		if c.Cause == CauseVersion || c.Cause == CauseTarget {
+		if c.Cause == CauseVersion || c.Cause == CauseTarget || c.isPrevented() {
 			r.Add(notRunRule(), Finding{Key: c.ID, Item: c.Item(), Position: c.Item().Position, Message: c.NotRunReason()})
 		}
 	}
 	var list Checklist
+	prevented := gapsOfCluster(r.Cases)
 	for _, b := range r.Ledger.Behaviors {
 		item := Item{Kind: KindBehavior, Name: b.ID}
 		isLeftOut := r.Selection.Partial() && !applicable.HasAny(b.Cases...)
@@ -179,6 +180,8 @@ func (r *Result) AddLedger(ledger *format.Ledger) {
 		switch {
 		case b.Verdict == Held || b.Verdict == Failed || b.Verdict == Lacking:
 			list.Check(item)
+		case b.Verdict == Unproven && prevented[b.ID].Key != "":
+			list.Add(item, prevented[b.ID])
 		case b.Verdict == NotApplicable || isLeftOut || mayBeInOtherShard:
 		default:
 			list.Add(item, Gap{Reason: b.Reason})
@@ -189,15 +192,35 @@ func (r *Result) AddLedger(ledger *format.Ledger) {
 	r.noteNewerServer(ledger)
 }
 
-// noteNewerServer adds a note if no behavior is confirmed on the server's minor version or a later one.
-func (r *Result) noteNewerServer(ledger *format.Ledger) {
-	var newest *version.Version
-	for _, b := range ledger.Behaviors {
-		confirmed, err := version.ParseMajorMinor(b.Confirmed)
-		if err == nil && (newest == nil || confirmed.GreaterThan(newest)) {
-			newest = confirmed
+// gapsOfCluster returns the gaps of the behaviors with a case that was prevented, by their ids. There is one
+// gap for the rules of the owner, and one for missing kinds.
+func gapsOfCluster(cases []Case) map[string]Gap {
+	const maxReasons = 5
+	gaps := map[string]Gap{}
+	for _, gap := range []Gap{
+		{Key: string(CauseKind), Remedy: "Enable these APIs, or accept the gap in a baseline."},
+		{Key: string(CauseClusterRule), Remedy: "Exempt the objects and namespaces with the label gatehouse.dev/run " +
+			"from these rules, or add the labels that they need with --namespace-label."},
+	} {
+		reasons, behaviors, count := sets.New[string](), sets.New[string](), 0
+		for _, c := range cases {
+			if string(c.Cause) == gap.Key {
+				reasons.Insert(c.Reason)
+				behaviors.Insert(c.Behaviors...)
+				count++
+			}
+		}
+		gap.Reason = fmt.Sprintf("for %s, %s", Count(count, KindCase), Some(sets.List(reasons), maxReasons))
+		for id := range behaviors {
+			gaps[id] = gap
 		}
 	}
+	return gaps
+}
+
+// noteNewerServer adds a note if no behavior is confirmed on the server's minor version or a later one.
+func (r *Result) noteNewerServer(ledger *format.Ledger) {
+	newest := ledger.Newest()
 	server, err := version.ParseMajorMinor(r.Target.Version)
 	if err != nil || newest == nil || !server.GreaterThan(newest) {
 		return
@@ -278,15 +301,22 @@ func newLedger(source *format.Ledger, target TargetInfo, cases []Case) *Ledger {
 	for _, area := range source.Areas {
 		countsOf(area)
 	}
-	for _, b := range l.Behaviors {
+	selected := sets.New[string]()
+	for _, c := range cases {
+		if c.Cause != CauseDeselected {
+			selected.Insert(c.ID)
+			countsOf(format.Area{ID: c.Area}).CaseCounts.Add(c.Outcome)
+			l.Total.CaseCounts.Add(c.Outcome)
+		}
+	}
+	counted := slices.DeleteFunc(slices.Clone(l.Behaviors), func(b Behavior) bool {
+		return selected.Len() < len(cases) && !selected.HasAny(b.Cases...)
+	})
+	for _, b := range counted {
 		countsOf(format.Area{ID: b.Area}).BehaviorCounts.add(b.Verdict)
 		l.Total.BehaviorCounts.add(b.Verdict)
 	}
-	for _, c := range cases {
-		countsOf(format.Area{ID: c.Area}).CaseCounts.Add(c.Outcome)
-		l.Total.CaseCounts.Add(c.Outcome)
-	}
-	l.Levels = levelsOf(l.Behaviors)
+	l.Levels = levelsOf(counted)
 	return l
 }
 
@@ -348,6 +378,8 @@ func behaviorVerdict(covering []Case) (BehaviorVerdict, string) {
 		return Unproven, "it has no case"
 	case count.Fail > 0:
 		return Failed, ""
+	case slices.ContainsFunc(covering, Case.isPrevented): // it might have failed
+		return Unproven, covering[slices.IndexFunc(covering, Case.isPrevented)].Reason
 	case count.Tolerated > 0:
 		return Lacking, covering[slices.IndexFunc(covering, func(c Case) bool { return c.Outcome == Tolerated })].Reason
 	case count.Pass > 0:

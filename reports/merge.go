@@ -84,6 +84,7 @@ func sameRun(a, b NamedReport) error {
 		{"--exact", fmt.Sprint(x.Exact), fmt.Sprint(y.Exact)},
 		{"--strict", fmt.Sprint(x.Strict), fmt.Sprint(y.Strict)},
 		{"--focus", x.Selection.Focus, y.Selection.Focus},
+		{"--skip", x.Selection.Skip, y.Selection.Skip},
 		{"--labels", x.Selection.Labels, y.Selection.Labels},
 	} {
 		if field.x != field.y {

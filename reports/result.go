@@ -146,6 +146,9 @@ type Finding struct {
 	// Key identifies the finding in a baseline. It begins with the id of the rule, and is made of ids
 	// and paths: it has no title, message, value, line or time.
 	Key string `json:"key"`
+	// Cause, if not empty, is the same in the findings of a rule that have one cause. Reports for people
+	// show them once.
+	Cause string `json:"cause,omitempty"`
 	// Item is what breaks the rule.
 	Item Item `json:"item,omitzero"`
 	// Position is the place to change.
@@ -215,6 +218,19 @@ type TargetInfo struct {
 	Server string `json:"server,omitempty"`
 	// Flags are the flags that the suite started the server with.
 	Flags []string `json:"flags,omitempty"`
+	// Cluster is what the suite has found in an existing cluster before the first case.
+	Cluster ClusterInfo `json:"cluster,omitzero"`
+}
+
+// ClusterInfo describes the rules that the owner of a cluster has added.
+type ClusterInfo struct {
+	// Validating and Mutating are the names of the policies and the webhooks that existed before the run.
+	Validating []string `json:"validating,omitempty"`
+	Mutating   []string `json:"mutating,omitempty"`
+	// NamespaceLabels are added to each namespace of the run, so that the rules allow the cases.
+	NamespaceLabels map[string]string `json:"namespaceLabels,omitempty"`
+	// PodDenial is the error for a plain pod in a namespace of the run. It is empty if the pod is admitted.
+	PodDenial string `json:"podDenial,omitempty"`
 }
 
 // Release returns the versions of the server.

@@ -12,6 +12,8 @@ import (
 type Selection struct {
 	// Focus is the regular expression of --focus.
 	Focus string `json:"focus,omitempty"`
+	// Skip is the regular expression of --skip.
+	Skip string `json:"skip,omitempty"`
 	// Labels is the Ginkgo label filter of --labels.
 	Labels string `json:"labels,omitempty"`
 	// Exclude has the patterns of --exclude.
@@ -32,7 +34,7 @@ func (s Selection) Partial() bool { return s != Selection{} }
 func (s Selection) String() string {
 	var flags []string
 	for _, f := range []struct{ name, value string }{
-		{"focus", s.Focus}, {"labels", s.Labels}, {"exclude", s.Exclude}, {"shard", s.Shard},
+		{"focus", s.Focus}, {"skip", s.Skip}, {"labels", s.Labels}, {"exclude", s.Exclude}, {"shard", s.Shard},
 	} {
 		if f.value != "" {
 			flags = append(flags, "--"+f.name+" "+f.value)

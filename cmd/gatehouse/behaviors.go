@@ -26,11 +26,12 @@ type behaviorsFlags struct {
 func behaviorsCommand() *cobra.Command {
 	var flags behaviorsFlags
 	command := &cobra.Command{
-		Use:   "behaviors [--area AREA] [--changed FROM..TO] [--faults RELEASE] [ID]",
+		Use:   "behaviors [--area AREA] [--changed FROM..TO] [--faults RELEASE] [ID|WORD]",
 		Short: "List or explain the behaviors of admission, and the rules of all commands",
 		Long: `Lists the behaviors in the ledger, the list of what the suite checks, by area. With an ID,
 explains one behavior: what must be true, how strictly (must, should or may), where it is documented, and
-which cases cover it. With the beginning of an ID, lists the behaviors whose ids start with it.
+which cases cover it. With the beginning of an ID, lists the behaviors whose ids start with it. With a WORD,
+lists those whose id or statement has it.
 
 The line of each area says how many of its behaviors are covered by cases.
 
@@ -42,6 +43,7 @@ those that begin (+).
 --faults lists the known faults of a release of Kubernetes. It needs no cluster, and so does not know what a
 vendor has fixed.`,
 		Example: `  gatehouse behaviors --area matching-rules
+  gatehouse behaviors dry-run
   gatehouse behaviors webhook.rules.operation.
   gatehouse behaviors webhook.rules.operation.create
   gatehouse behaviors contract.idempotent
@@ -77,7 +79,7 @@ func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) 
 		return usageError("--faults cannot be used with an ID, --area or --changed")
 	}
 	if flags.faults != "" {
-		return listFaults(set.Ledger.Faults, flags.faults, out)
+		return listFaults(set.Ledger, flags.faults, out)
 	}
 	selected, area := set.Ledger.Behaviors, flags.area
 	rules := rulesWithPrefix(set.Ledger, id)
@@ -101,7 +103,8 @@ func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) 
 	}
 	if flags.changed != "" {
 		inOtherArea := func(b format.Behavior) bool { return area != "" && b.Area != area }
-		return listChanges(slices.DeleteFunc(slices.Clone(selected), inOtherArea), flags.changed, out)
+		return listChanges(slices.DeleteFunc(slices.Clone(selected), inOtherArea), flags.changed,
+			set.Ledger.Newest(), out)
 	}
 	if len(selected) == 1 && selected[0].ID == id {
 		return explainBehavior(set, selected[0], out)

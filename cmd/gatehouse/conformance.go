@@ -34,12 +34,13 @@ Existing clusters. The cases create webhook configurations, policies and roles a
 use a production cluster. The command names the cluster and asks before it starts; without a terminal, it needs
 --yes. The user needs the role cluster-admin. If a run is killed, gatehouse conformance cleanup removes its
 objects. Cases with webhooks run only if --webhook-address says how the API server reaches this machine.
+Cases that the cluster's own policies and webhooks deny or change are a gap, and no failure.
 
 Versions. Kubernetes 1.30 and later must have the behaviors of their version. If a server emulates an older version,
 its features follow that version, and its fixes follow the program. Texts that Kubernetes does not promise are
 compared with those of the newest version; a difference is a note, and a failure only with --exact.
 
-Selection. --focus selects cases by id or title; --labels by area, behavior, level (must, should, may),
+Selection. --focus and --skip select cases by id or title; --labels by area, behavior, level (must, should, may),
 serial, and by what they need from the target. The verdict of a run with a selection is "passed", never
 "conformant". --shard runs one of N parts, for example on several machines; gatehouse report merges their
 reports. With --times, all parts take about equally long.
@@ -64,7 +65,7 @@ If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			surviveClosedOutput()
-			flags.Command = rerunLine(cmd, nil, "labels", "shard", "times", "procs", "yes")
+			flags.Command = rerunLine(cmd, nil, "skip", "labels", "shard", "times", "procs", "yes")
 			flags.Selection.Focus = flags.focus
 			flags.Strict, flags.Baseline, flags.WriteBaseline = flags.strict, flags.baseline, flags.writeBaseline
 			flags.Confirm = confirmation(cmd, flags.yes)
@@ -79,8 +80,12 @@ If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.
 	addClusterFlags(command, &flags.Target, &flags.yes)
 	set.StringVar(&flags.Target.WebhookAddress, "webhook-address", "",
 		"the address at which the cluster reaches webhook servers on this machine, as `HOST[:PORT[-LAST]]`")
+	set.StringArrayVar(&flags.Target.NamespaceLabels, "namespace-label", nil,
+		"add a label that the rules of the cluster require to all namespaces of the run, as `KEY=VALUE`; may be repeated")
 	addEmulationFlags(command)
 	emulateOnTarget(command, &flags.Target)
+	set.StringVar(&flags.Selection.Skip, "skip", "",
+		"leave out the cases whose id or title matches this regular `EXPRESSION`")
 	set.StringVar(&flags.Selection.Labels, "labels", "",
 		"run only the cases that match this Ginkgo label `FILTER`, such as 'must && !serial'")
 	set.StringVar(&flags.Selection.Shard, "shard", "", "run only part I of N of the selected cases, as `I/N`")
@@ -100,6 +105,8 @@ If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.
 	setCompletion(command, "webhook-address", cobra.NoFileCompletions)
 	setCompletion(command, "labels", completeLabels)
 	setCompletion(command, "focus", completeFocus)
+	setCompletion(command, "skip", completeFocus)
+	setCompletion(command, "namespace-label", cobra.NoFileCompletions)
 	completeFiles(command, map[string][]string{"times": {"json"}}, "fixtures", "builtin")
 	return command
 }

@@ -51,7 +51,8 @@ func (o *Options) confirm(out io.Writer, cases []*format.LoadedCase) error {
 		kinds.Insert(c.ClusterKinds...)
 	}
 	fmt.Fprintf(out, "The run creates namespaces with test objects, and may create these cluster-scoped kinds:\n"+
-		"  %s\nIt marks them with the label %s and deletes them again. Do not use a production cluster.\n",
+		"  %s\nIt marks them with the label %s and deletes them again. Do not use a production cluster.\n"+
+		"If Pod Security restricts its own namespaces, it labels them as privileged.\n",
 		output.Escape(strings.Join(sets.List(kinds), "\n  ")), RunLabel)
 	return o.Confirm("Run the cases on this cluster?")
 }

@@ -25,6 +25,7 @@ import (
 type selector struct {
 	selection reports.Selection
 	focus     *regexp.Regexp
+	skip      *regexp.Regexp
 	labels    types.LabelFilter
 	shard     reports.Shard
 	// times are the durations of cases in earlier runs, by id. With them, all shards take about
@@ -37,6 +38,9 @@ func newSelector(s reports.Selection, times map[string]time.Duration) (*selector
 	var err error
 	if result.focus, err = regexp.Compile(s.Focus); err != nil {
 		return nil, fmt.Errorf("--focus: %w", err)
+	}
+	if result.skip, err = regexp.Compile(s.Skip); err != nil {
+		return nil, fmt.Errorf("--skip: %w", err)
 	}
 	if result.labels, err = types.ParseLabelFilter(s.Labels); err != nil {
 		if problem := (types.GinkgoError{}); errors.As(err, &problem) { // its text has colors
@@ -60,7 +64,8 @@ func (s *selector) selectCases(set *format.Set) ([]*format.LoadedCase, error) {
 	}
 	var all []*format.LoadedCase
 	for _, c := range set.Cases {
-		if runner.InFocus(s.focus, c) && s.labels(labelsOf(set.Ledger, c)) {
+		isSkipped := s.selection.Skip != "" && runner.InFocus(s.skip, c)
+		if runner.InFocus(s.focus, c) && !isSkipped && s.labels(labelsOf(set.Ledger, c)) {
 			all = append(all, c)
 		}
 	}
@@ -77,7 +82,7 @@ func (s *selector) selectCases(set *format.Set) ([]*format.LoadedCase, error) {
 
 // nearestCase suggests an id for a --focus that selects no case.
 func (s *selector) nearestCase(set *format.Set, selected int) string {
-	if s.selection.Focus == "" || s.selection.Labels != "" || selected > 0 {
+	if s.selection.Focus == "" || s.selection.Labels+s.selection.Skip != "" || selected > 0 {
 		return ""
 	}
 	names := sets.New[string]()

@@ -102,23 +102,26 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 	if err != nil {
 		return nil, err
 	}
-	return &clusterTarget{
+	t := &clusterTarget{
 		prober:         prober,
 		config:         config,
 		info:           info,
 		can:            can,
 		webhookAddress: options.WebhookAddress,
-	}, nil
+	}
+	if err := t.tryOut(ctx, client, options); err != nil {
+		return nil, errors.Join(err, t.Stop())
+	}
+	return t, nil
 }
 
 // findAbilities finds out what a cluster supports. It looks for objects that controllers create,
-// for nodes and for API versions, and checks whether admission plugins change a pod.
+// for nodes and for API versions.
 func findAbilities(
 	ctx context.Context, client kubernetes.Interface, options Options,
 ) (sets.Set[format.Need], error) {
 	can, err := findNeeds(ctx, client, append([]needCheck{
 		{format.NeedControllers, hasControllers},
-		{format.NeedInTreePlugins, hasPlugins},
 		{format.NeedNodes, hasNodes},
 	}, removedVersionChecks()...))
 	if err == nil && options.WebhookAddress != "" {
@@ -158,18 +161,6 @@ func findNeeds(ctx context.Context, client kubernetes.Interface, checks []needCh
 func hasControllers(ctx context.Context, client kubernetes.Interface) (bool, error) {
 	_, err := client.CoreV1().ConfigMaps(metav1.NamespaceDefault).Get(ctx, "kube-root-ca.crt", metav1.GetOptions{})
 	return err == nil, err
-}
-
-func hasPlugins(ctx context.Context, client kubernetes.Interface) (bool, error) {
-	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{GenerateName: "gatehouse-"},
-		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "none", Image: "none"}}},
-	}
-	pod, err := client.CoreV1().Pods(metav1.NamespaceDefault).Create(ctx, pod, dryRun)
-	if apierrors.IsForbidden(err) || apierrors.IsInvalid(err) { // another plugin rejected the pod, so we cannot know
-		return false, nil
-	}
-	return err == nil && pod.Spec.Priority != nil, err
 }
 
 func hasNodes(ctx context.Context, client kubernetes.Interface) (bool, error) {

@@ -8,7 +8,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/version"
 
@@ -47,6 +49,8 @@ type Options struct {
 	// this machine: HOST, HOST:PORT or HOST:FIRST-LAST. If it is empty for a Kubeconfig target, the
 	// cluster cannot call them.
 	WebhookAddress string
+	// NamespaceLabels are added to all namespaces that a run creates in the cluster. Each is KEY=VALUE.
+	NamespaceLabels []string
 
 	// Assets is the directory of kube-apiserver, etcd and kube-controller-manager for Envtest;
 	// empty means KUBEBUILDER_ASSETS if that is set, otherwise the directory that `make
@@ -63,13 +67,24 @@ func (o Options) Check() error {
 		{"kubeconfig", o.Kubeconfig, Kubeconfig},
 		{"context", o.Context, Kubeconfig},
 		{"webhook-address", o.WebhookAddress, Kubeconfig},
+		{"namespace-label", strings.Join(o.NamespaceLabels, ","), Kubeconfig},
 		{"assets", o.Assets, Envtest},
 	} {
 		if f.value != "" && o.Name != f.target {
 			return fmt.Errorf("--%s works only with --target %s, not with %s", f.name, f.target, o.Name)
 		}
 	}
-	return nil
+	_, err := o.namespaceLabels()
+	return err
+}
+
+func (o Options) namespaceLabels() (labels.Set, error) {
+	text := strings.Join(o.NamespaceLabels, ",")
+	parsed, err := labels.ConvertSelectorToLabelsMap(text)
+	if err != nil {
+		return nil, fmt.Errorf("--namespace-label is %q: want KEY=VALUE: %w", text, err)
+	}
+	return parsed, nil
 }
 
 // CheckPrivate returns an error if the name is Kubeconfig. All suites except the conformance suite

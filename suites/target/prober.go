@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/discovery/cached/memory"
@@ -53,6 +54,8 @@ type prober struct {
 	mapper *restmapper.DeferredDiscoveryRESTMapper
 	name   string            // the name of the namespace and the prefix of the sentinels' names; unique
 	labels map[string]string // of all objects that the prober creates
+	// namespaceLabels are the further labels of its namespace. Set them before the first wait.
+	namespaceLabels labels.Set
 
 	hasMatchConditions bool // whether the server supports the match conditions of webhooks
 
@@ -122,6 +125,7 @@ func (p *prober) close() {
 // namespace returns the prober's namespace. Servers before v1.21 do not add the label with its name.
 func (p *prober) namespace() *unstructured.Unstructured {
 	namespace := p.object("v1", "Namespace", "", p.name, nil)
+	namespace.SetLabels(labels.Merge(p.namespaceLabels, p.labels))
 	setLabel(namespace, corev1.LabelMetadataName, p.name)
 	return namespace
 }

@@ -130,11 +130,7 @@ func (p *prober) sentinel(lane string) string { return p.name + "-" + lane }
 // returns the server's answer. If the sentinel is in effect, its match condition fails, and the
 // error message names the annotation that the condition reads.
 func (p *prober) dryRunLease(ctx context.Context, lane, round string) string {
-	lease := p.object(leases.GroupVersion().String(), "Lease", p.name, p.name, nil)
-	setLabel(lease, laneLabel, lane)
-	setLabel(lease, roundLabel, round)
-	lease.SetAnnotations(map[string]string{"settle.gatehouse.dev/none": ""})
-	_, err := p.client.Resource(leases).Namespace(p.name).Create(ctx, lease, dryRun)
+	err := p.createLease(ctx, lane, round)
 	if err == nil {
 		return "the request was admitted"
 	}
@@ -146,6 +142,16 @@ func (p *prober) dryRunLease(ctx context.Context, lane, round string) string {
 		}
 	}
 	return err.Error()
+}
+
+// createLease sends the request of dryRunLease.
+func (p *prober) createLease(ctx context.Context, lane, round string) error {
+	lease := p.object(leases.GroupVersion().String(), "Lease", p.name, p.name, nil)
+	setLabel(lease, laneLabel, lane)
+	setLabel(lease, roundLabel, round)
+	lease.SetAnnotations(map[string]string{"settle.gatehouse.dev/none": ""})
+	_, err := p.client.Resource(leases).Namespace(p.name).Create(ctx, lease, dryRun)
+	return err
 }
 
 // markOf returns a text that only a sentinel with this token has. It is in its names and in its expression,

@@ -63,7 +63,7 @@ func TestPodStates(t *testing.T) {
 			ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{stateAnnotation: test.annotation}},
 			Spec:       corev1.PodSpec{RestartPolicy: test.policy, Containers: []corev1.Container{{Name: "web"}}},
 		}
-		status := podStatus(pod, podState(pod))
+		status := podStatus(pod, podState(pod), "")
 		ready := podutil.IsPodReadyConditionTrue(*status)
 		var waiting string
 		if state := status.ContainerStatuses[0].State.Waiting; state != nil {
@@ -89,9 +89,35 @@ func TestReadinessGates(t *testing.T) {
 			pod.Status.Conditions = slices.Insert(pod.Status.Conditions, 0,
 				corev1.PodCondition{Type: "example.com/registered", Status: corev1.ConditionTrue})
 		}
-		pod.Status = *podStatus(pod, podState(pod))
+		pod.Status = *podStatus(pod, podState(pod), "")
 		if ready := podutil.IsPodReady(pod); ready != registered {
 			t.Errorf("ready %v with the condition %v", ready, registered)
+		}
+	}
+}
+
+func TestInitContainersWait(t *testing.T) {
+	for missing, want := range map[obstacle]string{
+		{state: stateNoVariable, container: "b"}:   "Completed CreateContainerConfigError PodInitializing False",
+		{state: stateNoVariable, container: "web"}: "Completed Completed CreateContainerConfigError True",
+		{state: stateNoVolume}:                     "PodInitializing PodInitializing PodInitializing False",
+	} {
+		pod := &corev1.Pod{Spec: corev1.PodSpec{
+			InitContainers: []corev1.Container{{Name: "a"}, {Name: "b"}}, Containers: []corev1.Container{{Name: "web"}},
+		}}
+		pod.Status = *podStatus(pod, missing.state, missing.container)
+		got := ""
+		for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+			if c.State.Waiting != nil {
+				got += c.State.Waiting.Reason + " "
+			} else {
+				got += c.State.Terminated.Reason + " "
+			}
+		}
+		_, initialized := podutil.GetPodCondition(&pod.Status, corev1.PodInitialized)
+		got += string(initialized.Status)
+		if got != want || podState(pod) == "" {
+			t.Errorf("%+v: got %q, want %q, and that the pod can start later", missing, got, want)
 		}
 	}
 }

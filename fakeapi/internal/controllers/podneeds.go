@@ -17,7 +17,11 @@ import (
 // This file finds the objects without which a kubelet does not start the containers of a pod.
 
 // obstacle keeps a pod in a state. reason and message are those of its event.
-type obstacle struct{ state, reason, message string }
+type obstacle struct {
+	state, reason, message string
+	// container is the one that cannot start, or "" for all.
+	container string
+}
 
 // findMissing returns the first obstacle of a pod, or the zero value.
 func findMissing(ctx context.Context, reg *registry.Registry, pod *corev1.Pod) obstacle {
@@ -25,21 +29,21 @@ func findMissing(ctx context.Context, reg *registry.Registry, pod *corev1.Pod) o
 		claim, err := get[corev1.PersistentVolumeClaim](ctx, reg, pod.Namespace, name)
 		if err != nil || claim.Status.Phase != corev1.ClaimBound {
 			message := fmt.Sprintf("Unable to attach or mount volumes: the claim %q is missing or not bound", name)
-			return obstacle{stateNoVolume, "FailedMount", message}
+			return obstacle{state: stateNoVolume, reason: "FailedMount", message: message}
 		}
 	}
 	for _, volume := range pod.Spec.Volumes {
 		for _, r := range referencesOfVolume(volume) {
 			if problem := r.problem(ctx, reg, pod.Namespace); problem != "" {
 				message := fmt.Sprintf("MountVolume.SetUp failed for volume %q : %s", volume.Name, problem)
-				return obstacle{stateNoVolume, "FailedMount", message}
+				return obstacle{state: stateNoVolume, reason: "FailedMount", message: message}
 			}
 		}
 	}
 	for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 		for _, r := range referencesOfContainer(container) {
 			if problem := r.problem(ctx, reg, pod.Namespace); problem != "" {
-				return obstacle{stateNoVariable, "Failed", "Error: " + problem}
+				return obstacle{stateNoVariable, "Failed", "Error: " + problem, container.Name}
 			}
 		}
 	}

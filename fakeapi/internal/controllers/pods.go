@@ -1,6 +1,7 @@
 package controllers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,7 @@ import (
 	volumehelpers "k8s.io/component-helpers/storage/volume"
 	"k8s.io/klog/v2"
 	podutil "k8s.io/kubernetes/pkg/api/v1/pod"
+	nodeutil "k8s.io/kubernetes/pkg/util/node"
 	"k8s.io/utils/ptr"
 )
 
@@ -120,20 +122,39 @@ func (r *podRunner) syncPodOrNode(ctx context.Context, name cache.ObjectName) er
 // start writes the status of a pod on a node. Its containers wait until the objects that they need exist.
 func (r *podRunner) start(ctx context.Context, pod *corev1.Pod) error {
 	state := podState(pod)
-	if state == "" || pod.Status.Phase != corev1.PodPending {
-		return r.writeStatus(ctx, pod, state)
-	}
-	missing := findMissing(ctx, r.manager.Registry, pod)
-	switch {
-	case missing.state == "":
-		return r.writeStatus(ctx, pod, state)
-	case waitingReason(pod) == missing.state:
+	if state == "" {
 		return nil
 	}
-	if err := r.writeStatus(ctx, pod, missing.state); err != nil {
+	var missing obstacle
+	if pod.Status.Phase == corev1.PodPending {
+		missing = findMissing(ctx, r.manager.Registry, pod)
+	}
+	status := podStatus(pod, cmp.Or(missing.state, state), missing.container)
+	if err := r.setHostIP(ctx, pod.Spec.NodeName, status); err != nil {
+		return err
+	}
+	isChanged, err := r.writeStatus(ctx, pod, status)
+	if err != nil || !isChanged || missing.state == "" {
 		return err
 	}
 	return recordWarning(ctx, r.kubelet(pod.Spec.NodeName), pod, kubeletAgent, missing.reason, missing.message)
+}
+
+// setHostIP gives a pod the address of its node, if that exists and has one.
+func (r *podRunner) setHostIP(ctx context.Context, nodeName string, status *corev1.PodStatus) error {
+	if status.HostIP != "" {
+		return nil
+	}
+	node, err := get[corev1.Node](ctx, r.manager.Registry, "", nodeName)
+	if err != nil {
+		return unlessGone(err)
+	}
+	addresses, _ := nodeutil.GetNodeHostIPs(node) // fails without an address
+	for _, address := range addresses {
+		status.HostIP = addresses[0].String()
+		status.HostIPs = append(status.HostIPs, corev1.HostIP{IP: address.String()})
+	}
+	return nil
 }
 
 // makeReady does what a kubelet does when it starts. It does nothing if the node already has the
@@ -315,7 +336,7 @@ func whyNot(ctx context.Context, pod *corev1.Pod, node *corev1.Node) string {
 // fails first, because the Job controller waits for the end of its containers.
 func (r *podRunner) remove(ctx context.Context, pod *corev1.Pod) error {
 	if len(pod.Finalizers) > 0 && !podutil.IsPodTerminal(pod) {
-		if err := r.writeStatus(ctx, pod, string(corev1.PodFailed)); err != nil {
+		if _, err := r.writeStatus(ctx, pod, podStatus(pod, stateFailed, "")); err != nil {
 			return err
 		}
 	}
@@ -340,17 +361,15 @@ func removePod(ctx context.Context, client corev1client.CoreV1Interface, pod *co
 	})
 }
 
-// writeStatus writes the status for a state, see [podState], if it differs from the current one. An
-// empty state keeps the status.
-func (r *podRunner) writeStatus(ctx context.Context, pod *corev1.Pod, state string) error {
-	if state == "" {
-		return nil
-	}
+// writeStatus writes the status of a pod, if it differs from the current one.
+func (r *podRunner) writeStatus(
+	ctx context.Context, pod *corev1.Pod, status *corev1.PodStatus,
+) (isChanged bool, _ error) {
 	updated := pod.DeepCopy()
-	updated.Status = *podStatus(pod, state)
+	updated.Status = *status
 	if equality.Semantic.DeepEqual(pod.Status, updated.Status) {
-		return nil
+		return false, nil
 	}
 	_, err := r.kubelet(pod.Spec.NodeName).Pods(pod.Namespace).UpdateStatus(ctx, updated, metav1.UpdateOptions{})
-	return err
+	return true, err
 }

@@ -33,16 +33,14 @@ const (
 	stateNoVariable = "CreateContainerConfigError"
 )
 
-// waitingReason returns why the first container of a pod waits, or "".
-func waitingReason(pod *corev1.Pod) string {
-	if statuses := pod.Status.ContainerStatuses; len(statuses) > 0 && statuses[0].State.Waiting != nil {
-		return statuses[0].State.Waiting.Reason
-	}
-	return ""
-}
+// stateInitializing is that of the containers that wait for an init container.
+const stateInitializing = "PodInitializing"
 
 func waitsForObjects(pod *corev1.Pod) bool {
-	return waitingReason(pod) == stateNoVolume || waitingReason(pod) == stateNoVariable
+	reasons := []string{stateNoVolume, stateNoVariable, stateInitializing}
+	return slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool {
+		return c.State.Waiting != nil && slices.Contains(reasons, c.State.Waiting.Reason)
+	})
 }
 
 // podState returns the state that a pod should have: the value of its annotation, or by default
@@ -66,8 +64,8 @@ func podState(pod *corev1.Pod) string {
 }
 
 // podStatus returns the status of a pod in a state. For the same state it returns the same status
-// again: times do not change.
-func podStatus(pod *corev1.Pod, state string) *corev1.PodStatus {
+// again: times do not change. If culprit names an init container, that has the state, and the later ones wait.
+func podStatus(pod *corev1.Pod, state, culprit string) *corev1.PodStatus {
 	status := pod.Status.DeepCopy()
 	status.ObservedGeneration = pod.Generation
 	if status.StartTime == nil {
@@ -86,9 +84,17 @@ func podStatus(pod *corev1.Pod, state string) *corev1.PodStatus {
 		status.Phase = corev1.PodPending
 	}
 	status.InitContainerStatuses, status.ContainerStatuses = nil, nil
+	if state == stateNoVolume && len(pod.Spec.InitContainers) > 0 {
+		state = stateInitializing
+	}
 	for _, c := range pod.Spec.InitContainers {
 		initState := stateSucceeded
-		if podutil.IsRestartableInitContainer(&c) {
+		switch isSidecar := podutil.IsRestartableInitContainer(&c); {
+		case c.Name == culprit || state == stateInitializing:
+			initState, state = state, stateInitializing
+		case isSidecar && status.Phase == corev1.PodPending:
+			initState = stateRunning
+		case isSidecar:
 			initState = state
 		}
 		initStatus := containerStatus(pod, c, initState, *status.StartTime)
@@ -162,7 +168,12 @@ func setConditions(pod *corev1.Pod, status *corev1.PodStatus) {
 		reason, message = "ContainersNotReady", fmt.Sprintf("containers with unready status: %s", waiting)
 	}
 	set(corev1.PodReadyToStartContainers, "", "")
-	set(corev1.PodInitialized, "", "")
+	if incomplete := incompleteInitContainers(status); len(incomplete) > 0 {
+		set(corev1.PodInitialized, "ContainersNotInitialized",
+			fmt.Sprintf("containers with incomplete status: %s", incomplete))
+	} else {
+		set(corev1.PodInitialized, "", "")
+	}
 	set(corev1.ContainersReady, reason, message)
 	for _, gate := range pod.Spec.ReadinessGates {
 		_, condition := podutil.GetPodCondition(status, gate.ConditionType)
@@ -173,4 +184,14 @@ func setConditions(pod *corev1.Pod, status *corev1.PodStatus) {
 	}
 	set(corev1.PodReady, reason, message)
 	set(corev1.PodScheduled, "", "")
+}
+
+// incompleteInitContainers returns the names of those that have not been created.
+func incompleteInitContainers(status *corev1.PodStatus) (names []string) {
+	for _, c := range status.InitContainerStatuses {
+		if c.ContainerID == "" {
+			names = append(names, c.Name)
+		}
+	}
+	return names
 }

@@ -15,6 +15,10 @@ import (
 // A finding, or a case that ended in an error, as the page shows it.
 type (
 	problemData struct {
+		// Others names the findings with the same cause. Links to their cases lead to OtherAnchors.
+		Others       string
+		OtherAnchors []string
+
 		Anchor, Run, Label, Mark, Heading string
 		Several                           bool // whether the page shows several runs
 		Failures                          []failureData
@@ -69,7 +73,7 @@ func problems(r reports.Report, name string, several bool) []problemData {
 	}
 	var out []problemData
 	anchors := map[string]int{}
-	for _, e := range layout.Entries(r) {
+	for _, e := range layout.ByCause(layout.Entries(r)) {
 		if e.Label == layout.Note || e.Label == layout.Accepted {
 			continue
 		}
@@ -81,6 +85,12 @@ func problems(r reports.Report, name string, several bool) []problemData {
 		}
 		if e.Label == layout.Warning && !e.Fails {
 			p.Mark = "soft"
+		}
+		p.Others = e.Others(len(e.SameCause))
+		for _, f := range e.SameCause {
+			if f.Case != "" {
+				p.OtherAnchors = append(p.OtherAnchors, anchor("case", name+" "+f.Case))
+			}
 		}
 		anchors[p.Anchor]++
 		if n := anchors[p.Anchor]; n > 1 {

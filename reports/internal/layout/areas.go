@@ -27,10 +27,16 @@ type AreaCell struct {
 	Cases, Others, Behaviors string
 }
 
-// AreaTable returns a row for each area of the reports, in the order of their ledgers, and the row of
+// AreaTable returns a row for each selected area of the reports, in the order of their ledgers, and the row of
 // totals.
 func AreaTable(all []reports.Report) (rows []AreaRow, total AreaRow) {
 	for _, area := range AreasOfAll(all) {
+		isSelected := func(r reports.Report) bool {
+			return !r.Selection.Partial() || AreaCounts(r, area.ID) != reports.Counts{}
+		}
+		if !slices.ContainsFunc(all, isSelected) {
+			continue
+		}
 		row := AreaRow{ID: area.ID, Title: Line(cmp.Or(area.Title, area.ID))}
 		for _, r := range all {
 			row.Cells = append(row.Cells, NewAreaCell(AreaCounts(r, area.ID)))
@@ -96,7 +102,7 @@ func NewAreaCell(c reports.Counts) AreaCell {
 	switch {
 	case c.CaseCounts.Fail+c.CaseCounts.Error > 0:
 		cell.Mark = "bad"
-	case c.CaseCounts.All() > 0 && c.CaseCounts.Executed() == 0: // the selection excludes the area
+	case c.CaseCounts.All() > 0 && c.CaseCounts.Executed() == 0:
 		cell.Mark = "none"
 	case c.BehaviorCounts.Applicable() == 0:
 		cell.Mark, cell.Behaviors = "none", "not applicable"

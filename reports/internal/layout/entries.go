@@ -26,6 +26,8 @@ type Entry struct {
 	Behaviors []string
 	// Rerun is the command line that shows the finding again, or "".
 	Rerun string
+	// SameCause are the findings that ByCause has left out for this one.
+	SameCause []reports.Finding
 }
 
 // The labels of entries.
@@ -85,6 +87,34 @@ func labelOf(f reports.Finding) string {
 		return Warning
 	}
 	return Failure
+}
+
+// ByCause returns only the first of the entries that have the same label, rule and cause.
+func ByCause(entries []Entry) (merged []Entry) {
+	type cause struct{ label, rule, text string }
+	first := map[cause]int{}
+	for _, e := range entries {
+		c := cause{e.Label, e.Rule, e.Cause}
+		if i, isKnown := first[c]; isKnown && e.Cause != "" {
+			merged[i].SameCause = append(merged[i].SameCause, e.Finding)
+			continue
+		}
+		first[c] = len(merged)
+		merged = append(merged, e)
+	}
+	return merged
+}
+
+// Others counts the findings with the same cause, and names at most limit of them. It returns "" if there are none.
+func (e Entry) Others(limit int) string {
+	var names []string
+	for _, f := range e.SameCause {
+		names = append(names, strings.TrimPrefix(f.Key, f.Rule+" "))
+	}
+	if names == nil {
+		return ""
+	}
+	return Line(fmt.Sprintf("%d more with the same cause: %s", len(names), reports.Some(names, limit)))
 }
 
 // ByRule splits entries into those with the same label and rule.

@@ -37,7 +37,7 @@ func Write(w io.Writer, all ...reports.Report) error {
 		if len(all) > 1 {
 			where = " on " + escape(names[i])
 		}
-		for _, group := range layout.ByRule(layout.Entries(r)) {
+		for _, group := range layout.ByRule(layout.ByCause(layout.Entries(r))) {
 			switch group[0].Label {
 			case layout.Accepted:
 			case layout.Note:
@@ -137,6 +137,10 @@ func describe(e layout.Entry, where string) string {
 	fmt.Fprintf(&b, "<details><summary><b>%s</b>%s <code>%s</code></summary>\n\n", e.Label, where, escapeHTML(e.Heading()))
 	fmt.Fprintf(&b, "%sdiff\n%s\n%s\n\n", fence, strings.TrimRight(layout.Cut(diffMarks(e.Proof(maxLines)), maxBytes), "\n"),
 		fence)
+	const maxNames = 5
+	if others := e.Others(maxNames); others != "" {
+		fmt.Fprintf(&b, "%s\n\n", escape(others))
+	}
 	for _, line := range e.Advice() {
 		fmt.Fprintf(&b, "%s\n\n", escape(line.Text))
 	}

@@ -44,19 +44,15 @@ func tableColumns() []columnGroup {
 	}
 }
 
-// table writes the counts of the areas that have cases, and the total. If the run was a selection,
-// it omits areas in which no case was run.
-func (p *writer) table(areas []reports.Area, total reports.Counts, partial bool) {
+// table writes the counts of the areas that have cases, and the total.
+func (p *writer) table(areas []reports.Area, total reports.Counts) {
 	var rows []reports.Area
-	var withoutCases, behaviors, notRun int
+	var withoutCases, behaviors int
 	for _, a := range areas {
-		switch all := a.CaseCounts.All(); {
-		case all == 0:
+		if a.CaseCounts.All() == 0 {
 			withoutCases++
 			behaviors += a.BehaviorCounts.All()
-		case partial && a.CaseCounts.NotRun == all && total.CaseCounts.NotRun < total.CaseCounts.All():
-			notRun++
-		default:
+		} else {
 			rows = append(rows, a)
 		}
 	}
@@ -77,9 +73,6 @@ func (p *writer) table(areas []reports.Area, total reports.Counts, partial bool)
 	p.Line(p.Paint(layout.SGRBold, titles))
 	for _, a := range rows {
 		p.row(a, columns, first, gap)
-	}
-	if notRun > 0 {
-		p.Line(p.Paint(layout.SGRFaint, reports.Count(notRun, "area")+" in which no case was run"))
 	}
 	if withoutCases > 0 {
 		p.Line(p.Paint(layout.SGRFaint, fmt.Sprintf("%s: %s",

@@ -35,7 +35,11 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 		p.Lines(0, layout.EvidenceText(e, layout.AllLines))
 	}
 	var notes [][]layout.Entry
-	for _, group := range layout.ByRule(layout.Entries(r)) {
+	entries := layout.Entries(r)
+	if !p.All {
+		entries = layout.ByCause(entries)
+	}
+	for _, group := range layout.ByRule(entries) {
 		switch label := group[0].Label; {
 		case label == layout.Accepted && !p.All:
 		case label == layout.Note || label == layout.Accepted:
@@ -44,8 +48,11 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 			p.findings(group)
 		}
 	}
-	if r.Ledger != nil {
-		p.table(r.Ledger.Areas, r.Ledger.Total, r.Selection.Partial())
+	if r.Ledger != nil && r.Selection.Partial() {
+		total := layout.NewAreaCell(r.Ledger.Total)
+		p.Line(strings.TrimSuffix(total.Cases+" selected cases passed, "+total.Others, ", ") + "\n")
+	} else if r.Ledger != nil {
+		p.table(r.Ledger.Areas, r.Ledger.Total)
 		p.levels(r.Ledger.Levels)
 	}
 	if p.All {
@@ -90,6 +97,9 @@ func (p *writer) findings(entries []layout.Entry) {
 			e.Evidence, e.Result, e.Focus = nil, nil, ""
 		}
 		p.Lines(2, e.Proof(maxLines))
+		if others := e.Others(maxNames); others != "" {
+			p.Lines(2, layout.NewText(layout.Wrong, others))
+		}
 		p.Lines(2, slices.DeleteFunc(e.Advice(), advised.Has))
 		advised.Insert(e.Advice()...)
 		p.Lines(2, e.Commands())

@@ -60,17 +60,16 @@ func TestTextNoColor(t *testing.T) {
 	}
 }
 
-// TestTextPartial checks that the table omits areas without executed cases only if the run was a
-// selection.
+// TestTextPartial checks that one line replaces the table of areas if the run was a selection.
 func TestTextPartial(t *testing.T) {
 	other := samples.Result("more", 100, reports.NotRun, "webhook.match.wildcard")
 	other.Area = "metrics"
 	run := samples.Run(append(samples.Passing(), other)...)
-	const idle = "1 area in which no case was run\n"
+	const sum = "3 of 4 selected cases passed, 1 not run\n"
 	for focus, want := range map[string]bool{"": false, "^rules/": true} {
 		run.Selection.Focus = focus
 		out := write(t, reports.New(run), reports.TextOptions{})
-		if strings.Contains(out, idle) != want || strings.Contains(out, "\nmetrics ") == want {
+		if strings.Contains(out, sum) != want || strings.Contains(out, "\nmetrics ") == want {
 			t.Errorf("focus %q: got\n%s", focus, out)
 		}
 	}

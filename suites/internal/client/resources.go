@@ -51,7 +51,11 @@ func pathOf(gv schema.GroupVersion) string {
 }
 
 // NotServedError means that discovery does not list a kind or resource.
-type NotServedError struct{ what string }
+type NotServedError struct {
+	// Group is the API group in which it is missing.
+	Group string
+	what  string
+}
 
 func (e *NotServedError) Error() string { return e.what + " is not served" }
 
@@ -59,7 +63,7 @@ func (e *NotServedError) Error() string { return e.what + " is not served" }
 func (c *Client) ResourceOf(ctx context.Context, kind schema.GroupVersionKind) (Resource, error) {
 	found, ok, err := c.Find(ctx, kind.GroupVersion(), func(r Resource) bool { return r.Kind == kind.Kind })
 	if err == nil && !ok {
-		err = &NotServedError{what: kind.GroupVersion().String() + " " + kind.Kind}
+		err = &NotServedError{Group: kind.Group, what: kind.GroupVersion().String() + " " + kind.Kind}
 	}
 	return found, err
 }
@@ -77,7 +81,7 @@ func (c *Client) ResourceNamed(ctx context.Context, name string, gv schema.Group
 			return found, err
 		}
 	}
-	return Resource{}, &NotServedError{what: fmt.Sprintf("resource %s of %v", name, versions)}
+	return Resource{}, &NotServedError{Group: versions[0].Group, what: fmt.Sprintf("resource %s of %v", name, versions)}
 }
 
 // Find finds the first resource of a group version for which match returns true. It caches the

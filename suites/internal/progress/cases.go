@@ -15,6 +15,7 @@ type Cases struct {
 	*Display
 	done, failed int
 	current      string
+	causes       map[string]bool // of the failures that were printed
 
 	cost map[string]time.Duration // the expected duration of each case, by id
 	// start is when the first case started. costLeft and costDone are the total costs of the cases
@@ -26,7 +27,7 @@ type Cases struct {
 // NewCases returns a display of cases on out, which may be nil. cost has the expected duration of each
 // case, by id; only their proportions matter.
 func NewCases(out io.Writer, cost map[string]time.Duration) *Cases {
-	p := &Cases{Display: New(out), cost: cost}
+	p := &Cases{Display: New(out), cost: cost, causes: map[string]bool{}}
 	for _, c := range cost {
 		p.costLeft += c
 	}
@@ -50,6 +51,11 @@ func (p *Cases) Finished(c reports.Case) {
 		return
 	}
 	p.failed++
+	cause := c.Finding().Cause
+	if cause != "" && p.causes[cause] {
+		return
+	}
+	p.causes[cause] = true
 	label, message := strings.ToUpper(string(c.Outcome)), ""
 	if p.color {
 		label = "\x1b[31m" + label + "\x1b[0m"

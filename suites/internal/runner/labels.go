@@ -23,8 +23,12 @@ func RunLabels(id string) map[string]string {
 // own namespace stay as the fixture wrote them, because cases test objects without labels too.
 func (r *run) addLabels(a *action) error {
 	runLabels := r.server.target.Labels()
-	if runLabels == nil || !a.writes || a.object == nil {
+	isNamespace := a.object["kind"] == "Namespace" // the rules of the cluster also apply to its dry run
+	if runLabels == nil || a.object == nil || !a.writes && !isNamespace {
 		return nil
+	}
+	if isNamespace {
+		runLabels = labels.Merge(r.server.target.Info().Cluster.NamespaceLabels, runLabels)
 	}
 	object := &unstructured.Unstructured{}
 	if err := json.Unmarshal(a.request.Body, &object.Object); err != nil {

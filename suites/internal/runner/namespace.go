@@ -48,6 +48,7 @@ func (s *Server) createNamespace(ctx context.Context, name string, settings form
 	if s.release.Binary.LessThan(version.MajorMinor(1, 21)) { // later servers add this label themselves
 		labels[corev1.LabelMetadataName] = name
 	}
+	maps.Copy(labels, s.target.Info().Cluster.NamespaceLabels)
 	maps.Copy(labels, s.target.Labels())
 	maps.Copy(labels, settings.Labels)
 	namespace := corev1.Namespace{

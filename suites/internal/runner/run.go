@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -61,7 +62,8 @@ func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (result repor
 	defer s.applyLedger(c, &result)
 	result = Describe(c)
 	result.Start = time.Now()
-	if cause, reason := s.whyNotRun(ctx, c); reason != "" {
+	cause, reason := s.whyNotRun(ctx, c)
+	if reason != "" {
 		result.Outcome, result.Cause, result.Reason = reports.NotRun, cause, reason
 		return result, nil
 	}
@@ -69,6 +71,7 @@ func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (result repor
 	err := r.execute(ctx)
 	if len(r.failures) > 0 || err != nil {
 		r.addDecisions()
+		cause, reason = r.whyPrevented(ctx, err)
 	}
 	err = r.explainError(ctx, err)
 	left := r.cleanUp(ctx, err)
@@ -79,6 +82,9 @@ func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (result repor
 	result.Duration = time.Since(result.Start)
 	result.LeftOut, result.Retries, result.Wording = r.leftOut, r.retries, r.wording
 	switch {
+	case reason != "" && left == nil:
+		result.Outcome, result.Cause, result.Reason = reports.NotRun, cause, reason
+		return result, nil
 	case len(r.failures) > 0:
 		result.Outcome = reports.Fail
 	case err != nil:
@@ -95,6 +101,7 @@ func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (result repor
 		}
 		result.Failures = append(result.Failures, failure)
 	}
+	r.setCause(&result.Failures[0], err)
 	var parts []string
 	var lines []int
 	for _, failure := range result.Failures {
@@ -127,6 +134,8 @@ type run struct {
 	wording    []reports.Failure // the differences that are only in wording
 	leftOut    []string
 	transcript []reports.Step
+	// creations are the requests that have tried to create an object.
+	creations []*action
 	// secretParts are the parts whose requests are about Secrets.
 	secretParts sets.Set[string]
 }
@@ -343,18 +352,21 @@ func Rejected(m *format.Manifest, got *client.Response) reports.Failure {
 	return failure
 }
 
-// failUnlessServed makes the case fail if err means that the server does not serve a kind. In a
-// table that tests policies, the kind is wrong or its definition is missing. It returns all other
-// errors.
+// failUnlessServed makes the case fail if err means that the server does not serve a kind of admission, or any
+// kind in a user's table. It returns all other errors.
 func (r *run) failUnlessServed(err error) error {
-	var missing *client.NotServedError
-	if !r.c.LikeKubectl || !errors.As(err, &missing) {
+	missing, isMissing := errors.AsType[*client.NotServedError](err)
+	switch {
+	case isMissing && r.c.LikeKubectl:
+		r.fail(reports.Failure{
+			Message: err.Error(),
+			Advice:  "correct the apiVersion or the kind, or add the CustomResourceDefinition to the manifests",
+		})
+	case isMissing && missing.Group == admissionregistrationv1.GroupName:
+		r.fail(reports.Failure{Message: err.Error(), Cause: err.Error()})
+	default:
 		return err
 	}
-	r.fail(reports.Failure{
-		Message: err.Error(),
-		Advice:  "correct the apiVersion or the kind, or add the CustomResourceDefinition to the manifests",
-	})
 	return nil
 }
 
@@ -398,6 +410,9 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	}
 	path := a.objectPath(nil)
 	creates := a.object != nil && a.request.Method != http.MethodPut
+	if a.object != nil && a.request.Method == http.MethodPost && !slices.Contains(r.creations, a) {
+		r.creations = append(r.creations, a)
+	}
 	forget := func() {}
 	if a.writes && (creates || r.left.inOwnNamespace(path)) { // any write can add a finalizer
 		forget = r.left.addExpected(path)
@@ -414,6 +429,8 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	entry := &r.transcript[len(r.transcript)-1]
 	entry.Code, entry.Answer, entry.Warnings = got.Code, string(got.Body), got.Warnings
 	entry.AuditID, entry.Duration = got.AuditID, got.Duration
+	isOfOwner := func(warning string) bool { return r.server.ruleIn(warning) != "" }
+	got.Warnings = slices.DeleteFunc(slices.Clone(got.Warnings), isOfOwner)
 	if r.server.OnAnswer != nil {
 		r.server.OnAnswer(r.c.ID, *entry)
 	}

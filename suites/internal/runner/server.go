@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/version"
@@ -129,6 +130,10 @@ func (s *Server) whyNotRun(ctx context.Context, c *format.LoadedCase) (reports.N
 		return reports.CauseTarget, fmt.Sprintf("the case is written for Kubernetes %s and later, but the target is %s",
 			format.OldestVersion, s.target.Info().VersionText())
 	}
+	denial := s.target.Info().Cluster.PodDenial
+	if denial != "" && slices.Contains(c.WorkloadResources, corev1.Resource("pods")) {
+		return reports.CauseClusterRule, "the cluster denies pods: " + denial
+	}
 	reason := s.missingNeeds(c.NeedsIn(s.target.Info().Profile()))
 	if reason == "" {
 		return s.missingResource(ctx, c.WorkloadResources)
@@ -148,7 +153,7 @@ func (s *Server) missingResource(ctx context.Context, resources []schema.GroupRe
 		// The case itself reports other errors, when it looks for the resource again.
 		_, err := s.client.ResourceNamed(ctx, gr.Resource+".v1."+gr.Group, schema.GroupVersion{})
 		if errors.As(err, new(*client.NotServedError)) {
-			return reports.CauseTarget, "the target does not serve " + gr.String()
+			return reports.CauseKind, "the target does not serve " + gr.String()
 		}
 	}
 	return "", ""

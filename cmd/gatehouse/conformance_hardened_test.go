@@ -1,0 +1,212 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/envtest"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
+)
+
+const restrictedPods = `{apiVersion: apiserver.config.k8s.io/v1, kind: AdmissionConfiguration, plugins: [{name: PodSecurity,
+  configuration: {apiVersion: pod-security.admission.config.k8s.io/v1, kind: PodSecurityConfiguration,
+    defaults: {enforce: restricted, warn: restricted}}}]}`
+
+// ownerPolicy returns a policy of the cluster's owner, with its binding.
+func ownerPolicy(resource, action, expression string) string {
+	return fmt.Sprintf(`---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: owner}
+spec:
+  matchConstraints: {resourceRules: [{operations: [CREATE], apiGroups: ["*"], apiVersions: ["*"], resources: [%q]}]}
+  validations: [{expression: %q}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: owner}
+spec: {policyName: owner, validationActions: [%s]}
+`, resource, expression, action)
+}
+
+const annotatingPolicy = `---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicy
+metadata: {name: annotate}
+spec:
+  reinvocationPolicy: Never
+  failurePolicy: Ignore
+  matchConstraints: {resourceRules: [{operations: [CREATE, UPDATE], apiGroups: ["*"], apiVersions: ["*"], resources: ["*"]}]}
+  mutations:
+  - patchType: ApplyConfiguration
+    applyConfiguration: {expression: 'Object{metadata: Object.metadata{annotations: {"example.com/team": "shop"}}}'}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingAdmissionPolicyBinding
+metadata: {name: annotate}
+spec: {policyName: annotate}
+`
+
+func loadRules(t *testing.T, config *rest.Config, text string) {
+	t.Helper()
+	objects, err := manifest.Parse("rules.yaml", []byte(text))
+	check(t, err)
+	client, err := rest.HTTPClientFor(config)
+	check(t, err)
+	loader, err := manifest.NewLoader(config, client)
+	check(t, err)
+	for _, o := range objects {
+		_, err := loader.Load(t.Context(), o)
+		check(t, err)
+	}
+}
+
+// startHardened starts the programs of envtest in a directory with a flag, and returns the kubeconfig when the rules
+// are in effect.
+func startHardened(t *testing.T, assets, flag, rules string) string {
+	t.Helper()
+	plane := &envtest.ControlPlane{
+		APIServer: &envtest.APIServer{Path: filepath.Join(assets, "kube-apiserver"), StartTimeout: time.Minute},
+		Etcd:      &envtest.Etcd{Path: filepath.Join(assets, "etcd")},
+	}
+	flags := plane.APIServer.Configure().Set("advertise-address", "127.0.0.1").Set("endpoint-reconciler-type", "none")
+	if name, value, isSet := strings.Cut(flag, "="); isSet {
+		flags.Set(name, value)
+	}
+	check(t, plane.Start())
+	t.Cleanup(func() { check(t, plane.Stop()) })
+	user, err := plane.AddUser(envtest.User{Name: "admin", Groups: []string{"system:masters"}}, nil)
+	check(t, err)
+	text, err := user.KubeConfig()
+	check(t, err)
+	kubeconfig := writeFile(t, t.TempDir(), "kubeconfig", string(text))
+	if rules == "" {
+		return kubeconfig
+	}
+	waiter, err := target.Open(t.Context(), target.Options{Name: target.Kubeconfig, Kubeconfig: kubeconfig})
+	check(t, err)
+	loadRules(t, user.Config(), rules)
+	check(t, waiter.WaitUntilEffective(t.Context(), admissionregistrationv1.Resource("validatingadmissionpolicies"),
+		admissionregistrationv1.Resource("mutatingadmissionpolicies")))
+	check(t, waiter.Stop())
+	return kubeconfig
+}
+
+func TestHardenedClusters(t *testing.T) {
+	t.Parallel()
+	assets := t.TempDir()
+	runCommand(t, "assets", assets)
+	checkHardenedClusters(t, assets)
+}
+
+func TestHardenedClustersOnEnvtest(t *testing.T) {
+	assets := os.Getenv("KUBEBUILDER_ASSETS")
+	if assets == "" {
+		t.Skip("KUBEBUILDER_ASSETS is not set")
+	}
+	checkHardenedClusters(t, assets)
+}
+
+func checkHardenedClusters(t *testing.T, assets string) {
+	const podCases = "operations/create-mutating$|in-tree-plugins/priority$"
+	restricted := "admission-control-config-file=" + writeFile(t, t.TempDir(), "admission.yaml", restrictedPods)
+	needsLabel := ownerPolicy("namespaces", "Deny", "has(object.metadata.labels.owner)")
+	for name, test := range map[string]struct {
+		serverFlag, rules, args string
+		verdict                 reports.Verdict
+		want                    string
+	}{
+		"restricted pods and a required label": {
+			restricted, needsLabel, "--namespace-label owner=a --focus " + podCases + "|^matching-selectors/namespaces-themselves",
+			reports.VerdictPassed, "",
+		},
+		"missing label": {"", needsLabel, "--focus " + deniedCase, reports.VerdictError, "--namespace-label KEY=VALUE"},
+		"no privileged namespaces": {
+			restricted, ownerPolicy("namespaces", "Deny", "!('pod-security.kubernetes.io/enforce' in object.metadata.labels)"),
+			"--focus " + podCases + "|" + deniedCase, reports.VerdictPartial, "for 2 cases, the cluster denies pods",
+		},
+		"denied and changed objects": {
+			"", annotatingPolicy + ownerPolicy("secrets", "Deny", "false"),
+			"--focus owner-references/distinct$|subresources/status$|refused/add-below-what-is-missing$|" + deniedCase,
+			reports.VerdictPartial, "for 3 cases, one of the cluster's mutating rules (annotate) changes " +
+				"metadata.annotations, the cluster's policy owner denies a request",
+		},
+		"no workloads": {
+			"runtime-config=apps/v1=false,batch/v1=false", "", "--focus subresources/deployment-status$|" + deniedCase,
+			reports.VerdictPartial, "does not serve deployments.apps",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cluster := testCluster{kubeconfig: startHardened(t, assets, test.serverFlag, test.rules)}
+			args := strings.Fields("--yes --procs 2 --webhook-address 127.0.0.1 " + test.args)
+			got := runConformance(t, t.Context(), cluster.flags(args...)...)
+			if got.report.Verdict != test.verdict || test.verdict == reports.VerdictPartial && len(got.report.Gaps) != 1 {
+				t.Errorf("want %s, with at most one gap; got:\n%s%s", test.verdict, got.stderr, got.stdout)
+			}
+			expectTexts(t, "the output", got.stdout+got.stderr, test.want)
+		})
+	}
+}
+
+// rewriting returns a middleware that replaces the matches of a pattern in the bodies of POST, PUT and PATCH.
+func rewriting(pattern, replacement string) middleware {
+	return func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		body, _ := io.ReadAll(r.Body) // the server rejects an incomplete one
+		body = regexp.MustCompile(pattern).ReplaceAll(body, []byte(replacement))
+		r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+		next.ServeHTTP(w, r)
+	}
+}
+
+// TestRulesOfOwnerHideNoFault has a server that ignores rules for ConfigMaps, and an owner whose policies change each
+// object and warn about it.
+func TestRulesOfOwnerHideNoFault(t *testing.T) {
+	t.Parallel()
+	cluster := startCluster(t, fakeapi.Options{}, rewriting(`"resources":\["configmaps"`, `"resources":["others"`))
+	loadRules(t, cluster.RESTConfig(), annotatingPolicy+ownerPolicy("*", "Warn", "false"))
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address", "127.0.0.1", "--focus",
+		deniedCase+"|owner-references/distinct$|^map-mutation/patches/operations$")...)
+	if got.status != exitNotConformant || got.report.Ledger.Total.CaseCounts.Fail != 3 {
+		t.Errorf("exit status %d, want 3 failures:\n%s", got.status, got.stdout)
+	}
+}
+
+func TestUnreachableWebhooks(t *testing.T) {
+	t.Parallel()
+	cluster := startCluster(t, fakeapi.Options{}, rewriting(`https://127.0.0.1:\d+`, "https://127.0.0.1:1"))
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address=127.0.0.1", "--focus", webhookCase)...)
+	if left := cluster.leftovers(t); got.status != exitEnvironment || got.stdout != "" || len(left) > 0 {
+		t.Errorf("exit status %d with the objects %q and the output %q, want only an error", got.status, left, got.stdout)
+	}
+	expectTexts(t, "the error", got.stderr, "cannot reach 127.0.0.1", "connection refused", "change --webhook-address")
+}
+
+func TestMissingKindOfAdmissionIsShownOnce(t *testing.T) {
+	t.Parallel()
+	off := map[string]string{"admissionregistration.k8s.io/v1/validatingadmissionpolicies": "false"}
+	cluster := startCluster(t, fakeapi.Options{API: fakeapi.API{RuntimeConfig: off}}, nil)
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", "^vap-evaluation/outcome/", "--skip", deniedCase)...)
+	counts := got.report.Ledger.Total.CaseCounts
+	if got.status != exitNotConformant || strings.Count(got.stdout+got.stderr, "FAIL ") != 2 {
+		t.Errorf("exit status %d, want one failure in the progress and the report:\n%s%s", got.status, got.stderr, got.stdout)
+	}
+	expectTexts(t, "the output", got.stdout, fmt.Sprintf("%d more with the same cause", counts.Fail-1),
+		fmt.Sprintf("0 of %d selected cases passed", counts.All()))
+	if skipped := got.report.Case(strings.Trim(deniedCase, "^$")); skipped.Cause != reports.CauseDeselected {
+		t.Errorf("the case of --skip has the outcome %s", skipped.Outcome)
+	}
+}

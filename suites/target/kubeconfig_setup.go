@@ -1,0 +1,196 @@
+package target
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	podsecurity "k8s.io/pod-security-admission/api"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
+)
+
+// This file tries what the cases need of an existing cluster, so that they do not blame the API server for
+// the network or for the rules of the owner.
+
+// The time that a cluster gets to react to a write, and that between two attempts.
+const setupTimeout, setupInterval = 30 * time.Second, 100 * time.Millisecond
+
+// tryOut tries a namespace, a pod and the call of a webhook, and sets t.info.Cluster.
+func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface, options Options) (err error) {
+	cluster := &t.info.Cluster
+	if cluster.Validating, err = t.ruleNames(ctx, validatingPolicies, validatingWebhooks); err != nil {
+		return err
+	}
+	if cluster.Mutating, err = t.ruleNames(ctx, mutatingPolicies, mutatingWebhooks); err != nil {
+		return err
+	}
+	if t.namespaceLabels, err = options.namespaceLabels(); err != nil {
+		return err
+	}
+	if err := t.createNamespace(ctx); err != nil {
+		return fmt.Errorf("the cluster does not admit the namespaces of the run (%w): add the labels that its rules "+
+			"require with --namespace-label KEY=VALUE, or exempt the label %s from them", err, runner.RunLabel)
+	}
+	if err := t.tryPods(ctx, client); err != nil {
+		return fmt.Errorf("try a pod: %w", err)
+	}
+	cluster.NamespaceLabels = t.namespaceLabels
+	if t.can.Has(format.NeedHooks) && options.Needs.Has(format.NeedHooks) {
+		return t.tryWebhook(ctx)
+	}
+	return nil
+}
+
+// ruleNames returns the names of the policies and the webhooks that belong to no run.
+func (t *clusterTarget) ruleNames(ctx context.Context, resources ...schema.GroupVersionResource) ([]string, error) {
+	names := sets.New[string]()
+	for _, resource := range resources {
+		// Before a kind has v1, a cluster can enable another version.
+		served, err := t.mapper.ResourceFor(resource.GroupResource().WithVersion(""))
+		if meta.IsNoMatchError(err) {
+			continue
+		} else if err != nil {
+			return nil, fmt.Errorf("find %s: %w", resource.Resource, err)
+		}
+		list, err := t.client.Resource(served).List(ctx, metav1.ListOptions{LabelSelector: "!" + runner.RunLabel})
+		if err != nil {
+			return nil, fmt.Errorf("list %s: %w", resource.Resource, err)
+		}
+		for _, item := range list.Items {
+			if strings.HasSuffix(item.GetKind(), "Policy") {
+				names.Insert(item.GetName())
+			}
+			webhooks, _ := item.Object["webhooks"].([]any)
+			for _, webhook := range webhooks {
+				fields, _ := webhook.(map[string]any)
+				names.Insert(fmt.Sprint(fields["name"]))
+			}
+		}
+	}
+	return sets.List(names), nil
+}
+
+// tryPods finds out whether the cases can create pods, and whether the default plugins change them.
+func (t *clusterTarget) tryPods(ctx context.Context, client kubernetes.Interface) error {
+	hasAccount := func(ctx context.Context, namespace string) bool {
+		_, err := client.CoreV1().ServiceAccounts(namespace).Get(ctx, "default", metav1.GetOptions{})
+		return err == nil
+	}
+	if hasAccount(ctx, metav1.NamespacePublic) { // a controller creates them, and pods need them
+		await(ctx, func(ctx context.Context) bool { return hasAccount(ctx, t.name) })
+	}
+	if t.hasPodSecurity(ctx, client) && t.labelAsPrivileged(ctx) {
+		await(ctx, func(ctx context.Context) bool { return !t.hasPodSecurity(ctx, client) })
+	}
+	var pod corev1.Pod
+	err := t.sendPod(ctx, client, corev1.PodSpec{}).Into(&pod)
+	switch {
+	case err == nil && pod.Spec.Priority != nil:
+		t.can.Insert(format.NeedInTreePlugins)
+	case err == nil, apierrors.IsNotFound(err): // a server may lack the kind
+	case errors.As(err, new(*apierrors.StatusError)):
+		t.info.Cluster.PodDenial = err.Error()
+	default:
+		return err
+	}
+	return nil
+}
+
+// await waits for a condition, but at most setupTimeout. The next request shows whether it is true.
+func await(ctx context.Context, isTrue func(context.Context) bool) {
+	_ = wait.PollUntilContextTimeout(ctx, setupInterval, setupTimeout, true, func(ctx context.Context) (bool, error) {
+		return isTrue(ctx), nil
+	})
+}
+
+// sendPod creates a pod in a dry run.
+func (t *clusterTarget) sendPod(ctx context.Context, client kubernetes.Interface, spec corev1.PodSpec) rest.Result {
+	spec.Containers = []corev1.Container{{Name: "none", Image: "none"}}
+	return client.CoreV1().RESTClient().Post().Namespace(t.name).Resource(pods.Resource).
+		Param("dryRun", metav1.DryRunAll).WarningHandler(rest.NoWarnings{}).
+		Body(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "probe"}, Spec: spec}).Do(ctx)
+}
+
+// hasPodSecurity reports whether Pod Security denies a pod that only the level privileged allows, or warns about it.
+func (t *clusterTarget) hasPodSecurity(ctx context.Context, client kubernetes.Interface) bool {
+	answer := t.sendPod(ctx, client, corev1.PodSpec{HostPID: true})
+	return strings.Contains(fmt.Sprint(answer.Error(), answer.Warnings()), `PodSecurity "`)
+}
+
+// labelAsPrivileged turns Pod Security off for the namespaces of the run. It reports false if the cluster denies
+// that, or if the user has chosen a level.
+func (t *clusterTarget) labelAsPrivileged(ctx context.Context) bool {
+	const level = string(podsecurity.LevelPrivileged)
+	privileged := labels.Set{podsecurity.EnforceLevelLabel: level, podsecurity.WarnLevelLabel: level}
+	before := t.namespaceLabels
+	if labels.Conflicts(before, privileged) {
+		return false
+	}
+	t.namespaceLabels = labels.Merge(before, privileged)
+	other := t.namespace() // a rule may deny the label only in a new namespace
+	other.SetName(t.name + "-new")
+	_, err := t.client.Resource(namespaces).Create(ctx, other, dryRun)
+	if err != nil || t.apply(ctx, namespaces, t.namespace()) != nil {
+		t.namespaceLabels = before
+		return false
+	}
+	return true
+}
+
+// tryWebhook returns an error if the API server says that it cannot call a webhook on this machine. A server that
+// ignores the webhook is left to the cases.
+func (t *clusterTarget) tryWebhook(ctx context.Context) (err error) {
+	const lane = "call"
+	pool, err := webhookserver.NewPool(t.webhookAddress)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, pool.Close()) }()
+	script := map[string]format.Webhook{lane: {}}
+	servers, err := pool.Open(t.name, script)
+	if err != nil {
+		return err
+	}
+	defer servers.Close()
+	if err := servers.Script(script); err != nil {
+		return err
+	}
+	address, webhook := servers.ClientConfigs()[lane], t.webhook(lane, lane)
+	webhook["clientConfig"] = map[string]any{"url": address.URL, "caBundle": address.CABundle}
+	delete(webhook, "matchConditions")
+	delete(webhook, "timeoutSeconds")
+	content := map[string]any{"webhooks": []any{webhook}}
+	err = t.write(ctx, validatingWebhooks, "ValidatingWebhookConfiguration", "", t.sentinel(lane), content)
+	if err != nil {
+		return err
+	}
+	var failure error
+	await(ctx, func(ctx context.Context) bool {
+		answer := t.createLease(ctx, lane, lane)
+		calls, _ := servers.Drain(ctx) // fails if the time is over
+		if len(calls) == 0 && isRejectedBy(fmt.Sprint(answer), lane) {
+			failure = answer
+		}
+		return len(calls) > 0 || failure != nil
+	})
+	if failure != nil {
+		return fmt.Errorf("the API server cannot reach %s (%w): change --webhook-address, or leave it out to run "+
+			"only the cases without webhooks", t.webhookAddress, failure)
+	}
+	return nil
+}
