@@ -4,7 +4,7 @@
 # It runs for every commit, because pre-commit does not count a deleted file as a change.
 - id: gatehouse-preflight
   name: gatehouse preflight
-  description: Check whether a cluster will admit the manifests in args, and their pods.
+  description: Check whether one cluster will admit the files, directories and kustomizations in args, and their pods.
   entry: gatehouse preflight
   language: system
   pass_filenames: false

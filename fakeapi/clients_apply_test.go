@@ -27,6 +27,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // releases are complete applications. The manifests are generated in testdata/apply by
@@ -62,7 +63,7 @@ func (r release) kubectl(t *testing.T, server *fakeapi.Server, apply ...string) 
 // release again, nothing changes.
 func TestApplyReleases(t *testing.T) {
 	for _, release := range releases {
-		objects, err := manifest.Read(release.manifest)
+		objects, err := source.Read(release.manifest)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -262,7 +263,7 @@ func TestHelm(t *testing.T) {
 	const chart = "testdata/apply/chart"
 
 	run(t, server, helm, "install", "web", chart, "--namespace", "web", "--create-namespace")
-	objects, err := manifest.Read("testdata/apply/chart.yaml")
+	objects, err := source.Read("testdata/apply/chart.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -19,13 +22,15 @@ import (
 // load creates the objects of the options through the API. If the server rejects an object, the
 // error contains its position.
 func (s *Server) load(ctx context.Context) error {
-	if len(s.options.Objects) == 0 && len(s.options.Load) == 0 {
+	if len(s.options.Objects)+len(s.options.Load)+len(s.options.Manifests) == 0 {
 		return nil
 	}
-	manifests, err := s.options.Sandbox.Read(nil, s.options.Load...)
+	manifests, err := readFiles(s.options.Load)
 	if err != nil {
 		return fmt.Errorf("load objects: %w", err)
 	}
+	manifests = append(manifests, s.options.Manifests...)
+	s.options.Manifests = nil // so that their memory is freed
 	client, err := rest.HTTPClientFor(s.RESTConfig())
 	if err != nil {
 		return fmt.Errorf("create a client: %w", err)
@@ -42,13 +47,13 @@ func (s *Server) load(ctx context.Context) error {
 		for _, warning := range result.Warnings {
 			s.loadWarnings = append(s.loadWarnings, fmt.Sprintf("%s:%d: %s: %s", o.File, o.Line, o.ID(), warning))
 		}
-		if err == nil && files[o.ID()] == o.File && o.GetName() != "" && !o.IsHook() {
+		if err == nil && files[o.ID()] == o.File && o.GetName() != "" && !o.IsReplaced {
 			err = errors.New("an earlier object has the same name")
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", o.ID(), err)
 		}
-		if !o.IsHook() {
+		if !o.IsReplaced {
 			files[o.ID()] = o.File
 		}
 		return nil
@@ -79,6 +84,40 @@ func (s *Server) load(ctx context.Context) error {
 		}
 	}
 	return errors.Join(problems...)
+}
+
+// readFiles returns the objects of Options.Load.
+func readFiles(paths []string) (objects []manifest.Object, _ error) {
+	for _, path := range paths {
+		found, err := readPath(path)
+		if err != nil {
+			return nil, err
+		}
+		objects = append(objects, found...)
+	}
+	return objects, nil
+}
+
+// readPath reads a file or a directory, as kubectl apply -R -f does.
+func readPath(path string) ([]manifest.Object, error) {
+	entries, err := os.ReadDir(path)
+	if err != nil {
+		data, err := manifest.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		return manifest.Parse(path, data)
+	}
+	var inside []string
+	for _, entry := range entries {
+		if strings.HasPrefix(strings.ToLower(entry.Name()), "kustomization") {
+			return nil, fmt.Errorf("%s has a kustomization: read it with source.Read, and set Options.Manifests", path)
+		}
+		if entry.IsDir() || manifest.HasExtension(entry.Name()) {
+			inside = append(inside, filepath.Join(path, entry.Name()))
+		}
+	}
+	return readFiles(inside)
 }
 
 // NotLoaded describes the objects of Options.Load that do not exist, because their kind has no

@@ -13,6 +13,7 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // manifestFile writes a manifest and returns its path.
@@ -60,7 +61,7 @@ items:
 	}
 }
 
-// In a directory, Load builds kustomizations, and ignores what it cannot create.
+// Manifests can come from kustomizations. The server ignores what it cannot create.
 func TestLoadDirectory(t *testing.T) {
 	dir := t.TempDir()
 	for name, content := range map[string]string{
@@ -90,7 +91,15 @@ spec:
 			t.Fatal(err)
 		}
 	}
-	server := start(t, fakeapi.Options{Load: []string{dir}})
+	_, err := fakeapi.Start(t.Context(), fakeapi.Options{Load: []string{filepath.Join(dir, "default")}})
+	if err == nil || !strings.Contains(err.Error(), "set Options.Manifests") {
+		t.Errorf("Load has the error %v for a kustomization", err)
+	}
+	manifests, err := source.Read(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := start(t, fakeapi.Options{Manifests: manifests})
 	if _, err := clientFor(t, server.RESTConfig()).CoreV1().ConfigMaps("default").Get(t.Context(), "my-config",
 		metav1.GetOptions{}); err != nil {
 		t.Errorf("the object of the kustomization: %v", err)

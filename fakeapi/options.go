@@ -27,17 +27,13 @@ type Options struct {
 
 	// Load names files and directories in YAML or JSON. Their objects are created in the same way as
 	// Objects, and after them, in the order of manifest.Sort. Missing namespaces are created.
-	// "-" is standard input. A directory with a kustomization is built. In other
-	// directories, files that end with .yaml, .yml or .json are read, including subdirectories, and
-	// documents that are not Kubernetes objects are ignored. Server.NotLoaded returns the objects of
-	// kinds without a definition, such as cert-manager's Certificate.
-	//
-	// The server trusts these files: a kustomization can read any file, fetch a URL and start git. For
-	// files from strangers, set Sandbox.
+	// In a directory and its subdirectories, the files that end with .yaml, .yml or .json are read.
+	// Server.NotLoaded returns the objects of kinds without a definition, such as cert-manager's Certificate.
 	Load []string
 
-	// Sandbox, if not nil, reads the files of Load.
-	Sandbox *manifest.Sandbox
+	// Manifests are loaded like the objects in Load. Package suites/source reads them from kustomizations, from
+	// the output of Helm, and from the files of strangers.
+	Manifests []manifest.Object
 
 	// ServiceAddresses maps services to the addresses where the server can reach them. It is used
 	// for admission webhooks and conversion webhooks that have a clientConfig.service. Keys have the

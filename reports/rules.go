@@ -4,7 +4,7 @@ package reports
 func Rules() []Rule {
 	return []Rule{
 		caseRule(), wordingRule(), retryRule(), stepsRule(), notRunRule(), optionalRule(), newerRule(),
-		GapRule(), ValidRule(), UnusedRule(), expiredRule(), staleRule(),
+		GapRule(), ValidRule(), UniqueKeysRule(), UnusedRule(), expiredRule(), staleRule(),
 	}
 }
 
@@ -83,6 +83,15 @@ func ValidRule() Rule {
 		ID: "input.valid", Level: LevelFailure, Source: reportsSource,
 		Statement: "Each manifest and each kustomization can be read, and the API server accepts what it needs.",
 		Effect:    "It cannot be installed in a cluster.",
+	}
+}
+
+// UniqueKeysRule returns the rule for the repeated keys of a manifest, which kubectl accepts.
+func UniqueKeysRule() Rule {
+	return Rule{
+		ID: "input.unique-keys", Level: LevelWarning, Source: reportsSource,
+		Statement: "No mapping in a manifest has a key twice.",
+		Change:    "Remove one of them.",
 	}
 }
 

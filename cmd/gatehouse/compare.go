@@ -5,9 +5,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -41,7 +41,7 @@ differs between the sides and shows no difference is a note if it was both true 
 			options.Old, options.New, options.Focus = args[0], args[1], r.focus
 			options.Command, options.Progress = rerunLine(cmd, args), progressOf(cmd)
 			options.Strict, options.Baseline, options.WriteBaseline = r.strict, r.baseline, r.writeBaseline
-			return confined.run(cmd.Context(), slices.Concat(args, options.Samples), func(s *manifest.Sandbox) error {
+			return confined.run(cmd.Context(), slices.Concat(args, options.Samples), func(s *source.Sandbox) error {
 				return r.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
 					options.Sandbox, options.OnStart = s, onStart
 					return policy.Compare(cmd.Context(), options)

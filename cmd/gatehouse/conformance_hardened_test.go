@@ -108,9 +108,7 @@ func startHardened(t *testing.T, assets, flag, rules string) string {
 
 func TestHardenedClusters(t *testing.T) {
 	t.Parallel()
-	assets := t.TempDir()
-	runCommand(t, "assets", assets)
-	checkHardenedClusters(t, assets)
+	checkHardenedClusters(t, strings.TrimSpace(runCommand(t, "assets", t.TempDir())))
 }
 
 func TestHardenedClustersOnEnvtest(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/limit"
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // workerKey is the key of a *limit.Worker in the context of main. It is nil in the process that the user has
@@ -45,7 +45,7 @@ func (c *confinement) addFlags(command *cobra.Command) {
 }
 
 // run calls work, if possible in a worker. paths are the files and directories on the command line.
-func (c *confinement) run(ctx context.Context, paths []string, work func(*manifest.Sandbox) error) error {
+func (c *confinement) run(ctx context.Context, paths []string, work func(*source.Sandbox) error) error {
 	if c.cpuTime <= 0 {
 		return usageError("--max-cpu-time is %v: want a positive duration, such as 15m", c.cpuTime)
 	}

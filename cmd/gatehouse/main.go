@@ -26,8 +26,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/kubeapiserver"
 	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/limit"
 	_ "github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/tempdir"
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // The exit statuses.
@@ -142,7 +142,7 @@ func exitStatus(err error) int {
 	switch {
 	case err == nil:
 		return 0
-	case isDiskError(err), errors.Is(err, manifest.ErrBuilder):
+	case isDiskError(err), errors.Is(err, source.ErrBuilder):
 		return exitEnvironment
 	case errors.As(err, &exit):
 		return exit.code

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -116,7 +116,7 @@ func runTablesCommand(cmd *cobra.Command, flags tableFlags, paths []string) erro
 		flags.Inputs = -1
 	}
 	test := func(ctx context.Context) error {
-		return flags.confined.run(ctx, slices.Concat(paths, flags.Manifests), func(sandbox *manifest.Sandbox) error {
+		return flags.confined.run(ctx, slices.Concat(paths, flags.Manifests), func(sandbox *source.Sandbox) error {
 			return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
 				flags.Sandbox, flags.OnStart = sandbox, onStart
 				return policy.Test(ctx, flags.Options)

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 func policyInitCommand() *cobra.Command {
@@ -48,7 +48,7 @@ func withInit(options policy.InitOptions, command *cobra.Command) *cobra.Command
 	confined.addFlags(command)
 	command.Args = cobra.ExactArgs(1)
 	command.RunE = func(cmd *cobra.Command, args []string) error {
-		return confined.run(cmd.Context(), args, func(sandbox *manifest.Sandbox) error {
+		return confined.run(cmd.Context(), args, func(sandbox *source.Sandbox) error {
 			options.Dir, options.Sandbox = args[0], sandbox
 			return initTables(cmd, options)
 		})

@@ -1,26 +1,23 @@
 package main
 
 import (
-	"maps"
 	"os"
 	"runtime/debug"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/kubeapiserver"
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/preflight"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 func preflightCommand() *cobra.Command {
 	var options preflight.Options
 	var reporter reporter
 	confined := confinement{reporter: &reporter, unit: reports.KindObject}
-	var variables []string
 	command := &cobra.Command{
 		Use:   "preflight FILE|DIR|- ...",
 		Short: "Check whether a cluster will admit manifests and their pods",
@@ -30,13 +27,13 @@ The command starts an API server with the objects of --cluster and applies the m
 kustomizations, or - for standard input. For each workload, it also sends what its controller would create, and
 charges quotas for all replicas. It reports each denial with its position, and lists what it could not check.
 
-It applies the output of Helm as Helm does. In a repository, each kustomization that no other one includes is a
-deployment with its own API server, and the other files are one.
+All arguments are applied to one server, so their policies, quotas and CRDs apply to the rest. The output of Helm is
+applied in Helm's order. A kustomization or a chart below a named directory is not built: it is a gap.
 
 ` + exitStatuses,
 		Example: `  gatehouse preflight deploy/
-  gatehouse preflight --exclude archive --var DOMAIN=example.com .
-  gatehouse preflight --each rendered/*.yaml
+  gatehouse preflight --exclude archive infra/prod apps/prod
+  gatehouse preflight --cluster infra --each apps/*/prod
   gatehouse preflight snapshot > cluster.yaml
   helm template shop chart/ | gatehouse preflight --cluster cluster.yaml --namespace shop -
   gatehouse preflight --cluster cluster.yaml --from <(helm get manifest shop) new.yaml`,
@@ -50,21 +47,15 @@ deployment with its own API server, and the other files are one.
 			if err != nil {
 				return err
 			}
-			if options.Variables, err = parseVariables(variables); err != nil {
-				return err
-			}
 			options.Manifests, options.Stdin, options.Focus = paths, cmd.InOrStdin(), reporter.focus
-			options.Command, options.Progress = rerunLine(cmd, paths, "write", "var"), progressOf(cmd)
-			for _, name := range slices.Sorted(maps.Keys(options.Variables)) { // a value may be that of a Secret
-				options.Command = append(options.Command, "--var="+name+"=VALUE")
-			}
+			options.Command, options.Progress = rerunLine(cmd, paths, "write"), progressOf(cmd)
 			options.Strict = reporter.strict
 			options.Baseline, options.WriteBaseline = reporter.baseline, reporter.writeBaseline
 			if !cmd.Flags().Changed("kubernetes-version") {
 				options.UseVersion = kubeapiserver.SetNearestRelease
 			}
 			named := slices.Concat(paths, options.Cluster, options.From, options.Charts)
-			return confined.run(ctx, named, func(sandbox *manifest.Sandbox) error {
+			return confined.run(ctx, named, func(sandbox *source.Sandbox) error {
 				return reporter.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
 					options.Sandbox, options.OnStart = sandbox, onStart
 					return preflight.Check(ctx, options)
@@ -80,16 +71,16 @@ deployment with its own API server, and the other files are one.
 	set.BoolVar(&options.Prune, "prune", false,
 		"delete the objects that only --from has; the output of Helm is always pruned")
 	set.StringVar(&options.Apply, "apply", "",
-		"apply the manifests in this `WAY`: server-side or client-side; default: server-side for Helm and Flux")
+		"apply the manifests in this `WAY`: server-side or client-side; default: server-side for the output of Helm")
 	setCompletion(command, "apply",
 		cobra.FixedCompletions([]string{preflight.ServerSide, preflight.ClientSide}, cobra.ShellCompDirectiveNoFileComp))
-	set.BoolVar(&options.Each, "each", false, "check each argument as a deployment of its own")
+	set.BoolVar(&options.Each, "each", false, "give each argument its own API server, with the same --cluster")
 	set.StringArrayVar(&options.Exclude, "exclude", nil,
 		"leave out the files and directories that match this `GLOB`; may be repeated")
-	set.StringArrayVar(&variables, "var", nil, "fill in ${NAME} in the manifests, as `NAME=VALUE`; may be repeated")
 	set.StringArrayVar(&options.Charts, "chart", nil,
 		"the `DIR` of a chart whose output is checked, so that findings name its templates; may be repeated")
-	set.StringVarP(&options.Namespace, "namespace", "n", "default", "the `NAMESPACE` of objects that do not name one")
+	set.StringVarP(&options.Namespace, "namespace", "n", "",
+		"the `NAMESPACE` of the objects, as for kubectl or Helm; default: that of each object, or else default")
 	set.StringVar(&options.User, "as", "", "apply the manifests as this `USER`; default: a user with the role cluster-admin")
 	set.StringArrayVar(&options.Groups, "as-group", nil, "a `GROUP` of the user of --as; may be repeated")
 	set.StringToStringVar(&options.ServiceAddresses, "service", nil,
@@ -102,22 +93,6 @@ deployment with its own API server, and the other files are one.
 	confined.addFlags(command)
 	command.AddCommand(snapshotCommand())
 	return command
-}
-
-// parseVariables returns the values of --var, or nil.
-func parseVariables(assignments []string) (map[string]string, error) {
-	if len(assignments) == 0 {
-		return nil, nil
-	}
-	variables := map[string]string{}
-	for _, assignment := range assignments {
-		name, value, hasValue := strings.Cut(assignment, "=")
-		if !hasValue || name == "" {
-			return nil, usageError("--var is %q: want NAME=VALUE", assignment)
-		}
-		variables[name] = value
-	}
-	return variables, nil
 }
 
 func snapshotCommand() *cobra.Command {

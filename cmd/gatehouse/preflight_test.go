@@ -40,7 +40,6 @@ func TestPreflightStatus(t *testing.T) {
 	check(t, os.MkdirAll(filepath.Join(dir, "chart", "templates"), 0o700))
 	writeFile(t, dir, "chart/Chart.yaml", "apiVersion: v2\nname: shop")
 	writeFile(t, dir, "chart/templates/a.yaml", "")
-	open := writeFile(t, dir, "open.yaml", "apiVersion: v1\nkind: Secret\nmetadata: {name: ${NAME}}")
 	rendered := writeFile(t, dir, "rendered.yaml", "# Source: shop/templates/a.yaml\napiVersion: v1\nkind: Secret")
 	baseline := filepath.Join(dir, "baseline")
 	for _, test := range []struct {
@@ -54,11 +53,9 @@ func TestPreflightStatus(t *testing.T) {
 		{[]string{changed, "--from", old, "--baseline", baseline, "--write-baseline"}, 0, "wrote 1 entry"},
 		{[]string{changed, "--from", old, "--baseline", baseline}, 0, "1 accepted by the baseline"},
 		{[]string{filepath.Join(dir, "chart")}, exitEnvironment, "helm template"},
-		{[]string{changed, old, "--each", "--apply", "server-side"}, 0, "2 deployments, applied server-side"},
+		{[]string{changed, old, "--each", "--apply", "server-side"}, 0, "2 API servers, applied server-side"},
 		{[]string{deprecated, "--from", old, "--prune"}, 0, "1 deletion"},
 		{[]string{deprecated, old, "--exclude", "end*", "--strict"}, 0, "a selection: --exclude end*"},
-		{[]string{open, "--var", "NAME=a", "--output", "json"}, 0, `"--var=NAME=VALUE"`},
-		{[]string{open, "--var", "NAME"}, exitUsage, "want NAME=VALUE"},
 		{[]string{rendered, "--chart", filepath.Join(dir, "chart")}, exitNotConformant, "chart/templates/a.yaml ("},
 		{[]string{old, "--service", "a/b=c"}, exitUsage, "--service a/b: want HOST:PORT"},
 		{[]string{old, "--kubernetes-version", "1.20"}, exitUsage, "use 1.34 to"},

@@ -140,7 +140,6 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 		Controllers:      flags.controllers,
 		Serving:          fakeapi.Serving{Address: net.JoinHostPort(flags.bindAddress, strconv.Itoa(flags.port))},
 		Storage:          fakeapi.Storage{Dir: flags.data},
-		Load:             flags.load,
 		ServiceAddresses: flags.services,
 		History:          -1, // this command does not use it
 		Admission: fakeapi.Admission{
@@ -214,11 +213,10 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 	if !isSetByUser {
 		defer debug.SetGCPercent(debug.SetGCPercent(gcPercentAtStart))
 	}
-	if options.Sandbox, err = newSandbox(ctx, flags.load...); err != nil {
+	if options.Manifests, err = readManifests(ctx, flags.load); err != nil {
 		return err
 	}
 	server, err := fakeapi.Start(ctx, options)
-	options.Sandbox.Close()
 	if network := (*net.OpError)(nil); errors.As(err, &network) || errors.Is(err, fakeapi.ErrDataDir) {
 		return exitError{exitEnvironment, err}
 	}

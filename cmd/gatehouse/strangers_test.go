@@ -157,7 +157,7 @@ func TestKustomizationRunsNothing(t *testing.T) {
 func TestKustomizationFetchesNothing(t *testing.T) {
 	t.Parallel()
 	url := "http://" + listen(t) + "/a/b"
-	files, want := map[string]string{}, []string{}
+	files, line, want := map[string]string{}, "preflight", []string{}
 	for name, text := range map[string]string{
 		"resources":    "resources: [URL.yaml]",
 		"components":   "components: [URL.git]",
@@ -168,9 +168,10 @@ func TestKustomizationFetchesNothing(t *testing.T) {
 		"inline":       `transformers: ["apiVersion: builtin\nkind: PatchTransformer\nmetadata: {name: a}\npath: URL.yaml"]`,
 	} {
 		files["deploy/"+name+"/kustomization.yaml"] = strings.ReplaceAll(text, "URL", url)
+		line += " deploy/" + name
 		want = append(want, fmt.Sprintf("%s/kustomization.yaml it needs \"%s", name, url))
 	}
-	newCheckout(t, files).expect(t, "preflight deploy", exitEnvironment, want...)
+	newCheckout(t, files).expect(t, line, exitEnvironment, want...)
 }
 
 // TestKustomizeCrashes also checks that a build does not affect the next one in the same process.
@@ -373,7 +374,7 @@ func TestLinksInsideAreFollowed(t *testing.T) {
 		"real/dir": "-> ../shared/dir", "real/loop": "-> .",
 		"real/built/kustomization.yaml": "resources: [../../shared/4.yaml]",
 	})
-	c.expect(t, "preflight deploy ../named", 0, "5 of 5 objects checked")
+	c.expect(t, "preflight deploy deploy/built ../named", 0, "5 of 5 objects checked")
 }
 
 func TestLinksBelowOutputsAreReplaced(t *testing.T) {

@@ -31,7 +31,7 @@ type Aliases struct {
 
 // CheckYAML returns an error if the aliases of a file stand for more than MaxExpansion bytes.
 func CheckYAML(file string, data []byte) error {
-	if err := new(Aliases).addText(data); err != nil {
+	if err := new(Aliases).AddText(data); err != nil {
 		return fmt.Errorf("%s:%w", file, err)
 	}
 	return nil
@@ -39,9 +39,9 @@ func CheckYAML(file string, data []byte) error {
 
 var anchor = regexp.MustCompile(`&[\w\x00-]`) // \x00 is for UTF-16
 
-// addText calls Add for each document of a text. It ignores syntax errors, which the caller finds when
+// AddText calls Add for each document of a text. It ignores syntax errors, which the caller finds when
 // it decodes the text.
-func (a *Aliases) addText(data []byte) *AliasError {
+func (a *Aliases) AddText(data []byte) *AliasError {
 	if !bytes.Contains(data, []byte("*")) || !anchor.Match(data) {
 		return nil // most files need not be parsed twice
 	}
@@ -83,7 +83,7 @@ func (a *Aliases) add(n, outer *yaml.Node) *AliasError {
 		return a.add(n.Alias, outer)
 	case n.Kind == yaml.ScalarNode && a.InStrings:
 		inner := Aliases{size: a.size}
-		if err := inner.addText([]byte(n.Value)); err != nil {
+		if err := inner.AddText([]byte(n.Value)); err != nil {
 			return &AliasError{n.Line, n.Column, err.Message}
 		}
 		a.size = inner.size

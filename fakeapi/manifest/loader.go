@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/validate/content"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -54,8 +53,8 @@ const (
 
 // applied is the manifest that a Loader has last applied to an object.
 type applied struct {
-	json   []byte
-	isHook bool
+	json       []byte
+	isReplaced bool
 }
 
 // NewLoader returns a Loader that sends its requests with the client.
@@ -80,8 +79,8 @@ type Result struct {
 }
 
 // Load creates an object, or patches it if it exists. The patch removes the fields that only the
-// previous manifest of the object had. The object is deleted and created again if its annotations for Helm,
-// Flux or Argo CD say so. Unknown fields are errors. Load also has the effects and errors of Locate.
+// previous manifest of the object had. Unknown fields are errors. Load also has
+// the effects and errors of Locate.
 func (l *Loader) Load(ctx context.Context, o Object) (result Result, err error) {
 	if result.Resource, err = l.Locate(ctx, o); err != nil {
 		return result, err
@@ -172,42 +171,31 @@ func (l *Loader) apply(ctx context.Context, resource schema.GroupVersionResource
 		create = func() rest.Result { return write(patch().Param("force", "true"), string(types.ApplyPatchType), body) }
 	}
 	previous, isKnown := l.applied[o.ID()]
-	l.applied[o.ID()] = applied{body, o.IsHook()}
+	l.applied[o.ID()] = applied{body, o.IsReplaced}
 	first := sync.OnceValue(create)
 	if !isKnown && !l.KeepExisting && first().Error() == nil { // most objects need only this request
 		return first(), nil
 	}
 	current := l.request(http.MethodGet, resource, o).Name(name).Do(ctx)
-	replace := func() rest.Result {
-		if deleted := l.delete(ctx, resource, o); deleted.Error() != nil {
-			return deleted
-		}
-		return create()
-	}
-	canBeReplaced := !o.HoldsObjects()
 	switch {
 	case current.Error() != nil:
 		return first(), nil
 	case l.KeepExisting:
 		return current, nil
-	case canBeReplaced && (o.isAlwaysReplaced() || previous.isHook):
-		return replace(), nil
-	}
-	var updated rest.Result
-	if l.Method == ServerSide {
-		updated = first()
-	} else {
-		stored, _ := current.Raw()
-		patchType, changes, err := threeWayPatch(o.GroupVersionKind(), previous.json, body, stored)
-		if err != nil {
-			return rest.Result{}, fmt.Errorf("compute the patch: %w", err)
+	case (o.IsReplaced || previous.isReplaced) && !o.HoldsObjects():
+		if deleted := l.delete(ctx, resource, o); deleted.Error() != nil {
+			return deleted, nil
 		}
-		updated = write(patch(), string(patchType), changes)
+		return create(), nil
+	case l.Method == ServerSide:
+		return first(), nil
 	}
-	if canBeReplaced && o.isReplacedIfInvalid() && apierrors.IsInvalid(updated.Error()) {
-		return replace(), nil
+	stored, _ := current.Raw()
+	patchType, changes, err := threeWayPatch(o.GroupVersionKind(), previous.json, body, stored)
+	if err != nil {
+		return rest.Result{}, fmt.Errorf("compute the patch: %w", err)
 	}
-	return updated, nil
+	return write(patch(), string(patchType), changes), nil
 }
 
 // bodyOf returns the JSON of an object for the method.

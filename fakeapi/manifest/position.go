@@ -29,8 +29,8 @@ func (p Position) String() string {
 
 // IsGenerated reports whether the file is standard input or the output of a kustomization.
 func (p Position) IsGenerated() bool {
-	return p.File == "-" || p.File == "stdin" || strings.HasSuffix(p.File, builtSuffix)
+	return p.File == "-" || p.File == "stdin" || strings.HasSuffix(p.File, BuiltSuffix)
 }
 
-// builtSuffix follows the directory of a kustomization in the name of its output.
-const builtSuffix = " (built)"
+// BuiltSuffix follows the directory of a kustomization in the name of its output.
+const BuiltSuffix = " (built)"

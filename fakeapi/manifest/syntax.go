@@ -1,15 +1,15 @@
 package manifest
 
 import (
-	"cmp"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"unicode"
 )
 
-// Parsers and kustomize quote what they cannot read, which may be the value of a Secret. So their messages
+// Parsers quote what they cannot read, which may be the value of a Secret. So their messages
 // only select one of ours.
 
 // mistake is a kind of error of a library.
@@ -19,22 +19,11 @@ type mistake struct {
 	message string
 }
 
-// describe returns the message of the first mistake that fits an error, or "".
-func describe(err error, mistakes []mistake) string {
-	for _, m := range mistakes {
-		if m.pattern.MatchString(err.Error()) {
-			return m.message
-		}
-	}
-	return ""
-}
-
 var syntaxMistakes = sync.OnceValue(func() []mistake {
 	like := regexp.MustCompile
 	return []mistake{
 		{like(`unknown anchor|alphabetic or numeric`), "a value that begins with * or & needs quotes"},
-		{like(`(invalid|unsupported) map key`), "a key is not a string: a value that begins with { needs quotes"},
-		{like(`already set`), "a key is repeated"},
+		{like(`(invalid|unsupported) map key`), "a key is not a string: put a value that begins with { in quotes, or render the template"},
 		{like(`cannot decode|!!binary|\btag\b`), "a tag is invalid: a value that begins with ! needs quotes"},
 		{like(`tab character`), "the indentation has a tab: use spaces"},
 		{like(`cannot start any token`), "the indentation has a tab, or a value that begins with @, % or ` needs quotes"},
@@ -50,11 +39,12 @@ var syntaxMistakes = sync.OnceValue(func() []mistake {
 		{like(`map merge`), "the value of << is not a mapping or a list of mappings"},
 		{like(`unsupported value`), "JSON has no such number: the value needs quotes"},
 		{like(`excessive aliasing|max depth`), "the values are nested too deeply, or have too many aliases"},
+		{like(``), "a value may need quotes"},
 	}
 })
 
 var (
-	errorLine = regexp.MustCompile(`^yaml: (?:unmarshal errors:\s+)?line (\d+): `)
+	errorLine = regexp.MustCompile(`^yaml: line (\d+): `)
 	// parserError matches the errors of the library's parser, which counts lines from 0. Its scanner counts
 	// them from 1.
 	parserError   = regexp.MustCompile(`did not find expected (<|node content|'-' indicator|key|',' or)`)
@@ -71,17 +61,10 @@ func DescribeSyntax(text string, err error) (line int, message string) {
 		line++
 	}
 	if match := unknownAnchor.FindStringSubmatch(err.Error()); match != nil {
-		line = lineOf(text, "*"+match[1])
+		before, _, _ := strings.Cut(text, "*"+match[1])
+		line = strings.Count(before, "\n") + 1
 	}
 	lastLine := strings.Count(strings.TrimRightFunc(text, unicode.IsSpace), "\n") + 1
-	return min(line, lastLine), "YAML syntax: " + cmp.Or(describe(err, syntaxMistakes()), "a value may need quotes")
-}
-
-// lineOf returns the first line of a text that contains a part, or 0.
-func lineOf(text, part string) int {
-	before, _, isFound := strings.Cut(text, part)
-	if !isFound {
-		return 0
-	}
-	return strings.Count(before, "\n") + 1
+	i := slices.IndexFunc(syntaxMistakes(), func(m mistake) bool { return m.pattern.MatchString(err.Error()) })
+	return min(line, lastLine), "YAML syntax: " + syntaxMistakes()[i].message
 }

@@ -28,6 +28,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/preflight"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target/assets"
 )
 
@@ -144,7 +145,7 @@ func startCluster(t *testing.T) *rest.Config {
 
 // apply applies the objects in a file, except for webhooks, which do not run. It returns the error for each.
 func apply(t *testing.T, config *rest.Config, path string) map[manifest.ID]error {
-	objects, err := manifest.Read(path)
+	objects, err := source.Read(path)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,12 +8,12 @@ import (
 	"io"
 	"regexp"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/compare"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -29,7 +29,7 @@ type CompareOptions struct {
 	Samples []string
 	// Sandbox, if not nil, reads the files, but does not confine those of a webhook. Without it, they are
 	// trusted: they can name any other file, and a kustomization can fetch a URL and start git.
-	Sandbox *manifest.Sandbox
+	Sandbox *source.Sandbox
 	// Bind binds the policies that have no binding. Otherwise, they are an error.
 	Bind bool
 	// Inputs is the largest number of variations of each sample, and of requests for each expression or
@@ -146,6 +146,7 @@ func reportComparison(result *reports.Result, c *compare.Comparison) {
 		for _, file := range side.Foreign {
 			driver.AddUnused(result, driver.FileItem(file), "it is neither a table nor a Kubernetes object")
 		}
+		driver.AddRepeated(result, side.Repeated...)
 		for _, p := range side.Coverage.Policies() {
 			p.Name = side.Name + ": " + p.Name
 			if c.Target.Name == target.FakeAPI {

@@ -19,6 +19,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/scaffold"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // InitOptions say for what Init writes tables.
@@ -30,7 +31,7 @@ type InitOptions struct {
 	// Definitions selects the CustomResourceDefinitions instead of the policies.
 	Definitions bool
 	// Sandbox, if not nil, reads the files. Without it, links can lead anywhere.
-	Sandbox *manifest.Sandbox
+	Sandbox *source.Sandbox
 	// Log gets a line for each table that is written, each sample that is rejected, and each file or manifest
 	// that is skipped. It may be nil.
 	Log func(line string)

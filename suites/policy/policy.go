@@ -14,11 +14,9 @@ import (
 	"io"
 	"regexp"
 	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
@@ -27,6 +25,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -44,7 +43,7 @@ type Options struct {
 	Stdin     io.Reader
 	// Sandbox, if not nil, reads the files. Without it, they are trusted: they can name any other file, and
 	// a kustomization can fetch a URL and start git.
-	Sandbox *manifest.Sandbox
+	Sandbox *source.Sandbox
 	// Bind binds the policies that have no binding. Otherwise, they are an error.
 	Bind bool
 	// Definitions means that the cases test CustomResourceDefinitions instead of policies.
@@ -130,11 +129,9 @@ func (j *job) read(*reports.Baseline) error {
 	if err != nil {
 		return fmt.Errorf("--focus: %w", err)
 	}
-	sources, err := readSources(o.Sandbox, o.Manifests, o.Stdin)
-	if err != nil {
-		return err
+	options := tables.Options{
+		Manifests: o.Manifests, Stdin: o.Stdin, Bind: o.Bind, Definitions: o.Definitions, Sandbox: o.Sandbox,
 	}
-	options := tables.Options{Manifests: sources, Bind: o.Bind, Definitions: o.Definitions, Sandbox: o.Sandbox}
 	j.set, err = tables.Load(options, o.Paths...)
 	if errors.Is(err, tables.ErrNoTests) {
 		return fmt.Errorf("%w; gatehouse %s init writes first tests", err, j.command())
@@ -195,33 +192,6 @@ func (j *job) command() string {
 		return "crd"
 	}
 	return "policy"
-}
-
-// readSources returns the manifests at these paths: files, directories, kustomizations, which it builds,
-// and - for standard input.
-func readSources(sandbox *manifest.Sandbox, paths []string, stdin io.Reader) ([]tables.Source, error) {
-	var sources []tables.Source
-	for _, path := range paths {
-		source := tables.Source{Name: path}
-		var err error
-		if path == "-" {
-			source.Name = "stdin"
-			if source.Data, err = manifest.ReadAll(cmp.Or[io.Reader](stdin, strings.NewReader("")),
-				manifest.MaxFile); err != nil {
-				err = fmt.Errorf("read standard input: %w", err)
-			}
-		} else {
-			source.Data, err = sandbox.Build(path)
-			if source.Data != nil {
-				source.Name = path + " (built)"
-			}
-		}
-		if err != nil {
-			return nil, err
-		}
-		sources = append(sources, source)
-	}
-	return sources, nil
 }
 
 // test runs the job, and adds what it finds to a result.

@@ -169,6 +169,7 @@ func (r *run) listOthers(result *reports.Result, list *reports.Checklist) {
 	for _, file := range r.set.Foreign {
 		driver.AddUnused(result, driver.FileItem(file), "it is neither a table nor a Kubernetes object")
 	}
+	driver.AddRepeated(result, r.set.Repeated...)
 	driver.ListSkipped(list, r.set.Skipped...)
 	for _, problem := range r.unreadSamples {
 		driver.AddUnused(result, driver.FileItem(problem.dir), "the search has not used all samples: "+problem.Error())

@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"net/http"
-	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -16,19 +14,15 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/transport"
-	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
-// This file applies the manifests, and sends what controllers would create for them.
+// This file applies the manifests.
 
 // submission is a manifest with the results of its requests.
 type submission struct {
@@ -40,14 +34,10 @@ type submission struct {
 	// chargeID differs from the ID of the object if that has a generated name.
 	chargeID manifest.ID
 
+	state state
+	// gap says why the state is unchecked or undefined.
+	gap      reports.Gap
 	findings []finding
-	// isAnswered means that the API server has answered for the object, or that it is known what it would
-	// answer. Otherwise, the object has the gap unlessAnswered.
-	isAnswered     bool
-	unlessAnswered reports.Gap
-	// hasSentPods means that the API server has answered for the pods of a workload. hasUnknownPods means that
-	// an operator creates them.
-	hasSentPods, hasUnknownPods bool
 	// omissions are what else could deny the object or its children.
 	omissions      []omission
 	calledWebhooks []string
@@ -55,19 +45,28 @@ type submission struct {
 	skippedMutation string
 	// isUnconverted means that the object replaces one that was stored without its conversion webhook.
 	isUnconverted bool
-	// withoutPlaceholders has the problems of a rejected object without the fields that have placeholders. It is
-	// nil if there are no such fields.
-	withoutPlaceholders sets.Set[problem]
-	// isUnknown means that the kind has no definition.
-	isUnknown bool
-	// isStored means that the API server has the object, and isDenied that it has denied it or a child.
-	isStored, isDenied bool
 
 	// decisions are kept for Options.Explain, json and pod for Options.WriteDir.
 	decisions []decision.Record
 	json      []byte
 	pod       *corev1.Pod
 }
+
+// state says how far a submission has come. Each state from answered on includes the one before it.
+type state int
+
+const (
+	// unchecked means that the answer of the cluster is unknown.
+	unchecked state = iota
+	// undefined is like unchecked, because the kind has no CRD.
+	undefined
+	// answered means that the API server has answered for the object, or that it is known what it would answer.
+	answered
+	// admitted means that the API server has the object.
+	admitted
+	// podsAnswered means that the API server has also answered for the pods of the workload.
+	podsAnswered
+)
 
 // omission is an item that is not checked, and the reason.
 type omission struct {
@@ -76,7 +75,7 @@ type omission struct {
 }
 
 func newSubmission(o manifest.Object) *submission {
-	return &submission{Object: o, unlessAnswered: reports.Gap{Key: "run", Reason: "the run has ended early"}}
+	return &submission{Object: o, gap: reports.Gap{Key: "run", Reason: "the run has ended early"}}
 }
 
 func (s *submission) omit(kind reports.ItemKind, name, reason, remedy string) {
@@ -102,8 +101,8 @@ func (c *checker) admitManifests(ctx context.Context) error {
 		}
 		s := submissions[o]
 		_, _ = c.loader.Locate(ctx, o) // it corrects the namespace; admit gets the same error
-		if other, isRepeated := last[o.ID()]; isRepeated && o.GetName() != "" && !o.IsHook() && !other.IsHook() {
-			c.repeat(ctx, s, other)
+		if other, isKnown := last[o.ID()]; isKnown && isConflict(other, o) {
+			s.warn(ruleUnique, "", "the manifests also have it at %s, so this one is an update", place(other))
 		}
 		last[o.ID()] = o
 		if err := cmp.Or(c.admit(ctx, s), ctx.Err()); err != nil {
@@ -113,28 +112,11 @@ func (c *checker) admitManifests(ctx context.Context) error {
 	return prune()
 }
 
-// repeat prepares for an object that has the name of an earlier one. Different files often have alternatives, which
-// nobody applies together.
-func (c *checker) repeat(ctx context.Context, s *submission, earlier manifest.Object) {
-	switch {
-	case s.File == earlier.File:
-		s.warn(ruleUnique, "", "the manifests also have it at %s, so this one is an update", place(earlier))
-		return
-	case filepath.Dir(s.File) == filepath.Dir(earlier.File):
-		s.warn(ruleUnique, "", "the same directory also has it at %s: it is checked as a replacement, but "+
-			"kubectl apply would send an update", place(earlier))
-	default:
-		s.findings = append(s.findings, finding{
-			rule: ruleUnique, level: reports.LevelNote, message: "it replaces the object at " + place(earlier),
-		})
-	}
-	if c.replaced[s.ID()] != nil && !s.HoldsObjects() || decideDifferently(earlier, s.Object) {
-		s.omit(kindCondition, s.ID().String(), "several files have it, so their objects may meet the wrong one",
-			"Name their directories, and add --each.")
-	}
-	if !s.HoldsObjects() {
-		_, _ = c.loader.Delete(ctx, earlier) // it may not exist
-	}
+// isConflict reports whether it is a mistake that two objects have one name. Different inputs often share an
+// object, such as their namespace.
+func isConflict(a, b manifest.Object) bool {
+	isCopy := a.File != b.File && reflect.DeepEqual(a.Object, b.Object)
+	return a.GetName() != "" && !a.IsReplaced && !b.IsReplaced && !isCopy
 }
 
 // inOrder returns the manifests in the order in which they are applied.
@@ -142,18 +124,17 @@ func (c *checker) inOrder() []manifest.Object {
 	ordered := slices.Clone(c.manifests)
 	manifest.Sort(ordered, slices.Concat(c.existing, c.old)...)
 	// Webhooks apply to all other objects, as they do from the second installation on.
-	afterDefinitions := len(filter(ordered, manifest.Object.HoldsObjects, true))
-	webhooks, others := filter(ordered, isWebhookConfiguration, true), filter(ordered, isWebhookConfiguration, false)
+	afterDefinitions := len(only(ordered, manifest.Object.HoldsObjects))
+	webhooks, others := only(ordered, isWebhookConfiguration), without(ordered, isWebhookConfiguration)
 	return c.inHelmOrder(slices.Insert(others, afterDefinitions, webhooks...))
 }
 
 // methodOf returns how an object is applied.
 func (c *checker) methodOf(o manifest.Object) manifest.Method {
-	isServerSide := isFromHelm(o) || c.hasFlux || o.HasSyncOption("ServerSideApply=true")
 	switch {
-	case c.Apply == ServerSide || c.Apply == "" && isServerSide:
+	case c.Apply == ServerSide || c.Apply == "" && isFromHelm(o):
 		return manifest.ServerSide
-	case isFromHelm(o) || o.HasSyncOption("Replace=true"):
+	case isFromHelm(o):
 		return manifest.ThreeWay
 	}
 	return manifest.ClientSide
@@ -169,24 +150,58 @@ func (c *checker) asUser(send func() (manifest.Result, error)) (result manifest.
 	return result, a
 }
 
+// admit applies an object, and then sends what its controller would create.
 func (c *checker) admit(ctx context.Context, s *submission) error {
 	defer c.begin(s.Object)()
-	if err := c.storeQuotas(ctx, s.GetNamespace(), false); err != nil {
+	if c.skipsRequest(s) {
+		return nil
+	}
+	if err := c.storeQuotas(ctx, s.GetNamespace(), currentUsage); err != nil {
 		return err
 	}
-	if c.isLeftUnchanged(s.Object) {
-		s.isAnswered = true
-		s.findings = append(s.findings, finding{rule: ruleAssumptions, message: "Helm does not upgrade what is in crds/"})
+	stored, a := c.apply(ctx, s)
+	if err := a.environmentError(); err != nil || c.isInconclusive(s, a) {
+		return err
+	}
+	s.state = answered
+	c.checkAsClient(s)
+	c.findOmissions(s)
+	if !c.evaluate(s, ruleObjects, "it is", a) {
+		c.continueWithout(ctx, s.Object)
 		return nil
 	}
-	if c.evaluateVersion(s) {
-		return nil
+	s.state = admitted
+	return c.followAdmitted(ctx, s, stored)
+}
+
+// skipsRequest decides on an object that is not sent, and reports whether it is one.
+func (c *checker) skipsRequest(s *submission) bool {
+	switch {
+	case c.isLeftUnchanged(s.Object):
+		s.state = answered
+		s.warn(ruleAssumptions, "", "Helm does not upgrade what is in crds/")
+		return true
+	case c.needsRejectedKind(s.Object):
+		s.gap = reports.Gap{Key: "rejected-crds", Reason: "it needs a CRD that is rejected", Remedy: "Correct the CRD."}
+		return true
 	}
-	c.checkHelm(s)
-	if s.GetName() == "" && s.GetGenerateName() != "" && s.GetAnnotations()["argocd.argoproj.io/hook"] == "" {
-		s.warn(ruleWarnings, "metadata.generateName", "metadata.generateName: kubectl create accepts it, but an "+
-			"object needs a name to be applied")
+	return c.evaluateVersion(s)
+}
+
+// needsRejectedKind reports whether the CRD of an object is rejected, or for a binding that of its params.
+func (c *checker) needsRejectedKind(o manifest.Object) bool {
+	if c.rejectedKinds.Len() > 0 && strings.HasSuffix(o.GetKind(), "AdmissionPolicyBinding") {
+		for kind, bindings := range manifest.ParamsOf(c.manifests) {
+			if c.rejectedKinds.Has(kind) && slices.Contains(bindings, o) {
+				return true
+			}
+		}
 	}
+	return c.rejectedKinds.Has(o.ID().GroupKind)
+}
+
+// apply sends an object as the user.
+func (c *checker) apply(ctx context.Context, s *submission) (stored manifest.Result, _ answer) {
 	if c.assumed[s.ID()] != "" { // the real object replaces the one that a hook has needed
 		_, _ = c.loader.Delete(ctx, s.Object)
 	}
@@ -196,60 +211,31 @@ func (c *checker) admit(ctx context.Context, s *submission) error {
 	if s.GetKind() == "Pod" { // the API server reports invalid fields
 		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(s.Unstructured.Object, &pod)
 	}
-	var stored manifest.Result
-	a := c.sendPod(ctx, s, ruleObjects, "it is", &pod, func() (a answer) {
+	last := c.sendPod(ctx, s, ruleObjects, "it is", &pod, func() (a answer) {
 		stored, a = c.asUser(func() (manifest.Result, error) { return c.load(ctx, s.Object, c.methodOf(s.Object)) })
 		return a
 	})
-	s.isUnknown = errors.Is(a.err, manifest.ErrNoDefinition)
-	if s.isUnknown {
-		c.evaluateUnknown(s)
-		return nil
-	}
-	if errors.Is(a.err, manifest.ErrNotServed) && c.isOnlyInCluster(s.GroupVersionKind()) {
-		s.unlessAnswered = reports.Gap{
-			Key: "version " + s.GetAPIVersion(), Reason: "the cluster serves this version, but the server of the check does not",
-		}
-		return nil
-	}
-	if err := a.environmentError(); err != nil {
-		return err
-	}
-	kind := s.GroupVersionKind()
-	s.isAnswered, s.hasUnknownPods = true, c.withPods.Has(kind)
-	c.findOmissions(s)
-	if a.err != nil && len(denials(a.record)) == 0 {
-		s.withoutPlaceholders = c.sendWithoutPlaceholders(ctx, s)
-	}
-	if !c.evaluate(s, ruleObjects, "it is", a) {
-		c.ensureNamespace(ctx, s.Object)
-		return nil
-	}
-	s.isStored = true
-	if c.WriteDir != "" {
-		s.json = stored.JSON
-	}
-	if err := c.register(ctx, s, stored); err != nil {
-		return err
-	}
-	if q, ok := s.typed.(*corev1.ResourceQuota); ok {
-		c.budgetOf(q.Namespace).setQuota(q, nil)
-	}
-	if s.IsHook() && kind.Kind == "Job" {
-		return c.admitHookPods(ctx, s)
-	}
-	return c.admitChildren(ctx, s, s.typed, 1)
+	return stored, last
 }
 
-// admitHookPods sends the pods of a Job that is a hook. They end before the next step, and those of an early
-// hook run before the other pods exist.
-func (c *checker) admitHookPods(ctx context.Context, s *submission) error {
-	defer c.budgetOf(s.GetNamespace()).setCharges(s.chargeID, s.charges[0])
-	when := s.GetAnnotations()["helm.sh/hook"] + s.GetAnnotations()["argocd.argoproj.io/hook"]
-	if strings.Contains(when, "post-") || strings.Contains(when, "PostSync") {
-		return c.admitChildren(ctx, s, s.typed, 1)
+// isInconclusive reports whether the cluster may answer differently for an object. It then decides on the object.
+func (c *checker) isInconclusive(s *submission, a answer) bool {
+	switch {
+	case errors.Is(a.err, manifest.ErrNoDefinition):
+		c.evaluateUnknown(s)
+	case errors.Is(a.err, manifest.ErrNotServed) && c.isOnlyInCluster(s.GroupVersionKind()):
+		s.gap = reports.Gap{
+			Key: "version " + s.GetAPIVersion(), Reason: "the cluster serves this version, but the server of the check does not",
+		}
+	case a.err != nil && c.encrypted.Has(s.Object) && strings.Contains(fmt.Sprint(s.Unstructured.Object), ciphertext):
+		s.gap = reports.Gap{
+			Key: "sops", Reason: "it is rejected, but SOPS has encrypted some of its values",
+			Remedy: "Check the output of sops decrypt.",
+		}
+	default:
+		return false
 	}
-	return c.admitChildren(ctx, s, s.typed, 0)
+	return true
 }
 
 // findOmissions adds what the cluster would ask about an object, but the check cannot.
@@ -265,6 +251,31 @@ func (c *checker) findOmissions(s *submission) {
 	}
 }
 
+// continueWithout keeps a rejected object from causing more findings.
+func (c *checker) continueWithout(ctx context.Context, o manifest.Object) {
+	if kind, isDefinition := definedKind(o); isDefinition {
+		c.rejectedKinds.Insert(kind)
+	}
+	c.ensureNamespace(ctx, o)
+}
+
+// followAdmitted does what the controllers do with a stored object.
+func (c *checker) followAdmitted(ctx context.Context, s *submission, stored manifest.Result) error {
+	if c.WriteDir != "" {
+		s.json = stored.JSON
+	}
+	if err := c.register(ctx, s, stored); err != nil {
+		return err
+	}
+	if q, isQuota := s.typed.(*corev1.ResourceQuota); isQuota {
+		c.budgetOf(q.Namespace).setQuota(q, nil)
+	}
+	if s.IsReplaced && s.GetKind() == "Job" {
+		return c.admitHookPods(ctx, s)
+	}
+	return c.admitChildren(ctx, s, s.typed, 1)
+}
+
 // evaluateUnknown decides on an object whose kind has no definition: it fails if the cluster is known to
 // lack one, and else it is a gap.
 func (c *checker) evaluateUnknown(s *submission) {
@@ -273,12 +284,13 @@ func (c *checker) evaluateUnknown(s *submission) {
 		c.isLacking[kind.Group] = c.lacksGroup(kind.Group)
 	}
 	if c.isLacking[kind.Group] {
-		s.isAnswered = true
+		s.state = answered
 		s.deny(ruleDefinitions, "", "the cluster does not serve the group %s, and no manifest defines %s", kind.Group,
 			kind.Kind)
 		return
 	}
-	s.unlessAnswered = reports.Gap{
+	s.state = undefined
+	s.gap = reports.Gap{
 		Key: "kind " + kind.GroupKind().String(), Reason: "the kind has no definition",
 		Remedy: "Add its CustomResourceDefinition to the manifests or to --cluster.",
 	}
@@ -295,11 +307,11 @@ func (c *checker) evaluateVersion(s *submission) bool {
 	}
 	isOnlyOurs := served == nil && scheme.Scheme.Recognizes(kind) && len(c.snapshot.APIVersions) > 0
 	if served == nil && !isOnlyOurs || slices.Contains(served, s.GetAPIVersion()) ||
-		slices.ContainsFunc(slices.Concat(c.cluster, c.old, c.all), defines) ||
+		slices.ContainsFunc(slices.Concat(c.cluster, c.old, c.manifests), defines) ||
 		!c.snapshot.hasAllDefinitions() && !scheme.Scheme.Recognizes(kind) {
 		return false
 	}
-	s.isAnswered = true
+	s.state = answered
 	s.deny(ruleObjects, "apiVersion", "the cluster does not serve %s: of this group, it serves %s", s.GetAPIVersion(),
 		cmp.Or(strings.Join(served, ", "), "no version"))
 	return true
@@ -307,14 +319,14 @@ func (c *checker) evaluateVersion(s *submission) bool {
 
 // lacksGroup reports whether the snapshot proves that the cluster will not serve an API group.
 func (c *checker) lacksGroup(group string) bool {
-	if !c.snapshot.hasAllDefinitions() || c.snapshot.versionsOf(group) != nil || len(c.survey.Skipped) > 0 {
+	if !c.snapshot.hasAllDefinitions() || c.snapshot.versionsOf(group) != nil || !c.isComplete() {
 		return false
 	}
 	mayDefine := func(o manifest.Object) bool {
 		defined, _, _ := unstructured.NestedString(o.Object, "spec", "group")
 		return defined == group || installsManifests(o.ID().GroupKind)
 	}
-	return len(c.survey.Invalid) == 0 && !slices.ContainsFunc(slices.Concat(c.cluster, c.old, c.all), mayDefine)
+	return !slices.ContainsFunc(slices.Concat(c.cluster, c.old, c.manifests), mayDefine)
 }
 
 // isOnlyInCluster reports whether the cluster serves the version of a built-in kind, which is off in the check.
@@ -327,22 +339,10 @@ func (c *checker) isOnlyInCluster(kind schema.GroupVersionKind) bool {
 // installsManifests reports whether an object of a kind stands for a chart or for other manifests, which a
 // controller fetches and applies.
 func installsManifests(kind schema.GroupKind) bool {
-	return renderCommand(kind) != "" ||
-		slices.Contains([]string{"Kustomization.kustomize.toolkit.fluxcd.io", "Subscription.operators.coreos.com"},
-			kind.String())
-}
-
-// renderCommand returns the command that prints the manifests for which an object of a kind stands, or "".
-func renderCommand(kind schema.GroupKind) string {
-	switch kind.String() {
-	case "HelmRelease.helm.toolkit.fluxcd.io":
-		return "flux-local build helmreleases NAME -n NAMESPACE --path DIR"
-	case "HelmChart.helm.cattle.io":
-		return "helm template NAME CHART --include-crds"
-	case "Application.argoproj.io", "ApplicationSet.argoproj.io":
-		return "argocd app manifests NAME"
-	}
-	return ""
+	return slices.Contains([]string{
+		"HelmRelease.helm.toolkit.fluxcd.io", "Kustomization.kustomize.toolkit.fluxcd.io", "HelmChart.helm.cattle.io",
+		"Application.argoproj.io", "ApplicationSet.argoproj.io", "Subscription.operators.coreos.com",
+	}, kind.String())
 }
 
 // isResized reports whether a claim asks for another size than the one that it replaces.
@@ -352,159 +352,4 @@ func (c *checker) isResized(s *submission) bool {
 		return fmt.Sprint(value)
 	}
 	return c.replaced[s.ID()] != nil && size(c.replaced[s.ID()]) != size(s)
-}
-
-// admitChildren sends one of each kind of child, and charges quotas for all of them.
-func (c *checker) admitChildren(ctx context.Context, s *submission, parent runtime.Object, parents int) error {
-	for _, child := range workloads.Children(ctx, parent) {
-		count, what := parents*child.Count, "its "+child.Noun
-		if err := c.storeQuotas(ctx, s.GetNamespace(), count == 0); err != nil {
-			return err
-		}
-		var admitted workloads.Object
-		send := func() (a answer) {
-			admitted, a = c.create(ctx, child)
-			return a
-		}
-		pod, _ := child.Object.(*corev1.Pod)
-		a := c.sendPod(ctx, s, rulePods, what, cmp.Or(pod, &corev1.Pod{}), send)
-		if err := a.environmentError(); err != nil {
-			return err
-		}
-		s.hasSentPods = s.hasSentPods || pod != nil
-		if !c.evaluate(s, rulePods, what, a) {
-			continue
-		}
-		if pod != nil && c.WriteDir != "" {
-			s.pod = admitted.(*corev1.Pod)
-		}
-		all := newCharge(c.evaluators, child.Resource.GroupResource(), admitted, count)
-		fitting, _ := c.budgetOf(s.GetNamespace()).room(all)
-		c.charge(s, all.times(fitting))
-		if fitting < count { // let the API server say why
-			if err := c.storeQuotas(ctx, s.GetNamespace(), false); err != nil {
-				return err
-			}
-			c.evaluate(s, rulePods, fmt.Sprintf("%d of its %d %s", count-fitting, count, child.Noun), send())
-		}
-		if err := c.admitChildren(ctx, s, admitted, count); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// storeQuotas writes the status of the quotas of a namespace. An object that is not needed yet, such as the
-// pod of a suspended Job, is compared with empty quotas.
-func (c *checker) storeQuotas(ctx context.Context, namespace string, isEmpty bool) error {
-	b := c.budgetOf(namespace)
-	if b.isStored && !isEmpty {
-		return nil
-	}
-	for _, q := range b.quotas {
-		status := *q
-		status.ResourceVersion = ""
-		if isEmpty {
-			status.Status.Used = zeros(q.Spec.Hard)
-		}
-		if err := c.store(ctx, status); err != nil {
-			return fmt.Errorf("write the status of the quota %s: %w", q.Name, err)
-		}
-	}
-	b.isStored = !isEmpty
-	return nil
-}
-
-// reference is an object that must exist before a pod is admitted.
-type reference struct {
-	manifest.ID
-	resource string
-	// fields make an object that fits the pod.
-	fields map[string]any
-}
-
-// referencesOf returns the references of a pod, by the admission plugin that looks them up.
-func referencesOf(pod *corev1.Pod, namespace string) map[string]reference {
-	spec := &pod.Spec
-	account := cmp.Or(spec.ServiceAccountName, spec.DeprecatedServiceAccount)
-	return map[string]reference{
-		"ServiceAccount": {coreID("ServiceAccount", namespace, account), "serviceaccounts", nil},
-		"Priority": {clusterID("scheduling.k8s.io", "PriorityClass", spec.PriorityClassName), "priorityclasses",
-			map[string]any{"value": ptr.Deref(spec.Priority, 0), "preemptionPolicy": spec.PreemptionPolicy}},
-		"RuntimeClass": {clusterID("node.k8s.io", "RuntimeClass", ptr.Deref(spec.RuntimeClassName, "")),
-			"runtimeclasses", nil},
-	}
-}
-
-// sendPod calls send, which may send the pod. If the pod needs objects that do not exist, it reports and
-// creates them and tries again, so that they do not hide other problems.
-func (c *checker) sendPod(
-	ctx context.Context, s *submission, rule, what string, pod *corev1.Pod, send func() answer,
-) answer {
-	references, a := referencesOf(pod, s.GetNamespace()), send()
-	for a.err != nil {
-		denied := denials(a.record)
-		if len(denied) == 0 {
-			break
-		}
-		ref := references[denied[0].Plugin]
-		if ref.Name == "" || !c.isMissing(ctx, ref) || c.store(ctx, newObject(ref.ID, ref.fields)) != nil {
-			break
-		}
-		c.assumed[ref.ID] = reasonOf(denied[0])
-		a = send()
-	}
-	for _, plugin := range slices.Sorted(maps.Keys(references)) {
-		switch reason, ref := c.assumed[references[plugin].ID], references[plugin]; {
-		case reason == "":
-		case c.absent[ref.ID] != "":
-			s.deny(rule, ref.String(), "%s denied, because the %s does not exist: %s", what, ref, c.absent[ref.ID])
-		case s.hasPlaceholderIn(ref.Name):
-		case len(c.Cluster) == 0:
-			s.warn(ruleReferences, ref.String(), "%s denied unless the cluster has the %s: %s", what, ref, reason)
-		default:
-			s.deny(rule, ref.String(), "%s denied, because the %s does not exist: %s", what, ref, reason)
-		}
-	}
-	return a
-}
-
-func (c *checker) isMissing(ctx context.Context, ref reference) bool {
-	resource := client.Resource{
-		GroupVersionResource: ref.WithVersion("v1").GroupVersion().WithResource(ref.resource), IsNamespaced: true,
-	}
-	response, err := c.client.Do(ctx,
-		&client.Request{Method: http.MethodGet, Path: resource.Path(ref.Namespace, ref.Name, "")})
-	return err == nil && response.Code == http.StatusNotFound
-}
-
-// checkRollingUpdates warns of workloads whose quotas have no room for the additional pods of an update.
-func (c *checker) checkRollingUpdates() {
-	for _, s := range c.submissions {
-		b, old := c.budgetOf(s.GetNamespace()), c.replaced[s.ID()]
-		if s.isDenied || len(b.quotas) == 0 {
-			continue
-		}
-		surge, hash := workloads.Surge(s.typed)
-		states := [][]charge{s.charges} // the update must fit at its end, and at its start
-		if old != nil {
-			if _, oldHash := workloads.Surge(old.typed); oldHash == hash {
-				continue
-			}
-			states = [][]charge{old.charges, s.charges}
-		}
-		var limiting string
-		for _, charges := range states {
-			if surge > 0 {
-				b.setCharges(s.chargeID, charges...)
-				_, name := b.room(s.charges[slices.IndexFunc(s.charges, charge.isForPods)].times(surge))
-				limiting = cmp.Or(limiting, name)
-			}
-		}
-		if limiting != "" {
-			id := coreID("ResourceQuota", s.GetNamespace(), limiting)
-			s.warn(ruleRollingUpdate, limiting, "a rolling update adds %s, for which %s has no room",
-				reports.Count(surge, "pod"), c.describe(id))
-		}
-	}
 }

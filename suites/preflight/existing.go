@@ -1,10 +1,6 @@
 package preflight
 
 import (
-	"cmp"
-	"maps"
-	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -14,11 +10,10 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// This file selects what a deployment needs of the cluster and of the other deployments. To install all of a large
-// cluster would take most of the time of a check.
+// This file selects what the manifests need of the cluster. To install all of a large cluster
+// would take most of the time of a check.
 
 // ids is a set of objects. Until a Loader has located them, those of kinds without namespaces have a wrong one.
 type ids sets.Set[manifest.ID]
@@ -47,7 +42,7 @@ func withoutNamespace(id manifest.ID) manifest.ID {
 	return id
 }
 
-// isShared reports whether an object serves the deployments that lack it.
+// isShared reports whether other objects may need an object to exist.
 func isShared(o manifest.Object) bool {
 	return o.HoldsObjects() || slices.Contains([]string{
 		"ServiceAccount", "PriorityClass.scheduling.k8s.io", "RuntimeClass.node.k8s.io", "StorageClass.storage.k8s.io",
@@ -62,7 +57,7 @@ func definedKind(o manifest.Object) (kind schema.GroupKind, isDefinition bool) {
 	return kind, o.GetKind() == "CustomResourceDefinition"
 }
 
-// selectExisting sets existing and borrowed.
+// selectExisting sets existing.
 func (c *checker) selectExisting() error {
 	own := slices.Concat(c.manifests, c.old)
 	isOwn, params, needsRoles := idsOf(own), manifest.ParamsOf(slices.Concat(c.cluster, own)), c.needsRoles()
@@ -85,7 +80,7 @@ func (c *checker) selectExisting() error {
 		return namespaces.Has(o.GetNamespace())
 	}
 	isDefinition := func(o manifest.Object) bool { return o.GetKind() == "CustomResourceDefinition" }
-	c.existing = filter(filter(c.cluster, isDefinition, false), isNeeded, true)
+	c.existing = only(without(c.cluster, isDefinition), isNeeded)
 
 	kinds := sets.New[string]() // in lower case, so that advice can name the right spelling
 	for _, o := range slices.Concat(own, c.existing) {
@@ -108,53 +103,5 @@ func (c *checker) selectExisting() error {
 		}
 		c.cluster[i], c.existing = whole, append(c.existing, whole)
 	}
-	c.borrow(slices.Concat(own, c.existing), func(o manifest.Object) bool {
-		switch o.GetKind() {
-		case "CustomResourceDefinition":
-			return definesUsedKind(o)
-		case "Namespace":
-			return namespaces.Has(o.GetName())
-		case "ServiceAccount":
-			return namespaces.Has(o.GetNamespace())
-		}
-		return true
-	})
 	return nil
-}
-
-// borrow sets borrowed to the shared objects of other deployments that are needed and not present. Of several with one
-// name, it takes that with the most similar path, such as infra/prod for apps/prod.
-func (c *checker) borrow(present []manifest.Object, isNeeded func(manifest.Object) bool) {
-	isPresent := idsOf(present)
-	offered := filter(c.all, func(o manifest.Object) bool { return isShared(o) && isNeeded(o) && !isPresent.has(o) },
-		true)
-	own := sets.New(strings.Split(filepath.ToSlash(c.name), "/")...)
-	likeness := func(o manifest.Object) int {
-		dir := filepath.ToSlash(filepath.Dir(cmp.Or(o.Kustomization, o.File)))
-		return own.Intersection(sets.New(strings.Split(dir, "/")...)).Len()
-	}
-	slices.SortStableFunc(offered, func(a, b manifest.Object) int { return likeness(b) - likeness(a) })
-	taken := map[manifest.ID]manifest.Object{}
-	for _, o := range offered {
-		id := sharedID(o)
-		first, isTaken := taken[id]
-		switch {
-		case !isTaken:
-			taken[id], c.borrowed = o, append(c.borrowed, o)
-		case likeness(first) == likeness(o) && decideDifferently(first, o):
-			c.omissions = append(c.omissions, omission{
-				reports.Item{Kind: kindCondition, Name: id.String(), Position: o.Position},
-				reports.Gap{
-					Reason: "the input has it in different forms, and only the first one serves other deployments",
-					Remedy: "Check the deployments of each cluster in a run of their own.",
-				},
-			})
-		}
-	}
-}
-
-// decideDifferently reports whether two forms of a namespace or a definition may lead to different answers.
-func decideDifferently(a, b manifest.Object) bool {
-	return a.GetKind() == "Namespace" && !maps.Equal(a.GetLabels(), b.GetLabels()) ||
-		a.GetKind() == "CustomResourceDefinition" && !reflect.DeepEqual(a.Object["spec"], b.Object["spec"])
 }

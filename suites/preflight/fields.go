@@ -1,15 +1,15 @@
 package preflight
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
+	"go/token"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 
 	"sigs.k8s.io/yaml"
 
@@ -18,67 +18,67 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // This file finds the field of a finding, and the file in which it is written.
 
 // locate returns the place to change for a finding, and what was generated from it.
-func (j *job) locate(o manifest.Object, f finding) (at manifest.Position, source string) {
-	var start []any
-	if template, _ := workloads.TemplatePath(o.ID().GroupKind); f.rule == rulePods {
-		for _, name := range template {
-			start = append(start, name)
-		}
-	}
-	path := fieldIn(cmp.Or(f.field, f.message), o.Object, start)
+func (j *job) locate(o manifest.Object, f finding) (at manifest.Position, generated string) {
 	at = o.Position
-	if path != nil || o.Kustomization != "" {
-		at = o.Origin(path...)
+	if path := fieldOf(o, f); path != nil || source.Kustomization(o) != "" {
+		at = source.Locate(o, path...)
 	}
-	if isFromHelm(o) && (at.IsGenerated() || j.chartsOf(o) != nil) {
+	switch {
+	case o.Origin == nil || o.Origin.File() == at.File:
+		return at, ""
+	case isFromHelm(o) && (at.IsGenerated() || j.directoryOf(chartOf(o)) != ""):
 		return j.locateTemplate(o, at)
 	}
-	if at.File == o.Kustomization {
-		return at, ""
-	}
-	return at, cmp.Or(o.Template, o.Kustomization)
+	return at, o.Origin.File()
 }
 
 // locateTemplate is like locate for the output of Helm. A template in an archive has the position of the chart.
-func (j *job) locateTemplate(o manifest.Object, rendered manifest.Position) (at manifest.Position, source string) {
-	source = manifest.Position{File: rendered.File, Line: rendered.Line}.String()
-	directories := j.chartsOf(o)
-	for _, dir := range directories {
-		file := filepath.Join(dir, strings.TrimPrefix(o.Template, chartOf(o)))
-		if _, err := j.Sandbox.Stat(file); err == nil {
-			return manifest.Position{File: file}, source
-		}
+func (j *job) locateTemplate(o manifest.Object, rendered manifest.Position) (at manifest.Position, generated string) {
+	generated = manifest.Position{File: rendered.File, Line: rendered.Line}.String()
+	template, dir := source.Template(o), j.directoryOf(chartOf(o))
+	if dir == "" {
+		return manifest.Position{File: template}, generated
 	}
-	if directories == nil {
-		return manifest.Position{File: o.Template}, source
+	file := filepath.Join(dir, strings.TrimPrefix(template, chartOf(o)))
+	if _, err := j.Sandbox.Stat(file); err != nil {
+		return manifest.Position{File: filepath.Join(dir, "Chart.yaml")}, template + ", " + generated
 	}
-	return manifest.Position{File: filepath.Join(directories[0], "Chart.yaml")}, o.Template + ", " + source
+	return manifest.Position{File: file}, generated
 }
 
-// chartsOf returns the directories of the charts with the name of that whose output has an object.
-func (j *job) chartsOf(o manifest.Object) []string {
-	if j.charts != nil {
-		return j.charts[chartOf(o)]
-	}
-	j.charts = map[string][]string{}
-	directories := slices.Clone(j.Charts)
-	for _, pattern := range []string{"Chart.yaml", "*/Chart.yaml", "*/*/Chart.yaml"} {
-		files, _ := filepath.Glob(pattern) // the pattern is valid
-		for _, file := range files {
-			directories = append(directories, filepath.Dir(file))
+// directoryOf returns the directory of the only chart with a name, or "". Options.Charts come first.
+func (j *job) directoryOf(chart string) string {
+	if j.charts == nil {
+		var nearby []string
+		for _, pattern := range []string{"Chart.yaml", "*/Chart.yaml", "*/*/Chart.yaml"} {
+			files, _ := filepath.Glob(pattern) // the pattern is valid
+			for _, file := range files {
+				nearby = append(nearby, filepath.Dir(file))
+			}
 		}
+		j.charts = j.byChartName(nearby)
+		maps.Copy(j.charts, j.byChartName(j.Charts))
 	}
+	if len(j.charts[chart]) != 1 {
+		return ""
+	}
+	return j.charts[chart][0]
+}
+
+func (j *job) byChartName(directories []string) map[string][]string {
+	byName := map[string][]string{}
 	for _, dir := range directories {
 		if name, err := j.chartName(dir); err == nil {
-			j.charts[name] = append(j.charts[name], dir)
+			byName[name] = append(byName[name], dir)
 		}
 	}
-	return j.charts[chartOf(o)]
+	return byName
 }
 
 // chartName returns the name of the chart in a directory.
@@ -97,56 +97,66 @@ func (o Options) chartName(dir string) (string, error) {
 
 var (
 	// fieldPath matches a path as API servers write it in their messages, or a name in quotes.
-	fieldPath = regexp.MustCompile(`^\w+$|"\w+"|\.\w+:|\w+(\.[\w-]+|\[[^\]]*\])+`)
+	fieldPath = regexp.MustCompile(`"\w+"|\.\w+:|\w+(\.[\w-]+|\[[^\]]*\])+`)
 	pathStep  = regexp.MustCompile(`[\w-]+|\[[^\]]*\]`)
 	// itemKey matches a key by which server-side apply names an item, such as name="web".
 	itemKey = regexp.MustCompile(`(\w+)="?([^",\]]*)`)
 )
 
-// fieldIn returns the longest path in a message that an object has, or nil. Paths begin at the top of the object, or
-// at start.
-func fieldIn(message string, object map[string]any, start []any) (longest []any) {
-	for _, text := range fieldPath.FindAllString(message, -1) {
+// fieldOf returns the path of the field in an object that a finding is about, or nil. Only an error without
+// causes, such as that of a decoder, needs a search in its message.
+func fieldOf(o manifest.Object, f finding) (longest []string) {
+	texts := []string{f.field}
+	if f.field == "" {
+		texts = fieldPath.FindAllString(f.message, -1)
+	}
+	var start []string // the errors for pods name the fields of the template
+	if f.rule == rulePods {
+		start, _ = workloads.TemplatePath(o.ID().GroupKind)
+	}
+	for _, text := range texts {
 		steps := pathStep.FindAllString(text, -1)
-		if unicode.IsUpper(rune(text[0])) { // the decoder begins with the name of a Go type
-			steps = steps[1:]
+		path := follow(o.Object, slices.Concat(start, steps))
+		if len(path) <= len(start) {
+			path = follow(o.Object, steps)
 		}
-		for _, from := range [][]any{start, nil} {
-			var value any = object
-			for _, name := range from {
-				value = generate.Path{name.(string)}.Get(value)
-			}
-			if path := follow(value, steps); len(path) > 0 && len(from)+len(path) > len(longest) {
-				longest = slices.Concat(from, path)
-			}
+		if len(path) > len(longest) {
+			longest = path
 		}
 	}
 	return longest
 }
 
-// follow returns the part of a path that a value has. The path may lack the indexes of lists, and may have the
-// names of embedded Go types.
-func follow(value any, steps []string) []any {
+// follow returns the part of a path that a value has. In the errors of a decoder, the path lacks the indexes of
+// lists, and has the names of Go types.
+func follow(value any, steps []string) []string {
 	if len(steps) == 0 {
 		return nil
 	}
+	if items, isList := value.([]any); isList {
+		return followItems(items, steps)
+	}
+	fields, _ := value.(map[string]any)
 	name := strings.Trim(steps[0], "[]")
-	switch value := value.(type) {
-	case map[string]any:
-		if inner, exists := value[name]; exists {
-			return append([]any{name}, follow(inner, steps[1:])...)
+	if inner, exists := fields[name]; exists {
+		return append([]string{name}, follow(inner, steps[1:])...)
+	}
+	if token.IsExported(name) {
+		return follow(value, steps[1:])
+	}
+	return nil
+}
+
+// followItems is like follow for a list. Without an index or a key, it takes the first item that has the field.
+func followItems(items []any, steps []string) []string {
+	name := strings.Trim(steps[0], "[]")
+	for i, item := range items {
+		index := strconv.Itoa(i)
+		if name == index || hasKeys(item, name) {
+			return append([]string{index}, follow(item, steps[1:])...)
 		}
-		if name != "" && unicode.IsUpper(rune(name[0])) {
-			return follow(value, steps[1:])
-		}
-	case []any:
-		for i, item := range value {
-			if name == strconv.Itoa(i) || hasKeys(item, name) {
-				return append([]any{i}, follow(item, steps[1:])...)
-			}
-			if rest := follow(item, steps); name == steps[0] && rest != nil {
-				return append([]any{i}, rest...)
-			}
+		if rest := follow(item, steps); name == steps[0] && rest != nil {
+			return append([]string{index}, rest...)
 		}
 	}
 	return nil

@@ -21,6 +21,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // This file turns the answers of the API server into findings.
@@ -31,8 +32,10 @@ type finding struct {
 	// cause distinguishes the findings of a rule in a baseline. It has only ids and paths.
 	cause   string
 	message string
-	// field is the text that names the field of the finding, if that is not the message.
+	// field is the path of the field, as in the cause of a Status. Without it, the message may name one.
 	field string
+	// shared names a cause that the findings of other objects can have too.
+	shared string
 	// change replaces the advice of the rule.
 	change string
 	// level replaces that of the rule.
@@ -55,11 +58,18 @@ func (s *submission) deny(rule, cause, format string, args ...any) {
 		f.level = reports.LevelWarning
 		f.message += " (the conversion webhook was not called for the old object, and might change this)"
 	}
-	s.findings, s.isDenied = append(s.findings, f), true
+	s.findings = append(s.findings, f)
 }
 
+// isDenied reports whether the API server has denied the object or one of its children.
+func (s *submission) isDenied() bool {
+	return slices.ContainsFunc(s.findings, func(f finding) bool { return f.rule == ruleObjects || f.rule == rulePods })
+}
+
+func (s *submission) lastFinding() *finding { return &s.findings[len(s.findings)-1] }
+
 // advise sets the advice of the last finding.
-func (s *submission) advise(change string) { s.findings[len(s.findings)-1].change = change }
+func (s *submission) advise(change string) { s.lastFinding().change = change }
 
 const callWebhook = "Start the webhook and name its address with --service, or accept the gap in a baseline."
 
@@ -100,10 +110,6 @@ func (c *checker) evaluate(s *submission, rule, what string, a answer) bool {
 	c.budgetOf(s.GetNamespace()).isStored = false // the server may have charged the denied object
 	denied := denials(a.record)
 	for i, step := range denied {
-		if s.hasPlaceholderIn(step.Reason) {
-			s.leaveOpen(rule)
-			continue
-		}
 		cause, description := c.culpritOf(step, s.GetNamespace())
 		cause += " " + violatedParts(denials(original)[i])
 		s.deny(rule, cause, "%s denied by %s: %s", what, description, reasonOf(step))
@@ -143,34 +149,25 @@ func problemsOf(err error, hide func(metav1.Status) metav1.Status) (problems []p
 	return problems
 }
 
-func unhidden(status metav1.Status) metav1.Status { return status }
-
 // addRejection adds the finding for a request that the API server itself has rejected.
 func (c *checker) addRejection(s *submission, rule, what string, err error) {
 	hide := func(status metav1.Status) metav1.Status {
 		return c.hider.Status(status, secrets.Is(s.Unstructured.Object))
 	}
 	var causes, texts []string
-	original, verb := problemsOf(err, unhidden), "rejected"
-	for i, p := range problemsOf(err, hide) {
-		if s.isOpen(original[i]) {
-			s.leaveOpen(rule)
-			continue
-		}
+	verb := "rejected"
+	for _, p := range problemsOf(err, hide) {
 		text := p.message
 		if p.isField {
 			verb, text = "invalid", strings.TrimPrefix(p.cause+": "+c.describeProblem(s, rule, p), "<nil>: ")
 		}
 		causes, texts = append(causes, p.cause), append(texts, text)
 	}
-	if len(texts) == 0 {
-		return
-	}
 	first := causes[0]
 	slices.Sort(causes)
 	s.deny(rule, strings.Join(slices.Compact(causes), " "), "%s %s: %s", what, verb, strings.Join(texts, "; "))
 	if verb == "invalid" {
-		s.findings[len(s.findings)-1].field = first
+		s.lastFinding().field = first
 	}
 	if c.methodOf(s.Object) == manifest.ClientSide && rule == ruleObjects && isTooLargeToRecord(s.Object) {
 		s.advise("kubectl apply copies the object into an annotation. Apply it with --server-side, and check " +
@@ -273,8 +270,8 @@ func (c *checker) describe(id manifest.ID) string {
 // place returns the file and the line of an object.
 func place(o manifest.Object) string {
 	at := o.Position
-	if o.Kustomization != "" {
-		at = o.Origin()
+	if source.Kustomization(o) != "" {
+		at = source.Locate(o)
 	}
 	return manifest.Position{File: at.File, Line: at.Line}.String()
 }
@@ -285,7 +282,7 @@ func (c *checker) lintWebhooks() error {
 	var objects []manifest.Object
 	configurations := map[manifest.Position]*submission{}
 	for _, s := range c.submissions {
-		if s.isStored || s.isUnknown {
+		if s.state >= admitted || s.state == undefined {
 			objects = append(objects, s.Object)
 		}
 		if configurations[s.Position] == nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // This file has the order in which Helm installs a chart. See https://helm.sh/docs/topics/charts_hooks/.
@@ -27,19 +28,25 @@ const (
 	phaseLast
 )
 
-func isFromHelm(o manifest.Object) bool { return o.Template != "" }
+func isFromHelm(o manifest.Object) bool { return source.Template(o) != "" }
 
 // chartOf returns the name of the chart whose output has an object.
 func chartOf(o manifest.Object) string {
-	name, _, _ := strings.Cut(o.Template, "/")
+	name, _, _ := strings.Cut(source.Template(o), "/")
 	return name
+}
+
+// isKeptByHelm reports whether an object stays in the cluster if a new version of its chart lacks it.
+func isKeptByHelm(o manifest.Object) bool {
+	policy := strings.TrimSpace(o.GetAnnotations()["helm.sh/resource-policy"])
+	return o.IsReplaced || source.IsInCRDs(o) || strings.EqualFold(policy, "keep")
 }
 
 func (c *checker) isUpgrade() bool { return len(c.old) > 0 }
 
 // phaseOf returns when Helm creates an object. Other objects are in the main phase.
 func (c *checker) phaseOf(o manifest.Object) phase {
-	if o.IsInCRDs() {
+	if source.IsInCRDs(o) {
 		return phaseFirst
 	}
 	if !isFromHelm(o) || o.GetAnnotations()["helm.sh/hook"] == "" {
@@ -77,34 +84,34 @@ func (c *checker) compareForHelm(a, b manifest.Object) int {
 // inHelmOrder moves the hooks among sorted objects to their places. Namespaces and definitions stay first: see
 // checkHelm. It records the objects that hooks may lack.
 func (c *checker) inHelmOrder(sorted []manifest.Object) []manifest.Object {
-	if !slices.ContainsFunc(sorted, func(o manifest.Object) bool { return isFromHelm(o) && o.IsHook() }) {
+	if !slices.ContainsFunc(sorted, func(o manifest.Object) bool { return isFromHelm(o) && o.IsReplaced }) {
 		return sorted
 	}
 	isFirst := func(o manifest.Object) bool { return o.HoldsObjects() || isShared(o) && !isFromHelm(o) }
-	others := filter(sorted, isFirst, false)
+	others := without(sorted, isFirst)
 	slices.SortStableFunc(others, c.compareForHelm)
-	for _, o := range filter(others, isShared, true) {
+	for _, o := range only(others, isShared) {
 		c.absent[sharedID(o)] = "Helm creates it later: make it a hook with a lower weight"
 	}
-	return slices.Concat(filter(sorted, isFirst, true), others)
+	return slices.Concat(only(sorted, isFirst), others)
 }
 
 // isLeftUnchanged reports whether an object is in crds/ and exists, so that Helm does not apply it.
 func (c *checker) isLeftUnchanged(o manifest.Object) bool {
 	kind, _ := definedKind(o)
-	return o.IsInCRDs() && c.isDefined[kind]
+	return source.IsInCRDs(o) && c.isDefined[kind]
 }
 
 // knowsCRDs reports whether the input says what an earlier installation has taken from crds/. The manifest of a
 // release lacks that.
 func (c *checker) knowsCRDs() bool {
-	return c.snapshot.hasAllDefinitions() || slices.ContainsFunc(c.old, manifest.Object.IsInCRDs)
+	return c.snapshot.hasAllDefinitions() || slices.ContainsFunc(c.old, source.IsInCRDs)
 }
 
 // checkHelm adds what depends on the order of Helm, but what the order of the check does not show.
 func (c *checker) checkHelm(s *submission) {
 	c.checkHelmDefinition(s)
-	if s.IsInCRDs() && c.isUpgrade() && !c.knowsCRDs() {
+	if source.IsInCRDs(s.Object) && c.isUpgrade() && !c.knowsCRDs() {
 		s.omit(kindCondition, "crds", "Helm does not upgrade crds/, but the old definitions are unknown",
 			"Add them to --from or to --cluster.")
 	}
@@ -123,28 +130,29 @@ func (c *checker) checkHelmDefinition(s *submission) {
 	if !isFromHelm(s.Object) || c.isDefined[kind] || scheme.Scheme.IsGroupRegistered(kind.Group) {
 		return
 	}
-	definitions := filter(c.all, func(o manifest.Object) bool {
+	definitions := only(c.manifests, func(o manifest.Object) bool {
 		defined, isDefinition := definedKind(o)
 		return isDefinition && defined == kind
-	}, true)
+	})
+
 	hasOwn := slices.ContainsFunc(definitions, func(o manifest.Object) bool { return chartOf(o) == chartOf(s.Object) })
 	isInTime := func(definition manifest.Object) bool {
 		switch {
 		case chartOf(definition) != chartOf(s.Object):
-			return !hasOwn || !isFromHelm(definition) || definition.IsInCRDs()
-		case definition.IsInCRDs():
+			return !hasOwn || !isFromHelm(definition) || source.IsInCRDs(definition)
+		case source.IsInCRDs(definition):
 			return !c.isUpgrade() || !c.knowsCRDs()
 		}
 		return c.phaseOf(s.Object) != phaseMain && c.compareForHelm(definition, s.Object) < 0
 	}
 	switch {
 	case len(definitions) == 0 || slices.ContainsFunc(definitions, isInTime):
-	case definitions[0].IsInCRDs():
+	case source.IsInCRDs(definitions[0]):
 		s.deny(ruleDefinitions, "", "its definition is new in crds/, which Helm does not install in an upgrade")
 		s.advise("Apply the definition before the upgrade.")
 	default:
 		s.deny(ruleDefinitions, "", "Helm needs its kind before it creates the definition in %s",
-			definitions[0].Template)
+			source.Template(definitions[0]))
 		s.advise("Move the definition to crds/, or make the object a hook that runs after the installation.")
 	}
 }

@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"cmp"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,35 +14,36 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // This file reads the files that the options name.
 
 // input is their content.
 type input struct {
-	deployments []*deployment
-	// all has the manifests of all deployments, and allOld their old ones.
-	all, allOld []manifest.Object
-	cluster     []manifest.Object
-	snapshot    snapshotInfo
-	// survey accounts for the files of the manifests. It also has the files that the others skip.
-	survey manifest.Survey
-	// hasFlux means that the manifests have an object of Flux.
-	hasFlux bool
-	// encrypted names the objects that SOPS has encrypted.
-	encrypted []string
+	// parts has the manifests for each API server.
+	parts        []part
+	old, cluster []manifest.Object
+	snapshot     snapshotInfo
+	// invalid are the mistakes in the files of the manifests. skipped also has what --from and --cluster skip.
+	invalid []*manifest.InvalidError
+	skipped []*source.SkippedError
+	// encrypted has the objects that SOPS has encrypted.
+	encrypted sets.Set[manifest.Object]
 	focus     *regexp.Regexp
 }
 
-// deployment has manifests that are applied together, and those that they replace.
-type deployment struct {
-	// name is the directory of a kustomization, the path for Options.Each, or "".
-	name           string
-	manifests, old []manifest.Object
+// part has manifests that are applied to one API server.
+type part struct {
+	// name is the path for Options.Each, or else "".
+	name string
+	source.Content
 }
 
 func (j *job) read(*reports.Baseline) error {
@@ -50,29 +52,56 @@ func (j *job) read(*reports.Baseline) error {
 		return errors.New(`"-" is given twice, but standard input can be read only once`)
 	}
 	problems := []error{j.checkOptions()}
-	options := manifest.SurveyOptions{Stdin: j.Stdin, Excludes: j.excludes, Variables: j.Variables}
-	survey, surveyErr := j.readEach(options, j.Manifests)
-	old, oldErr := j.readEach(options, j.From)
-	cluster, clusterErr := j.readPaths(manifest.SurveyOptions{Stdin: j.Stdin, OmitsSchemas: true}, j.Cluster)
-	for _, invalid := range slices.Concat(old.Invalid, cluster.Invalid) { // they are not under test
-		problems = append(problems, errors.New(invalid.Error()))
+	j.encrypted = sets.New[manifest.Object]()
+	if j.Each {
+		for _, path := range j.Manifests {
+			problems = append(problems, j.readPart(filepath.Clean(path), path))
+		}
+	} else {
+		problems = append(problems, j.readPart("", j.Manifests...))
 	}
-	j.survey, j.all, j.allOld = survey, objectsOf(survey), objectsOf(old)
-	j.survey.Skipped = slices.Concat(survey.Skipped, old.Skipped, cluster.Skipped)
-	j.deployments = pair(survey.Deployments, old.Deployments)
-	j.hasFlux = slices.ContainsFunc(j.all, manifest.Object.IsFlux)
-	for _, o := range j.all {
+	old, oldErr := j.collect(source.Options{Excludes: j.excludes, Command: command + " ... --from"}, j.From)
+	cluster, clusterErr := j.collect(
+		source.Options{Parser: manifest.Parser{OmitsSchemas: true}, Command: command + " ... --cluster"}, j.Cluster)
+	invalid, err := manifest.Extract[*manifest.InvalidError](errors.Join(oldErr, clusterErr))
+	problems = append(problems, err)
+	for _, mistake := range invalid { // these files are not under test
+		problems = append(problems, errors.New(mistake.Error()))
+	}
+	j.old = old.Objects
+	j.snapshot, j.cluster, err = cutSnapshotInfo(cluster.Objects)
+	return errors.Join(append(problems, err)...)
+}
+
+const command = "gatehouse preflight"
+
+func (j *job) readPart(name string, paths ...string) error {
+	content, err := j.collect(source.Options{Excludes: j.excludes, Command: command}, paths)
+	invalid, err := manifest.Extract[*manifest.InvalidError](err)
+	j.parts, j.invalid = append(j.parts, part{name, content}), append(j.invalid, invalid...)
+	return err
+}
+
+// collect reads files, and gives the objects their namespace.
+func (j *job) collect(options source.Options, paths []string) (source.Content, error) {
+	options.Stdin = j.Stdin
+	content, err := j.Sandbox.Collect(options, paths...)
+	if err == nil && len(paths) > 0 && len(content.Objects) == 0 && !slices.ContainsFunc(paths, j.excludes) {
+		return content, fmt.Errorf("%s: found no Kubernetes objects", strings.Join(paths, ", "))
+	}
+	for _, o := range content.Objects {
+		_ = o.DefaultNamespace(j.namespace()) // its request gets the same error
 		if decrypt(o) {
-			j.encrypted = append(j.encrypted, o.ID().String())
+			j.encrypted.Insert(o)
 		}
 	}
-	var err error
-	j.snapshot, j.cluster, err = cutSnapshotInfo(objectsOf(cluster))
-	for _, o := range slices.Concat(j.allOld, j.cluster) {
-		decrypt(o)
-	}
-	return errors.Join(append(problems, surveyErr, oldErr, clusterErr, err)...)
+	skipped, err := manifest.Extract[*source.SkippedError](err)
+	j.skipped = append(j.skipped, skipped...)
+	return content, err
 }
+
+// isComplete reports whether all files were read, so that what they lack is really missing.
+func (in *input) isComplete() bool { return len(in.invalid)+len(in.skipped) == 0 }
 
 func (j *job) checkOptions() (err error) {
 	var problems []error
@@ -86,6 +115,9 @@ func (j *job) checkOptions() (err error) {
 	}
 	if j.User == "" && len(j.Groups) > 0 {
 		problems = append(problems, errors.New("--as-group needs --as"))
+	}
+	if j.Each && len(j.From) > 0 {
+		problems = append(problems, errors.New("--each cannot be used with --from: check each upgrade in a run of its own"))
 	}
 	if j.Prune && len(j.From) == 0 {
 		problems = append(problems, errors.New("--prune needs --from"))
@@ -129,118 +161,26 @@ func (o Options) excludes(name string) bool {
 	return false
 }
 
-// readEach is like readPaths, but follows Options.Each.
-func (o Options) readEach(options manifest.SurveyOptions, paths []string) (all manifest.Survey, err error) {
-	if !o.Each {
-		return o.readPaths(options, paths)
-	}
-	for _, path := range paths {
-		one, oneErr := o.readPaths(options, []string{path})
-		for _, d := range one.Deployments {
-			d.Name = cmp.Or(d.Name, filepath.Clean(path))
-			all.Deployments = append(all.Deployments, d)
-		}
-		all.Files, all.Foreign = append(all.Files, one.Files...), append(all.Foreign, one.Foreign...)
-		all.Invalid, all.Skipped = append(all.Invalid, one.Invalid...), append(all.Skipped, one.Skipped...)
-		all.Repeated, err = append(all.Repeated, one.Repeated...), errors.Join(err, oneErr)
-	}
-	return all, err
-}
+// ciphertext begins each value that SOPS has encrypted.
+const ciphertext = "ENC["
 
-// readPaths reads files, and gives the objects their namespace.
-func (o Options) readPaths(options manifest.SurveyOptions, paths []string) (manifest.Survey, error) {
-	survey, err := o.Sandbox.Survey(options, paths...)
-	isEmpty := len(survey.Deployments)+len(survey.Invalid)+len(survey.Skipped) == 0
-	if err == nil && len(paths) > 0 && isEmpty && !slices.ContainsFunc(paths, o.excludes) {
-		return survey, fmt.Errorf("%s: found no Kubernetes objects", strings.Join(paths, ", "))
+// decrypt removes the metadata of SOPS from an object, and reports whether it had them. It gives a Secret values
+// that are valid for each type.
+func decrypt(o manifest.Object) bool {
+	if _, isEncrypted := o.Object["sops"].(map[string]any); !isEncrypted {
+		return false
 	}
-	for i, d := range survey.Deployments {
-		survey.Deployments[i].Objects = slices.DeleteFunc(d.Objects, func(object manifest.Object) bool {
-			err := object.DefaultNamespace(o.namespace())
-			if err != nil {
-				survey.Invalid = append(survey.Invalid, &manifest.InvalidError{Position: object.Position, Err: err})
-			}
-			return err != nil
-		})
-	}
-	return survey, err
-}
-
-func objectsOf(survey manifest.Survey) (objects []manifest.Object) {
-	for _, d := range survey.Deployments {
-		objects = append(objects, d.Objects...)
-	}
-	return objects
-}
-
-// pair gives each old deployment to the new one that it has become: that with the most similar path among those
-// that have some of its objects. It returns at least one deployment.
-func pair(current, old []manifest.Deployment) (paired []*deployment) {
-	for _, d := range current {
-		paired = append(paired, &deployment{name: d.Name, manifests: d.Objects})
-	}
-	if len(current) == 1 && len(old) == 1 {
-		paired[0].old = old[0].Objects
-		return paired
-	}
-	type match struct{ current, old, sameParts, sameObjects int }
-	var matches []match
-	for i, d := range current {
-		ids := idsOf(d.Objects)
-		for k, earlier := range old {
-			m := match{i, k, commonEnd(d.Name, earlier.Name), len(filter(earlier.Objects, ids.has, true))}
-			if m.sameObjects > 0 || d.Name == earlier.Name {
-				matches = append(matches, m)
+	delete(o.Object, "sops")
+	const value = "{}"
+	for field, replacement := range map[string]string{
+		"data": base64.StdEncoding.EncodeToString([]byte(value)), "stringData": value,
+	} {
+		values, _ := o.Object[field].(map[string]any)
+		for key, written := range values {
+			if text, _ := written.(string); secrets.Is(o.Object) && strings.HasPrefix(text, ciphertext) {
+				values[key] = replacement
 			}
 		}
 	}
-	slices.SortStableFunc(matches, func(a, b match) int {
-		return cmp.Or(b.sameParts-a.sameParts, b.sameObjects-a.sameObjects)
-	})
-	isTaken := make([]bool, len(old))
-	for _, m := range matches {
-		if paired[m.current].old == nil && !isTaken[m.old] {
-			paired[m.current].old, isTaken[m.old] = old[m.old].Objects, true
-		}
-	}
-	for k, d := range old {
-		if !isTaken[k] {
-			paired = append(paired, &deployment{name: d.Name, old: d.Objects})
-		}
-	}
-	followMoves(paired)
-	if len(paired) == 0 { // the cluster may have mistakes
-		return []*deployment{{}}
-	}
-	return paired
-}
-
-// followMoves gives an old object that its deployment drops to the one in which it is new.
-func followMoves(deployments []*deployment) {
-	newIn := map[manifest.ID]*deployment{}
-	for _, d := range deployments {
-		for _, o := range filter(d.manifests, idsOf(d.old).has, false) {
-			newIn[sharedID(o)] = d
-		}
-	}
-	for _, d := range deployments {
-		isKept := idsOf(d.manifests)
-		d.old = slices.DeleteFunc(d.old, func(o manifest.Object) bool {
-			next := newIn[sharedID(o)]
-			if next == nil || isKept.has(o) {
-				return false
-			}
-			next.old = append(next.old, o)
-			return true
-		})
-	}
-}
-
-// commonEnd returns how many of their last parts two paths share.
-func commonEnd(a, b string) (n int) {
-	first, second := strings.Split(filepath.ToSlash(a), "/"), strings.Split(filepath.ToSlash(b), "/")
-	for n < min(len(first), len(second)) && first[len(first)-1-n] == second[len(second)-1-n] {
-		n++
-	}
-	return n
+	return true
 }

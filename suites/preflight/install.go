@@ -40,53 +40,70 @@ func (c *checker) installExisting(ctx context.Context) error {
 	if err := errors.Join(c.installNamespaces(ctx), c.authorizeUser(ctx)); err != nil {
 		return err
 	}
-	existing, isOld := slices.Concat(c.existing, c.borrowed, c.old), sets.New(c.old...)
-	isBorrowed, isApplied := sets.New(c.borrowed...), idsOf(c.manifests)
+	existing, isOld, isApplied := slices.Concat(c.existing, c.old), sets.New(c.old...), idsOf(c.manifests)
 	manifest.Sort(existing)
 	// Existing objects can be older than the policies that would deny them.
-	existing = slices.Concat(filter(existing, isValidating, false), filter(existing, isValidating, true))
+	existing = slices.Concat(without(existing, isValidating), only(existing, isValidating))
 	var problems []error
 	var quotas []*submission
 	for i, o := range existing {
 		c.showProgress("existing objects", i, len(existing))
-		s, err := c.install(ctx, o, isOld.Has(o))
-		switch {
-		case ctx.Err() != nil:
+		from := handwritten
+		if isOld.Has(o) {
+			from = oldManifest
+		} else if o.GetUID() != "" {
+			from = exported
+		}
+		s, err := c.install(ctx, o, from)
+		if ctx.Err() != nil {
 			return ctx.Err()
-		case err == nil:
-		case errors.Is(err, manifest.ErrNoDefinition):
-			continue
-		case isBorrowed.Has(o): // its own deployment reports the error
-			c.ensureNamespace(ctx, o)
-			continue
-		case isOld.Has(o) || o.GetUID() != "":
-			c.ensureNamespace(ctx, o)
-			c.omissions = append(c.omissions, omission{
-				reports.Item{Kind: kindCondition, Name: o.ID().String(), Position: o.Position},
-				reports.Gap{Reason: "the existing object cannot be installed: " + c.messageOf(o, err)},
-			})
-			continue
-		default:
-			problems = append(problems, fmt.Errorf("%s: %s: %s", place(o), o.ID(), c.messageOf(o, err)))
+		}
+		if err != nil {
+			problems = append(problems, c.notInstalled(ctx, o, from, err))
 			continue
 		}
-		if isOld.Has(o) || isApplied.has(o) {
+		if from == oldManifest || isApplied.has(o) {
 			c.chargeChildren(ctx, s, s.typed, 1)
 		}
-		if isApplied.has(o) || isOld.Has(o) && o.IsHook() {
+		if isApplied.has(o) || from == oldManifest && o.IsReplaced {
 			c.replaced[o.ID()] = s
-		}
-		if kind, isDefinition := definedKind(o); isDefinition {
-			c.isDefined[kind] = true
 		}
 		if _, isQuota := s.typed.(*corev1.ResourceQuota); isQuota {
 			quotas = append(quotas, s)
 		}
 	}
-	if len(problems) > 0 {
-		return &reports.InputError{Err: errors.Join(problems...)}
+	if err := errors.Join(problems...); err != nil {
+		return &reports.InputError{Err: err}
 	}
 	c.startBudgets(quotas)
+	return nil
+}
+
+// provenance says where an existing object comes from.
+type provenance int
+
+const (
+	// handwritten is an object that somebody has written to describe the cluster.
+	handwritten provenance = iota
+	// exported is an object that an API server has validated.
+	exported
+	// oldManifest is an object of Options.From.
+	oldManifest
+)
+
+// notInstalled returns an error for a handwritten object that is invalid. Another one becomes a gap.
+func (c *checker) notInstalled(ctx context.Context, o manifest.Object, from provenance, err error) error {
+	if errors.Is(err, manifest.ErrNoDefinition) { // a manifest of its kind is a gap
+		return nil
+	}
+	if from == handwritten {
+		return fmt.Errorf("%s: %s: %s", place(o), o.ID(), c.messageOf(o, err))
+	}
+	c.ensureNamespace(ctx, o)
+	c.omissions = append(c.omissions, omission{
+		reports.Item{Kind: kindCondition, Name: o.ID().String(), Position: o.Position},
+		reports.Gap{Reason: "the existing object cannot be installed: " + c.messageOf(o, err)},
+	})
 	return nil
 }
 
@@ -106,8 +123,12 @@ func (c *checker) messageOf(o manifest.Object, err error) string {
 	return c.hider.Hide(err.Error())
 }
 
-func filter(objects []manifest.Object, test func(manifest.Object) bool, want bool) []manifest.Object {
-	return slices.DeleteFunc(slices.Clone(objects), func(o manifest.Object) bool { return test(o) != want })
+func only(objects []manifest.Object, test func(manifest.Object) bool) []manifest.Object {
+	return without(objects, func(o manifest.Object) bool { return !test(o) })
+}
+
+func without(objects []manifest.Object, test func(manifest.Object) bool) []manifest.Object {
+	return slices.DeleteFunc(slices.Clone(objects), test)
 }
 
 func isValidating(o manifest.Object) bool {
@@ -121,7 +142,7 @@ func isWebhookConfiguration(o manifest.Object) bool {
 // installNamespaces creates the namespaces that no file contains, and the objects that controllers create
 // in every namespace.
 func (c *checker) installNamespaces(ctx context.Context) error {
-	all := slices.Concat(c.manifests, c.existing, c.borrowed, c.old)
+	all := slices.Concat(c.manifests, c.existing, c.old)
 	objects, used := manifest.MissingNamespaces(all), sets.New[string]()
 	for _, o := range all {
 		if o.GetNamespace() != "" && !used.Has(o.GetNamespace()) {
@@ -185,53 +206,70 @@ func (c *checker) authorizeUser(ctx context.Context) error {
 	}))
 }
 
-// install stores an existing object even if admission denies it. It rejects only those invalid objects that
-// somebody has written to describe the cluster.
-func (c *checker) install(ctx context.Context, o manifest.Object, isOld bool) (*submission, error) {
+// install stores an existing object, even if admission denies it.
+func (c *checker) install(ctx context.Context, o manifest.Object, from provenance) (*submission, error) {
 	defer c.begin(o)()
-	resource, err := c.loader.Locate(ctx, o)
+	stored, err := c.storeExisting(ctx, o, from)
 	if err != nil {
 		return nil, err
 	}
-	result := manifest.Result{Resource: resource}
-	isRaw := o.GetUID() != "" && !isOld // an API server has validated it, which takes long for definitions
-	if isOld && c.methodOf(o) == manifest.ServerSide {
-		result, err = c.load(ctx, o, manifest.ServerSide)
-	}
-	if !isRaw && (result.JSON == nil || err != nil) { // an earlier tool may have applied it
-		result, err = c.load(ctx, o, manifest.ThreeWay)
-	}
-	if !isOld {
+	if from != oldManifest {
 		c.loader.SetExisting(o.ID())
 	}
-	// A custom resource can be older than its schema. No cluster has an invalid object of a built-in kind.
-	isCustom := c.isDefined[o.ID().GroupKind]
-	if isRaw || isOld && isCustom && err != nil || apierrors.IsForbidden(err) {
-		content := o.DeepCopy()
-		content.SetResourceVersion("")
-		if o.GetKind() == "ResourceQuota" {
-			delete(content.Object, "status") // it takes effect after all existing objects
-		}
-		if result.JSON, err = json.Marshal(content); err == nil {
-			err = c.server.StoreRaw(ctx, result.JSON)
-		}
-	}
-	if err != nil {
-		return nil, err
+	if kind, isDefinition := definedKind(o); isDefinition {
+		c.isDefined[kind] = true
 	}
 	s := &submission{Object: o}
-	if err := c.register(ctx, s, result); err != nil {
+	if err := c.register(ctx, s, stored); err != nil {
 		return nil, err
 	}
-	if claim, ok := s.typed.(*corev1.PersistentVolumeClaim); ok && !isRaw { // only a bound claim can grow
-		claim.ResourceVersion = ""
-		claim.SetGroupVersionKind(o.GroupVersionKind())
-		claim.Status = corev1.PersistentVolumeClaimStatus{
-			Phase: corev1.ClaimBound, Capacity: claim.Spec.Resources.Requests,
-		}
-		return s, c.store(ctx, claim)
+	if claim, isClaim := s.typed.(*corev1.PersistentVolumeClaim); isClaim && from != exported {
+		return s, c.bind(ctx, claim)
 	}
 	return s, nil
+}
+
+// storeExisting tries the ways in which an object can have come into the cluster.
+func (c *checker) storeExisting(ctx context.Context, o manifest.Object, from provenance) (manifest.Result, error) {
+	if from == exported { // to validate it again would take long for a CRD
+		return c.storeUnchecked(ctx, o)
+	}
+	if from == oldManifest && c.methodOf(o) == manifest.ServerSide {
+		if stored, err := c.load(ctx, o, manifest.ServerSide); err == nil { // or an earlier tool has applied it
+			return stored, nil
+		}
+	}
+	stored, err := c.load(ctx, o, manifest.ThreeWay)
+	// No cluster has an invalid object of a built-in kind.
+	mayBeOlderThanSchema := from == oldManifest && c.isDefined[o.ID().GroupKind]
+	if apierrors.IsForbidden(err) || err != nil && mayBeOlderThanSchema {
+		return c.storeUnchecked(ctx, o)
+	}
+	return stored, err
+}
+
+// storeUnchecked stores an object without validation and admission.
+func (c *checker) storeUnchecked(ctx context.Context, o manifest.Object) (stored manifest.Result, err error) {
+	if stored.Resource, err = c.loader.Locate(ctx, o); err != nil {
+		return stored, err
+	}
+	content := o.DeepCopy()
+	content.SetResourceVersion("")
+	if o.GetKind() == "ResourceQuota" {
+		delete(content.Object, "status") // it takes effect after all existing objects
+	}
+	if stored.JSON, err = json.Marshal(content); err != nil {
+		return stored, err
+	}
+	return stored, c.server.StoreRaw(ctx, stored.JSON)
+}
+
+// bind marks a claim as bound, because only such a claim can grow.
+func (c *checker) bind(ctx context.Context, claim *corev1.PersistentVolumeClaim) error {
+	claim.ResourceVersion = ""
+	claim.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("PersistentVolumeClaim"))
+	claim.Status = corev1.PersistentVolumeClaimStatus{Phase: corev1.ClaimBound, Capacity: claim.Spec.Resources.Requests}
+	return c.store(ctx, claim)
 }
 
 // register records that the API server has stored the object of a submission.

@@ -1,8 +1,8 @@
 // Package preflight answers whether a cluster will admit a set of manifests, and the pods of their
 // workloads, without that cluster.
 //
-// [Check] starts a fake API server for each deployment in the input, and installs what the cluster
-// already has. It applies the manifests, sends what controllers would create for them, and reports each
+// [Check] starts a fake API server, and installs what the cluster already has.
+// It applies the manifests, sends what controllers would create for them, and reports each
 // denial with its position. [Snapshot] reads from a real cluster what Check needs to know about it.
 //
 // Start reading at Check, then input.go, install.go and admit.go.
@@ -23,6 +23,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // The values of Options.Apply.
@@ -34,15 +35,13 @@ const (
 // Options configure a check. Only Manifests is required.
 type Options struct {
 	// Manifests are the files, directories and kustomizations to check. The path "-" means Stdin.
-	// Each kustomization that no other one includes is a deployment, and the other files are one.
+	// All are applied to one API server. A kustomization or a chart below a directory is a gap.
 	Manifests []string
-	// Each makes a deployment of the files in each path of Manifests and of From.
+	// Each gives each path of Manifests its own API server, with the same Cluster. From must be empty.
 	Each bool
 	// Exclude has patterns for the files and directories to leave out, as for path.Match. A pattern can match
 	// any part of a path.
 	Exclude []string
-	// Variables fill in ${NAME} in Manifests and From.
-	Variables map[string]string
 	// Charts are the directories of the charts whose output Manifests has. Those in the working directory
 	// and two levels below it are found without it.
 	Charts []string
@@ -53,16 +52,17 @@ type Options struct {
 	From []string
 	// Prune deletes the objects that only From has. The output of Helm is always pruned.
 	Prune bool
-	// Apply is ServerSide or ClientSide. The default is ServerSide for the output of Helm and for an input with
-	// objects of Flux, and else ClientSide.
+	// Apply is ServerSide or ClientSide. The default is ServerSide for the output of Helm,
+	// and else ClientSide.
 	Apply string
 	// Stdin is read for the path "-". The default is standard input.
 	Stdin io.Reader
 	// Sandbox, if not nil, reads the files. Without it, they are trusted: they can name any other file, and
 	// a kustomization can fetch a URL and start git.
-	Sandbox *manifest.Sandbox
+	Sandbox *source.Sandbox
 
-	// Namespace is the namespace of objects that do not name one. The default is "default".
+	// Namespace is the namespace of objects that do not name one. The default is "default". If it is
+	// set, only the output of Helm may name another one.
 	Namespace string
 	// User and Groups apply the manifests. The user has the permissions that the role bindings in Cluster
 	// grant. Without role bindings, it has all permissions. The default is a user with the role cluster-admin.
@@ -119,7 +119,7 @@ func Check(ctx context.Context, o Options) (reports.Report, error) {
 type job struct {
 	Options
 	input
-	// checkers has one for each deployment.
+	// checkers has one for each part.
 	checkers []*checker
 	// version is that of the API servers.
 	version string
@@ -128,12 +128,12 @@ type job struct {
 	shown  *progress.Display
 }
 
-// run checks the deployments, and adds what it finds to a result.
+// run checks the parts, and adds what it finds to a result.
 func (j *job) run(ctx context.Context, result *reports.Result) error {
 	j.shown = progress.New(j.Progress)
 	defer j.shown.End()
-	for _, d := range j.deployments {
-		j.checkers = append(j.checkers, newChecker(j, d))
+	for _, p := range j.parts {
+		j.checkers = append(j.checkers, newChecker(j, p))
 	}
 	defer j.report(result)
 	if j.snapshot.Version != "" && j.UseVersion != nil {
@@ -149,15 +149,16 @@ func (j *job) run(ctx context.Context, result *reports.Result) error {
 	return j.writeObjects()
 }
 
-// checker is the state of the check of one deployment.
+// checker is the state of the check of one part.
 type checker struct {
 	*job
-	*deployment
 	*api
+	// name and manifests are those of the part.
+	name      string
+	manifests []manifest.Object
 
-	// existing are the objects of the cluster that the deployment needs, and borrowed are those that other
-	// deployments have for it.
-	existing, borrowed []manifest.Object
+	// existing are the objects of the cluster that the manifests need.
+	existing []manifest.Object
 	// stored has the manifests of the objects on the API server.
 	stored map[manifest.ID]manifest.Object
 	// converted has the storage versions of the kinds whose conversion webhook is not called.
@@ -172,6 +173,8 @@ type checker struct {
 	absent map[manifest.ID]string
 	// isDefined has the custom kinds that the API server served before the manifests were applied.
 	isDefined map[schema.GroupKind]bool
+	// rejectedKinds are those whose CRD the API server has rejected.
+	rejectedKinds sets.Set[schema.GroupKind]
 	// budgets are by namespace.
 	budgets map[string]*budget
 	// replaced has the objects that the manifests update.
@@ -188,20 +191,21 @@ type checker struct {
 	hider     secrets.Hider
 }
 
-func newChecker(j *job, d *deployment) *checker {
+func newChecker(j *job, p part) *checker {
 	c := &checker{
-		job: j, deployment: d, stored: map[manifest.ID]manifest.Object{}, converted: map[schema.GroupKind]string{},
+		job: j, name: p.name, manifests: p.Objects, rejectedKinds: sets.New[schema.GroupKind](),
+		stored: map[manifest.ID]manifest.Object{}, converted: map[schema.GroupKind]string{},
 		limitRanges: map[string][]manifest.ID{}, assumed: map[manifest.ID]string{}, absent: map[manifest.ID]string{},
 		isDefined: map[schema.GroupKind]bool{}, budgets: map[string]*budget{}, replaced: map[manifest.ID]*submission{},
 		withPods: sets.New[schema.GroupVersionKind](), isLacking: map[string]bool{},
 	}
-	for _, o := range d.manifests {
+	for _, o := range p.Objects {
 		c.submissions = append(c.submissions, newSubmission(o))
 	}
 	return c
 }
 
-// check applies the manifests of the deployment to a new API server.
+// check applies the manifests to a new API server.
 func (c *checker) check(ctx context.Context) (err error) {
 	var objects []map[string]any
 	for _, o := range slices.Concat(c.manifests, c.cluster, c.old) {

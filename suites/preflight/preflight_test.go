@@ -302,7 +302,7 @@ func TestMissingDefinitions(t *testing.T) {
 		"a chart": {
 			cluster:   snapshot("apiVersions: [v1, helm.toolkit.fluxcd.io/v2]"),
 			manifests: append([]string{object("helm.toolkit.fluxcd.io/v2 HelmRelease", "widgets", "")}, manifests...),
-			want:      []string{"gap kind HelmRelease...", "gap releases HelmRelease...", gap[0], "partial: 1 of 3 objects ..."},
+			want:      []string{"note: what operators make...HelmRelease", "gap kind HelmRelease...", gap[0], "partial: 1 of 3 objects ..."},
 		},
 		"a version that only the check serves": {
 			cluster:   snapshot("apiVersions: [v1, resource.k8s.io/v1beta1]"),
@@ -384,7 +384,7 @@ func TestPods(t *testing.T) {
 			manifests: []string{widget("w", ""), strings.ReplaceAll(definition("", ""), "color: {type: string}",
 				"template: {type: object, properties: {spec: {type: object, properties: {containers: {type: array, "+
 					"items: {type: object, properties: {name: {type: string}, image: {type: string}}}}}}}}")},
-			want: []string{"gap pods Widget.example.com: ...", "partial: 2 of 2 objects and 0 of 1 workload checked"},
+			want: []string{"note: what operators make of these kinds is not checked: Widget", "passed: 2 of 2 objects checked"},
 		},
 		"missing references": {
 			manifests: []string{needy("a"), object("v1 Pod", "p", "spec: {serviceAccountName: x, containers: [{name: c, image: i}]}")},
@@ -497,12 +497,12 @@ func TestInvalidInput(t *testing.T) {
 	valid := []string{deployment("a", 1)}
 	runAll(t, map[string]scenario{
 		"all files": {manifests: valid, cluster: []string{"kind: ["}, from: []string{"# nothing"},
-			want: []string{"cluster:1: ...", "old: found no Kubernetes objects"}},
+			want: []string{"old: found no Kubernetes objects", "cluster:1: ..."}},
 		"a broken manifest": {manifests: []string{"kind: [", deployment("a", 1)},
 			want: []string{"new:1  new: ...", "failed: 1 of 1 object checked, 1 failure"}},
 		"metadata": {manifests: []string{"{apiVersion: v1, kind: Pod, metadata: a}", object("v1 Pod", "a, namespace: [7]", "")},
-			want: []string{"new:1  new: metadata is not a mapping",
-				"new:3  new: metadata.namespace is not a string: write it in quotes", "failed: ..."}},
+			want: []string{"new:1  new: ...metadata: a value has the type string...",
+				"new:3  new: ...metadata.namespace: a value has the type array, want string", "failed: ..."}},
 		"almost objects": {manifests: []string{"{apiversion: v1, Kind: Pod, metadata: {}}", "[" + deployment("a", 1) + "]"},
 			want: []string{"new:1  new: ...no apiVersion", "new:3  new: ...", "failed: ..."}},
 		"no manifests": {want: []string{"no manifests: ..."}},

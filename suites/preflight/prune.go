@@ -17,11 +17,11 @@ import (
 // This file deletes the objects that only the old manifests have. Tools do that after they have applied the new
 // ones. The check does it before, because each later pod meets the cluster without these objects.
 
-// dropped returns the objects that only the old manifests have, except those that their tool keeps.
+// dropped returns the objects that only the old manifests have, except those that Helm keeps.
 func (c *checker) dropped() (objects []manifest.Object) {
 	isListed := idsOf(c.manifests)
 	for _, o := range c.old {
-		if !isListed.has(o) && !o.IsKept() && o.GetName() != "" {
+		if !isListed.has(o) && !isKeptByHelm(o) && o.GetName() != "" {
 			objects = append(objects, o)
 			maps.Copy(isListed, idsOf([]manifest.Object{o}))
 		}
@@ -33,7 +33,7 @@ func (c *checker) isPruned(o manifest.Object) bool { return c.Prune || isFromHel
 
 // staying returns the names of the objects that only Options.Prune would delete.
 func (c *checker) staying() (names []string) {
-	for _, o := range filter(c.dropped(), c.isPruned, false) {
+	for _, o := range without(c.dropped(), c.isPruned) {
 		names = append(names, o.ID().String())
 	}
 	return names
@@ -41,7 +41,7 @@ func (c *checker) staying() (names []string) {
 
 // prune deletes objects, in the opposite order of their creation.
 func (c *checker) prune(ctx context.Context) error {
-	objects := filter(c.dropped(), c.isPruned, true)
+	objects := only(c.dropped(), c.isPruned)
 	manifest.Sort(objects)
 	for _, o := range slices.Backward(objects) {
 		s := newSubmission(o)
@@ -58,13 +58,14 @@ func (c *checker) admitDeletion(ctx context.Context, s *submission) error {
 	_, a := c.asUser(func() (manifest.Result, error) { return c.loader.Delete(ctx, s.Object) })
 	isUnknown := errors.Is(a.err, manifest.ErrNoDefinition) || errors.Is(a.err, manifest.ErrNotServed)
 	if isUnknown || apierrors.IsNotFound(a.err) && len(denials(a.record)) == 0 {
-		s.unlessAnswered = reports.Gap{Reason: "the old object could not be installed"}
+		s.gap = reports.Gap{Reason: "the old object could not be installed"}
 		return nil
 	}
 	if err := a.environmentError(); err != nil {
 		return err
 	}
-	s.isAnswered, a.warnings = true, nil // nobody corrects an object that is gone
+	s.state = answered
+	a.warnings = nil // nobody corrects an object that is gone
 	if !c.evaluate(s, ruleObjects, "its deletion is", a) {
 		return nil
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // This file turns what the check has found into a result.
@@ -32,6 +33,8 @@ const (
 	ruleReferences    = "preflight.references"
 	ruleRollingUpdate = "preflight.rolling-update"
 	ruleUnique        = "preflight.unique"
+	ruleKustomize     = "preflight.kustomize"
+	ruleOperators     = "preflight.operators"
 	ruleWarnings      = "preflight.warnings"
 	ruleAssumptions   = "preflight.assumptions"
 )
@@ -63,10 +66,18 @@ func Rules() []reports.Rule {
 		Statement: "The quotas have room for the additional pods of a rolling update.",
 	}, {
 		ID: ruleUnique, Level: reports.LevelWarning, Source: docs + "concepts/overview/working-with-objects/names/",
-		Statement: "The manifests contain each object once, and each of its fields.",
+		Statement: "The manifests contain each object once.",
 	}, {
 		ID: ruleWarnings, Level: reports.LevelWarning, Source: admission,
 		Statement: "The API server has no warnings about an object.",
+	}, {
+		ID: ruleKustomize, Level: reports.LevelWarning, Source: "https://kubectl.docs.kubernetes.io/faq/kustomize/",
+		Statement: "Each kustomization reads only the files in and below its directory, and other kustomizations.",
+		Effect:    "kubectl apply -k rejects it. Flux does not.",
+		Change:    "Move the file, or give its directory a kustomization and name that directory.",
+	}, {
+		ID: ruleOperators, Level: reports.LevelNote, Source: "suites/preflight/README.md",
+		Statement: "No object stands for manifests or pods that only its operator knows.",
 	}, {
 		ID: ruleAssumptions, Level: reports.LevelNote, Source: "suites/preflight/README.md",
 		Statement: "The check has the version and the namespaces of the cluster, and applies all of the manifests.",
@@ -91,16 +102,7 @@ func (j *job) report(result *reports.Result) {
 		rules[rule.ID] = rule.Documented()
 	}
 	var list reports.Checklist
-	j.listFiles(result, &list)
-	for _, repeated := range j.survey.Repeated {
-		if j.focus.MatchString(repeated.File) {
-			result.Add(rules[ruleUnique], reports.Finding{
-				Key: repeated.File + " " + repeated.Key, Item: driver.FileItem(repeated.File),
-				Position: repeated.Position,
-				Message:  fmt.Sprintf("the key %q is repeated, so its earlier value is lost", repeated.Key),
-			})
-		}
-	}
+	j.listFiles(result, &list, rules)
 	for _, c := range j.checkers {
 		c.report(result, &list, rules)
 	}
@@ -109,10 +111,14 @@ func (j *job) report(result *reports.Result) {
 	for _, note := range j.assumptions() {
 		result.Add(rules[ruleAssumptions], note)
 	}
+	if kinds := j.kindsOfOperators(); len(kinds) > 0 {
+		message := "what operators make of these kinds is not checked: " + strings.Join(kinds, ", ")
+		result.Add(rules[ruleOperators], reports.Finding{Message: message})
+	}
 	result.Target.Version, result.Statistics = j.version, j.statistics()
 }
 
-// report adds the findings and the items of a deployment.
+// report adds the findings and the items of a part.
 func (c *checker) report(result *reports.Result, list *reports.Checklist, rules map[string]reports.Rule) {
 	for i, s := range slices.Concat(c.submissions, c.deletions) {
 		if !c.selects(s.Object) {
@@ -121,6 +127,7 @@ func (c *checker) report(result *reports.Result, list *reports.Checklist, rules 
 		item := objectItem(s.Object)
 		if i < len(c.submissions) {
 			s.list(list, item)
+			driver.AddRepeated(result, s.RepeatedKeys()...)
 		} else {
 			item.Kind = kindDeletion
 			s.listAnswer(list, item)
@@ -128,8 +135,9 @@ func (c *checker) report(result *reports.Result, list *reports.Checklist, rules 
 		for _, f := range s.findings {
 			reported := reports.Finding{
 				Level: f.level, Key: s.ID().String() + " " + f.cause, Item: item, Message: f.message, Change: f.change,
+				Cause: f.shared,
 			}
-			if len(c.deployments) > 1 && c.name != "" {
+			if c.Each {
 				reported.Key += " in " + filepath.ToSlash(c.name)
 			}
 			reported.Position, reported.Source = c.locate(s.Object, f)
@@ -140,6 +148,26 @@ func (c *checker) report(result *reports.Result, list *reports.Checklist, rules 
 	for _, o := range c.omissions {
 		list.Add(o.item, o.gap)
 	}
+}
+
+func (j *job) allManifests() (all []manifest.Object) {
+	for _, p := range j.parts {
+		all = append(all, p.Objects...)
+	}
+	return all
+}
+
+// kindsOfOperators returns the kinds of the manifests that stand for other manifests, or have a pod template.
+func (j *job) kindsOfOperators() []string {
+	kinds := sets.New[string]()
+	for _, c := range j.checkers {
+		for _, o := range c.manifests {
+			if installsManifests(o.ID().GroupKind) || c.withPods.Has(o.GroupVersionKind()) {
+				kinds.Insert(o.GetKind())
+			}
+		}
+	}
+	return sets.List(kinds)
 }
 
 // statistics say how the manifests were applied.
@@ -159,16 +187,16 @@ func (j *job) statistics() []string {
 	}
 	text := "applied " + strings.Join(sets.List(ways), " and ")
 	if len(j.checkers) > 1 {
-		text = reports.Count(len(j.checkers), "deployment") + ", " + text
+		text = reports.Count(len(j.checkers), "API server") + ", " + text
 	}
 	return []string{text}
 }
 
 // selects reports whether Options.Focus and Options.Exclude select an object.
 func (j *job) selects(o manifest.Object) bool {
-	files := []string{cmp.Or(o.Kustomization, o.File)}
-	if o.Kustomization != "" && (j.Focus != "" || len(j.Exclude) > 0) {
-		files = append(files, o.Origin().File)
+	files := []string{cmp.Or(source.Kustomization(o), o.File)}
+	if source.Kustomization(o) != "" && (j.Focus != "" || len(j.Exclude) > 0) {
+		files = append(files, source.Locate(o).File)
 	}
 	return !slices.ContainsFunc(files, j.excludes) &&
 		(j.focus.MatchString(o.ID().String()) || slices.ContainsFunc(files, j.focus.MatchString))
@@ -181,31 +209,18 @@ func objectItem(o manifest.Object) reports.Item {
 // list puts an object, its pods and what could also deny them on a list.
 func (s *submission) list(list *reports.Checklist, object reports.Item) {
 	s.listAnswer(list, object)
-	if command := renderCommand(s.ID().GroupKind); command != "" {
-		list.Add(reports.Item{Kind: "release", Name: object.Name, Position: object.Position}, reports.Gap{
-			Key: "releases " + s.ID().GroupKind.String(), Reason: "a controller renders the manifests of the release",
-			Remedy: "Run: " + command + " | gatehouse preflight -",
-		})
-	}
 	pods := reports.Item{Kind: kindWorkload, Name: object.Name, Position: object.Position}
-	switch isWorkload := workloads.Is(s.ID().GroupKind) && s.GetKind() != "Pod"; {
-	case s.hasUnknownPods:
-		list.Add(pods, reports.Gap{
-			Key:    "pods " + s.ID().GroupKind.String(),
-			Reason: "the schema has a pod template, but only the operator knows which pods it creates",
-			Remedy: "Add a pod as the operator creates it to the manifests of the check, and accept the gap in a baseline.",
-		})
-	case isWorkload && s.hasSentPods:
+	if s.state == podsAnswered {
 		list.Check(pods)
-	case isWorkload:
+	} else if workloads.Is(s.ID().GroupKind) && s.GetKind() != "Pod" {
 		list.Add(pods, reports.Gap{Reason: "its pods were not sent, because it is not admitted"})
 	}
 }
 
 // listAnswer puts the item of the request on a list, with what could also deny it.
 func (s *submission) listAnswer(list *reports.Checklist, item reports.Item) {
-	list.Add(item, s.unlessAnswered)
-	if s.isAnswered {
+	list.Add(item, s.gap)
+	if s.state >= answered {
 		list.Check(item)
 	}
 	for _, o := range s.omissions {
@@ -217,31 +232,44 @@ func (s *submission) listAnswer(list *reports.Checklist, item reports.Item) {
 }
 
 // listFiles puts the files on a list.
-func (j *job) listFiles(result *reports.Result, list *reports.Checklist) {
-	for _, file := range j.survey.Files {
-		if j.focus.MatchString(file) {
-			list.Check(driver.FileItem(file))
+func (j *job) listFiles(result *reports.Result, list *reports.Checklist, rules map[string]reports.Rule) {
+	inFocus := func(files []string) (items []reports.Item) {
+		for _, file := range files {
+			if j.focus.MatchString(file) {
+				items = append(items, driver.FileItem(file))
+			}
+		}
+		return items
+	}
+	for _, p := range j.parts {
+		for _, item := range inFocus(p.Files) {
+			list.Check(item)
+		}
+		for _, item := range inFocus(p.Foreign) {
+			driver.AddUnused(result, item, "it has no Kubernetes object")
+		}
+		for _, item := range inFocus(p.Unused) {
+			driver.AddUnused(result, item, "the kustomization above it does not read it")
+		}
+		for _, item := range inFocus(p.Unrestricted) {
+			result.Add(rules[ruleKustomize], reports.Finding{
+				Key: item.Name, Item: item, Position: item.Position,
+				Message: "it or one of its bases reads a file outside its own directory",
+			})
 		}
 	}
-	for _, skipped := range j.survey.Skipped {
+	for _, skipped := range j.skipped {
 		if j.focus.MatchString(skipped.Path) {
 			driver.ListSkipped(list, skipped)
 		}
 	}
 	isLeftOut := func(invalid *manifest.InvalidError) bool { return !j.focus.MatchString(invalid.Position.File) }
-	driver.AddInvalid(result, slices.DeleteFunc(j.survey.Invalid, isLeftOut)...)
-	for _, at := range j.survey.Foreign {
-		if j.focus.MatchString(at.File) {
-			item := driver.FileItem(at.File)
-			item.Position = at
-			driver.AddUnused(result, item, "it has a document that is not a Kubernetes object")
-		}
-	}
+	driver.AddInvalid(result, slices.DeleteFunc(j.invalid, isLeftOut)...)
 }
 
 // listConditions puts on a list what the cluster has, but the check does not evaluate.
 func (j *job) listConditions(list *reports.Checklist) {
-	for _, o := range slices.Concat(j.cluster, j.allOld, j.all) {
+	for _, o := range slices.Concat(j.cluster, j.old, j.allManifests()) {
 		if engine := engineOf(o.ID().GroupKind); engine != "" {
 			list.Add(reports.Item{Kind: "policy", Name: o.ID().String(), Position: o.Position}, reports.Gap{
 				Key: "policies " + engine, Reason: "the policies of " + engine + " are not evaluated",
@@ -293,21 +321,13 @@ func (j *job) assumptions() (notes []reports.Finding) {
 			reports.Some(staying, maxNames)
 		notes = append(notes, reports.Finding{Key: "prune", Message: message})
 	}
-	var rules []string
-	for _, o := range j.all {
-		kind := o.GetKind()
-		if isValidating(o) || kind == "MutatingAdmissionPolicyBinding" || kind == "LimitRange" || kind == "ResourceQuota" {
-			rules = append(rules, kind+" "+o.GetName())
-		}
+	var encrypted []string
+	for _, o := range only(j.allManifests(), j.encrypted.Has) {
+		encrypted = append(encrypted, o.ID().String())
 	}
-	if len(rules) > 0 && len(j.checkers) > 1 {
-		message := "these objects apply only to their own deployments, unless --cluster has them too: " +
-			reports.Some(sets.List(sets.New(rules...)), maxNames)
-		notes = append(notes, reports.Finding{Key: "rules", Message: message})
-	}
-	if len(j.encrypted) > 0 {
+	if len(encrypted) > 0 {
 		message := "SOPS has encrypted these objects, so their values are not checked: " +
-			reports.Some(j.encrypted, maxNames)
+			reports.Some(encrypted, maxNames)
 		notes = append(notes, reports.Finding{Key: "sops", Message: message})
 	}
 	return notes

@@ -43,11 +43,12 @@ type omitted struct {
 	Reason string `json:"reason"`
 }
 
-// hasAllDefinitions reports whether there is a snapshot, and whether it knows all definitions of the cluster.
-func (s snapshotInfo) hasAllDefinitions() bool {
-	isDefinitions := func(o omitted) bool { return o.Name == "customresourcedefinitions" }
-	return s.Version != "" && !slices.ContainsFunc(s.Omitted, isDefinitions)
+// hasAll reports whether there is a snapshot, and whether it has all objects of a resource.
+func (s snapshotInfo) hasAll(resource string) bool {
+	return s.Version != "" && !slices.ContainsFunc(s.Omitted, func(o omitted) bool { return o.Name == resource })
 }
+
+func (s snapshotInfo) hasAllDefinitions() bool { return s.hasAll("customresourcedefinitions") }
 
 // versionsOf returns the versions of a group that the cluster serves.
 func (s snapshotInfo) versionsOf(group string) (served []string) {
@@ -163,7 +164,7 @@ func (s *snapshot) read(ctx context.Context, lists []*metav1.APIResourceList) er
 		if err != nil {
 			return err
 		}
-		objects = append(objects, filter(listed, params.Has, true)...)
+		objects = append(objects, only(listed, params.Has)...)
 		if !isComplete { // without their params, the bindings would deny everything
 			objects = slices.DeleteFunc(objects, func(o manifest.Object) bool { return slices.Contains(params[kind], o) })
 			for _, binding := range params[kind] {
@@ -221,7 +222,7 @@ func cutSnapshotInfo(objects []manifest.Object) (info snapshotInfo, others []man
 	isInfo := func(o manifest.Object) bool {
 		return o.GetAPIVersion() == snapshotAPIVersion && o.GetKind() == snapshotKind
 	}
-	for _, o := range filter(objects, isInfo, true) {
+	for _, o := range only(objects, isInfo) {
 		if info.Version != "" {
 			return info, nil, fmt.Errorf("%s: this is the second snapshot: use one cluster at a time", place(o))
 		}
@@ -232,5 +233,5 @@ func cutSnapshotInfo(objects []manifest.Object) (info snapshotInfo, others []man
 			return info, nil, fmt.Errorf("%s: want a snapshot with a version such as v1.35.2: %w", place(o), err)
 		}
 	}
-	return info, filter(objects, isInfo, false), nil
+	return info, without(objects, isInfo), nil
 }

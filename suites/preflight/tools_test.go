@@ -32,10 +32,6 @@ func TestWaysToApply(t *testing.T) {
 		"a repeated variable, server-side": {manifests: repeated, options: serverSide, want: []string{duplicate, "gap ...", "failed: ..."}},
 		"a repeated variable of Helm": {manifests: rendered("templates/a.yaml", repeated...),
 			want: []string{duplicate, "gap ...", "failed: ..."}},
-		"a repeated variable of Flux": {
-			manifests: append([]string{object("source.toolkit.fluxcd.io/v1 GitRepository", "r", "")}, repeated...),
-			want:      []string{duplicate, "gap ...", "gap ...", "failed: ..."},
-		},
 		"Recreate": {from: rolling, manifests: recreate, want: passed},
 		"Recreate, server-side": {from: rolling, manifests: recreate, options: serverSide,
 			want: []string{"...spec.strategy.rollingUpdate: Forbidden...", "gap ...", "failed: ..."}},
@@ -43,9 +39,6 @@ func TestWaysToApply(t *testing.T) {
 		"a large object, server-side": {manifests: huge("a"), options: serverSide, want: passed},
 		"a large object of Helm": {manifests: rendered("templates/a.yaml", huge("a")...), options: clientSide,
 			want: passed},
-		"a large object of Argo CD": {
-			manifests: huge(annotated("a", "argocd.argoproj.io/sync-options: Replace=true")), want: passed,
-		},
 		"fields of the cluster stay, server-side": {
 			cluster: []string{baseline}, options: serverSide,
 			manifests: []string{object("v1 Namespace", "default", ""), workload("Job", "a", "", "hostPID: true", "")},
@@ -64,10 +57,8 @@ func TestReplacement(t *testing.T) {
 	}
 	const passed = "passed: 1 of 1 object checked"
 	runAll(t, map[string]scenario{
-		"Flux":    change("kustomize.toolkit.fluxcd.io/force: Enabled", passed),
-		"Argo CD": change("argocd.argoproj.io/sync-options: 'Force=true, Replace=true'", passed),
-		"Argo CD without Force": change("argocd.argoproj.io/sync-options: Replace=true",
-			"...field is immutable...", "gap ...", "failed: ..."),
+		"a hook":       change("helm.sh/hook: pre-upgrade", passed),
+		"another tool": change("kustomize.toolkit.fluxcd.io/force: Enabled", "...field is immutable...", "gap ...", "failed: ..."),
 		"what changes in a StatefulSet": {
 			from:      []string{workload("StatefulSet", "a", "replicas: 1, serviceName: a", "", "")},
 			manifests: []string{workload("StatefulSet", "a", "replicas: 2, serviceName: b", "", large)},
@@ -106,6 +97,8 @@ func TestHelmOrder(t *testing.T) {
 		},
 		"a definition in templates": {manifests: chart(plain, widget("w", "")),
 			want: []string{"...Helm needs its kind before it creates the definition...", "failed: ..."}},
+		"a separator after the comment": {manifests: chart("---\n"+plain, widget("w", "")),
+			want: []string{"...Helm needs its kind before it creates the definition...", "failed: ..."}},
 		"its object in a hook": {manifests: chart(plain, widget(annotated("w", after), "")), want: passed},
 		"the cluster has it":   {cluster: []string{plain}, manifests: chart(plain, widget("w", "")), want: passed},
 		"a definition in crds": {manifests: append(chart(widget("w", "size: 9")), crds...), want: passed},
@@ -131,11 +124,6 @@ func TestPrune(t *testing.T) {
 			options: prune, want: denied},
 		"Helm": {cluster: cluster, from: rendered("templates/a.yaml", defaults(""), web),
 			manifests: rendered("templates/a.yaml", web), want: denied},
-		"kept by Flux": {cluster: cluster, from: []string{defaults("kustomize.toolkit.fluxcd.io/prune: disabled"), web},
-			manifests: []string{web}, options: prune, want: []string{"passed: ..."}},
-		"kept by Argo CD": {cluster: cluster,
-			from:      []string{defaults("argocd.argoproj.io/sync-options: Prune=false"), web},
-			manifests: []string{web}, options: prune, want: []string{"passed: ..."}},
 		"denied": {cluster: protection, from: []string{defaults(""), web}, manifests: []string{web}, options: prune,
 			want: []string{"old:1  LimitRange default/l: its deletion is denied by ValidatingAdmissionPolicy p...", "failed: ..."}},
 		"a quota": {from: []string{quota("pods: 0", ""), web}, manifests: []string{web}, options: prune,
@@ -143,29 +131,33 @@ func TestPrune(t *testing.T) {
 	})
 }
 
-func TestVariables(t *testing.T) {
-	sized := workload("Deployment", "'${APP}'", "replicas: 1", "", "resources: {limits: {memory: '${SIZE:=1Gi}'}}")
-	gap := []string{"gap variables: ...", "gap workload ...", "partial: 1 of 2 objects ..."}
-	other := object("v1 ConfigMap", "c", "data: {script: 'echo ${HOME}'}")
+func TestAsKubectl(t *testing.T) {
+	snapshot := []string{"{apiVersion: gatehouse.dev/v1, kind: Snapshot, version: v1.37.0}"}
+	inShop, exported := []string{object("v1 ConfigMap", "a, namespace: shop", "")}, []string{object("v1 ConfigMap", "a, uid: u", "")}
+	shop, other := preflight.Options{Namespace: "shop"}, preflight.Options{Namespace: "other"}
+	serverSide := preflight.Options{Apply: preflight.ServerSide}
+	passed := []string{"passed: ... checked"}
+	missing := []string{`...neither the cluster nor the manifests have "shop"`, "note: ...", "failed: ..."}
 	runAll(t, map[string]scenario{
-		"open": {manifests: []string{sized, other}, want: gap},
-		"set": {manifests: []string{sized, other}, options: preflight.Options{Variables: map[string]string{"APP": "web"}},
-			want: []string{"passed: 2 of 2 objects checked"}},
-		"set to a wrong value": {
-			manifests: []string{sized}, options: preflight.Options{Variables: map[string]string{"APP": "Web"}},
-			want: []string{`...metadata.name: Invalid value: "Web"...`, "gap workload ...", "failed: ..."},
+		"a missing namespace": {cluster: snapshot, manifests: inShop, want: missing},
+		"a new namespace":     {cluster: snapshot, manifests: append(inShop, object("v1 Namespace", "shop", "")), want: passed},
+		"the namespace of a release": {cluster: snapshot, manifests: rendered("templates/a.yaml", inShop...), options: shop,
+			want: []string{"...warning: ...the cluster lacks the namespace shop", "note: ...", "passed: ..."}},
+		"another namespace in a release": {cluster: snapshot, manifests: rendered("templates/a.yaml", inShop...),
+			options: other, want: missing},
+		"another namespace": {manifests: inShop, options: other, want: []string{`...but --namespace is "other"...`, "failed: ..."}},
+		"no namespace":      {manifests: []string{object("v1 Namespace", "a, namespace: shop", "")}, options: other, want: passed},
+		"a uid":             {manifests: exported, want: passed},
+		"a uid, server-side": {manifests: exported, options: serverSide,
+			want: []string{"...no existing object has this uid", "failed: ..."}},
+		"the uid of the cluster": {cluster: exported, manifests: exported, options: serverSide, want: passed},
+		"a variable": {manifests: []string{workload("Job", "a", "", "", "command: 'exec ${HOME}/run'")},
+			want: []string{"...cannot unmarshal string...", "gap workload ...", "failed: ..."}},
+		"a rejected CRD": {
+			from: []string{definition("maximum: 1", "")}, manifests: []string{definition("maximum: a", ""), widget("w", "size: 2")},
+			want: []string{"new:1  CustomResourceDefinition ...", "gap rejected-crds: ...", "failed: ... 1 failure"},
 		},
-		"beside a mistake": {
-			manifests: []string{object("v1 Service", "'${APP}'", ""), other},
-			want:      []string{"new:1  ...it is invalid: spec.ports: Required value", "gap variables: ...", "failed: ..."},
-		},
-		"beside an unknown field": {
-			manifests: []string{object("v1 ConfigMap", "a", "data: {a: '${A}'}, date: {}")},
-			want:      []string{`new:1  ...unknown field "date"`, "failed: ..."},
-		},
-		"a template": {
-			manifests: []string{object("v1 ConfigMap", "'{{ name }}'", ""), other},
-			want:      []string{"gap templates: ...", "partial: ..."},
-		},
+		"--each with --from": {from: inShop, manifests: inShop, options: preflight.Options{Each: true},
+			want: []string{"--each cannot be used with --from..."}},
 	})
 }

@@ -181,6 +181,7 @@ func (j *job) listObjects(result *reports.Result, list *reports.Checklist) {
 	unused := sets.New(j.webhook.Undefined...)
 	for _, o := range j.webhook.Manifests.All {
 		item := reports.Item{Kind: reports.KindObject, Name: o.ID().String(), Position: o.Position}
+		driver.AddRepeated(result, o.RepeatedKeys()...)
 		if unused.Has(o) {
 			driver.AddUnused(result, item, "it is not installed: the manifests have no definition for its kind")
 		} else {

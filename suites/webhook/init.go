@@ -12,6 +12,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // NewConfig returns the content of a first gatehouse.yaml for the project in a directory, and what the
@@ -23,14 +24,14 @@ func NewConfig(dir string) (text, next string, err error) {
 		return err == nil
 	}
 	program, next := "./webhook", "set run.command to the webhook's program"
-	source := "config/default"
+	found := "config/default"
 	if exists("config/default/kustomization.yaml") { // the layout of kubebuilder
 		program, next = "bin/manager, --leader-elect=false", "build bin/manager" // it would read the namespace of a pod
-	} else if source, err = findManifests(dir); err != nil {
+	} else if found, err = findManifests(dir); err != nil {
 		return "", "", &reports.InputError{Err: err}
 	}
-	text = string(tree.EncodeShort(tree.FromAny(map[string]any{"manifests": []string{source}})))
-	if source == "" {
+	text = string(tree.EncodeShort(tree.FromAny(map[string]any{"manifests": []string{found}})))
+	if found == "" {
 		text = `manifests: ["-"] # such as: helm template NAME CHART -n NAMESPACE --include-crds | gatehouse webhook` + "\n"
 	}
 	text += "run:\n  # The arguments, the variables, the files and the ports are those of the workload in the manifests.\n"
@@ -57,7 +58,7 @@ func findManifests(dir string) (string, error) {
 		case !entry.Type().IsRegular() || !slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(path)):
 			return nil
 		}
-		objects, _ := manifest.Read(path) // other YAML files have no objects
+		objects, _ := source.Read(path) // other YAML files have no objects
 		set, err := manifests.New(objects)
 		relative, _ := filepath.Rel(dir, path) // no error, because dir contains path
 		switch {

@@ -16,7 +16,6 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
@@ -24,6 +23,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -66,7 +66,7 @@ type Options struct {
 	Stdin io.Reader
 	// Sandbox, if not nil, builds the kustomizations. Without it, they are trusted: they can fetch a URL and
 	// start git. It does not confine any path, because a gatehouse.yaml can run a command.
-	Sandbox *manifest.Sandbox
+	Sandbox *source.Sandbox
 
 	// SaveFindings saves each finding for Replay: in the directory Failures, from which it removes the
 	// earlier ones, or else in a new temporary directory.

@@ -3,12 +3,11 @@ description: Check manifests and admission webhooks, test admission policies and
 branding: {icon: check-circle, color: blue}
 inputs:
   manifests:
-    description: A file, directory or kustomization with manifests that a cluster must admit
+    description: Files, directories or kustomizations with manifests that one cluster must admit, separated by white space
   cluster:
     description: For manifests, a file or directory with what the cluster already has
   namespace:
-    description: For manifests, the namespace of objects that do not name one
-    default: default
+    description: For manifests, the namespace of the objects, as for kubectl apply -n
   webhook:
     description: The gatehouse.yaml file of a webhook to check
   policies:
@@ -60,7 +59,9 @@ runs:
       CLUSTER: ${{ inputs.cluster }}
       NAMESPACE: ${{ inputs.namespace }}
       OUT: ${{ inputs.out }}
-    run: gatehouse preflight ${CLUSTER:+--cluster "$CLUSTER"} --namespace "$NAMESPACE" --out "$OUT/manifests" "$MANIFESTS"
+    run: |
+      read -r -d '' -a paths <<<"$MANIFESTS" || true # it fails at the end of the text
+      gatehouse preflight ${CLUSTER:+--cluster "$CLUSTER"} ${NAMESPACE:+--namespace "$NAMESPACE"} --out "$OUT/manifests" -- "${paths[@]}"
   - name: Check the webhook
     if: ${{ !cancelled() && inputs.webhook }}
     shell: bash

@@ -42,8 +42,9 @@ shasum -a 256 *.gz >checksums.txt`)
 		t.Fatal(err)
 	}
 	m.must(t, `echo '{apiVersion: v1, kind: ServiceAccount, metadata: {name: web, namespace: default}}' >cluster.yaml
-echo '{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {serviceAccountName: web, containers: [{name: a, image: a}]}}' >pod.yaml`)
-	inputs := map[string]string{"policies": "policies", "assets": "true", "manifests": "pod.yaml", "cluster": "cluster.yaml"}
+echo '{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {serviceAccountName: web, containers: [{name: a, image: a}]}}' >pod.yaml
+echo '{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: shop}}' >more.yaml`)
+	inputs := map[string]string{"policies": "policies", "assets": "true", "manifests": "pod.yaml\nmore.yaml", "cluster": "cluster.yaml"}
 	expressions := []string{"${{ github.server_url }}", releases.URL, "${{ inputs.version || github.action_ref }}", "v0.1.0"}
 	for name, input := range action.Inputs {
 		if inputs[name] == "" {
@@ -72,7 +73,7 @@ echo '{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {serviceAccountName
 		t.Errorf("the report says %q, want %q", report.Summary, want)
 	}
 	report = m.report(t, "gatehouse-reports/manifests/report.json")
-	if want := "passed: 1 of 1 object checked"; report.Summary != want {
+	if want := "passed: 2 of 2 objects checked"; report.Summary != want {
 		t.Errorf("the report says %q, want %q", report.Summary, want)
 	}
 	if env := string(read(t, filepath.Join(m.dir, "env"))); !strings.Contains(env, "\nENVTEST_USE_ENV=true\n") {

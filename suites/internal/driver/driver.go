@@ -5,6 +5,7 @@ package driver
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"runtime/debug"
 	"time"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // Options are those that the options of all suites have.
@@ -56,7 +58,7 @@ func Run(ctx context.Context, o Options, job Job) (reports.Report, error) {
 	}
 	invalid, err := manifest.Extract[*manifest.InvalidError](err)
 	err = errors.Join(err, baselineErr)
-	if err != nil && !errors.Is(err, manifest.ErrBuildLimit) {
+	if err != nil && !errors.Is(err, source.ErrBuildLimit) {
 		return reports.Report{}, &reports.InputError{Err: err}
 	}
 	if o.OnStart != nil {
@@ -137,12 +139,18 @@ func AddUnused(r *reports.Result, item reports.Item, reason string) {
 }
 
 // ListSkipped puts files on a list that were not read.
-func ListSkipped(list *reports.Checklist, all ...*manifest.SkippedError) {
+func ListSkipped(list *reports.Checklist, all ...*source.SkippedError) {
 	for _, skipped := range all {
-		gap := reports.Gap{Reason: skipped.Reason, Remedy: skipped.Remedy}
-		if skipped.Group != "" {
-			gap.Key = FileItem(skipped.Group).String()
-		}
-		list.Skip(FileItem(skipped.Path), gap)
+		list.Skip(FileItem(skipped.Path), reports.Gap{Reason: skipped.Reason, Remedy: skipped.Remedy})
+	}
+}
+
+// AddRepeated adds a warning for each repeated key in a manifest.
+func AddRepeated(r *reports.Result, all ...manifest.Repetition) {
+	for _, repeated := range all {
+		r.Add(reports.UniqueKeysRule(), reports.Finding{
+			Key: repeated.File + " " + repeated.Key, Item: FileItem(repeated.File), Position: repeated.Position,
+			Message: fmt.Sprintf("the key %q is repeated, so its earlier value is lost", repeated.Key),
+		})
 	}
 }

@@ -14,11 +14,11 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // Namespace is the namespace of the samples that have none. It matches the selectors of the webhooks.
@@ -40,9 +40,9 @@ func (w *Webhook) Converter(r *check.Resource) *manifests.Webhook {
 }
 
 // ReadSamples reads the files of samples into Written.
-func (w *Webhook) ReadSamples(sandbox *manifest.Sandbox) error {
+func (w *Webhook) ReadSamples(sandbox *source.Sandbox) error {
 	var errs []error
-	read := func(path string, source check.Source, message string) {
+	read := func(path string, role check.Source, message string) {
 		objects, err := sandbox.Read(nil, w.Config.Resolve(path))
 		if err == nil && len(objects) == 0 {
 			err = fmt.Errorf("%s: samples: %s has no objects", w.Config.Path, path)
@@ -50,7 +50,7 @@ func (w *Webhook) ReadSamples(sandbox *manifest.Sandbox) error {
 		errs = append(errs, err)
 		for _, o := range objects {
 			w.Written = append(w.Written, &check.Sample{
-				Object: o.Object, Source: source, Position: o.Position, Message: message,
+				Object: o.Object, Source: role, Position: o.Position, Message: message,
 			})
 		}
 	}

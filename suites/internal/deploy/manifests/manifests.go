@@ -26,6 +26,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // Set holds the objects of the manifests.
@@ -94,7 +95,7 @@ type Certificate struct {
 type Account struct{ Namespace, Name string }
 
 // Read reads the manifests in files and directories. The path "-" means stdin.
-func Read(sandbox *manifest.Sandbox, paths []string, stdin io.Reader) (*Set, error) {
+func Read(sandbox *source.Sandbox, paths []string, stdin io.Reader) (*Set, error) {
 	objects, err := sandbox.Read(stdin, paths...)
 	if err != nil {
 		return nil, err

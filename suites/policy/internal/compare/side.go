@@ -23,6 +23,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -33,13 +34,15 @@ type Side struct {
 	Path string
 	// Foreign are the files of other tools.
 	Foreign []string
+	// Repeated are the repeated keys in the manifests.
+	Repeated []manifest.Repetition
 	// Coverage counts the results of the side's expressions.
 	Coverage *rules.Coverage
 
 	manifests []*format.Manifest // for a webhook, only the definitions
 	tested    []*format.Manifest // the policies and the definitions whose expressions count
 	samples   []*check.Sample
-	skipped   []*manifest.SkippedError
+	skipped   []*source.SkippedError
 	uncalled  []*format.Manifest // the webhook configurations in a directory
 	// Either webhook is set, or policies after start.
 	webhook  *undertest.Webhook
@@ -70,7 +73,7 @@ const webhookPrefix = "webhook:"
 
 // Read reads a directory or a file with manifests, "git:REF:PATH" for one in a revision, or "webhook:FILE", the
 // gatehouse.yaml of a webhook. If bind is true, policies without a binding get one.
-func Read(ctx context.Context, sandbox *manifest.Sandbox, name, path string, bind bool) (*Side, error) {
+func Read(ctx context.Context, sandbox *source.Sandbox, name, path string, bind bool) (*Side, error) {
 	if file, isWebhook := strings.CutPrefix(path, webhookPrefix); isWebhook {
 		s := &Side{Name: name, Path: file, Coverage: rules.NewCoverage(nil)}
 		return s, s.readWebhook(sandbox.Unconfined())
@@ -78,13 +81,14 @@ func Read(ctx context.Context, sandbox *manifest.Sandbox, name, path string, bin
 	s := &Side{Name: name, Path: path}
 	defer sandbox.Begin(path)()
 	revision, isRevision := strings.CutPrefix(path, gitPrefix)
-	var files tables.Files
-	var err error
+	root := path
 	if isRevision {
-		files, err = scanRevision(ctx, revision)
-	} else {
-		files, err = tables.Scan(sandbox, path)
+		var err error
+		if sandbox, root, err = openRevision(ctx, revision); err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
 	}
+	files, err := tables.Scan(sandbox, root)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +98,7 @@ func Read(ctx context.Context, sandbox *manifest.Sandbox, name, path string, bin
 	if len(files.Problems) > 0 {
 		return nil, errors.Join(files.Problems...)
 	}
-	s.Foreign, s.skipped = files.Foreign, files.Skipped
+	s.Foreign, s.Repeated, s.skipped = files.Foreign, files.Repeated, files.Skipped
 	needed := tables.Needed(files.Manifests)
 	for _, m := range files.Manifests {
 		switch {
@@ -125,11 +129,22 @@ func Read(ctx context.Context, sandbox *manifest.Sandbox, name, path string, bin
 	return s, nil
 }
 
+// gitPrefix marks a side as a path in a revision of the Git repository that has the working directory.
+const gitPrefix = "git:"
+
+func openRevision(ctx context.Context, side string) (*source.Sandbox, string, error) {
+	ref, path, _ := strings.Cut(side, ":")
+	if ref == "" || path == "" {
+		return nil, "", errors.New("want git:REF:PATH, such as git:origin/main:config/crd")
+	}
+	return source.Revision(ctx, ref, path)
+}
+
 // readSamples adds the objects of the cases in the side's directory, and those in a directory samples beside it.
-func (s *Side) readSamples(sandbox *manifest.Sandbox) {
+func (s *Side) readSamples(sandbox *source.Sandbox) {
 	skip := func(path, what string, err error) {
 		problem, _, _ := strings.Cut(err.Error(), "\n")
-		s.skipped = append(s.skipped, &manifest.SkippedError{
+		s.skipped = append(s.skipped, &source.SkippedError{
 			Path: path, Reason: what + " were not sent: " + problem, Remedy: "Correct the files.",
 		})
 	}
@@ -156,7 +171,7 @@ func noRules(path string) error {
 		"gatehouse.yaml as %sFILE", path, webhookPrefix)
 }
 
-func (s *Side) readWebhook(sandbox *manifest.Sandbox) error {
+func (s *Side) readWebhook(sandbox *source.Sandbox) error {
 	file, err := config.Load(s.Path)
 	if err != nil {
 		return err

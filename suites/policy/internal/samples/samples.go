@@ -9,7 +9,6 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
@@ -17,6 +16,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // Set has the objects that cases send in the same surroundings.
@@ -149,7 +149,7 @@ func isSameAs(a format.Object) func(format.Object) bool {
 
 // Dir returns the directory samples beside a directory or beside its parent, as config/samples is beside
 // config/crd. It returns "" if there is none.
-func Dir(sandbox *manifest.Sandbox, dir string) string {
+func Dir(sandbox *source.Sandbox, dir string) string {
 	for _, up := range []string{"..", "../.."} {
 		path := filepath.Join(dir, up, "samples")
 		if info, err := sandbox.Stat(path); err == nil && info.IsDir() {

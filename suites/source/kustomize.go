@@ -1,4 +1,4 @@
-package manifest
+package source
 
 import (
 	"cmp"
@@ -16,32 +16,18 @@ import (
 	kustomizeresource "sigs.k8s.io/kustomize/api/resource"
 	"sigs.k8s.io/kustomize/api/types"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
-// Build returns the YAML output of "kustomize build" for a directory. It returns nil if the path is not
-// a directory with a kustomization. The kustomization can use all files in the Sandbox, as with
-// "--load-restrictor LoadRestrictionsNone".
-func (s *Sandbox) Build(directory string) ([]byte, error) {
-	if s.kustomizationFile(directory) == "" {
-		return nil, nil
-	}
-	built, err := s.build(directory, overlay{})
-	if err != nil {
-		return nil, err
-	}
-	return append([]byte{}, built.YAML...), nil // not nil, also without objects
-}
-
 // build builds the kustomization in a directory.
-func (s *Sandbox) build(directory string, added overlay) (built buildResponse, err error) {
+func (s *Sandbox) build(directory string) (built buildResponse, err error) {
 	file := s.kustomizationFile(directory)
 	defer s.Begin(file)()
 	if s == nil {
-		built = kustomize(&buildFiles{FileSystem: filesys.MakeFsOnDisk(), overlay: added}, directory)
+		built = kustomize(&buildFiles{FileSystem: filesys.MakeFsOnDisk()}, directory)
 	} else {
-		built, err = s.builder.build(buildRequest{
-			Directory: directory, Overlay: added, IsConfined: s.isConfined, Reach: s.reach,
-		})
+		built, err = s.builder.build(buildRequest{Directory: directory, IsConfined: s.isConfined, Reach: s.reach})
 	}
 	switch {
 	case err != nil:
@@ -64,48 +50,10 @@ func (s *Sandbox) build(directory string, added overlay) (built buildResponse, e
 	case built.IsRefused:
 		return built, fmt.Errorf("%s: %s", file, built.Problem)
 	case built.Problem != "":
-		at := cmp.Or(built.Position, Position{File: file})
-		return built, &InvalidError{Position: at, Err: errors.New(built.Problem)}
+		at := cmp.Or(built.Position, manifest.Position{File: file})
+		return built, &manifest.InvalidError{Position: at, Err: errors.New(built.Problem)}
 	}
 	return built, nil
-}
-
-// overlay is what Flux adds to a kustomization before it builds it. The names in JSON are those of its Kustomization.
-type overlay struct {
-	Namespace  string        `json:"targetNamespace"`
-	NamePrefix string        `json:"namePrefix"`
-	NameSuffix string        `json:"nameSuffix"`
-	Components []string      `json:"components"`
-	Patches    []types.Patch `json:"patches"`
-	Metadata   struct {
-		Labels map[string]string `json:"labels"`
-	} `json:"commonMetadata"`
-}
-
-func (o overlay) addTo(k *types.Kustomization) {
-	k.Namespace = cmp.Or(o.Namespace, k.Namespace)
-	k.NamePrefix, k.NameSuffix = cmp.Or(o.NamePrefix, k.NamePrefix), cmp.Or(o.NameSuffix, k.NameSuffix)
-	k.Components, k.Patches = append(k.Components, o.Components...), append(k.Patches, o.Patches...)
-	if len(o.Metadata.Labels) > 0 {
-		k.Labels = append(k.Labels, types.Label{Pairs: o.Metadata.Labels})
-	}
-}
-
-// objectsOf parses the output of a kustomization. The lines of the objects are those of this output.
-func (s *Sandbox) objectsOf(directory string, built buildResponse, p parser) parsed {
-	content := p.parse(directory+builtSuffix, built.YAML)
-	file := s.kustomizationFile(directory)
-	inputs := &inputs{sandbox: s}
-	for _, path := range built.Files {
-		inputs.files = append(inputs.files, beside(directory, path))
-	}
-	for i, o := range content.objects {
-		content.objects[i].Kustomization = file
-		if o.Document <= len(built.Origins) && built.Origins[o.Document-1] != "" {
-			content.objects[i].origin = &origin{filepath.Join(directory, built.Origins[o.Document-1]), inputs}
-		}
-	}
-	return content
 }
 
 // partsOf returns the directories that some kustomizations include, by their paths without links.
@@ -139,6 +87,11 @@ func identityOf(path string) string {
 	return cmp.Or(resolved, path)
 }
 
+// IsKustomization reports whether a file has the name of a kustomization.
+func IsKustomization(file string) bool {
+	return slices.Contains(konfig.RecognizedKustomizationFileNames(), filepath.Base(file))
+}
+
 // HasKustomization reports whether a directory has a kustomization.
 func (s *Sandbox) HasKustomization(directory string) bool {
 	return s.kustomizationFile(directory) != ""
@@ -167,7 +120,12 @@ func (s *Sandbox) readKustomization(file string) types.Kustomization {
 
 // kustomize builds a kustomization in this process.
 func kustomize(files *buildFiles, directory string) buildResponse {
-	built, err := runKustomize(files, directory)
+	built, err := runKustomize(files, directory, types.LoadRestrictionsRootOnly)
+	if err != nil && files.refusal == nil && strings.Contains(err.Error(), "is not in or below") { // it has no type
+		*files = buildFiles{FileSystem: files.FileSystem, sandbox: files.sandbox}
+		built, err = runKustomize(files, directory, types.LoadRestrictionsNone)
+		built.IsUnrestricted = true
+	}
 	switch {
 	case err == nil:
 		return built
@@ -185,7 +143,9 @@ func kustomize(files *buildFiles, directory string) buildResponse {
 	return buildResponse{Problem: problem, Position: at, Remote: files.remoteBase(err.Error())}
 }
 
-func runKustomize(files *buildFiles, directory string) (built buildResponse, err error) {
+func runKustomize(
+	files *buildFiles, directory string, allowed types.LoadRestrictions,
+) (built buildResponse, err error) {
 	defer func() {
 		if reason := recover(); reason != nil {
 			err = fmt.Errorf("kustomize has crashed, probably because of a mistake in this file: %v", reason)
@@ -196,7 +156,7 @@ func runKustomize(files *buildFiles, directory string) (built buildResponse, err
 		return built, err
 	}
 	options := krusty.MakeDefaultOptions()
-	options.LoadRestrictions = types.LoadRestrictionsNone
+	options.LoadRestrictions = allowed
 	resources, err := krusty.MakeKustomizer(options).Run(files, directory)
 	if err != nil {
 		return built, err
@@ -213,8 +173,8 @@ func runKustomize(files *buildFiles, directory string) (built buildResponse, err
 	}
 	built.Files = files.read
 	built.YAML, err = resources.AsYaml()
-	if len(built.YAML) > MaxFile {
-		files.refusal = fmt.Errorf("the output: %w", TooLargeError(MaxFile))
+	if len(built.YAML) > manifest.MaxFile {
+		files.refusal = fmt.Errorf("the output: %w", manifest.TooLargeError(manifest.MaxFile))
 		return buildResponse{}, files.refusal
 	}
 	return built, err
@@ -225,8 +185,6 @@ type buildFiles struct {
 	// FileSystem has the methods that only remote bases and plugins use.
 	filesys.FileSystem
 	sandbox *Sandbox
-	// overlay is added to the first kustomization.
-	overlay overlay
 
 	// refusal is the error about a limit or the Sandbox. Kustomize would report some such files as missing.
 	refusal error
@@ -248,18 +206,18 @@ func (f *buildFiles) ReadFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	data, err := f.sandbox.ReadFile(path)
-	if errors.As(err, new(TooLargeError)) {
+	if errors.As(err, new(manifest.TooLargeError)) {
 		f.refusal = err
 	}
 	if err != nil {
 		return nil, f.fail(path, err)
 	}
-	if err := (&Aliases{InStrings: true}).addText(data); err != nil {
+	if err := (&manifest.Aliases{InStrings: true}).AddText(data); err != nil {
 		f.refusal = fmt.Errorf("%s:%w", path, err)
 		return nil, f.refusal
 	}
 	f.read = append(f.read, identityOf(path))
-	if !isKustomization(path) {
+	if !IsKustomization(path) {
 		return data, nil
 	}
 	f.kustomizations = append(f.kustomizations, path)
@@ -276,7 +234,6 @@ func (f *buildFiles) adapt(data []byte) ([]byte, error) {
 	if len(f.kustomizations) > 1 {
 		return data, nil
 	}
-	f.overlay.addTo(&k)
 	f.wantsOrigins = slices.Contains(k.BuildMetadata, types.OriginAnnotations)
 	k.BuildMetadata = append(k.BuildMetadata, types.OriginAnnotations)
 	return json.Marshal(k)

@@ -1,4 +1,4 @@
-package manifest
+package source
 
 import (
 	"bufio"
@@ -18,6 +18,8 @@ import (
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 	"sigs.k8s.io/kustomize/kyaml/openapi"
 	"sigs.k8s.io/kustomize/kyaml/openapi/kubernetesapi"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
 // Kustomize starts git and fetches URLs for many kinds of field, and it has no option against that. It
@@ -39,7 +41,6 @@ var ErrBuildLimit = errors.New("the build has exceeded its limit")
 
 type buildRequest struct {
 	Directory string
-	Overlay   overlay
 	// IsConfined and Reach are those of the Sandbox.
 	IsConfined bool
 	Reach      []string
@@ -51,9 +52,11 @@ type buildResponse struct {
 	Files []string
 	// Origins has for each document the file from which it comes, relative to the directory, or "".
 	Origins []string
-	Problem string
+	// IsUnrestricted means that the build needs --load-restrictor LoadRestrictionsNone.
+	IsUnrestricted bool
+	Problem        string
 	// Position is that of the Problem, or zero.
-	Position Position
+	Position manifest.Position
 	// IsRefused means that the Problem is the size of a file or the Sandbox, and not a mistake.
 	IsRefused bool
 	// Remote is the URL or the repository that the build needs.
@@ -199,7 +202,6 @@ func serveBuild(request buildRequest, transport *refusingTransport) buildRespons
 	transport.refused = ""
 	files := &buildFiles{
 		FileSystem: filesys.MakeFsInMemory(), sandbox: &Sandbox{isConfined: request.IsConfined, reach: request.Reach},
-		overlay: request.Overlay,
 	}
 	response := kustomize(files, request.Directory)
 	if response.Problem != "" {

@@ -1,4 +1,4 @@
-package manifest
+package source
 
 import (
 	"cmp"
@@ -9,30 +9,36 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
-var buildMistakes = sync.OnceValue(func() []mistake {
-	like := regexp.MustCompile
-	return []mistake{
-		{like(`kustomize has crashed`), "kustomize has crashed"},
-		{like(`cycle detected`), "kustomizations include each other"},
-		{like(`loading KV pairs|illegally repeats`), "a generator is invalid: want KEY=VALUE, and each key once"},
-		{like(`already registered id|behavior must be merge|ID conflict`), "two objects have the same kind and name"},
-		{like(`cannot merge or replace`), "a generator changes an object that does not exist"},
-		{like(`no (matches for|resource matches)|unique target`), "no object is the target of a patch"},
-		{like(`unable to parse SM or JSON|must specify a target`), "a patch is invalid, or has no target"},
-		{like(`operation does not apply|Unable to (remove|access)|test failed`), "a JSON patch does not fit its object"},
-		{like(`missing (kind|metadata|Resource metadata)`), "an object lacks its kind or its name"},
-		{like(`(invalid|unsupported) (map key|type)|cannot decode`), "a value that begins with { or ! needs quotes"},
-		{like(`already (defined|set)`), "a key is repeated"},
-		{like(`unknown field`), "a field is unknown"},
-		{like(`cannot unmarshal|wrong node kind`), "a field has the wrong type"},
-		{like(`replacement`), "a replacement does not fit its source or its target"},
+// describe returns the kind of mistake for a message of kustomize, without quoting it.
+func describe(text string) string {
+	for _, mistake := range []struct{ pattern, message string }{
+		{`kustomize has crashed`, "kustomize has crashed"},
+		{`cycle detected`, "kustomizations include each other"},
+		{`loading KV pairs|illegally repeats`, "a generator is invalid: want KEY=VALUE, and each key once"},
+		{`already registered id|behavior must be merge|ID conflict`, "two objects have the same kind and name"},
+		{`cannot merge or replace`, "a generator changes an object that does not exist"},
+		{`no (matches for|resource matches)|unique target`, "no object is the target of a patch"},
+		{`unable to parse SM or JSON|must specify a target`, "a patch is invalid, or has no target"},
+		{`operation does not apply|Unable to (remove|access)|test failed`, "a JSON patch does not fit its object"},
+		{`missing (kind|metadata|Resource metadata)`, "an object lacks its kind or its name"},
+		{`(invalid|unsupported) (map key|type)|cannot decode`, "a value that begins with { or ! needs quotes"},
+		{`already (defined|set)`, "a key is repeated"},
+		{`unknown field`, "a field is unknown"},
+		{`cannot unmarshal|wrong node kind`, "a field has the wrong type"},
+		{`replacement`, "a replacement does not fit its source or its target"},
+	} {
+		if regexp.MustCompile(mistake.pattern).MatchString(text) {
+			return mistake.message
+		}
 	}
-})
+	return "the build fails"
+}
 
 // wrongPath matches the errors for a path that exists, but is of the wrong kind.
 var wrongPath = regexp.MustCompile(`unable to find one of .* in directory '[^']*'|` +
@@ -43,7 +49,7 @@ var unknownField = regexp.MustCompile(`invalid Kustomization: json: unknown fiel
 
 // explain returns the position and the message for the error of a build. The message is that of kustomize only
 // if all files of the build can be parsed, and none has to do with a Secret. The position may be zero.
-func (f *buildFiles) explain(directory string, err error) (at Position, message string) {
+func (f *buildFiles) explain(directory string, err error) (at manifest.Position, message string) {
 	text, isPublic := err.Error(), true
 	for _, file := range f.kustomizations {
 		if strings.Contains(text, "'"+filepath.Dir(file)+"'") {
@@ -61,15 +67,17 @@ func (f *buildFiles) explain(directory string, err error) (at Position, message 
 	if match := unknownField.FindStringSubmatch(text); match != nil {
 		at.File = f.kustomizations[len(f.kustomizations)-1]
 		data, _ := f.sandbox.ReadFile(at.File) // the build has read it
-		at.Line = lineOf(string(data), match[1]+":")
+		if before, _, isFound := strings.Cut(string(data), match[1]+":"); isFound {
+			at.Line = strings.Count(before, "\n") + 1
+		}
 	}
 	for _, file := range slices.Backward(f.read) {
 		data, readErr := f.sandbox.ReadFile(file)
 		var content inspection
 		content.addText(string(data), 0)
-		isBlamed := isKustomization(file) || strings.Contains(text, filepath.Base(file)) // others may be only data
+		isBlamed := IsKustomization(file) || strings.Contains(text, filepath.Base(file)) // others may be only data
 		if content.mistake != "" && aboutSyntax.MatchString(text) && isBlamed {
-			return Position{File: file, Line: content.line}, content.mistake
+			return manifest.Position{File: file, Line: content.line}, content.mistake
 		}
 		isPublic = isPublic && readErr == nil && content.mistake == "" && !content.mayHaveSecret
 	}
@@ -77,7 +85,7 @@ func (f *buildFiles) explain(directory string, err error) (at Position, message 
 		return at, text
 	}
 	return at, fmt.Sprintf("%s (the message of kustomize could show a Secret; to see it, run: kustomize build %s)",
-		cmp.Or(describe(err, buildMistakes()), "the build fails"), argument(directory))
+		describe(text), argument(directory))
 }
 
 // aboutSyntax matches the errors that a text can cause that is not YAML.
@@ -101,7 +109,7 @@ func (in *inspection) addText(text string, linesBefore int) {
 			return
 		}
 		if err != nil {
-			line, mistake := DescribeSyntax(text, err)
+			line, mistake := manifest.DescribeSyntax(text, err)
 			in.line, in.mistake = linesBefore+line, mistake
 			return
 		}
@@ -142,8 +150,11 @@ var pointsToSecret = regexp.MustCompile(
 
 // mayHoldValues reports whether a document is plain text, or has data although it is not for a ConfigMap.
 func mayHoldValues(root *yaml.Node) bool {
-	if kind := child(root, "kind"); kind != nil && strings.HasPrefix(kind.Value, "ConfigMap") {
-		return false
+	isForConfigMap, hasData := false, false
+	for i := 1; i < len(root.Content); i += 2 {
+		key, value := root.Content[i-1].Value, root.Content[i].Value
+		isForConfigMap = isForConfigMap || key == "kind" && strings.HasPrefix(value, "ConfigMap")
+		hasData = hasData || key == "data" || key == "literals"
 	}
-	return root.Value != "" || child(root, "data") != nil || child(root, "literals") != nil
+	return root.Value != "" || hasData && !isForConfigMap
 }

@@ -1,4 +1,4 @@
-package manifest
+package source
 
 import (
 	"context"
@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
 // Sandbox reads files that may come from strangers, such as those of a pull request. A path in such
@@ -36,6 +38,8 @@ type Sandbox struct {
 	// named has the paths that the user has named, and that no link of a stranger redirects.
 	named   []string
 	builder *builder
+	// revision, if not nil, has the files instead of the disk.
+	revision fs.FS
 
 	mu     sync.Mutex
 	inWork []string
@@ -107,9 +111,9 @@ func (s *Sandbox) addWorkTree(path string) {
 	}
 }
 
-// WorkTree returns the top of the Git work tree that has the working directory. That is the nearest
+// workTree returns the top of the Git work tree that has the working directory. That is the nearest
 // directory with an entry .git, which no commit can contain.
-func WorkTree() (string, error) {
+func workTree() (string, error) {
 	workDir, err := absolute(".")
 	if err != nil {
 		return "", fmt.Errorf("find the working directory: %w", err)
@@ -181,17 +185,23 @@ func (s *Sandbox) Check(name string) error {
 
 // Stat is like os.Stat.
 func (s *Sandbox) Stat(name string) (fs.FileInfo, error) {
+	if s.isRevision() {
+		return fs.Stat(s.revision, filepath.ToSlash(name))
+	}
 	if err := s.Check(name); err != nil {
 		return nil, err
 	}
 	return os.Stat(name)
 }
 
-// ReadFile is like the function [ReadFile]. Only a file that the user has named can be a pipe or a device.
+// ReadFile is like manifest.ReadFile. Only a file that the user has named can be a pipe or a device.
 func (s *Sandbox) ReadFile(name string) ([]byte, error) {
 	defer s.Begin(name)()
+	if s.isRevision() {
+		return fs.ReadFile(s.revision, filepath.ToSlash(name))
+	}
 	if s.trusts(name) {
-		return ReadFile(name)
+		return manifest.ReadFile(name)
 	}
 	info, err := s.Stat(name)
 	if err != nil {
@@ -211,7 +221,32 @@ func (s *Sandbox) ReadFile(name string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	return readAndClose(name, file)
+	defer file.Close() // it is only read
+	data, err := manifest.ReadAll(file, manifest.MaxFile)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", name, err)
+	}
+	return data, nil
+}
+
+func (s *Sandbox) readDir(name string) ([]fs.DirEntry, error) {
+	if s.isRevision() {
+		return fs.ReadDir(s.revision, filepath.ToSlash(name))
+	}
+	return os.ReadDir(name)
+}
+
+func (s *Sandbox) isRevision() bool { return s != nil && s.revision != nil }
+
+func (s *Sandbox) isDirectory(path string) bool {
+	info, err := s.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+// exists reports whether a directory in the Sandbox has an entry. The entry can be a link to anywhere.
+func (s *Sandbox) exists(directory, name string) bool {
+	_, err := os.Lstat(filepath.Join(directory, name))
+	return err == nil && s.Check(directory) == nil
 }
 
 // find returns the entry of s.reach to which a path leads, and the rest of the way.
@@ -233,94 +268,6 @@ func (s *Sandbox) find(name string) (root, inside string, err error) {
 		problem = errInGit
 	}
 	return "", "", problem
-}
-
-// Walk calls visit for each YAML and JSON file in a directory and its subdirectories, in order of their
-// paths. It skips a subdirectory if its name begins with a dot, or if enter returns false for it. It
-// follows links to directories last, and enters each directory only once. The error names each entry
-// that cannot be read, such as a pipe or a link that leads out of the Sandbox; for a link to a
-// directory and for a directory that is too deep, it is a *SkippedError.
-func (s *Sandbox) Walk(dir string, enter func(dir string) bool, visit func(file string)) error {
-	if err := s.Check(dir); err != nil {
-		return err
-	}
-	w := &walker{sandbox: s, enter: enter, visit: visit, entered: map[string]bool{}}
-	w.walk(dir, true)
-	for i := 0; i < len(w.links); i++ { // walk adds more
-		w.walk(w.links[i], false)
-	}
-	return errors.Join(w.problems...)
-}
-
-// maxDepth limits how many directories a path can have. The time to check a path for links grows with the
-// square of its depth.
-const maxDepth = 64
-
-// walker is the state of Walk.
-type walker struct {
-	sandbox *Sandbox
-	enter   func(dir string) bool
-	visit   func(file string)
-
-	entered  map[string]bool // by the paths without links
-	links    []string        // to directories
-	problems []error
-}
-
-func (w *walker) walk(dir string, isFirst bool) {
-	resolved, err := withoutLinks(dir)
-	if err != nil {
-		w.problems = append(w.problems, err)
-		return
-	}
-	if w.entered[resolved] || !isFirst && !w.enter(dir) {
-		return
-	}
-	w.entered[resolved] = true
-	if w.sandbox.Check(dir) != nil { // such as the output of a build tool
-		w.problems = append(w.problems, &SkippedError{
-			Path: dir, Reason: "the link leads out of the Git work tree, or into .git",
-			Remedy: "Name its target on the command line.",
-		})
-		return
-	}
-	if strings.Count(resolved, string(filepath.Separator)) > maxDepth {
-		w.problems = append(w.problems, &SkippedError{
-			Path: dir, Reason: fmt.Sprintf("the directory is deeper than the limit of %d levels", maxDepth),
-			Remedy: "Move its files up, or name them on the command line.",
-		})
-		return
-	}
-	entries, err := os.ReadDir(dir)
-	w.problems = append(w.problems, err)
-	for _, entry := range entries {
-		w.handle(filepath.Join(dir, entry.Name()), entry)
-	}
-}
-
-func (w *walker) handle(path string, entry fs.DirEntry) {
-	target, err := os.Stat(path)
-	isDir := err == nil && target.IsDir()
-	switch {
-	case isDir && strings.HasPrefix(entry.Name(), "."):
-	case entry.IsDir():
-		w.walk(path, false)
-	case isDir:
-		w.links = append(w.links, path)
-	case !isManifestFile(path):
-	case w.sandbox.Check(path) != nil:
-		w.problems = append(w.problems, w.sandbox.Check(path))
-	case err != nil:
-		w.problems = append(w.problems, err)
-	case !target.Mode().IsRegular():
-		w.problems = append(w.problems, fmt.Errorf("%s: %w", path, errNotRegular))
-	default:
-		w.visit(path)
-	}
-}
-
-func isManifestFile(path string) bool {
-	return slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(path))
 }
 
 // absolute is like filepath.Abs, but it treats ".." as the operating system does: after a link, it is

@@ -1,0 +1,49 @@
+package manifest
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"k8s.io/client-go/kubernetes/scheme"
+)
+
+// isForeign reports whether a document with some objects or an error is not meant for an API server.
+func (d *document) isForeign(objects []Object, err error) bool {
+	if err == nil {
+		return len(objects) == 0 || len(objects) == 1 && isConfigurationFile(objects[0])
+	}
+	content, _, err := d.decode()
+	if err != nil { // many tools have templates, or JSON with comments
+		return !strings.Contains(d.text, "apiVersion") && !strings.Contains(d.text, "kind")
+	}
+	_, isText := content.(string) // no tool has such files, so it is the rest of something else
+	return !isText && !resemblesObject(content)
+}
+
+// isConfigurationFile reports whether a document with apiVersion and kind is not meant for an API server, such as
+// a kubeconfig or the file of kind or Skaffold.
+func isConfigurationFile(o Object) bool {
+	kind := o.GroupVersionKind()
+	has := func(field string) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Keys(o.Object)), func(name string) bool {
+			return strings.EqualFold(name, field)
+		})
+	}
+	cannotBeDefined := !strings.Contains(kind.Group, ".") && !scheme.Scheme.IsGroupRegistered(kind.Group)
+	return !has("spec") && (!has("metadata") || cannotBeDefined) && !isBuiltInKind(kind.Kind)
+}
+
+// resemblesObject reports whether a document that lacks apiVersion or kind is meant to be an object.
+func resemblesObject(content any) bool {
+	if items, isList := content.([]any); isList {
+		return slices.ContainsFunc(items, resemblesObject)
+	}
+	fields, _ := content.(map[string]any)
+	hasType := false
+	for name := range fields {
+		hasType = hasType || strings.EqualFold(name, "apiVersion") || strings.EqualFold(name, "kind")
+	}
+	kind, _ := fields["kind"].(string)
+	return isBuiltInKind(kind) || hasType && (fields["metadata"] != nil || fields["items"] != nil)
+}

@@ -1,0 +1,263 @@
+// Package source is the way to the user's files: paths, directories, kustomizations, the output of Helm, and
+// revisions of Git. Start with [Read], or with [Sandbox] for files from strangers.
+//
+// The API of this package may change.
+package source
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"al.essio.dev/pkg/shellescape"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+)
+
+// Read returns the objects in files, directories and kustomizations; see [Sandbox.Collect] with
+// Options.BuildsNested. The error has all problems, also each *SkippedError.
+//
+// Read trusts its input: a kustomization can read any file, fetch a URL and start git. For files from
+// strangers, use a [Sandbox].
+func Read(paths ...string) ([]manifest.Object, error) { return (*Sandbox)(nil).Read(nil, paths...) }
+
+// Read is like the function [Read], but reads the path "-" from stdin, unless that is nil.
+func (s *Sandbox) Read(stdin io.Reader, paths ...string) ([]manifest.Object, error) {
+	content, err := s.Collect(Options{Stdin: stdin, BuildsNested: true}, paths...)
+	return content.Objects, err
+}
+
+// Options configure Sandbox.Collect.
+type Options struct {
+	manifest.Parser
+	// Stdin is read for the path "-". The default is standard input.
+	Stdin io.Reader
+	// Excludes, if not nil, reports whether to leave out a file or a directory. A kustomization still reads
+	// all that it names.
+	Excludes func(path string) bool
+	// BuildsNested also builds the kustomizations below a directory, except those that are a part of another one.
+	// Of their objects with the same name, it keeps the first. Without it, they are skipped.
+	BuildsNested bool
+	// Command is the command line to which a user adds a skipped kustomization.
+	Command string
+}
+
+// Content accounts for the files in some paths.
+type Content struct {
+	Objects []manifest.Object
+	// Files were read, also by a kustomization. They may be invalid.
+	Files []string
+	// Foreign are the files of other tools, and Unused those below a kustomization that does not read them.
+	Foreign, Unused []string
+	// Unrestricted are the kustomizations that read a file above a kustomization's directory.
+	Unrestricted []string
+}
+
+// Collect reads paths in their order, and each file once. A path is "-" for standard input, a file, a directory with
+// a kustomization, or a directory of plain manifests; see [Sandbox.Walk]. The error has a *manifest.InvalidError for
+// each mistake in a manifest, and a *SkippedError for each chart and each kustomization that is not built.
+func (s *Sandbox) Collect(o Options, paths ...string) (Content, error) {
+	c := &collector{Options: o, sandbox: s, parsed: sets.New[string](), used: sets.New[string]()}
+	for _, path := range paths {
+		switch {
+		case c.excludes(path):
+		case path == "-":
+			data, err := manifest.ReadAll(cmp.Or[io.Reader](o.Stdin, os.Stdin), manifest.MaxFile)
+			c.report(err)
+			c.add("stdin", c.Parse("stdin", data))
+		case s.HasKustomization(path):
+			c.Objects = append(c.Objects, c.build(path)...)
+		case s.isDirectory(path):
+			c.addDirectory(path)
+		default:
+			c.addNamedFile(path)
+		}
+	}
+	for _, dir := range c.nested {
+		if file := s.kustomizationFile(dir); !c.isUsed(file) {
+			c.report(&SkippedError{
+				Path: file, Reason: "a kustomization below a directory is not built",
+				Remedy: fmt.Sprintf("If it is applied, name it: %s %s", o.Command, argument(dir)),
+			})
+		}
+	}
+	c.Foreign, c.Unused = slices.DeleteFunc(c.Foreign, c.isUsed), slices.DeleteFunc(c.Unused, c.isUsed)
+	return c.Content, errors.Join(c.problems...)
+}
+
+// collector is the state of Collect.
+type collector struct {
+	Options
+	Content
+	sandbox  *Sandbox
+	problems []error
+	// nested are the directories of the kustomizations that are not built.
+	nested []string
+	// parsed has the plain files, and used all Files, by their paths without links.
+	parsed, used sets.Set[string]
+}
+
+func (c *collector) report(err error)          { c.problems = append(c.problems, err) }
+func (c *collector) excludes(path string) bool { return c.Excludes != nil && c.Excludes(path) }
+func (c *collector) isUsed(path string) bool   { return c.used.Has(identityOf(path)) }
+
+// use records that a file was read.
+func (c *collector) use(path string) {
+	if !c.isUsed(path) {
+		c.used.Insert(identityOf(path))
+		c.Files = append(c.Files, path)
+	}
+}
+
+// add adds the content of a plain file, unless another path has led to it.
+func (c *collector) add(path string, file manifest.File) {
+	if c.parsed.Has(identityOf(path)) {
+		return
+	}
+	c.parsed.Insert(identityOf(path))
+	c.use(path)
+	c.Objects = append(c.Objects, withHelm(file.Objects)...)
+	c.report(file.Err)
+}
+
+func (c *collector) parse(path string) manifest.File {
+	data, err := c.sandbox.ReadFile(path)
+	if err != nil {
+		return manifest.File{Err: err}
+	}
+	return c.Parse(path, data)
+}
+
+func (c *collector) addNamedFile(path string) {
+	switch dir := argument(filepath.Dir(path)); {
+	case IsKustomization(path):
+		c.report(fmt.Errorf("%s: this is a kustomization, not an object: name its directory %s", path, dir))
+	case filepath.Base(path) == "Chart.yaml":
+		c.report(fmt.Errorf(`%s: this is a Helm chart: use the output of "helm template %s" instead`, path, dir))
+	default:
+		c.add(path, c.parse(path))
+	}
+}
+
+func (c *collector) addDirectory(directory string) {
+	var kustomizations []string
+	isEmpty := true
+	enter := func(dir string) bool {
+		switch {
+		case c.excludes(dir):
+		case c.sandbox.HasKustomization(dir):
+			kustomizations = append(kustomizations, dir)
+		case c.sandbox.isChart(dir):
+			c.report(c.skippedChart(dir))
+		default:
+			return true
+		}
+		isEmpty = false
+		return false
+	}
+	if !enter(directory) {
+		return
+	}
+	err := c.sandbox.Walk(directory, enter, func(path string) {
+		isEmpty = false
+		if c.excludes(path) {
+			return
+		}
+		if file := c.parse(path); file.IsForeign {
+			c.Foreign = append(c.Foreign, path)
+		} else {
+			c.add(path, file)
+		}
+	})
+	if err == nil && isEmpty {
+		err = fmt.Errorf("%s: the directory has no .yaml, .yml or .json files", directory)
+	}
+	c.report(err)
+	if c.BuildsNested {
+		c.buildRoots(kustomizations)
+	} else {
+		c.nested = append(c.nested, kustomizations...)
+	}
+}
+
+func (c *collector) skippedChart(dir string) error {
+	remedy := fmt.Sprintf(`Use the output of "helm template %s" instead.`, argument(dir))
+	if c.Command != "" {
+		remedy = fmt.Sprintf("Run: helm template %s | %s -", argument(dir), c.Command)
+	}
+	return &SkippedError{Path: dir, Reason: "this is a Helm chart", Remedy: remedy}
+}
+
+// buildRoots builds the kustomizations that no other one includes.
+func (c *collector) buildRoots(directories []string) {
+	isPart := c.sandbox.partsOf(directories)
+	builders := map[manifest.ID]string{}
+	for _, dir := range directories {
+		if isPart[identityOf(dir)] {
+			continue
+		}
+		for _, o := range c.build(dir) {
+			builders[o.ID()] = cmp.Or(builders[o.ID()], dir)
+			if builders[o.ID()] == dir { // it may have an object in several versions
+				c.Objects = append(c.Objects, o)
+			}
+		}
+	}
+}
+
+// build returns the objects of a kustomization. Their lines are those of its output.
+func (c *collector) build(directory string) []manifest.Object {
+	built, err := c.sandbox.build(directory)
+	from := &build{sandbox: c.sandbox, kustomization: c.sandbox.kustomizationFile(directory)}
+	c.use(from.kustomization)
+	if err != nil {
+		c.report(err)
+		return nil
+	}
+	for _, path := range built.Files {
+		from.files = append(from.files, beside(directory, path))
+		c.use(beside(directory, path))
+	}
+	if built.IsUnrestricted {
+		c.Unrestricted = append(c.Unrestricted, from.kustomization)
+	}
+	// The build has not needed what cannot be read.
+	_ = c.sandbox.Walk(directory, func(string) bool { return true }, func(path string) {
+		if !c.excludes(path) {
+			c.Unused = append(c.Unused, path)
+		}
+	})
+	file := c.Parse(filepath.Clean(directory)+manifest.BuiltSuffix, built.YAML)
+	c.report(file.Err)
+	for i, o := range file.Objects {
+		at := origin{build: from, file: from.kustomization}
+		if o.Document <= len(built.Origins) && built.Origins[o.Document-1] != "" {
+			at.file = filepath.Join(directory, built.Origins[o.Document-1])
+		}
+		file.Objects[i].Origin = at
+	}
+	return file.Objects
+}
+
+// SkippedError means that a file or a directory was not read, although it may be right.
+type SkippedError struct {
+	Path string
+	// Reason says why it was not read, and Remedy how to get it read.
+	Reason, Remedy string
+}
+
+func (e *SkippedError) Error() string { return e.Path + ": " + e.Reason + ". " + e.Remedy }
+
+// argument returns a path as a word in a command line that users can copy.
+func argument(path string) string {
+	if strings.HasPrefix(path, "-") {
+		path = "./" + path
+	}
+	return shellescape.Quote(path)
+}

@@ -1,0 +1,106 @@
+package source
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+)
+
+// Walk calls visit for each YAML and JSON file in a directory and its subdirectories, in order of their
+// paths. It skips a subdirectory if its name begins with a dot, or if enter returns false for it. It
+// follows links to directories last, and enters each directory only once. The error names each entry
+// that cannot be read, such as a pipe or a link that leads out of the Sandbox; for a link to a
+// directory and for a directory that is too deep, it is a *SkippedError.
+func (s *Sandbox) Walk(dir string, enter func(dir string) bool, visit func(file string)) error {
+	if err := s.Check(dir); err != nil {
+		return err
+	}
+	w := &walker{sandbox: s, enter: enter, visit: visit, entered: map[string]bool{}}
+	w.walk(dir, true)
+	for i := 0; i < len(w.links); i++ { // walk adds more
+		w.walk(w.links[i], false)
+	}
+	return errors.Join(w.problems...)
+}
+
+// maxDepth limits how many directories a path can have. The time to check a path for links grows with the
+// square of its depth.
+const maxDepth = 64
+
+// walker is the state of Walk.
+type walker struct {
+	sandbox *Sandbox
+	enter   func(dir string) bool
+	visit   func(file string)
+
+	entered  map[string]bool // by the paths without links
+	links    []string        // to directories
+	problems []error
+}
+
+func (w *walker) walk(dir string, isFirst bool) {
+	resolved, err := dir, error(nil)
+	if !w.sandbox.isRevision() {
+		resolved, err = withoutLinks(dir)
+	}
+	if err != nil {
+		w.problems = append(w.problems, err)
+		return
+	}
+	if w.entered[resolved] || !isFirst && !w.enter(dir) {
+		return
+	}
+	w.entered[resolved] = true
+	if w.sandbox.Check(dir) != nil { // such as the output of a build tool
+		w.problems = append(w.problems, &SkippedError{
+			Path: dir, Reason: "the link leads out of the Git work tree, or into .git",
+			Remedy: "Name its target on the command line.",
+		})
+		return
+	}
+	if strings.Count(resolved, string(filepath.Separator)) > maxDepth {
+		w.problems = append(w.problems, &SkippedError{
+			Path: dir, Reason: fmt.Sprintf("the directory is deeper than the limit of %d levels", maxDepth),
+			Remedy: "Move its files up, or name them on the command line.",
+		})
+		return
+	}
+	entries, err := w.sandbox.readDir(dir)
+	w.problems = append(w.problems, err)
+	for _, entry := range entries {
+		w.handle(filepath.Join(dir, entry.Name()), entry)
+	}
+}
+
+func (w *walker) handle(path string, entry fs.DirEntry) {
+	target, err := entry.Info()
+	if entry.Type() == fs.ModeSymlink {
+		target, err = os.Stat(path)
+	}
+	isDir := err == nil && target.IsDir()
+	switch {
+	case isDir && strings.HasPrefix(entry.Name(), "."):
+	case entry.Type() == fs.ModeIrregular && w.sandbox.isRevision():
+		w.problems = append(w.problems, &SkippedError{
+			Path: path, Reason: "it is a link or a submodule", Remedy: "Check out the revision, and name its directory.",
+		})
+	case entry.IsDir():
+		w.walk(path, false)
+	case isDir:
+		w.links = append(w.links, path)
+	case !manifest.HasExtension(path):
+	case w.sandbox.Check(path) != nil:
+		w.problems = append(w.problems, w.sandbox.Check(path))
+	case err != nil:
+		w.problems = append(w.problems, err)
+	case !target.Mode().IsRegular():
+		w.problems = append(w.problems, fmt.Errorf("%s: %w", path, errNotRegular))
+	default:
+		w.visit(path)
+	}
+}
