@@ -48,7 +48,10 @@ else
 	  $(if $(and $(filter kubeconfig,$(TARGET)),$(KUBECONFIG)),--kubeconfig '$(KUBECONFIG)') $(FLAGS)
 endif
 
-OLDER_VERSIONS = $(shell grep '^1' hack/envtest-assets/versions | cut -d. -f1,2)
+OTHER_VERSIONS = $(shell grep '^1' hack/envtest-assets/versions | cut -d. -f1,2)
+PINNED_VERSION = $(basename $(shell go list -m -f '{{slice .Version 1}}' k8s.io/kubernetes))
+# The directories with the reports of all versions, oldest first.
+VERSION_REPORTS = $(subst -$(PINNED_VERSION),,$(addprefix out/envtest-,$(sort $(OTHER_VERSIONS) $(PINNED_VERSION))))
 
 # These have downloads. The others must be compiled, which takes a quarter of an hour for each.
 DOWNLOADED_VERSIONS = 1.30 1.31 1.32 1.33 1.34
@@ -61,10 +64,10 @@ older-versions: build ## Run the cases of FOCUS on the real kube-apiserver of ea
 
 .PHONY: versions
 versions: build ## Run the suite on a real kube-apiserver of each version; write fixtures/VERSIONS.md and out/versions.html.
-	@failed=0; for version in $(OLDER_VERSIONS) ''; do \
+	@failed=0; for version in $(OTHER_VERSIONS) ''; do \
 	  $(MAKE) --no-print-directory conformance TARGET=envtest KUBERNETES=$$version KUBEBUILDER_ASSETS= || failed=1; \
 	done; exit $$failed
-	$(GATEHOUSE) report matrix $(OLDER_VERSIONS:%=--from out/envtest-%) --from out/envtest \
+	$(GATEHOUSE) report matrix $(VERSION_REPORTS:%=--from %) \
 	  --markdown fixtures/VERSIONS.md --html out/versions.html >/dev/null
 
 # The tests of these packages run in compare and in test-slow.

@@ -1,4 +1,4 @@
-# Runs the conformance suite on a real kube-apiserver of each older version; ci.yaml runs it on the pinned one.
+# Runs the conformance suite on a real kube-apiserver of each version except the pinned one, which ci.yaml runs.
 name: versions
 on:
   schedule:
@@ -14,7 +14,7 @@ jobs:
     steps:
     - uses: actions/checkout@v4
     - id: read
-      run: echo "versions=$(grep '^1' hack/envtest-assets/versions | jq -R . | jq -cs .)" >>"$GITHUB_OUTPUT"
+      run: echo "versions=$(grep -o '^1[^ ]*' hack/envtest-assets/versions | jq -R . | jq -cs .)" >>"$GITHUB_OUTPUT"
   conformance:
     needs: list
     runs-on: ubuntu-latest
