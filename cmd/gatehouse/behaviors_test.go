@@ -169,7 +169,8 @@ func TestFaults(t *testing.T) {
 	check(t, err)
 	var out strings.Builder
 	check(t, behaviors(set, behaviorsFlags{faults: "v1.31.4-eks-1"}, "", &out))
-	expectTexts(t, "the list", out.String(), "fault.contains-cidr: fixed in v1.32.4", "fault.frozen-params: not fixed yet",
+	expectTexts(t, "the list", out.String(), "fault.contains-cidr: fixed in v1.32.4",
+		"fault.frozen-params: fixed in v1.38.0", "fault.new-param-kind: not fixed yet",
 		"pull/130450 (seen on 1.31.4, 1.32.3; absent on 1.33.4)", "(not confirmed)")
 	if strings.Contains(out.String(), "range-is-full") {
 		t.Errorf("the list has a fault of later releases:\n%s", &out)

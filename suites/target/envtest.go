@@ -93,7 +93,7 @@ func openEnvtest(ctx context.Context, options Options) (_ Target, err error) {
 		flags["emulated-version"] = []string{release.String()}
 	}
 	if release.AtLeast(staticSince) {
-		config, err := writeStaticFiles(t.StaticDir())
+		config, err := writeStaticFiles(t.StaticDir(), release)
 		if err != nil {
 			return nil, err
 		}

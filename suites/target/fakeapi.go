@@ -49,7 +49,7 @@ func openFakeAPI(ctx context.Context, options Options) (Target, error) {
 		if t.staticFiles, err = process.NewGroup("static"); err != nil {
 			return nil, fmt.Errorf("target %s: %w", FakeAPI, err)
 		}
-		if admissionConfig, err = writeStaticFiles(t.staticFiles.Dir); err != nil {
+		if admissionConfig, err = writeStaticFiles(t.staticFiles.Dir, staticSince); err != nil {
 			return nil, errors.Join(fmt.Errorf("target %s: %w", FakeAPI, err), t.removeFiles())
 		}
 	}

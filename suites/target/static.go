@@ -18,9 +18,12 @@ var staticFiles embed.FS
 // staticSince is the first release that reads such files without a feature gate.
 var staticSince = version.MajorMinor(1, 37)
 
+// staticOrderSince added the field staticOrder. Older releases do not start if it is set.
+var staticOrderSince = version.MajorMinor(1, 38)
+
 // writeStaticFiles writes the files to a new directory dir. It returns the path for the flag
-// --admission-control-config-file.
-func writeStaticFiles(dir string) (string, error) {
+// --admission-control-config-file of a release.
+func writeStaticFiles(dir string, release *version.Version) (string, error) {
 	files, err := fs.Sub(staticFiles, "static")
 	if err != nil {
 		return "", err
@@ -33,5 +36,9 @@ func writeStaticFiles(dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return path, os.WriteFile(path, []byte(strings.ReplaceAll(string(content), "DIR", dir)), 0o600)
+	config := strings.ReplaceAll(string(content), "DIR", dir)
+	if release.AtLeast(staticOrderSince) {
+		config = strings.Replace(config, "# staticOrder:", "staticOrder:", 1)
+	}
+	return path, os.WriteFile(path, []byte(config), 0o600)
 }

@@ -12,6 +12,8 @@ plugins:
     apiVersion: apiserver.config.k8s.io/v1
     kind: WebhookAdmissionConfiguration
     staticManifestsDir: DIR/mutating-webhooks
+    # The suite enables the next line for Kubernetes 1.38 and later.
+    # staticOrder: ByName
 - name: ValidatingAdmissionPolicy
   configuration:
     apiVersion: apiserver.config.k8s.io/v1
