@@ -35,9 +35,6 @@ func Merge(parts ...NamedReport) (Report, error) {
 	if merged.Selection.Shard, err = mergeShards(parts); err != nil {
 		return Report{}, err
 	}
-	if merged.Selection.Shard == "" {
-		merged.Selection.Times = ""
-	}
 	if merged.Cases, err = mergeCases(parts); err != nil {
 		return Report{}, err
 	}
@@ -90,9 +87,6 @@ func sameRun(a, b NamedReport) error {
 		if field.x != field.y {
 			return fmt.Errorf("their %s is different: %q and %q", field.name, field.x, field.y)
 		}
-	}
-	if shards := x.Selection.Shard != "" && y.Selection.Shard != ""; shards && x.Selection.Times != y.Selection.Times {
-		return errors.New("their cases were distributed with different --times")
 	}
 	if x.Ledger == nil || y.Ledger == nil {
 		return errors.New("only runs of the conformance suite have shards")

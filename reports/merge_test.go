@@ -16,7 +16,7 @@ import (
 // shard returns the report of shard i of n, which has the cases of the other shards as not run.
 func shard(whole reports.Result, i, n int) reports.NamedReport {
 	selection := whole.Selection
-	selection.Shard, selection.Times = reports.Shard{i, n}.String(), "of one file"
+	selection.Shard = reports.Shard{i, n}.String()
 	cases := slices.Clone(whole.Cases)
 	for j, c := range cases {
 		if j%n != i-1 {
@@ -114,8 +114,6 @@ func TestMergeRejects(t *testing.T) {
 	again.Name = "again.json"
 	twice := two
 	twice.Report.Cases = one.Report.Cases
-	otherwise := two
-	otherwise.Report.Selection.Times = "of another"
 	damaged := two
 	damaged.Report.Selection.Shard = "two"
 
@@ -136,7 +134,6 @@ func TestMergeRejects(t *testing.T) {
 			`their --focus is different: "" and "x"`},
 		"other labels": {[]reports.NamedReport{one, changed(func(r *reports.Result) { r.Selection.Labels = "x" })},
 			`their --labels is different: "" and "x"`},
-		"other times": {[]reports.NamedReport{one, otherwise}, `their cases were distributed with different --times`},
 		"another ledger": {[]reports.NamedReport{
 			one, changed(func(r *reports.Result) { r.Ledger.Behaviors[0].Level = "may" })},
 			`their ledgers are different`},

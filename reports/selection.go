@@ -21,10 +21,6 @@ type Selection struct {
 	// Shard is the value of --shard, in the form I/N, where I starts at 1. After a merge of some of
 	// the shards, it lists them, separated by commas.
 	Shard string `json:"shard,omitempty"`
-	// Times is the digest of the recorded times by which the cases were distributed over the
-	// shards. It is empty if they were distributed without times. Only shards with the same value
-	// belong to the same run.
-	Times string `json:"times,omitempty"`
 }
 
 // Partial reports whether the selection excludes any cases.

@@ -43,7 +43,7 @@ compared with those of the newest version; a difference is a note, and a failure
 Selection. --focus and --skip select cases by id or title; --labels by area, behavior, level (must, should, may),
 serial, and by what they need from the target. The verdict of a run with a selection is "passed", never
 "conformant". --shard runs one of N parts, for example on several machines; gatehouse report merges their
-reports. With --times, all parts take about equally long.
+reports.
 
 Known failures. --baseline FILE --write-baseline writes the failures to a YAML file, in which you can add a reason
 and an expiry date to each entry. With --baseline FILE, these failures do not fail the run.
@@ -59,13 +59,13 @@ If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.
 		Example: `  gatehouse conformance --out out
   gatehouse conformance --target envtest --focus matching-rules/
   gatehouse conformance --target kubeconfig --kubeconfig ~/.kube/config --webhook-address 192.0.2.7:9443
-  gatehouse conformance --labels 'must && !serial' --shard 1/3 --times times.json --out out
+  gatehouse conformance --labels 'must && !serial' --shard 1/3 --out out
   gatehouse conformance --baseline baseline.yaml --out out --junit-flavor gitlab
   gatehouse conformance --builtin fixtures --watch --focus matching-rules/operations/`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			surviveClosedOutput()
-			flags.Command = rerunLine(cmd, nil, "skip", "labels", "shard", "times", "procs", "yes")
+			flags.Command = rerunLine(cmd, nil, "skip", "labels", "shard", "procs", "yes")
 			flags.Selection.Focus = flags.focus
 			flags.Strict, flags.Baseline, flags.WriteBaseline = flags.strict, flags.baseline, flags.writeBaseline
 			flags.Confirm = confirmation(cmd, flags.yes)
@@ -89,8 +89,6 @@ If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.
 	set.StringVar(&flags.Selection.Labels, "labels", "",
 		"run only the cases that match this Ginkgo label `FILTER`, such as 'must && !serial'")
 	set.StringVar(&flags.Selection.Shard, "shard", "", "run only part I of N of the selected cases, as `I/N`")
-	set.StringVar(&flags.Times, "times", "",
-		"balance shards by the times in this `FILE`: a report.json, or the output of gatehouse report --times")
 	set.StringArrayVar(&flags.Fixtures, "fixtures", nil,
 		"also run the cases in this `DIR`, which has its own ledger; may be repeated")
 	set.StringVar(&flags.Builtin, "builtin", "",
@@ -107,7 +105,7 @@ If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.
 	setCompletion(command, "focus", completeFocus)
 	setCompletion(command, "skip", completeFocus)
 	setCompletion(command, "namespace-label", cobra.NoFileCompletions)
-	completeFiles(command, map[string][]string{"times": {"json"}}, "fixtures", "builtin")
+	completeFiles(command, nil, "fixtures", "builtin")
 	return command
 }
 

@@ -254,34 +254,24 @@ func TestMergedShards(t *testing.T) {
 		"- {name: alone, serial: true, set: {want: \"y\"}}\n- {name: elsewhere, needs: [nodes], set: {want: \"y\"}}\n")
 	builtin := writeFixtures(t, rows.String())
 	whole := runConformance(t, t.Context(), "--builtin", builtin)
-	times := filepath.Join(t.TempDir(), "times.json")
-	if status, _, err := runReport("--from", whole.out, "--times", times); status != whole.status {
+	merged := filepath.Join(t.TempDir(), "report.json")
+	args := []string{"--json", merged}
+	for _, shard := range []string{"1/3", "2/3", "3/3"} {
+		got := runConformance(t, t.Context(), "--builtin", builtin, "--shard", shard)
+		args = append(args, "--from", got.out)
+		if n := got.report.Ledger.Total.CaseCounts.Executed(); n < 2 || n > 4 {
+			t.Errorf("shard %s executes %d of 8 cases", shard, n)
+		}
+	}
+	if status, _, err := runReport(args...); status != whole.status {
 		t.Fatal(err)
 	}
-	for name, flags := range map[string][]string{"in turn": nil, "by times": {"--times", times}} {
-		t.Run(name, func(t *testing.T) {
-			merged := filepath.Join(t.TempDir(), "report.json")
-			args := []string{"--json", merged}
-			for _, shard := range []string{"1/3", "2/3", "3/3"} {
-				got := runConformance(t, t.Context(),
-					append([]string{"--builtin", builtin, "--shard", shard}, flags...)...)
-				args = append(args, "--from", got.out)
-				// With times, a shard may consist of a single slow case.
-				if n := got.report.Ledger.Total.CaseCounts.Executed(); n == 0 || flags == nil && (n < 2 || n > 4) {
-					t.Errorf("shard %s executes %d of 8 cases", shard, n)
-				}
-			}
-			if status, _, err := runReport(args...); status != whole.status {
-				t.Fatal(err)
-			}
-			got, err := reports.ReadJSON("merged", []byte(readFile(t, merged)))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if diff := cmp.Diff(withoutTimes(whole.report), withoutTimes(got)); diff != "" {
-				t.Errorf("(-one run +merged):\n%s", diff)
-			}
-		})
+	got, err := reports.ReadJSON("merged", []byte(readFile(t, merged)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(withoutTimes(whole.report), withoutTimes(got)); diff != "" {
+		t.Errorf("(-one run +merged):\n%s", diff)
 	}
 }
 

@@ -21,7 +21,6 @@ type reportFlags struct {
 	from  []string
 	files output.Files
 	paths map[string]*string // by format
-	times string
 }
 
 func reportCommand() *cobra.Command {
@@ -33,15 +32,11 @@ func reportCommand() *cobra.Command {
 of the shards of a run are merged into one report. Reports of several targets or versions are shown side by
 side; only --html and --markdown can contain several runs.
 
---times writes the duration of each case to a small file. Pass it to gatehouse conformance --times, so that
-all shards take about equally long.
-
 Exit status: that of the run, or the worst of several runs: 0, 1 or 3. 2 means an invalid flag or report.`,
 		Example: `  gatehouse report --from out/report.json --junit junit.xml --junit-flavor testgrid
   gatehouse report --from shard-*/report.json --json report.json --junit junit.xml
   gatehouse report --from out/report.json --sarif results.sarif
-  gatehouse report --from out/*/report.json --html conformance.html --markdown conformance.md
-  gatehouse report --from out/report.json --times times.json`,
+  gatehouse report --from out/*/report.json --html conformance.html --markdown conformance.md`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			// The shell expands --from shard-*/report.json to one value of the flag and further
@@ -49,7 +44,7 @@ Exit status: that of the run, or the worst of several runs: 0, 1 or 3. 2 means a
 			flags.from = append(flags.from, args...)
 			err := report(flags, cmd.OutOrStdout())
 			if len(args) > 0 && errors.Is(err, fs.ErrNotExist) { // the first argument may be a misspelled subcommand
-				return usageError("%w%s", err, tree.DidYouMean(args[0], []string{"diff", "matrix"}))
+				return usageError("%w%s", err, tree.DidYouMean(args[0], []string{"matrix"}))
 			}
 			return err
 		},
@@ -57,7 +52,7 @@ Exit status: that of the run, or the worst of several runs: 0, 1 or 3. 2 means a
 	}
 	set := command.Flags()
 	set.StringArrayVar(&flags.from, "from", nil, "read this report.json `FILE`; may be repeated")
-	extensions := map[string][]string{"from": {"json"}, "times": {"json"}}
+	extensions := map[string][]string{"from": {"json"}}
 	flags.paths = map[string]*string{}
 	for _, format := range output.Formats() {
 		flags.paths[format.Name] = set.String(format.Name, "", "write "+format.Description+" to this `FILE`")
@@ -66,9 +61,8 @@ Exit status: that of the run, or the worst of several runs: 0, 1 or 3. 2 means a
 	addFlavorFlag(command, &flags.files.JUnitFlavor)
 	set.StringVar(&flags.files.Bundles, "bundles", "",
 		"the `DIR` of the saved findings, relative to the GitLab project; junit.xml links to it")
-	set.StringVar(&flags.times, "times", "", "write how long each case took to this `FILE`")
 	completeFiles(command, extensions, "bundles")
-	command.AddCommand(reportDiffCommand(), reportMatrixCommand())
+	command.AddCommand(reportMatrixCommand())
 	return command
 }
 
@@ -89,7 +83,7 @@ func report(flags reportFlags, stdout io.Writer) error {
 		return exitError{exitUsage, err}
 	}
 	flags.files.Paths = map[string]string{}
-	holdsOne := flags.times != ""
+	holdsOne := false
 	for _, format := range output.Formats() {
 		flags.files.Paths[format.Name] = *flags.paths[format.Name]
 		holdsOne = holdsOne || !format.IsForPeople && *flags.paths[format.Name] != ""
@@ -98,10 +92,7 @@ func report(flags reportFlags, stdout io.Writer) error {
 		return usageError("only --html and --markdown can contain several runs, but --from has %d: "+
 			"convert each run separately", len(runs))
 	}
-	if flags.times != "" {
-		err = reports.WriteFile(flags.times, func(w io.Writer) error { return reports.WriteTimes(w, runs[0]) })
-	}
-	err = errors.Join(err, flags.files.Write(runs...))
+	err = flags.files.Write(runs...)
 	for _, r := range runs {
 		err = errors.Join(err, output.WriteText(unescaped(stdout), r, textOptions(stdout)))
 	}

@@ -189,40 +189,6 @@ func TestReportErrors(t *testing.T) {
 	}
 }
 
-func TestReportDiff(t *testing.T) {
-	t.Parallel()
-	good, _ := shardReports(t, reports.Pass, reports.Pass)
-	bad, _ := shardReports(t, reports.Pass, reports.Fail)
-	dir := t.TempDir()
-	md := filepath.Join(dir, "diff.md")
-	for name, tc := range map[string]struct {
-		args   []string
-		status int
-		want   string
-	}{
-		"equal":           {[]string{good, good}, 0, "all 2 behaviors are unchanged"},
-		"broken":          {[]string{good, bad, "--markdown", md}, exitNotConformant, "broken: 1 behavior"},
-		"fixed":           {[]string{bad, good}, 0, "fixed: 1 behavior"},
-		"one report":      {[]string{good}, exitUsage, "want two reports, BEFORE and AFTER, got 1"},
-		"no report.json":  {[]string{good, dir}, exitUsage, filepath.Join(dir, "report.json") + ": no such file"},
-		"unwritable file": {[]string{good, good, "--markdown", dir}, exitEnvironment, "writing " + dir},
-	} {
-		t.Run(name, func(t *testing.T) {
-			status, stdout, err := runReport(append([]string{"diff"}, tc.args...)...)
-			said := stdout
-			if err != nil {
-				said += err.Error()
-			}
-			if status != tc.status || !strings.Contains(said, tc.want) {
-				t.Errorf("exit status %d, said %s; want %d and %s", status, said, tc.status, tc.want)
-			}
-		})
-	}
-	if got := readFile(t, md); !strings.Contains(got, "## Gatehouse: 1 broken") {
-		t.Errorf("the Markdown is %s", got)
-	}
-}
-
 func TestReportMatrix(t *testing.T) {
 	t.Parallel()
 	good, _ := shardReports(t, reports.Pass, reports.Pass)
@@ -253,17 +219,5 @@ func TestReportMatrix(t *testing.T) {
 		if status, _, err := runReport(append([]string{"matrix"}, tc.args...)...); status != tc.status {
 			t.Errorf("%s: exit status %d, %v; want %d", name, status, err, tc.status)
 		}
-	}
-}
-
-func TestReportTimes(t *testing.T) {
-	t.Parallel()
-	whole, _ := shardReports(t, reports.Pass, reports.Pass)
-	file := filepath.Join(t.TempDir(), "times.json")
-	if status, _, err := runReport("--from", whole, "--times", file); status != 0 {
-		t.Fatal(err)
-	}
-	if _, err := reports.ReadTimes(file, []byte(readFile(t, file))); err != nil {
-		t.Error(err)
 	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -22,6 +23,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // serveFlags are the flags of gatehouse serve.
@@ -300,26 +302,17 @@ func readAuditPolicy(path string) (*auditv1.Policy, error) {
 // writeKubeconfig writes the file atomically, readable only by its owner. If path is empty, it
 // writes a temporary file, which the returned function removes.
 func writeKubeconfig(path string, content []byte) (written string, remove func(), err error) {
-	directory := os.TempDir()
-	if path != "" {
-		directory = filepath.Dir(path)
-	}
-	file, err := os.CreateTemp(directory, ".gatehouse-kubeconfig-*") // mode 0600
-	if err != nil {
-		return "", nil, fmt.Errorf("write the kubeconfig: %w", err)
-	}
-	discard := func() { _ = os.Remove(file.Name()) }
-	_, err = file.Write(content)
-	if err = errors.Join(err, file.Close()); err != nil {
-		discard()
-		return "", nil, fmt.Errorf("write the kubeconfig: %w", err)
-	}
+	remove = func() {}
 	if path == "" {
-		return file.Name(), discard, nil
+		path = filepath.Join(os.TempDir(), ".gatehouse-kubeconfig-"+rand.Text())
+		remove = func() { _ = os.Remove(path) }
 	}
-	if err := os.Rename(file.Name(), path); err != nil {
-		discard()
+	write := func(w io.Writer) error {
+		_, err := w.Write(content)
+		return err
+	}
+	if err := reports.WriteBelow(filepath.Dir(path), filepath.Base(path), 0o600, write); err != nil {
 		return "", nil, fmt.Errorf("write the kubeconfig: %w", err)
 	}
-	return path, func() {}, nil
+	return path, remove, nil
 }

@@ -270,7 +270,7 @@ func TestServeErrors(t *testing.T) {
 			"open gone.yaml: no such file"},
 		"audit log": {[]string{"--audit-log", filepath.Join(dir, "gone", "log")}, exitUsage,
 			"--audit-log: open"},
-		"place of kubeconfig": {[]string{"--kubeconfig-out", filepath.Join(dir, "gone", "kubeconfig")},
+		"place of kubeconfig": {[]string{"--kubeconfig-out", filepath.Join(os.DevNull, "kubeconfig")},
 			exitEnvironment, "write the kubeconfig"},
 	}
 	for name, test := range tests {

@@ -312,7 +312,7 @@ func TestPathsStayInTheWorkTree(t *testing.T) {
 		"own formats": {
 			map[string]string{"a.yaml": plainObject, "file": "-> ../outside/text"},
 			[]string{
-				"conformance --times file", "webhook --config file", "report --from file",
+				"webhook --config file", "report --from file",
 			}, "gatehouse: file:",
 		},
 	} {

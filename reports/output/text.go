@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/diff"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/matrix"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/terminal"
 )
 
@@ -37,25 +37,16 @@ func CommandLine(words []string) string { return layout.CommandLine(words) }
 // The writers of this package escape what they quote.
 func Escape(text string) string { return terminal.Escape(text) }
 
-// Diff writes which behaviors or findings have changed between two reports: as text to w, and to a
-// Markdown file, unless its path is empty. It reports whether something is broken or worse than before.
-func Diff(w io.Writer, before, after reports.NamedReport, markdown string, o reports.TextOptions) (bool, error) {
-	c := diff.Compare(before, after)
-	return c.HasRegressions(), errors.Join(
-		writeTo(markdown, func(w io.Writer) error { return diff.WriteMarkdown(w, c) }),
-		diff.WriteText(w, c, o))
-}
-
 // Matrix writes the verdicts on all behaviors, with a column for each report: as text to w, and to
 // an HTML and a Markdown file, unless their paths are empty. It returns a *reports.InputError if the
 // reports cannot be compared.
 func Matrix(w io.Writer, columns []reports.NamedReport, html, markdown string, o reports.TextOptions) error {
-	m, err := diff.NewMatrix(columns...)
+	m, err := matrix.New(columns...)
 	if err != nil {
 		return &reports.InputError{Err: err}
 	}
 	return errors.Join(
-		writeTo(html, func(w io.Writer) error { return diff.WriteMatrixHTML(w, m) }),
-		writeTo(markdown, func(w io.Writer) error { return diff.WriteMatrixMarkdown(w, m) }),
-		diff.WriteMatrix(w, m, o))
+		writeTo(html, func(w io.Writer) error { return matrix.WriteHTML(w, m) }),
+		writeTo(markdown, func(w io.Writer) error { return matrix.WriteMarkdown(w, m) }),
+		matrix.WriteText(w, m, o))
 }

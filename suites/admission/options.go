@@ -9,7 +9,6 @@ import (
 	"path"
 	"path/filepath"
 	"runtime"
-	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -36,11 +35,8 @@ type Options struct {
 // RunOptions are the options of [Run]. For [Specs], Ginkgo's flags have their role.
 type RunOptions struct {
 	Options
-	// Selection selects the cases to run. Run sets its Times.
+	// Selection selects the cases to run.
 	Selection reports.Selection
-	// Times is a file with the durations of cases in an earlier run, by which shards are balanced: a
-	// report.json, or the output of reports.WriteTimes.
-	Times string
 	// Worker is the command line of a program that calls [RunWorker]. It is required.
 	Worker []string
 	// Procs is the number of workers. The default depends on the target and the machine.
@@ -105,7 +101,6 @@ type job struct {
 	RunOptions
 	set      *format.Set
 	selected []*format.LoadedCase
-	times    map[string]time.Duration
 }
 
 // newJob reads the files that the options name. Every error is a mistake of the user.
@@ -114,16 +109,7 @@ func newJob(o RunOptions) (j *job, err error) {
 	if j.Procs, err = o.procs(); err != nil {
 		return nil, err
 	}
-	if o.Times != "" {
-		var digest string
-		if j.times, digest, err = readTimes(o.Times); err != nil {
-			return nil, err
-		}
-		if o.Selection.Shard != "" {
-			j.Selection.Times = digest
-		}
-	}
-	selector, err := newSelector(j.Selection, j.times)
+	selector, err := newSelector(j.Selection)
 	if err != nil {
 		return nil, err
 	}

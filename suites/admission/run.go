@@ -46,7 +46,7 @@ func (j *job) run(ctx context.Context, result *reports.Result) error {
 	if j.Failures != "" {
 		removeErr = output.RemoveBundles(j.Failures)
 	}
-	shown := progress.NewCases(j.Progress, costs(j.selected, j.times))
+	shown := progress.NewCases(j.Progress, len(j.selected))
 	w := newWorkers(j.RunOptions, shown)
 	err := w.runGroups(ctx, j.selected)
 	shown.End()

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -36,34 +35,27 @@ func ids(cases []*format.LoadedCase) string {
 }
 
 func TestSelector(t *testing.T) {
-	// Case 3 is serial, so it is distributed separately. Case 2 has no time and counts as the
-	// average of 1 and 4.
-	times := map[string]time.Duration{"rules/a/1": 1, "order/b/3": 50, "order/b/4": 5}
 	for name, test := range map[string]struct {
 		selection reports.Selection
-		times     map[string]time.Duration
 		want      string
 	}{
-		"everything":              {reports.Selection{}, nil, "1 2 3 4"},
-		"focus on an id":          {reports.Selection{Focus: "^order/"}, nil, "3 4"},
-		"focus on a title":        {reports.Selection{Focus: "first|third"}, nil, "1 3"},
-		"area":                    {reports.Selection{Labels: "rules"}, nil, "1 2"},
-		"behavior":                {reports.Selection{Labels: "webhook.b"}, nil, "2 3"},
-		"level":                   {reports.Selection{Labels: "may"}, nil, "2 3"},
-		"need":                    {reports.Selection{Labels: "hooks || audit"}, nil, "2 4"},
-		"serial":                  {reports.Selection{Labels: "must && !serial"}, nil, "1"},
-		"a label by expression":   {reports.Selection{Labels: "/^rul/"}, nil, "1 2"},
-		"shard":                   {reports.Selection{Shard: "2/3"}, nil, "2"},
-		"first shard":             {reports.Selection{Shard: "1/3"}, nil, "1 4"},
-		"shard by times":          {reports.Selection{Shard: "1/2"}, times, "3 4"},
-		"other shard by times":    {reports.Selection{Shard: "2/2"}, times, "1 2"},
-		"times without shards":    {reports.Selection{}, times, "1 2 3 4"},
-		"an empty shard":          {reports.Selection{Shard: "5/5"}, nil, ""},
-		"focus, labels and shard": {reports.Selection{Focus: "the", Labels: "!rules", Shard: "2/2"}, nil, "4"},
-		"nothing":                 {reports.Selection{Focus: "fifth"}, nil, ""},
+		"everything":              {reports.Selection{}, "1 2 3 4"},
+		"focus on an id":          {reports.Selection{Focus: "^order/"}, "3 4"},
+		"focus on a title":        {reports.Selection{Focus: "first|third"}, "1 3"},
+		"area":                    {reports.Selection{Labels: "rules"}, "1 2"},
+		"behavior":                {reports.Selection{Labels: "webhook.b"}, "2 3"},
+		"level":                   {reports.Selection{Labels: "may"}, "2 3"},
+		"need":                    {reports.Selection{Labels: "hooks || audit"}, "2 4"},
+		"serial":                  {reports.Selection{Labels: "must && !serial"}, "1"},
+		"a label by expression":   {reports.Selection{Labels: "/^rul/"}, "1 2"},
+		"shard":                   {reports.Selection{Shard: "2/3"}, "2"},
+		"first shard":             {reports.Selection{Shard: "1/3"}, "1 4"},
+		"an empty shard":          {reports.Selection{Shard: "5/5"}, ""},
+		"focus, labels and shard": {reports.Selection{Focus: "the", Labels: "!rules", Shard: "2/2"}, "4"},
+		"nothing":                 {reports.Selection{Focus: "fifth"}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, err := newSelector(test.selection, test.times)
+			s, err := newSelector(test.selection)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -75,26 +67,6 @@ func TestSelector(t *testing.T) {
 				t.Errorf("selected %q, want %q", got, test.want)
 			}
 		})
-	}
-}
-
-func TestBalance(t *testing.T) {
-	times := map[string]time.Duration{"rules/a/1": 9, "order/b/3": 3, "order/b/4": 4}
-	for _, test := range []struct {
-		cases, groups int
-		want          []string
-	}{
-		{4, 2, []string{"1 3", "2 4"}}, // 2 has no time and counts as 5, the average
-		{4, 3, []string{"1", "2", "3 4"}},
-		{2, 3, []string{"1", "2", ""}},
-	} {
-		var got []string
-		for _, group := range balance(caseSet().Cases[:test.cases], times, test.groups) {
-			got = append(got, ids(group))
-		}
-		if !slices.Equal(got, test.want) {
-			t.Errorf("%d cases for %d: %q, want %q", test.cases, test.groups, got, test.want)
-		}
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"path"
 	"slices"
 	"strings"
@@ -120,11 +121,7 @@ func requestOf(f check.Finding, set *samples.Set) reports.Evidence {
 
 // rowName returns a short name that distinguishes the findings of a check.
 func rowName(f check.Finding) string {
-	hash := uint32(0)
-	for _, c := range f.Check.ID + " " + f.Key {
-		hash = hash*31 + uint32(c)
-	}
-	return fmt.Sprintf("%04x", hash&0xffff)
+	return fmt.Sprintf("%04x", uint16(crc32.ChecksumIEEE([]byte(f.Check.ID+" "+f.Key))))
 }
 
 // findings runs checks, and returns their confirmed findings.

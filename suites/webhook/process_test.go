@@ -164,10 +164,7 @@ func TestProcessRunsAsItsPod(t *testing.T) {
 	o.Focus, o.RotationWait = "", time.Millisecond
 	report := check(t, o)
 	got := text(report)
-	// With the race detector, the memory of the process can grow for a while, which leaves that rule open.
-	isOtherGap := func(gap reports.Gap) bool { return !strings.Contains(gap.Reason, "the resident memory grows") }
-	hasGap := slices.ContainsFunc(report.Gaps, isOtherGap)
-	if hasGap || keys(report, reports.LevelFailure) != nil || !strings.Contains(got, "1 of 1 webhook") {
+	if len(report.Gaps) > 0 || keys(report, reports.LevelFailure) != nil || !strings.Contains(got, "1 of 1 webhook") {
 		t.Errorf("want no gap and no failure:\n%s", got)
 	}
 	for _, want := range []string{"/operator/certs/key.pem", "--mode=usual", "Issuer", " requests; "} {

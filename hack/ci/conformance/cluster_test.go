@@ -95,7 +95,7 @@ func TestIndexedJob(t *testing.T) {
 			m := newMachine(t, tables(t, test.cases...), "LOGS="+logs, "STATE="+test.state, "POD_IP=192.0.2.7")
 			for i := range shards {
 				log := m.must(t, "sh "+absolute(t, c.Command[0]), fmt.Sprintf("JOB_COMPLETION_INDEX=%d", i),
-					fmt.Sprintf("SHARDS=%d", shards), "TIMES=/nonexistent")
+					fmt.Sprintf("SHARDS=%d", shards))
 				if i == 0 && test.missingLog {
 					continue
 				}
@@ -116,22 +116,6 @@ func TestIndexedJob(t *testing.T) {
 				m.checkWhole(t, "out/report.json", len(test.cases), test.failed)
 			}
 		})
-	}
-}
-
-// TestIndexedJobWithTimes checks that a shard uses the file of recorded times if there is one.
-func TestIndexedJobWithTimes(t *testing.T) {
-	m := newMachine(t, tables(t, "a", "b", "c"), "POD_IP=192.0.2.7", "SHARDS=2", "JOB_COMPLETION_INDEX=1")
-	times := filepath.Join(m.dir, "times.json")
-	if err := os.WriteFile(times,
-		[]byte(
-			`{"schemaVersion": 2, "cases": [{"id": "objects/read/a", "duration": 9}, {"id": "objects/read/b", "duration": 1}, {"id": "objects/read/c", "duration": 1}]}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	log := m.must(t, "sh "+absolute(t, "run-shard"), "TIMES="+times)
-	if got, want := m.calls(t), "--times "+times; !strings.Contains(got, want) ||
-		!strings.Contains(log, "running 2 cases") {
-		t.Errorf("gatehouse was called with %s and printed %s", got, log)
 	}
 }
 

@@ -56,10 +56,7 @@ spec:
           readOnlyRootFilesystem: true
           capabilities: {drop: [ALL]}
         volumeMounts:
-        - {name: times, mountPath: /times}
         - {name: tmp, mountPath: /tmp} # for reports
       volumes:
       - name: tmp
         emptyDir: {}
-      - name: times
-        configMap: {name: gatehouse-times, optional: true}

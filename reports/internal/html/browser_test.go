@@ -168,7 +168,7 @@ func TestAccessibleNames(t *testing.T) {
 			if textContent(n) == "" && !named {
 				t.Errorf("an element has no text: <%s> %v", n.Data, n.Attr)
 			}
-		case "svg", "section", "nav", "form":
+		case "section", "nav", "form":
 			if !named {
 				t.Errorf("an element has no name: <%s> %v", n.Data, n.Attr)
 			}
@@ -178,7 +178,7 @@ func TestAccessibleNames(t *testing.T) {
 			}
 		}
 	}
-	for _, element := range []string{"input", "select", "button", "svg", "table", "nav", "main"} {
+	for _, element := range []string{"input", "select", "button", "table", "nav", "main"} {
 		if seen[element] == 0 {
 			t.Errorf("the page has no <%s>", element)
 		}

@@ -47,7 +47,6 @@ type (
 		Explanations        []fact
 		Policies            []policyData
 		Slowest             []slowCase
-		Latency             *histogram
 	}
 	gapData struct {
 		Heading, Reason, Remedy, Accepted string
@@ -139,7 +138,7 @@ func newRun(r reports.Report, name string) runData {
 		Gaps: newGaps(r), Notes: newNotes(r), Checked: newChecked(r), Policies: newPolicies(r.Coverage),
 	}
 	if r.Ledger != nil { // its many cases have the same setup, so their times say something about the server
-		run.Slowest, run.Latency = slowest(r.Cases), newHistogram(r.Cases)
+		run.Slowest = slowest(r.Cases)
 	}
 	for _, e := range r.Explanations {
 		run.Explanations = append(run.Explanations, fact{layout.Line(e.Title), layout.Clean(e.Text)})

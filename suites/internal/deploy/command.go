@@ -80,7 +80,7 @@ func start(ctx context.Context, command Command, grace time.Duration, needsPort 
 	return &Server{
 		Address: localAddress(p.port), Roots: command.Authority.Pool(), Dir: p.workDir, IsGo: p.isGo,
 		FirstProbe: started.Add(initialDelay(command.Container.Probes)),
-		memory:     p.memory, terminate: p.Terminate, follow: p.Follow, done: p.Done(), rotate: p.writeCertificate,
+		terminate:  p.Terminate, follow: p.Follow, done: p.Done(), rotate: p.writeCertificate,
 		stop: sync.OnceValue(func() error {
 			p.Stop(grace)
 			return p.close()
@@ -318,26 +318,4 @@ func (p *childProcess) environment() []string {
 		env = append(env, name+"="+config.Expand(value, p.values))
 	}
 	return env
-}
-
-// memory returns the resident memory of the process in bytes. It works only on systems that have
-// /proc.
-func (p *childProcess) memory() (uint64, error) {
-	pid := strconv.Itoa(p.PID())
-	if p.command.Run.ContainerPaths { // the process is that of bubblewrap
-		children, _ := os.ReadFile(filepath.Join("/proc", pid, "task", pid, "children"))
-		pid, _, _ = strings.Cut(string(children), " ")
-	}
-	data, err := os.ReadFile("/proc/" + pid + "/status")
-	if err != nil {
-		return 0, fmt.Errorf("read the webhook's memory: %w", err)
-	}
-	for line := range strings.Lines(string(data)) {
-		if rest, ok := strings.CutPrefix(line, "VmRSS:"); ok {
-			number := strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(rest), "kB"))
-			kilobytes, err := strconv.ParseUint(number, 10, 64)
-			return kilobytes * 1024, err
-		}
-	}
-	return 0, errors.New("read the webhook's memory: VmRSS is missing in /proc")
 }

@@ -37,7 +37,6 @@ type Server struct {
 	FirstProbe time.Time
 
 	// These functions are nil if the server does not support them.
-	memory    func() (uint64, error)
 	rotate    func() error
 	terminate func() error
 	stop      func() error
@@ -61,14 +60,6 @@ func (s *Server) RootsWith(caBundle []byte) *x509.CertPool {
 
 // ErrNotStarted means that an operation is only possible with a command that Gatehouse started.
 var ErrNotStarted = errors.New("the webhook's process was not started by Gatehouse")
-
-// Memory returns the resident memory of the process in bytes.
-func (s *Server) Memory() (uint64, error) {
-	if s.memory == nil {
-		return 0, ErrNotStarted
-	}
-	return s.memory()
-}
 
 // RotateCertificate replaces the files of the certificate. The same authority signs the new one.
 func (s *Server) RotateCertificate() error {

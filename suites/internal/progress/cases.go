@@ -13,25 +13,15 @@ import (
 // Cases shows how many cases are done, and prints failures at once. It is not safe for concurrent use.
 type Cases struct {
 	*Display
-	done, failed int
-	current      string
-	causes       map[string]bool // of the failures that were printed
-
-	cost map[string]time.Duration // the expected duration of each case, by id
-	// start is when the first case started. costLeft and costDone are the total costs of the cases
-	// that still have to run and of the finished cases.
-	start              time.Time
-	costLeft, costDone time.Duration
+	all, done, failed int
+	current           string
+	causes            map[string]bool // of the failures that were printed
+	start             time.Time       // of the first case
 }
 
-// NewCases returns a display of cases on out, which may be nil. cost has the expected duration of each
-// case, by id; only their proportions matter.
-func NewCases(out io.Writer, cost map[string]time.Duration) *Cases {
-	p := &Cases{Display: New(out), cost: cost, causes: map[string]bool{}}
-	for _, c := range cost {
-		p.costLeft += c
-	}
-	return p
+// NewCases returns a display for a number of cases on out, which may be nil.
+func NewCases(out io.Writer, count int) *Cases {
+	return &Cases{Display: New(out), all: count, causes: map[string]bool{}}
 }
 
 // Started records that a case starts.
@@ -46,7 +36,6 @@ func (p *Cases) Started(id string) {
 // Finished records the result of a case.
 func (p *Cases) Finished(c reports.Case) {
 	p.done++
-	p.costLeft, p.costDone = p.costLeft-p.cost[c.ID], p.costDone+p.cost[c.ID]
 	if c.Outcome != reports.Fail && c.Outcome != reports.Error {
 		return
 	}
@@ -68,7 +57,7 @@ func (p *Cases) Finished(c reports.Case) {
 
 // Tick updates the status. Call it every second, so that the estimate counts down.
 func (p *Cases) Tick() {
-	text := fmt.Sprintf("%d of %d cases", p.done, len(p.cost))
+	text := fmt.Sprintf("%d of %d cases", p.done, p.all)
 	if p.failed > 0 {
 		text += fmt.Sprintf(", %d not as expected", p.failed)
 	}
@@ -84,13 +73,13 @@ func (p *Cases) Tick() {
 // remaining estimates the time until the end of the run. It returns false in the first second, when
 // there is no basis for an estimate.
 func (p *Cases) remaining() (time.Duration, bool) {
-	if p.costDone <= 0 || p.start.IsZero() {
+	if p.done == 0 || p.start.IsZero() {
 		return 0, false
 	}
 	elapsed := p.now().Sub(p.start)
 	if elapsed < time.Second {
 		return 0, false
 	}
-	left := time.Duration(float64(elapsed) * float64(max(p.costLeft, 0)) / float64(p.costDone))
+	left := elapsed * time.Duration(max(p.all-p.done, 0)) / time.Duration(p.done)
 	return left.Round(time.Second), true
 }

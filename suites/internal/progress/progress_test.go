@@ -13,28 +13,23 @@ import (
 // start is the start time of the runs in these tests.
 var start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// TestProgressLeft checks the estimate of the remaining time, which depends on the times of the
-// finished cases and of earlier runs.
+// TestProgressLeft checks the estimate of the remaining time.
 func TestProgressLeft(t *testing.T) {
 	ids := []string{"a", "b", "c", "d"}
-	equal := map[string]time.Duration{"a": 1, "b": 1, "c": 1, "d": 1}
-	times := map[string]time.Duration{"a": 2, "b": 4, "c": 5, "d": 9}
 	for name, test := range map[string]struct {
-		times map[string]time.Duration
 		done  int
 		after time.Duration
 		want  string
 	}{
-		"nothing is done":  {equal, 0, time.Minute, "0 of 4 cases"},
-		"at the beginning": {equal, 1, 900 * time.Millisecond, "1 of 4 cases"},
-		"in equal parts":   {equal, 1, 10 * time.Second, "1 of 4 cases, about 30s left"},
-		"by their times":   {times, 1, 10 * time.Second, "1 of 4 cases, about 1m30s left"},
-		"further":          {times, 2, 12 * time.Second, "2 of 4 cases, about 28s left"},
-		"all are done":     {times, 4, 20 * time.Second, "4 of 4 cases, about 0s left"},
+		"nothing is done":  {0, time.Minute, "0 of 4 cases"},
+		"at the beginning": {1, 900 * time.Millisecond, "1 of 4 cases"},
+		"in equal parts":   {1, 10 * time.Second, "1 of 4 cases, about 30s left"},
+		"further":          {2, 12 * time.Second, "2 of 4 cases, about 12s left"},
+		"all are done":     {4, 20 * time.Second, "4 of 4 cases, about 0s left"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			now := start
-			p := NewCases(nil, test.times)
+			p := NewCases(nil, len(ids))
 			p.now = func() time.Time { return now }
 			p.Started(ids[0])
 			for _, id := range ids[:test.done] {
@@ -67,7 +62,7 @@ func TestProgress(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var out bytes.Buffer
 			now := start
-			p := &Cases{Display: test.display, cost: map[string]time.Duration{"a": 0, "b": 0, "c": 0}}
+			p := &Cases{Display: test.display, all: 3, causes: map[string]bool{}}
 			p.out, p.shownAt, p.now = &out, start, func() time.Time { return now }
 			tickLater := func() {
 				now = now.Add(plainInterval)

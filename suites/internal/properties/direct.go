@@ -54,15 +54,6 @@ func directChecks() []*check.Check {
 		Run:  answersInTime,
 	}, {
 		Rule: reports.Rule{
-			ID: "contract.time.memory", Level: reports.LevelWarning,
-			Statement: "The memory of the webhook's process does not grow with the number of reviews.",
-			Effect:    "The webhook needs more and more memory, until the cluster stops it. Then users' requests {fail}.",
-			Change:    "Do not keep data of a request after its answer: look for maps and lists that only grow.",
-			Source:    goodPractices,
-		},
-		Needs: check.NeedProcess, Run: keepsNoMemory,
-	}, {
-		Rule: reports.Rule{
 			ID: "contract.endpoint.large-objects", Level: reports.LevelWarning,
 			Statement: "The webhook answers a review of 3 MiB.",
 			Effect:    "Requests for very large objects {fail}.",
@@ -223,35 +214,6 @@ func sameUnderLoad(p *check.Pass) {
 			reportCall(p, r, wrong, directStep{"concurrent", "concurrent reviews"},
 				"with 64 concurrent reviews, "+problem, output())
 		}
-	}
-}
-
-func keepsNoMemory(p *check.Pass) {
-	w := undertest.WebhookOf(p)
-	typical := typicalCalls(p)
-	if len(typical) == 0 {
-		return
-	}
-	c := typical[0].Calls[0]
-	if burst(p, c).Took > c.Webhook.Timeout()/2 {
-		p.Skipf("the webhook is too slow for thousands of reviews")
-		return
-	}
-	// The first reviews fill the memory pools of the language's runtime.
-	const reviews, minGrowth = 640, 4 << 20
-	var sizes [3]int64
-	for i := range sizes {
-		concurrently(p, reviews, func(int) { resend(p, c) })
-		size, err := w.Server.Memory()
-		if w.Recover(p.Context()) || err != nil {
-			p.Skipf("the memory of the process cannot be read")
-			return
-		}
-		sizes[i] = int64(size)
-	}
-	if first, second := sizes[1]-sizes[0], sizes[2]-sizes[1]; first > minGrowth && second > max(minGrowth, first/2) {
-		p.Report(check.Finding{Webhook: c.Webhook, Message: fmt.Sprintf("the resident memory grows with each %d reviews: "+
-			"%d MiB, %d MiB, %d MiB", reviews, sizes[0]>>20, sizes[1]>>20, sizes[2]>>20)})
 	}
 }
 

@@ -1,8 +1,6 @@
 package properties
 
 import (
-	"bytes"
-	"runtime/debug"
 	"sync"
 	"time"
 
@@ -41,14 +39,6 @@ func directFaults() []fault {
 				lock.(*sync.Mutex).Lock()
 				defer lock.(*sync.Mutex).Unlock()
 				time.Sleep(10 * time.Millisecond)
-			}},
-		{rule: "time.memory", name: "keeps data of each request", want: "the resident memory grows",
-			replace: []string{"sideEffects:", "timeoutSeconds: 30\n  sideEffects:"},
-			serve:   func(*server) { debug.SetGCPercent(20) },
-			validate: func(r *review) {
-				if !r.isFixed {
-					r.shared.Store(r.UID, bytes.Repeat([]byte("x"), 64<<10))
-				}
 			}},
 		{rule: "endpoint.large-objects", name: "reads at most 1 MiB", want: "does not accept a review of 3 MiB",
 			validate: func(r *review) { r.crashIf(len(r.body) > 1<<20) }},

@@ -237,7 +237,6 @@ func (f fault) runChecks(t *testing.T, isFixed bool, checks []*check.Check) []ch
 			Command: []string{os.Args[0]}, Dir: t.TempDir(), Ready: config.Ready{Path: "/ready"},
 			Env: map[string]string{
 				"FAULT": f.name, "FIXED": fmt.Sprint(isFixed), "PORT": "${port}", "CERTS": "${certDir}",
-				"GOGC": "100", // with the value of make test, garbage would look like a leak
 			},
 		}
 	}

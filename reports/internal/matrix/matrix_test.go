@@ -1,4 +1,4 @@
-package diff
+package matrix
 
 import (
 	"bytes"
@@ -7,13 +7,14 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
 )
 
-func TestNewMatrix(t *testing.T) {
+func TestNew(t *testing.T) {
 	before, after := changedRuns()
-	m, err := NewMatrix(before, after)
+	m, err := New(before, after)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +50,7 @@ func TestNewMatrix(t *testing.T) {
 	if n := len(m.Differences()); n != 6 {
 		t.Errorf("%d differences, want 6", n)
 	}
-	if _, err := NewMatrix(); err == nil {
+	if _, err := New(); err == nil {
 		t.Error("a matrix of nothing")
 	}
 }
@@ -62,7 +63,7 @@ func TestMatrixMoves(t *testing.T) {
 	moved.Ledger.Behaviors[0].Area = "invocation-order"
 	moved.Ledger.Behaviors[0].ID = before.Report.Ledger.Behaviors[0].ID
 	after = reports.NamedReport{Name: "b", Report: reports.New(moved)}
-	m, err := NewMatrix(before, after)
+	m, err := New(before, after)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +84,7 @@ func TestMatrixTitles(t *testing.T) {
 	before, _ := changedRuns()
 	again := before
 	again.Name = "out/c/report.json"
-	m, err := NewMatrix(before, again)
+	m, err := New(before, again)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -96,18 +97,18 @@ func TestMatrixTitles(t *testing.T) {
 
 func TestMatrixGolden(t *testing.T) {
 	before, after := changedRuns()
-	m, err := NewMatrix(before, after)
+	m, err := New(before, after)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var text, md, html bytes.Buffer
-	if err := WriteMatrix(&text, m, reports.TextOptions{}); err != nil {
+	if err := WriteText(&text, m, reports.TextOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if err := WriteMatrixMarkdown(&md, m); err != nil {
+	if err := WriteMarkdown(&md, m); err != nil {
 		t.Fatal(err)
 	}
-	if err := WriteMatrixHTML(&html, m); err != nil {
+	if err := WriteHTML(&html, m); err != nil {
 		t.Fatal(err)
 	}
 	samples.Golden(t, "matrix.txt", text.Bytes())
@@ -120,13 +121,13 @@ func TestMatrixGolden(t *testing.T) {
 func TestMatrixHTMLIsSelfContained(t *testing.T) {
 	hostile := samples.HostileRun()
 	hostile.Cases[1].Failures[0].Message = `<script>alert(1)</script> <img src=x onerror=y>`
-	m, err := NewMatrix(reports.NamedReport{Name: "<b>", Report: reports.New(hostile)},
+	m, err := New(reports.NamedReport{Name: "<b>", Report: reports.New(hostile)},
 		reports.NamedReport{Name: "b", Report: reports.New(hostile)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	var html bytes.Buffer
-	if err := WriteMatrixHTML(&html, m); err != nil {
+	if err := WriteHTML(&html, m); err != nil {
 		t.Fatal(err)
 	}
 	for _, bad := range []string{"<script", "<img", "<b>", "http://", "https://", "url(", "@import", "\x00",
@@ -146,14 +147,22 @@ func TestMatrixHTMLIsSelfContained(t *testing.T) {
 func TestMatrixOfReleases(t *testing.T) {
 	later := samples.Run(append(samples.Passing(), samples.Result("later", 1, reports.Pass, "webhook.match.later"))...)
 	later.Target.Version = "v1.40.0"
-	m, err := NewMatrix(reports.NamedReport{Name: "a", Report: reports.New(samples.FaultyRun())},
+	m, err := New(reports.NamedReport{Name: "a", Report: reports.New(samples.FaultyRun())},
 		reports.NamedReport{Name: "b", Report: reports.New(later)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	var page bytes.Buffer
-	if err := WriteMatrixMarkdown(&page, m); err != nil {
+	if err := WriteMarkdown(&page, m); err != nil {
 		t.Fatal(err)
 	}
 	samples.Golden(t, "releases.md", page.Bytes())
+}
+
+// withLedger returns a run with the same cases and another ledger.
+func withLedger(run reports.Result, ledger *format.Ledger) reports.Result {
+	other := reports.Result{Name: run.Name, Unit: run.Unit, Target: run.Target}
+	other.AddCases(run.Cases)
+	other.AddLedger(ledger)
+	return other
 }

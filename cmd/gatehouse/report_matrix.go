@@ -8,50 +8,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
 
-func reportDiffCommand() *cobra.Command {
-	var markdown string
-	command := &cobra.Command{
-		Use:   "diff BEFORE AFTER",
-		Short: "Compare two reports by their behaviors or findings",
-		Long: `Shows which behaviors changed between two reports of the same server or of two servers: broken,
-worse (it failed before, and more cases fail now), fixed, no longer run, run now, new, removed, and slower
-(the cases that passed both times take more than twice as long, and at least 100 ms longer). BEFORE and AFTER
-are report.json files, or directories that contain one. For reports of other commands than conformance, it shows
-which findings and gaps are new or gone.
-
-Exit status: 0 nothing broke, 1 something is broken or worse, 2 invalid flag or report, 3 a file cannot be
-written.`,
-		Example: `  gatehouse report diff main/report.json out/report.json
-  gatehouse report diff out/v1.36 out/v1.37 --markdown changes.md`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 2 {
-				return usageError("want two reports, BEFORE and AFTER, got %d", len(args))
-			}
-			return nil
-		},
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return reportDiff(args[0], args[1], markdown, cmd.OutOrStdout())
-		},
-		ValidArgsFunction: cobra.FixedCompletions([]string{"json"}, cobra.ShellCompDirectiveFilterFileExt),
-	}
-	command.Flags().StringVar(&markdown, "markdown", "", "write the comparison as Markdown to this `FILE`")
-	completeFiles(command, map[string][]string{"markdown": {"md"}})
-	return command
-}
-
-// reportDiff compares two reports. Its error has the exit status.
-func reportDiff(before, after, markdown string, stdout io.Writer) error {
-	parts, err := readReports([]string{before, after})
-	if err != nil {
-		return err
-	}
-	isWorse, err := output.Diff(unescaped(stdout), parts[0], parts[1], markdown, textOptions(stdout))
-	if err == nil && isWorse {
-		return exitWith(exitNotConformant)
-	}
-	return err
-}
-
 func reportMatrixCommand() *cobra.Command {
 	var flags struct {
 		from           []string

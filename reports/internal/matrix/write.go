@@ -1,4 +1,4 @@
-package diff
+package matrix
 
 import (
 	"bytes"
@@ -24,9 +24,9 @@ func heldOf(c reports.BehaviorCounts) string {
 	return text
 }
 
-// WriteMatrix writes a matrix as text for a terminal: the areas, then the behaviors on which the
+// WriteText writes a matrix as text for a terminal: the areas, then the behaviors on which the
 // reports differ.
-func WriteMatrix(w io.Writer, m Matrix, o reports.TextOptions) error {
+func WriteText(w io.Writer, m Matrix, o reports.TextOptions) error {
 	p := layout.NewPrinter(w, o)
 	rows := [][]string{m.row("area", func(c MatrixColumn) string { return c.Title })}
 	for _, a := range m.Areas {
@@ -150,9 +150,9 @@ func withOtherWording(r reports.Report) (n int) {
 	return n
 }
 
-// WriteMatrixMarkdown writes a matrix as Markdown: the known faults, the behaviors that begin and end, the
+// WriteMarkdown writes a matrix as Markdown: the known faults, the behaviors that begin and end, the
 // other differences, and the areas.
-func WriteMatrixMarkdown(w io.Writer, m Matrix) error {
+func WriteMarkdown(w io.Writer, m Matrix) error {
 	page := &markdownMatrix{Matrix: m}
 	page.text.WriteString("## Admission conformance\n\n")
 	page.head("server")
@@ -280,9 +280,9 @@ func (p *markdownMatrix) areas() {
 //go:embed matrix.tmpl
 var matrixPage string
 
-// WriteMatrixHTML writes a matrix as one HTML page that needs neither network nor scripts: the
+// WriteHTML writes a matrix as one HTML page that needs neither network nor scripts: the
 // areas, the behaviors on which the reports differ, and all behaviors, folded by area.
-func WriteMatrixHTML(w io.Writer, m Matrix) error {
+func WriteHTML(w io.Writer, m Matrix) error {
 	page, err := template.New("matrix").Funcs(template.FuncMap{
 		"held": heldOf, "mark": cellMark, "clean": layout.Line, "verdict": verdictOf,
 		"withOtherWording": withOtherWording, "faultMark": faultMark, "fix": fixOf,
@@ -298,4 +298,20 @@ func WriteMatrixHTML(w io.Writer, m Matrix) error {
 	}
 	_, err = w.Write(out.Bytes())
 	return err
+}
+
+// verdictOf returns the verdict of a report as people read it.
+func verdictOf(r reports.Report) string { return layout.Line(string(r.Verdict)) }
+
+// markdownText returns the text on one line, escaped so that Markdown shows it literally.
+func markdownText(s string) string { return markdownEscapes.Replace(layout.Line(s)) }
+
+var markdownEscapes = strings.NewReplacer(
+	`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "[", `\[`, "]", `\]`, "<", "&lt;", ">", "&gt;", "&", "&amp;", "|",
+	`\|`, "#", `\#`, "~", `\~`, "@", "&#64;",
+)
+
+// markdownCode returns the text as a Markdown code span that also works in a table.
+func markdownCode(s string) string {
+	return "`" + strings.NewReplacer("`", "'", "|", `\|`).Replace(layout.Line(s)) + "`"
 }

@@ -1,4 +1,5 @@
-package diff
+// Package matrix shows the reports of several servers side by side. Start with [New].
+package matrix
 
 import (
 	"errors"
@@ -93,8 +94,8 @@ func (m Matrix) Faults() []MatrixFault {
 	})
 }
 
-// NewMatrix returns the comparison of the reports.
-func NewMatrix(parts ...reports.NamedReport) (Matrix, error) {
+// New returns the comparison of the reports.
+func New(parts ...reports.NamedReport) (Matrix, error) {
 	if len(parts) == 0 {
 		return Matrix{}, errors.New("no reports to compare")
 	}
@@ -102,7 +103,7 @@ func NewMatrix(parts ...reports.NamedReport) (Matrix, error) {
 	titles := map[string]int{}
 	for _, p := range parts {
 		if p.Report.Ledger == nil {
-			return Matrix{}, fmt.Errorf("%s: only reports of gatehouse conformance have behaviors: use gatehouse report diff",
+			return Matrix{}, fmt.Errorf("%s: only reports of gatehouse conformance have behaviors",
 				p.Name)
 		}
 		titles[layout.ServerName(p.Report.Target)]++
@@ -148,4 +149,12 @@ func cellNote(b reports.Behavior, results map[string]reports.Case) string {
 		return notes[0] + "; and " + layout.Plural(more, "other case", "other cases")
 	}
 	return strings.Join(notes, "")
+}
+
+func behaviorsByID(r reports.Report) map[string]reports.Behavior {
+	all := make(map[string]reports.Behavior, len(r.Ledger.Behaviors))
+	for _, b := range r.Ledger.Behaviors {
+		all[b.ID] = b
+	}
+	return all
 }
