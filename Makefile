@@ -88,7 +88,7 @@ test: ## Run the tests that need no real API server.
 # internal packages concurrently, and those of suites/webhook run check and properties.
 CONCURRENT := fakeapi $(addprefix fakeapi/internal/,admission admission/webhook audit datafile memconn recent server store) \
   $(addprefix suites/,admission admission/internal/remote policy target webhook) \
-  $(addprefix suites/internal/,deploy deploy/apiproxy process runner webhookserver)
+  $(addprefix suites/internal/,deploy deploy/apiproxy process cases/runner cases/webhookserver)
 # These tests send many inputs through the same goroutines as the others in their packages.
 MANY_INPUTS := ^(TestExamples|TestInit.*|TestMistakes|TestNotes|TestCompare|TestBaseline|TestTooManyRequests|Fuzz.*)$$
 
@@ -99,7 +99,7 @@ test-race: ## Run the tests of concurrent code with the race detector, which nee
 .PHONY: test-slow
 test-slow: ## Run the slow tests that test leaves out. CI and release run them.
 	$(GO) test -vet=off -run '$(SLOW)' -timeout 20m $(TESTFLAGS) ./cmd/gatehouse ./fakeapi ./hack/release \
-	  ./suites/internal/properties
+	  ./suites/internal/checks/properties
 
 .PHONY: lint
 lint: ## Check gofmt, go vet and staticcheck.

@@ -1,11 +1,28 @@
 package reports
 
 import (
+	"io"
 	"os"
 	"strconv"
 
 	"golang.org/x/term"
 )
+
+// Reporting has the options that all suites share.
+type Reporting struct {
+	// Strict makes warnings and gaps fail the run.
+	Strict bool
+	// Baseline is a file with the findings and gaps that are accepted; see Baseline. If
+	// WriteBaseline is true, the run first replaces them by its own.
+	Baseline      string
+	WriteBaseline bool
+	// Command is the command line with which the report says how to run it again. It may be nil.
+	Command []string
+	// OnStart gets a report that says that the run has not ended; see output.Suite. It may be nil.
+	OnStart func(unfinished Report) error
+	// Progress shows how far a long run is. It may be nil.
+	Progress io.Writer
+}
 
 // TextOptions are the options of the writers for terminals, such as output.WriteText.
 type TextOptions struct {

@@ -39,8 +39,7 @@ differs between the sides and shows no difference is a note if it was both true 
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			options.Old, options.New, options.Focus = args[0], args[1], r.focus
-			options.Command, options.Progress = rerunLine(cmd, args), progressOf(cmd)
-			options.Strict, options.Baseline, options.WriteBaseline = r.strict, r.baseline, r.writeBaseline
+			options.Reporting = r.reporting(cmd, rerunLine(cmd, args))
 			return confined.run(cmd.Context(), slices.Concat(args, options.Samples), func(s *source.Sandbox) error {
 				return r.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
 					options.Sandbox, options.OnStart = s, onStart

@@ -65,9 +65,8 @@ If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			surviveClosedOutput()
-			flags.Command = rerunLine(cmd, nil, "skip", "labels", "shard", "procs", "yes")
+			flags.Reporting = flags.reporting(cmd, rerunLine(cmd, nil, "skip", "labels", "shard", "procs", "yes"))
 			flags.Selection.Focus = flags.focus
-			flags.Strict, flags.Baseline, flags.WriteBaseline = flags.strict, flags.baseline, flags.writeBaseline
 			flags.Confirm = confirmation(cmd, flags.yes)
 			if flags.watch {
 				return watchConformance(cmd, flags)
@@ -118,7 +117,7 @@ func runConformanceSuite(ctx context.Context, cmd *cobra.Command, flags conforma
 	if err != nil {
 		return err
 	}
-	flags.Worker, flags.Progress = []string{executable, workerArgument}, progressOf(cmd)
+	flags.Worker = []string{executable, workerArgument}
 	flags.Failures, flags.grace = flags.failures(), graceOnCluster
 	return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
 		flags.OnStart = onStart

@@ -110,8 +110,7 @@ other and without coverage and warnings.
 // is done.
 func runTablesCommand(cmd *cobra.Command, flags tableFlags, paths []string) error {
 	flags.Paths, flags.Stdin, flags.Focus = paths, cmd.InOrStdin(), flags.focus
-	flags.Command, flags.Progress = rerunLine(cmd, paths, "explain"), progressOf(cmd)
-	flags.Strict, flags.Baseline, flags.WriteBaseline = flags.strict, flags.baseline, flags.writeBaseline
+	flags.Reporting = flags.reporting(cmd, rerunLine(cmd, paths, "explain"))
 	if flags.Inputs == 0 {
 		flags.Inputs = -1
 	}

@@ -48,9 +48,7 @@ applied in Helm's order. A kustomization or a chart below a named directory is n
 				return err
 			}
 			options.Manifests, options.Stdin, options.Focus = paths, cmd.InOrStdin(), reporter.focus
-			options.Command, options.Progress = rerunLine(cmd, paths, "write"), progressOf(cmd)
-			options.Strict = reporter.strict
-			options.Baseline, options.WriteBaseline = reporter.baseline, reporter.writeBaseline
+			options.Reporting = reporter.reporting(cmd, rerunLine(cmd, paths, "write"))
 			if !cmd.Flags().Changed("kubernetes-version") {
 				options.UseVersion = kubeapiserver.SetNearestRelease
 			}

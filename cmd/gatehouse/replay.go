@@ -90,7 +90,8 @@ func replayFindings(cmd *cobra.Command, bundles []output.Bundle, options target.
 	for _, b := range bundles {
 		stdin := io.MultiReader(strings.NewReader(read.String()), io.TeeReader(cmd.InOrStdin(), &read))
 		report, err := webhook.Check(cmd.Context(), webhook.Options{
-			Replay: b.Dir, Target: options, Stdin: stdin, Sandbox: sandbox, Progress: progressOf(cmd),
+			Replay: b.Dir, Target: options, Stdin: stdin, Sandbox: sandbox,
+			Reporting: reports.Reporting{Progress: progressOf(cmd)},
 		})
 		if err != nil {
 			return nil, err

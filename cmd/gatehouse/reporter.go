@@ -73,6 +73,14 @@ func rerunLine(cmd *cobra.Command, args []string, except ...string) []string {
 	return commandLine(cmd, args, append(except, "focus", "out", "output", "junit-flavor", "write-baseline", "watch")...)
 }
 
+// reporting returns the options that all suites share. command is the result of rerunLine.
+func (r reporter) reporting(cmd *cobra.Command, command []string) reports.Reporting {
+	return reports.Reporting{
+		Strict: r.strict, Baseline: r.baseline, WriteBaseline: r.writeBaseline,
+		Command: command, Progress: progressOf(cmd),
+	}
+}
+
 // check returns an error if a shared flag is invalid.
 func (r reporter) check(ctx context.Context) error {
 	if known := outputs(); !slices.Contains(known, r.output) {

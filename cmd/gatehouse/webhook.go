@@ -95,11 +95,10 @@ func runWebhook(cmd *cobra.Command, flags webhookFlags) (err error) {
 	}
 	defer flags.Sandbox.Close()
 	flags.Stdin, flags.Focus = cmd.InOrStdin(), flags.focus
-	flags.Command, flags.Progress = rerunLine(cmd, nil), progressOf(cmd)
+	flags.Reporting = flags.reporting(cmd, rerunLine(cmd, nil))
 	if len(flags.Program) > 0 {
 		flags.Command = slices.Concat(flags.Command, []string{"--"}, flags.Program)
 	}
-	flags.Strict, flags.Baseline, flags.WriteBaseline = flags.strict, flags.baseline, flags.writeBaseline
 	flags.Failures, flags.SaveFindings = flags.failures(), true
 	return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
 		flags.OnStart = onStart

@@ -13,7 +13,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
@@ -56,6 +58,31 @@ func (o Object) Locate(path ...string) Position {
 	}
 	return o.source.locate(path)
 }
+
+// WithFields returns an object at the same position with another content.
+func (o Object) WithFields(fields map[string]any) *Object {
+	o.Unstructured = &unstructured.Unstructured{Object: fields}
+	return &o
+}
+
+// IsAdmissionConfiguration reports whether the object is a policy, a binding or a webhook
+// configuration.
+func (o Object) IsAdmissionConfiguration() bool {
+	return o.GroupVersionKind().Group == admissionregistrationv1.GroupName
+}
+
+// IsPolicy reports whether the object is a ValidatingAdmissionPolicy or a MutatingAdmissionPolicy.
+func (o Object) IsPolicy() bool {
+	return o.IsAdmissionConfiguration() && strings.HasSuffix(o.GetKind(), "AdmissionPolicy")
+}
+
+// IsWebhookConfiguration reports whether the object is a validating or a mutating webhook configuration.
+func (o Object) IsWebhookConfiguration() bool {
+	return o.IsAdmissionConfiguration() && strings.HasSuffix(o.GetKind(), "WebhookConfiguration")
+}
+
+// IsDefinition reports whether the object is a CustomResourceDefinition.
+func (o Object) IsDefinition() bool { return o.GetKind() == "CustomResourceDefinition" }
 
 // RepeatedKeys returns the repeated keys in the document of the object. For a List, its first item has them.
 func (o Object) RepeatedKeys() []Repetition {

@@ -97,7 +97,7 @@ type Files struct {
 
 // Suite runs a suite and returns its report, also if the run ends early. After it has checked its
 // input and before the first request, it calls onStart with a report that says that the run has not
-// ended. The options of each suite have a field OnStart for this function.
+// ended. This function is for reports.Reporting.OnStart.
 type Suite func(onStart func(unfinished reports.Report) error) (reports.Report, error)
 
 // Record runs a suite and writes its reports. It writes them first when the suite starts, so that a

@@ -3,7 +3,6 @@ package admission
 import (
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"path"
@@ -44,18 +43,7 @@ type RunOptions struct {
 	// Failures is the directory that gets an output.Bundle for each failed case, or "".
 	Failures string
 
-	// Strict makes warnings and gaps fail the run.
-	Strict bool
-	// Baseline is a file with the findings and gaps that are accepted; see reports.Baseline. If
-	// WriteBaseline is true, the run first replaces them by its own.
-	Baseline      string
-	WriteBaseline bool
-	// Command is the command line with which the report says how to run it again. It may be nil.
-	Command []string
-	// OnStart gets a report that says that the run has not ended; see output.Suite. It may be nil.
-	OnStart func(unfinished reports.Report) error
-	// Progress shows how far a long run is. It may be nil.
-	Progress io.Writer
+	reports.Reporting
 }
 
 func (o Options) source() source { return source{o.Builtin, o.Fixtures} }

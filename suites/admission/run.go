@@ -12,9 +12,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/progress"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
 )
 
 // Run runs the selected cases in worker processes and returns the report. When ctx is done, the running
@@ -26,7 +26,8 @@ func Run(ctx context.Context, o RunOptions) (reports.Report, error) {
 	if err != nil {
 		return reports.Report{}, &reports.InputError{Err: err}
 	}
-	onStart := func(unfinished reports.Report) error {
+	reporting := o.Reporting
+	reporting.OnStart = func(unfinished reports.Report) error {
 		if err := j.confirm(cmp.Or(o.Progress, io.Discard), j.selected); err != nil || o.OnStart == nil {
 			return err
 		}
@@ -34,8 +35,7 @@ func Run(ctx context.Context, o RunOptions) (reports.Report, error) {
 	}
 	return driver.Run(ctx, driver.Options{
 		Name: commandName, Subject: "Admission of " + o.Target.Name, Unit: reports.KindBehavior, Selection: j.Selection,
-		Strict: o.Strict, Command: o.Command, Target: o.Target.Name,
-		Baseline: o.Baseline, WriteBaseline: o.WriteBaseline, OnStart: onStart,
+		Reporting: reporting, Target: o.Target.Name,
 	}, driver.Job{Run: j.run, WouldFind: j.wouldFind, Save: j.save})
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/admission/internal/remote"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 

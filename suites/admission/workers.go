@@ -17,8 +17,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/admission/internal/remote"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
 
 // workerGrace is how long workers may take to clean up after they were asked to stop.

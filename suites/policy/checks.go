@@ -11,12 +11,13 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/properties"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/search"
@@ -35,7 +36,7 @@ type warning struct {
 
 // runChecks checks the manifests of a group, and searches requests from the objects in the cases that passed.
 func (r *run) runChecks(ctx context.Context, s *server.Server, g *group) error {
-	var manifests []*format.Manifest
+	var manifests []*manifest.Object
 	for _, table := range g.tables {
 		for _, m := range table.Manifests {
 			if !slices.Contains(manifests, m) {
@@ -47,7 +48,7 @@ func (r *run) runChecks(ctx context.Context, s *server.Server, g *group) error {
 	if err != nil {
 		return err
 	}
-	checked := slices.DeleteFunc(manifests, func(m *format.Manifest) bool {
+	checked := slices.DeleteFunc(manifests, func(m *manifest.Object) bool {
 		isServed := policies.ResourceOf(m.Object) != nil // otherwise, the cases have reported it
 		return m.IsDefinition() != r.Definitions || !isServed
 	})
@@ -150,16 +151,16 @@ func (g *group) addErrors(c *format.LoadedCase, steps []decision.Step, hider sec
 }
 
 // newWarning returns the warning for a finding about an expression in one of the manifests.
-func newWarning(f check.Finding, manifests []*format.Manifest) warning {
+func newWarning(f check.Finding, manifests []*manifest.Object) warning {
 	owner := rules.Owner(manifests, f.Expression)
 	w := warning{
 		rule: f.Check.Documented(), expression: rules.Text(owner, f.Expression.Path), fault: cmp.Or(f.Fault, f.Message),
 		Finding: reports.Finding{
-			Key: f.KeyFor(nil), Level: f.Level, Item: manifestItem(owner), Position: owner.PositionOf(f.Expression.Path),
+			Key: f.KeyFor(nil), Level: f.Level, Item: manifestItem(owner), Position: format.PositionOf(owner, f.Expression.Path),
 			Message: f.Message, Change: f.Change,
 		},
 	}
-	w.place = owner.Position.File + " " + owner.Name()
+	w.place = owner.Position.File + " " + owner.GetName()
 	if _, inSchema, isRule := strings.Cut(f.Expression.Path, ".openAPIV3Schema"); isRule {
 		field, _, _ := strings.Cut(inSchema, ".x-kubernetes-validations")
 		w.place += field

@@ -5,13 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"regexp"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/progress"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/compare"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -41,18 +40,7 @@ type CompareOptions struct {
 	// Focus is a regular expression that selects samples by their kinds.
 	Focus string
 
-	// Strict makes warnings and gaps fail the run.
-	Strict bool
-	// Baseline is a file with the findings and gaps that are accepted; see reports.Baseline. If
-	// WriteBaseline is true, the run first replaces them by its own.
-	Baseline      string
-	WriteBaseline bool
-	// Command is the command line with which the report says how to run it again. It may be nil.
-	Command []string
-	// OnStart gets a report that says that the run has not ended; see output.Suite. It may be nil.
-	OnStart func(unfinished reports.Report) error
-	// Progress shows how far a long run is. It may be nil.
-	Progress io.Writer
+	reports.Reporting
 }
 
 func differenceRule() reports.Rule {
@@ -91,9 +79,8 @@ func Compare(ctx context.Context, o CompareOptions) (reports.Report, error) {
 	wouldFind := func(reports.Result, string) bool { return o.Focus == "" && c.Inputs >= DefaultInputs }
 	return driver.Run(ctx, driver.Options{
 		Name: "compare", Subject: o.Old + " compared with " + o.New, Unit: reports.KindSample,
-		Selection: reports.Selection{Focus: o.Focus}, Strict: o.Strict, Command: o.Command,
-		Target: cmp.Or(o.Target.Name, target.FakeAPI), Baseline: o.Baseline, WriteBaseline: o.WriteBaseline,
-		OnStart: o.OnStart,
+		Selection: reports.Selection{Focus: o.Focus}, Reporting: o.Reporting,
+		Target: cmp.Or(o.Target.Name, target.FakeAPI),
 	}, driver.Job{Read: read, Run: run, WouldFind: wouldFind})
 }
 

@@ -8,9 +8,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 )
 
@@ -28,7 +28,7 @@ func decided(c *format.LoadedCase, at string, record decision.Record, hider secr
 		if m := rules.Owner(c.Manifests, check.Expression{Kind: step.Plugin, Name: step.Configuration}); m != nil {
 			where := m.Position
 			if len(d.Expressions) > 0 {
-				where = m.PositionOf(d.Expressions[0])
+				where = format.PositionOf(m, d.Expressions[0])
 			}
 			d.File, d.Line = where.File, where.Line
 		}

@@ -6,12 +6,13 @@ import (
 	"log"
 	"path"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 )
 
 func Example() {
 	report, err := policy.Test(context.Background(),
-		policy.Options{Paths: []string{"examples/first-test"}, Strict: true})
+		policy.Options{Paths: []string{"examples/first-test"}, Reporting: reports.Reporting{Strict: true}})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -12,10 +12,9 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/scaffold"
@@ -74,12 +73,12 @@ func Init(ctx context.Context, o InitOptions) error {
 	for _, m := range candidates {
 		path := filepath.Join(options.Dir, tableName(m, candidates))
 		if table := existingTable(m, path, candidates, files.Tables); table != "" {
-			logf("skipped %s: it has the table %s", m.Name(), table)
+			logf("skipped %s: it has the table %s", m.GetName(), table)
 			tested++
 			continue
 		}
 		if link := linkBelow([]string{o.Dir, o.To}, path); link != "" {
-			logf("skipped %s: its table would be written through the link %s", m.Name(), link)
+			logf("skipped %s: its table would be written through the link %s", m.GetName(), link)
 			continue
 		}
 		end := o.Sandbox.Begin(m.Position.String())
@@ -88,20 +87,20 @@ func Init(ctx context.Context, o InitOptions) error {
 		rejected, _ := manifest.Extract[*manifest.InvalidError](err)
 		switch {
 		case len(rejected) > 0:
-			logf("skipped %s: %v", m.Name(), err)
+			logf("skipped %s: %v", m.GetName(), err)
 			invalid = append(invalid, rejected...)
 			continue
 		case errors.As(err, new(*reports.InputError)):
-			logf("skipped %s (%s): %v", m.Name(), m.Position, err)
+			logf("skipped %s (%s): %v", m.GetName(), m.Position, err)
 			continue
 		case err == nil && table.Text == "":
-			logf("skipped %s (%s): %s", m.Name(), m.Position, strings.Join(table.Unanswered, "; "))
+			logf("skipped %s (%s): %s", m.GetName(), m.Position, strings.Join(table.Unanswered, "; "))
 			continue
 		case err == nil:
 			err = createFile(path, table.Text)
 		}
 		if err != nil {
-			return fmt.Errorf("write a table for %s: %w", m.Name(), err)
+			return fmt.Errorf("write a table for %s: %w", m.GetName(), err)
 		}
 		logf("wrote %s", path)
 		for _, line := range slices.Concat(table.Rejected, table.Unanswered) {
@@ -121,7 +120,7 @@ func Init(ctx context.Context, o InitOptions) error {
 }
 
 // isPatch reports whether a manifest is the patch of a kustomization for a definition.
-func isPatch(m *format.Manifest) bool {
+func isPatch(m *manifest.Object) bool {
 	return m.IsDefinition() && len(rules.DefinitionOf(m).Spec.Versions) == 0
 }
 
@@ -152,10 +151,10 @@ func (o InitOptions) TestPaths() []string {
 }
 
 // tableName returns the name of the file with the table for a manifest. Several manifests can have one name.
-func tableName(m *format.Manifest, candidates []*format.Manifest) string {
-	name, number := filepath.Base(m.Name()), 1
+func tableName(m *manifest.Object, candidates []*manifest.Object) string {
+	name, number := filepath.Base(m.GetName()), 1
 	for _, earlier := range candidates[:slices.Index(candidates, m)] {
-		if earlier.Name() == m.Name() {
+		if earlier.Name() == m.GetName() {
 			number++
 		}
 	}
@@ -166,12 +165,12 @@ func tableName(m *format.Manifest, candidates []*format.Manifest) string {
 }
 
 // existingTable returns path if it exists, or a table beside a manifest that is alone in its directory, or "".
-func existingTable(m *format.Manifest, path string, candidates []*format.Manifest, tables []string) string {
+func existingTable(m *manifest.Object, path string, candidates []*manifest.Object, tables []string) string {
 	if _, err := os.Lstat(path); err == nil {
 		return path
 	}
 	dir := filepath.Dir(m.Position.File)
-	isNeighbor := func(other *format.Manifest) bool { return other != m && filepath.Dir(other.Position.File) == dir }
+	isNeighbor := func(other *manifest.Object) bool { return other != m && filepath.Dir(other.Position.File) == dir }
 	i := slices.IndexFunc(tables, func(table string) bool { return filepath.Dir(table) == dir })
 	if i < 0 || slices.ContainsFunc(candidates, isNeighbor) {
 		return ""

@@ -17,12 +17,13 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/properties"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
@@ -62,18 +63,7 @@ type Options struct {
 	// coverage and warnings.
 	Target target.Options
 
-	// Strict makes warnings and gaps fail the run.
-	Strict bool
-	// Baseline is a file with the findings and gaps that are accepted; see reports.Baseline. If
-	// WriteBaseline is true, the run first replaces them by its own.
-	Baseline      string
-	WriteBaseline bool
-	// Command is the command line with which the report says how to run it again. It may be nil.
-	Command []string
-	// OnStart gets a report that says that the run has not ended; see output.Suite. It may be nil.
-	OnStart func(unfinished reports.Report) error
-	// Progress shows how far a long run is. It may be nil.
-	Progress io.Writer
+	reports.Reporting
 }
 
 // Test runs the cases and the generated requests. It returns a *reports.InputError if the options or the
@@ -84,8 +74,7 @@ func Test(ctx context.Context, o Options) (reports.Report, error) {
 	j := newJob(o)
 	return driver.Run(ctx, driver.Options{
 		Name: j.command() + " test", Subject: reports.Some(o.Paths, maxNames), Unit: reports.KindCase,
-		Selection: reports.Selection{Focus: o.Focus}, Strict: o.Strict, Command: o.Command, Target: j.Target.Name,
-		Baseline: o.Baseline, WriteBaseline: o.WriteBaseline, OnStart: o.OnStart,
+		Selection: reports.Selection{Focus: o.Focus}, Reporting: o.Reporting, Target: j.Target.Name,
 	}, driver.Job{Read: j.read, Run: j.test, WouldFind: j.wouldFind})
 }
 
@@ -104,7 +93,7 @@ type job struct {
 	set      *tables.Set
 	selected []*tables.Table // with only the selected cases
 	// samples are the objects of the project that no table uses.
-	samples       []*format.Manifest
+	samples       []*manifest.Object
 	unreadSamples []unreadSamples
 }
 
@@ -156,7 +145,7 @@ func (j *job) read(*reports.Baseline) error {
 
 // readSamples reads the objects among the manifests that no table uses, and those in directories of samples.
 func (j *job) readSamples() {
-	j.samples = slices.DeleteFunc(slices.Clone(j.set.Manifests), func(m *format.Manifest) bool {
+	j.samples = slices.DeleteFunc(slices.Clone(j.set.Manifests), func(m *manifest.Object) bool {
 		uses := func(table *tables.Table) bool { return slices.Contains(table.Manifests, m) }
 		return m.IsDefinition() || m.IsAdmissionConfiguration() || slices.ContainsFunc(j.set.Tables, uses)
 	})
@@ -227,8 +216,8 @@ func casesOf(all []*tables.Table) []*format.LoadedCase {
 }
 
 // underTest returns the definitions among the manifests, or else the policies.
-func underTest(manifests []*format.Manifest, isDefinitions bool) []*format.Manifest {
-	return slices.DeleteFunc(slices.Clone(manifests), func(m *format.Manifest) bool {
+func underTest(manifests []*manifest.Object, isDefinitions bool) []*manifest.Object {
+	return slices.DeleteFunc(slices.Clone(manifests), func(m *manifest.Object) bool {
 		return !(isDefinitions && m.IsDefinition() || !isDefinitions && m.IsPolicy())
 	})
 }

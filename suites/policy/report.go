@@ -10,8 +10,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -54,18 +54,18 @@ const (
 )
 
 // tested returns the policies or the definitions that the user has given.
-func (j *job) tested() []*format.Manifest {
+func (j *job) tested() []*manifest.Object {
 	return slices.DeleteFunc(underTest(j.set.Manifests, j.Definitions), isPatch)
 }
 
-func manifestItem(m *format.Manifest) reports.Item {
+func manifestItem(m *manifest.Object) reports.Item {
 	switch {
 	case m.IsPolicy():
-		return reports.Item{Kind: kindPolicy, Name: m.Name(), Position: m.Position}
+		return reports.Item{Kind: kindPolicy, Name: m.GetName(), Position: m.Position}
 	case m.IsDefinition():
-		return reports.Item{Kind: kindDefinition, Name: m.Name(), Position: m.Position}
+		return reports.Item{Kind: kindDefinition, Name: m.GetName(), Position: m.Position}
 	}
-	return reports.Item{Kind: kindManifest, Name: m.Kind().Kind + " " + m.Name(), Position: m.Position}
+	return reports.Item{Kind: kindManifest, Name: m.GetKind() + " " + m.GetName(), Position: m.Position}
 }
 
 // report adds the cases, the findings and the checklist to a result. isComplete says whether the run has ended.
@@ -134,7 +134,7 @@ func (r *run) listTested(list *reports.Checklist) {
 			})
 		}
 		if item.Requests > 0 && server.HasConversionWebhook(m) {
-			conversion := reports.Item{Kind: reports.KindWebhook, Name: m.Name() + " (conversion)", Position: m.Position}
+			conversion := reports.Item{Kind: reports.KindWebhook, Name: m.GetName() + " (conversion)", Position: m.Position}
 			list.Add(conversion, reports.Gap{Reason: "the versions are tested without conversion", Remedy: seeWebhook})
 		}
 	}
@@ -146,12 +146,12 @@ func (r *run) listTested(list *reports.Checklist) {
 
 // listOthers accounts for the files and the objects that are not under test.
 func (r *run) listOthers(result *reports.Result, list *reports.Checklist) {
-	installed, isTested := sets.New[*format.Manifest](), sets.New(r.tested()...)
+	installed, isTested := sets.New[*manifest.Object](), sets.New(r.tested()...)
 	for _, table := range r.set.Tables {
 		installed.Insert(table.Manifests...)
 	}
 	for _, m := range slices.Concat(r.set.Manifests, r.set.Ignored) {
-		isBound := func(policy *format.Manifest) bool { return rules.Binds(m, policy) }
+		isBound := func(policy *manifest.Object) bool { return rules.Binds(m, policy) }
 		switch item := manifestItem(m); {
 		case isTested.Has(m):
 		case !installed.Has(m):

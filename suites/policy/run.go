@@ -20,12 +20,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/progress"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -44,7 +44,7 @@ type run struct {
 	results  map[string]reports.Case // of the cases that have run, by id
 	coverage *rules.Coverage
 	// applied counts the requests of cases to which a policy or a definition has applied.
-	applied map[*format.Manifest]int
+	applied map[*manifest.Object]int
 	// invalid are the manifests that the API server rejects.
 	invalid []*manifest.InvalidError
 	// uncalled are the webhooks that match requests, by name.
@@ -65,10 +65,10 @@ type group struct {
 }
 
 // manifests returns the policies and the definitions.
-func (g *group) manifests() []*format.Manifest { return sharedOf(g.tables[0]) }
+func (g *group) manifests() []*manifest.Object { return sharedOf(g.tables[0]) }
 
-func sharedOf(table *tables.Table) []*format.Manifest {
-	return slices.DeleteFunc(slices.Clone(table.Manifests), func(m *format.Manifest) bool {
+func sharedOf(table *tables.Table) []*manifest.Object {
+	return slices.DeleteFunc(slices.Clone(table.Manifests), func(m *manifest.Object) bool {
 		return !server.IsShared(m)
 	})
 }
@@ -78,9 +78,9 @@ func newRun(j *job) *run {
 		job: j, caseCount: len(casesOf(j.selected)), shown: progress.New(j.Progress),
 		info:    reports.TargetInfo{Name: j.Target.Name},
 		results: map[string]reports.Case{}, coverage: rules.NewCoverage(j.tested()),
-		applied: map[*format.Manifest]int{}, uncalled: sets.New[string](), explanations: map[string][]reports.Evidence{},
+		applied: map[*manifest.Object]int{}, uncalled: sets.New[string](), explanations: map[string][]reports.Evidence{},
 	}
-	isSame := func(a, b *format.Manifest) bool {
+	isSame := func(a, b *manifest.Object) bool {
 		return a == b || a.Position == b.Position && reflect.DeepEqual(a.Object, b.Object)
 	}
 	for _, table := range j.selected {
@@ -196,7 +196,7 @@ func (r *run) runCase(ctx context.Context, s *server.Server, g *group, c *format
 	}
 	for _, m := range c.Manifests {
 		if s.Omits(m) {
-			r.locked(func() { r.uncalled.Insert(m.Name()) })
+			r.locked(func() { r.uncalled.Insert(m.GetName()) })
 		}
 	}
 	recorder, records := s.Target.(runner.DecisionRecorder)
@@ -245,9 +245,9 @@ func (r *run) count(c *format.LoadedCase, record decision.Record, isStep bool) {
 	}
 	for _, m := range underTest(c.Manifests, r.Definitions) {
 		hasApplied := func(step decision.Step) bool {
-			return step.Plugin == m.Kind().Kind && step.Configuration == m.Name() && step.Outcome != decision.Skipped
+			return step.Plugin == m.GetKind() && step.Configuration == m.GetName() && step.Outcome != decision.Skipped
 		}
-		isDefined := m.IsDefinition() && m.Name() == record.Request.Resource.GroupResource().String()
+		isDefined := m.IsDefinition() && m.GetName() == record.Request.Resource.GroupResource().String()
 		if isStep && (isDefined || slices.ContainsFunc(record.Steps, hasApplied)) {
 			r.applied[m]++
 		}
@@ -255,7 +255,7 @@ func (r *run) count(c *format.LoadedCase, record decision.Record, isStep bool) {
 }
 
 // manifestOf returns the manifest that a part of a case creates, or nil.
-func manifestOf(c *format.LoadedCase, part string) *format.Manifest {
+func manifestOf(c *format.LoadedCase, part string) *manifest.Object {
 	for _, m := range c.Manifests {
 		if m.Position.String() == part {
 			return m
@@ -309,9 +309,9 @@ func (r *run) validateUntested(ctx context.Context) (err error) {
 }
 
 // mayBePatch reports whether a manifest is beside a kustomization and has the name of an earlier or later one.
-func (r *run) mayBePatch(m *format.Manifest) bool {
-	isSame := func(other *format.Manifest) bool {
-		return other != m && other.Kind() == m.Kind() && other.Name() == m.Name()
+func (r *run) mayBePatch(m *manifest.Object) bool {
+	isSame := func(other *manifest.Object) bool {
+		return other != m && other.ID().GroupKind == m.ID().GroupKind && other.GetName() == m.GetName()
 	}
 	return r.Sandbox.HasKustomization(filepath.Dir(m.Position.File)) && slices.ContainsFunc(r.set.Manifests, isSame)
 }

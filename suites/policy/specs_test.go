@@ -5,10 +5,11 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 )
 
-var _ = policy.Specs(policy.Options{Paths: []string{"crd-example"}, Definitions: true, CoverageMin: 100, Strict: true})
+var _ = policy.Specs(policy.Options{Paths: []string{"crd-example"}, Definitions: true, CoverageMin: 100, Reporting: reports.Reporting{Strict: true}})
 
 var _ = ginkgo.ReportAfterSuite("has a spec for each case, and one for the verdict", func(report ginkgo.Report) {
 	if report.PreRunStats.TotalSpecs != 9 {

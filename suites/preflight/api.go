@@ -25,7 +25,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
@@ -175,12 +174,11 @@ func (a *api) create(ctx context.Context, c workloads.Child) (workloads.Object, 
 		return object, answer{err: err}
 	}
 	resource := client.Resource{GroupVersionResource: c.Resource, IsNamespaced: true}
-	who := workloads.Account(metav1.NamespaceSystem, c.Controller)
 	response, err := a.client.Do(ctx, &client.Request{
 		Method: http.MethodPost, Path: resource.Path(object.GetNamespace(), "", ""),
 		Query:       url.Values{"dryRun": {metav1.DryRunAll}, "fieldManager": {"kube-controller-manager"}},
 		ContentType: runtime.ContentTypeProtobuf, Headers: map[string]string{"Accept": runtime.ContentTypeProtobuf},
-		Body: body, User: &format.User{Name: who.Name, UID: who.UID, Extra: who.Extra},
+		Body: body, User: workloads.Account(metav1.NamespaceSystem, c.Controller),
 	})
 	if err != nil {
 		return object, answer{err: err}

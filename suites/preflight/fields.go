@@ -15,8 +15,8 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
@@ -165,7 +165,7 @@ func followItems(items []any, steps []string) []string {
 // hasKeys reports whether an item has the first of the keys in a text.
 func hasKeys(item any, text string) bool {
 	key := itemKey.FindStringSubmatch(text)
-	return key != nil && fmt.Sprint(generate.Path{key[1]}.Get(item)) == key[2]
+	return key != nil && fmt.Sprint(edit.Path{key[1]}.Get(item)) == key[2]
 }
 
 // describeProblem returns the message of a problem with a field, without a long value. For an update, it says what
@@ -197,7 +197,7 @@ func (c *checker) changesIn(s *submission, p problem) (changes []string) {
 		return nil
 	}
 	var others []string
-	for _, change := range generate.Diff(nil, old.Unstructured.Object, s.Unstructured.Object) {
+	for _, change := range edit.Diff(nil, old.Unstructured.Object, s.Unstructured.Object) {
 		inside, isInside := strings.CutPrefix(change.Path.String()+".", p.cause)
 		if !isInside || !strings.ContainsAny(inside[:min(1, len(inside))], ".[") {
 			continue

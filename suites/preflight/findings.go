@@ -18,9 +18,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
@@ -289,7 +289,7 @@ func (c *checker) lintWebhooks() error {
 			configurations[s.Position] = s
 		}
 	}
-	if !slices.ContainsFunc(objects, isWebhookConfiguration) {
+	if !slices.ContainsFunc(objects, manifest.Object.IsWebhookConfiguration) {
 		return nil
 	}
 	set, err := manifests.New(objects)

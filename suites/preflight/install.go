@@ -25,8 +25,8 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
@@ -132,11 +132,7 @@ func without(objects []manifest.Object, test func(manifest.Object) bool) []manif
 }
 
 func isValidating(o manifest.Object) bool {
-	return o.GetKind() == "ValidatingAdmissionPolicyBinding" || isWebhookConfiguration(o)
-}
-
-func isWebhookConfiguration(o manifest.Object) bool {
-	return o.GetKind() == "ValidatingWebhookConfiguration" || o.GetKind() == "MutatingWebhookConfiguration"
+	return o.GetKind() == "ValidatingAdmissionPolicyBinding" || o.IsWebhookConfiguration()
 }
 
 // installNamespaces creates the namespaces that no file contains, and the objects that controllers create
@@ -306,10 +302,10 @@ func isCharged(kind schema.GroupKind) bool {
 // findPodTemplates records the versions of a definition whose schema has a pod template.
 func (c *checker) findPodTemplates(definition manifest.Object) {
 	kind, _ := definedKind(definition)
-	versions, _ := generate.Path{"spec", "versions"}.Get(definition.Object).([]any)
+	versions, _ := edit.Path{"spec", "versions"}.Get(definition.Object).([]any)
 	for _, version := range versions {
-		name, _ := generate.Path{"name"}.Get(version).(string)
-		if workloads.HasPodSpec(generate.Path{"schema", "openAPIV3Schema"}.Get(version)) {
+		name, _ := edit.Path{"name"}.Get(version).(string)
+		if workloads.HasPodSpec(edit.Path{"schema", "openAPIV3Schema"}.Get(version)) {
 			c.withPods.Insert(kind.WithVersion(name))
 		}
 	}

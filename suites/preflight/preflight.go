@@ -21,8 +21,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/progress"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
@@ -84,18 +84,7 @@ type Options struct {
 	// workload (pods.yaml), with their defaults and mutations.
 	WriteDir string
 
-	// Strict makes warnings and gaps fail the run.
-	Strict bool
-	// Baseline is a file with the findings and gaps that are accepted; see reports.Baseline. If
-	// WriteBaseline is true, the run first replaces them by its own.
-	Baseline      string
-	WriteBaseline bool
-	// Command is the command line with which the report says how to run it again. It may be nil.
-	Command []string
-	// OnStart gets a report that says that the run has not ended; see output.Suite. It may be nil.
-	OnStart func(unfinished reports.Report) error
-	// Progress shows how far a long run is. It may be nil.
-	Progress io.Writer
+	reports.Reporting
 }
 
 // Check checks manifests and returns the report. It returns a [reports.InputError] if the options or the
@@ -110,8 +99,7 @@ func Check(ctx context.Context, o Options) (reports.Report, error) {
 	return driver.Run(ctx, driver.Options{
 		Name: "preflight", Subject: reports.Some(names, maxNames), Unit: reports.KindObject,
 		Selection: reports.Selection{Focus: o.Focus, Exclude: strings.Join(o.Exclude, " --exclude ")},
-		Strict:    o.Strict, Command: o.Command, Target: "fakeapi",
-		Baseline: o.Baseline, WriteBaseline: o.WriteBaseline, OnStart: o.OnStart,
+		Reporting: o.Reporting, Target: "fakeapi",
 	}, driver.Job{Read: j.read, Run: j.run})
 }
 

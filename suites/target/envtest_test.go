@@ -22,7 +22,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/target/assets"
 )
 

@@ -21,7 +21,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 )
 
 // clusterTarget is an existing cluster.

@@ -20,8 +20,8 @@ import (
 	podsecurity "k8s.io/pod-security-admission/api"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 )
 
 // This file tries what the cases need of an existing cluster, so that they do not blame the API server for

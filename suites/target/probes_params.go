@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 )
 
 // paramProbes returns the probes for resources that are params of policies. There is one for each

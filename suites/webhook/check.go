@@ -12,13 +12,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/progress"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/properties"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -48,12 +48,11 @@ func Check(ctx context.Context, o Options) (reports.Report, error) {
 	j := &job{Options: o, cases: map[string]check.Finding{}}
 	options := driver.Options{
 		Name: "webhook", Subject: cmp.Or(o.ConfigFile, "webhooks"), Unit: reports.KindWebhook,
-		Selection: reports.Selection{Focus: o.Focus}, Strict: o.Strict || o.Replay != "", Command: o.Command,
-		Target: cmp.Or(o.Target.Name, target.FakeAPI), Baseline: o.Baseline, WriteBaseline: o.WriteBaseline,
-		OnStart: o.OnStart,
+		Selection: reports.Selection{Focus: o.Focus}, Reporting: o.Reporting,
+		Target: cmp.Or(o.Target.Name, target.FakeAPI),
 	}
 	if o.Replay != "" {
-		options.Unit = kindSaved
+		options.Unit, options.Strict = kindSaved, true
 	} else if o.Focus != "" {
 		options.Unit = reports.KindRule
 	}

@@ -18,11 +18,11 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
@@ -73,18 +73,7 @@ type Options struct {
 	SaveFindings bool
 	Failures     string
 
-	// Strict makes warnings and gaps fail the run.
-	Strict bool
-	// Baseline is a file with the findings and gaps that are accepted; see reports.Baseline. If
-	// WriteBaseline is true, the run first replaces them by its own.
-	Baseline      string
-	WriteBaseline bool
-	// Command is the command line with which the report says how to run it again. It may be nil.
-	Command []string
-	// OnStart gets a report that says that the run has not ended; see output.Suite. It may be nil.
-	OnStart func(unfinished reports.Report) error
-	// Progress shows how far a long run is. It may be nil.
-	Progress io.Writer
+	reports.Reporting
 }
 
 // Environment is what a webhook handler in this process may use.

@@ -16,9 +16,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
 // This file saves findings for gatehouse replay, and reads them again.
@@ -108,7 +108,7 @@ func (j *job) secretValues() (values []secretValue) {
 			continue
 		}
 		secrets.MapValues(nil, s.Object, func(path []string, value any) any {
-			reference := fmt.Sprintf("[the value of %s in sample %d]", generate.Path(path), i+1)
+			reference := fmt.Sprintf("[the value of %s in sample %d]", edit.Path(path), i+1)
 			values = append(values, secretValue{reference, value})
 			return nil
 		})
@@ -137,8 +137,8 @@ func mapSecretValues(in check.Input, replace func(value any) any) check.Input {
 	atPath := func(_ []string, value any) any { return replace(value) }
 	in.Sample, in.Edits = new(*in.Sample), slices.Clone(in.Edits)
 	in.Sample.Object = secrets.MapValues(nil, in.Sample.Object, atPath).(check.Object)
-	for i, edit := range in.Edits {
-		in.Edits[i].Value = secrets.MapValues(edit.Path, edit.Value, atPath)
+	for i, e := range in.Edits {
+		in.Edits[i].Value = secrets.MapValues(e.Path, e.Value, atPath)
 	}
 	return in
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // FuzzSavedFinding checks that replay reads the finding and the input that a run has saved.
@@ -23,7 +23,7 @@ func FuzzSavedFinding(f *testing.F) {
 		rule := checks()[0]
 		found := check.Finding{Check: rule, Origin: rule, Cause: text, Input: check.Input{
 			Sample: &check.Sample{Object: check.Object{"spec": check.Object{text: []any{text, number}}}},
-			Edits:  generate.Edits{{Op: generate.Set, Path: generate.Path{"spec", text}, Value: number}},
+			Edits:  edit.Edits{{Op: edit.Set, Path: edit.Path{"spec", text}, Value: number}},
 		}}
 		var result reports.Result
 		result.Add(rule.Documented(), reports.Finding{Key: text, Message: text, Level: reports.LevelFailure})

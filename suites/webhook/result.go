@@ -15,10 +15,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // This file turns the outcomes of the checks into findings and items.
@@ -179,7 +179,7 @@ func objects(r *check.Result) string {
 	step := r.WithoutSecrets()
 	var parts []string
 	add := func(comment string, object check.Object) {
-		if !generate.IsZero(object) || object["metadata"] != nil {
+		if !edit.IsZero(object) || object["metadata"] != nil {
 			text, _ := tree.Marshal(object) // no error for decoded JSON
 			parts = append(parts, comment+string(text))
 		}
@@ -205,7 +205,7 @@ func changesOf(step check.Step) (lines string) {
 	if step.Subresource == "scale" { // the patch is for another object
 		return ""
 	}
-	for _, change := range generate.Diff(nil, step.Old, generate.Merged(step.Old, step.Body)) {
+	for _, change := range edit.Diff(nil, step.Old, edit.Merged(step.Old, step.Body)) {
 		lines += "# " + change.String() + "\n"
 	}
 	return lines

@@ -10,7 +10,7 @@ import (
 var objectFields = []string{"create", "update", "patch", "delete", "get", "connect", "apply", "raw"}
 
 // addShortForms changes the schema of fixture files into that of tables that test policies. These
-// have no behaviors, and short forms: see suites/internal/tables.
+// have no behaviors, and short forms: see suites/internal/cases/tables.
 func addShortForms(document *jsonschema.Schema) {
 	document.Title = "Gatehouse table of policy tests"
 	document.Required = []string{"cases"}

@@ -158,3 +158,19 @@ func behaviorsByID(r reports.Report) map[string]reports.Behavior {
 	}
 	return all
 }
+
+// failedCases returns a line for each case that failed: its id and its first failure.
+func failedCases(cases []string, results map[string]reports.Case) []string {
+	var notes []string
+	for _, id := range cases {
+		r := results[id]
+		switch {
+		case r.Outcome != reports.Fail:
+		case len(r.Failures) > 0:
+			notes = append(notes, layout.Line(id+": "+r.Failures[0].String()))
+		default:
+			notes = append(notes, layout.Line(id))
+		}
+	}
+	return notes
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -165,4 +166,51 @@ func withLedger(run reports.Result, ledger *format.Ledger) reports.Result {
 	other.AddCases(run.Cases)
 	other.AddLedger(ledger)
 	return other
+}
+
+// changedRuns returns two runs between which behaviors change in every possible way.
+func changedRuns() (before, after reports.NamedReport) {
+	ledger := func(ids ...string) *format.Ledger {
+		l := &format.Ledger{Areas: samples.Ledger().Areas[:2]}
+		for _, id := range ids {
+			l.Behaviors = append(l.Behaviors, format.Behavior{
+				ID: id, Area: "matching-rules", Statement: "It is so: a | b <c>.", Level: format.Must,
+				Kind: format.Documented, Sources: []string{"x"}, API: []string{"v1"},
+			})
+		}
+		return l
+	}
+	result := func(name string, o reports.Outcome, seconds int) reports.Case {
+		r := samples.Result(name, 10, o, "webhook."+name)
+		r.Duration = time.Duration(seconds) * time.Second
+		if o == reports.NotRun {
+			r.Cause, r.Reason, r.Duration = reports.CauseTarget, "hooks: the target cannot", 0
+		}
+		if o == reports.Fail {
+			r.Failures = []reports.Failure{{Message: "label `first` is <missing> | *gone*"}}
+		}
+		return r
+	}
+	alike := func(o reports.Outcome) reports.Case { // also covers webhook.worse
+		r := result("alike", o, 1)
+		r.Behaviors = []string{"webhook.worse"}
+		return r
+	}
+	early := samples.Run(result("worse", reports.Fail, 1), alike(reports.Pass), result("breaks", reports.Pass, 1),
+		result("mended", reports.Fail, 1),
+		result("slow", reports.Pass, 1), result("left", reports.Pass, 1), result("gone", reports.Pass, 1),
+		result("taken-up", reports.NotRun, 0),
+		result("same", reports.Pass, 1))
+	early = withLedger(early, ledger("webhook.worse", "webhook.same", "webhook.breaks", "webhook.mended", "webhook.slow",
+		"webhook.left", "webhook.gone", "webhook.taken-up"))
+	late := samples.Run(result("worse", reports.Fail, 1), alike(reports.Fail), result("breaks", reports.Fail, 1),
+		result("mended", reports.Pass, 1),
+		result("slow", reports.Pass, 3), result("left", reports.NotRun, 0), result("new", reports.Fail, 1),
+		result("taken-up", reports.Pass, 1),
+		result("same", reports.Pass, 2))
+	late = withLedger(late, ledger("webhook.worse", "webhook.new", "webhook.same", "webhook.breaks", "webhook.mended",
+		"webhook.slow", "webhook.left", "webhook.taken-up"))
+	late.Target.Version = "v1.38.0"
+	return reports.NamedReport{Name: "out/a/report.json", Report: reports.New(early)},
+		reports.NamedReport{Name: "out/b/report.json", Report: reports.New(late)}
 }

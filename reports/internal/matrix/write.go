@@ -315,3 +315,11 @@ var markdownEscapes = strings.NewReplacer(
 func markdownCode(s string) string {
 	return "`" + strings.NewReplacer("`", "'", "|", `\|`).Replace(layout.Line(s)) + "`"
 }
+
+const (
+	// markdownLimit is the number of bytes of Markdown after which the remaining behaviors are only
+	// counted: a comment on a GitHub pull request can have 65,536 characters.
+	markdownLimit = 50_000
+	// markdownLineLimit is the maximum number of bytes of a statement or message in Markdown.
+	markdownLineLimit = 160
+)

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	authenticationv1 "k8s.io/api/authentication/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
@@ -22,8 +23,6 @@ import (
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/transport"
-
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 // Timeout is how long a response may take. API servers time out after a minute themselves.
@@ -64,6 +63,9 @@ func New(config *rest.Config) (*Client, error) {
 	}, nil
 }
 
+// User is a user that a request impersonates.
+type User = authenticationv1.UserInfo
+
 // Request is one HTTP request to the API server.
 type Request struct {
 	Method      string
@@ -73,7 +75,7 @@ type Request struct {
 	Headers     map[string]string
 	Body        []byte
 	// User is impersonated. Without it, the administrator sends the request, unless Anonymous is set.
-	User      *format.User
+	User      *User
 	Anonymous bool
 	// Watch makes the client return after the first event, which becomes the object of the response.
 	Watch bool
@@ -126,6 +128,15 @@ func (c *Client) Do(ctx context.Context, r *Request) (*Response, error) {
 	return a, nil
 }
 
+// Send is like Do, but the error is in the response. Its code is 0 then.
+func (c *Client) Send(ctx context.Context, r *Request) *Response {
+	response, err := c.Do(ctx, r)
+	if err != nil {
+		return &Response{noAnswer: err}
+	}
+	return response
+}
+
 // Post creates an object as the administrator. A response with an error code is an error.
 func (c *Client) Post(ctx context.Context, path string, object any) (*Response, error) {
 	body, err := json.Marshal(object)
@@ -157,9 +168,13 @@ func (c *Client) httpClient(r *Request) *http.Client {
 	if base == nil {
 		base = http.DefaultTransport
 	}
+	extra := map[string][]string{}
+	for key, values := range r.User.Extra {
+		extra[key] = values
+	}
 	impersonating := *c.admin
 	impersonating.Transport = transport.NewImpersonatingRoundTripper(transport.ImpersonationConfig{
-		UserName: r.User.Name, UID: r.User.UID, Groups: r.User.Groups, Extra: r.User.Extra,
+		UserName: r.User.Username, UID: r.User.UID, Groups: r.User.Groups, Extra: extra,
 	}, base)
 	return &impersonating
 }

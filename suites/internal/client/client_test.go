@@ -4,15 +4,13 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
 func TestLargeResponse(t *testing.T) {
-	text := `"` + strings.Repeat("x", manifest.MaxBody) + `"`
+	text := `"` + strings.Repeat("x", maxBody) + `"`
 	for _, watch := range []bool{false, true} {
 		body := strings.NewReader(text)
-		if err := (&Response{Code: http.StatusOK}).read(body, watch); err != manifest.TooLargeError(manifest.MaxBody) {
+		if err := (&Response{Code: http.StatusOK}).read(body, watch); err != errTooLarge {
 			t.Errorf("watch %t: error %v", watch, err)
 		}
 	}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -11,8 +12,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/client-go/kubernetes/scheme"
-
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
 // Response is a response of an API server.
@@ -26,10 +25,21 @@ type Response struct {
 	Warnings []string
 	AuditID  string
 	Duration time.Duration
+
+	noAnswer error
 }
 
 // Succeeded reports whether the status code is not that of an error.
-func (a *Response) Succeeded() bool { return a.Code < http.StatusBadRequest }
+func (a *Response) Succeeded() bool { return a.noAnswer == nil && a.Code < http.StatusBadRequest }
+
+// Fields returns the object that a successful request has returned, or nil.
+func (a *Response) Fields() map[string]any {
+	if !a.Succeeded() {
+		return nil
+	}
+	fields, _ := a.Object.(map[string]any) // subresources may answer with text
+	return fields
+}
 
 // Field returns a string field of the object, or "" if it does not exist.
 func (a *Response) Field(path ...string) string {
@@ -51,19 +61,31 @@ func (a *Response) Problem() string {
 	return line
 }
 
-// Err returns nil if the request has succeeded, and else an *apierrors.StatusError. The body may be
-// JSON or protobuf.
+// Err returns nil if the request has succeeded. If the server has answered, the error is an
+// *apierrors.StatusError.
 func (a *Response) Err() error {
-	if a.Succeeded() {
-		return nil
+	if a.Code < http.StatusBadRequest {
+		return a.noAnswer
 	}
-	var status metav1.Status
+	return &apierrors.StatusError{ErrStatus: a.Status()}
+}
+
+// Status returns the error of the server, or the zero value. The body may be JSON or protobuf.
+func (a *Response) Status() (status metav1.Status) {
+	if a.Code < http.StatusBadRequest {
+		return status
+	}
 	_, _, err := scheme.Codecs.UniversalDeserializer().Decode(a.Body, nil, &status)
 	if err != nil || status.Message == "" {
 		status.Code, status.Message = int32(a.Code), string(a.Body)
 	}
-	return &apierrors.StatusError{ErrStatus: status}
+	return status
 }
+
+// maxBody is the size of the largest response in bytes.
+const maxBody = 64 << 20
+
+var errTooLarge = fmt.Errorf("it has more than %d MiB", maxBody>>20)
 
 // read reads the body of a response. An upgraded connection has no body.
 func (a *Response) read(body io.Reader, watch bool) error {
@@ -71,10 +93,14 @@ func (a *Response) read(body io.Reader, watch bool) error {
 		return nil
 	}
 	var err error
+	limited := &io.LimitedReader{R: body, N: maxBody + 1}
 	if watch && a.Succeeded() {
-		a.Body, err = firstEvent(body)
+		a.Body, err = firstEvent(limited)
 	} else {
-		a.Body, err = manifest.ReadAll(body, manifest.MaxBody)
+		a.Body, err = io.ReadAll(limited)
+	}
+	if limited.N == 0 {
+		return errTooLarge
 	}
 	if err != nil {
 		return err
@@ -89,11 +115,7 @@ func (a *Response) read(body io.Reader, watch bool) error {
 // firstEvent reads one JSON value. It returns nil if the stream ends first.
 func firstEvent(body io.Reader) ([]byte, error) {
 	var event json.RawMessage
-	limited := &io.LimitedReader{R: body, N: manifest.MaxBody}
-	switch err := json.NewDecoder(limited).Decode(&event); {
-	case limited.N == 0:
-		return nil, manifest.TooLargeError(manifest.MaxBody)
-	case err != nil && err != io.EOF:
+	if err := json.NewDecoder(body).Decode(&event); err != nil && err != io.EOF {
 		return nil, err
 	}
 	return event, nil

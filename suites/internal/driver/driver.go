@@ -17,20 +17,15 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
-// Options are those that the options of all suites have.
+// Options describe a run.
 type Options struct {
-	// Name, Subject, Unit, Selection, Strict and Command are copied to the result.
+	reports.Reporting
+	// Name, Subject, Unit and Selection are copied to the result.
 	Name, Subject string
 	Unit          reports.ItemKind
 	Selection     reports.Selection
-	Strict        bool
-	Command       []string
 	// Target is the name of the API server.
 	Target string
-
-	Baseline      string
-	WriteBaseline bool
-	OnStart       func(unfinished reports.Report) error
 }
 
 // Job is what distinguishes the commands.

@@ -9,6 +9,7 @@ import (
 	"context"
 
 	"github.com/google/uuid"
+	authenticationv1 "k8s.io/api/authentication/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -79,12 +80,12 @@ func Pod(ctx context.Context, workload map[string]any) (pod *corev1.Pod, control
 
 // Account returns the user of a service account, such as that of a controller. Policies may read its uid and the id of
 // its token.
-func Account(namespace, account string) *user.DefaultInfo {
+func Account(namespace, account string) *authenticationv1.UserInfo {
 	name := serviceaccount.MakeUsername(namespace, account)
 	id := uuid.NewSHA1(uuid.Nil, []byte(name)).String()
-	return &user.DefaultInfo{
-		Name: name, UID: id, Groups: serviceaccount.MakeGroupNames(namespace),
-		Extra: map[string][]string{user.CredentialIDKey: {"JTI=" + id}},
+	return &authenticationv1.UserInfo{
+		Username: name, UID: id, Groups: serviceaccount.MakeGroupNames(namespace),
+		Extra: map[string]authenticationv1.ExtraValue{user.CredentialIDKey: {"JTI=" + id}},
 	}
 }
 

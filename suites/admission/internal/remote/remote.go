@@ -17,8 +17,8 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
 )
 
 // Handover contains everything that another process needs to use a target, including an

@@ -24,7 +24,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
@@ -142,7 +142,7 @@ func rank(o manifest.Object) int {
 // namespaceOf returns the namespace for which manifests are written: that of the Service of a webhook, or of a
 // service account in a binding.
 func namespaceOf(objects []manifest.Object) string {
-	for _, path := range []generate.Path{
+	for _, path := range []edit.Path{
 		{"webhooks", "0", "clientConfig", "service", "namespace"},
 		{"spec", "conversion", "webhook", "clientConfig", "service", "namespace"},
 		{"subjects", "0", "namespace"},

@@ -17,11 +17,13 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
@@ -137,10 +139,10 @@ func (c *Comparison) Run(ctx context.Context) (err error) {
 // prepare gives both sides the same namespaces, samples and variations.
 func (c *Comparison) prepare(ctx context.Context) error {
 	before, after := c.Old.rules(), c.New.rules()
-	both := generate.Edits{}
+	both := edit.Edits{}
 	own := before.NewNamespace(undertest.Namespace)
-	for _, change := range generate.Diff(nil, own, after.NewNamespace(undertest.Namespace)) {
-		both = append(both, generate.Edit{Op: generate.Set, Path: change.Path, Value: cmp.Or(change.New, change.Old)})
+	for _, change := range edit.Diff(nil, own, after.NewNamespace(undertest.Namespace)) {
+		both = append(both, edit.Edit{Op: edit.Set, Path: change.Path, Value: cmp.Or(change.New, change.Old)})
 	}
 	c.namespaces = []check.Object{both.Apply(own)}
 	if len(both) > 0 {
@@ -192,7 +194,7 @@ func (c *Comparison) samples() (samples []*check.Sample, namespaces []check.Obje
 	}
 	kinds := sets.New[any]()
 	for _, s := range slices.Concat(c.Samples, c.Old.samples, c.New.samples) {
-		s.Object = generate.Without(check.AsWritten(s.Object), "status")
+		s.Object = edit.Without(check.AsWritten(s.Object), "status")
 		isSame := func(other *check.Sample) bool { return reflect.DeepEqual(s.Object, other.Object) }
 		switch {
 		case s.Object["kind"] == "Namespace" && !isMatched(s.Object):
@@ -219,10 +221,10 @@ func (c *Comparison) samples() (samples []*check.Sample, namespaces []check.Obje
 
 // vary returns the variations of a sample: alternately those from the schemas of both sides.
 // Edits that earlier samples of its kind have had come last.
-func (c *Comparison) vary(object check.Object, schema *generate.Schema) []generate.Edits {
-	lists := [][]generate.Edits{generate.Variations(object, schema),
+func (c *Comparison) vary(object check.Object, schema *edit.Schema) []edit.Edits {
+	lists := [][]edit.Edits{generate.Variations(object, schema),
 		generate.Variations(object, c.Old.rules().SchemaOf(object)), generate.Duplicates(object, schema)}
-	var fresh, repeated []generate.Edits
+	var fresh, repeated []edit.Edits
 	for i := range max(len(lists[0]), len(lists[1]), len(lists[2])) {
 		for _, list := range lists {
 			if i >= len(list) {
@@ -250,8 +252,8 @@ func (c *Comparison) create(p *check.Pass) {
 		c.compare(p, check.Creation(l.on(object)))
 	}
 	for _, namespace := range c.namespaces[1:] {
-		if path := (generate.Path{"metadata", "namespace"}); path.Get(object) == undertest.Namespace {
-			c.compare(p, check.Creation(generate.With(object, generate.Path{"metadata", "name"}.Get(namespace),
+		if path := (edit.Path{"metadata", "namespace"}); path.Get(object) == undertest.Namespace {
+			c.compare(p, check.Creation(edit.With(object, edit.Path{"metadata", "name"}.Get(namespace),
 				path...)))
 		}
 	}
@@ -261,7 +263,7 @@ func (c *Comparison) update(p *check.Pass) {
 	old := p.Sample.Object
 	if !p.IsEdited() {
 		c.compare(p, check.Update("update", "UPDATE", old,
-			generate.With(old, "yes", "metadata", "annotations", "example.com/reviewed")))
+			edit.With(old, "yes", "metadata", "annotations", "example.com/reviewed")))
 	} else if !p.Edits.Touch("metadata", "name") && !p.Edits.Touch("metadata", "namespace") {
 		step := check.Update("update", "UPDATE", old, p.Input.Object())
 		if p.Edits.Touch("status") && p.ResourceOf(old).Has("status") {
@@ -379,24 +381,24 @@ func appliedIn(r *check.Result) sets.Set[string] {
 }
 
 // changes returns the differences of two resulting objects, except for values that API servers choose.
-func (c *Comparison) changes(ctx context.Context, before, after *check.Result) []generate.Change {
+func (c *Comparison) changes(ctx context.Context, before, after *check.Result) []edit.Change {
 	from, to := check.AsWritten(before.Object), check.AsWritten(after.Object)
 	if before.Object == nil || after.Object == nil { // an object with this name exists
 		return nil
 	}
 	schema := c.New.rules().SchemaOf(to)
-	chosen := generate.Diff(schema, before.Previous, after.Previous)
-	if len(generate.Changes(schema, from, to, chosen)) == 0 {
+	chosen := edit.Diff(schema, before.Previous, after.Previous)
+	if len(edit.Changes(schema, from, to, chosen)) == 0 {
 		return nil
 	}
 	repeated := check.AsWritten(c.send(ctx, c.Old, before.Step).Object)
-	return generate.Changes(schema, from, to, append(chosen, generate.Diff(schema, from, repeated)...))
+	return edit.Changes(schema, from, to, append(chosen, edit.Diff(schema, from, repeated)...))
 }
 
 func (c *Comparison) row(step check.Step) string {
 	context := rows.Context{Namespace: c.namespaces[0]}
 	for _, namespace := range c.namespaces {
-		if (generate.Path{"metadata", "name"}).Get(namespace) == (generate.Path{"metadata",
+		if (edit.Path{"metadata", "name"}).Get(namespace) == (edit.Path{"metadata",
 			"namespace"}).Get(step.Body) {
 			context.Namespace = namespace
 		}
@@ -411,11 +413,11 @@ func answer(r *check.Result) string {
 	return cmp.Or(r.Problem, r.Reason())
 }
 
-func value(path generate.Path, v any) string {
+func value(path edit.Path, v any) string {
 	if v == nil {
 		return path.String() + " is absent"
 	}
-	return path.String() + ": " + generate.Brief(v)
+	return path.String() + ": " + edit.Brief(v)
 }
 
 // particulars matches the parts of a message that depend on the object: values, names and indexes.
@@ -423,7 +425,7 @@ var particulars = regexp.MustCompile(`\{.*\}|"[^"]*"|-?\d+`)
 
 // explain adds to a difference why only this side rejects a request. It returns what distinguishes the
 // rejection from those for other reasons. That may be a part of a message, which the key must not have.
-func (s *Side) explain(d *Difference, r *check.Result, edits generate.Edits) (cause string) {
+func (s *Side) explain(d *Difference, r *check.Result, edits edit.Edits) (cause string) {
 	d.Key, d.Position = "only-"+s.Name+"-rejects ", tree.Position{File: s.Path}
 	if len(r.Causes) > 0 {
 		d.field = indexes.ReplaceAllString(r.Causes[0].Field, "")
@@ -437,7 +439,7 @@ func (s *Side) explain(d *Difference, r *check.Result, edits generate.Edits) (ca
 	if x != nil {
 		if owner := rules.Owner(s.tested, *x); owner != nil {
 			d.Key += x.Name + " " + s.Coverage.First(owner, x.Path)
-			d.Position = owner.PositionOf(x.Path)
+			d.Position = format.PositionOf(owner, x.Path)
 			return d.Key
 		}
 	}

@@ -11,10 +11,11 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/search"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
@@ -22,8 +23,8 @@ import (
 
 // constraint is a field besides expressions in which the manifests of the sides differ.
 type constraint struct {
-	manifest *format.Manifest
-	path     generate.Path // in the result of constraintsOf
+	manifest *manifest.Object
+	path     edit.Path // in the result of constraintsOf
 	// Constraint has no schemas, unless the field is a part of the schema of a definition.
 	search.Constraint
 	// keywords has the keyword of each side that has it, if it makes values valid or invalid.
@@ -48,7 +49,7 @@ func (c *Comparison) differingConstraints() (all []*constraint) {
 			}
 			continue
 		}
-		sides := []generate.Object{constraintsOf(before[name]), constraintsOf(after[name])}
+		sides := []edit.Object{constraintsOf(before[name]), constraintsOf(after[name])}
 		for _, path := range differingPaths(sides[0], sides[1]) {
 			k := &constraint{manifest: m, path: path}
 			if m.IsDefinition() && path[0] != "scope" && path[0] != "subresources" {
@@ -61,7 +62,7 @@ func (c *Comparison) differingConstraints() (all []*constraint) {
 }
 
 // readSchemas sets the field, the schemas and the keywords of a constraint in the schema of a version.
-func (k *constraint) readSchemas(sides []generate.Object) {
+func (k *constraint) readSchemas(sides []edit.Object) {
 	k.Version = k.path[0]
 	end := 1 // of the path of the field's schema
 	for ; end < len(k.path); end++ {
@@ -75,19 +76,19 @@ func (k *constraint) readSchemas(sides []generate.Object) {
 		}
 	}
 	for _, side := range sides {
-		fields, exists := k.path[:end].Get(side).(generate.Object)
+		fields, exists := k.path[:end].Get(side).(edit.Object)
 		if exists {
 			k.Schemas = append(k.Schemas, asSchema(fields))
 		}
 		if end < len(k.path) && fields[k.path[end]] != nil && isValidation(k.path[end]) {
-			only := asSchema(generate.Object{k.path[end]: fields[k.path[end]]})
+			only := asSchema(edit.Object{k.path[end]: fields[k.path[end]]})
 			k.keywords = append(k.keywords, keyword{fits: generate.Fits(only)})
 		}
 	}
 }
 
-func asSchema(fields generate.Object) *generate.Schema {
-	schema := &generate.Schema{}
+func asSchema(fields edit.Object) *edit.Schema {
+	schema := &edit.Schema{}
 	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(fields, schema) // the API server has accepted it
 	return schema
 }
@@ -105,7 +106,7 @@ func (c *Comparison) countConstraints(step check.Step) {
 	}
 	r := c.New.rules().ResourceOf(step.Body)
 	for _, k := range c.constraints {
-		if k.keywords == nil || r.Version != k.Version || r.GroupResource().String() != k.manifest.Name() {
+		if k.keywords == nil || r.Version != k.Version || r.GroupResource().String() != k.manifest.GetName() {
 			continue
 		}
 		for _, value := range valuesAt(step.Body, k.Field) {
@@ -119,7 +120,7 @@ func (c *Comparison) countConstraints(step check.Step) {
 }
 
 // valuesAt returns the values of a field whose path may have rules.Any.
-func valuesAt(value any, path generate.Path) (all []any) {
+func valuesAt(value any, path edit.Path) (all []any) {
 	switch {
 	case value == nil:
 		return nil
@@ -129,7 +130,7 @@ func valuesAt(value any, path generate.Path) (all []any) {
 		return valuesAt(path[:1].Get(value), path[1:])
 	}
 	items, _ := value.([]any)
-	entries, _ := value.(generate.Object)
+	entries, _ := value.(edit.Object)
 	for _, item := range slices.AppendSeq(slices.Clone(items), maps.Values(entries)) {
 		all = append(all, valuesAt(item, path[1:])...)
 	}
@@ -140,7 +141,7 @@ func valuesAt(value any, path generate.Path) (all []any) {
 func (c *Comparison) listConstraints(list *reports.Checklist) (withoutEffect []reports.Item) {
 	for _, k := range c.constraints {
 		m := k.manifest
-		name := strings.TrimSpace(m.Kind().Kind + " " + m.Name() + " " + k.path.String())
+		name := strings.TrimSpace(m.GetKind() + " " + m.GetName() + " " + k.path.String())
 		item := reports.Item{Kind: kindConstraint, Name: name, Position: m.Position}
 		list.Add(item, reports.Gap{
 			Reason: "it differs between the sides, but no request has shown a difference",
@@ -159,41 +160,41 @@ func (c *Comparison) listConstraints(list *reports.Checklist) (withoutEffect []r
 }
 
 // bothHave reports whether both sides have the policy of a binding.
-func (c *Comparison) bothHave(binding *format.Manifest) bool {
-	isBound := func(policy *format.Manifest) bool { return rules.Binds(binding, policy) }
+func (c *Comparison) bothHave(binding *manifest.Object) bool {
+	isBound := func(policy *manifest.Object) bool { return rules.Binds(binding, policy) }
 	return slices.ContainsFunc(c.Old.tested, isBound) && slices.ContainsFunc(c.New.tested, isBound)
 }
 
-func byName(manifests []*format.Manifest) map[string]*format.Manifest {
-	all := map[string]*format.Manifest{}
+func byName(manifests []*manifest.Object) map[string]*manifest.Object {
+	all := map[string]*manifest.Object{}
 	for _, m := range manifests {
-		all[m.Kind().Kind+" "+m.Name()] = m
+		all[m.GetKind()+" "+m.GetName()] = m
 	}
 	return all
 }
 
 // constraintsOf returns the fields of a manifest that can decide about a request, except for expressions. For
 // a definition, these are the scope, and the schemas and subresources by version.
-func constraintsOf(m *format.Manifest) generate.Object {
-	object := generate.Object(m.Object)
+func constraintsOf(m *manifest.Object) edit.Object {
+	object := m.Object
 	if !m.IsDefinition() {
 		for _, list := range []string{"variables", "matchConditions", "validations", "auditAnnotations", "mutations"} {
-			object = generate.Without(object, "spec", list)
+			object = edit.Without(object, "spec", list)
 		}
-		labels := generate.Path{"metadata", "labels"}.Get(object)
-		object = generate.Without(generate.Without(object, "status"), "apiVersion")
+		labels := edit.Path{"metadata", "labels"}.Get(object)
+		object = edit.Without(edit.Without(object, "status"), "apiVersion")
 		if m.IsAdmissionConfiguration() {
 			labels = nil // nothing selects it
 		}
-		return generate.With(object, generate.Object{"labels": labels}, "metadata")
+		return edit.With(object, edit.Object{"labels": labels}, "metadata")
 	}
-	subresources := generate.Object{}
-	schemas := generate.Object{"scope": generate.Path{"spec", "scope"}.Get(object), "subresources": subresources}
-	versions, _ := generate.Path{"spec", "versions"}.Get(object).([]any)
+	subresources := edit.Object{}
+	schemas := edit.Object{"scope": edit.Path{"spec", "scope"}.Get(object), "subresources": subresources}
+	versions, _ := edit.Path{"spec", "versions"}.Get(object).([]any)
 	for _, version := range versions {
-		if fields, _ := version.(generate.Object); fields["served"] == true {
+		if fields, _ := version.(edit.Object); fields["served"] == true {
 			name := fmt.Sprint(fields["name"])
-			schemas[name] = withoutRules(generate.Path{"schema", "openAPIV3Schema"}.Get(fields))
+			schemas[name] = withoutRules(edit.Path{"schema", "openAPIV3Schema"}.Get(fields))
 			subresources[name] = fields["subresources"]
 		}
 	}
@@ -201,18 +202,18 @@ func constraintsOf(m *format.Manifest) generate.Object {
 }
 
 // differingPaths returns the paths of the values that differ. It compares lists as a whole.
-func differingPaths(a, b generate.Object) (paths []generate.Path) {
+func differingPaths(a, b edit.Object) (paths []edit.Path) {
 	for _, name := range sets.List(sets.KeySet(a).Union(sets.KeySet(b))) {
-		inA, isObjectInA := a[name].(generate.Object)
-		inB, isObjectInB := b[name].(generate.Object)
+		inA, isObjectInA := a[name].(edit.Object)
+		inB, isObjectInB := b[name].(edit.Object)
 		switch {
 		case isObjectInA && isObjectInB:
 			for _, inner := range differingPaths(inA, inB) {
-				paths = append(paths, append(generate.Path{name}, inner...))
+				paths = append(paths, append(edit.Path{name}, inner...))
 			}
 		case name == "description" && !isObjectInA && !isObjectInB: // a text, and not a property with this name
 		case !reflect.DeepEqual(a[name], b[name]):
-			paths = append(paths, generate.Path{name})
+			paths = append(paths, edit.Path{name})
 		}
 	}
 	return paths
@@ -222,11 +223,11 @@ func differingPaths(a, b generate.Object) (paths []generate.Path) {
 func (d Difference) mayFollowFrom(k *constraint) bool {
 	switch m := k.manifest; {
 	case m.IsPolicy():
-		return d.policies.Has(m.Name())
+		return d.policies.Has(m.GetName())
 	case rules.IsBinding(m):
 		return d.policies.Has(rules.SpecOf(m).PolicyName)
 	case !m.IsDefinition():
 		return len(d.policies) > 0 // it is a param, or something else that policies read
 	}
-	return d.resource == k.manifest.Name() && d.field != "" && d.isAt(k.Field)
+	return d.resource == k.manifest.GetName() && d.field != "" && d.isAt(k.Field)
 }

@@ -8,12 +8,12 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 )
 
@@ -65,9 +65,9 @@ func (s *Side) listWebhooks(list *reports.Checklist) {
 // listUncalled lists the webhook configurations in the directory of a side, unless the other one has the same.
 func (s *Side) listUncalled(list *reports.Checklist, other *Side) {
 	for _, m := range s.uncalled {
-		isSame := func(o *format.Manifest) bool { return reflect.DeepEqual(m.Object, o.Object) }
+		isSame := func(o *manifest.Object) bool { return reflect.DeepEqual(m.Object, o.Object) }
 		if !slices.ContainsFunc(other.uncalled, isSame) {
-			list.Add(reports.Item{Kind: reports.KindWebhook, Name: s.Name + ": " + m.Name(), Position: m.Position},
+			list.Add(reports.Item{Kind: reports.KindWebhook, Name: s.Name + ": " + m.GetName(), Position: m.Position},
 				reports.Gap{
 					Reason: "its configuration differs between the sides, but it is not called",
 					Remedy: "To compare a webhook, name its gatehouse.yaml as " + webhookPrefix + "FILE.",
@@ -158,7 +158,7 @@ func (d Difference) isNear(x rules.Expression) bool {
 }
 
 // isAt reports whether a difference is in a field of an object, or in one that contains it or that it contains.
-func (d Difference) isAt(path generate.Path) bool {
+func (d Difference) isAt(path edit.Path) bool {
 	field := strings.Join(slices.DeleteFunc(slices.Clone(path), func(name string) bool { return name == rules.Any }), ".")
 	own := brackets.ReplaceAllString(d.field, "")
 	return field == "" || own != "" && (strings.HasPrefix(own+".", field+".") || strings.HasPrefix(field+".", own+"."))

@@ -7,9 +7,9 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/search"
 )
@@ -42,7 +42,7 @@ func (c *Comparison) search(ctx context.Context) {
 		for _, m := range side.tested {
 			o.Selects, o.Constraints = c.selection(m, other), nil
 			for _, k := range c.constraints {
-				if k.Schemas != nil && m.IsDefinition() && k.manifest.Name() == m.Name() && !searched.Has(k) {
+				if k.Schemas != nil && m.IsDefinition() && k.manifest.GetName() == m.GetName() && !searched.Has(k) {
 					o.Constraints = append(o.Constraints, k.Constraint)
 					searched.Insert(k)
 				}
@@ -50,7 +50,7 @@ func (c *Comparison) search(ctx context.Context) {
 			if !c.isInFocus(side, m) || o.Constraints == nil && !slices.ContainsFunc(rules.Expressions(m), o.Selects) {
 				continue
 			}
-			c.Progress("searching requests for " + m.Name())
+			c.Progress("searching requests for " + m.GetName())
 			end := c.Sandbox.Begin(m.Position.String())
 			found := search.Run(ctx, m, o)
 			end()
@@ -66,7 +66,7 @@ func (c *Comparison) search(ctx context.Context) {
 }
 
 // isInFocus reports whether a policy or a definition is for a selected kind.
-func (c *Comparison) isInFocus(side *Side, m *format.Manifest) bool {
+func (c *Comparison) isInFocus(side *Side, m *manifest.Object) bool {
 	return slices.ContainsFunc(rules.Matched(side.policies, m), func(r *check.Resource) bool {
 		return c.Focus.MatchString(r.Kind)
 	})
@@ -74,13 +74,13 @@ func (c *Comparison) isInFocus(side *Side, m *format.Manifest) bool {
 
 // selection returns a function that reports whether an expression of a manifest can decide differently on
 // the other side. In a policy, that can follow from any other difference, such as one of a variable.
-func (c *Comparison) selection(m *format.Manifest, other *Side) func(rules.Expression) bool {
+func (c *Comparison) selection(m *manifest.Object, other *Side) func(rules.Expression) bool {
 	shared := other.identities()
 	differs := func(x rules.Expression) bool { return !shared.Has(identify(x)) }
 	if m.IsDefinition() {
 		return differs
 	}
-	mayApply := func(k *constraint) bool { return Difference{policies: sets.New(m.Name())}.mayFollowFrom(k) }
+	mayApply := func(k *constraint) bool { return Difference{policies: sets.New(m.GetName())}.mayFollowFrom(k) }
 	isAffected := slices.ContainsFunc(rules.Expressions(m), differs) || slices.ContainsFunc(c.constraints, mayApply)
 	return func(rules.Expression) bool { return isAffected }
 }
@@ -105,7 +105,7 @@ func (c *Comparison) differenceKey(before, after *check.Result) string {
 		key += side.Name
 	}
 	from, to := check.AsWritten(before.Object), check.AsWritten(after.Object)
-	for _, change := range generate.Diff(c.New.rules().SchemaOf(to), from, to) {
+	for _, change := range edit.Diff(c.New.rules().SchemaOf(to), from, to) {
 		key += " " + change.Path.Field().String()
 	}
 	if key == "" {

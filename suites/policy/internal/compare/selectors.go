@@ -10,9 +10,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // label is a label that a selector may treat differently from others. A nil value removes it.
@@ -24,9 +24,9 @@ type label struct {
 // on returns a copy of an object with the label.
 func (l label) on(object check.Object) check.Object {
 	if l.value == nil {
-		return generate.Without(object, "metadata", "labels", l.key)
+		return edit.Without(object, "metadata", "labels", l.key)
 	}
-	return generate.With(object, l.value, "metadata", "labels", l.key)
+	return edit.With(object, l.value, "metadata", "labels", l.key)
 }
 
 // labelsToTry returns labels for the keys in one kind of selector: with each value that a side names, with
@@ -64,9 +64,9 @@ func (c *Comparison) labelsToTry(selectorOf func(undertest.Selection) *metav1.La
 func (c *Comparison) addNamespaces() {
 	selectorOf := func(s undertest.Selection) *metav1.LabelSelector { return s.NamespaceSelector }
 	for i, l := range c.labelsToTry(selectorOf) {
-		namespace := generate.With(l.on(c.namespaces[0]), fmt.Sprint("selected-", i+1), "metadata", "name")
+		namespace := edit.With(l.on(c.namespaces[0]), fmt.Sprint("selected-", i+1), "metadata", "name")
 		if l.key == corev1.LabelMetadataName && l.value != nil { // the API server sets this label
-			namespace = generate.With(c.namespaces[0], l.value, "metadata", "name")
+			namespace = edit.With(c.namespaces[0], l.value, "metadata", "name")
 		}
 		c.namespaces = append(c.namespaces, namespace)
 	}

@@ -11,15 +11,14 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
@@ -39,11 +38,11 @@ type Side struct {
 	// Coverage counts the results of the side's expressions.
 	Coverage *rules.Coverage
 
-	manifests []*format.Manifest // for a webhook, only the definitions
-	tested    []*format.Manifest // the policies and the definitions whose expressions count
+	manifests []*manifest.Object // for a webhook, only the definitions
+	tested    []*manifest.Object // the policies and the definitions whose expressions count
 	samples   []*check.Sample
 	skipped   []*source.SkippedError
-	uncalled  []*format.Manifest // the webhook configurations in a directory
+	uncalled  []*manifest.Object // the webhook configurations in a directory
 	// Either webhook is set, or policies after start.
 	webhook  *undertest.Webhook
 	policies *undertest.Policies
@@ -104,11 +103,11 @@ func Read(ctx context.Context, sandbox *source.Sandbox, name, path string, bind 
 		switch {
 		case server.IsShared(m):
 			s.tested = append(s.tested, m)
-			if m.IsPolicy() && !bind && !slices.ContainsFunc(needed, func(b *format.Manifest) bool {
+			if m.IsPolicy() && !bind && !slices.ContainsFunc(needed, func(b *manifest.Object) bool {
 				return rules.Binds(b, m)
 			}) {
 				return nil, fmt.Errorf("%s: the policy %s has no binding, so it has no effect: add one, or use --bind",
-					m.Position, m.Name())
+					m.Position, m.GetName())
 			}
 		case m.IsWebhookConfiguration():
 			s.uncalled = append(s.uncalled, m)
@@ -148,7 +147,7 @@ func (s *Side) readSamples(sandbox *source.Sandbox) {
 			Path: path, Reason: what + " were not sent: " + problem, Remedy: "Correct the files.",
 		})
 	}
-	isDefinitions := !slices.ContainsFunc(s.tested, (*format.Manifest).IsPolicy)
+	isDefinitions := !slices.ContainsFunc(s.tested, (*manifest.Object).IsPolicy)
 	set, err := tables.Load(tables.Options{Bind: true, Definitions: isDefinitions, Sandbox: sandbox}, s.Path)
 	if err == nil {
 		for _, ofCases := range samples.Sets(set.Tables) {
@@ -188,7 +187,7 @@ func (s *Side) readWebhook(sandbox *source.Sandbox) error {
 		return err
 	}
 	for _, o := range s.webhook.Manifests.Installed {
-		if m := (&format.Manifest{Object: o.Object, Position: tree.Position{File: s.Path}}); m.IsDefinition() {
+		if m := (&manifest.Object{Unstructured: o.Unstructured, Position: tree.Position{File: s.Path}}); m.IsDefinition() {
 			s.manifests = append(s.manifests, m)
 		}
 	}
@@ -196,7 +195,7 @@ func (s *Side) readWebhook(sandbox *source.Sandbox) error {
 	for _, written := range s.webhook.Written {
 		sample := &check.Sample{Object: written.Object, Position: written.Position}
 		if user := file.Samples.User; user != nil {
-			sample.User = &check.User{Name: user.Username, Groups: user.Groups}
+			sample.User = &check.User{Username: user.Username, Groups: user.Groups}
 		}
 		if written.Source != "" {
 			s.samples = append(s.samples, sample)
@@ -211,16 +210,16 @@ func (s *Side) readWebhook(sandbox *source.Sandbox) error {
 // their number.
 func (s *Side) borrow(other *Side) (count int) {
 	for _, m := range other.manifests {
-		isSame := func(own *format.Manifest) bool { return own.IsDefinition() && own.Name() == m.Name() }
+		isSame := func(own *manifest.Object) bool { return own.IsDefinition() && own.GetName() == m.GetName() }
 		if !m.IsDefinition() || slices.ContainsFunc(s.manifests, isSame) {
 			continue
 		}
-		plain := *server.WithoutConversion(m)
-		plain.Object = withoutRules(generate.Object(plain.Object)).(generate.Object)
-		s.manifests, count = append(s.manifests, &plain), count+1
+		plain := server.WithoutConversion(m)
+		plain = plain.WithFields(withoutRules(plain.Object).(edit.Object))
+		s.manifests, count = append(s.manifests, plain), count+1
 		if s.webhook != nil {
 			set := s.webhook.Manifests
-			set.CRDs = append(set.CRDs, rules.DefinitionOf(&plain))
+			set.CRDs = append(set.CRDs, rules.DefinitionOf(plain))
 			set.Installed = slices.Insert(set.Installed, 0, manifest.Object{
 				Unstructured: &unstructured.Unstructured{Object: plain.Object}, Position: m.Position,
 			})
@@ -231,8 +230,8 @@ func (s *Side) borrow(other *Side) (count int) {
 
 func withoutRules(value any) any {
 	switch value := value.(type) {
-	case generate.Object:
-		fields := generate.Object{}
+	case edit.Object:
+		fields := edit.Object{}
 		for name, field := range value {
 			if name != "x-kubernetes-validations" {
 				fields[name] = withoutRules(field)

@@ -5,12 +5,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-type object = generate.Object
+type object = edit.Object
 
 // Field is a field of a table or of a row.
 type Field struct {
@@ -31,7 +32,7 @@ func (c Context) Fields(more ...object) []Field {
 	var fields []Field
 	settings := object{}
 	for _, name := range []string{"labels", "annotations"} {
-		if entries, _ := (generate.Path{"metadata", name}).Get(c.Namespace).(object); len(entries) > 0 {
+		if entries, _ := (edit.Path{"metadata", name}).Get(c.Namespace).(object); len(entries) > 0 {
 			settings[name] = entries
 		}
 	}
@@ -52,14 +53,14 @@ func (c Context) Fields(more ...object) []Field {
 
 // local returns an object without the namespace of the context.
 func (c Context) local(o object) object {
-	if (generate.Path{"metadata", "namespace"}).Get(o) == c.name() {
-		return generate.Without(o, "metadata", "namespace")
+	if (edit.Path{"metadata", "namespace"}).Get(o) == c.name() {
+		return edit.Without(o, "metadata", "namespace")
 	}
 	return o
 }
 
 func (c Context) name() string {
-	name, _ := generate.Path{"metadata", "name"}.Get(c.Namespace).(string)
+	name, _ := edit.Path{"metadata", "name"}.Get(c.Namespace).(string)
 	return name
 }
 
@@ -114,8 +115,9 @@ func (c Context) request(step check.Step) (fields []Field) {
 	if step.Subresource != "" {
 		fields = append(fields, Field{"subresource", step.Subresource})
 	}
-	if step.User != nil {
-		fields = append(fields, Field{"user", step.User})
+	if u := step.User; u != nil {
+		user := format.User{Name: u.Username, UID: u.UID, Groups: u.Groups, Extra: u.Extra}
+		fields = append(fields, Field{"user", user})
 	}
 	return fields
 }
@@ -125,7 +127,7 @@ func (c Context) identity(o object) object {
 	metadata, _ := c.local(o)["metadata"].(object)
 	identity := object{"apiVersion": o["apiVersion"], "kind": o["kind"], "metadata": object{"name": metadata["name"]}}
 	if namespace := metadata["namespace"]; namespace != nil {
-		identity = generate.With(identity, namespace, "metadata", "namespace")
+		identity = edit.With(identity, namespace, "metadata", "namespace")
 	}
 	return identity
 }

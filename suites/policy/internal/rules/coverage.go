@@ -5,30 +5,31 @@ import (
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 )
 
 // Coverage counts the results of the expressions in policies and definitions.
 type Coverage struct {
-	order  []*format.Manifest
-	counts map[*format.Manifest]*reports.PolicyCoverage
+	order  []*manifest.Object
+	counts map[*manifest.Object]*reports.PolicyCoverage
 	// first has the paths in Expression.First, by the paths of the expressions.
-	first map[*format.Manifest]map[string]string
+	first map[*manifest.Object]map[string]string
 }
 
 // NewCoverage returns empty counts for policies and definitions.
-func NewCoverage(manifests []*format.Manifest) *Coverage {
-	c := &Coverage{order: manifests, counts: map[*format.Manifest]*reports.PolicyCoverage{},
-		first: map[*format.Manifest]map[string]string{}}
+func NewCoverage(manifests []*manifest.Object) *Coverage {
+	c := &Coverage{order: manifests, counts: map[*manifest.Object]*reports.PolicyCoverage{},
+		first: map[*manifest.Object]map[string]string{}}
 	for _, m := range manifests {
 		var all []rule
 		if m.IsDefinition() {
 			all = rulesOf(m, true)
 		} else {
 			for _, x := range Expressions(m) {
-				all = append(all, rule{Expression: x, line: m.PositionOf(x.Path).Line})
+				all = append(all, rule{Expression: x, line: format.PositionOf(m, x.Path).Line})
 			}
 		}
 		expressions := []reports.ExpressionCoverage{}
@@ -42,7 +43,7 @@ func NewCoverage(manifests []*format.Manifest) *Coverage {
 			}
 		}
 		c.counts[m] = &reports.PolicyCoverage{
-			Kind: m.Kind().Kind, Name: m.Name(), File: m.Position.File, Line: m.Position.Line, Expressions: expressions,
+			Kind: m.GetKind(), Name: m.GetName(), File: m.Position.File, Line: m.Position.Line, Expressions: expressions,
 		}
 	}
 	return c
@@ -59,12 +60,12 @@ func (c *Coverage) Policies() []reports.PolicyCoverage {
 
 // First returns the path of the same rule in the first version of a definition that has it. It returns other
 // paths unchanged.
-func (c *Coverage) First(m *format.Manifest, path string) string {
+func (c *Coverage) First(m *manifest.Object, path string) string {
 	return cmp.Or(c.first[m][path], path)
 }
 
 // Add counts the evaluations in the steps of a decision. The server has the manifests.
-func (c *Coverage) Add(manifests []*format.Manifest, steps []decision.Step) {
+func (c *Coverage) Add(manifests []*manifest.Object, steps []decision.Step) {
 	for _, step := range steps {
 		m := Owner(manifests, check.Expression{Kind: step.Plugin, Name: step.Configuration})
 		if c.counts[m] == nil {

@@ -16,8 +16,9 @@ import (
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	"k8s.io/apiserver/pkg/cel/environment"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // rule is an expression of a definition, with its line and its estimated cost.
@@ -30,7 +31,7 @@ type rule struct {
 // ruleList collects the validation rules of a CustomResourceDefinition and their
 // messageExpressions.
 type ruleList struct {
-	manifest *format.Manifest
+	manifest *manifest.Object
 	version  string
 	rules    []rule
 	// first has the first path of each expression, by its path in a schema and its text.
@@ -39,7 +40,7 @@ type ruleList struct {
 
 // rulesOf returns the rules of a definition, optionally with the costs that an API server estimates.
 // There are no rules if the definition is invalid: the API server will reject it.
-func rulesOf(m *format.Manifest, hasCosts bool) []rule {
+func rulesOf(m *manifest.Object, hasCosts bool) []rule {
 	l := ruleList{manifest: m, first: map[[2]string]string{}}
 	var definition apiextensionsv1.CustomResourceDefinition
 	if runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, &definition) != nil {
@@ -67,7 +68,7 @@ func rulesOf(m *format.Manifest, hasCosts bool) []rule {
 
 // add adds the rules of a schema and of the schemas in it. The context is nil where the API server
 // does not estimate costs.
-func (l *ruleList) add(path string, field generate.Path, schema *apiextensions.JSONSchemaProps,
+func (l *ruleList) add(path string, field edit.Path, schema *apiextensions.JSONSchemaProps,
 	context *validation.CELSchemaContext) {
 	costs, messageCosts := ruleCosts(schema, context)
 	for i, rule := range schema.XValidations {
@@ -97,13 +98,13 @@ func (l *ruleList) add(path string, field generate.Path, schema *apiextensions.J
 	}
 }
 
-func (l *ruleList) addExpression(path string, field generate.Path, text string, cost uint64) {
+func (l *ruleList) addExpression(path string, field edit.Path, text string, cost uint64) {
 	x := newExpression(l.manifest, path, text)
 	_, inSchema, _ := strings.Cut(path, ".openAPIV3Schema")
 	place := [2]string{inSchema, x.Text}
 	l.first[place] = cmp.Or(l.first[place], path)
 	x.Version, x.Field, x.First = l.version, field, l.first[place]
-	l.rules = append(l.rules, rule{x, l.manifest.PositionOf(path).Line, cost})
+	l.rules = append(l.rules, rule{x, format.PositionOf(l.manifest, path).Line, cost})
 }
 
 // ruleCosts returns the estimated costs of the rules of a schema and of their messageExpressions for

@@ -5,10 +5,10 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // Any is a name in a path that stands for any item of a list, or any entry of a map.
@@ -22,7 +22,7 @@ type Expression struct {
 	Variable string
 	// Version and Field say where a definition has the expression. Field may have Any.
 	Version string
-	Field   generate.Path
+	Field   edit.Path
 	// HasOptionalOld means that a rule with oldSelf is also evaluated without an old value.
 	HasOptionalOld bool
 	// First is the path of the same rule in the first version that has it. For a policy, it equals Path.
@@ -60,7 +60,7 @@ var policyFields = []struct {
 }
 
 // Expressions returns the expressions of a policy, or those in all served versions of a definition.
-func Expressions(m *format.Manifest) (all []Expression) {
+func Expressions(m *manifest.Object) (all []Expression) {
 	if m.IsDefinition() {
 		for _, rule := range rulesOf(m, false) {
 			all = append(all, rule.Expression)
@@ -68,13 +68,13 @@ func Expressions(m *format.Manifest) (all []Expression) {
 		return all
 	}
 	for _, fields := range policyFields {
-		items, _ := generate.Path{"spec", fields.list}.Get(generate.Object(m.Object)).([]any)
+		items, _ := edit.Path{"spec", fields.list}.Get(m.Object).([]any)
 		for i, item := range items {
 			for _, name := range fields.expressions {
-				text, _ := generate.Path(strings.Split(name, ".")).Get(item).(string)
+				text, _ := edit.Path(strings.Split(name, ".")).Get(item).(string)
 				x := newExpression(m, fmt.Sprintf("spec.%s[%d].%s", fields.list, i, name), text)
 				if x.IsVariable() {
-					x.Variable, _ = generate.Path{"name"}.Get(item).(string)
+					x.Variable, _ = edit.Path{"name"}.Get(item).(string)
 				}
 				if text != "" {
 					all = append(all, x)
@@ -85,19 +85,19 @@ func Expressions(m *format.Manifest) (all []Expression) {
 	return all
 }
 
-func newExpression(m *format.Manifest, path, text string) Expression {
-	id := check.Expression{Kind: m.Kind().Kind, Name: m.Name(), Path: path}
+func newExpression(m *manifest.Object, path, text string) Expression {
+	id := check.Expression{Kind: m.GetKind(), Name: m.GetName(), Path: path}
 	return Expression{Expression: id, Text: strings.TrimSpace(text), First: path}
 }
 
 // Text returns the text at a path in a manifest, or "" if the field is not a string.
-func Text(m *format.Manifest, path string) string {
-	text, _ := pathOf(path).Get(generate.Object(m.Object)).(string)
+func Text(m *manifest.Object, path string) string {
+	text, _ := pathOf(path).Get(m.Object).(string)
 	return strings.TrimSpace(text)
 }
 
 // Message returns the message of the validation with an expression, or "" if it is computed or absent.
-func Message(m *format.Manifest, expression string) string {
+func Message(m *manifest.Object, expression string) string {
 	validation := expression[:strings.LastIndex(expression, ".")]
 	if Text(m, validation+".messageExpression") != "" {
 		return ""
@@ -106,9 +106,12 @@ func Message(m *format.Manifest, expression string) string {
 }
 
 // pathOf returns the names in the path of a field in a manifest.
-func pathOf(text string) (path generate.Path) {
+func pathOf(text string) (path edit.Path) {
 	steps, _ := tree.ParsePath(text) // an invalid path names no field
 	for _, step := range steps {
+		if i, isIndex := step.(int); isIndex {
+			step = edit.Index(i)
+		}
 		path = append(path, fmt.Sprint(step))
 	}
 	return path

@@ -15,20 +15,20 @@ import (
 	"k8s.io/apiserver/pkg/util/webhook"
 	"k8s.io/client-go/kubernetes/scheme"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 const readme = "suites/policy/README.md"
 
 // Checks returns the checks that show what an API server knows about the manifests without any request.
-func Checks(all []*format.Manifest) []*check.Check {
-	forEach := func(run func(*check.Pass, *format.Manifest)) func(*check.Pass) {
+func Checks(all []*manifest.Object) []*check.Check {
+	forEach := func(run func(*check.Pass, *manifest.Object)) func(*check.Pass) {
 		return func(p *check.Pass) {
 			for _, m := range all {
 				run(p, m)
@@ -59,8 +59,8 @@ func Checks(all []*format.Manifest) []*check.Check {
 	}}
 }
 
-func report(p *check.Pass, m *format.Manifest, path, cause, message string) {
-	p.Report(check.Finding{Expression: check.Expression{Kind: m.Kind().Kind, Name: m.Name(), Path: path},
+func report(p *check.Pass, m *manifest.Object, path, cause, message string) {
+	p.Report(check.Finding{Expression: check.Expression{Kind: m.GetKind(), Name: m.GetName(), Path: path},
 		Cause: cause, Message: message, IsCertain: true})
 }
 
@@ -73,8 +73,8 @@ var typeError = regexp.MustCompile(
 // checkTypes reports the warnings of the type check. API servers check each expression for each kind,
 // also if it is meant for only some of them. So an error counts if all kinds have it, or if none of them has
 // a field with the name anywhere. Their type check also lacks some fields that objects can have.
-func checkTypes(p *check.Pass, m *format.Manifest) {
-	if m.Kind().Kind != "ValidatingAdmissionPolicy" {
+func checkTypes(p *check.Pass, m *manifest.Object) {
+	if m.GetKind() != "ValidatingAdmissionPolicy" {
 		return
 	}
 	server := p.UnderTest.(*undertest.Policies)
@@ -104,7 +104,7 @@ type fieldNames struct {
 }
 
 // fieldNamesOf returns the variables object, oldObject and params of a policy, and their fields.
-func fieldNamesOf(server *undertest.Policies, policy *format.Manifest, kinds []*check.Resource) fieldNames {
+func fieldNamesOf(server *undertest.Policies, policy *manifest.Object, kinds []*check.Resource) fieldNames {
 	names := fieldNames{sets.New[string](), sets.New[string](), sets.New[string]()}
 	for _, r := range kinds {
 		names.add(server.SchemaOf(r.Empty()), "object", "oldObject")
@@ -117,9 +117,9 @@ func fieldNamesOf(server *undertest.Policies, policy *format.Manifest, kinds []*
 }
 
 // add adds a field that has some names, and the fields in it.
-func (f fieldNames) add(schema *generate.Schema, names ...string) {
-	for schema.Type == "array" || generate.IsMap(schema) {
-		schema = generate.SchemaAt(schema, generate.Path{Any})
+func (f fieldNames) add(schema *edit.Schema, names ...string) {
+	for schema.Type == "array" || edit.IsMap(schema) {
+		schema = edit.SchemaAt(schema, edit.Path{Any})
 	}
 	f.all.Insert(names...)
 	if schema.Type == "" {
@@ -151,7 +151,7 @@ func errorsFor(kinds []*check.Resource, warning string) string {
 }
 
 func typeWarnings(
-	ctx context.Context, server *undertest.Policies, m *format.Manifest,
+	ctx context.Context, server *undertest.Policies, m *manifest.Object,
 ) []admissionregistrationv1.ExpressionWarning {
 	var policy admissionregistrationv1.ValidatingAdmissionPolicy
 	stored, err := server.Read(ctx, m.Object)
@@ -163,7 +163,7 @@ func typeWarnings(
 }
 
 // checkResources reports the resources in the rules of a policy or a binding that match nothing.
-func checkResources(p *check.Pass, m *format.Manifest) {
+func checkResources(p *check.Pass, m *manifest.Object) {
 	if !m.IsAdmissionConfiguration() {
 		return
 	}
@@ -229,7 +229,7 @@ func whyUnmatched(served []*check.Resource, rule admissionregistrationv1.Rule, p
 
 // checkServed reports a caBundle with which API servers do not establish a definition. The test server does
 // not get the conversion webhook, so it cannot say that.
-func checkServed(p *check.Pass, m *format.Manifest) {
+func checkServed(p *check.Pass, m *manifest.Object) {
 	if !m.IsDefinition() {
 		return
 	}

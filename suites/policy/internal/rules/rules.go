@@ -13,11 +13,12 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // Spec has the fields of policies and of bindings, both validating and mutating, that say what they apply to.
@@ -31,9 +32,9 @@ type Spec struct {
 }
 
 // SpecOf returns the spec of a policy or a binding. It is incomplete if the API server rejects the manifest.
-func SpecOf(m *format.Manifest) Spec {
+func SpecOf(m *manifest.Object) Spec {
 	var spec Spec
-	fields, _ := m.Object["spec"].(generate.Object)
+	fields, _ := m.Object["spec"].(edit.Object)
 	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &spec)
 	return spec
 }
@@ -44,31 +45,31 @@ func (s Spec) Params() schema.GroupVersionKind {
 }
 
 // DefinitionOf returns a CustomResourceDefinition. It is incomplete if the API server rejects the manifest.
-func DefinitionOf(m *format.Manifest) *apiextensionsv1.CustomResourceDefinition {
+func DefinitionOf(m *manifest.Object) *apiextensionsv1.CustomResourceDefinition {
 	definition := &apiextensionsv1.CustomResourceDefinition{}
 	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, definition)
 	return definition
 }
 
 // IsBinding reports whether a manifest is the binding of a policy.
-func IsBinding(m *format.Manifest) bool {
-	return m.IsAdmissionConfiguration() && strings.HasSuffix(m.Kind().Kind, "Binding")
+func IsBinding(m *manifest.Object) bool {
+	return m.IsAdmissionConfiguration() && strings.HasSuffix(m.GetKind(), "Binding")
 }
 
 // Binds reports whether a manifest is a binding of a policy.
-func Binds(m, policy *format.Manifest) bool {
-	return m.Kind().Kind == policy.Kind().Kind+"Binding" && SpecOf(m).PolicyName == policy.Name()
+func Binds(m, policy *manifest.Object) bool {
+	return m.GetKind() == policy.GetKind()+"Binding" && SpecOf(m).PolicyName == policy.GetName()
 }
 
 // Selects reports whether the paramRef of a binding has the name or the labels of an object.
-func Selects(binding *format.Manifest, object format.Object) bool {
+func Selects(binding *manifest.Object, object format.Object) bool {
 	ref, u := SpecOf(binding).ParamRef, object.Unstructured()
 	return ref != nil && (ref.Name == u.GetName() ||
 		ref.Selector != nil && manifests.Selects(ref.Selector, u.GetLabels()))
 }
 
 // Needs reports whether a policy has the params of a definition, or names its resource in a rule.
-func Needs(policy *format.Manifest, d *apiextensionsv1.CustomResourceDefinition) bool {
+func Needs(policy *manifest.Object, d *apiextensionsv1.CustomResourceDefinition) bool {
 	spec := SpecOf(policy)
 	isMatched := func(pattern string) bool { return manifests.MatchesPattern(pattern, d.Spec.Names.Plural) }
 	names := func(rule admissionregistrationv1.NamedRuleWithOperations) bool {
@@ -79,9 +80,9 @@ func Needs(policy *format.Manifest, d *apiextensionsv1.CustomResourceDefinition)
 }
 
 // Owner returns the manifest that has an expression, or nil.
-func Owner(manifests []*format.Manifest, x check.Expression) *format.Manifest {
+func Owner(manifests []*manifest.Object, x check.Expression) *manifest.Object {
 	for _, m := range manifests {
-		if m.Kind().Kind == x.Kind && m.Name() == x.Name {
+		if m.GetKind() == x.Kind && m.GetName() == x.Name {
 			return m
 		}
 	}
@@ -90,7 +91,7 @@ func Owner(manifests []*format.Manifest, x check.Expression) *format.Manifest {
 
 // Describe returns the policies and the definitions in tested as something that checks can test. The
 // manifests have their bindings, and further definitions.
-func Describe(manifests, tested []*format.Manifest) *undertest.Policies {
+func Describe(manifests, tested []*manifest.Object) *undertest.Policies {
 	p := &undertest.Policies{}
 	for _, m := range manifests {
 		if m.IsDefinition() {
@@ -107,7 +108,7 @@ func Describe(manifests, tested []*format.Manifest) *undertest.Policies {
 }
 
 // Selections returns what a definition selects, or a policy with each of its bindings among the manifests.
-func Selections(m *format.Manifest, manifests []*format.Manifest) (all []undertest.Selection) {
+func Selections(m *manifest.Object, manifests []*manifest.Object) (all []undertest.Selection) {
 	if m.IsDefinition() {
 		return []undertest.Selection{selectionOfDefinition(DefinitionOf(m))}
 	}
@@ -153,7 +154,7 @@ func selectionOfDefinition(d *apiextensionsv1.CustomResourceDefinition) undertes
 
 // Matched returns the resources that a definition serves, or that the rules of a policy name in their version,
 // not only by a subresource.
-func Matched(server *undertest.Policies, m *format.Manifest) []*check.Resource {
+func Matched(server *undertest.Policies, m *manifest.Object) []*check.Resource {
 	selection := selectionOf(SpecOf(m).MatchConstraints, admissionregistrationv1.MatchResources{})
 	if m.IsDefinition() {
 		selection = selectionOfDefinition(DefinitionOf(m))

@@ -9,11 +9,12 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
@@ -71,7 +72,7 @@ func (s *Set) namespace() string { return format.Object(s.Namespace).Unstructure
 func (s *Set) Portable() []*check.Sample {
 	for _, sample := range s.Samples {
 		if format.Object(sample.Object).Unstructured().GetNamespace() == s.namespace() {
-			sample.Object = generate.Without(sample.Object, "metadata", "namespace")
+			sample.Object = edit.Without(sample.Object, "metadata", "namespace")
 		}
 	}
 	return s.Samples
@@ -83,7 +84,7 @@ func setOf(table *tables.Table, c *format.LoadedCase, namespace string) *Set {
 	settings, err := c.ResolveNamespace(vars)
 	setup, setupErr := c.ResolveSetup(vars)
 	if err != nil || setupErr != nil || slices.ContainsFunc(c.Created, func(o format.Object) bool {
-		m := &format.Manifest{Object: o}
+		m := &manifest.Object{Unstructured: format.Object(o).Unstructured()}
 		return m.IsDefinition() || m.IsAdmissionConfiguration()
 	}) {
 		return nil
@@ -133,10 +134,7 @@ func (s *Set) add(object format.Object, step format.Step, shared []format.Object
 	if slices.ContainsFunc(shared, isSameAs(object)) {
 		u.SetName(u.GetName() + "-copy")
 	}
-	sample := &check.Sample{Object: u.Object, Source: check.Similar}
-	if user := step.User; user != nil {
-		sample.User = &check.User{Name: user.Name, UID: user.UID, Groups: user.Groups, Extra: user.Extra}
-	}
+	sample := &check.Sample{Object: u.Object, Source: check.Similar, User: step.User.Info()}
 	s.Samples = append(s.Samples, sample)
 }
 
@@ -160,7 +158,7 @@ func Dir(sandbox *source.Sandbox, dir string) string {
 }
 
 // Of returns a sample for each manifest.
-func Of(manifests []*format.Manifest) (all []*check.Sample) {
+func Of(manifests []*manifest.Object) (all []*check.Sample) {
 	for _, m := range manifests {
 		all = append(all, &check.Sample{Object: m.Object, Position: m.Position, Source: check.Similar})
 	}

@@ -12,13 +12,14 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/search"
@@ -28,7 +29,7 @@ import (
 type writer struct {
 	ctx    context.Context
 	server *undertest.Policies
-	tested *format.Manifest
+	tested *manifest.Object
 	limit  int // see Options
 	// shared has the fields of the table, and local is the same without them.
 	shared, local rows.Context
@@ -126,7 +127,7 @@ func (w *writer) addViolations(found *search.Results) {
 		default:
 			continue
 		}
-		at := w.tested.PositionOf(x.Path)
+		at := format.PositionOf(w.tested, x.Path)
 		w.comment("%s:%d: %s", path.Base(at.File), at.Line, rules.Brief(x.Text, limit))
 		if r := found.Violations[x.Path]; r != nil {
 			w.text.WriteString(w.local.Row(w.newName(name), w.shrink(r).Step, w.expectationFor(x, r)))
@@ -154,7 +155,7 @@ func (w *writer) shrink(r *check.Result) *check.Result {
 		}
 		return &step.Old
 	}
-	generate.Shrink(*shrunk(&r.Step), func(smaller object, removed generate.Path) bool {
+	edit.Shrink(*shrunk(&r.Step), func(smaller object, removed edit.Path) bool {
 		if removed.String() == "spec" {
 			return false
 		}
@@ -192,7 +193,7 @@ func (w *writer) expectationFor(x rules.Expression, r *check.Result) any {
 	case x.IsRule():
 		outcome = "invalid"
 	case r.Allowed() && slices.ContainsFunc(r.Decisions, hasWarning):
-		return object{"warned": cmp.Or(message, w.tested.Name())}
+		return object{"warned": cmp.Or(message, w.tested.GetName())}
 	case r.Allowed(): // the binding only audits
 		return "allowed"
 	}
@@ -220,9 +221,9 @@ func (w *writer) expectation(r *check.Result) any {
 	control.Without = check.AllWebhooks
 	unchanged, again := check.AsWritten(w.send(control).Object), check.AsWritten(w.send(control).Object)
 	fields, schema := object{}, w.server.SchemaOf(r.Mutated)
-	for _, change := range generate.Changes(schema, unchanged, r.Mutated, generate.Diff(schema, unchanged, again)) {
+	for _, change := range edit.Changes(schema, unchanged, r.Mutated, edit.Diff(schema, unchanged, again)) {
 		path := change.Path.OutsideLists()
-		fields = generate.With(fields, path.Get(r.Mutated), path...)
+		fields = edit.With(fields, path.Get(r.Mutated), path...)
 	}
 	return object{"object": fields}
 }

@@ -15,13 +15,15 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/tables"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
@@ -30,7 +32,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-type object = generate.Object
+type object = edit.Object
 
 // Table is the first table for a policy or a definition.
 type Table struct {
@@ -45,14 +47,14 @@ type Options struct {
 	// Dir is the directory of the table.
 	Dir string
 	// Manifests have the bindings, the params, the definitions and the samples.
-	Manifests []*format.Manifest
+	Manifests []*manifest.Object
 	// Limit is the largest number of requests for each expression.
 	Limit   int
 	Schemas *undertest.Schemas
 }
 
 // New returns a table for a policy or a definition.
-func New(ctx context.Context, tested *format.Manifest, o Options) (_ *Table, err error) {
+func New(ctx context.Context, tested *manifest.Object, o Options) (_ *Table, err error) {
 	all := byDistance(tested, o.Manifests)
 	needed := neededBy(tested, all)
 	for _, m := range needed {
@@ -64,7 +66,7 @@ func New(ctx context.Context, tested *format.Manifest, o Options) (_ *Table, err
 	manifests := tables.Complete(needed)
 	s := &server.Server{Options: target.Options{Name: target.FakeAPI}, Schemas: o.Schemas}
 	defer func() { err = errors.Join(err, s.Stop()) }()
-	policies, err := s.Start(ctx, manifests, []*format.Manifest{tested})
+	policies, err := s.Start(ctx, manifests, []*manifest.Object{tested})
 	if err != nil {
 		return nil, err
 	}
@@ -101,12 +103,12 @@ func New(ctx context.Context, tested *format.Manifest, o Options) (_ *Table, err
 }
 
 // header returns the fields of a table before its cases.
-func (w *writer) header(dir string, needed, all []*format.Manifest) string {
+func (w *writer) header(dir string, needed, all []*manifest.Object) string {
 	title := "The policy "
 	if w.tested.IsDefinition() {
 		title = "The definition "
 	}
-	fields := []rows.Field{{Name: "title", Value: title + w.tested.Name()},
+	fields := []rows.Field{{Name: "title", Value: title + w.tested.GetName()},
 		{Name: "manifests", Value: references(dir, needed, all)}}
 	if w.tested.IsPolicy() && !slices.ContainsFunc(needed, rules.IsBinding) {
 		fields = append(fields, rows.Field{Name: "bind", Value: true})
@@ -115,41 +117,41 @@ func (w *writer) header(dir string, needed, all []*format.Manifest) string {
 }
 
 // samplesIn returns the objects among the manifests whose creation the tested one matches.
-func (w *writer) samplesIn(all, needed []*format.Manifest) []*format.Manifest {
-	return slices.DeleteFunc(slices.Clone(all), func(m *format.Manifest) bool {
+func (w *writer) samplesIn(all, needed []*manifest.Object) []*manifest.Object {
+	return slices.DeleteFunc(slices.Clone(all), func(m *manifest.Object) bool {
 		r := w.server.ResourceOf(m.Object)
 		return r == nil || !w.server.Matches(r, "", "CREATE") || !isSample(m, needed)
 	})
 }
 
 // isSample reports whether a case can create a manifest without affecting other cases.
-func isSample(m *format.Manifest, needed []*format.Manifest) bool {
-	return !m.IsDefinition() && !m.IsAdmissionConfiguration() && m.Kind().Kind != "Namespace" &&
+func isSample(m *manifest.Object, needed []*manifest.Object) bool {
+	return !m.IsDefinition() && !m.IsAdmissionConfiguration() && m.GetKind() != "Namespace" &&
 		!slices.Contains(needed, m)
 }
 
 // hasOnlySamples reports whether a case can name a file. That makes all of its objects samples.
-func hasOnlySamples(file string, all []*format.Manifest) bool {
+func hasOnlySamples(file string, all []*manifest.Object) bool {
 	needed := tables.Needed(all)
-	return !slices.ContainsFunc(all, func(m *format.Manifest) bool {
+	return !slices.ContainsFunc(all, func(m *manifest.Object) bool {
 		return m.Position.File == file && !isSample(m, needed)
 	})
 }
 
 // referenceTo returns the text with which a table in a directory names an object, or "" if that is ambiguous.
-func referenceTo(dir string, m *format.Manifest, all []*format.Manifest) string {
-	others := slices.DeleteFunc(slices.Clone(all), func(other *format.Manifest) bool {
+func referenceTo(dir string, m *manifest.Object, all []*manifest.Object) string {
+	others := slices.DeleteFunc(slices.Clone(all), func(other *manifest.Object) bool {
 		return other == m || other.Position.File != m.Position.File
 	})
 	switch {
-	case !canBeNamed(relative(dir, m) + m.Name()):
+	case !canBeNamed(relative(dir, m) + m.GetName()):
 		return ""
 	case len(others) == 0:
 		return relative(dir, m)
-	case m.Name() == "", slices.ContainsFunc(others, func(other *format.Manifest) bool { return other.Name() == m.Name() }):
+	case m.GetName() == "", slices.ContainsFunc(others, func(other *manifest.Object) bool { return other.GetName() == m.GetName() }):
 		return ""
 	}
-	return relative(dir, m) + "#" + m.Name()
+	return relative(dir, m) + "#" + m.GetName()
 }
 
 // canBeNamed reports whether a path has no characters with another meaning in a table.
@@ -158,15 +160,15 @@ func canBeNamed(path string) bool {
 }
 
 // byDistance returns the manifests, those in the nearest directories first.
-func byDistance(tested *format.Manifest, all []*format.Manifest) []*format.Manifest {
+func byDistance(tested *manifest.Object, all []*manifest.Object) []*manifest.Object {
 	dir := filepath.Dir(tested.Position.File)
-	return slices.SortedStableFunc(slices.Values(all), func(a, b *format.Manifest) int {
+	return slices.SortedStableFunc(slices.Values(all), func(a, b *manifest.Object) int {
 		return cmp.Compare(strings.Count(relative(dir, a), "../"), strings.Count(relative(dir, b), "../"))
 	})
 }
 
 // relative returns the path of the file of a manifest in a table in a directory.
-func relative(dir string, m *format.Manifest) string {
+func relative(dir string, m *manifest.Object) string {
 	from, fromErr := filepath.Abs(dir)
 	to, toErr := filepath.Abs(m.Position.File)
 	path, err := filepath.Rel(from, to)
@@ -178,14 +180,14 @@ func relative(dir string, m *format.Manifest) string {
 
 // neededBy returns a policy or definition and what it needs: the bindings in the first file that has some,
 // their params, and the definitions of the params and of the resources in its rules.
-func neededBy(tested *format.Manifest, all []*format.Manifest) []*format.Manifest {
-	needed, spec := []*format.Manifest{tested}, rules.SpecOf(tested)
-	addFirst := func(is func(*format.Manifest) bool) {
+func neededBy(tested *manifest.Object, all []*manifest.Object) []*manifest.Object {
+	needed, spec := []*manifest.Object{tested}, rules.SpecOf(tested)
+	addFirst := func(is func(*manifest.Object) bool) {
 		if i := slices.IndexFunc(all, is); i >= 0 && !slices.Contains(needed, all[i]) {
 			needed = append(needed, all[i])
 		}
 	}
-	isParam := func(m *format.Manifest) bool { return m.Object.Unstructured().GroupVersionKind() == spec.Params() }
+	isParam := func(m *manifest.Object) bool { return m.GroupVersionKind() == spec.Params() }
 	file := ""
 	for _, binding := range all {
 		if !rules.Binds(binding, tested) || cmp.Or(file, binding.Position.File) != binding.Position.File {
@@ -194,7 +196,7 @@ func neededBy(tested *format.Manifest, all []*format.Manifest) []*format.Manifes
 		needed, file = append(needed, binding), binding.Position.File
 		for _, param := range all {
 			if isParam(param) && rules.Selects(binding, param.Object) { // other directories may have copies
-				addFirst(func(m *format.Manifest) bool { return isParam(m) && hasSameName(m, param) })
+				addFirst(func(m *manifest.Object) bool { return isParam(m) && hasSameName(m, param) })
 			}
 		}
 	}
@@ -203,25 +205,25 @@ func neededBy(tested *format.Manifest, all []*format.Manifest) []*format.Manifes
 	}
 	for _, m := range all {
 		if m.IsDefinition() && tested.IsPolicy() && rules.Needs(tested, rules.DefinitionOf(m)) {
-			addFirst(func(other *format.Manifest) bool { return other.IsDefinition() && other.Name() == m.Name() })
+			addFirst(func(other *manifest.Object) bool { return other.IsDefinition() && other.GetName() == m.GetName() })
 		}
 	}
 	return needed
 }
 
-func hasSameName(a, b *format.Manifest) bool {
-	return a.Name() == b.Name() && a.Object.Unstructured().GetNamespace() == b.Object.Unstructured().GetNamespace()
+func hasSameName(a, b *manifest.Object) bool {
+	return a.GetName() == b.GetName() && a.GetNamespace() == b.GetNamespace()
 }
 
 // references returns the entries of the field manifests.
-func references(dir string, needed, all []*format.Manifest) []string {
+func references(dir string, needed, all []*manifest.Object) []string {
 	var entries []string
 	for _, m := range needed {
 		entry := relative(dir, m)
-		if slices.ContainsFunc(all, func(other *format.Manifest) bool {
+		if slices.ContainsFunc(all, func(other *manifest.Object) bool {
 			return other.Position.File == m.Position.File && !slices.Contains(needed, other)
 		}) {
-			entry += "#" + m.Name()
+			entry += "#" + m.GetName()
 		}
 		if !slices.Contains(entries, entry) {
 			entries = append(entries, entry)
@@ -232,17 +234,17 @@ func references(dir string, needed, all []*format.Manifest) []string {
 
 // prepare creates the namespace of the cases, and the params that the manifests lack. It returns the namespace
 // for generated objects, which is another one if a selector asks for a name.
-func (w *writer) prepare(manifests []*format.Manifest, seeds []*check.Sample) (object, error) {
+func (w *writer) prepare(manifests []*manifest.Object, seeds []*check.Sample) (object, error) {
 	namespace := w.server.NewNamespace(undertest.Namespace)
-	nameLabel := generate.Path{"metadata", "labels", corev1.LabelMetadataName}
+	nameLabel := edit.Path{"metadata", "labels", corev1.LabelMetadataName}
 	name, hasName := nameLabel.Get(namespace).(string)
-	namespace = generate.Without(namespace, nameLabel...)
+	namespace = edit.Without(namespace, nameLabel...)
 	w.local.Namespace = object{"metadata": object{"name": undertest.Namespace}}
 	w.shared.Namespace = namespace
 	if hasName {
-		namespace, w.shared.Namespace = generate.With(namespace, name, "metadata", "name"), w.local.Namespace
+		namespace, w.shared.Namespace = edit.With(namespace, name, "metadata", "name"), w.local.Namespace
 	}
-	if hasName && !generate.IsZero(nameLabel[:2].Get(namespace)) { // tables add plain namespaces themselves
+	if hasName && !edit.IsZero(nameLabel[:2].Get(namespace)) { // tables add plain namespaces themselves
 		w.shared.Setup = append(w.shared.Setup, namespace)
 	}
 	objects := server.Objects(manifests)
@@ -265,13 +267,13 @@ func (w *writer) prepare(manifests []*format.Manifest, seeds []*check.Sample) (o
 }
 
 // isAsWritten reports whether a case that names a manifest creates the same object as its sample.
-func (w *writer) isAsWritten(sample *check.Sample, m *format.Manifest) bool {
+func (w *writer) isAsWritten(sample *check.Sample, m *manifest.Object) bool {
 	namespace := format.Object(sample.Object).Unstructured().GetNamespace()
-	return slices.Contains([]string{"", undertest.Namespace, m.Object.Unstructured().GetNamespace()}, namespace)
+	return slices.Contains([]string{"", undertest.Namespace, m.GetNamespace()}, namespace)
 }
 
 // emptyParams returns the smallest params for a binding, or nil if it needs none. namespace is that of the requests.
-func (w *writer) emptyParams(binding *format.Manifest, namespace object) object {
+func (w *writer) emptyParams(binding *manifest.Object, namespace object) object {
 	kind, ref := rules.SpecOf(w.tested).ParamKind, rules.SpecOf(binding).ParamRef
 	resource := w.server.ResourceOf(object{"apiVersion": kind.APIVersion, "kind": kind.Kind})
 	if ref == nil || resource == nil {
@@ -285,5 +287,5 @@ func (w *writer) emptyParams(binding *format.Manifest, namespace object) object 
 		metadata["labels"] = labels
 	}
 	empty := generate.MinimalObject(kind.APIVersion, kind.Kind, w.server.SchemaOf(resource.Empty()))
-	return generate.With(empty, metadata, "metadata")
+	return edit.With(empty, metadata, "metadata")
 }

@@ -6,7 +6,8 @@ import (
 	"github.com/google/cel-go/common/overloads"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 )
 
@@ -14,14 +15,14 @@ import (
 type Constraint struct {
 	Version string
 	// Field may have rules.Any.
-	Field generate.Path
+	Field edit.Path
 	// Schemas are the forms that the schema of the field has.
-	Schemas []*generate.Schema
+	Schemas []*edit.Schema
 }
 
 // target returns a target that reads the field, and compares it with what the schemas name.
 func (c Constraint) target() *target {
-	r := &read{path: generate.Path{newObject}.Child(c.Field...), isUsed: true}
+	r := &read{path: edit.Path{newObject}.Child(c.Field...), isUsed: true}
 	t := &target{reads: []*read{r}, isConstraint: true}
 	t.Field = c.Field
 	for _, schema := range c.Schemas {

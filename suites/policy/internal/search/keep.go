@@ -1,19 +1,20 @@
 package search
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // keep adds a request to the results and to the queues for which it is new.
 func (s *search) keep(a *attempt) {
-	if a.Code != 0 && (s.nearest == nil || slices.Compare(s.rank(a), s.rank(s.nearest)) < 0) {
+	if a.Code != 0 && (s.nearest == nil || compareStarts(a, s.nearest) < 0) {
 		s.nearest = a
 	}
 	outcomes, isInput := s.outcomes(a), false
@@ -29,7 +30,7 @@ func (s *search) keep(a *attempt) {
 		key := fmt.Sprint(o.key, a.Verb, a.isClean(t), a.base != nil, lists, firstCause(t, a))
 		if t.seen[key] == nil {
 			t.seen[key] = sets.New[string]()
-			t.queue = append(t.queue, queued{a, o, len(lists)})
+			t.queue = append(t.queue, queued{attempt: a, outcome: o, longLists: len(lists)})
 		}
 		const maxFields = 4 // an edit may be invalid, or of no use in an update
 		if isWorthChecking(t, a, o) && t.seen[key].Len() < maxFields {
@@ -65,21 +66,35 @@ func isWorthChecking(t *target, a *attempt, o outcome) bool {
 // isAllowed reports whether the tested manifest applies to a request and allows it.
 func isAllowed(a *attempt) bool { return a.Allowed() && a.applies && a.isClean(nil) }
 
-// rank orders the requests from which a search can start. A small object is the best, because few rules get it.
-func (s *search) rank(a *attempt) []int {
-	unless := func(isTrue bool) int {
-		if isTrue {
+// compareStarts orders the requests from which a search can start. The first difference decides.
+func compareStarts(a, b *attempt) int {
+	prefer := func(isGood func(*attempt) bool) int {
+		switch {
+		case isGood(a) == isGood(b):
 			return 0
+		case isGood(a):
+			return -1
 		}
 		return 1
 	}
-	hasSpec := objectOf(a.request)["spec"] != nil // an object without one shows nothing
-	return slices.Concat(
-		[]int{unless(isAllowed(a)), unless(hasSpec)},
-		a.distance(nil)[:2], []int{unless(a.applies || len(a.obstacles) > 0)}, a.distance(nil)[2:],
-		[]int{unless(a.IsChanged()), unless(nameOf(objectOf(a.request)) != nil), len(a.Overrides)},
-		[]int{unless(a.Subresource == ""), sizeOf(a.request)})
+	return cmp.Or(
+		prefer(isAllowed),
+		prefer(hasSpec), // an object without one shows nothing
+		a.distance(nil).compareValidity(b.distance(nil)),
+		prefer(reachesExpressions),
+		a.distance(nil).compare(b.distance(nil)),
+		prefer((*attempt).IsChanged),
+		prefer(hasName),
+		len(a.Overrides)-len(b.Overrides),
+		prefer(isForMainResource),
+		sizeOf(a.request)-sizeOf(b.request), // few rules apply to a small object
+	)
 }
+
+func hasSpec(a *attempt) bool            { return objectOf(a.request)["spec"] != nil }
+func hasName(a *attempt) bool            { return nameOf(objectOf(a.request)) != nil }
+func reachesExpressions(a *attempt) bool { return a.applies || len(a.obstacles) > 0 }
+func isForMainResource(a *attempt) bool  { return a.Subresource == "" }
 
 // sizeOf returns the number of fields and items in a value, at any depth.
 func sizeOf(value any) int {
@@ -114,10 +129,10 @@ func InputOf(step check.Step, base object) check.Input {
 	case step.Verb == check.Delete:
 		return check.Input{Sample: sample}
 	case step.Verb != check.Create:
-		return check.Input{Sample: sample, Edits: generate.Between(step.Old, generate.Merged(step.Old, step.Body))}
+		return check.Input{Sample: sample, Edits: edit.Between(step.Old, edit.Merged(step.Old, step.Body))}
 	case base == nil:
 		base = step.Body
 	}
 	sample.Object = base
-	return check.Input{Sample: sample, Edits: generate.Between(base, step.Body)}
+	return check.Input{Sample: sample, Edits: edit.Between(base, step.Body)}
 }

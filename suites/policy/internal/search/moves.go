@@ -5,21 +5,22 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 )
 
 // moves are the edits to try for a request. Those of an object are for the first of its sides.
 type moves struct {
 	// likely have values from an expression, and plain have values from the schema.
-	likely, plain, removals []generate.Edits
+	likely, plain, removals []edit.Edits
 }
 
 // movesFor returns the edits of a request in the fields that a target reads. near is a field for which it was
 // evaluated, or nil.
-func (s *search) movesFor(t *target, request object, near generate.Path) (m moves) {
-	var ofParams []generate.Edits
+func (s *search) movesFor(t *target, request object, near edit.Path) (m moves) {
+	var ofParams []edit.Edits
 	seen := map[string]bool{}
 	for _, r := range t.reads {
 		path := locate(request, s.schema, r, near)
@@ -52,7 +53,7 @@ func (s *search) movesFor(t *target, request object, near generate.Path) (m move
 }
 
 // canEdit reports whether a client can choose the value of a field.
-func (s *search) canEdit(path generate.Path) bool {
+func (s *search) canEdit(path edit.Path) bool {
 	switch {
 	case path[0] == params:
 		own, _ := s.surroundings[params].(object)
@@ -72,11 +73,11 @@ func (s *search) canEdit(path generate.Path) bool {
 }
 
 // settings returns the edits for those values of a field that are new, and that its schema allows.
-func (s *search) settings(t *target, request object, path generate.Path, values []any) (all []generate.Edits) {
+func (s *search) settings(t *target, request object, path edit.Path, values []any) (all []edit.Edits) {
 	if len(values) == 0 {
 		return nil
 	}
-	schema := generate.SchemaAt(s.schema, path)
+	schema := edit.SchemaAt(s.schema, path)
 	fits := generate.Fits(schema)
 	for _, value := range values {
 		value = asTypeOf(schema, value)
@@ -89,8 +90,8 @@ func (s *search) settings(t *target, request object, path generate.Path, values 
 }
 
 // likelyEdits returns the edits of a field that follow from an expression.
-func (s *search) likelyEdits(t *target, request object, r *read, path generate.Path) []generate.Edits {
-	schema, value := generate.SchemaAt(s.schema, path), path.Get(request)
+func (s *search) likelyEdits(t *target, request object, r *read, path edit.Path) []edit.Edits {
+	schema, value := edit.SchemaAt(s.schema, path), path.Get(request)
 	var values []any
 	if value == nil {
 		value = valueFor(r, schema, path)
@@ -109,10 +110,10 @@ func (s *search) likelyEdits(t *target, request object, r *read, path generate.P
 	parent := path[:len(path)-1]
 	if list, _ := parent.Get(request).([]any); len(list) == 1 {
 		for _, edits := range s.settings(t, request, path, r.values) {
-			all = append(all, generate.Edits{{Op: generate.Append, Path: parent, Value: edits[0].Value}})
+			all = append(all, edit.Edits{{Op: edit.Append, Path: parent, Value: edits[0].Value}})
 		}
 	}
-	if r.path[len(r.path)-1] != rules.Any || !generate.IsMap(generate.SchemaAt(s.schema, parent)) {
+	if r.path[len(r.path)-1] != rules.Any || !edit.IsMap(edit.SchemaAt(s.schema, parent)) {
 		return all
 	}
 	// A loop over a map gets its keys, and the operator in tests them.
@@ -128,9 +129,9 @@ func (s *search) likelyEdits(t *target, request object, r *read, path generate.P
 }
 
 // plainEdits returns edits that give a field any other value.
-func (s *search) plainEdits(t *target, request object, path generate.Path) (all []generate.Edits) {
+func (s *search) plainEdits(t *target, request object, path edit.Path) (all []edit.Edits) {
 	const maxOthers, maxPlain = 12, 2
-	schema, value := generate.SchemaAt(s.schema, path), path.Get(request)
+	schema, value := edit.SchemaAt(s.schema, path), path.Get(request)
 	if value == nil {
 		return nil
 	}
@@ -154,35 +155,35 @@ func (s *search) plainEdits(t *target, request object, path generate.Path) (all 
 }
 
 // longerLists returns edits that add an equal and a different item to a list with one item.
-func (s *search) longerLists(request object, path generate.Path) []generate.Edits {
+func (s *search) longerLists(request object, path edit.Path) []edit.Edits {
 	list, _ := path.Get(request).([]any)
 	if len(list) != 1 {
 		return nil
 	}
 	return appendNew(nil,
-		generate.Edits{{Op: generate.Append, Path: path, Value: list[0]}},
-		generate.Edits{{Op: generate.Set, Path: path, Value: resized(list, generate.SchemaAt(s.schema, path), 2)}})
+		edit.Edits{{Op: edit.Append, Path: path, Value: list[0]}},
+		edit.Edits{{Op: edit.Set, Path: path, Value: resized(list, edit.SchemaAt(s.schema, path), 2)}})
 }
 
 // removals returns the edit that removes a field or an item, if the schema allows that.
-func (s *search) removals(t *target, request object, path generate.Path) []generate.Edits {
-	parent, name := generate.SchemaAt(s.schema, path[:len(path)-1]), path[len(path)-1]
+func (s *search) removals(t *target, request object, path edit.Path) []edit.Edits {
+	parent, name := edit.SchemaAt(s.schema, path[:len(path)-1]), path[len(path)-1]
 	if path.Get(request) == nil || slices.Contains(parent.Required, name) && !t.isConstraint {
 		return nil
 	}
-	return []generate.Edits{{{Op: generate.Remove, Path: path}}}
+	return []edit.Edits{{{Op: edit.Remove, Path: path}}}
 }
 
 // applied returns the requests that edits make of a request. For an update, they change the new object, both
 // objects, or the old one.
-func (t *target) applied(request object, edits generate.Edits) []object {
+func (t *target) applied(request object, edits edit.Edits) []object {
 	path := edits[len(edits)-1].Path
 	if request[oldObject] == nil || path[0] != newObject {
 		return []object{edits.Apply(request)}
 	}
 	ofOld := slices.Clone(edits)
 	for i := range ofOld {
-		ofOld[i].Path = generate.Path{oldObject}.Child(ofOld[i].Path[1:]...)
+		ofOld[i].Path = edit.Path{oldObject}.Child(ofOld[i].Path[1:]...)
 	}
 	both := slices.Concat(edits, ofOld).Apply(request)
 	switch field := path[1:].String(); {

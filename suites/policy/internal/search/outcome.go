@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
@@ -8,8 +9,8 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // attempt is a request that was sent.
@@ -74,25 +75,36 @@ func (s *search) newAttempt(request object, r *check.Result) *attempt {
 const unknownCauses = 1000
 
 func (s *search) isTested(step decision.Step) bool {
-	return step.Plugin == s.tested.Kind().Kind && step.Configuration == s.tested.Name()
+	return step.Plugin == s.tested.GetKind() && step.Configuration == s.tested.GetName()
 }
 
-// distance says how far a request is from one to which only an expression objects. That may be nil. The numbers
-// count the obstacles in the order in which the API server finds them.
-func (a *attempt) distance(x *target) []int {
-	ofRules, conditions, others := 0, 0, 0
+// distance counts what objects to a request, in the order in which the API server finds it.
+type distance struct{ invalid, rules, conditions, validations int }
+
+func (d distance) compare(other distance) int {
+	return cmp.Or(d.compareValidity(other), d.conditions-other.conditions, d.validations-other.validations)
+}
+
+// compareValidity compares only what keeps a request from reaching the validating policies.
+func (d distance) compareValidity(other distance) int {
+	return cmp.Or(d.invalid-other.invalid, d.rules-other.rules)
+}
+
+// distance returns how far a request is from one to which only an expression objects. That may be nil.
+func (a *attempt) distance(x *target) distance {
+	d := distance{invalid: a.invalid}
 	for _, o := range a.obstacles {
 		switch {
 		case o.target == x:
 		case o.IsRule():
-			ofRules++
+			d.rules++
 		case o.IsCondition():
-			conditions++
+			d.conditions++
 		default:
-			others++
+			d.validations++
 		}
 	}
-	return []int{a.invalid, ofRules, conditions, others}
+	return d
 }
 
 // trueParts returns the number of conditions that are true in the obstacles besides an expression.
@@ -108,7 +120,7 @@ func (a *attempt) trueParts(x *target) (count int) {
 }
 
 // isClean reports whether nothing but an expression objects to a request. The expression may be nil.
-func (a *attempt) isClean(x *target) bool { return slices.Max(a.distance(x)) == 0 }
+func (a *attempt) isClean(x *target) bool { return a.distance(x) == distance{} }
 
 // outcome is what a request has made of an expression.
 type outcome struct {
@@ -119,7 +131,7 @@ type outcome struct {
 	depth                      int
 	isTrue, isFalse, hasFailed bool
 	// field is one for which a rule was evaluated.
-	field generate.Path
+	field edit.Path
 }
 
 // outcomes returns the outcome of each expression of the tested manifest that a request has reached.
@@ -150,7 +162,7 @@ func (s *search) outcomes(a *attempt) map[*target]outcome {
 				o.key += key
 			}
 			if e.Result != decision.True || o.field == nil {
-				o.field = parseField(e.Field)
+				o.field = a.parseField(e.Field)
 			}
 			o.depth = max(o.depth, len(e.Parts))
 			o.isTrue = o.isTrue || e.Result == decision.True
@@ -189,11 +201,17 @@ func keyOf(e decision.Evaluation) string {
 // fieldNames matches the names in the path of a field as API servers write it, such as spec.rules[0].
 var fieldNames = regexp.MustCompile(`\[([^]]*)\]|([^.[]+)`)
 
-// parseField returns the path in a request for a field of its new object.
-func parseField(field string) generate.Path {
-	path := generate.Path{newObject}
+// parseField returns the path in the request for a field of its new object. API servers write an
+// index and a key in the same way, so the object decides.
+func (a *attempt) parseField(field string) edit.Path {
+	path := edit.Path{newObject}
 	for _, match := range fieldNames.FindAllStringSubmatch(field, -1) {
-		path = append(path, match[1]+match[2])
+		step := match[1] + match[2]
+		_, isInMap := path.Get(a.request).(object)
+		if i, err := strconv.ParseUint(step, 10, 31); err == nil && !isInMap {
+			step = edit.Index(int(i))
+		}
+		path = append(path, step)
 	}
 	return path
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/google/cel-go/parser"
 	apiservercel "k8s.io/apiserver/pkg/cel"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 )
 
@@ -24,7 +25,7 @@ import (
 // read is a field of a request that an expression reads.
 type read struct {
 	// path may have rules.Any.
-	path generate.Path
+	path edit.Path
 	// isUsed means that the value matters, and not only whether the field is present.
 	isUsed bool
 	// isInLoops means that the field is a list or a map that nested loops read.
@@ -38,16 +39,16 @@ type read struct {
 
 // peer is a field that a function gets together with another one.
 type peer struct {
-	path     generate.Path
+	path     edit.Path
 	function string
 }
 
 // origin says where the value of a subexpression comes from.
 type origin struct {
-	fields   []generate.Path
+	fields   []edit.Path
 	literals []any
 	// sizesOf are the fields whose size it is.
-	sizesOf []generate.Path
+	sizesOf []edit.Path
 }
 
 func union(all ...origin) (o origin) {
@@ -83,7 +84,7 @@ type analysis struct {
 // scope has the origins of identifiers.
 type scope map[string]origin
 
-func fieldAt(path ...string) origin { return origin{fields: []generate.Path{path}} }
+func fieldAt(path ...string) origin { return origin{fields: []edit.Path{path}} }
 
 // readsOf returns what an expression and its messageExpression read. all are the expressions of its manifest.
 func readsOf(x rules.Expression, all []rules.Expression) []*read {
@@ -91,8 +92,8 @@ func readsOf(x rules.Expression, all []rules.Expression) []*read {
 	names := policyScope()
 	if x.IsRule() {
 		names = scope{
-			"self":    fieldAt(generate.Path{newObject}.Child(x.Field...)...),
-			"oldSelf": fieldAt(generate.Path{oldObject}.Child(x.Field...)...),
+			"self":    fieldAt(edit.Path{newObject}.Child(x.Field...)...),
+			"oldSelf": fieldAt(edit.Path{oldObject}.Child(x.Field...)...),
 		}
 	}
 	for _, other := range all {
@@ -192,19 +193,19 @@ func (a *analysis) variable(name string) origin {
 }
 
 // inRequest returns the field of a request that determines a field of a variable.
-func inRequest(path generate.Path) generate.Path {
+func inRequest(path edit.Path) edit.Path {
 	switch path.String() {
 	case "request.userInfo":
-		return generate.Path{user}
+		return edit.Path{user}
 	case "request.name":
-		return generate.Path{newObject, "metadata", "name"}
+		return edit.Path{newObject, "metadata", "name"}
 	case "request.namespace", "namespaceObject.metadata.name":
-		return generate.Path{newObject, "metadata", "namespace"}
+		return edit.Path{newObject, "metadata", "namespace"}
 	}
 	return path
 }
 
-func (a *analysis) readOf(path generate.Path) *read {
+func (a *analysis) readOf(path edit.Path) *read {
 	i := slices.IndexFunc(a.reads, func(r *read) bool { return slices.Equal(r.path, path) })
 	if i < 0 {
 		i, a.reads = len(a.reads), append(a.reads, &read{path: path})

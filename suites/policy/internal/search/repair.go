@@ -6,7 +6,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // repair edits a request until only an expression objects to it, or until no edit helps. The expression may be
@@ -38,7 +38,7 @@ func (s *search) improve(a *attempt, x *target, isWanted func(*attempt) bool) (b
 				return best
 			}
 			next := s.try(request, a, edits)
-			order := slices.Compare(next.distance(x), a.distance(x))
+			order := next.distance(x).compare(a.distance(x))
 			isSkipped := a.applies && !next.applies && next.Allowed()
 			switch {
 			case order > 0 || isSkipped || !isWanted(next):
@@ -53,13 +53,13 @@ func (s *search) improve(a *attempt, x *target, isWanted func(*attempt) bool) (b
 }
 
 // repairs returns edits of the fields that are invalid, and of those that the obstacles read.
-func (s *search) repairs(a *attempt, x *target) iter.Seq2[*target, generate.Edits] {
-	return func(yield func(*target, generate.Edits) bool) {
-		each := func(t *target, all ...[]generate.Edits) bool {
-			return !slices.ContainsFunc(slices.Concat(all...), func(edits generate.Edits) bool { return !yield(t, edits) })
+func (s *search) repairs(a *attempt, x *target) iter.Seq2[*target, edit.Edits] {
+	return func(yield func(*target, edit.Edits) bool) {
+		each := func(t *target, all ...[]edit.Edits) bool {
+			return !slices.ContainsFunc(slices.Concat(all...), func(edits edit.Edits) bool { return !yield(t, edits) })
 		}
 		for _, cause := range a.Causes {
-			if a.invalid > 0 && !each(&target{}, s.corrections(a.request, parseField(cause.Field))) {
+			if a.invalid > 0 && !each(&target{}, s.corrections(a.request, a.parseField(cause.Field))) {
 				return
 			}
 		}
@@ -67,7 +67,7 @@ func (s *search) repairs(a *attempt, x *target) iter.Seq2[*target, generate.Edit
 			if o.target == x {
 				continue
 			}
-			m := s.movesFor(o.target, a.request, parseField(o.Evaluation.Field))
+			m := s.movesFor(o.target, a.request, a.parseField(o.Evaluation.Field))
 			if !each(o.target, m.likely, m.removals, m.plain) {
 				return
 			}
@@ -76,7 +76,7 @@ func (s *search) repairs(a *attempt, x *target) iter.Seq2[*target, generate.Edit
 }
 
 // corrections returns edits of a field that the API server finds invalid. An invalid object may lack any field.
-func (s *search) corrections(request object, path generate.Path) []generate.Edits {
+func (s *search) corrections(request object, path edit.Path) []edit.Edits {
 	r := &read{path: path}
 	if len(path) < 2 || request[newObject] == nil || !s.canEdit(path) {
 		return nil
@@ -94,28 +94,28 @@ func (s *search) corrections(request object, path generate.Path) []generate.Edit
 
 // withoutConflicts returns a request without the siblings of an edited field, if the API server finds them
 // invalid together, such as privileged and allowPrivilegeEscalation. Otherwise it returns nil.
-func withoutConflicts(a *attempt, edits generate.Edits) object {
+func withoutConflicts(a *attempt, edits edit.Edits) object {
 	if a.invalid == 0 || len(edits) == 0 {
 		return nil
 	}
 	path := edits[len(edits)-1].Path
 	parent, name := path[:len(path)-1], path[len(path)-1]
 	fields, _ := parent.Get(a.request).(object)
-	namesParent := func(cause metav1.StatusCause) bool { return slices.Equal(parseField(cause.Field), parent) }
+	namesParent := func(cause metav1.StatusCause) bool { return slices.Equal(a.parseField(cause.Field), parent) }
 	if len(parent) < 2 || fields[name] == nil || !slices.ContainsFunc(a.Causes, namesParent) {
 		return nil
 	}
-	return generate.Edits{{Op: generate.Set, Path: parent, Value: object{name: fields[name]}}}.Apply(a.request)
+	return edit.Edits{{Op: edit.Set, Path: parent, Value: object{name: fields[name]}}}.Apply(a.request)
 }
 
 // withRequired returns a request with the fields that the API server has missed, except those that edits have
 // removed. It returns nil if there are none.
-func (s *search) withRequired(a *attempt, edits generate.Edits) object {
+func (s *search) withRequired(a *attempt, edits edit.Edits) object {
 	var reads []*read
 	for _, cause := range a.Causes {
-		path := parseField(cause.Field)
-		isRemoved := slices.ContainsFunc(edits, func(e generate.Edit) bool {
-			return e.Op == generate.Remove && (path.HasPrefix(e.Path) || e.Path.HasPrefix(path))
+		path := a.parseField(cause.Field)
+		isRemoved := slices.ContainsFunc(edits, func(e edit.Edit) bool {
+			return e.Op == edit.Remove && (path.HasPrefix(e.Path) || e.Path.HasPrefix(path))
 		})
 		if cause.Type == metav1.CauseTypeFieldValueRequired && !isRemoved && path.Get(a.request) == nil {
 			reads = append(reads, &read{path: path})

@@ -5,20 +5,19 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 
-	authenticationv1 "k8s.io/api/authentication/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 )
 
-type object = generate.Object
+type object = edit.Object
 
 // A request is one document with these fields, so that all of it can be edited in the same way. It is a
 // creation if it has no old object, and a deletion if it has no new one.
@@ -53,18 +52,12 @@ func withObjects(request, old, updated object) object {
 // userOf returns the user of a request, or nil for the default one.
 func userOf(request object) *check.User {
 	fields, _ := request[user].(object)
-	var info authenticationv1.UserInfo
+	var info check.User
 	if len(fields) == 0 || runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &info) != nil {
 		return nil
 	}
-	u := &check.User{Name: cmp.Or(info.Username, check.PlainUser), UID: info.UID, Groups: info.Groups}
-	for key, values := range info.Extra {
-		if u.Extra == nil {
-			u.Extra = map[string][]string{}
-		}
-		u.Extra[key] = values
-	}
-	return u
+	info.Username = cmp.Or(info.Username, check.PlainUser)
+	return &info
 }
 
 // withUser returns a request with a user, who may be nil.
@@ -72,13 +65,8 @@ func withUser(request object, u *check.User) object {
 	if u == nil {
 		return request
 	}
-	info := &authenticationv1.UserInfo{Username: u.Name, UID: u.UID, Groups: u.Groups}
-	info.Extra = map[string]authenticationv1.ExtraValue{}
-	for key, values := range u.Extra {
-		info.Extra[key] = values
-	}
-	fields, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(info) // no error for an API type
-	return generate.With(request, fields, user)
+	fields, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(u) // no error for an API type
+	return edit.With(request, fields, user)
 }
 
 // stepOf returns the step that sends a request. An update that changes the status is one of the subresource.
@@ -110,38 +98,38 @@ func (s *search) stepOf(request object) check.Step {
 // changed returns the new object of an update. It has an annotation if it would equal the old one.
 func changed(old, updated object) object {
 	if reflect.DeepEqual(old, updated) {
-		return generate.With(updated, "yes", "metadata", "annotations", "example.com/reviewed")
+		return edit.With(updated, "yes", "metadata", "annotations", "example.com/reviewed")
 	}
 	return updated
 }
 
-func nameOf(o object) any      { return generate.Path{"metadata", "name"}.Get(o) }
-func namespaceOf(o object) any { return generate.Path{"metadata", "namespace"}.Get(o) }
+func nameOf(o object) any      { return edit.Path{"metadata", "name"}.Get(o) }
+func namespaceOf(o object) any { return edit.Path{"metadata", "namespace"}.Get(o) }
 
 // requestSchema returns the schema of a request. paramSchema is nil if there are no params.
-func requestSchema(objectSchema, paramSchema *generate.Schema) *generate.Schema {
-	type properties = map[string]generate.Schema
-	text := generate.Schema{Type: "string"}
-	word := generate.Schema{Type: "string", Pattern: `^[!-~]+$`} // it is sent in a header
-	words := generate.Schema{Type: "array", Items: &apiextensionsv1.JSONSchemaPropsOrArray{Schema: &word}}
-	mapOf := func(value generate.Schema) generate.Schema {
+func requestSchema(objectSchema, paramSchema *edit.Schema) *edit.Schema {
+	type properties = map[string]edit.Schema
+	text := edit.Schema{Type: "string"}
+	word := edit.Schema{Type: "string", Pattern: `^[!-~]+$`} // it is sent in a header
+	words := edit.Schema{Type: "array", Items: &apiextensionsv1.JSONSchemaPropsOrArray{Schema: &word}}
+	mapOf := func(value edit.Schema) edit.Schema {
 		entries := &apiextensionsv1.JSONSchemaPropsOrBool{Schema: &value}
-		return generate.Schema{Type: "object", AdditionalProperties: entries}
+		return edit.Schema{Type: "object", AdditionalProperties: entries}
 	}
 	// Definitions do not describe metadata.
-	metadata := generate.Schema{
+	metadata := edit.Schema{
 		Type: "object", XPreserveUnknownFields: new(true), Required: []string{"name", "namespace"},
 		Properties: properties{
 			"name": text, "generateName": text, "labels": mapOf(text), "annotations": mapOf(text),
 			"namespace": {Type: "string", Pattern: `^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`},
 		},
 	}
-	withMetadata := func(schema *generate.Schema) generate.Schema {
+	withMetadata := func(schema *edit.Schema) edit.Schema {
 		complete := *schema
 		complete.Required = append(slices.Clone(schema.Required), "metadata")
 		complete.Properties = properties{}
 		maps.Copy(complete.Properties, schema.Properties)
-		maps.DeleteFunc(complete.Properties, func(name string, _ generate.Schema) bool {
+		maps.DeleteFunc(complete.Properties, func(name string, _ edit.Schema) bool {
 			return name == "apiVersion" || name == "kind"
 		})
 		complete.Properties["metadata"] = metadata
@@ -149,7 +137,7 @@ func requestSchema(objectSchema, paramSchema *generate.Schema) *generate.Schema 
 	}
 	all := properties{
 		newObject: withMetadata(objectSchema), oldObject: withMetadata(objectSchema),
-		namespaceObject: withMetadata(&generate.Schema{Type: "object"}),
+		namespaceObject: withMetadata(&edit.Schema{Type: "object"}),
 		user: {Type: "object", Properties: properties{
 			"username": word, "uid": word, "groups": words, "extra": mapOf(words),
 		}},
@@ -157,24 +145,24 @@ func requestSchema(objectSchema, paramSchema *generate.Schema) *generate.Schema 
 	if paramSchema != nil {
 		all[params] = withMetadata(paramSchema)
 	}
-	return &generate.Schema{Type: "object", Properties: all}
+	return &edit.Schema{Type: "object", Properties: all}
 }
 
 // isUntyped reports whether a schema allows any value.
-func isUntyped(schema *generate.Schema) bool {
+func isUntyped(schema *edit.Schema) bool {
 	return schema.Type == "" && !schema.XIntOrString && len(schema.OneOf) == 0
 }
 
 // allows reports whether an object with a schema can have a field.
-func allows(schema *generate.Schema, name string) bool {
+func allows(schema *edit.Schema, name string) bool {
 	_, isDeclared := schema.Properties[name]
-	return isDeclared || generate.IsMap(schema) || isUntyped(schema) ||
+	return isDeclared || edit.IsMap(schema) || isUntyped(schema) ||
 		schema.XPreserveUnknownFields != nil && *schema.XPreserveUnknownFields
 }
 
 // locate returns a field of a request that a read means, or nil if the schema has none. The field may be
 // absent. For rules.Any, it takes the item or the entry in near, or else the last one.
-func locate(request object, schema *generate.Schema, r *read, near generate.Path) (path generate.Path) {
+func locate(request object, schema *edit.Schema, r *read, near edit.Path) (path edit.Path) {
 	for i, name := range r.path {
 		value := path.Get(request)
 		list, isList := value.([]any)
@@ -187,8 +175,8 @@ func locate(request object, schema *generate.Schema, r *read, near generate.Path
 				return nil
 			}
 		case isList || schema.Type == "array" || value == nil && isUntyped(schema):
-			name = strconv.Itoa(max(len(list)-1, 0))
-		case generate.IsMap(schema) || isObject && len(schema.Properties) == 0:
+			name = edit.Index(max(len(list)-1, 0))
+		case edit.IsMap(schema) || isObject && len(schema.Properties) == 0:
 			name = keyFor(entries, r)
 		default: // the value is already an item
 			continue
@@ -196,7 +184,7 @@ func locate(request object, schema *generate.Schema, r *read, near generate.Path
 		if r.path[i] == rules.Any && near.HasPrefix(path) && len(near) > len(path) {
 			name = near[len(path)]
 		}
-		path, schema = path.Child(name), generate.SchemaAt(schema, generate.Path{name})
+		path, schema = path.Child(name), edit.SchemaAt(schema, edit.Path{name})
 	}
 	return path
 }
@@ -215,38 +203,38 @@ func keyFor(entries object, r *read) string {
 
 // setting returns the edits that give a field of a request a value. They add the objects and the lists that
 // contain the field, with their required fields.
-func setting(request object, schema *generate.Schema, path generate.Path, value any) (edits generate.Edits) {
+func setting(request object, schema *edit.Schema, path edit.Path, value any) (edits edit.Edits) {
 	for i := 1; i < len(path); i++ {
-		parent, at := path[:i], generate.SchemaAt(schema, path[:i])
+		parent, at := path[:i], edit.SchemaAt(schema, path[:i])
 		list, isList := parent.Get(request).([]any)
 		isFull := at.MaxProperties != nil && *at.MaxProperties == 1 && path[:i+1].Get(request) == nil // a union
 		if parent.Get(request) != nil && (!isList || len(list) > 0) && !isFull {
 			continue
 		}
 		var added any = object{}
-		if isUntyped(at) && path[i] == "0" {
+		if isUntyped(at) && edit.IsIndex(path[i]) {
 			added = []any{object{}}
-		} else if !generate.IsMap(at) && !isFull {
+		} else if !edit.IsMap(at) && !isFull {
 			added = generate.Example(fieldName(parent), at)
 		}
-		edits = append(edits, generate.Edit{Op: generate.Set, Path: parent, Value: added})
+		edits = append(edits, edit.Edit{Op: edit.Set, Path: parent, Value: added})
 	}
-	return append(edits, generate.Edit{Op: generate.Set, Path: path, Value: value})
+	return append(edits, edit.Edit{Op: edit.Set, Path: path, Value: value})
 }
 
 // fieldName returns the last name in a path that is not an index.
-func fieldName(path generate.Path) string {
+func fieldName(path edit.Path) string {
 	field := path.Field()
 	return field[len(field)-1]
 }
 
 // valueFor returns a value for an absent field: one of the expression if the schema allows it.
-func valueFor(r *read, schema *generate.Schema, path generate.Path) any {
+func valueFor(r *read, schema *edit.Schema, path edit.Path) any {
 	example := generate.Example(fieldName(path), schema)
 	if len(r.values) > 0 && (isScalar(example) || isUntyped(schema)) {
 		fits := generate.Fits(schema)
 		for _, value := range r.values {
-			if value := asTypeOf(schema, value); !generate.IsZero(value) && fits(value) {
+			if value := asTypeOf(schema, value); !edit.IsZero(value) && fits(value) {
 				return value
 			}
 		}
@@ -266,7 +254,7 @@ func isScalar(value any) bool {
 }
 
 // fill returns a request that has the fields of some reads. The new ones have the values of the expression.
-func fill(request object, schema *generate.Schema, reads []*read) object {
+func fill(request object, schema *edit.Schema, reads []*read) object {
 	original := request
 	innerFirst := func(a, b *read) int { return len(b.path) - len(a.path) }
 	for _, r := range slices.SortedStableFunc(slices.Values(reads), innerFirst) {
@@ -275,7 +263,7 @@ func fill(request object, schema *generate.Schema, reads []*read) object {
 			continue
 		}
 		if value := path.Get(request); value == nil || isScalar(value) && len(r.values) > 0 {
-			request = setting(request, schema, path, valueFor(r, generate.SchemaAt(schema, path), path)).Apply(request)
+			request = setting(request, schema, path, valueFor(r, edit.SchemaAt(schema, path), path)).Apply(request)
 		}
 	}
 	return request

@@ -6,6 +6,7 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"reflect"
@@ -15,10 +16,12 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 )
 
@@ -41,7 +44,7 @@ type Options struct {
 	// Send, if not nil, sends steps instead of Server.
 	Send func(context.Context, check.Step) *check.Result
 	// Manifests are all that the server has.
-	Manifests []*format.Manifest
+	Manifests []*manifest.Object
 	// Namespace is the one for generated objects.
 	Namespace object
 	// Samples are the objects from which the search starts, besides a generated one.
@@ -79,7 +82,7 @@ type Results struct {
 
 // Run searches requests for a policy or a definition. The same options give the same results. Server.Err says
 // whether they are complete.
-func Run(ctx context.Context, tested *format.Manifest, o Options) *Results {
+func Run(ctx context.Context, tested *manifest.Object, o Options) *Results {
 	if o.Send == nil {
 		o.Send = o.Server.Send
 	}
@@ -95,13 +98,13 @@ func Run(ctx context.Context, tested *format.Manifest, o Options) *Results {
 
 // Params returns an object with the fields that a policy reads in its params. If the definition of their kind is
 // among the manifests, it also tries to make the object valid. Only Server, Manifests, Namespace and Limit count.
-func Params(ctx context.Context, policy *format.Manifest, empty object, o Options) object {
+func Params(ctx context.Context, policy *manifest.Object, empty object, o Options) object {
 	var reads []*read
 	all := rules.Expressions(policy)
 	for _, x := range all {
 		for _, r := range readsOf(x, all) {
-			if r.path[0] == params && !r.path.HasPrefix(generate.Path{params, "metadata"}) {
-				r.path = generate.Path{newObject}.Child(r.path[1:]...)
+			if r.path[0] == params && !r.path.HasPrefix(edit.Path{params, "metadata"}) {
+				r.path = edit.Path{newObject}.Child(r.path[1:]...)
 				reads = append(reads, r)
 			}
 		}
@@ -116,7 +119,7 @@ func Params(ctx context.Context, policy *format.Manifest, empty object, o Option
 }
 
 // resourcesOf returns each version of a definition, or one version of each resource that a policy matches.
-func resourcesOf(tested *format.Manifest, o Options) []*check.Resource {
+func resourcesOf(tested *manifest.Object, o Options) []*check.Resource {
 	matched := rules.Matched(o.Server, tested)
 	if tested.IsDefinition() {
 		return matched
@@ -133,7 +136,7 @@ func resourcesOf(tested *format.Manifest, o Options) []*check.Resource {
 type operation = admissionregistrationv1.OperationType
 
 // operationsOf returns the operations for which a manifest matches a resource.
-func operationsOf(tested *format.Manifest, r *check.Resource, o Options) []operation {
+func operationsOf(tested *manifest.Object, r *check.Resource, o Options) []operation {
 	return slices.DeleteFunc([]operation{"CREATE", "UPDATE", "DELETE"}, func(op operation) bool {
 		return !slices.ContainsFunc(rules.Selections(tested, o.Manifests), func(s undertest.Selection) bool {
 			return s.Matches(r, "", op)
@@ -159,7 +162,11 @@ type queued struct {
 	outcome
 	// longLists is the number of lists with several items, whose edits can make the items differ.
 	longLists int
+	// isFirst means that the search for a target begins with this request.
+	isFirst bool
 }
+
+func (q queued) isSame(other queued) bool { return q.attempt == other.attempt }
 
 func (t *target) readsOld() bool {
 	return slices.ContainsFunc(t.reads, func(r *read) bool { return r.path[0] == oldObject }) ||
@@ -173,10 +180,10 @@ type search struct {
 	Options
 	*Results
 	ctx        context.Context
-	tested     *format.Manifest
+	tested     *manifest.Object
 	resource   *check.Resource
 	operations []operation
-	schema     *generate.Schema // of requests
+	schema     *edit.Schema // of requests
 	// surroundings is a request with only the namespace and the params.
 	surroundings object
 	// targets has the expressions of the tested manifest and of the resource's definition. own has those to
@@ -190,18 +197,18 @@ type search struct {
 	budget int
 }
 
-func newSearch(ctx context.Context, tested *format.Manifest, r *check.Resource, o Options, results *Results) *search {
+func newSearch(ctx context.Context, tested *manifest.Object, r *check.Resource, o Options, results *Results) *search {
 	s := &search{
 		Options: o, Results: results, ctx: ctx, tested: tested, resource: r, operations: operationsOf(tested, r, o),
 		surroundings: object{namespaceObject: o.Namespace}, targets: map[check.Expression]*target{},
 	}
-	var paramSchema *generate.Schema
+	var paramSchema *edit.Schema
 	if found := s.params(); found != nil {
 		s.surroundings[params], paramSchema = found, o.Server.SchemaOf(found)
 	}
 	s.schema = requestSchema(o.Server.SchemaOf(r.Empty()), paramSchema)
 	for _, m := range o.Manifests {
-		if m != tested && m.IsDefinition() && m.Name() == r.GroupResource().String() {
+		if m != tested && m.IsDefinition() && m.GetName() == r.GroupResource().String() {
 			s.addTargets(m)
 		}
 	}
@@ -217,7 +224,7 @@ func newSearch(ctx context.Context, tested *format.Manifest, r *check.Resource, 
 }
 
 // addTargets adds the expressions of a manifest that decide about the resource, and returns them.
-func (s *search) addTargets(m *format.Manifest) (added []*target) {
+func (s *search) addTargets(m *manifest.Object) (added []*target) {
 	all := rules.Expressions(m)
 	for _, x := range all {
 		if !x.IsVariable() && !x.IsMessage() && (!x.IsRule() || x.Version == s.resource.Version) {
@@ -252,7 +259,7 @@ func (s *search) run() {
 	s.begin()
 	generated := s.Server.NewSample(s.resource, "sample")
 	if s.resource.IsNamespaced {
-		generated = generate.With(generated, nameOf(s.Namespace), "metadata", "namespace")
+		generated = edit.With(generated, nameOf(s.Namespace), "metadata", "namespace")
 	}
 	s.start(s.requestWith(generated), s.operations[0], nil)
 	s.tryKnown()
@@ -303,36 +310,46 @@ func (s *search) tryKnown() {
 	}
 }
 
-// explore searches the outcomes of a target.
+// explore searches the outcomes of a target. It edits the requests that were made for this target
+// first, and then all others with a new outcome.
 func (s *search) explore(t *target) {
 	if s.nearest == nil || s.isEnough(t) {
 		return
 	}
-	earlier := t.queue
+	ofOtherTargets := t.queue
 	t.queue = nil
-	field := &read{path: generate.Path{newObject}.Child(t.Field...)}
-	all := slices.DeleteFunc(append([]*read{field}, t.reads...), func(r *read) bool {
-		path := locate(s.nearest.request, s.schema, r, nil)
-		return len(path) < 2 || path[0] == params || !s.canEdit(path)
-	})
-	var starts []queued
-	for _, op := range s.operationsFor(t) {
-		for _, reads := range [][]*read{all, {field}} {
-			a := s.start(fill(as("CREATE", s.nearest.request), s.schema, reads), op, field)
-			starts = append(starts, queued{attempt: a, outcome: s.outcomes(a)[t]})
-			s.addLoops(t, a)
-		}
+	starts := s.sendStarts(t)
+	for _, start := range starts {
+		t.queue = slices.DeleteFunc(t.queue, start.isSame)
 	}
-	isStart := func(q queued) bool {
-		return slices.ContainsFunc(starts, func(start queued) bool { return start.attempt == q.attempt })
-	}
-	t.queue = append(slices.DeleteFunc(t.queue, isStart), earlier...)
-	for i, q := range slices.CompactFunc(starts, func(a, b queued) bool { return a.attempt == b.attempt }) {
-		s.expand(t, q, i == 0)
+	t.queue = append(t.queue, ofOtherTargets...)
+
+	for _, start := range starts {
+		s.expand(t, start)
 	}
 	for len(t.queue) > 0 && !s.isOver() {
-		s.expand(t, t.next(), false)
+		s.expand(t, t.next())
 	}
+}
+
+// sendStarts sends two requests for each operation: one with all fields that a target reads, and one
+// with only the field to which it belongs.
+func (s *search) sendStarts(t *target) (starts []queued) {
+	ownField := &read{path: edit.Path{newObject}.Child(t.Field...)}
+	cannotBeSet := func(r *read) bool {
+		path := locate(s.nearest.request, s.schema, r, nil)
+		return len(path) < 2 || path[0] == params || !s.canEdit(path)
+	}
+	allFields := slices.DeleteFunc(append([]*read{ownField}, t.reads...), cannotBeSet)
+	for _, op := range s.operationsFor(t) {
+		for _, fields := range [][]*read{allFields, {ownField}} {
+			creation := fill(as("CREATE", s.nearest.request), s.schema, fields)
+			a := s.start(creation, op, ownField)
+			s.addLoops(t, a)
+			starts = append(starts, queued{attempt: a, outcome: s.outcomes(a)[t], isFirst: len(starts) == 0})
+		}
+	}
+	return slices.CompactFunc(starts, queued.isSame)
 }
 
 // operationsFor returns the operations that a target can tell apart.
@@ -360,7 +377,7 @@ func (s *search) start(creation object, op operation, kept *read) *attempt {
 	}
 	a := s.repair(s.try(creation, s.nearest, nil), nil, hasField)
 	if o := objectOf(a.request); o["status"] != nil && s.resource.Has("status") {
-		a = s.repair(s.try(withObjects(a.request, generate.Without(o, "status"), o), a, nil), nil, hasField)
+		a = s.repair(s.try(withObjects(a.request, edit.Without(o, "status"), o), a, nil), nil, hasField)
 	}
 	if op == "CREATE" {
 		return a
@@ -370,16 +387,11 @@ func (s *search) start(creation object, op operation, kept *read) *attempt {
 
 // next removes a request from the queue: a clean one with long lists that has reached many parts.
 func (t *target) next() queued {
-	rank := func(q queued) []int { return append(q.distance(t), -q.longLists, -q.depth) }
-	best := 0
-	for i, q := range t.queue {
-		if slices.Compare(rank(q), rank(t.queue[best])) < 0 {
-			best = i
-		}
-	}
-	q := t.queue[best]
-	t.queue = slices.Delete(t.queue, best, best+1)
-	return q
+	best := slices.MinFunc(t.queue, func(a, b queued) int {
+		return cmp.Or(a.distance(t).compare(b.distance(t)), b.longLists-a.longLists, b.depth-a.depth)
+	})
+	t.queue = slices.DeleteFunc(t.queue, best.isSame)
+	return best
 }
 
 // isReached reports whether a target has had the outcome that is hard to find.
@@ -401,7 +413,7 @@ func (s *search) isEnough(t *target) bool {
 }
 
 // expand sends the edits of a request. The first request of a target gets all of them.
-func (s *search) expand(t *target, q queued, isFirst bool) {
+func (s *search) expand(t *target, q queued) {
 	isDone := func() bool { return s.isOver() || s.isEnough(t) }
 	if isDone() {
 		return
@@ -415,7 +427,7 @@ func (s *search) expand(t *target, q queued, isFirst bool) {
 	}
 	m := s.movesFor(t, q.request, q.field)
 	all := slices.Concat(m.likely, m.removals, m.plain)
-	if s.Goal == Errors && s.isReached(t) && !isFirst {
+	if s.Goal == Errors && s.isReached(t) && !q.isFirst {
 		all = m.removals
 	}
 	for _, edits := range all {
@@ -445,7 +457,7 @@ func (s *search) addLoops(t *target, a *attempt) {
 
 // try sends a request that edits have made of another one, which may be nil. It removes the fields that
 // conflict with the edits, and adds required ones.
-func (s *search) try(request object, parent *attempt, edits generate.Edits) *attempt {
+func (s *search) try(request object, parent *attempt, edits edit.Edits) *attempt {
 	const maxRounds = 3
 	a := s.send(request, parent)
 	if alone := withoutConflicts(a, edits); alone != nil {

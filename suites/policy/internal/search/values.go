@@ -10,7 +10,8 @@ import (
 
 	"github.com/google/cel-go/common/overloads"
 
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // valuesFor returns values for a field that a function gets together with another operand. They are on both
@@ -75,7 +76,7 @@ func sizesFor(literals []any) []int {
 }
 
 // resized returns a string, a list or a map with another size, or nil.
-func resized(value any, schema *generate.Schema, size int) any {
+func resized(value any, schema *edit.Schema, size int) any {
 	const maxEntries = 300
 	switch value := value.(type) {
 	case string:
@@ -103,13 +104,13 @@ func resized(value any, schema *generate.Schema, size int) any {
 	}
 	unlimited := *schema
 	unlimited.MaxItems, unlimited.MaxProperties = nil, nil
-	holder := &generate.Schema{Properties: map[string]generate.Schema{"value": unlimited}}
-	enlarged, _ := generate.Enlarged(object{"value": value}, holder, generate.Path{"value"}, size)
+	holder := &edit.Schema{Properties: map[string]edit.Schema{"value": unlimited}}
+	enlarged, _ := generate.Enlarged(object{"value": value}, holder, edit.Path{"value"}, size)
 	return enlarged["value"]
 }
 
 // asTypeOf returns a value in the type of a schema, or nil if it has another type.
-func asTypeOf(schema *generate.Schema, value any) any {
+func asTypeOf(schema *edit.Schema, value any) any {
 	types := []string{"", "object"}
 	switch number := value.(type) {
 	case int64:

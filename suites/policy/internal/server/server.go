@@ -14,14 +14,15 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/undertest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/webhookserver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
@@ -41,18 +42,18 @@ type Server struct {
 }
 
 // IsShared reports whether cases may share a manifest.
-func IsShared(m *format.Manifest) bool { return m.IsDefinition() || m.IsPolicy() }
+func IsShared(m *manifest.Object) bool { return m.IsDefinition() || m.IsPolicy() }
 
 // installs reports whether Install creates a manifest. A real API server gets a policy after its params, because
 // only then the runner can find out when both are in effect.
-func (s *Server) installs(m *format.Manifest) bool {
+func (s *Server) installs(m *manifest.Object) bool {
 	return m.IsDefinition() || m.IsPolicy() && s.Options.Name == target.FakeAPI
 }
 
 // Install replaces the policies and the definitions by those among the manifests. The error has a
 // *manifest.InvalidError for each one that the API server rejects. On fakeapi, nothing else is left of earlier
 // cases.
-func (s *Server) Install(ctx context.Context, manifests []*format.Manifest) (err error) {
+func (s *Server) Install(ctx context.Context, manifests []*manifest.Object) (err error) {
 	if s.Options.Name == target.FakeAPI {
 		err = s.Stop()
 	} else if s.Target != nil {
@@ -67,7 +68,7 @@ func (s *Server) Install(ctx context.Context, manifests []*format.Manifest) (err
 	if err != nil {
 		return err
 	}
-	var shared []*format.Manifest
+	var shared []*manifest.Object
 	for _, m := range manifests {
 		if s.installs(m) {
 			shared = append(shared, WithoutConversion(m))
@@ -78,13 +79,13 @@ func (s *Server) Install(ctx context.Context, manifests []*format.Manifest) (err
 }
 
 // Validate returns a *manifest.InvalidError if the API server rejects a policy or a definition in a dry run.
-func (s *Server) Validate(ctx context.Context, m *format.Manifest) error {
+func (s *Server) Validate(ctx context.Context, m *manifest.Object) error {
 	c, err := client.New(s.Target.RESTConfig())
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	resource, err := c.ResourceOf(ctx, m.Object.Unstructured().GroupVersionKind())
+	resource, err := c.ResourceOf(ctx, m.GroupVersionKind())
 	if _, isUnserved := errors.AsType[*client.NotServedError](err); isUnserved {
 		return runner.Rejection(m, reports.Failure{Message: err.Error()})
 	} else if err != nil {
@@ -115,7 +116,7 @@ func (s *Server) open(ctx context.Context) (err error) {
 }
 
 // Omits reports whether cases run without a manifest. A real API server cannot skip a webhook that matches.
-func (s *Server) Omits(m *format.Manifest) bool {
+func (s *Server) Omits(m *manifest.Object) bool {
 	return m.IsWebhookConfiguration() && s.Options.Name != target.FakeAPI
 }
 
@@ -142,7 +143,7 @@ func (s *Server) Run(ctx context.Context, c *format.LoadedCase) (reports.Case, e
 }
 
 // Start installs manifests and returns those in tested for checks. The errors are those of Install.
-func (s *Server) Start(ctx context.Context, manifests, tested []*format.Manifest) (*undertest.Policies, error) {
+func (s *Server) Start(ctx context.Context, manifests, tested []*manifest.Object) (*undertest.Policies, error) {
 	if err := s.Install(ctx, manifests); err != nil {
 		return nil, err
 	}
@@ -150,20 +151,20 @@ func (s *Server) Start(ctx context.Context, manifests, tested []*format.Manifest
 }
 
 // Connect is like Start for a server that has the policies and the definitions.
-func (s *Server) Connect(ctx context.Context, manifests, tested []*format.Manifest) (*undertest.Policies, error) {
+func (s *Server) Connect(ctx context.Context, manifests, tested []*manifest.Object) (*undertest.Policies, error) {
 	policies := rules.Describe(manifests, tested)
 	return policies, policies.Start(ctx, s.Target, s.Schemas)
 }
 
 // AddPolicies creates the policies among the manifests that Start has left out. Their params must exist.
-func (s *Server) AddPolicies(ctx context.Context, manifests []*format.Manifest) error {
-	isDone := func(m *format.Manifest) bool { return !m.IsPolicy() || s.installs(m) }
+func (s *Server) AddPolicies(ctx context.Context, manifests []*manifest.Object) error {
+	isDone := func(m *manifest.Object) bool { return !m.IsPolicy() || s.installs(m) }
 	_, err := runner.Install(ctx, s.Runner, slices.DeleteFunc(slices.Clone(manifests), isDone))
 	return err
 }
 
 // Objects returns the objects among the manifests that policies may read, such as params and namespaces.
-func Objects(manifests []*format.Manifest) []check.Object {
+func Objects(manifests []*manifest.Object) []check.Object {
 	var objects []check.Object
 	for _, m := range manifests {
 		if !m.IsDefinition() && !m.IsAdmissionConfiguration() {
@@ -183,27 +184,25 @@ func (s *Server) Stop() error {
 }
 
 // HasConversionWebhook reports whether a manifest is a definition that Install changes.
-func HasConversionWebhook(m *format.Manifest) bool {
-	return m.IsDefinition() && generate.Path{"spec", "conversion",
-		"strategy"}.Get(generate.Object(m.Object)) == "Webhook"
+func HasConversionWebhook(m *manifest.Object) bool {
+	return m.IsDefinition() && edit.Path{"spec", "conversion",
+		"strategy"}.Get(m.Object) == "Webhook"
 }
 
 // WithoutConversion returns a definition that needs no conversion webhook. Its objects are stored in an
 // additional version that keeps all fields, so they can be read back in the version in which they were written.
-func WithoutConversion(m *format.Manifest) *format.Manifest {
+func WithoutConversion(m *manifest.Object) *manifest.Object {
 	if !HasConversionWebhook(m) {
 		return m
 	}
-	path := generate.Path{"spec", "versions"}
-	edits := generate.Edits{{Op: generate.Remove, Path: generate.Path{"spec", "conversion"}}}
+	path := edit.Path{"spec", "versions"}
+	edits := edit.Edits{{Op: edit.Remove, Path: edit.Path{"spec", "conversion"}}}
 	for i := range rules.DefinitionOf(m).Spec.Versions {
-		edits = append(edits, generate.Edit{Op: generate.Set, Path: path.Child(fmt.Sprint(i), "storage"), Value: false})
+		edits = append(edits, edit.Edit{Op: edit.Set, Path: path.Child(fmt.Sprint(i), "storage"), Value: false})
 	}
-	anything := generate.Object{"type": "object", "x-kubernetes-preserve-unknown-fields": true}
-	edits = append(edits, generate.Edit{Op: generate.Append, Path: path, Value: generate.Object{
-		"name": "unconverted", "served": false, "storage": true, "schema": generate.Object{"openAPIV3Schema": anything},
+	anything := edit.Object{"type": "object", "x-kubernetes-preserve-unknown-fields": true}
+	edits = append(edits, edit.Edit{Op: edit.Append, Path: path, Value: edit.Object{
+		"name": "unconverted", "served": false, "storage": true, "schema": edit.Object{"openAPIV3Schema": anything},
 	}})
-	changed := *m
-	changed.Object = edits.Apply(m.Object)
-	return &changed
+	return m.WithFields(edits.Apply(m.Object))
 }

@@ -1,0 +1,564 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+)
+
+// RunWithRetry is like [Run], but runs a case a second time if it ended in an error although the
+// server responds: a connection may have been lost. It never does so after a mismatch or a failed
+// cleanup. The result lists the first error in Retries.
+//
+// The error says why no other case can run either: it is a *DeadError, or the suite cannot find out when
+// changes take effect.
+func RunWithRetry(ctx context.Context, s *Server, c *format.LoadedCase) (_ reports.Case, fatal error) {
+	first, retryable := runOnce(ctx, s, c)
+	if first.Outcome != reports.Error {
+		return first, nil
+	}
+	if dead := s.CheckAlive(ctx); dead != nil || retryable == nil || ctx.Err() != nil {
+		return first, dead
+	}
+	result, again := runOnce(ctx, s, c)
+	result.Retries = slices.Concat(first.Retries, first.Failures, result.Retries)
+	switch {
+	case result.Outcome != reports.Error || ctx.Err() != nil:
+		return result, nil
+	case errors.Is(retryable, errCannotWait) && errors.Is(again, errCannotWait):
+		return result, cmp.Or(s.CheckAlive(ctx), again)
+	}
+	return result, s.CheckAlive(ctx)
+}
+
+// Run runs one case on the server and deletes its objects, even if the case failed or ctx was
+// canceled. The outcome is reports.Error if the suite or the environment failed. If the case found
+// a fault before that, the outcome is reports.Fail, and the last failure is the error.
+func Run(ctx context.Context, s *Server, c *format.LoadedCase) reports.Case {
+	result, _ := runOnce(ctx, s, c)
+	return result
+}
+
+// runOnce implements Run. It also returns the error in which the case ended, if it allows a retry.
+func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (result reports.Case, retryable error) {
+	defer s.applyLedger(c, &result)
+	result = Describe(c)
+	result.Start = time.Now()
+	cause, reason := s.whyNotRun(ctx, c)
+	if reason != "" {
+		result.Outcome, result.Cause, result.Reason = reports.NotRun, cause, reason
+		return result, nil
+	}
+	r := newRun(s, c)
+	err := r.execute(ctx)
+	if len(r.failures) > 0 || err != nil {
+		r.addDecisions()
+		cause, reason = r.whyPrevented(ctx, err)
+	}
+	err = r.explainError(ctx, err)
+	left := r.cleanUp(ctx, err)
+	if len(r.failures) == 0 && left == nil && !errors.Is(err, errUnchecked) {
+		retryable = err
+	}
+	err = joinErrors(err, left)
+	result.Duration = time.Since(result.Start)
+	result.LeftOut, result.Retries, result.Wording = r.leftOut, r.retries, r.wording
+	switch {
+	case reason != "" && left == nil:
+		result.Outcome, result.Cause, result.Reason = reports.NotRun, cause, reason
+		return result, nil
+	case len(r.failures) > 0:
+		result.Outcome = reports.Fail
+	case err != nil:
+		result.Outcome = reports.Error
+	default:
+		result.Outcome = reports.Pass
+		return result, nil
+	}
+	result.Transcript, result.Failures = r.transcript, r.failures
+	if err != nil {
+		failure := r.failure(reports.Failure{Message: err.Error()})
+		if dead := (*DeadError)(nil); errors.As(err, &dead) {
+			failure.Actual = dead.Log
+		}
+		result.Failures = append(result.Failures, failure)
+	}
+	r.setCause(&result.Failures[0], err)
+	var parts []string
+	var lines []int
+	for _, failure := range result.Failures {
+		parts, lines = append(parts, failure.Step), append(lines, failure.Line)
+	}
+	result.Fixture = c.Excerpts(parts, lines)
+	r.omitSecrets(&result)
+	return result, retryable
+}
+
+// errUnchecked means that a step got a response, but ended before all expectations were checked. A
+// retry could hide a mismatch.
+var errUnchecked = errors.New("the step was not checked completely")
+
+// run is the state of one running case. It is not safe for concurrent use.
+type run struct {
+	server   *Server
+	c        *format.LoadedCase
+	vars     format.Vars
+	webhooks *webhookserver.Servers
+	users    *users
+	effects  *pendingEffects
+	left     *leftovers
+	// staticFiles are the files that the case has changed, relative to the target's StaticDir.
+	staticFiles sets.Set[string]
+
+	part       string // the running part of the case, such as namespace, setup[0] or steps[1]
+	failures   []reports.Failure
+	retries    []reports.Failure // the errors after which a request was sent again
+	wording    []reports.Failure // the differences that are only in wording
+	leftOut    []string
+	transcript []reports.Step
+	// creations are the requests that have tried to create an object.
+	creations []*action
+	// secretParts are the parts whose requests are about Secrets.
+	secretParts sets.Set[string]
+}
+
+func newRun(s *Server, c *format.LoadedCase) *run {
+	name := uniqueName(c.ID)
+	left := &leftovers{namespace: name + "-ns", caseName: name, onChange: func(all []string) {
+		if s.OnLeftovers != nil {
+			s.OnLeftovers(c.ID, all)
+		}
+	}}
+	return &run{
+		server: s, c: c, left: left, effects: newPendingEffects(s, c.Needs), part: "namespace",
+		users: &users{server: s, caseName: name, left: left}, staticFiles: sets.New[string](),
+		secretParts: sets.New[string](),
+		vars: format.Vars{
+			Case: name, Namespace: left.namespace,
+			Webhooks: map[string]format.WebhookAddress{}, Steps: map[string]map[string]any{},
+		},
+	}
+}
+
+// execute runs the case until a step does not meet its expectations. It adds the differences to
+// r.failures. An error means that the suite or the environment failed.
+func (r *run) execute(ctx context.Context) (err error) {
+	if r.c.UsesParams {
+		if r.vars.Params, err = r.server.params(ctx); err != nil {
+			return err
+		}
+	}
+	settings, err := r.c.ResolveNamespace(r.vars)
+	if err != nil {
+		return err
+	}
+	if r.c.Serial && !r.c.LikeKubectl { // the runner of tables waits itself, only where it is needed
+		if err := r.server.WaitForConfigurations(ctx); err != nil {
+			return err
+		}
+	}
+	r.left.set(nil)
+	if err := r.server.createNamespace(ctx, r.vars.Namespace, settings); err != nil {
+		return err
+	}
+	if err := r.openWebhookServers(); err != nil {
+		return err
+	}
+	if err := r.prepareUsers(ctx); err != nil {
+		return err
+	}
+	if err := r.setUp(ctx); err != nil || len(r.failures) > 0 {
+		return err
+	}
+	for i := range r.c.Steps {
+		r.part = fmt.Sprintf("steps[%d]", i)
+		if err := r.step(ctx, i); err != nil || len(r.failures) > 0 {
+			return err
+		}
+	}
+	return nil
+}
+
+// openWebhookServers starts the case's webhook servers.
+func (r *run) openWebhookServers() error {
+	r.part = "webhooks"
+	webhooks, err := r.c.ResolveWebhooks(r.vars)
+	if err != nil || len(webhooks) == 0 {
+		return err
+	}
+	if r.server.webhooks == nil {
+		return errors.New("the API server cannot call webhook servers")
+	}
+	if r.webhooks, err = r.server.webhooks.Open(r.vars.Case, webhooks); err != nil {
+		return err
+	}
+	for name, config := range r.webhooks.ClientConfigs() {
+		r.vars.Webhooks[name] = format.WebhookAddress{
+			URL: config.URL, CABundle: config.CABundle, Host: config.Host, Port: config.Port, Path: config.Path,
+		}
+	}
+	return r.webhooks.Script(webhooks)
+}
+
+// prepareUsers gives the users of all steps their permissions. It runs before the case creates
+// webhook configurations and policies, because those could match these requests.
+func (r *run) prepareUsers(ctx context.Context) error {
+	for i := range r.c.Steps {
+		r.part = fmt.Sprintf("steps[%d].user", i)
+		step, err := r.c.ResolveStep(i, r.vars)
+		if err != nil || r.server.missingNeeds(step.Needs) != "" {
+			continue
+		}
+		if err := r.users.grant(ctx, step.User); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// setUp creates the case's objects and waits until they are in effect. It creates policies and
+// other manifests that affect admission last, so that they do not affect the setup.
+func (r *run) setUp(ctx context.Context) error {
+	r.part = "setup"
+	objects, err := r.c.ResolveSetup(r.vars)
+	if err != nil {
+		return err
+	}
+	type entry struct {
+		part     string
+		object   format.Object
+		manifest *manifest.Object // nil if the object is in the fixture
+	}
+	var entries, configurations []entry
+	for _, m := range r.c.Manifests {
+		e := entry{m.Position.String(), m.Object, m}
+		if m.IsAdmissionConfiguration() {
+			configurations = append(configurations, e)
+		} else {
+			entries = append(entries, e)
+		}
+	}
+	for i, object := range objects {
+		entries = append(entries, entry{part: fmt.Sprintf("setup[%d]", i), object: object})
+	}
+	for _, e := range append(entries, configurations...) {
+		r.part = e.part
+		if err := r.create(ctx, e.object, e.manifest); err != nil || len(r.failures) > 0 {
+			return err
+		}
+	}
+	r.part = "setup"
+	return r.waitForEffects(ctx)
+}
+
+// Install creates manifests that several cases use, and waits until they are in effect. It returns
+// the paths of the objects, for Remove. The error has a *manifest.InvalidError for each manifest that
+// the API server rejects.
+func Install(ctx context.Context, s *Server, manifests []*manifest.Object) (paths []string, _ error) {
+	r := newRun(s, &format.LoadedCase{LikeKubectl: true})
+	var rejected []error
+	for _, m := range manifests {
+		r.part, r.failures = m.Position.String(), nil
+		if err := r.create(ctx, m.Object, m); err != nil {
+			return r.left.paths, err
+		}
+		if len(r.failures) > 0 {
+			rejected = append(rejected, Rejection(m, r.failures[0]))
+		}
+	}
+	return r.left.paths, errors.Join(append(rejected, r.waitForEffects(ctx))...)
+}
+
+// Rejection returns the error for a manifest that has caused a failure.
+func Rejection(m *manifest.Object, f reports.Failure) *manifest.InvalidError {
+	problem := errors.New(strings.TrimSuffix(f.Message+"; "+f.Advice, "; "))
+	return &manifest.InvalidError{Position: m.Position, Object: m.GetKind() + " " + m.GetName(), Err: problem}
+}
+
+// create creates an object of the setup, which must succeed. For manifests, unknown fields are
+// errors, as with kubectl.
+func (r *run) create(ctx context.Context, object format.Object, m *manifest.Object) error {
+	step := format.Step{Create: object}
+	if m != nil {
+		step.Options = format.Object{"fieldValidation": metav1.FieldValidationStrict}
+	}
+	a, err := prepare(ctx, r.server.client, step, r.vars.Namespace)
+	if err != nil {
+		return r.failUnlessServed(err)
+	}
+	got, err := r.send(ctx, a)
+	if err != nil {
+		return err
+	}
+	switch {
+	case !got.Succeeded():
+		r.fail(Rejected(m, got))
+	case m != nil && m.IsDefinition():
+		reason, err := r.effects.whyNeverServed(ctx, a.objectPath(got))
+		if reason != "" {
+			r.fail(reports.Failure{Message: "the definition is not served: " + reason})
+		}
+		return err
+	case r.c.LikeKubectl && (m == nil || !m.IsAdmissionConfiguration()):
+		return r.writeStatus(ctx, a, object)
+	}
+	return nil
+}
+
+// writeStatus gives a new object the status that it is written with, which its creation has ignored.
+func (r *run) writeStatus(ctx context.Context, created *action, object format.Object) error {
+	if status, _ := object["status"].(map[string]any); len(status) == 0 || !created.resource.Has("status") {
+		return nil
+	}
+	step := format.Step{Patch: object, Subresource: "status", Merge: format.Object{"status": object["status"]}}
+	a, err := prepare(ctx, r.server.client, step, r.vars.Namespace)
+	if err != nil {
+		return err
+	}
+	got, err := r.send(ctx, a)
+	if err == nil && !got.Succeeded() {
+		r.fail(Rejected(nil, got))
+	}
+	return err
+}
+
+// Rejected returns the failure for an object that was not created. m is its manifest, or nil.
+func Rejected(m *manifest.Object, got *client.Response) reports.Failure {
+	failure := reports.Failure{
+		Message: fmt.Sprintf("the object was rejected with code %d%s: %s", got.Code, faultPosition(m, got), got.Problem()),
+	}
+	if m != nil && !m.IsAdmissionConfiguration() && !m.IsDefinition() {
+		failure.Advice = "if a case should send this object, name its file there, as in {create: FILE}; all other " +
+			"manifests are created before each case"
+	}
+	return failure
+}
+
+// failUnlessServed makes the case fail if err means that the server does not serve a kind of admission, or any
+// kind in a user's table. It returns all other errors.
+func (r *run) failUnlessServed(err error) error {
+	missing, isMissing := errors.AsType[*client.NotServedError](err)
+	switch {
+	case isMissing && r.c.LikeKubectl:
+		r.fail(reports.Failure{
+			Message: err.Error(),
+			Advice:  "correct the apiVersion or the kind, or add the CustomResourceDefinition to the manifests",
+		})
+	case isMissing && missing.Group == admissionregistrationv1.GroupName:
+		r.fail(reports.Failure{Message: err.Error(), Cause: err.Error()})
+	default:
+		return err
+	}
+	return nil
+}
+
+var keyInPath = regexp.MustCompile(`\[([^]"]*[^]"0-9][^]"]*)\]`)
+
+// faultPosition returns the position of the field in the manifest that the server rejected, or ""
+// if it is unknown.
+func faultPosition(m *manifest.Object, got *client.Response) string {
+	status, _ := got.Object.(map[string]any)
+	causes, _, _ := unstructured.NestedSlice(status, "details", "causes")
+	if m == nil || len(causes) == 0 {
+		return ""
+	}
+	cause, _ := causes[0].(map[string]any)
+	field, _ := cause["field"].(string)
+	if field == "" {
+		return ""
+	}
+	// Keys are not in quotes. If all versions of a custom resource have the same schema, the server
+	// reports it as spec.validation.
+	field = keyInPath.ReplaceAllString(field, `["$1"]`)
+	field = strings.Replace(field, "spec.validation.", "spec.versions[0].schema.", 1)
+	return ", at " + format.PositionOf(m, field).String()
+}
+
+// waitForEffects waits until all writes are in effect, and discards the webhook calls that the wait
+// caused.
+func (r *run) waitForEffects(ctx context.Context) error {
+	if err := r.effects.wait(ctx); err != nil || r.webhooks == nil {
+		return err
+	}
+	_, err := r.webhooks.Drain(ctx)
+	return err
+}
+
+// send sends a request, and adds it to the transcript, to the leftovers and to the pending effects.
+// If it cannot add the effects, it returns the response with the error.
+func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
+	if err := r.addLabels(a); err != nil {
+		return nil, err
+	}
+	path := a.objectPath(nil)
+	creates := a.object != nil && a.request.Method != http.MethodPut
+	if a.object != nil && a.request.Method == http.MethodPost && !slices.Contains(r.creations, a) {
+		r.creations = append(r.creations, a)
+	}
+	forget := func() {}
+	if a.writes && (creates || r.left.inOwnNamespace(path)) { // any write can add a finalizer
+		forget = r.left.addExpected(path)
+	}
+	if a.resource.GroupResource() == corev1.Resource("secrets") {
+		r.secretParts.Insert(r.part)
+	}
+	r.transcript = append(r.transcript, reports.Step{Step: r.part, Request: a.request.Line(),
+		Body: string(a.request.Body)})
+	got, err := r.server.client.Do(ctx, a.request)
+	if err != nil {
+		return nil, err
+	}
+	entry := &r.transcript[len(r.transcript)-1]
+	entry.Code, entry.Answer, entry.Warnings = got.Code, string(got.Body), got.Warnings
+	entry.AuditID, entry.Duration = got.AuditID, got.Duration
+	isOfOwner := func(warning string) bool { return r.server.ruleIn(warning) != "" }
+	got.Warnings = slices.DeleteFunc(slices.Clone(got.Warnings), isOfOwner)
+	if r.server.OnAnswer != nil {
+		r.server.OnAnswer(r.c.ID, *entry)
+	}
+	forget()
+	if !a.writes || !got.Succeeded() {
+		return got, nil
+	}
+	path = a.objectPath(got)
+	if got.Code != http.StatusCreated && !r.left.owns(path) {
+		r.server.hasChangedOthers.Store(true)
+	}
+	if got.Code == http.StatusCreated || len(finalizers(got.Object)) > 0 && r.left.owns(path) {
+		r.left.add(path, got.Object)
+	}
+	if a.noWait {
+		return got, nil
+	}
+	return got, r.effects.add(ctx, a, got)
+}
+
+// drain adds the webhook calls since the last drain to the transcript. It returns admission calls
+// and conversion calls separately. If a webhook server could not respond as configured, that is an
+// error of the suite. It drops the calls for requests of controllers; sender is the step's user.
+func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversions []call, err error) {
+	if r.webhooks == nil {
+		return nil, nil, nil
+	}
+	recorded, err := r.webhooks.Drain(ctx)
+	if err != nil {
+		return nil, nil, fmt.Errorf("wait for webhook calls to end: %w", err)
+	}
+	for _, c := range recorded {
+		review, err := normalize(c.Review)
+		if err != nil {
+			return nil, nil, fmt.Errorf("webhook server %s: the review: %w", c.Webhook, err)
+		}
+		decoded, _ := review.(map[string]any)
+		switch isForeign, err := r.server.isFromController(ctx, decoded, sender); {
+		case err != nil:
+			return nil, nil, fmt.Errorf("find the suite's user name: %w", err)
+		case isForeign:
+			continue
+		case c.Err != nil:
+			return nil, nil, fmt.Errorf("webhook server %s: %w", c.Webhook, c.Err)
+		}
+		received := call{webhook: c.Webhook, review: decoded, headers: client.LowerCase(c.Headers), url: c.URL,
+			protocol: c.Protocol, serverName: c.ServerName}
+		if c.Conversion {
+			conversions = append(conversions, received)
+		} else {
+			calls = append(calls, received)
+		}
+		if n := len(r.transcript); n > 0 {
+			entry := &r.transcript[n-1]
+			entry.Calls = append(entry.Calls, reports.Call{Hook: c.Webhook, Review: string(c.Raw),
+				Answer: string(c.Answer)})
+		}
+	}
+	return calls, conversions, nil
+}
+
+// addDecisions adds the server's explanations of its decisions to the transcript.
+func (r *run) addDecisions() {
+	for i := range r.transcript {
+		// The decision on a Secret shows parts of it.
+		if step := r.transcript[i]; step.AuditID != "" && !r.secretParts.Has(step.Step) {
+			r.transcript[i].Decision = r.server.target.Explain(step.AuditID)
+		}
+	}
+}
+
+// explainError adds the reason to an error if the run was interrupted or the server stopped
+// responding.
+func (r *run) explainError(ctx context.Context, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return fmt.Errorf("interrupted (%w)", context.Cause(ctx))
+	}
+	return joinErrors(err, r.server.CheckAlive(ctx))
+}
+
+// joinErrors joins two errors, which may be nil, in one line.
+func joinErrors(a, b error) error {
+	switch {
+	case a == nil:
+		return b
+	case b == nil:
+		return a
+	}
+	return fmt.Errorf("%w; %w", a, b)
+}
+
+// cleanUp deletes the case's objects, even if ctx was canceled. It closes the webhook servers last,
+// because configurations can be in effect until they are deleted. If the server is dead or
+// disposable, there is nothing to delete.
+func (r *run) cleanUp(ctx context.Context, failed error) error {
+	if r.webhooks != nil {
+		defer r.webhooks.Close()
+	}
+	if errors.As(failed, new(*DeadError)) {
+		return nil
+	}
+	err := r.server.removeStaticFiles(r.staticFiles)
+	paths := r.left.all()
+	if r.server.KeepNamespaces {
+		paths = paths[:len(paths)-1]
+	}
+	return joinErrors(err, r.server.Remove(context.WithoutCancel(ctx), paths))
+}
+
+// fail adds failures of the running part.
+func (r *run) fail(failures ...reports.Failure) {
+	for _, f := range failures {
+		r.failures = append(r.failures, r.failure(f))
+	}
+}
+
+// failure adds the running part and its line in the fixture to a failure.
+func (r *run) failure(f reports.Failure) reports.Failure {
+	f.Step = r.part
+	path := r.part
+	if f.Path != "" {
+		path += "." + f.Path
+	}
+	if r.c.ID != "" { // Install has no case
+		f.Line = r.c.PositionOf(path).Line
+	}
+	return f
+}

@@ -1,0 +1,242 @@
+package tables
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
+)
+
+// checkFields checks the fields that only these tables have.
+func (l *loader) checkFields(root *tree.Node) {
+	if bind := root.Get("bind"); bind != nil && bind.Kind != tree.Bool {
+		l.problems.Addf(bind, "bind: got %s, want true or false", bind.Describe())
+	}
+	list := root.Get("manifests")
+	if list == nil {
+		return
+	}
+	if list.Kind != tree.List {
+		l.problems.Addf(list, "manifests: got %s, want a list of files and directories", list.Describe())
+	}
+	for i, item := range list.Items {
+		if item.Kind != tree.String || strings.Contains(item.Text, "${") {
+			l.problems.Addf(item, "manifests[%d]: got %s, want the path of a file or directory, relative to the "+
+				"directory of the table", i, item.Describe())
+		}
+	}
+}
+
+// addManifests adds the manifests that a table uses to its cases, in the order in which to create
+// them: namespaces and custom resource definitions first, policies, bindings and webhook
+// configurations last.
+func (l *loader) addManifests(table *tableFile, cases []*format.LoadedCase) *Table {
+	root, _ := tree.Parse(filepath.ToSlash(table.path), table.data)
+	l.checkFields(root)
+	var manifests []*manifest.Object
+	switch listed := root.Get("manifests"); {
+	case listed != nil:
+		manifests = withReplacements(l.listedManifests(listed), l.named)
+	case len(l.named) > 0:
+		manifests = l.named
+	default:
+		manifests = l.manifestsIn(filepath.Dir(table.path))
+		if l.options.Definitions && !slices.ContainsFunc(manifests, (*manifest.Object).IsDefinition) {
+			manifests = slices.Concat(l.neededManifests(l.manifests()), manifests)
+		}
+	}
+	if l.options.Definitions {
+		manifests = slices.DeleteFunc(slices.Clone(manifests), (*manifest.Object).IsAdmissionConfiguration)
+	}
+	manifests = slices.Concat(missingDefinitions(manifests), manifests,
+		l.missingBindings(root.Get("bind"), manifests, cases))
+	l.checkCreated(cases, manifests)
+	for _, c := range cases {
+		c.Manifests = append(missingNamespaces(c, manifests), manifests...)
+		sortByRank(c.Manifests)
+	}
+	out := &Table{Path: filepath.ToSlash(table.path), Cases: cases, Manifests: sortByRank(manifests)}
+	if setup := root.Get("setup"); setup != nil {
+		out.SharedSetup = len(setup.Items)
+	}
+	return out
+}
+
+// withReplacements returns manifests, or for each its replacement with the same kind and name, if it has one.
+func withReplacements(manifests, replacements []*manifest.Object) []*manifest.Object {
+	manifests = slices.Clone(manifests)
+	for _, replacement := range replacements {
+		isReplaced := func(m *manifest.Object) bool { return isSame(m.Object, replacement.Object) }
+		if i := slices.IndexFunc(manifests, isReplaced); i >= 0 {
+			manifests[i] = replacement
+		}
+	}
+	return manifests
+}
+
+// Complete returns manifests as a table with bind: true has them.
+func Complete(manifests []*manifest.Object) []*manifest.Object {
+	bindings := newLoader(Options{Bind: true}).missingBindings(nil, manifests, nil)
+	return sortByRank(slices.Concat(missingDefinitions(manifests), manifests, bindings))
+}
+
+func sortByRank(manifests []*manifest.Object) []*manifest.Object {
+	slices.SortStableFunc(manifests, func(a, b *manifest.Object) int { return cmp.Compare(rank(a), rank(b)) })
+	return manifests
+}
+
+func rank(m *manifest.Object) int {
+	switch {
+	case m.IsAdmissionConfiguration():
+		return 2
+	case slices.Contains([]string{"Namespace", "CustomResourceDefinition"}, m.GetKind()):
+		return 0
+	default:
+		return 1
+	}
+}
+
+// checkCreated reports manifests that a case creates again.
+func (l *loader) checkCreated(cases []*format.LoadedCase, manifests []*manifest.Object) {
+	for _, m := range manifests {
+		i := slices.IndexFunc(cases, func(c *format.LoadedCase) bool {
+			return slices.ContainsFunc(c.Created, func(object format.Object) bool { return isSame(m.Object, object) })
+		})
+		if i >= 0 {
+			l.errs = append(l.errs, fmt.Errorf("%s: this %s already exists when %s creates it, because all manifests are "+
+				"created before a case: name the file in the case, as in {create: %s}, or move it to another directory",
+				m.Position, m.GetKind(), cases[i].Position, filepath.Base(m.Position.File)))
+		}
+	}
+}
+
+func isSame(a, b format.Object) bool {
+	x, y := a.Unstructured(), b.Unstructured()
+	return x.GroupVersionKind().GroupKind() == y.GroupVersionKind().GroupKind() &&
+		x.GetNamespace() == y.GetNamespace() && x.GetName() == y.GetName() && x.GetName() != ""
+}
+
+// missingNamespaces returns the namespaces of objects that neither the case nor a manifest creates.
+func missingNamespaces(c *format.LoadedCase, manifests []*manifest.Object) []*manifest.Object {
+	objects := slices.Clone(c.Created)
+	for _, m := range manifests {
+		objects = append(objects, m.Object)
+	}
+	existing := map[string]bool{"": true, "default": true, "kube-system": true, "kube-public": true,
+		"kube-node-lease": true}
+	for _, object := range objects {
+		if object.Unstructured().GetKind() == "Namespace" {
+			existing[object.Unstructured().GetName()] = true
+		}
+	}
+	var missing []*manifest.Object
+	for _, object := range objects {
+		name := object.Unstructured().GetNamespace()
+		if existing[name] || len(validation.IsDNS1123Label(name)) > 0 { // such as a placeholder
+			continue
+		}
+		existing[name] = true
+		namespace := format.Object{"apiVersion": "v1", "kind": "Namespace", "metadata": map[string]any{"name": name}}
+		missing = append(missing, &manifest.Object{Unstructured: namespace.Unstructured(), Position: c.Position})
+	}
+	return missing
+}
+
+// listedManifests returns the manifests that a table lists.
+func (l *loader) listedManifests(list *tree.Node) []*manifest.Object {
+	var manifests []*manifest.Object
+	for _, item := range list.Items {
+		if _, ok := item.Value.(string); !ok {
+			continue // reported when the table is checked
+		}
+		name, wanted, isOne := strings.Cut(item.Text, "#")
+		path := besideTable(item, name)
+		info, err := l.options.Sandbox.Stat(path)
+		if err != nil {
+			l.problems.Addf(item, "manifests: %v", err)
+			continue
+		}
+		if info.IsDir() {
+			found := l.manifestsIn(path)
+			if len(found) == 0 {
+				l.problems.Addf(item, "manifests: the directory %s contains no manifests", path)
+			}
+			manifests = append(manifests, found...)
+			continue
+		}
+		if file := l.read(path); file != nil {
+			found := slices.DeleteFunc(slices.Clone(file.manifests), func(m *manifest.Object) bool {
+				return isOne && m.GetName() != wanted
+			})
+			if file.table {
+				l.problems.Addf(item,
+					"manifests: %s is a table: list only files that contain Kubernetes objects", path)
+			} else if len(found) == 0 && (isOne || file.foreign != nil) {
+				l.problems.Addf(item, "manifests: %s: found no Kubernetes object", item.Text)
+			}
+			manifests = append(manifests, found...)
+		}
+	}
+	return manifests
+}
+
+// besideTable returns the path of a file that a table names at a node. Such names are relative to
+// the directory of the table.
+func besideTable(at *tree.Node, name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(filepath.Dir(filepath.FromSlash(at.Pos.File)), filepath.FromSlash(name))
+}
+
+// manifestsIn returns the manifests of the files in a directory, without its subdirectories and
+// without files whose objects a case sends.
+func (l *loader) manifestsIn(dir string) []*manifest.Object {
+	var manifests []*manifest.Object
+	enterNothing := func(string) bool { return false }
+	err := l.options.Sandbox.Walk(dir, enterNothing, func(name string) {
+		if file := l.read(name); file != nil && !file.used {
+			manifests = append(manifests, file.manifests...)
+		}
+	})
+	if _, err := manifest.Extract[*source.SkippedError](err); err != nil { // it enters no directory anyway
+		l.errs = append(l.errs, err)
+	}
+	return manifests
+}
+
+// manifestsOf returns objects in the form in which cases create them.
+func (l *loader) manifestsOf(objects []manifest.Object) (all []*manifest.Object) {
+	for _, o := range objects {
+		normalize(o.Object)
+		o.Position = o.Locate()
+		all = append(all, &o)
+		l.repeated = append(l.repeated, o.RepeatedKeys()...)
+	}
+	return all
+}
+
+// normalize removes what an API server has added to an object, since it rejects or ignores that in
+// a new object. It changes policies in an older API version to v1, which has the same fields.
+func normalize(object format.Object) {
+	if metadata, ok := object["metadata"].(map[string]any); ok {
+		for _, field := range []string{"resourceVersion", "uid", "managedFields", "selfLink"} {
+			delete(metadata, field)
+		}
+	}
+	u := object.Unstructured()
+	if u.GroupVersionKind().Group == admissionregistrationv1.GroupName &&
+		strings.Contains(u.GetKind(), "AdmissionPolicy") {
+		u.SetAPIVersion(admissionregistrationv1.SchemeGroupVersion.String())
+		u.SetOwnerReferences(nil) // the garbage collector would delete a policy without its owner
+	}
+}

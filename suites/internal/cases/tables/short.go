@@ -1,0 +1,277 @@
+package tables
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+)
+
+// Tables of policies have short forms:
+//
+//	cases:
+//	- {create: good.yaml, expect: allowed}
+//	- {create: bad.yaml, expect: {denied: the label team is missing}}
+//
+// The functions in this file replace them by the full forms.
+
+// stepFields are the fields of a step that a row can have, too. A field that steps and cases have,
+// such as title, belongs to the case.
+var stepFields = slices.DeleteFunc(tree.FieldNames(reflect.TypeFor[format.Step]()), func(name string) bool {
+	return slices.Contains(tree.FieldNames(reflect.TypeFor[format.Case]()), name)
+})
+
+// expandRow returns the row for each object that a row creates: several if the row names a
+// directory, or a file with several objects. It gives rows without a name that of their file.
+func (l *loader) expandRow(row *tree.Node) []*tree.Node {
+	file := row.Get("create")
+	if file == nil {
+		file = row.Get("update")
+	}
+	if file == nil || file.Kind != tree.String || strings.Contains(file.Text, "${") {
+		return []*tree.Node{row}
+	}
+	samples := l.samples(file, true)
+	name, _, _ := strings.Cut(file.Text, "#")
+	if len(samples) == 1 && samples[0].Position.File == filepath.ToSlash(besideTable(file, name)) {
+		return []*tree.Node{withName(row, samples[0].name)}
+	}
+	var rows []*tree.Node
+	for _, sample := range samples {
+		at := &tree.Node{Pos: sample.Position}
+		one := &tree.Node{Kind: tree.Map, Pos: sample.Position}
+		for _, field := range row.Fields {
+			if field.Value == file {
+				field.Value = tree.Place(sample.value(), at)
+			}
+			one.Fields = append(one.Fields, field)
+		}
+		if !l.dialect.Grow(file, one.Size()) {
+			return nil
+		}
+		rows = append(rows, withName(one, sample.name))
+	}
+	return rows
+}
+
+// withName returns a row with a name, unless it has one.
+func withName(row *tree.Node, name string) *tree.Node {
+	if row.Get("name") != nil {
+		return row
+	}
+	return row.With("name", tree.Place(tree.FromAny(name), row))
+}
+
+// sample is an object that a case sends.
+type sample struct {
+	*manifest.Object
+	// name is the name of a case with the object.
+	name string
+}
+
+var notInNames = regexp.MustCompile(`[^A-Za-z0-9]+`)
+
+// samples returns the objects that the text of a node stands for: those of a FILE, or only the one
+// with a name, as FILE#NAME, or those in a DIR and its subdirectories that no case before tests.
+// tested says whether the case tests the objects.
+func (l *loader) samples(n *tree.Node, tested bool) []sample {
+	if !l.dialect.Grow(n, 0) {
+		return nil
+	}
+	if strings.Contains(n.Text, "\n") { // an error about the path would quote it
+		l.problems.Addf(n, "got a text of several lines; want an object, or the path of a file with one")
+		return nil
+	}
+	name, wanted, one := strings.Cut(n.Text, "#")
+	path := besideTable(n, name)
+	info, err := l.options.Sandbox.Stat(path)
+	if err != nil {
+		l.problems.Addf(n, "%v; want an object, or the path of a file with one", err)
+		return nil
+	}
+	paths := []string{path}
+	if info.IsDir() {
+		paths = nil
+		l.walk(path, func(name string) { paths = append(paths, name) })
+	}
+	var samples []sample
+	for _, found := range paths {
+		file := l.read(found)
+		if file == nil || info.IsDir() && (file.tested || file.table) {
+			continue
+		}
+		file.used, file.tested = true, file.tested || tested
+		inside, err := filepath.Rel(path, found)
+		if err != nil || inside == "." {
+			inside = filepath.Base(found)
+		}
+		base := strings.TrimSuffix(inside, filepath.Ext(inside))
+		for _, m := range file.manifests {
+			name, object := base, m.Unstructured
+			if len(file.manifests) > 1 {
+				name += "-" + strings.ToLower(object.GetKind()) + "-" + object.GetName()
+			}
+			if !one || object.GetName() == wanted {
+				samples = append(samples, sample{m, strings.Trim(notInNames.ReplaceAllString(name, "-"), "-")})
+			}
+		}
+	}
+	switch {
+	case len(samples) > 0:
+	case one:
+		l.problems.Addf(n, "%s: the file has no object with this name", n.Text)
+	default:
+		l.problems.Addf(n, "%s: found no Kubernetes object", n.Text)
+	}
+	return samples
+}
+
+// value returns the object as a value in a table, in which the text ${...} is not a reference.
+func (s sample) value() *tree.Node {
+	var object map[string]any
+	encoded, err := json.Marshal(s.Object)
+	if err == nil {
+		err = utiljson.Unmarshal(bytes.ReplaceAll(encoded, []byte("${"), []byte("$${")), &object)
+	}
+	if err != nil {
+		panic(fmt.Sprintf("tables: encode a decoded object: %v", err))
+	}
+	return tree.FromAny(object)
+}
+
+// fullForms replaces the short forms in a merged row. own is the row as it is in the table.
+func (l *loader) fullForms(own, merged *tree.Node) *tree.Node {
+	merged = l.withStep(own, merged)
+	if setup := merged.Get("setup"); setup != nil {
+		merged = merged.With("setup", eachItem(setup, func(n *tree.Node) *tree.Node { return l.objectOf(n, false) }))
+	}
+	if steps := merged.Get("steps"); steps != nil {
+		merged = merged.With("steps", eachItem(steps, l.fullStep))
+	}
+	return merged
+}
+
+func eachItem(list *tree.Node, change func(*tree.Node) *tree.Node) *tree.Node {
+	out := *list
+	out.Items = nil
+	for _, item := range list.Items {
+		out.Items = append(out.Items, change(item))
+	}
+	return &out
+}
+
+// withStep applies the fields of a step that a row has. If they include a verb, they are the only
+// step of the case. Otherwise, they replace fields of the table's last step.
+func (l *loader) withStep(own, merged *tree.Node) *tree.Node {
+	step := &tree.Node{Kind: tree.Map, Pos: own.Pos, Used: own.Used}
+	for _, field := range own.Fields {
+		if slices.Contains(stepFields, field.Key) {
+			step.Fields = append(step.Fields, field)
+		}
+	}
+	steps := merged.Get("steps")
+	switch {
+	case len(step.Fields) == 0:
+		return merged
+	case own.Get("steps") != nil:
+		l.problems.Addf(step.Fields[0].KeyNode, "%s: this case has a list of steps; write the field into one of them",
+			step.Fields[0].Key)
+		return merged
+	case format.HasVerb(step) || steps == nil || len(steps.Items) == 0:
+		return merged.With("steps", &tree.Node{Kind: tree.List, Pos: own.Pos, Items: []*tree.Node{step}})
+	}
+	last := len(steps.Items) - 1
+	changed := steps.Items[last]
+	for _, field := range step.Fields {
+		changed = changed.With(field.Key, field.Value)
+	}
+	out := *steps
+	out.Items = append(slices.Clone(steps.Items[:last]), changed)
+	return merged.With("steps", &out)
+}
+
+// fullStep replaces the short forms in a step.
+func (l *loader) fullStep(step *tree.Node) *tree.Node {
+	for _, field := range step.Fields {
+		switch field.Key {
+		case "create", "update", "raw", "apply":
+			step = step.With(field.Key, l.objectOf(field.Value, true))
+		case "patch", "delete", "get", "connect":
+			step = step.With(field.Key, l.identityOf(field.Value))
+		case "expect":
+			step = step.With(field.Key, l.fullExpect(field.Value))
+		}
+	}
+	return step
+}
+
+// objectOf returns the object in the file that a node names. It returns other nodes unchanged.
+// tested says whether the case tests the object.
+func (l *loader) objectOf(n *tree.Node, tested bool) *tree.Node {
+	if n.Kind != tree.String || strings.Contains(n.Text, "${") {
+		return n
+	}
+	samples := l.samples(n, tested)
+	if len(samples) > 1 {
+		l.problems.Addf(n, "%s contains %d objects; name one of them, as in %s#%s", n.Text, len(samples), n.Text,
+			samples[0].GetName())
+	}
+	if len(samples) != 1 {
+		return &tree.Node{Kind: tree.Unknown, Pos: n.Pos, Used: n.Used, Text: n.Text}
+	}
+	object := tree.Place(samples[0].value(), n)
+	l.dialect.Grow(n, object.Size())
+	return object
+}
+
+// identityOf is like objectOf, but the object has only the fields that identify it.
+func (l *loader) identityOf(n *tree.Node) *tree.Node {
+	object := l.objectOf(n, false)
+	if object == n || object.Kind != tree.Map {
+		return object
+	}
+	only := func(n *tree.Node, fields ...string) *tree.Node {
+		out := *n
+		out.Fields = slices.DeleteFunc(slices.Clone(n.Fields), func(f tree.Field) bool {
+			return !slices.Contains(fields, f.Key)
+		})
+		return &out
+	}
+	object = only(object, "apiVersion", "kind", "metadata")
+	if metadata := object.Get("metadata"); metadata != nil {
+		object = object.With("metadata", only(metadata, "name", "namespace"))
+	}
+	return object
+}
+
+// fullExpect replaces the words allowed, denied, invalid and skipped, and the names of files with objects.
+func (l *loader) fullExpect(n *tree.Node) *tree.Node {
+	if n.Kind != tree.String || strings.Contains(n.Text, "${") {
+		for _, name := range []string{"object", "stored"} {
+			if object := n.Get(name); object != nil {
+				n = n.With(name, l.objectOf(object, false))
+			}
+		}
+		return n
+	}
+	full := map[string]any{}
+	switch n.Text {
+	case "allowed":
+	case "denied", "invalid", "skipped":
+		full[n.Text] = ""
+	default:
+		l.problems.Addf(n, "expect: got %s, want allowed, denied, invalid, skipped, or a mapping such as "+
+			"{denied: TEXT}", n.Describe())
+	}
+	return tree.Place(tree.FromAny(full), n)
+}

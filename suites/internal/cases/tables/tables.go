@@ -1,0 +1,423 @@
+// Package tables reads the tables that test policies and custom resources, and their manifests. Call
+// [Load].
+//
+// A table is a YAML file with cases in the format of package format, with the short forms in
+// short.go. It has no ledger, and its cases run alone, so names do not need ${case}.
+package tables
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
+)
+
+// Set holds the cases of tables, and the manifests that they test.
+type Set struct {
+	// Cases are the cases of all tables, in the order of file and row. The id of a case is
+	// PATH/NAME, where PATH is the path of the file without its extension. Its area is the
+	// directory of the file.
+	Cases []*format.LoadedCase
+	// Manifests are all objects from all files, in the order of file and line, including those that
+	// no table uses. With Options.Manifests, they are these and those that a table uses.
+	Manifests []*manifest.Object
+	// Tables have the same cases.
+	Tables []*Table
+	// Ignored are the objects in Options.Manifests that no table needs.
+	Ignored []*manifest.Object
+	// Foreign are the files of other tools, and Skipped is what was not read.
+	Foreign []string
+	Skipped []*source.SkippedError
+	// Repeated are the repeated keys in manifests.
+	Repeated []manifest.Repetition
+}
+
+// Table is a file with cases, or a directory whose objects are cases.
+type Table struct {
+	Path  string
+	Cases []*format.LoadedCase
+	// Manifests are those that all cases have, in the order in which to create them.
+	Manifests []*manifest.Object
+	// SharedSetup is the number of objects that the table adds before the setup of each row.
+	SharedSetup int
+}
+
+// Options configure Load.
+type Options struct {
+	// Manifests are used instead of those in the directory of a table. Only policies and what they
+	// need are used, so a whole rendered chart can be among them.
+	// Each is a file, a directory, a kustomization, or "-" for Stdin.
+	Manifests []string
+	Stdin     io.Reader
+	// Bind binds policies without a binding in all tables that do not set bind.
+	Bind bool
+	// Definitions means that the tables test custom resources. They use no policies and no webhook
+	// configurations, and of Manifests only the CustomResourceDefinitions.
+	Definitions bool
+	// Sandbox reads all files. It may be nil.
+	Sandbox *source.Sandbox
+}
+
+// ErrNoTests means that Load found neither tables nor directories of cases.
+var ErrNoTests = errors.New("found no tests")
+
+// Load reads tables and manifests from files, and from directories and their subdirectories.
+// A YAML file with cases is a table; a file of Kubernetes objects contains manifests. Directories
+// with the names in folderExpectations need no table: each object in them is a case.
+//
+// A table uses the manifests that it lists. If it lists none, it uses options.Manifests and the
+// manifest files that are named in paths. If there are none, it uses the manifests in its own
+// directory, except the files whose objects a case sends. With options.Definitions, if that directory
+// has no CustomResourceDefinition, it uses all that are in paths. Load skips kustomizations,
+// directories named testdata, and directories whose names begin with a dot or an underscore. The
+// error lists one problem per line. Cases are checked only if all files can be read.
+func Load(options Options, paths ...string) (*Set, error) {
+	l := newLoader(options)
+	for _, path := range options.Manifests {
+		if err := l.addNamed(path); err != nil {
+			return nil, err
+		}
+	}
+	var tables []*tableFile
+	for _, path := range paths {
+		found, err := l.find(path)
+		if err != nil {
+			return nil, err
+		}
+		for _, table := range found {
+			if !slices.Contains(tables, table) { // a path can be inside another one
+				tables = append(tables, table)
+			}
+		}
+	}
+	if err := errors.Join(l.errs...); err != nil {
+		return nil, err
+	}
+	l.named = l.neededManifests(l.named)
+	out := &Set{}
+	cases := map[*tableFile][]*format.LoadedCase{}
+	load := func(table *tableFile) {
+		defer options.Sandbox.Begin(table.path)()
+		area := filepath.ToSlash(filepath.Dir(table.path))
+		id := strings.TrimSuffix(filepath.ToSlash(table.path), filepath.Ext(table.path))
+		cases[table] = l.dialect.Load(filepath.ToSlash(table.path), id, area, table.data)
+	}
+	for _, table := range tables {
+		load(table)
+	}
+	for _, folder := range l.caseFolders(paths) {
+		load(folder)
+		tables = append(tables, folder)
+	}
+	if len(tables) == 0 {
+		err := fmt.Errorf("%s: %w: want a YAML file with cases, or objects in directories named %s",
+			strings.Join(paths, ", "), ErrNoTests, strings.Join(slices.Sorted(maps.Keys(folderExpectations)), ", "))
+		if foreign := l.foreign(); len(foreign) > 0 {
+			err = fmt.Errorf("%s\n%w", Describe(foreign), err)
+		}
+		return nil, err
+	}
+	for _, table := range tables { // now all files are known whose objects a case sends
+		out.Tables = append(out.Tables, l.addManifests(table, cases[table]))
+		out.Cases = append(out.Cases, cases[table]...)
+	}
+	if err := errors.Join(append(l.errs, l.problems.Err())...); err != nil {
+		return nil, err
+	}
+	out.Manifests, out.Foreign, out.Skipped, out.Repeated = l.manifests(), l.foreign(), l.skipped, l.repeated
+	if len(options.Manifests) > 0 { // instead of those beside the tables
+		used := map[*manifest.Object]bool{}
+		for _, m := range l.named {
+			used[m] = true
+		}
+		for _, c := range out.Cases {
+			for _, m := range c.Manifests {
+				used[m] = true
+			}
+		}
+		out.Ignored = slices.DeleteFunc(slices.Clone(out.Manifests), func(m *manifest.Object) bool { return used[m] })
+		out.Manifests = slices.DeleteFunc(out.Manifests, func(m *manifest.Object) bool { return !used[m] })
+	}
+	return out, nil
+}
+
+// folderExpectations are the names of directories whose objects are cases, with the expected
+// results.
+var folderExpectations = map[string]string{"valid": "allowed", "invalid": "invalid", "allowed": "allowed",
+	"denied": "denied"}
+
+// caseFolders returns a table for each directory below the paths whose objects are cases, if it has
+// objects that no other table tests.
+func (l *loader) caseFolders(paths []string) []*tableFile {
+	folders := map[string]bool{}
+	for name, file := range l.files {
+		for _, path := range paths {
+			folder := caseFolder(filepath.Clean(path), name)
+			if folder != "" && file != nil && !file.table && !file.tested {
+				folders[folder] = true
+			}
+		}
+	}
+	var tables []*tableFile
+	for _, folder := range slices.Sorted(maps.Keys(folders)) {
+		name := filepath.Base(folder)
+		text := fmt.Sprintf("cases: [{create: %s, expect: %s}]", name, folderExpectations[name])
+		tables = append(tables, &tableFile{path: folder, data: []byte(text), table: true})
+	}
+	return tables
+}
+
+// caseFolder returns the outermost directory in root whose name means that its objects are cases,
+// for a file. It returns "" if there is none.
+func caseFolder(root, file string) string {
+	folder := ""
+	for dir := filepath.Dir(file); ; dir = filepath.Dir(dir) {
+		if inside, err := filepath.Rel(root, dir); err != nil || strings.HasPrefix(inside, "..") {
+			return folder
+		}
+		if folderExpectations[filepath.Base(dir)] != "" {
+			folder = dir
+		}
+		if dir == root || dir == filepath.Dir(dir) {
+			return folder
+		}
+	}
+}
+
+// Files is the content of some directories.
+type Files struct {
+	// Manifests are in the order of file and line.
+	Manifests []*manifest.Object
+	// Tables are paths.
+	Tables []string
+	// Foreign are the files of other tools, Skipped is what was not read, and Problems are the errors.
+	Foreign  []string
+	Skipped  []*source.SkippedError
+	Problems []error
+	// Repeated are the repeated keys in manifests.
+	Repeated []manifest.Repetition
+}
+
+// Scan reads files, and directories with their subdirectories, but not the cases of tables. It returns an
+// error only if one of the paths cannot be read.
+func Scan(sandbox *source.Sandbox, paths ...string) (Files, error) {
+	var files Files
+	l := newLoader(Options{Sandbox: sandbox})
+	for _, path := range paths {
+		found, err := l.find(path)
+		if err != nil {
+			return Files{}, err
+		}
+		for _, table := range found {
+			files.Tables = append(files.Tables, table.path)
+		}
+	}
+	files.Manifests, files.Foreign, files.Skipped, files.Problems = l.manifests(), l.foreign(), l.skipped, l.errs
+	files.Repeated = l.repeated
+	return files, nil
+}
+
+// foreign returns the files of other tools.
+func (l *loader) foreign() []string {
+	var names []string
+	for name, file := range l.files {
+		if file != nil && file.foreign != nil {
+			names = append(names, filepath.ToSlash(name))
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// Describe returns a sentence about the files of other tools.
+func Describe(foreign []string) string {
+	const maxNames = 3
+	return "Ignored, because they are neither tables nor Kubernetes objects: " + reports.Some(foreign, maxNames) + "."
+}
+
+// manifests returns the objects of all files, except those that a case sends.
+func (l *loader) manifests() []*manifest.Object {
+	var all []*manifest.Object
+	for _, file := range l.files {
+		if file != nil && !file.used {
+			all = append(all, file.manifests...)
+		}
+	}
+	slices.SortFunc(all, func(a, b *manifest.Object) int {
+		return cmp.Or(cmp.Compare(a.Position.File, b.Position.File), cmp.Compare(a.Position.Line, b.Position.Line))
+	})
+	return all
+}
+
+// loader reads files, and collects their problems.
+type loader struct {
+	options  Options
+	dialect  *format.Dialect
+	files    map[string]*tableFile // by path; nil if the file has problems
+	named    []*manifest.Object    // from the files that the user has named
+	problems tree.Problems
+	repeated []manifest.Repetition
+	skipped  []*source.SkippedError
+	errs     []error // in manifests
+}
+
+func newLoader(options Options) *loader {
+	l := &loader{options: options, files: map[string]*tableFile{}}
+	l.dialect = &format.Dialect{
+		FileFields: []string{"manifests", "bind"}, RowFields: stepFields, Rows: l.expandRow, FullForm: l.fullForms,
+		Lines:    func(file string) []string { return l.files[filepath.FromSlash(file)].lines() },
+		Problems: &l.problems,
+	}
+	return l
+}
+
+// tableFile is a table or a file of manifests.
+type tableFile struct {
+	path      string
+	data      []byte
+	table     bool
+	manifests []*manifest.Object
+	// lines returns the lines of a file of manifests. All cases with its objects share them.
+	lines func() []string
+	// foreign is the content of a file of another tool, or nil.
+	foreign *manifest.File
+	// used reports whether a case uses objects from this file, so that they are not manifests.
+	used bool
+	// tested reports whether a case creates or updates objects from this file.
+	tested bool
+}
+
+// find reads a file or directory and returns its tables. It returns an error only if the path
+// itself cannot be read.
+func (l *loader) find(path string) ([]*tableFile, error) {
+	info, err := l.options.Sandbox.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	var tables []*tableFile
+	keep := func(file *tableFile) {
+		if file != nil && file.table {
+			tables = append(tables, file)
+		}
+	}
+	if !info.IsDir() {
+		file := l.read(path)
+		if file != nil && file.foreign != nil { // a file that the user names is never that of another tool
+			l.fail(file.foreign.Err)
+			file.manifests, file.foreign = l.manifestsOf(file.foreign.Objects), nil
+		}
+		if file != nil && !file.table {
+			l.named = append(l.named, file.manifests...)
+		}
+		keep(file)
+		return tables, nil
+	}
+	l.walk(path, func(name string) { keep(l.read(name)) })
+	return tables, nil
+}
+
+// isRead reports whether the files of a subdirectory are read, if its name does not begin with a dot.
+func isRead(dir string) bool {
+	name := filepath.Base(dir)
+	return name != "testdata" && !strings.HasPrefix(name, "_")
+}
+
+// walk calls visit for each YAML and JSON file in a directory and its subdirectories.
+func (l *loader) walk(dir string, visit func(name string)) {
+	skipped, err := manifest.Extract[*source.SkippedError](l.options.Sandbox.Walk(dir, isRead, visit))
+	l.skipped = append(l.skipped, skipped...)
+	if err != nil {
+		l.errs = append(l.errs, err)
+	}
+}
+
+// read reads a file, or returns the earlier result. It returns nil if the file has problems.
+func (l *loader) read(path string) *tableFile {
+	path = filepath.Clean(path)
+	if file, known := l.files[path]; known {
+		return file
+	}
+	data, err := l.options.Sandbox.ReadFile(path)
+	var file *tableFile
+	if err == nil {
+		file, err = l.parse(path, data)
+	}
+	l.fail(err)
+	l.files[path] = file
+	return file
+}
+
+// fail records an error, unless it is nil.
+func (l *loader) fail(err error) {
+	if err != nil {
+		l.errs = append(l.errs, err)
+	}
+}
+
+// addNamed adds the manifests in a path of Options.Manifests to those that tables use.
+func (l *loader) addNamed(path string) error {
+	sandbox := l.options.Sandbox
+	if path == "-" || sandbox.HasKustomization(path) {
+		objects, err := sandbox.Read(cmp.Or[io.Reader](l.options.Stdin, strings.NewReader("")), path)
+		file := &tableFile{manifests: l.manifestsOf(objects)}
+		l.files[path], l.named = file, append(l.named, file.manifests...)
+		return err
+	}
+	if info, err := sandbox.Stat(path); err != nil || !info.IsDir() {
+		_, err := l.find(path)
+		return err
+	}
+	l.walk(path, func(name string) {
+		if file := l.read(name); file != nil {
+			l.named = append(l.named, file.manifests...)
+		}
+	})
+	return nil
+}
+
+// ownFields are the fields that show that a document is meant to be a table or a Kubernetes object.
+var ownFields = []string{"case", "manifests", "bind", "setup", "expect", "spec"}
+
+// hasCases matches a file that is meant to be a table, even if it is not YAML.
+var hasCases = regexp.MustCompile(`\bcases\W?:`)
+
+// parse finds out whether a file has manifests, is a table, or belongs to another tool.
+func (l *loader) parse(path string, data []byte) (*tableFile, error) {
+	file := &tableFile{path: path, data: data, lines: sync.OnceValue(func() []string { return tree.Lines(data) })}
+	name := filepath.ToSlash(path)
+	content := manifest.Parser{}.Parse(name, data)
+	if content.Err == nil && !content.IsForeign && !source.IsKustomization(path) {
+		file.manifests = l.manifestsOf(content.Objects)
+		return file, nil
+	}
+	root, problems := tree.Parse(name, data)
+	has := func(field string) bool { return root.Get(field) != nil }
+	switch {
+	case filepath.Base(path) == "report.json" && has("schemaVersion"): // that of an earlier run
+	case has("cases") && !has("kind"):
+		file.table = true
+	case root == nil && hasCases.Match(data) && content.Err != nil:
+		return nil, problems
+	case source.IsKustomization(path), content.Err == nil && len(content.Objects) == 0:
+	case !content.IsForeign, root == nil && content.Err != nil: // it may be a table
+		return nil, content.Err
+	case slices.ContainsFunc(ownFields, has) && (!has("kind") || has("spec")):
+		return nil, fmt.Errorf("%s: neither a table, which has cases, nor a Kubernetes object, which has "+
+			"apiVersion and kind", root.Pos)
+	default:
+		file.foreign = &content
+	}
+	return file, nil
+}

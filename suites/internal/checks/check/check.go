@@ -1,0 +1,224 @@
+// Package check runs checks of admission, and turns what they report into findings.
+//
+// A [Check] is code that knows no inputs, and an [Input] is data that knows no checks. [Run] gives each
+// input to each check in a [Pass], with which the check sends requests to what is [UnderTest]. Run
+// confirms each finding by running the check again, and shrinks its input.
+//
+// Start reading at Check and Step. The checks themselves are in the packages properties and lint, and
+// package undertest has the webhook and the policies.
+package check
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+)
+
+// Object is a Kubernetes object as decoded JSON.
+type Object = edit.Object
+
+// UnderTest is a webhook, or policies and definitions, behind an API server.
+type UnderTest interface {
+	// ResourceOf returns the resource of an object, or nil if the API server does not serve its kind.
+	ResourceOf(Object) *Resource
+	// SchemaOf returns the schema of an object. It is empty if the API server publishes none.
+	SchemaOf(Object) *edit.Schema
+	// Matches reports whether a request with one of the operations may show something new. It only saves
+	// requests: the API server decides what applies to them.
+	Matches(r *Resource, subresource string, operations ...admissionregistrationv1.OperationType) bool
+	// Send makes a step. After an error of the environment, it does nothing.
+	Send(context.Context, Step) *Result
+	// Count records that a check has evaluated the result of a step for an input.
+	Count(*Result, Input)
+	// Lacks returns why a check cannot run. The gap has no reason if it can.
+	Lacks(Need) reports.Gap
+	// Err returns the first error of the environment.
+	Err() error
+}
+
+// Check is one rule for webhooks or policies, with its documentation and its code.
+type Check struct {
+	// Rule may have {fail} in its Effect, which stands for what happens to a request without a valid
+	// answer. That depends on failurePolicy.
+	reports.Rule
+	// InGo is added to the advice for webhooks that are written in Go.
+	InGo  string
+	Needs Need
+	Scope Scope
+	// IsKeyedByInput means that each input shows a fault of its own, so the input is a part of the key.
+	IsKeyedByInput bool
+	// Run makes the requests of the check and reports what is wrong.
+	Run func(*Pass)
+	// Observe, if not nil, is called with the result of each request of every check.
+	Observe func(*Pass, *Result)
+}
+
+// Documented returns the rule as a catalog has it.
+func (c *Check) Documented() reports.Rule {
+	rule := c.Rule
+	rule.Effect = strings.ReplaceAll(rule.Effect, "{fail}", "fail")
+	return rule
+}
+
+// Need is what a check works with. If it is missing, the rule is not checked.
+type Need int
+
+const (
+	// NeedWebhook is the running webhook behind an API server.
+	NeedWebhook Need = iota
+	// NeedProxy is a webhook whose requests to the API server are recorded.
+	NeedProxy
+	// NeedProcess is a webhook whose process Gatehouse has started.
+	NeedProcess
+	// NeedServer is an API server.
+	NeedServer
+	// NeedManifests is nothing but the manifests.
+	NeedManifests
+)
+
+// Scope says how often a check runs.
+type Scope int
+
+const (
+	// Once runs the check without an input, after those that have one.
+	Once Scope = iota
+	// Samples runs the check for each sample.
+	Samples
+	// Inputs runs the check for each sample and for each of its variations.
+	Inputs
+)
+
+// Input is a sample with edits.
+type Input struct {
+	Sample *Sample    `json:"sample"`
+	Edits  edit.Edits `json:"edits,omitempty"`
+	// IsFromDenied means that the values of the edits come from an object in samples.denied.
+	IsFromDenied bool `json:"fromDenied,omitempty"`
+}
+
+// Object returns the edited sample.
+func (in Input) Object() Object { return in.Edits.Apply(in.Sample.Object) }
+
+// IsEdited reports whether the input differs from its sample.
+func (in Input) IsEdited() bool { return len(in.Edits) > 0 }
+
+// String describes the input, without the values of a Secret.
+func (in Input) String() string {
+	edits := slices.Clone(in.Edits)
+	for i, e := range edits {
+		if secrets.Is(in.Sample.Object) {
+			edits[i].Value = secrets.OmitAt(e.Path, e.Value)
+		}
+	}
+	return strings.TrimSpace(in.Sample.String() + " " + edits.String())
+}
+
+// Finding is one reason why a rule is broken.
+type Finding struct {
+	// Webhook is the webhook at fault. The default is the one that decided Result.
+	Webhook *manifests.Webhook
+	// Cause distinguishes the findings of a check. It is a part of the key, so it has only ids and
+	// paths. The default is the id of the step of Result, or Path.
+	Cause   string
+	Message string
+	// Fault is the same for the findings that have one cause if their expressions have the same text, or are in
+	// the same policy or for the same field. The default is Message.
+	Fault string
+	// Effect, Change and Level replace those of the check.
+	Effect, Change string
+	Level          reports.Level
+	// Result is the request that shows the fault, or nil.
+	Result *Result
+	// Expression is the expression at fault, if policies are under test. The default is the one that decided
+	// Result. Expect is the field expect of a case for the request of Result.
+	Expression Expression
+	Expect     any
+	// Position and Path are the place of the fault in a manifest.
+	Position tree.Position
+	Path     string
+	// IsCertain means that the finding needs no confirmation, or that the fault prevents one.
+	IsCertain bool
+
+	// Check, Origin and Input are set by Report. Origin is the check that made the request.
+	Check, Origin *Check
+	Input         Input
+	// Key identifies the finding among those of its check. It stays the same while the input is shrunk.
+	Key string
+}
+
+// Pass is one run of a check.
+type Pass struct {
+	UnderTest
+	// Samples are all samples of the run.
+	Samples []*Sample
+	// Input has no sample if the scope of the check is Once.
+	Input
+
+	ctx           context.Context
+	check, origin *Check
+	vary          Vary
+	*attempt
+}
+
+// Context returns the context of the run.
+func (p *Pass) Context() context.Context { return p.ctx }
+
+// Checked records that the check has found something to evaluate. Do calls it for each request that
+// reaches what is under test. A check that does neither is not applicable.
+func (p *Pass) Checked() { p.checked[p.check]++ }
+
+// Skipf records why the check cannot try everything. Then the rule does not pass.
+func (p *Pass) Skipf(format string, args ...any) {
+	p.skipped[p.check] = reports.Gap{Reason: fmt.Sprintf(format, args...)}
+}
+
+// Diff returns the changes between two forms of an object, by its schema.
+func (p *Pass) Diff(from, to Object) []edit.Change {
+	if from == nil || to == nil {
+		return edit.Diff(nil, from, to)
+	}
+	return edit.Diff(p.SchemaOf(from), from, to)
+}
+
+// Reportf reports a finding about a request.
+func (p *Pass) Reportf(r *Result, format string, args ...any) {
+	p.Report(Finding{Result: r, Message: fmt.Sprintf(format, args...)})
+}
+
+// Report reports a finding.
+func (p *Pass) Report(f Finding) {
+	f.Check, f.Origin, f.Input = p.check, p.origin, p.Input
+	f.Message = strings.TrimSuffix(f.Message, ": ") // the message of a webhook can be empty
+	if r := f.Result; r != nil {
+		f.Cause = cmp.Or(f.Cause, r.ID)
+		if c := r.Deciding(); f.Webhook == nil && c != nil {
+			f.Webhook = c.Webhook
+		}
+		f.Expression = cmp.Or(f.Expression, r.DecidingExpression())
+	}
+	f.Cause = cmp.Or(f.Cause, f.Path)
+	f.Key = f.KeyFor(f.Input.Edits)
+	p.findings = append(p.findings, f)
+}
+
+// KeyFor returns the key that the finding has for its sample with some edits. It has no values.
+func (f Finding) KeyFor(edits edit.Edits) string {
+	words := []string{f.Expression.Name, f.Cause}
+	if f.Webhook != nil {
+		words[0] = f.Webhook.Name
+	}
+	if f.Input.Sample != nil && f.Check.IsKeyedByInput {
+		words = append(words, f.Input.Sample.String(), edits.Paths())
+	}
+	return strings.Join(strings.Fields(strings.Join(words, " ")), " ")
+}

@@ -1,0 +1,54 @@
+package check
+
+import (
+	"slices"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+)
+
+// Served lets Resource embed client.Resource without hiding its field Resource.
+type Served = client.Resource
+
+// Resource is a resource that the API server serves.
+type Resource struct {
+	Served
+	// Definition is nil for a built-in resource.
+	Definition *apiextensionsv1.CustomResourceDefinition
+}
+
+// Versions returns the other served versions of a custom resource.
+func (r *Resource) Versions() []string {
+	var others []string
+	if r.Definition != nil {
+		for _, version := range generate.ServedVersions(r.Definition) {
+			others = append(others, version.Name)
+		}
+	}
+	return slices.DeleteFunc(others, func(name string) bool { return name == r.Version })
+}
+
+// DefinedVersion returns the definition of the version of a custom resource, or the zero value.
+func (r *Resource) DefinedVersion() apiextensionsv1.CustomResourceDefinitionVersion {
+	if r.Definition != nil {
+		for _, version := range r.Definition.Spec.Versions {
+			if version.Name == r.Version {
+				return version
+			}
+		}
+	}
+	return apiextensionsv1.CustomResourceDefinitionVersion{}
+}
+
+// HasConversionWebhook reports whether a webhook converts the objects of a custom resource.
+func (r *Resource) HasConversionWebhook() bool {
+	return r.Definition != nil && r.Definition.Spec.Conversion != nil &&
+		r.Definition.Spec.Conversion.Strategy == apiextensionsv1.WebhookConverter
+}
+
+// Empty returns an object of the resource that has only apiVersion and kind.
+func (r *Resource) Empty() Object {
+	return Object{"apiVersion": r.GroupVersion().String(), "kind": r.Kind}
+}

@@ -1,0 +1,291 @@
+package check
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+)
+
+// Options say what a run does.
+type Options struct {
+	Checks  []*Check
+	Samples []*Sample
+	// Vary returns the variations of a sample. The default is generate.Variations.
+	Vary Vary
+	// Found are further inputs, which a search has found. Their samples need not be among Samples.
+	Found []Input
+	// Inputs is the largest number of variations of a sample. If there are several generated
+	// samples, each of them gets half as many.
+	Inputs int
+	// Replay, if not nil, limits the run to one case.
+	Replay *Case
+	// IsKnown, if not nil, reports whether nobody will read a finding, so that it need not be shrunk.
+	IsKnown func(Finding) bool
+	// ShrinksFully removes the limits for shrinking, which protect against slow webhooks.
+	ShrinksFully bool
+	// OmitsStatistics saves the requests that only the statistics need.
+	OmitsStatistics bool
+	// Progress, if not nil, gets the status of the run.
+	Progress func(string)
+}
+
+// Outcome is the result of a check.
+type Outcome struct {
+	Check *Check
+	// Findings are confirmed.
+	Findings []Finding
+	// Unconfirmed are findings that did not occur again.
+	Unconfirmed []Finding
+	// Gap says why not everything was tried. It has no reason if everything was.
+	Gap reports.Gap
+	// IsApplicable is false if the check found nothing to evaluate.
+	IsApplicable bool
+}
+
+// attempt holds what the checks find for one input.
+type attempt struct {
+	findings []Finding
+	checked  map[*Check]int
+	skipped  map[*Check]reports.Gap
+	// results are those of this attempt by their steps, and ofSample those of the unedited sample.
+	results, ofSample map[string]*Result
+	// broken has the ids of the steps that crashed the webhook, and brokenForSample those that did
+	// so for the unedited sample.
+	broken, brokenForSample sets.Set[string]
+	// hanging has the verbs of the steps that got no answer in time.
+	hanging   sets.Set[Verb]
+	observers []*Check
+	// onlyStep, if not "", is the id of the only step to make besides creations.
+	onlyStep        string
+	awaitsInformers bool
+}
+
+// omits reports whether a step is of no use.
+func (a *attempt) omits(step Step) bool {
+	return a.brokenForSample.Has(step.ID) || a.hanging.HasAny(step.Verb, Create) ||
+		a.onlyStep != "" && step.ID != a.onlyStep && step.ID != creationID
+}
+
+// run is the state of a call of Run.
+type run struct {
+	Options
+	ctx        context.Context
+	tested     UnderTest
+	outcomes   map[*Check]*Outcome
+	seen       sets.Set[string] // the ids and the keys of confirmed findings
+	statistics []string
+}
+
+// Run runs checks. It returns their outcomes in the same order, and statistics on what was tried. If the
+// environment fails or ctx is done, it also returns an error, and only the findings are valid.
+func Run(ctx context.Context, tested UnderTest, o Options) ([]Outcome, []string, error) {
+	if o.Vary == nil {
+		o.Vary = generate.Variations
+	}
+	r := &run{Options: o, ctx: ctx, tested: tested, outcomes: map[*Check]*Outcome{}, seen: sets.New[string]()}
+	for _, c := range o.Checks {
+		r.outcomes[c] = &Outcome{Check: c}
+	}
+	runOnce := func(needsWebhook bool) {
+		for _, c := range o.Checks {
+			if c.Scope == Once && (c.Needs < NeedServer) == needsWebhook && r.err() == nil {
+				r.progress("checking " + c.ID)
+				r.evaluate(c, Input{}, r.newAttempt())
+			}
+		}
+	}
+	if o.Replay != nil {
+		r.replay()
+	} else {
+		runOnce(false)
+		r.runInputs()
+		runOnce(true)
+	}
+	var outcomes []Outcome
+	for _, c := range o.Checks {
+		outcome := r.outcomes[c]
+		outcome.Findings = group(outcome.Findings)
+		for i := 0; i < len(outcome.Findings) && (i < maxShrunk || o.ShrinksFully); i++ {
+			r.progress("shrinking the input of a finding of " + c.ID)
+			r.shrink(&outcome.Findings[i])
+		}
+		if lack := tested.Lacks(c.Needs); lack.Reason != "" && (c.Scope != Once || !outcome.IsApplicable) {
+			outcome.Gap = lack
+		}
+		outcomes = append(outcomes, *outcome)
+	}
+	return outcomes, r.statistics, r.err()
+}
+
+func (r *run) err() error { return cmp.Or(context.Cause(r.ctx), r.tested.Err()) }
+
+// NeedsInputs reports whether some check runs for samples.
+func (o Options) NeedsInputs() bool {
+	return slices.ContainsFunc(o.Checks, func(c *Check) bool { return c.Scope != Once })
+}
+
+func (r *run) progress(text string) {
+	if r.Progress != nil {
+		r.Progress(text)
+	}
+}
+
+func (r *run) newAttempt() *attempt {
+	return &attempt{
+		checked: map[*Check]int{}, skipped: map[*Check]reports.Gap{}, results: map[string]*Result{},
+		broken: sets.New[string](), hanging: sets.New[Verb](),
+		observers: slices.DeleteFunc(slices.Clone(r.Checks), func(c *Check) bool { return c.Observe == nil }),
+	}
+}
+
+func (r *run) newPass(c *Check, in Input, a *attempt) *Pass {
+	return &Pass{
+		UnderTest: r.tested, Samples: r.Samples, Input: in, ctx: r.ctx, check: c, origin: c, vary: r.Vary, attempt: a,
+	}
+}
+
+// runInputs gives each sample to the checks, and then each of their variations.
+func (r *run) runInputs() {
+	checks := slices.DeleteFunc(slices.Clone(r.Checks), func(c *Check) bool {
+		return c.Scope == Once || r.tested.Lacks(c.Needs).Reason != ""
+	})
+	ofSample := map[*Sample]*attempt{}
+	for i, s := range r.Samples {
+		r.progress(fmt.Sprintf("%d of %d samples", i, len(r.Samples)))
+		ofSample[s] = r.newAttempt()
+		for _, c := range checks {
+			if r.err() == nil {
+				r.evaluate(c, Input{Sample: s}, ofSample[s])
+			}
+		}
+	}
+	if !slices.ContainsFunc(checks, func(c *Check) bool { return c.Scope == Inputs }) {
+		return
+	}
+	generated := len(slices.DeleteFunc(slices.Clone(r.Samples), func(s *Sample) bool {
+		return s.Source != Builtin && s.Source != FromSchema
+	}))
+	inputs := slices.Clone(r.Found)
+	for _, s := range r.Samples {
+		limit := r.Inputs
+		if s.Source != Admitted && generated > 1 {
+			limit = (limit + 1) / 2
+		}
+		inputs = append(inputs, r.newPass(nil, Input{Sample: s}, ofSample[s]).Variations(limit)...)
+	}
+	tried := coverage{fields: map[*Resource]sets.Set[string]{}}
+	for i, in := range inputs {
+		if r.err() != nil {
+			return
+		}
+		r.progress(fmt.Sprintf("%d of %d inputs", i, len(inputs)))
+		a := r.newAttempt()
+		if base := ofSample[in.Sample]; base != nil {
+			a.ofSample, a.brokenForSample, a.hanging = base.results, base.broken, base.hanging.Clone()
+		}
+		for _, c := range checks {
+			if c.Scope == Inputs && len(a.broken) == 0 { // a crash is reported once
+				r.evaluate(c, in, a)
+			}
+		}
+		if !r.OmitsStatistics {
+			tried.add(r.newPass(nil, in, a))
+		}
+	}
+	r.statistics = tried.statistics(r.tested)
+}
+
+// evaluate runs a check, and keeps the new findings that it can confirm.
+func (r *run) evaluate(c *Check, in Input, a *attempt) {
+	if gap := r.tested.Lacks(c.Needs); gap.Reason != "" && c.Scope == Once {
+		r.outcomes[c].Gap = gap
+		return
+	}
+	a.findings = nil
+	c.Run(r.newPass(c, in, a))
+	for checked := range a.checked {
+		r.outcomes[checked].IsApplicable = true
+	}
+	for skipped, gap := range a.skipped {
+		r.outcomes[skipped].Gap = gap
+	}
+	var repeated []Finding // the findings of further runs of the check
+	for _, f := range a.findings {
+		// An edit is not the cause if the sample has the fault too.
+		if r.seen.HasAny(f.Check.ID+" "+f.Key, f.Check.ID+" "+f.KeyFor(nil)) {
+			continue
+		}
+		isSame := func(other Finding) bool { return other.Check == f.Check && other.Key == f.Key }
+		if f.IsCertain {
+			repeated = append(repeated, f)
+		}
+		for i := 0; i < maxConfirmations && !slices.ContainsFunc(repeated, isSame) && r.err() == nil; i++ {
+			repeated = append(repeated, r.rerun(f, f.Input, true, i == 0)...)
+		}
+		if r.err() != nil {
+			return
+		}
+		outcome, i := r.outcomes[f.Check], slices.IndexFunc(repeated, isSame)
+		if i < 0 {
+			outcome.Unconfirmed = append(outcome.Unconfirmed, f)
+			continue
+		}
+		outcome.Findings = append(outcome.Findings, repeated[i])
+		r.seen.Insert(f.Check.ID + " " + f.Key)
+	}
+}
+
+// maxConfirmations is how often a check runs again for a finding. Races do not show each time.
+const maxConfirmations = 3
+
+// rerun runs the check that has led to a finding again, with an input. If isShort is true and the
+// finding is about one request, it omits the other steps, although that request may depend on them.
+func (r *run) rerun(f Finding, in Input, awaitsInformers, isShort bool) []Finding {
+	a := r.newAttempt()
+	a.awaitsInformers = awaitsInformers
+	if isShort && f.Check.Observe != nil && f.Result != nil && in.Sample != nil {
+		a.onlyStep = f.Result.ID
+	}
+	f.Origin.Run(r.newPass(f.Origin, in, a))
+	return a.findings
+}
+
+// coverage counts what the variations have tried.
+type coverage struct {
+	valid, invalid, crashed int
+	fields                  map[*Resource]sets.Set[string]
+}
+
+func (c *coverage) add(p *Pass) {
+	switch created := p.Created(); {
+	case created.Code == 0 || len(p.broken) > 0:
+		c.crashed++
+	case created.Rejected():
+		c.invalid++
+	default:
+		c.valid++
+		r := p.ResourceOf(created.Body)
+		c.fields[r] = c.fields[r].Union(sets.New(generate.Fields(p.SchemaOf(created.Body), created.Body)...))
+	}
+}
+
+func (c *coverage) statistics(tested UnderTest) []string {
+	tried, all := 0, 0
+	for r, fields := range c.fields {
+		tried += len(fields)
+		all += len(generate.Fields(tested.SchemaOf(r.Empty()), nil))
+	}
+	statistics := []string{
+		fmt.Sprintf("%s, with %d of the %d fields in the schemas", reports.Count(c.valid, "valid variation"), tried, all),
+	}
+	if c.crashed > 0 {
+		statistics = append(statistics, reports.Count(c.crashed, "variation")+" without a valid answer")
+	}
+	return statistics
+}

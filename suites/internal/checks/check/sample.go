@@ -1,0 +1,121 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+)
+
+// Sample is an object from which inputs are made.
+type Sample struct {
+	Object Object `json:"object"`
+	Source Source `json:"source"`
+	// Position is where the author has written the object. It is zero for a generated one.
+	Position tree.Position `json:"position,omitzero"`
+	// Message is a part of the error for a denied sample, or a regular expression for a part.
+	Message string `json:"message,omitempty"`
+	// User creates the object. The default is samples.user.
+	User *User `json:"user,omitempty"`
+	// Overrides are those of all steps for the sample; see Step.
+	Overrides []Object `json:"-"`
+	// Workload is the sample whose controller creates a WorkloadPod.
+	Workload *Sample `json:"-"`
+}
+
+// UnmarshalJSON decodes a sample. Integers in its object become int64, as everywhere.
+func (s *Sample) UnmarshalJSON(data []byte) error {
+	type plain Sample // without this method
+	return utiljson.Unmarshal(data, (*plain)(s))
+}
+
+// Source says where a sample comes from.
+type Source string
+
+// The sources of samples.
+const (
+	Admitted    Source = "admitted"     // samples.admitted
+	Denied      Source = "denied"       // samples.denied
+	Builtin     Source = "builtin"      // a plain object of a built-in kind
+	FromSchema  Source = "schema"       // the smallest object of a custom resource, which may be invalid
+	WorkloadPod Source = "workload-pod" // a pod of a workload in samples.admitted
+	OwnPod      Source = "own-pod"      // a pod of a workload in the manifests
+	Similar     Source = "similar"      // like an admitted sample, so it is not varied
+	SystemPod   Source = "system-pod"   // a plain pod in kube-system
+)
+
+// String returns the version, the kind and the name of the sample.
+func (s *Sample) String() string {
+	name := cmp.Or(nameOf(s.Object), fmt.Sprint(get(s.Object, "metadata", "generateName"), "*"))
+	return fmt.Sprint(s.Object["apiVersion"], " ", s.Object["kind"], " ", name)
+}
+
+// Item returns the item for a sample.
+func (s *Sample) Item() reports.Item {
+	return reports.Item{Kind: reports.KindSample, Name: s.String(), Position: s.Position}
+}
+
+// Steps may impersonate this user, and members of this group.
+const (
+	PlainUser       = "jane@example.com"
+	ControllerGroup = "gatehouse:controllers"
+)
+
+// ServiceAccount returns the user of a service account, with access to the resources of the samples.
+func ServiceAccount(namespace, name string) *User {
+	account := workloads.Account(namespace, name)
+	account.Groups = append(account.Groups, ControllerGroup)
+	return account
+}
+
+// Vary returns the edits to try for an object.
+type Vary func(Object, *edit.Schema) []edit.Edits
+
+// Variations returns at most limit inputs for the sample of the pass: those with the values of denied
+// samples, with values where admission adds something, and those of Options.Vary.
+func (p *Pass) Variations(limit int) []Input {
+	s := p.Sample
+	var inputs []Input
+	add := func(all []edit.Edits, isFromDenied bool) {
+		for _, edits := range all {
+			inputs = append(inputs, Input{s, edits, isFromDenied})
+		}
+	}
+	if s.Source != Admitted && s.Source != Builtin && s.Source != FromSchema {
+		return nil
+	}
+	r, schema := p.ResourceOf(s.Object), p.SchemaOf(s.Object)
+	for _, other := range p.Samples {
+		if other.Source == Denied && p.ResourceOf(other.Object) == r {
+			add(generate.ValuesOf(s.Object, other.Object), true)
+		}
+	}
+	limit += min(len(inputs), limit) // they should not displace the others
+	if base := p.Base(); base.Allowed() && base.IsChanged() {
+		add(generate.InMutatedFields(schema, base.Sent, base.Mutated), false)
+	}
+	if r.IsNamespaced {
+		move := edit.Edit{Op: edit.Set, Path: edit.Path{"metadata", "namespace"}, Value: "default"}
+		add([]edit.Edits{{move}}, false)
+	}
+	add(p.vary(s.Object, schema), false)
+	seesStatus := r.HasConversionWebhook() || p.Matches(r, "status") ||
+		r.Definition != nil && p.Matches(r, "", "UPDATE", "DELETE")
+	seen := map[string]bool{fmt.Sprint(s.Object): true}
+	inputs = slices.DeleteFunc(inputs, func(in Input) bool {
+		if len(seen) > limit || in.Edits.Touch("status") && !seesStatus {
+			return true
+		}
+		text := fmt.Sprint(in.Object())
+		defer func() { seen[text] = true }()
+		return seen[text]
+	})
+	return inputs
+}

@@ -1,0 +1,387 @@
+package check
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+)
+
+// Step is a request, and the state of the API server in which it is made. It does not depend on
+// earlier steps.
+type Step struct {
+	// ID names the request in keys, such as update-annotation. It is the same for all inputs.
+	ID string
+	// Title names it for people, such as "UPDATE that adds an annotation".
+	Title string
+	Verb  Verb
+	// Subresource may have a query, such as exec?command=date.
+	Subresource string
+	// Body is the object, or the JSON merge patch.
+	Body Object
+	// Old is the object that the request is about. It is stored first, with its status, and without
+	// webhooks. If IsDeleting is true, it is also deleted, so it needs a finalizer.
+	Old        Object
+	IsDeleting bool
+	// Setup, if not nil, replaces the objects in samples.setup.
+	Setup []Object
+	// Overrides replace the objects with the same names in the setup, or the namespace of the request. They
+	// and the User who makes the request are by default those of the sample.
+	Overrides []Object
+	User      *User
+	// Version is the one in which Get reads Old.
+	Version string
+	// Mode says whether the request is a dry run.
+	Mode Mode
+	// IsStrict makes unknown fields errors, as with kubectl.
+	IsStrict bool
+	// Before and After are the changes of other mutating webhooks, which API servers call before and
+	// after those under test.
+	Before, After edit.Edits
+	// Without names webhooks that allow the request without being asked. Any selection turns off all policies.
+	Without Webhooks
+	// AwaitsInformers lets the informers of a webhook and its output catch up.
+	AwaitsInformers bool `json:"-"`
+}
+
+// Verb is the type of a request.
+type Verb int
+
+// The verbs. Post and Put are for subresources that are not patched, such as eviction and exec.
+const (
+	Create Verb = iota
+	Patch
+	Apply
+	Delete
+	DeleteCollection
+	Post
+	Put
+	Get
+)
+
+// Mode says whether a request is a dry run.
+type Mode int
+
+const (
+	// Auto is a dry run if the webhooks treat dry runs like real requests.
+	Auto Mode = iota
+	// DryRun is always a dry run.
+	DryRun
+	// Real is never a dry run. Its effect is undone before the next step.
+	Real
+)
+
+// Webhooks is a selection of the webhooks under test.
+type Webhooks int
+
+// The selections.
+const (
+	MutatingWebhooks Webhooks = iota + 1
+	AllWebhooks
+	// OtherVersions are the conversion webhooks, and those that get the object in another version.
+	OtherVersions
+)
+
+// User is a user that a step impersonates.
+type User = client.User
+
+const creationID = "create"
+
+// Creation returns the step that creates an object.
+func Creation(object Object) Step {
+	return Step{ID: creationID, Title: "CREATE", Verb: Create, Body: object}
+}
+
+// Update returns the step that changes a stored object.
+func Update(id, title string, old, updated Object) Step {
+	return Step{ID: id, Title: title, Verb: Patch, Old: old, Body: edit.MergePatch(old, updated)}
+}
+
+// Result is what happened to a step. If the step could not be made, Code is 0, and the request is
+// neither allowed nor denied.
+type Result struct {
+	Step
+	// Request is the request line.
+	Request string
+	// Code is the status code of the API server. Object is its response, or Message its error.
+	Code    int
+	Object  Object
+	Message string
+	Causes  []metav1.StatusCause
+	// Warnings are those of the response, without the values of Secrets.
+	Warnings []string
+	// Previous is Old as the API server has stored it.
+	Previous Object
+	// Sent and Mutated are the object before and after the mutating webhooks, with the defaults of
+	// the API server. They are nil if the request did not get that far. For policies, Sent has no defaults.
+	Sent, Mutated Object
+	// Decisions are those of the policies and definitions under test, if the server records them. Violation
+	// is the validation that denied the request, or nil.
+	Decisions []decision.Step
+	Violation *Expression
+	// Calls are the calls of the webhooks under test.
+	Calls []*Call
+	// Denial is the call that denied the request on purpose, or nil.
+	Denial *Call
+	// Broken is the call that crashed or whose answer the API server rejected, or nil. Problem says why.
+	Broken  *Call
+	Problem string
+	// Output is what the webhook's process wrote during the request.
+	Output string
+	// APIRequests are the requests that the webhook's process made during the request.
+	APIRequests []apiproxy.Request
+
+	// Hangs means that the call in Broken has not ended in time, and EndsProcess that it has ended the process.
+	Hangs, EndsProcess bool
+	// IsConflict means that the object exists already, which the API server finds after admission.
+	IsConflict bool
+	// Gap says why the step could not be made, if the user must know.
+	Gap string
+	// SafeMessage is Message without the values of Secrets, which Hider knows.
+	SafeMessage string
+	Hider       secrets.Hider
+}
+
+// IsSecret reports whether the step is about a Secret.
+func (s Step) IsSecret() bool { return secrets.Is(s.Old) || secrets.Is(s.Body) }
+
+// WithoutSecrets returns the step without the values of Secrets.
+func (r *Result) WithoutSecrets() Step {
+	step := r.Step
+	step.Body, step.Old = secrets.OmitIn(step.Body, step.Old), secrets.OmitIn(step.Old, nil)
+	step.Body, step.Old = r.Hider.HideAnnotations(step.Body), r.Hider.HideAnnotations(step.Old)
+	return step
+}
+
+// Hide returns a text of a webhook or a policy without the values of Secrets.
+func (r *Result) Hide(text string) string { return r.Hider.Hide(text) }
+
+// Conceal returns a change that admission has made to the object without the values of Secrets.
+func (r *Result) Conceal(change edit.Change) edit.Change {
+	if r.IsSecret() {
+		change.Old, change.New = secrets.OmitAt(change.Path, change.Old), secrets.OmitAt(change.Path, change.New)
+	}
+	change.Old, change.New = r.Hider.HideIn(change.Old), r.Hider.HideIn(change.New)
+	return change
+}
+
+// Call is a call of a webhook.
+type Call struct {
+	Webhook *manifests.Webhook
+	// Review is the body of the request, and Request is its content.
+	Review  []byte
+	Request *admissionv1.AdmissionRequest
+	deploy.Answer
+	// Response is the content of the answer. It is empty if the webhook has not answered with a review.
+	Response admissionv1.AdmissionResponse
+	// Hider knows the values of Secrets.
+	Hider secrets.Hider
+}
+
+// Safe returns a review, an answer or a patch of the call without the values of Secrets.
+func (c *Call) Safe(body []byte) string {
+	return c.Hider.Body(string(body), c.Request != nil && c.Request.Kind.Kind == "Secret")
+}
+
+// Status returns the status in the answer, which may be empty. Its message has no values of Secrets.
+func (c *Call) Status() metav1.Status {
+	if c.Response.Result == nil {
+		return metav1.Status{}
+	}
+	status := *c.Response.Result
+	status.Message = c.Hider.Hide(status.Message)
+	return status
+}
+
+// Problem returns why the call has no answer with a successful status code, or "".
+func (c *Call) Problem() string {
+	switch {
+	case c.Err != nil:
+		return c.Err.Error()
+	case c.Code >= http.StatusMultipleChoices:
+		return fmt.Sprintf("the status is %d, not 200: %s", c.Code, edit.Brief(strings.TrimSpace(c.Safe(c.Body))))
+	}
+	return ""
+}
+
+// Allowed reports whether admission has accepted the request.
+func (r *Result) Allowed() bool { return r.Code/100 == 2 || r.IsConflict }
+
+// Denied reports whether a webhook or a validation has denied the request on purpose.
+func (r *Result) Denied() bool { return r.Denial != nil || r.Violation != nil }
+
+// Rejected reports whether the API server itself has rejected the request.
+func (r *Result) Rejected() bool {
+	return r.Code != 0 && !r.Allowed() && !r.Denied() && r.Broken == nil
+}
+
+// Reason returns the message of the webhook that denied the request, or that of the API server.
+func (r *Result) Reason() string {
+	if r.Denial != nil {
+		return r.Denial.Status().Message
+	}
+	message, _, _ := strings.Cut(r.SafeMessage, "\n") // a long diff may follow
+	return message
+}
+
+// Patcher returns the last call that patched the object, or nil.
+func (r *Result) Patcher() *Call {
+	for _, c := range slices.Backward(r.Calls) {
+		if patch := string(c.Response.Patch); c.Webhook.Mutating && !slices.Contains([]string{"", "[]", "null"}, patch) {
+			return c
+		}
+	}
+	return nil
+}
+
+// Deciding returns the call that explains the result best, or nil if no webhook was called.
+func (r *Result) Deciding() *Call {
+	for _, c := range append([]*Call{r.Broken, r.Denial, r.Patcher()}, r.Calls...) {
+		if c != nil {
+			return c
+		}
+	}
+	return nil
+}
+
+// Called reports whether the request has reached a webhook.
+func (r *Result) Called(h *manifests.Webhook) bool {
+	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return c.Webhook == h })
+}
+
+// Do makes a step, or returns its result if this input has needed it before.
+func (p *Pass) Do(step Step) *Result {
+	r := p.remembered(step)
+	if len(r.Calls) > 0 && r.Broken == nil || r.IsEvaluated() {
+		p.Checked()
+	}
+	return r
+}
+
+// remember returns the earlier result of a step, or makes it.
+func (a *attempt) remember(step Step, do func() *Result) *Result {
+	key, _ := json.Marshal(step) // no error for plain data
+	r := cmp.Or(a.ofSample[string(key)], a.results[string(key)])
+	if r == nil {
+		r = do()
+		a.results[string(key)] = r
+	}
+	return r
+}
+
+// remembered is like Do, but does not count as something that the check has evaluated.
+func (p *Pass) remembered(step Step) *Result {
+	r := p.remember(step, func() *Result { return p.Repeat(step) })
+	if r.Broken != nil && step.Without == 0 && !p.IsEdited() && p.check != nil && p.check.Observe == nil {
+		p.Skipf("%s gives no valid answer to a request for a sample", r.Broken.Webhook.Name)
+	}
+	return r
+}
+
+// Repeat makes a step, also if it was made before.
+func (p *Pass) Repeat(step Step) *Result {
+	isControl := step.Without != 0
+	if !isControl && p.omits(step) {
+		return &Result{Step: step}
+	}
+	if p.Sample != nil {
+		step.User, step.Overrides = cmp.Or(step.User, p.Sample.User), p.Sample.Overrides
+	}
+	step.AwaitsInformers = p.awaitsInformers
+	r := p.Send(p.ctx, step)
+	// API servers call mutating webhooks before they validate an object.
+	if r.Broken != nil && r.Broken.Webhook.Mutating && step.Verb != Post && !p.Control(step, AllWebhooks).Allowed() {
+		r.Broken, r.Calls = nil, nil
+	}
+	if isControl || len(r.Calls)+len(r.Decisions) == 0 {
+		return r
+	}
+	p.Count(r, p.Input)
+	if r.Broken != nil {
+		p.broken.Insert(step.ID)
+	}
+	if r.Hangs { // so that a run does not wait for each step
+		p.hanging.Insert(step.Verb)
+	}
+	for _, c := range p.observers {
+		observer := *p
+		observer.check = c
+		c.Observe(&observer, r)
+	}
+	return r
+}
+
+// DoUnobserved makes a step whose result no other check sees.
+func (p *Pass) DoUnobserved(step Step) *Result { return p.Send(p.ctx, step) }
+
+// Convert stores an object and reads it in another version of its kind. The Object of the result has no
+// metadata that the API server sets. Its Code is 0 if the API server rejects the object itself.
+func (p *Pass) Convert(object Object, version string) *Result {
+	step := Step{ID: "get-" + version, Title: "GET in version " + version, Verb: Get, Old: object, Version: version}
+	return p.remember(step, func() *Result {
+		step.AwaitsInformers = p.awaitsInformers
+		r := p.Send(p.ctx, step)
+		p.Count(r, p.Input)
+		if r.Gap != "" {
+			p.Skipf("%s", r.Gap)
+		}
+		return r
+	})
+}
+
+// Control makes a step without some webhooks, to find out whether they are the reason for its result.
+func (p *Pass) Control(step Step, without Webhooks) *Result {
+	step.Without, step.Mode = without, DryRun
+	return p.remembered(step)
+}
+
+// Created returns the result of creating the input.
+func (p *Pass) Created() *Result { return p.remembered(Creation(p.Input.Object())) }
+
+// Base returns the result of creating the sample of the input.
+func (p *Pass) Base() *Result { return p.remembered(Creation(p.Sample.Object)) }
+
+// Stored returns the object that a CREATE stores. If a webhook or a policy rejects it, Stored returns the
+// object as it is if it is older than these. It returns nil for other results.
+func (r *Result) Stored() Object {
+	object := r.Body
+	if r.Allowed() {
+		object = r.Mutated
+	} else if r.IsInvalid() || !r.Denied() && len(r.Errors()) == 0 {
+		return nil
+	}
+	if prefix, _ := get(object, "metadata", "generateName").(string); prefix != "" && nameOf(object) == "" {
+		return edit.With(object, prefix+"x7k2p", "metadata", "name")
+	}
+	return object
+}
+
+func get(object Object, path ...string) any { return edit.Path(path).Get(object) }
+
+func nameOf(object Object) string {
+	name, _ := get(object, "metadata", "name").(string)
+	return name
+}
+
+// Sleep waits for some time, or until ctx is done.
+func Sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}

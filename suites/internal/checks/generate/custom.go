@@ -1,0 +1,258 @@
+package generate
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+
+	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apiextensions-apiserver/pkg/apiserver/validation"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+// Word is the value of strings and keys about which nothing is known.
+const Word = "gatehouse"
+
+// Custom returns an object in one version of a custom resource. The object has no name. It has all
+// fields that the schema requires, with values that fit the types, enumerations, bounds, formats
+// and patterns. It may violate CEL rules, so objects that the webhook's author provides are better.
+func Custom(
+	crd *apiextensionsv1.CustomResourceDefinition, version apiextensionsv1.CustomResourceDefinitionVersion,
+) *unstructured.Unstructured {
+	schema := &Schema{}
+	if version.Schema != nil && version.Schema.OpenAPIV3Schema != nil {
+		schema = version.Schema.OpenAPIV3Schema
+	}
+	return &unstructured.Unstructured{Object: MinimalObject(crd.Spec.Group+"/"+version.Name, crd.Spec.Names.Kind, schema)}
+}
+
+// MinimalObject is like Custom, for any kind with a schema.
+func MinimalObject(apiVersion, kind string, schema *Schema) Object {
+	object := objectOf(schema, 0)
+	if spec, ok := schema.Properties["spec"]; ok && object["spec"] == nil {
+		object["spec"] = valueOf("spec", &spec, 0)
+	}
+	delete(object, "status")
+	delete(object, "metadata")
+	object["apiVersion"], object["kind"] = apiVersion, kind
+	return object
+}
+
+// maxDepth is the largest depth of an object. It stops the recursion if a schema requires itself.
+const maxDepth = 20
+
+// valueOf returns a value for the field with a name that fits its schema.
+func valueOf(name string, s *Schema, depth int) any {
+	if depth > maxDepth {
+		return nil
+	}
+	for _, raw := range []*apiextensionsv1.JSON{s.Default, s.Example} {
+		if v, ok := decode(raw); ok && !edit.IsZero(v) { // the schemas of built-in kinds have zero values as defaults
+			return v
+		}
+	}
+	if len(s.Enum) > 0 {
+		if v, ok := decode(&s.Enum[0]); ok {
+			return v
+		}
+	}
+	if s.XIntOrString || len(s.OneOf) > 0 && s.OneOf[0].Type != "" { // built-in kinds list both types
+		return int64(1)
+	}
+	switch s.Type {
+	case "object", "":
+		return objectOf(s, depth)
+	case "array":
+		return arrayOf(s, depth)
+	case "boolean":
+		return true
+	case "integer":
+		return int64(numberOf(s))
+	case "number":
+		return numberOf(s)
+	}
+	if known := wellKnown(name); known != nil && s.Format == "" && s.Pattern == "" {
+		return known[0]
+	}
+	return stringOf(s)
+}
+
+func decode(raw *apiextensionsv1.JSON) (any, bool) {
+	if raw == nil || len(raw.Raw) == 0 {
+		return nil, false
+	}
+	var v any
+	return v, json.Unmarshal(raw.Raw, &v) == nil && v != nil
+}
+
+func objectOf(s *Schema, depth int) Object {
+	out := Object{}
+	for _, name := range requiredFields(s) {
+		if field, ok := s.Properties[name]; ok {
+			out[name] = valueOf(name, &field, depth+1)
+		}
+	}
+	for _, name := range sortedKeys(s.Properties) {
+		if s.MinProperties != nil && int64(len(out)) < *s.MinProperties && out[name] == nil {
+			out[name] = valueOf(name, edit.Property(s, name), depth+1)
+		}
+	}
+	if edit.IsMap(s) && s.MinProperties != nil {
+		for i, value := range copiesOf(s.AdditionalProperties.Schema, *s.MinProperties, depth+1) {
+			out[fmt.Sprintf("key%d", i)] = value
+		}
+	}
+	return out
+}
+
+// requiredFields returns the fields that a schema requires, including those of the first
+// alternative in oneOf and anyOf.
+func requiredFields(s *Schema) []string {
+	names := slices.Clone(s.Required)
+	for _, alternatives := range [][]Schema{s.OneOf, s.AnyOf} {
+		if len(alternatives) > 0 {
+			names = append(names, alternatives[0].Required...)
+		}
+	}
+	for i := range s.AllOf {
+		names = append(names, s.AllOf[i].Required...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func arrayOf(s *Schema, depth int) []any {
+	if s.MinItems == nil || s.Items == nil || s.Items.Schema == nil {
+		return []any{}
+	}
+	return copiesOf(s.Items.Schema, *s.MinItems, depth+1)
+}
+
+// maxValueSize is the limit in bytes for a string, a list or a map. If a schema requires more, the
+// value does not fit it.
+const maxValueSize = 64 << 10
+
+// copiesOf returns a number of values that fit a schema.
+func copiesOf(s *Schema, number int64, depth int) []any {
+	value := valueOf("", s, depth)
+	encoded, _ := json.Marshal(value) // no error for decoded JSON
+	copies := []any{}
+	for range min(number, maxValueSize/int64(len(encoded)+1)) {
+		copies = append(copies, runtime.DeepCopyJSONValue(value))
+	}
+	return copies
+}
+
+func numberOf(s *Schema) float64 {
+	v := 1.0
+	if s.Minimum != nil {
+		v = *s.Minimum
+		if s.ExclusiveMinimum {
+			v++
+		}
+	}
+	if s.Maximum != nil && v > *s.Maximum {
+		v = *s.Maximum
+	}
+	if s.MultipleOf != nil && *s.MultipleOf > 0 {
+		v = math.Ceil(v / *s.MultipleOf) * *s.MultipleOf
+	}
+	return v
+}
+
+// formats has two valid values of each format that API servers validate.
+var formats = map[string][]any{
+	"date":      {"2027-01-31", "2027-02-28"},
+	"date-time": {"2027-01-31T12:00:00Z", "2027-02-28T12:00:00Z"},
+	"duration":  {"1m", "1h"},
+	"email":     {"jane@example.com", "joe@example.org"},
+	"hostname":  {"gatehouse.example.com", "example.org"},
+	"ipv4":      {"192.0.2.1", "198.51.100.1"},
+	"ipv6":      {"2001:db8::1", "2001:db8::2"},
+	"cidr":      {"192.0.2.0/24", "198.51.100.0/24"},
+	"uri":       {"https://gatehouse.example.com", "https://example.org/path"},
+	"uuid":      {"123e4567-e89b-42d3-a456-426614174000", "123e4567-e89b-42d3-a456-426614174001"},
+	"byte":      {"Z2F0ZWhvdXNl", "b3RoZXI="},
+}
+
+func stringOf(s *Schema) string {
+	v := Word
+	if values := formats[s.Format]; values != nil {
+		v = values[0].(string)
+	} else {
+		if matched, err := regexp.MatchString(s.Pattern, v); !matched && err == nil {
+			v = append(matchesOf(s.Pattern), v)[0]
+		}
+	}
+	if s.MinLength != nil && int64(len(v)) < *s.MinLength {
+		v += strings.Repeat("x", int(min(*s.MinLength-int64(len(v)), maxValueSize)))
+	}
+	if s.MaxLength != nil && int64(len(v)) > *s.MaxLength {
+		v = v[:max(*s.MaxLength, 0)]
+	}
+	return v
+}
+
+// alternatives returns the values of a field if its schema lists them, as an enumeration or in a pattern.
+func alternatives(s *Schema) []any {
+	var values []any
+	for i := range s.Enum {
+		if value, ok := decode(&s.Enum[i]); ok {
+			values = append(values, value)
+		}
+	}
+	if matches := matchesOf(s.Pattern); len(matches) > 1 && values == nil {
+		for _, match := range matches {
+			values = append(values, match)
+		}
+	}
+	return values
+}
+
+// ServedVersions returns the served versions of a custom resource, sorted by name.
+func ServedVersions(
+	crd *apiextensionsv1.CustomResourceDefinition,
+) []apiextensionsv1.CustomResourceDefinitionVersion {
+	var versions []apiextensionsv1.CustomResourceDefinitionVersion
+	for _, version := range crd.Spec.Versions {
+		if version.Served {
+			versions = append(versions, version)
+		}
+	}
+	slices.SortFunc(versions, func(a, b apiextensionsv1.CustomResourceDefinitionVersion) int {
+		return strings.Compare(a.Name, b.Name)
+	})
+	return versions
+}
+
+// Example returns a value for the field with a name that fits its schema. A list or a map has an entry.
+func Example(name string, schema *Schema) any {
+	value := valueOf(name, schema, 0)
+	if list, isList := value.([]any); isList && len(list) == 0 {
+		return []any{Example(name, edit.Items(schema))}
+	}
+	if fields, isObject := value.(Object); isObject && len(fields) == 0 && edit.IsMap(schema) {
+		return Object{Word: Example(name, edit.Property(schema, Word))}
+	}
+	return value
+}
+
+// Fits returns a function that reports whether a value fits a schema, without its validation rules.
+func Fits(schema *Schema) func(value any) bool {
+	var internal apiextensions.JSONSchemaProps
+	err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(schema, &internal, nil)
+	validator, _, validatorErr := validation.NewSchemaValidator(&internal)
+	return func(value any) bool {
+		return err != nil || validatorErr != nil || validator.Validate(value).IsValid() // API servers decide
+	}
+}
+
+func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -1,0 +1,124 @@
+package generate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/util/yaml"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+func parse[T any](t *testing.T, text string) (value T) {
+	t.Helper()
+	if err := yaml.Unmarshal([]byte(text), &value); err != nil {
+		t.Fatal(err)
+	}
+	return value
+}
+
+func titles(all []edit.Edits) []string {
+	texts := make([]string, len(all))
+	for i, edits := range all {
+		texts[i] = edits.String()
+	}
+	return texts
+}
+
+const widgetSchema = `
+type: object
+x-kubernetes-validations: [{rule: "self.status.conditions.exists(c, c.type == 'Reserved')"}]
+properties:
+  spec:
+    type: object
+    required: [image, size, code, tags]
+    properties:
+      image: {type: string}
+      size: {type: integer, minimum: 2, maximum: 9}
+      code: {type: string, pattern: '^[A-Z]{3}-[0-9]$'}
+      tags: {type: array, minItems: 1, items: {type: string, minLength: 12}}
+      mode: {type: string, enum: [Fast, Slow]}
+      lid: {type: object, properties: {weight: {type: integer}}}
+  status:
+    type: object
+    properties:
+      conditions: {type: array, items: {type: object, properties: {type: {type: string}, status: {type: string}}}}
+`
+
+func custom(schema *Schema) Object {
+	return Custom(&apiextensionsv1.CustomResourceDefinition{}, apiextensionsv1.CustomResourceDefinitionVersion{
+		Schema: &apiextensionsv1.CustomResourceValidation{OpenAPIV3Schema: schema},
+	}).Object
+}
+
+func TestCustom(t *testing.T) {
+	want := parse[Object](t, `{image: "registry.example/gatehouse/other:v1", size: 2, code: AAA-0, tags: [gatehousexxx]}`)
+	if diff := cmp.Diff(want, custom(parse[*Schema](t, widgetSchema))["spec"]); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+	huge := custom(parse[*Schema](t, `{properties: {spec: {type: array, minItems: 1000000000, items: {type: string, minLength: 1000000000}}}}`))
+	if size := len(fmt.Sprint(huge)); size > 1<<20 {
+		t.Errorf("a schema makes an object of %d bytes", size)
+	}
+}
+
+func TestVariations(t *testing.T) {
+	schema := parse[*Schema](t, widgetSchema)
+	got := titles(Variations(custom(schema), schema))
+	for _, want := range []string{
+		"without spec.size", "with spec.size: 0", "with spec.size: 9", `with spec.image: "busybox"`, "with spec.tags: []",
+		`with spec.mode: "Slow"`, "with spec.lid: {}", `with spec.lid: {"weight":0}`,
+		`with status: {"conditions":[{"status":"True","type":"Reserved"}]}`,
+		`without metadata.name, with metadata.generateName: "gatehouse-"`,
+	} {
+		if !slices.Contains(got, want) {
+			t.Errorf("no variation %s in\n%s", want, strings.Join(got, "\n"))
+		}
+	}
+	if slices.Index(got, "with spec.lid: {}") > slices.Index(got, `with spec.lid: {"weight":0}`) {
+		t.Error("the smaller variation does not come first")
+	}
+	if again := titles(Variations(custom(schema), schema)); !slices.Equal(got, again) {
+		t.Error("the variations are not deterministic")
+	}
+}
+
+func TestInMutatedFields(t *testing.T) {
+	got := titles(InMutatedFields(nil, parse[Object](t, `{spec: {}}`),
+		parse[Object](t, `{spec: {env: [{name: MODE, value: fast}], policy: {a: 1, b: 2}}}`)))
+	want := []string{
+		`with {"name":"user-MODE","value":"fast"} in spec.env`, `with {"name":"MODE","value":"gatehouse"} in spec.env`,
+		`with spec.policy: {"b":2}`, `with spec.policy: {"a":1}`,
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestValuesOf(t *testing.T) {
+	got := titles(ValuesOf(parse[Object](t, `{metadata: {name: a}, spec: {b: 1, c: 1}}`),
+		parse[Object](t, `{metadata: {name: z, labels: {d: e}}, spec: {b: 1}}`)))
+	want := []string{`with metadata.labels.d: "e"`, "without spec.c", `with metadata.labels.d: "e", without spec.c`}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestWithToken(t *testing.T) {
+	pod := WithToken(parse[Object](t, `{spec: {containers: [{name: a}]}}`))
+	if (edit.Path{"spec", "containers", edit.Index(0), "volumeMounts", edit.Index(0), "name"}).Get(pod) !=
+		(edit.Path{"spec", "volumes", edit.Index(0), "name"}).Get(pod) ||
+		pod["spec"].(Object)["volumes"] == nil {
+		t.Errorf("the pod has no token: %v", pod)
+	}
+	if diff := cmp.Diff(pod, WithToken(pod)); diff != "" {
+		t.Errorf("a second call changes the pod:\n%s", diff)
+	}
+	if pod := WithToken(parse[Object](t, `{spec: {automountServiceAccountToken: false}}`)); pod["spec"].(Object)["volumes"] != nil {
+		t.Errorf("a pod that wants no token has one: %v", pod)
+	}
+}

@@ -1,0 +1,396 @@
+package generate
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+type (
+	// Object is a Kubernetes object as decoded JSON.
+	Object = edit.Object
+	// Schema is the schema of an object or of a field.
+	Schema = edit.Schema
+)
+
+// Variations returns edits of an object, the most useful ones first: the entries of values.yaml, then
+// removals of fields and other values for them, and the fields of the schema that the object lacks.
+// The schema may be nil. API servers reject some of the results.
+func Variations(object Object, schema *Schema) []edit.Edits {
+	root, v := cmp.Or(schema, &Schema{}), &variator{}
+	for _, edits := range slices.Concat(table().Metadata, table().Kinds[fmt.Sprint(object["kind"])]) {
+		v.found = append(v.found, variation{edits: edits})
+	}
+	for _, name := range []string{"annotations", "labels"} {
+		entries, _ := edit.Path{"metadata", name}.Get(object).(Object)
+		if len(entries) > 0 {
+			v.add(0, edit.Remove, edit.Path{"metadata", name}, nil)
+		}
+		for _, key := range sortedKeys(entries) { // API servers hardly validate the values
+			v.add(1, edit.Remove, edit.Path{"metadata", name, key}, nil)
+			v.set(2, edit.Path{"metadata", name, key}, entries[key], "", Word, fmt.Sprint(entries[key], ","))
+		}
+	}
+	v.addConditions(root)
+	v.vary(object, root, nil)
+	return v.sorted()
+}
+
+// Known returns only the variations in values.yaml.
+func Known(object Object) []edit.Edits {
+	all := slices.Concat(table().Metadata, table().Kinds[fmt.Sprint(object["kind"])])
+	var visit func(fields Object, path edit.Path)
+	visit = func(fields Object, path edit.Path) {
+		all = append(all, podEdits(fields, path)...)
+		for _, name := range sortedKeys(fields) {
+			if inner, isObject := fields[name].(Object); isObject {
+				visit(inner, path.Child(name))
+			}
+		}
+	}
+	visit(object, nil)
+	return all
+}
+
+// Others returns edits that give a field another value of its schema, the most useful ones first.
+func Others(value any, schema *Schema, path edit.Path) []edit.Edits {
+	v := &variator{}
+	v.varyValue(value, schema, path)
+	return v.sorted()
+}
+
+// podEdits returns the edits in values.yaml for the fields at a path, if they are the spec of a pod.
+func podEdits(fields Object, path edit.Path) (all []edit.Edits) {
+	if _, isPod := fields["containers"].([]any); !isPod {
+		return nil
+	}
+	for _, edits := range table().Pod {
+		all = append(all, edits.Inside(path...))
+	}
+	return all
+}
+
+// variator collects variations.
+type variator struct{ found []variation }
+
+// variation is a list of edits with a cost. A higher cost means that it shows fewer faults.
+type variation struct {
+	edits edit.Edits
+	cost  int
+}
+
+// sorted returns the edits, those with the lowest cost first.
+func (v *variator) sorted() []edit.Edits {
+	slices.SortStableFunc(v.found, func(a, b variation) int { return a.cost - b.cost })
+	all := make([]edit.Edits, len(v.found))
+	for i, found := range v.found {
+		all[i] = found.edits
+	}
+	return all
+}
+
+func (v *variator) add(cost int, op edit.Op, path edit.Path, value any) {
+	v.found = append(v.found, variation{edit.Edits{{Op: op, Path: path, Value: value}}, cost})
+}
+
+// set adds an edit for each of the values that differs from the current one.
+func (v *variator) set(cost int, path edit.Path, current any, values ...any) {
+	for _, value := range values {
+		if !reflect.DeepEqual(value, current) {
+			v.add(cost, edit.Set, path, value)
+		}
+	}
+}
+
+// isContent reports whether a field is one of those that a kind defines, such as spec.
+func isContent(path edit.Path) bool {
+	return !slices.Contains([]string{"apiVersion", "kind", "metadata"}, path[0])
+}
+
+// vary adds the variations of the fields of an object.
+func (v *variator) vary(fields Object, schema *Schema, path edit.Path) {
+	depth := len(path.Field())
+	for _, edits := range podEdits(fields, path) {
+		v.found = append(v.found, variation{edits, depth / 2})
+	}
+	for _, name := range sortedKeys(fields) {
+		if path := path.Child(name); isContent(path) {
+			v.add(depth/2, edit.Remove, path, nil)
+			v.varyValue(fields[name], edit.Property(schema, name), path)
+		}
+	}
+	for _, name := range sortedKeys(schema.Properties) {
+		if path := path.Child(name); fields[name] == nil && isContent(path) {
+			for _, added := range additions(name, edit.Property(schema, name), addedLevels) {
+				v.add(depth+added.cost, edit.Set, path, added.value)
+			}
+		}
+	}
+}
+
+// varyValue adds the variations of a value that the object has.
+func (v *variator) varyValue(value any, schema *Schema, path edit.Path) {
+	cost := len(path.Field()) - 1
+	switch value := value.(type) {
+	case Object:
+		v.set(cost, path, value, Object{})
+		v.vary(value, schema, path)
+	case []any:
+		if len(value) == 0 {
+			return
+		}
+		v.add(cost/2, edit.Append, path, renamed(value[len(value)-1]))
+		v.set(cost, path, value, []any{})
+		if schema.Type == "" { // API servers accept null only where there is no schema
+			v.add(cost+1, edit.Append, path, nil)
+		}
+		reversed := slices.Clone(value)
+		slices.Reverse(reversed)
+		v.set(cost+1, path, value, reversed)
+		for _, i := range slices.Compact([]int{0, len(value) - 1}) {
+			if len(value) > 1 {
+				v.add(cost, edit.Remove, path.Child(edit.Index(i)), nil)
+			}
+			v.varyValue(value[i], edit.Items(schema), path.Child(edit.Index(i)))
+		}
+	default:
+		field := path.Field()
+		v.set(cost, path, value, scalars(field[len(field)-1], value, schema)...)
+	}
+}
+
+// scalars returns values of the same type as like for a field: the listed, zero and boundary values.
+func scalars(name string, like any, schema *Schema) []any {
+	if listed := alternatives(schema); len(listed) > 0 {
+		return listed
+	}
+	switch like.(type) {
+	case bool:
+		return []any{true, false}
+	case string:
+		if values := formats[schema.Format]; values != nil {
+			return values
+		}
+		return slices.Concat(wellKnown(name), []any{"", stringOf(schema)})
+	}
+	values := []any{int64(0), int64(-1), int64(1)}
+	if strings.HasSuffix(strings.ToLower(name), "replicas") { // webhooks may require an odd number, or limit it
+		values = append(values, int64(2), int64(100))
+	}
+	for _, bound := range []*float64{schema.Minimum, schema.Maximum} {
+		if bound != nil && *bound > 1 && *bound < 1<<53 {
+			values = append(values, int64(*bound))
+		}
+	}
+	return values
+}
+
+// addedLevels is the number of levels of optional fields that an edit adds.
+const addedLevels = 2
+
+// addition is a value for an absent field.
+type addition struct {
+	value any
+	cost  int
+}
+
+// additions returns values for an absent field. Objects have only their required fields, or one more
+// in each of some levels.
+func additions(name string, schema *Schema, levels int) []addition {
+	var found []addition
+	switch least := valueOf(name, schema, 0).(type) {
+	case []any:
+		for _, item := range additions(name, edit.Items(schema), levels) {
+			found = append(found, addition{[]any{item.value}, item.cost})
+		}
+	case Object:
+		found = append(found, addition{least, 0})
+		if edit.IsMap(schema) {
+			found = append(found, addition{Object{Word: valueOf(name, edit.Property(schema, Word), 0)}, 0})
+		} else if len(schema.Properties) == 0 {
+			found = append(found, addition{Object{Word: Word}, 0})
+		}
+		for _, inner := range sortedKeys(schema.Properties) {
+			if least[inner] != nil || levels == 0 {
+				continue
+			}
+			for _, added := range additions(inner, edit.Property(schema, inner), levels-1) {
+				fields := maps.Clone(least)
+				fields[inner] = added.value
+				found = append(found, addition{fields, added.cost + 2})
+			}
+		}
+	default:
+		found = append(found, addition{least, 0})
+		for _, other := range scalars(name, least, schema) {
+			if other != least {
+				found = append(found, addition{other, 2 - min(len(schema.Enum), 2)})
+			}
+		}
+	}
+	return found
+}
+
+// comparedType matches the type of a condition in a validation rule.
+var comparedType = regexp.MustCompile(`conditions\.\w+\(\w+,\s*\w+\.type\s*==\s*['"](\w+)`)
+
+// addConditions adds a status for each common type of condition, and for those that the schema names.
+func (v *variator) addConditions(schema *Schema) {
+	types := slices.Clone(table().Conditions)
+	for _, validation := range schema.XValidations {
+		if match := comparedType.FindStringSubmatch(validation.Rule); match != nil {
+			types = append(types, match[1])
+		}
+	}
+	for _, name := range types {
+		if status := Status(schema, name); len(status) > 0 {
+			v.add(0, edit.Set, edit.Path{"status"}, status)
+		}
+	}
+}
+
+// Status returns the smallest status in which a condition is true. It is empty if the schema of the
+// object has no conditions.
+func Status(schema *Schema, conditionType string) Object {
+	schema = edit.Property(cmp.Or(schema, &Schema{}), "status")
+	condition, _ := valueOf("", edit.Items(edit.Property(schema, "conditions")), 0).(Object)
+	if edit.Property(edit.Items(edit.Property(schema, "conditions")), "type").Type != "string" {
+		return Object{}
+	}
+	condition["type"], condition["status"] = conditionType, "True"
+	return edit.With(objectOf(schema, 0), []any{condition}, "conditions")
+}
+
+// identifiers are the fields by which programs recognize the items of a list, besides ports.
+var identifiers = []string{"name", "key", "mountPath"}
+
+// renamed returns a copy of a list item with other names and ports, by which programs recognize items.
+func renamed(item any) any {
+	fields, isObject := item.(Object)
+	if !isObject {
+		return item
+	}
+	fields = maps.Clone(fields)
+	for name, value := range fields {
+		switch value := value.(type) {
+		case string:
+			if slices.Contains(identifiers, name) {
+				fields[name] = "user-" + value
+				if strings.HasPrefix(value, "/") {
+					fields[name] = "/user" + value
+				}
+			}
+		case int64:
+			if strings.HasSuffix(strings.ToLower(name), "port") {
+				fields[name] = value + 1000
+			}
+		case []any:
+			if name == "ports" {
+				delete(fields, name)
+			}
+		}
+	}
+	return fields
+}
+
+// InMutatedFields returns edits of an object in the fields that admission adds to it: a list with an item of
+// the user, an item with another value, and an object that has only a part of its defaults.
+func InMutatedFields(schema *Schema, object, mutated Object) []edit.Edits {
+	v := &variator{}
+	addItem := func(list edit.Path, item any) {
+		v.add(0, edit.Append, list, renamed(item))
+		if _, hasValue := (edit.Path{"value"}).Get(item).(string); hasValue {
+			v.add(0, edit.Append, list, edit.With(item.(Object), Word, "value"))
+		}
+	}
+	for _, change := range edit.Diff(schema, object, mutated) {
+		if change.Old != nil || !isContent(change.Path) {
+			continue
+		}
+		last := len(change.Path) - 1
+		if edit.IsIndex(change.Path[last]) {
+			addItem(change.Path[:last], change.New)
+			continue
+		}
+		switch added := change.New.(type) {
+		case []any:
+			for _, item := range added {
+				addItem(change.Path, item)
+			}
+		case Object:
+			for _, name := range sortedKeys(added) {
+				v.add(0, edit.Set, change.Path, edit.Without(added, name))
+			}
+		}
+	}
+	return v.sorted()
+}
+
+// ValuesOf returns edits that give an object the values of another one: all at once, and each label,
+// annotation and field of the spec alone.
+func ValuesOf(object, other Object) []edit.Edits {
+	var all edit.Edits
+	add := func(path edit.Path) {
+		if value := path.Get(other); value == nil && path.Get(object) != nil {
+			all = append(all, edit.Edit{Op: edit.Remove, Path: path})
+		} else if !reflect.DeepEqual(value, path.Get(object)) {
+			all = append(all, edit.Edit{Op: edit.Set, Path: path, Value: value})
+		}
+	}
+	parents := []edit.Path{{"metadata", "labels"}, {"metadata", "annotations"}}
+	for _, name := range sets.List(sets.KeySet(object).Union(sets.KeySet(other))) {
+		if name != "status" && isContent(edit.Path{name}) {
+			parents = append(parents, edit.Path{name})
+		}
+	}
+	for _, parent := range parents {
+		own, _ := parent.Get(object).(Object)
+		others, _ := parent.Get(other).(Object)
+		if own == nil && others == nil {
+			add(parent)
+		}
+		for _, name := range sets.List(sets.KeySet(own).Union(sets.KeySet(others))) {
+			add(parent.Child(name))
+		}
+	}
+	var each []edit.Edits
+	for _, e := range all {
+		each = append(each, edit.Edits{e})
+	}
+	if len(all) > 1 {
+		each = append(each, all)
+	}
+	return each
+}
+
+// Fields returns the fields of a schema that an object has, or all of them if the object is nil.
+func Fields(schema *Schema, object any) []string {
+	var found []string
+	list, _ := object.([]any)
+	for _, item := range list {
+		if item != nil {
+			found = append(found, Fields(edit.Items(schema), item)...)
+		}
+	}
+	if object == nil && schema.Type == "array" {
+		return Fields(edit.Items(schema), nil)
+	}
+	fields, _ := object.(Object)
+	for name, property := range schema.Properties {
+		if object == nil || fields[name] != nil {
+			found = append(found, name)
+			for _, inner := range Fields(&property, fields[name]) {
+				found = append(found, name+"."+inner)
+			}
+		}
+	}
+	return found
+}

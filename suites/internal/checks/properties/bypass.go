@@ -1,0 +1,259 @@
+package properties
+
+import (
+	"maps"
+	"reflect"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+)
+
+func bypassChecks() []*check.Check {
+	const (
+		source = "k8s.io/api admissionregistration/v1 Rule.resources"
+		change = "Add the missing operation, version or subresource to the rules, and deny there what you deny in a " +
+			"CREATE. Check init containers and ephemeral containers too. The object of a request for scale is a Scale."
+	)
+	return []*check.Check{{
+		Rule: reports.Rule{
+			ID: "contract.no-bypass", Level: reports.LevelFailure,
+			Statement: "The values of an object in samples.denied cannot be reached by an update, a subresource, " +
+				"another kind of container or another version.",
+			Effect: "Users can bypass the webhook: they can make the same change in another way.",
+			Change: change, Source: source,
+		},
+		Scope: check.Inputs, IsKeyedByInput: true,
+		Run: func(p *check.Pass) {
+			if p.IsFromDenied || p.Sample.Source == check.Denied {
+				findBypass(p)
+			}
+		},
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.no-bypass.generated", Level: reports.LevelWarning,
+			Statement: "A generated value that one kind of request denies cannot be reached by another.",
+			Effect:    "Users may be able to bypass the webhook: it denies a value only in some requests.",
+			Change:    change + " Ignore this warning if the value is wrong only for a new object.",
+			Source:    source,
+		},
+		Scope: check.Inputs,
+		Run: func(p *check.Pass) {
+			if !p.IsFromDenied && p.IsEdited() {
+				findBypass(p)
+			}
+		},
+	}}
+}
+
+func policyBypassCheck() *check.Check {
+	return &check.Check{
+		Rule: reports.Rule{
+			ID: "policy.bypass", Level: reports.LevelWarning, Source: policyGuide,
+			Statement: "What is denied in a new object cannot be reached in another way.",
+			Change: "Match UPDATE and the subresources that change the field: scale, resize or ephemeralcontainers. " +
+				"Check initContainers and ephemeralContainers too, and use the same rules in all versions.",
+		},
+		Scope: check.Inputs,
+		Run: func(p *check.Pass) {
+			if p.Created().Denied() {
+				findBypass(p)
+			}
+		},
+	}
+}
+
+func findBypass(p *check.Pass) {
+	denied, resource := p.Created(), p.ResourceOf(p.Sample.Object)
+	expression := denied.DecidingExpression()
+	report := func(r *check.Result, how string) {
+		name, reason := denier(denied)
+		f := check.Finding{Result: r, Expression: expression, Expect: denial(expression),
+			Message: name + " denies this in a new object, but " + how + reason}
+		if denied.Denial != nil {
+			f.Webhook = denied.Denial.Webhook
+		}
+		if f.Webhook != nil && !p.IsFromDenied && p.IsEdited() {
+			f.Cause = resource.Kind + " " + r.ID
+			if f.Webhook.Mutating && !r.Called(f.Webhook) { // it denies what it cannot change, and protects nothing
+				return
+			}
+		}
+		p.Report(f)
+	}
+	if p.Edits.Touch("status") || p.IsEdited() && !p.Base().Allowed() {
+		return
+	}
+	if !denied.Denied() {
+		uncheckedCreation(p)
+		return
+	}
+	p.Checked()
+	// API servers evaluate the rules of a definition for all requests in its version.
+	if !p.IsEdited() || expression.IsRule() {
+		inOtherVersion(p, report)
+	} else {
+		inLaterRequests(p, report)
+	}
+}
+
+// inLaterRequests tries to reach the denied edits of an allowed sample by an update, a subresource or another
+// kind of container.
+func inLaterRequests(p *check.Pass, report func(*check.Result, string)) {
+	old, resource := p.Base().Stored(), p.ResourceOf(p.Sample.Object)
+	updated := p.Edits.Apply(old)
+	// The stored sample may have defaults with which the value is right.
+	if !p.Do(named("create-updated", "CREATE of the updated object", check.Creation(updated))).Denied() {
+		return
+	}
+	if r := p.Do(editing(p)); r.Allowed() && hasEdits(p, r.Object, updated) {
+		report(r, "an update can make the same change later")
+		return
+	}
+	if path := replicasPath(resource); path != nil && isOnly(p.Edits, path) && path.Get(updated) != nil {
+		if r := p.Do(scaling(old, path.Get(updated))); r.Allowed() && !r.IsChanged() {
+			report(r, "kubectl scale can make the same change later")
+		}
+	}
+	template, isWorkload := workloads.TemplatePath(schema.GroupKind{Group: resource.Group, Kind: resource.Kind})
+	mayCheckPods := len(template) > 0 && p.Created().Denial != nil // a webhook may do that later
+	if isWorkload && !mayCheckPods {
+		inOtherContainers(p, old, edit.Path(template).Child("spec"), report)
+	}
+}
+
+// hasEdits reports whether an object has the wanted values in the edited fields. API servers and
+// mutating webhooks may take a change back.
+func hasEdits(p *check.Pass, got, want object) bool {
+	for _, change := range p.Diff(want, got) {
+		for _, e := range p.Edits {
+			if change.Path.HasPrefix(e.Path) && (change.Old != nil || len(change.Path) == len(e.Path)) ||
+				e.Path.HasPrefix(change.Path) && !edit.IsZero([]any{change.Old, change.New}) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+func isOnly(edits edit.Edits, path edit.Path) bool {
+	return len(edits) == 1 && reflect.DeepEqual(edits[0].Path, path)
+}
+
+// replicasPath returns the field that kubectl scale sets, or nil.
+func replicasPath(resource *check.Resource) edit.Path {
+	switch subresources := resource.DefinedVersion().Subresources; {
+	case !resource.Has("scale"):
+		return nil
+	case subresources != nil:
+		return strings.Split(strings.TrimPrefix(subresources.Scale.SpecReplicasPath, "."), ".")
+	}
+	return edit.Path{"spec", "replicas"}
+}
+
+// uncheckedCreation reports a value that a webhook denies in every update, although it is not called for
+// a CREATE. Webhooks that only protect immutable fields need no CREATE requests.
+func uncheckedCreation(p *check.Pass) {
+	created := p.Created()
+	if !created.Allowed() || !p.IsEdited() || !p.Matches(p.ResourceOf(created.Body), "", "UPDATE") {
+		return
+	}
+	if r := p.Do(annotating(created.Stored())); r.Denied() && !created.Called(r.Denial.Webhook) &&
+		p.Do(annotating(p.Base().Stored())).Allowed() {
+		p.Report(check.Finding{Result: r, Cause: p.ResourceOf(created.Body).Kind + " create",
+			Message: "the webhook is not called for CREATE, so users can create this invalid object: " + r.Reason()})
+	}
+}
+
+// inOtherVersion creates a denied object in the other versions of its kind.
+func inOtherVersion(p *check.Pass, report func(*check.Result, string)) {
+	resource := p.ResourceOf(p.Sample.Object)
+	convert := func(r *check.Result, version string) object {
+		switch {
+		case resource.HasConversionWebhook():
+			if converted := p.Convert(r.Stored(), version); converted.Allowed() {
+				return converted.Object
+			}
+			return nil
+		case r.Object != nil: // without the fields that its version lacks
+			return edit.With(check.AsWritten(r.Object), resource.Group+"/"+version, "apiVersion")
+		}
+		return edit.With(r.Body, resource.Group+"/"+version, "apiVersion")
+	}
+	for _, version := range resource.Versions() {
+		converted := convert(p.Created(), version)
+		if converted == nil {
+			continue
+		}
+		r := p.Do(named("create-in-"+version, "CREATE in version "+version, check.Creation(converted)))
+		if !r.Allowed() {
+			continue
+		}
+		// The conversion may have lost the value that is denied.
+		back := convert(r, resource.Version)
+		if back == nil {
+			continue
+		}
+		again := p.Do(named("create-converted", "CREATE of the converted object", check.Creation(back)))
+		if again.Denied() && again.DecidingExpression() == p.Created().DecidingExpression() {
+			report(r, "users can create the same object in version "+version)
+		}
+	}
+}
+
+// inOtherContainers tries the denied image or security context of a pod's container in an init container
+// and in an ephemeral container, and its denied resources in a resize. spec is the path of the pod's spec.
+func inOtherContainers(p *check.Pass, old object, spec edit.Path, report func(*check.Result, string)) {
+	first, isPod := spec.Child("containers", edit.Index(0)), len(spec) == 1
+	own, denied := first.Get(p.Sample.Object), first.Get(p.Input.Object())
+	// with returns a copy of the sample's container with some fields of the denied one.
+	with := func(names ...string) object {
+		container := object{"name": "gatehouse-other"}
+		for _, name := range []string{"image", "securityContext", "resources"} {
+			container[name] = get(own, name)
+		}
+		for _, name := range names {
+			container[name] = get(denied, name)
+		}
+		maps.DeleteFunc(container, func(_ string, value any) bool { return value == nil })
+		return container
+	}
+	adding := func(list string, container object) *check.Result {
+		edits := edit.Edits{{Op: edit.Append, Path: spec.Child(list), Value: container}}
+		return p.Do(named("create-with-"+list, "CREATE with one more of "+list,
+			check.Creation(edits.Apply(p.Sample.Object))))
+	}
+	replacing := func(names ...string) object {
+		pod := p.Sample.Object
+		for _, name := range names {
+			pod = edit.With(pod, get(denied, name), first.Child(name)...)
+		}
+		return pod
+	}
+	isReason := func(names ...string) bool {
+		return p.Do(named("create-container-part", "CREATE with a part of the denied container",
+			check.Creation(replacing(names...)))).Denied()
+	}
+	if isReason("image", "securityContext") {
+		container := with("image", "securityContext")
+		if r := adding("initContainers", container); r.Allowed() {
+			report(r, "allows it in an init container")
+		}
+		if !isPod {
+			return
+		}
+		if r := p.Do(debugging(old, edit.Without(container, "resources"))); r.Allowed() && !r.IsChanged() {
+			report(r, "kubectl debug can add such a container later")
+		}
+	}
+	if resources := get(denied, "resources"); isPod && !reflect.DeepEqual(resources, get(own, "resources")) &&
+		isReason("resources") {
+		if r := p.Do(resizing(old, resources)); r.Allowed() && !r.IsChanged() {
+			report(r, "a resize can make the same change later")
+		}
+	}
+}

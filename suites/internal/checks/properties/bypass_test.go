@@ -1,0 +1,59 @@
+package properties
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+func bypassFaults() []fault {
+	red, latest := strings.Replace(widget, "green", "red", 1), strings.Replace(pod, "web:v1", "web:latest", 1)
+	allOfPods := []string{widgets, strings.NewReplacer("CREATE", "CREATE, UPDATE", "pods", "pods, pods/ephemeralcontainers").Replace(pods)}
+	return []fault{
+		{rule: "no-bypass", name: "validates only new objects", want: `with spec.color: "red"; the webhook denies this in a new object, but an update`, denied: red,
+			validate: func(r *review) {
+				r.denyIf(r.get("spec", "color") == "red" && (r.Operation == "CREATE" || r.isFixed), "not red")
+			}},
+		{rule: "no-bypass", name: "does not match scale", want: "kubectl scale",
+			denied: strings.Replace(widget, "size: 3", "size: 3, replicas: 2", 1), fix: []string{"[widgets]", "[widgets, widgets/scale]"},
+			validate: func(r *review) { r.denyIf(r.get("spec", "replicas") == int64(2), "no quorum") }},
+		{rule: "no-bypass", name: "does not match another version", want: "in version v2", denied: red,
+			replace:  slices.Concat(twoVersions, []string{"sideEffects:", "matchPolicy: Exact\n  sideEffects:"}),
+			fix:      []string{"Exact", "Equivalent"},
+			validate: func(r *review) { r.denyIf(r.get("spec", "color") == "red", "not red") }},
+		{rule: "no-bypass", name: "ignores init containers", want: "in an init container", admitted: pod, denied: latest,
+			replace: allOfPods, validate: func(r *review) { r.denyLatest("initContainers") }},
+		{rule: "no-bypass", name: "ignores ephemeral containers", want: "kubectl debug", admitted: pod, denied: latest,
+			replace: allOfPods, validate: func(r *review) { r.denyLatest("ephemeralContainers") }},
+		{rule: "no-bypass.generated", name: "validates a value only in new objects", want: "Widget update;",
+			validate: func(r *review) {
+				r.denyIf(r.get("spec", "size") == int64(-1) && (r.Operation == "CREATE" || r.isFixed), "the size is negative")
+			}},
+		{rule: "no-bypass.generated", name: "is registered only for UPDATE", want: "not called for CREATE",
+			replace: []string{"CREATE, UPDATE", "UPDATE"}, fix: []string{"[UPDATE", "[CREATE, UPDATE"},
+			validate: func(r *review) { r.denyIf(r.get("spec", "size") == int64(-1), "the size is negative") }},
+	}
+}
+
+// TestInjectorNeedsNoUpdates tests that a mutating webhook may deny the new pods that it cannot change.
+func TestInjectorNeedsNoUpdates(t *testing.T) {
+	t.Parallel()
+	injector := fault{rule: "no-bypass.generated", replace: forPods, admitted: pod, mutate: func(r *review) {
+		r.denyIf(r.get("metadata", "annotations") != nil || r.get("metadata", "labels") != nil, "cannot inject")
+	}}
+	if found := injector.run(t, false).Findings; len(found) > 0 {
+		t.Errorf("got the findings\n%s", describe(found))
+	}
+}
+
+// denyLatest denies the tag latest. It ignores a list of containers, unless the webhook is fixed.
+func (r *review) denyLatest(ignored string) {
+	spec := r.get("spec").(object)
+	if !r.isFixed {
+		spec = edit.Without(spec, ignored)
+	}
+	r.denyIf(strings.Contains(fmt.Sprint(spec), ":latest"), "name a version")
+}

@@ -1,0 +1,48 @@
+package properties
+
+import (
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+func directFaults() []fault {
+	return []fault{
+		{rule: "consistent.load", name: "shares the uid between requests", want: "the uid of another review",
+			validate: func(r *review) {
+				r.shared.Store("uid", r.UID)
+				time.Sleep(time.Millisecond)
+				if uid, _ := r.shared.Load("uid"); !r.isFixed {
+					r.response.UID = uid.(types.UID)
+				}
+			}},
+		{rule: "consistent.load", name: "shares the name between requests", want: "but alone it is",
+			mutate: func(r *review) {
+				r.shared.Store("name", r.Name)
+				time.Sleep(time.Millisecond)
+				name, _ := r.shared.Load("name")
+				r.set(map[bool]any{false: name, true: r.Name}[r.isFixed], "metadata", "labels", "name")
+			}},
+		{rule: "preserves.unknown-fields", name: "removes unknown fields", want: "a field that the webhook does not know",
+			mutate: func(r *review) {
+				if r.get("gatehouseUnknown") != nil && !r.isFixed {
+					r.object = edit.Without(r.object, "gatehouseUnknown")
+				}
+			}},
+		{rule: "time.half-timeout", name: "handles one request at a time", want: "more than half of the timeout of 1s",
+			replace: []string{"sideEffects:", "timeoutSeconds: 1\n  sideEffects:"}, fix: []string{"timeoutSeconds: 1", "timeoutSeconds: 30"},
+			validate: func(r *review) {
+				lock, _ := r.shared.LoadOrStore("lock", &sync.Mutex{})
+				lock.(*sync.Mutex).Lock()
+				defer lock.(*sync.Mutex).Unlock()
+				time.Sleep(10 * time.Millisecond)
+			}},
+		{rule: "endpoint.large-objects", name: "reads at most 1 MiB", want: "does not accept a review of 3 MiB",
+			validate: func(r *review) { r.crashIf(len(r.body) > 1<<20) }},
+		{rule: "endpoint.malformed-requests", name: "ends after an empty body", want: "reviews after an empty body",
+			serve: func(s *server) { s.shared.Store("exit", !s.isFixed) }},
+	}
+}

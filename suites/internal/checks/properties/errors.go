@@ -1,0 +1,68 @@
+package properties
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+)
+
+func errorCheck() *check.Check {
+	return &check.Check{
+		Rule: reports.Rule{
+			ID: "policy.error", Level: reports.LevelWarning, Source: policyGuide,
+			Statement: "No expression ends in an error for a valid request.",
+			Change: "Test optional fields with has(), or read them as in object.?spec.?replicas.orValue(1). " +
+				"oldObject is null for CREATE, and object is null for DELETE.",
+		},
+		Scope: check.Inputs, Run: sendRequests, Observe: evaluates,
+	}
+}
+
+// Errors returns the errors in a step that matter: all of them, unless a validation is false anyway.
+func Errors(step decision.Step) []check.ExpressionError {
+	return slices.DeleteFunc(check.Errors(step), func(failed check.ExpressionError) bool {
+		return !failed.Reader.IsMessage() && len(check.Violations(step)) > 0
+	})
+}
+
+// ErrorFinding returns the finding for an expression that has failed. when names the request. The finding is a
+// note if the request gets the right verdict, so that only the message is wrong.
+func ErrorFinding(failed check.ExpressionError, when string) check.Finding {
+	f := check.Finding{
+		Check: errorCheck(), Expression: failed.Expression, Cause: failed.Path, Fault: failed.Message,
+		Expect:  "allowed",
+		Message: fmt.Sprintf("the expression fails %s, so %s: %s", when, failed.Effect, failed.Message),
+	}
+	if failed.IsRule() {
+		f.Change = "Test optional fields with has(), as in !has(self.size) || self.size < 10, also those of " +
+			"oldSelf. Or make the field required."
+	}
+	if failed.RejectsAnyway {
+		f.Message = "a request that is rejected anyway gets an error instead of the message: " + failed.Message
+	}
+	if failed.RejectsAnyway || failed.Reader.IsMessage() {
+		f.Level, f.Cause, f.Expect = reports.LevelNote, f.Cause+" message", denial(failed.Expression)
+	}
+	return f
+}
+
+// evaluates reports the first error of each policy or definition.
+func evaluates(p *check.Pass, r *check.Result) {
+	p.Checked()
+	for _, step := range r.Decisions {
+		for _, failed := range Errors(step) {
+			// API servers apply mutating policies before they validate an object.
+			if !r.FitsSchema() || !failed.IsRule() && !p.Control(r.Step, check.AllWebhooks).Allowed() {
+				continue
+			}
+			failed.Message = r.Hide(failed.Message)
+			f := ErrorFinding(failed, "for a valid request")
+			f.Result = r
+			p.Report(f)
+			break // the others often have the same cause
+		}
+	}
+}

@@ -1,0 +1,28 @@
+package properties
+
+import (
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+func harmlessFaults() []fault {
+	return []fault{
+		{rule: "harmless-update", name: "considers an optional field always changed", want: "adds an annotation: example.com/v1 Widget small with spec.lid",
+			validate: func(r *review) {
+				r.denyIf(r.Operation == "UPDATE" && r.get("spec", "lid") != nil && !r.isFixed, "the lid cannot change")
+			}},
+		{rule: "harmless-update", name: "denies the status to all, or only to users", want: "request for status",
+			replace: []string{"[widgets]", "[widgets, widgets/status]"},
+			validate: func(r *review) {
+				isController := r.UserInfo.Username == "system:serviceaccount:webhook:default"
+				r.denyIf(r.SubResource == "status" && !(isController && r.isFixed), "only the controller writes the status")
+			}},
+		{rule: "harmless-update", name: "moves a field, and denies objects with both", want: "applies the same manifest again",
+			mutate: func(r *review) {
+				if r.get("spec", "size") != nil {
+					r.denyIf(r.get("spec", "replicas") != nil && r.Operation == "UPDATE" && !r.isFixed, "set only one of size and replicas")
+					r.set(r.get("spec", "size"), "spec", "replicas")
+					r.object = edit.Without(r.object, "spec", "size")
+				}
+			}},
+	}
+}

@@ -1,0 +1,92 @@
+package properties
+
+import (
+	"reflect"
+	"slices"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+)
+
+func idempotentChecks() []*check.Check {
+	return []*check.Check{{
+		Rule: reports.Rule{
+			ID: "contract.idempotent", Level: reports.LevelFailure,
+			Statement: "The webhooks allow an object that they have changed, and do not change it again.",
+			Effect: "Objects change again or are denied when the webhook gets them a second time: " +
+				"for example, they get a second sidecar container.",
+			Change: "Check whether the object already has the change before you make it, and allow your own changes: " +
+				"the webhook gets the changed object in updates, with reinvocationPolicy IfNeeded, and when a user " +
+				"restores it from a backup.",
+			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.reinvocationPolicy",
+		},
+		Scope: check.Inputs, IsKeyedByInput: true, Run: idempotent,
+	}}
+}
+
+func policyIdempotentCheck() *check.Check {
+	return &check.Check{
+		Rule: reports.Rule{
+			ID: "policy.idempotent", Level: reports.LevelWarning, Source: policyGuide,
+			Statement: "A mutating policy does not change an object again that it has changed.",
+			Change: "Test in a match condition whether the object has the change. The policy gets its own result in " +
+				"updates, in reinvocations, and when a user restores a backup.",
+		},
+		Scope: check.Inputs, Run: idempotent,
+	}
+}
+
+// ownResult is the id of the step that only idempotent reports on.
+const ownResult = "create-result"
+
+func idempotent(p *check.Pass) {
+	first := p.Created()
+	if !first.Allowed() || !first.IsChanged() || first.Mutated == nil {
+		return
+	}
+	mutator := "the webhook"
+	if first.Patcher() == nil {
+		mutator = "the policy"
+	}
+	second := p.Do(named(ownResult, "CREATE of "+mutator+"'s own result", check.Creation(first.Stored())))
+	report := func(expect any, problem string) {
+		f := check.Finding{Result: second, Expect: expect, Message: mutator + " " + problem}
+		if c := first.Patcher(); c != nil && !getsOwnResult(p, c.Webhook) {
+			f.Level = reports.LevelWarning
+			f.Effect = "If a user restores or copies an object, it is changed again or rejected. With these rules and " +
+				"this reinvocationPolicy, that is the only way in which the webhook gets its own result."
+		}
+		p.Report(f)
+	}
+	const changesAgain = "changes an object again that it has already changed"
+	switch {
+	case second.Denied():
+		report("allowed", "denies an object that it has allowed and changed before: "+second.Reason())
+	case isMadeInvalid(p, second):
+		report("allowed", changesAgain+", and then it is rejected: "+withoutName(second))
+	case second.Allowed():
+		// A webhook may remove again what the API server has added again, such as default tolerations.
+		// The API server drops the status of a new object.
+		changes := slices.DeleteFunc(p.Diff(second.Sent, second.Mutated), func(change edit.Change) bool {
+			isDropped := change.Path[0] == "status" && p.ResourceOf(first.Body).Has("status")
+			return isDropped || reflect.DeepEqual(change.Path.Get(first.Mutated), change.Path.Get(second.Mutated))
+		})
+		if change, found := structural(changes); found {
+			path := change.Path.OutsideLists() // a case compares whole lists
+			unchanged := secrets.OmitIn(edit.With(object{}, path.Get(first.Mutated), path...), first.Body)
+			report(object{"object": unchanged}, changesAgain+": "+second.Conceal(change).String())
+		}
+	}
+}
+
+// getsOwnResult reports whether API servers call a webhook with an object that it has changed.
+func getsOwnResult(p *check.Pass, h *manifests.Webhook) bool {
+	isReinvoked := ptr.Deref(h.ReinvocationPolicy, "") == admissionregistrationv1.IfNeededReinvocationPolicy
+	return isReinvoked || h.MatchesResource(p.ResourceOf(p.Sample.Object).GroupVersionResource, "UPDATE")
+}

@@ -1,0 +1,422 @@
+package properties
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"gomodules.xyz/jsonpatch/v2"
+	admissionv1 "k8s.io/api/admission/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
+)
+
+// fault is a webhook with one fault. It is correct if the review or the server says that it is fixed.
+type fault struct {
+	// rule is the id of the rule without "contract.", and want is a part of the key, the request or the
+	// message of the only finding.
+	rule, name, want string
+	// level is that of the finding if it is not that of its rule.
+	level reports.Level
+	// mutate and validate answer reviews. A webhook is registered for each that is not nil.
+	mutate, validate func(*review)
+	// convert converts a widget, whose apiVersion is already the desired one.
+	convert func(r *review, widget object) object
+	// serve makes the webhook a process, and runs before its server starts.
+	serve func(*server)
+	// replace are pairs of old and new texts in the manifests; fix are further ones for the fixed webhook.
+	replace, fix []string
+	// The samples, as YAML. The default of admitted is a widget.
+	admitted, denied, setup string
+}
+
+func faults() []fault {
+	return slices.Concat(answerFaults(), validResultFaults(), idempotentFaults(), preservesFaults(), orderFaults(),
+		consistentFaults(), sideEffectFaults(), harmlessFaults(), removableFaults(), bypassFaults(), roundTripFaults(),
+		sampleFaults(), messageFaults(), referenceFaults(), directFaults(), processFaults())
+}
+
+// TestChecks runs each check alone, on a faulty webhook and on the fixed one.
+func TestChecks(t *testing.T) {
+	for _, f := range faults() {
+		t.Run(f.rule+" "+f.name, func(t *testing.T) {
+			t.Parallel()
+			found := f.run(t, false).Findings
+			if len(found) != 1 || found[0].Level == reports.LevelNote || !strings.Contains(describe(found), f.want) {
+				t.Errorf("got the findings\n%swant one with %q", describe(found), f.want)
+			}
+			if len(found) == 1 && f.level != "" && found[0].Level != f.level {
+				t.Errorf("got the level %q, want %q", found[0].Level, f.level)
+			}
+			fixed := f.run(t, true)
+			isNote := func(finding check.Finding) bool { return finding.Level == reports.LevelNote }
+			if len(slices.DeleteFunc(fixed.Findings, isNote)) > 0 || fixed.Gap.Reason != "" {
+				t.Errorf("the fixed webhook does not pass: %s\n%s", fixed.Gap.Reason, describe(fixed.Findings))
+			}
+			if !fixed.IsApplicable {
+				t.Error("the check has evaluated nothing for the fixed webhook")
+			}
+		})
+	}
+}
+
+// TestFindingsOccurAgain runs all checks on each faulty webhook. Then it runs for each finding only the checks
+// that the command after "run it again" selects.
+func TestFindingsOccurAgain(t *testing.T) {
+	for _, f := range faults() {
+		t.Run(f.rule+" "+f.name, func(t *testing.T) {
+			t.Parallel()
+			for _, outcome := range f.runChecks(t, false, All()) {
+				if strings.HasPrefix(outcome.Check.ID, "contract.time.") {
+					continue
+				}
+				for _, finding := range outcome.Findings {
+					var again []check.Finding
+					for _, o := range f.runChecks(t, false, checksWithIDs(finding.Check.ID, finding.Origin.ID)) {
+						again = append(again, o.Findings...)
+					}
+					isSame := func(other check.Finding) bool {
+						return other.Check.ID == finding.Check.ID && other.Key == finding.Key
+					}
+					if !slices.ContainsFunc(again, isSame) {
+						t.Errorf("%s: %salone, it finds\n%s", finding.Check.ID, describe([]check.Finding{finding}),
+							describe(again))
+					}
+				}
+			}
+		})
+	}
+}
+
+func checksWithIDs(ids ...string) []*check.Check {
+	return slices.DeleteFunc(All(), func(c *check.Check) bool { return !slices.Contains(ids, c.ID) })
+}
+
+func TestEveryCheckHasAFault(t *testing.T) {
+	for _, c := range All() {
+		if !slices.ContainsFunc(faults(), func(f fault) bool { return "contract."+f.rule == c.ID }) {
+			t.Errorf("%s has no faulty webhook", c.ID)
+		}
+		if slices.Contains([]string{c.Statement, c.Effect, c.Change, c.Source}, "") {
+			t.Errorf("the documentation of %s is incomplete", c.ID)
+		}
+	}
+}
+
+func describe(findings []check.Finding) (text string) {
+	for _, f := range findings {
+		text += f.Key + "; "
+		if f.Result != nil && f.Input.Sample != nil {
+			text += fmt.Sprintf("%s: %s; ", f.Result.Title, f.Input)
+		} else if f.Result != nil {
+			text += f.Result.Title + "; "
+		}
+		text += f.Message + "\n"
+	}
+	return text
+}
+
+const (
+	widget = `{apiVersion: example.com/v1, kind: Widget, metadata: {name: small}, spec: {size: 3, color: green}}`
+	pod    = `{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: web, image: "web:v1"}]}}`
+
+	// widgets is the rule of the webhooks, and pods can replace it.
+	widgets = `{operations: [CREATE, UPDATE, DELETE], apiGroups: [example.com], apiVersions: [v1], resources: [widgets]}`
+	pods    = `{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [pods]}`
+
+	definition = `
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: widgets.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {plural: widgets, kind: Widget}
+  conversion: {strategy: None}
+  versions:
+  - name: v1
+    served: true
+    storage: true
+    subresources: {status: {}, scale: {specReplicasPath: .spec.replicas, statusReplicasPath: .status.replicas}}
+    schema: &schema
+      openAPIV3Schema:
+        type: object
+        properties:
+          spec:
+            type: object
+            properties:
+              size: {type: integer}
+              replicas: {type: integer}
+              color: {type: string, minLength: 1}
+              lid: {type: object, properties: {weight: {type: integer}}}
+              ports: {type: array, items: {type: object, properties: {name: {type: string}}}}
+          status:
+            type: object
+            properties:
+              conditions: {type: array, items: {type: object, properties: {type: {type: string}, status: {type: string}}}}
+  - {name: v2, served: false, storage: false, subresources: {status: {}}, schema: *schema}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: webhook}
+roleRef: {kind: ClusterRole, name: cluster-admin}
+subjects: [{kind: ServiceAccount, name: default, namespace: webhook}]
+`
+	configuration = `---
+apiVersion: admissionregistration.k8s.io/v1
+kind: %sWebhookConfiguration
+metadata: {name: test, annotations: {cert-manager.io/inject-ca-from: webhook/webhook}}
+webhooks:
+- name: %s.example.com
+  clientConfig: {service: {name: webhook, namespace: webhook, path: /%[2]s}}
+  rules: [` + widgets + `]
+  sideEffects: None
+  admissionReviewVersions: [v1]
+`
+)
+
+// Replacements in the manifests.
+var (
+	forPods     = []string{widgets, pods}
+	twoVersions = []string{"served: false", "served: true"}
+)
+
+// run runs the check of a fault.
+func (f fault) run(t *testing.T, isFixed bool) check.Outcome {
+	t.Helper()
+	return f.runChecks(t, isFixed, checksWithIDs("contract."+f.rule))[0]
+}
+
+// runChecks runs checks on a new API server and a new webhook.
+func (f fault) runChecks(t *testing.T, isFixed bool, checks []*check.Check) []check.Outcome {
+	t.Helper()
+	env := &undertest.Webhook{
+		Config: &config.File{Manifests: []string{"-"}}, Manifests: f.manifests(t, isFixed), RotationWait: time.Second,
+	}
+	if isFixed {
+		env.RotationWait = time.Minute
+	}
+	for _, source := range []check.Source{"", check.Admitted, check.Denied} {
+		text := map[check.Source]string{
+			"": f.setup, check.Admitted: cmp.Or(f.admitted, widget), check.Denied: f.denied,
+		}[source]
+		for _, o := range parse(t, text) {
+			env.Written = append(env.Written, &check.Sample{Object: o.Object, Source: source})
+		}
+	}
+	if f.serve == nil {
+		env.Handler = func(config *rest.Config, dir string) (http.Handler, error) {
+			return f.handler(&server{isFixed: isFixed, dir: dir, client: kubernetes.NewForConfigOrDie(config)}), nil
+		}
+	} else {
+		env.Config.Run = &config.Run{
+			Command: []string{os.Args[0]}, Dir: t.TempDir(), Ready: config.Ready{Path: "/ready"},
+			Env: map[string]string{
+				"FAULT": f.name, "FIXED": fmt.Sprint(isFixed), "PORT": "${port}", "CERTS": "${certDir}",
+			},
+		}
+	}
+	defer env.Close()
+	if err := env.Start(t.Context(), target.Options{Name: target.FakeAPI, NoHistory: true}); err != nil {
+		t.Fatal(err)
+	}
+	outcomes, _, err := env.Check(t.Context(), check.Options{Checks: checks, Inputs: 40})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return outcomes
+}
+
+func (f fault) manifests(t *testing.T, isFixed bool) *manifests.Set {
+	text := definition
+	if f.mutate != nil {
+		text += fmt.Sprintf(configuration, "Mutating", "mutate") + "  reinvocationPolicy: IfNeeded\n"
+	}
+	if f.validate != nil || f.mutate == nil && f.convert == nil {
+		text += fmt.Sprintf(configuration, "Validating", "validate")
+	}
+	if f.convert != nil {
+		text = strings.NewReplacer("served: false", "served: true", "{strategy: None}", "{strategy: Webhook, webhook: "+
+			"{conversionReviewVersions: [v1], clientConfig: {service: {name: webhook, namespace: webhook, path: /convert}}}}",
+		).Replace(text)
+	}
+	text = strings.NewReplacer(f.replace...).Replace(text)
+	if isFixed {
+		text = strings.NewReplacer(f.fix...).Replace(text)
+	}
+	set, err := manifests.New(parse(t, text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return set
+}
+
+func parse(t *testing.T, text string) []manifest.Object {
+	objects, err := manifest.Parse("test.yaml", []byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return objects
+}
+
+// server is the state of a test webhook.
+type server struct {
+	isFixed bool
+	dir     string
+	client  *kubernetes.Clientset
+	shared  sync.Map
+	// tls and stop are those of a process.
+	tls  *tls.Config
+	stop func(*http.Server)
+}
+
+// review is a request, and the answer so far.
+type review struct {
+	*server
+	*admissionv1.AdmissionRequest
+	http     *http.Request
+	body     []byte
+	object   object // the webhook's patch has its changes
+	old      object
+	index    int // of the object in a conversion
+	response admissionv1.AdmissionResponse
+	// answer, if not nil, replaces the answer.
+	answer func(http.ResponseWriter)
+}
+
+func (r *review) get(path ...string) any { return get(r.object, path...) }
+
+func (r *review) set(value any, path ...string) {
+	if r.object != nil {
+		r.object = edit.With(r.object, value, path...)
+	}
+}
+
+func (r *review) isDeleting() bool { return r.get("metadata", "deletionTimestamp") != nil }
+
+func (r *review) denyIf(isDenied bool, message string) {
+	if isDenied {
+		r.response.Allowed, r.response.Result = false, &metav1.Status{Code: http.StatusForbidden, Message: message}
+	}
+}
+
+// crashIf ends the request without an answer, unless the webhook is fixed.
+func (r *review) crashIf(crashes bool) {
+	if crashes && !r.isFixed {
+		panic(http.ErrAbortHandler)
+	}
+}
+
+func (f fault) handler(s *server) http.Handler {
+	mux := http.NewServeMux()
+	for path, decide := range map[string]func(*review){"/mutate": f.mutate, "/validate": f.validate} {
+		mux.HandleFunc(path, func(w http.ResponseWriter, request *http.Request) {
+			r := &review{server: s, http: request}
+			r.body, _ = io.ReadAll(request.Body)
+			var received admissionv1.AdmissionReview
+			if json.Unmarshal(r.body, &received) != nil || received.Request == nil {
+				if exit, _ := s.shared.Load("exit"); exit == true {
+					os.Exit(1)
+				}
+				http.Error(w, "want a review", http.StatusBadRequest)
+				return
+			}
+			r.AdmissionRequest = received.Request
+			r.response = admissionv1.AdmissionResponse{UID: r.UID, Allowed: true}
+			_, _ = utiljson.Unmarshal(r.Object.Raw, &r.object), utiljson.Unmarshal(r.OldObject.Raw, &r.old)
+			if decide != nil {
+				decide(r)
+			}
+			patched, _ := json.Marshal(r.object)
+			if operations, _ := jsonpatch.CreatePatch(r.Object.Raw, patched); r.object != nil && len(operations) > 0 {
+				r.response.Patch, _ = json.Marshal(operations)
+			}
+			if r.response.Patch != nil {
+				r.response.PatchType = new(admissionv1.PatchTypeJSONPatch)
+			}
+			if w.Header().Set("Content-Type", "application/json"); r.answer != nil {
+				r.answer(w)
+				return
+			}
+			_ = json.NewEncoder(w).Encode(admissionv1.AdmissionReview{TypeMeta: received.TypeMeta, Response: &r.response})
+		})
+	}
+	mux.HandleFunc("/ready", func(http.ResponseWriter, *http.Request) {})
+	mux.HandleFunc("/convert", func(w http.ResponseWriter, request *http.Request) {
+		var received object
+		body, _ := io.ReadAll(request.Body)
+		_ = utiljson.Unmarshal(body, &received)
+		var converted []any
+		for i, item := range get(received, "request", "objects").([]any) {
+			widget := edit.With(item.(object), get(received, "request", "desiredAPIVersion"), "apiVersion")
+			if widget = f.convert(&review{server: s, index: i}, widget); widget != nil {
+				converted = append(converted, widget)
+			}
+		}
+		w.Header().Set("Content-Type", "application/json")
+		received["response"] = object{
+			"uid": get(received, "request", "uid"), "result": object{"status": "Success"}, "convertedObjects": converted,
+		}
+		_ = json.NewEncoder(w).Encode(received)
+	})
+	return mux
+}
+
+// TestMain runs the test binary as the process of a webhook if FAULT names one.
+func TestMain(m *testing.M) {
+	i := slices.IndexFunc(faults(), func(f fault) bool { return f.name == os.Getenv("FAULT") })
+	if i < 0 {
+		os.Exit(m.Run())
+	}
+	config, err := clientcmd.BuildConfigFromFlags("", os.Getenv("KUBECONFIG"))
+	must(err)
+	config.QPS = -1
+	s := &server{
+		isFixed: os.Getenv("FIXED") == "true", client: kubernetes.NewForConfigOrDie(config),
+		tls:  &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return loadCertificate() }},
+		stop: func(server *http.Server) { _ = server.Shutdown(context.Background()) },
+	}
+	faults()[i].serve(s)
+	server := &http.Server{Addr: "127.0.0.1:" + os.Getenv("PORT"), Handler: faults()[i].handler(s), TLSConfig: s.tls}
+	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	go func() { _ = server.ListenAndServeTLS("", "") }() // ends with the process
+	<-ctx.Done()
+	s.stop(server)
+}
+
+func loadCertificate() (*tls.Certificate, error) {
+	pair, err := tls.LoadX509KeyPair(os.Getenv("CERTS")+"/tls.crt", os.Getenv("CERTS")+"/tls.key")
+	return &pair, err
+}
+
+// must ends the process of a webhook after an error.
+func must(err error) {
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}

@@ -1,0 +1,125 @@
+package properties
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
+)
+
+func sideEffectChecks() []*check.Check {
+	const source = "k8s.io/api admissionregistration/v1 MutatingWebhook.sideEffects"
+	return []*check.Check{{
+		Rule: reports.Rule{
+			ID: "contract.no-side-effects", Level: reports.LevelFailure,
+			Statement: "The webhook writes nothing during a dry run.",
+			Effect:    "The cluster changes during a dry run, such as kubectl diff.",
+			Change:    "Do not write anything if request.dryRun is true.",
+			Source:    source,
+		},
+		Needs: check.NeedProxy, Scope: check.Samples,
+		Run: func(p *check.Pass) { findWrites(p, check.DryRun, "during a dry run") },
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.no-side-effects.declared", Level: reports.LevelWarning,
+			Statement: "A webhook with sideEffects None writes nothing.",
+			Effect:    "What the webhook wrote for a request remains after the request is rejected.",
+			Change:    "Do not write anything during a review. Or declare sideEffects: NoneOnDryRun.",
+			Source:    source,
+		},
+		Needs: check.NeedProxy, Scope: check.Samples,
+		Run: func(p *check.Pass) { findWrites(p, check.Real, "although sideEffects is None") },
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.no-side-effects.files", Level: reports.LevelWarning,
+			Statement: "The webhook writes no files in its working directory during reviews.",
+			Effect:    "In a container with a read-only file system, the webhook may not work.",
+			Change:    "Do not write to the working directory.",
+			Source:    source,
+		},
+		Needs: check.NeedProxy, Scope: check.Samples, Run: findFiles,
+	}}
+}
+
+// writeSteps returns a CREATE, an UPDATE and a DELETE of the input, as far as webhooks match them.
+func writeSteps(p *check.Pass, mode check.Mode) []check.Step {
+	resource, old := p.ResourceOf(p.Sample.Object), p.Created().Stored()
+	steps := []check.Step{check.Creation(p.Sample.Object)}
+	if p.Matches(resource, "", "UPDATE") {
+		steps = append(steps, annotating(old))
+	}
+	if p.Matches(resource, "", "DELETE") {
+		steps = append(steps, deleting(old))
+	}
+	for i := range steps {
+		steps[i].Mode = mode
+	}
+	return steps
+}
+
+// findWrites reports the writes that a request causes. Controllers in the same process write too, so a
+// write counts only if it occurs during each of several calls, and never between them.
+func findWrites(p *check.Pass, mode check.Mode, when string) {
+	w := undertest.WebhookOf(p)
+	for _, step := range writeSteps(p, mode) {
+		r := p.Do(step)
+		writes := writesDuring(r)
+		if mode == check.Real && slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Webhook.HasSideEffects() }) {
+			continue
+		}
+		for i := 0; i < repetitions && len(writes) > 0; i++ {
+			w.WaitUntilIdle(p.Context())
+			requests := w.Proxy.Follow()
+			check.Sleep(p.Context(), 20*time.Millisecond)
+			between := writesIn(requests())
+			release := w.Proxy.HoldEvents() // so that controllers do not react to the stored object
+			during := writesDuring(p.Repeat(step))
+			release()
+			maps.DeleteFunc(writes, func(kind, _ string) bool { return during[kind] == "" || between[kind] != "" })
+		}
+		for _, kind := range slices.Sorted(maps.Keys(writes)) {
+			p.Report(check.Finding{Result: r, Cause: kind,
+				Message: "the webhook writes to the API server " + when + ": " + writes[kind]})
+		}
+	}
+}
+
+func writesDuring(r *check.Result) map[string]string {
+	if len(r.Calls) == 0 {
+		return nil
+	}
+	return writesIn(r.APIRequests)
+}
+
+// writesIn returns one write of each method and resource.
+func writesIn(requests []apiproxy.Request) map[string]string {
+	writes := map[string]string{}
+	for _, request := range requests {
+		if request.IsWrite() {
+			writes[request.Resource()] = request.String()
+		}
+	}
+	return writes
+}
+
+func findFiles(p *check.Pass) {
+	w := undertest.WebhookOf(p)
+	before, err := deploy.Snapshot(w.Server.Dir)
+	for _, step := range writeSteps(p, check.Real) {
+		if len(p.Repeat(step).Calls) > 0 {
+			p.Checked()
+		}
+	}
+	after, errAfter := deploy.Snapshot(w.Server.Dir)
+	if err != nil || errAfter != nil {
+		p.Skipf("cannot read the working directory %s", w.Server.Dir)
+	} else if changed := after.ChangedSince(before); len(changed) > 0 {
+		p.Report(check.Finding{Message: "files in the working directory change during reviews: " + strings.Join(changed, ", ")})
+	}
+}

@@ -1,0 +1,190 @@
+package properties
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+func validResultChecks() []*check.Check {
+	return []*check.Check{{
+		Rule: reports.Rule{
+			ID: "contract.valid-result", Level: reports.LevelFailure,
+			Statement: "If an object is valid, it is still valid after the patch of a mutating webhook.",
+			Effect:    "Valid requests fail, because the webhook's patch does not apply or makes the object invalid.",
+			Change: "Add a parent such as /metadata/annotations before you add its fields. Use only values that " +
+				"the kind allows: shorten a name before you use it in a label, and do not change immutable fields, " +
+				"such as the containers of a pod, in an UPDATE.",
+			Source: "k8s.io/api admission/v1 AdmissionResponse.patch",
+		},
+		Scope: check.Inputs, IsKeyedByInput: true,
+		Run: sendRequests, Observe: validResult(false),
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.valid-result.zero-values", Level: reports.LevelWarning,
+			Statement: "The webhook does not fill an optional field with a zero value that the API server rejects.",
+			Effect:    "Users cannot omit a field that the schema calls optional.",
+			Change:    "Do not add fields without a value. Or make the field required in the schema.",
+			Source:    "k8s.io/api admission/v1 AdmissionResponse.patch",
+		},
+		InGo:  "Add omitempty to the JSON tag of the field, or make it a pointer.",
+		Scope: check.Inputs, Run: sendRequests, Observe: validResult(true),
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.valid-result.containers", Level: reports.LevelWarning,
+			Statement: "Containers that a webhook adds or changes can start, have resources, and leave their node alone.",
+			Effect:    "Pods that the webhook has changed are rejected by quotas, do not start, or harm their node.",
+			Change: "Set requests and limits in the containers that the webhook adds. Set runAsNonRoot: false in " +
+				"those that must run as root. Leave pods with hostNetwork: true unchanged.",
+			Source: "https://kubernetes.io/docs/concepts/policy/resource-quotas/",
+		},
+		Scope: check.Inputs, Run: usableContainers,
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.valid-result.generated-name", Level: reports.LevelWarning,
+			Statement: "A mutating webhook does not copy metadata.name if the API server generates the name.",
+			Effect:    "Objects with a generated name, such as the pods of a Deployment, get an incomplete value.",
+			Change:    "Use generateName if the name is empty: API servers generate it after they call mutating webhooks.",
+			Source:    "k8s.io/api admission/v1 AdmissionRequest.name",
+		},
+		Scope: check.Samples, Run: generatedName,
+	}}
+}
+
+func policyValidResultCheck() *check.Check {
+	return &check.Check{
+		Rule: reports.Rule{
+			ID: "policy.valid-result", Level: reports.LevelWarning, Source: policyGuide,
+			Statement: "If an object is valid, it is still valid after a mutating policy.",
+			Change: "Use only values that the kind allows. Do not change immutable fields, such as the containers " +
+				"of a pod, in an UPDATE.",
+		},
+		Scope: check.Inputs, Run: sendRequests, Observe: validResult(false),
+	}
+}
+
+// validResult returns an observer of patches that make a request fail: either of those that fill an
+// edited field with zero values, or of all others. In the first case, the object may be of no use anyway.
+func validResult(isForZeros bool) func(*check.Pass, *check.Result) {
+	return func(p *check.Pass, r *check.Result) {
+		if !r.IsChanged() || r.ID == ownResult {
+			return
+		}
+		p.Checked()
+		if fillsZeros(p, r) == isForZeros && isMadeInvalid(p, r) {
+			p.Report(check.Finding{Result: r, Expect: "allowed",
+				Message: "the API server rejects the patched object: " + withoutName(r)})
+		}
+	}
+}
+
+// isMadeInvalid reports whether the API server rejects a request only because admission has changed its object.
+func isMadeInvalid(p *check.Pass, r *check.Result) bool {
+	hasFailed := func(step decision.Step) bool { return step.Outcome == decision.Failed }
+	switch {
+	case !r.IsChanged(), !r.Rejected(), r.Code == http.StatusConflict, slices.ContainsFunc(r.Decisions, hasFailed):
+		return false
+	case !p.Control(r.Step, check.AllWebhooks).Allowed():
+		return false
+	case failsInConversion(r):
+		return p.Control(r.Step, check.MutatingWebhooks).Allowed()
+	}
+	return !p.IsEdited() || !p.Control(r.Step, check.MutatingWebhooks).Denied() // or the request would fail anyway
+}
+
+func fillsZeros(p *check.Pass, r *check.Result) bool {
+	return slices.ContainsFunc(p.Diff(r.Sent, r.Mutated), func(change edit.Change) bool {
+		return r.Mutated != nil && change.Old == nil && hasZero(change.New) &&
+			slices.ContainsFunc(p.Edits, func(e edit.Edit) bool { return change.Path.HasPrefix(e.Path) })
+	})
+}
+
+func hasZero(value any) bool {
+	fields, _ := value.(object)
+	return edit.IsZero(value) || slices.ContainsFunc(slices.Collect(maps.Values(fields)), hasZero)
+}
+
+// withoutName returns the error of the API server without the name of the object, which may be random.
+func withoutName(r *check.Result) string {
+	if _, reason, found := strings.Cut(r.Reason(), `" is invalid: `); found {
+		return reason
+	}
+	return r.Reason()
+}
+
+// containersOf returns the init containers and the containers in the spec of a pod.
+func containersOf(spec any) []any {
+	first, _ := get(spec, "initContainers").([]any)
+	others, _ := get(spec, "containers").([]any)
+	return slices.Concat(first, others)
+}
+
+func usableContainers(p *check.Pass) {
+	created := p.Created()
+	if !created.Allowed() || created.Patcher() == nil || p.Sample.Object["kind"] != "Pod" {
+		return
+	}
+	p.Checked()
+	before := containerProblems(created.Sent["spec"])
+	for _, problem := range containerProblems(created.Mutated["spec"]) {
+		if !slices.Contains(before, problem) {
+			p.Report(check.Finding{Result: created, Cause: problem.cause,
+				Message: fmt.Sprintf("after the patch, the container %v %s", problem.container, problem.message)})
+		}
+	}
+}
+
+type containerProblem struct {
+	container      any
+	cause, message string
+}
+
+func containerProblems(spec any) []containerProblem {
+	var problems []containerProblem
+	for _, container := range containersOf(spec) {
+		add := func(cause, message string) {
+			problems = append(problems, containerProblem{get(container, "name"), cause, message})
+		}
+		security := func(name string) any {
+			if own := get(container, "securityContext", name); own != nil {
+				return own
+			}
+			return get(spec, "securityContext", name)
+		}
+		if edit.IsZero(get(container, "resources")) && get(spec, "resources") == nil {
+			add("resources", "has no requests or limits")
+		}
+		if security("runAsNonRoot") == true && security("runAsUser") == int64(0) {
+			add("runAsUser", "can never start: it has runAsUser: 0 and runAsNonRoot: true")
+		}
+		capabilities, _ := get(container, "securityContext", "capabilities", "add").([]any)
+		if get(spec, "hostNetwork") == true && slices.Contains(capabilities, "NET_ADMIN") {
+			add("hostNetwork", "can change the network of its node: it has NET_ADMIN in a pod with hostNetwork")
+		}
+	}
+	return problems
+}
+
+func generatedName(p *check.Pass) {
+	withName := p.Created()
+	name, _ := get(p.Sample.Object, "metadata", "name").(string)
+	if !withName.Allowed() || withName.Patcher() == nil || name == "" {
+		return
+	}
+	unnamed := edit.With(edit.Without(p.Sample.Object, "metadata", "name"), "gatehouse-", "metadata", "generateName")
+	r := p.Do(named("create-generate-name", "CREATE with generateName", check.Creation(unnamed)))
+	for _, change := range p.Diff(withName.Mutated, r.Mutated) {
+		text, _ := change.Old.(string)
+		isCopied := strings.Contains(text, name) && change.Path.Get(withName.Sent) != text
+		if r.Allowed() && isCopied && change.New == strings.ReplaceAll(text, name, "") {
+			p.Reportf(r, "the webhook copies metadata.name to %s, but the name is still empty", change.Path)
+		}
+	}
+}

@@ -1,0 +1,268 @@
+package undertest
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+)
+
+// This file makes the steps of checks for a webhook.
+
+// informerDelay is the time that the informers of a webhook get to see a change.
+const informerDelay = 50 * time.Millisecond
+
+// Check is like check.Run, with the samples of the webhook.
+func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Outcome, []string, error) {
+	sendsInputs := w.Server != nil && o.NeedsInputs()
+	if o.Replay != nil {
+		s := o.Replay.Input.Sample
+		sendsInputs = sendsInputs && s != nil
+		if sendsInputs && w.ResourceOf(s.Object) == nil {
+			return nil, nil, &reports.InputError{Err: fmt.Errorf("the API server does not serve the kind of %s", s)}
+		}
+	}
+	outcomes, statistics, err := w.checkOnce(ctx, o, sendsInputs)
+	if err == nil && sendsInputs && o.Replay == nil {
+		var isLate bool
+		if isLate, err = w.registerLate(ctx); isLate && err == nil {
+			outcomes, statistics, err = w.checkOnce(ctx, o, sendsInputs)
+		}
+	}
+	if !sendsInputs || o.Replay != nil || slices.ContainsFunc(w.Manifests.AllWebhooks(), w.Reached) {
+		return outcomes, statistics, err
+	}
+	for i, outcome := range outcomes {
+		if outcome.Check.Needs < check.NeedServer && !outcome.IsApplicable && outcome.Gap.Reason == "" {
+			outcomes[i].Gap = reports.Gap{Key: "requests", Reason: "no request reaches a webhook"}
+		}
+	}
+	return outcomes, statistics, err
+}
+
+func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bool) ([]check.Outcome, []string, error) {
+	if sendsInputs {
+		w.chooseWrites(ctx)
+	}
+	o.Samples = w.samples
+	outcomes, statistics, err := check.Run(ctx, w, o)
+	for _, outcome := range outcomes {
+		for i, f := range outcome.Findings {
+			if f.Result != nil && err == nil && f.Result.Request != "" {
+				outcome.Findings[i].Result = w.withoutDefaults(ctx, *f.Result)
+			}
+		}
+	}
+	return outcomes, statistics, err
+}
+
+// withoutDefaults returns a result whose objects lack what the API server would add to them.
+func (w *Webhook) withoutDefaults(ctx context.Context, r check.Result) *check.Result {
+	shown := &r.Old
+	if r.Verb == check.Create {
+		shown = &r.Body
+	}
+	if *shown == nil || w.ResourceOf(*shown) == nil || w.restartError != nil {
+		return &r
+	}
+	w.removeObject(ctx)
+	complete := func(object Object) Object {
+		path := collectionPath(w.ResourceOf(object), object) + "?dryRun=All"
+		return w.prepare(ctx, http.MethodPost, path, w.withToken(object)).Fields()
+	}
+	want, schema := complete(*shown), w.SchemaOf(*shown)
+	chosen := edit.Diff(schema, want, complete(*shown)) // such as the uid
+	chosen = append(chosen, edit.Change{Path: edit.Path{"metadata", "managedFields"}},
+		edit.Change{Path: edit.Path{"metadata", "creationTimestamp"}})
+	original := *shown
+	*shown = edit.Shrink(original, func(smaller Object, removed edit.Path) bool {
+		if want == nil || removed[0] == "status" && !edit.IsZero(removed.Get(original)) { // a creation ignores it
+			return false
+		}
+		got := complete(smaller)
+		return got != nil && len(edit.Changes(schema, want, got, chosen)) == 0
+	})
+	if r.Verb == check.Patch && r.Subresource != "scale" { // the patch must not seem to add the defaults
+		r.Body = edit.MergePatch(r.Old, edit.Between(original, edit.Merged(original, r.Body)).Apply(r.Old))
+	}
+	return &r
+}
+
+// Use prepares the webhook for other samples than its own. Objects without a namespace get the first one.
+func (w *Webhook) Use(ctx context.Context, namespaces, objects []Object, samples []*check.Sample) error {
+	w.hider = secrets.NewHider(slices.Concat(w.objects(), objects, objectsOf(samples))...)
+	w.forwarder.locked(func() { w.forwarder.hider = w.hider })
+	w.samples = samples
+	err := w.use(ctx, namespaces, objects, samples)
+	w.chooseWrites(ctx)
+	return err
+}
+
+// chooseWrites decides whether steps are dry runs: only if no webhook declares side effects, and the
+// samples get the same result both ways.
+func (w *Webhook) chooseWrites(ctx context.Context) {
+	w.needsRealWrites = slices.ContainsFunc(w.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) ||
+		slices.ContainsFunc(w.samples, func(s *check.Sample) bool {
+			dry := w.Send(ctx, check.Step{Body: s.Object, User: s.User, Mode: check.DryRun})
+			if dry.Hangs {
+				return false
+			}
+			stored := w.Send(ctx, check.Step{Body: s.Object, User: s.User, Mode: check.Real})
+			return dry.Allowed() != stored.Allowed() || (dry.Patcher() == nil) != (stored.Patcher() == nil)
+		})
+}
+
+// Send makes a step, and records the calls of the webhooks. It does not make one again that has ended the process
+// twice.
+func (w *Webhook) Send(ctx context.Context, step check.Step) *check.Result {
+	const maxCrashes, maxReconnects = 2, 3
+	key, _ := json.Marshal([]any{step.Verb, step.Subresource, step.Body, step.Old, step.Without}) // plain data
+	if earlier := w.crashes[string(key)]; len(earlier) == maxCrashes {
+		r := *earlier[0]
+		r.Step = step
+		return &r
+	}
+	r := w.sendOnce(ctx, step)
+	isUntrusted := func(c *check.Call) bool { return errors.As(c.Err, new(*tls.CertificateVerificationError)) }
+	if slices.ContainsFunc(r.Calls, isUntrusted) && w.Config.Run != nil && w.reconnects < maxReconnects {
+		w.reconnects++ // the process may have replaced its certificate and its caBundle
+		w.err = cmp.Or(w.err, w.connect(ctx))
+		r = w.sendOnce(ctx, step)
+	}
+	if r.EndsProcess {
+		w.crashes[string(key)] = append(w.crashes[string(key)], r)
+	}
+	return r
+}
+
+func (w *Webhook) sendOnce(ctx context.Context, step check.Step) *check.Result {
+	r := &check.Result{Step: step, Hider: w.hider}
+	switch {
+	case w.restartError != nil || !w.canSend(step):
+	case step.Verb == check.Get:
+		return w.convert(ctx, r)
+	case w.arrangeFor(ctx, step):
+		w.makeRequest(r, func(user check.User, method, path string, body any) *client.Response {
+			return w.record(ctx, r, user, method, path, body)
+		})
+	}
+	return r
+}
+
+// arrangeFor is like arrange, but lets the informers of the webhook see the changes.
+func (w *Webhook) arrangeFor(ctx context.Context, step check.Step) bool {
+	waits := !w.hasSetup(step) || step.AwaitsInformers && !w.isArranged(step)
+	isArranged := w.arrange(ctx, step)
+	if waits {
+		check.Sleep(ctx, informerDelay)
+	}
+	return isArranged
+}
+
+// record sends a request, and fills in its result.
+func (w *Webhook) record(ctx context.Context, r *check.Result, user check.User, method, path string, body any) *client.Response {
+	output, requests := w.Server.Follow(), w.Proxy.Follow()
+	stop := w.forwarder.record(r, user)
+	answer := w.send(ctx, user, method, path, body)
+	stop()
+	r.APIRequests = requests()
+	w.fill(r, method+" "+path, answer)
+	classify(r)
+	hasNoAnswer := slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Err != nil })
+	if r.AwaitsInformers && !r.Allowed() {
+		check.Sleep(ctx, informerDelay)
+	}
+	if hasNoAnswer && w.Recover(ctx) && r.Broken != nil {
+		r.Problem, r.EndsProcess = "the webhook's process ends", true
+	}
+	r.Output = w.hider.Hide(output())
+	return answer
+}
+
+// classify finds the call that ended the request. It lets the API server decide which answers are
+// valid: its error names the webhook.
+func classify(r *check.Result) {
+	for _, c := range slices.Backward(r.Calls) {
+		if c.Webhook.IsConversion {
+			continue
+		}
+		name, status := fmt.Sprintf("webhook %q", c.Webhook.Name), c.Status()
+		problem := c.Problem()
+		switch {
+		case problem != "":
+		case status.Code >= http.StatusInternalServerError && strings.HasPrefix(status.Message, "panic: "):
+			problem = "the webhook panics:" + strings.TrimPrefix(status.Message, "panic:") // a framework has recovered
+		case strings.Contains(r.Message, name+" denied the request"):
+			if !c.Response.Allowed {
+				r.Denial = c
+			}
+		case strings.Contains(r.Message, name):
+			_, reason, _ := strings.Cut(strings.ReplaceAll(r.SafeMessage, string(c.Request.UID), "UID"), name)
+			problem = "the API server rejects the answer: " + strings.TrimLeft(reason, ": ")
+		}
+		if problem != "" {
+			r.Denial, r.Broken, r.Problem = nil, c, problem
+			r.Hangs = c.Took >= answerLimit(c.Webhook)
+			return
+		}
+	}
+}
+
+// convert stores the old object of a step, and reads it in another version.
+func (w *Webhook) convert(ctx context.Context, r *check.Result) *check.Result {
+	object := r.Old
+	if !w.arrangeFor(ctx, check.Step{}) {
+		return r
+	}
+	defer w.Proxy.HoldEvents()() // so that controllers do not change the object
+	from := w.ResourceOf(object)
+	to := new(*from)
+	to.Version = r.Version
+	w.state.object, w.state.isChanged = object, true
+	defer w.removeObject(ctx)
+	// A conversion can already fail while the object is written.
+	written := w.record(ctx, r, setupUser(), http.MethodPost, collectionPath(from, object), object)
+	if written.Err() == nil && from.Has("status") && !edit.IsZero(object["status"]) {
+		status := Object{"status": object["status"]}
+		written = w.record(ctx, r, setupUser(), http.MethodPatch, objectPath(from, object)+"/status", status)
+	}
+	if written.Status().Reason == metav1.StatusReasonAlreadyExists {
+		w.state.object = nil // it belongs to somebody else
+	}
+	if written.Code/100 == 4 {
+		return &check.Result{Step: r.Step, Calls: r.Calls}
+	}
+	if written.Err() != nil || w.record(ctx, r, setupUser(), http.MethodGet, objectPath(to, object), nil).Err() != nil {
+		return r
+	}
+	const revision = "resourceVersion"
+	if get(r.Object, "metadata", revision) != get(written.Fields(), "metadata", revision) {
+		return &check.Result{Step: r.Step, Calls: r.Calls, Gap: "a controller changes the objects while they are converted"}
+	}
+	r.Object = check.AsWritten(r.Object)
+	return r
+}
+
+// Post sends a body directly to a webhook. It is for what no API server would send. It is safe for
+// concurrent use.
+func (w *Webhook) Post(ctx context.Context, method string, to *check.Call, body []byte) *check.Call {
+	path := fmt.Sprintf("%s?timeout=%s", to.Webhook.Path(), to.Webhook.Timeout())
+	c := w.forwarder.call(ctx, to.Webhook, method, path, body)
+	c.Request = to.Request
+	return c
+}

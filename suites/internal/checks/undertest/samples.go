@@ -1,0 +1,256 @@
+package undertest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"reflect"
+	"slices"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
+)
+
+// Namespace is the namespace of the samples that have none. It matches the selectors of the webhooks.
+const Namespace = "gatehouse-check"
+
+// administrator returns the default user of samples.
+func administrator() check.User {
+	return check.User{Username: "kubernetes-admin", Groups: []string{"system:masters"}}
+}
+
+// Converter returns the conversion webhook of a resource, or nil.
+func (w *Webhook) Converter(r *check.Resource) *manifests.Webhook {
+	for _, h := range w.Manifests.Conversions {
+		if h.Configuration == r.GroupResource().String() {
+			return h
+		}
+	}
+	return nil
+}
+
+// ReadSamples reads the files of samples into Written.
+func (w *Webhook) ReadSamples(sandbox *source.Sandbox) error {
+	var errs []error
+	read := func(path string, role check.Source, message string) {
+		objects, err := sandbox.Read(nil, w.Config.Resolve(path))
+		if err == nil && len(objects) == 0 {
+			err = fmt.Errorf("%s: samples: %s has no objects", w.Config.Path, path)
+		}
+		errs = append(errs, err)
+		for _, o := range objects {
+			w.Written = append(w.Written, &check.Sample{
+				Object: o.Object, Source: role, Position: o.Position, Message: message,
+			})
+		}
+	}
+	for _, path := range w.Config.Samples.Setup {
+		read(path, "", "")
+	}
+	for _, path := range w.Config.Samples.Admitted {
+		read(path, check.Admitted, "")
+	}
+	for _, denied := range w.Config.Samples.Denied {
+		read(denied.File, check.Denied, denied.Message)
+	}
+	return errors.Join(errs...)
+}
+
+// prepareSamples adds generated samples, and creates the namespaces and the permissions that the samples need.
+func (w *Webhook) prepareSamples(ctx context.Context) error {
+	var samples []*check.Sample
+	for _, s := range w.Written {
+		if s.Source == "" {
+			continue
+		}
+		r := w.ResourceOf(s.Object)
+		if r == nil {
+			return unservedSample(s)
+		}
+		s.Object = w.inNamespace(s.Object, w.namespaceFor(r))
+		if err := w.decode(ctx, s.Object); err != nil && s.Source == check.Admitted {
+			return w.rejection(s.Object, s.Position, err)
+		}
+		samples = append(samples, s)
+	}
+	w.samples = slices.Concat(samples, w.generatedSamples(samples), w.pods(ctx, samples))
+	for _, s := range w.samples {
+		name, _ := get(s.Object, "metadata", "namespace").(string)
+		namespace := w.NewNamespace(name)
+		if s.Source == check.OwnPod {
+			namespace = newNamespace(name, nil)
+		}
+		if name != "" {
+			_ = w.install(ctx, namespace) // the API server then rejects the sample, and a check reports that
+		}
+	}
+	if err := w.authorizeUsers(ctx); err != nil {
+		return err
+	}
+	w.moveDeniedSamples(ctx)
+	return nil
+}
+
+// moveDeniedSamples moves a generated custom resource to the webhook's own namespace if it is allowed only there.
+func (w *Webhook) moveDeniedSamples(ctx context.Context) {
+	for _, s := range w.samples {
+		if s.Source != check.FromSchema || get(s.Object, "metadata", "namespace") != Namespace {
+			continue
+		}
+		moved := edit.With(s.Object, w.Manifests.Namespace, "metadata", "namespace")
+		if w.Send(ctx, check.Step{Body: s.Object, Mode: check.DryRun}).Denied() &&
+			w.Send(ctx, check.Step{Body: moved, Mode: check.DryRun}).Allowed() {
+			s.Object = moved
+		}
+	}
+}
+
+// generatedSamples returns a sample of each kind that a webhook needs and samples.admitted lacks.
+func (w *Webhook) generatedSamples(written []*check.Sample) []*check.Sample {
+	var candidates, samples []*check.Sample
+	for _, object := range generate.Builtin() {
+		candidates = append(candidates, &check.Sample{Object: object.Object, Source: check.Builtin})
+	}
+	for _, definition := range w.Manifests.CRDs {
+		for _, version := range generate.ServedVersions(definition) {
+			object := generate.Custom(definition, version).Object
+			candidates = append(candidates, &check.Sample{Object: object, Source: check.FromSchema})
+		}
+	}
+	for _, candidate := range candidates {
+		r := w.ResourceOf(candidate.Object)
+		for _, h := range w.Manifests.AllWebhooks() {
+			if r == nil || !selectionOf(h).names(r) && h != w.Converter(r) {
+				continue
+			}
+			object := edit.With(candidate.Object, "gatehouse-"+r.Resource+"-"+r.Version, "metadata", "name")
+			object = w.inNamespace(object, selectionOf(h).namespace())
+			labels := selectionOf(h).labels(r)
+			for key, value := range labels {
+				object = edit.With(object, value, "metadata", "labels", key)
+			}
+			if !slices.ContainsFunc(slices.Concat(written, samples), func(s *check.Sample) bool {
+				own, _ := get(s.Object, "metadata", "labels").(Object)
+				namespace := selectionOf(h).namespace()
+				isSelected := !r.IsNamespaced || namespace == Namespace || namespace == namespaceOf(s.Object)
+				return s.Source != check.Denied && w.ResourceOf(s.Object) == r && isSelected &&
+					!slices.ContainsFunc(slices.Collect(maps.Keys(labels)), func(key string) bool {
+						return own[key] == nil
+					})
+			}) {
+				samples = append(samples, &check.Sample{Object: object, Source: candidate.Source})
+			}
+		}
+	}
+	return samples
+}
+
+// pods returns the pods that controllers create for the workloads in the manifests and in
+// samples.admitted, and one in kube-system. It returns nil if no webhook is for pods.
+func (w *Webhook) pods(ctx context.Context, written []*check.Sample) []*check.Sample {
+	system := Object{
+		"apiVersion": "v1", "kind": "Pod",
+		"metadata": Object{"namespace": metav1.NamespaceSystem, "generateName": "gatehouse-system-"},
+		"spec":     Object{"containers": []any{Object{"name": "main", "image": "registry.k8s.io/kube-proxy:v1"}}},
+	}
+	if !w.Matches(w.ResourceOf(system), "", admissionregistrationv1.Create) {
+		return nil
+	}
+	pods := []*check.Sample{
+		{Object: system, Source: check.SystemPod, User: check.ServiceAccount(metav1.NamespaceSystem, "replicaset-controller")},
+	}
+	for _, own := range w.Manifests.Workloads {
+		workload := edit.With(own.Object.Object, own.Namespace, "metadata", "namespace")
+		pod, _ := w.podOf(ctx, workload) // Rejected has the error
+		if own.Kind == "Pod" {
+			pod = &check.Sample{Object: edit.With(workload, own.Name+"-copy", "metadata", "name")}
+		}
+		if pod != nil {
+			pod.Source, pod.Position = check.OwnPod, own.Object.Position
+			pods = append(pods, pod)
+		}
+	}
+	for _, s := range written {
+		if s.Source != check.Admitted {
+			continue
+		}
+		if pod, _ := w.podOf(ctx, s.Object); pod != nil { // a check reports a sample that is rejected
+			pod.Source, pod.Position, pod.Workload = check.WorkloadPod, s.Position, s
+			pods = append(pods, pod)
+		}
+	}
+	return pods
+}
+
+// podOf returns the first pod of a workload. It returns nil for other objects.
+func (w *Webhook) podOf(ctx context.Context, workload Object) (*check.Sample, error) {
+	r := w.ResourceOf(workload)
+	if r == nil || r.Kind == "Pod" || !workloads.Is(schema.GroupKind{Group: r.Group, Kind: r.Kind}) {
+		return nil, nil
+	}
+	// The API server adds the defaults. The workload's own namespace may not exist yet, or have it already.
+	const namespace = metav1.NamespacePublic
+	answer := w.prepare(ctx, http.MethodPost, r.Path(namespace, "", "")+"?dryRun=All",
+		edit.With(check.AsWritten(workload), namespace, "metadata", "namespace"))
+	if answer.Err() != nil {
+		return nil, answer.Err()
+	}
+	pod, controller, err := workloads.Pod(ctx, answer.Fields())
+	if err != nil {
+		return nil, err
+	}
+	pod.Namespace = namespaceOf(workload)
+	pod.OwnerReferences = nil                                             // the owner does not exist
+	object, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(pod) // no error for this type
+	// The names of real pods have a hash, which changes with the template. Keys must not.
+	object = edit.Without(edit.Without(object, "status"), "metadata", "name")
+	object = edit.With(object, nameOf(workload)+"-", "metadata", "generateName")
+	return &check.Sample{Object: object, User: check.ServiceAccount(metav1.NamespaceSystem, controller)}, nil
+}
+
+// authorizeUsers lets the users of steps read and write the resources of the samples. It grants nothing
+// else, because webhooks may ask what a user can do.
+func (w *Webhook) authorizeUsers(ctx context.Context) error {
+	w.user = administrator()
+	if user := w.Config.Samples.User; user != nil {
+		w.user = check.User{Username: user.Username, Groups: user.Groups}
+	}
+	var rules []any
+	for _, s := range w.samples {
+		r := w.ResourceOf(s.Object)
+		resources := []string{r.Resource}
+		for _, subresource := range r.Subresources {
+			resources = append(resources, r.Resource+"/"+subresource)
+		}
+		rule := Object{"apiGroups": []string{r.Group}, "resources": resources, "verbs": []string{"*"}}
+		if !slices.ContainsFunc(rules, func(other any) bool { return reflect.DeepEqual(rule, other) }) {
+			rules = append(rules, rule)
+		}
+	}
+	const role = "gatehouse-samples"
+	granted := Object{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole",
+		"metadata": Object{"name": role}, "rules": rules}
+	return errors.Join(
+		w.install(ctx, granted),
+		w.prepare(ctx, http.MethodPatch, objectPath(w.ResourceOf(granted), granted), granted).Err(),
+		w.install(ctx, newBinding(role, Object{"kind": "User", "name": w.user.Username},
+			Object{"kind": "User", "name": check.PlainUser}, Object{"kind": "Group", "name": check.ControllerGroup})),
+		w.waitUntilInEffect(ctx))
+}
+
+func newBinding(role string, subjects ...Object) Object {
+	return Object{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRoleBinding",
+		"metadata": Object{"name": "gatehouse:" + role}, "roleRef": Object{"kind": "ClusterRole", "name": role},
+		"subjects": subjects}
+}

@@ -1,0 +1,327 @@
+// Package undertest has what checks can test: a [Webhook] behind its forwarder, or [Policies] with the
+// definitions of custom resources. Both implement [check.UnderTest].
+package undertest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"reflect"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+)
+
+// Object is a Kubernetes object as decoded JSON.
+type Object = check.Object
+
+// cluster is an API server on which steps are made. Webhook and Policies build on it.
+type cluster struct {
+	// Requests is the number of steps that were made.
+	Requests int
+	// Setup are the objects to which samples may refer, and which steps can remove.
+	Setup []Object
+	*api
+
+	target runner.Target
+	// selections returns what the webhooks or the policies select.
+	selections      func() []Selection
+	user            check.User // of the samples
+	addsTokens      bool       // to pods, as the plugin ServiceAccount does
+	needsRealWrites bool
+	state           state
+	hider           secrets.Hider
+	err             error
+
+	// namespaces has each namespace as use has left it, and labeled has it as Prepare has.
+	namespaces, labeled map[string]Object
+	users               sets.Set[string] // that may do everything
+	// beforeWrite keeps what is under test from seeing the next writes.
+	beforeWrite func(context.Context)
+}
+
+// Err returns the first error of the environment.
+func (c *cluster) Err() error { return c.err }
+
+// state is what steps have stored on the API server, besides the manifests.
+type state struct {
+	setup      []Object
+	object     Object // at most one, so that inputs do not affect each other
+	stored     Object // as the API server has answered
+	isDeleting bool
+	isChanged  bool // by a real request, so object is only good for its name
+}
+
+// makeRequest sends the request of a step with a function, and notes what it has stored. The API server must
+// have the state that the step needs.
+func (c *cluster) makeRequest(r *check.Result, send func(user check.User, method, path string, body any) *client.Response) {
+	step := r.Step
+	c.Requests++
+	r.Previous = c.state.stored
+	object, body := step.Old, step.Body
+	if step.Verb == check.Create {
+		object, body = body, c.withToken(body)
+	}
+	resource := c.ResourceOf(object)
+	method, path := http.MethodPost, objectPath(resource, object)
+	subresource, options, _ := strings.Cut(step.Subresource, "?")
+	query, _ := url.ParseQuery(options) // the checks write it
+	switch step.Verb {
+	case check.Create:
+		path = collectionPath(resource, object)
+	case check.Patch:
+		method = http.MethodPatch
+	case check.Put:
+		method = http.MethodPut
+	case check.Apply:
+		method, query = http.MethodPatch, url.Values{"fieldManager": {"kubectl"}, "force": {"true"}}
+	case check.Delete:
+		method, body = http.MethodDelete, deleteNow()
+	case check.DeleteCollection:
+		method, path, body = http.MethodDelete, collectionPath(resource, object), deleteNow()
+		query.Set("fieldSelector", "metadata.name="+nameOf(object))
+	}
+	if step.IsStrict && method != http.MethodDelete {
+		query.Set("fieldValidation", metav1.FieldValidationStrict)
+	}
+	isDryRun := body != nil && (step.Mode == check.DryRun || step.Mode == check.Auto && !c.needsRealWrites)
+	switch {
+	case isDryRun && method == http.MethodDelete:
+		body["dryRun"] = []string{metav1.DryRunAll}
+	case isDryRun:
+		query.Set("dryRun", metav1.DryRunAll)
+	}
+	path = strings.TrimSuffix(strings.TrimSuffix(path+"/"+subresource, "/")+"?"+query.Encode(), "?")
+	answer := send(*cmp.Or(step.User, &c.user), method, path, body)
+	r.IsConflict = step.Verb == check.Create && answer.Status().Reason == metav1.StatusReasonAlreadyExists
+	if !isDryRun {
+		c.state.isChanged = true
+		if step.Verb == check.Create && r.Code/100 == 2 {
+			c.state.object = r.Object
+		}
+	}
+}
+
+// fill adds a request and its answer to a result.
+func (c *cluster) fill(r *check.Result, request string, answer *client.Response) {
+	r.Request, r.Code, r.Object = request, answer.Code, answer.Fields()
+	r.Warnings = c.hider.HideEach(answer.Warnings)
+	isOwnTimeout := answer.Status().Reason == metav1.StatusReasonTimeout && len(r.Calls) == 0
+	if answer.Code == 0 || isOwnTimeout {
+		c.err = answer.Err()
+	}
+	safe := c.hider.Status(answer.Status(), r.IsSecret())
+	if r.Patcher() != nil { // the API server may quote what a webhook has written
+		safe.Message = c.hider.Hide(safe.Message)
+	}
+	r.Message, r.SafeMessage = answer.Status().Message, safe.Message
+	if safe.Details != nil {
+		r.Causes = safe.Details.Causes
+	}
+}
+
+func (c *cluster) withToken(object Object) Object {
+	if c.addsTokens {
+		return asInCluster(object)
+	}
+	return object
+}
+
+// asInCluster returns an object as webhooks get it in a cluster.
+func asInCluster(object Object) Object {
+	if object["apiVersion"] == "v1" && object["kind"] == "Pod" {
+		return generate.WithToken(object)
+	}
+	return object
+}
+
+// canSend reports whether a step can be made. Some checks leave Old empty if they have nothing to try.
+func (c *cluster) canSend(step check.Step) bool {
+	return c.err == nil && (step.Verb == check.Create || nameOf(step.Old) != "")
+}
+
+// setupOf returns the objects that a step needs besides its own.
+func (c *cluster) setupOf(step check.Step) []Object {
+	setup := step.Setup
+	if setup == nil {
+		setup = c.Setup
+	}
+	for _, override := range step.Overrides {
+		isReplaced := func(o Object) bool { return o["kind"] == override["kind"] && nameOf(o) == nameOf(override) }
+		if i := slices.IndexFunc(setup, isReplaced); i >= 0 {
+			setup = slices.Clone(setup)
+			setup[i] = override
+		}
+	}
+	return setup
+}
+
+// hasSetup reports whether the API server has the setup of a step.
+func (c *cluster) hasSetup(step check.Step) bool {
+	return slices.EqualFunc(c.setupOf(step), c.state.setup, func(a, b Object) bool { return reflect.DeepEqual(a, b) })
+}
+
+// isArranged reports whether the API server has the state that a step needs.
+func (c *cluster) isArranged(step check.Step) bool {
+	return c.hasSetup(step) && !c.state.isChanged && reflect.DeepEqual(step.Old, c.state.object) &&
+		step.IsDeleting == c.state.isDeleting
+}
+
+// arrange gives the API server the state that a step needs. It reports whether that is possible: the
+// API server may reject the objects.
+func (c *cluster) arrange(ctx context.Context, step check.Step) bool {
+	if c.isArranged(step) {
+		return true
+	}
+	c.removeObject(ctx)
+	isArranged := c.hasSetup(step) || c.replaceSetup(ctx, c.setupOf(step)) == nil
+	if step.Old != nil && isArranged {
+		isArranged = c.store(ctx, step.Old, step.IsDeleting)
+	}
+	return isArranged && c.err == nil
+}
+
+// store stores the object of a step, and reports whether the API server has accepted it.
+func (c *cluster) store(ctx context.Context, object Object, isDeleting bool) bool {
+	answer := c.create(ctx, c.withToken(object))
+	if answer.Status().Reason == metav1.StatusReasonAlreadyExists { // it belongs to the manifests or to a controller
+		return false
+	}
+	c.state.stored = answer.Fields()
+	if answer.Err() == nil && isDeleting {
+		answer = c.prepare(ctx, http.MethodDelete, objectPath(c.ResourceOf(object), object), deleteNow())
+	}
+	c.state.object, c.state.isDeleting, c.state.isChanged = object, isDeleting, answer.Err() != nil
+	return answer.Err() == nil
+}
+
+// removeObject removes the object that the last step has stored.
+func (c *cluster) removeObject(ctx context.Context) {
+	if object := c.state.object; object != nil {
+		if c.needsRealWrites && !c.state.isDeleting { // the webhook may have to undo its side effects
+			c.send(ctx, c.user, http.MethodDelete, objectPath(c.ResourceOf(object), object), deleteNow())
+		}
+		c.err = cmp.Or(c.err, c.remove(ctx, object))
+	}
+	c.state = state{setup: c.state.setup}
+}
+
+// replaceSetup replaces the objects to which samples may refer.
+func (c *cluster) replaceSetup(ctx context.Context, setup []Object) error {
+	contains := func(list []Object, object Object) bool {
+		return slices.ContainsFunc(list, func(other Object) bool { return reflect.DeepEqual(object, other) })
+	}
+	for _, object := range slices.Backward(c.state.setup) {
+		if !contains(setup, object) {
+			c.err = cmp.Or(c.err, c.remove(ctx, object))
+		}
+	}
+	var errs []error
+	var installed []Object
+	for _, object := range setup {
+		var err error
+		if !contains(c.state.setup, object) {
+			err = c.install(ctx, object)
+		}
+		if err == nil {
+			installed = append(installed, object)
+		}
+		errs = append(errs, err)
+	}
+	c.state.setup = installed
+	return errors.Join(errs...)
+}
+
+// Hide returns a text of the webhook without the values of Secrets.
+func (c *cluster) Hide(text string) string { return c.hider.Hide(text) }
+
+// waitUntilInEffect waits until all that was installed affects new requests.
+func (c *cluster) waitUntilInEffect(ctx context.Context) error {
+	var resources []schema.GroupResource
+	for _, name := range []string{
+		"mutatingwebhookconfigurations.admissionregistration.k8s.io",
+		"validatingwebhookconfigurations.admissionregistration.k8s.io",
+		"validatingadmissionpolicybindings.admissionregistration.k8s.io",
+		"customresourcedefinitions.apiextensions.k8s.io", "clusterrolebindings.rbac.authorization.k8s.io", "namespaces",
+	} {
+		resources = append(resources, schema.ParseGroupResource(name))
+	}
+	return c.target.WaitUntilEffective(ctx, resources...)
+}
+
+// inNamespace returns an object with a namespace, if its kind needs one.
+func (c *cluster) inNamespace(object Object, fallback string) Object {
+	if !c.ResourceOf(object).IsNamespaced {
+		return edit.Without(object, "metadata", "namespace")
+	}
+	namespace, _ := get(object, "metadata", "namespace").(string)
+	return edit.With(object, cmp.Or(namespace, fallback), "metadata", "namespace")
+}
+
+// use creates the objects that steps need, and lets the users of the samples do everything. Namespaces that
+// exist get the labels. The first namespace is that of the objects and the samples that have none.
+func (c *cluster) use(ctx context.Context, namespaces, objects []Object, samples []*check.Sample) error {
+	c.removeObject(ctx)
+	errs, own := []error{c.err}, nameOf(namespaces[0])
+	c.namespaces, c.labeled, c.users = map[string]Object{}, map[string]Object{}, sets.New(userOfCases().Username)
+	for _, object := range slices.Concat(namespaces, objects) {
+		switch r := c.ResourceOf(object); {
+		case r == nil || nameOf(object) == "":
+		case object["kind"] == "Namespace":
+			c.namespaces[nameOf(object)] = object
+			errs = append(errs, c.install(ctx, object))
+			errs = append(errs, c.prepare(ctx, http.MethodPatch, objectPath(r, object), object).Err())
+		default:
+			c.Setup = append(slices.Clone(c.Setup), c.inNamespace(object, own))
+		}
+	}
+	if err := c.replaceSetup(ctx, c.Setup); err != nil {
+		err = fmt.Errorf("the API server rejects an object that the rules need: %w", err)
+		errs = append(errs, &reports.InputError{Err: err})
+	}
+	subjects, known := []Object{{"kind": "Group", "name": check.ControllerGroup}}, sets.New("")
+	for _, s := range samples {
+		s.Object = c.inNamespace(s.Object, own)
+		if name, _ := get(s.Object, "metadata", "namespace").(string); !known.Has(name) {
+			errs = append(errs, c.install(ctx, newNamespace(name, nil)))
+			known.Insert(name)
+		}
+		if s.User != nil {
+			subjects = append(subjects, Object{"kind": "User", "name": s.User.Username})
+			c.users.Insert(s.User.Username)
+		}
+	}
+	binding := newBinding("cluster-admin", subjects...)
+	binding["metadata"] = Object{"generateName": ownPrefix}
+	c.user = userOfCases()
+	return errors.Join(append(errs, c.install(ctx, binding), c.waitUntilInEffect(ctx))...)
+}
+
+// objectsOf returns the objects of samples.
+func objectsOf(samples []*check.Sample) (objects []Object) {
+	for _, s := range samples {
+		objects = append(objects, s.Object)
+	}
+	return objects
+}
+
+func get(object Object, path ...string) any { return edit.Path(path).Get(object) }
+
+func nameOf(object Object) string {
+	name, _ := get(object, "metadata", "name").(string)
+	return name
+}

@@ -1,0 +1,382 @@
+package undertest
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/pod"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
+)
+
+// Webhook is a webhook under test behind an API server. Set the first group of fields and call Start.
+// Checks that need only the manifests also work without Start.
+type Webhook struct {
+	Config    *config.File
+	Manifests *manifests.Set
+	// Written are the objects that the author has written. Those in samples.setup have no source.
+	Written []*check.Sample
+	// Handler makes the webhook's handler if it runs in this process. It must not change dir.
+	Handler func(config *rest.Config, dir string) (http.Handler, error)
+	// RotationWait is the time that the webhook has to serve a renewed certificate.
+	RotationWait time.Duration
+	// OmitsTokens sends pods as they are written, without what the plugin ServiceAccount adds in a cluster.
+	OmitsTokens bool
+
+	// Server is the webhook's server. It is nil if StartError says why it has not started.
+	Server     *deploy.Server
+	StartError *StartError
+	// Container is the one that the process stands for, and CommandLine has the words that have started it. Both
+	// are empty if the manifests have no workload for the webhook.
+	Container   pod.Container
+	CommandLine []string
+	// Target describes the API server.
+	Target reports.TargetInfo
+	// Proxy is between the webhook and the API server.
+	Proxy *apiproxy.Proxy
+	// Rejected are the objects in the manifests that the API server rejects, although the webhook can run without
+	// them. Undefined are those of kinds that it does not serve.
+	Rejected  []*manifest.InvalidError
+	Undefined []manifest.Object
+	cluster
+
+	samples       []*check.Sample // the author's and the generated ones
+	authority     *certs.Authority
+	token         string // of the service account
+	forwarder     *forwarder
+	isRegistered  bool
+	registered    []Object // the configurations of the check
+	counts        counts
+	registrations *registrations
+	restartError  error
+	isIsolated    bool // the API server skips all webhooks but those of the check
+	// postponed are the objects that the API server has not accepted without the webhook.
+	postponed      []manifest.Object
+	postponedSetup []*check.Sample
+	// ownSecrets are the Secrets to which Gatehouse has given its certificate.
+	ownSecrets []pod.MountedSecret
+	// crashes has the steps that have ended the process, and recoveries counts them.
+	crashes    map[string][]*check.Result
+	recoveries int
+	reconnects int
+	cleanups   []func() error
+}
+
+// WebhookOf returns the webhook of a check that is only for webhooks.
+func WebhookOf(p *check.Pass) *Webhook { return p.UnderTest.(*Webhook) }
+
+// Start starts an API server, installs the manifests, starts the webhook and registers it. A process that does
+// not become ready is no error; see StartError. Call Close in any case.
+func (w *Webhook) Start(ctx context.Context, options target.Options) error {
+	w.counts, w.hider, w.addsTokens = newCounts(), secrets.NewHider(w.objects()...), !w.OmitsTokens
+	w.crashes = map[string][]*check.Result{}
+	w.beforeWrite = func(context.Context) {}  // no webhook is called for the user who prepares steps
+	w.selections = func() (all []Selection) { // the process may change them
+		for _, h := range w.Manifests.Webhooks {
+			all = append(all, selectionOf(h))
+		}
+		return all
+	}
+	if w.Config.Run != nil {
+		w.Manifests.Program = w.Config.Run.Command[0]
+	}
+	if err := w.open(ctx, options); err != nil {
+		return err
+	}
+	before := []func(context.Context) error{
+		w.installManifests, w.watchRegistrations, w.startProxy, w.prepareSetup, w.startServer,
+	}
+	if err := inOrder(ctx, before...); err != nil || w.StartError != nil {
+		return err
+	}
+	w.cleanups = append(w.cleanups, func() error {
+		w.forwarder.disconnect()
+		return w.Server.Stop()
+	})
+	return inOrder(ctx, w.waitForWebhooks, w.connect, w.register, w.installPostponed, w.prepareSamples)
+}
+
+// inOrder calls functions until one returns an error.
+func inOrder(ctx context.Context, steps ...func(context.Context) error) error {
+	for _, step := range steps {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// open starts the forwarder and the API server. If it can, it lets that call only the forwarder, so that the
+// process can write its own webhook configurations without any effect.
+func (w *Webhook) open(ctx context.Context, options target.Options) (err error) {
+	if w.authority, err = certs.NewAuthority("gatehouse-webhook-check"); err != nil {
+		return err
+	}
+	if w.forwarder, err = newForwarder(w.authority, w.hider); err != nil {
+		return err
+	}
+	w.cleanups = append(w.cleanups, w.forwarder.server.Stop)
+	w.isIsolated = options.Name == target.FakeAPI && len(w.Config.Fixtures) == 0 // cases have webhook servers
+	options.Isolated, options.Reachable = w.isIsolated, []string{w.forwarder.server.Address}
+	opened, err := target.Open(ctx, options)
+	if err != nil {
+		return err
+	}
+	w.target, w.Target, w.cleanups = opened, opened.Info(), append(w.cleanups, opened.Stop)
+	w.api, err = newAPI(opened.RESTConfig(), nil)
+	return err
+}
+
+// Close stops all that Start has started.
+func (w *Webhook) Close() error {
+	var errs []error
+	for _, cleanup := range slices.Backward(w.cleanups) {
+		errs = append(errs, cleanup())
+	}
+	return errors.Join(errs...)
+}
+
+// rejection returns the error for a manifest that was not created. It is a *manifest.InvalidError, unless
+// the API server has not answered.
+func (w *Webhook) rejection(object Object, at manifest.Position, err error) error {
+	failure, hasAnswered := errors.AsType[*apierrors.StatusError](err)
+	if hasAnswered {
+		err = errors.New(w.hider.Status(failure.ErrStatus, secrets.Is(object)).Message)
+	} else if w.ResourceOf(object) != nil {
+		return err
+	}
+	return &manifest.InvalidError{
+		Position: at, Object: fmt.Sprint(object["kind"], " ", nameOf(object)),
+		Err: fmt.Errorf("the API server rejects the object: %w", err),
+	}
+}
+
+// objects returns all objects that the author has written.
+func (w *Webhook) objects() (objects []Object) {
+	for _, o := range w.Manifests.Installed {
+		objects = append(objects, o.Object)
+	}
+	return append(objects, objectsOf(w.Written)...)
+}
+
+// startProxy starts the proxy, with the credentials of the webhook's service account. A webhook
+// without manifests may do everything.
+func (w *Webhook) startProxy(ctx context.Context) error {
+	account := w.Manifests.WebhookAccount()
+	object := Object{"apiVersion": "v1", "kind": "ServiceAccount",
+		"metadata": Object{"name": account.Name, "namespace": account.Namespace}}
+	err := w.install(ctx, object)
+	if len(w.Config.Manifests) == 0 {
+		subject := Object{"kind": "ServiceAccount", "name": account.Name, "namespace": account.Namespace}
+		err = errors.Join(err, w.install(ctx, newBinding("cluster-admin", subject)), w.waitUntilInEffect(ctx))
+	}
+	answer := w.prepare(ctx, http.MethodPost, objectPath(w.ResourceOf(object), object)+"/token",
+		Object{"spec": Object{"expirationSeconds": 24 * 60 * 60}})
+	if err := errors.Join(err, answer.Err()); err != nil {
+		return fmt.Errorf("create a token of the service account %s/%s: %w", account.Namespace, account.Name, err)
+	}
+	certificate, err := w.authority.Server("127.0.0.1")
+	if err != nil {
+		return err
+	}
+	w.token, _ = get(answer.Fields(), "status", "token").(string)
+	if w.Proxy, err = apiproxy.Start(w.target.RESTConfig(), w.token, certificate, w.authority.PEM()); err != nil {
+		return err
+	}
+	w.cleanups = append(w.cleanups, w.Proxy.Stop)
+	return nil
+}
+
+// startServer starts the webhook's server, or connects to it if it is already running.
+func (w *Webhook) startServer(ctx context.Context) (err error) {
+	w.Server, err = w.newServer(ctx)
+	if failed, hasRun := errors.AsType[*deploy.StartError](err); hasRun {
+		w.StartError = w.explainStart(failed)
+		return nil
+	}
+	return err
+}
+
+func (w *Webhook) newServer(ctx context.Context) (server *deploy.Server, err error) {
+	var content []byte
+	switch {
+	case w.Handler != nil:
+		dir, err := os.MkdirTemp("", "gatehouse-webhook-*")
+		if err != nil {
+			return nil, err
+		}
+		w.cleanups = append(w.cleanups, func() error { return os.RemoveAll(dir) })
+		handler, err := w.Handler(w.Proxy.RESTConfig(), dir)
+		if err != nil {
+			return nil, fmt.Errorf("make the webhook's handler: %w", err)
+		}
+		return deploy.Serve(handler, w.authority, w.Manifests.ServerNames(), dir)
+	case w.Config.Run != nil:
+		return w.startProcess(ctx)
+	case w.Config.CA != "":
+		if content, err = manifest.ReadFile(w.Config.Resolve(w.Config.CA)); err != nil {
+			return nil, &reports.InputError{Err: err}
+		}
+	}
+	server, err = deploy.Connect(ctx, w.Config.URL, content)
+	if err == nil {
+		return server, nil
+	}
+	err = fmt.Errorf("%s: %w", w.Config.Path, err)
+	if errors.As(err, new(*net.OpError)) { // it is not running
+		return nil, err
+	}
+	return nil, &reports.InputError{Err: err}
+}
+
+// WaitUntilIdle waits a short time until the webhook's process sends no more requests to the API server.
+func (w *Webhook) WaitUntilIdle(ctx context.Context) {
+	for range 25 {
+		requests := w.Proxy.Follow()
+		check.Sleep(ctx, 20*time.Millisecond)
+		if len(requests()) == 0 {
+			return
+		}
+	}
+}
+
+// connect makes the clients of the webhooks. A process that makes its own certificate gets some
+// seconds to write the issuer into its configurations.
+func (w *Webhook) connect(ctx context.Context) error {
+	for attempt := 1; ; attempt++ {
+		caBundles, err := w.adoptConfigurations(ctx)
+		if err != nil {
+			return err
+		}
+		clients, isTrusted := map[*manifests.Webhook]*deploy.Client{}, true
+		shared := map[[2]string]*deploy.Client{} // so that webhooks share connections
+		for _, h := range w.Manifests.AllWebhooks() {
+			identity := [2]string{h.ServerName(), string(caBundles[h])}
+			if shared[identity] == nil {
+				client := w.Server.NewClient(ctx, h.ServerName(), caBundles[h])
+				if client.Certificate != nil && w.IsOwn(client.Certificate) { // a webhook may register any name later
+					client = w.Server.NewClient(ctx, "localhost", nil)
+				}
+				shared[identity] = client
+			}
+			clients[h] = shared[identity]
+			if clients[h].Certificate != nil {
+				_, err := clients[h].Certificate.Verify(x509.VerifyOptions{Roots: clients[h].TLS.RootCAs})
+				isTrusted = isTrusted && !errors.As(err, new(x509.UnknownAuthorityError))
+			}
+		}
+		if isTrusted || w.Config.URL != "" || attempt == 50 {
+			w.forwarder.connect(clients)
+			return nil
+		}
+		check.Sleep(ctx, 100*time.Millisecond)
+	}
+}
+
+// Client returns the client with which the forwarder calls a webhook.
+func (w *Webhook) Client(h *manifests.Webhook) *deploy.Client { return w.forwarder.client(h) }
+
+// IsOwn reports whether Gatehouse has made a certificate.
+func (w *Webhook) IsOwn(certificate *x509.Certificate) bool {
+	return certificate.CheckSignatureFrom(w.authority.Certificate) == nil
+}
+
+// Restart stops the webhook's process and starts it again. If isRegistered is true, the API server
+// calls the webhook for the requests of the starting process, and the process counts as ready as soon as its
+// probes succeed, as in a cluster.
+func (w *Webhook) Restart(ctx context.Context, isRegistered bool) error {
+	if w.Config.Run == nil {
+		return deploy.ErrNotStarted
+	}
+	w.forwarder.disconnect()
+	w.forwarder.locked(func() { w.forwarder.isOff = !isRegistered })
+	defer w.forwarder.locked(func() { w.forwarder.isOff = false })
+	server, err := w.Server.Restart(ctx, !isRegistered)
+	w.restartError = err
+	if err != nil {
+		return err
+	}
+	w.Server = server
+	w.err = cmp.Or(w.err, w.connect(ctx))
+	return nil
+}
+
+// maxRecoveries is how often a process that has ended is started again.
+const maxRecoveries = 12
+
+var errEndsOften = fmt.Errorf("the webhook's process has ended more than %d times", maxRecoveries)
+
+// Recover starts the webhook's process again if it has ended, as Kubernetes does. It reports whether
+// the process had ended.
+func (w *Webhook) Recover(ctx context.Context) bool {
+	if w.Config.Run == nil || !w.Server.HasEnded(ctx) {
+		return false
+	}
+	w.recoveries++
+	if w.recoveries > maxRecoveries {
+		w.restartError = errEndsOften
+	} else {
+		_ = w.Restart(ctx, false) // later checks say that it has failed
+	}
+	return true
+}
+
+// Lacks returns why a check cannot run. The gap has no reason if it can.
+func (w *Webhook) Lacks(need check.Need) reports.Gap {
+	switch {
+	case need == check.NeedManifests, need == check.NeedServer:
+		return reports.Gap{}
+	case w.Server == nil:
+		return reports.Gap{Key: "start", Reason: "the webhook does not start"}
+	case errors.Is(w.restartError, errEndsOften):
+		return reports.Gap{Key: "restart", Reason: errEndsOften.Error(), Remedy: "Correct the crashes first."}
+	case w.restartError != nil:
+		return reports.Gap{Key: "restart", Reason: "the webhook does not start again"}
+	}
+	if all := w.Manifests.Webhooks; slices.ContainsFunc(all, w.Reached) && !slices.ContainsFunc(all, w.HasAnswered) {
+		return reports.Gap{Key: "answers", Reason: "the webhook gives no valid answer"}
+	}
+	if need == check.NeedProxy && w.Config.URL != "" || need == check.NeedProcess && w.Config.Run == nil {
+		return reports.Gap{
+			Key: "process", Reason: "Gatehouse has not started the webhook's process",
+			Remedy: "Set run in gatehouse.yaml.",
+		}
+	}
+	return reports.Gap{}
+}
+
+// RunCases runs cases in the format of the fixtures while the webhooks are registered.
+func (w *Webhook) RunCases(ctx context.Context, cases []*format.LoadedCase) (_ []reports.Case, err error) {
+	w.arrangeFor(ctx, check.Step{AwaitsInformers: true})
+	server, stop, err := runner.Connect(w.target)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, stop()) }()
+	var results []reports.Case
+	for _, c := range cases {
+		results = append(results, runner.Run(ctx, server, c))
+	}
+	return results, nil
+}

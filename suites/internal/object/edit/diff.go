@@ -1,0 +1,205 @@
+package edit
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	jsonpatch "github.com/evanphx/json-patch/v5"
+	"k8s.io/apimachinery/pkg/api/resource"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/util/sets"
+)
+
+// Change is a difference between two objects. Old is nil if a field or a list item was added, and
+// New is nil if it was removed. Indexes in Path are those of the old object.
+type Change struct {
+	Path     Path
+	Old, New any
+}
+
+// String describes the change, such as "spec.replicas changes from 1 to 2".
+func (c Change) String() string {
+	switch {
+	case c.Old == nil:
+		return fmt.Sprintf("%s is added: %s", c.Path, Brief(c.New))
+	case c.New == nil:
+		return fmt.Sprintf("%s is removed: %s", c.Path, Brief(c.Old))
+	}
+	return fmt.Sprintf("%s changes from %s to %s", c.Path, Brief(c.Old), Brief(c.New))
+}
+
+// Diff returns the changes from one object to another. By the schema, which may be nil, it ignores the order
+// in lists of the types set and map, and how quantities are written. It also ignores how durations and
+// times are written, because the schemas of their Go types are those of any string.
+func Diff(schema *Schema, from, to Object) []Change {
+	return diff(cmp.Or(schema, &Schema{}), nil, from, to)
+}
+
+// Changes is like Diff, but omits the changes in the fields of other changes.
+func Changes(schema *Schema, from, to Object, ignored []Change) []Change {
+	return slices.DeleteFunc(Diff(schema, from, to), func(c Change) bool {
+		return slices.ContainsFunc(ignored, func(other Change) bool { return c.Path.HasPrefix(other.Path) })
+	})
+}
+
+func diff(schema *Schema, path Path, from, to any) []Change {
+	var changes []Change
+	oldFields, wasObject := from.(Object)
+	newFields, isObject := to.(Object)
+	oldItems, wasList := from.([]any)
+	newItems, isList := to.([]any)
+	switch {
+	case wasObject && isObject:
+		for _, name := range sets.List(sets.KeySet(oldFields).Union(sets.KeySet(newFields))) {
+			changes = append(changes, diff(Property(schema, name), path.Child(name), oldFields[name], newFields[name])...)
+		}
+	case wasList && isList:
+		pairs, isReordered := pair(schema, oldItems, newItems)
+		if isReordered && (schema.XListType == nil || *schema.XListType == "atomic") {
+			changes = []Change{{path, from, to}}
+		}
+		for i, item := range pairs {
+			changes = append(changes, diff(Items(schema), path.Child(Index(i)), item.Old, item.New)...)
+		}
+	case !isEquivalent(schema, from, to):
+		changes = []Change{{path, from, to}}
+	}
+	return changes
+}
+
+// pair returns each old item with the new item that it has become, followed by the added items. It reports
+// whether the items that both lists have are in another order.
+func pair(list *Schema, from, to []any) (pairs []Change, isReordered bool) {
+	keys := list.XListMapKeys
+	if len(keys) == 0 {
+		keys = []string{"name"}
+	}
+	keyOf := func(item any) (key []any) {
+		for _, name := range keys {
+			if value := (Path{name}).Get(item); value != nil && value != "" {
+				key = append(key, value)
+			}
+		}
+		return key
+	}
+	partners := slices.Repeat([]int{-1}, len(from)) // indexes in to
+	match := func(isSame func(a, b any) bool) {
+		for i := range from {
+			for j := 0; j < len(to) && partners[i] < 0; j++ {
+				if !slices.Contains(partners, j) && isSame(from[i], to[j]) {
+					partners[i] = j
+				}
+			}
+		}
+	}
+	match(reflect.DeepEqual)
+	match(func(a, b any) bool { return keyOf(a) != nil && reflect.DeepEqual(keyOf(a), keyOf(b)) })
+	isReordered = !slices.IsSorted(slices.DeleteFunc(slices.Clone(partners), func(j int) bool { return j < 0 }))
+	match(func(a, b any) bool { return keyOf(a) == nil && keyOf(b) == nil })
+	for i, j := range partners {
+		pairs = append(pairs, Change{Old: from[i]})
+		if j >= 0 {
+			pairs[i].New = to[j]
+		}
+	}
+	for j, item := range to {
+		if !slices.Contains(partners, j) {
+			pairs = append(pairs, Change{New: item})
+		}
+	}
+	return pairs, isReordered
+}
+
+// isEquivalent reports whether two values are equal, or the same quantity, duration or time.
+func isEquivalent(schema *Schema, a, b any) bool {
+	if reflect.DeepEqual(a, b) {
+		return true
+	}
+	x, y := fmt.Sprint(a), fmt.Sprint(b)
+	if isQuantity(schema) {
+		return parseAlike(x, y, resource.ParseQuantity, resource.Quantity.Equal)
+	}
+	_, wasText := a.(string)
+	_, isText := b.(string)
+	if !wasText || !isText {
+		return !wasText && !isText && x == y // such as 1 and 1.0
+	}
+	return parseAlike(x, y, time.ParseDuration, func(a, b time.Duration) bool { return a == b }) ||
+		parseAlike(x, y, func(s string) (time.Time, error) { return time.Parse(time.RFC3339, s) }, time.Time.Equal)
+}
+
+// isQuantity reports whether a schema is that of resource.Quantity. For a built-in kind, it allows strings and
+// numbers. In a definition, it has a pattern with the suffixes.
+func isQuantity(s *Schema) bool {
+	isNumber := func(alternative Schema) bool { return alternative.Type == "number" }
+	return slices.ContainsFunc(s.OneOf, isNumber) || s.XIntOrString && strings.Contains(s.Pattern, "KMGTPE")
+}
+
+func parseAlike[T any](a, b string, parse func(string) (T, error), equal func(a, b T) bool) bool {
+	x, errX := parse(a)
+	y, errY := parse(b)
+	return errX == nil && errY == nil && equal(x, y)
+}
+
+// IsZero reports whether a value contains only zero values, which many programs omit.
+func IsZero(value any) bool {
+	switch value := value.(type) {
+	case Object:
+		return IsZero(slices.Collect(maps.Values(value)))
+	case []any:
+		return !slices.ContainsFunc(value, func(item any) bool { return !IsZero(item) })
+	}
+	return value == nil || reflect.ValueOf(value).IsZero()
+}
+
+// Between returns the edits that make one object into another.
+func Between(from, to Object) Edits { return between(nil, from, to) }
+
+func between(path Path, from, to any) (edits Edits) {
+	oldFields, wasObject := from.(Object)
+	newFields, isObject := to.(Object)
+	oldItems, _ := from.([]any)
+	newItems, _ := to.([]any)
+	switch {
+	case wasObject && isObject:
+		for _, name := range sets.List(sets.KeySet(oldFields).Union(sets.KeySet(newFields))) {
+			edits = append(edits, between(path.Child(name), oldFields[name], newFields[name])...)
+		}
+	case len(oldItems) > 0 && len(oldItems) == len(newItems):
+		for i := range oldItems {
+			edits = append(edits, between(path.Child(Index(i)), oldItems[i], newItems[i])...)
+		}
+	case reflect.DeepEqual(from, to):
+	case to == nil:
+		edits = Edits{{Op: Remove, Path: path}}
+	default:
+		edits = Edits{{Set, path, to}}
+	}
+	return edits
+}
+
+// MergePatch returns the JSON merge patch that makes one object into another.
+func MergePatch(from, to Object) Object { return inJSON(jsonpatch.CreateMergePatch, from, to) }
+
+// Merged returns a copy of an object with the changes of a JSON merge patch.
+func Merged(object, patch Object) Object { return inJSON(jsonpatch.MergePatch, object, patch) }
+
+// inJSON calls a function for encoded objects. It has no errors, because decoded JSON can be encoded.
+func inJSON(combine func(a, b []byte) ([]byte, error), a, b Object) Object {
+	encode := func(object Object) []byte {
+		if object == nil {
+			return []byte("{}")
+		}
+		data, _ := utiljson.Marshal(object)
+		return data
+	}
+	data, _ := combine(encode(a), encode(b))
+	var result Object
+	_ = utiljson.Unmarshal(data, &result)
+	return result
+}

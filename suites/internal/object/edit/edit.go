@@ -1,0 +1,223 @@
+// Package edit reads, changes and compares Kubernetes objects as decoded JSON.
+//
+// A [Path] names a field, [Edits] make a changed copy of an object, and [Diff] compares two objects by
+// their schema. No function changes its arguments.
+package edit
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/runtime"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+)
+
+// Object is a Kubernetes object, or an object inside of it, as decoded JSON. Integers are int64.
+type Object = map[string]any
+
+// Op is what an edit does to a field.
+type Op string
+
+const (
+	// Remove removes a field or a list item.
+	Remove Op = "remove"
+	// Set sets a field, also to null. It adds the objects that contain the field.
+	Set Op = "set"
+	// Append adds an item at the end of a list. It adds the list if it is absent.
+	Append Op = "append"
+	// Prepend is like Append, but adds the item at the beginning.
+	Prepend Op = "prepend"
+)
+
+// Edit is one change of an object.
+type Edit struct {
+	Op    Op   `json:"op"`
+	Path  Path `json:"path"`
+	Value any  `json:"value,omitempty"`
+}
+
+// UnmarshalJSON decodes an edit. Integers in its value become int64, as in objects.
+func (e *Edit) UnmarshalJSON(data []byte) error {
+	type plain Edit // without this method
+	if err := utiljson.Unmarshal(data, (*plain)(e)); err != nil {
+		return err
+	}
+	if !slices.Contains([]Op{Remove, Set, Append, Prepend}, e.Op) || len(e.Path) == 0 {
+		return fmt.Errorf("edit %s: want a path, and the op remove, set, append or prepend", data)
+	}
+	return nil
+}
+
+// String describes the result of the edit, such as "without spec.replicas".
+func (e Edit) String() string {
+	switch e.Op {
+	case Remove:
+		return "without " + e.Path.String()
+	case Set:
+		return fmt.Sprintf("with %s: %s", e.Path, Brief(e.Value))
+	default:
+		return fmt.Sprintf("with %s in %s", Brief(e.Value), e.Path)
+	}
+}
+
+// Brief returns a value as JSON. It shortens a long one.
+func Brief(value any) string {
+	const limit = 70
+	data, _ := json.Marshal(value) // no error for decoded JSON
+	if text := []rune(string(data)); len(text) > limit {
+		return string(text[:limit-3]) + "..."
+	}
+	return string(data)
+}
+
+// apply returns value with the edit at path. It may change value.
+func (e Edit) apply(value any, path Path) any {
+	if len(path) == 0 {
+		return e.replace(value)
+	}
+	if i, isIndex := indexOf(path[0]); isIndex {
+		return e.applyToItem(value, i, path[1:])
+	}
+	return e.applyToField(value, path[0], path[1:])
+}
+
+// replace returns the new value of the edited field.
+func (e Edit) replace(old any) any {
+	list, _ := old.([]any)
+	added := runtime.DeepCopyJSONValue(e.Value)
+	switch e.Op {
+	case Append:
+		return append(list, added)
+	case Prepend:
+		return append([]any{added}, list...)
+	}
+	return added
+}
+
+func (e Edit) applyToItem(value any, i int, rest Path) any {
+	list, _ := value.([]any)
+	if i >= len(list) {
+		return value
+	}
+	if e.Op == Remove && len(rest) == 0 {
+		return slices.Delete(list, i, i+1)
+	}
+	list[i] = e.apply(list[i], rest)
+	return list
+}
+
+func (e Edit) applyToField(value any, key string, rest Path) any {
+	if _, isList := value.([]any); isList {
+		return value
+	}
+	fields, _ := value.(Object)
+	if e.Op == Remove && len(rest) == 0 {
+		delete(fields, key)
+		return value
+	}
+	canAddParent := e.Op != Remove && !slices.ContainsFunc(rest, IsIndex)
+	if fields[key] == nil && !canAddParent {
+		return value
+	}
+	if fields == nil {
+		fields = Object{}
+	}
+	fields[key] = e.apply(fields[key], rest)
+	return fields
+}
+
+// Edits are changes that belong together.
+type Edits []Edit
+
+// Apply returns a changed copy of an object. Edits of list items that do not exist have no effect.
+func (edits Edits) Apply(object Object) Object {
+	object = runtime.DeepCopyJSON(object)
+	for _, e := range edits {
+		object, _ = e.apply(object, e.Path).(Object)
+	}
+	return object
+}
+
+// String describes the result of the edits.
+func (edits Edits) String() string {
+	texts := make([]string, len(edits))
+	for i, e := range edits {
+		texts[i] = e.String()
+	}
+	return strings.Join(texts, ", ")
+}
+
+// Paths returns the fields that the edits change, without values. One that is removed has a minus sign.
+func (edits Edits) Paths() string {
+	texts := make([]string, len(edits))
+	for i, e := range edits {
+		texts[i] = e.Path.String()
+		if e.Op == Remove {
+			texts[i] = "-" + texts[i]
+		}
+	}
+	return strings.Join(texts, ",")
+}
+
+// Touch reports whether one of the edits changes a field, or something inside of it.
+func (edits Edits) Touch(path ...string) bool {
+	return slices.ContainsFunc(edits, func(e Edit) bool { return e.Path.HasPrefix(path) })
+}
+
+// With returns a copy of an object in which a field has a value.
+func With(object Object, value any, path ...string) Object {
+	return Edits{{Set, path, value}}.Apply(object)
+}
+
+// Without returns a copy of an object that lacks a field.
+func Without(object Object, path ...string) Object {
+	return Edits{{Op: Remove, Path: path}}.Apply(object)
+}
+
+// Shrink returns an object without the fields and the list items that it does not need. It keeps those that
+// identify the object. accept gets each smaller object with the path of what it lacks, outer fields first.
+func Shrink(object Object, accept func(smaller Object, removed Path) bool) Object {
+	identity := []string{"apiVersion", "kind", "metadata", "metadata.name", "metadata.generateName",
+		"metadata.namespace"}
+	isRemoved := func(path Path) bool {
+		smaller := Without(object, path...)
+		if slices.Contains(identity, path.String()) || !accept(smaller, path) {
+			return false
+		}
+		object = smaller
+		return true
+	}
+	for queue := []Path{nil}; len(queue) > 0; queue = queue[1:] {
+		switch path := queue[0]; value := path.Get(object).(type) {
+		case []any:
+			length := len(value)
+			for i := length - 1; i >= 0 && length > 1; i-- {
+				if isRemoved(path.Child(Index(i))) {
+					length--
+				}
+			}
+			for i := range length {
+				queue = append(queue, path.Child(Index(i)))
+			}
+		case Object:
+			for _, name := range slices.Sorted(maps.Keys(value)) {
+				if !isRemoved(path.Child(name)) {
+					queue = append(queue, path.Child(name))
+				}
+			}
+		}
+	}
+	return object
+}
+
+// Inside returns the same edits for an object that is a field of another one.
+func (edits Edits) Inside(path ...string) Edits {
+	edits = slices.Clone(edits)
+	for i := range edits {
+		edits[i].Path = Path(path).Child(edits[i].Path...)
+	}
+	return edits
+}

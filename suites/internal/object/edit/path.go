@@ -1,0 +1,112 @@
+package edit
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+)
+
+// Path names a field. Each step is the key of a map or the result of [Index], so the key "80" is
+// not the index 80. In JSON, keys are strings and indexes are numbers.
+type Path []string
+
+// indexMark begins the step for a list item. It is not valid UTF-8, so no key in JSON has it.
+const indexMark = "\xff"
+
+// Index returns the step of a path for a list item.
+func Index(i int) string { return indexMark + strconv.Itoa(i) }
+
+// IsIndex reports whether a step of a path is for a list item.
+func IsIndex(step string) bool { return strings.HasPrefix(step, indexMark) }
+
+// indexOf returns the argument of Index, and false if the step is a key.
+func indexOf(step string) (int, bool) {
+	digits, isIndex := strings.CutPrefix(step, indexMark)
+	if !isIndex {
+		return 0, false
+	}
+	i, err := strconv.Atoi(digits)
+	return i, err == nil
+}
+
+// Child returns the path of a field inside of p.
+func (p Path) Child(names ...string) Path { return slices.Concat(p, names) }
+
+// HasPrefix reports whether p is the same field as prefix, or a field inside of it.
+func (p Path) HasPrefix(prefix Path) bool {
+	return len(p) >= len(prefix) && slices.Equal(p[:len(prefix)], prefix)
+}
+
+// Field returns the path without the indexes of list items.
+func (p Path) Field() Path { return slices.DeleteFunc(slices.Clone(p), IsIndex) }
+
+// OutsideLists returns the part of the path before its first index.
+func (p Path) OutsideLists() Path {
+	if i := slices.IndexFunc(p, IsIndex); i >= 0 {
+		return p[:i]
+	}
+	return p
+}
+
+// Get returns the value of the field, or nil if it is absent.
+func (p Path) Get(value any) any {
+	for _, step := range p {
+		list, _ := value.([]any)
+		fields, _ := value.(Object)
+		if i, isIndex := indexOf(step); isIndex && i < len(list) {
+			value = list[i]
+		} else {
+			value = fields[step]
+		}
+	}
+	return value
+}
+
+// String returns the path as API servers write it, such as spec.containers[0].image.
+func (p Path) String() string {
+	var text strings.Builder
+	for _, step := range p {
+		if IsIndex(step) || strings.ContainsAny(step, "./") {
+			fmt.Fprintf(&text, "[%s]", strings.TrimPrefix(step, indexMark))
+		} else {
+			text.WriteString("." + step)
+		}
+	}
+	return strings.TrimPrefix(text.String(), ".")
+}
+
+// MarshalJSON encodes the path as a list of strings and numbers.
+func (p Path) MarshalJSON() ([]byte, error) {
+	steps := make([]any, len(p))
+	for n, step := range p {
+		steps[n] = step
+		if i, isIndex := indexOf(step); isIndex {
+			steps[n] = i
+		}
+	}
+	return json.Marshal(steps)
+}
+
+// UnmarshalJSON decodes a list of strings and numbers.
+func (p *Path) UnmarshalJSON(data []byte) error {
+	var steps []intstr.IntOrString
+	if err := json.Unmarshal(data, &steps); err != nil {
+		return fmt.Errorf("path %s: want a list of keys and indexes: %w", data, err)
+	}
+	*p = nil
+	for _, step := range steps {
+		switch {
+		case step.Type == intstr.String:
+			*p = append(*p, step.StrVal)
+		case step.IntVal < 0:
+			return fmt.Errorf("path %s: got the index %d, want 0 or more", data, step.IntVal)
+		default:
+			*p = append(*p, Index(step.IntValue()))
+		}
+	}
+	return nil
+}
