@@ -22,9 +22,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-const restrictedPods = `{apiVersion: apiserver.config.k8s.io/v1, kind: AdmissionConfiguration, plugins: [{name: PodSecurity,
+const restrictedPods = `
+apiVersion: apiserver.config.k8s.io/v1
+kind: AdmissionConfiguration
+plugins:
+- name: PodSecurity
   configuration: {apiVersion: pod-security.admission.config.k8s.io/v1, kind: PodSecurityConfiguration,
-    defaults: {enforce: restricted, warn: restricted}}}]}`
+    defaults: {enforce: restricted, warn: restricted}}`
 
 // ownerPolicy returns a policy of the cluster's owner, with its binding.
 func ownerPolicy(resource, action, expression string) string {
@@ -181,6 +185,34 @@ func TestRulesOfOwnerHideNoFault(t *testing.T) {
 	if got.status != exitNotConformant || got.report.Ledger.Total.CaseCounts.Fail != 3 {
 		t.Errorf("exit status %d, want 3 failures:\n%s", got.status, got.stdout)
 	}
+}
+
+// TestFaultsLikeRulesOfOwner has servers whose faults look like the effect of a rule.
+func TestFaultsLikeRulesOfOwner(t *testing.T) {
+	t.Parallel()
+	for focus, fault := range map[string]middleware{
+		"operations/create-mutating$": rewriting(`"containers":`, `"lost":`),
+		"^map-mutation/patches/operations$": rewriting(`op: 'remove', path: '/metadata/annotations'`,
+			`op: 'add', path: '/kind', value: 'ConfigMap'`),
+	} {
+		cluster := startCluster(t, fakeapi.Options{}, fault)
+		loadRules(t, cluster.RESTConfig(), annotatingPolicy)
+		got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address", "127.0.0.1", "--focus", focus)...)
+		if got.status != exitNotConformant || strings.Contains(got.stderr, "objects of other runs") {
+			t.Errorf("%s: exit status %d, want only a failure:\n%s%s", focus, got.status, got.stderr, got.stdout)
+		}
+	}
+}
+
+func TestDeniedLeases(t *testing.T) {
+	t.Parallel()
+	cluster := startCluster(t, fakeapi.Options{}, nil)
+	loadRules(t, cluster.RESTConfig(), ownerPolicy("leases", "Deny", "false"))
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", deniedCase)...)
+	if got.status != exitEnvironment {
+		t.Errorf("exit status %d, want %d", got.status, exitEnvironment)
+	}
+	expectTexts(t, "the error", got.stderr, "denies the Leases", "'owner'")
 }
 
 func TestUnreachableWebhooks(t *testing.T) {

@@ -15,7 +15,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/target/assets"
 )
 
 func TestConformanceExact(t *testing.T) {
@@ -141,8 +140,10 @@ Kubernetes 1.35
 
 func TestServerNewerThanTheSuite(t *testing.T) {
 	t.Parallel()
-	pinned := version.MustParse(assets.Version)
-	for _, release := range []*version.Version{pinned.WithPatch(99), pinned.AddMinor(1).WithPatch(0)} {
+	ledger, err := format.BuiltinLedger()
+	check(t, err)
+	newest := ledger.Newest()
+	for _, release := range []*version.Version{newest.WithPatch(99), newest.AddMinor(1).WithPatch(0)} {
 		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 			if r.URL.Path != "/version" {
 				next.ServeHTTP(w, r)
@@ -152,7 +153,7 @@ func TestServerNewerThanTheSuite(t *testing.T) {
 		})
 		got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", deniedCase)...)
 		isNoted := strings.Contains(got.stdout, "is newer than the suite")
-		if got.status != 0 || isNoted != (release.Minor() > pinned.Minor()) {
+		if got.status != 0 || isNoted != (release.Minor() > newest.Minor()) {
 			t.Errorf("v%s: want a run that passes, with a note only for a newer minor version:\n%s", release, got.stdout)
 		}
 	}

@@ -185,7 +185,7 @@ func TestKustomizeCrashes(t *testing.T) {
 		"3-null/kustomization.yaml": "{resources: [../a.yaml], replacements: [{source: {kind: ConfigMap}, targets: [null]}]}",
 	})
 	c.expect(t, "preflight 1-open 2-good 3-null", exitNotConformant, "1-open/kustomization.yaml: kustomize has crashed",
-		"3-null/kustomization.yaml: kustomize has crashed", "failed: 1 of 1 object and")
+		"3-null/kustomization.yaml: kustomize has crashed", "failed: 1 of 1 object checked, 2 failures")
 }
 
 func TestCompareRunsOnlyNamedWebhooks(t *testing.T) {

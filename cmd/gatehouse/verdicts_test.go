@@ -194,8 +194,8 @@ func TestSharedFlags(t *testing.T) {
 	}
 }
 
-// TestAllKustomizationsAreBuilt checks those below others, and those with the names of others.
-func TestAllKustomizationsAreBuilt(t *testing.T) {
+// TestOnlyNamedKustomizationsAreBuilt also checks that the output names the others.
+func TestOnlyNamedKustomizationsAreBuilt(t *testing.T) {
 	t.Parallel()
 	const kustomization = "resources: [a.yaml]"
 	c := newCheckout(t, map[string]string{
@@ -205,6 +205,7 @@ func TestAllKustomizationsAreBuilt(t *testing.T) {
 		"overlays/prod/kustomization.yaml": kustomization,
 		"overlays/prod/a.yaml":             strings.Replace(plainObject, "metadata:", "wrong: 1, metadata:", 1),
 	})
-	c.expect(t, "preflight apps", 0, "2 deployments", "passed: 2 of 2 objects")
-	c.expect(t, "preflight overlays", exitNotConformant, "overlays/prod/a.yaml:1")
+	c.expect(t, "preflight apps", 0, "NOTE input.unused apps/shop/a.yaml", "passed: 1 of 1 object")
+	c.expect(t, "preflight overlays", exitEnvironment, "gatehouse preflight overlays/prod")
+	c.expect(t, "preflight --each overlays/dev overlays/prod", exitNotConformant, "overlays/prod/a.yaml:1")
 }

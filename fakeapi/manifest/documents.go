@@ -101,11 +101,16 @@ func (d *document) checkMetadata(encoded []byte) error {
 	return d.invalid(at.Line, fmt.Sprintf("%s: a value has the type %s, want %s", mistyped.Field, got, mistyped.Type))
 }
 
+const droppedObject = "kubectl ignores this object, because it has the field items: remove the field"
+
 // itemsOf returns the items of a List.
 func (d *document) itemsOf(list Object, encoded []byte) (objects []Object, _ error) {
 	var decoded unstructured.UnstructuredList
 	if decoded.UnmarshalJSON(encoded) != nil {
 		return nil, d.invalid(list.Line, "items: want a list of objects")
+	}
+	if len(decoded.Items) == 0 && list.GetName() != "" {
+		return nil, d.invalid(list.Line, droppedObject)
 	}
 	for i, line := range d.itemLines(len(decoded.Items)) {
 		item := list

@@ -65,7 +65,8 @@ func FuzzParse(f *testing.F) {
 			t.Fatal(err)
 		}
 		objects, err := Parse(path, data)
-		if errors.As(err, new(*AliasError)) || strings.Contains(fmt.Sprint(err), droppedText) {
+		isDropped := strings.Contains(fmt.Sprint(err), droppedText) || strings.Contains(fmt.Sprint(err), droppedObject)
+		if errors.As(err, new(*AliasError)) || isDropped {
 			return // see Parse
 		}
 		want, wantErr := readAsKubectl(path)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -94,6 +95,7 @@ func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm
 // showLeftovers says whether a cluster has objects of other runs.
 func showLeftovers(ctx context.Context, t runner.Target, progress display) {
 	leftovers, err := runner.FindLeftovers(ctx, t.RESTConfig(), "")
+	leftovers = slices.DeleteFunc(leftovers, func(left runner.Leftover) bool { return left.Run == t.Labels()[RunLabel] })
 	runs := sets.New[string]()
 	for _, left := range leftovers {
 		runs.Insert(left.Run)

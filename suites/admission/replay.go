@@ -81,7 +81,8 @@ func Replay(ctx context.Context, bundles []output.Bundle, options target.Options
 		return err
 	}
 	// A case that cannot run shows nothing, so it must not pass.
-	o := driver.Options{Name: commandName, Subject: "saved cases", Unit: reports.KindCase, Strict: true}
+	o := driver.Options{Name: commandName, Subject: "saved cases", Unit: reports.KindCase}
+	o.Strict = true
 	return driver.Run(ctx, o, driver.Job{Read: read, Run: run})
 }
 

@@ -319,7 +319,7 @@ func (c *checker) evaluateVersion(s *submission) bool {
 
 // lacksGroup reports whether the snapshot proves that the cluster will not serve an API group.
 func (c *checker) lacksGroup(group string) bool {
-	if !c.snapshot.hasAllDefinitions() || c.snapshot.versionsOf(group) != nil || !c.isComplete() {
+	if !c.snapshot.hasAllDefinitions() || c.snapshot.versionsOf(group) != nil || !c.isComplete {
 		return false
 	}
 	mayDefine := func(o manifest.Object) bool {

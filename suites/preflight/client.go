@@ -31,7 +31,7 @@ func (c *checker) existsWithUID(o manifest.Object) bool {
 func (c *checker) checkNamespace(s *submission) {
 	const field = "metadata.namespace"
 	name := s.GetNamespace()
-	isMissing := slices.Contains(c.created, name) && c.snapshot.hasAll("namespaces") && c.isComplete()
+	isMissing := slices.Contains(c.created, name) && c.snapshot.hasAll("namespaces") && c.isComplete
 	switch {
 	case name == "":
 	case c.Namespace != "" && name != c.Namespace && !isFromHelm(s.Object):

@@ -1,11 +1,13 @@
 package preflight_test
 
 import (
+	"errors"
 	"os"
 	"strings"
 	"testing"
 	"testing/fstest"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/preflight"
 )
 
@@ -164,4 +166,30 @@ func TestNothingHidesInARepository(t *testing.T) {
 			t.Errorf("want %q, got\n%s", want, got)
 		}
 	}
+}
+
+func TestNothingVanishes(t *testing.T) {
+	files := map[string]string{
+		"stdin": service, "empty.yaml": "", "charts/umbrella/Chart.yaml": "name: umbrella",
+		"items.yaml": object("v1 ConfigMap", "a", "items: []"),
+	}
+	with := func(path, stdin string) preflight.Options {
+		return preflight.Options{Manifests: []string{"stdin", path}, Stdin: strings.NewReader(stdin)}
+	}
+	expect(t, checkFiles(t, with("empty.yaml", ""), files), "note: it has no Kubernetes object", "passed: ...")
+	expect(t, checkFiles(t, with("charts", ""), files), "gap file charts/umbrella: this is a Helm chart", "partial: ...")
+	expect(t, checkFiles(t, with("items.yaml", ""), files), "items.yaml:1  ...it has the field items...", "failed: ...")
+	expect(t, checkFiles(t, with("-", object("v1 ConfigMap", "_", "")), files), "stdin:1  ...", "failed: ...")
+	if _, err := preflight.Check(t.Context(), with("-", "")); !errors.As(err, new(*reports.InputError)) {
+		t.Errorf("for empty standard input, got %v, want an InputError", err)
+	}
+}
+
+func TestGapOfOnePartHidesNothingInAnother(t *testing.T) {
+	o := preflight.Options{Manifests: []string{"a.yaml", "charts"}, Cluster: []string{"cluster.yaml"}, Each: true}
+	expect(t, checkFiles(t, o, map[string]string{
+		"cluster.yaml":        "---\n{apiVersion: gatehouse.dev/v1, kind: Snapshot, version: v1.37.0}",
+		"a.yaml":              object("v1 ConfigMap", "a, namespace: shop", ""),
+		"charts/a/Chart.yaml": "name: a",
+	}), `a.yaml:1  ...neither the cluster nor the manifests have "shop"`, "gap file charts/a: ...", "failed: ...")
 }

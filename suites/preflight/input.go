@@ -44,6 +44,8 @@ type part struct {
 	// name is the path for Options.Each, or else "".
 	name string
 	source.Content
+	// isComplete means that all files for this server were read, so what they lack is really missing.
+	isComplete bool
 }
 
 func (j *job) read(*reports.Baseline) error {
@@ -68,6 +70,9 @@ func (j *job) read(*reports.Baseline) error {
 	for _, mistake := range invalid { // these files are not under test
 		problems = append(problems, errors.New(mistake.Error()))
 	}
+	for i, p := range j.parts {
+		j.parts[i].isComplete = p.isComplete && old.isComplete && cluster.isComplete
+	}
 	j.old = old.Objects
 	j.snapshot, j.cluster, err = cutSnapshotInfo(cluster.Objects)
 	return errors.Join(append(problems, err)...)
@@ -76,18 +81,19 @@ func (j *job) read(*reports.Baseline) error {
 const command = "gatehouse preflight"
 
 func (j *job) readPart(name string, paths ...string) error {
-	content, err := j.collect(source.Options{Excludes: j.excludes, Command: command}, paths)
+	p, err := j.collect(source.Options{Excludes: j.excludes, Command: command}, paths)
+	p.name = name
 	invalid, err := manifest.Extract[*manifest.InvalidError](err)
-	j.parts, j.invalid = append(j.parts, part{name, content}), append(j.invalid, invalid...)
+	j.parts, j.invalid = append(j.parts, p), append(j.invalid, invalid...)
 	return err
 }
 
 // collect reads files, and gives the objects their namespace.
-func (j *job) collect(options source.Options, paths []string) (source.Content, error) {
+func (j *job) collect(options source.Options, paths []string) (part, error) {
 	options.Stdin = j.Stdin
 	content, err := j.Sandbox.Collect(options, paths...)
 	if err == nil && len(paths) > 0 && len(content.Objects) == 0 && !slices.ContainsFunc(paths, j.excludes) {
-		return content, fmt.Errorf("%s: found no Kubernetes objects", strings.Join(paths, ", "))
+		return part{}, fmt.Errorf("%s: found no Kubernetes objects", strings.Join(paths, ", "))
 	}
 	for _, o := range content.Objects {
 		_ = o.DefaultNamespace(j.namespace()) // its request gets the same error
@@ -97,11 +103,8 @@ func (j *job) collect(options source.Options, paths []string) (source.Content, e
 	}
 	skipped, err := manifest.Extract[*source.SkippedError](err)
 	j.skipped = append(j.skipped, skipped...)
-	return content, err
+	return part{Content: content, isComplete: err == nil && len(skipped) == 0}, err
 }
-
-// isComplete reports whether all files were read, so that what they lack is really missing.
-func (in *input) isComplete() bool { return len(in.invalid)+len(in.skipped) == 0 }
 
 func (j *job) checkOptions() (err error) {
 	var problems []error

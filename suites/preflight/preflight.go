@@ -141,9 +141,10 @@ func (j *job) run(ctx context.Context, result *reports.Result) error {
 type checker struct {
 	*job
 	*api
-	// name and manifests are those of the part.
-	name      string
-	manifests []manifest.Object
+	// name, manifests and isComplete are those of the part.
+	name       string
+	manifests  []manifest.Object
+	isComplete bool
 
 	// existing are the objects of the cluster that the manifests need.
 	existing []manifest.Object
@@ -181,8 +182,9 @@ type checker struct {
 
 func newChecker(j *job, p part) *checker {
 	c := &checker{
-		job: j, name: p.name, manifests: p.Objects, rejectedKinds: sets.New[schema.GroupKind](),
-		stored: map[manifest.ID]manifest.Object{}, converted: map[schema.GroupKind]string{},
+		job: j, name: p.name, manifests: p.Objects, isComplete: p.isComplete,
+		rejectedKinds: sets.New[schema.GroupKind](),
+		stored:        map[manifest.ID]manifest.Object{}, converted: map[schema.GroupKind]string{},
 		limitRanges: map[string][]manifest.ID{}, assumed: map[manifest.ID]string{}, absent: map[manifest.ID]string{},
 		isDefined: map[schema.GroupKind]bool{}, budgets: map[string]*budget{}, replaced: map[manifest.ID]*submission{},
 		withPods: sets.New[schema.GroupVersionKind](), isLacking: map[string]bool{},

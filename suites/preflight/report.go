@@ -311,7 +311,7 @@ func (j *job) assumptions() (notes []reports.Finding) {
 	for _, c := range j.checkers {
 		created, staying = append(created, c.created...), append(staying, c.staying()...)
 	}
-	if len(j.Cluster) > 0 && len(created) > 0 {
+	if len(j.Cluster) > 0 && len(created) > 0 && !j.snapshot.hasAll("namespaces") { // or else they are findings
 		message := "these namespaces are in no file, and were created without labels: " +
 			reports.Some(sets.List(sets.New(created...)), maxNames)
 		notes = append(notes, reports.Finding{Key: "namespaces", Message: message})

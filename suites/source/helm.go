@@ -45,6 +45,4 @@ func withHelm(objects []manifest.Object) []manifest.Object {
 var helmComment = regexp.MustCompile(`(?m)(?s:.*)^# Source: ([^\s:]+/(?:templates|crds)/.*|crds/.*)$`)
 
 // isChart reports whether a directory is a Helm chart.
-func (s *Sandbox) isChart(dir string) bool {
-	return s.exists(dir, "Chart.yaml") && (s.exists(dir, "templates") || s.exists(dir, "values.yaml"))
-}
+func (s *Sandbox) isChart(dir string) bool { return s.exists(dir, "Chart.yaml") }

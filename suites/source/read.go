@@ -53,7 +53,7 @@ type Content struct {
 	Objects []manifest.Object
 	// Files were read, also by a kustomization. They may be invalid.
 	Files []string
-	// Foreign are the files of other tools, and Unused those below a kustomization that does not read them.
+	// Foreign are the files without objects, and Unused those below a kustomization that does not read them.
 	Foreign, Unused []string
 	// Unrestricted are the kustomizations that read a file above a kustomization's directory.
 	Unrestricted []string
@@ -68,9 +68,7 @@ func (s *Sandbox) Collect(o Options, paths ...string) (Content, error) {
 		switch {
 		case c.excludes(path):
 		case path == "-":
-			data, err := manifest.ReadAll(cmp.Or[io.Reader](o.Stdin, os.Stdin), manifest.MaxFile)
-			c.report(err)
-			c.add("stdin", c.Parse("stdin", data))
+			c.addStdin()
 		case s.HasKustomization(path):
 			c.Objects = append(c.Objects, c.build(path)...)
 		case s.isDirectory(path):
@@ -134,6 +132,19 @@ func (c *collector) parse(path string) manifest.File {
 	return c.Parse(path, data)
 }
 
+// addStdin reads standard input. It must have an object, because a program that fails leaves it empty.
+func (c *collector) addStdin() {
+	const name = "stdin"
+	data, err := manifest.ReadAll(cmp.Or[io.Reader](c.Stdin, os.Stdin), manifest.MaxFile)
+	file := c.Parse(name, data)
+	c.Files, c.Objects = append(c.Files, name), append(c.Objects, withHelm(file.Objects)...)
+	err = errors.Join(err, file.Err)
+	if err == nil && len(file.Objects) == 0 {
+		err = errors.New("-: found no Kubernetes objects in standard input")
+	}
+	c.report(err)
+}
+
 func (c *collector) addNamedFile(path string) {
 	switch dir := argument(filepath.Dir(path)); {
 	case IsKustomization(path):
@@ -141,7 +152,11 @@ func (c *collector) addNamedFile(path string) {
 	case filepath.Base(path) == "Chart.yaml":
 		c.report(fmt.Errorf(`%s: this is a Helm chart: use the output of "helm template %s" instead`, path, dir))
 	default:
-		c.add(path, c.parse(path))
+		if file := c.parse(path); file.Err == nil && len(file.Objects) == 0 {
+			c.Foreign = append(c.Foreign, path)
+		} else {
+			c.add(path, file)
+		}
 	}
 }
 

@@ -30,7 +30,7 @@ import (
 // The time that a cluster gets to react to a write, and that between two attempts.
 const setupTimeout, setupInterval = 30 * time.Second, 100 * time.Millisecond
 
-// tryOut tries a namespace, a pod and the call of a webhook, and sets t.info.Cluster.
+// tryOut tries a namespace, a Lease, a pod and the call of a webhook, and sets t.info.Cluster.
 func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface, options Options) (err error) {
 	cluster := &t.info.Cluster
 	if cluster.Validating, err = t.ruleNames(ctx, validatingPolicies, validatingWebhooks); err != nil {
@@ -45,6 +45,11 @@ func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface,
 	if err := t.createNamespace(ctx); err != nil {
 		return fmt.Errorf("the cluster does not admit the namespaces of the run (%w): add the labels that its rules "+
 			"require with --namespace-label KEY=VALUE, or exempt the label %s from them", err, runner.RunLabel)
+	}
+	const lane = "setup"
+	if err := t.createLease(ctx, lane, lane); runner.RuleIn(*cluster, fmt.Sprint(err)) != "" {
+		return fmt.Errorf("the cluster denies the Leases with which the suite waits for its configurations (%w): "+
+			"exempt the namespaces with the label %s from this rule", err, runner.RunLabel)
 	}
 	if err := t.tryPods(ctx, client); err != nil {
 		return fmt.Errorf("try a pod: %w", err)
@@ -102,9 +107,10 @@ func (t *clusterTarget) tryPods(ctx context.Context, client kubernetes.Interface
 	switch {
 	case err == nil && pod.Spec.Priority != nil:
 		t.can.Insert(format.NeedInTreePlugins)
-	case err == nil, apierrors.IsNotFound(err): // a server may lack the kind
-	case errors.As(err, new(*apierrors.StatusError)):
+	case err == nil:
+	case isOfPodSecurity(err.Error()) || runner.RuleIn(t.info.Cluster, err.Error()) != "":
 		t.info.Cluster.PodDenial = err.Error()
+	case errors.As(err, new(*apierrors.StatusError)): // the cases show a missing kind, or a fault of the server
 	default:
 		return err
 	}
@@ -129,8 +135,10 @@ func (t *clusterTarget) sendPod(ctx context.Context, client kubernetes.Interface
 // hasPodSecurity reports whether Pod Security denies a pod that only the level privileged allows, or warns about it.
 func (t *clusterTarget) hasPodSecurity(ctx context.Context, client kubernetes.Interface) bool {
 	answer := t.sendPod(ctx, client, corev1.PodSpec{HostPID: true})
-	return strings.Contains(fmt.Sprint(answer.Error(), answer.Warnings()), `PodSecurity "`)
+	return isOfPodSecurity(fmt.Sprint(answer.Error(), answer.Warnings()))
 }
+
+func isOfPodSecurity(message string) bool { return strings.Contains(message, `PodSecurity "`) }
 
 // labelAsPrivileged turns Pod Security off for the namespaces of the run. It reports false if the cluster denies
 // that, or if the user has chosen a level.

@@ -33,10 +33,10 @@ func (r *run) whyPrevented(ctx context.Context, err error) (reports.NotRunCause,
 	if isMissing && len(r.failures) == 0 && isBuiltInGroup(missing.Group) {
 		return reports.CauseKind, missing.Error()
 	}
-	if rule := r.server.ruleIn(r.rejection(err)); rule != "" {
+	cluster := r.server.target.Info().Cluster
+	if rule := RuleIn(cluster, r.rejection(err)); rule != "" {
 		return reports.CauseClusterRule, rule + " denies a request"
 	}
-	cluster := r.server.target.Info().Cluster
 	if len(r.failures) == 0 || len(cluster.Mutating)+len(cluster.Validating) == 0 {
 		return "", ""
 	}
@@ -71,9 +71,9 @@ func (r *run) lastStep() reports.Step {
 // namedRule matches the way in which API servers name a policy or a webhook.
 var namedRule = regexp.MustCompile(`(?i)(policy|webhook) ['"]([^'"]+)['"]`)
 
-// ruleIn returns the rule of the cluster's owner that an error or a warning names, or "".
-func (s *Server) ruleIn(message string) string {
-	cluster, match := s.target.Info().Cluster, namedRule.FindStringSubmatch(message)
+// RuleIn returns the rule of the cluster's owner that an error or a warning names, or "".
+func RuleIn(cluster reports.ClusterInfo, message string) string {
+	match := namedRule.FindStringSubmatch(message)
 	if match == nil || !slices.Contains(cluster.Validating, match[2]) && !slices.Contains(cluster.Mutating, match[2]) {
 		return ""
 	}
@@ -98,8 +98,9 @@ func (r *run) reasonFromProbes(ctx context.Context, cluster reports.ClusterInfo)
 		if warning := r.explainingWarning(got.Warnings); warning != "" {
 			return "the cluster warns also without the suite's configurations: " + r.withoutNames(warning)
 		}
-		for _, change := range mutationsOf(sent, got) {
-			if len(cluster.Mutating) > 0 && r.isExplainedBy(change) {
+		changes := mutationsOf(sent, got)
+		for _, change := range changes {
+			if len(cluster.Mutating) > 0 && r.isExplainedBy(change) && !r.hasOtherValues(change, changes) {
 				return fmt.Sprintf("one of the cluster's mutating rules (%s) changes %s",
 					reports.Some(cluster.Mutating, maxNames), change.Path.Field())
 			}
@@ -154,22 +155,41 @@ func mutationsOf(sent edit.Object, got *client.Response) []edit.Change {
 // isExplainedBy reports whether the failures follow from a change. Either each of them has found the new value in
 // the changed field, or one has found it after a patch below a field that only the change has added.
 func (r *run) isExplainedBy(change edit.Change) bool {
-	hasValue := func(f reports.Failure) bool {
-		for line := range strings.Lines(toYAML(change.New)) {
-			if !strings.Contains(f.Actual, strings.TrimSpace(line)) {
-				return false
-			}
-		}
-		return true
-	}
-	field := change.Path.OutsideLists()
-	field = field[:min(len(field), 2)] // such as metadata.labels
+	hasValue := func(f reports.Failure) bool { return hasLines(f.Actual, toYAML(change.New)) }
 	isUnexplained := func(f reports.Failure) bool {
-		return !hasValue(f) || !strings.Contains(f.Path+" "+f.Message, field.String())
+		return !hasValue(f) || !strings.Contains(f.Path+" "+f.Message, topField(change))
 	}
 	webhooks, _ := r.c.ResolveWebhooks(r.vars) // it has worked before
 	isPatched := strings.Contains(fmt.Sprint(webhooks, r.c.Created), "/"+strings.Join(change.Path, "/")+"/")
 	return !slices.ContainsFunc(r.failures, isUnexplained) || isPatched && slices.ContainsFunc(r.failures, hasValue)
+}
+
+// hasOtherValues reports whether a changed field, which the case expects to be absent, has more than
+// what all changes have put there.
+func (r *run) hasOtherValues(changed edit.Change, all []edit.Change) bool {
+	added := ""
+	for _, change := range all {
+		added += toYAML(edit.With(edit.Object{}, change.New, change.Path.Field()...)) + "\n"
+	}
+	return slices.ContainsFunc(r.failures, func(f reports.Failure) bool {
+		return f.Expected == "" && strings.HasSuffix(f.Path, topField(changed)) && !hasLines(added, f.Actual)
+	})
+}
+
+// topField returns the beginning of the path of a change, such as metadata.labels.
+func topField(change edit.Change) string {
+	field := change.Path.OutsideLists()
+	return field[:min(len(field), 2)].String()
+}
+
+// hasLines reports whether a text has each line of another one, with any indentation.
+func hasLines(text, part string) bool {
+	for line := range strings.Lines(part) {
+		if !strings.Contains(text, strings.TrimLeft(strings.TrimSpace(line), "- ")) {
+			return false
+		}
+	}
+	return true
 }
 
 // objectInMessage matches the part of an error that names the object of the request.

@@ -429,7 +429,7 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	entry := &r.transcript[len(r.transcript)-1]
 	entry.Code, entry.Answer, entry.Warnings = got.Code, string(got.Body), got.Warnings
 	entry.AuditID, entry.Duration = got.AuditID, got.Duration
-	isOfOwner := func(warning string) bool { return r.server.ruleIn(warning) != "" }
+	isOfOwner := func(warning string) bool { return RuleIn(r.server.target.Info().Cluster, warning) != "" }
 	got.Warnings = slices.DeleteFunc(slices.Clone(got.Warnings), isOfOwner)
 	if r.server.OnAnswer != nil {
 		r.server.OnAnswer(r.c.ID, *entry)

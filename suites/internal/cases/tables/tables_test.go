@@ -176,7 +176,7 @@ func TestLoadErrors(t *testing.T) {
 		{"neither", map[string]string{"p/values.yaml": "\nsetup: []\n"}, "p/values.yaml:2:1: neither a table, which has cases, nor a Kubernetes object, which has apiVersion and kind"},
 		{"no apiVersion", map[string]string{"p/a.yaml": "kind: ConfigMap\n"}, "p/a.yaml:1: document 1: not a Kubernetes object: it has no apiVersion"},
 		{"a list", map[string]string{"p/a.yaml": "- a\n"}, "neither tables nor Kubernetes objects: p/a.yaml"},
-		{"no YAML", map[string]string{"p/a.yaml": "---\nx: y\n---\na: [\n"}, "p/a.yaml:4: document 2: YAML syntax: a value is missing"},
+		{"no YAML", map[string]string{"p/a.yaml": "apiVersion: v1\nkind: Pod\n---\na: [\n"}, "p/a.yaml:4: document 2: YAML syntax: a value is missing"},
 		{"an item without a type", map[string]string{"p/a.yaml": "{apiVersion: v1, kind: List, items: [{}]}\n"}, "p/a.yaml:1: document 1: not a Kubernetes object: it has no kind"},
 		{"behaviors", map[string]string{"p/test.yaml": policyTable + "behaviors: [x]\n"}, "p/test.yaml:9:12: behaviors: a table that tests policies cannot list behaviors; remove the field"},
 		{"missing manifest", map[string]string{"p/test.yaml": policyTable + "manifests: [x.yaml]\n"}, "p/test.yaml:9:13: manifests: stat p/x.yaml: no such file or directory"},
