@@ -76,8 +76,7 @@ PACKAGES    = $(GO) list ./... | grep -v $(NOT_TESTED:%=-e %$$)
 
 # These tests build modules of their own, run all cases or all checks, or fill the memory: see test-slow.
 SLOW := ^(TestDocuments|TestModule|TestGinkgoCommand|TestPublishedModule|TestAllObjectsHaveTheLabel|TestOtherWordingIsConformant|TestFindingsOccurAgain|TestNoInputIsIgnored|TestMemory.*)$$
-# With a higher GOGC, tests that start many API servers need a quarter less CPU time.
-TEST  = GOGC=400 $(GO) test -vet=off -short -timeout 20m $(TESTFLAGS)
+TEST  = $(GO) test -short -timeout 20m $(TESTFLAGS)
 
 .PHONY: test
 test: ## Run the tests that need no real API server.
@@ -85,7 +84,7 @@ test: ## Run the tests that need no real API server.
 	$(GO) -C hack/tools test -vet=off $(TESTFLAGS) ./...
 
 # These packages start goroutines, or guard what goroutines share. The tests of fakeapi also run its other
-# internal packages concurrently, and those of suites/webhook run check and properties.
+# internal packages concurrently, and those of suites/webhook run the checks.
 CONCURRENT := fakeapi $(addprefix fakeapi/internal/,admission admission/webhook audit datafile memconn recent server store) \
   $(addprefix suites/,admission admission/internal/remote policy target webhook) \
   $(addprefix suites/internal/,deploy deploy/apiproxy process cases/runner cases/webhookserver)
@@ -98,8 +97,8 @@ test-race: ## Run the tests of concurrent code with the race detector, which nee
 
 .PHONY: test-slow
 test-slow: ## Run the slow tests that test leaves out. CI and release run them.
-	$(GO) test -vet=off -run '$(SLOW)' -timeout 20m $(TESTFLAGS) ./cmd/gatehouse ./fakeapi ./hack/release \
-	  ./suites/internal/checks/properties
+	GOGC=100 $(GO) test -run '$(SLOW)' -timeout 20m $(TESTFLAGS) ./cmd/gatehouse ./fakeapi ./hack/release \
+	  ./suites/webhook/internal/contract
 
 .PHONY: lint
 lint: ## Check gofmt, go vet and staticcheck.
@@ -130,12 +129,12 @@ mutants: ## Make SAMPLE=100 small changes to the admission chain, chosen by SEED
 
 .PHONY: fuzz
 fuzz: ## Compare the admission chain with that of k8s.io/apiserver: N=100000 random requests, starting with SEED=1.
-	REQUESTS=$(or $(N),100000) SEED=$(or $(SEED),1) $(GO) test -vet=off -count=1 -v -timeout 24h -run TestRandomRequests \
+	REQUESTS=$(or $(N),100000) SEED=$(or $(SEED),1) $(GO) test -count=1 -v -timeout 24h -run TestRandomRequests \
 	  ./fakeapi/internal/admission/upstream
 
 .PHONY: compare
 compare: ## Run the tests that need a real API server, kubectl or Helm. Most compare fakeapi with kube-apiserver.
-	KUBEBUILDER_ASSETS="$$(hack/envtest-assets/build)" $(GO) test -vet=off -count=1 $(TESTFLAGS) \
+	KUBEBUILDER_ASSETS="$$(hack/envtest-assets/build)" $(GO) test -count=1 $(TESTFLAGS) \
 	  -run 'TestDocuments|TestRandomObjects|TestPreflight|UpToDate|TestKubectl|TestApplyReleases|Envtest' \
 	  ./hack/compare ./hack/generate/exchanges ./hack/generate/kubectl ./cmd/gatehouse ./fakeapi ./suites/policy ./suites/target
 

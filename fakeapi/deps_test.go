@@ -9,7 +9,7 @@ import (
 )
 
 // TestDependencies checks that users do not link an etcd server, and that few packages depend on Go
-// APIs that Kubernetes can change at any time.
+// APIs that Kubernetes can change at any time. It also checks that imports run downward.
 func TestDependencies(t *testing.T) {
 	command := exec.CommandContext(t.Context(), "go", "list", "-deps", "-f", "{{.ImportPath}} {{join .Imports \" \"}}",
 		"./fakeapi/...", "./cmd/...")
@@ -25,7 +25,6 @@ func TestDependencies(t *testing.T) {
 		ours + "suites/preflight", ours + "suites/internal/workloads", ours + "suites/internal/deploy/pod",
 		internal + "registry", internal + "plugins", internal + "controllers", ours + "cmd/gatehouse/internal/kubeapiserver",
 	}
-	below := func(path, root string) bool { return path == root || strings.HasPrefix(path, root+"/") }
 	for line := range strings.Lines(string(output)) {
 		fields := strings.Fields(line)
 		path, imports := fields[0], fields[1:]
@@ -36,6 +35,9 @@ func TestDependencies(t *testing.T) {
 			continue
 		}
 		for _, imported := range imports {
+			if !mayImport(strings.TrimPrefix(path, ours), strings.TrimPrefix(imported, ours)) {
+				t.Errorf("%s imports %s: see the map in CONTRIBUTING.md", path, imported)
+			}
 			switch {
 			case below(imported, "k8s.io/kubernetes") && !slices.Contains(allowed, path):
 				t.Errorf("%s imports %s: only %v may, so that an upgrade breaks few places", path, imported, allowed)
@@ -49,4 +51,33 @@ func TestDependencies(t *testing.T) {
 			}
 		}
 	}
+}
+
+func below(path, root string) bool { return path == root || strings.HasPrefix(path, root+"/") }
+
+// mayImport reports whether one of our packages may import another package.
+func mayImport(path, imported string) bool {
+	const shared, server = "suites/internal/", "fakeapi/internal/"
+	for dir, forbidden := range map[string][]string{
+		"fakeapi":            {"fixtures", "reports", "suites", "sigs.k8s.io/kustomize", "os/exec"},
+		"fixtures":           {"reports", "suites"},
+		"reports":            {"suites"},
+		server + "store":     {server + "registry", server + "server"},
+		server + "registry":  {server + "server"},
+		server + "admission": {server + "store", server + "registry", server + "server"},
+
+		"suites/internal":            {"suites/admission", "suites/policy", "suites/preflight", "suites/webhook"},
+		shared + "client":            {"fakeapi", "fixtures", "reports", "suites"},
+		shared + "object":            {shared + "cases", shared + "checks", shared + "deploy"},
+		shared + "driver":            {shared + "cases", shared + "checks", shared + "deploy"},
+		shared + "deploy":            {shared + "cases", shared + "checks"},
+		shared + "cases":             {shared + "checks", shared + "deploy"},
+		shared + "checks/check":      {shared + "checks/properties", shared + "checks/undertest"},
+		shared + "checks/properties": {shared + "checks/undertest"},
+	} {
+		if below(path, dir) && slices.ContainsFunc(forbidden, func(root string) bool { return below(imported, root) }) {
+			return false
+		}
+	}
+	return true
 }

@@ -164,7 +164,7 @@ func TestLoadErrors(t *testing.T) {
 		"removed group": {"apiVersion: extensions/v1beta1\nkind: Deployment\nmetadata: {name: b}\n",
 			":1: document 1: Deployment b: extensions/v1beta1 Deployment is not served: use apps/v1 Deployment"},
 		"invalid version": {"apiVersion: a/b/c\nkind: A\nmetadata: {name: b}\n",
-			`:1: document 1: A b: apiVersion is "a/b/c": want GROUP/VERSION`},
+			`:1: document 1: apiVersion is "a/b/c": want GROUP/VERSION`},
 		"removed kind": {"apiVersion: policy/v1beta1\nkind: PodSecurityPolicy\nmetadata: {name: b}\n",
 			":1: document 1: PodSecurityPolicy b: policy/v1beta1 PodSecurityPolicy is not served: the kind is unknown"},
 		"policy after its object": {first + fmt.Sprintf(configMapPolicy, "Deny"),

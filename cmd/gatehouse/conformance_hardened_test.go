@@ -156,7 +156,8 @@ func checkHardenedClusters(t *testing.T, assets string) {
 			cluster := testCluster{kubeconfig: startHardened(t, assets, test.serverFlag, test.rules)}
 			args := strings.Fields("--yes --procs 2 --webhook-address 127.0.0.1 " + test.args)
 			got := runConformance(t, t.Context(), cluster.flags(args...)...)
-			if got.report.Verdict != test.verdict || test.verdict == reports.VerdictPartial && len(got.report.Gaps) != 1 {
+			if got.report.Verdict != test.verdict ||
+				test.verdict == reports.VerdictPartial && len(got.report.Gaps) != 1 {
 				t.Errorf("want %s, with at most one gap; got:\n%s%s", test.verdict, got.stderr, got.stdout)
 			}
 			expectTexts(t, "the output", got.stdout+got.stderr, test.want)
@@ -192,7 +193,7 @@ func TestFaultsLikeRulesOfOwner(t *testing.T) {
 	t.Parallel()
 	for focus, fault := range map[string]middleware{
 		"operations/create-mutating$": rewriting(`"containers":`, `"lost":`),
-		"^map-mutation/patches/operations$": rewriting(`op: 'remove', path: '/metadata/annotations'`,
+		"^map-mutation/patches/operations$": rewriting(`op: 'remove', path: '/metadata/annotations/note'`,
 			`op: 'add', path: '/kind', value: 'ConfigMap'`),
 	} {
 		cluster := startCluster(t, fakeapi.Options{}, fault)
@@ -220,7 +221,8 @@ func TestUnreachableWebhooks(t *testing.T) {
 	cluster := startCluster(t, fakeapi.Options{}, rewriting(`https://127.0.0.1:\d+`, "https://127.0.0.1:1"))
 	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address=127.0.0.1", "--focus", webhookCase)...)
 	if left := cluster.leftovers(t); got.status != exitEnvironment || got.stdout != "" || len(left) > 0 {
-		t.Errorf("exit status %d with the objects %q and the output %q, want only an error", got.status, left, got.stdout)
+		t.Errorf("exit status %d with the objects %q and the output %q, want only an error", got.status, left,
+			got.stdout)
 	}
 	expectTexts(t, "the error", got.stderr, "cannot reach 127.0.0.1", "connection refused", "change --webhook-address")
 }
@@ -229,10 +231,12 @@ func TestMissingKindOfAdmissionIsShownOnce(t *testing.T) {
 	t.Parallel()
 	off := map[string]string{"admissionregistration.k8s.io/v1/validatingadmissionpolicies": "false"}
 	cluster := startCluster(t, fakeapi.Options{API: fakeapi.API{RuntimeConfig: off}}, nil)
-	got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", "^vap-evaluation/outcome/", "--skip", deniedCase)...)
+	got := runConformance(t, t.Context(),
+		cluster.flags("--yes", "--focus", "^vap-evaluation/outcome/", "--skip", deniedCase)...)
 	counts := got.report.Ledger.Total.CaseCounts
 	if got.status != exitNotConformant || strings.Count(got.stdout+got.stderr, "FAIL ") != 2 {
-		t.Errorf("exit status %d, want one failure in the progress and the report:\n%s%s", got.status, got.stderr, got.stdout)
+		t.Errorf("exit status %d, want one failure in the progress and the report:\n%s%s", got.status, got.stderr,
+			got.stdout)
 	}
 	expectTexts(t, "the output", got.stdout, fmt.Sprintf("%d more with the same cause", counts.Fail-1),
 		fmt.Sprintf("0 of %d selected cases passed", counts.All()))

@@ -52,7 +52,7 @@ func (r *run) runChecks(ctx context.Context, s *server.Server, g *group) error {
 		isServed := policies.ResourceOf(m.Object) != nil // otherwise, the cases have reported it
 		return m.IsDefinition() != r.Definitions || !isServed
 	})
-	findings, err := r.findings(ctx, g, policies, check.Options{Checks: rules.Checks(checked)})
+	findings, err := r.findings(ctx, g, policies, check.Options{Checks: rules.Checks(policies, checked)})
 	for _, f := range findings {
 		g.warnings = append(g.warnings, newWarning(f, manifests))
 	}
@@ -128,12 +128,12 @@ func rowName(f check.Finding) string {
 // findings runs checks, and returns their confirmed findings.
 func (r *run) findings(ctx context.Context, g *group, tested check.UnderTest, o check.Options) ([]check.Finding, error) {
 	o.ShrinksFully, o.OmitsStatistics, o.Progress = true, true, func(string) { r.progress() }
-	outcomes, _, err := check.Run(ctx, tested, o)
+	summaries, _, err := check.Run(ctx, tested, o)
 	var findings []check.Finding
-	for _, outcome := range outcomes {
-		findings = append(findings, outcome.Findings...)
-		g.doubts = append(g.doubts, outcome.Unconfirmed...)
+	for _, summary := range summaries {
+		findings = append(findings, summary.Findings...)
 	}
+	g.summaries = append(g.summaries, summaries...)
 	return findings, err
 }
 
@@ -156,8 +156,9 @@ func newWarning(f check.Finding, manifests []*manifest.Object) warning {
 	w := warning{
 		rule: f.Check.Documented(), expression: rules.Text(owner, f.Expression.Path), fault: cmp.Or(f.Fault, f.Message),
 		Finding: reports.Finding{
-			Key: f.KeyFor(nil), Level: f.Level, Item: manifestItem(owner), Position: format.PositionOf(owner, f.Expression.Path),
-			Message: f.Message, Change: f.Change,
+			Key: f.KeyFor(nil), Level: f.Level, Item: manifestItem(owner),
+			Position: format.PositionOf(owner, f.Expression.Path),
+			Message:  f.Message, Change: f.Change,
 		},
 	}
 	w.place = owner.Position.File + " " + owner.GetName()

@@ -236,7 +236,8 @@ func TestMistakes(t *testing.T) {
 	for name, tt := range mistakes {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			options := policy.Options{Definitions: strings.HasPrefix(tt.manifest, definition), Bind: true, Reporting: reports.Reporting{Strict: true}}
+			options := policy.Options{Definitions: strings.HasPrefix(tt.manifest, definition), Bind: true,
+				Reporting: reports.Reporting{Strict: true}}
 			table := "cases:\n- {name: good, create: " + tt.good + "}\n"
 			if outcome := map[bool]string{false: "denied", true: "invalid"}[options.Definitions]; tt.bad != "" {
 				table += "- {name: bad, create: " + tt.bad + ", expect: " + outcome + "}\n"
@@ -349,7 +350,8 @@ func TestBaseline(t *testing.T) {
 		"test.yaml":     "cases: [{name: a, create: " + mistake.good + "}]",
 		"baseline":      "- key: policy.cost p gone\n",
 	})
-	options := policy.Options{Paths: []string{dir}, Bind: true, Reporting: reports.Reporting{Strict: true, Baseline: filepath.Join(dir, "baseline")}}
+	options := policy.Options{Paths: []string{dir}, Bind: true,
+		Reporting: reports.Reporting{Strict: true, Baseline: filepath.Join(dir, "baseline")}}
 	if got := text(run(t, options)); !strings.Contains(got, "no longer occurs: policy.cost p gone") ||
 		!strings.Contains(got, "\nfailed: ") {
 		t.Errorf("with another warning in the baseline:\n%s", got)
@@ -442,7 +444,8 @@ func TestNotes(t *testing.T) {
 			table := "cases: [{name: a, " + tt.row + "}]"
 			dir := writeFiles(t, map[string]string{"manifest.yaml": tt.manifest, "test.yaml": table})
 			isDefinition := strings.Contains(tt.manifest, "kind: CustomResourceDefinition")
-			report := run(t, policy.Options{Paths: []string{dir}, Definitions: isDefinition, Bind: true, Reporting: reports.Reporting{Strict: true}})
+			report := run(t, policy.Options{Paths: []string{dir}, Definitions: isDefinition, Bind: true,
+				Reporting: reports.Reporting{Strict: true}})
 			notes := slices.DeleteFunc(report.Findings, func(f reports.Finding) bool { return f.Rule == "policy.coverage" })
 			isMissing := func(want string) bool { return !hasWarning(notes, want) }
 			if report.Verdict != reports.VerdictPassed || len(notes) != len(tt.want) ||

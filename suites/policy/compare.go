@@ -87,7 +87,7 @@ func Compare(ctx context.Context, o CompareOptions) (reports.Report, error) {
 func newComparison(ctx context.Context, o CompareOptions) (c *compare.Comparison, err error) {
 	o.Target.Name = cmp.Or(o.Target.Name, target.FakeAPI)
 	c = &compare.Comparison{Inputs: cmp.Or(o.Inputs, DefaultInputs), Target: o.Target, Sandbox: o.Sandbox,
-		Info: reports.TargetInfo{Name: o.Target.Name}}
+		Rule: differenceRule(), Info: reports.TargetInfo{Name: o.Target.Name}}
 	if o.Inputs < 0 {
 		return nil, fmt.Errorf("--inputs: got %d, want a positive number", o.Inputs)
 	}
@@ -121,9 +121,9 @@ func reportComparison(result *reports.Result, c *compare.Comparison) {
 			Message: "it differs between the sides and has had all of its results, but no request has shown a difference",
 		})
 	}
-	for _, key := range c.Unconfirmed {
-		list.Add(reports.Item{Kind: reports.KindRule, Name: differenceRule().ID},
-			reports.Gap{Reason: "a difference did not occur again: " + key})
+	for _, s := range check.Merge(c.Summaries) {
+		s.Findings = nil // another difference does not explain one that did not occur again
+		s.List(&list, result)
 	}
 	result.AddChecklist(&list)
 	for _, s := range c.Unsent {

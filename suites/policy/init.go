@@ -154,7 +154,7 @@ func (o InitOptions) TestPaths() []string {
 func tableName(m *manifest.Object, candidates []*manifest.Object) string {
 	name, number := filepath.Base(m.GetName()), 1
 	for _, earlier := range candidates[:slices.Index(candidates, m)] {
-		if earlier.Name() == m.GetName() {
+		if earlier.GetName() == m.GetName() {
 			number++
 		}
 	}

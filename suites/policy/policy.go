@@ -81,7 +81,7 @@ func Test(ctx context.Context, o Options) (reports.Report, error) {
 // Rules returns the rules of Test and Compare.
 func Rules() []reports.Rule {
 	var all []reports.Rule
-	for _, c := range slices.Concat(rules.Checks(nil), properties.Policies(nil)) {
+	for _, c := range slices.Concat(rules.Checks(nil, nil), properties.Policies(nil)) {
 		all = append(all, c.Documented())
 	}
 	return append(all, notAppliedRule(), coverageRule(), minimumRule(), differenceRule(), equivalentRule())

@@ -64,7 +64,8 @@ func warningsOf(r reports.Report) []reports.Finding {
 // TestExamples checks that all examples pass without warnings, and that their cases cover every expression.
 func TestExamples(t *testing.T) {
 	t.Parallel()
-	report := run(t, policy.Options{Paths: []string{"examples"}, CoverageMin: 100, Reporting: reports.Reporting{Strict: true}, Inputs: 40})
+	report := run(t, policy.Options{Paths: []string{"examples"}, CoverageMin: 100,
+		Reporting: reports.Reporting{Strict: true}, Inputs: 40})
 	if report.Verdict != reports.VerdictPassed || len(report.Coverage) < 12 {
 		t.Error(text(report))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
@@ -134,7 +135,8 @@ func (r *run) listTested(list *reports.Checklist) {
 			})
 		}
 		if item.Requests > 0 && server.HasConversionWebhook(m) {
-			conversion := reports.Item{Kind: reports.KindWebhook, Name: m.GetName() + " (conversion)", Position: m.Position}
+			conversion := reports.Item{Kind: reports.KindWebhook, Name: m.GetName() + " (conversion)",
+				Position: m.Position}
 			list.Add(conversion, reports.Gap{Reason: "the versions are tested without conversion", Remedy: seeWebhook})
 		}
 	}
@@ -176,16 +178,17 @@ func (r *run) listOthers(result *reports.Result, list *reports.Checklist) {
 	}
 }
 
-// addWarnings adds a warning for each cause, and the notes about cases.
+// addWarnings lists the rules, and adds a warning for each cause and the notes about cases.
 func (r *run) addWarnings(result *reports.Result, list *reports.Checklist) {
 	var all []warning
+	var summaries []check.Summary
 	requests := 0
 	for _, g := range r.groups {
 		all, requests = append(all, g.warnings...), requests+g.requests
-		for _, f := range g.doubts {
-			list.Add(reports.Item{Kind: reports.KindRule, Name: f.Check.ID},
-				reports.Gap{Reason: "a finding did not occur again: " + f.Message})
-		}
+		summaries = append(summaries, g.summaries...)
+	}
+	for _, s := range check.Merge(summaries) {
+		s.List(list, result)
 	}
 	keys := sets.New[[2]string]()
 	for _, w := range merge(all) {

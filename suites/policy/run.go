@@ -59,9 +59,9 @@ type group struct {
 	// passed are the tables with only the cases that have passed.
 	passed   []*tables.Table
 	warnings []warning
-	// doubts are the checks with a finding that did not occur again.
-	doubts   []check.Finding
-	requests int // generated ones
+	// summaries are those of all runs of checks.
+	summaries []check.Summary
+	requests  int // generated ones
 }
 
 // manifests returns the policies and the definitions.

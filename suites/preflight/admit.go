@@ -125,7 +125,8 @@ func (c *checker) inOrder() []manifest.Object {
 	manifest.Sort(ordered, slices.Concat(c.existing, c.old)...)
 	// Webhooks apply to all other objects, as they do from the second installation on.
 	afterDefinitions := len(only(ordered, manifest.Object.HoldsObjects))
-	webhooks, others := only(ordered, manifest.Object.IsWebhookConfiguration), without(ordered, manifest.Object.IsWebhookConfiguration)
+	webhooks := only(ordered, manifest.Object.IsWebhookConfiguration)
+	others := without(ordered, manifest.Object.IsWebhookConfiguration)
 	return c.inHelmOrder(slices.Insert(others, afterDefinitions, webhooks...))
 }
 

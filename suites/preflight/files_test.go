@@ -57,7 +57,8 @@ func TestOverlays(t *testing.T) {
 		"apps/components/a/a.yaml":             object("v1 ConfigMap", "_", ""),
 		"platform/accounts.yaml":               object("v1 ServiceAccount", "shop", ""),
 	}
-	each := preflight.Options{Manifests: []string{"apps/eu/prod", "apps/eu/test"}, Cluster: []string{"platform"}, Each: true}
+	each := preflight.Options{Manifests: []string{"apps/eu/prod", "apps/eu/test"}, Cluster: []string{"platform"},
+		Each: true}
 	expect(t, checkFiles(t, each, files),
 		`apps/eu/prod/type.yaml:6  Service default/eu-web (apps/eu/prod/kustomization.yaml): ...spec.type: Unsupported...`,
 		"failed: 4 of 4 objects ...")
@@ -140,10 +141,11 @@ func TestNothingHidesInARepository(t *testing.T) {
 		preflight.Options
 		files map[string]string
 	}{
-		"denied by ValidatingAdmissionPolicy": {preflight.Options{Manifests: []string{"apps", "infra"}}, map[string]string{
-			"infra/kustomization.yaml": one, "infra/a.yaml": "# rules\n" + policy("p", "Deny", "services", "false"),
-			"apps/kustomization.yaml": one, "apps/a.yaml": service,
-		}},
+		"denied by ValidatingAdmissionPolicy": {preflight.Options{Manifests: []string{"apps", "infra"}},
+			map[string]string{
+				"infra/kustomization.yaml": one, "infra/a.yaml": "# rules\n" + policy("p", "Deny", "services", "false"),
+				"apps/kustomization.yaml": one, "apps/a.yaml": service,
+			}},
 		"reads a file outside": {preflight.Options{Manifests: []string{"apps"}}, map[string]string{
 			"apps/kustomization.yaml": "resources: [../a.yaml]", "a.yaml": service,
 		}},

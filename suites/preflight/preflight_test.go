@@ -512,7 +512,8 @@ func TestInvalidInput(t *testing.T) {
 			want: []string{"cluster:1: want a snapshot with a version ..."}},
 		"options": {manifests: valid, options: preflight.Options{
 			Namespace: "Shop", Groups: []string{"a"}, ServiceAddresses: map[string]string{"a/b": "c"},
-			Prune: true, Apply: "helm", Exclude: []string{"["}, Charts: []string{"none"}, Reporting: reports.Reporting{WriteBaseline: true}},
+			Prune: true, Apply: "helm", Exclude: []string{"["}, Charts: []string{"none"},
+			Reporting: reports.Reporting{WriteBaseline: true}},
 			want: []string{`--namespace: "Shop" is invalid...`, "--service a/b: want HOST:PORT...", "--as-group needs --as",
 				"--prune needs --from", `--apply is "helm": want ...`, `--exclude "[": ...`, "--chart: want ...",
 				"the baseline to write has no name..."}},
@@ -522,8 +523,9 @@ func TestInvalidInput(t *testing.T) {
 func TestBaseline(t *testing.T) {
 	t.Parallel()
 	s := scenario{cluster: []string{limits}, manifests: []string{workload("Job", "a", "", "", large), workload("Job", "b", "", "", large)},
-		options: preflight.Options{Reporting: reports.Reporting{Baseline: filepath.Join(t.TempDir(), "baseline"), WriteBaseline: true}},
-		want:    []string{"passed: 2 of 2 objects checked, 2 accepted by the baseline"}}
+		options: preflight.Options{Reporting: reports.Reporting{Baseline: filepath.Join(t.TempDir(), "baseline"),
+			WriteBaseline: true}},
+		want: []string{"passed: 2 of 2 objects checked, 2 accepted by the baseline"}}
 	s.run(t)
 	s.options.WriteBaseline, s.manifests[0] = false, workload("Job", "c", "", "", large)
 	s.want = []string{"new:1  Job default/c: " + tooLarge,

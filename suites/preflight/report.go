@@ -98,8 +98,9 @@ func (j *job) report(result *reports.Result) {
 	for _, rule := range Rules() {
 		rules[rule.ID] = rule
 	}
-	for _, rule := range lint.Checks() {
-		rules[rule.ID] = rule.Documented()
+	for _, rule := range lint.Rules() {
+		rule.Effect = strings.ReplaceAll(rule.Effect, "{fail}", "fail")
+		rules[rule.ID] = rule
 	}
 	var list reports.Checklist
 	j.listFiles(result, &list, rules)

@@ -137,17 +137,20 @@ func TestAsKubectl(t *testing.T) {
 	shop, other := preflight.Options{Namespace: "shop"}, preflight.Options{Namespace: "other"}
 	serverSide := preflight.Options{Apply: preflight.ServerSide}
 	passed := []string{"passed: ... checked"}
-	missing := []string{`...neither the cluster nor the manifests have "shop"`, "note: ...", "failed: ..."}
+	missing := []string{`...neither the cluster nor the manifests have "shop"`, "failed: ..."}
 	runAll(t, map[string]scenario{
 		"a missing namespace": {cluster: snapshot, manifests: inShop, want: missing},
-		"a new namespace":     {cluster: snapshot, manifests: append(inShop, object("v1 Namespace", "shop", "")), want: passed},
-		"the namespace of a release": {cluster: snapshot, manifests: rendered("templates/a.yaml", inShop...), options: shop,
-			want: []string{"...warning: ...the cluster lacks the namespace shop", "note: ...", "passed: ..."}},
+		"a new namespace": {cluster: snapshot, manifests: append(inShop, object("v1 Namespace", "shop", "")),
+			want: passed},
+		"the namespace of a release": {cluster: snapshot, manifests: rendered("templates/a.yaml", inShop...),
+			options: shop,
+			want:    []string{"...warning: ...the cluster lacks the namespace shop", "passed: ..."}},
 		"another namespace in a release": {cluster: snapshot, manifests: rendered("templates/a.yaml", inShop...),
 			options: other, want: missing},
 		"another namespace": {manifests: inShop, options: other, want: []string{`...but --namespace is "other"...`, "failed: ..."}},
-		"no namespace":      {manifests: []string{object("v1 Namespace", "a, namespace: shop", "")}, options: other, want: passed},
-		"a uid":             {manifests: exported, want: passed},
+		"no namespace": {manifests: []string{object("v1 Namespace", "a, namespace: shop", "")}, options: other,
+			want: passed},
+		"a uid": {manifests: exported, want: passed},
 		"a uid, server-side": {manifests: exported, options: serverSide,
 			want: []string{"...no existing object has this uid", "failed: ..."}},
 		"the uid of the cluster": {cluster: exported, manifests: exported, options: serverSide, want: passed},

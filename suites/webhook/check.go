@@ -14,15 +14,14 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/contract"
 )
 
-func checks() []*check.Check { return slices.Concat(properties.All(), lint.Checks()) }
+// checks returns all checks. They have no webhook, so they cannot run.
+func checks() []*check.Check { return contract.Checks(nil) }
 
 // Rules returns the rules of the check.
 func Rules() []reports.Rule {
@@ -30,7 +29,7 @@ func Rules() []reports.Rule {
 	for _, c := range checks() {
 		rules = append(rules, c.Documented())
 	}
-	return append(rules, omittedRule())
+	return append(rules, omittedRule(), check.InputsRule())
 }
 
 func omittedRule() reports.Rule {
@@ -73,19 +72,19 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 			j.selected = append(j.selected, c)
 		}
 	}
-	outcomes, err := j.execute(ctx, result, &list)
+	summaries, err := j.execute(ctx, result, &list)
 	for _, c := range j.selected {
-		i := slices.IndexFunc(outcomes, func(o check.Outcome) bool { return o.Check == c })
+		i := slices.IndexFunc(summaries, func(o check.Summary) bool { return o.Check == c })
 		if i >= 0 {
-			j.addFindings(result, outcomes[i])
+			j.addFindings(result, summaries[i])
 		}
 		switch {
 		case i < 0 || err != nil:
-			list.Add(ruleItem(c.ID), reports.Gap{Key: "run", Reason: "the run has ended early"})
+			list.Add(check.RuleItem(c.ID), reports.Gap{Key: "run", Reason: "the run has ended early"})
 		case j.Replay != "":
-			listSaved(&list, j.Replay, outcomes[i])
+			listSaved(&list, j.Replay, summaries[i])
 		default:
-			listRule(&list, outcomes[i])
+			summaries[i].List(&list, result)
 		}
 	}
 	list.AddCases(result.Cases)
@@ -101,7 +100,7 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 // execute starts the servers, runs the checks and the cases, and lists what their requests have reached.
 func (j *job) execute(
 	ctx context.Context, result *reports.Result, list *reports.Checklist,
-) (outcomes []check.Outcome, err error) {
+) (summaries []check.Summary, err error) {
 	if j.SaveFindings && j.Failures != "" {
 		if err := output.RemoveBundles(j.Failures); err != nil {
 			return nil, err
@@ -116,9 +115,9 @@ func (j *job) execute(
 		}
 	}
 	if err == nil {
-		outcomes, result.Statistics, err = j.webhook.Check(ctx, j.run)
+		summaries, result.Statistics, err = j.webhook.Check(ctx, j.run)
 	}
-	if failed := j.webhook.StartError; err == nil && failed != nil && !hasFinding(outcomes, "contract.process.starts") {
+	if failed := j.webhook.StartError; err == nil && failed != nil && !hasFinding(summaries, "contract.process.starts") {
 		err = failed
 	}
 	if j.tables != nil {
@@ -134,7 +133,7 @@ func (j *job) execute(
 		}
 	}
 	if j.isSelection() {
-		return outcomes, err
+		return summaries, err
 	}
 	unserved, listErr := j.webhook.ListWebhooks(ctx, list)
 	for _, item := range unserved {
@@ -144,11 +143,11 @@ func (j *job) execute(
 	if err == nil {
 		j.listObjects(result, list)
 	}
-	return outcomes, cmp.Or(err, listErr)
+	return summaries, cmp.Or(err, listErr)
 }
 
-func hasFinding(outcomes []check.Outcome, rule string) bool {
-	return slices.ContainsFunc(outcomes, func(o check.Outcome) bool { return o.Check.ID == rule && len(o.Findings) > 0 })
+func hasFinding(summaries []check.Summary, rule string) bool {
+	return slices.ContainsFunc(summaries, func(o check.Summary) bool { return o.Check.ID == rule && len(o.Findings) > 0 })
 }
 
 // describe adds what was under test, the command that has started it, and the number of requests.
@@ -156,7 +155,7 @@ func (j *job) describe(result *reports.Result) {
 	const maxNames = 2
 	var names []string
 	for _, h := range j.webhook.Manifests.AllWebhooks() {
-		names = append(names, undertest.WebhookItem(h).Name)
+		names = append(names, check.WebhookItem(h).Name)
 	}
 	result.Subject = cmp.Or(reports.Some(names, maxNames), result.Subject)
 	if words := j.webhook.CommandLine; words != nil {
@@ -203,7 +202,7 @@ func (j *job) wouldFind(r reports.Result, key string) bool {
 	if i < 0 {
 		return !j.isSelection()
 	}
-	isInGap := func(gap reports.Gap) bool { return slices.Contains(gap.Items, ruleItem(id)) }
+	isInGap := func(gap reports.Gap) bool { return slices.Contains(gap.Items, check.RuleItem(id)) }
 	isSelected := slices.ContainsFunc(j.selected, func(c *check.Check) bool { return c.ID == id })
 	c := checks()[i]
 	// The finding of a check that observes others may need their requests.

@@ -25,12 +25,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/contract"
 )
 
 // The defaults of Options.
 const (
 	DefaultInputs       = 100
-	DefaultRotationWait = 15 * time.Second
+	DefaultRotationWait = undertest.DefaultRotation
 )
 
 // Options describe the webhook to check and how to check it. Set ConfigFile, or Manifests and either Program or
@@ -110,6 +111,7 @@ func (j *job) read(baseline *reports.Baseline) error {
 	if o.RotationWait < 0 {
 		return fmt.Errorf("rotation-wait: got %s, want a positive duration", o.RotationWait)
 	}
+	j.webhook = undertest.NewWebhook()
 	if err := j.selectChecks(); err != nil {
 		return err
 	}
@@ -122,7 +124,7 @@ func (j *job) read(baseline *reports.Baseline) error {
 	if err := cmp.Or(target.CheckPrivate(j.Target.Name), j.Target.Check()); err != nil {
 		return err
 	}
-	j.webhook = &undertest.Webhook{Config: file, RotationWait: cmp.Or(o.RotationWait, DefaultRotationWait)}
+	j.webhook.Config, j.webhook.Waits.Rotation = file, cmp.Or(o.RotationWait, DefaultRotationWait)
 	if o.Handler != nil {
 		j.webhook.Handler = func(config *rest.Config, dir string) (http.Handler, error) {
 			return o.Handler(Environment{config, dir})
@@ -184,7 +186,7 @@ func (j *job) selectChecks() error {
 		}
 		isSelected = func(id string) bool { return id == saved.Rule || id == saved.Origin }
 	}
-	j.run.Checks = slices.DeleteFunc(checks(), func(c *check.Check) bool { return !isSelected(c.ID) })
+	j.run.Checks = slices.DeleteFunc(contract.Checks(j.webhook), func(c *check.Check) bool { return !isSelected(c.ID) })
 	if len(j.run.Checks) == 0 {
 		return fmt.Errorf("%q selects no rule: %s", j.Focus, listRules)
 	}

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -16,45 +15,26 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// This file turns the outcomes of the checks into findings and items.
-
-func ruleItem(id string) reports.Item { return reports.Item{Kind: reports.KindRule, Name: id} }
-
-// listRule puts a rule on the list, unless it does not apply to the webhooks.
-func listRule(list *reports.Checklist, o check.Outcome) {
-	item := ruleItem(o.Check.ID)
-	isDoubtful := func(f check.Finding) bool { return !isCrash(f) }
-	switch i := slices.IndexFunc(o.Unconfirmed, isDoubtful); {
-	case o.Gap.Reason != "":
-		list.Add(item, o.Gap)
-	case i >= 0 && len(o.Findings) == 0:
-		list.Add(item, reports.Gap{Reason: "a finding did not occur again: " + o.Unconfirmed[i].Message})
-	case o.IsApplicable || len(o.Findings) > 0:
-		list.Check(item)
-	}
-}
+// This file turns the summaries of the checks into findings and items.
 
 const kindSaved reports.ItemKind = "saved finding"
 
 // listSaved puts a saved finding on the list. It is checked if it occurs again, or if its rule was evaluated.
-func listSaved(list *reports.Checklist, dir string, o check.Outcome) {
+func listSaved(list *reports.Checklist, dir string, o check.Summary) {
 	item := reports.Item{Kind: kindSaved, Name: filepath.ToSlash(dir)}
-	list.Add(item, reports.Gap{Reason: cmp.Or(o.Gap.Reason, "its request does not reach the webhook")})
-	if len(o.Findings) > 0 || o.IsApplicable && o.Gap.Reason == "" && len(o.Unconfirmed) == 0 {
+	list.Add(item, reports.Gap{Reason: cmp.Or(o.Gap().Reason, o.NotApplicable, "its request does not reach the webhook")})
+	if len(o.Findings) > 0 || o.IsChecked() && o.Gap().Reason == "" && len(o.Unconfirmed) == 0 {
 		list.Check(item)
 	}
 }
 
-func isCrash(f check.Finding) bool { return f.Result != nil && f.Result.Broken != nil }
-
 // addFindings adds the confirmed findings of a check, and a warning for each webhook with a crash that did
 // not occur again.
-func (j *job) addFindings(result *reports.Result, o check.Outcome) {
+func (j *job) addFindings(result *reports.Result, o check.Summary) {
 	for _, f := range o.Findings {
 		finding := j.newFinding(f)
 		finding.Focus = f.Check.ID
@@ -68,7 +48,7 @@ func (j *job) addFindings(result *reports.Result, o check.Outcome) {
 	}
 	crashed := sets.New[*manifests.Webhook]()
 	for _, f := range o.Unconfirmed {
-		if !isCrash(f) || crashed.Has(f.Result.Broken.Webhook) {
+		if !f.IsCrash() || crashed.Has(f.Result.Broken.Webhook) {
 			continue
 		}
 		crashed.Insert(f.Result.Broken.Webhook)
@@ -82,14 +62,14 @@ func (j *job) addFindings(result *reports.Result, o check.Outcome) {
 
 func (j *job) newFinding(f check.Finding) reports.Finding {
 	finding := reports.Finding{
-		Key: f.Key, Item: ruleItem(f.Check.ID), Position: f.Position, Message: f.Message, Change: f.Change,
+		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position, Message: f.Message, Change: f.Change,
 		Level: f.Level, Effect: f.Effect, Evidence: evidenceOf(f),
 	}
 	if f.Path != "" {
 		finding.Message = f.Path + ": " + f.Message
 	}
 	if f.Webhook != nil {
-		finding.Item = undertest.WebhookItem(f.Webhook)
+		finding.Item = check.WebhookItem(f.Webhook)
 		finding.Position = cmp.Or(f.Position, f.Webhook.Position)
 	}
 	config := manifest.Position{File: j.webhook.Config.Path}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 )
 
 // Run checks a webhook in a Go test and returns the report. The test fails exactly if gatehouse webhook
@@ -64,11 +65,11 @@ func assertRule(t testing.TB, report reports.Report, id string) {
 		t.Log(text)
 	}
 	for _, gap := range report.Gaps {
-		if slices.Contains(gap.Items, ruleItem(id)) {
+		if slices.Contains(gap.Items, check.RuleItem(id)) {
 			t.Skip("not checked: " + output.Escape(gap.Reason))
 		}
 	}
-	if !slices.Contains(report.Checked, ruleItem(id)) {
+	if !slices.Contains(report.Checked, check.RuleItem(id)) {
 		t.Skip("the rule is not selected, or does not apply to this webhook")
 	}
 }

@@ -383,7 +383,7 @@ func TestOneBrokenWebhook(t *testing.T) {
 	})
 	o.Focus, o.Inputs = "contract.(harmless-update|process.permissions|endpoint.tls)", 1
 	report := check(t, o)
-	if !strings.Contains(text(report), "keys.example.com gives no valid answer") ||
+	if !strings.Contains(text(report), "keys.example.com (validating): a request gets no valid answer") ||
 		report.Verdict != reports.VerdictPartial {
 		t.Errorf("want the verdict partial:\n%s", text(report))
 	}

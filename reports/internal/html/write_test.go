@@ -66,7 +66,7 @@ func TestWrite(t *testing.T) {
 		"conformant": {
 			[]reports.Report{reports.New(samples.Run(samples.Passing()...))},
 			[]string{`Admission of envtest v1.37.3 <span class="badge good">conformant</span></h1>`,
-				"checked 6 behaviors in 83.0s", "Durations of 3 cases: half took up to 10ms"},
+				"checked 6 behaviors in 83.0s", "The slowest cases"},
 			[]string{`id="problems"`},
 		},
 		"what a server sent is shown, never run": {

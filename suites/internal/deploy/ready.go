@@ -21,6 +21,8 @@ type StartError struct {
 	Err error
 	// Output is the end of the output of the process.
 	Output string
+	// HasEnded means that the process has ended by itself. Otherwise, it was not ready in time.
+	HasEnded bool
 }
 
 func (e *StartError) Error() string {
@@ -69,9 +71,11 @@ func (p *childProcess) waitUntilReady(ctx context.Context, needsPort bool) error
 		}
 		select {
 		case <-p.Done():
-			return &StartError{fmt.Errorf("the webhook ended before it was ready (%w)", p.Exit()), p.Output()}
+			err = fmt.Errorf("the webhook ended before it was ready (%w)", p.Exit())
+			return &StartError{Err: err, Output: p.Output(), HasEnded: true}
 		case <-deadline:
-			return &StartError{fmt.Errorf("the webhook is not ready after %s: %w", timeout, err), p.Output()}
+			err = fmt.Errorf("the webhook is not ready after %s: %w", timeout, err)
+			return &StartError{Err: err, Output: p.Output()}
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(pause):

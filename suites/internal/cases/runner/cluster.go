@@ -160,7 +160,7 @@ func (r *run) isExplainedBy(change edit.Change) bool {
 		return !hasValue(f) || !strings.Contains(f.Path+" "+f.Message, topField(change))
 	}
 	webhooks, _ := r.c.ResolveWebhooks(r.vars) // it has worked before
-	isPatched := strings.Contains(fmt.Sprint(webhooks, r.c.Created), "/"+strings.Join(change.Path, "/")+"/")
+	isPatched := strings.Contains(fmt.Sprint(webhooks, r.c.Created), change.Path.Pointer()+"/")
 	return !slices.ContainsFunc(r.failures, isUnexplained) || isPatched && slices.ContainsFunc(r.failures, hasValue)
 }
 

@@ -1,17 +1,17 @@
 // Package check runs checks of admission, and turns what they report into findings.
 //
 // A [Check] is code that knows no inputs, and an [Input] is data that knows no checks. [Run] gives each
-// input to each check in a [Pass], with which the check sends requests to what is [UnderTest]. Run
-// confirms each finding by running the check again, and shrinks its input.
+// input to each check in a [Pass], with which the check sends requests to what is [UnderTest]. The
+// check returns an [Outcome]. Run confirms each finding by running the check again, shrinks its input,
+// and returns a [Summary] for each check.
 //
-// Start reading at Check and Step. The checks themselves are in the packages properties and lint, and
+// Start reading at Check and Step. The checks themselves are in package properties, and
 // package undertest has the webhook and the policies.
 package check
 
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -36,6 +36,8 @@ type UnderTest interface {
 	// Matches reports whether a request with one of the operations may show something new. It only saves
 	// requests: the API server decides what applies to them.
 	Matches(r *Resource, subresource string, operations ...admissionregistrationv1.OperationType) bool
+	// Surroundings returns what belongs to a webhook. It is empty for policies.
+	Surroundings() Surroundings
 	// Send makes a step. After an error of the environment, it does nothing.
 	Send(context.Context, Step) *Result
 	// Count records that a check has evaluated the result of a step for an input.
@@ -44,6 +46,16 @@ type UnderTest interface {
 	Lacks(Need) reports.Gap
 	// Err returns the first error of the environment.
 	Err() error
+}
+
+// Surroundings is what checks know about a webhook.
+type Surroundings struct {
+	// Webhooks are all that are under test, also those for conversions.
+	Webhooks []*manifests.Webhook
+	// Controller is the user of the controllers in the webhook's process.
+	Controller *User
+	// Setup are the objects to which samples may refer, and which steps can remove.
+	Setup []Object
 }
 
 // Check is one rule for webhooks or policies, with its documentation and its code.
@@ -57,11 +69,17 @@ type Check struct {
 	Scope Scope
 	// IsKeyedByInput means that each input shows a fault of its own, so the input is a part of the key.
 	IsKeyedByInput bool
-	// Run makes the requests of the check and reports what is wrong.
-	Run func(*Pass)
-	// Observe, if not nil, is called with the result of each request of every check.
-	Observe func(*Pass, *Result)
+	// Run makes the requests of the check and evaluates them. If one of them gets no valid answer, the
+	// input does not count as checked for that webhook.
+	Run Func
+	// Observe replaces Run for a rule about each request. It gets the results of the requests of all
+	// checks, and of those that Requests makes.
+	Observe  func(*Pass, *Result) Outcome
+	Requests func(*Pass)
 }
+
+// Func is the code of a check.
+type Func func(*Pass) Outcome
 
 // Documented returns the rule as a catalog has it.
 func (c *Check) Documented() reports.Rule {
@@ -149,12 +167,15 @@ type Finding struct {
 	// IsCertain means that the finding needs no confirmation, or that the fault prevents one.
 	IsCertain bool
 
-	// Check, Origin and Input are set by Report. Origin is the check that made the request.
+	// Check, Origin and Input are set by Run. Origin is the check that made the request.
 	Check, Origin *Check
 	Input         Input
 	// Key identifies the finding among those of its check. It stays the same while the input is shrunk.
 	Key string
 }
+
+// IsCrash reports whether the finding is about a request without a valid answer.
+func (f Finding) IsCrash() bool { return f.Result != nil && f.Result.Broken != nil }
 
 // Pass is one run of a check.
 type Pass struct {
@@ -167,20 +188,22 @@ type Pass struct {
 	ctx           context.Context
 	check, origin *Check
 	vary          Vary
+	used          []*Result // by the check
 	*attempt
+}
+
+// run runs the check of the pass.
+func (p *Pass) run() {
+	if p.check.Observe != nil {
+		p.check.Requests(p)
+		return
+	}
+	outcome := p.check.Run(p)
+	p.conclude(Join(Each(p.used, Unanswered), outcome))
 }
 
 // Context returns the context of the run.
 func (p *Pass) Context() context.Context { return p.ctx }
-
-// Checked records that the check has found something to evaluate. Do calls it for each request that
-// reaches what is under test. A check that does neither is not applicable.
-func (p *Pass) Checked() { p.checked[p.check]++ }
-
-// Skipf records why the check cannot try everything. Then the rule does not pass.
-func (p *Pass) Skipf(format string, args ...any) {
-	p.skipped[p.check] = reports.Gap{Reason: fmt.Sprintf(format, args...)}
-}
 
 // Diff returns the changes between two forms of an object, by its schema.
 func (p *Pass) Diff(from, to Object) []edit.Change {
@@ -190,13 +213,8 @@ func (p *Pass) Diff(from, to Object) []edit.Change {
 	return edit.Diff(p.SchemaOf(from), from, to)
 }
 
-// Reportf reports a finding about a request.
-func (p *Pass) Reportf(r *Result, format string, args ...any) {
-	p.Report(Finding{Result: r, Message: fmt.Sprintf(format, args...)})
-}
-
-// Report reports a finding.
-func (p *Pass) Report(f Finding) {
+// report completes a finding, and adds it to the attempt.
+func (p *Pass) report(f Finding) {
 	f.Check, f.Origin, f.Input = p.check, p.origin, p.Input
 	f.Message = strings.TrimSuffix(f.Message, ": ") // the message of a webhook can be empty
 	if r := f.Result; r != nil {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -19,6 +21,7 @@ import (
 type fake struct {
 	denies   func(check.Object) bool
 	lacks    reports.Gap
+	gap      reports.Gap // of each result
 	err      error
 	requests int
 }
@@ -27,6 +30,7 @@ func (f *fake) ResourceOf(check.Object) *check.Resource { return &check.Resource
 func (f *fake) SchemaOf(check.Object) *edit.Schema      { return &edit.Schema{} }
 func (f *fake) Count(*check.Result, check.Input)        {}
 func (f *fake) Lacks(check.Need) reports.Gap            { return f.lacks }
+func (f *fake) Surroundings() check.Surroundings        { return check.Surroundings{} }
 func (f *fake) Err() error                              { return f.err }
 
 func (f *fake) Matches(*check.Resource, string, ...admissionregistrationv1.OperationType) bool {
@@ -35,8 +39,8 @@ func (f *fake) Matches(*check.Resource, string, ...admissionregistrationv1.Opera
 
 func (f *fake) Send(_ context.Context, step check.Step) *check.Result {
 	f.requests++
-	r := &check.Result{Step: step, Code: http.StatusCreated}
-	r.Decisions = []decision.Step{{Evaluations: []decision.Evaluation{{}}}}
+	r := &check.Result{Step: step, Code: http.StatusCreated, Gap: f.gap}
+	r.Decisions = []decision.Step{{Configuration: "policy", Evaluations: []decision.Evaluation{{}}}}
 	if f.denies != nil && f.denies(step.Body) {
 		r.Code, r.Violation = http.StatusForbidden, &check.Expression{Name: "policy"}
 	}
@@ -52,21 +56,23 @@ func sample() *check.Sample {
 
 // allows is a check that each input is allowed.
 func allows() *check.Check {
-	return &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) {
-		if r := p.Do(check.Creation(p.Input.Object())); r.Denied() {
-			p.Reportf(r, "it is denied")
+	return &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) check.Outcome {
+		r := p.Created()
+		if r.Denied() {
+			return check.Failedf(r, "it is denied")
 		}
+		return check.Passed(r)
 	}}
 }
 
-func run(t *testing.T, tested *fake, o check.Options) check.Outcome {
+func run(t *testing.T, tested *fake, o check.Options) check.Summary {
 	t.Helper()
 	o.Samples = []*check.Sample{sample()}
-	outcomes, _, err := check.Run(t.Context(), tested, o)
+	summaries, _, err := check.Run(t.Context(), tested, o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return outcomes[0]
+	return summaries[0]
 }
 
 func isEmptyAndFast(o check.Object) bool {
@@ -88,7 +94,7 @@ func TestFindingIsShrunk(t *testing.T) {
 func TestFoundInputsAreChecked(t *testing.T) {
 	edits := edit.Edits{{Op: edit.Set, Path: edit.Path{"spec", "size"}, Value: int64(0)}}
 	o := check.Options{Checks: []*check.Check{allows()}}
-	if got := run(t, &fake{denies: isEmptyAndFast}, o); len(got.Findings) > 0 || !got.IsApplicable {
+	if got := run(t, &fake{denies: isEmptyAndFast}, o); len(got.Findings) > 0 || !got.IsChecked() {
 		t.Errorf("without variations: got %+v, want a check that has passed", got)
 	}
 	o.Found = []check.Input{{Sample: sample(), Edits: edits}}
@@ -108,24 +114,112 @@ func TestFindingMustOccurAgain(t *testing.T) {
 
 func TestChecksShareRequests(t *testing.T) {
 	tested, observed := &fake{}, 0
-	observer := &check.Check{Run: func(*check.Pass) {}, Observe: func(*check.Pass, *check.Result) { observed++ }}
+	observer := &check.Check{Requests: func(*check.Pass) {}}
+	observer.Observe = func(_ *check.Pass, r *check.Result) check.Outcome {
+		observed++
+		return check.Passed(r)
+	}
 	run(t, tested, check.Options{Checks: []*check.Check{allows(), allows(), observer}})
 	if tested.requests != 1 || observed != 1 {
 		t.Errorf("got %d requests, of which %d were observed, want 1", tested.requests, observed)
 	}
 }
 
+// TestOutcomes checks what the outcomes for a sample and for two variations put into a result.
+func TestOutcomes(t *testing.T) {
+	passed, skipped, other := check.Passed(), check.NotCheckedf("no time"), check.NotApplicable("no pod")
+	for name, test := range map[string]struct {
+		ofSample, ofVariations check.Outcome
+		want                   string
+	}{
+		"all pass":                {passed, passed, "checked"},
+		"none applies":            {other, other, ""},
+		"nothing is reached":      {check.Passed(&check.Result{}), other, ""},
+		"none is checked":         {skipped, other, "gap rule r policy: policy: no time"},
+		"a part is never checked": {check.Join(passed, skipped), other, "gap rule r policy: policy: no time"},
+		"some are checked":        {passed, skipped, "checked; 2 of 3 inputs were not checked for policy: no time"},
+		"another one is checked":  {passed, skipped.For("second"), "gap rule r second: second: no time"},
+		"a finding counts":        {check.Join(skipped, check.Failedf(nil, "wrong")), other, "checked"},
+	} {
+		c := &check.Check{Rule: reports.Rule{ID: "r"}, Scope: check.Inputs}
+		c.Run = func(p *check.Pass) check.Outcome {
+			p.Created()
+			if p.IsEdited() {
+				return test.ofVariations
+			}
+			return test.ofSample
+		}
+		if got := listed(run(t, &fake{}, check.Options{Checks: []*check.Check{c}, Inputs: 2})); got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}
+
+// listed returns what a summary puts into a result.
+func listed(s check.Summary) string {
+	var list reports.Checklist
+	var result reports.Result
+	s.List(&list, &result)
+	result.AddChecklist(&list)
+	parts := slices.Repeat([]string{"checked"}, len(result.Checked))
+	for _, gap := range result.Gaps {
+		parts = append(parts, gap.Key+": "+gap.Reason)
+	}
+	for _, note := range result.Findings {
+		parts = append(parts, note.Message)
+	}
+	return strings.Join(parts, "; ")
+}
+
 func TestWhatIsNotChecked(t *testing.T) {
-	once := func(run func(*check.Pass)) check.Options { return check.Options{Checks: []*check.Check{{Run: run}}} }
-	if got := run(t, &fake{}, once(func(*check.Pass) {})); got.IsApplicable {
-		t.Error("a check without a request is applicable")
+	o := check.Options{Checks: []*check.Check{allows()}}
+	if got := run(t, &fake{lacks: reports.Gap{Reason: "no webhook"}}, o).Gap(); got.Reason != "no webhook" {
+		t.Errorf("a check that cannot run has the gap %+v", got)
 	}
-	if got := run(t, &fake{}, once(func(p *check.Pass) { p.Skipf("no %s", "time") })); got.Gap.Reason != "no time" {
-		t.Errorf("a check that skips something has the gap %+v", got.Gap)
+	unanswered := run(t, &fake{gap: reports.Gap{Reason: "no answer"}}, o)
+	if got := unanswered.Gap(); got.Reason != "policy: no answer" {
+		t.Errorf("a check that passes without an answer has the gap %+v", got)
 	}
-	tested := &fake{lacks: reports.Gap{Reason: "no webhook"}}
-	if got := run(t, tested, check.Options{Checks: []*check.Check{allows()}}); got.Gap.Reason != "no webhook" {
-		t.Errorf("a check that cannot run has the gap %+v", got.Gap)
+	merged := check.Merge([]check.Summary{unanswered, run(t, &fake{}, o)})
+	if got := listed(merged[0]); len(merged) != 1 || !strings.HasPrefix(got, "checked; 1 of 2 inputs") {
+		t.Errorf("with another run that has an answer, got %q", got)
+	}
+}
+
+func TestEditsAreShrunk(t *testing.T) {
+	set := func(name string, value any) edit.Edit {
+		return edit.Edit{Op: edit.Set, Path: edit.Path{"spec", name}, Value: value}
+	}
+	in := check.Input{Sample: sample(), Edits: edit.Edits{set("zone", "a"), set("size", int64(0)), set("new", true)}}
+	o := check.Options{Checks: []*check.Check{allows()}, Found: []check.Input{in}}
+	got := run(t, &fake{denies: isEmptyAndFast}, o).Findings
+	if len(got) != 1 || got[0].Input.Edits.Paths() != "spec.size" {
+		t.Errorf("got %+v, want one finding with one edit", got)
+	}
+}
+
+func TestFindingsAreMerged(t *testing.T) {
+	without := func(path ...string) check.Input {
+		return check.Input{Sample: sample(), Edits: edit.Edits{{Op: edit.Remove, Path: path}}}
+	}
+	isIncomplete := func(o check.Object) bool {
+		spec, _ := o["spec"].(check.Object)
+		return spec["size"] == nil || spec["zone"] == nil
+	}
+	keyed := allows()
+	keyed.IsKeyedByInput = true
+	for want, inputs := range map[string][]check.Input{
+		"-spec.size":            {without("spec"), without("spec", "size")},
+		"-spec.size -spec.zone": {without("spec", "size"), without("spec", "zone"), without("spec")},
+	} {
+		var got []string
+		o := check.Options{Checks: []*check.Check{keyed}, Found: inputs}
+		for _, f := range run(t, &fake{denies: isIncomplete}, o).Findings {
+			got = append(got, f.Input.Edits.Paths())
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("got findings for %q, want %s", got, want)
+		}
 	}
 }
 
@@ -136,8 +230,8 @@ func TestErrorEndsTheRun(t *testing.T) {
 		return true
 	}
 	o := check.Options{Checks: []*check.Check{allows()}, Samples: []*check.Sample{sample()}, Inputs: 100}
-	outcomes, _, err := check.Run(t.Context(), tested, o)
-	if !errors.Is(err, want) || len(outcomes[0].Findings) > 0 || tested.requests != 1 {
-		t.Errorf("got %v, %d requests and the findings %+v", err, tested.requests, outcomes[0].Findings)
+	summaries, _, err := check.Run(t.Context(), tested, o)
+	if !errors.Is(err, want) || len(summaries[0].Findings) > 0 || tested.requests != 1 {
+		t.Errorf("got %v, %d requests and the findings %+v", err, tested.requests, summaries[0].Findings)
 	}
 }

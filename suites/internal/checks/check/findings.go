@@ -1,6 +1,7 @@
 package check
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -26,9 +27,7 @@ func group(findings []Finding) []Finding {
 	}) {
 		hasSameCause := func(g Finding) bool {
 			a, b := pathOf(f), pathOf(g)
-			return g.Webhook == f.Webhook && g.Message == f.Message && g.Path == f.Path &&
-				g.Expression == f.Expression &&
-				(len(a) == 0) == (len(b) == 0) && (a.HasPrefix(b) || b.HasPrefix(a))
+			return g.isLike(f) && g.Path == f.Path && (len(a) == 0) == (len(b) == 0) && (a.HasPrefix(b) || b.HasPrefix(a))
 		}
 		if !slices.ContainsFunc(groups, hasSameCause) {
 			groups = append(groups, f)
@@ -58,44 +57,93 @@ const (
 
 // shrink drops the edits and the fields of an input that a finding does not need.
 func (r *run) shrink(f *Finding) {
-	if f.Origin.Scope != Inputs || f.Result == nil || r.Replay != nil || r.IsKnown != nil && r.IsKnown(*f) ||
-		slices.ContainsFunc(f.Result.Calls, func(c *Call) bool { return c.Took > 2*time.Second }) {
+	if !r.canShrink(*f) {
 		return
 	}
-	find := func(in Input, awaitsInformers bool) *Finding {
-		for _, other := range r.rerun(*f, in, awaitsInformers, true) {
-			if other.Check == f.Check && other.Webhook == f.Webhook && other.Cause == f.Cause &&
-				other.Message == f.Message && other.Expression == f.Expression {
-				return &other
-			}
-		}
-		return nil
+	s := &shrinker{run: r, finding: *f, smallest: f.Input, triesLeft: maxShrinks}
+	switch {
+	case r.ShrinksFully:
+		s.triesLeft = math.MaxInt
+	case f.Result.Defect == EndsProcess:
+		s.triesLeft = maxShrinksWithRestart
 	}
-	best, tries := f.Input, 0
-	if f.Result.EndsProcess { // each try may need a restart
-		tries = maxShrinks - maxShrinksWithRestart
-	}
-	try := func(in Input) bool {
-		tries++
-		if tries > maxShrinks && !r.ShrinksFully || r.err() != nil || find(in, false) == nil ||
-			in.IsEdited() && find(Input{Sample: in.Sample}, false) != nil { // this would be another fault
-			return false
-		}
-		best = in
-		return true
-	}
-	for i := len(best.Edits) - 1; i >= 0 && len(best.Edits) > 1; i-- {
-		try(Input{best.Sample, slices.Delete(slices.Clone(best.Edits), i, i+1), best.IsFromDenied})
-	}
-	edit.Shrink(best.Sample.Object, func(object Object, removed edit.Path) bool {
-		smaller := *best.Sample
-		smaller.Object = object
-		return !best.Edits.Touch(removed...) && try(Input{&smaller, best.Edits, best.IsFromDenied})
-	})
-	if found := find(best, true); found != nil {
+	s.dropEdits()
+	s.dropFields()
+	if found := s.find(s.smallest, rerunOptions{awaitsInformers: true, isShort: true}); found != nil {
 		found.Key = f.Key
 		*f = *found
 	}
+}
+
+// canShrink reports whether a finding has an input, a reader, and requests that are fast enough.
+func (r *run) canShrink(f Finding) bool {
+	if f.Origin.Scope != Inputs || f.Result == nil || r.Replay != nil {
+		return false
+	}
+	if r.IsKnown != nil && r.IsKnown(f) {
+		return false
+	}
+	return !slices.ContainsFunc(f.Result.Calls, func(c *Call) bool { return c.Took > 2*time.Second })
+}
+
+// shrinker looks for the smallest input with a finding.
+type shrinker struct {
+	*run
+	finding   Finding
+	smallest  Input
+	triesLeft int
+}
+
+// dropEdits tries the input without each of its edits, until only one is left.
+func (s *shrinker) dropEdits() {
+	for i := len(s.smallest.Edits) - 1; i >= 0 && len(s.smallest.Edits) > 1; i-- {
+		in := s.smallest
+		in.Edits = slices.Delete(slices.Clone(in.Edits), i, i+1)
+		s.try(in)
+	}
+}
+
+// dropFields tries the input without each field of its sample that no edit needs.
+func (s *shrinker) dropFields() {
+	edit.Shrink(s.smallest.Sample.Object, func(smaller Object, removed edit.Path) bool {
+		in := s.smallest
+		in.Sample = new(*in.Sample)
+		in.Sample.Object = smaller
+		return !in.Edits.Touch(removed...) && s.try(in)
+	})
+}
+
+// try makes an input the smallest one if it has the finding, and reports whether it has.
+func (s *shrinker) try(in Input) bool {
+	if s.triesLeft == 0 || s.err() != nil {
+		return false
+	}
+	s.triesLeft--
+	fast := rerunOptions{isShort: true}
+	if s.find(in, fast) == nil {
+		return false
+	}
+	if in.IsEdited() && s.find(Input{Sample: in.Sample}, fast) != nil {
+		return false // the edits are no longer the cause, so this is another fault
+	}
+	s.smallest = in
+	return true
+}
+
+// find returns the finding as it occurs for an input, or nil.
+func (s *shrinker) find(in Input, o rerunOptions) *Finding {
+	f := s.finding
+	for _, other := range s.rerun(f, in, o) {
+		if other.Check == f.Check && other.Cause == f.Cause && other.isLike(f) {
+			return &other
+		}
+	}
+	return nil
+}
+
+// isLike reports whether two findings say the same about the same webhook or expression.
+func (f Finding) isLike(other Finding) bool {
+	return f.Webhook == other.Webhook && f.Expression == other.Expression && f.Message == other.Message
 }
 
 // Case is a finding in a form that can be saved and run again.
@@ -118,8 +166,8 @@ func (r *run) replay() {
 		}
 		r.evaluate(c, r.Replay.Input, r.newAttempt())
 	}
-	for c, outcome := range r.outcomes {
-		outcome.Findings = slices.DeleteFunc(outcome.Findings, func(f Finding) bool {
+	for c, summary := range r.summaries {
+		summary.Findings = slices.DeleteFunc(summary.Findings, func(f Finding) bool {
 			return c.ID != r.Replay.Rule || f.Cause != r.Replay.Cause
 		})
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 )
 
 // Served lets Resource embed client.Resource without hiding its field Resource.
@@ -46,6 +47,11 @@ func (r *Resource) DefinedVersion() apiextensionsv1.CustomResourceDefinitionVers
 func (r *Resource) HasConversionWebhook() bool {
 	return r.Definition != nil && r.Definition.Spec.Conversion != nil &&
 		r.Definition.Spec.Conversion.Strategy == apiextensionsv1.WebhookConverter
+}
+
+// IsConvertedBy reports whether a webhook is the conversion webhook of the resource.
+func (r *Resource) IsConvertedBy(h *manifests.Webhook) bool {
+	return h.IsConversion && h.Configuration == r.GroupResource().String()
 }
 
 // Empty returns an object of the resource that has only apiVersion and kind.

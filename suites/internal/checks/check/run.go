@@ -35,24 +35,10 @@ type Options struct {
 	Progress func(string)
 }
 
-// Outcome is the result of a check.
-type Outcome struct {
-	Check *Check
-	// Findings are confirmed.
-	Findings []Finding
-	// Unconfirmed are findings that did not occur again.
-	Unconfirmed []Finding
-	// Gap says why not everything was tried. It has no reason if everything was.
-	Gap reports.Gap
-	// IsApplicable is false if the check found nothing to evaluate.
-	IsApplicable bool
-}
-
 // attempt holds what the checks find for one input.
 type attempt struct {
 	findings []Finding
-	checked  map[*Check]int
-	skipped  map[*Check]reports.Gap
+	states   map[ruleFor]part
 	// results are those of this attempt by their steps, and ofSample those of the unedited sample.
 	results, ofSample map[string]*Result
 	// broken has the ids of the steps that crashed the webhook, and brokenForSample those that did
@@ -77,20 +63,20 @@ type run struct {
 	Options
 	ctx        context.Context
 	tested     UnderTest
-	outcomes   map[*Check]*Outcome
+	summaries  map[*Check]*Summary
 	seen       sets.Set[string] // the ids and the keys of confirmed findings
 	statistics []string
 }
 
-// Run runs checks. It returns their outcomes in the same order, and statistics on what was tried. If the
+// Run runs checks. It returns their summaries in the same order, and statistics on what was tried. If the
 // environment fails or ctx is done, it also returns an error, and only the findings are valid.
-func Run(ctx context.Context, tested UnderTest, o Options) ([]Outcome, []string, error) {
+func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string, error) {
 	if o.Vary == nil {
 		o.Vary = generate.Variations
 	}
-	r := &run{Options: o, ctx: ctx, tested: tested, outcomes: map[*Check]*Outcome{}, seen: sets.New[string]()}
+	r := &run{Options: o, ctx: ctx, tested: tested, summaries: map[*Check]*Summary{}, seen: sets.New[string]()}
 	for _, c := range o.Checks {
-		r.outcomes[c] = &Outcome{Check: c}
+		r.summaries[c] = &Summary{Check: c}
 	}
 	runOnce := func(needsWebhook bool) {
 		for _, c := range o.Checks {
@@ -107,20 +93,20 @@ func Run(ctx context.Context, tested UnderTest, o Options) ([]Outcome, []string,
 		r.runInputs()
 		runOnce(true)
 	}
-	var outcomes []Outcome
+	var summaries []Summary
 	for _, c := range o.Checks {
-		outcome := r.outcomes[c]
-		outcome.Findings = group(outcome.Findings)
-		for i := 0; i < len(outcome.Findings) && (i < maxShrunk || o.ShrinksFully); i++ {
+		summary := r.summaries[c]
+		summary.Findings = group(summary.Findings)
+		for i := 0; i < len(summary.Findings) && (i < maxShrunk || o.ShrinksFully); i++ {
 			r.progress("shrinking the input of a finding of " + c.ID)
-			r.shrink(&outcome.Findings[i])
+			r.shrink(&summary.Findings[i])
 		}
-		if lack := tested.Lacks(c.Needs); lack.Reason != "" && (c.Scope != Once || !outcome.IsApplicable) {
-			outcome.Gap = lack
+		if lack := tested.Lacks(c.Needs); lack.Reason != "" && (c.Scope != Once || !summary.IsChecked()) {
+			summary.Lack = lack
 		}
-		outcomes = append(outcomes, *outcome)
+		summaries = append(summaries, *summary)
 	}
-	return outcomes, r.statistics, r.err()
+	return summaries, r.statistics, r.err()
 }
 
 func (r *run) err() error { return cmp.Or(context.Cause(r.ctx), r.tested.Err()) }
@@ -138,7 +124,7 @@ func (r *run) progress(text string) {
 
 func (r *run) newAttempt() *attempt {
 	return &attempt{
-		checked: map[*Check]int{}, skipped: map[*Check]reports.Gap{}, results: map[string]*Result{},
+		states: map[ruleFor]part{}, results: map[string]*Result{},
 		broken: sets.New[string](), hanging: sets.New[Verb](),
 		observers: slices.DeleteFunc(slices.Clone(r.Checks), func(c *Check) bool { return c.Observe == nil }),
 	}
@@ -201,22 +187,25 @@ func (r *run) runInputs() {
 	r.statistics = tried.statistics(r.tested)
 }
 
-// evaluate runs a check, and keeps the new findings that it can confirm.
+// evaluate runs a check, counts its outcome, and keeps the new findings that it can confirm.
 func (r *run) evaluate(c *Check, in Input, a *attempt) {
 	if gap := r.tested.Lacks(c.Needs); gap.Reason != "" && c.Scope == Once {
-		r.outcomes[c].Gap = gap
+		r.summaries[c].Lack = gap
 		return
 	}
 	a.findings = nil
-	c.Run(r.newPass(c, in, a))
-	for checked := range a.checked {
-		r.outcomes[checked].IsApplicable = true
+	clear(a.states)
+	r.newPass(c, in, a).run()
+	for rule, part := range a.states {
+		r.summaries[rule.check].add(part)
 	}
-	for skipped, gap := range a.skipped {
-		r.outcomes[skipped].Gap = gap
-	}
+	r.confirm(a.findings)
+}
+
+// confirm runs the checks of new findings again.
+func (r *run) confirm(findings []Finding) {
 	var repeated []Finding // the findings of further runs of the check
-	for _, f := range a.findings {
+	for _, f := range findings {
 		// An edit is not the cause if the sample has the fault too.
 		if r.seen.HasAny(f.Check.ID+" "+f.Key, f.Check.ID+" "+f.KeyFor(nil)) {
 			continue
@@ -226,17 +215,18 @@ func (r *run) evaluate(c *Check, in Input, a *attempt) {
 			repeated = append(repeated, f)
 		}
 		for i := 0; i < maxConfirmations && !slices.ContainsFunc(repeated, isSame) && r.err() == nil; i++ {
-			repeated = append(repeated, r.rerun(f, f.Input, true, i == 0)...)
+			how := rerunOptions{awaitsInformers: true, isShort: i == 0}
+			repeated = append(repeated, r.rerun(f, f.Input, how)...)
 		}
 		if r.err() != nil {
 			return
 		}
-		outcome, i := r.outcomes[f.Check], slices.IndexFunc(repeated, isSame)
+		summary, i := r.summaries[f.Check], slices.IndexFunc(repeated, isSame)
 		if i < 0 {
-			outcome.Unconfirmed = append(outcome.Unconfirmed, f)
+			summary.Unconfirmed = append(summary.Unconfirmed, f)
 			continue
 		}
-		outcome.Findings = append(outcome.Findings, repeated[i])
+		summary.Findings = append(summary.Findings, repeated[i])
 		r.seen.Insert(f.Check.ID + " " + f.Key)
 	}
 }
@@ -244,15 +234,20 @@ func (r *run) evaluate(c *Check, in Input, a *attempt) {
 // maxConfirmations is how often a check runs again for a finding. Races do not show each time.
 const maxConfirmations = 3
 
-// rerun runs the check that has led to a finding again, with an input. If isShort is true and the
-// finding is about one request, it omits the other steps, although that request may depend on them.
-func (r *run) rerun(f Finding, in Input, awaitsInformers, isShort bool) []Finding {
+type rerunOptions struct {
+	awaitsInformers bool
+	// isShort omits the other steps if a finding is about one request, although that may depend on them.
+	isShort bool
+}
+
+// rerun runs the check that has led to a finding again, with an input.
+func (r *run) rerun(f Finding, in Input, o rerunOptions) []Finding {
 	a := r.newAttempt()
-	a.awaitsInformers = awaitsInformers
-	if isShort && f.Check.Observe != nil && f.Result != nil && in.Sample != nil {
+	a.awaitsInformers = o.awaitsInformers
+	if o.isShort && f.Check.Observe != nil && f.Result != nil && in.Sample != nil {
 		a.onlyStep = f.Result.ID
 	}
-	f.Origin.Run(r.newPass(f.Origin, in, a))
+	r.newPass(f.Origin, in, a).run()
 	return a.findings
 }
 

@@ -57,6 +57,13 @@ func (s *Sample) String() string {
 	return fmt.Sprint(s.Object["apiVersion"], " ", s.Object["kind"], " ", name)
 }
 
+// Creation returns the step that creates the sample, for checks that have no input.
+func (s *Sample) Creation() Step {
+	step := Creation(s.Object)
+	step.User = s.User
+	return step
+}
+
 // Item returns the item for a sample.
 func (s *Sample) Item() reports.Item {
 	return reports.Item{Kind: reports.KindSample, Name: s.String(), Position: s.Position}

@@ -2,18 +2,17 @@ package check
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	admissionv1 "k8s.io/api/admission/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
@@ -141,20 +140,39 @@ type Result struct {
 	// Broken is the call that crashed or whose answer the API server rejected, or nil. Problem says why.
 	Broken  *Call
 	Problem string
+	Defect  Defect
 	// Output is what the webhook's process wrote during the request.
 	Output string
 	// APIRequests are the requests that the webhook's process made during the request.
 	APIRequests []apiproxy.Request
 
-	// Hangs means that the call in Broken has not ended in time, and EndsProcess that it has ended the process.
-	Hangs, EndsProcess bool
 	// IsConflict means that the object exists already, which the API server finds after admission.
 	IsConflict bool
 	// Gap says why the step could not be made, if the user must know.
-	Gap string
+	Gap reports.Gap
 	// SafeMessage is Message without the values of Secrets, which Hider knows.
 	SafeMessage string
 	Hider       secrets.Hider
+}
+
+// Defect is a special reason for which a call has no valid answer. It is zero for other reasons.
+type Defect int
+
+const (
+	// Untrusted means that API servers reject the certificate.
+	Untrusted Defect = iota + 1
+	// NotServed means that the server has never served the path of the webhook.
+	NotServed
+	// Hangs means that the call has not ended within the webhook's timeout.
+	Hangs
+	// EndsProcess means that the call has ended the webhook's process.
+	EndsProcess
+)
+
+// Named returns the step with another id and title.
+func (s Step) Named(id, title string) Step {
+	s.ID, s.Title = id, title
+	return s
 }
 
 // IsSecret reports whether the step is about a Secret.
@@ -259,69 +277,88 @@ func (r *Result) Deciding() *Call {
 	return nil
 }
 
+// HasReached reports whether a webhook or an expression has got the request.
+func (r *Result) HasReached() bool { return len(r.Calls) > 0 || r.IsEvaluated() }
+
+// reached returns the names of the webhooks, the policies and the CRDs that have got the request.
+func (r *Result) reached() (names []string) {
+	for _, c := range r.Calls {
+		names = append(names, WebhookItem(c.Webhook).Name)
+	}
+	for _, step := range r.Decisions {
+		if len(step.Evaluations) > 0 {
+			names = append(names, step.Configuration)
+		}
+	}
+	return names
+}
+
 // Called reports whether the request has reached a webhook.
 func (r *Result) Called(h *manifests.Webhook) bool {
 	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return c.Webhook == h })
 }
 
 // Do makes a step, or returns its result if this input has needed it before.
-func (p *Pass) Do(step Step) *Result {
-	r := p.remembered(step)
-	if len(r.Calls) > 0 && r.Broken == nil || r.IsEvaluated() {
-		p.Checked()
-	}
-	return r
-}
-
-// remember returns the earlier result of a step, or makes it.
-func (a *attempt) remember(step Step, do func() *Result) *Result {
-	key, _ := json.Marshal(step) // no error for plain data
-	r := cmp.Or(a.ofSample[string(key)], a.results[string(key)])
-	if r == nil {
-		r = do()
-		a.results[string(key)] = r
-	}
-	return r
-}
-
-// remembered is like Do, but does not count as something that the check has evaluated.
-func (p *Pass) remembered(step Step) *Result {
-	r := p.remember(step, func() *Result { return p.Repeat(step) })
-	if r.Broken != nil && step.Without == 0 && !p.IsEdited() && p.check != nil && p.check.Observe == nil {
-		p.Skipf("%s gives no valid answer to a request for a sample", r.Broken.Webhook.Name)
-	}
-	return r
-}
+func (p *Pass) Do(step Step) *Result { return p.use(p.remember(step, p.sendObserved)) }
 
 // Repeat makes a step, also if it was made before.
-func (p *Pass) Repeat(step Step) *Result {
-	isControl := step.Without != 0
-	if !isControl && p.omits(step) {
-		return &Result{Step: step}
-	}
+func (p *Pass) Repeat(step Step) *Result { return p.use(p.sendObserved(step)) }
+
+// use records that the outcome of the check depends on a result.
+func (p *Pass) use(r *Result) *Result {
+	p.used = append(p.used, r)
+	return r
+}
+
+// send makes a step as the user of the sample.
+func (p *Pass) send(step Step) *Result {
 	if p.Sample != nil {
 		step.User, step.Overrides = cmp.Or(step.User, p.Sample.User), p.Sample.Overrides
 	}
 	step.AwaitsInformers = p.awaitsInformers
-	r := p.Send(p.ctx, step)
-	// API servers call mutating webhooks before they validate an object.
-	if r.Broken != nil && r.Broken.Webhook.Mutating && step.Verb != Post && !p.Control(step, AllWebhooks).Allowed() {
-		r.Broken, r.Calls = nil, nil
+	return p.Send(p.ctx, step)
+}
+
+// sendObserved makes a step, and shows its result to the checks that observe all requests.
+func (p *Pass) sendObserved(step Step) *Result {
+	if p.omits(step) {
+		return &Result{Step: step, Gap: noAnswer()}
 	}
-	if isControl || len(r.Calls)+len(r.Decisions) == 0 {
+	r := p.send(step)
+	if p.isBrokenByInvalidObject(r) {
+		r.Broken, r.Defect, r.Calls = nil, 0, nil
+	}
+	if len(r.Calls)+len(r.Decisions) == 0 {
 		return r
 	}
 	p.Count(r, p.Input)
 	if r.Broken != nil {
 		p.broken.Insert(step.ID)
 	}
-	if r.Hangs { // so that a run does not wait for each step
+	if r.Defect == Hangs { // so that a run does not wait for each step
 		p.hanging.Insert(step.Verb)
 	}
 	for _, c := range p.observers {
 		observer := *p
-		observer.check = c
-		c.Observe(&observer, r)
+		observer.check, observer.used = c, []*Result{r}
+		observer.conclude(c.Observe(&observer, r))
+	}
+	return r
+}
+
+// isBrokenByInvalidObject reports whether a mutating webhook has failed for a request that fails anyway.
+// API servers call it before they validate the object.
+func (p *Pass) isBrokenByInvalidObject(r *Result) bool {
+	return r.Broken != nil && r.Broken.Webhook.Mutating && r.Verb != Post && !p.Control(r.Step, AllWebhooks).Allowed()
+}
+
+// remember returns the earlier result of a step, or makes it.
+func (a *attempt) remember(step Step, send func(Step) *Result) *Result {
+	key, _ := json.Marshal(step) // no error for plain data
+	r := cmp.Or(a.ofSample[string(key)], a.results[string(key)])
+	if r == nil {
+		r = send(step)
+		a.results[string(key)] = r
 	}
 	return r
 }
@@ -333,28 +370,24 @@ func (p *Pass) DoUnobserved(step Step) *Result { return p.Send(p.ctx, step) }
 // metadata that the API server sets. Its Code is 0 if the API server rejects the object itself.
 func (p *Pass) Convert(object Object, version string) *Result {
 	step := Step{ID: "get-" + version, Title: "GET in version " + version, Verb: Get, Old: object, Version: version}
-	return p.remember(step, func() *Result {
-		step.AwaitsInformers = p.awaitsInformers
-		r := p.Send(p.ctx, step)
+	return p.use(p.remember(step, func(step Step) *Result {
+		r := p.send(step)
 		p.Count(r, p.Input)
-		if r.Gap != "" {
-			p.Skipf("%s", r.Gap)
-		}
 		return r
-	})
+	}))
 }
 
 // Control makes a step without some webhooks, to find out whether they are the reason for its result.
 func (p *Pass) Control(step Step, without Webhooks) *Result {
 	step.Without, step.Mode = without, DryRun
-	return p.remembered(step)
+	return p.remember(step, p.send)
 }
 
 // Created returns the result of creating the input.
-func (p *Pass) Created() *Result { return p.remembered(Creation(p.Input.Object())) }
+func (p *Pass) Created() *Result { return p.Do(Creation(p.Input.Object())) }
 
 // Base returns the result of creating the sample of the input.
-func (p *Pass) Base() *Result { return p.remembered(Creation(p.Sample.Object)) }
+func (p *Pass) Base() *Result { return p.Do(Creation(p.Sample.Object)) }
 
 // Stored returns the object that a CREATE stores. If a webhook or a policy rejects it, Stored returns the
 // object as it is if it is older than these. It returns nil for other results.
@@ -376,12 +409,4 @@ func get(object Object, path ...string) any { return edit.Path(path).Get(object)
 func nameOf(object Object) string {
 	name, _ := get(object, "metadata", "name").(string)
 	return name
-}
-
-// Sleep waits for some time, or until ctx is done.
-func Sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

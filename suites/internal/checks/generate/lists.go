@@ -33,9 +33,11 @@ func Duplicates(object Object, schema *Schema) []edit.Edits {
 			continue
 		}
 		all = append(all, edit.Edits{{Op: edit.Append, Path: path, Value: edit.With(item.(Object), strings.ToUpper(name), "name")}})
-		siblings, fields := edit.SchemaAt(schema, parent).Properties, sortedKeys(edit.Items(edit.SchemaAt(schema, path)).Properties)
+		siblings := edit.SchemaAt(schema, parent).Properties
+		fields := sortedKeys(edit.Items(edit.SchemaAt(schema, path)).Properties)
 		for _, other := range sortedKeys(siblings) {
-			if other != path[len(path)-1] && slices.Equal(sortedKeys(edit.Items(new(siblings[other])).Properties), fields) {
+			hasSameItems := slices.Equal(sortedKeys(edit.Items(new(siblings[other])).Properties), fields)
+			if other != path[len(path)-1] && hasSameItems {
 				all = append(all, edit.Edits{{Op: edit.Append, Path: parent.Child(other), Value: item}})
 			}
 		}

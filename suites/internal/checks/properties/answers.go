@@ -1,13 +1,8 @@
 package properties
 
 import (
-	"crypto/tls"
-	"errors"
-	"net/http"
-
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
@@ -22,13 +17,7 @@ func answerChecks() []*check.Check {
 				"certificate in ${certDir}. If the server runs at a url, set ca or caBundle.",
 			Source: "k8s.io/api admissionregistration/v1 WebhookClientConfig.caBundle",
 		},
-		Scope: check.Samples, Run: sendRequests,
-		Observe: func(p *check.Pass, r *check.Result) {
-			p.Checked()
-			if isUntrusted(r) {
-				p.Report(check.Finding{Result: r, Cause: "certificate", Message: r.Problem})
-			}
-		},
+		Scope: check.Samples, Requests: sendRequests, Observe: isTrusted,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.endpoint.path", Level: reports.LevelFailure,
@@ -38,14 +27,7 @@ func answerChecks() []*check.Check {
 				"Ignore the query parameter timeout, which API servers add.",
 			Source: "k8s.io/api admissionregistration/v1 ServiceReference.path",
 		},
-		Scope: check.Samples, Run: sendRequests,
-		Observe: func(p *check.Pass, r *check.Result) {
-			p.Checked()
-			if isNotServed(p, r) {
-				p.Report(check.Finding{Result: r, Cause: "path",
-					Message: "the server does not serve the path " + r.Broken.Webhook.Path() + ": status 404"})
-			}
-		},
+		Scope: check.Samples, Requests: sendRequests, Observe: isServed,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.answers", Level: reports.LevelFailure,
@@ -54,26 +36,39 @@ func answerChecks() []*check.Check {
 			Change: "Answer each review with status 200 and an AdmissionReview with the same apiVersion and uid, also " +
 				"to deny it. Optional fields may be absent, and lists may be empty. request.oldObject is null for " +
 				"CREATE, request.object is null for DELETE, and request.kind says what the object is.",
-			Source: reference + "#response",
+			Source: Reference + "#response",
 		},
 		InGo:  "Compare a pointer with nil before you read it.",
-		Scope: check.Inputs, IsKeyedByInput: true, Run: sendRequests,
-		Observe: func(p *check.Pass, r *check.Result) {
-			p.Checked()
-			if r.Broken != nil && !isUntrusted(r) && !isNotServed(p, r) {
-				p.Reportf(r, "%s", r.Problem)
-			}
-		},
+		Scope: check.Inputs, IsKeyedByInput: true, Requests: sendRequests, Observe: answers,
 	}}
 }
 
-func isUntrusted(r *check.Result) bool {
-	return r.Broken != nil && errors.As(r.Broken.Err, new(*tls.CertificateVerificationError))
+func isTrusted(_ *check.Pass, r *check.Result) check.Outcome {
+	if r.Defect == check.Untrusted {
+		return check.Failed(check.Finding{Result: r, Cause: "certificate", Message: r.Problem})
+	}
+	return check.Passed(r)
 }
 
-func isNotServed(p *check.Pass, r *check.Result) bool {
-	return r.Broken != nil && r.Broken.Code == http.StatusNotFound &&
-		!undertest.WebhookOf(p).HasAnswered(r.Broken.Webhook)
+func isServed(_ *check.Pass, r *check.Result) check.Outcome {
+	switch r.Defect {
+	case check.Untrusted:
+		return check.Unanswered(r)
+	case check.NotServed:
+		message := "the server does not serve the path " + r.Broken.Webhook.Path() + ": status 404"
+		return check.Failed(check.Finding{Result: r, Cause: "path", Message: message})
+	}
+	return check.Passed(r)
+}
+
+func answers(_ *check.Pass, r *check.Result) check.Outcome {
+	switch {
+	case r.Defect == check.Untrusted, r.Defect == check.NotServed:
+		return check.Unanswered(r)
+	case r.Broken != nil:
+		return check.Failedf(r, "%s", r.Problem)
+	}
+	return check.Passed(r)
 }
 
 // sendRequests makes the requests that users and controllers make for an object. It reports nothing
@@ -101,10 +96,10 @@ func sendRequests(p *check.Pass) {
 	}
 	var steps []check.Step
 	if isUpdated {
-		steps = append(steps, annotating(old), correcting(p, old))
+		steps = append(steps, Annotating(old), correcting(p, old))
 	}
 	if p.Matches(resource, "", "DELETE") {
-		steps = append(steps, deleting(old))
+		steps = append(steps, Deleting(old))
 	}
 	if isUpdated && (!p.IsEdited() || created.Denied() || p.Edits.Touch("status")) { // it takes five requests
 		steps = append(steps, finalizing(p, old))
@@ -137,6 +132,12 @@ func otherRequests(p *check.Pass, old object) []check.Step {
 	if p.Matches(resource, "", "DELETE") && resource.Resource != "namespaces" {
 		steps = append(steps, deletingAll(old))
 	}
+	return append(steps, SubresourceSteps(p, old)...)
+}
+
+// SubresourceSteps returns a request for each subresource of a stored object that a rule matches.
+func SubresourceSteps(p *check.Pass, old object) (steps []check.Step) {
+	resource := p.ResourceOf(old)
 	for _, subresource := range resource.Subresources {
 		if step, isKnown := subresourceStep(p, old, subresource); isKnown && p.Matches(resource, subresource) {
 			steps = append(steps, step)
@@ -191,17 +192,12 @@ func subresourceStep(p *check.Pass, old object, subresource string) (check.Step,
 
 // nodeName returns the name of the first Node in samples.setup, or any name.
 func nodeName(p *check.Pass) any {
-	const anyName = "gatehouse"
-	w, isWebhook := p.UnderTest.(*undertest.Webhook)
-	if !isWebhook {
-		return anyName
-	}
-	for _, other := range w.Setup {
+	for _, other := range p.Surroundings().Setup {
 		if other["kind"] == "Node" {
 			return get(other, "metadata", "name")
 		}
 	}
-	return anyName
+	return "gatehouse"
 }
 
 // scaling returns the request of kubectl scale.

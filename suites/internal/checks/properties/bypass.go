@@ -28,10 +28,11 @@ func bypassChecks() []*check.Check {
 			Change: change, Source: source,
 		},
 		Scope: check.Inputs, IsKeyedByInput: true,
-		Run: func(p *check.Pass) {
-			if p.IsFromDenied || p.Sample.Source == check.Denied {
-				findBypass(p)
+		Run: func(p *check.Pass) check.Outcome {
+			if !p.IsFromDenied && p.Sample.Source != check.Denied {
+				return check.NotApplicable("the values are not those of a denied sample")
 			}
+			return findBypass(p)
 		},
 	}, {
 		Rule: reports.Rule{
@@ -42,10 +43,11 @@ func bypassChecks() []*check.Check {
 			Source:    source,
 		},
 		Scope: check.Inputs,
-		Run: func(p *check.Pass) {
-			if !p.IsFromDenied && p.IsEdited() {
-				findBypass(p)
+		Run: func(p *check.Pass) check.Outcome {
+			if p.IsFromDenied || !p.IsEdited() {
+				return check.NotApplicable("the values are not generated")
 			}
+			return findBypass(p)
 		},
 	}}
 }
@@ -59,71 +61,81 @@ func policyBypassCheck() *check.Check {
 				"Check initContainers and ephemeralContainers too, and use the same rules in all versions.",
 		},
 		Scope: check.Inputs,
-		Run: func(p *check.Pass) {
-			if p.Created().Denied() {
-				findBypass(p)
+		Run: func(p *check.Pass) check.Outcome {
+			if !p.Created().Denied() {
+				return check.NotApplicable("the object is not denied")
 			}
+			return findBypass(p)
 		},
 	}
 }
 
-func findBypass(p *check.Pass) {
-	denied, resource := p.Created(), p.ResourceOf(p.Sample.Object)
-	expression := denied.DecidingExpression()
-	report := func(r *check.Result, how string) {
-		name, reason := denier(denied)
-		f := check.Finding{Result: r, Expression: expression, Expect: denial(expression),
-			Message: name + " denies this in a new object, but " + how + reason}
-		if denied.Denial != nil {
-			f.Webhook = denied.Denial.Webhook
+func findBypass(p *check.Pass) check.Outcome {
+	created := p.Created()
+	switch {
+	case p.Edits.Touch("status"):
+		return check.NotApplicable("a new object has no status")
+	case p.IsEdited() && !p.Base().Allowed():
+		return sampleNotAllowed(p)
+	case !created.Denied():
+		return uncheckedCreation(p)
+	case !p.IsEdited(), created.DecidingExpression().IsRule(): // rules of a CRD get all requests in its version
+		return check.Join(check.Passed(created), inOtherVersions(p))
+	}
+	return inLaterRequests(p)
+}
+
+// bypassed returns the outcome for a request that has reached what is denied in the input.
+func bypassed(p *check.Pass, r *check.Result, how string) check.Outcome {
+	denied := p.Created()
+	name, reason := denier(denied)
+	f := check.Finding{
+		Result: r, Expression: denied.DecidingExpression(), Expect: denial(denied.DecidingExpression()),
+		Message: name + " denies this in a new object, but " + how + reason,
+	}
+	if denied.Denial != nil {
+		f.Webhook = denied.Denial.Webhook
+	}
+	if f.Webhook != nil && !p.IsFromDenied && p.IsEdited() {
+		if f.Webhook.Mutating && !r.Called(f.Webhook) {
+			return check.NotApplicable("the mutating webhook only denies what it cannot change")
 		}
-		if f.Webhook != nil && !p.IsFromDenied && p.IsEdited() {
-			f.Cause = resource.Kind + " " + r.ID
-			if f.Webhook.Mutating && !r.Called(f.Webhook) { // it denies what it cannot change, and protects nothing
-				return
-			}
-		}
-		p.Report(f)
+		f.Cause = p.ResourceOf(p.Sample.Object).Kind + " " + r.ID
 	}
-	if p.Edits.Touch("status") || p.IsEdited() && !p.Base().Allowed() {
-		return
+	return check.Failed(f)
+}
+
+// bySubresource tries to reach what is denied in the input by a request for a subresource.
+func bySubresource(p *check.Pass, step check.Step, how string) check.Outcome {
+	r := p.Do(step)
+	if r.Allowed() && !r.IsChanged() {
+		return bypassed(p, r, how)
 	}
-	if !denied.Denied() {
-		uncheckedCreation(p)
-		return
-	}
-	p.Checked()
-	// API servers evaluate the rules of a definition for all requests in its version.
-	if !p.IsEdited() || expression.IsRule() {
-		inOtherVersion(p, report)
-	} else {
-		inLaterRequests(p, report)
-	}
+	return check.Passed(r)
 }
 
 // inLaterRequests tries to reach the denied edits of an allowed sample by an update, a subresource or another
 // kind of container.
-func inLaterRequests(p *check.Pass, report func(*check.Result, string)) {
+func inLaterRequests(p *check.Pass) check.Outcome {
 	old, resource := p.Base().Stored(), p.ResourceOf(p.Sample.Object)
 	updated := p.Edits.Apply(old)
-	// The stored sample may have defaults with which the value is right.
-	if !p.Do(named("create-updated", "CREATE of the updated object", check.Creation(updated))).Denied() {
-		return
+	if !p.Do(check.Creation(updated).Named("create-updated", "CREATE of the updated object")).Denied() {
+		return check.NotApplicable("the value is right with the defaults of the stored sample")
 	}
 	if r := p.Do(editing(p)); r.Allowed() && hasEdits(p, r.Object, updated) {
-		report(r, "an update can make the same change later")
-		return
+		return bypassed(p, r, "an update can make the same change later")
 	}
+	outcome := check.Passed(p.Created())
 	if path := replicasPath(resource); path != nil && isOnly(p.Edits, path) && path.Get(updated) != nil {
-		if r := p.Do(scaling(old, path.Get(updated))); r.Allowed() && !r.IsChanged() {
-			report(r, "kubectl scale can make the same change later")
-		}
+		scale := scaling(old, path.Get(updated))
+		outcome = check.Join(outcome, bySubresource(p, scale, "kubectl scale can make the same change later"))
 	}
 	template, isWorkload := workloads.TemplatePath(schema.GroupKind{Group: resource.Group, Kind: resource.Kind})
 	mayCheckPods := len(template) > 0 && p.Created().Denial != nil // a webhook may do that later
 	if isWorkload && !mayCheckPods {
-		inOtherContainers(p, old, edit.Path(template).Child("spec"), report)
+		outcome = check.Join(outcome, inOtherContainers(p, old, edit.Path(template).Child("spec")))
 	}
+	return outcome
 }
 
 // hasEdits reports whether an object has the wanted values in the edited fields. API servers and
@@ -157,20 +169,21 @@ func replicasPath(resource *check.Resource) edit.Path {
 
 // uncheckedCreation reports a value that a webhook denies in every update, although it is not called for
 // a CREATE. Webhooks that only protect immutable fields need no CREATE requests.
-func uncheckedCreation(p *check.Pass) {
+func uncheckedCreation(p *check.Pass) check.Outcome {
 	created := p.Created()
 	if !created.Allowed() || !p.IsEdited() || !p.Matches(p.ResourceOf(created.Body), "", "UPDATE") {
-		return
+		return check.NotApplicable("no request denies the object")
 	}
-	if r := p.Do(annotating(created.Stored())); r.Denied() && !created.Called(r.Denial.Webhook) &&
-		p.Do(annotating(p.Base().Stored())).Allowed() {
-		p.Report(check.Finding{Result: r, Cause: p.ResourceOf(created.Body).Kind + " create",
+	r := p.Do(Annotating(created.Stored()))
+	if r.Denied() && !created.Called(r.Denial.Webhook) && p.Do(Annotating(p.Base().Stored())).Allowed() {
+		return check.Failed(check.Finding{Result: r, Cause: p.ResourceOf(created.Body).Kind + " create",
 			Message: "the webhook is not called for CREATE, so users can create this invalid object: " + r.Reason()})
 	}
+	return check.Passed(r)
 }
 
-// inOtherVersion creates a denied object in the other versions of its kind.
-func inOtherVersion(p *check.Pass, report func(*check.Result, string)) {
+// inOtherVersions creates a denied object in the other versions of its kind.
+func inOtherVersions(p *check.Pass) check.Outcome {
 	resource := p.ResourceOf(p.Sample.Object)
 	convert := func(r *check.Result, version string) object {
 		switch {
@@ -184,30 +197,31 @@ func inOtherVersion(p *check.Pass, report func(*check.Result, string)) {
 		}
 		return edit.With(r.Body, resource.Group+"/"+version, "apiVersion")
 	}
-	for _, version := range resource.Versions() {
+	return check.Each(resource.Versions(), func(version string) check.Outcome {
 		converted := convert(p.Created(), version)
 		if converted == nil {
-			continue
+			return check.NotApplicable("the denied object has no form in version " + version)
 		}
-		r := p.Do(named("create-in-"+version, "CREATE in version "+version, check.Creation(converted)))
+		r := p.Do(check.Creation(converted).Named("create-in-"+version, "CREATE in version "+version))
 		if !r.Allowed() {
-			continue
+			return check.Passed(r)
 		}
 		// The conversion may have lost the value that is denied.
 		back := convert(r, resource.Version)
 		if back == nil {
-			continue
+			return notConverted()
 		}
-		again := p.Do(named("create-converted", "CREATE of the converted object", check.Creation(back)))
-		if again.Denied() && again.DecidingExpression() == p.Created().DecidingExpression() {
-			report(r, "users can create the same object in version "+version)
+		second := p.Do(check.Creation(back).Named("create-converted", "CREATE of the converted object"))
+		if second.Denied() && second.DecidingExpression() == p.Created().DecidingExpression() {
+			return bypassed(p, r, "users can create the same object in version "+version)
 		}
-	}
+		return check.Passed(second)
+	})
 }
 
 // inOtherContainers tries the denied image or security context of a pod's container in an init container
 // and in an ephemeral container, and its denied resources in a resize. spec is the path of the pod's spec.
-func inOtherContainers(p *check.Pass, old object, spec edit.Path, report func(*check.Result, string)) {
+func inOtherContainers(p *check.Pass, old object, spec edit.Path) check.Outcome {
 	first, isPod := spec.Child("containers", edit.Index(0)), len(spec) == 1
 	own, denied := first.Get(p.Sample.Object), first.Get(p.Input.Object())
 	// with returns a copy of the sample's container with some fields of the denied one.
@@ -224,8 +238,8 @@ func inOtherContainers(p *check.Pass, old object, spec edit.Path, report func(*c
 	}
 	adding := func(list string, container object) *check.Result {
 		edits := edit.Edits{{Op: edit.Append, Path: spec.Child(list), Value: container}}
-		return p.Do(named("create-with-"+list, "CREATE with one more of "+list,
-			check.Creation(edits.Apply(p.Sample.Object))))
+		step := check.Creation(edits.Apply(p.Sample.Object))
+		return p.Do(step.Named("create-with-"+list, "CREATE with one more of "+list))
 	}
 	replacing := func(names ...string) object {
 		pod := p.Sample.Object
@@ -235,25 +249,24 @@ func inOtherContainers(p *check.Pass, old object, spec edit.Path, report func(*c
 		return pod
 	}
 	isReason := func(names ...string) bool {
-		return p.Do(named("create-container-part", "CREATE with a part of the denied container",
-			check.Creation(replacing(names...)))).Denied()
+		step := check.Creation(replacing(names...))
+		return p.Do(step.Named("create-container-part", "CREATE with a part of the denied container")).Denied()
 	}
+	var outcomes []check.Outcome
 	if isReason("image", "securityContext") {
 		container := with("image", "securityContext")
 		if r := adding("initContainers", container); r.Allowed() {
-			report(r, "allows it in an init container")
+			outcomes = append(outcomes, bypassed(p, r, "allows it in an init container"))
 		}
-		if !isPod {
-			return
-		}
-		if r := p.Do(debugging(old, edit.Without(container, "resources"))); r.Allowed() && !r.IsChanged() {
-			report(r, "kubectl debug can add such a container later")
+		if isPod {
+			debug := debugging(old, edit.Without(container, "resources"))
+			outcomes = append(outcomes, bySubresource(p, debug, "kubectl debug can add such a container later"))
 		}
 	}
-	if resources := get(denied, "resources"); isPod && !reflect.DeepEqual(resources, get(own, "resources")) &&
-		isReason("resources") {
-		if r := p.Do(resizing(old, resources)); r.Allowed() && !r.IsChanged() {
-			report(r, "a resize can make the same change later")
-		}
+	resources := get(denied, "resources")
+	if isPod && !reflect.DeepEqual(resources, get(own, "resources")) && isReason("resources") {
+		resize := resizing(old, resources)
+		outcomes = append(outcomes, bySubresource(p, resize, "a resize can make the same change later"))
 	}
+	return check.Join(outcomes...)
 }

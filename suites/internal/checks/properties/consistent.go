@@ -13,7 +13,7 @@ func consistentChecks() []*check.Check {
 			Effect:    "The same object is sometimes allowed and sometimes denied.",
 			Change: "Decide only by the request and by stored data. Answer a dry run like the real request, and omit " +
 				"only the side effects. Validate all versions of a resource in the same way.",
-			Source: goodPractices,
+			Source: GoodPractices,
 		},
 		Scope: check.Samples, Run: sameDecision,
 	}, {
@@ -22,7 +22,7 @@ func consistentChecks() []*check.Check {
 			Statement: "An object gets the same changes in a dry run, and when the request is repeated.",
 			Effect:    "The same object gets different values each time, and kubectl diff shows another result.",
 			Change:    "Make the same patch for the same object, also in a dry run. Do not use random values or the time.",
-			Source:    goodPractices,
+			Source:    GoodPractices,
 		},
 		Scope: check.Samples, Run: samePatch,
 	}}
@@ -38,53 +38,67 @@ func dryAndReal(p *check.Pass) (dry, stored *check.Result) {
 			User: p.Sample.User, Mode: check.Real})
 }
 
-func sameDecision(p *check.Pass) {
-	compare := func(a, b *check.Result, otherwise string) bool {
-		if b.Denied() {
-			a, b = b, a
-		}
-		if a.Denied() && b.Allowed() {
-			p.Reportf(a, "the webhook denies this request, but allows it %s: %s", otherwise, a.Reason())
-		}
-		return a.Denied() && b.Allowed()
-	}
+func sameDecision(p *check.Pass) check.Outcome {
 	dry, stored := dryAndReal(p)
-	deletion := deleting(dry.Stored())
-	deletion.Mode = check.DryRun
-	for _, step := range []check.Step{dry.Step, deletion} {
-		if step.Verb == check.Delete && !p.Matches(p.ResourceOf(dry.Body), "", "DELETE") {
-			continue
-		}
-		first := p.Do(step)
+	resource, steps := p.ResourceOf(dry.Body), []check.Step{dry.Step}
+	if p.Matches(resource, "", "DELETE") {
+		deletion := Deleting(dry.Stored())
+		deletion.Mode = check.DryRun
+		steps = append(steps, deletion)
+	}
+	var outcome check.Outcome
+	for _, step := range steps {
 		for range repetitions {
-			if compare(first, p.Repeat(step), "another time") {
-				return
+			outcome = check.Join(outcome, agree(p.Do(step), p.Repeat(step), "another time"))
+			if outcome.HasFailed() {
+				return outcome
 			}
 		}
 	}
-	if compare(dry, stored, "if only dryRun differs") || !dry.Allowed() {
-		return
+	outcome = check.Join(outcome, agree(dry, stored, "if only dryRun differs"))
+	if outcome.HasFailed() || !dry.Allowed() {
+		return outcome
 	}
-	for _, version := range p.ResourceOf(dry.Body).Versions() {
-		if converted := p.Convert(dry.Stored(), version); converted.Allowed() {
-			other := p.Do(named("create-in-"+version, "CREATE in version "+version, check.Creation(converted.Object)))
-			// The object may be denied because it already has the changes of the webhooks.
-			compare(other, p.Do(named("create-result", "CREATE of the webhook's own result", check.Creation(dry.Stored()))),
-				"in another version")
-		}
-	}
+	return check.Join(outcome, check.Each(resource.Versions(), func(version string) check.Outcome {
+		return sameInVersion(p, dry.Stored(), version)
+	}))
 }
 
-func samePatch(p *check.Pass) {
+func sameInVersion(p *check.Pass, stored object, version string) check.Outcome {
+	converted := p.Convert(stored, version)
+	if !converted.Allowed() {
+		return withoutConversion(converted)
+	}
+	other := p.Do(check.Creation(converted.Object).Named("create-in-"+version, "CREATE in version "+version))
+	// The object may be denied because it already has the changes of the webhooks.
+	own := p.Do(check.Creation(stored).Named(ownResult, "CREATE of the webhook's own result"))
+	return agree(other, own, "in another version")
+}
+
+// agree fails if one request is denied and the other one is allowed.
+func agree(a, b *check.Result, otherwise string) check.Outcome {
+	if b.Denied() {
+		a, b = b, a
+	}
+	if a.Denied() && b.Allowed() {
+		return check.Failedf(a, "the webhook denies this request, but allows it %s: %s", otherwise, a.Reason())
+	}
+	return check.Passed(a, b)
+}
+
+func samePatch(p *check.Pass) check.Outcome {
 	dry, stored := dryAndReal(p)
+	if !reachesMutating(dry) {
+		return notChanged()
+	}
 	if !dry.Allowed() {
-		return
+		return notAllowed(p)
 	}
 	for _, other := range []*check.Result{p.Repeat(dry.Step), stored} {
 		if changes := p.Diff(dry.Mutated, other.Mutated); other.Allowed() && len(changes) > 0 {
-			p.Report(check.Finding{Result: other, Cause: changes[0].Path.Field().String(),
+			return check.Failed(check.Finding{Result: other, Cause: changes[0].Path.Field().String(),
 				Message: "the result differs from that of an earlier dry run in " + changes[0].Path.String()})
-			return
 		}
 	}
+	return check.Passed(dry)
 }

@@ -20,10 +20,8 @@ func costCheck(loops []check.Loop) *check.Check {
 				"maxItems or a validation that has a clear message.",
 		},
 		Scope: check.Once,
-		Run: func(p *check.Pass) {
-			for _, loop := range loops {
-				enlarge(p, loop.Step, loop.Path)
-			}
+		Run: func(p *check.Pass) check.Outcome {
+			return check.Each(loops, func(loop check.Loop) check.Outcome { return enlarge(p, loop.Step, loop.Path) })
 		},
 	}
 }
@@ -33,23 +31,23 @@ func costCheck(loops []check.Loop) *check.Check {
 const largeSize = 1000
 
 // enlarge reports the smallest of some sizes of a list or a map that exceeds the cost limit.
-func enlarge(p *check.Pass, step check.Step, path edit.Path) {
-	p.Checked()
+func enlarge(p *check.Pass, step check.Step, path edit.Path) check.Outcome {
 	small := step.Body
-	var finding *check.Finding
+	outcome := check.NotApplicable("no larger object is valid")
 	for size := largeSize; size > 1; size /= 2 {
 		step.Body, size = generate.Enlarged(small, p.SchemaOf(small), path, size)
 		r := p.DoUnobserved(step)
 		x, isExceeded := exceedsCost(r, path)
-		if !isExceeded {
-			break
+		if !r.IsEvaluated() {
+			continue
 		}
-		finding = &check.Finding{Result: r, Expression: x, Cause: x.Path, Fault: "cost", Expect: "allowed",
-			IsCertain: true, Message: fmt.Sprintf("the cost limit is exceeded if %s has %d entries", path, size)}
+		if !isExceeded {
+			return check.Join(outcome, check.Passed(r))
+		}
+		outcome = check.Failed(check.Finding{Result: r, Expression: x, Cause: x.Path, Fault: "cost", Expect: "allowed",
+			IsCertain: true, Message: fmt.Sprintf("the cost limit is exceeded if %s has %d entries", path, size)})
 	}
-	if finding != nil {
-		p.Report(*finding)
-	}
+	return outcome
 }
 
 // exceedsCost returns the expression that has exceeded the cost limit because of a field.

@@ -17,7 +17,7 @@ func errorCheck() *check.Check {
 			Change: "Test optional fields with has(), or read them as in object.?spec.?replicas.orValue(1). " +
 				"oldObject is null for CREATE, and object is null for DELETE.",
 		},
-		Scope: check.Inputs, Run: sendRequests, Observe: evaluates,
+		Scope: check.Inputs, Requests: sendRequests, Observe: evaluates,
 	}
 }
 
@@ -50,8 +50,8 @@ func ErrorFinding(failed check.ExpressionError, when string) check.Finding {
 }
 
 // evaluates reports the first error of each policy or definition.
-func evaluates(p *check.Pass, r *check.Result) {
-	p.Checked()
+func evaluates(p *check.Pass, r *check.Result) check.Outcome {
+	outcome := check.Passed(r)
 	for _, step := range r.Decisions {
 		for _, failed := range Errors(step) {
 			// API servers apply mutating policies before they validate an object.
@@ -61,8 +61,9 @@ func evaluates(p *check.Pass, r *check.Result) {
 			failed.Message = r.Hide(failed.Message)
 			f := ErrorFinding(failed, "for a valid request")
 			f.Result = r
-			p.Report(f)
+			outcome = check.Join(outcome, check.Failed(f))
 			break // the others often have the same cause
 		}
 	}
+	return outcome
 }

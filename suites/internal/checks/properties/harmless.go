@@ -15,7 +15,7 @@ func harmlessChecks() []*check.Check {
 			Effect:    "Users and controllers cannot update an object that the webhook has allowed.",
 			Change: "In an UPDATE, deny only what has changed. Compare values, not their texts or addresses. Allow a " +
 				"manifest that is applied again: it has the old values of the fields that the webhook changed.",
-			Source: goodPractices,
+			Source: GoodPractices,
 		},
 		Scope: check.Inputs, IsKeyedByInput: true,
 		Run: harmlessUpdate,
@@ -25,7 +25,7 @@ func harmlessChecks() []*check.Check {
 // writingStatus returns the update with which a controller says that an object is ready.
 func writingStatus(p *check.Pass, old object) check.Step {
 	return check.Step{ID: "status", Title: "request for status", Verb: check.Patch, Subresource: "status", Old: old,
-		Body: object{"status": generate.Status(p.SchemaOf(old), "Ready")}, User: controller(p)}
+		Body: object{"status": generate.Status(p.SchemaOf(old), "Ready")}, User: p.Surroundings().Controller}
 }
 
 // applying returns the request of kubectl apply --server-side with the manifest of a stored sample.
@@ -36,45 +36,71 @@ func applying(p *check.Pass, old object) check.Step {
 
 // annotatingOlder returns an update of a sample that is older than the mutating webhooks.
 func annotatingOlder(p *check.Pass) check.Step {
-	step := named("update-older", "UPDATE of an object that is older than the webhook", annotating(nil))
+	step := Annotating(nil).Named("update-older", "UPDATE of an object that is older than the webhook")
 	if created := p.Created(); created.Allowed() && created.IsChanged() {
 		step.Old = edit.With(created.Body, get(created.Stored(), "metadata", "name"), "metadata", "name")
 	}
 	return step
 }
 
-// isValidated reports whether the webhook that denies an update has also seen the creation of the input.
-// If not, the object may be invalid.
-func isValidated(p *check.Pass, update *check.Result) bool {
-	return p.Created().Called(update.Denial.Webhook) || !p.IsEdited() && p.Sample.Source == check.Admitted
+// allowsIfValid is like allows for an update of the input. A generated object may be invalid if the
+// webhook that denies the update has not seen its creation.
+func allowsIfValid(p *check.Pass, update *check.Result, problem string) check.Outcome {
+	isWritten := !p.IsEdited() && p.Sample.Source == check.Admitted
+	switch {
+	case !update.Denied(), isWritten, p.Created().Called(update.Denial.Webhook):
+		return allows(update, problem)
+	case p.IsEdited():
+		return check.NotApplicable("the variation may be invalid")
+	}
+	return check.NotChecked(reports.Gap{
+		Key: "valid-sample", Reason: "an update of a generated sample is denied, but the sample may be invalid",
+		Remedy: "Add a sample of this kind.",
+	})
 }
 
-func harmlessUpdate(p *check.Pass) {
-	created, resource := p.Created(), p.ResourceOf(p.Sample.Object)
-	if !created.Allowed() || p.Edits.Touch("status") || p.Sample.Source == check.Denied {
-		return
+func harmlessUpdate(p *check.Pass) check.Outcome {
+	resource := p.ResourceOf(p.Sample.Object)
+	switch {
+	case !p.Matches(resource, "", "UPDATE") && !p.Matches(resource, "status", "UPDATE"):
+		return notMatched("UPDATE")
+	case p.Edits.Touch("status"):
+		return check.NotApplicable("a new object has no status")
+	case !p.Created().Allowed() || p.Sample.Source == check.Denied:
+		return notAllowed(p)
 	}
-	old := created.Stored()
-	if !p.IsEdited() && p.Matches(resource, "status", "UPDATE") && resource.Has("status") {
-		// Users that may not write the status are no fault, so one of two must be allowed.
-		step := writingStatus(p, old)
-		r := p.Do(step)
-		step.User = nil
-		if r.Denied() && p.Do(step).Denied() && p.Sample.Source != check.FromSchema {
-			p.Reportf(r, "the webhook denies the status that a controller writes: %s", r.Reason())
-		}
+	old := p.Created().Stored()
+	return check.Join(harmlessStatus(p, old), harmlessChange(p, old))
+}
+
+func harmlessStatus(p *check.Pass, old object) check.Outcome {
+	resource := p.ResourceOf(old)
+	if p.IsEdited() || !resource.Has("status") || !p.Matches(resource, "status", "UPDATE") {
+		return notMatched("the status of a sample")
 	}
-	if !p.Matches(resource, "", "UPDATE") {
-		return
+	step := writingStatus(p, old)
+	byController := p.Do(step)
+	step.User = nil
+	switch {
+	case !byController.Denied() || !p.Do(step).Denied(): // some users may not write the status
+		return check.Passed(byController)
+	case p.Sample.Source == check.FromSchema:
+		return check.NotChecked(reports.Gap{
+			Reason: "the status of a generated sample is denied", Remedy: "Add a sample of this kind.",
+		})
 	}
-	if r := p.Do(annotating(old)); r.Denied() && isValidated(p, r) {
-		p.Reportf(r, "the webhook denies an update that only adds an annotation: %s", r.Reason())
-		return
+	return allows(byController, "the webhook denies the status that a controller writes")
+}
+
+func harmlessChange(p *check.Pass, old object) check.Outcome {
+	if !p.Matches(p.ResourceOf(old), "", "UPDATE") {
+		return notMatched("UPDATE")
 	}
-	if p.IsEdited() {
-		return
+	annotated := allowsIfValid(p, p.Do(Annotating(old)), "the webhook denies an update that only adds an annotation")
+	if annotated.HasFailed() || p.IsEdited() {
+		return annotated
 	}
-	if r := p.Do(applying(p, old)); r.Denied() && isValidated(p, r) {
-		p.Reportf(r, "the webhook denies the manifest with which the object was created: %s", r.Reason())
-	}
+	applied := p.Do(applying(p, old))
+	return check.Join(annotated,
+		allowsIfValid(p, applied, "the webhook denies the manifest with which the object was created"))
 }

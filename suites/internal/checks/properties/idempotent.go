@@ -45,31 +45,34 @@ func policyIdempotentCheck() *check.Check {
 // ownResult is the id of the step that only idempotent reports on.
 const ownResult = "create-result"
 
-func idempotent(p *check.Pass) {
+func idempotent(p *check.Pass) check.Outcome {
 	first := p.Created()
-	if !first.Allowed() || !first.IsChanged() || first.Mutated == nil {
-		return
+	if !first.IsChanged() {
+		return notChanged()
+	}
+	if !first.Allowed() || first.Mutated == nil {
+		return notAllowed(p)
 	}
 	mutator := "the webhook"
 	if first.Patcher() == nil {
 		mutator = "the policy"
 	}
-	second := p.Do(named(ownResult, "CREATE of "+mutator+"'s own result", check.Creation(first.Stored())))
-	report := func(expect any, problem string) {
+	second := p.Do(check.Creation(first.Stored()).Named(ownResult, "CREATE of "+mutator+"'s own result"))
+	failed := func(expect any, problem string) check.Outcome {
 		f := check.Finding{Result: second, Expect: expect, Message: mutator + " " + problem}
 		if c := first.Patcher(); c != nil && !getsOwnResult(p, c.Webhook) {
 			f.Level = reports.LevelWarning
 			f.Effect = "If a user restores or copies an object, it is changed again or rejected. With these rules and " +
 				"this reinvocationPolicy, that is the only way in which the webhook gets its own result."
 		}
-		p.Report(f)
+		return check.Failed(f)
 	}
 	const changesAgain = "changes an object again that it has already changed"
 	switch {
 	case second.Denied():
-		report("allowed", "denies an object that it has allowed and changed before: "+second.Reason())
+		return failed("allowed", "denies an object that it has allowed and changed before: "+second.Reason())
 	case isMadeInvalid(p, second):
-		report("allowed", changesAgain+", and then it is rejected: "+withoutName(second))
+		return failed("allowed", changesAgain+", and then it is rejected: "+withoutName(second))
 	case second.Allowed():
 		// A webhook may remove again what the API server has added again, such as default tolerations.
 		// The API server drops the status of a new object.
@@ -77,12 +80,15 @@ func idempotent(p *check.Pass) {
 			isDropped := change.Path[0] == "status" && p.ResourceOf(first.Body).Has("status")
 			return isDropped || reflect.DeepEqual(change.Path.Get(first.Mutated), change.Path.Get(second.Mutated))
 		})
-		if change, found := structural(changes); found {
+		if change, found := Structural(changes); found {
 			path := change.Path.OutsideLists() // a case compares whole lists
 			unchanged := secrets.OmitIn(edit.With(object{}, path.Get(first.Mutated), path...), first.Body)
-			report(object{"object": unchanged}, changesAgain+": "+second.Conceal(change).String())
+			return failed(object{"object": unchanged}, changesAgain+": "+second.Conceal(change).String())
 		}
+	case second.Rejected():
+		return check.NotCheckedf("the API server rejects the changed object as a new one: %s", withoutName(second))
 	}
+	return check.Passed(first)
 }
 
 // getsOwnResult reports whether API servers call a webhook with an object that it has changed.

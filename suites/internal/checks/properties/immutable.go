@@ -22,28 +22,30 @@ func immutableCheck() *check.Check {
 
 // immutable tries a denied change of a field in two steps: it removes the field, or one that contains it,
 // and adds it with the new value. It does not remove list items, because a new item is no change of an old one.
-func immutable(p *check.Pass) {
-	if len(p.Edits) != 1 || p.Edits[0].Op == edit.Remove || !p.Base().Allowed() ||
-		!p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE") {
-		return
+func immutable(p *check.Pass) check.Outcome {
+	if len(p.Edits) != 1 || p.Edits[0].Op == edit.Remove || !p.Base().Allowed() {
+		return check.NotApplicable("the input does not change one field of an allowed object")
+	}
+	if !p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE") {
+		return notMatched("UPDATE")
 	}
 	change, edited := p.Do(editing(p)), p.Edits[0].Path
 	if !change.Denied() || p.Created().Denied() || change.Subresource != "" || edited.Get(change.Previous) == nil {
-		return
+		return check.NotApplicable("the field is not immutable")
 	}
 	updated := p.Edits.Apply(change.Old)
 	for path := edited; len(path) > 0 && path.String() != "metadata"; path = path[:len(path)-1] {
-		if _, isItem := path[:len(path)-1].Get(change.Old).([]any); isItem {
-			return
+		if edit.IsIndex(path[len(path)-1]) {
+			break
 		}
 		without := edit.Without(change.Old, path...)
 		removal := p.Do(check.Update("update-remove", "UPDATE that removes a field", change.Old, without))
 		if removal.Allowed() && path.Get(removal.Object) == nil &&
 			p.Do(check.Update("update-add", "UPDATE that adds the field again", without, updated)).Allowed() {
-			p.Report(removalFinding(removal, *change.Violation, edited, path))
-			return
+			return check.Failed(removalFinding(removal, *change.Violation, edited, path))
 		}
 	}
+	return check.Passed(change)
 }
 
 // removalFinding returns the finding for a validation that protects a field, but not against a removal.

@@ -22,16 +22,18 @@ import (
 
 func messageChecks() []*check.Check {
 	const source = "k8s.io/api admission/v1 AdmissionResponse."
-	newCheck := func(find func(*check.Result, *check.Call) []problem, rule reports.Rule) *check.Check {
-		observe := func(p *check.Pass, r *check.Result) {
-			p.Checked()
+	newCheck := func(find func(*check.Result, *check.Call) []check.Finding, rule reports.Rule) *check.Check {
+		observe := func(_ *check.Pass, r *check.Result) check.Outcome {
+			outcome := check.Join(check.Passed(r), check.Unanswered(r))
 			for _, c := range r.Calls {
-				for _, found := range find(r, c) {
-					p.Report(check.Finding{Result: r, Webhook: c.Webhook, Cause: found.cause, Message: found.message})
+				for _, f := range find(r, c) {
+					f.Result, f.Webhook = r, c.Webhook
+					outcome = check.Join(outcome, check.Failed(f))
 				}
 			}
+			return outcome
 		}
-		return &check.Check{Rule: rule, Scope: check.Inputs, Run: sendRequests, Observe: observe}
+		return &check.Check{Rule: rule, Scope: check.Inputs, Requests: sendRequests, Observe: observe}
 	}
 	return []*check.Check{
 		newCheck(disclosedSecrets, reports.Rule{
@@ -67,9 +69,11 @@ func messageChecks() []*check.Check {
 	}
 }
 
-type problem struct{ cause, message string }
+func problem(cause, format string, args ...any) check.Finding {
+	return check.Finding{Cause: cause, Message: fmt.Sprintf(format, args...)}
+}
 
-func disclosedSecrets(r *check.Result, c *check.Call) []problem {
+func disclosedSecrets(r *check.Result, c *check.Call) []check.Finding {
 	if r.Sent["kind"] != "Secret" {
 		return nil
 	}
@@ -81,48 +85,52 @@ func disclosedSecrets(r *check.Result, c *check.Call) []problem {
 		value, _ := base64.StdEncoding.DecodeString(encoded)
 		const minBytes = 6 // a text may contain shorter values by chance
 		if len(value) >= minBytes && (strings.Contains(texts, string(value)) || strings.Contains(texts, encoded)) {
-			return []problem{{"value", "the answer contains the value of data[" + key + "]"}}
+			return []check.Finding{problem("value", "the answer contains the value of data[%s]", key)}
 		}
 	}
 	return nil
 }
 
-func denialProblems(r *check.Result, c *check.Call) []problem {
+func denialProblems(r *check.Result, c *check.Call) []check.Finding {
 	switch status := c.Status(); {
 	case c != r.Denial:
 	case strings.TrimSpace(status.Message) == "" && status.Reason == "":
-		return []problem{{"message", `the denial has no message: users see only "denied the request without explanation"`}}
+		return []check.Finding{
+			problem("message", `the denial has no message: users see only "denied the request without explanation"`),
+		}
 	case status.Code >= http.StatusInternalServerError:
-		return []problem{{"code", fmt.Sprintf("the webhook denies the request with code %d: %s",
-			status.Code, status.Message)}}
+		return []check.Finding{
+			problem("code", "the webhook denies the request with code %d: %s", status.Code, status.Message),
+		}
 	}
 	return nil
 }
 
-func warningProblems(r *check.Result, c *check.Call) []problem {
-	var found []problem
+func warningProblems(r *check.Result, c *check.Call) []check.Finding {
+	var found []check.Finding
 	for _, warning := range c.Response.Warnings {
 		switch length := utf8.RuneCountInString(warning); {
 		case length > 256:
-			found = append(found, problem{"length", fmt.Sprintf("a warning has %d characters: API servers may cut it at 256", length)})
+			found = append(found, problem("length", "a warning has %d characters: API servers may cut it at 256", length))
 		case strings.ContainsFunc(warning, unicode.IsControl):
-			found = append(found, problem{"control", fmt.Sprintf("API servers drop the warning %q: it has control characters", r.Hide(warning))})
+			found = append(found,
+				problem("control", "API servers drop the warning %q: it has control characters", r.Hide(warning)))
 		case strings.HasPrefix(strings.ToLower(strings.TrimSpace(warning)), "warning:"):
-			found = append(found, problem{"prefix", fmt.Sprintf(`the warning %q begins with "Warning:"`, r.Hide(warning))})
+			found = append(found, problem("prefix", `the warning %q begins with "Warning:"`, r.Hide(warning)))
 		}
 	}
 	return found
 }
 
-func annotationProblems(_ *check.Result, c *check.Call) []problem {
-	var found []problem
+func annotationProblems(_ *check.Result, c *check.Call) []check.Finding {
+	var found []check.Finding
 	for _, key := range slices.Sorted(maps.Keys(c.Response.AuditAnnotations)) {
 		if len(validation.IsQualifiedName(c.Webhook.Name+"/"+key)) > 0 {
-			found = append(found, problem{"key", fmt.Sprintf("the API server ignores the audit annotation %q", key)})
+			found = append(found, problem("key", "the API server ignores the audit annotation %q", key))
 		}
 		if size := len(c.Response.AuditAnnotations[key]); size > 1024 {
-			found = append(found, problem{"size", fmt.Sprintf("the audit annotation %q adds %d bytes to each event",
-				key, size)})
+			found = append(found, problem("size", "the audit annotation %q adds %d bytes to each event",
+				key, size))
 		}
 	}
 	return found

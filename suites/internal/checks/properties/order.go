@@ -18,7 +18,7 @@ func orderChecks() []*check.Check {
 				"own result with the changes of other webhooks.",
 			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.reinvocationPolicy",
 		},
-		Scope: check.Samples, Run: toleratesOthers,
+		Scope: check.Samples, Run: inBothOrders(toleratesOthers),
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.order.result", Level: reports.LevelWarning,
@@ -28,23 +28,44 @@ func orderChecks() []*check.Check {
 				"says that the object is complete.",
 			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.reinvocationPolicy",
 		},
-		Scope: check.Samples, Run: sameInAnyOrder,
+		Scope: check.Samples, Run: inBothOrders(sameInAnyOrder),
 	}}
 }
 
-// inBothOrders creates the input while another webhook changes it before, and after those under test. It
-// returns nil if the first request fails.
-func inBothOrders(p *check.Pass) (before, after *check.Result) {
-	created := p.Created()
-	if !created.Allowed() ||
-		!slices.ContainsFunc(created.Calls, func(c *check.Call) bool { return c.Webhook.Mutating }) {
-		return nil, nil
+func reachesMutating(r *check.Result) bool {
+	return slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Webhook.Mutating })
+}
+
+// inBothOrders returns a check that creates the input while another webhook changes it: before those
+// under test, and after them.
+func inBothOrders(compare func(p *check.Pass, before, after *check.Result) check.Outcome) check.Func {
+	return func(p *check.Pass) check.Outcome {
+		created := p.Created()
+		if !reachesMutating(created) {
+			return notChanged()
+		}
+		if !created.Allowed() {
+			return notAllowed(p)
+		}
+		first := check.Creation(created.Body).Named("create-after-peer", "CREATE after another webhook")
+		last := check.Creation(created.Body).Named("create-before-peer", "CREATE before another webhook")
+		first.Before, last.After = peerEdits(created), peerEdits(created)
+		before := p.Do(first)
+		if !before.Allowed() {
+			return check.NotApplicable("the changes of the other webhook are not allowed")
+		}
+		return compare(p, before, p.Do(last))
 	}
+}
+
+// peerEdits returns the changes of another webhook.
+func peerEdits(created *check.Result) edit.Edits {
 	edits := edit.Edits{
 		{Op: edit.Set, Path: edit.Path{"metadata", "labels", "peer.gatehouse.example.com/seen"}, Value: "yes"},
 		{Op: edit.Set, Path: edit.Path{"metadata", "annotations", "peer.gatehouse.example.com/touched"}, Value: "yes"},
 	}
-	if first, _ := get(created.Sent, "spec", "containers", edit.Index(0)).(object); first != nil && created.Sent["kind"] == "Pod" {
+	first, _ := get(created.Sent, "spec", "containers", edit.Index(0)).(object)
+	if first != nil && created.Sent["kind"] == "Pod" {
 		added := object{"terminationMessagePolicy": "File"}
 		for _, name := range []string{ // so that policies allow it, and API servers add no defaults
 			"image", "resources", "securityContext", "imagePullPolicy", "terminationMessagePath",
@@ -59,32 +80,38 @@ func inBothOrders(p *check.Pass) (before, after *check.Result) {
 			edit.Edit{Op: edit.Prepend, Path: edit.Path{"spec", "initContainers"},
 				Value: edit.With(added, "peer-first", "name")})
 	}
-	before = p.Do(check.Step{ID: "create-after-peer", Title: "CREATE after another webhook", Body: created.Body,
-		Before: edits})
-	if !before.Allowed() {
-		return nil, nil
-	}
-	return before, p.Do(check.Step{ID: "create-before-peer", Title: "CREATE before another webhook",
-		Body: created.Body, After: edits})
+	return edits
 }
 
-func toleratesOthers(p *check.Pass) {
-	if _, after := inBothOrders(p); after != nil && after.Denied() && after.Denial.Webhook.Mutating {
-		p.Reportf(after, "the webhook denies the object when it is called again after another webhook: %s", after.Reason())
+func toleratesOthers(_ *check.Pass, _, after *check.Result) check.Outcome {
+	if after.Denied() && after.Denial.Webhook.Mutating {
+		return allows(after, "the webhook denies the object when it is called again after another webhook")
 	}
+	return check.Passed(after)
 }
 
-func sameInAnyOrder(p *check.Pass) {
-	before, after := inBothOrders(p)
-	switch {
-	case after == nil:
-	case after.Denied() && !after.Denial.Webhook.Mutating:
-		p.Reportf(after, "the object is denied only if another webhook changes it later: %s", after.Reason())
-	case after.Allowed():
-		changes := p.Diff(before.Mutated, after.Mutated)
-		if len(changes) > 0 && len(p.Diff(before.Mutated, p.Repeat(before.Step).Mutated)) == 0 {
-			p.Reportf(after, "the result differs if another webhook is called after this one, not before: %s",
-				after.Conceal(changes[0]))
+func sameInAnyOrder(p *check.Pass, before, after *check.Result) check.Outcome {
+	if after.Denied() && !after.Denial.Webhook.Mutating {
+		return allows(after, "the object is denied only if another webhook changes it later")
+	}
+	if !after.Allowed() {
+		return check.NotCheckedf("the request fails if another webhook is called later")
+	}
+	if len(p.Diff(before.Mutated, after.Mutated)) == 0 {
+		return check.Passed(after)
+	}
+	var varying []edit.Change // such as a time or a random name
+	for _, first := range []*check.Result{before, after} {
+		second := p.Repeat(first.Step)
+		if !second.Allowed() {
+			return check.NotCheckedf("the request fails when it is repeated")
 		}
+		varying = append(varying, p.Diff(first.Mutated, second.Mutated)...)
 	}
+	changes := edit.Changes(p.SchemaOf(before.Body), before.Mutated, after.Mutated, varying)
+	if len(changes) > 0 {
+		return check.Failedf(after, "the result differs if another webhook is called after this one, not before: %s",
+			after.Conceal(changes[0]))
+	}
+	return check.Passed(after)
 }

@@ -21,31 +21,40 @@ func preservesChecks() []*check.Check {
 			Effect:    "Objects lose what users or other webhooks added to them.",
 			Change: "Patch only your own fields: add single keys instead of replacing a map, and append to a list " +
 				"with the path /- instead of replacing it.",
-			Source: goodPractices,
+			Source: GoodPractices,
 		},
 		InGo:  "If the webhook encodes the whole object, it loses the fields that its types do not have: update them.",
-		Scope: check.Inputs, Run: preservesFields,
+		Scope: check.Inputs, Run: ifPatched(preservesFields),
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.preserves.values", Level: reports.LevelWarning,
 			Statement: "A mutating webhook does not replace a value that the user has set.",
 			Effect:    "Objects get another value than the user has written.",
 			Change:    "Set a default only if the field is absent. Ignore this warning if the webhook enforces the value.",
-			Source:    goodPractices,
+			Source:    GoodPractices,
 		},
 		InGo:  "If 0 or false are valid values, make the field a pointer.",
-		Scope: check.Inputs, Run: preservesValues,
+		Scope: check.Inputs, Run: ifPatched(preservesValues),
 	}}
 }
 
-// overwritten returns the changes that the webhooks make to what the user has written.
-func overwritten(p *check.Pass) (*check.Result, []edit.Change) {
-	r := p.Created()
-	if !r.Allowed() || r.Patcher() == nil || r.Mutated == nil {
-		return r, nil
+// ifPatched returns a check for the inputs that a webhook has patched and that are allowed.
+func ifPatched(run func(p *check.Pass, created *check.Result) check.Outcome) check.Func {
+	return func(p *check.Pass) check.Outcome {
+		created := p.Created()
+		if created.Patcher() == nil {
+			return notChanged()
+		}
+		if !created.Allowed() || created.Mutated == nil {
+			return notAllowed(p)
+		}
+		return run(p, created)
 	}
-	p.Checked()
-	return r, slices.DeleteFunc(p.Diff(r.Sent, r.Mutated), func(change edit.Change) bool {
+}
+
+// overwritten returns the changes that the webhooks make to what the user has written.
+func overwritten(p *check.Pass, r *check.Result) []edit.Change {
+	return slices.DeleteFunc(p.Diff(r.Sent, r.Mutated), func(change edit.Change) bool {
 		return change.Old == nil || change.Path.Get(r.Body) == nil || change.Path[0] == "status" ||
 			recordsUser(r, change.Path)
 	})
@@ -91,9 +100,9 @@ func isMoved(p *check.Pass, r *check.Result, removed edit.Change) bool {
 	return !slices.ContainsFunc(scalarsIn(removed.Old), func(value any) bool { return !slices.Contains(written, value) })
 }
 
-func preservesFields(p *check.Pass) {
-	r, changes := overwritten(p)
-	for _, change := range changes {
+func preservesFields(p *check.Pass, r *check.Result) check.Outcome {
+	outcome := check.Passed(r)
+	for _, change := range overwritten(p, r) {
 		if change.New != nil || edit.IsZero(change.Old) {
 			continue
 		}
@@ -104,18 +113,21 @@ func preservesFields(p *check.Pass) {
 			f.Message += ", but writes the same value to another field"
 			f.Change = "Nothing, if the webhook moves the field on purpose."
 		}
-		p.Report(f)
+		outcome = check.Join(outcome, check.Failed(f))
 	}
+	return outcome
 }
 
-func preservesValues(p *check.Pass) {
-	r, changes := overwritten(p)
-	for _, change := range changes {
+func preservesValues(p *check.Pass, r *check.Result) check.Outcome {
+	outcome := check.Passed(r)
+	for _, change := range overwritten(p, r) {
 		before, isText := change.Old.(string)
 		isCompleted := isText && strings.Contains(fmt.Sprint(change.New), before) // such as an image without a tag
 		if change.New != nil && !isCompleted {
-			p.Report(check.Finding{Result: r, Cause: fmt.Sprint(r.Body["kind"], " ", change.Path.Field()),
-				Message: "the patch replaces a value of the user: " + r.Conceal(change).String()})
+			f := check.Finding{Result: r, Cause: fmt.Sprint(r.Body["kind"], " ", change.Path.Field()),
+				Message: "the patch replaces a value of the user: " + r.Conceal(change).String()}
+			outcome = check.Join(outcome, check.Failed(f))
 		}
 	}
+	return outcome
 }

@@ -1,31 +1,32 @@
-// Package properties contains the checks that send requests: one file for each property that admission must
-// have, and the checks of a webhook's samples and its process.
+// Package properties has the checks that only send requests through the API server: one file for each
+// property that admission must have, and the checks of a webhook's samples.
 //
 // With m for what admission makes of an object, the properties are: valid requests get valid answers;
 // m(x) is valid; m(m(x)) = m(x); m keeps what users have set; the order of webhooks does not matter;
-// equal requests get equal answers; dry runs write nothing; an allowed object can be updated and
+// equal requests get equal answers; an allowed object can be updated and
 // removed; a denied one cannot be reached in another way; and conversions lose nothing.
 //
 // [All] returns the checks for webhooks, and [Policies] those for admission policies and validation rules.
 //
 // A check does not know its inputs. To find more faults, add a value to package generate.
+// The faulty webhooks that test the checks are in suites/webhook/internal/contract.
 package properties
 
 import (
 	"slices"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// All returns the checks for webhooks. Those that run once are in the order in which they must run.
+// All returns the checks for webhooks.
 func All() []*check.Check {
 	return slices.Concat(
-		startChecks(), answerChecks(), sampleChecks(), validResultChecks(), idempotentChecks(), preservesChecks(),
+		answerChecks(), sampleChecks(), validResultChecks(), idempotentChecks(), preservesChecks(),
 		roundTripChecks(), bypassChecks(), harmlessChecks(), removableChecks(), orderChecks(), consistentChecks(),
-		sideEffectChecks(), messageChecks(), referenceChecks(), directChecks(), processChecks())
+		messageChecks(), referenceChecks())
 }
 
 // Policies returns the checks for admission policies and the validation rules of custom resources. They need a
@@ -43,36 +44,50 @@ func Policies(loops []check.Loop) []*check.Check {
 
 // Sources that several checks have.
 const (
-	goodPractices = "https://kubernetes.io/docs/concepts/cluster-administration/admission-webhooks-good-practices/"
+	GoodPractices = "https://kubernetes.io/docs/concepts/cluster-administration/admission-webhooks-good-practices/"
 	policyGuide   = "suites/policy/README.md"
-	reference     = "https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/"
+	Reference     = "https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/"
 )
 
 type object = check.Object
 
 func get(value any, path ...string) any { return edit.Path(path).Get(value) }
 
-// creation returns the step that creates a sample, for checks that have no input.
-func creation(s *check.Sample) check.Step {
-	step := check.Creation(s.Object)
-	step.User = s.User
-	return step
-}
-
-// named returns a step with another id and title.
-func named(id, title string, step check.Step) check.Step {
-	step.ID, step.Title = id, title
-	return step
-}
-
-// controller returns the user of the controllers in the webhook's process. Policies have none.
-func controller(p *check.Pass) *check.User {
-	w, isWebhook := p.UnderTest.(*undertest.Webhook)
-	if !isWebhook {
-		return nil
+// notAllowed returns the outcome of a rule about allowed objects for an input that is not allowed.
+// Variations may be denied, but a sample is meant to be allowed.
+func notAllowed(p *check.Pass) check.Outcome {
+	if p.IsEdited() {
+		return check.NotApplicable("the variation is not allowed")
 	}
-	account := w.Manifests.WebhookAccount()
-	return check.ServiceAccount(account.Namespace, account.Name)
+	return sampleNotAllowed(p)
+}
+
+// sampleNotAllowed returns the outcome of a rule that needs the sample of the input to be allowed.
+func sampleNotAllowed(p *check.Pass) check.Outcome {
+	if p.Base().Broken != nil {
+		return check.Unanswered(p.Base())
+	}
+	if !slices.Contains([]check.Source{check.Admitted, check.Builtin, check.FromSchema}, p.Sample.Source) {
+		return check.NotApplicable("the sample need not be allowed")
+	}
+	return check.NotChecked(reports.Gap{
+		Key: "allowed-sample", Reason: "the rule needs an allowed object, but the sample is rejected",
+		Remedy: "Add a sample that is allowed, for each kind.",
+	})
+}
+
+func notChanged() check.Outcome { return check.NotApplicable("admission does not change the object") }
+
+func notMatched(operations string) check.Outcome {
+	return check.NotApplicable("no rule matches " + operations)
+}
+
+// allows fails if a request is denied. The message says why.
+func allows(r *check.Result, problem string) check.Outcome {
+	if r.Denied() {
+		return check.Failedf(r, "%s: %s", problem, r.Reason())
+	}
+	return check.Passed(r)
 }
 
 func garbageCollector() *check.User {
@@ -114,21 +129,21 @@ func editing(p *check.Pass) check.Step {
 	}
 	step := check.Update("update", "UPDATE", old, p.Edits.Apply(old))
 	if p.Edits.Touch("status") && p.ResourceOf(old).Has("status") {
-		step = named("update-status", "UPDATE of the status", step)
-		step.Subresource, step.User = "status", controller(p)
+		step = step.Named("update-status", "UPDATE of the status")
+		step.Subresource, step.User = "status", p.Surroundings().Controller
 	}
 	return step
 }
 
-// annotating returns the update that adds an annotation to a stored object.
-func annotating(old object) check.Step {
+// Annotating returns the update that adds an annotation to a stored object.
+func Annotating(old object) check.Step {
 	return check.Step{ID: "update-annotation", Title: "UPDATE that adds an annotation", Verb: check.Patch, Old: old,
 		Body: edit.With(object{}, "yes", "metadata", "annotations", "example.com/reviewed")}
 }
 
-// structural returns the first change that does more than replace a text by an unrelated one, such as a
+// Structural returns the first change that does more than replace a text by an unrelated one, such as a
 // time or a token.
-func structural(changes []edit.Change) (edit.Change, bool) {
+func Structural(changes []edit.Change) (edit.Change, bool) {
 	for _, change := range changes {
 		before, wasText := change.Old.(string)
 		after, isText := change.New.(string)

@@ -56,7 +56,8 @@ func policyRemovableCheck() *check.Check {
 	}
 }
 
-func deleting(old object) check.Step {
+// Deleting returns the deletion of a stored object.
+func Deleting(old object) check.Step {
 	return check.Step{ID: "delete", Title: "DELETE", Verb: check.Delete, Old: old}
 }
 
@@ -69,7 +70,7 @@ func deletingAll(old object) check.Step {
 func finalizing(p *check.Pass, old object) check.Step {
 	step := check.Step{
 		ID: "finalize", Title: "UPDATE that removes the last finalizers", Verb: check.Patch, IsDeleting: true,
-		Body: object{"metadata": object{"finalizers": nil}}, User: controller(p),
+		Body: object{"metadata": object{"finalizers": nil}}, User: p.Surroundings().Controller,
 	}
 	if old != nil {
 		finalizers := edit.Path{"metadata", "finalizers"}
@@ -83,7 +84,7 @@ func finalizing(p *check.Pass, old object) check.Step {
 
 // finalizingOne returns the update with which the garbage collector removes one of several finalizers.
 func finalizingOne(p *check.Pass, old object) check.Step {
-	step := named("finalize-one", "UPDATE that removes one of several finalizers", finalizing(p, old))
+	step := finalizing(p, old).Named("finalize-one", "UPDATE that removes one of several finalizers")
 	if all, _ := get(step.Old, "metadata", "finalizers").([]any); len(all) > 0 {
 		step.Body, step.User = edit.With(step.Body, all[:len(all)-1], "metadata", "finalizers"), garbageCollector()
 	}
@@ -101,131 +102,173 @@ func correcting(p *check.Pass, old object) check.Step {
 
 // isProtected reports whether the deletion of an object is denied, so that nobody has to remove its finalizers.
 func isProtected(p *check.Pass, old object) bool {
-	return p.Matches(p.ResourceOf(old), "", "DELETE") && p.Do(deleting(old)).Denied()
+	return p.Matches(p.ResourceOf(old), "", "DELETE") && p.Do(Deleting(old)).Denied()
 }
 
-// deniedFinalizing returns the result of a denied update that removes a finalizer, or nil.
-func deniedFinalizing(p *check.Pass, old object) *check.Result {
-	if !p.Matches(p.ResourceOf(old), "", "UPDATE") || isProtected(p, old) {
-		return nil
+// finalize removes the finalizers of an object in two ways. It returns the result that is denied, or else
+// the last one.
+func finalize(p *check.Pass, old object) *check.Result {
+	if r := p.Do(finalizing(p, old)); r.Denied() {
+		return r
 	}
-	for _, step := range []check.Step{finalizing(p, old), finalizingOne(p, old)} {
-		if r := p.Do(step); r.Denied() {
-			return r
-		}
-	}
-	return nil
+	return p.Do(finalizingOne(p, old))
 }
 
-func removable(p *check.Pass) {
-	created := p.Created()
-	if !created.Allowed() || p.Edits.Touch("status") || p.Sample.Source == check.Denied {
-		return
+func removable(p *check.Pass) check.Outcome {
+	switch {
+	case !p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE", "DELETE"):
+		return notMatched("UPDATE or DELETE")
+	case p.Edits.Touch("status"):
+		return check.NotApplicable("a new object has no status")
+	case !p.Created().Allowed() || p.Sample.Source == check.Denied:
+		return notAllowed(p)
 	}
-	old, resource := created.Stored(), p.ResourceOf(p.Sample.Object)
-	if !p.IsEdited() && p.Matches(resource, "", "UPDATE") {
-		finalizable(p, old)
+	old := p.Created().Stored()
+	return check.Join(finalizable(p, old), deletable(p, old))
+}
+
+// deletable checks that users and controllers can delete an allowed object.
+func deletable(p *check.Pass, old object) check.Outcome {
+	if !p.Matches(p.ResourceOf(old), "", "DELETE") {
+		return notMatched("DELETE")
 	}
-	if !p.Matches(resource, "", "DELETE") {
-		return
-	}
-	byUser := p.Do(deleting(old))
+	byUser := p.Do(Deleting(old))
 	if byUser.Denied() && byUser.Denial.Status().Code >= http.StatusInternalServerError {
-		p.Reportf(byUser, "the webhook answers the deletion with an error: %s", byUser.Reason())
+		return allows(byUser, "the webhook answers the deletion with an error")
 	}
 	// The webhook may protect an object, but then its owner must not be the reason.
-	if p.IsEdited() && !p.Edits.Touch("metadata", "ownerReferences") || !p.Do(deleting(p.Base().Stored())).Allowed() {
-		return
+	if p.IsEdited() && !p.Edits.Touch("metadata", "ownerReferences") || !p.Do(Deleting(p.Base().Stored())).Allowed() {
+		return check.Passed(byUser)
 	}
-	byCollector := named("delete-by-collector", "DELETE by the garbage collector", deleting(old))
+	byCollector := Deleting(old).Named("delete-by-collector", "DELETE by the garbage collector")
 	byCollector.User = garbageCollector()
 	for _, step := range []check.Step{byCollector, deletingAll(old)} {
 		if r := p.Do(step); r.Denied() {
-			p.Reportf(r, "the webhook lets a user delete the sample, but denies this request of a controller: %s",
-				r.Reason())
-			return
+			return allows(r, "the webhook lets a user delete the sample, but denies this request of a controller")
 		}
 	}
+	return check.Passed(byUser)
 }
 
-// finalizable checks that controllers can remove the finalizers of an allowed object.
-func finalizable(p *check.Pass, old object) {
-	if r := deniedFinalizing(p, old); r != nil && isValidated(p, r) {
-		p.Reportf(r, "the object stays forever if it has a finalizer, because the webhook denies the update that "+
-			"removes it: %s", r.Reason())
+// finalizable checks that controllers can remove the finalizers of an allowed sample.
+func finalizable(p *check.Pass, old object) check.Outcome {
+	if p.IsEdited() || !p.Matches(p.ResourceOf(old), "", "UPDATE") {
+		return notMatched("an UPDATE of a sample")
+	}
+	if isProtected(p, old) {
+		return check.NotApplicable("the object cannot be deleted")
 	}
 	r := p.Do(finalizing(p, old))
-	if r.Allowed() && r.Patcher() != nil && !isProtected(p, old) && hasFinalizers(r) &&
-		!hasFinalizers(p.Control(r.Step, check.AllWebhooks)) {
-		p.Reportf(r, "the object stays forever, because the webhook adds a finalizer again during its deletion")
+	if r.Allowed() && r.Patcher() != nil && hasFinalizers(r) && !hasFinalizers(p.Control(r.Step, check.AllWebhooks)) {
+		return check.Failedf(r, "the object stays forever, because the webhook adds a finalizer again during its deletion")
 	}
+	return allowsIfValid(p, finalize(p, old),
+		"the object stays forever if it has a finalizer, because the webhook denies the update that removes it")
 }
 
-func removableIfOlder(p *check.Pass) {
-	created, resource := p.Created(), p.ResourceOf(p.Sample.Object)
-	report := func(r *check.Result, problem string) {
-		p.Report(check.Finding{Result: r, Cause: resource.Kind + " " + r.ID, Message: problem + ": " + r.Reason()})
-	}
-	if !p.IsEdited() && p.Matches(resource, "", "UPDATE") {
-		if r := p.Do(annotatingOlder(p)); r.Denied() && p.Do(annotating(created.Stored())).Allowed() {
-			report(r, "an object that lacks the changes of the mutating webhook cannot be updated")
-		}
+func removableIfOlder(p *check.Pass) check.Outcome {
+	if !p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE", "DELETE") {
+		return notMatched("UPDATE or DELETE")
 	}
 	// The webhook may deny a generated sample for each user, and for any reason.
-	isInvalid := created.Denied() && (p.Sample.Source == check.Denied || p.IsEdited() && p.Base().Allowed())
+	isInvalid := p.Created().Denied() && (p.Sample.Source == check.Denied || p.IsEdited() && p.Base().Allowed())
 	if !isInvalid && !p.Edits.Touch("status") {
-		return
+		return updatableIfOlder(p)
 	}
 	old := stored(p)
 	if old == nil {
-		return
-	}
-	if r := deniedFinalizing(p, old); r != nil {
-		report(r, "a stored object that the webhook would not allow now stays forever if it has a finalizer or is "+
-			"deleted in the foreground, as Argo CD does, because the webhook denies the update that removes the finalizer")
+		return check.NotApplicable("no cluster can have the object")
 	}
 	if !isInvalid {
-		return
+		return finalizableIfOlder(p, old)
 	}
-	deletableIfOlder(p)
-	if p.IsEdited() && p.Matches(resource, "", "UPDATE") {
-		if r := p.Do(correcting(p, old)); r.Denied() && r.Reason() == created.Reason() {
-			report(r, "users cannot correct an object that is older than this validation, because the webhook also "+
-				"validates the old object")
-		}
+	return check.Join(finalizableIfOlder(p, old), deletableIfOlder(p), correctableIfOlder(p, old))
+}
+
+// failedForKind returns a finding about a denied request that is the same for all objects of a kind.
+func failedForKind(p *check.Pass, r *check.Result, problem string) check.Outcome {
+	cause := p.ResourceOf(r.Old).Kind + " " + r.ID
+	return check.Failed(check.Finding{Result: r, Cause: cause, Message: problem + ": " + r.Reason()})
+}
+
+func updatableIfOlder(p *check.Pass) check.Outcome {
+	if p.IsEdited() || !p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE") {
+		return notMatched("an UPDATE of a sample")
 	}
+	r := p.Do(annotatingOlder(p))
+	if r.Denied() && p.Do(Annotating(p.Created().Stored())).Allowed() {
+		return failedForKind(p, r, "an object that lacks the changes of the mutating webhook cannot be updated")
+	}
+	return check.Passed(r)
+}
+
+func finalizableIfOlder(p *check.Pass, old object) check.Outcome {
+	if !p.Matches(p.ResourceOf(old), "", "UPDATE") {
+		return notMatched("UPDATE")
+	}
+	if isProtected(p, old) {
+		return check.NotApplicable("the object cannot be deleted")
+	}
+	r := finalize(p, old)
+	if r.Denied() {
+		return failedForKind(p, r, "a stored object that the webhook would not allow now stays forever if it has a "+
+			"finalizer or is deleted in the foreground, as Argo CD does, because the webhook denies the update that "+
+			"removes the finalizer")
+	}
+	return check.Passed(r)
+}
+
+func correctableIfOlder(p *check.Pass, old object) check.Outcome {
+	if !p.IsEdited() || !p.Matches(p.ResourceOf(old), "", "UPDATE") {
+		return notMatched("an UPDATE of a variation")
+	}
+	r := p.Do(correcting(p, old))
+	if r.Denied() && r.Reason() == p.Created().Reason() {
+		return failedForKind(p, r, "users cannot correct an object that is older than this validation, because the "+
+			"webhook also validates the old object")
+	}
+	return check.Passed(r)
 }
 
 // deletableIfOlder checks that the deletion of a denied object is not denied for the same reason.
-func deletableIfOlder(p *check.Pass) {
+func deletableIfOlder(p *check.Pass) check.Outcome {
 	created, resource := p.Created(), p.ResourceOf(p.Sample.Object)
 	if !created.Denied() || !p.Matches(resource, "", "DELETE") {
-		return
+		return notMatched("a DELETE of a denied object")
 	}
-	if r := p.Do(deleting(created.Stored())); r.Denied() && r.Reason() == created.Reason() {
+	r := p.Do(Deleting(created.Stored()))
+	if r.Denied() && r.Reason() == created.Reason() {
 		_, reason := denier(r)
-		p.Report(check.Finding{Result: r, Cause: resource.Kind + " " + r.ID, Expect: "allowed",
+		return check.Failed(check.Finding{Result: r, Cause: resource.Kind + " " + r.ID, Expect: "allowed",
 			Message: "nobody can delete an object that is older than this validation" + reason})
 	}
+	return check.Passed(r)
 }
 
-func someAreDeletable(p *check.Pass) {
-	created := p.Created()
-	if !created.Allowed() || !p.Matches(p.ResourceOf(created.Body), "", "DELETE") {
-		return
-	}
-	r := p.Do(deleting(created.Stored()))
-	if !r.Denied() {
-		return
-	}
+func someAreDeletable(p *check.Pass) check.Outcome {
 	const tries = 50
-	inputs := p.Variations(tries)
-	if len(inputs) > 0 && !slices.ContainsFunc(inputs, func(in check.Input) bool {
-		return p.Do(deleting(in.Edits.Apply(created.Stored()))).Allowed()
-	}) {
-		p.Report(check.Finding{Result: r, Cause: p.ResourceOf(created.Body).Kind,
-			Message: "the webhook denies the deletion of this object and of all its variations: " + r.Reason()})
+	resource := p.ResourceOf(p.Sample.Object)
+	if !p.Matches(resource, "", "DELETE") {
+		return notMatched("DELETE")
 	}
+	if !p.Created().Allowed() {
+		return notAllowed(p)
+	}
+	old := p.Created().Stored()
+	r := p.Do(Deleting(old))
+	if !r.Denied() {
+		return check.Passed(r)
+	}
+	inputs := p.Variations(tries)
+	isDeletable := func(in check.Input) bool { return p.Do(Deleting(in.Edits.Apply(old))).Allowed() }
+	switch {
+	case len(inputs) == 0:
+		return check.NotApplicable("this kind of sample is not varied")
+	case slices.ContainsFunc(inputs, isDeletable):
+		return check.Passed(r)
+	}
+	return check.Failed(check.Finding{Result: r, Cause: resource.Kind,
+		Message: "the webhook denies the deletion of this object and of all its variations: " + r.Reason()})
 }
 
 func hasFinalizers(r *check.Result) bool {

@@ -1,16 +1,14 @@
 package properties
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
-
-	utiljson "k8s.io/apimachinery/pkg/util/json"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
@@ -38,34 +36,53 @@ func roundTripChecks() []*check.Check {
 		},
 		Scope: check.Inputs, IsKeyedByInput: true,
 		Run: converts,
-	}, {
-		Rule: reports.Rule{
-			ID: "contract.round-trip.lists", Level: reports.LevelWarning,
-			Statement: "The conversion webhook converts a review with several objects.",
-			Effect:    "Lists fail on an API server that converts several objects at once, as it may.",
-			Change:    "Convert each item of request.objects, and keep their order.",
-			Source:    source,
-		},
-		Scope: check.Samples, Run: convertsLists,
 	}}
 }
 
-// convertible returns the input as the API server decodes it, or nil if there is nothing to convert or
-// admission does not allow it.
-func convertible(p *check.Pass) object {
-	if undertest.WebhookOf(p).Converter(p.ResourceOf(p.Sample.Object)) == nil {
-		return nil
+// InOtherVersions evaluates the conversions of the input to the other served versions. The Old of each
+// result is the input as the API server decodes it.
+func InOtherVersions(p *check.Pass, evaluate func(*check.Result) check.Outcome) check.Outcome {
+	resource := p.ResourceOf(p.Sample.Object)
+	if converterOf(p) == nil || len(resource.Versions()) == 0 {
+		return check.NotApplicable("no webhook converts the kind")
 	}
 	isValid := func(r *check.Result) bool {
 		return r.Allowed() || failsInConversion(r) && p.Control(r.Step, check.OtherVersions).Allowed()
 	}
-	switch created := p.Created(); {
-	case !isValid(created) || p.Edits.Touch("status") && !isValid(p.Do(editing(p))):
-		return nil
-	case created.Allowed():
-		return created.Stored()
+	created, name := p.Created(), check.WebhookItem(converterOf(p)).Name
+	if !isValid(created) || p.Edits.Touch("status") && !isValid(p.Do(editing(p))) {
+		return notAllowed(p).For(name)
 	}
-	return p.Input.Object()
+	original := p.Input.Object()
+	if created.Allowed() {
+		original = created.Stored()
+	}
+	var outcome check.Outcome
+	for _, version := range resource.Versions() {
+		outcome = check.Join(outcome, evaluate(p.Convert(original, version)))
+	}
+	return outcome.For(name)
+}
+
+// converterOf returns the conversion webhook for the input, or nil.
+func converterOf(p *check.Pass) *manifests.Webhook {
+	all := p.Surroundings().Webhooks
+	if i := slices.IndexFunc(all, p.ResourceOf(p.Sample.Object).IsConvertedBy); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+// withoutConversion returns the outcome of a rule that needs a conversion which has not succeeded.
+func withoutConversion(r *check.Result) check.Outcome {
+	if r.Code == 0 {
+		return check.NotApplicable("the API server does not store the object")
+	}
+	return notConverted()
+}
+
+func notConverted() check.Outcome {
+	return check.NotChecked(reports.Gap{Key: "conversion", Reason: "a conversion fails", Remedy: "Correct that first."})
 }
 
 // failsInConversion reports whether an error of the API server may come from the conversion webhook.
@@ -73,49 +90,21 @@ func failsInConversion(r *check.Result) bool {
 	return r.Rejected() && r.Code >= 500 && len(r.Calls) > 0 && r.Calls[len(r.Calls)-1].Webhook.IsConversion
 }
 
-func converts(p *check.Pass) {
-	original := convertible(p)
-	if original == nil {
-		return
-	}
-	resource := p.ResourceOf(original)
-	fails := func(r *check.Result) bool {
-		if r.Code != 0 {
-			p.Checked()
+func converts(p *check.Pass) check.Outcome {
+	hasFailed := false
+	return InOtherVersions(p, func(r *check.Result) check.Outcome {
+		if r.Allowed() {
+			r = p.Convert(r.Object, p.ResourceOf(r.Old).Version)
 		}
-		if r.Code >= 500 {
-			p.Reportf(r, "%s", conversionProblem(r))
+		switch {
+		case r.Allowed():
+			return check.Passed(r)
+		case r.Code < http.StatusInternalServerError, hasFailed: // other versions often have the same cause
+			return withoutConversion(r)
 		}
-		return !r.Allowed()
-	}
-	for _, version := range resource.Versions() {
-		there := p.Convert(original, version)
-		if fails(there) || fails(p.Convert(there.Object, resource.Version)) {
-			return
-		}
-	}
-}
-
-// convertsLists sends a review with two objects directly, because today's API servers send them one by one.
-func convertsLists(p *check.Pass) {
-	original := convertible(p)
-	for _, version := range p.ResourceOf(p.Sample.Object).Versions() {
-		r := p.Convert(original, version)
-		if !r.Allowed() || len(r.Calls) == 0 {
-			continue
-		}
-		var review, answer object
-		_ = utiljson.Unmarshal(r.Calls[0].Review, &review) // the API server has encoded it
-		first, _ := get(review, "request", "objects", edit.Index(0)).(object)
-		review = edit.With(review, []any{first, edit.With(first, "second", "metadata", "name")}, "request", "objects")
-		body, _ := json.Marshal(review)
-		sent := undertest.WebhookOf(p).Post(p.Context(), http.MethodPost, r.Calls[0], body)
-		_ = utiljson.Unmarshal(sent.Body, &answer) // another answer has no second object
-		p.Checked()
-		if get(answer, "response", "convertedObjects", edit.Index(1), "metadata", "name") != "second" {
-			reportCall(p, r, sent, directStep{"two-objects", "review with two objects"}, "the answer lacks the second of two objects", "")
-		}
-	}
+		hasFailed = true
+		return check.Failedf(r, "%s", conversionProblem(r))
+	})
 }
 
 func conversionProblem(r *check.Result) string {
@@ -127,35 +116,34 @@ func conversionProblem(r *check.Result) string {
 	return strings.ReplaceAll(r.Reason(), "Internal error occurred: ", "")
 }
 
-func roundTrip(p *check.Pass) {
-	original := convertible(p)
-	if original == nil {
-		return
-	}
-	resource := p.ResourceOf(original)
-	for _, version := range resource.Versions() {
-		there := p.Convert(original, version)
+func roundTrip(p *check.Pass) check.Outcome {
+	return InOtherVersions(p, func(there *check.Result) check.Outcome {
 		if !there.Allowed() {
-			continue
+			return withoutConversion(there)
 		}
-		back := p.Convert(there.Object, resource.Version)
-		if !back.Allowed() {
-			continue
-		}
-		p.Checked()
-		back = new(*back)
-		back.Old = original
-		back.ID, back.Title = "round-trip-"+version, fmt.Sprintf("conversion from %s to %s and back", resource.Version,
-			version)
-		for _, change := range losses(p, original, back.Object) {
-			p.Report(check.Finding{
-				Result: back, Webhook: undertest.WebhookOf(p).Converter(resource),
-				Cause: fmt.Sprint(min(resource.Version, version), "-", max(resource.Version, version), " ",
-					change.Path.Field()),
-				Message: fmt.Sprintf("in the %s, %s", back.Title, back.Conceal(change)),
+		from, to := p.ResourceOf(there.Old).Version, there.Version
+		back := *p.Convert(there.Object, from)
+		if back.Code == 0 && !p.IsEdited() {
+			return check.NotChecked(reports.Gap{
+				Reason: "the API server rejects the sample after its conversion to " + to,
+				Remedy: "Add a sample that is valid in all versions.",
 			})
 		}
-	}
+		if !back.Allowed() {
+			return withoutConversion(&back)
+		}
+		back.Old = there.Old
+		back.Step = back.Named("round-trip-"+to, fmt.Sprintf("conversion from %s to %s and back", from, to))
+		outcome := check.Passed(there, &back)
+		for _, change := range losses(p, there.Old, back.Object) {
+			outcome = check.Join(outcome, check.Failed(check.Finding{
+				Result: &back, Webhook: converterOf(p),
+				Cause:   fmt.Sprint(min(from, to), "-", max(from, to), " ", change.Path.Field()),
+				Message: fmt.Sprintf("in the %s, %s", back.Title, back.Conceal(change)),
+			}))
+		}
+		return outcome
+	})
 }
 
 // losses returns the values that an object has lost. If a whole spec or status is lost, it returns its fields.

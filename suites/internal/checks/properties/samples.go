@@ -8,7 +8,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 )
 
@@ -20,7 +19,7 @@ func sampleChecks() []*check.Check {
 			Statement: "The webhook admits the pods of the workloads in its own manifests.",
 			Effect:    "The project itself cannot be installed or started again.",
 			Change:    "Allow these pods, or exclude their namespace with namespaceSelector.",
-			Source:    goodPractices,
+			Source:    GoodPractices,
 		},
 		Scope: check.Samples, IsKeyedByInput: true,
 		Run: admits(check.OwnPod),
@@ -51,7 +50,7 @@ func sampleChecks() []*check.Check {
 			Effect: "Requests that most clusters need are denied.",
 			Change: "Allow these requests. If the webhook denies a plain object on purpose, add one of this kind that " +
 				"it allows to samples.admitted.",
-			Source: goodPractices,
+			Source: GoodPractices,
 		},
 		Scope: check.Samples, IsKeyedByInput: true, Run: admitsUsual,
 	}, {
@@ -68,57 +67,60 @@ func sampleChecks() []*check.Check {
 }
 
 // admits returns a check that the samples of some sources can be created.
-func admits(sources ...check.Source) func(*check.Pass) {
-	return func(p *check.Pass) {
+func admits(sources ...check.Source) check.Func {
+	return func(p *check.Pass) check.Outcome {
 		if !slices.Contains(sources, p.Sample.Source) {
-			return
+			return check.NotApplicable("there is no such sample")
 		}
-		r := p.Do(check.Creation(p.Sample.Object))
+		r := p.Created()
 		f := check.Finding{Result: r, Position: p.Sample.Position}
 		switch h := failedCondition(p, r); {
 		case r.Allowed():
-			return
+			return check.Passed(r)
 		case r.Denied():
 			f.Message = "the webhook denies the object: " + r.Reason()
 		case r.Broken != nil:
 			f.Message = "the request fails: " + r.Problem
+		case r.Code == 0:
+			return check.Unanswered(r)
 		case h != nil && !h.FailsClosed():
-			p.Skipf("a match condition of %s fails for %s, so API servers skip the webhook", h.Name, p.Sample)
-			return
-		case r.Code == 0 || r.Patcher() == nil && p.Sample.Source != check.Admitted:
-			return // the pod may need objects that the check does not have
+			outcome := check.NotCheckedf("a match condition of %s fails, so API servers skip the webhook", h.Name)
+			return outcome.For(p.Sample.String())
+		case r.Patcher() == nil && p.Sample.Source != check.Admitted:
+			return check.NotChecked(reports.Gap{
+				Reason: "the API server rejects a pod: " + withoutName(r),
+				Remedy: "Add the objects that the pod needs to samples.setup.",
+			}).For(p.Sample.String())
 		default:
 			f.Message = "the API server rejects the object: " + r.Reason()
 		}
-		p.Checked()
-		p.Report(f)
+		return check.Failed(f)
 	}
 }
 
-func denies(p *check.Pass) {
+func denies(p *check.Pass) check.Outcome {
 	if p.Sample.Source != check.Denied {
-		return
+		return check.NotApplicable("there is no such sample")
 	}
 	r, want := p.Created(), p.Sample.Message
 	f := check.Finding{Result: r, Position: p.Sample.Position}
 	switch matches, _ := regexp.MatchString(want, r.Message); {
 	case r.Broken != nil || r.Code == 0:
-		return
+		return check.Unanswered(r).For(p.Sample.String())
 	case r.Allowed():
 		f.Message = "the object is admitted"
 		if len(r.Calls) > 0 {
 			f.Webhook = r.Calls[len(r.Calls)-1].Webhook // validating webhooks come last
 		}
 	case r.Rejected() && want == "":
-		p.Skipf("no webhook denies %s, but the API server rejects it: %s", p.Sample, r.Reason())
-		return
+		outcome := check.NotCheckedf("no webhook denies it, but the API server rejects it: %s", r.Reason())
+		return outcome.For(p.Sample.String())
 	case !matches && !strings.Contains(r.Message, want):
 		f.Message = fmt.Sprintf("the error message does not match %q: %s", want, r.Reason())
+	default:
+		return check.Passed()
 	}
-	p.Checked()
-	if f.Message != "" {
-		p.Report(f)
-	}
+	return check.Failed(f)
 }
 
 // isLabeledFor reports whether a generated sample has got labels so that a webhook selects it. Then it is not plain.
@@ -126,30 +128,28 @@ func isLabeledFor(h *manifests.Webhook, sample object) bool {
 	return h.RequiresLabels() || sample["kind"] == "Namespace" && get(sample, "metadata", "labels") != nil
 }
 
-func admitsUsual(p *check.Pass) {
+func admitsUsual(p *check.Pass) check.Outcome {
 	r, source := p.Created(), p.Sample.Source
 	switch {
 	case source == check.SystemPod && r.Denied():
-		p.Reportf(r, "nobody can create such a pod in kube-system, although the cluster needs it: %s", r.Reason())
+		return allows(r, "nobody can create such a pod in kube-system, although the cluster needs it")
 	case source == check.SystemPod && r.Patcher() != nil:
-		p.Reportf(r, "the webhook also changes the pods in kube-system")
+		return check.Failedf(r, "the webhook also changes the pods in kube-system")
 	case source == check.Builtin && r.Denied() && !isLabeledFor(r.Denial.Webhook, p.Sample.Object):
-		p.Reportf(r, "the webhook denies a plain %s: %s", p.Sample.Object["kind"], r.Reason())
+		return allows(r, fmt.Sprint("the webhook denies a plain ", p.Sample.Object["kind"]))
 	case r.Allowed() && p.Sample.Object["kind"] == "Pod" && p.Sample.User == nil:
-		step := named("create-by-controller", "CREATE by a controller", check.Creation(p.Sample.Object))
+		step := check.Creation(p.Sample.Object).Named("create-by-controller", "CREATE by a controller")
 		step.User = check.ServiceAccount("kube-system", "replicaset-controller")
-		if r := p.Do(step); r.Denied() {
-			p.Reportf(r, "the webhook lets a user create this pod, but not a controller: %s", r.Reason())
-		}
+		return allows(p.Do(step), "the webhook lets a user create this pod, but not a controller")
+	case r.Allowed() && (source == check.Builtin || source == check.SystemPod):
+		return check.Passed(r)
 	}
-	if source != check.Admitted && source != check.Denied && len(r.Calls) > 0 {
-		p.Checked()
-	}
+	return check.NotApplicable("the sample is not a plain object of a built-in kind")
 }
 
 // failedCondition returns the webhook whose match condition made the API server reject a request, or nil.
 func failedCondition(p *check.Pass, r *check.Result) *manifests.Webhook {
-	for _, h := range undertest.WebhookOf(p).Manifests.Webhooks {
+	for _, h := range p.Surroundings().Webhooks {
 		for _, condition := range h.MatchConditions {
 			if r.Rejected() && strings.Contains(r.Message, "'"+condition.Expression+"'") {
 				return h
@@ -159,24 +159,26 @@ func failedCondition(p *check.Pass, r *check.Result) *manifests.Webhook {
 	return nil
 }
 
-func conditionsEvaluate(p *check.Pass) {
-	if !slices.ContainsFunc(undertest.WebhookOf(p).Manifests.Webhooks, func(h *manifests.Webhook) bool {
-		return len(h.MatchConditions) > 0
-	}) {
-		return
+func conditionsEvaluate(p *check.Pass) check.Outcome {
+	hasConditions := func(h *manifests.Webhook) bool { return len(h.MatchConditions) > 0 }
+	if !slices.ContainsFunc(p.Surroundings().Webhooks, hasConditions) {
+		return check.NotApplicable("no webhook has match conditions")
 	}
-	p.Checked()
 	steps := []check.Step{check.Creation(p.Input.Object())}
 	if !p.IsEdited() {
 		old := p.Created().Stored()
-		steps = append(steps, annotating(old), deleting(old))
+		steps = append(steps, Annotating(old), Deleting(old))
 	}
-	for _, step := range steps {
+	return check.Each(steps, func(step check.Step) check.Outcome {
 		r := p.Do(step)
-		if h := failedCondition(p, r); h != nil && h.FailsClosed() {
-			_, reason, _ := strings.Cut(r.Reason(), " is forbidden: ")
-			p.Report(check.Finding{Result: r, Webhook: h, Position: h.Position, Path: h.Field() + ".matchConditions",
-				Message: "the API server rejects the request, because a match condition fails: " + reason})
+		h := failedCondition(p, r)
+		if h == nil || !h.FailsClosed() {
+			return check.Passed()
 		}
-	}
+		_, reason, _ := strings.Cut(r.Reason(), " is forbidden: ")
+		return check.Failed(check.Finding{
+			Result: r, Webhook: h, Position: h.Position, Path: h.Field() + ".matchConditions",
+			Message: "the API server rejects the request, because a match condition fails: " + reason,
+		})
+	})
 }

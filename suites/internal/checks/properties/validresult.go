@@ -1,7 +1,6 @@
 package properties
 
 import (
-	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -25,7 +24,7 @@ func validResultChecks() []*check.Check {
 			Source: "k8s.io/api admission/v1 AdmissionResponse.patch",
 		},
 		Scope: check.Inputs, IsKeyedByInput: true,
-		Run: sendRequests, Observe: validResult(false),
+		Requests: sendRequests, Observe: validResult,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.valid-result.zero-values", Level: reports.LevelWarning,
@@ -35,7 +34,7 @@ func validResultChecks() []*check.Check {
 			Source:    "k8s.io/api admission/v1 AdmissionResponse.patch",
 		},
 		InGo:  "Add omitempty to the JSON tag of the field, or make it a pointer.",
-		Scope: check.Inputs, Run: sendRequests, Observe: validResult(true),
+		Scope: check.Inputs, Requests: sendRequests, Observe: validZeros,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.valid-result.containers", Level: reports.LevelWarning,
@@ -54,7 +53,7 @@ func validResultChecks() []*check.Check {
 			Change:    "Use generateName if the name is empty: API servers generate it after they call mutating webhooks.",
 			Source:    "k8s.io/api admission/v1 AdmissionRequest.name",
 		},
-		Scope: check.Samples, Run: generatedName,
+		Scope: check.Samples, Run: ifPatched(generatedName),
 	}}
 }
 
@@ -66,23 +65,35 @@ func policyValidResultCheck() *check.Check {
 			Change: "Use only values that the kind allows. Do not change immutable fields, such as the containers " +
 				"of a pod, in an UPDATE.",
 		},
-		Scope: check.Inputs, Run: sendRequests, Observe: validResult(false),
+		Scope: check.Inputs, Requests: sendRequests, Observe: validResult,
 	}
 }
 
-// validResult returns an observer of patches that make a request fail: either of those that fill an
-// edited field with zero values, or of all others. In the first case, the object may be of no use anyway.
-func validResult(isForZeros bool) func(*check.Pass, *check.Result) {
-	return func(p *check.Pass, r *check.Result) {
-		if !r.IsChanged() || r.ID == ownResult {
-			return
-		}
-		p.Checked()
-		if fillsZeros(p, r) == isForZeros && isMadeInvalid(p, r) {
-			p.Report(check.Finding{Result: r, Expect: "allowed",
-				Message: "the API server rejects the patched object: " + withoutName(r)})
-		}
+// validResult evaluates a patch, unless it fills an edited field with zero values. Then the object
+// may be of no use anyway.
+func validResult(p *check.Pass, r *check.Result) check.Outcome {
+	if r.IsChanged() && fillsZeros(p, r) {
+		return check.NotApplicable("the patch adds zero values")
 	}
+	return staysValid(p, r)
+}
+
+func validZeros(p *check.Pass, r *check.Result) check.Outcome {
+	if r.IsChanged() && !fillsZeros(p, r) {
+		return check.Passed(r)
+	}
+	return staysValid(p, r)
+}
+
+func staysValid(p *check.Pass, r *check.Result) check.Outcome {
+	if !r.IsChanged() && !reachesMutating(r) || r.ID == ownResult {
+		return notChanged()
+	}
+	if isMadeInvalid(p, r) {
+		return check.Failed(check.Finding{Result: r, Expect: "allowed",
+			Message: "the API server rejects the patched object: " + withoutName(r)})
+	}
+	return check.Passed(r)
 }
 
 // isMadeInvalid reports whether the API server rejects a request only because admission has changed its object.
@@ -126,31 +137,29 @@ func containersOf(spec any) []any {
 	return slices.Concat(first, others)
 }
 
-func usableContainers(p *check.Pass) {
-	created := p.Created()
-	if !created.Allowed() || created.Patcher() == nil || p.Sample.Object["kind"] != "Pod" {
-		return
+func usableContainers(p *check.Pass) check.Outcome {
+	if p.Sample.Object["kind"] != "Pod" {
+		return check.NotApplicable("the object is not a pod")
 	}
-	p.Checked()
-	before := containerProblems(created.Sent["spec"])
-	for _, problem := range containerProblems(created.Mutated["spec"]) {
-		if !slices.Contains(before, problem) {
-			p.Report(check.Finding{Result: created, Cause: problem.cause,
-				Message: fmt.Sprintf("after the patch, the container %v %s", problem.container, problem.message)})
+	return ifPatched(addsNoProblem)(p)
+}
+
+func addsNoProblem(_ *check.Pass, created *check.Result) check.Outcome {
+	outcome, before := check.Passed(created), containerProblems(created.Sent["spec"])
+	for _, f := range containerProblems(created.Mutated["spec"]) {
+		if !slices.ContainsFunc(before, func(old check.Finding) bool { return old.Message == f.Message }) {
+			f.Result, f.Message = created, "after the patch, "+f.Message
+			outcome = check.Join(outcome, check.Failed(f))
 		}
 	}
+	return outcome
 }
 
-type containerProblem struct {
-	container      any
-	cause, message string
-}
-
-func containerProblems(spec any) []containerProblem {
-	var problems []containerProblem
+func containerProblems(spec any) []check.Finding {
+	var problems []check.Finding
 	for _, container := range containersOf(spec) {
 		add := func(cause, message string) {
-			problems = append(problems, containerProblem{get(container, "name"), cause, message})
+			problems = append(problems, problem(cause, "the container %v %s", get(container, "name"), message))
 		}
 		security := func(name string) any {
 			if own := get(container, "securityContext", name); own != nil {
@@ -172,19 +181,22 @@ func containerProblems(spec any) []containerProblem {
 	return problems
 }
 
-func generatedName(p *check.Pass) {
-	withName := p.Created()
+func generatedName(p *check.Pass, withName *check.Result) check.Outcome {
 	name, _ := get(p.Sample.Object, "metadata", "name").(string)
-	if !withName.Allowed() || withName.Patcher() == nil || name == "" {
-		return
+	if name == "" {
+		return check.NotApplicable("the sample has no name")
 	}
 	unnamed := edit.With(edit.Without(p.Sample.Object, "metadata", "name"), "gatehouse-", "metadata", "generateName")
-	r := p.Do(named("create-generate-name", "CREATE with generateName", check.Creation(unnamed)))
+	r := p.Do(check.Creation(unnamed).Named("create-generate-name", "CREATE with generateName"))
+	if !r.Allowed() {
+		return check.NotApplicable("a generated name is not allowed")
+	}
 	for _, change := range p.Diff(withName.Mutated, r.Mutated) {
 		text, _ := change.Old.(string)
 		isCopied := strings.Contains(text, name) && change.Path.Get(withName.Sent) != text
-		if r.Allowed() && isCopied && change.New == strings.ReplaceAll(text, name, "") {
-			p.Reportf(r, "the webhook copies metadata.name to %s, but the name is still empty", change.Path)
+		if isCopied && change.New == strings.ReplaceAll(text, name, "") {
+			return check.Failedf(r, "the webhook copies metadata.name to %s, but the name is still empty", change.Path)
 		}
 	}
+	return check.Passed(r)
 }

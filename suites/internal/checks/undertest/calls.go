@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -24,11 +23,8 @@ import (
 
 // This file makes the steps of checks for a webhook.
 
-// informerDelay is the time that the informers of a webhook get to see a change.
-const informerDelay = 50 * time.Millisecond
-
 // Check is like check.Run, with the samples of the webhook.
-func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Outcome, []string, error) {
+func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Summary, []string, error) {
 	sendsInputs := w.Server != nil && o.NeedsInputs()
 	if o.Replay != nil {
 		s := o.Replay.Input.Sample
@@ -37,38 +33,38 @@ func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Outcome, 
 			return nil, nil, &reports.InputError{Err: fmt.Errorf("the API server does not serve the kind of %s", s)}
 		}
 	}
-	outcomes, statistics, err := w.checkOnce(ctx, o, sendsInputs)
+	summaries, statistics, err := w.checkOnce(ctx, o, sendsInputs)
 	if err == nil && sendsInputs && o.Replay == nil {
 		var isLate bool
 		if isLate, err = w.registerLate(ctx); isLate && err == nil {
-			outcomes, statistics, err = w.checkOnce(ctx, o, sendsInputs)
+			summaries, statistics, err = w.checkOnce(ctx, o, sendsInputs)
 		}
 	}
 	if !sendsInputs || o.Replay != nil || slices.ContainsFunc(w.Manifests.AllWebhooks(), w.Reached) {
-		return outcomes, statistics, err
+		return summaries, statistics, err
 	}
-	for i, outcome := range outcomes {
-		if outcome.Check.Needs < check.NeedServer && !outcome.IsApplicable && outcome.Gap.Reason == "" {
-			outcomes[i].Gap = reports.Gap{Key: "requests", Reason: "no request reaches a webhook"}
+	for i, summary := range summaries {
+		if summary.Check.Needs < check.NeedServer && !summary.IsChecked() && summary.Lack.Reason == "" {
+			summaries[i].Lack = reports.Gap{Key: "requests", Reason: "no request reaches a webhook"}
 		}
 	}
-	return outcomes, statistics, err
+	return summaries, statistics, err
 }
 
-func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bool) ([]check.Outcome, []string, error) {
+func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bool) ([]check.Summary, []string, error) {
 	if sendsInputs {
 		w.chooseWrites(ctx)
 	}
 	o.Samples = w.samples
-	outcomes, statistics, err := check.Run(ctx, w, o)
-	for _, outcome := range outcomes {
-		for i, f := range outcome.Findings {
+	summaries, statistics, err := check.Run(ctx, w, o)
+	for _, summary := range summaries {
+		for i, f := range summary.Findings {
 			if f.Result != nil && err == nil && f.Result.Request != "" {
-				outcome.Findings[i].Result = w.withoutDefaults(ctx, *f.Result)
+				summary.Findings[i].Result = w.withoutDefaults(ctx, *f.Result)
 			}
 		}
 	}
-	return outcomes, statistics, err
+	return summaries, statistics, err
 }
 
 // withoutDefaults returns a result whose objects lack what the API server would add to them.
@@ -119,7 +115,7 @@ func (w *Webhook) chooseWrites(ctx context.Context) {
 	w.needsRealWrites = slices.ContainsFunc(w.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) ||
 		slices.ContainsFunc(w.samples, func(s *check.Sample) bool {
 			dry := w.Send(ctx, check.Step{Body: s.Object, User: s.User, Mode: check.DryRun})
-			if dry.Hangs {
+			if dry.Defect == check.Hangs {
 				return false
 			}
 			stored := w.Send(ctx, check.Step{Body: s.Object, User: s.User, Mode: check.Real})
@@ -138,13 +134,12 @@ func (w *Webhook) Send(ctx context.Context, step check.Step) *check.Result {
 		return &r
 	}
 	r := w.sendOnce(ctx, step)
-	isUntrusted := func(c *check.Call) bool { return errors.As(c.Err, new(*tls.CertificateVerificationError)) }
 	if slices.ContainsFunc(r.Calls, isUntrusted) && w.Config.Run != nil && w.reconnects < maxReconnects {
 		w.reconnects++ // the process may have replaced its certificate and its caBundle
 		w.err = cmp.Or(w.err, w.connect(ctx))
 		r = w.sendOnce(ctx, step)
 	}
-	if r.EndsProcess {
+	if r.Defect == check.EndsProcess {
 		w.crashes[string(key)] = append(w.crashes[string(key)], r)
 	}
 	return r
@@ -153,13 +148,17 @@ func (w *Webhook) Send(ctx context.Context, step check.Step) *check.Result {
 func (w *Webhook) sendOnce(ctx context.Context, step check.Step) *check.Result {
 	r := &check.Result{Step: step, Hider: w.hider}
 	switch {
-	case w.restartError != nil || !w.canSend(step):
+	case w.restartError != nil:
+		r.Gap = w.Lacks(check.NeedWebhook)
+	case !w.canSend(step):
 	case step.Verb == check.Get:
 		return w.convert(ctx, r)
 	case w.arrangeFor(ctx, step):
 		w.makeRequest(r, func(user check.User, method, path string, body any) *client.Response {
 			return w.record(ctx, r, user, method, path, body)
 		})
+	default:
+		r.Gap = w.state.gap
 	}
 	return r
 }
@@ -169,26 +168,28 @@ func (w *Webhook) arrangeFor(ctx context.Context, step check.Step) bool {
 	waits := !w.hasSetup(step) || step.AwaitsInformers && !w.isArranged(step)
 	isArranged := w.arrange(ctx, step)
 	if waits {
-		check.Sleep(ctx, informerDelay)
+		w.Waits.Sleep(ctx, w.Waits.Reaction)
 	}
 	return isArranged
 }
 
 // record sends a request, and fills in its result.
-func (w *Webhook) record(ctx context.Context, r *check.Result, user check.User, method, path string, body any) *client.Response {
+func (w *Webhook) record(
+	ctx context.Context, r *check.Result, user check.User, method, path string, body any,
+) *client.Response {
 	output, requests := w.Server.Follow(), w.Proxy.Follow()
 	stop := w.forwarder.record(r, user)
 	answer := w.send(ctx, user, method, path, body)
 	stop()
 	r.APIRequests = requests()
 	w.fill(r, method+" "+path, answer)
-	classify(r)
+	w.classify(r)
 	hasNoAnswer := slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Err != nil })
 	if r.AwaitsInformers && !r.Allowed() {
-		check.Sleep(ctx, informerDelay)
+		w.Waits.Sleep(ctx, w.Waits.Reaction)
 	}
 	if hasNoAnswer && w.Recover(ctx) && r.Broken != nil {
-		r.Problem, r.EndsProcess = "the webhook's process ends", true
+		r.Problem, r.Defect = "the webhook's process ends", check.EndsProcess
 	}
 	r.Output = w.hider.Hide(output())
 	return answer
@@ -196,7 +197,7 @@ func (w *Webhook) record(ctx context.Context, r *check.Result, user check.User, 
 
 // classify finds the call that ended the request. It lets the API server decide which answers are
 // valid: its error names the webhook.
-func classify(r *check.Result) {
+func (w *Webhook) classify(r *check.Result) {
 	for _, c := range slices.Backward(r.Calls) {
 		if c.Webhook.IsConversion {
 			continue
@@ -217,11 +218,25 @@ func classify(r *check.Result) {
 		}
 		if problem != "" {
 			r.Denial, r.Broken, r.Problem = nil, c, problem
-			r.Hangs = c.Took >= answerLimit(c.Webhook)
+			r.Defect = w.defectOf(c)
 			return
 		}
 	}
 }
+
+func (w *Webhook) defectOf(broken *check.Call) check.Defect {
+	switch {
+	case isUntrusted(broken):
+		return check.Untrusted
+	case broken.Code == http.StatusNotFound && !w.hasAnswered(broken.Webhook):
+		return check.NotServed
+	case broken.Took >= answerLimit(broken.Webhook):
+		return check.Hangs
+	}
+	return 0
+}
+
+func isUntrusted(c *check.Call) bool { return errors.As(c.Err, new(*tls.CertificateVerificationError)) }
 
 // convert stores the old object of a step, and reads it in another version.
 func (w *Webhook) convert(ctx context.Context, r *check.Result) *check.Result {
@@ -252,7 +267,8 @@ func (w *Webhook) convert(ctx context.Context, r *check.Result) *check.Result {
 	}
 	const revision = "resourceVersion"
 	if get(r.Object, "metadata", revision) != get(written.Fields(), "metadata", revision) {
-		return &check.Result{Step: r.Step, Calls: r.Calls, Gap: "a controller changes the objects while they are converted"}
+		gap := reports.Gap{Reason: "a controller changes the objects while they are converted"}
+		return &check.Result{Step: r.Step, Calls: r.Calls, Gap: gap}
 	}
 	r.Object = check.AsWritten(r.Object)
 	return r

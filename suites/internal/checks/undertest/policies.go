@@ -77,6 +77,9 @@ func (p *Policies) Matches(r *check.Resource, subresource string, operations ...
 // Count does nothing: coverage counts only the requests of cases.
 func (p *Policies) Count(*check.Result, check.Input) {}
 
+// Surroundings returns the zero value.
+func (p *Policies) Surroundings() check.Surroundings { return check.Surroundings{} }
+
 // Lacks returns no gap: policies need only the API server.
 func (p *Policies) Lacks(check.Need) reports.Gap { return reports.Gap{} }
 
@@ -91,6 +94,7 @@ func (p *Policies) Send(ctx context.Context, step check.Step) *check.Result {
 		p.bind(ctx, false)
 	}
 	if !p.arrange(ctx, step) {
+		r.Gap = p.state.gap
 		return r
 	}
 	p.bind(ctx, step.Without == 0)

@@ -67,19 +67,8 @@ func (w *Webhook) Count(r *check.Result, in check.Input) {
 // Reached reports whether a request of a check has reached a webhook.
 func (w *Webhook) Reached(h *manifests.Webhook) bool { return w.counts.calls[h] > 0 }
 
-// HasAnswered reports whether a webhook has given a valid answer.
-func (w *Webhook) HasAnswered(h *manifests.Webhook) bool { return w.counts.answers[h] > 0 }
-
-// WebhookItem returns the item for a webhook.
-func WebhookItem(h *manifests.Webhook) reports.Item {
-	name := h.Name + " (validating)"
-	if h.IsConversion {
-		name = h.Configuration + " (conversion)"
-	} else if h.Mutating {
-		name = h.Name + " (mutating)"
-	}
-	return reports.Item{Kind: reports.KindWebhook, Name: name, Position: h.Position}
-}
+// hasAnswered reports whether a webhook has given a valid answer.
+func (w *Webhook) hasAnswered(h *manifests.Webhook) bool { return w.counts.answers[h] > 0 }
 
 // ListSamples puts the author's samples on a list, and checks those that have reached a webhook.
 func (w *Webhook) ListSamples(list *reports.Checklist) {
@@ -106,7 +95,7 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (unserved []reports.Item, err error) {
 	registered, err := w.registeredWebhooks(ctx)
 	for _, h := range w.Manifests.AllWebhooks() {
-		item, id := WebhookItem(h), registration{h.Configuration, h.Name, h.Mutating}
+		item, id := check.WebhookItem(h), registration{h.Configuration, h.Name, h.Mutating}
 		rules := slices.Concat(h.Rules, registered[id])
 		delete(registered, id)
 		list.Add(item, reports.Gap{
@@ -131,7 +120,7 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 	for _, id := range slices.SortedFunc(maps.Keys(registered), registration.compare) {
 		late := &manifests.Webhook{Mutating: id.isMutating, Position: manifest.Position{File: w.Config.Path}}
 		late.Name = id.name
-		list.Skip(WebhookItem(late), reports.Gap{
+		list.Skip(check.WebhookItem(late), reports.Gap{
 			Reason: "the process has registered the webhook only for a while, or after the check",
 			Remedy: "Add its configuration to the manifests.",
 		})
@@ -145,7 +134,7 @@ const kindResource reports.ItemKind = "resource"
 func (w *Webhook) listResources(list *reports.Checklist, h *manifests.Webhook, rules []rule) (unserved []reports.Item) {
 	for _, named := range resourcesIn(rules) {
 		item := reports.Item{
-			Kind: kindResource, Name: named.String() + " of " + WebhookItem(h).Name, Position: h.Position,
+			Kind: kindResource, Name: named.String() + " of " + check.WebhookItem(h).Name, Position: h.Position,
 		}
 		for called, n := range w.counts.resources[h] {
 			if (named.Group == "*" || named.Group == called.Group) &&

@@ -1,6 +1,7 @@
 package undertest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,12 +9,10 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -77,32 +76,29 @@ func (w *Webhook) installConfigurations(ctx context.Context) {
 	}
 }
 
-// quietTime is how long a process must not write webhook configurations before they count as complete.
-const quietTime = 1500 * time.Millisecond
-
 // waitForWebhooks waits until there is a webhook to check, and until the process has registered all of its own.
 func (w *Webhook) waitForWebhooks(ctx context.Context) error {
 	w.WaitUntilIdle(ctx)
-	limit := time.Second
+	limit := w.Waits.Quiet
 	if w.Config.Run != nil {
 		limit = w.Config.Run.ReadyTimeout()
 	}
-	known, changedAt := w.registrations.count(), time.Now()
-	isComplete := func(context.Context) (bool, error) {
-		_, err := w.adoptConfigurations(ctx)
+	known, changedAt := w.registrations.count(), w.Waits.Clock.Now()
+	var err error
+	isComplete := func() bool {
+		if _, err = w.adoptConfigurations(ctx); err != nil {
+			return true
+		}
 		if count := w.registrations.count(); count != known {
-			known, changedAt = count, time.Now()
+			known, changedAt = count, w.Waits.Clock.Now()
 		}
 		isAdopted := func(h *manifests.Webhook) bool { return h.IsAdopted }
 		registersItself := slices.ContainsFunc(w.Manifests.Webhooks, isAdopted)
-		return len(w.Manifests.AllWebhooks()) > 0 && (!registersItself || time.Since(changedAt) > quietTime), err
+		return len(w.Manifests.AllWebhooks()) > 0 && (!registersItself || w.Waits.Clock.Since(changedAt) > w.Waits.Quiet)
 	}
-	err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, limit, true, isComplete)
-	switch {
-	case !wait.Interrupted(err) || ctx.Err() != nil:
+	w.Waits.Until(ctx, limit, isComplete)
+	if err := cmp.Or(err, ctx.Err()); err != nil || len(w.Manifests.AllWebhooks()) > 0 {
 		return err
-	case len(w.Manifests.AllWebhooks()) > 0:
-		return nil
 	}
 	return &reports.InputError{Err: fmt.Errorf("found no webhook in the manifests, and the process has registered none "+
 		"within %s: add a ValidatingWebhookConfiguration or a MutatingWebhookConfiguration", limit)}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"reflect"
 	"slices"
@@ -13,10 +12,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
@@ -28,16 +27,6 @@ const Namespace = "gatehouse-check"
 // administrator returns the default user of samples.
 func administrator() check.User {
 	return check.User{Username: "kubernetes-admin", Groups: []string{"system:masters"}}
-}
-
-// Converter returns the conversion webhook of a resource, or nil.
-func (w *Webhook) Converter(r *check.Resource) *manifests.Webhook {
-	for _, h := range w.Manifests.Conversions {
-		if h.Configuration == r.GroupResource().String() {
-			return h
-		}
-	}
-	return nil
 }
 
 // ReadSamples reads the files of samples into Written.
@@ -117,43 +106,60 @@ func (w *Webhook) moveDeniedSamples(ctx context.Context) {
 }
 
 // generatedSamples returns a sample of each kind that a webhook needs and samples.admitted lacks.
-func (w *Webhook) generatedSamples(written []*check.Sample) []*check.Sample {
-	var candidates, samples []*check.Sample
-	for _, object := range generate.Builtin() {
-		candidates = append(candidates, &check.Sample{Object: object.Object, Source: check.Builtin})
-	}
-	for _, definition := range w.Manifests.CRDs {
-		for _, version := range generate.ServedVersions(definition) {
-			object := generate.Custom(definition, version).Object
-			candidates = append(candidates, &check.Sample{Object: object, Source: check.FromSchema})
+func (w *Webhook) generatedSamples(written []*check.Sample) (generated []*check.Sample) {
+	for _, plain := range w.plainSamples() {
+		r := w.ResourceOf(plain.Object)
+		if r == nil {
+			continue
+		}
+		for _, h := range w.Manifests.AllWebhooks() {
+			selection := selectionOf(h)
+			isNeeded := selection.names(r) || r.IsConvertedBy(h)
+			if isNeeded && !w.hasSampleFor(selection, r, slices.Concat(written, generated)) {
+				generated = append(generated, w.selectedForm(selection, plain))
+			}
 		}
 	}
-	for _, candidate := range candidates {
-		r := w.ResourceOf(candidate.Object)
-		for _, h := range w.Manifests.AllWebhooks() {
-			if r == nil || !selectionOf(h).names(r) && h != w.Converter(r) {
-				continue
-			}
-			object := edit.With(candidate.Object, "gatehouse-"+r.Resource+"-"+r.Version, "metadata", "name")
-			object = w.inNamespace(object, selectionOf(h).namespace())
-			labels := selectionOf(h).labels(r)
-			for key, value := range labels {
-				object = edit.With(object, value, "metadata", "labels", key)
-			}
-			if !slices.ContainsFunc(slices.Concat(written, samples), func(s *check.Sample) bool {
-				own, _ := get(s.Object, "metadata", "labels").(Object)
-				namespace := selectionOf(h).namespace()
-				isSelected := !r.IsNamespaced || namespace == Namespace || namespace == namespaceOf(s.Object)
-				return s.Source != check.Denied && w.ResourceOf(s.Object) == r && isSelected &&
-					!slices.ContainsFunc(slices.Collect(maps.Keys(labels)), func(key string) bool {
-						return own[key] == nil
-					})
-			}) {
-				samples = append(samples, &check.Sample{Object: object, Source: candidate.Source})
-			}
+	return generated
+}
+
+// plainSamples returns an object of each common built-in kind, and of each version of each CRD.
+func (w *Webhook) plainSamples() (samples []*check.Sample) {
+	for _, object := range generate.Builtin() {
+		samples = append(samples, &check.Sample{Object: object.Object, Source: check.Builtin})
+	}
+	for _, crd := range w.Manifests.CRDs {
+		for _, version := range generate.ServedVersions(crd) {
+			object := generate.Custom(crd, version).Object
+			samples = append(samples, &check.Sample{Object: object, Source: check.FromSchema})
 		}
 	}
 	return samples
+}
+
+// hasSampleFor reports whether a sample of a resource has the namespace and the labels that a selection
+// asks for. Denied samples do not count.
+func (w *Webhook) hasSampleFor(selection Selection, r *check.Resource, samples []*check.Sample) bool {
+	namespace, labels := selection.namespace(), sets.KeySet(selection.labels(r))
+	return slices.ContainsFunc(samples, func(s *check.Sample) bool {
+		if s.Source == check.Denied || w.ResourceOf(s.Object) != r {
+			return false
+		}
+		isInNamespace := !r.IsNamespaced || namespace == Namespace || namespace == namespaceOf(s.Object)
+		ownLabels, _ := get(s.Object, "metadata", "labels").(Object)
+		return isInNamespace && sets.KeySet(ownLabels).IsSuperset(labels)
+	})
+}
+
+// selectedForm returns a plain sample with a name, and with the namespace and the labels of a selection.
+func (w *Webhook) selectedForm(selection Selection, plain *check.Sample) *check.Sample {
+	r := w.ResourceOf(plain.Object)
+	object := edit.With(plain.Object, "gatehouse-"+r.Resource+"-"+r.Version, "metadata", "name")
+	object = w.inNamespace(object, selection.namespace())
+	for key, value := range selection.labels(r) {
+		object = edit.With(object, value, "metadata", "labels", key)
+	}
+	return &check.Sample{Object: object, Source: plain.Source}
 }
 
 // pods returns the pods that controllers create for the workloads in the manifests and in

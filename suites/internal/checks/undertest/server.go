@@ -64,11 +64,15 @@ type state struct {
 	stored     Object // as the API server has answered
 	isDeleting bool
 	isChanged  bool // by a real request, so object is only good for its name
+	// gap says why a valid object could not be stored.
+	gap reports.Gap
 }
 
 // makeRequest sends the request of a step with a function, and notes what it has stored. The API server must
 // have the state that the step needs.
-func (c *cluster) makeRequest(r *check.Result, send func(user check.User, method, path string, body any) *client.Response) {
+func (c *cluster) makeRequest(
+	r *check.Result, send func(user check.User, method, path string, body any) *client.Response,
+) {
 	step := r.Step
 	c.Requests++
 	r.Previous = c.state.stored
@@ -199,7 +203,17 @@ func (c *cluster) arrange(ctx context.Context, step check.Step) bool {
 func (c *cluster) store(ctx context.Context, object Object, isDeleting bool) bool {
 	answer := c.create(ctx, c.withToken(object))
 	if answer.Status().Reason == metav1.StatusReasonAlreadyExists { // it belongs to the manifests or to a controller
+		c.state.gap = reports.Gap{
+			Key: "name", Reason: "a sample cannot be stored, because another object has its name",
+			Remedy: "Give the sample another name, or leave the other object out.",
+		}
 		return false
+	}
+	if answer.Code >= http.StatusInternalServerError {
+		c.state.gap = reports.Gap{
+			Key: "store", Reason: "the API server fails to store an object that a request needs",
+			Remedy: "Check the conversions of its kind.",
+		}
 	}
 	c.state.stored = answer.Fields()
 	if answer.Err() == nil && isDeleting {

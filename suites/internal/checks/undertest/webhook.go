@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"os"
 	"slices"
-	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/rest"
@@ -30,61 +29,87 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// Webhook is a webhook under test behind an API server. Set the first group of fields and call Start.
-// Checks that need only the manifests also work without Start.
+// Webhook is a webhook under test behind an API server. Call [NewWebhook] and Start. Checks that need
+// only the manifests also work without Start.
 type Webhook struct {
+	Options
+	Results
+	running
+	cluster
+}
+
+// Options describe a webhook.
+type Options struct {
 	Config    *config.File
 	Manifests *manifests.Set
 	// Written are the objects that the author has written. Those in samples.setup have no source.
 	Written []*check.Sample
 	// Handler makes the webhook's handler if it runs in this process. It must not change dir.
 	Handler func(config *rest.Config, dir string) (http.Handler, error)
-	// RotationWait is the time that the webhook has to serve a renewed certificate.
-	RotationWait time.Duration
 	// OmitsTokens sends pods as they are written, without what the plugin ServiceAccount adds in a cluster.
 	OmitsTokens bool
+	Waits       Waits
+}
 
-	// Server is the webhook's server. It is nil if StartError says why it has not started.
-	Server     *deploy.Server
+// Results say what has happened to a webhook. They stay valid after Close.
+type Results struct {
+	// Target describes the API server.
+	Target reports.TargetInfo
+	// StartError says why the process has not become ready, or is nil.
 	StartError *StartError
 	// Container is the one that the process stands for, and CommandLine has the words that have started it. Both
 	// are empty if the manifests have no workload for the webhook.
 	Container   pod.Container
 	CommandLine []string
-	// Target describes the API server.
-	Target reports.TargetInfo
-	// Proxy is between the webhook and the API server.
-	Proxy *apiproxy.Proxy
 	// Rejected are the objects in the manifests that the API server rejects, although the webhook can run without
 	// them. Undefined are those of kinds that it does not serve.
 	Rejected  []*manifest.InvalidError
 	Undefined []manifest.Object
-	cluster
 
-	samples       []*check.Sample // the author's and the generated ones
-	authority     *certs.Authority
-	token         string // of the service account
-	forwarder     *forwarder
-	isRegistered  bool
-	registered    []Object // the configurations of the check
-	counts        counts
+	counts counts
+}
+
+// running is the state between Start and Close.
+type running struct {
+	// Server is the webhook's server. It is nil if that has not started.
+	Server *deploy.Server
+	// Proxy is between the webhook and the API server.
+	Proxy *apiproxy.Proxy
+
+	forwarder *forwarder
+	authority *certs.Authority
+	token     string          // of the service account
+	samples   []*check.Sample // the author's and the generated ones
+	cleanups  []func() error
+
 	registrations *registrations
-	restartError  error
+	registered    []Object // the configurations of the check
+	isRegistered  bool
 	isIsolated    bool // the API server skips all webhooks but those of the check
+
 	// postponed are the objects that the API server has not accepted without the webhook.
 	postponed      []manifest.Object
 	postponedSetup []*check.Sample
 	// ownSecrets are the Secrets to which Gatehouse has given its certificate.
 	ownSecrets []pod.MountedSecret
+
 	// crashes has the steps that have ended the process, and recoveries counts them.
-	crashes    map[string][]*check.Result
-	recoveries int
-	reconnects int
-	cleanups   []func() error
+	crashes                map[string][]*check.Result
+	recoveries, reconnects int
+	restartError           error
 }
 
-// WebhookOf returns the webhook of a check that is only for webhooks.
-func WebhookOf(p *check.Pass) *Webhook { return p.UnderTest.(*Webhook) }
+// NewWebhook returns a webhook with the default waits. Set its other options before Start.
+func NewWebhook() *Webhook { return &Webhook{Options: Options{Waits: DefaultWaits()}} }
+
+// Surroundings returns what checks know about the webhook.
+func (w *Webhook) Surroundings() check.Surroundings {
+	account := w.Manifests.WebhookAccount()
+	return check.Surroundings{
+		Webhooks: w.Manifests.AllWebhooks(), Setup: w.Setup,
+		Controller: check.ServiceAccount(account.Namespace, account.Name),
+	}
+}
 
 // Start starts an API server, installs the manifests, starts the webhook and registers it. A process that does
 // not become ready is no error; see StartError. Call Close in any case.
@@ -252,46 +277,53 @@ func (w *Webhook) newServer(ctx context.Context) (server *deploy.Server, err err
 
 // WaitUntilIdle waits a short time until the webhook's process sends no more requests to the API server.
 func (w *Webhook) WaitUntilIdle(ctx context.Context) {
-	for range 25 {
+	w.Waits.Until(ctx, w.Waits.Idle, func() bool {
 		requests := w.Proxy.Follow()
-		check.Sleep(ctx, 20*time.Millisecond)
-		if len(requests()) == 0 {
-			return
-		}
-	}
+		w.Waits.Sleep(ctx, w.Waits.Interval)
+		return len(requests()) == 0
+	})
 }
 
 // connect makes the clients of the webhooks. A process that makes its own certificate gets some
 // seconds to write the issuer into its configurations.
-func (w *Webhook) connect(ctx context.Context) error {
-	for attempt := 1; ; attempt++ {
-		caBundles, err := w.adoptConfigurations(ctx)
-		if err != nil {
-			return err
+func (w *Webhook) connect(ctx context.Context) (err error) {
+	var clients map[*manifests.Webhook]*deploy.Client
+	w.Waits.Until(ctx, w.Waits.Issuer, func() (isTrusted bool) {
+		var caBundles map[*manifests.Webhook][]byte
+		if caBundles, err = w.adoptConfigurations(ctx); err != nil {
+			return true
 		}
-		clients, isTrusted := map[*manifests.Webhook]*deploy.Client{}, true
-		shared := map[[2]string]*deploy.Client{} // so that webhooks share connections
-		for _, h := range w.Manifests.AllWebhooks() {
-			identity := [2]string{h.ServerName(), string(caBundles[h])}
-			if shared[identity] == nil {
-				client := w.Server.NewClient(ctx, h.ServerName(), caBundles[h])
-				if client.Certificate != nil && w.IsOwn(client.Certificate) { // a webhook may register any name later
-					client = w.Server.NewClient(ctx, "localhost", nil)
-				}
-				shared[identity] = client
-			}
-			clients[h] = shared[identity]
-			if clients[h].Certificate != nil {
-				_, err := clients[h].Certificate.Verify(x509.VerifyOptions{Roots: clients[h].TLS.RootCAs})
-				isTrusted = isTrusted && !errors.As(err, new(x509.UnknownAuthorityError))
-			}
-		}
-		if isTrusted || w.Config.URL != "" || attempt == 50 {
-			w.forwarder.connect(clients)
-			return nil
-		}
-		check.Sleep(ctx, 100*time.Millisecond)
+		clients, isTrusted = w.newClients(ctx, caBundles)
+		return isTrusted || w.Config.URL != ""
+	})
+	if err == nil {
+		w.forwarder.connect(clients)
 	}
+	return err
+}
+
+// newClients returns a client for each webhook, and whether all of them know the issuer of the server.
+func (w *Webhook) newClients(
+	ctx context.Context, caBundles map[*manifests.Webhook][]byte,
+) (map[*manifests.Webhook]*deploy.Client, bool) {
+	clients, isTrusted := map[*manifests.Webhook]*deploy.Client{}, true
+	shared := map[[2]string]*deploy.Client{} // so that webhooks share connections
+	for _, h := range w.Manifests.AllWebhooks() {
+		identity := [2]string{h.ServerName(), string(caBundles[h])}
+		if shared[identity] == nil {
+			client := w.Server.NewClient(ctx, h.ServerName(), caBundles[h])
+			if client.Certificate != nil && w.IsOwn(client.Certificate) { // a webhook may register any name later
+				client = w.Server.NewClient(ctx, "localhost", nil)
+			}
+			shared[identity] = client
+		}
+		clients[h] = shared[identity]
+		if clients[h].Certificate != nil {
+			_, err := clients[h].Certificate.Verify(x509.VerifyOptions{Roots: clients[h].TLS.RootCAs})
+			isTrusted = isTrusted && !errors.As(err, new(x509.UnknownAuthorityError))
+		}
+	}
+	return clients, isTrusted
 }
 
 // Client returns the client with which the forwarder calls a webhook.
@@ -302,17 +334,28 @@ func (w *Webhook) IsOwn(certificate *x509.Certificate) bool {
 	return certificate.CheckSignatureFrom(w.authority.Certificate) == nil
 }
 
-// Restart stops the webhook's process and starts it again. If isRegistered is true, the API server
-// calls the webhook for the requests of the starting process, and the process counts as ready as soon as its
-// probes succeed, as in a cluster.
-func (w *Webhook) Restart(ctx context.Context, isRegistered bool) error {
+// Restart stops the webhook's process and starts it again. The API server does not call the webhook
+// in the meantime.
+func (w *Webhook) Restart(ctx context.Context) error {
+	w.forwarder.locked(func() { w.forwarder.isOff = true })
+	defer w.forwarder.locked(func() { w.forwarder.isOff = false })
+	const awaitsPort = true
+	return w.restart(ctx, awaitsPort)
+}
+
+// RestartAsInCluster is like Restart, but the API server calls the webhook for the requests of the
+// starting process, and the process counts as ready as soon as its probes succeed.
+func (w *Webhook) RestartAsInCluster(ctx context.Context) error {
+	const awaitsPort = false
+	return w.restart(ctx, awaitsPort)
+}
+
+func (w *Webhook) restart(ctx context.Context, awaitsPort bool) error {
 	if w.Config.Run == nil {
 		return deploy.ErrNotStarted
 	}
 	w.forwarder.disconnect()
-	w.forwarder.locked(func() { w.forwarder.isOff = !isRegistered })
-	defer w.forwarder.locked(func() { w.forwarder.isOff = false })
-	server, err := w.Server.Restart(ctx, !isRegistered)
+	server, err := w.Server.Restart(ctx, awaitsPort)
 	w.restartError = err
 	if err != nil {
 		return err
@@ -337,7 +380,7 @@ func (w *Webhook) Recover(ctx context.Context) bool {
 	if w.recoveries > maxRecoveries {
 		w.restartError = errEndsOften
 	} else {
-		_ = w.Restart(ctx, false) // later checks say that it has failed
+		_ = w.Restart(ctx) // later checks say that it has failed
 	}
 	return true
 }
@@ -354,7 +397,7 @@ func (w *Webhook) Lacks(need check.Need) reports.Gap {
 	case w.restartError != nil:
 		return reports.Gap{Key: "restart", Reason: "the webhook does not start again"}
 	}
-	if all := w.Manifests.Webhooks; slices.ContainsFunc(all, w.Reached) && !slices.ContainsFunc(all, w.HasAnswered) {
+	if all := w.Manifests.Webhooks; slices.ContainsFunc(all, w.Reached) && !slices.ContainsFunc(all, w.hasAnswered) {
 		return reports.Gap{Key: "answers", Reason: "the webhook gives no valid answer"}
 	}
 	if need == check.NeedProxy && w.Config.URL != "" || need == check.NeedProcess && w.Config.Run == nil {

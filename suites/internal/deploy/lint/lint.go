@@ -1,4 +1,4 @@
-// Package lint finds mistakes in the manifests of a webhook without running the webhook. [Checks]
+// Package lint finds mistakes in the manifests of a webhook without running the webhook. [Rules]
 // returns its rules, and [Check] evaluates them all.
 package lint
 

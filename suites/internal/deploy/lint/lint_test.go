@@ -19,8 +19,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 )
@@ -493,22 +491,15 @@ func TestEachRule(t *testing.T) {
 			", clientConfig: {service: {name: webhook, namespace: ns, path: /validate}}}\n"},
 	}
 	broken := func(text string) (ids []string) {
-		outcomes, _, err := check.Run(t.Context(), &undertest.Webhook{Manifests: parse(t, text)},
-			check.Options{Checks: lint.Checks()[1:]})
-		if err != nil {
-			t.Fatal(err)
+		for _, f := range lint.Check(parse(t, text), time.Now()) {
+			ids = append(ids, f.Rule)
 		}
-		for _, outcome := range outcomes {
-			if len(outcome.Findings) > 0 {
-				ids = append(ids, outcome.Check.ID)
-			}
-		}
-		return ids
+		return slices.Compact(ids)
 	}
 	if got := broken(correct); got != nil {
 		t.Errorf("the correct manifests break %v", got)
 	}
-	for _, c := range lint.Checks()[1:] { // the first one needs an API server
+	for _, c := range lint.Rules() {
 		mistake := mistakes[strings.TrimPrefix(c.ID, "contract.registration.")]
 		if got := broken(strings.Replace(correct, mistake[0], mistake[1], 1)); !slices.Equal(got, []string{c.ID}) {
 			t.Errorf("the mistake for %s breaks %v", c.ID, got)

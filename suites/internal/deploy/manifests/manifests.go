@@ -143,9 +143,9 @@ func rank(o manifest.Object) int {
 // service account in a binding.
 func namespaceOf(objects []manifest.Object) string {
 	for _, path := range []edit.Path{
-		{"webhooks", "0", "clientConfig", "service", "namespace"},
+		{"webhooks", edit.Index(0), "clientConfig", "service", "namespace"},
 		{"spec", "conversion", "webhook", "clientConfig", "service", "namespace"},
-		{"subjects", "0", "namespace"},
+		{"subjects", edit.Index(0), "namespace"},
 	} {
 		for _, o := range objects {
 			if name, _ := path.Get(o.Object).(string); name != "" {

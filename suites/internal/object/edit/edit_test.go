@@ -131,3 +131,9 @@ func TestShrink(t *testing.T) {
 		}
 	}
 }
+
+func TestPointer(t *testing.T) {
+	if got, want := (Path{"a", Index(1), "b/c"}).Pointer(), "/a/1/b~1c"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

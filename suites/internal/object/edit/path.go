@@ -79,6 +79,15 @@ func (p Path) String() string {
 	return strings.TrimPrefix(text.String(), ".")
 }
 
+// Pointer returns the path as in a JSON patch, such as /spec/containers/0/image.
+func (p Path) Pointer() (pointer string) {
+	escapes := strings.NewReplacer("~", "~0", "/", "~1", indexMark, "")
+	for _, step := range p {
+		pointer += "/" + escapes.Replace(step)
+	}
+	return pointer
+}
+
 // MarshalJSON encodes the path as a list of strings and numbers.
 func (p Path) MarshalJSON() ([]byte, error) {
 	steps := make([]any, len(p))

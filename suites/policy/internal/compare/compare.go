@@ -36,6 +36,8 @@ type operation = admissionregistrationv1.OperationType
 // Comparison compares two sides. Set the first group of fields and call Run.
 type Comparison struct {
 	Old, New *Side
+	// Rule is the one that a difference breaks.
+	Rule reports.Rule
 	// Samples are used in addition to those of the sides.
 	Samples []*check.Sample
 	Inputs  int
@@ -52,8 +54,8 @@ type Comparison struct {
 	Requests    int
 	Differences []Difference
 	Statistics  []string
-	// Unconfirmed are the keys of differences that did not occur again.
-	Unconfirmed []string
+	// Summaries has the outcomes for each verb.
+	Summaries []check.Summary
 	// Unsent are the given samples that no rule matches.
 	Unsent []*check.Sample
 
@@ -109,23 +111,21 @@ func (c *Comparison) Run(ctx context.Context) (err error) {
 	c.search(ctx)
 	// One verb after the other, so that the stored object seldom changes.
 	known := sets.New[string]()
-	for i, run := range []func(*check.Pass){c.create, c.update, c.delete} {
+	for i, run := range []check.Func{c.create, c.update, c.delete} {
 		c.tried = sets.New[string]()
-		outcomes, statistics, err := check.Run(ctx, c.New.rules(), check.Options{
+		summaries, statistics, err := check.Run(ctx, c.New.rules(), check.Options{
 			Samples: c.sent, Found: c.found, Vary: c.vary,
-			Checks: []*check.Check{{Needs: check.NeedServer, Scope: check.Inputs, Run: run}},
+			Checks: []*check.Check{{Rule: c.Rule, Needs: check.NeedServer, Scope: check.Inputs, Run: run}},
 			Inputs: c.Inputs, Progress: c.Progress, ShrinksFully: true, OmitsStatistics: i > 0,
 			IsKnown: func(f check.Finding) bool { return known.Has(f.Cause) },
 		})
-		for _, f := range outcomes[0].Findings {
+		for _, f := range summaries[0].Findings {
 			if !known.Has(f.Cause) {
 				c.Differences = append(c.Differences, c.details[detailKey{f.Result, f.Cause}])
 			}
 			known.Insert(f.Cause)
 		}
-		for _, f := range outcomes[0].Unconfirmed {
-			c.Unconfirmed = append(c.Unconfirmed, c.details[detailKey{f.Result, f.Cause}].Key)
-		}
+		c.Summaries = append(c.Summaries, summaries...)
 		if err := cmp.Or(err, c.Old.rules().Err()); err != nil {
 			return err
 		}
@@ -242,41 +242,52 @@ func (c *Comparison) vary(object check.Object, schema *edit.Schema) []edit.Edits
 	return append(fresh, repeated...)
 }
 
-func (c *Comparison) create(p *check.Pass) {
+func (c *Comparison) create(p *check.Pass) check.Outcome {
 	object := p.Input.Object()
-	if isRejected := c.compare(p, check.Creation(object)); !isRejected && p.IsEdited() {
-		return
+	outcome, isRejected := c.compare(p, check.Creation(object))
+	if !isRejected && p.IsEdited() {
+		return outcome
 	}
 	// A side may not select the object with other labels, or in another namespace.
+	var others []check.Object
 	for _, l := range c.labels {
-		c.compare(p, check.Creation(l.on(object)))
+		others = append(others, l.on(object))
 	}
 	for _, namespace := range c.namespaces[1:] {
 		if path := (edit.Path{"metadata", "namespace"}); path.Get(object) == undertest.Namespace {
-			c.compare(p, check.Creation(edit.With(object, edit.Path{"metadata", "name"}.Get(namespace),
-				path...)))
+			others = append(others, edit.With(object, edit.Path{"metadata", "name"}.Get(namespace), path...))
 		}
 	}
+	for _, other := range others {
+		ofOther, _ := c.compare(p, check.Creation(other))
+		outcome = check.Join(outcome, ofOther)
+	}
+	return outcome
 }
 
-func (c *Comparison) update(p *check.Pass) {
-	old := p.Sample.Object
+func (c *Comparison) update(p *check.Pass) check.Outcome {
+	if p.Edits.Touch("metadata", "name") || p.Edits.Touch("metadata", "namespace") {
+		return check.NotApplicable("an update cannot rename an object")
+	}
+	old, updated := p.Sample.Object, p.Input.Object()
 	if !p.IsEdited() {
-		c.compare(p, check.Update("update", "UPDATE", old,
-			edit.With(old, "yes", "metadata", "annotations", "example.com/reviewed")))
-	} else if !p.Edits.Touch("metadata", "name") && !p.Edits.Touch("metadata", "namespace") {
-		step := check.Update("update", "UPDATE", old, p.Input.Object())
-		if p.Edits.Touch("status") && p.ResourceOf(old).Has("status") {
-			step.Title, step.Subresource = "UPDATE of the status", "status"
-		}
-		c.compare(p, step)
+		updated = edit.With(old, "yes", "metadata", "annotations", "example.com/reviewed")
 	}
+	step := check.Update("update", "UPDATE", old, updated)
+	if p.Edits.Touch("status") && p.ResourceOf(old).Has("status") {
+		step.Title, step.Subresource = "UPDATE of the status", "status"
+	}
+	outcome, _ := c.compare(p, step)
+	return outcome
 }
 
-func (c *Comparison) delete(p *check.Pass) {
-	if old := p.Input.Object(); !p.IsEdited() || c.Old.matches(old, "DELETE") || c.New.matches(old, "DELETE") {
-		c.compare(p, check.Step{ID: "delete", Title: "DELETE", Verb: check.Delete, Old: old})
+func (c *Comparison) delete(p *check.Pass) check.Outcome {
+	old := p.Input.Object()
+	if p.IsEdited() && !c.Old.matches(old, "DELETE") && !c.New.matches(old, "DELETE") {
+		return check.NotApplicable("no rule matches DELETE")
 	}
+	outcome, _ := c.compare(p, check.Step{ID: "delete", Title: "DELETE", Verb: check.Delete, Old: old})
+	return outcome
 }
 
 // send makes a step on a side.
@@ -301,13 +312,14 @@ func (c *Comparison) sendToBoth(ctx context.Context, step check.Step) (before, a
 	return before, after, true
 }
 
-// compare makes a step on both sides and reports a difference. It reports whether both sides reject the request.
-func (c *Comparison) compare(p *check.Pass, step check.Step) bool {
+// compare makes a step on both sides. It also reports whether both sides reject the request.
+func (c *Comparison) compare(p *check.Pass, step check.Step) (outcome check.Outcome, isRejected bool) {
 	step.User, step.Overrides = p.Sample.User, p.Sample.Overrides
 	before, after, ok := c.sendToBoth(p.Context(), step)
 	if !ok {
-		return false
+		return check.Join(check.Unanswered(before), check.Unanswered(after)), false
 	}
+	outcome = check.Passed()
 	c.answered[p.Sample]++
 	d := Difference{kind: fmt.Sprint(p.Sample.Object["kind"]), policies: appliedIn(before).Union(appliedIn(after))}
 	d.Position, d.resource = tree.Position{File: c.New.Path}, p.ResourceOf(p.Sample.Object).GroupResource().String()
@@ -319,18 +331,18 @@ func (c *Comparison) compare(p *check.Pass, step check.Step) bool {
 			{Title: "the request as a case", Text: c.row(after.WithoutSecrets())},
 		}
 		c.details[detailKey{after, cause}] = d
-		p.Report(check.Finding{Result: after, Cause: cause, Message: cause})
+		outcome = check.Join(outcome, check.Failed(check.Finding{Result: after, Cause: cause, Message: cause}))
 	}
 	answers := [2]string{answer(before), answer(after)}
 	switch {
 	case !before.Allowed() && !after.Allowed():
-		return true
+		return outcome, true
 	case !after.Allowed():
 		report(c.New.explain(&d, after, p.Edits), "is allowed by the old rules and rejected by the new ones", answers)
-		return false
+		return outcome, false
 	case !before.Allowed():
 		report(c.Old.explain(&d, before, p.Edits), "is rejected by the old rules and allowed by the new ones", answers)
-		return false
+		return outcome, false
 	}
 	// The texts of warnings may differ, as those of denials.
 	if len(before.Warnings) != len(after.Warnings) {
@@ -346,7 +358,7 @@ func (c *Comparison) compare(p *check.Pass, step check.Step) bool {
 		report(d.Key, "is recorded as a violation only by the "+side.Name+" rules", answers)
 	}
 	if step.Verb == check.Delete {
-		return false
+		return outcome, false
 	}
 	for _, change := range c.changes(p.Context(), before, after) {
 		change = after.Conceal(change)
@@ -354,7 +366,7 @@ func (c *Comparison) compare(p *check.Pass, step check.Step) bool {
 		d.Key = fmt.Sprintf("other-result %s %s", d.kind, change.Path.Field())
 		report(d.Key, "gives another object", [2]string{value(change.Path, change.Old), value(change.Path, change.New)})
 	}
-	return false
+	return outcome, false
 }
 
 // auditor returns the only side that allows a request with a violation for the audit log, or nil.

@@ -11,7 +11,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
@@ -53,7 +53,7 @@ func (s *Side) listWebhooks(list *reports.Checklist) {
 		return
 	}
 	for _, h := range s.webhook.Manifests.Webhooks {
-		item := undertest.WebhookItem(h)
+		item := check.WebhookItem(h)
 		item.Name = s.Name + ": " + item.Name
 		list.Add(item, reports.Gap{Reason: "no request reaches the webhook", Remedy: "Add a sample that it matches."})
 		if s.webhook.Reached(h) {

@@ -178,7 +178,8 @@ func (s *Side) readWebhook(sandbox *source.Sandbox) error {
 	if file.Run == nil && file.URL == "" || slices.Contains(file.Manifests, "-") {
 		return fmt.Errorf(`%s: want "url" or "run", and manifests in files`, s.Path)
 	}
-	s.webhook = &undertest.Webhook{Config: file, OmitsTokens: true}
+	s.webhook = undertest.NewWebhook()
+	s.webhook.Config, s.webhook.OmitsTokens = file, true
 	var paths []string
 	for _, path := range file.Manifests {
 		paths = append(paths, file.Resolve(path))
@@ -187,7 +188,8 @@ func (s *Side) readWebhook(sandbox *source.Sandbox) error {
 		return err
 	}
 	for _, o := range s.webhook.Manifests.Installed {
-		if m := (&manifest.Object{Unstructured: o.Unstructured, Position: tree.Position{File: s.Path}}); m.IsDefinition() {
+		if o.IsDefinition() {
+			m := &manifest.Object{Unstructured: o.Unstructured, Position: tree.Position{File: s.Path}}
 			s.manifests = append(s.manifests, m)
 		}
 	}

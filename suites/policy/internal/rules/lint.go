@@ -1,7 +1,9 @@
 package rules
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -27,12 +29,12 @@ import (
 const readme = "suites/policy/README.md"
 
 // Checks returns the checks that show what an API server knows about the manifests without any request.
-func Checks(all []*manifest.Object) []*check.Check {
-	forEach := func(run func(*check.Pass, *manifest.Object)) func(*check.Pass) {
-		return func(p *check.Pass) {
-			for _, m := range all {
-				run(p, m)
-			}
+func Checks(server *undertest.Policies, all []*manifest.Object) []*check.Check {
+	forEach := func(run func(context.Context, *undertest.Policies, *manifest.Object) check.Outcome) check.Func {
+		return func(p *check.Pass) check.Outcome {
+			return check.Each(all, func(m *manifest.Object) check.Outcome {
+				return run(p.Context(), server, m).For(m.GetName())
+			})
 		}
 	}
 	return []*check.Check{{
@@ -59,9 +61,9 @@ func Checks(all []*manifest.Object) []*check.Check {
 	}}
 }
 
-func report(p *check.Pass, m *manifest.Object, path, cause, message string) {
-	p.Report(check.Finding{Expression: check.Expression{Kind: m.GetKind(), Name: m.GetName(), Path: path},
-		Cause: cause, Message: message, IsCertain: true})
+func failed(m *manifest.Object, path, cause, message string) check.Outcome {
+	at := check.Expression{Kind: m.GetKind(), Name: m.GetName(), Path: path}
+	return check.Failed(check.Finding{Expression: at, Cause: cause, Message: message, IsCertain: true})
 }
 
 // typeError matches an error in status.typeChecking, which has the format of the CEL compiler. It omits
@@ -73,14 +75,17 @@ var typeError = regexp.MustCompile(
 // checkTypes reports the warnings of the type check. API servers check each expression for each kind,
 // also if it is meant for only some of them. So an error counts if all kinds have it, or if none of them has
 // a field with the name anywhere. Their type check also lacks some fields that objects can have.
-func checkTypes(p *check.Pass, m *manifest.Object) {
+func checkTypes(ctx context.Context, server *undertest.Policies, m *manifest.Object) check.Outcome {
 	if m.GetKind() != "ValidatingAdmissionPolicy" {
-		return
+		return check.NotApplicable("API servers check only the types of validating policies")
 	}
-	server := p.UnderTest.(*undertest.Policies)
-	kinds := Matched(server, m)
+	warnings, err := typeWarnings(ctx, server, m)
+	if err != nil {
+		return check.NotCheckedf("%v", err)
+	}
+	outcome, kinds := check.Passed(), Matched(server, m)
 	fields := sync.OnceValue(func() fieldNames { return fieldNamesOf(server, m, kinds) })
-	for _, warning := range typeWarnings(p.Context(), server, m) {
+	for _, warning := range warnings {
 		text := errorsFor(kinds, warning.Warning)
 		for _, match := range typeError.FindAllStringSubmatch(text, -1) {
 			name, isInAll := match[3], strings.Count(text, match[0]) >= len(kinds)
@@ -88,10 +93,12 @@ func checkTypes(p *check.Pass, m *manifest.Object) {
 				continue
 			}
 			if isInAll || name != "" && !fields().all.Has(name) {
-				report(p, m, warning.FieldRef, warning.FieldRef+" "+name, "the type check fails: "+match[2])
+				message := "the type check fails: " + match[2]
+				outcome = check.Join(outcome, failed(m, warning.FieldRef, warning.FieldRef+" "+name, message))
 			}
 		}
 	}
+	return outcome
 }
 
 // fieldNames are the names of the fields in some schemas, at any depth.
@@ -152,22 +159,24 @@ func errorsFor(kinds []*check.Resource, warning string) string {
 
 func typeWarnings(
 	ctx context.Context, server *undertest.Policies, m *manifest.Object,
-) []admissionregistrationv1.ExpressionWarning {
+) ([]admissionregistrationv1.ExpressionWarning, error) {
 	var policy admissionregistrationv1.ValidatingAdmissionPolicy
 	stored, err := server.Read(ctx, m.Object)
-	if err != nil || runtime.DefaultUnstructuredConverter.FromUnstructured(stored, &policy) != nil ||
-		policy.Status.TypeChecking == nil {
-		return nil
+	if err := cmp.Or(err, runtime.DefaultUnstructuredConverter.FromUnstructured(stored, &policy)); err != nil {
+		return nil, fmt.Errorf("read the policy: %w", err)
 	}
-	return policy.Status.TypeChecking.ExpressionWarnings
+	if policy.Status.TypeChecking == nil {
+		return nil, errors.New("the API server has not checked its types")
+	}
+	return policy.Status.TypeChecking.ExpressionWarnings, nil
 }
 
 // checkResources reports the resources in the rules of a policy or a binding that match nothing.
-func checkResources(p *check.Pass, m *manifest.Object) {
+func checkResources(_ context.Context, server *undertest.Policies, m *manifest.Object) check.Outcome {
 	if !m.IsAdmissionConfiguration() {
-		return
+		return check.NotApplicable("the manifest has no rules")
 	}
-	spec, served := SpecOf(m), p.UnderTest.(*undertest.Policies).Resources()
+	outcome, spec, served := check.Passed(), SpecOf(m), server.Resources()
 	for _, list := range []struct {
 		path  string
 		rules []admissionregistrationv1.NamedRuleWithOperations
@@ -180,12 +189,13 @@ func checkResources(p *check.Pass, m *manifest.Object) {
 		for i, rule := range list.rules {
 			for j, name := range rule.Resources {
 				if problem := whyUnmatched(served, rule.Rule, name); problem != "" {
-					report(p, m, fmt.Sprintf("%s[%d].resources[%d]", list.path, i, j), name,
-						fmt.Sprintf("the rule never matches %s: %s", name, problem))
+					outcome = check.Join(outcome, failed(m, fmt.Sprintf("%s[%d].resources[%d]", list.path, i, j), name,
+						fmt.Sprintf("the rule never matches %s: %s", name, problem)))
 				}
 			}
 		}
 	}
+	return outcome
 }
 
 // whyUnmatched returns why a resource in a rule matches nothing, or "". It also returns "" if the rule has
@@ -229,15 +239,16 @@ func whyUnmatched(served []*check.Resource, rule admissionregistrationv1.Rule, p
 
 // checkServed reports a caBundle with which API servers do not establish a definition. The test server does
 // not get the conversion webhook, so it cannot say that.
-func checkServed(p *check.Pass, m *manifest.Object) {
+func checkServed(_ context.Context, _ *undertest.Policies, m *manifest.Object) check.Outcome {
 	if !m.IsDefinition() {
-		return
+		return check.NotApplicable("the manifest is not a CRD")
 	}
 	const path = "spec.conversion.webhook.clientConfig.caBundle"
 	if c := DefinitionOf(m).Spec.Conversion; c != nil && c.Webhook != nil && c.Webhook.ClientConfig != nil {
-		for _, err := range webhook.ValidateCABundle(field.NewPath(path), c.Webhook.ClientConfig.CABundle) {
-			report(p, m, path, path, "API servers do not serve the definition until caBundle is replaced "+
-				"(InvalidCABundle): "+err.Detail)
+		if errs := webhook.ValidateCABundle(field.NewPath(path), c.Webhook.ClientConfig.CABundle); len(errs) > 0 {
+			return failed(m, path, path, "API servers do not serve the definition until caBundle is replaced "+
+				"(InvalidCABundle): "+errs[0].Detail)
 		}
 	}
+	return check.Passed()
 }

@@ -148,7 +148,8 @@ func referenceTo(dir string, m *manifest.Object, all []*manifest.Object) string 
 		return ""
 	case len(others) == 0:
 		return relative(dir, m)
-	case m.GetName() == "", slices.ContainsFunc(others, func(other *manifest.Object) bool { return other.GetName() == m.GetName() }):
+	case m.GetName() == "",
+		slices.ContainsFunc(others, func(other *manifest.Object) bool { return other.GetName() == m.GetName() }):
 		return ""
 	}
 	return relative(dir, m) + "#" + m.GetName()

@@ -185,8 +185,7 @@ func (s *Server) Stop() error {
 
 // HasConversionWebhook reports whether a manifest is a definition that Install changes.
 func HasConversionWebhook(m *manifest.Object) bool {
-	return m.IsDefinition() && edit.Path{"spec", "conversion",
-		"strategy"}.Get(m.Object) == "Webhook"
+	return m.IsDefinition() && edit.Path{"spec", "conversion", "strategy"}.Get(m.Object) == "Webhook"
 }
 
 // WithoutConversion returns a definition that needs no conversion webhook. Its objects are stored in an
@@ -198,7 +197,7 @@ func WithoutConversion(m *manifest.Object) *manifest.Object {
 	path := edit.Path{"spec", "versions"}
 	edits := edit.Edits{{Op: edit.Remove, Path: edit.Path{"spec", "conversion"}}}
 	for i := range rules.DefinitionOf(m).Spec.Versions {
-		edits = append(edits, edit.Edit{Op: edit.Set, Path: path.Child(fmt.Sprint(i), "storage"), Value: false})
+		edits = append(edits, edit.Edit{Op: edit.Set, Path: path.Child(edit.Index(i), "storage"), Value: false})
 	}
 	anything := edit.Object{"type": "object", "x-kubernetes-preserve-unknown-fields": true}
 	edits = append(edits, edit.Edit{Op: edit.Append, Path: path, Value: edit.Object{

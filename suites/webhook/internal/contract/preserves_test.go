@@ -1,4 +1,4 @@
-package properties
+package contract
 
 import (
 	"strings"
@@ -8,7 +8,8 @@ import (
 
 func preservesFaults() []fault {
 	return []fault{
-		{rule: "preserves", name: "replaces a list", want: "Widget spec.ports; CREATE: example.com/v1 Widget small; the patch removes spec.ports[0]",
+		{rule: "preserves", name: "replaces a list",
+			key: "mutate.example.com Widget spec.ports", want: "the patch removes spec.ports[0]",
 			admitted: strings.Replace(widget, "size: 3", "ports: [{name: web}]", 1),
 			mutate: func(r *review) {
 				ports, _ := r.get("spec", "ports").([]any)
@@ -17,7 +18,8 @@ func preservesFaults() []fault {
 				}
 				r.set(append(ports, object{"name": "admin"}), "spec", "ports")
 			}},
-		{rule: "preserves", name: "removes a field, or moves it", want: "removes spec.color",
+		{rule: "preserves", name: "removes a field, or moves it",
+			key: "mutate.example.com Widget spec.color", want: "removes spec.color",
 			mutate: func(r *review) {
 				if color := r.get("spec", "color"); color != nil {
 					r.object = edit.Without(r.object, "spec", "color")
@@ -26,14 +28,16 @@ func preservesFaults() []fault {
 					}
 				}
 			}},
-		{rule: "preserves", name: "removes a value that another one contains", want: "removes spec.size",
+		{rule: "preserves", name: "removes a value that another one contains",
+			key: "mutate.example.com Widget spec.size", want: "removes spec.size",
 			mutate: func(r *review) {
 				r.set("3", "metadata", "annotations", "revision")
 				if !r.isFixed {
 					r.object = edit.Without(r.object, "spec", "size")
 				}
 			}},
-		{rule: "preserves", name: "removes groups, or records those of the user", want: "removes spec.groups",
+		{rule: "preserves", name: "removes groups, or records those of the user",
+			key: "mutate.example.com Widget spec.groups", want: "removes spec.groups",
 			replace:  []string{"color: {", "groups: {type: array, items: {type: string}}\n              username: {"},
 			admitted: strings.Replace(widget, "size: 3, color: green", "groups: [a]", 1),
 			mutate: func(r *review) {
@@ -42,7 +46,8 @@ func preservesFaults() []fault {
 					r.set(r.UserInfo.Username, "spec", "username")
 				}
 			}},
-		{rule: "preserves.values", name: "takes 0 for absent", want: "spec.size changes from 0 to 3",
+		{rule: "preserves.values", name: "takes 0 for absent",
+			key: "mutate.example.com Widget spec.size", want: "spec.size changes from 0 to 3",
 			mutate: func(r *review) {
 				if size := r.get("spec", "size"); size == nil || size == int64(0) && !r.isFixed {
 					r.set(int64(3), "spec", "size")

@@ -1,185 +1,140 @@
 package lint
 
 import (
-	"fmt"
-	"time"
-
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 )
 
-// Checks returns the checks of manifests. Only the first one needs an API server.
-func Checks() []*check.Check {
+// Rules returns the rules that Check evaluates. In an Effect, {fail} stands for what failurePolicy does.
+func Rules() []reports.Rule {
 	const api = "k8s.io/api admissionregistration/v1 "
-	return []*check.Check{
+	return []reports.Rule{
 		{
-			Rule: reports.Rule{
-				ID: prefix + "accepted", Level: reports.LevelFailure,
-				Statement: "API servers accept the webhook configurations.",
-				Effect:    "The webhook cannot be installed: the API server rejects its configuration.",
-				Change:    "Use admissionregistration.k8s.io/v1, and correct the field that the API server's message names.",
-				Source:    api + "MutatingWebhook",
-			},
-			Needs: check.NeedServer, Run: accepted,
-		},
-		newCheck(reports.Rule{
 			ID: prefix + "does-not-block-itself", Level: reports.LevelFailure,
 			Statement: "A webhook that fails closed does not prevent its own start, repair or installation.",
 			Effect:    "If the webhook goes down, nobody may be able to start or repair it, and users' requests keep failing.",
 			Change: "Exclude the webhook's own namespace with namespaceSelector: {matchExpressions: [{key: " +
 				"kubernetes.io/metadata.name, operator: NotIn, values: [NAMESPACE]}]}. Or set failurePolicy: Ignore.",
 			Source: api + "MutatingWebhook.namespaceSelector",
-		}),
-		newCheck(reports.Rule{
+		},
+		{
 			ID: prefix + "service-reachable", Level: reports.LevelFailure,
 			Statement: "The Service in the configuration leads to the port of the webhook's pods.",
 			Effect:    "All requests that the webhook matches {fail}, because its configuration names the wrong Service or port.",
 			Change: "Set clientConfig.service to the name and namespace of the Service of the webhook's pods and to one " +
 				"of its ports. The default port is 443.",
 			Source: api + "ServiceReference",
-		}),
-		newCheck(reports.Rule{
+		},
+		{
 			ID: prefix + "certificate-names", Level: reports.LevelFailure,
 			Statement: "The certificates in the manifests are valid for the name that API servers use.",
 			Effect:    "All requests that the webhook matches {fail}, because API servers do not trust its certificate.",
 			Change:    "Make a certificate with the subject alternative name SERVICE.NAMESPACE.svc.",
 			Source:    api + "WebhookClientConfig.caBundle",
-		}),
-		newCheck(reports.Rule{
+		},
+		{
 			ID: prefix + "rules-match", Level: reports.LevelFailure,
 			Statement: "Each rule names a resource and a version for which API servers call webhooks.",
 			Effect:    "The webhook has no effect on this resource.",
 			Change: "Name a resource that exists, and a version that it serves. For webhook configurations, " +
 				"no webhook is called: use RBAC or a ValidatingAdmissionPolicy instead.",
 			Source: api + "Rule",
-		}),
-		newCheck(reports.Rule{
+		},
+		{
 			ID: prefix + "namespace-exclusion", Level: reports.LevelWarning,
 			Statement: "A webhook that fails closed excludes kube-system.",
 			Effect:    "A mistake or failure of the webhook can stop parts of the cluster in kube-system.",
 			Change: "Exclude kube-system with namespaceSelector: {matchExpressions: [{key: kubernetes.io/metadata.name, " +
 				"operator: NotIn, values: [kube-system]}]}.",
 			Source: api + "MutatingWebhook.namespaceSelector",
-		}),
-		newCheck(reports.Rule{
+		},
+		{
 			ID: prefix + "hot-resources", Level: reports.LevelWarning,
 			Statement: "The rules do not match resources that the cluster writes all the time, such as leases.",
 			Effect:    "If the webhook is slow or down, nodes and controllers may stop working.",
 			Change: "Remove the resource from the rules. Or exclude kube-system and kube-node-lease, and set a short " +
 				"timeout and failurePolicy: Ignore.",
 			Source: api + "Rule.resources",
-		}),
-		newCheck(reports.Rule{
+		},
+		{
 			ID: prefix + "ca-bundle", Level: reports.LevelWarning,
 			Statement: "The configuration has a caBundle, or requests one.",
 			Effect:    "All requests that the webhook matches {fail}, unless another program sets caBundle.",
 			Change: "Set caBundle. Or let cert-manager set it, with the annotation cert-manager.io/inject-ca-from: " +
 				"NAMESPACE/CERTIFICATE.",
 			Source: api + "WebhookClientConfig.caBundle",
-		}),
-		newCheck(reports.Rule{
+		},
+		{
 			ID: prefix + "service-exists", Level: reports.LevelWarning,
 			Statement: "The manifests contain the Service in the configuration.",
 			Effect:    "All requests that the webhook matches {fail}, unless the cluster already has the Service.",
 			Change:    "Set clientConfig.service to the name and namespace of a Service in the manifests.",
 			Source:    api + "ServiceReference",
-		}),
-		newCheck(reports.Rule{
+		},
+		{
 			ID: prefix + "certificate-lasting", Level: reports.LevelWarning,
 			Statement: "The certificates in the manifests are strong, and last 30 days.",
 			Effect:    "When the certificate expires or API servers reject its key, users' requests {fail}.",
 			Change:    "Use an RSA key of at least 2048 bits or an ECDSA key on P-256, and automate the renewal.",
 			Source:    api + "WebhookClientConfig.caBundle",
-		}),
-		newCheck(reports.Rule{
+		},
+		{
 			ID: prefix + "names-unique", Level: reports.LevelWarning,
 			Statement: "A configuration does not have the default name of a generator.",
 			Effect:    "Another project with the same name replaces the configuration.",
 			Change:    "Begin the name with that of your project: with kustomize, set namePrefix and check its output.",
 			Source:    api + "MutatingWebhookConfiguration",
-		}),
-		newCheck(reports.Rule{
+		},
+		{
 			ID: prefix + "object-selector-opt-in-only", Level: reports.LevelWarning,
 			Statement: "A validating webhook does not depend on labels that users choose.",
 			Effect:    "Users can bypass the webhook: they only need to set or remove a label.",
 			Change:    "Use namespaceSelector, or match conditions that users cannot influence.",
 			Source:    api + "MutatingWebhook.objectSelector",
-		}),
-		newCheck(reports.Rule{
+		},
+		{
 			ID: prefix + "match-policy-equivalent", Level: reports.LevelWarning,
 			Statement: "The webhook gets the requests for all versions of a resource.",
 			Effect:    "Users can bypass the webhook: they only need to use another version of the resource.",
 			Change:    "Use matchPolicy: Equivalent, which is the default.",
 			Source:    api + "MutatingWebhook.matchPolicy",
-		}),
-		newCheck(reports.Rule{
+		},
+		{
 			ID: prefix + "connect-operation", Level: reports.LevelWarning,
 			Statement: "A rule for exec, attach, portforward or proxy has the operation CONNECT.",
 			Effect:    "The webhook has no effect on this subresource.",
 			Change:    "Add a separate rule for the subresource, with the operation CONNECT.",
 			Source:    api + "RuleWithOperations.operations",
-		}),
-		newCheck(reports.Rule{
+		},
+		{
 			ID: prefix + "timeout-small", Level: reports.LevelWarning,
 			Statement: "The timeout is at most 10 seconds.",
 			Effect:    "If the webhook hangs, users wait a long time for each request.",
 			Change:    "Set timeoutSeconds to 10 or less. For most webhooks, 5 is enough.",
 			Source:    api + "MutatingWebhook.timeoutSeconds",
-		}),
-		newCheck(reports.Rule{
+		},
+		{
 			ID: prefix + "review-version-v1", Level: reports.LevelWarning,
 			Statement: "The webhook accepts AdmissionReview v1.",
 			Effect:    "A later version of Kubernetes may be unable to call the webhook.",
 			Change:    "Add v1 to admissionReviewVersions, before v1beta1, and answer in the version of the review.",
 			Source:    api + "MutatingWebhook.admissionReviewVersions",
-		}),
-		newCheck(reports.Rule{
+		},
+		{
 			ID: prefix + "narrow-rules", Level: reports.LevelWarning,
 			Statement: "The rules have no wildcards for operations, or for the resources of others.",
 			Effect:    "Requests that do not need the webhook wait for it too.",
 			Change:    "Name only the API groups, resources and operations that the webhook needs.",
 			Source:    api + "Rule",
-		}),
-		newCheck(reports.Rule{
+		},
+		{
 			ID: prefix + "no-shadows", Level: reports.LevelWarning,
 			Statement: "No two webhooks call the same URL for the same request.",
 			Effect:    "The webhook's server does the same work twice.",
 			Change:    "Remove one of the two webhooks, or change the rules so that no request matches both.",
 			Source:    api + "MutatingWebhook.rules",
-		}),
+		},
 	}
 }
 
 // prefix is the beginning of the ids of the rules.
 const prefix = "contract.registration."
-
-// newCheck returns the check that reports the findings of Check for one rule.
-func newCheck(rule reports.Rule) *check.Check {
-	run := func(p *check.Pass) {
-		p.Checked()
-		for _, f := range Check(undertest.WebhookOf(p).Manifests, time.Now()) {
-			if f.Rule == rule.ID {
-				p.Report(check.Finding{
-					Webhook: f.Webhook, Position: f.Position, Path: f.Path, Message: f.Message, Level: f.Level,
-					IsCertain: true,
-				})
-			}
-		}
-	}
-	return &check.Check{Rule: rule, Needs: check.NeedManifests, Run: run}
-}
-
-func accepted(p *check.Pass) {
-	w := undertest.WebhookOf(p)
-	for _, configuration := range w.Manifests.Configurations {
-		p.Checked()
-		if err := w.Validate(p.Context(), configuration.Object); err != nil {
-			p.Report(check.Finding{
-				Position: configuration.Position,
-				Cause:    configuration.GetKind() + " " + configuration.GetName(),
-				Message:  fmt.Sprintf("the API server rejects the webhook configuration: %v", err),
-			})
-		}
-	}
-}

@@ -1,19 +1,19 @@
-package properties
+package contract
 
 import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
 )
 
-func sideEffectChecks() []*check.Check {
+func sideEffectChecks(w *undertest.Webhook) []*check.Check {
 	const source = "k8s.io/api admissionregistration/v1 MutatingWebhook.sideEffects"
 	return []*check.Check{{
 		Rule: reports.Rule{
@@ -24,7 +24,7 @@ func sideEffectChecks() []*check.Check {
 			Source:    source,
 		},
 		Needs: check.NeedProxy, Scope: check.Samples,
-		Run: func(p *check.Pass) { findWrites(p, check.DryRun, "during a dry run") },
+		Run: on(w, func(p *pass) check.Outcome { return findWrites(p, check.DryRun, "during a dry run") }),
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.no-side-effects.declared", Level: reports.LevelWarning,
@@ -34,7 +34,7 @@ func sideEffectChecks() []*check.Check {
 			Source:    source,
 		},
 		Needs: check.NeedProxy, Scope: check.Samples,
-		Run: func(p *check.Pass) { findWrites(p, check.Real, "although sideEffects is None") },
+		Run: on(w, func(p *pass) check.Outcome { return findWrites(p, check.Real, "although sideEffects is None") }),
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.no-side-effects.files", Level: reports.LevelWarning,
@@ -43,19 +43,19 @@ func sideEffectChecks() []*check.Check {
 			Change:    "Do not write to the working directory.",
 			Source:    source,
 		},
-		Needs: check.NeedProxy, Scope: check.Samples, Run: findFiles,
+		Needs: check.NeedProxy, Scope: check.Samples, Run: on(w, findFiles),
 	}}
 }
 
 // writeSteps returns a CREATE, an UPDATE and a DELETE of the input, as far as webhooks match them.
-func writeSteps(p *check.Pass, mode check.Mode) []check.Step {
+func writeSteps(p *pass, mode check.Mode) []check.Step {
 	resource, old := p.ResourceOf(p.Sample.Object), p.Created().Stored()
 	steps := []check.Step{check.Creation(p.Sample.Object)}
 	if p.Matches(resource, "", "UPDATE") {
-		steps = append(steps, annotating(old))
+		steps = append(steps, properties.Annotating(old))
 	}
 	if p.Matches(resource, "", "DELETE") {
-		steps = append(steps, deleting(old))
+		steps = append(steps, properties.Deleting(old))
 	}
 	for i := range steps {
 		steps[i].Mode = mode
@@ -65,29 +65,34 @@ func writeSteps(p *check.Pass, mode check.Mode) []check.Step {
 
 // findWrites reports the writes that a request causes. Controllers in the same process write too, so a
 // write counts only if it occurs during each of several calls, and never between them.
-func findWrites(p *check.Pass, mode check.Mode, when string) {
-	w := undertest.WebhookOf(p)
-	for _, step := range writeSteps(p, mode) {
+func findWrites(p *pass, mode check.Mode, when string) check.Outcome {
+	const repetitions = 5
+	w := p.webhook
+	declaresEffects := func(c *check.Call) bool { return c.Webhook.HasSideEffects() }
+	return check.Each(writeSteps(p, mode), func(step check.Step) check.Outcome {
 		r := p.Do(step)
-		writes := writesDuring(r)
-		if mode == check.Real && slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Webhook.HasSideEffects() }) {
-			continue
+		if mode == check.Real && slices.ContainsFunc(r.Calls, declaresEffects) {
+			return check.Passed(r)
 		}
+		writes := writesDuring(r)
 		for i := 0; i < repetitions && len(writes) > 0; i++ {
 			w.WaitUntilIdle(p.Context())
 			requests := w.Proxy.Follow()
-			check.Sleep(p.Context(), 20*time.Millisecond)
+			w.Waits.Sleep(p.Context(), w.Waits.Interval)
 			between := writesIn(requests())
 			release := w.Proxy.HoldEvents() // so that controllers do not react to the stored object
 			during := writesDuring(p.Repeat(step))
 			release()
 			maps.DeleteFunc(writes, func(kind, _ string) bool { return during[kind] == "" || between[kind] != "" })
 		}
-		for _, kind := range slices.Sorted(maps.Keys(writes)) {
-			p.Report(check.Finding{Result: r, Cause: kind,
-				Message: "the webhook writes to the API server " + when + ": " + writes[kind]})
+		if len(writes) == 0 {
+			return check.Passed(r)
 		}
-	}
+		return check.Each(slices.Sorted(maps.Keys(writes)), func(kind string) check.Outcome {
+			return check.Failed(check.Finding{Result: r, Cause: kind,
+				Message: "the webhook writes to the API server " + when + ": " + writes[kind]})
+		})
+	})
 }
 
 func writesDuring(r *check.Result) map[string]string {
@@ -108,18 +113,19 @@ func writesIn(requests []apiproxy.Request) map[string]string {
 	return writes
 }
 
-func findFiles(p *check.Pass) {
-	w := undertest.WebhookOf(p)
-	before, err := deploy.Snapshot(w.Server.Dir)
+func findFiles(p *pass) check.Outcome {
+	dir := p.webhook.Server.Dir
+	before, err := deploy.Snapshot(dir)
+	var results []*check.Result
 	for _, step := range writeSteps(p, check.Real) {
-		if len(p.Repeat(step).Calls) > 0 {
-			p.Checked()
-		}
+		results = append(results, p.Repeat(step))
 	}
-	after, errAfter := deploy.Snapshot(w.Server.Dir)
+	after, errAfter := deploy.Snapshot(dir)
 	if err != nil || errAfter != nil {
-		p.Skipf("cannot read the working directory %s", w.Server.Dir)
-	} else if changed := after.ChangedSince(before); len(changed) > 0 {
-		p.Report(check.Finding{Message: "files in the working directory change during reviews: " + strings.Join(changed, ", ")})
+		return check.NotCheckedf("cannot read the working directory %s", dir)
 	}
+	if changed := after.ChangedSince(before); len(changed) > 0 {
+		return check.Failedf(nil, "files in the working directory change during reviews: %s", strings.Join(changed, ", "))
+	}
+	return check.Passed(results...)
 }

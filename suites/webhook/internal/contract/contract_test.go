@@ -1,4 +1,4 @@
-package properties
+package contract
 
 import (
 	"cmp"
@@ -37,9 +37,10 @@ import (
 
 // fault is a webhook with one fault. It is correct if the review or the server says that it is fixed.
 type fault struct {
-	// rule is the id of the rule without "contract.", and want is a part of the key, the request or the
-	// message of the only finding.
-	rule, name, want string
+	// rule is the id of the rule without "contract.".
+	rule, name string
+	// key is that of the only finding, and want is a part of its message.
+	key, want string
 	// level is that of the finding if it is not that of its rule.
 	level reports.Level
 	// mutate and validate answer reviews. A webhook is registered for each that is not nil.
@@ -66,18 +67,22 @@ func TestChecks(t *testing.T) {
 		t.Run(f.rule+" "+f.name, func(t *testing.T) {
 			t.Parallel()
 			found := f.run(t, false).Findings
-			if len(found) != 1 || found[0].Level == reports.LevelNote || !strings.Contains(describe(found), f.want) {
-				t.Errorf("got the findings\n%swant one with %q", describe(found), f.want)
+			if len(found) != 1 {
+				t.Fatalf("got the findings\n%swant one", describe(found))
 			}
-			if len(found) == 1 && f.level != "" && found[0].Level != f.level {
-				t.Errorf("got the level %q, want %q", found[0].Level, f.level)
+			got := found[0]
+			if got.Check.ID != "contract."+f.rule || got.Key != f.key || got.Level != f.level {
+				t.Errorf("got %s %q with the level %q, want %q and %q", got.Check.ID, got.Key, got.Level, f.key, f.level)
+			}
+			if !strings.Contains(got.Message, f.want) {
+				t.Errorf("got the message %q, want one with %q", got.Message, f.want)
 			}
 			fixed := f.run(t, true)
 			isNote := func(finding check.Finding) bool { return finding.Level == reports.LevelNote }
-			if len(slices.DeleteFunc(fixed.Findings, isNote)) > 0 || fixed.Gap.Reason != "" {
-				t.Errorf("the fixed webhook does not pass: %s\n%s", fixed.Gap.Reason, describe(fixed.Findings))
+			if len(slices.DeleteFunc(fixed.Findings, isNote)) > 0 || fixed.Gap().Reason != "" {
+				t.Errorf("the fixed webhook does not pass: %s\n%s", fixed.Gap().Reason, describe(fixed.Findings))
 			}
-			if !fixed.IsApplicable {
+			if !fixed.IsChecked() {
 				t.Error("the check has evaluated nothing for the fixed webhook")
 			}
 		})
@@ -90,13 +95,13 @@ func TestFindingsOccurAgain(t *testing.T) {
 	for _, f := range faults() {
 		t.Run(f.rule+" "+f.name, func(t *testing.T) {
 			t.Parallel()
-			for _, outcome := range f.runChecks(t, false, All()) {
-				if strings.HasPrefix(outcome.Check.ID, "contract.time.") {
+			for _, summary := range f.runChecks(t, false) {
+				if strings.HasPrefix(summary.Check.ID, "contract.time.") || summary.Check.Needs == check.NeedManifests {
 					continue
 				}
-				for _, finding := range outcome.Findings {
+				for _, finding := range summary.Findings {
 					var again []check.Finding
-					for _, o := range f.runChecks(t, false, checksWithIDs(finding.Check.ID, finding.Origin.ID)) {
+					for _, o := range f.runChecks(t, false, finding.Check.ID, finding.Origin.ID) {
 						again = append(again, o.Findings...)
 					}
 					isSame := func(other check.Finding) bool {
@@ -112,12 +117,9 @@ func TestFindingsOccurAgain(t *testing.T) {
 	}
 }
 
-func checksWithIDs(ids ...string) []*check.Check {
-	return slices.DeleteFunc(All(), func(c *check.Check) bool { return !slices.Contains(ids, c.ID) })
-}
-
 func TestEveryCheckHasAFault(t *testing.T) {
-	for _, c := range All() {
+	all := Checks(nil)
+	for _, c := range all[:len(all)-len(manifestChecks(nil))] { // package lint has their mistakes
 		if !slices.ContainsFunc(faults(), func(f fault) bool { return "contract."+f.rule == c.ID }) {
 			t.Errorf("%s has no faulty webhook", c.ID)
 		}
@@ -129,13 +131,7 @@ func TestEveryCheckHasAFault(t *testing.T) {
 
 func describe(findings []check.Finding) (text string) {
 	for _, f := range findings {
-		text += f.Key + "; "
-		if f.Result != nil && f.Input.Sample != nil {
-			text += fmt.Sprintf("%s: %s; ", f.Result.Title, f.Input)
-		} else if f.Result != nil {
-			text += f.Result.Title + "; "
-		}
-		text += f.Message + "\n"
+		text += f.Key + ": " + f.Message + "\n"
 	}
 	return text
 }
@@ -206,20 +202,21 @@ var (
 )
 
 // run runs the check of a fault.
-func (f fault) run(t *testing.T, isFixed bool) check.Outcome {
+func (f fault) run(t *testing.T, isFixed bool) check.Summary {
 	t.Helper()
-	return f.runChecks(t, isFixed, checksWithIDs("contract."+f.rule))[0]
+	return f.runChecks(t, isFixed, "contract."+f.rule)[0]
 }
 
-// runChecks runs checks on a new API server and a new webhook.
-func (f fault) runChecks(t *testing.T, isFixed bool, checks []*check.Check) []check.Outcome {
+// runChecks runs the checks with some ids, or else all, on a new API server and a new webhook.
+func (f fault) runChecks(t *testing.T, isFixed bool, ids ...string) []check.Summary {
 	t.Helper()
-	env := &undertest.Webhook{
-		Config: &config.File{Manifests: []string{"-"}}, Manifests: f.manifests(t, isFixed), RotationWait: time.Second,
-	}
+	env := undertest.NewWebhook()
+	env.Config, env.Manifests = &config.File{Manifests: []string{"-"}}, f.manifests(t, isFixed)
+	env.Waits.Rotation = time.Second
 	if isFixed {
-		env.RotationWait = time.Minute
+		env.Waits.Rotation = time.Minute
 	}
+	checks := slices.DeleteFunc(Checks(env), func(c *check.Check) bool { return ids != nil && !slices.Contains(ids, c.ID) })
 	for _, source := range []check.Source{"", check.Admitted, check.Denied} {
 		text := map[check.Source]string{
 			"": f.setup, check.Admitted: cmp.Or(f.admitted, widget), check.Denied: f.denied,
@@ -244,11 +241,11 @@ func (f fault) runChecks(t *testing.T, isFixed bool, checks []*check.Check) []ch
 	if err := env.Start(t.Context(), target.Options{Name: target.FakeAPI, NoHistory: true}); err != nil {
 		t.Fatal(err)
 	}
-	outcomes, _, err := env.Check(t.Context(), check.Options{Checks: checks, Inputs: 40})
+	summaries, _, err := env.Check(t.Context(), check.Options{Checks: checks, Inputs: 40})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return outcomes
+	return summaries
 }
 
 func (f fault) manifests(t *testing.T, isFixed bool) *manifests.Set {

@@ -1,4 +1,4 @@
-package properties
+package contract
 
 import (
 	"fmt"
@@ -11,19 +11,26 @@ import (
 
 func answerFaults() []fault {
 	return []fault{
-		{rule: "endpoint.path", name: "serves another path", want: "does not serve the path /validate-v1",
+		{rule: "endpoint.path", name: "serves another path",
+			key: "validate.example.com path", want: "does not serve the path /validate-v1",
 			replace: []string{"path: /validate", "path: /validate-v1"}, fix: []string{"/validate-v1", "/validate"}},
-		{rule: "answers", name: "reads an optional field", want: "CREATE: example.com/v1 Widget small without spec.size;",
+		{rule: "answers", name: "reads an optional field",
+			key:      "validate.example.com create example.com/v1 Widget small -spec.size",
+			want:     "ends without an answer",
 			validate: func(r *review) { r.crashIf(r.object != nil && r.get("spec", "size") == nil) }},
-		{rule: "answers", name: "reads an optional field in an optional object", want: "with spec.lid: {}; the webhook panics",
+		{rule: "answers", name: "reads an optional field in an optional object",
+			key: "validate.example.com create example.com/v1 Widget small spec.lid", want: "the webhook panics",
 			validate: func(r *review) {
 				if r.denyIf(r.get("spec", "lid") != nil && r.get("spec", "lid", "weight") == nil, "panic: nil pointer [recovered]"); !r.response.Allowed && !r.isFixed {
 					r.response.Result.Code = http.StatusInternalServerError
 				}
 			}},
-		{rule: "answers", name: "reads the object of a deletion", want: "DELETE: ",
+		{rule: "answers", name: "reads the object of a deletion",
+			key: "validate.example.com delete example.com/v1 Widget small", want: "ends without an answer",
 			validate: func(r *review) { r.crashIf(r.object == nil) }},
-		{rule: "answers", name: "answers with capital letters", want: "the API server rejects the answer",
+		{rule: "answers", name: "answers with capital letters",
+			key:  "validate.example.com create example.com/v1 Widget small",
+			want: "the API server rejects the answer",
 			validate: func(r *review) {
 				r.answer = func(w http.ResponseWriter) {
 					fmt.Fprintf(w, `{"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": {"UID": %q, "Allowed": true}}`, r.UID)
@@ -32,23 +39,33 @@ func answerFaults() []fault {
 					r.answer = nil
 				}
 			}},
-		{rule: "answers", name: "takes a Scale for a widget", want: "request for scale",
+		{rule: "answers", name: "takes a Scale for a widget",
+			key: "validate.example.com scale example.com/v1 Widget small", want: "ends without an answer",
 			replace:  []string{"[widgets]", "[widgets, widgets/scale]"},
 			validate: func(r *review) { r.crashIf(r.SubResource == "scale") }},
-		{rule: "answers", name: "fails for kubectl debug", want: "request for ephemeralcontainers", admitted: pod,
+		{rule: "answers", name: "fails for kubectl debug",
+			key: "validate.example.com ephemeralcontainers v1 Pod web", want: "ends without an answer",
+			admitted: pod,
 			replace:  []string{widgets, subresourceRule("pods/ephemeralcontainers")},
 			validate: func(r *review) { r.crashIf(r.get("spec", "ephemeralContainers") != nil) }},
-		{rule: "answers", name: "fails for a resize", want: "request for resize", admitted: pod,
+		{rule: "answers", name: "fails for a resize",
+			key: "validate.example.com resize v1 Pod web", want: "ends without an answer",
+			admitted: pod,
 			replace:  []string{widgets, subresourceRule("pods/resize")},
 			validate: func(r *review) { r.crashIf(r.SubResource == "resize") }},
-		{rule: "answers", name: "fails when a namespace is finalized", want: "request for finalize",
+		{rule: "answers", name: "fails when a namespace is finalized",
+			key: "validate.example.com finalize v1 Namespace shop", want: "ends without an answer",
 			admitted: "{apiVersion: v1, kind: Namespace, metadata: {name: shop}}",
 			replace:  []string{widgets, subresourceRule("namespaces/finalize")},
 			validate: func(r *review) { r.crashIf(r.SubResource == "finalize") }},
-		{rule: "answers", name: "reads an optional field of the status", want: `UPDATE of the status: example.com/v1 Widget small with status: {"conditions":[{"status":"True","type":"Complete"}]}`,
+		{rule: "answers", name: "reads an optional field of the status",
+			key:      "validate.example.com update-status example.com/v1 Widget small status",
+			want:     "ends without an answer",
 			replace:  []string{"[widgets]", "[widgets/status]"},
 			validate: func(r *review) { r.crashIf(r.get("status", "conditions", edit.Index(0), "type") == "Complete") }},
-		{rule: "answers", name: "ends its process", want: "with spec.size: -1; the webhook's process ends",
+		{rule: "answers", name: "ends its process",
+			key:   "validate.example.com create example.com/v1 Widget small spec.size",
+			want:  "the webhook's process ends",
 			serve: func(*server) {},
 			validate: func(r *review) {
 				if r.get("spec", "size") == int64(-1) && !r.isFixed {

@@ -1,4 +1,4 @@
-package properties
+package contract
 
 import (
 	"sync"
@@ -11,7 +11,8 @@ import (
 
 func directFaults() []fault {
 	return []fault{
-		{rule: "consistent.load", name: "shares the uid between requests", want: "the uid of another review",
+		{rule: "consistent.load", name: "shares the uid between requests",
+			key: "validate.example.com concurrent", want: "the uid of another review",
 			validate: func(r *review) {
 				r.shared.Store("uid", r.UID)
 				time.Sleep(time.Millisecond)
@@ -19,20 +20,23 @@ func directFaults() []fault {
 					r.response.UID = uid.(types.UID)
 				}
 			}},
-		{rule: "consistent.load", name: "shares the name between requests", want: "but alone it is",
+		{rule: "consistent.load", name: "shares the name between requests",
+			key: "mutate.example.com concurrent", want: "but alone it is",
 			mutate: func(r *review) {
 				r.shared.Store("name", r.Name)
 				time.Sleep(time.Millisecond)
 				name, _ := r.shared.Load("name")
 				r.set(map[bool]any{false: name, true: r.Name}[r.isFixed], "metadata", "labels", "name")
 			}},
-		{rule: "preserves.unknown-fields", name: "removes unknown fields", want: "a field that the webhook does not know",
+		{rule: "preserves.unknown-fields", name: "removes unknown fields",
+			key: "mutate.example.com unknown-fields", want: "a field that the webhook does not know",
 			mutate: func(r *review) {
 				if r.get("gatehouseUnknown") != nil && !r.isFixed {
 					r.object = edit.Without(r.object, "gatehouseUnknown")
 				}
 			}},
-		{rule: "time.half-timeout", name: "handles one request at a time", want: "more than half of the timeout of 1s",
+		{rule: "time.half-timeout", name: "handles one request at a time",
+			key: "validate.example.com concurrent", want: "more than half of the timeout of 1s",
 			replace: []string{"sideEffects:", "timeoutSeconds: 1\n  sideEffects:"}, fix: []string{"timeoutSeconds: 1", "timeoutSeconds: 30"},
 			validate: func(r *review) {
 				lock, _ := r.shared.LoadOrStore("lock", &sync.Mutex{})
@@ -40,9 +44,11 @@ func directFaults() []fault {
 				defer lock.(*sync.Mutex).Unlock()
 				time.Sleep(10 * time.Millisecond)
 			}},
-		{rule: "endpoint.large-objects", name: "reads at most 1 MiB", want: "does not accept a review of 3 MiB",
+		{rule: "endpoint.large-objects", name: "reads at most 1 MiB",
+			key: "validate.example.com large", want: "does not accept a review of 3 MiB",
 			validate: func(r *review) { r.crashIf(len(r.body) > 1<<20) }},
-		{rule: "endpoint.malformed-requests", name: "ends after an empty body", want: "reviews after an empty body",
+		{rule: "endpoint.malformed-requests", name: "ends after an empty body",
+			key: "validate.example.com empty", want: "reviews after an empty body",
 			serve: func(s *server) { s.shared.Store("exit", !s.isFixed) }},
 	}
 }

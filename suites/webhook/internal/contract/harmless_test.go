@@ -1,4 +1,4 @@
-package properties
+package contract
 
 import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -6,17 +6,21 @@ import (
 
 func harmlessFaults() []fault {
 	return []fault{
-		{rule: "harmless-update", name: "considers an optional field always changed", want: "adds an annotation: example.com/v1 Widget small with spec.lid",
+		{rule: "harmless-update", name: "considers an optional field always changed",
+			key:  "validate.example.com update-annotation example.com/v1 Widget small spec.lid",
+			want: "the lid cannot change",
 			validate: func(r *review) {
 				r.denyIf(r.Operation == "UPDATE" && r.get("spec", "lid") != nil && !r.isFixed, "the lid cannot change")
 			}},
-		{rule: "harmless-update", name: "denies the status to all, or only to users", want: "request for status",
+		{rule: "harmless-update", name: "denies the status to all, or only to users",
+			key: "validate.example.com status example.com/v1 Widget small", want: "controller writes the status",
 			replace: []string{"[widgets]", "[widgets, widgets/status]"},
 			validate: func(r *review) {
 				isController := r.UserInfo.Username == "system:serviceaccount:webhook:default"
 				r.denyIf(r.SubResource == "status" && !(isController && r.isFixed), "only the controller writes the status")
 			}},
-		{rule: "harmless-update", name: "moves a field, and denies objects with both", want: "applies the same manifest again",
+		{rule: "harmless-update", name: "moves a field, and denies objects with both",
+			key: "mutate.example.com apply example.com/v1 Widget small", want: "of size and replicas",
 			mutate: func(r *review) {
 				if r.get("spec", "size") != nil {
 					r.denyIf(r.get("spec", "replicas") != nil && r.Operation == "UPDATE" && !r.isFixed, "set only one of size and replicas")

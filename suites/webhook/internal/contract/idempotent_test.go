@@ -1,4 +1,4 @@
-package properties
+package contract
 
 import (
 	"fmt"
@@ -12,20 +12,23 @@ import (
 
 func idempotentFaults() []fault {
 	return []fault{
-		{rule: "idempotent", name: "adds a port each time", want: "spec.ports[1] is added",
+		{rule: "idempotent", name: "adds a port each time",
+			key: "mutate.example.com create-result example.com/v1 Widget small", want: "spec.ports[1] is added",
 			mutate: func(r *review) {
 				if ports, _ := r.get("spec", "ports").([]any); len(ports) == 0 || !r.isFixed {
 					r.set(append(ports, object{"name": "admin"}), "spec", "ports")
 				}
 			}},
-		{rule: "idempotent", name: "adds a prefix each time, or sets the time", want: `to "dark-dark-green"`,
+		{rule: "idempotent", name: "adds a prefix each time, or sets the time",
+			key: "mutate.example.com create-result example.com/v1 Widget small", want: "to \"dark-dark-green\"",
 			mutate: func(r *review) {
 				r.set(time.Now().Format(time.RFC3339Nano), "metadata", "annotations", "seen")
 				if color, _ := r.get("spec", "color").(string); !strings.HasPrefix(color, "dark-") || !r.isFixed {
 					r.set("dark-"+color, "spec", "color")
 				}
 			}},
-		{rule: "idempotent", name: "removes the tolerations of the API server, and counts that", want: "seen",
+		{rule: "idempotent", name: "removes the tolerations of the API server, and counts that",
+			key: "mutate.example.com create-result v1 Pod web", want: "seen",
 			replace: forPods, admitted: pod,
 			mutate: func(r *review) {
 				r.object = edit.Without(r.object, "spec", "tolerations")
@@ -33,7 +36,9 @@ func idempotentFaults() []fault {
 					r.set(seen+"x", "metadata", "labels", "seen")
 				}
 			}},
-		{rule: "idempotent", name: "adds a sidecar each time", want: "Duplicate value", level: reports.LevelWarning,
+		{rule: "idempotent", name: "adds a sidecar each time",
+			key: "mutate.example.com create-result v1 Pod web", want: "Duplicate value",
+			level:   reports.LevelWarning,
 			replace: slices.Concat(forPods, []string{"IfNeeded", "Never"}), admitted: pod,
 			mutate: func(r *review) {
 				containers := r.get("spec", "containers").([]any)
@@ -41,7 +46,9 @@ func idempotentFaults() []fault {
 					r.set(append(containers, object{"name": "logs", "image": "logs"}), "spec", "containers")
 				}
 			}},
-		{rule: "idempotent", name: "uses a name that is set later", want: "spec.ports[1] is added",
+		{rule: "idempotent", name: "uses a name that is set later",
+			key:      "mutate.example.com create-result example.com/v1 Widget small-*",
+			want:     "spec.ports[1] is added",
 			admitted: strings.Replace(widget, "name: small", "generateName: small-", 1),
 			mutate: func(r *review) {
 				port := object{"name": fmt.Sprint("for-", r.get("metadata", "name") != nil && !r.isFixed)}
@@ -50,7 +57,8 @@ func idempotentFaults() []fault {
 					r.set(append(ports, port), "spec", "ports")
 				}
 			}},
-		{rule: "idempotent", name: "changes the status, which is dropped, and a label", want: "seen",
+		{rule: "idempotent", name: "changes the status, which is dropped, and a label",
+			key: "mutate.example.com create-result example.com/v1 Widget small", want: "seen",
 			mutate: func(r *review) {
 				conditions, _ := r.get("status", "conditions").([]any)
 				r.set(append(conditions, object{"type": "Seen"}), "status", "conditions")
@@ -58,7 +66,8 @@ func idempotentFaults() []fault {
 					r.set(seen+"x", "metadata", "labels", "seen")
 				}
 			}},
-		{rule: "idempotent", name: "denies its own label", want: "the label is reserved",
+		{rule: "idempotent", name: "denies its own label",
+			key: "mutate.example.com create-result example.com/v1 Widget small", want: "the label is reserved",
 			mutate: func(r *review) {
 				r.denyIf(r.get("metadata", "labels", "seen") != nil && !r.isFixed, "the label is reserved")
 				r.set("yes", "metadata", "labels", "seen")

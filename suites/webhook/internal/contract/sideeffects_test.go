@@ -1,4 +1,4 @@
-package properties
+package contract
 
 import (
 	"context"
@@ -11,12 +11,15 @@ import (
 
 func sideEffectFaults() []fault {
 	return []fault{
-		{rule: "no-side-effects", name: "writes in dry runs", want: "POST /api/v1/namespaces/default/configmaps",
+		{rule: "no-side-effects", name: "writes in dry runs",
+			key: "validate.example.com POST/configmaps", want: "POST /api/v1/namespaces/default/configmaps",
 			validate: func(r *review) { r.writeIf(!*r.DryRun || !r.isFixed) }},
-		{rule: "no-side-effects.declared", name: "writes with sideEffects None", want: "although sideEffects is None",
+		{rule: "no-side-effects.declared", name: "writes with sideEffects None",
+			key: "validate.example.com POST/configmaps", want: "although sideEffects is None",
 			fix:      []string{"sideEffects: None", "sideEffects: NoneOnDryRun"},
 			validate: func(r *review) { r.writeIf(!*r.DryRun) }},
-		{rule: "no-side-effects", name: "writes in dry runs, or has a busy controller", want: "during a dry run",
+		{rule: "no-side-effects", name: "writes in dry runs, or has a busy controller",
+			key: "validate.example.com POST/configmaps", want: "during a dry run",
 			validate: func(r *review) { r.writeIf(!r.isFixed) },
 			serve: func(s *server) {
 				go func() { // ends with the process
@@ -25,7 +28,8 @@ func sideEffectFaults() []fault {
 					}
 				}()
 			}},
-		{rule: "no-side-effects.files", name: "writes a file", want: "last-request",
+		{rule: "no-side-effects.files", name: "writes a file",
+			key: "", want: "last-request",
 			validate: func(r *review) {
 				if !r.isFixed {
 					_ = os.WriteFile(filepath.Join(r.dir, "last-request"), []byte(r.UID), 0o600)

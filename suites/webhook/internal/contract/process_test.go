@@ -1,4 +1,4 @@
-package properties
+package contract
 
 import (
 	"context"
@@ -14,38 +14,47 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 func processFaults() []fault {
 	noPermissions, permissions := []string{"cluster-admin", "view"}, []string{"name: view", "name: cluster-admin"}
 	return []fault{
-		{rule: "process.starts", name: "needs a permission to start", want: "is not allowed to GET /api/v1/nodes",
+		{rule: "process.starts", name: "needs a permission to start",
+			key: "start", want: "is not allowed to GET /api/v1/nodes",
 			replace: noPermissions, fix: permissions, serve: func(s *server) { must(s.listNodes()) }},
-		{rule: "process.permissions", name: "needs a permission for reviews", want: "is not allowed to GET /api/v1/nodes",
+		{rule: "process.permissions", name: "needs a permission for reviews",
+			key: "GET/nodes", want: "is not allowed to GET /api/v1/nodes",
 			replace: noPermissions, fix: permissions, validate: func(r *review) { _ = r.listNodes() }},
-		{rule: "endpoint.tls", name: "has a certificate for another name", want: "certificate is valid for",
+		{rule: "endpoint.tls", name: "has a certificate for another name",
+			key: "validate.example.com certificate", want: "certificate is valid for",
 			serve: func(s *server) { s.ownCertificate("other.webhook.svc", 365) }},
-		{rule: "endpoint.certificate", name: "has a certificate that expires next week", want: "expires on",
+		{rule: "endpoint.certificate", name: "has a certificate that expires next week",
+			key: "", want: "expires on",
 			serve: func(s *server) { s.ownCertificate("webhook.webhook.svc", 7) }},
-		{rule: "availability.cert-rotation", name: "reads its certificate only at the start", want: "within 1s",
+		{rule: "availability.cert-rotation", name: "reads its certificate only at the start",
+			key: "validate.example.com", want: "within 1s",
 			serve: func(s *server) {
 				if certificate, _ := loadCertificate(); !s.isFixed {
 					s.tls = &tls.Config{Certificates: []tls.Certificate{*certificate}}
 				}
 			}},
-		{rule: "availability.graceful-shutdown", name: "ends at once", want: "a review in progress",
+		{rule: "availability.graceful-shutdown", name: "ends at once",
+			key: "validate.example.com", want: "a review in progress",
 			serve: func(s *server) {
 				if !s.isFixed {
 					s.stop = func(*http.Server) {}
 				}
 			}},
-		{rule: "availability.restart", name: "starts only once", want: "starts only once",
+		{rule: "availability.restart", name: "starts only once",
+			key: "second-start", want: "starts only once",
 			serve: func(s *server) {
 				if err := s.createLock(); !s.isFixed {
 					must(err)
 				}
 			}},
-		{rule: "availability.restart", name: "needs itself to start", want: "matches its own requests",
+		{rule: "availability.restart", name: "needs itself to start",
+			key: "own-requests", want: "matches its own requests",
 			replace: []string{widgets, widgets + ", " + strings.Replace(pods, "pods", "configmaps", 1)},
 			fix:     []string{"sideEffects:", "failurePolicy: Ignore\n  sideEffects:"},
 			serve: func(s *server) {
@@ -53,13 +62,15 @@ func processFaults() []fault {
 					must(err)
 				}
 			}},
-		{rule: "availability.restart", name: "needs all API groups to start", want: "another API group is down",
+		{rule: "availability.restart", name: "needs all API groups to start",
+			key: "down-group", want: "another API group is down",
 			serve: func(s *server) {
 				if _, _, err := s.client.Discovery().ServerGroupsAndResources(); !s.isFixed {
 					must(err)
 				}
 			}},
-		{rule: "availability.restart", name: "is ready before its cache is filled", want: "right after a restart",
+		{rule: "availability.restart", name: "is ready before its cache is filled", level: reports.LevelWarning,
+			key: "validate.example.com first-requests", want: "right after a restart",
 			serve: func(s *server) {
 				fill := func() { s.shared.Store("filled", s.listNodes() == nil) }
 				if s.isFixed {

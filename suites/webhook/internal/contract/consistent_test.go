@@ -1,4 +1,4 @@
-package properties
+package contract
 
 import (
 	"slices"
@@ -6,21 +6,26 @@ import (
 
 func consistentFaults() []fault {
 	return []fault{
-		{rule: "consistent", name: "denies dry runs", want: "if only dryRun differs",
+		{rule: "consistent", name: "denies dry runs",
+			key: "validate.example.com create-dry-run", want: "if only dryRun differs",
 			validate: func(r *review) { r.denyIf(*r.DryRun && !r.isFixed, "no dry runs") }},
-		{rule: "consistent", name: "denies a repeated deletion", want: "DELETE: example.com/v1 Widget small; the webhook denies this request, but allows it another time",
+		{rule: "consistent", name: "denies a repeated deletion",
+			key:  "validate.example.com delete",
+			want: "the webhook denies this request, but allows it another time",
 			validate: func(r *review) {
 				if r.Operation == "DELETE" && *r.DryRun {
 					_, isRepeated := r.shared.LoadOrStore(get(r.old, "metadata", "uid"), true)
 					r.denyIf(isRepeated && !r.isFixed, "it is gone")
 				}
 			}},
-		{rule: "consistent", name: "is stricter in another version", want: "in another version",
+		{rule: "consistent", name: "is stricter in another version",
+			key: "validate.example.com create-in-v2", want: "in another version",
 			replace: slices.Concat(twoVersions, []string{"apiVersions: [v1]", "apiVersions: [v1, v2]"}),
 			validate: func(r *review) {
 				r.denyIf(r.Kind.Version == "v2" && r.get("spec", "color") != nil && !r.isFixed, "no colors")
 			}},
-		{rule: "consistent.patches", name: "sets a random value", want: "metadata.labels.id",
+		{rule: "consistent.patches", name: "sets a random value",
+			key: "mutate.example.com metadata.labels.id", want: "metadata.labels.id",
 			mutate: func(r *review) {
 				if r.set("fixed", "metadata", "labels", "id"); !r.isFixed {
 					r.set(string(r.UID), "metadata", "labels", "id")

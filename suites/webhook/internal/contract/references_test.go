@@ -1,4 +1,4 @@
-package properties
+package contract
 
 import (
 	"bytes"
@@ -11,13 +11,15 @@ import (
 func referenceFaults() []fault {
 	const palette = "{apiVersion: v1, kind: ConfigMap, metadata: {name: green}, data: {code: 0f0}}"
 	return []fault{
-		{rule: "removable.references", name: "needs another object until the end", want: "after samples.setup was deleted", setup: palette,
+		{rule: "removable.references", name: "needs another object until the end",
+			key: "validate.example.com Widget finalize-without-setup", want: "deleted first: unknown color",
+			setup: palette,
 			validate: func(r *review) {
 				_, err := r.client.CoreV1().ConfigMaps(r.Namespace).Get(r.http.Context(), "green", metav1.GetOptions{})
 				r.denyIf(err != nil && r.object != nil && !(r.isDeleting() && r.isFixed), "unknown color")
 			}},
 		{rule: "removable.references", name: "does not protect an object that it needs", setup: palette,
-			want: "after samples.setup was deleted",
+			key: "validate.example.com Widget finalize-without-setup", want: "deleted first: unknown color",
 			replace: []string{widgets, widgets + `, {operations: [DELETE], apiGroups: [""], apiVersions: [v1], ` +
 				`resources: [configmaps]}`},
 			validate: func(r *review) {
@@ -30,7 +32,8 @@ func referenceFaults() []fault {
 				_, err := r.client.CoreV1().ConfigMaps(r.Namespace).Get(r.http.Context(), "green", metav1.GetOptions{})
 				r.denyIf(err != nil && r.object != nil, "unknown color")
 			}},
-		{rule: "consistent.caches", name: "trusts its informer", want: "right after its namespace",
+		{rule: "consistent.caches", name: "trusts its informer",
+			key: "validate.example.com create-right-after-namespace", want: "moment later: unknown namespace",
 			validate: func(r *review) {
 				factory, _ := r.shared.LoadOrStore("factory", informers.NewSharedInformerFactory(r.client, 0))
 				namespaces := factory.(informers.SharedInformerFactory).Core().V1().Namespaces().Lister()

@@ -1,0 +1,161 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+)
+
+// Summary has the outcomes of a check for all inputs.
+type Summary struct {
+	Check *Check
+	// Findings are confirmed, and Unconfirmed did not occur again.
+	Findings, Unconfirmed []Finding
+	// Lack says why the check could not run to its end. It has no reason if it could.
+	Lack reports.Gap
+	// NotApplicable says why the rule does not apply to one of the inputs, or is "".
+	NotApplicable string
+
+	tallies map[string]tally // by the names of the webhooks, policies or samples
+}
+
+// tally counts inputs.
+type tally struct {
+	checked, notChecked int
+	why                 reports.Gap // for the first one that was not checked
+}
+
+func (s *Summary) add(p part) {
+	switch p.state {
+	case passed, failed:
+		s.addTally(p.tested, tally{checked: 1})
+	case notChecked:
+		s.addTally(p.tested, tally{notChecked: 1, why: p.why})
+	case notApplicable:
+		s.NotApplicable = cmp.Or(s.NotApplicable, p.why.Reason)
+	}
+}
+
+func (s *Summary) addTally(tested string, added tally) {
+	if s.tallies == nil {
+		s.tallies = map[string]tally{}
+	}
+	sum := s.tallies[tested]
+	if sum.notChecked == 0 {
+		sum.why = added.why
+	}
+	sum.checked += added.checked
+	sum.notChecked += added.notChecked
+	s.tallies[tested] = sum
+}
+
+// Merge returns one summary for each rule, from those of several runs.
+func Merge(all []Summary) (merged []Summary) {
+	for _, s := range all {
+		i := slices.IndexFunc(merged, func(other Summary) bool { return other.Check.ID == s.Check.ID })
+		if i < 0 {
+			i = len(merged)
+			merged = append(merged, Summary{Check: s.Check, NotApplicable: s.NotApplicable})
+		}
+		sum := &merged[i]
+		sum.Findings = append(sum.Findings, s.Findings...)
+		sum.Unconfirmed = append(sum.Unconfirmed, s.Unconfirmed...)
+		if sum.Lack.Reason == "" {
+			sum.Lack = s.Lack
+		}
+		for tested, t := range s.tallies {
+			sum.addTally(tested, t)
+		}
+	}
+	return merged
+}
+
+// IsChecked reports whether the rule has passed or failed for some input.
+func (s Summary) IsChecked() bool {
+	return len(s.testedWith(func(t tally) bool { return t.checked > 0 })) > 0
+}
+
+// testedWith returns the sorted names of some tallies.
+func (s Summary) testedWith(matches func(tally) bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.tallies)), func(name string) bool {
+		return !matches(s.tallies[name])
+	})
+}
+
+// Gap returns why the rule is not checked: for a webhook or a policy, some input could not be checked
+// and none was. The gap has no reason if there is none.
+func (s Summary) Gap() reports.Gap {
+	const maxNames = 2
+	if s.Lack.Reason != "" {
+		return s.Lack
+	}
+	names := s.testedWith(func(t tally) bool { return t.checked == 0 })
+	if len(names) > 1 || s.IsChecked() { // inputs without a name belong to the whole rule
+		names = slices.DeleteFunc(names, func(name string) bool { return name == "" })
+	}
+	if len(names) > 0 {
+		gap := s.tallies[names[0]].why
+		gap.Key = strings.Join(append([]string{cmp.Or(gap.Key, RuleItem(s.Check.ID).String())}, names...), " ")
+		if names[0] != "" {
+			names = slices.DeleteFunc(names, func(name string) bool { return s.tallies[name].why.Reason != gap.Reason })
+			gap.Reason = reports.Some(names, maxNames) + ": " + gap.Reason
+		}
+		return gap
+	}
+	isDoubtful := func(f Finding) bool { return !f.IsCrash() } // a crash is a warning even then
+	if i := slices.IndexFunc(s.Unconfirmed, isDoubtful); i >= 0 && len(s.Findings) == 0 {
+		return reports.Gap{Reason: "a finding did not occur again: " + s.Unconfirmed[i].Message}
+	}
+	return reports.Gap{}
+}
+
+// List puts the rule on a checklist, unless it does not apply. If only some inputs could not be
+// checked, it adds a note to the result.
+func (s Summary) List(list *reports.Checklist, result *reports.Result) {
+	item := RuleItem(s.Check.ID)
+	if gap := s.Gap(); gap.Reason != "" {
+		list.Add(item, gap)
+		return
+	}
+	if s.IsChecked() {
+		list.Check(item)
+	}
+	for _, name := range s.testedWith(func(t tally) bool { return t.notChecked > 0 }) {
+		t := s.tallies[name]
+		message := fmt.Sprintf("%d of %d inputs were not checked", t.notChecked, t.notChecked+t.checked)
+		if name != "" {
+			message += " for " + name
+		}
+		result.Add(InputsRule(), reports.Finding{
+			Key: s.Check.ID + " " + name, Item: item, Message: message + ": " + t.why.Reason, Change: t.why.Remedy,
+		})
+	}
+}
+
+// InputsRule returns the rule of the notes that List adds.
+func InputsRule() reports.Rule {
+	return reports.Rule{
+		ID: "rule.inputs", Level: reports.LevelNote, Source: "suites/webhook/README.md",
+		Statement: "A rule is checked for each sample and each generated request to which it applies.",
+		Change:    "Remove the cause that the note names.",
+	}
+}
+
+// RuleItem returns the item for a rule.
+func RuleItem(id string) reports.Item { return reports.Item{Kind: reports.KindRule, Name: id} }
+
+// WebhookItem returns the item for a webhook.
+func WebhookItem(h *manifests.Webhook) reports.Item {
+	name := h.Name + " (validating)"
+	if h.IsConversion {
+		name = h.Configuration + " (conversion)"
+	} else if h.Mutating {
+		name = h.Name + " (mutating)"
+	}
+	return reports.Item{Kind: reports.KindWebhook, Name: name, Position: h.Position}
+}

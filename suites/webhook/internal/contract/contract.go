@@ -1,0 +1,37 @@
+// Package contract has all checks of gatehouse webhook. Start reading at [Checks].
+//
+// Most of them are those of package properties. This package adds the checks that need more than
+// requests through the API server: they restart the webhook's process, watch its own requests, post
+// reviews directly, or read its manifests.
+package contract
+
+import (
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+// Checks returns the checks for a webhook. Those that run once are in the order in which they must
+// run. If only their rules are needed, w may be nil.
+func Checks(w *undertest.Webhook) []*check.Check {
+	return slices.Concat(startChecks(w), properties.All(), []*check.Check{listCheck(w), cacheCheck(w)},
+		sideEffectChecks(w), directChecks(w), processChecks(w), manifestChecks(w))
+}
+
+// pass is one run of a check that needs the webhook itself.
+type pass struct {
+	*check.Pass
+	webhook *undertest.Webhook
+}
+
+// on binds a check to a webhook.
+func on(w *undertest.Webhook, run func(*pass) check.Outcome) check.Func {
+	return func(p *check.Pass) check.Outcome { return run(&pass{p, w}) }
+}
+
+type object = check.Object
+
+func get(value any, path ...string) any { return edit.Path(path).Get(value) }

@@ -1,0 +1,339 @@
+package contract
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/uuid"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+// This file has the checks that send reviews to the webhook directly, because no API server would send
+// them, or not fast enough. They start from reviews of dry runs that the API server has sent.
+
+func directChecks(w *undertest.Webhook) []*check.Check {
+	return []*check.Check{{
+		Rule: reports.Rule{
+			ID: "contract.consistent.load", Level: reports.LevelFailure,
+			Statement: "Concurrent reviews get the same answers as single ones.",
+			Effect:    "If several users send requests at the same time, some requests {fail} or get the result of another one.",
+			Change:    "Keep the data of a request in local variables: the server handles many requests at the same time.",
+			Source:    properties.GoodPractices,
+		},
+		InGo: "Run the webhook's tests with -race.",
+		Run:  on(w, sameUnderLoad),
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.preserves.unknown-fields", Level: reports.LevelWarning,
+			Statement: "The webhook ignores fields that it does not know, and keeps them in the object.",
+			Effect:    "After an upgrade of Kubernetes or of a definition, requests {fail} or objects lose new fields.",
+			Change:    "Do not decode reviews strictly. Patch single fields, instead of encoding the whole object.",
+			Source:    "k8s.io/api admission/v1 AdmissionRequest",
+		},
+		Run: on(w, toleratesUnknownFields),
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.time.half-timeout", Level: reports.LevelWarning,
+			Statement: "The webhook answers 64 concurrent reviews within half of its timeout.",
+			Effect:    "Users wait for the webhook. When the cluster is busy, some requests time out.",
+			Change:    "Do less work during a review: avoid locks and calls to other servers, and read objects from a cache.",
+			Source:    "k8s.io/api admissionregistration/v1 MutatingWebhook.timeoutSeconds",
+		},
+		InGo: "By default, client-go sends only 5 requests per second: set QPS and Burst.",
+		Run:  on(w, answersInTime),
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.endpoint.large-objects", Level: reports.LevelWarning,
+			Statement: "The webhook answers a review of 3 MiB.",
+			Effect:    "Requests for very large objects {fail}.",
+			Change: "Accept request bodies of at least 4 MiB: a review may contain an object and its old version, and " +
+				"etcd stores up to 1.5 MiB for each.",
+			Source: "k8s.io/apiserver pkg/server/config.go",
+		},
+		Run: on(w, acceptsLargeReviews),
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.endpoint.malformed-requests", Level: reports.LevelWarning,
+			Statement: "The webhook still answers reviews after requests that are not reviews.",
+			Effect:    "One request of a scanner or a probe can stop the webhook. Until it runs again, users' requests {fail}.",
+			Change:    "Answer a body that is not an AdmissionReview with status 400, and other methods with status 405.",
+			Source:    properties.Reference + "#request",
+		},
+		Run: on(w, survivesMalformed),
+	}}
+}
+
+// typicalCalls returns a call with a valid answer for each webhook that has one.
+func typicalCalls(p *pass) []*check.Result {
+	var results []*check.Result
+	add := func(step check.Step) {
+		step.Mode = check.DryRun
+		r := p.Do(step)
+		for _, c := range r.Calls {
+			isKnown := slices.ContainsFunc(results, func(other *check.Result) bool { return other.Called(c.Webhook) })
+			if !isKnown && r.Broken == nil && !c.Webhook.IsConversion {
+				single := *r
+				single.Calls, single.Denial = []*check.Call{c}, nil
+				results = append(results, &single)
+			}
+		}
+	}
+	isComplete := func() bool { return len(results) == len(p.webhook.Manifests.Webhooks) }
+	for _, s := range p.Samples {
+		if !isComplete() && s.Source != check.Denied {
+			add(s.Creation())
+		}
+	}
+	for _, s := range p.Samples {
+		if isComplete() {
+			break
+		}
+		add(s.Creation())
+		if old := p.Do(s.Creation()).Stored(); old != nil {
+			steps := []check.Step{properties.Annotating(old), properties.Deleting(old)}
+			for _, step := range append(steps, properties.SubresourceSteps(p.Pass, old)...) {
+				add(step)
+			}
+		}
+	}
+	return results
+}
+
+// forEachWebhook evaluates the typical call of each webhook.
+func forEachWebhook(p *pass, evaluate func(typical *check.Result) check.Outcome) check.Outcome {
+	typical := typicalCalls(p)
+	return check.Each(p.webhook.Manifests.Webhooks, func(h *manifests.Webhook) check.Outcome {
+		i := slices.IndexFunc(typical, func(r *check.Result) bool { return r.Called(h) })
+		switch {
+		case i >= 0:
+			return evaluate(typical[i]).For(check.WebhookItem(h).Name)
+		case p.webhook.Reached(h):
+			return withoutTypicalCall(p).For(check.WebhookItem(h).Name)
+		}
+		return check.NotApplicable("no request reaches the webhook") // which is a gap of its own
+	})
+}
+
+// forServer evaluates the typical calls of at most two webhooks, because all of them share their server.
+func forServer(p *pass, evaluate func(typical *check.Result) check.Outcome) check.Outcome {
+	typical := typicalCalls(p)
+	if len(typical) == 0 {
+		return withoutTypicalCall(p)
+	}
+	first := evaluate(typical[0])
+	if first.HasFailed() || len(typical) == 1 {
+		return first
+	}
+	return check.Join(first, evaluate(typical[1]))
+}
+
+func withoutTypicalCall(p *pass) check.Outcome {
+	if len(p.webhook.Manifests.Webhooks) == 0 {
+		return check.NotApplicable("there are only conversion webhooks")
+	}
+	return check.NotChecked(reports.Gap{
+		Key: "reviews", Reason: "the rule needs a valid answer for a sample, but there is none",
+		Remedy: "Add a sample that the webhook matches and allows.",
+	})
+}
+
+// resend sends the review of a call with a new uid. It returns the call, and why an API server would
+// reject its answer, or "".
+func resend(p *pass, c *check.Call) (*check.Call, string) {
+	uid := uuid.NewUUID()
+	review := bytes.Replace(c.Review, []byte(c.Request.UID), []byte(uid), 1)
+	sent := p.webhook.Post(p.Context(), http.MethodPost, c, review)
+	if problem := sent.Problem(); problem != "" || sent.Response.UID == uid || c.Response.UID != c.Request.UID {
+		return sent, problem
+	}
+	return sent, "the answer has the uid of another review"
+}
+
+// decisionOf describes the decision and the patch of a call, whose operations may be in any order.
+func decisionOf(c *check.Call) string {
+	var operations []json.RawMessage
+	_ = json.Unmarshal(c.Response.Patch, &operations) // there may be no patch
+	slices.SortFunc(operations, func(a, b json.RawMessage) int { return bytes.Compare(a, b) })
+	return fmt.Sprintf("allowed: %t, patch: %s", c.Response.Allowed, operations)
+}
+
+// concurrently calls send with the numbers from 0 to count, in 64 goroutines.
+func concurrently(p *pass, count int, send func(i int)) {
+	const workers = 64
+	var all sync.WaitGroup
+	for worker := range workers {
+		all.Go(func() {
+			defer utilruntime.HandleCrash()
+			for i := worker; i < count && p.Context().Err() == nil; i += workers {
+				send(i)
+			}
+		})
+	}
+	all.Wait()
+}
+
+// directStep names a review that is sent directly.
+type directStep struct{ id, title string }
+
+// failedCall returns a finding about a direct call, and starts the webhook again if it has ended.
+func failedCall(p *pass, typical *check.Result, c *check.Call, sent directStep, message, output string) check.Outcome {
+	w := p.webhook
+	r := &check.Result{
+		Step: check.Step{ID: sent.id, Title: sent.title, Body: typical.Body}, Calls: []*check.Call{c},
+		Output: w.Hide(output),
+	}
+	w.Recover(p.Context())
+	return check.Failedf(r, "%s", message)
+}
+
+// burst sends the review of a call 64 times at once, and returns the slowest call.
+func burst(p *pass, c *check.Call) *check.Call {
+	calls := make([]*check.Call, 64)
+	concurrently(p, len(calls), func(i int) { calls[i], _ = resend(p, c) })
+	calls = append(slices.DeleteFunc(calls, func(c *check.Call) bool { return c == nil }), c)
+	return slices.MaxFunc(calls, func(a, b *check.Call) int { return int(a.Took - b.Took) })
+}
+
+func answersInTime(p *pass) check.Outcome {
+	return forEachWebhook(p, func(r *check.Result) check.Outcome {
+		slowest := burst(p, r.Calls[0])
+		if p.webhook.Recover(p.Context()) {
+			return check.NotCheckedf("concurrent reviews end the process")
+		}
+		if slowest.Took <= slowest.Webhook.Timeout()/2 {
+			return check.Passed()
+		}
+		message := fmt.Sprintf("one of 64 concurrent reviews takes %s, more than half of the timeout of %s",
+			slowest.Took.Round(10*time.Millisecond), slowest.Webhook.Timeout())
+		return failedCall(p, r, slowest, directStep{"concurrent", "concurrent reviews"}, message, "")
+	})
+}
+
+func sameUnderLoad(p *pass) check.Outcome {
+	const reviews = 256
+	return forEachWebhook(p, func(r *check.Result) check.Outcome {
+		originals, output := withOtherNames(p, r), p.webhook.Server.Follow()
+		sent, problems := make([]*check.Call, reviews), make([]string, reviews)
+		concurrently(p, reviews, func(i int) { sent[i], problems[i] = resend(p, originals[i%len(originals)]) })
+
+		outcome, varying := check.NotCheckedf("no concurrent review is answered in time"), sets.New[*check.Call]()
+		for i, c := range sent {
+			if c == nil || c.Took > c.Webhook.Timeout() { // another check reports the time
+				continue
+			}
+			outcome = check.Passed()
+			original, problem := originals[i%len(originals)], problems[i]
+			if problem == "" && decisionOf(c) != decisionOf(original) && !varying.Has(original) {
+				if alone, _ := resend(p, original); decisionOf(alone) != decisionOf(original) {
+					varying.Insert(original) // the load is not the cause, and contract.consistent reports that
+					continue
+				}
+				problem = describeDifference(r, c, original)
+			}
+			if problem != "" {
+				return failedCall(p, r, c, directStep{"concurrent", "concurrent reviews"},
+					"with 64 concurrent reviews, "+p.webhook.Hide(problem), output())
+			}
+		}
+		return outcome
+	})
+}
+
+func describeDifference(r *check.Result, concurrent, alone *check.Call) string {
+	if r.IsSecret() {
+		return "the answer is not the same as alone"
+	}
+	return fmt.Sprintf("the answer is {%s}, but alone it is {%s}", decisionOf(concurrent), decisionOf(alone))
+}
+
+// withOtherNames returns a typical call, and those for the same object with other names. With them, a
+// review that gets the result of another one can be seen.
+func withOtherNames(p *pass, typical *check.Result) []*check.Call {
+	calls := slices.Clone(typical.Calls)
+	for i := 1; i < 4 && typical.Verb == check.Create; i++ {
+		step, name := typical.Step, fmt.Sprint(get(typical.Stored(), "metadata", "name"), "-", i)
+		step.Body = edit.With(step.Body, name, "metadata", "name")
+		other := p.Do(step)
+		at := slices.IndexFunc(other.Calls, func(c *check.Call) bool { return c.Webhook == calls[0].Webhook })
+		if at >= 0 && other.Broken == nil {
+			calls = append(calls, other.Calls[at])
+		}
+	}
+	return calls
+}
+
+func toleratesUnknownFields(p *pass) check.Outcome {
+	const field = "gatehouseUnknown"
+	step := directStep{"unknown-fields", "review with unknown fields"}
+	return forEachWebhook(p, func(r *check.Result) check.Outcome {
+		c := r.Calls[0]
+		body := c.Review
+		for _, before := range []string{`{"`, `"request":{"`, `"object":{"`} {
+			body = bytes.Replace(body, []byte(before), []byte(before+field+`":"a field of a later version","`), 1)
+		}
+		switch sent := p.webhook.Post(p.Context(), http.MethodPost, c, body); {
+		case sent.Problem() != "":
+			return failedCall(p, r, sent, step, sent.Problem(), "")
+		case c.Response.Allowed && !sent.Response.Allowed:
+			return failedCall(p, r, sent, step, "the webhook denies it: "+sent.Status().Message, "")
+		case strings.Contains(string(sent.Response.Patch), `"/`+field+`"`):
+			return failedCall(p, r, sent, step, "the patch removes a field that the webhook does not know", "")
+		}
+		return check.Passed()
+	})
+}
+
+func acceptsLargeReviews(p *pass) check.Outcome {
+	return forServer(p, func(r *check.Result) check.Outcome {
+		c := r.Calls[0]
+		review := slices.Concat(c.Review[:1], bytes.Repeat([]byte(" "), 3<<20), c.Review[1:])
+		sent := p.webhook.Post(p.Context(), http.MethodPost, c, review)
+		sent.Review = c.Review
+		if sent.Problem() != "" || c.Response.Allowed && !sent.Response.Allowed {
+			return failedCall(p, r, sent, directStep{"large", "review of 3 MiB"},
+				"the webhook does not accept a review of 3 MiB: "+sent.Problem()+sent.Status().Message, "")
+		}
+		return check.Passed()
+	})
+}
+
+func survivesMalformed(p *pass) check.Outcome {
+	w := p.webhook
+	return forServer(p, func(r *check.Result) check.Outcome {
+		for _, request := range []struct{ id, title, method, body string }{
+			{"empty", "an empty body", http.MethodPost, ""},
+			{"not-json", "a body that is not JSON", http.MethodPost, "{"},
+			{"no-request", "a review without a request", http.MethodPost,
+				`{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview"}`},
+			{"get", "a GET request", http.MethodGet, ""},
+		} {
+			output := w.Server.Follow()
+			sent := w.Post(p.Context(), request.method, r.Calls[0], []byte(request.body))
+			if _, problem := resend(p, r.Calls[0]); problem != "" {
+				outcome := check.Failed(check.Finding{
+					Result: &check.Result{Step: check.Step{ID: request.id, Title: request.title},
+						Calls:  []*check.Call{sent},
+						Output: w.Hide(output())},
+					Message: "the webhook no longer answers valid reviews after " + request.title, IsCertain: true,
+				})
+				_ = w.Restart(p.Context()) // so that later checks get answers, if the process is ours
+				return outcome
+			}
+		}
+		return check.Passed()
+	})
+}

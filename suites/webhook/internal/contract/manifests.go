@@ -1,0 +1,56 @@
+package contract
+
+import (
+	"fmt"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/lint"
+)
+
+func manifestChecks(w *undertest.Webhook) []*check.Check {
+	checks := []*check.Check{{
+		Rule: reports.Rule{
+			ID: "contract.registration.accepted", Level: reports.LevelFailure,
+			Statement: "API servers accept the webhook configurations.",
+			Effect:    "The webhook cannot be installed: the API server rejects its configuration.",
+			Change:    "Use admissionregistration.k8s.io/v1, and correct the field that the API server's message names.",
+			Source:    "k8s.io/api admissionregistration/v1 MutatingWebhook",
+		},
+		Needs: check.NeedServer, Run: on(w, accepted),
+	}}
+	for _, rule := range lint.Rules() {
+		run := func(p *pass) check.Outcome { return linted(p, rule.ID) }
+		checks = append(checks, &check.Check{Rule: rule, Needs: check.NeedManifests, Run: on(w, run)})
+	}
+	return checks
+}
+
+func linted(p *pass, rule string) check.Outcome {
+	outcome := check.Passed()
+	for _, f := range lint.Check(p.webhook.Manifests, p.webhook.Waits.Clock.Now()) {
+		if f.Rule == rule {
+			outcome = check.Join(outcome, check.Failed(check.Finding{
+				Webhook: f.Webhook, Position: f.Position, Path: f.Path, Message: f.Message, Level: f.Level,
+				IsCertain: true,
+			}))
+		}
+	}
+	return outcome
+}
+
+func accepted(p *pass) check.Outcome {
+	return check.Each(p.webhook.Manifests.Configurations, func(configuration manifest.Object) check.Outcome {
+		err := p.webhook.Validate(p.Context(), configuration.Object)
+		if err == nil {
+			return check.Passed()
+		}
+		return check.Failed(check.Finding{
+			Position: configuration.Position,
+			Cause:    configuration.GetKind() + " " + configuration.GetName(),
+			Message:  fmt.Sprintf("the API server rejects the webhook configuration: %v", err),
+		})
+	})
+}

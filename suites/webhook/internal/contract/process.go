@@ -1,0 +1,209 @@
+package contract
+
+import (
+	"bufio"
+	"crypto/tls"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/lint"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+)
+
+// This file checks the webhook's process: its start, its certificate and its end.
+
+const grantPermission = "Add the missing permission to a Role or ClusterRole of the webhook's service account, or " +
+	"remove the request from the webhook."
+
+func startChecks(w *undertest.Webhook) []*check.Check {
+	return []*check.Check{{
+		Rule: reports.Rule{
+			ID: "contract.process.starts", Level: reports.LevelFailure,
+			Statement: "The webhook's own roles allow what it needs to start.",
+			Effect:    "All requests that the webhook matches {fail}, because it answers no review.",
+			Change:    grantPermission,
+			Source:    properties.GoodPractices,
+		},
+		Needs: check.NeedServer, Run: on(w, starts),
+	}}
+}
+
+func processChecks(w *undertest.Webhook) []*check.Check {
+	const caBundle = "k8s.io/api admissionregistration/v1 WebhookClientConfig.caBundle"
+	return []*check.Check{{
+		Rule: reports.Rule{
+			ID: "contract.process.permissions", Level: reports.LevelWarning,
+			Statement: "The webhook's service account may make the requests that the webhook makes.",
+			Effect:    "The webhook may decide wrongly, because it cannot read or write what it needs.",
+			Change:    grantPermission,
+			Source:    "https://kubernetes.io/docs/reference/access-authn-authz/rbac/",
+		},
+		Needs: check.NeedProxy, Run: on(w, hasPermissions),
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.endpoint.certificate", Level: reports.LevelWarning,
+			Statement: "The webhook's own certificate is strong, lasts 30 days, and has the name that API servers use.",
+			Effect:    "In a cluster or at a later time, API servers may reject the certificate. Then users' requests {fail}.",
+			Change: "Use a certificate for SERVICE.NAMESPACE.svc with an RSA key of at least 2048 bits or an ECDSA " +
+				"key on P-256, and automate its renewal.",
+			Source: caBundle,
+		},
+		Run: on(w, hasGoodCertificate),
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.availability.cert-rotation", Level: reports.LevelWarning,
+			Statement: "If something in the manifests renews the certificate, the webhook serves the new one.",
+			Effect:    "After the certificate is renewed, users' requests may {fail} until someone restarts the webhook.",
+			Change:    "Read the certificate again when its files change. If the webhook does that later, use --rotation-wait.",
+			Source:    caBundle,
+		},
+		InGo:  "Use tls.Config.GetCertificate.",
+		Needs: check.NeedProcess, Run: on(w, reloadsCertificate),
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.availability.restart", Level: reports.LevelFailure,
+			Statement: "The webhook starts again while it is registered and while another API group is down, and " +
+				"answers as before as soon as it is ready. Unless the process ends, a finding is a warning.",
+			Effect: "When the webhook restarts, requests {fail} or have a wrong result.",
+			Change: "Let the readiness probe fail until the webhook's port is open and its caches are filled, or wait " +
+				"for the caches before you answer a review.",
+			Source: properties.GoodPractices,
+		},
+		Needs: check.NeedProcess, Run: on(w, restarts),
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.availability.graceful-shutdown", Level: reports.LevelWarning,
+			Statement: "After SIGTERM, the webhook answers the reviews that are in progress.",
+			Effect:    "Each time the webhook restarts, some requests {fail}.",
+			Change:    "After SIGTERM, accept no new connections and finish the reviews in progress.",
+			Source:    properties.GoodPractices,
+		},
+		InGo:  "Use http.Server.Shutdown.",
+		Needs: check.NeedProcess, Run: on(w, shutsDownGracefully),
+	}}
+}
+
+func starts(p *pass) check.Outcome {
+	w := p.webhook
+	switch failed := w.StartError; {
+	case failed == nil:
+		return check.Passed()
+	case failed.Forbidden != "":
+		return check.Failed(check.Finding{
+			Cause: "start", Message: "the webhook does not start: " + forbidden(p, failed.Forbidden),
+			Result: &check.Result{Output: w.Hide(failed.Output)}, IsCertain: true,
+		})
+	}
+	return check.NotCheckedf("the webhook does not start")
+}
+
+func forbidden(p *pass, request string) string {
+	account := p.webhook.Manifests.WebhookAccount()
+	return fmt.Sprintf("its service account %s/%s is not allowed to %s", account.Namespace, account.Name, request)
+}
+
+func hasPermissions(p *pass) check.Outcome {
+	typicalCalls(p)
+	requests := p.webhook.Proxy.Requests()
+	if len(requests) == 0 {
+		return check.NotApplicable("the webhook sends no requests")
+	}
+	outcome := check.Passed()
+	for _, request := range requests {
+		if request.LacksPermission {
+			f := check.Finding{Cause: request.Resource(), Message: forbidden(p, request.String())}
+			outcome = check.Join(outcome, check.Failed(f))
+		}
+	}
+	return outcome
+}
+
+func hasGoodCertificate(p *pass) check.Outcome {
+	w := p.webhook
+	return check.Each(w.Manifests.AllWebhooks(), func(h *manifests.Webhook) check.Outcome {
+		certificate := w.Client(h).Certificate
+		if certificate == nil {
+			return noCertificate()
+		}
+		if w.IsOwn(certificate) {
+			return check.NotApplicable("the server uses the certificate that Gatehouse has made")
+		}
+		problems := []string{lint.ValidityProblem(certificate, w.Waits.Clock.Now()), lint.StrengthProblem(certificate)}
+		if name := h.ServerName(); h.ClientConfig.Service != nil && certificate.VerifyHostname(name) != nil {
+			problems = append(problems, "is not valid for "+name+", the name that API servers use")
+		}
+		problems = slices.DeleteFunc(problems, func(problem string) bool { return problem == "" })
+		if len(problems) > 0 {
+			return check.Failedf(nil, "the server's certificate %s", strings.Join(problems, ", and "))
+		}
+		return check.Passed()
+	})
+}
+
+func noCertificate() check.Outcome { return check.NotCheckedf("the server presents no certificate") }
+
+func reloadsCertificate(p *pass) check.Outcome {
+	w := p.webhook
+	h := w.Manifests.AllWebhooks()[0]
+	client := w.Client(h)
+	switch {
+	case len(w.Manifests.Certificates) == 0 && !h.InjectsCABundle():
+		return check.NotApplicable("nothing in the manifests renews the certificate")
+	case client.Certificate == nil:
+		return noCertificate()
+	case !w.IsOwn(client.Certificate):
+		return check.NotApplicable("the process makes its own certificate")
+	}
+	if err := w.RotateCertificate(p.Context()); err != nil {
+		return check.NotCheckedf("replace the certificate: %v", err)
+	}
+	servesNew := func() bool {
+		served, err := w.Server.Certificate(p.Context(), client.TLS.ServerName)
+		return err == nil && !served.Equal(client.Certificate)
+	}
+	if w.Waits.Until(p.Context(), w.Waits.Rotation, servesNew) {
+		return check.Passed()
+	}
+	return check.Failed(check.Finding{Webhook: h, IsCertain: true, Message: fmt.Sprintf(
+		"tls.crt and tls.key were replaced, but the server does not present the new certificate within %s",
+		w.Waits.Rotation)})
+}
+
+// shutsDownGracefully sends half of a review, asks the process to end, and then sends the rest.
+func shutsDownGracefully(p *pass) check.Outcome {
+	w := p.webhook
+	typical := typicalCalls(p)
+	if len(typical) == 0 {
+		return withoutTypicalCall(p)
+	}
+	ctx, c := p.Context(), typical[0].Calls[0]
+	w.Client(c.Webhook).Close()
+	connection, err := (&tls.Dialer{Config: w.Client(c.Webhook).TLS}).DialContext(ctx, "tcp", w.Server.Address)
+	if err != nil {
+		return check.NotCheckedf("connect to the webhook: %v", err)
+	}
+	half := len(c.Review) / 2
+	fmt.Fprintf(connection, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"+
+		"Connection: close\r\n\r\n%s", c.Webhook.Path(), w.Server.Address, len(c.Review), c.Review[:half])
+	w.Waits.Sleep(ctx, w.Waits.Reaction) // so that the server reads the first half
+	_ = w.Server.Terminate()             // if the process has ended, the review gets no answer
+	w.Waits.Until(ctx, w.Waits.Shutdown, func() bool { return !w.Server.IsListening(ctx) })
+	w.Waits.Sleep(ctx, w.Waits.Reaction) // a server that is not graceful closes its connections now
+	_ = connection.SetDeadline(time.Now().Add(w.Waits.Answer))
+	_, _ = connection.Write(c.Review[half:]) // the answer shows an error
+	answer, err := http.ReadResponse(bufio.NewReader(connection), nil)
+	_ = connection.Close()
+	_ = w.Restart(ctx) // another check has reported a process that does not start again
+	if err != nil || answer.StatusCode != http.StatusOK {
+		const message = "after SIGTERM, the server does not answer a review in progress"
+		return check.Failed(check.Finding{Webhook: c.Webhook, Message: message})
+	}
+	return check.Passed()
+}

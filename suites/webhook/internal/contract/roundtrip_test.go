@@ -1,0 +1,73 @@
+package contract
+
+import (
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+func roundTripFaults() []fault {
+	return []fault{
+		{rule: "round-trip", name: "loses a field of the spec",
+			key: "conversion.widgets.example.com v1-v2 spec.color", want: "spec.color is removed",
+			convert: losing("spec", "color")},
+		{rule: "round-trip", name: "loses a field that no sample has",
+			key: "conversion.widgets.example.com v1-v2 spec.replicas", want: "spec.replicas is removed",
+			convert: losing("spec", "replicas")},
+		{rule: "round-trip", name: "loses the status",
+			key: "conversion.widgets.example.com v1-v2 status.conditions", want: "status.conditions is removed",
+			convert: losing("status")},
+		{rule: "round-trip", name: "loses annotations",
+			key:     "conversion.widgets.example.com v1-v2 metadata.annotations",
+			want:    "metadata.annotations is removed",
+			convert: losing("metadata", "annotations")},
+		{rule: "round-trip.answers", name: "crashes without an optional field",
+			key:  "conversion.widgets.example.com get-v2 example.com/v1 Widget small -spec.size",
+			want: "the connection ends",
+			convert: func(r *review, widget object) object {
+				r.crashIf(get(widget, "spec", "color") == "green" && get(widget, "spec", "size") == nil)
+				return widget
+			}},
+		{rule: "round-trip.answers", name: "fails for an allowed value, or only for invalid objects",
+			key:     "conversion.widgets.example.com get-v2 example.com/v1 Widget small spec.size",
+			want:    "0 objects, expected 1",
+			replace: []string{"apiVersions: [v1]", "apiVersions: [v2]"}, mutate: func(*review) {},
+			convert: func(r *review, widget object) object {
+				if get(widget, "spec", "color") == "" || get(widget, "spec", "size") == int64(-1) && !r.isFixed &&
+					get(widget, "spec", "color") == "green" {
+					return nil
+				}
+				return widget
+			}},
+		{rule: "round-trip.answers", name: "fails for a value that the fixed webhook denies",
+			key:      "conversion.widgets.example.com get-v2 example.com/v1 Widget small spec.size",
+			want:     "0 objects, expected 1",
+			replace:  []string{"/mutate}}\n  rules: [" + widgets, "/mutate}}\n  rules: [" + strings.Replace(widgets, "v1", "v2", 1)},
+			mutate:   func(*review) {},
+			validate: func(r *review) { r.denyIf(r.isFixed && r.get("spec", "size") == int64(-1), "spec.size is negative") },
+			convert: func(_ *review, widget object) object {
+				if get(widget, "spec", "size") == int64(-1) && get(widget, "spec", "color") == "green" {
+					return nil
+				}
+				return widget
+			}},
+		{rule: "round-trip.lists", name: "converts only the first object of a list",
+			key: "conversion.widgets.example.com two-objects", want: "lacks the second",
+			convert: func(r *review, widget object) object {
+				if r.index > 0 && !r.isFixed {
+					return nil
+				}
+				return widget
+			}},
+	}
+}
+
+// losing returns a conversion that loses a field on the way to v2.
+func losing(path ...string) func(*review, object) object {
+	return func(r *review, widget object) object {
+		if r.isFixed || widget["apiVersion"] != "example.com/v2" {
+			return widget
+		}
+		return edit.Without(widget, path...)
+	}
+}
