@@ -52,14 +52,13 @@ type submission struct {
 	pod       *corev1.Pod
 }
 
-// state says how far a submission has come. Each state from answered on includes the one before it.
+// state says how far a submission has come. It is zero if the answer of the cluster is unknown. Each
+// state from answered on includes the one before it.
 type state int
 
 const (
-	// unchecked means that the answer of the cluster is unknown.
-	unchecked state = iota
-	// undefined is like unchecked, because the kind has no CRD.
-	undefined
+	// undefined means that the answer is unknown because the kind has no CRD.
+	undefined state = iota + 1
 	// answered means that the API server has answered for the object, or that it is known what it would answer.
 	answered
 	// admitted means that the API server has the object.

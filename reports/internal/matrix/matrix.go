@@ -151,14 +151,6 @@ func cellNote(b reports.Behavior, results map[string]reports.Case) string {
 	return strings.Join(notes, "")
 }
 
-func behaviorsByID(r reports.Report) map[string]reports.Behavior {
-	all := make(map[string]reports.Behavior, len(r.Ledger.Behaviors))
-	for _, b := range r.Ledger.Behaviors {
-		all[b.ID] = b
-	}
-	return all
-}
-
 // failedCases returns a line for each case that failed: its id and its first failure.
 func failedCases(cases []string, results map[string]reports.Case) []string {
 	var notes []string
