@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -37,10 +38,33 @@ func (r *run) whyPrevented(ctx context.Context, err error) (reports.NotRunCause,
 	if rule := RuleIn(cluster, r.rejection(err)); rule != "" {
 		return reports.CauseClusterRule, rule + " denies a request"
 	}
+	hasOwnPolicy := slices.Contains(r.c.ClusterKinds, "MutatingAdmissionPolicy")
+	if len(cluster.Mutating) > 0 && !hasOwnPolicy && strings.Contains(r.rejection(err), unknownKind) {
+		return reports.CauseClusterRule, "one of the cluster's mutating policies lacks the schema of a kind"
+	}
 	if len(r.failures) == 0 || len(cluster.Mutating)+len(cluster.Validating) == 0 {
 		return "", ""
 	}
 	return reports.CauseClusterRule, r.reasonFromProbes(ctx, cluster)
+}
+
+// unknownKind is a part of the error of a mutating policy that lacks the schema of a kind. The error
+// does not name the policy.
+const unknownKind = "There can be a delay between when CustomResourceDefinitions are created"
+
+// doWhenKindIsKnown sends a request. It repeats it while a mutating policy of the cluster's owner may
+// lack the schema of a new kind, which kube-apiserver looks for every five seconds.
+func (s *Server) doWhenKindIsKnown(ctx context.Context, request *client.Request) (*client.Response, error) {
+	deadline := time.Now().Add(eventuallyTimeout)
+	for {
+		got, err := s.client.Do(ctx, request)
+		isEarly := err == nil && got.Code == http.StatusServiceUnavailable &&
+			strings.Contains(got.Problem(), unknownKind)
+		if !isEarly || len(s.target.Info().Cluster.Mutating) == 0 || time.Now().After(deadline) {
+			return got, err
+		}
+		time.Sleep(eventuallyInterval) // the next request ends if ctx is done
+	}
 }
 
 func isBuiltInGroup(group string) bool {
@@ -116,11 +140,11 @@ func (r *run) probe(ctx context.Context, a *action) (sent edit.Object, got *clie
 	request := *a.request
 	request.Path, _, _ = strings.Cut(request.Path, "?")
 	request.Query = url.Values{"dryRun": {metav1.DryRunAll}}
-	got, err := r.server.client.Do(ctx, &request)
+	got, err := r.server.doWhenKindIsKnown(ctx, &request)
 	if err == nil && got.Code == http.StatusConflict {
 		sent = edit.With(sent, r.vars.Case+"-probe", "metadata", "name")
 		request.Body, _ = json.Marshal(sent) // no error for decoded JSON
-		got, err = r.server.client.Do(ctx, &request)
+		got, err = r.server.doWhenKindIsKnown(ctx, &request)
 	}
 	if err != nil || !got.Succeeded() {
 		return nil, nil

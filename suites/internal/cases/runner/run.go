@@ -422,7 +422,7 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	}
 	r.transcript = append(r.transcript, reports.Step{Step: r.part, Request: a.request.Line(),
 		Body: string(a.request.Body)})
-	got, err := r.server.client.Do(ctx, a.request)
+	got, err := r.server.doWhenKindIsKnown(ctx, a.request)
 	if err != nil {
 		return nil, err
 	}
