@@ -4,18 +4,22 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/discovery/cached/memory"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
+	"k8s.io/client-go/util/retry"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
@@ -154,8 +158,13 @@ func (p *prober) write(
 // apply creates or updates an object.
 func (p *prober) apply(ctx context.Context, gvr schema.GroupVersionResource, object *unstructured.Unstructured) error {
 	resource := p.client.Resource(gvr).Namespace(object.GetNamespace())
-	_, err := resource.Apply(ctx, object.GetName(),
-		object, metav1.ApplyOptions{FieldManager: fieldManager, Force: true})
+	// A mutating policy of the cluster's owner is unavailable for some seconds if the kind is new.
+	patience := wait.Backoff{Duration: time.Second, Steps: 30}
+	err := retry.OnError(patience, apierrors.IsServiceUnavailable, func() error {
+		_, err := resource.Apply(ctx, object.GetName(), object,
+			metav1.ApplyOptions{FieldManager: fieldManager, Force: true})
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("write %s %s: %w", gvr.GroupResource(), object.GetName(), err)
 	}
