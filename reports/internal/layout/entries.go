@@ -105,7 +105,8 @@ func ByCause(entries []Entry) (merged []Entry) {
 	return merged
 }
 
-// Others counts the findings with the same cause, and names at most limit of them. It returns "" if there are none.
+// Others counts the findings with the same cause, and names at most limit of them. Without such
+// findings, it returns "".
 func (e Entry) Others(limit int) string {
 	var names []string
 	for _, f := range e.SameCause {

@@ -87,8 +87,8 @@ func (s Summary) testedWith(matches func(tally) bool) []string {
 	})
 }
 
-// Gap returns why the rule is not checked: for a webhook or a policy, some input could not be checked
-// and none was. The gap has no reason if there is none.
+// Gap returns why the rule is not checked: it applies to a webhook or a policy, but no input could be
+// checked. Otherwise, Gap returns the zero value.
 func (s Summary) Gap() reports.Gap {
 	const maxNames = 2
 	if s.Lack.Reason != "" {

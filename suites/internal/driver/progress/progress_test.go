@@ -68,7 +68,7 @@ func TestProgress(t *testing.T) {
 				now = now.Add(plainInterval)
 				p.Tick()
 			}
-			p.start = start.Add(time.Hour) // so that there is no estimate
+			p.start = start.Add(time.Hour) // this prevents an estimate
 			p.Print("go")
 			p.Started("a/b/c") // too early for a status
 			p.Finished(reports.Case{ID: "a/b/b", Outcome: reports.Pass})
