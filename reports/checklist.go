@@ -32,7 +32,7 @@ type Item struct {
 	Name string `json:"name"`
 	// Position is where the user has written it.
 	Position format.Position `json:"position,omitzero"`
-	// Requests is the number of requests for a checked item, if they were counted.
+	// Requests is the number of requests for the item, if they were counted.
 	Requests int `json:"requests,omitempty"`
 }
 
@@ -107,14 +107,15 @@ func (l *Checklist) Check(item Item) {
 
 // AddCases puts the selected cases on the list. A case is checked if it was executed.
 func (l *Checklist) AddCases(cases []Case) {
+	const remedy = "Remove the cause, and run the case again."
 	for _, c := range cases {
 		switch {
 		case c.Outcome.IsExecuted():
 			l.Check(c.Item())
 		case c.Outcome == Error:
-			l.Add(c.Item(), Gap{Reason: "it ended in an error"})
+			l.Add(c.Item(), Gap{Reason: "it ended in an error", Remedy: remedy})
 		case c.Cause != CauseDeselected:
-			l.Add(c.Item(), Gap{Reason: c.NotRunReason()})
+			l.Add(c.Item(), Gap{Reason: c.NotRunReason(), Remedy: remedy})
 		}
 	}
 }
@@ -124,8 +125,8 @@ func (r *Result) AddChecklist(l *Checklist) {
 	byKey := map[string]int{}
 	for _, item := range l.order {
 		e := l.entries[item]
+		item.Requests = e.requests
 		if e.isChecked && !e.isSkipped {
-			item.Requests = e.requests
 			r.Checked = append(r.Checked, item)
 			continue
 		}

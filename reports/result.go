@@ -56,8 +56,26 @@ type Result struct {
 	Ledger *Ledger `json:"ledger,omitempty"`
 	// Coverage counts the results of the expressions in policies and definitions.
 	Coverage []PolicyCoverage `json:"coverage,omitempty"`
+	// Decisions count the answers of each webhook under test.
+	Decisions []Decisions `json:"decisions,omitempty"`
 	// Explanations are the decisions of admission that the user has asked for.
 	Explanations []Evidence `json:"explanations,omitempty"`
+}
+
+// Decisions counts the valid answers of a webhook.
+type Decisions struct {
+	// Webhook is the name of its item.
+	Webhook string `json:"webhook"`
+	// Allowed counts the requests that it has allowed without a change.
+	Allowed int `json:"allowed"`
+	// Changed counts the requests whose objects it has changed.
+	Changed int `json:"changed"`
+	// Denied counts the requests that it has denied on purpose.
+	Denied int `json:"denied"`
+	// Warned counts the answers with a warning.
+	Warned int `json:"warned,omitempty"`
+	// Converted counts the answers of a conversion webhook.
+	Converted int `json:"converted,omitempty"`
 }
 
 // NotEnded is the value of Result.Error in a report that is written before the first request.

@@ -143,10 +143,17 @@ func (r Result) Problem() string {
 		return r.Error
 	case len(inError) > 0:
 		return Count(len(inError), KindCase) + " ended in an error: " + Some(inError, 2)
-	case r.Tallies()[0].Checked == 0 && countOpen(r).failures == 0:
+	case !r.hasEvaluated() && countOpen(r).failures == 0:
 		return "nothing was checked"
 	}
 	return ""
+}
+
+// hasEvaluated reports whether an item that the run is about was checked, at least in part.
+func (r Result) hasEvaluated() bool {
+	hasRequests := func(item Item) bool { return item.Kind == r.Unit && item.Requests > 0 }
+	return r.Tallies()[0].Checked > 0 ||
+		slices.ContainsFunc(r.Gaps, func(gap Gap) bool { return slices.ContainsFunc(gap.Items, hasRequests) })
 }
 
 // summary returns the last line of a run.

@@ -57,7 +57,7 @@ func replay(cmd *cobra.Command, dirs []string, options target.Options) error {
 	if err != nil {
 		return err
 	}
-	isCase := func(b output.Bundle) bool { return len(b.Report.Cases) > 0 }
+	isCase := func(b output.Bundle) bool { return b.Report.Name != webhook.Command }
 	others := slices.DeleteFunc(slices.Clone(bundles), isCase)
 	all, err := replayFindings(cmd, others, options)
 	if err != nil {

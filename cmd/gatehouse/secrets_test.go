@@ -100,7 +100,7 @@ func TestWebhookHidesSecrets(t *testing.T) {
 		"---\n{apiVersion: v1, kind: Secret, metadata: {name: s}, data: {a: "+encodedPassword+"}}")
 	writeFile(t, dir, "good.yaml", "{apiVersion: v1, kind: ConfigMap, metadata: {name: good}}")
 	config := writeFile(t, dir, "gatehouse.yaml",
-		"manifests: [manifests.yaml]\nsamples: {admitted: [good.yaml]}\nca: ca.crt\nurl: "+server.URL)
+		"manifests: [manifests.yaml]\nsamples: [good.yaml]\nca: ca.crt\nurl: "+server.URL)
 	var output bytes.Buffer
 	if status := run(t.Context(), []string{"webhook", "--config", config, "--out", out}, &output, &output); status != 1 {
 		t.Fatalf("status %d, want 1: %s", status, &output)

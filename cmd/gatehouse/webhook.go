@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -22,37 +23,34 @@ func webhookCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "webhook [-- PROGRAM [ARGUMENT...]]",
 		Short: "Check an admission webhook",
-		Long: `Checks whether an admission webhook or a conversion webhook follows the rules in the Kubernetes
-documentation. No cluster is needed.
+		Long: `Tests an admission webhook or a conversion webhook, without a cluster. The command starts an API server and the
+webhook, and runs the tables in --tests. They are those of gatehouse policy test:
 
-The command starts an API server and the webhook, or connects to a running webhook. It creates, updates and
-deletes your samples and generated objects, and variations of them. It reports each rule that the webhook
-breaks, with the smallest object that shows it, and saves the finding for gatehouse replay.
+  cases:
+  - {create: good.yaml, expect: allowed}
+  - {create: bad.yaml, expect: {denied: part of the message}}
+
+Then it creates, updates and deletes the objects of the cases, your samples, generated objects, and variations of
+them. It reports each rule of the Kubernetes documentation that the webhook breaks, with the smallest object that
+shows it, and saves the finding for gatehouse replay.
 
 Name the manifests and the program. It runs as its pod would: with the arguments, the variables, the volumes,
 the service account and the probes of the workload that the webhook's Service selects. Flags after the program
 replace those of the container.
 
-Without a program, the command reads gatehouse.yaml, which can also have samples that must be denied, or the URL
-of a webhook that is already running. gatehouse webhook init writes it.
+Without a program, the command reads gatehouse.yaml, which can also have the URL of a webhook that is already
+running. gatehouse webhook init writes that file, and a first table.
 
 gatehouse behaviors contract. lists the rules.
 
 ` + exitStatuses,
-		Example: `  gatehouse webhook --manifests config/default --samples config/samples --container-paths -- bin/manager
+		Example: `  gatehouse webhook --manifests config/default --tests test/admission --container-paths -- bin/manager
   helm template op chart/ -n op --include-crds | gatehouse webhook --manifests - -- bin/manager
   gatehouse webhook --config gatehouse.yaml --out out
+  gatehouse webhook --inputs 0 --explain
   gatehouse webhook --focus contract.answers --inputs 1000
   gatehouse webhook --baseline baseline.yaml --write-baseline`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			if dash := cmd.ArgsLenAtDash(); dash >= 0 {
-				args = args[:dash]
-			}
-			if len(args) > 0 {
-				return fmt.Errorf("unknown command %q: write -- before the webhook's program", args[0])
-			}
-			return nil
-		},
+		Args: onlyProgram,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				flags.Program = args
@@ -63,13 +61,38 @@ gatehouse behaviors contract. lists the rules.
 			return runWebhook(cmd, flags)
 		},
 	}
+	addWebhookFlags(command, &flags.Options)
+	command.Flags().Lookup("inputs").Usage += "; 0 runs only the cases"
+	command.Flags().BoolVar(&flags.Explain, "explain", false, "print the answers in each case, also if it passed")
+	command.Flags().DurationVar(&flags.RotationWait, "rotation-wait", webhook.DefaultRotationWait,
+		"how long the webhook may take to serve a renewed certificate")
+	flags.addFlags(command, "the cases and the rules whose ids match this regular `EXPRESSION`")
+	setCompletion(command, "focus", cobra.FixedCompletions(idsOf(webhook.Rules()), cobra.ShellCompDirectiveNoFileComp))
+	command.AddCommand(webhookInitCommand())
+	return command
+}
+
+// onlyProgram rejects arguments before the two dashes.
+func onlyProgram(cmd *cobra.Command, args []string) error {
+	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
+		args = args[:dash]
+	}
+	if len(args) > 0 {
+		return fmt.Errorf("unknown command %q: write -- before the webhook's program", args[0])
+	}
+	return nil
+}
+
+// addWebhookFlags adds the flags that describe a webhook and its inputs.
+func addWebhookFlags(command *cobra.Command, flags *webhook.Options) {
 	set := command.Flags()
 	set.StringVar(&flags.ConfigFile, "config", "gatehouse.yaml",
 		"the configuration `FILE`; with a program, only a file that you name is read")
 	set.StringArrayVar(&flags.Manifests, "manifests", nil,
 		"the webhook's manifests: a `FILE|DIR`, a kustomization, or - for standard input; may be repeated")
+	set.StringArrayVar(&flags.Tests, "tests", nil, "a `FILE|DIR` with tables of cases; may be repeated")
 	set.StringArrayVar(&flags.Samples, "samples", nil,
-		"a `FILE|DIR` with objects that the webhook must admit; may be repeated")
+		"a `FILE|DIR` with objects that the webhook must allow; may be repeated")
 	set.BoolVar(&flags.ContainerPaths, "container-paths", false,
 		"run the program under bubblewrap, with the volumes and the token at their paths in the container")
 	addTargetFlags(command, &flags.Target, ", or url in gatehouse.yaml for a webhook that runs elsewhere",
@@ -77,25 +100,20 @@ gatehouse behaviors contract. lists the rules.
 	set.Lookup("target").Usage += "; default: that in the configuration, or fakeapi"
 	addKubernetesVersionFlag(command)
 	set.IntVar(&flags.Inputs, "inputs", webhook.DefaultInputs, "try at most `N` variations of each sample")
-	set.DurationVar(&flags.RotationWait, "rotation-wait", webhook.DefaultRotationWait,
-		"how long the webhook may take to serve a renewed certificate")
-	flags.addFlags(command, "the rule with this `ID`, or those that match it as a regular expression")
-	setCompletion(command, "focus", cobra.FixedCompletions(idsOf(webhook.Rules()), cobra.ShellCompDirectiveNoFileComp))
-	command.AddCommand(webhookInitCommand())
-	return command
 }
 
 // runWebhook checks the webhook and writes the reports. Its error has the exit status.
 func runWebhook(cmd *cobra.Command, flags webhookFlags) (err error) {
-	if flags.Inputs < 1 {
-		return usageError("--inputs: got %d, want a positive number", flags.Inputs)
+	if flags.Inputs < 0 {
+		return usageError("--inputs: got %d, want 0 or more", flags.Inputs)
 	}
+	flags.Inputs = cmp.Or(flags.Inputs, -1)
 	if flags.Sandbox, err = newSandbox(cmd.Context()); err != nil {
 		return err
 	}
 	defer flags.Sandbox.Close()
 	flags.Stdin, flags.Focus = cmd.InOrStdin(), flags.focus
-	flags.Reporting = flags.reporting(cmd, rerunLine(cmd, nil))
+	flags.Reporting = flags.reporting(cmd, rerunLine(cmd, nil, "explain"))
 	if len(flags.Program) > 0 {
 		flags.Command = slices.Concat(flags.Command, []string{"--"}, flags.Program)
 	}

@@ -1,64 +1,56 @@
 package main
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 
-	"al.essio.dev/pkg/shellescape"
 	"github.com/spf13/cobra"
 
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
 func webhookInitCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "init [DIR]",
-		Short: "Write gatehouse.yaml for a project",
-		Long: `Writes gatehouse.yaml for the project in DIR, by default the current directory.
+	var o webhook.Options
+	command := &cobra.Command{
+		Use:   "init [-- PROGRAM [ARGUMENT...]]",
+		Short: "Write gatehouse.yaml and a first table",
+		Long: `Starts the webhook as gatehouse webhook does, and writes a table of what it does now: a case for each sample, with
+the fields that the webhook sets, and the smallest request for each distinct denial, beside the allowed request
+nearest to it. The cases expect only what is equal in two runs, and have no values of Secrets.
 
-The file names the manifests, the program and the samples: for a kubebuilder project config/default, bin/manager
-and config/samples. For another project, you fill in the program. How it runs follows from the manifests.`,
-		Example: `  gatehouse webhook init
-  make build && gatehouse webhook`,
-		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			dir := "."
-			if len(args) > 0 {
-				dir = args[0]
+The command also writes its flags and the program to gatehouse.yaml. It replaces no file.`,
+		Example: `  gatehouse webhook init --manifests config/default --samples config/samples -- bin/manager
+  gatehouse webhook`,
+		Args: onlyProgram,
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			ctx := cmd.Context()
+			if o.Inputs < 1 {
+				return usageError("--inputs: got %d, want a positive number", o.Inputs)
 			}
-			if err := checkPath(cmd.Context(), "DIR", dir); err != nil {
-				return err
-			}
-			path := filepath.Join(dir, "gatehouse.yaml")
-			text, next, err := webhook.NewConfig(dir)
+			err = cmp.Or(checkPath(ctx, "--config", o.ConfigFile), checkPath(ctx, "--tests", o.Tests[0]))
 			if err != nil {
 				return err
 			}
-			if err := createFile(path, text); err != nil {
+			if o.Sandbox, err = newSandbox(ctx); err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "wrote %s\nnext: %s, and run gatehouse webhook --config %s\n",
-				path, next, shellescape.Quote(path))
-			return nil
+			defer o.Sandbox.Close()
+			setGrace(ctx, graceWhileRunning)
+			o.Program, o.Stdin, o.Progress = args, cmd.InOrStdin(), progressOf(cmd)
+			lines, err := webhook.Init(ctx, o)
+			for _, line := range lines {
+				fmt.Fprintln(cmd.OutOrStdout(), output.Escape(line))
+			}
+			if err == nil {
+				fmt.Fprintln(cmd.OutOrStdout(), "next: read the cases, add your own, and run gatehouse webhook")
+			}
+			return err
 		},
 	}
-}
-
-// createFile writes a file that must not exist yet. Its error has the exit status.
-func createFile(path, text string) error {
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
-	if errors.Is(err, fs.ErrExist) {
-		return usageError("%s already exists: remove it first, or edit it", path)
-	}
-	if err != nil {
-		return exitError{exitEnvironment, err}
-	}
-	_, err = file.WriteString(text)
-	if err := errors.Join(err, file.Close()); err != nil {
-		return exitError{exitEnvironment, errors.Join(err, os.Remove(path))} // so that the command can run again
-	}
-	return nil
+	addWebhookFlags(command, &o)
+	o.Tests = []string{"test/admission"}
+	command.Flags().Lookup("config").Usage = "the configuration `FILE` to write; if it exists, it is read"
+	command.Flags().Lookup("tests").Usage = "the `DIR` for the table; default: test/admission"
+	return command
 }

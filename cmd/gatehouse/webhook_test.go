@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/fstest"
 
 	ctrlwebhook "sigs.k8s.io/controller-runtime/pkg/webhook"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
@@ -32,54 +31,40 @@ webhooks:
   admissionReviewVersions: [v1]
 `
 
-// TestWebhookInit checks the configuration for the test project, which has the layout of kubebuilder.
+// TestWebhookInit writes the files for the example of the guide, and runs them.
 func TestWebhookInit(t *testing.T) {
-	t.Parallel()
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("the example needs python3")
+	}
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("../../fakeapi/internal/testproject")); err != nil {
+	if err := os.CopyFS(filepath.Join(dir, "a"), os.DirFS("../../suites/webhook/example")); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.MkdirAll(filepath.Join(dir, "config", "samples"), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	sample := filepath.Join(dir, "config", "samples", "relay.yaml")
-	if err := os.WriteFile(sample, []byte("kind: Relay\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []int{0, exitUsage} { // the second time, the file exists
-		var stdout, stderr bytes.Buffer
-		if status := run(t.Context(), []string{"webhook", "init", dir}, &stdout, &stderr); status != want {
-			t.Fatalf("status %d, want %d: %s", status, want, &stderr)
+	t.Chdir(dir)
+	const line = "webhook init --manifests a/manifests.yaml --samples a/large.yaml --inputs 40 -- python3 a/webhook.py"
+	for _, want := range []int{0, exitUsage} { // the second time, the table exists
+		if status, output := runLine(t, strings.Fields(line)...); status != want {
+			t.Fatalf("exit status %d, want %d: %s", status, want, output)
 		}
 	}
-	const want = `manifests: [config/default]
-run:
-  # The arguments, the variables, the files and the ports are those of the workload in the manifests.
-  command: [bin/manager, --leader-elect=false]
-  # containerPaths: true # if the program has paths of its container compiled in
-samples: {admitted: [config/samples]}
-`
-	if got, err := os.ReadFile(filepath.Join(dir, "gatehouse.yaml")); string(got) != want {
-		t.Errorf("got the error %v and\n%s\nwant\n%s", err, got, want)
+	status, output := runLine(t, "webhook", "--inputs", "0", "--explain", "--strict")
+	if status != 0 || !strings.Contains(output, "(configuration replicas): denied: more than 10") {
+		t.Errorf("exit status %d\n%s", status, output)
 	}
 }
 
-// TestWebhookInitForOtherProjects checks that the file lists the manifests, and is valid.
-func TestWebhookInitForOtherProjects(t *testing.T) {
-	t.Chdir(t.TempDir())
-	files := fstest.MapFS{
-		"deploy/colors.yaml": {Data: []byte(colorsManifest)}, "chart/values.yaml": {Data: []byte("replicas: {{ 1 }}")},
-		"vendor/other.yaml": {Data: []byte(colorsManifest)},
+func TestOneTableForAWebhookAndAPolicy(t *testing.T) {
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("the example needs python3")
 	}
-	if err := os.CopyFS(".", files); err != nil {
-		t.Fatal(err)
-	}
-	if status, output := runLine(t, "webhook", "init"); status != 0 || !strings.Contains(output, "set run.command") {
-		t.Fatalf("exit status %d: %s", status, output)
-	}
-	_, output := runLine(t, "webhook", "--focus", "timeout-small")
-	if strings.Count(output, "a request may wait 30s") != 1 || !strings.Contains(output, "deploy/colors.yaml:1") {
-		t.Errorf("got\n%s", output)
+	t.Chdir("../../suites/webhook/example")
+	for _, line := range []string{
+		"webhook --inputs 0 --strict --manifests manifests.yaml --tests test.yaml -- python3 webhook.py",
+		"policy test --inputs 0 --strict test.yaml",
+	} {
+		if status, output := runLine(t, strings.Fields(line)...); status != 0 || !strings.Contains(output, "3 of 3 cases") {
+			t.Errorf("%s: exit status %d\n%s", line, status, output)
+		}
 	}
 }
 
@@ -124,9 +109,12 @@ func TestWebhook(t *testing.T) {
 	write("blue.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: blue}\ndata: {color: blue}\n")
 	write("red.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: scarlet}\ndata: {color: red}\n")
 	write("gatehouse.yaml", "manifests: [webhook.yaml]\nurl: "+server.URL+
-		"\nca: ca.crt\nsamples: {admitted: [blue.yaml], denied: [{file: red.yaml, message: not for us}]}\n")
+		"\nca: ca.crt\nsamples: [blue.yaml]\ntests: [red-test.yaml]\n")
+	for _, color := range []string{"red", "blue"} {
+		write(color+"-test.yaml", "{manifests: [], cases: [{create: "+color+".yaml, expect: {denied: not for us}}]}")
+	}
 	write("wrong.yaml", "manifests: [webhook.yaml]\nurl: "+server.URL+
-		"\nca: ca.crt\nsamples: {denied: [{file: blue.yaml}]}\n")
+		"\nca: ca.crt\ntests: [red-test.yaml, blue-test.yaml]\n")
 
 	baseline := filepath.Join(dir, "baseline")
 	for _, test := range []struct {
@@ -141,11 +129,11 @@ func TestWebhook(t *testing.T) {
 		}},
 		{"gatehouse.yaml", []string{"--strict"}, 1, []string{" 1 warning (--strict)\n"}},
 		{"wrong.yaml", nil, 1, []string{
-			"FAIL contract.samples.denied", "blue.yaml:1: the object is admitted", "change: Deny the object", "\nfailed: ",
+			"FAIL case ", "it should have been denied", "run it again: ", "\nfailed: ",
 		}},
 		{"wrong.yaml", []string{"--focus", "contract.answers", "--inputs", "1"}, 0, []string{"; 1 valid variation,"}},
 		{"wrong.yaml", []string{"--focus", "no-such-rule"}, 2, nil},
-		{"wrong.yaml", []string{"--inputs", "0"}, 2, nil},
+		{"wrong.yaml", []string{"--inputs", "-1"}, 2, nil},
 		{"wrong.yaml", []string{"--baseline", baseline}, 2, nil},
 		{"wrong.yaml", []string{"--baseline", baseline, "--write-baseline"}, 0, []string{"wrote 3 entries"}},
 		{"wrong.yaml", []string{"--baseline", baseline, "--strict"}, 0, []string{"3 accepted by the baseline"}},
@@ -169,7 +157,7 @@ func TestWebhook(t *testing.T) {
 			}
 			if strings.Contains(stdout.String(), "FAIL") {
 				status, output := runLine(t, "replay", filepath.Join(out, "failures"))
-				if status != 1 || !strings.Contains(output, "FAIL contract.samples.denied") {
+				if status != 1 || !strings.Contains(output, "FAIL case ") {
 					t.Errorf("replay: exit status %d\n%s", status, output)
 				}
 			}

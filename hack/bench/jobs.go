@@ -25,6 +25,7 @@ var jobs = []job{
 	{name: "a conformance run, with all its processes", arguments: fixed("conformance")},
 	{name: "a webhook check, with the Python example",
 		arguments: fixed("webhook", "--config", "suites/webhook/example/gatehouse.yaml"), status: 1},
+	{name: "50 webhook cases, with the Python example", arguments: webhookCases, isOnlyFake: true},
 	{name: "500 policy cases", arguments: policyCases, isOnlyFake: true},
 	{name: "preflight of 50 objects", arguments: preflight(50, 0), isOnlyFake: true},
 	{name: "preflight of 1,000 objects", arguments: preflight(1000, 0), isOnlyFake: true},
@@ -49,6 +50,20 @@ func policyCases(directory string) ([]string, error) {
 		table = fmt.Appendf(table, "- {name: bad-%d, create: bad.yaml, expect: {denied: team}}\n", i)
 	}
 	return []string{"policy", "test", directory}, os.WriteFile(filepath.Join(directory, "test.yaml"), table, 0o600)
+}
+
+// webhookCases writes the example of a webhook, and a table that repeats two of its cases.
+func webhookCases(directory string) ([]string, error) {
+	if err := os.CopyFS(directory, os.DirFS("suites/webhook/example")); err != nil {
+		return nil, err
+	}
+	table := []byte("cases:\n")
+	for i := range 25 {
+		table = fmt.Appendf(table, "- {name: good-%d, create: large.yaml, expect: allowed}\n", i)
+		table = fmt.Appendf(table, "- {name: bad-%d, create: too-many.yaml, expect: {denied: size}}\n", i)
+	}
+	arguments := []string{"webhook", "--inputs", "0", "--config", filepath.Join(directory, "gatehouse.yaml")}
+	return arguments, os.WriteFile(filepath.Join(directory, "test.yaml"), table, 0o600)
 }
 
 // measureJobs prints a row for each selected job.

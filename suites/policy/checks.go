@@ -14,12 +14,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
-	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/search"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
 )
@@ -114,7 +114,7 @@ func (r *run) checkSamples(ctx context.Context, s *server.Server, g *group, set 
 // requestOf returns the request of a finding, if possible as a row for the table of a set.
 func requestOf(f check.Finding, set *samples.Set) reports.Evidence {
 	name, step := strings.TrimPrefix(f.Check.ID, "policy.")+"-"+rowName(f), f.Result.WithoutSecrets()
-	if row := set.Row(name, step, f.Expect); row != "" {
+	if row := set.Case(name, step, f.Expect); row != "" {
 		return reports.Evidence{Title: "a case for " + set.Table.Path, Text: row}
 	}
 	return reports.Evidence{Title: "the request", Text: step.Title + " for " + f.Input.String()}
@@ -208,14 +208,8 @@ func merge(all []warning) (merged []warning) {
 // noteUnapplied adds a note if a case has passed only because no policy has applied to its requests.
 func (g *group) noteUnapplied(c *format.LoadedCase, result reports.Case) {
 	hasApplied := func(d reports.Decided) bool { return d.Ruling != reports.RulingSkipped }
-	if len(result.Decided) == 0 || slices.ContainsFunc(result.Decided, hasApplied) {
+	if len(result.Decided) == 0 || slices.ContainsFunc(result.Decided, hasApplied) || !tables.ExpectsAdmission(c) {
 		return
-	}
-	for i := range c.Steps {
-		step, err := c.ResolveStep(i, format.Vars{Case: "case", Namespace: undertest.Namespace})
-		if err == nil && (step.Expect.Skipped != nil || step.Expect.Fails()) {
-			return
-		}
 	}
 	last := result.Decided[len(result.Decided)-1]
 	g.warnings = append(g.warnings, warning{rule: notAppliedRule(), fault: c.ID, Finding: reports.Finding{

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,9 +13,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/casetext"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
-	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/scaffold"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
@@ -97,7 +97,7 @@ func Init(ctx context.Context, o InitOptions) error {
 			logf("skipped %s (%s): %s", m.GetName(), m.Position, strings.Join(table.Unanswered, "; "))
 			continue
 		case err == nil:
-			err = createFile(path, table.Text)
+			err = casetext.CreateFile(path, table.Text)
 		}
 		if err != nil {
 			return fmt.Errorf("write a table for %s: %w", m.GetName(), err)
@@ -189,22 +189,6 @@ func linkBelow(dirs []string, path string) string {
 		}
 	}
 	return ""
-}
-
-// createFile writes a new file, or none if there is an error.
-func createFile(path, text string) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, fs.FileMode(0o644))
-	if err != nil {
-		return err
-	}
-	_, err = file.WriteString(text)
-	if err := errors.Join(err, file.Close()); err != nil {
-		return errors.Join(err, os.Remove(path))
-	}
-	return nil
 }
 
 // testedKinds names the kinds for which Init writes tables.

@@ -23,9 +23,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
-	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
@@ -74,7 +74,8 @@ func Test(ctx context.Context, o Options) (reports.Report, error) {
 	j := newJob(o)
 	return driver.Run(ctx, driver.Options{
 		Name: j.command() + " test", Subject: reports.Some(o.Paths, maxNames), Unit: reports.KindCase,
-		Selection: reports.Selection{Focus: o.Focus}, Reporting: o.Reporting, Target: j.Target.Name,
+		Selection: reports.Selection{Focus: o.Focus, OnlyCases: o.Inputs < 0}, Reporting: o.Reporting,
+		Target: j.Target.Name,
 	}, driver.Job{Read: j.read, Run: j.test, WouldFind: j.wouldFind})
 }
 

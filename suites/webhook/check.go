@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -12,7 +13,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
@@ -29,7 +29,7 @@ func Rules() []reports.Rule {
 	for _, c := range checks() {
 		rules = append(rules, c.Documented())
 	}
-	return append(rules, omittedRule(), check.InputsRule())
+	return append(rules, omittedRule(), placeholderRule(), raceRule(), check.InputsRule())
 }
 
 func omittedRule() reports.Rule {
@@ -40,110 +40,178 @@ func omittedRule() reports.Rule {
 	}
 }
 
-// Check checks a webhook and returns the report. It returns an error if the options or the files that
-// they name are invalid (a *reports.InputError), if the environment fails, or if ctx is done. If the check had
-// started by then, the report has the findings so far and says why it did not finish.
-func Check(ctx context.Context, o Options) (reports.Report, error) {
-	j := &job{Options: o, cases: map[string]check.Finding{}}
-	options := driver.Options{
-		Name: "webhook", Subject: cmp.Or(o.ConfigFile, "webhooks"), Unit: reports.KindWebhook,
-		Selection: reports.Selection{Focus: o.Focus}, Reporting: o.Reporting,
-		Target: cmp.Or(o.Target.Name, target.FakeAPI),
+func placeholderRule() reports.Rule {
+	return reports.Rule{
+		ID: "webhook.ca-bundle", Level: reports.LevelNote, Source: "suites/webhook/README.md",
+		Statement: "No caBundle is a placeholder.",
+		Change:    "Nothing, if a script or a program replaces it in a cluster.",
 	}
-	if o.Replay != "" {
-		options.Unit, options.Strict = kindSaved, true
-	} else if o.Focus != "" {
-		options.Unit = reports.KindRule
-	}
-	return driver.Run(ctx, options, driver.Job{Read: j.read, Run: j.check, WouldFind: j.wouldFind, Save: j.save})
 }
 
-// isSelection reports whether the user has left out some rules, and with them some requests.
+func raceRule() reports.Rule {
+	return reports.Rule{
+		ID: "webhook.unconfirmed", Level: reports.LevelNote, Source: "suites/webhook/README.md",
+		Statement: "A finding occurs again, although the webhook's process changes objects at the same time.",
+		Change:    "Nothing, if a controller in the process has caused it.",
+	}
+}
+
+// Check runs the cases of a webhook, checks its rules, and returns the report. It returns an error if the
+// options or the files that they name are invalid (a *reports.InputError), if the environment fails, or if ctx
+// is done. If the check had started by then, the report has the findings so far and says why it did not finish.
+func Check(ctx context.Context, o Options) (reports.Report, error) { return newJob(o).report(ctx) }
+
+// report runs all that has not run yet, and stops the servers.
+func (j *job) report(ctx context.Context) (reports.Report, error) {
+	err := j.load()
+	options := driver.Options{
+		Name: Command, Subject: cmp.Or(j.ConfigFile, "webhooks"), Unit: j.unit(),
+		Selection: reports.Selection{Focus: j.Focus, OnlyCases: j.Inputs < 0}, Reporting: j.Reporting,
+		Target: cmp.Or(j.Target.Name, target.FakeAPI),
+	}
+	options.Strict = j.Strict || j.Replay != ""
+	read := func(baseline *reports.Baseline) error {
+		j.run.IsKnown = func(f check.Finding) bool { return j.WriteBaseline || baseline.Has(f.Check.ID+" "+f.Key) }
+		return err
+	}
+	return driver.Run(ctx, options, driver.Job{Read: read, Run: j.check, WouldFind: j.wouldFind, Save: j.save})
+}
+
+// Command is the name in the reports of Check.
+const Command = "webhook"
+
+// unit returns what the run is about.
+func (j *job) unit() reports.ItemKind {
+	switch {
+	case j.run.Replay != nil:
+		return kindSaved
+	case len(j.cases) > 0 && (j.isSelection() || j.Inputs < 0):
+		return reports.KindCase
+	case j.isSelection():
+		return reports.KindRule
+	}
+	return reports.KindWebhook
+}
+
+// isSelection reports whether the user has chosen some cases or rules.
 func (j *job) isSelection() bool { return j.Focus != "" || j.Replay != "" }
 
-// check runs the checks and the author's cases.
+// start starts the servers, unless it has done so. They outlive ctx: call stop in any case.
+func (j *job) start(ctx context.Context) error {
+	if j.cancel != nil {
+		return j.startErr
+	}
+	lifetime, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer context.AfterFunc(ctx, cancel)()
+	j.cancel = cancel
+	j.Target.Needs, j.Target.NoHistory = target.Needs(j.cases), len(j.cases) == 0
+	j.startErr = j.webhook.Start(lifetime, j.Target)
+	return j.startErr
+}
+
+// launch reads the files and starts the servers. It returns an error unless the webhook runs.
+func (j *job) launch(ctx context.Context) error {
+	if err := j.load(); err != nil {
+		return &reports.InputError{Err: err}
+	}
+	err := j.start(ctx)
+	if err == nil && j.webhook.StartError != nil {
+		err = j.webhook.StartError
+	}
+	return j.hide(err)
+}
+
+func (j *job) stop() error {
+	if j.cancel != nil {
+		defer j.cancel()
+	}
+	return j.webhook.Close()
+}
+
+// check runs the author's cases and the checks.
 func (j *job) check(ctx context.Context, result *reports.Result) error {
 	shown := progress.New(j.Progress)
 	defer shown.End()
 	j.run.Progress = shown.Show
 	var list reports.Checklist
-	for _, c := range j.run.Checks {
-		if j.run.Replay == nil || j.run.Replay.Rule == c.ID {
-			j.selected = append(j.selected, c)
-		}
+	summaries, err := j.execute(ctx, result)
+	j.addCases(result, &list)
+	if !j.isSelection() {
+		err = cmp.Or(err, j.listInput(ctx, result, &list, err))
 	}
-	summaries, err := j.execute(ctx, result, &list)
+	err = errors.Join(err, j.stop())
 	for _, c := range j.selected {
 		i := slices.IndexFunc(summaries, func(o check.Summary) bool { return o.Check == c })
 		if i >= 0 {
 			j.addFindings(result, summaries[i])
+			j.noteRaces(result, &summaries[i])
 		}
 		switch {
 		case i < 0 || err != nil:
-			list.Add(check.RuleItem(c.ID), reports.Gap{Key: "run", Reason: "the run has ended early"})
+			list.Add(check.RuleItem(c.ID), reports.Gap{Key: "run", Reason: endedEarly, Remedy: "Correct that first."})
 		case j.Replay != "":
 			listSaved(&list, j.Replay, summaries[i])
 		default:
 			summaries[i].List(&list, result)
 		}
 	}
-	list.AddCases(result.Cases)
 	result.AddChecklist(&list)
 	driver.AddInvalid(result, j.webhook.Rejected...)
 	j.describe(result)
-	if _, isInvalid := errors.AsType[*manifest.InvalidError](err); err != nil && !isInvalid {
-		return hiddenError{err, j.webhook.Hide(err.Error())} // it may have the output of the webhook
-	}
-	return err
+	return j.hide(err)
 }
 
-// execute starts the servers, runs the checks and the cases, and lists what their requests have reached.
-func (j *job) execute(
-	ctx context.Context, result *reports.Result, list *reports.Checklist,
-) (summaries []check.Summary, err error) {
+const endedEarly = "the run has ended early"
+
+// hide removes the values of Secrets from an error, which may have the output of the webhook.
+func (j *job) hide(err error) error {
+	if _, isInvalid := errors.AsType[*manifest.InvalidError](err); err == nil || isInvalid {
+		return err
+	}
+	return hiddenError{err, j.webhook.Hide(err.Error())}
+}
+
+// execute starts the servers, and runs the cases and the checks.
+func (j *job) execute(ctx context.Context, result *reports.Result) (summaries []check.Summary, err error) {
 	if j.SaveFindings && j.Failures != "" {
 		if err := output.RemoveBundles(j.Failures); err != nil {
 			return nil, err
 		}
 	}
 	needsServer := func(c *check.Check) bool { return c.Needs != check.NeedManifests }
-	if slices.ContainsFunc(j.run.Checks, needsServer) || len(j.webhook.Manifests.Webhooks) == 0 {
-		defer func() { err = errors.Join(err, j.webhook.Close()) }()
-		err = j.webhook.Start(ctx, j.Target)
-		if j.webhook.Target.Name != "" {
-			result.Target = j.webhook.Target
+	if len(j.cases) > 0 || slices.ContainsFunc(j.run.Checks, needsServer) || len(j.webhook.Manifests.Webhooks) == 0 {
+		if err := j.start(ctx); err != nil {
+			return nil, err
 		}
 	}
-	if err == nil {
+	for i, c := range j.cases {
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		j.run.Progress(fmt.Sprintf("%d of %d cases", i, len(j.cases)))
+		j.runCase(ctx, c)
+	}
+	if len(j.run.Checks) > 0 {
 		summaries, result.Statistics, err = j.webhook.Check(ctx, j.run)
 	}
 	if failed := j.webhook.StartError; err == nil && failed != nil && !hasFinding(summaries, "contract.process.starts") {
 		err = failed
 	}
-	if j.tables != nil {
-		var cases []reports.Case
-		if err == nil && j.webhook.Server != nil {
-			cases, err = j.webhook.RunCases(ctx, j.tables.Cases)
-		} else {
-			cases = runner.AllResults(j.tables.Cases, j.tables.Cases, nil, result.Selection, "the webhook does not run")
-		}
-		result.AddCases(cases)
-		for i := range result.Findings {
-			result.Findings[i].Focus = "" // --focus selects rules
-		}
-	}
-	if j.isSelection() {
-		return summaries, err
-	}
-	unserved, listErr := j.webhook.ListWebhooks(ctx, list)
+	return summaries, err
+}
+
+// listInput lists the webhooks, the samples and the objects. runErr says why the run has ended early, or is nil.
+func (j *job) listInput(ctx context.Context, result *reports.Result, list *reports.Checklist, runErr error) error {
+	unserved, err := j.webhook.ListWebhooks(ctx, list)
 	for _, item := range unserved {
 		driver.AddUnused(result, item, "the API server does not serve it: the manifests have no definition for it")
 	}
 	j.webhook.ListSamples(list)
-	if err == nil {
+	j.listTables(result, list)
+	if runErr == nil {
 		j.listObjects(result, list)
 	}
-	return summaries, cmp.Or(err, listErr)
+	return err
 }
 
 func hasFinding(summaries []check.Summary, rule string) bool {
@@ -158,13 +226,23 @@ func (j *job) describe(result *reports.Result) {
 		names = append(names, check.WebhookItem(h).Name)
 	}
 	result.Subject = cmp.Or(reports.Some(names, maxNames), result.Subject)
+	result.Decisions = j.webhook.Decisions()
+	if j.webhook.Target.Name != "" {
+		result.Target = j.webhook.Target
+	}
+	for _, o := range j.webhook.Manifests.Placeholders {
+		result.Add(placeholderRule(), reports.Finding{
+			Key: o.ID().String(), Item: objectItem(&o), Position: o.Position,
+			Message: "Gatehouse has replaced a placeholder in caBundle; in a cluster, something else must",
+		})
+	}
 	if words := j.webhook.CommandLine; words != nil {
-		result.Explanations = append(result.Explanations, reports.Evidence{
+		result.Explanations = slices.Insert(result.Explanations, 0, reports.Evidence{
 			Title: "the command", Text: j.webhook.Hide(output.CommandLine(words)),
 		})
 		workload := j.webhook.Manifests.ServerWorkload().Object
 		for _, omitted := range j.webhook.Container.Omitted {
-			item := reports.Item{Kind: reports.KindObject, Name: workload.ID().String(), Position: workload.Position}
+			item := objectItem(&workload)
 			note := reports.Finding{Key: omitted, Item: item, Position: item.Position, Message: omitted}
 			result.Add(omittedRule(), note)
 		}
@@ -178,7 +256,7 @@ func (j *job) describe(result *reports.Result) {
 func (j *job) listObjects(result *reports.Result, list *reports.Checklist) {
 	unused := sets.New(j.webhook.Undefined...)
 	for _, o := range j.webhook.Manifests.All {
-		item := reports.Item{Kind: reports.KindObject, Name: o.ID().String(), Position: o.Position}
+		item := objectItem(&o)
 		driver.AddRepeated(result, o.RepeatedKeys()...)
 		if unused.Has(o) {
 			driver.AddUnused(result, item, "it is not installed: the manifests have no definition for its kind")
@@ -187,7 +265,7 @@ func (j *job) listObjects(result *reports.Result, list *reports.Checklist) {
 		}
 	}
 	for _, s := range j.webhook.Written {
-		if s.Source == "" { // it is in samples.setup
+		if s.Source == "" { // it is only setup
 			item := s.Item()
 			item.Kind = reports.KindObject
 			list.Check(item)
@@ -195,12 +273,19 @@ func (j *job) listObjects(result *reports.Result, list *reports.Checklist) {
 	}
 }
 
+func objectItem(o *manifest.Object) reports.Item {
+	return reports.Item{Kind: reports.KindObject, Name: o.ID().String(), Position: o.Position}
+}
+
 // wouldFind reports whether the run would have found a key of the baseline.
 func (j *job) wouldFind(r reports.Result, key string) bool {
+	if i := slices.IndexFunc(r.Cases, func(c reports.Case) bool { return c.Key() == key }); i >= 0 {
+		return r.Cases[i].Outcome == reports.Pass
+	}
 	id, _, _ := strings.Cut(key, " ")
 	i := slices.IndexFunc(checks(), func(c *check.Check) bool { return c.ID == id })
 	if i < 0 {
-		return !j.isSelection()
+		return !j.isSelection() && j.Inputs >= 0
 	}
 	isInGap := func(gap reports.Gap) bool { return slices.Contains(gap.Items, check.RuleItem(id)) }
 	isSelected := slices.ContainsFunc(j.selected, func(c *check.Check) bool { return c.ID == id })

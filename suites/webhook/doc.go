@@ -1,16 +1,18 @@
-// Package webhook checks whether an admission webhook or a conversion webhook works as the Kubernetes
-// documentation requires and recommends.
+// Package webhook tests an admission webhook or a conversion webhook: with the tables of its author, and with
+// the rules that the Kubernetes documentation has for every webhook.
 //
-// [Check] starts an API server and the webhook, makes requests for samples and for edits of them, and
-// evaluates its [Rules]. It confirms each finding, and shrinks its object.
+// [Check] starts an API server and the webhook, and runs the cases. Then it makes requests for their objects
+// and for edits of them, and evaluates its [Rules]. It confirms each finding, and shrinks its object.
 //
-// [Run] does the same in a Go test, with a subtest for each rule:
+// [Run] does the same in a Go test, with a subtest for each case and each rule:
 //
 //	func TestWebhook(t *testing.T) {
 //		webhook.Run(t, webhook.Options{ConfigFile: "gatehouse.yaml"})
 //	}
 //
-// [Specs] adds a spec for each rule to a Ginkgo suite:
+// [Specs] adds them to a Ginkgo suite:
 //
 //	var _ = webhook.Specs(webhook.Options{ConfigFile: "gatehouse.yaml"})
+//
+// [Start] only starts the servers, for tests that make their own requests. [Init] writes a first table.
 package webhook

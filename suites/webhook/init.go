@@ -1,96 +1,175 @@
 package webhook
 
 import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
 	"fmt"
-	"io/fs"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/source"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/casetext"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/scaffold"
 )
 
-// NewConfig returns the content of a first gatehouse.yaml for the project in a directory, and what the
-// user has to do before a check. It names the manifests, the program and the samples; the manifests say the rest.
-// Its error is a *reports.InputError.
-func NewConfig(dir string) (text, next string, err error) {
-	exists := func(path string) bool {
-		_, err := os.Stat(filepath.Join(dir, path))
-		return err == nil
+// The files that Init writes by default.
+const (
+	defaultConfig = "gatehouse.yaml"
+	defaultTests  = "test/admission"
+	tableName     = "webhook.yaml"
+)
+
+// Init writes a table of what a webhook does now: a case for each sample, and for each distinct denial of a
+// variation the smallest request and the allowed request nearest to it. The cases expect only what is equal
+// in two runs, and have no values of Secrets.
+//
+// The table is webhook.yaml in the first directory of Tests, by default test/admission. Init also writes the
+// options to ConfigFile, by default gatehouse.yaml. If that exists, Init reads it instead. It never replaces
+// a file. It returns lines that say what it has written and left out. The errors are those of Start.
+func Init(ctx context.Context, o Options) (lines []string, err error) {
+	configPath, tests := cmp.Or(o.ConfigFile, defaultConfig), o.Tests
+	o.ConfigFile, o.Tests, o.Focus, o.Inputs = "", []string{}, "", max(o.Inputs, 0)
+	if exists(configPath) {
+		o.ConfigFile = configPath
 	}
-	program, next := "./webhook", "set run.command to the webhook's program"
-	found := "config/default"
-	if exists("config/default/kustomization.yaml") { // the layout of kubebuilder
-		program, next = "bin/manager, --leader-elect=false", "build bin/manager" // it would read the namespace of a pod
-	} else if found, err = findManifests(dir); err != nil {
-		return "", "", &reports.InputError{Err: err}
+	if len(tests) == 0 {
+		tests = []string{defaultTests}
 	}
-	text = string(tree.EncodeShort(tree.FromAny(map[string]any{"manifests": []string{found}})))
-	if found == "" {
-		text = `manifests: ["-"] # such as: helm template NAME CHART -n NAMESPACE --include-crds | gatehouse webhook` + "\n"
+	path := filepath.Join(tests[0], tableName)
+	if exists(path) {
+		return nil, &reports.InputError{Err: fmt.Errorf("%s already exists: remove it, or name another directory "+
+			"with --tests", path)}
 	}
-	text += "run:\n  # The arguments, the variables, the files and the ports are those of the workload in the manifests.\n"
-	text += fmt.Sprintf("  command: [%s]\n", program)
-	text += "  # containerPaths: true # if the program has paths of its container compiled in\n"
-	samples, err := samplesLine(dir)
+	text, remarks, err := (&initializer{Options: o, dir: tests[0]}).table(ctx)
+	if err == nil {
+		err = casetext.CreateFile(path, text)
+	}
 	if err != nil {
-		return "", "", &reports.InputError{Err: err}
+		return remarks, err
 	}
-	return text + samples, next, nil
+	lines = append(remarks, "wrote "+path)
+	if o.ConfigFile != "" {
+		return append(lines, fmt.Sprintf("kept %s: add %s to its tests", configPath, tests[0])), nil
+	}
+	o.Tests = tests
+	if err := casetext.CreateFile(configPath, configText(o, filepath.Dir(configPath))); err != nil {
+		return lines, err
+	}
+	return append(lines, "wrote "+configPath), nil
 }
 
-// findManifests returns the path of the manifests of a webhook in a directory, or "". It prefers a file that has
-// both a webhook configuration and a workload to the directory of a file with only the first.
-func findManifests(dir string) (string, error) {
-	var complete, partial []string
-	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case entry.IsDir() && path != dir && (strings.HasPrefix(entry.Name(), ".") ||
-			slices.Contains([]string{"vendor", "node_modules", "testdata", "templates"}, entry.Name())):
-			return fs.SkipDir
-		case !entry.Type().IsRegular() || !slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(path)):
-			return nil
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
+
+// initializer starts a webhook several times.
+type initializer struct {
+	Options
+	dir   string       // of the table
+	stdin bytes.Buffer // what was read so far
+}
+
+// run calls a function while a new API server and the webhook run.
+func (i *initializer) run(ctx context.Context, do func(*job) error) error {
+	j := newJob(i.Options)
+	if i.Stdin != nil {
+		j.Stdin = io.MultiReader(strings.NewReader(i.stdin.String()), io.TeeReader(i.Stdin, &i.stdin))
+	}
+	err := j.launch(ctx)
+	if err == nil {
+		err = j.hide(do(j))
+	}
+	return errors.Join(cmp.Or(context.Cause(ctx), err), j.stop())
+}
+
+// table searches the requests, runs them twice as cases, and returns the text of the table.
+func (i *initializer) table(ctx context.Context) (text string, remarks []string, err error) {
+	shown := progress.New(i.Progress)
+	defer shown.End()
+	var table *scaffold.Table
+	err = i.run(ctx, func(j *job) (err error) {
+		table, err = scaffold.Search(ctx, j.webhook, i.dir, check.Options{Inputs: j.run.Inputs, Progress: shown.Show})
+		return err
+	})
+	if err != nil {
+		return "", nil, err
+	}
+	if table.Draft() != "" {
+		shown.Show("running the cases twice")
+		text, err = i.runDraft(ctx, table)
+	}
+	if err == nil && text == "" {
+		err = errors.New("found no request that the webhook answers: add one of its objects with --samples")
+	}
+	return text, table.Remarks, err
+}
+
+func (i *initializer) runDraft(ctx context.Context, table *scaffold.Table) (text string, err error) {
+	draft := filepath.Join(i.dir, ".draft-"+rand.Text()+".yaml") // its paths start at this directory
+	if err := casetext.CreateFile(draft, table.Draft()); err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, os.Remove(draft)) }()
+	i.Tests = []string{draft}
+	runCases := func(j *job) (results []undertest.CaseResult) {
+		for _, c := range j.cases {
+			results = append(results, j.webhook.RunCase(ctx, c))
 		}
-		objects, _ := source.Read(path) // other YAML files have no objects
-		set, err := manifests.New(objects)
-		relative, _ := filepath.Rel(dir, path) // no error, because dir contains path
-		switch {
-		case err != nil || len(set.AllWebhooks()) == 0:
-		case set.ServerWorkload() != nil || filepath.Dir(relative) == ".":
-			complete = append(complete, filepath.ToSlash(relative))
-		default:
-			partial = append(partial, filepath.ToSlash(filepath.Dir(relative)))
-		}
+		return results
+	}
+	var first []undertest.CaseResult
+	err = i.run(ctx, func(j *job) error {
+		first = runCases(j)
+		j.webhook.Waits.Sleep(ctx, time.Second) // so that times differ
 		return nil
 	})
-	shortestFirst := func(a, b string) int { return len(a) - len(b) } // others are often variants
-	slices.SortStableFunc(complete, shortestFirst)
-	slices.SortStableFunc(partial, shortestFirst)
-	return slices.Concat(complete, partial, []string{""})[0], err
+	if err != nil {
+		return "", err
+	}
+	err = i.run(ctx, func(j *job) error {
+		text = table.Text(ctx, j.webhook, first, runCases(j))
+		return nil
+	})
+	return text, err
 }
 
-// samplesLine returns the field samples for a project.
-func samplesLine(dir string) (string, error) {
-	paths, err := filepath.Glob(filepath.Join(dir, "config", "samples", "*.yaml"))
-	if err != nil || len(paths) == 0 {
-		return "# samples: {admitted: [good.yaml], denied: [{file: bad.yaml, message: must not}]}\n", err
-	}
-	const line = "samples: {admitted: [config/samples]}\n"
-	for _, path := range paths {
-		sample, err := manifest.ReadFile(path)
-		if err != nil {
-			return "", err
+// configText returns the options as a gatehouse.yaml in a directory.
+func configText(o Options, dir string) string {
+	fromDir := func(paths ...string) (moved []string) {
+		for _, path := range paths {
+			if path != "-" && !filepath.IsAbs(path) {
+				path = casetext.Relative(dir, path)
+			}
+			moved = append(moved, path)
 		}
-		if strings.Contains(string(sample), "TODO(user)") { // kubebuilder writes this into an empty sample
-			return "# Add this when the samples have values: " + line, nil
+		return moved
+	}
+	file := config.File{
+		Manifests: fromDir(o.Manifests...), Tests: fromDir(o.Tests...), Samples: fromDir(o.Samples...),
+		Target: config.Target(o.Target.Name),
+	}
+	if len(o.Program) > 0 {
+		file.Run = &config.Run{Command: slices.Clone(o.Program), ContainerPaths: o.ContainerPaths}
+	}
+	if file.Run != nil && fromDir(".")[0] != "." {
+		file.Run.Dir = fromDir(".")[0]
+		if strings.Contains(o.Program[0], "/") {
+			file.Run.Command[0] = fromDir(o.Program[0])[0]
 		}
 	}
-	return line, nil
+	node, _ := tree.FromValue(file) // no error for plain data
+	return string(tree.EncodeShort(node))
 }

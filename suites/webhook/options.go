@@ -3,26 +3,27 @@ package webhook
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/contract"
@@ -41,7 +42,9 @@ type Options struct {
 	ConfigFile string
 	// Manifests are the files and directories with the manifests of the webhook, as in gatehouse.yaml.
 	Manifests []string
-	// Samples are files and directories with objects that the webhook must admit.
+	// Tests are files and directories with tables of cases. README.md explains them.
+	Tests []string
+	// Samples are files and directories with objects that the webhook must allow.
 	Samples []string
 	// Program is the command that stands for the program in the webhook's container, as run.command in
 	// gatehouse.yaml. ContainerPaths is run.containerPaths.
@@ -53,10 +56,13 @@ type Options struct {
 	// Replay is the directory of a saved finding. The check then makes only its requests.
 	Replay string
 
-	// Focus is a regular expression that selects rules by their ids. The default is all rules.
+	// Focus is a regular expression that selects cases by id or title, and rules by id.
 	Focus string
 	// Inputs is the largest number of variations of each sample. The default is DefaultInputs.
+	// If it is negative, only the cases and the samples themselves are sent.
 	Inputs int
+	// Explain adds the answers of the webhooks to the result, also for the cases that pass.
+	Explain bool
 	// RotationWait is the time that the webhook has to serve a renewed certificate. The default is
 	// DefaultRotationWait.
 	RotationWait time.Duration
@@ -86,76 +92,74 @@ type Environment struct {
 	Dir string
 }
 
-// job is a check whose files have been read.
+// job is a check. It reads its files once, starts the webhook once, and runs each case once, so that
+// subtests and specs can share it.
 type job struct {
 	Options
 	webhook *undertest.Webhook
 	run     check.Options
-	tables  *format.Set // the author's test cases, or nil
-	// selected are the checks whose rules the user has asked for.
+	// load reads the files.
+	load func() error
+	// selected are the checks whose rules the user has asked for, and cases are the selected cases.
 	selected []*check.Check
-	// cases has the confirmed findings, by their keys in the result.
-	cases map[string]check.Finding
-	// dir is the directory from which the paths in Options start, or "" for the working directory.
-	dir string
+	cases    []*format.LoadedCase
+	// replayed is the saved finding, or the zero value.
+	replayed savedFinding
+
+	// cancel ends the context of the servers. It is nil before they start.
+	cancel   context.CancelFunc
+	startErr error
+	// results has the cases that have run, by id.
+	results map[string]undertest.CaseResult
+	// confirmed has the findings that can be replayed, by their keys in the result.
+	confirmed map[string]check.Finding
+}
+
+func newJob(o Options) *job {
+	j := &job{
+		Options: o, webhook: undertest.NewWebhook(),
+		results: map[string]undertest.CaseResult{}, confirmed: map[string]check.Finding{},
+	}
+	j.load = sync.OnceValue(j.read)
+	return j
 }
 
 // read reads the files that the options name.
-func (j *job) read(baseline *reports.Baseline) error {
-	o := j.Options
-	j.run.Inputs = cmp.Or(o.Inputs, DefaultInputs)
-	j.run.IsKnown = func(f check.Finding) bool { return o.WriteBaseline || baseline.Has(f.Check.ID+" "+f.Key) }
-	if o.Inputs < 0 {
-		return fmt.Errorf("inputs: got %d, want a positive number", o.Inputs)
+func (j *job) read() error {
+	j.run.Inputs = max(cmp.Or(j.Inputs, DefaultInputs), 0)
+	if j.RotationWait < 0 {
+		return fmt.Errorf("rotation-wait: got %s, want a positive duration", j.RotationWait)
 	}
-	if o.RotationWait < 0 {
-		return fmt.Errorf("rotation-wait: got %s, want a positive duration", o.RotationWait)
-	}
-	j.webhook = undertest.NewWebhook()
-	if err := j.selectChecks(); err != nil {
+	if err := j.readSaved(); err != nil {
 		return err
 	}
 	file, err := j.readConfig()
 	if err != nil {
 		return err
 	}
-	j.Target.Name = cmp.Or(o.Target.Name, string(file.Target), target.FakeAPI)
-	j.Target.NoHistory = len(file.Fixtures) == 0
+	j.Target.Name = cmp.Or(j.Target.Name, string(file.Target), target.FakeAPI)
 	if err := cmp.Or(target.CheckPrivate(j.Target.Name), j.Target.Check()); err != nil {
 		return err
 	}
-	j.webhook.Config, j.webhook.Waits.Rotation = file, cmp.Or(o.RotationWait, DefaultRotationWait)
-	if o.Handler != nil {
+	j.webhook.Config, j.webhook.Waits.Rotation = file, cmp.Or(j.RotationWait, DefaultRotationWait)
+	if j.Handler != nil {
 		j.webhook.Handler = func(config *rest.Config, dir string) (http.Handler, error) {
-			return o.Handler(Environment{config, dir})
+			return j.Handler(Environment{config, dir})
 		}
 	}
-	var paths []string
-	for _, path := range file.Manifests {
-		paths = append(paths, file.Resolve(path))
-	}
-	stdin := bufio.NewReader(cmp.Or[io.Reader](o.Stdin, strings.NewReader("")))
+	stdin := bufio.NewReader(cmp.Or[io.Reader](j.Stdin, strings.NewReader("")))
 	if slices.Contains(file.Manifests, "-") {
 		if _, err := stdin.Peek(1); err != nil {
 			return errors.New(`manifests has "-", but standard input is empty: pipe them into the command`)
 		}
 	}
-	if j.webhook.Manifests, err = manifests.Read(o.Sandbox.Unconfined(), paths, stdin); err != nil {
+	if err := j.webhook.Load(j.Sandbox.Unconfined(), stdin); err != nil {
 		return err
 	}
-	if file.Run != nil {
-		j.webhook.Manifests.ServerPort = file.Run.Port
+	if j.Replay != "" {
+		return j.selectSaved()
 	}
-	if err := j.webhook.ReadSamples(o.Sandbox.Unconfined()); err != nil {
-		return err
-	}
-	if o.Replay != "" {
-		j.restoreSecrets()
-	}
-	if !j.isSelection() {
-		j.tables, err = readTables(file)
-	}
-	return err
+	return j.selectInFocus()
 }
 
 const listRules = "gatehouse behaviors contract. lists the rules"
@@ -164,38 +168,40 @@ func isRule(id string) bool {
 	return slices.ContainsFunc(checks(), func(c *check.Check) bool { return c.ID == id })
 }
 
-// selectChecks selects the checks that Focus or Replay name.
-func (j *job) selectChecks() error {
+// selectInFocus selects the cases and the rules.
+func (j *job) selectInFocus() error {
 	focus, err := regexp.Compile(j.Focus)
 	if err != nil {
 		return fmt.Errorf("focus: %w", err)
 	}
-	isSelected := focus.MatchString
 	if isRule(j.Focus) { // the id of one rule can be the beginning of another
-		isSelected = func(id string) bool { return id == j.Focus }
+		focus = regexp.MustCompile("^" + regexp.QuoteMeta(j.Focus) + "$")
 	}
-	if j.Replay != "" {
-		saved, err := readCase(j.Replay)
-		if err != nil {
-			return err
+	for _, c := range j.webhook.Tables.Cases {
+		if runner.InFocus(focus, c) {
+			j.cases = append(j.cases, c)
 		}
-		j.run.Replay = &saved.Case
-		if len(j.Manifests) == 0 && j.ConfigFile == "" {
-			j.ConfigFile, j.Manifests, j.Samples = saved.Config, saved.Manifests, saved.Samples
-			j.Program, j.ContainerPaths, j.dir = saved.Program, saved.ContainerPaths, saved.Dir
+	}
+	for _, c := range contract.Checks(j.webhook) {
+		createsSamples := c.ID == properties.SamplesRule && len(j.webhook.Written) > 0
+		if focus.MatchString(c.ID) && (j.Inputs >= 0 || createsSamples) {
+			j.selected = append(j.selected, c)
 		}
-		isSelected = func(id string) bool { return id == saved.Rule || id == saved.Origin }
 	}
-	j.run.Checks = slices.DeleteFunc(contract.Checks(j.webhook), func(c *check.Check) bool { return !isSelected(c.ID) })
-	if len(j.run.Checks) == 0 {
-		return fmt.Errorf("%q selects no rule: %s", j.Focus, listRules)
+	j.run.Checks = j.selected
+	switch {
+	case len(j.cases)+len(j.selected) > 0:
+		return nil
+	case j.Inputs < 0:
+		return errors.New("--inputs 0 runs only cases and samples, but none is selected: name tables with --tests")
 	}
-	return nil
+	return fmt.Errorf("%q selects no rule, and 0 of %s: %s", j.Focus,
+		reports.Count(len(j.webhook.Tables.Cases), reports.KindCase), listRules)
 }
 
 // readConfig reads ConfigFile, and adds the other options to it.
 func (j *job) readConfig() (file *config.File, err error) {
-	file = &config.File{Dir: cmp.Or(j.dir, ".")}
+	file = &config.File{Dir: cmp.Or(j.replayed.Dir, ".")}
 	if j.ConfigFile != "" {
 		if file, err = config.Load(j.ConfigFile); err != nil {
 			return nil, err
@@ -204,8 +210,11 @@ func (j *job) readConfig() (file *config.File, err error) {
 	if j.Manifests != nil {
 		file.Manifests = j.pathsFor(file, j.Manifests...)
 	}
+	if j.Tests != nil {
+		file.Tests = j.pathsFor(file, j.Tests...)
+	}
 	if j.Samples != nil {
-		file.Samples.Admitted = j.pathsFor(file, j.Samples...)
+		file.Samples = j.pathsFor(file, j.Samples...)
 	}
 	if len(j.Program) > 0 {
 		file.Run, file.URL = cmp.Or(file.Run, &config.Run{}), ""
@@ -233,37 +242,8 @@ func (j *job) pathsFor(file *config.File, paths ...string) []string {
 	paths = slices.Clone(paths)
 	for i, path := range paths {
 		if path != "-" && file.Path != "" && !filepath.IsAbs(path) {
-			paths[i], _ = filepath.Abs(filepath.Join(j.dir, path)) // an empty path is an error later
+			paths[i], _ = filepath.Abs(filepath.Join(j.replayed.Dir, path)) // an empty path is an error later
 		}
 	}
 	return paths
-}
-
-// readTables loads the author's test cases, or returns nil if the file names no fixtures.
-func readTables(file *config.File) (*format.Set, error) {
-	if len(file.Fixtures) == 0 {
-		return nil, nil
-	}
-	var sets []*format.Set
-	var errs []error
-	for _, dir := range file.Fixtures {
-		set, err := loadFixtures(file.Resolve(dir))
-		sets, errs = append(sets, set), append(errs, err)
-	}
-	if err := errors.Join(errs...); err != nil {
-		return nil, err
-	}
-	return format.Merge(sets...)
-}
-
-// loadFixtures loads a directory of test cases, with or without a ledger.
-func loadFixtures(dir string) (*format.Set, error) {
-	if _, err := os.Stat(filepath.Join(dir, format.LedgerFile)); err == nil {
-		return format.LoadDir(dir)
-	}
-	set, err := tables.Load(tables.Options{}, dir)
-	if err != nil {
-		return nil, err
-	}
-	return &format.Set{Ledger: &format.Ledger{}, Cases: set.Cases}, nil
 }

@@ -137,7 +137,7 @@ func runOperator(ctx context.Context) error {
 		if *mode == "crashes" && r.Name == "sky" {
 			os.Exit(1)
 		}
-		return admission.Allowed("")
+		return admission.Allowed("").WithWarnings("ConfigMaps are deprecated here")
 	}
 	mux.Handle("/", &admission.Webhook{Handler: admission.HandlerFunc(decide)})
 	return http.ListenAndServeTLS("127.0.0.1"+*address, *certificate, *key, mux)
@@ -147,7 +147,7 @@ func runOperator(ctx context.Context) error {
 func operatorProject(t *testing.T, replacements ...string) webhook.Options {
 	t.Helper()
 	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": "{manifests: [operator.yaml], samples: {admitted: [blue.yaml]}}",
+		"gatehouse.yaml": "{manifests: [operator.yaml], samples: [blue.yaml]}",
 		"operator.yaml":  strings.NewReplacer(replacements...).Replace(operator),
 	})
 	program, err := os.Executable()
@@ -224,7 +224,7 @@ func TestProcessThatCrashesIsStartedFewTimes(t *testing.T) {
 
 func TestConfigurationsOneAfterAnother(t *testing.T) {
 	t.Parallel()
-	o := project(t, nil, map[string]string{"gatehouse.yaml": "samples: {admitted: [blue.yaml]}"})
+	o := project(t, nil, map[string]string{"gatehouse.yaml": "tests: [test.yaml]"})
 	newHandler := o.Handler
 	o.Inputs, o.Handler = 1, func(e webhook.Environment) (http.Handler, error) {
 		client := kubernetes.NewForConfigOrDie(e.RESTConfig).AdmissionregistrationV1().ValidatingWebhookConfigurations()

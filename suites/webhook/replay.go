@@ -2,6 +2,7 @@ package webhook
 
 import (
 	"cmp"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/contract"
 )
 
 // This file saves findings for gatehouse replay, and reads them again.
@@ -29,16 +31,19 @@ const (
 	reviewFile = "review.json"
 )
 
-// savedCase is the content of caseFile.
-type savedCase struct {
+// savedFinding is the content of caseFile.
+type savedFinding struct {
 	// Config is the path of gatehouse.yaml. The next fields are those of Options; their paths start at Dir.
 	Config         string   `json:"config,omitempty"`
 	Manifests      []string `json:"manifests,omitempty"`
+	Tests          []string `json:"tests,omitempty"`
 	Samples        []string `json:"samples,omitempty"`
 	Program        []string `json:"program,omitempty"`
 	ContainerPaths bool     `json:"containerPaths,omitempty"`
 	Dir            string   `json:"dir,omitempty"`
-	check.Case     `json:",inline"`
+	// FailedCase is the id of a case as an absolute path. For the finding of a rule, Case is set instead.
+	FailedCase string `json:"case,omitempty"`
+	check.Case `json:",inline"`
 }
 
 // maxSaved is the largest number of saved findings of a rule.
@@ -48,9 +53,10 @@ const maxSaved = 20
 func (j *job) save(result *reports.Result) (err error) {
 	root, counts := j.Failures, map[string]int{}
 	for i, finding := range result.Findings {
-		f, isConfirmed := j.cases[finding.Key]
+		_, isConfirmed := j.confirmed[finding.Key]
+		canReplay := isConfirmed || finding.Case != ""
 		isRead := finding.Accepted == "" && finding.Level != reports.LevelNote
-		if !j.SaveFindings || !isConfirmed || !isRead || counts[finding.Rule] == maxSaved {
+		if !j.SaveFindings || !canReplay || !isRead || counts[finding.Rule] == maxSaved {
 			continue
 		}
 		if root == "" {
@@ -60,40 +66,89 @@ func (j *job) save(result *reports.Result) (err error) {
 		}
 		counts[finding.Rule]++
 		result.Findings[i].Saved = reports.Saved{Root: root, Name: fmt.Sprint(finding.Rule, "/", counts[finding.Rule])}
-		inputs, inputErr := j.inputsOf(f)
+		if c := result.Case(finding.Case); c != nil {
+			c.Saved = result.Findings[i].Saved
+		}
+		inputs, inputErr := j.inputsOf(finding)
 		err = errors.Join(err, inputErr, output.Save(*result, result.Findings[i], inputs))
 	}
 	return err
 }
 
 // inputsOf returns the case of a finding, and the review for curl or a unit test.
-func (j *job) inputsOf(f check.Finding) (map[string][]byte, error) {
-	saved := savedCase{Manifests: j.Manifests, Samples: j.Samples, Program: j.Program, ContainerPaths: j.ContainerPaths}
-	dir, err := filepath.Abs(j.dir)
+func (j *job) inputsOf(finding reports.Finding) (map[string][]byte, error) {
+	saved := savedFinding{
+		Manifests: j.Manifests, Tests: j.Tests, Samples: j.Samples, Program: j.Program, ContainerPaths: j.ContainerPaths,
+	}
+	dir, err := filepath.Abs(j.replayed.Dir)
 	if err != nil {
 		return nil, err
 	}
-	if j.Manifests != nil || j.Samples != nil || j.Program != nil {
+	if len(slices.Concat(j.Manifests, j.Tests, j.Samples, j.Program)) > 0 {
 		saved.Dir = dir
 	}
 	if j.ConfigFile != "" {
 		saved.Config, _ = filepath.Abs(j.ConfigFile) // it has worked above
 	}
-	input := mapSecretValues(f.Input, func(value any) any {
-		for _, known := range j.secretValues() {
-			if reflect.DeepEqual(known.value, value) {
-				return known.reference
-			}
-		}
-		return value // it is generated
-	})
-	saved.Case = check.Case{Rule: f.Check.ID, Origin: f.Origin.ID, Cause: f.Cause, Input: input}
+	var deciding *check.Call
+	if f, isConfirmed := j.confirmed[finding.Key]; isConfirmed {
+		input := mapSecretValues(f.Input, j.referenceTo)
+		saved.Case = check.Case{Rule: f.Check.ID, Origin: f.Origin.ID, Cause: f.Cause, Input: input}
+		deciding = decidingCall(f)
+	} else {
+		saved.FailedCase, _ = filepath.Abs(finding.Case)
+		deciding = j.results[finding.Case].Last().Deciding()
+	}
 	text, err := tree.Marshal(saved)
 	inputs := map[string][]byte{caseFile: text}
-	if c := decidingCall(f); c != nil {
-		inputs[reviewFile] = []byte(c.Safe(c.Review))
+	if deciding != nil {
+		inputs[reviewFile] = []byte(deciding.Safe(deciding.Review))
 	}
 	return inputs, err
+}
+
+// readSaved reads the finding that Replay names, if any, and takes over the options of its run.
+func (j *job) readSaved() error {
+	if j.Replay == "" {
+		return nil
+	}
+	saved, err := readCase(j.Replay)
+	if err != nil {
+		return err
+	}
+	if len(j.Manifests) == 0 && j.ConfigFile == "" {
+		j.ConfigFile, j.Manifests, j.Tests, j.Samples = saved.Config, saved.Manifests, saved.Tests, saved.Samples
+		j.Program, j.ContainerPaths = saved.Program, saved.ContainerPaths
+	} else {
+		saved.Dir = ""
+	}
+	j.replayed = *saved
+	return nil
+}
+
+// selectSaved selects the case or the checks of the saved finding.
+func (j *job) selectSaved() error {
+	saved := &j.replayed
+	if saved.FailedCase != "" {
+		for _, c := range j.webhook.Tables.Cases {
+			if path, _ := filepath.Abs(c.ID); path == saved.FailedCase {
+				j.cases = append(j.cases, c)
+				return nil
+			}
+		}
+		return fmt.Errorf("%s: the tables no longer have the case %s", j.Replay, saved.FailedCase)
+	}
+	saved.Input = mapSecretValues(saved.Input, j.valueOf)
+	j.run.Replay = &saved.Case
+	for _, c := range contract.Checks(j.webhook) {
+		if c.ID == saved.Rule {
+			j.selected = append(j.selected, c)
+		}
+		if c.ID == saved.Rule || c.ID == saved.Origin {
+			j.run.Checks = append(j.run.Checks, c)
+		}
+	}
+	return nil
 }
 
 // secretValue is a value in one of the author's Secrets. A saved case has only the reference.
@@ -103,13 +158,17 @@ type secretValue struct {
 }
 
 func (j *job) secretValues() (values []secretValue) {
-	for i, s := range j.webhook.Written {
-		if !secrets.Is(s.Object) {
+	for i, object := range j.webhook.Objects() {
+		if !secrets.Is(object) {
 			continue
 		}
-		secrets.MapValues(nil, s.Object, func(path []string, value any) any {
-			reference := fmt.Sprintf("[the value of %s in sample %d]", edit.Path(path), i+1)
+		secrets.MapValues(nil, object, func(path []string, value any) any {
+			reference := fmt.Sprintf("[the value of %s in object %d]", edit.Path(path), i+1)
 			values = append(values, secretValue{reference, value})
+			if text, isText := value.(string); isText && path[0] == "stringData" { // as it is stored
+				encoded := base64.StdEncoding.EncodeToString([]byte(text))
+				values = append(values, secretValue{reference + " in base64", encoded})
+			}
 			return nil
 		})
 	}
@@ -117,25 +176,42 @@ func (j *job) secretValues() (values []secretValue) {
 	return values
 }
 
-// restoreSecrets replaces the references in the replayed case by their values.
-func (j *job) restoreSecrets() {
-	j.run.Replay.Input = mapSecretValues(j.run.Replay.Input, func(value any) any {
-		for _, known := range j.secretValues() {
-			if value == known.reference {
-				return known.value
-			}
+// referenceTo returns the reference for a value in one of the author's Secrets. It keeps generated values.
+func (j *job) referenceTo(value any) any {
+	for _, known := range j.secretValues() {
+		if reflect.DeepEqual(known.value, value) {
+			return known.reference
 		}
-		return value
-	})
+	}
+	return value
 }
 
-// mapSecretValues returns a copy of an input with other values, if it is a Secret.
+// valueOf is the inverse of referenceTo.
+func (j *job) valueOf(reference any) any {
+	for _, known := range j.secretValues() {
+		if reference == known.reference {
+			return known.value
+		}
+	}
+	return reference
+}
+
+// mapSecretValues returns a copy of an input with other values in its Secrets.
 func mapSecretValues(in check.Input, replace func(value any) any) check.Input {
-	if in.Sample == nil || !secrets.Is(in.Sample.Object) {
+	if in.Sample == nil {
 		return in
 	}
 	atPath := func(_ []string, value any) any { return replace(value) }
 	in.Sample, in.Edits = new(*in.Sample), slices.Clone(in.Edits)
+	in.Sample.Setup = slices.Clone(in.Sample.Setup)
+	for i, object := range in.Sample.Setup {
+		if secrets.Is(object) {
+			in.Sample.Setup[i] = secrets.MapValues(nil, object, atPath).(check.Object)
+		}
+	}
+	if !secrets.Is(in.Sample.Object) {
+		return in
+	}
 	in.Sample.Object = secrets.MapValues(nil, in.Sample.Object, atPath).(check.Object)
 	for i, e := range in.Edits {
 		in.Edits[i].Value = secrets.MapValues(e.Path, e.Value, atPath)
@@ -144,7 +220,7 @@ func mapSecretValues(in check.Input, replace func(value any) any) check.Input {
 }
 
 // readCase reads the case in the bundle of a finding.
-func readCase(dir string) (*savedCase, error) {
+func readCase(dir string) (*savedFinding, error) {
 	path := filepath.Join(dir, caseFile)
 	data, err := manifest.ReadFile(path)
 	if err != nil {
@@ -154,11 +230,14 @@ func readCase(dir string) (*savedCase, error) {
 	if err := problems.Err(); err != nil {
 		return nil, err
 	}
-	saved := &savedCase{}
+	saved := &savedFinding{}
 	data, _ = json.Marshal(root.Any()) // no error for decoded JSON
 	mistakes, err := kjson.UnmarshalStrict(data, saved)
 	if err := errors.Join(append(mistakes, err)...); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	if saved.FailedCase != "" {
+		return saved, nil
 	}
 	for _, id := range []string{saved.Rule, saved.Origin} {
 		if !isRule(id) {

@@ -27,7 +27,7 @@ func FuzzSavedFinding(f *testing.F) {
 		}}
 		var result reports.Result
 		result.Add(rule.Documented(), reports.Finding{Key: text, Message: text, Level: reports.LevelFailure})
-		j := &job{cases: map[string]check.Finding{result.Findings[0].Key: found}}
+		j := &job{confirmed: map[string]check.Finding{result.Findings[0].Key: found}}
 		j.SaveFindings, j.Failures = true, t.TempDir()
 		if err := j.save(&result); err != nil {
 			t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -15,6 +16,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
@@ -26,7 +28,10 @@ const kindSaved reports.ItemKind = "saved finding"
 // listSaved puts a saved finding on the list. It is checked if it occurs again, or if its rule was evaluated.
 func listSaved(list *reports.Checklist, dir string, o check.Summary) {
 	item := reports.Item{Kind: kindSaved, Name: filepath.ToSlash(dir)}
-	list.Add(item, reports.Gap{Reason: cmp.Or(o.Gap().Reason, o.NotApplicable, "its request does not reach the webhook")})
+	list.Add(item, reports.Gap{
+		Reason: cmp.Or(o.Gap().Reason, o.NotApplicable, "its request does not reach the webhook"),
+		Remedy: "Run the whole check again.",
+	})
 	if len(o.Findings) > 0 || o.IsChecked() && o.Gap().Reason == "" && len(o.Unconfirmed) == 0 {
 		list.Check(item)
 	}
@@ -43,7 +48,7 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 		}
 		result.Add(f.Check.Documented(), finding)
 		if f.Check.Needs != check.NeedManifests { // there is no request to replay
-			j.cases[result.Findings[len(result.Findings)-1].Key] = f
+			j.confirmed[result.Findings[len(result.Findings)-1].Key] = f
 		}
 	}
 	crashed := sets.New[*manifests.Webhook]()
@@ -58,6 +63,22 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 		finding.Message += " (this did not occur again for the same request)"
 		result.Add(f.Check.Documented(), finding)
 	}
+}
+
+// noteRaces turns the findings that did not occur again into notes, if a controller may have caused them.
+// Otherwise, they are a gap.
+func (j *job) noteRaces(result *reports.Result, o *check.Summary) {
+	if len(o.Unconfirmed) == 0 || j.Replay != "" || j.webhook.Proxy == nil ||
+		!slices.ContainsFunc(j.webhook.Proxy.Requests(), apiproxy.Request.IsWrite) {
+		return
+	}
+	for _, f := range slices.DeleteFunc(o.Unconfirmed, check.Finding.IsCrash) {
+		result.Add(raceRule(), reports.Finding{
+			Key: f.Check.ID + " " + f.Key, Item: check.RuleItem(f.Check.ID),
+			Message: "it did not occur again: " + f.Message,
+		})
+	}
+	o.Unconfirmed = nil
 }
 
 func (j *job) newFinding(f check.Finding) reports.Finding {

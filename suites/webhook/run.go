@@ -2,56 +2,126 @@ package webhook
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/onsi/ginkgo/v2"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 )
 
 // Run checks a webhook in a Go test and returns the report. The test fails exactly if gatehouse webhook
-// would. It has a subtest for each rule, which is skipped if the rule was not checked, and one for the
-// verdict.
+// would. It has a subtest for each case, one for each rule, which is skipped if the rule was not checked,
+// and one for the verdict. If -run selects only cases, nothing else runs, and the report is empty.
 func Run(t *testing.T, o Options) reports.Report {
 	t.Helper()
 	o.Progress = cmp.Or(o.Progress, t.Output())
-	report, err := Check(t.Context(), o)
-	if err != nil {
-		t.Fatal(output.Escape(err.Error()))
+	s := &suite{job: newJob(o)}
+	defer s.close(t)
+	for _, test := range s.tests() {
+		t.Run(test.name, func(t *testing.T) { test.run(t.Context(), t) })
 	}
-	for _, rule := range Rules() {
-		t.Run(rule.ID, func(t *testing.T) { assertRule(t, report, rule.ID) })
-	}
-	t.Run("verdict", func(t *testing.T) { assertVerdict(t, report) })
-	t.Log(output.Escape(report.Summary)) // go test hides the output of subtests that pass
-	return report
+	t.Log(output.Escape(s.result.Summary)) // go test hides the output of subtests that pass
+	return s.result
 }
 
-// Specs adds a container to a Ginkgo suite, with the specs that Run has as subtests. That of a rule has
-// its level as a label: failure or warning. The check runs once, before the first of them. Specs returns
-// true, as Describe does.
+// Specs adds a container to a Ginkgo suite, with the specs that Run has as subtests. That of a case has
+// the label case, and that of a rule has the labels rule and failure, warning or note. A case runs in its
+// own spec. The whole check runs in the first spec for a rule or for the verdict. Specs returns true, as
+// Describe does.
 func Specs(o Options) bool {
 	return ginkgo.Describe("webhook", ginkgo.Ordered, ginkgo.ContinueOnFailure, func() {
-		var report reports.Report
-		ginkgo.BeforeAll(func(ctx ginkgo.SpecContext) {
-			var err error
-			if report, err = Check(ctx, o); err != nil {
-				ginkgo.Fail(output.Escape(err.Error()))
-			}
-		})
-		for _, rule := range Rules() {
-			ginkgo.It(rule.ID+": "+rule.Statement, ginkgo.Label(string(rule.Level)), func() {
-				assertRule(ginkgo.GinkgoTB(), report, rule.ID)
-			})
+		s := &suite{job: newJob(o)}
+		ginkgo.AfterAll(func() { s.close(ginkgo.GinkgoTB()) })
+		for _, test := range s.tests() {
+			text := strings.TrimSuffix(test.name+": "+test.title, ": ")
+			ginkgo.It(text, test.labels, func(ctx ginkgo.SpecContext) { test.run(ctx, ginkgo.GinkgoTB()) })
 		}
-		ginkgo.It("verdict", ginkgo.Label(string(reports.LevelFailure)), func() {
-			assertVerdict(ginkgo.GinkgoTB(), report)
-		})
 	})
+}
+
+// suite is the state that subtests or specs share.
+type suite struct {
+	*job
+	once   sync.Once
+	result reports.Report
+	err    error
+}
+
+// test is a subtest or a spec.
+type test struct {
+	name, title string
+	labels      ginkgo.Labels
+	run         func(context.Context, testing.TB)
+}
+
+func (s *suite) tests() (all []test) {
+	verdict := test{"verdict", "", ginkgo.Label(string(reports.LevelFailure)), func(ctx context.Context, t testing.TB) {
+		assertVerdict(t, s.finish(ctx, t))
+	}}
+	if s.load() != nil {
+		verdict.labels = append(verdict.labels, "case", "rule") // so that no filter hides the error
+		return []test{verdict}
+	}
+	for _, c := range s.cases {
+		run := func(ctx context.Context, t testing.TB) { s.assertCase(ctx, t, c) }
+		all = append(all, test{c.ID, c.Title, ginkgo.Label("case"), run})
+	}
+	for _, c := range s.selected {
+		run := func(ctx context.Context, t testing.TB) { assertRule(t, s.finish(ctx, t), c.ID) }
+		all = append(all, test{c.ID, c.Statement, ginkgo.Label("rule", string(c.Level)), run})
+	}
+	return append(all, verdict)
+}
+
+// finish returns the report of the whole check. An error fails the first test that asks, and skips the others.
+func (s *suite) finish(ctx context.Context, t testing.TB) reports.Report {
+	if s.err != nil {
+		t.Skip(endedEarly)
+	}
+	s.once.Do(func() { s.result, s.err = s.report(ctx) })
+	if s.err != nil {
+		t.Fatal(output.Escape(s.err.Error()))
+	}
+	return s.result
+}
+
+func (s *suite) close(t testing.TB) {
+	if err := s.stop(); err != nil {
+		t.Error(output.Escape(err.Error()))
+	}
+}
+
+// assertCase runs a case, and fails a test if that fails the run.
+func (s *suite) assertCase(ctx context.Context, t testing.TB, c *format.LoadedCase) {
+	if err := s.launch(ctx); err != nil {
+		t.Fatal(output.Escape(err.Error()))
+	}
+	switch result := s.runCase(ctx, c); {
+	case result.Outcome == reports.NotRun || s.gapOf(c).Reason != "":
+		t.Skip("not checked: " + output.Escape(cmp.Or(s.gapOf(c).Reason, result.NotRunReason())))
+	case result.Outcome == reports.Fail && s.isAccepted(result):
+		t.Skip("the baseline accepts the failure")
+	case result.Outcome != reports.Pass:
+		t.Error(output.Describe(result))
+	}
+}
+
+// isAccepted reports whether the baseline accepts a case that has failed.
+func (s *suite) isAccepted(failed reports.Case) bool {
+	const isWritten = false
+	result := reports.Result{Start: time.Now()}
+	result.AddCases([]reports.Case{failed})
+	baseline, _ := reports.ReadBaseline(s.Baseline, isWritten) // the verdict reports the error
+	_ = baseline.Apply(&result, func(string) bool { return false })
+	return s.WriteBaseline || result.Findings[0].Accepted != ""
 }
 
 // assertRule fails a test if a finding of a rule fails the run, and skips it if the rule was not checked.
@@ -70,14 +140,15 @@ func assertRule(t testing.TB, report reports.Report, id string) {
 		}
 	}
 	if !slices.Contains(report.Checked, check.RuleItem(id)) {
-		t.Skip("the rule is not selected, or does not apply to this webhook")
+		t.Skip("the rule does not apply to this webhook")
 	}
 }
 
 // assertVerdict fails a test if the run fails.
 func assertVerdict(t testing.TB, report reports.Report) {
 	rest := report
-	rest.Findings = slices.DeleteFunc(slices.Clone(report.Findings), func(f reports.Finding) bool { return isRule(f.Rule) })
+	hasOwnTest := func(f reports.Finding) bool { return isRule(f.Rule) || f.Case != "" }
+	rest.Findings = slices.DeleteFunc(slices.Clone(report.Findings), hasOwnTest)
 	var text strings.Builder
 	_ = output.WriteText(&text, rest, reports.TextOptions{}) // a Builder returns no errors
 	if report.ExitStatus != 0 {

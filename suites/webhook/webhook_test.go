@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -18,7 +17,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/onsi/ginkgo/v2"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -49,7 +47,8 @@ func project(t testing.TB, bug func(corev1.ConfigMap), files map[string]string) 
 	t.Helper()
 	dir := t.TempDir()
 	for _, all := range []map[string]string{{
-		"gatehouse.yaml": "manifests: [colors.yaml]\nsamples: {admitted: [blue.yaml], denied: [{file: red.yaml, message: not red}]}",
+		"gatehouse.yaml": "manifests: [colors.yaml]\nsamples: [blue.yaml]\ntests: [test.yaml]",
+		"test.yaml":      "{manifests: [], cases: [{create: red.yaml, expect: {denied: not red}}]}",
 		"colors.yaml":    colors,
 		"blue.yaml":      "{apiVersion: v1, kind: ConfigMap, metadata: {name: sky, labels: {a: b}}, data: {color: blue, shape: round}}",
 		"red.yaml":       "{apiVersion: v1, kind: ConfigMap, metadata: {name: fire}, data: {color: red}}",
@@ -100,6 +99,11 @@ func check(t *testing.T, o webhook.Options) reports.Report {
 	if err != nil {
 		t.Fatal(err)
 	}
+	for _, gap := range report.Gaps {
+		if gap.Remedy == "" {
+			t.Errorf("%s has no remedy", gap.Key)
+		}
+	}
 	return report
 }
 
@@ -130,7 +134,7 @@ func text(report reports.Report) string {
 
 func TestWebhookThatRegistersItself(t *testing.T) {
 	t.Parallel()
-	o := project(t, needsShape, map[string]string{"gatehouse.yaml": "samples: {admitted: [blue.yaml]}"})
+	o := project(t, needsShape, map[string]string{"gatehouse.yaml": "samples: [blue.yaml]"})
 	newHandler := o.Handler
 	o.Focus, o.Handler = "contract.answers", func(e webhook.Environment) (http.Handler, error) {
 		var configuration admissionregistrationv1.ValidatingWebhookConfiguration
@@ -206,7 +210,7 @@ func TestSlowWebhookHasTheSameFindings(t *testing.T) {
 func TestHangingWebhookFails(t *testing.T) {
 	t.Parallel()
 	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": "{manifests: [colors.yaml], samples: {admitted: [blue.yaml]}}",
+		"gatehouse.yaml": "{manifests: [colors.yaml], samples: [blue.yaml]}",
 		"colors.yaml":    colors + "  timeoutSeconds: 1\n",
 	})
 	var calls atomic.Int32
@@ -217,20 +221,8 @@ func TestHangingWebhookFails(t *testing.T) {
 			<-r.Context().Done()
 		}), nil
 	}
-	if report := check(t, o); report.ExitStatus != 1 || calls.Load() > 3 {
-		t.Errorf("want a failure after at most 3 calls, got %d calls and\n%s", calls.Load(), text(report))
-	}
-}
-
-func TestDeniedSampleMustReachTheWebhook(t *testing.T) {
-	t.Parallel()
-	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": "{manifests: [colors.yaml], samples: {denied: [{file: red.yaml}]}}",
-		"red.yaml":       "{apiVersion: v1, kind: ConfigMap, metadata: {name: Not_A_Name}}",
-	})
-	o.Focus = "contract.samples.denied"
-	if report := check(t, o); len(report.Checked) > 0 {
-		t.Errorf("the rule passes, although only the API server rejects the sample:\n%s", text(report))
+	if report := check(t, o); report.ExitStatus != 1 || calls.Load() > 4 {
+		t.Errorf("want a failure after at most 4 calls, got %d calls and\n%s", calls.Load(), text(report))
 	}
 }
 
@@ -276,26 +268,6 @@ func TestRejectedConfiguration(t *testing.T) {
 	}
 }
 
-func TestAuthorsCases(t *testing.T) {
-	t.Parallel()
-	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": "{manifests: [colors.yaml], fixtures: [tables]}",
-		"tables/colors.yaml": `title: Colors
-steps:
-- create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}, data: {color: "${color}"}}
-  expect: {code: 201}
-cases: [{name: blue, set: {color: blue}}, {name: red, set: {color: red}}]
-`})
-	o.Inputs = 1
-	var got []string
-	for _, r := range check(t, o).Cases {
-		got = append(got, fmt.Sprint(filepath.Base(r.ID), " ", r.Outcome))
-	}
-	if diff := cmp.Diff([]string{"blue pass", "red fail"}, got); diff != "" {
-		t.Errorf("(-want +got):\n%s", diff)
-	}
-}
-
 func TestCorrectWebhook(t *testing.T) {
 	t.Parallel()
 	o := project(t, nil, nil)
@@ -303,8 +275,8 @@ func TestCorrectWebhook(t *testing.T) {
 	if err := os.WriteFile(o.Baseline, []byte("[{key: gap process}]"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got := text(webhook.Run(t, o)); strings.Count(got, "\n") > 5 || !strings.Contains(got, "\npassed: 1 of 1 webhook ") {
-		t.Errorf("want at most five lines, of which the last is passed:\n%s", got)
+	if got := text(webhook.Run(t, o)); strings.Count(got, "\n") > 6 || !strings.Contains(got, "\npassed: 1 of 1 webhook ") {
+		t.Errorf("want at most six lines, of which the last is passed:\n%s", got)
 	}
 }
 
@@ -393,7 +365,7 @@ func TestOneBrokenWebhook(t *testing.T) {
 func TestGaps(t *testing.T) {
 	t.Parallel()
 	o := project(t, nil, map[string]string{
-		"gatehouse.yaml": "{manifests: [colors.yaml], samples: {admitted: [blue.yaml, system.yaml]}}",
+		"gatehouse.yaml": "{manifests: [colors.yaml], samples: [blue.yaml, system.yaml]}",
 		"system.yaml":    "{apiVersion: v1, kind: ConfigMap, metadata: {name: lost, namespace: kube-system}}",
 		"colors.yaml": strings.Replace(colors, "[configmaps]", "[configmaps, events, unserved]", 1) + "---\n" +
 			strings.NewReplacer("colors", "events", "configmaps", "events").Replace(colors),
@@ -425,6 +397,7 @@ func TestGaps(t *testing.T) {
 	}
 	report := check(t, o)
 	want := []string{
+		"gap undecided webhook colors.example.com (validating)",
 		"gap resource events of colors.example.com (validating)", "gap webhook events.example.com (validating)",
 		"gap webhook late.example.com (validating)", "gap sample v1 ConfigMap lost " + filepath.Join(dir, "system.yaml"),
 		"gap process",
@@ -458,7 +431,7 @@ func TestSecretIsReplayed(t *testing.T) {
 			panic("cannot log in with " + password)
 		}
 	}, map[string]string{
-		"gatehouse.yaml": "{manifests: [colors.yaml], samples: {admitted: [blue.yaml]}}",
+		"gatehouse.yaml": "{manifests: [colors.yaml], samples: [blue.yaml]}",
 		"colors.yaml":    strings.Replace(colors, "configmaps", "secrets", 1),
 		"blue.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: db}, data: {user: amFuZQ==, password: " +
 			password + "}}",
@@ -520,22 +493,4 @@ func TestWebhookInPython(t *testing.T) {
 	if !strings.Contains(got, "KeyError: 'labels'") || strings.Contains(got, "pointer") {
 		t.Errorf("want the traceback, and no advice for Go:\n%s", got)
 	}
-}
-
-func TestSpecs(t *testing.T) {
-	o := project(t, needsShape, nil)
-	o.Focus = "contract.(answers|registration.timeout-small)"
-	if os.Getenv("RUN_SPECS") == "" { // Ginkgo runs one suite in a process, and this one must fail
-		command := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestSpecs$", "-ginkgo.no-color")
-		command.Env = append(os.Environ(), "RUN_SPECS=1")
-		output, _ := command.CombinedOutput()
-		for _, want := range []string{"1 Passed | 2 Failed", "[It] contract.answers: No valid request", "panic: no shape"} {
-			if !strings.Contains(string(output), want) {
-				t.Errorf("the output lacks %q:\n%s", want, output)
-			}
-		}
-		return
-	}
-	webhook.Specs(o)
-	ginkgo.RunSpecs(t, "colors")
 }

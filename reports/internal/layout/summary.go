@@ -59,6 +59,16 @@ func countsOf(r reports.Result) string {
 // Effort says how much was tried, and in its last line what was checked, on which server, and how long
 // that took.
 func Effort(r reports.Report) (lines []string) {
+	for _, d := range r.Decisions {
+		counts := fmt.Sprintf("allowed %d, changed %d, denied %d", d.Allowed, d.Changed, d.Denied)
+		if d.Converted > 0 {
+			counts = fmt.Sprint("converted ", d.Converted)
+		}
+		if d.Warned > 0 {
+			counts += fmt.Sprint(", warned ", d.Warned)
+		}
+		lines = append(lines, Line(d.Webhook+": "+counts))
+	}
 	statistics := slices.Clone(r.Statistics)
 	if covered, all := reports.Covered(r.Coverage); all > 0 {
 		statistics = append(statistics, fmt.Sprintf("%d of %s covered", covered, reports.Count(all, "expression outcome")))

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
@@ -56,6 +57,30 @@ func (s *Server) Certificate(ctx context.Context, serverName string) (*x509.Cert
 	}
 	defer connection.Close()
 	return connection.(*tls.Conn).ConnectionState().PeerCertificates[0], nil
+}
+
+// RequiresClientCertificate reports whether the server asks for a certificate, and ends the connection
+// without one.
+func (s *Server) RequiresClientCertificate(ctx context.Context) bool {
+	hasAsked := false
+	config := &tls.Config{InsecureSkipVerify: true}
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		hasAsked = true
+		return &tls.Certificate{}, nil
+	}
+	dialer := &tls.Dialer{NetDialer: &net.Dialer{Timeout: 10 * time.Second}, Config: config}
+	connection, err := dialer.DialContext(ctx, "tcp", s.Address)
+	if err != nil {
+		return hasAsked
+	}
+	defer connection.Close()
+	if !hasAsked {
+		return false
+	}
+	// With TLS 1.3, a client learns only after its handshake that the server has rejected it.
+	_ = connection.SetReadDeadline(time.Now().Add(300 * time.Millisecond))
+	_, err = connection.Read(make([]byte, 1))
+	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 // Close closes the client's idle connections.

@@ -7,6 +7,7 @@ package workloads
 
 import (
 	"context"
+	"errors"
 
 	"github.com/google/uuid"
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -19,6 +20,7 @@ import (
 	"k8s.io/kubernetes/pkg/api/legacyscheme"
 	_ "k8s.io/kubernetes/pkg/apis/apps/install" // these three add their kinds to legacyscheme
 	_ "k8s.io/kubernetes/pkg/apis/batch/install"
+	"k8s.io/kubernetes/pkg/apis/core"
 	_ "k8s.io/kubernetes/pkg/apis/core/install"
 )
 
@@ -43,7 +45,8 @@ func Is(kind schema.GroupKind) bool {
 	return isWorkload
 }
 
-// Template returns the pod template of a workload, or the metadata and the spec of a pod.
+// Template returns the pod template of a workload, or the metadata and the spec of a pod. The spec has the
+// defaults that an API server gives to pods.
 func Template(workload *unstructured.Unstructured) (corev1.PodTemplateSpec, error) {
 	path, _ := TemplatePath(workload.GroupVersionKind().GroupKind())
 	var template corev1.PodTemplateSpec
@@ -51,7 +54,14 @@ func Template(workload *unstructured.Unstructured) (corev1.PodTemplateSpec, erro
 	if err != nil {
 		return template, err
 	}
-	err = runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &template)
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &template); err != nil {
+		return template, err
+	}
+	pod, stored := &corev1.Pod{Spec: template.Spec}, &core.Pod{}
+	legacyscheme.Scheme.Default(pod)
+	// The conversions copy old fields to their new names.
+	err = errors.Join(legacyscheme.Scheme.Convert(pod, stored, nil), legacyscheme.Scheme.Convert(stored, pod, nil))
+	template.Spec = pod.Spec
 	return template, err
 }
 

@@ -1,5 +1,4 @@
 manifests: [manifests.yaml]
+tests: [test.yaml]
 run:
   command: [python3, webhook.py]
-samples:
-  admitted: [large.yaml]

@@ -20,9 +20,13 @@ var checkFiles = map[string]string{
 run:
   command: [%q, --leader-elect=false]
   env: {` + managerVariable + `: "1"}
-samples:
-  admitted: [v1.yaml, v2.yaml, protected.yaml]
-  denied: [{file: denied.yaml, message: must be another host}]
+samples: [v1.yaml, v2.yaml, protected.yaml]
+tests: [test.yaml]
+`,
+	"test.yaml": `manifests: []
+cases:
+- {create: denied.yaml, expect: {denied: must be another host}}
+- {create: v1.yaml, expect: {stored: {apiVersion: net.example.com/v2, spec: {host: db}}}}
 `,
 	"v1.yaml": "apiVersion: net.example.com/v1\nkind: Relay\nmetadata: {name: old, namespace: relays}\nspec: {target: db}\n",
 	"v2.yaml": "apiVersion: net.example.com/v2\nkind: Relay\nmetadata: {name: new, namespace: relays}\nspec: {host: db}\n",
@@ -70,7 +74,7 @@ func TestWebhookCheck(t *testing.T) {
 		t.Errorf("findings (-want +got):\n%s", diff)
 	}
 	for _, id := range []string{
-		"round-trip", "samples.admitted", "samples.denied", "process.permissions", "no-side-effects",
+		"round-trip", "samples.admitted", "process.permissions", "no-side-effects",
 		"availability.graceful-shutdown",
 	} {
 		if !slices.ContainsFunc(report.Checked, func(item reports.Item) bool { return item.Name == "contract."+id }) {

@@ -42,7 +42,7 @@ func checkRejection(expect format.Expect, a *client.Response) []reports.Failure 
 	if a.Succeeded() {
 		failure := reports.Failure{Path: path, Message: "the request was allowed, but it should have been " + outcome}
 		if len(a.Warnings) > 0 {
-			failure.Advice = "if the policy should only warn, expect {warned: TEXT}: the warning was " + a.Warnings[0]
+			failure.Advice = "if a warning is enough, expect {warned: TEXT}: the warning was " + a.Warnings[0]
 		}
 		return []reports.Failure{failure}
 	}
@@ -98,6 +98,9 @@ func withoutFailedRules(a *client.Response) string {
 func (r *run) checkSkipped(name *string, auditID string) []reports.Failure {
 	if name == nil {
 		return nil
+	}
+	if r.server.Tested != nil {
+		return r.answers.checkSkipped(*name)
 	}
 	recorder, records := r.server.target.(DecisionRecorder)
 	if !records {

@@ -6,18 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
@@ -129,6 +124,8 @@ type run struct {
 	staticFiles sets.Set[string]
 
 	part       string // the running part of the case, such as namespace, setup[0] or steps[1]
+	isSetUp    bool
+	answers    Answers // to the last request
 	failures   []reports.Failure
 	retries    []reports.Failure // the errors after which a request was sent again
 	wording    []reports.Failure // the differences that are only in wording
@@ -188,6 +185,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 	if err := r.setUp(ctx); err != nil || len(r.failures) > 0 {
 		return err
 	}
+	r.isSetUp = true
 	for i := range r.c.Steps {
 		r.part = fmt.Sprintf("steps[%d]", i)
 		if err := r.step(ctx, i); err != nil || len(r.failures) > 0 {
@@ -234,124 +232,6 @@ func (r *run) prepareUsers(ctx context.Context) error {
 	return nil
 }
 
-// setUp creates the case's objects and waits until they are in effect. It creates policies and
-// other manifests that affect admission last, so that they do not affect the setup.
-func (r *run) setUp(ctx context.Context) error {
-	r.part = "setup"
-	objects, err := r.c.ResolveSetup(r.vars)
-	if err != nil {
-		return err
-	}
-	type entry struct {
-		part     string
-		object   format.Object
-		manifest *manifest.Object // nil if the object is in the fixture
-	}
-	var entries, configurations []entry
-	for _, m := range r.c.Manifests {
-		e := entry{m.Position.String(), m.Object, m}
-		if m.IsAdmissionConfiguration() {
-			configurations = append(configurations, e)
-		} else {
-			entries = append(entries, e)
-		}
-	}
-	for i, object := range objects {
-		entries = append(entries, entry{part: fmt.Sprintf("setup[%d]", i), object: object})
-	}
-	for _, e := range append(entries, configurations...) {
-		r.part = e.part
-		if err := r.create(ctx, e.object, e.manifest); err != nil || len(r.failures) > 0 {
-			return err
-		}
-	}
-	r.part = "setup"
-	return r.waitForEffects(ctx)
-}
-
-// Install creates manifests that several cases use, and waits until they are in effect. It returns
-// the paths of the objects, for Remove. The error has a *manifest.InvalidError for each manifest that
-// the API server rejects.
-func Install(ctx context.Context, s *Server, manifests []*manifest.Object) (paths []string, _ error) {
-	r := newRun(s, &format.LoadedCase{LikeKubectl: true})
-	var rejected []error
-	for _, m := range manifests {
-		r.part, r.failures = m.Position.String(), nil
-		if err := r.create(ctx, m.Object, m); err != nil {
-			return r.left.paths, err
-		}
-		if len(r.failures) > 0 {
-			rejected = append(rejected, Rejection(m, r.failures[0]))
-		}
-	}
-	return r.left.paths, errors.Join(append(rejected, r.waitForEffects(ctx))...)
-}
-
-// Rejection returns the error for a manifest that has caused a failure.
-func Rejection(m *manifest.Object, f reports.Failure) *manifest.InvalidError {
-	problem := errors.New(strings.TrimSuffix(f.Message+"; "+f.Advice, "; "))
-	return &manifest.InvalidError{Position: m.Position, Object: m.GetKind() + " " + m.GetName(), Err: problem}
-}
-
-// create creates an object of the setup, which must succeed. For manifests, unknown fields are
-// errors, as with kubectl.
-func (r *run) create(ctx context.Context, object format.Object, m *manifest.Object) error {
-	step := format.Step{Create: object}
-	if m != nil {
-		step.Options = format.Object{"fieldValidation": metav1.FieldValidationStrict}
-	}
-	a, err := prepare(ctx, r.server.client, step, r.vars.Namespace)
-	if err != nil {
-		return r.failUnlessServed(err)
-	}
-	got, err := r.send(ctx, a)
-	if err != nil {
-		return err
-	}
-	switch {
-	case !got.Succeeded():
-		r.fail(Rejected(m, got))
-	case m != nil && m.IsDefinition():
-		reason, err := r.effects.whyNeverServed(ctx, a.objectPath(got))
-		if reason != "" {
-			r.fail(reports.Failure{Message: "the definition is not served: " + reason})
-		}
-		return err
-	case r.c.LikeKubectl && (m == nil || !m.IsAdmissionConfiguration()):
-		return r.writeStatus(ctx, a, object)
-	}
-	return nil
-}
-
-// writeStatus gives a new object the status that it is written with, which its creation has ignored.
-func (r *run) writeStatus(ctx context.Context, created *action, object format.Object) error {
-	if status, _ := object["status"].(map[string]any); len(status) == 0 || !created.resource.Has("status") {
-		return nil
-	}
-	step := format.Step{Patch: object, Subresource: "status", Merge: format.Object{"status": object["status"]}}
-	a, err := prepare(ctx, r.server.client, step, r.vars.Namespace)
-	if err != nil {
-		return err
-	}
-	got, err := r.send(ctx, a)
-	if err == nil && !got.Succeeded() {
-		r.fail(Rejected(nil, got))
-	}
-	return err
-}
-
-// Rejected returns the failure for an object that was not created. m is its manifest, or nil.
-func Rejected(m *manifest.Object, got *client.Response) reports.Failure {
-	failure := reports.Failure{
-		Message: fmt.Sprintf("the object was rejected with code %d%s: %s", got.Code, faultPosition(m, got), got.Problem()),
-	}
-	if m != nil && !m.IsAdmissionConfiguration() && !m.IsDefinition() {
-		failure.Advice = "if a case should send this object, name its file there, as in {create: FILE}; all other " +
-			"manifests are created before each case"
-	}
-	return failure
-}
-
 // failUnlessServed makes the case fail if err means that the server does not serve a kind of admission, or any
 // kind in a user's table. It returns all other errors.
 func (r *run) failUnlessServed(err error) error {
@@ -368,28 +248,6 @@ func (r *run) failUnlessServed(err error) error {
 		return err
 	}
 	return nil
-}
-
-var keyInPath = regexp.MustCompile(`\[([^]"]*[^]"0-9][^]"]*)\]`)
-
-// faultPosition returns the position of the field in the manifest that the server rejected, or ""
-// if it is unknown.
-func faultPosition(m *manifest.Object, got *client.Response) string {
-	status, _ := got.Object.(map[string]any)
-	causes, _, _ := unstructured.NestedSlice(status, "details", "causes")
-	if m == nil || len(causes) == 0 {
-		return ""
-	}
-	cause, _ := causes[0].(map[string]any)
-	field, _ := cause["field"].(string)
-	if field == "" {
-		return ""
-	}
-	// Keys are not in quotes. If all versions of a custom resource have the same schema, the server
-	// reports it as spec.validation.
-	field = keyInPath.ReplaceAllString(field, `["$1"]`)
-	field = strings.Replace(field, "spec.validation.", "spec.versions[0].schema.", 1)
-	return ", at " + format.PositionOf(m, field).String()
 }
 
 // waitForEffects waits until all writes are in effect, and discards the webhook calls that the wait
@@ -422,13 +280,13 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	}
 	r.transcript = append(r.transcript, reports.Step{Step: r.part, Request: a.request.Line(),
 		Body: string(a.request.Body)})
-	got, err := r.server.doWhenKindIsKnown(ctx, a.request)
+	got, err := r.exchange(ctx, a)
 	if err != nil {
 		return nil, err
 	}
 	entry := &r.transcript[len(r.transcript)-1]
 	entry.Code, entry.Answer, entry.Warnings = got.Code, string(got.Body), got.Warnings
-	entry.AuditID, entry.Duration = got.AuditID, got.Duration
+	entry.AuditID, entry.Duration, entry.Decision = got.AuditID, got.Duration, r.answers.Explanation
 	isOfOwner := func(warning string) bool { return RuleIn(r.server.target.Info().Cluster, warning) != "" }
 	got.Warnings = slices.DeleteFunc(slices.Clone(got.Warnings), isOfOwner)
 	if r.server.OnAnswer != nil {
@@ -496,7 +354,7 @@ func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversion
 func (r *run) addDecisions() {
 	for i := range r.transcript {
 		// The decision on a Secret shows parts of it.
-		if step := r.transcript[i]; step.AuditID != "" && !r.secretParts.Has(step.Step) {
+		if step := r.transcript[i]; step.AuditID != "" && r.server.Tested == nil && !r.secretParts.Has(step.Step) {
 			r.transcript[i].Decision = r.server.target.Explain(step.AuditID)
 		}
 	}
@@ -536,6 +394,9 @@ func (r *run) cleanUp(ctx context.Context, failed error) error {
 		return nil
 	}
 	err := r.server.removeStaticFiles(r.staticFiles)
+	if r.server.Tested != nil {
+		err = joinErrors(err, r.server.Tested.Undo(context.WithoutCancel(ctx)))
+	}
 	paths := r.left.all()
 	if r.server.KeepNamespaces {
 		paths = paths[:len(paths)-1]

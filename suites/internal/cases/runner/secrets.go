@@ -21,9 +21,10 @@ var valuePath = regexp.MustCompile(`\.(data|stringData|annotations|patch)\b`)
 var writtenPath = regexp.MustCompile(`(?i)warnings|audit`)
 
 // Hider returns what hides the Secrets that a case has.
-func Hider(c *format.LoadedCase) secrets.Hider { return secrets.NewHider(objectsOf(c)...) }
+func Hider(c *format.LoadedCase) secrets.Hider { return secrets.NewHider(ObjectsOf(c)...) }
 
-func objectsOf(c *format.LoadedCase) (objects []map[string]any) {
+// ObjectsOf returns the objects that a case creates or sends.
+func ObjectsOf(c *format.LoadedCase) (objects []map[string]any) {
 	for _, object := range slices.Concat(c.Created, c.Updates) {
 		objects = append(objects, object)
 	}
@@ -37,7 +38,7 @@ func objectsOf(c *format.LoadedCase) (objects []map[string]any) {
 // those of other users: a list can contain them, and a webhook can get reviews of other requests.
 func (r *run) omitSecrets(result *reports.Case) {
 	hider := Hider(r.c)
-	if slices.ContainsFunc(objectsOf(r.c), secrets.Is) { // the lines of the files have them
+	if slices.ContainsFunc(ObjectsOf(r.c), secrets.Is) { // the lines of the files have them
 		result.Fixture = nil
 	}
 	for i, step := range result.Transcript {

@@ -36,6 +36,8 @@ type Server struct {
 	// KeepNamespaces leaves the namespace of each case on the server, with the objects in it. To delete
 	// a namespace costs a server more than most cases do.
 	KeepNamespaces bool
+	// Tested, if not nil, gets the requests of the cases, which then must run one after the other.
+	Tested Tested
 
 	target   Target
 	webhooks *webhookserver.Pool

@@ -53,6 +53,9 @@ func (r *run) step(ctx context.Context, index int) error {
 	if err := r.users.grant(ctx, step.User); err != nil {
 		return err
 	}
+	if r.server.Tested != nil {
+		r.server.Tested.WaitForCaches(ctx)
+	}
 	if r.c.LikeKubectl {
 		if err := r.adaptLikeKubectl(ctx, &step); err != nil {
 			return r.failUnlessServed(err)
@@ -156,11 +159,11 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 		return nil, nil, fmt.Errorf("%w: %w", errUnchecked, err)
 	}
 	var found checks
-	found.add(checkAnswer(step.Expect, got, r.server.Strictness))
+	found.add(r.checkResponse(step.Expect, got))
 	found.add(checkCalls(step.Expect.Calls, lastAttempts(calls)))
 	found.add(checkConversions(step.Expect.Conversions, conversions))
-	found.add(r.checkStored(ctx, step.Expect.Stored, a, got))
 	found.add(r.checkSkipped(step.Expect.Skipped, got.AuditID), nil)
+	found.add(r.checkStored(ctx, step.Expect.Stored, a, got))
 	found.add(r.checkAudit(ctx, step.Expect, got.AuditID))
 	found.add(r.server.checkMetrics(ctx, step.Expect.Metrics, metrics))
 	return got, found.failures, found.err
@@ -204,9 +207,13 @@ func (r *run) checkStored(
 	if path == "" {
 		return nil, fmt.Errorf("expect.stored: the step does not have an object with a name")
 	}
-	stored, err := r.server.client.Do(ctx, &client.Request{Method: http.MethodGet, Path: path})
+	get := &client.Request{Method: http.MethodGet, Path: path}
+	stored, err := r.exchange(ctx, &action{request: get, resource: a.resource})
 	if err != nil {
 		return nil, err
+	}
+	if r.answers.Problem != "" {
+		return []reports.Failure{{Path: "expect.stored", Message: r.answers.Problem}}, nil
 	}
 	return checkStoredObject(path, expected, stored)
 }

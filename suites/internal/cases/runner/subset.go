@@ -38,6 +38,9 @@ func subset(path string, expected, actual any) []reports.Failure {
 	}
 }
 
+// IsSubset reports whether an object has what the field object of an expectation says.
+func IsSubset(expected, actual map[string]any) bool { return len(subset("", expected, actual)) == 0 }
+
 func subsetOfMap(path string, expected, actual map[string]any) []reports.Failure {
 	var failures []reports.Failure
 	for _, key := range slices.Sorted(maps.Keys(expected)) {

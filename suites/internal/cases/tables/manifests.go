@@ -240,3 +240,14 @@ func normalize(object format.Object) {
 		u.SetOwnerReferences(nil) // the garbage collector would delete a policy without its owner
 	}
 }
+
+// Objects returns the objects among the manifests that admission may read, such as params and namespaces.
+func Objects(manifests []*manifest.Object) []map[string]any {
+	var objects []map[string]any
+	for _, m := range manifests {
+		if !m.IsDefinition() && !m.IsAdmissionConfiguration() {
+			objects = append(objects, m.Object)
+		}
+	}
+	return objects
+}

@@ -1,4 +1,4 @@
-// Package tables reads the tables that test policies and custom resources, and their manifests. Call
+// Package tables reads the tables that test webhooks, policies and CRDs, and their manifests. Call
 // [Load].
 //
 // A table is a YAML file with cases in the format of package format, with the short forms in
@@ -151,6 +151,18 @@ func Load(options Options, paths ...string) (*Set, error) {
 		out.Manifests = slices.DeleteFunc(out.Manifests, func(m *manifest.Object) bool { return !used[m] })
 	}
 	return out, nil
+}
+
+// ExpectsAdmission reports whether all steps of a case must be allowed, and none must be skipped. Such a case
+// also passes if nothing gets its requests.
+func ExpectsAdmission(c *format.LoadedCase) bool {
+	for i := range c.Steps {
+		step, err := c.ResolveStep(i, format.Vars{Case: "case", Namespace: "case"})
+		if err == nil && (step.Expect.Skipped != nil || step.Expect.Fails()) {
+			return false
+		}
+	}
+	return true
 }
 
 // folderExpectations are the names of directories whose objects are cases, with the expected
@@ -390,6 +402,9 @@ func (l *loader) addNamed(path string) error {
 // ownFields are the fields that show that a document is meant to be a table or a Kubernetes object.
 var ownFields = []string{"case", "manifests", "bind", "setup", "expect", "spec"}
 
+// configFields are the fields of a gatehouse.yaml that no table has.
+var configFields = []string{"run", "url", "tests", "samples"}
+
 // hasCases matches a file that is meant to be a table, even if it is not YAML.
 var hasCases = regexp.MustCompile(`\bcases\W?:`)
 
@@ -408,6 +423,7 @@ func (l *loader) parse(path string, data []byte) (*tableFile, error) {
 	case filepath.Base(path) == "report.json" && has("schemaVersion"): // that of an earlier run
 	case has("cases") && !has("kind"):
 		file.table = true
+	case slices.ContainsFunc(configFields, has) && has("manifests"):
 	case root == nil && hasCases.Match(data) && content.Err != nil:
 		return nil, problems
 	case source.IsKustomization(path), content.Err == nil && len(content.Objects) == 0:

@@ -54,8 +54,6 @@ type Surroundings struct {
 	Webhooks []*manifests.Webhook
 	// Controller is the user of the controllers in the webhook's process.
 	Controller *User
-	// Setup are the objects to which samples may refer, and which steps can remove.
-	Setup []Object
 }
 
 // Check is one rule for webhooks or policies, with its documentation and its code.
@@ -120,7 +118,7 @@ const (
 type Input struct {
 	Sample *Sample    `json:"sample"`
 	Edits  edit.Edits `json:"edits,omitempty"`
-	// IsFromDenied means that the values of the edits come from an object in samples.denied.
+	// IsFromDenied means that the values of the edits come from a case that is denied.
 	IsFromDenied bool `json:"fromDenied,omitempty"`
 }
 

@@ -149,8 +149,8 @@ func (f Finding) isLike(other Finding) bool {
 // Case is a finding in a form that can be saved and run again.
 type Case struct {
 	// Rule is the id of the broken rule, and Origin that of the check that makes the request.
-	Rule   string `json:"rule"`
-	Origin string `json:"origin"`
+	Rule   string `json:"rule,omitempty"`
+	Origin string `json:"origin,omitempty"`
 	// Cause is that of the finding.
 	Cause string `json:"cause,omitempty"`
 	// Input is absent for a check that runs once.

@@ -14,16 +14,21 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
+// Namespace is the namespace of the samples that have none. It matches the selectors of what is under test.
+const Namespace = "gatehouse-check"
+
 // Sample is an object from which inputs are made.
 type Sample struct {
 	Object Object `json:"object"`
 	Source Source `json:"source"`
 	// Position is where the author has written the object. It is zero for a generated one.
 	Position tree.Position `json:"position,omitzero"`
-	// Message is a part of the error for a denied sample, or a regular expression for a part.
-	Message string `json:"message,omitempty"`
-	// User creates the object. The default is samples.user.
+	// IsFromCase means that a case sends the object, and checks the answer.
+	IsFromCase bool `json:"fromCase,omitempty"`
+	// User creates the object. The default is an administrator.
 	User *User `json:"user,omitempty"`
+	// Setup are the objects that exist during the steps for the sample; see Step.
+	Setup []Object `json:"setup,omitempty"`
 	// Overrides are those of all steps for the sample; see Step.
 	Overrides []Object `json:"-"`
 	// Workload is the sample whose controller creates a WorkloadPod.
@@ -41,11 +46,11 @@ type Source string
 
 // The sources of samples.
 const (
-	Admitted    Source = "admitted"     // samples.admitted
-	Denied      Source = "denied"       // samples.denied
+	Admitted    Source = "admitted"     // the author expects it to be allowed
+	Denied      Source = "denied"       // a case expects it to be denied
 	Builtin     Source = "builtin"      // a plain object of a built-in kind
 	FromSchema  Source = "schema"       // the smallest object of a custom resource, which may be invalid
-	WorkloadPod Source = "workload-pod" // a pod of a workload in samples.admitted
+	WorkloadPod Source = "workload-pod" // a pod of a workload among the admitted samples
 	OwnPod      Source = "own-pod"      // a pod of a workload in the manifests
 	Similar     Source = "similar"      // like an admitted sample, so it is not varied
 	SystemPod   Source = "system-pod"   // a plain pod in kube-system
@@ -58,10 +63,20 @@ func (s *Sample) String() string {
 }
 
 // Creation returns the step that creates the sample, for checks that have no input.
-func (s *Sample) Creation() Step {
-	step := Creation(s.Object)
-	step.User = s.User
+func (s *Sample) Creation() Step { return s.Complete(Creation(s.Object)) }
+
+// Complete returns a step with the user and the setup of the sample, unless it has its own.
+func (s *Sample) Complete(step Step) Step {
+	step.User, step.Overrides = cmp.Or(step.User, s.User), s.Overrides
+	if step.Setup == nil {
+		step.Setup = s.Setup
+	}
 	return step
+}
+
+// IsVaried reports whether the sample is meant to be allowed, and gets variations.
+func (s *Sample) IsVaried() bool {
+	return s.Source == Admitted || s.Source == Builtin || s.Source == FromSchema
 }
 
 // Item returns the item for a sample.
@@ -95,7 +110,7 @@ func (p *Pass) Variations(limit int) []Input {
 			inputs = append(inputs, Input{s, edits, isFromDenied})
 		}
 	}
-	if s.Source != Admitted && s.Source != Builtin && s.Source != FromSchema {
+	if !s.IsVaried() {
 		return nil
 	}
 	r, schema := p.ResourceOf(s.Object), p.SchemaOf(s.Object)

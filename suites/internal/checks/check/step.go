@@ -3,18 +3,14 @@ package check
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 
-	admissionv1 "k8s.io/api/admission/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -37,8 +33,10 @@ type Step struct {
 	// webhooks. If IsDeleting is true, it is also deleted, so it needs a finalizer.
 	Old        Object
 	IsDeleting bool
-	// Setup, if not nil, replaces the objects in samples.setup.
+	// Setup are the other objects that exist. If it is nil, they are those of the sample.
 	Setup []Object
+	// IsEarly means that a denial counts even if the caches of a webhook may still lack the setup.
+	IsEarly bool
 	// Overrides replace the objects with the same names in the setup, or the namespace of the request. They
 	// and the User who makes the request are by default those of the sample.
 	Overrides []Object
@@ -91,6 +89,7 @@ type Webhooks int
 // The selections.
 const (
 	MutatingWebhooks Webhooks = iota + 1
+	ValidatingWebhooks
 	AllWebhooks
 	// OtherVersions are the conversion webhooks, and those that get the object in another version.
 	OtherVersions
@@ -198,45 +197,6 @@ func (r *Result) Conceal(change edit.Change) edit.Change {
 	return change
 }
 
-// Call is a call of a webhook.
-type Call struct {
-	Webhook *manifests.Webhook
-	// Review is the body of the request, and Request is its content.
-	Review  []byte
-	Request *admissionv1.AdmissionRequest
-	deploy.Answer
-	// Response is the content of the answer. It is empty if the webhook has not answered with a review.
-	Response admissionv1.AdmissionResponse
-	// Hider knows the values of Secrets.
-	Hider secrets.Hider
-}
-
-// Safe returns a review, an answer or a patch of the call without the values of Secrets.
-func (c *Call) Safe(body []byte) string {
-	return c.Hider.Body(string(body), c.Request != nil && c.Request.Kind.Kind == "Secret")
-}
-
-// Status returns the status in the answer, which may be empty. Its message has no values of Secrets.
-func (c *Call) Status() metav1.Status {
-	if c.Response.Result == nil {
-		return metav1.Status{}
-	}
-	status := *c.Response.Result
-	status.Message = c.Hider.Hide(status.Message)
-	return status
-}
-
-// Problem returns why the call has no answer with a successful status code, or "".
-func (c *Call) Problem() string {
-	switch {
-	case c.Err != nil:
-		return c.Err.Error()
-	case c.Code >= http.StatusMultipleChoices:
-		return fmt.Sprintf("the status is %d, not 200: %s", c.Code, edit.Brief(strings.TrimSpace(c.Safe(c.Body))))
-	}
-	return ""
-}
-
 // Allowed reports whether admission has accepted the request.
 func (r *Result) Allowed() bool { return r.Code/100 == 2 || r.IsConflict }
 
@@ -246,6 +206,11 @@ func (r *Result) Denied() bool { return r.Denial != nil || r.Violation != nil }
 // Rejected reports whether the API server itself has rejected the request.
 func (r *Result) Rejected() bool {
 	return r.Code != 0 && !r.Allowed() && !r.Denied() && r.Broken == nil
+}
+
+// FailsInConversion reports whether an error of the API server may come from the conversion webhook.
+func (r *Result) FailsInConversion() bool {
+	return r.Rejected() && r.Code >= 500 && len(r.Calls) > 0 && r.Calls[len(r.Calls)-1].Webhook.IsConversion
 }
 
 // Reason returns the message of the webhook that denied the request, or that of the API server.
@@ -313,7 +278,7 @@ func (p *Pass) use(r *Result) *Result {
 // send makes a step as the user of the sample.
 func (p *Pass) send(step Step) *Result {
 	if p.Sample != nil {
-		step.User, step.Overrides = cmp.Or(step.User, p.Sample.User), p.Sample.Overrides
+		step = p.Sample.Complete(step)
 	}
 	step.AwaitsInformers = p.awaitsInformers
 	return p.Send(p.ctx, step)

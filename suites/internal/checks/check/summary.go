@@ -109,7 +109,10 @@ func (s Summary) Gap() reports.Gap {
 	}
 	isDoubtful := func(f Finding) bool { return !f.IsCrash() } // a crash is a warning even then
 	if i := slices.IndexFunc(s.Unconfirmed, isDoubtful); i >= 0 && len(s.Findings) == 0 {
-		return reports.Gap{Reason: "a finding did not occur again: " + s.Unconfirmed[i].Message}
+		return reports.Gap{
+			Reason: "a finding did not occur again: " + s.Unconfirmed[i].Message,
+			Remedy: "Run the check again. If the gap stays, find out why equal requests get different answers.",
+		}
 	}
 	return reports.Gap{}
 }

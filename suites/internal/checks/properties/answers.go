@@ -1,6 +1,8 @@
 package properties
 
 import (
+	"cmp"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -84,7 +86,7 @@ func sendRequests(p *check.Pass) {
 		return p.Do(step).Broken == nil || !p.IsEdited() // one crash is enough for an edit
 	}
 	isUpdated := p.Matches(resource, "", "UPDATE")
-	if p.IsEdited() && (isUpdated || p.Edits.Touch("status")) && !do(editing(p)) {
+	if p.IsEdited() && (isUpdated || p.Edits.Touch("status")) && !do(Editing(p)) {
 		return
 	}
 	old := stored(p)
@@ -190,9 +192,9 @@ func subresourceStep(p *check.Pass, old object, subresource string) (check.Step,
 	return step, true
 }
 
-// nodeName returns the name of the first Node in samples.setup, or any name.
+// nodeName returns the name of the first Node in the setup, or any name.
 func nodeName(p *check.Pass) any {
-	for _, other := range p.Surroundings().Setup {
+	for _, other := range cmp.Or(p.Sample, &check.Sample{}).Setup {
 		if other["kind"] == "Node" {
 			return get(other, "metadata", "name")
 		}

@@ -22,7 +22,7 @@ func bypassChecks() []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.no-bypass", Level: reports.LevelFailure,
-			Statement: "The values of an object in samples.denied cannot be reached by an update, a subresource, " +
+			Statement: "The values that a case expects to be denied cannot be reached by an update, a subresource, " +
 				"another kind of container or another version.",
 			Effect: "Users can bypass the webhook: they can make the same change in another way.",
 			Change: change, Source: source,
@@ -122,7 +122,7 @@ func inLaterRequests(p *check.Pass) check.Outcome {
 	if !p.Do(check.Creation(updated).Named("create-updated", "CREATE of the updated object")).Denied() {
 		return check.NotApplicable("the value is right with the defaults of the stored sample")
 	}
-	if r := p.Do(editing(p)); r.Allowed() && hasEdits(p, r.Object, updated) {
+	if r := p.Do(Editing(p)); r.Allowed() && hasEdits(p, r.Object, updated) {
 		return bypassed(p, r, "an update can make the same change later")
 	}
 	outcome := check.Passed(p.Created())

@@ -29,7 +29,7 @@ func immutable(p *check.Pass) check.Outcome {
 	if !p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE") {
 		return notMatched("UPDATE")
 	}
-	change, edited := p.Do(editing(p)), p.Edits[0].Path
+	change, edited := p.Do(Editing(p)), p.Edits[0].Path
 	if !change.Denied() || p.Created().Denied() || change.Subresource != "" || edited.Get(change.Previous) == nil {
 		return check.NotApplicable("the field is not immutable")
 	}

@@ -67,12 +67,12 @@ func sampleNotAllowed(p *check.Pass) check.Outcome {
 	if p.Base().Broken != nil {
 		return check.Unanswered(p.Base())
 	}
-	if !slices.Contains([]check.Source{check.Admitted, check.Builtin, check.FromSchema}, p.Sample.Source) {
+	if !p.Sample.IsVaried() {
 		return check.NotApplicable("the sample need not be allowed")
 	}
 	return check.NotChecked(reports.Gap{
 		Key: "allowed-sample", Reason: "the rule needs an allowed object, but the sample is rejected",
-		Remedy: "Add a sample that is allowed, for each kind.",
+		Remedy: "Add a case or a sample that is allowed, for each kind.",
 	})
 }
 
@@ -115,14 +115,14 @@ func stored(p *check.Pass) object {
 	created := p.Created()
 	// The code 400 often means that the webhook cannot decode the object. Then its informers cannot either.
 	if p.IsEdited() && created.Denial != nil && created.Denial.Status().Code == 400 ||
-		p.Edits.Touch("status") && !p.Do(editing(p)).Allowed() {
+		p.Edits.Touch("status") && !p.Do(Editing(p)).Allowed() {
 		return nil
 	}
 	return created.Stored()
 }
 
-// editing returns the update that makes the edits of the input in its stored sample.
-func editing(p *check.Pass) check.Step {
+// Editing returns the update that makes the edits of the input in its stored sample.
+func Editing(p *check.Pass) check.Step {
 	old := p.Base().Stored()
 	if old == nil || p.Edits.Touch("metadata", "name") || p.Edits.Touch("metadata", "namespace") {
 		return check.Step{Verb: check.Patch}

@@ -1,6 +1,7 @@
 package properties
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -15,7 +16,7 @@ func referenceChecks() []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.removable.references", Level: reports.LevelFailure,
-			Statement: "An object can be removed after the objects in samples.setup were deleted.",
+			Statement: "An object can be removed after the objects in its setup were deleted.",
 			Effect:    "Some objects can never be removed, nor can their namespaces, which delete objects in any order.",
 			Change:    allowRemovals,
 			Source:    "https://kubernetes.io/docs/concepts/overview/working-with-objects/finalizers/",
@@ -24,37 +25,46 @@ func referenceChecks() []*check.Check {
 	}}
 }
 
-// AllowedSamples returns the results of creating the samples that webhooks get and allow.
-func AllowedSamples(p *check.Pass) []*check.Result {
-	var results []*check.Result
+// AllowedSamples returns the samples that webhooks get and allow, grouped by their setups.
+func AllowedSamples(p *check.Pass) (groups [][]*check.Sample) {
 	for _, s := range p.Samples {
-		if r := p.Do(s.Creation()); r.Allowed() && len(r.Calls) > 0 && s.Source != check.Denied {
-			results = append(results, r)
+		if s.Source == check.Denied {
+			continue
+		}
+		if r := p.Do(s.Creation()); !r.Allowed() || len(r.Calls) == 0 {
+			continue
+		}
+		hasSameSetup := func(group []*check.Sample) bool { return reflect.DeepEqual(group[0].Setup, s.Setup) }
+		if i := slices.IndexFunc(groups, hasSameSetup); i >= 0 {
+			groups[i] = append(groups[i], s)
+		} else {
+			groups = append(groups, []*check.Sample{s})
 		}
 	}
-	return results
+	return groups
 }
 
 func withoutReferences(p *check.Pass) check.Outcome {
-	if len(p.Surroundings().Setup) == 0 {
-		return check.NotApplicable("samples.setup is empty")
-	}
-	samples := AllowedSamples(p)
-	outcome := check.Each(samples, func(created *check.Result) check.Outcome { return removeLast(p, created.Stored()) })
-	varySetup(p, samples)
-	return outcome
+	return check.Each(AllowedSamples(p), func(samples []*check.Sample) check.Outcome {
+		if len(samples[0].Setup) == 0 {
+			return check.NotApplicable("the sample has no setup")
+		}
+		outcome := check.Each(samples, func(s *check.Sample) check.Outcome { return removeLast(p, s) })
+		varySetup(p, samples)
+		return outcome
+	})
 }
 
-// varySetup creates samples while an object in samples.setup is absent or lacks a field. Other checks
+// varySetup creates samples while an object in their setup is absent or lacks a field. Other checks
 // observe whether the webhook crashes.
-func varySetup(p *check.Pass, samples []*check.Result) {
-	complete := p.Surroundings().Setup
+func varySetup(p *check.Pass, samples []*check.Sample) {
+	complete := samples[0].Setup
 	create := func(id, title string, setup []object) {
-		for _, created := range samples {
-			p.Do(check.Step{ID: id, Title: title, Body: created.Body, User: created.User, Setup: setup})
+		for _, s := range samples {
+			p.Do(check.Step{ID: id, Title: title, Body: s.Object, User: s.User, Setup: setup, IsEarly: true})
 		}
 	}
-	create("create-without-setup", "CREATE without samples.setup", []object{})
+	create("create-without-setup", "CREATE without the setup", []object{})
 	const perObject = 4
 	for i, other := range complete {
 		edits := slices.DeleteFunc(generate.Variations(other, nil), func(edits edit.Edits) bool {
@@ -63,23 +73,24 @@ func varySetup(p *check.Pass, samples []*check.Result) {
 		for _, e := range edits[:min(len(edits), perObject)] {
 			setup := slices.Clone(complete)
 			setup[i] = e.Apply(other)
-			creation := check.Step{Body: setup[i], Setup: slices.Delete(slices.Clone(setup), i, i+1)}
-			if p.DoUnobserved(creation).Denied() { // no cluster has such an object
-				continue
+			creation := check.Step{Body: setup[i], Setup: slices.Delete(slices.Clone(setup), i, i+1), IsEarly: true}
+			if p.Matches(p.ResourceOf(other), "", "CREATE") && p.DoUnobserved(creation).Denied() {
+				continue // no cluster has such an object
 			}
-			create("create-with-setup"+e.Paths(), "CREATE with an object in samples.setup "+e.String(), setup)
+			create("create-with-setup"+e.Paths(), "CREATE with an object in the setup "+e.String(), setup)
 		}
 	}
 }
 
-// removeLast removes a stored object after those in samples.setup whose deletion the webhook allows while it exists.
-func removeLast(p *check.Pass, old object) check.Outcome {
-	setup := p.Surroundings().Setup
-	if p.Do(Deleting(old)).Denied() {
+// removeLast removes a stored sample after those in the setup whose deletion the webhook allows while it exists.
+func removeLast(p *check.Pass, s *check.Sample) check.Outcome {
+	setup, old := s.Setup, p.Do(s.Creation()).Stored()
+	deletion := s.Complete(Deleting(old))
+	if p.Do(deletion).Denied() {
 		return check.NotApplicable("the object cannot be deleted")
 	}
 	var removals []check.Step // those that are allowed while the objects exist
-	for _, step := range []check.Step{finalizing(p, old), Deleting(old)} {
+	for _, step := range []check.Step{s.Complete(finalizing(p, old)), deletion} {
 		if r := p.Do(step); r.Allowed() && len(r.Calls) > 0 {
 			removals = append(removals, step)
 		}
@@ -93,7 +104,7 @@ func removeLast(p *check.Pass, old object) check.Outcome {
 		}
 	}
 	return check.Each(removals, func(step check.Step) check.Outcome {
-		step = step.Named(step.ID+"-without-setup", step.Title+", after samples.setup was deleted")
+		step = step.Named(step.ID+"-without-setup", step.Title+", after the setup was deleted")
 		step.Setup = protected
 		r := p.Do(step)
 		if r.Denied() {

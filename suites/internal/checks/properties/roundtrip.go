@@ -47,10 +47,10 @@ func InOtherVersions(p *check.Pass, evaluate func(*check.Result) check.Outcome) 
 		return check.NotApplicable("no webhook converts the kind")
 	}
 	isValid := func(r *check.Result) bool {
-		return r.Allowed() || failsInConversion(r) && p.Control(r.Step, check.OtherVersions).Allowed()
+		return r.Allowed() || r.FailsInConversion() && p.Control(r.Step, check.OtherVersions).Allowed()
 	}
 	created, name := p.Created(), check.WebhookItem(converterOf(p)).Name
-	if !isValid(created) || p.Edits.Touch("status") && !isValid(p.Do(editing(p))) {
+	if !isValid(created) || p.Edits.Touch("status") && !isValid(p.Do(Editing(p))) {
 		return notAllowed(p).For(name)
 	}
 	original := p.Input.Object()
@@ -83,11 +83,6 @@ func withoutConversion(r *check.Result) check.Outcome {
 
 func notConverted() check.Outcome {
 	return check.NotChecked(reports.Gap{Key: "conversion", Reason: "a conversion fails", Remedy: "Correct that first."})
-}
-
-// failsInConversion reports whether an error of the API server may come from the conversion webhook.
-func failsInConversion(r *check.Result) bool {
-	return r.Rejected() && r.Code >= 500 && len(r.Calls) > 0 && r.Calls[len(r.Calls)-1].Webhook.IsConversion
 }
 
 func converts(p *check.Pass) check.Outcome {

@@ -2,7 +2,6 @@ package properties
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -10,6 +9,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 )
+
+// SamplesRule is the id of the check that only creates the samples.
+const SamplesRule = "contract.samples.admitted"
 
 func sampleChecks() []*check.Check {
 	const source = "suites/webhook/README.md"
@@ -25,31 +27,22 @@ func sampleChecks() []*check.Check {
 		Run: admits(check.OwnPod),
 	}, {
 		Rule: reports.Rule{
-			ID: "contract.samples.admitted", Level: reports.LevelFailure,
-			Statement: "The objects in samples.admitted, and the pods of their workloads, can be created.",
+			ID: SamplesRule, Level: reports.LevelFailure,
+			Statement: "The samples, and the pods of their workloads, can be created.",
 			Effect:    "Users cannot create an object that the webhook must allow.",
-			Change:    "Allow the object. Or correct it, or add the objects that it needs to samples.setup.",
+			Change:    "Allow the object. Or correct it, or name the objects that it needs as earlier samples.",
 			Source:    source,
 		},
 		Scope: check.Samples, IsKeyedByInput: true,
 		Run: admits(check.Admitted, check.WorkloadPod),
 	}, {
 		Rule: reports.Rule{
-			ID: "contract.samples.denied", Level: reports.LevelFailure,
-			Statement: "The objects in samples.denied are denied, with the expected message.",
-			Effect:    "Users can create an object that the webhook must deny, or get another error message.",
-			Change:    "Deny the object with the message that the sample expects, or remove it from samples.denied.",
-			Source:    source,
-		},
-		Scope: check.Samples, IsKeyedByInput: true, Run: denies,
-	}, {
-		Rule: reports.Rule{
 			ID: "contract.samples.usual", Level: reports.LevelWarning,
 			Statement: "The webhook admits a plain object of each built-in kind, the pods in kube-system, and pods " +
 				"that controllers create.",
 			Effect: "Requests that most clusters need are denied.",
-			Change: "Allow these requests. If the webhook denies a plain object on purpose, add one of this kind that " +
-				"it allows to samples.admitted.",
+			Change: "Allow these requests. If the webhook denies a plain object on purpose, add a case or a " +
+				"sample of this kind that it allows.",
 			Source: GoodPractices,
 		},
 		Scope: check.Samples, IsKeyedByInput: true, Run: admitsUsual,
@@ -69,7 +62,7 @@ func sampleChecks() []*check.Check {
 // admits returns a check that the samples of some sources can be created.
 func admits(sources ...check.Source) check.Func {
 	return func(p *check.Pass) check.Outcome {
-		if !slices.Contains(sources, p.Sample.Source) {
+		if !slices.Contains(sources, p.Sample.Source) || p.Sample.IsFromCase {
 			return check.NotApplicable("there is no such sample")
 		}
 		r := p.Created()
@@ -89,38 +82,13 @@ func admits(sources ...check.Source) check.Func {
 		case r.Patcher() == nil && p.Sample.Source != check.Admitted:
 			return check.NotChecked(reports.Gap{
 				Reason: "the API server rejects a pod: " + withoutName(r),
-				Remedy: "Add the objects that the pod needs to samples.setup.",
+				Remedy: "Add the objects that the pod needs to the samples.",
 			}).For(p.Sample.String())
 		default:
 			f.Message = "the API server rejects the object: " + r.Reason()
 		}
 		return check.Failed(f)
 	}
-}
-
-func denies(p *check.Pass) check.Outcome {
-	if p.Sample.Source != check.Denied {
-		return check.NotApplicable("there is no such sample")
-	}
-	r, want := p.Created(), p.Sample.Message
-	f := check.Finding{Result: r, Position: p.Sample.Position}
-	switch matches, _ := regexp.MatchString(want, r.Message); {
-	case r.Broken != nil || r.Code == 0:
-		return check.Unanswered(r).For(p.Sample.String())
-	case r.Allowed():
-		f.Message = "the object is admitted"
-		if len(r.Calls) > 0 {
-			f.Webhook = r.Calls[len(r.Calls)-1].Webhook // validating webhooks come last
-		}
-	case r.Rejected() && want == "":
-		outcome := check.NotCheckedf("no webhook denies it, but the API server rejects it: %s", r.Reason())
-		return outcome.For(p.Sample.String())
-	case !matches && !strings.Contains(r.Message, want):
-		f.Message = fmt.Sprintf("the error message does not match %q: %s", want, r.Reason())
-	default:
-		return check.Passed()
-	}
-	return check.Failed(f)
 }
 
 // isLabeledFor reports whether a generated sample has got labels so that a webhook selects it. Then it is not plain.

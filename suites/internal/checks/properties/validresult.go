@@ -104,7 +104,7 @@ func isMadeInvalid(p *check.Pass, r *check.Result) bool {
 		return false
 	case !p.Control(r.Step, check.AllWebhooks).Allowed():
 		return false
-	case failsInConversion(r):
+	case r.FailsInConversion():
 		return p.Control(r.Step, check.MutatingWebhooks).Allowed()
 	}
 	return !p.IsEdited() || !p.Control(r.Step, check.MutatingWebhooks).Denied() // or the request would fail anyway

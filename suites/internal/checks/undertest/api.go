@@ -104,9 +104,14 @@ func (a *api) SchemaOf(object Object) *edit.Schema {
 	return read.(func() *edit.Schema)()
 }
 
-// send sends a request as a user. A body of a PATCH request is a merge patch, unless the URL has a
-// field manager.
+// send sends a request as a user.
 func (a *api) send(ctx context.Context, user check.User, method, path string, body any) *client.Response {
+	return a.client.Send(ctx, newRequest(user, method, path, body))
+}
+
+// newRequest returns a request of a user. The body of a PATCH request is a merge patch, unless the URL has a
+// field manager.
+func newRequest(user check.User, method, path string, body any) *client.Request {
 	var data []byte
 	if fields, isObject := body.(Object); body != nil && (!isObject || fields != nil) {
 		data, _ = json.Marshal(body) // no error for API types
@@ -117,9 +122,7 @@ func (a *api) send(ctx context.Context, user check.User, method, path string, bo
 	} else if method == http.MethodPatch {
 		contentType = string(types.MergePatchType)
 	}
-	return a.client.Send(ctx, &client.Request{
-		Method: method, Path: path, ContentType: contentType, Body: data, User: &user,
-	})
+	return &client.Request{Method: method, Path: path, ContentType: contentType, Body: data, User: &user}
 }
 
 // prepare sends a request that no webhook sees.

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -25,6 +26,11 @@ import (
 
 // Check is like check.Run, with the samples of the webhook.
 func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Summary, []string, error) {
+	if w.Server != nil {
+		if err := w.prepareSamples(ctx); err != nil {
+			return nil, nil, err
+		}
+	}
 	sendsInputs := w.Server != nil && o.NeedsInputs()
 	if o.Replay != nil {
 		s := o.Replay.Input.Sample
@@ -45,7 +51,9 @@ func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Summary, 
 	}
 	for i, summary := range summaries {
 		if summary.Check.Needs < check.NeedServer && !summary.IsChecked() && summary.Lack.Reason == "" {
-			summaries[i].Lack = reports.Gap{Key: "requests", Reason: "no request reaches a webhook"}
+			summaries[i].Lack = reports.Gap{
+				Key: "requests", Reason: "no request reaches a webhook", Remedy: correctFirst,
+			}
 		}
 	}
 	return summaries, statistics, err
@@ -55,7 +63,7 @@ func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bo
 	if sendsInputs {
 		w.chooseWrites(ctx)
 	}
-	o.Samples = w.samples
+	o.Samples, w.hasVaried = w.samples, o.Inputs > 0
 	summaries, statistics, err := check.Run(ctx, w, o)
 	for _, summary := range summaries {
 		for i, f := range summary.Findings {
@@ -101,9 +109,15 @@ func (w *Webhook) withoutDefaults(ctx context.Context, r check.Result) *check.Re
 
 // Use prepares the webhook for other samples than its own. Objects without a namespace get the first one.
 func (w *Webhook) Use(ctx context.Context, namespaces, objects []Object, samples []*check.Sample) error {
-	w.hider = secrets.NewHider(slices.Concat(w.objects(), objects, objectsOf(samples))...)
+	w.hider = secrets.NewHider(slices.Concat(w.Objects(), objects, objectsOf(samples))...)
 	w.forwarder.locked(func() { w.forwarder.hider = w.hider })
 	w.samples = samples
+	for _, s := range w.Written {
+		isSent := slices.ContainsFunc(samples, func(sent *check.Sample) bool { return sent.Position == s.Position })
+		if !isSent && !w.isNamed(s.Object) && !w.Manifests.Has(s.Object) {
+			objects = append(objects, s.Object)
+		}
+	}
 	err := w.use(ctx, namespaces, objects, samples)
 	w.chooseWrites(ctx)
 	return err
@@ -114,11 +128,11 @@ func (w *Webhook) Use(ctx context.Context, namespaces, objects []Object, samples
 func (w *Webhook) chooseWrites(ctx context.Context) {
 	w.needsRealWrites = slices.ContainsFunc(w.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) ||
 		slices.ContainsFunc(w.samples, func(s *check.Sample) bool {
-			dry := w.Send(ctx, check.Step{Body: s.Object, User: s.User, Mode: check.DryRun})
+			dry := w.Send(ctx, s.Complete(check.Step{Body: s.Object, Mode: check.DryRun}))
 			if dry.Defect == check.Hangs {
 				return false
 			}
-			stored := w.Send(ctx, check.Step{Body: s.Object, User: s.User, Mode: check.Real})
+			stored := w.Send(ctx, s.Complete(check.Step{Body: s.Object, Mode: check.Real}))
 			return dry.Allowed() != stored.Allowed() || (dry.Patcher() == nil) != (stored.Patcher() == nil)
 		})
 }
@@ -127,7 +141,8 @@ func (w *Webhook) chooseWrites(ctx context.Context) {
 // twice.
 func (w *Webhook) Send(ctx context.Context, step check.Step) *check.Result {
 	const maxCrashes, maxReconnects = 2, 3
-	key, _ := json.Marshal([]any{step.Verb, step.Subresource, step.Body, step.Old, step.Without}) // plain data
+	request := []any{step.Verb, step.Subresource, step.Body, step.Old, step.Setup, step.Without}
+	key, _ := json.Marshal(request) // plain data
 	if earlier := w.crashes[string(key)]; len(earlier) == maxCrashes {
 		r := *earlier[0]
 		r.Step = step
@@ -139,10 +154,29 @@ func (w *Webhook) Send(ctx context.Context, step check.Step) *check.Result {
 		w.err = cmp.Or(w.err, w.connect(ctx))
 		r = w.sendOnce(ctx, step)
 	}
+	for pause := w.Waits.Reaction; r.Denied() && w.mayLackSetup(step) && ctx.Err() == nil; pause *= 2 {
+		w.Waits.Sleep(ctx, pause)
+		r = w.sendOnce(ctx, step)
+	}
+	if r.Allowed() && r.HasReached() && step.Without == 0 {
+		w.setUpAt = time.Time{} // the webhook has what it needs
+	}
 	if r.Defect == check.EndsProcess {
 		w.crashes[string(key)] = append(w.crashes[string(key)], r)
 	}
 	return r
+}
+
+// mayLackSetup reports whether the setup of a step is so new that the caches of the webhook may lack it.
+func (w *Webhook) mayLackSetup(step check.Step) bool {
+	return !step.IsEarly && len(step.Setup) > 0 && w.Proxy.IsUsed() && time.Since(w.setUpAt) < w.Waits.Caches
+}
+
+// waitForCaches waits some time, unless the webhook reads nothing from the API server.
+func (w *Webhook) waitForCaches(ctx context.Context, d time.Duration) {
+	if w.Proxy.IsUsed() {
+		w.Waits.Sleep(ctx, d)
+	}
 }
 
 func (w *Webhook) sendOnce(ctx context.Context, step check.Step) *check.Result {
@@ -152,11 +186,9 @@ func (w *Webhook) sendOnce(ctx context.Context, step check.Step) *check.Result {
 		r.Gap = w.Lacks(check.NeedWebhook)
 	case !w.canSend(step):
 	case step.Verb == check.Get:
-		return w.convert(ctx, r)
+		return w.convert(ctx, step)
 	case w.arrangeFor(ctx, step):
-		w.makeRequest(r, func(user check.User, method, path string, body any) *client.Response {
-			return w.record(ctx, r, user, method, path, body)
-		})
+		w.makeRequest(r, func(request *client.Request) *client.Response { return w.record(ctx, r, request) })
 	default:
 		r.Gap = w.state.gap
 	}
@@ -168,21 +200,19 @@ func (w *Webhook) arrangeFor(ctx context.Context, step check.Step) bool {
 	waits := !w.hasSetup(step) || step.AwaitsInformers && !w.isArranged(step)
 	isArranged := w.arrange(ctx, step)
 	if waits {
-		w.Waits.Sleep(ctx, w.Waits.Reaction)
+		w.waitForCaches(ctx, w.Waits.Reaction)
 	}
 	return isArranged
 }
 
 // record sends a request, and fills in its result.
-func (w *Webhook) record(
-	ctx context.Context, r *check.Result, user check.User, method, path string, body any,
-) *client.Response {
+func (w *Webhook) record(ctx context.Context, r *check.Result, request *client.Request) *client.Response {
 	output, requests := w.Server.Follow(), w.Proxy.Follow()
-	stop := w.forwarder.record(r, user)
-	answer := w.send(ctx, user, method, path, body)
+	stop := w.forwarder.record(r, *request.User)
+	answer := w.client.Send(ctx, request)
 	stop()
 	r.APIRequests = requests()
-	w.fill(r, method+" "+path, answer)
+	w.fill(r, request.Line(), answer)
 	w.classify(r)
 	hasNoAnswer := slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Err != nil })
 	if r.AwaitsInformers && !r.Allowed() {
@@ -202,12 +232,12 @@ func (w *Webhook) classify(r *check.Result) {
 		if c.Webhook.IsConversion {
 			continue
 		}
-		name, status := fmt.Sprintf("webhook %q", c.Webhook.Name), c.Status()
+		name := fmt.Sprintf("webhook %q", c.Webhook.Name)
 		problem := c.Problem()
 		switch {
 		case problem != "":
-		case status.Code >= http.StatusInternalServerError && strings.HasPrefix(status.Message, "panic: "):
-			problem = "the webhook panics:" + strings.TrimPrefix(status.Message, "panic:") // a framework has recovered
+		case c.Panic() != "":
+			problem = "the webhook panics: " + c.Panic()
 		case strings.Contains(r.Message, name+" denied the request"):
 			if !c.Response.Allowed {
 				r.Denial = c
@@ -239,22 +269,24 @@ func (w *Webhook) defectOf(broken *check.Call) check.Defect {
 func isUntrusted(c *check.Call) bool { return errors.As(c.Err, new(*tls.CertificateVerificationError)) }
 
 // convert stores the old object of a step, and reads it in another version.
-func (w *Webhook) convert(ctx context.Context, r *check.Result) *check.Result {
-	object := r.Old
-	if !w.arrangeFor(ctx, check.Step{}) {
+func (w *Webhook) convert(ctx context.Context, step check.Step) *check.Result {
+	r, object := &check.Result{Step: step, Hider: w.hider}, step.Old
+	if !w.arrangeFor(ctx, check.Step{Setup: step.Setup}) {
 		return r
 	}
-	defer w.Proxy.HoldEvents()() // so that controllers do not change the object
 	from := w.ResourceOf(object)
 	to := new(*from)
 	to.Version = r.Version
+	defer w.Proxy.HoldEvents()()
 	w.state.object, w.state.isChanged = object, true
 	defer w.removeObject(ctx)
-	// A conversion can already fail while the object is written.
-	written := w.record(ctx, r, setupUser(), http.MethodPost, collectionPath(from, object), object)
+	defer w.Proxy.HoldWrites(from.Resource)() // so that controllers do not change the object
+	send := func(method, path string, body any) *client.Response {
+		return w.record(ctx, r, newRequest(setupUser(), method, path, body))
+	}
+	written := send(http.MethodPost, collectionPath(from, object), object) // a conversion can already fail here
 	if written.Err() == nil && from.Has("status") && !edit.IsZero(object["status"]) {
-		status := Object{"status": object["status"]}
-		written = w.record(ctx, r, setupUser(), http.MethodPatch, objectPath(from, object)+"/status", status)
+		written = send(http.MethodPatch, objectPath(from, object)+"/status", Object{"status": object["status"]})
 	}
 	if written.Status().Reason == metav1.StatusReasonAlreadyExists {
 		w.state.object = nil // it belongs to somebody else
@@ -262,15 +294,9 @@ func (w *Webhook) convert(ctx context.Context, r *check.Result) *check.Result {
 	if written.Code/100 == 4 {
 		return &check.Result{Step: r.Step, Calls: r.Calls}
 	}
-	if written.Err() != nil || w.record(ctx, r, setupUser(), http.MethodGet, objectPath(to, object), nil).Err() != nil {
-		return r
+	if written.Err() == nil && send(http.MethodGet, objectPath(to, object), nil).Err() == nil {
+		r.Object = check.AsWritten(r.Object)
 	}
-	const revision = "resourceVersion"
-	if get(r.Object, "metadata", revision) != get(written.Fields(), "metadata", revision) {
-		gap := reports.Gap{Reason: "a controller changes the objects while they are converted"}
-		return &check.Result{Step: r.Step, Calls: r.Calls, Gap: gap}
-	}
-	r.Object = check.AsWritten(r.Object)
 	return r
 }
 

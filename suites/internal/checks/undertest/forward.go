@@ -264,5 +264,5 @@ func relabel(w http.ResponseWriter, body []byte) {
 func isAmong(s check.Webhooks, h *manifests.Webhook, request *admissionv1.AdmissionRequest) bool {
 	isConverted := h.IsConversion || request.RequestKind != nil && *request.RequestKind != request.Kind
 	return s == check.AllWebhooks || s == check.MutatingWebhooks && h.Mutating ||
-		s == check.OtherVersions && isConverted
+		s == check.ValidatingWebhooks && !h.Mutating && !h.IsConversion || s == check.OtherVersions && isConverted
 }

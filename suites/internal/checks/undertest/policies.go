@@ -43,7 +43,7 @@ func userOfCases() check.User {
 
 // Start connects to the API server. schemas may be nil.
 func (p *Policies) Start(ctx context.Context, t runner.Target, schemas *Schemas) (err error) {
-	p.target, p.user, p.selections = t, userOfCases(), func() []Selection { return p.Selected }
+	p.target, p.selections = t, func() []Selection { return p.Selected }
 	p.beforeWrite = func(ctx context.Context) { p.bind(ctx, false) }
 	if p.api, err = newAPI(t.RESTConfig(), schemas); err != nil {
 		return err
@@ -98,9 +98,9 @@ func (p *Policies) Send(ctx context.Context, step check.Step) *check.Result {
 		return r
 	}
 	p.bind(ctx, step.Without == 0)
-	p.makeRequest(r, func(user check.User, method, path string, body any) *client.Response {
-		answer := p.send(ctx, user, method, path, body)
-		p.fill(r, method+" "+path, answer)
+	p.makeRequest(r, func(request *client.Request) *client.Response {
+		answer := p.client.Send(ctx, request)
+		p.fill(r, request.Line(), answer)
 		p.addDecisions(r, answer.AuditID)
 		return answer
 	})

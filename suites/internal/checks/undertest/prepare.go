@@ -26,7 +26,7 @@ func (c *cluster) prepareNamespace(ctx context.Context, step check.Step) bool {
 	if name == "" {
 		return true
 	}
-	wanted, current := c.namespace(name), c.labeled[name]
+	wanted, current := c.Namespace(name), c.labeled[name]
 	for _, override := range step.Overrides {
 		if override["kind"] == "Namespace" {
 			wanted = edit.With(override, name, "metadata", "name")
@@ -37,7 +37,7 @@ func (c *cluster) prepareNamespace(ctx context.Context, step check.Step) bool {
 	}
 	c.beforeWrite(ctx)
 	if current == nil {
-		current = c.namespace(name)
+		current = c.Namespace(name)
 		if c.install(ctx, current) != nil {
 			return false
 		}
@@ -67,8 +67,8 @@ func (c *cluster) authorize(ctx context.Context, user *check.User) {
 	c.err = cmp.Or(c.err, c.install(ctx, binding), c.waitUntilInEffect(ctx))
 }
 
-// namespace returns the namespace with a name, as steps without an override have it.
-func (c *cluster) namespace(name string) Object {
+// Namespace returns the namespace with a name, as steps without an override have it.
+func (c *cluster) Namespace(name string) Object {
 	if known := c.namespaces[name]; known != nil {
 		return known
 	}

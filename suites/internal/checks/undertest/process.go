@@ -227,6 +227,10 @@ func (w *Webhook) explainStart(failed *deploy.StartError) *StartError {
 	if e.Cause == "" && e.Forbidden == "" && len(differences) > 0 {
 		e.Cause = "it does not run exactly as in its pod: " + strings.Join(differences, "; ")
 	}
+	if e.Cause != "" && w.Container.Preparer != "" {
+		e.Cause += ". If the init container " + w.Container.Preparer + " would make the certificate, use " +
+			"${certDir}/tls.crt and ${certDir}/tls.key in a flag or in run.env"
+	}
 	return e
 }
 

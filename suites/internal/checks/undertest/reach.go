@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"path"
 	"path/filepath"
 	"reflect"
@@ -33,6 +34,9 @@ import (
 // counts has the calls of the webhooks under test.
 type counts struct {
 	calls, answers map[*manifests.Webhook]int
+	decisions      map[*manifests.Webhook]reports.Decisions
+	// ofChecks is the number of all calls, without those for cases.
+	ofChecks int
 	// resources has the calls of each webhook by resource, whose name may have a subresource.
 	resources map[*manifests.Webhook]map[schema.GroupResource]int
 	// samples has the requests for an unedited sample that have reached a webhook.
@@ -42,6 +46,7 @@ type counts struct {
 func newCounts() counts {
 	return counts{
 		calls: map[*manifests.Webhook]int{}, answers: map[*manifests.Webhook]int{},
+		decisions: map[*manifests.Webhook]reports.Decisions{},
 		resources: map[*manifests.Webhook]map[schema.GroupResource]int{}, samples: map[*check.Sample]int{},
 	}
 }
@@ -51,10 +56,16 @@ func (w *Webhook) Count(r *check.Result, in check.Input) {
 	if len(r.Calls) > 0 && in.Sample != nil && !in.IsEdited() {
 		w.counts.samples[cmp.Or(in.Sample.Workload, in.Sample)]++
 	}
+	w.counts.ofChecks += len(r.Calls)
+	w.countCalls(r)
+}
+
+func (w *Webhook) countCalls(r *check.Result) {
 	for _, c := range r.Calls {
 		w.counts.calls[c.Webhook]++
 		if c != r.Broken && c.Problem() == "" {
 			w.counts.answers[c.Webhook]++
+			w.counts.addDecision(c, r)
 		}
 		if w.counts.resources[c.Webhook] == nil {
 			w.counts.resources[c.Webhook] = map[schema.GroupResource]int{}
@@ -62,6 +73,36 @@ func (w *Webhook) Count(r *check.Result, in check.Input) {
 		name := path.Join(c.Request.Resource.Resource, c.Request.SubResource)
 		w.counts.resources[c.Webhook][schema.GroupResource{Group: c.Request.Resource.Group, Resource: name}]++
 	}
+}
+
+// addDecision counts a valid answer.
+func (n counts) addDecision(c *check.Call, r *check.Result) {
+	d := n.decisions[c.Webhook]
+	switch {
+	case c.Webhook.IsConversion && r.Code < http.StatusInternalServerError:
+		d.Converted++
+	case c.Denies():
+		d.Denied++
+	case len(c.Changes()) > 0:
+		d.Changed++
+	case c.Response.Allowed:
+		d.Allowed++
+	}
+	if len(c.Response.Warnings) > 0 {
+		d.Warned++
+	}
+	n.decisions[c.Webhook] = d
+}
+
+// Decisions counts the answers of each webhook that a request has reached.
+func (w *Webhook) Decisions() (all []reports.Decisions) {
+	for _, h := range w.Manifests.AllWebhooks() {
+		if d := w.counts.decisions[h]; w.Reached(h) {
+			d.Webhook = check.WebhookItem(h).Name
+			all = append(all, d)
+		}
+	}
+	return all
 }
 
 // Reached reports whether a request of a check has reached a webhook.
@@ -80,7 +121,7 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 		list.Add(item, reports.Gap{
 			Key: item.String() + " " + filepath.ToSlash(s.Position.File), Reason: "no request for the sample reaches a webhook",
 			Remedy: "Check the rules, selectors and match conditions, and the namespace and the labels of the sample. " +
-				"Put the labels of its namespace into samples.setup.",
+				"If its namespace needs labels, add that to the samples.",
 		})
 		item.Requests = w.counts.samples[s]
 		if item.Requests > 0 {
@@ -89,9 +130,9 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 	}
 }
 
-// ListWebhooks puts each webhook on a list that was registered at any time, and checks those that a request
-// has reached. For these, it does the same with the resources that their rules name. It returns the
-// resources that the API server does not serve.
+// ListWebhooks puts each webhook on a list that was registered at any time, and checks those that have
+// decided a request. Unless only cases have run, it also lists the resources that their rules name. It
+// returns the resources that the API server does not serve.
 func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (unserved []reports.Item, err error) {
 	registered, err := w.registeredWebhooks(ctx)
 	for _, h := range w.Manifests.AllWebhooks() {
@@ -101,10 +142,10 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 		list.Add(item, reports.Gap{
 			Reason: "no request reaches the webhook",
 			Remedy: "Check the rules, selectors and match conditions. Add the definitions of custom resources to the " +
-				"manifests, and a sample that they match to samples.admitted. Put labels of namespaces into samples.setup.",
+				"manifests, and a case that the webhook matches.",
 		})
 		if w.StartError != nil {
-			list.Add(item, reports.Gap{Reason: "the webhook has not started"})
+			list.Add(item, reports.Gap{Reason: "the webhook has not started", Remedy: correctFirst})
 		}
 		if w.Config.Run != nil && w.Manifests.IsServedElsewhere(h) {
 			list.Add(item, reports.Gap{
@@ -112,8 +153,17 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 			})
 		}
 		item.Requests = w.counts.calls[h]
-		if item.Requests > 0 {
-			list.Check(item)
+		if item.Requests == 0 {
+			continue
+		}
+		list.Check(item)
+		if d := w.counts.decisions[h]; d.Changed+d.Denied+d.Warned+d.Converted == 0 && w.hasAnswered(h) {
+			list.Skip(item, reports.Gap{
+				Key: "undecided " + item.String(), Reason: "the webhook has never denied, changed, converted or warned",
+				Remedy: "Add a case in which it does (--tests). If it is only a stub, accept the gap in a baseline.",
+			})
+		}
+		if w.hasVaried {
 			unserved = append(unserved, w.listResources(list, h, rules)...)
 		}
 	}
@@ -148,7 +198,7 @@ func (w *Webhook) listResources(list *reports.Checklist, h *manifests.Webhook, r
 		case strings.Contains(named.String(), "*") || w.serves(named):
 			list.Add(item, reports.Gap{
 				Reason: "no request for the resource reaches the webhook",
-				Remedy: "Add a sample of this kind that the webhook selects to samples.admitted.",
+				Remedy: "Add a case or a sample of this kind that the webhook selects.",
 			})
 		default:
 			unserved = append(unserved, item)
@@ -194,6 +244,8 @@ type registrations struct {
 	client dynamic.Interface
 	mu     sync.Mutex
 	rules  map[registration][]rule
+	// ofCases are the names of the configurations that cases have created.
+	ofCases []string
 }
 
 // count returns the number of webhooks and rules so far.
@@ -281,5 +333,6 @@ func (w *Webhook) registeredWebhooks(ctx context.Context) (map[registration][]ru
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	maps.DeleteFunc(r.rules, func(id registration, _ []rule) bool { return slices.Contains(r.ofCases, id.configuration) })
 	return maps.Clone(r.rules), errors.Join(errs...)
 }

@@ -38,6 +38,10 @@ func isOwn(name string) bool {
 	return strings.Contains(name, ownPrefix) || strings.HasPrefix(name, probePrefix)
 }
 
+// forwardedName returns the name of the check's configuration for a webhook, without ownPrefix. API servers
+// sort it between those of the two other webhooks of steps.
+func forwardedName(index int) string { return fmt.Sprintf("b%04d", index) }
+
 func never() []condition { return []condition{{Name: "gatehouse-never", Expression: "false"}} }
 
 func newConfiguration(name string, isMutating bool, entries ...entry) Object {
@@ -261,7 +265,9 @@ func (w *Webhook) register(ctx context.Context) error {
 		}
 		webhook := accepted(h)
 		webhook.ClientConfig = w.forwarder.forward(h)
-		_ = create(fmt.Sprintf("b%04d", i), h.Mutating, webhook) // checks report that it is rejected and not reached
+		if err := create(forwardedName(i), h.Mutating, webhook); err != nil {
+			w.Unregistered = errors.Join(w.Unregistered, fmt.Errorf("%s: the webhook %s: %w", h.Position, h, err))
+		}
 	}
 	peer := entry{
 		Name: "peer.gatehouse.example.com", ClientConfig: w.forwarder.peer(false), AdmissionReviewVersions: []string{"v1"},

@@ -3,7 +3,6 @@ package undertest
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"reflect"
 	"slices"
@@ -16,73 +15,43 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
-	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
-// Namespace is the namespace of the samples that have none. It matches the selectors of the webhooks.
-const Namespace = "gatehouse-check"
-
-// administrator returns the default user of samples.
-func administrator() check.User {
-	return check.User{Username: "kubernetes-admin", Groups: []string{"system:masters"}}
-}
-
-// ReadSamples reads the files of samples into Written.
-func (w *Webhook) ReadSamples(sandbox *source.Sandbox) error {
-	var errs []error
-	read := func(path string, role check.Source, message string) {
-		objects, err := sandbox.Read(nil, w.Config.Resolve(path))
-		if err == nil && len(objects) == 0 {
-			err = fmt.Errorf("%s: samples: %s has no objects", w.Config.Path, path)
-		}
-		errs = append(errs, err)
-		for _, o := range objects {
-			w.Written = append(w.Written, &check.Sample{
-				Object: o.Object, Source: role, Position: o.Position, Message: message,
-			})
-		}
-	}
-	for _, path := range w.Config.Samples.Setup {
-		read(path, "", "")
-	}
-	for _, path := range w.Config.Samples.Admitted {
-		read(path, check.Admitted, "")
-	}
-	for _, denied := range w.Config.Samples.Denied {
-		read(denied.File, check.Denied, denied.Message)
-	}
-	return errors.Join(errs...)
-}
-
-// prepareSamples adds generated samples, and creates the namespaces and the permissions that the samples need.
+// prepareSamples collects the author's samples, those of the cases and generated ones. It creates the namespaces
+// and the permissions that they need.
 func (w *Webhook) prepareSamples(ctx context.Context) error {
-	var samples []*check.Sample
-	for _, s := range w.Written {
-		if s.Source == "" {
-			continue
-		}
-		r := w.ResourceOf(s.Object)
-		if r == nil {
-			return unservedSample(s)
-		}
-		s.Object = w.inNamespace(s.Object, w.namespaceFor(r))
-		if err := w.decode(ctx, s.Object); err != nil && s.Source == check.Admitted {
-			return w.rejection(s.Object, s.Position, err)
-		}
-		samples = append(samples, s)
+	w.arrange(ctx, check.Step{})
+	shared, err := w.placeWritten(ctx)
+	if err != nil {
+		return err
 	}
-	w.samples = slices.Concat(samples, w.generatedSamples(samples), w.pods(ctx, samples))
-	for _, s := range w.samples {
-		name, _ := get(s.Object, "metadata", "namespace").(string)
-		namespace := w.NewNamespace(name)
+	written := slices.DeleteFunc(slices.Clone(w.Written), func(s *check.Sample) bool { return s.Source == "" })
+	for _, s := range written {
+		s.Setup = shared
+	}
+	groups := [][]*check.Sample{written}
+	for _, set := range samples.Sets(w.Tables.Tables) {
+		groups = append(groups, w.seedsOf(ctx, set))
+	}
+	w.samples = slices.Concat(groups...)
+	if err := w.authorizeUsers(ctx); err != nil {
+		return err
+	}
+	w.chooseSeeds(ctx, groups)
+	for _, s := range slices.Concat(w.generatedSamples(w.samples), w.pods(ctx, w.samples)) {
+		var known []Object
 		if s.Source == check.OwnPod {
-			namespace = newNamespace(name, nil)
+			known = []Object{newNamespace(namespaceOf(s.Object), nil)}
 		}
-		if name != "" {
-			_ = w.install(ctx, namespace) // the API server then rejects the sample, and a check reports that
+		w.installNamespace(ctx, s.Object, known)
+		s.Setup = shared
+		if s.Workload != nil {
+			s.Setup = s.Workload.Setup
 		}
+		w.samples = append(w.samples, s)
 	}
 	if err := w.authorizeUsers(ctx); err != nil {
 		return err
@@ -91,21 +60,40 @@ func (w *Webhook) prepareSamples(ctx context.Context) error {
 	return nil
 }
 
+// chooseSeeds completes the setups in each group of samples, and chooses those of the cases that get variations.
+func (w *Webhook) chooseSeeds(ctx context.Context, groups [][]*check.Sample) {
+	seen := sets.New[string]()
+	for _, group := range groups {
+		results := w.resolve(ctx, group)
+		for _, s := range group {
+			if r := results[s]; r != nil && r.Allowed() && w.mayReach(r) && !seen.HasAll(traits(r)...) {
+				s.Source = check.Admitted
+				seen.Insert(traits(r)...)
+			}
+		}
+	}
+}
+
+// mayReach reports whether a webhook has got a created object, or waits for other requests about it.
+func (w *Webhook) mayReach(created *check.Result) bool {
+	return created.HasReached() || !w.Matches(w.ResourceOf(created.Body), "", "CREATE")
+}
+
 // moveDeniedSamples moves a generated custom resource to the webhook's own namespace if it is allowed only there.
 func (w *Webhook) moveDeniedSamples(ctx context.Context) {
 	for _, s := range w.samples {
-		if s.Source != check.FromSchema || get(s.Object, "metadata", "namespace") != Namespace {
+		if s.Source != check.FromSchema || get(s.Object, "metadata", "namespace") != check.Namespace {
 			continue
 		}
 		moved := edit.With(s.Object, w.Manifests.Namespace, "metadata", "namespace")
-		if w.Send(ctx, check.Step{Body: s.Object, Mode: check.DryRun}).Denied() &&
-			w.Send(ctx, check.Step{Body: moved, Mode: check.DryRun}).Allowed() {
+		if w.Send(ctx, check.Step{Body: s.Object, Setup: s.Setup, Mode: check.DryRun}).Denied() &&
+			w.Send(ctx, check.Step{Body: moved, Setup: s.Setup, Mode: check.DryRun}).Allowed() {
 			s.Object = moved
 		}
 	}
 }
 
-// generatedSamples returns a sample of each kind that a webhook needs and samples.admitted lacks.
+// generatedSamples returns a sample of each kind that a webhook needs and that has none.
 func (w *Webhook) generatedSamples(written []*check.Sample) (generated []*check.Sample) {
 	for _, plain := range w.plainSamples() {
 		r := w.ResourceOf(plain.Object)
@@ -138,14 +126,14 @@ func (w *Webhook) plainSamples() (samples []*check.Sample) {
 }
 
 // hasSampleFor reports whether a sample of a resource has the namespace and the labels that a selection
-// asks for. Denied samples do not count.
+// asks for. Only samples that get variations count.
 func (w *Webhook) hasSampleFor(selection Selection, r *check.Resource, samples []*check.Sample) bool {
 	namespace, labels := selection.namespace(), sets.KeySet(selection.labels(r))
 	return slices.ContainsFunc(samples, func(s *check.Sample) bool {
-		if s.Source == check.Denied || w.ResourceOf(s.Object) != r {
+		if !s.IsVaried() || w.ResourceOf(s.Object) != r {
 			return false
 		}
-		isInNamespace := !r.IsNamespaced || namespace == Namespace || namespace == namespaceOf(s.Object)
+		isInNamespace := !r.IsNamespaced || namespace == check.Namespace || namespace == namespaceOf(s.Object)
 		ownLabels, _ := get(s.Object, "metadata", "labels").(Object)
 		return isInNamespace && sets.KeySet(ownLabels).IsSuperset(labels)
 	})
@@ -163,7 +151,7 @@ func (w *Webhook) selectedForm(selection Selection, plain *check.Sample) *check.
 }
 
 // pods returns the pods that controllers create for the workloads in the manifests and in
-// samples.admitted, and one in kube-system. It returns nil if no webhook is for pods.
+// the samples, and one in kube-system. It returns nil if no webhook is for pods.
 func (w *Webhook) pods(ctx context.Context, written []*check.Sample) []*check.Sample {
 	system := Object{
 		"apiVersion": "v1", "kind": "Pod",
@@ -193,6 +181,7 @@ func (w *Webhook) pods(ctx context.Context, written []*check.Sample) []*check.Sa
 		}
 		if pod, _ := w.podOf(ctx, s.Object); pod != nil { // a check reports a sample that is rejected
 			pod.Source, pod.Position, pod.Workload = check.WorkloadPod, s.Position, s
+			pod.IsFromCase = s.IsFromCase
 			pods = append(pods, pod)
 		}
 	}
@@ -228,12 +217,12 @@ func (w *Webhook) podOf(ctx context.Context, workload Object) (*check.Sample, er
 // authorizeUsers lets the users of steps read and write the resources of the samples. It grants nothing
 // else, because webhooks may ask what a user can do.
 func (w *Webhook) authorizeUsers(ctx context.Context) error {
-	w.user = administrator()
-	if user := w.Config.Samples.User; user != nil {
-		w.user = check.User{Username: user.Username, Groups: user.Groups}
-	}
 	var rules []any
+	subjects := []Object{{"kind": "User", "name": check.PlainUser}, {"kind": "Group", "name": check.ControllerGroup}}
 	for _, s := range w.samples {
+		if s.User != nil {
+			subjects = append(subjects, Object{"kind": "User", "name": s.User.Username})
+		}
 		r := w.ResourceOf(s.Object)
 		resources := []string{r.Resource}
 		for _, subresource := range r.Subresources {
@@ -250,8 +239,7 @@ func (w *Webhook) authorizeUsers(ctx context.Context) error {
 	return errors.Join(
 		w.install(ctx, granted),
 		w.prepare(ctx, http.MethodPatch, objectPath(w.ResourceOf(granted), granted), granted).Err(),
-		w.install(ctx, newBinding(role, Object{"kind": "User", "name": w.user.Username},
-			Object{"kind": "User", "name": check.PlainUser}, Object{"kind": "Group", "name": check.ControllerGroup})),
+		w.install(ctx, newBinding(role, subjects...)),
 		w.waitUntilInEffect(ctx))
 }
 

@@ -43,10 +43,10 @@ func (s Selection) names(r *check.Resource) bool {
 	return isMatched("") || slices.ContainsFunc(r.Subresources, isMatched)
 }
 
-// namespace returns the name that the selector asks for, or else Namespace.
+// namespace returns the name that the selector asks for, or else check.Namespace.
 func (s Selection) namespace() string {
 	name, _ := RequiredLabels(s.NamespaceSelector)[corev1.LabelMetadataName].(string)
-	return cmp.Or(name, Namespace)
+	return cmp.Or(name, check.Namespace)
 }
 
 // labels returns the labels with which an object of a resource matches the selectors.

@@ -12,6 +12,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -33,17 +34,17 @@ type Object = check.Object
 type cluster struct {
 	// Requests is the number of steps that were made.
 	Requests int
-	// Setup are the objects to which samples may refer, and which steps can remove.
+	// Setup is that of the steps and the samples that have none.
 	Setup []Object
 	*api
 
 	target runner.Target
 	// selections returns what the webhooks or the policies select.
 	selections      func() []Selection
-	user            check.User // of the samples
-	addsTokens      bool       // to pods, as the plugin ServiceAccount does
+	addsTokens      bool // to pods, as the plugin ServiceAccount does
 	needsRealWrites bool
 	state           state
+	setUpAt         time.Time // when the setup has last got an object
 	hider           secrets.Hider
 	err             error
 
@@ -70,9 +71,7 @@ type state struct {
 
 // makeRequest sends the request of a step with a function, and notes what it has stored. The API server must
 // have the state that the step needs.
-func (c *cluster) makeRequest(
-	r *check.Result, send func(user check.User, method, path string, body any) *client.Response,
-) {
+func (c *cluster) makeRequest(r *check.Result, send func(*client.Request) *client.Response) {
 	step := r.Step
 	c.Requests++
 	r.Previous = c.state.stored
@@ -110,7 +109,7 @@ func (c *cluster) makeRequest(
 		query.Set("dryRun", metav1.DryRunAll)
 	}
 	path = strings.TrimSuffix(strings.TrimSuffix(path+"/"+subresource, "/")+"?"+query.Encode(), "?")
-	answer := send(*cmp.Or(step.User, &c.user), method, path, body)
+	answer := send(newRequest(*cmp.Or(step.User, new(userOfCases())), method, path, body))
 	r.IsConflict = step.Verb == check.Create && answer.Status().Reason == metav1.StatusReasonAlreadyExists
 	if !isDryRun {
 		c.state.isChanged = true
@@ -227,7 +226,7 @@ func (c *cluster) store(ctx context.Context, object Object, isDeleting bool) boo
 func (c *cluster) removeObject(ctx context.Context) {
 	if object := c.state.object; object != nil {
 		if c.needsRealWrites && !c.state.isDeleting { // the webhook may have to undo its side effects
-			c.send(ctx, c.user, http.MethodDelete, objectPath(c.ResourceOf(object), object), deleteNow())
+			c.send(ctx, userOfCases(), http.MethodDelete, objectPath(c.ResourceOf(object), object), deleteNow())
 		}
 		c.err = cmp.Or(c.err, c.remove(ctx, object))
 	}
@@ -250,6 +249,7 @@ func (c *cluster) replaceSetup(ctx context.Context, setup []Object) error {
 		var err error
 		if !contains(c.state.setup, object) {
 			err = c.install(ctx, object)
+			c.setUpAt = time.Now()
 		}
 		if err == nil {
 			installed = append(installed, object)
@@ -321,7 +321,6 @@ func (c *cluster) use(ctx context.Context, namespaces, objects []Object, samples
 	}
 	binding := newBinding("cluster-admin", subjects...)
 	binding["metadata"] = Object{"generateName": ownPrefix}
-	c.user = userOfCases()
 	return errors.Join(append(errs, c.install(ctx, binding), c.waitUntilInEffect(ctx))...)
 }
 

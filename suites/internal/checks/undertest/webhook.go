@@ -19,6 +19,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
@@ -42,8 +44,10 @@ type Webhook struct {
 type Options struct {
 	Config    *config.File
 	Manifests *manifests.Set
-	// Written are the objects that the author has written. Those in samples.setup have no source.
+	// Written are the author's samples. Check removes the source of those that are only setup.
 	Written []*check.Sample
+	// Tables have the author's cases.
+	Tables *tables.Set
 	// Handler makes the webhook's handler if it runs in this process. It must not change dir.
 	Handler func(config *rest.Config, dir string) (http.Handler, error)
 	// OmitsTokens sends pods as they are written, without what the plugin ServiceAccount adds in a cluster.
@@ -65,8 +69,11 @@ type Results struct {
 	// them. Undefined are those of kinds that it does not serve.
 	Rejected  []*manifest.InvalidError
 	Undefined []manifest.Object
+	// Unregistered says why the API server has rejected some webhooks, or is nil. A check reports that too.
+	Unregistered error
 
-	counts counts
+	counts    counts
+	hasVaried bool // Check has run with variations
 }
 
 // running is the state between Start and Close.
@@ -81,6 +88,7 @@ type running struct {
 	token     string          // of the service account
 	samples   []*check.Sample // the author's and the generated ones
 	cleanups  []func() error
+	runner    *runner.Server
 
 	registrations *registrations
 	registered    []Object // the configurations of the check
@@ -88,8 +96,7 @@ type running struct {
 	isIsolated    bool // the API server skips all webhooks but those of the check
 
 	// postponed are the objects that the API server has not accepted without the webhook.
-	postponed      []manifest.Object
-	postponedSetup []*check.Sample
+	postponed []manifest.Object
 	// ownSecrets are the Secrets to which Gatehouse has given its certificate.
 	ownSecrets []pod.MountedSecret
 
@@ -100,13 +107,15 @@ type running struct {
 }
 
 // NewWebhook returns a webhook with the default waits. Set its other options before Start.
-func NewWebhook() *Webhook { return &Webhook{Options: Options{Waits: DefaultWaits()}} }
+func NewWebhook() *Webhook {
+	return &Webhook{Options: Options{Tables: &tables.Set{}, Waits: DefaultWaits()}}
+}
 
 // Surroundings returns what checks know about the webhook.
 func (w *Webhook) Surroundings() check.Surroundings {
 	account := w.Manifests.WebhookAccount()
 	return check.Surroundings{
-		Webhooks: w.Manifests.AllWebhooks(), Setup: w.Setup,
+		Webhooks:   w.Manifests.AllWebhooks(),
 		Controller: check.ServiceAccount(account.Namespace, account.Name),
 	}
 }
@@ -114,7 +123,8 @@ func (w *Webhook) Surroundings() check.Surroundings {
 // Start starts an API server, installs the manifests, starts the webhook and registers it. A process that does
 // not become ready is no error; see StartError. Call Close in any case.
 func (w *Webhook) Start(ctx context.Context, options target.Options) error {
-	w.counts, w.hider, w.addsTokens = newCounts(), secrets.NewHider(w.objects()...), !w.OmitsTokens
+	w.counts, w.hider, w.addsTokens = newCounts(), secrets.NewHider(w.Objects()...), !w.OmitsTokens
+	w.namespaces = map[string]Object{}
 	w.crashes = map[string][]*check.Result{}
 	w.beforeWrite = func(context.Context) {}  // no webhook is called for the user who prepares steps
 	w.selections = func() (all []Selection) { // the process may change them
@@ -130,7 +140,7 @@ func (w *Webhook) Start(ctx context.Context, options target.Options) error {
 		return err
 	}
 	before := []func(context.Context) error{
-		w.installManifests, w.watchRegistrations, w.startProxy, w.prepareSetup, w.startServer,
+		w.installManifests, w.watchRegistrations, w.startProxy, w.startServer,
 	}
 	if err := inOrder(ctx, before...); err != nil || w.StartError != nil {
 		return err
@@ -139,7 +149,7 @@ func (w *Webhook) Start(ctx context.Context, options target.Options) error {
 		w.forwarder.disconnect()
 		return w.Server.Stop()
 	})
-	return inOrder(ctx, w.waitForWebhooks, w.connect, w.register, w.installPostponed, w.prepareSamples)
+	return inOrder(ctx, w.waitForWebhooks, w.connect, w.register, w.installPostponed)
 }
 
 // inOrder calls functions until one returns an error.
@@ -162,13 +172,26 @@ func (w *Webhook) open(ctx context.Context, options target.Options) (err error) 
 		return err
 	}
 	w.cleanups = append(w.cleanups, w.forwarder.server.Stop)
-	w.isIsolated = options.Name == target.FakeAPI && len(w.Config.Fixtures) == 0 // cases have webhook servers
-	options.Isolated, options.Reachable = w.isIsolated, []string{w.forwarder.server.Address}
+	var scripted *webhookserver.Pool
+	if options.Needs.Has(format.NeedHooks) {
+		if scripted, err = webhookserver.NewPool("127.0.0.1"); err != nil {
+			return err
+		}
+		w.cleanups = append(w.cleanups, scripted.Close)
+		if options.Reachable, err = scripted.Addresses(); err != nil {
+			return err
+		}
+	}
+	w.isIsolated = options.Name == target.FakeAPI
+	options.Isolated, options.Reachable = w.isIsolated, append(options.Reachable, w.forwarder.server.Address)
 	opened, err := target.Open(ctx, options)
 	if err != nil {
 		return err
 	}
 	w.target, w.Target, w.cleanups = opened, opened.Info(), append(w.cleanups, opened.Stop)
+	if w.runner, err = runner.New(unobserved{opened}, scripted); err != nil {
+		return err
+	}
 	w.api, err = newAPI(opened.RESTConfig(), nil)
 	return err
 }
@@ -179,6 +202,7 @@ func (w *Webhook) Close() error {
 	for _, cleanup := range slices.Backward(w.cleanups) {
 		errs = append(errs, cleanup())
 	}
+	w.cleanups = nil
 	return errors.Join(errs...)
 }
 
@@ -197,10 +221,13 @@ func (w *Webhook) rejection(object Object, at manifest.Position, err error) erro
 	}
 }
 
-// objects returns all objects that the author has written.
-func (w *Webhook) objects() (objects []Object) {
+// Objects returns all objects that the author has written.
+func (w *Webhook) Objects() (objects []Object) {
 	for _, o := range w.Manifests.Installed {
 		objects = append(objects, o.Object)
+	}
+	for _, c := range w.Tables.Cases {
+		objects = append(objects, runner.ObjectsOf(c)...)
 	}
 	return append(objects, objectsOf(w.Written)...)
 }
@@ -296,10 +323,15 @@ func (w *Webhook) connect(ctx context.Context) (err error) {
 		clients, isTrusted = w.newClients(ctx, caBundles)
 		return isTrusted || w.Config.URL != ""
 	})
-	if err == nil {
-		w.forwarder.connect(clients)
+	if err != nil {
+		return err
 	}
-	return err
+	w.forwarder.connect(clients)
+	if w.Server.RequiresClientCertificate(ctx) {
+		return errors.New("the webhook wants a client certificate, which API servers send only if their " +
+			"administrator has set that up: turn it off for the check, with a flag after the program or in run.env")
+	}
+	return nil
 }
 
 // newClients returns a client for each webhook, and whether all of them know the issuer of the server.
@@ -325,6 +357,9 @@ func (w *Webhook) newClients(
 	}
 	return clients, isTrusted
 }
+
+// RESTConfig returns the client configuration of an administrator.
+func (w *Webhook) RESTConfig() *rest.Config { return w.target.RESTConfig() }
 
 // Client returns the client with which the forwarder calls a webhook.
 func (w *Webhook) Client(h *manifests.Webhook) *deploy.Client { return w.forwarder.client(h) }
@@ -385,20 +420,19 @@ func (w *Webhook) Recover(ctx context.Context) bool {
 	return true
 }
 
+const correctFirst = "Correct that first."
+
 // Lacks returns why a check cannot run. The gap has no reason if it can.
 func (w *Webhook) Lacks(need check.Need) reports.Gap {
 	switch {
 	case need == check.NeedManifests, need == check.NeedServer:
 		return reports.Gap{}
-	case w.Server == nil:
-		return reports.Gap{Key: "start", Reason: "the webhook does not start"}
-	case errors.Is(w.restartError, errEndsOften):
-		return reports.Gap{Key: "restart", Reason: errEndsOften.Error(), Remedy: "Correct the crashes first."}
-	case w.restartError != nil:
-		return reports.Gap{Key: "restart", Reason: "the webhook does not start again"}
+	case w.lacksServer().Reason != "":
+		return w.lacksServer()
 	}
-	if all := w.Manifests.Webhooks; slices.ContainsFunc(all, w.Reached) && !slices.ContainsFunc(all, w.hasAnswered) {
-		return reports.Gap{Key: "answers", Reason: "the webhook gives no valid answer"}
+	all := w.Manifests.Webhooks
+	if w.counts.ofChecks > 0 && slices.ContainsFunc(all, w.Reached) && !slices.ContainsFunc(all, w.hasAnswered) {
+		return reports.Gap{Key: "answers", Reason: "the webhook gives no valid answer", Remedy: correctFirst}
 	}
 	if need == check.NeedProxy && w.Config.URL != "" || need == check.NeedProcess && w.Config.Run == nil {
 		return reports.Gap{
@@ -409,17 +443,15 @@ func (w *Webhook) Lacks(need check.Need) reports.Gap {
 	return reports.Gap{}
 }
 
-// RunCases runs cases in the format of the fixtures while the webhooks are registered.
-func (w *Webhook) RunCases(ctx context.Context, cases []*format.LoadedCase) (_ []reports.Case, err error) {
-	w.arrangeFor(ctx, check.Step{AwaitsInformers: true})
-	server, stop, err := runner.Connect(w.target)
-	if err != nil {
-		return nil, err
+// lacksServer returns why the webhook's server does not run. The gap has no reason if it does.
+func (w *Webhook) lacksServer() reports.Gap {
+	switch {
+	case w.Server == nil:
+		return reports.Gap{Key: "start", Reason: "the webhook does not start", Remedy: correctFirst}
+	case errors.Is(w.restartError, errEndsOften):
+		return reports.Gap{Key: "restart", Reason: errEndsOften.Error(), Remedy: "Correct the crashes first."}
+	case w.restartError != nil:
+		return reports.Gap{Key: "restart", Reason: "the webhook does not start again", Remedy: correctFirst}
 	}
-	defer func() { err = errors.Join(err, stop()) }()
-	var results []reports.Case
-	for _, c := range cases {
-		results = append(results, runner.Run(ctx, server, c))
-	}
-	return results, nil
+	return reports.Gap{}
 }

@@ -115,6 +115,8 @@ type Proxy struct {
 	stopped   chan struct{} // closed when the server has stopped
 	transport *http.Transport
 
+	writes sync.Map // has a *sync.RWMutex for each resource; see HoldWrites
+
 	mu           sync.Mutex
 	requests     []*Request
 	size         int           // of requests, in bytes
@@ -297,6 +299,11 @@ func (p *Proxy) record(next http.Handler) http.Handler {
 				return
 			}
 		}
+		if info, err := resolver.NewRequestInfo(r); err == nil && received.IsWrite() {
+			lock := p.lockOf(info.Resource)
+			lock.RLock()
+			defer lock.RUnlock()
+		}
 		isWatch, _ := strconv.ParseBool(r.URL.Query().Get("watch"))
 		next.ServeHTTP(&responseWriter{ResponseWriter: w, record: func(code int) {
 			p.mu.Lock()
@@ -313,6 +320,17 @@ func (p *Proxy) record(next http.Handler) http.Handler {
 			}
 		}}, r)
 	})
+}
+
+// HoldWrites waits for the running writes of a resource, and holds back new ones until release is called.
+func (p *Proxy) HoldWrites(resource string) (release func()) {
+	p.lockOf(resource).Lock()
+	return p.lockOf(resource).Unlock
+}
+
+func (p *Proxy) lockOf(resource string) *sync.RWMutex {
+	lock, _ := p.writes.LoadOrStore(resource, &sync.RWMutex{})
+	return lock.(*sync.RWMutex)
 }
 
 // DelayLists delays the answers to requests that list objects, as if there were many. It affects new requests only.
@@ -365,6 +383,13 @@ func (w *responseWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter 
 
 // Requests returns all requests since the start, in order.
 func (p *Proxy) Requests() []Request { return p.since(0) }
+
+// IsUsed reports whether the proxy has got a request.
+func (p *Proxy) IsUsed() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.requests) > 0
+}
 
 // Follow returns a function that returns the requests after this call.
 func (p *Proxy) Follow() func() []Request {

@@ -1,5 +1,5 @@
 // Package config reads gatehouse.yaml, the file that describes a webhook to check: its manifests,
-// how to reach or start its server, and which objects it must admit and deny. Call [Load].
+// how to reach or start its server, and its cases. Call [Load].
 package config
 
 // File is the content of gatehouse.yaml. Paths are relative to the directory of the file.
@@ -19,12 +19,11 @@ type File struct {
 	CA string `json:"ca,omitempty"`
 	// Run describes how Gatehouse starts the webhook's server.
 	Run *Run `json:"run,omitempty"`
-	// Samples are objects that the webhook must admit and objects that it must deny.
-	Samples Samples `json:"samples,omitempty"`
-	// Fixtures are directories with test cases in the format of Gatehouse's fixtures. A directory
-	// may contain a behaviors.yaml. The cases run on the API server while the webhook is
-	// registered.
-	Fixtures []string `json:"fixtures,omitempty"`
+	// Tests are files and directories with tables of cases, as for gatehouse policy test.
+	Tests []string `json:"tests,omitempty"`
+	// Samples are files and directories with objects that the webhook must allow. A sample may need
+	// earlier ones. Objects of a kind that no rule names are only created for the others.
+	Samples []string `json:"samples,omitempty"`
 	// Target is the API server to use: fakeapi (the default) or envtest.
 	Target Target `json:"target,omitempty"`
 
@@ -57,7 +56,7 @@ type Run struct {
 	// at their paths in the container. It is for programs that have these paths compiled in, and needs Linux.
 	ContainerPaths bool `json:"containerPaths,omitempty"`
 	// Ready replaces the probes of the container. Without both, the server is ready if it accepts connections.
-	Ready Ready `json:"ready,omitempty"`
+	Ready Ready `json:"ready,omitempty,omitzero"`
 }
 
 // Ready describes how Gatehouse detects that the server is ready.
@@ -69,38 +68,6 @@ type Ready struct {
 	Port int `json:"port,omitempty"`
 	// Timeout is how long Gatehouse waits for the server, such as 10s. The default is 30s.
 	Timeout string `json:"timeout,omitempty"`
-}
-
-// Samples are objects to test the webhook with. Each entry of a list is a file or a directory.
-type Samples struct {
-	// Setup are objects to create first, such as namespaces with labels. Gatehouse creates missing
-	// namespaces of samples itself.
-	Setup []string `json:"setup,omitempty"`
-	// Admitted are objects that the webhook must admit.
-	Admitted []string `json:"admitted,omitempty"`
-	// Denied are objects that the webhook must deny.
-	Denied []Denied `json:"denied,omitempty"`
-	// User makes the requests for the admitted and denied objects. The default is an administrator.
-	// Set it if the webhook ignores administrators, or acts only for some users. Gatehouse lets the
-	// user read and write the resources that it tests.
-	User *User `json:"user,omitempty"`
-}
-
-// User is a user that Gatehouse impersonates.
-type User struct {
-	// Username is request.userInfo.username in the reviews.
-	Username string `json:"username"`
-	// Groups are the user's groups, in addition to system:authenticated.
-	Groups []string `json:"groups,omitempty"`
-}
-
-// Denied are objects that the webhook must deny.
-type Denied struct {
-	// File is a file or a directory with objects.
-	File string `json:"file"`
-	// Message is a part of the error message, or a regular expression that matches a part of it. By default,
-	// every message is correct.
-	Message string `json:"message,omitempty"`
 }
 
 // Target is the name of an API server to use.

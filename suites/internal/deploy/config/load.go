@@ -45,15 +45,8 @@ func Parse(path string, data []byte) (*File, error) {
 			"use envtest for a real kube-apiserver, or url for a webhook that runs elsewhere", name.Text)
 		return nil, problems.Err()
 	}
-	if certDir := root.Get("run").Get("certDir"); certDir != nil {
-		problems.Addf(certDir, "certDir: remove it: the certificate is in the volumes of the workload and in the default "+
-			"directory of controller-runtime; for another fixed path, set containerPaths: true")
-		return nil, problems.Err()
-	}
-	if skip := root.Get("skip"); skip != nil {
-		problems.Addf(skip, "skip: a baseline has replaced it: run gatehouse webhook --baseline FILE --write-baseline, "+
-			"and add the reasons and the dates to that file")
-		return nil, problems.Err()
+	if old := oldKeys(root); len(old) > 0 {
+		return nil, old.Err()
 	}
 	decoder := &tree.Decoder{Problems: problems}
 	file := &File{Path: path, Dir: filepath.Dir(path)}
@@ -69,6 +62,31 @@ func Parse(path string, data []byte) (*File, error) {
 	return file, nil
 }
 
+// oldKeys returns a problem for each key of an earlier format, with the new form.
+func oldKeys(root *tree.Node) (problems tree.Problems) {
+	const inTable = "name a table in tests, and write there "
+	for _, old := range []struct{ path, advice string }{
+		{"run.certDir", "remove it: the certificate is in the volumes of the workload and in the default directory " +
+			"of controller-runtime; for another fixed path, set containerPaths: true"},
+		{"skip", "a baseline has replaced it: run gatehouse webhook --baseline FILE --write-baseline, and add the " +
+			"reasons and the dates to that file"},
+		{"fixtures", "write tests: [DIR]"},
+		{"samples.admitted", "write samples: [FILE], or " + inTable + "cases: [{create: FILE, expect: allowed}]"},
+		{"samples.denied", inTable + "cases: [{create: FILE, expect: {denied: MESSAGE}}]"},
+		{"samples.setup", "list the objects first in samples: [FILE], or " + inTable + "setup: [FILE]"},
+		{"samples.user", inTable + "cases: [{create: FILE, user: {name: NAME, groups: [GROUP]}}]"},
+	} {
+		n := root
+		for key := range strings.SplitSeq(old.path, ".") {
+			n = n.Get(key)
+		}
+		if n != nil {
+			problems.Addf(n, "%s: %s", old.path, old.advice)
+		}
+	}
+	return problems
+}
+
 // checker checks values for which the types are not enough.
 type checker struct {
 	file     *File
@@ -79,7 +97,6 @@ type checker struct {
 func (c *checker) check() {
 	c.server()
 	c.paths()
-	c.samples()
 }
 
 func (c *checker) server() {
@@ -166,8 +183,7 @@ func (c *checker) paths() {
 			c.exists(n)
 		}
 	}
-	samples := c.root.Get("samples")
-	for _, list := range []*tree.Node{c.root.Get("fixtures"), samples.Get("setup"), samples.Get("admitted")} {
+	for _, list := range []*tree.Node{c.root.Get("tests"), c.root.Get("samples")} {
 		for _, n := range items(list) {
 			c.exists(n)
 		}
@@ -192,20 +208,6 @@ func (c *checker) exists(n *tree.Node) {
 	}
 }
 
-func (c *checker) samples() {
-	if user := c.file.Samples.User; user != nil && user.Username == "" {
-		c.problems.Addf(c.root.Get("samples").Get("user").Get("username"),
-			`username: got "", want a name such as jane@example.com`)
-	}
-	for i, n := range items(c.root.Get("samples").Get("denied")) {
-		c.exists(n.Get("file"))
-		denied := c.file.Samples.Denied[i]
-		if _, err := regexp.Compile(denied.Message); err != nil {
-			c.problems.Addf(n.Get("message"), "message: got %q, want a regular expression: %v", denied.Message, err)
-		}
-	}
-}
-
 // Resolve returns a path in the file relative to the working directory. It keeps "-" and absolute
 // paths.
 func (f *File) Resolve(path string) string {
@@ -213,6 +215,14 @@ func (f *File) Resolve(path string) string {
 		return path
 	}
 	return filepath.Join(f.Dir, path)
+}
+
+// ResolveEach is like Resolve for several paths.
+func (f *File) ResolveEach(paths []string) (resolved []string) {
+	for _, path := range paths {
+		resolved = append(resolved, f.Resolve(path))
+	}
+	return resolved
 }
 
 // UsesPort reports whether the command or a variable has the placeholder ${port}.

@@ -37,9 +37,8 @@ run:
   command: [./manager, "--cert-dir=${certDir}", "--port=${port}"]
   env: {LOG: debug}
   ready: {path: /healthz, timeout: 5s}
-samples:
-  admitted: [good.yaml]
-  denied: [{file: bad.yaml, message: "no"}]
+samples: [good.yaml]
+tests: [bad.yaml]
 target: envtest
 `))
 	if err != nil {
@@ -52,8 +51,7 @@ target: envtest
 			Env:     map[string]string{"LOG": "debug"},
 			Ready:   config.Ready{Path: "/healthz", Timeout: "5s"},
 		},
-		Samples: config.Samples{Admitted: []string{"good.yaml"},
-			Denied: []config.Denied{{File: "bad.yaml", Message: "no"}}},
+		Samples: []string{"good.yaml"}, Tests: []string{"bad.yaml"},
 		Target: "envtest", Path: path, Dir: dir,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -88,9 +86,11 @@ func TestParseErrors(t *testing.T) {
 			`2:44: path: got "healthz", want an absolute path`},
 		{"an invalid duration", "manifests: [webhook.yaml]\nrun: {command: [x], port: 1, ready: {timeout: soon}}\n",
 			`2:47: timeout: got "soon", want a duration`},
-		{"an invalid regular expression", server + "samples: {denied: [{file: bad.yaml, message: \"(\"}]}\n",
-			`3:46: message: got "(", want a regular expression`},
-		{"a user without a name", server + "samples: {user: {username: \"\"}}\n", `3:28: username: got ""`},
+		{"denied samples", server + "samples: {denied: []}\n", "3:19: samples.denied: name a table in tests"},
+		{"admitted samples", server + "samples: {admitted: []}\n", "3:21: samples.admitted: write samples: [FILE]"},
+		{"a setup", server + "samples: {setup: []}\n", "3:18: samples.setup: list the objects first"},
+		{"a user", server + "samples: {user: {}}\n", "3:17: samples.user: name a table in tests"},
+		{"fixtures", server + "fixtures: []\n", "3:11: fixtures: write tests: [DIR]"},
 		{"a list that is now a baseline", server + "skip: [{rule: contract.idempotent}]\n",
 			"3:7: skip: a baseline has replaced it"},
 		{"an existing cluster", server + "target: kubeconfig\n", `3:9: target: "kubeconfig" is not supported`},

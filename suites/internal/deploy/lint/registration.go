@@ -8,6 +8,7 @@ import (
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 )
 
@@ -69,6 +70,10 @@ func selectsControllerLabel(selector *metav1.LabelSelector) bool {
 // injectsCABundle reports whether another program sets the caBundle of a webhook: because an annotation
 // asks for it, or because a role in the manifests lets a program change webhook configurations.
 func (c *checker) injectsCABundle(h *manifests.Webhook) bool {
+	hasPlaceholder := func(o manifest.Object) bool { return o.Position == h.Position && o.GetName() == h.Configuration }
+	if slices.ContainsFunc(c.set.Placeholders, hasPlaceholder) {
+		return true
+	}
 	return h.InjectsCABundle() || slices.ContainsFunc(c.set.Roles, func(role *rbacv1.ClusterRole) bool {
 		return slices.ContainsFunc(role.Rules, func(rule rbacv1.PolicyRule) bool {
 			return contains(rule.APIGroups, "admissionregistration.k8s.io") &&

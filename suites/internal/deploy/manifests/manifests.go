@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -26,7 +25,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
-	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // Set holds the objects of the manifests.
@@ -58,6 +56,9 @@ type Set struct {
 	// Installed are the objects to create on the API server, in the order in which to create them. They
 	// lack the webhook configurations.
 	Installed []manifest.Object
+	// Placeholders are the objects whose caBundle is too short for a certificate. All other fields
+	// but All have them without it.
+	Placeholders []manifest.Object
 	// ServerPort is the port on which the webhook's server always listens, or 0 if it is not known.
 	ServerPort int
 	// Program is the command that stands for a container. Its name helps to choose among workloads.
@@ -94,27 +95,49 @@ type Certificate struct {
 // Account is the namespace and the name of a service account.
 type Account struct{ Namespace, Name string }
 
-// Read reads the manifests in files and directories. The path "-" means stdin.
-func Read(sandbox *source.Sandbox, paths []string, stdin io.Reader) (*Set, error) {
-	objects, err := sandbox.Read(stdin, paths...)
-	if err != nil {
-		return nil, err
-	}
-	return New(objects)
-}
-
 // New returns a set of the objects. An error names the position of an object that does not fit its
 // kind.
 func New(objects []manifest.Object) (*Set, error) {
 	s := &Set{All: objects, Namespace: namespaceOf(objects)}
 	for _, object := range objects {
-		if err := s.add(object); err != nil {
+		if err := s.add(s.withoutPlaceholders(object)); err != nil {
 			name := object.GetKind() + " " + object.GetName()
 			return nil, &manifest.InvalidError{Position: object.Position, Object: name, Err: err}
 		}
 	}
 	slices.SortStableFunc(s.Installed, func(a, b manifest.Object) int { return rank(a) - rank(b) })
 	return s, nil
+}
+
+// withoutPlaceholders returns an object without the values of caBundle that something must still replace.
+func (s *Set) withoutPlaceholders(o manifest.Object) manifest.Object {
+	if !o.IsDefinition() && !o.IsWebhookConfiguration() {
+		return o
+	}
+	paths := []edit.Path{{"spec", "conversion", "webhook", "clientConfig", "caBundle"}}
+	webhooks, _ := o.Object["webhooks"].([]any)
+	for i := range webhooks {
+		paths = append(paths, edit.Path{"webhooks", edit.Index(i), "clientConfig", "caBundle"})
+	}
+	const minCertificate = 200 // characters
+	var removals edit.Edits
+	for _, path := range paths {
+		text, _ := path.Get(o.Object).(string)
+		if text != "" && len(text) < minCertificate {
+			removals = append(removals, edit.Edit{Op: edit.Remove, Path: path})
+		}
+	}
+	if removals != nil {
+		s.Placeholders = append(s.Placeholders, o)
+		o.Unstructured = &unstructured.Unstructured{Object: removals.Apply(o.Object)}
+	}
+	return o
+}
+
+// Has reports whether the manifests have an object with the same kind, namespace and name.
+func (s *Set) Has(object edit.Object) bool {
+	id := (&manifest.Object{Unstructured: &unstructured.Unstructured{Object: object}}).ID()
+	return slices.ContainsFunc(s.All, func(o manifest.Object) bool { return o.ID() == id })
 }
 
 // firstKinds are the kinds that other objects may need, in the order in which to create them.

@@ -9,7 +9,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 const deployment = `
@@ -58,7 +60,11 @@ webhooks:
 
 func read(t *testing.T, text string) (*manifests.Set, error) {
 	t.Helper()
-	return manifests.Read(nil, []string{"-"}, strings.NewReader(text))
+	objects, err := manifest.Parse("stdin", []byte(text))
+	if err != nil {
+		return nil, err
+	}
+	return manifests.New(objects)
 }
 
 func TestRead(t *testing.T) {
@@ -120,7 +126,11 @@ func TestReadFiles(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "webhook.yaml"), []byte(deployment), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	set, err := manifests.Read(nil, []string{dir}, nil)
+	objects, err := source.Read(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	set, err := manifests.New(objects)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -32,6 +32,8 @@ type Container struct {
 	Probes []corev1.Probe
 	// Omitted says what a kubelet would do in addition.
 	Omitted []string
+	// Preparer is the name of an init container that shares a volume which is empty at first, or "".
+	Preparer string
 }
 
 // Variable is an environment variable.

@@ -41,6 +41,12 @@ func (r *reader) readMounts() {
 			r.omit("the volume %s is an empty directory", volume.Name)
 		}
 		r.out.Mounts = append(r.out.Mounts, added)
+		isSame := func(other corev1.VolumeMount) bool { return other.Name == mount.Name }
+		for _, first := range r.pod.Spec.InitContainers {
+			if added.Files == nil && slices.ContainsFunc(first.VolumeMounts, isSame) {
+				r.out.Preparer = first.Name
+			}
+		}
 	}
 	hasToken := slices.ContainsFunc(r.out.Mounts, func(m Mount) bool { return m.Path == AccountDir })
 	if wanted := r.pod.Spec.AutomountServiceAccountToken; !hasToken && (wanted == nil || *wanted) {

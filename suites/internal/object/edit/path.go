@@ -3,6 +3,7 @@ package edit
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -118,4 +119,26 @@ func (p *Path) UnmarshalJSON(data []byte) error {
 		}
 	}
 	return nil
+}
+
+// Leaves returns the sorted paths of the values in an object or a list that contain no others.
+func Leaves(value any) (paths []Path) {
+	add := func(step string, inner any) {
+		below := Leaves(inner)
+		if below == nil {
+			paths = append(paths, Path{step})
+		}
+		for _, path := range below {
+			paths = append(paths, Path{step}.Child(path...))
+		}
+	}
+	items, _ := value.([]any)
+	for i, item := range items {
+		add(Index(i), item)
+	}
+	fields, _ := value.(Object)
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		add(name, fields[name])
+	}
+	return paths
 }

@@ -20,13 +20,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
-	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
@@ -140,8 +140,8 @@ func (c *Comparison) Run(ctx context.Context) (err error) {
 func (c *Comparison) prepare(ctx context.Context) error {
 	before, after := c.Old.rules(), c.New.rules()
 	both := edit.Edits{}
-	own := before.NewNamespace(undertest.Namespace)
-	for _, change := range edit.Diff(nil, own, after.NewNamespace(undertest.Namespace)) {
+	own := before.NewNamespace(check.Namespace)
+	for _, change := range edit.Diff(nil, own, after.NewNamespace(check.Namespace)) {
 		both = append(both, edit.Edit{Op: edit.Set, Path: change.Path, Value: cmp.Or(change.New, change.Old)})
 	}
 	c.namespaces = []check.Object{both.Apply(own)}
@@ -159,7 +159,7 @@ func (c *Comparison) prepare(ctx context.Context) error {
 	}
 	markSimilar(after, samples)
 	for _, s := range []*Side{c.Old, c.New} {
-		err := s.rules().Use(ctx, slices.Concat(c.namespaces, namespaces), server.Objects(s.manifests), samples)
+		err := s.rules().Use(ctx, slices.Concat(c.namespaces, namespaces), tables.Objects(s.manifests), samples)
 		if err == nil && s.policies != nil {
 			err = s.server.AddPolicies(ctx, s.manifests)
 		}
@@ -254,7 +254,7 @@ func (c *Comparison) create(p *check.Pass) check.Outcome {
 		others = append(others, l.on(object))
 	}
 	for _, namespace := range c.namespaces[1:] {
-		if path := (edit.Path{"metadata", "namespace"}); path.Get(object) == undertest.Namespace {
+		if path := (edit.Path{"metadata", "namespace"}); path.Get(object) == check.Namespace {
 			others = append(others, edit.With(object, edit.Path{"metadata", "name"}.Get(namespace), path...))
 		}
 	}
@@ -408,14 +408,14 @@ func (c *Comparison) changes(ctx context.Context, before, after *check.Result) [
 }
 
 func (c *Comparison) row(step check.Step) string {
-	context := rows.Context{Namespace: c.namespaces[0]}
+	context := casetext.Context{Namespace: c.namespaces[0]}
 	for _, namespace := range c.namespaces {
 		if (edit.Path{"metadata", "name"}).Get(namespace) == (edit.Path{"metadata",
 			"namespace"}).Get(step.Body) {
 			context.Namespace = namespace
 		}
 	}
-	return context.Row("difference", step, nil)
+	return context.Case("difference", step, nil)
 }
 
 func answer(r *check.Result) string {

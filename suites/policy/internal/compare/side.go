@@ -15,12 +15,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
-	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -180,11 +179,7 @@ func (s *Side) readWebhook(sandbox *source.Sandbox) error {
 	}
 	s.webhook = undertest.NewWebhook()
 	s.webhook.Config, s.webhook.OmitsTokens = file, true
-	var paths []string
-	for _, path := range file.Manifests {
-		paths = append(paths, file.Resolve(path))
-	}
-	if s.webhook.Manifests, err = manifests.Read(sandbox, paths, nil); err != nil {
+	if err := s.webhook.Load(sandbox, nil); err != nil {
 		return err
 	}
 	for _, o := range s.webhook.Manifests.Installed {
@@ -193,19 +188,13 @@ func (s *Side) readWebhook(sandbox *source.Sandbox) error {
 			s.manifests = append(s.manifests, m)
 		}
 	}
-	err = s.webhook.ReadSamples(sandbox)
 	for _, written := range s.webhook.Written {
-		sample := &check.Sample{Object: written.Object, Position: written.Position}
-		if user := file.Samples.User; user != nil {
-			sample.User = &check.User{Username: user.Username, Groups: user.Groups}
-		}
-		if written.Source != "" {
-			s.samples = append(s.samples, sample)
-		}
+		s.samples = append(s.samples, &check.Sample{Object: written.Object, Position: written.Position})
 	}
-	// The samples may be of kinds that only the other side defines.
-	s.webhook.Written = slices.DeleteFunc(s.webhook.Written, func(w *check.Sample) bool { return w.Source != "" })
-	return err
+	for _, ofCases := range samples.Sets(s.webhook.Tables.Tables) {
+		s.samples = append(s.samples, ofCases.Portable()...)
+	}
+	return nil
 }
 
 // borrow adds the definitions that only the other side has, without their validation rules. It returns

@@ -7,20 +7,16 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strings"
-
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
-	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/search"
 )
@@ -32,35 +28,14 @@ type writer struct {
 	tested *manifest.Object
 	limit  int // see Options
 	// shared has the fields of the table, and local is the same without them.
-	shared, local rows.Context
-	text          strings.Builder
-	names         sets.Set[string] // of the cases
+	shared, local casetext.Context
+	text          casetext.List
 	table         *Table
-}
-
-// comment adds a comment on one line.
-func (w *writer) comment(format string, args ...any) {
-	const limit = 200
-	text := rules.Brief(fmt.Sprintf(format, args...), limit)
-	fmt.Fprintf(&w.text, "# %s\n", output.Escape(text)) // YAML allows no control characters, even here
-}
-
-var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
-
-// newName returns a name for a case that no other one has.
-func (w *writer) newName(words ...string) string {
-	wanted := strings.Trim(notInNames.ReplaceAllString(strings.ToLower(strings.Join(words, "-")), "-"), "-")
-	name := wanted
-	for i := 2; w.names.Has(name); i++ {
-		name = fmt.Sprint(wanted, "-", i)
-	}
-	w.names.Insert(name)
-	return name
 }
 
 // addRow adds a case that expects the result that a request has had.
 func (w *writer) addRow(r *check.Result, name ...string) {
-	w.text.WriteString(w.local.Row(w.newName(name...), r.Step, w.expectation(r)))
+	w.text.WriteString(w.local.Case(w.text.NewName(name...), r.Step, w.expectation(r)))
 }
 
 // addSample adds a case for a sample. reference is how the table can name it, or "".
@@ -68,20 +43,20 @@ func (w *writer) addSample(sample *check.Sample, reference string) {
 	r := w.send(check.Creation(sample.Object))
 	name := cmp.Or(format.Object(sample.Object).Unstructured().GetName(), "generated")
 	if !r.Allowed() {
-		w.comment("This sample is rejected: %s", reasonOf(r))
+		w.text.Comment("This sample is rejected: %s", reasonOf(r))
 		w.table.Rejected = append(w.table.Rejected,
 			fmt.Sprintf("%s: the sample %s is rejected: %s", sample.Position, name, reasonOf(r)))
 	}
 	if reference == "" && secrets.Is(sample.Object) {
-		w.comment("Add a case for the Secret at %s. Its values are not copied.", sample.Position)
+		w.text.Comment("Add a case for the Secret at %s. Its values are not copied.", sample.Position)
 		return
 	}
 	if reference == "" {
 		w.addRow(r, "sample", name)
 		return
 	}
-	w.text.WriteString(w.local.Item(rows.Field{Name: "name", Value: w.newName("sample", name)},
-		rows.Field{Name: "create", Value: reference}, rows.Field{Name: "expect", Value: w.expectation(r)}))
+	w.text.WriteString(w.local.Item(casetext.Field{Name: "name", Value: w.text.NewName("sample", name)},
+		casetext.Field{Name: "create", Value: reference}, casetext.Field{Name: "expect", Value: w.expectation(r)}))
 }
 
 // objectInError matches the beginning of an error, which names the object. The name may be random.
@@ -105,7 +80,7 @@ func (w *writer) addAllowed(found *search.Results) {
 		if nearest != nil {
 			answer = cmp.Or(reasonOf(nearest), "the policy does not apply to it, or finds a violation")
 		}
-		w.comment("Add a %s that is allowed. The answer to the best generated one: %s", resource.Kind, answer)
+		w.text.Comment("Add a %s that is allowed. The answer to the best generated one: %s", resource.Kind, answer)
 		w.table.Unanswered = append(w.table.Unanswered,
 			fmt.Sprintf("found no %s that is allowed; the answer to the best request: %s", resource.Kind, answer))
 	}
@@ -128,11 +103,11 @@ func (w *writer) addViolations(found *search.Results) {
 			continue
 		}
 		at := format.PositionOf(w.tested, x.Path)
-		w.comment("%s:%d: %s", path.Base(at.File), at.Line, rules.Brief(x.Text, limit))
+		w.text.Comment("%s:%d: %s", path.Base(at.File), at.Line, rules.Brief(x.Text, limit))
 		if r := found.Violations[x.Path]; r != nil {
-			w.text.WriteString(w.local.Row(w.newName(name), w.shrink(r).Step, w.expectationFor(x, r)))
+			w.text.WriteString(w.local.Case(w.text.NewName(name), w.shrink(r).Step, w.expectationFor(x, r)))
 		} else {
-			w.comment("Add a case for which this is false. The search has not found one.")
+			w.text.Comment("Add a case for which this is false. The search has not found one.")
 			w.table.Unanswered = append(w.table.Unanswered,
 				fmt.Sprintf("found no request for which the expression at %s:%d is false", path.Base(at.File), at.Line))
 		}

@@ -10,23 +10,21 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
-	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
-	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/search"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -58,7 +56,7 @@ func New(ctx context.Context, tested *manifest.Object, o Options) (_ *Table, err
 	all := byDistance(tested, o.Manifests)
 	needed := neededBy(tested, all)
 	for _, m := range needed {
-		if !canBeNamed(relative(o.Dir, m)) {
+		if !casetext.CanBeNamed(casetext.Relative(o.Dir, m.Position.File)) {
 			err := fmt.Errorf("a table cannot name the file %q: rename it", m.Position.File)
 			return nil, &reports.InputError{Err: err}
 		}
@@ -71,7 +69,7 @@ func New(ctx context.Context, tested *manifest.Object, o Options) (_ *Table, err
 		return nil, err
 	}
 	w := &writer{
-		ctx: ctx, server: policies, tested: tested, limit: o.Limit, names: sets.New[string](), table: &Table{},
+		ctx: ctx, server: policies, tested: tested, limit: o.Limit, table: &Table{},
 	}
 	written := w.samplesIn(all, needed)
 	seeds := samples.Of(written)
@@ -82,7 +80,7 @@ func New(ctx context.Context, tested *manifest.Object, o Options) (_ *Table, err
 	for i, sample := range seeds {
 		reference := ""
 		if hasOnlySamples(written[i].Position.File, all) && w.isAsWritten(sample, written[i]) {
-			reference = referenceTo(o.Dir, written[i], all)
+			reference = casetext.ReferenceTo(o.Dir, written[i], all)
 		}
 		w.addSample(sample, reference)
 	}
@@ -96,7 +94,7 @@ func New(ctx context.Context, tested *manifest.Object, o Options) (_ *Table, err
 	}
 	w.addAllowed(found)
 	w.addViolations(found)
-	if len(w.names) > 0 {
+	if w.text.HasCases() {
 		w.table.Text = w.header(o.Dir, needed, all) + "cases:\n" + w.text.String()
 	}
 	return w.table, cmp.Or(context.Cause(ctx), policies.Err())
@@ -108,10 +106,10 @@ func (w *writer) header(dir string, needed, all []*manifest.Object) string {
 	if w.tested.IsDefinition() {
 		title = "The definition "
 	}
-	fields := []rows.Field{{Name: "title", Value: title + w.tested.GetName()},
+	fields := []casetext.Field{{Name: "title", Value: title + w.tested.GetName()},
 		{Name: "manifests", Value: references(dir, needed, all)}}
 	if w.tested.IsPolicy() && !slices.ContainsFunc(needed, rules.IsBinding) {
-		fields = append(fields, rows.Field{Name: "bind", Value: true})
+		fields = append(fields, casetext.Field{Name: "bind", Value: true})
 	}
 	return w.shared.Format(append(fields, w.shared.Fields()...)...)
 }
@@ -138,45 +136,11 @@ func hasOnlySamples(file string, all []*manifest.Object) bool {
 	})
 }
 
-// referenceTo returns the text with which a table in a directory names an object, or "" if that is ambiguous.
-func referenceTo(dir string, m *manifest.Object, all []*manifest.Object) string {
-	others := slices.DeleteFunc(slices.Clone(all), func(other *manifest.Object) bool {
-		return other == m || other.Position.File != m.Position.File
-	})
-	switch {
-	case !canBeNamed(relative(dir, m) + m.GetName()):
-		return ""
-	case len(others) == 0:
-		return relative(dir, m)
-	case m.GetName() == "",
-		slices.ContainsFunc(others, func(other *manifest.Object) bool { return other.GetName() == m.GetName() }):
-		return ""
-	}
-	return relative(dir, m) + "#" + m.GetName()
-}
-
-// canBeNamed reports whether a path has no characters with another meaning in a table.
-func canBeNamed(path string) bool {
-	return utf8.ValidString(path) && !strings.ContainsAny(path, "#\n") && !strings.Contains(path, "${")
-}
-
 // byDistance returns the manifests, those in the nearest directories first.
 func byDistance(tested *manifest.Object, all []*manifest.Object) []*manifest.Object {
 	dir := filepath.Dir(tested.Position.File)
-	return slices.SortedStableFunc(slices.Values(all), func(a, b *manifest.Object) int {
-		return cmp.Compare(strings.Count(relative(dir, a), "../"), strings.Count(relative(dir, b), "../"))
-	})
-}
-
-// relative returns the path of the file of a manifest in a table in a directory.
-func relative(dir string, m *manifest.Object) string {
-	from, fromErr := filepath.Abs(dir)
-	to, toErr := filepath.Abs(m.Position.File)
-	path, err := filepath.Rel(from, to)
-	if cmp.Or(fromErr, toErr, err) != nil {
-		path = m.Position.File
-	}
-	return filepath.ToSlash(path)
+	distance := func(m *manifest.Object) int { return strings.Count(casetext.Relative(dir, m.Position.File), "../") }
+	return slices.SortedStableFunc(slices.Values(all), func(a, b *manifest.Object) int { return distance(a) - distance(b) })
 }
 
 // neededBy returns a policy or definition and what it needs: the bindings in the first file that has some,
@@ -220,7 +184,7 @@ func hasSameName(a, b *manifest.Object) bool {
 func references(dir string, needed, all []*manifest.Object) []string {
 	var entries []string
 	for _, m := range needed {
-		entry := relative(dir, m)
+		entry := casetext.Relative(dir, m.Position.File)
 		if slices.ContainsFunc(all, func(other *manifest.Object) bool {
 			return other.Position.File == m.Position.File && !slices.Contains(needed, other)
 		}) {
@@ -236,11 +200,11 @@ func references(dir string, needed, all []*manifest.Object) []string {
 // prepare creates the namespace of the cases, and the params that the manifests lack. It returns the namespace
 // for generated objects, which is another one if a selector asks for a name.
 func (w *writer) prepare(manifests []*manifest.Object, seeds []*check.Sample) (object, error) {
-	namespace := w.server.NewNamespace(undertest.Namespace)
+	namespace := w.server.NewNamespace(check.Namespace)
 	nameLabel := edit.Path{"metadata", "labels", corev1.LabelMetadataName}
 	name, hasName := nameLabel.Get(namespace).(string)
 	namespace = edit.Without(namespace, nameLabel...)
-	w.local.Namespace = object{"metadata": object{"name": undertest.Namespace}}
+	w.local.Namespace = object{"metadata": object{"name": check.Namespace}}
 	w.shared.Namespace = namespace
 	if hasName {
 		namespace, w.shared.Namespace = edit.With(namespace, name, "metadata", "name"), w.local.Namespace
@@ -248,7 +212,7 @@ func (w *writer) prepare(manifests []*manifest.Object, seeds []*check.Sample) (o
 	if hasName && !edit.IsZero(nameLabel[:2].Get(namespace)) { // tables add plain namespaces themselves
 		w.shared.Setup = append(w.shared.Setup, namespace)
 	}
-	objects := server.Objects(manifests)
+	objects := tables.Objects(manifests)
 	if err := w.server.Use(w.ctx, []object{namespace}, objects, seeds); err != nil {
 		return nil, err
 	}
@@ -270,7 +234,7 @@ func (w *writer) prepare(manifests []*manifest.Object, seeds []*check.Sample) (o
 // isAsWritten reports whether a case that names a manifest creates the same object as its sample.
 func (w *writer) isAsWritten(sample *check.Sample, m *manifest.Object) bool {
 	namespace := format.Object(sample.Object).Unstructured().GetNamespace()
-	return slices.Contains([]string{"", undertest.Namespace, m.GetNamespace()}, namespace)
+	return slices.Contains([]string{"", check.Namespace, m.GetNamespace()}, namespace)
 }
 
 // emptyParams returns the smallest params for a binding, or nil if it needs none. namespace is that of the requests.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 )
@@ -86,7 +85,7 @@ func (s *search) stepOf(request object) check.Step {
 	step.IsStrict, step.User = true, userOf(request)
 	// A case can only set the labels of its own namespace.
 	own, _ := nameOf(s.Namespace).(string)
-	isInOwn := namespaceOf(objectOf(request)) == own && strings.HasPrefix(own, undertest.Namespace)
+	isInOwn := namespaceOf(objectOf(request)) == own && strings.HasPrefix(own, check.Namespace)
 	for _, name := range []string{namespaceObject, params} {
 		if (name == params || isInOwn) && !reflect.DeepEqual(request[name], s.surroundings[name]) {
 			step.Overrides = append(step.Overrides, request[name].(object))

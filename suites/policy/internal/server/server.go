@@ -19,7 +19,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -161,17 +160,6 @@ func (s *Server) AddPolicies(ctx context.Context, manifests []*manifest.Object) 
 	isDone := func(m *manifest.Object) bool { return !m.IsPolicy() || s.installs(m) }
 	_, err := runner.Install(ctx, s.Runner, slices.DeleteFunc(slices.Clone(manifests), isDone))
 	return err
-}
-
-// Objects returns the objects among the manifests that policies may read, such as params and namespaces.
-func Objects(manifests []*manifest.Object) []check.Object {
-	var objects []check.Object
-	for _, m := range manifests {
-		if !m.IsDefinition() && !m.IsAdmissionConfiguration() {
-			objects = append(objects, m.Object)
-		}
-	}
-	return objects
 }
 
 // Stop stops the API server, if it runs.

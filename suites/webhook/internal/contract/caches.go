@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"cmp"
 	"crypto/rand"
 	"fmt"
 	"slices"
@@ -17,7 +18,7 @@ func cacheCheck(w *undertest.Webhook) *check.Check {
 	return &check.Check{
 		Rule: reports.Rule{
 			ID: "contract.consistent.caches", Level: reports.LevelWarning,
-			Statement: "An object gets the same result if its namespace and the objects in samples.setup are new.",
+			Statement: "An object gets the same result if its namespace and the objects in its setup are new.",
 			Effect:    "If users create objects together, as kubectl apply and helm install do, some are denied or not changed.",
 			Change: "If the cache of the webhook does not have an object, read it from the API server before you " +
 				"decide: informers see new objects with a delay.",
@@ -28,29 +29,48 @@ func cacheCheck(w *undertest.Webhook) *check.Check {
 }
 
 func withNewReferences(p *pass) check.Outcome {
-	w, samples := p.webhook, properties.AllowedSamples(p.Pass)
-	name := "gatehouse-" + strings.ToLower(rand.Text()[:8])
-	var inNew, related []check.Step
-	for _, created := range samples {
-		if get(created.Body, "metadata", "namespace") == undertest.Namespace {
-			moved := edit.With(created.Body, name, "metadata", "namespace")
-			inNew = append(inNew, check.Step{Body: moved, User: created.User,
-				Setup: append(slices.Clone(w.Setup), w.NewNamespace(name))})
+	return check.Each(properties.AllowedSamples(p.Pass), func(samples []*check.Sample) check.Outcome {
+		return check.Join(inNewNamespace(p, samples), afterNewSetup(p, samples))
+	})
+}
+
+// inNewNamespace creates samples in a copy of the first namespace that Gatehouse has chosen for one of them.
+func inNewNamespace(p *pass, samples []*check.Sample) check.Outcome {
+	name, original := "gatehouse-"+strings.ToLower(rand.Text()[:8]), ""
+	var steps []check.Step
+	for _, s := range samples {
+		own, _ := get(s.Object, "metadata", "namespace").(string)
+		if !strings.HasPrefix(own, check.Namespace) || cmp.Or(original, own) != own {
+			continue
 		}
-		// Users create other objects long before, such as a policy for many objects.
-		if slices.ContainsFunc(w.Setup, func(other object) bool {
+		original = own
+		step := s.Creation()
+		step.Body = edit.With(s.Object, name, "metadata", "namespace")
+		step.Setup = append(slices.Clone(s.Setup), edit.With(p.webhook.Namespace(own), name, "metadata", "name"))
+		steps = append(steps, step)
+	}
+	return beforeEvents(p, "namespace", "its namespace", steps)
+}
+
+// afterNewSetup creates the samples that name an object in their setup. Users create other objects long
+// before, such as a policy for many objects.
+func afterNewSetup(p *pass, samples []*check.Sample) check.Outcome {
+	var steps []check.Step
+	for _, s := range samples {
+		isNamed := func(other object) bool {
 			name := fmt.Sprint(get(other, "metadata", "name"))
-			return other["kind"] != "Namespace" && strings.Contains(fmt.Sprint(created.Body), name)
-		}) {
-			related = append(related, created.Step)
+			return other["kind"] != "Namespace" && strings.Contains(fmt.Sprint(s.Object), name)
+		}
+		if slices.ContainsFunc(s.Setup, isNamed) {
+			steps = append(steps, s.Creation())
 		}
 	}
-	outcome := beforeEvents(p, "namespace", "its namespace", inNew)
-	if len(related) > 0 {
-		p.Do(check.Step{ID: "create-without-setup", Title: "CREATE without samples.setup", Body: related[0].Body,
-			Setup: []object{}})
+	if len(steps) > 0 {
+		alone := steps[0].Named("create-without-setup", "CREATE without the setup")
+		alone.Setup = []object{}
+		p.Repeat(alone)
 	}
-	return check.Join(outcome, beforeEvents(p, "setup", "samples.setup", related))
+	return beforeEvents(p, "setup", "its setup", steps)
 }
 
 // beforeEvents makes steps before the webhook's informers see the objects that they need, and again later.
@@ -62,6 +82,7 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 	defer waits.Clock.AfterFunc(waits.Caches, release).Stop() // some webhooks wait for their informers
 	var early []*check.Result
 	for _, step := range steps {
+		step.IsEarly = true
 		early = append(early, p.Repeat(step.Named("create-right-after-"+id, "CREATE right after "+needed)))
 	}
 	release()

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -27,6 +28,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
@@ -217,12 +219,17 @@ func (f fault) runChecks(t *testing.T, isFixed bool, ids ...string) []check.Summ
 		env.Waits.Rotation = time.Minute
 	}
 	checks := slices.DeleteFunc(Checks(env), func(c *check.Check) bool { return ids != nil && !slices.Contains(ids, c.ID) })
-	for _, source := range []check.Source{"", check.Admitted, check.Denied} {
-		text := map[check.Source]string{
-			"": f.setup, check.Admitted: cmp.Or(f.admitted, widget), check.Denied: f.denied,
-		}[source]
-		for _, o := range parse(t, text) {
-			env.Written = append(env.Written, &check.Sample{Object: o.Object, Source: source})
+	for _, o := range slices.Concat(parse(t, f.setup), parse(t, cmp.Or(f.admitted, widget))) {
+		env.Written = append(env.Written, &check.Sample{Object: o.Object, Source: check.Admitted})
+	}
+	if f.denied != "" {
+		path := filepath.Join(t.TempDir(), "test.yaml")
+		err := os.WriteFile(path, []byte("cases: [{name: denied, expect: denied, create: "+f.denied+"}]"), 0o600)
+		if err == nil {
+			env.Tables, err = tables.Load(tables.Options{}, path)
+		}
+		if err != nil {
+			t.Fatal(err)
 		}
 	}
 	if f.serve == nil {

@@ -106,7 +106,7 @@ func typicalCalls(p *pass) []*check.Result {
 		if old := p.Do(s.Creation()).Stored(); old != nil {
 			steps := []check.Step{properties.Annotating(old), properties.Deleting(old)}
 			for _, step := range append(steps, properties.SubresourceSteps(p.Pass, old)...) {
-				add(step)
+				add(s.Complete(step))
 			}
 		}
 	}

@@ -101,7 +101,7 @@ func starts(p *pass) check.Outcome {
 			Result: &check.Result{Output: w.Hide(failed.Output)}, IsCertain: true,
 		})
 	}
-	return check.NotCheckedf("the webhook does not start")
+	return check.NotChecked(w.Lacks(check.NeedWebhook))
 }
 
 func forbidden(p *pass, request string) string {

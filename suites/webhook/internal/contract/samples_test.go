@@ -29,10 +29,6 @@ func sampleFaults() []fault {
 			admitted: "{apiVersion: batch/v1, kind: CronJob, metadata: {name: nightly}, spec: {schedule: '@daily', jobTemplate: " +
 				"{spec: {template: {metadata: {labels: {app: a}}, spec: {restartPolicy: Never, containers: [{name: a, image: a}]}}}}}}",
 			validate: func(r *review) { r.denyIf(r.get("metadata", "labels", "app") != nil && !r.isFixed, "unknown app") }},
-		{rule: "samples.denied", name: "admits a denied sample",
-			key: "validate.example.com create example.com/v1 Widget small", want: "the object is admitted",
-			denied:   strings.Replace(widget, "green", "red", 1),
-			validate: func(r *review) { r.denyIf(r.get("spec", "color") == "red" && r.isFixed, "not red") }},
 		{rule: "samples.usual", name: "denies the pods in kube-system",
 			key: "validate.example.com create v1 Pod gatehouse-system-*", want: "in kube-system",
 			replace:  forPods,

@@ -1,5 +1,5 @@
-// Package rows writes requests as rows of tables.
-package rows
+// Package casetext writes requests as the cases of tables. Start reading at [Context.Case].
+package casetext
 
 import (
 	"slices"
@@ -25,6 +25,8 @@ type Context struct {
 	Namespace object
 	// Setup are objects that a row must create.
 	Setup []object
+	// FileOf, if not nil, returns the text with which a table can name an object, or "".
+	FileOf func(object) string
 }
 
 // Fields returns the fields namespace and setup, as far as they are needed.
@@ -42,13 +44,21 @@ func (c Context) Fields(more ...object) []Field {
 	var setup []any
 	for _, list := range [][]object{c.Setup, more} {
 		for _, o := range list {
-			setup = append(setup, c.local(o))
+			setup = append(setup, c.written(o))
 		}
 	}
 	if setup != nil {
 		fields = append(fields, Field{"setup", setup})
 	}
 	return fields
+}
+
+// written returns an object as a case has it.
+func (c Context) written(o object) any {
+	if c.FileOf != nil && c.FileOf(o) != "" {
+		return c.FileOf(o)
+	}
+	return c.local(o)
 }
 
 // local returns an object without the namespace of the context.
@@ -64,8 +74,8 @@ func (c Context) name() string {
 	return name
 }
 
-// Row returns a row that makes a step, or "" if tables have no form for it. It omits the expectation if it is nil.
-func (c Context) Row(name string, step check.Step, expect any) string {
+// Case returns a case that makes a step, or "" if tables have no form for it. It omits the expectation if it is nil.
+func (c Context) Case(name string, step check.Step, expect any) string {
 	request := c.request(step)
 	if request == nil {
 		return ""
@@ -104,7 +114,7 @@ func (c Context) Item(fields ...Field) string {
 func (c Context) request(step check.Step) (fields []Field) {
 	switch {
 	case step.Verb == check.Create:
-		fields = []Field{{"create", c.local(step.Body)}}
+		fields = []Field{{"create", c.written(step.Body)}}
 	case step.Verb == check.Delete:
 		fields = []Field{{"delete", c.identity(step.Old)}}
 	case step.Verb == check.Patch && !step.IsDeleting:

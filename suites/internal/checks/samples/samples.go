@@ -12,11 +12,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rows"
-	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
@@ -25,7 +23,7 @@ type Set struct {
 	// Table is the first table with such a case.
 	Table *tables.Table
 	// Context has the namespace, and the objects that the rows of the cases create.
-	rows.Context
+	casetext.Context
 	// Objects are all objects that exist besides the policies and the definitions.
 	Objects []check.Object
 	Samples []*check.Sample
@@ -43,14 +41,14 @@ func Sets(all []*tables.Table) []*Set {
 			}
 		}
 		for _, c := range table.Cases {
-			s := setOf(table, c, undertest.Namespace)
+			s := setOf(table, c, check.Namespace)
 			if s == nil {
 				continue
 			}
-			key, _ := json.Marshal([]any{s.Context, s.Objects, bindings}) // no error for decoded JSON
+			key, _ := json.Marshal([]any{s.Namespace, s.Setup, s.Objects, bindings}) // no error for decoded JSON
 			set := byContent[string(key)]
 			if set == nil { // each set has its own namespace, because the labels differ
-				set = setOf(table, c, fmt.Sprintf("%s-%d", undertest.Namespace, len(sampleSets)+1))
+				set = setOf(table, c, fmt.Sprintf("%s-%d", check.Namespace, len(sampleSets)+1))
 				sampleSets, byContent[string(key)] = append(sampleSets, set), set
 				continue
 			}
@@ -93,7 +91,7 @@ func setOf(table *tables.Table, c *format.LoadedCase, namespace string) *Set {
 	own.SetName(namespace)
 	own.SetLabels(settings.Labels)
 	own.SetAnnotations(settings.Annotations)
-	s := &Set{Table: table, Context: rows.Context{Namespace: own.Object}, Objects: server.Objects(table.Manifests)}
+	s := &Set{Table: table, Context: casetext.Context{Namespace: own.Object}, Objects: tables.Objects(table.Manifests)}
 	shared, changed := setup[:min(table.SharedSetup, len(setup))], []format.Object{}
 	for i := range c.Steps {
 		step, err := c.ResolveStep(i, vars)
@@ -134,7 +132,10 @@ func (s *Set) add(object format.Object, step format.Step, shared []format.Object
 	if slices.ContainsFunc(shared, isSameAs(object)) {
 		u.SetName(u.GetName() + "-copy")
 	}
-	sample := &check.Sample{Object: u.Object, Source: check.Similar, User: step.User.Info()}
+	sample := &check.Sample{Object: u.Object, Source: check.Similar, User: step.User.Info(), IsFromCase: true}
+	if step.Create != nil && step.Expect.Denied != nil {
+		sample.Source = check.Denied
+	}
 	s.Samples = append(s.Samples, sample)
 }
 

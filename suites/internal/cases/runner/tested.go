@@ -1,0 +1,97 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+)
+
+// This file has what differs if the cases test a user's webhooks.
+
+// Tested stands for the webhooks under test. They see only the requests that Send gets.
+type Tested interface {
+	// WaitForCaches lets the webhooks see earlier writes. It is called before each step.
+	WaitForCaches(context.Context)
+	// Send sends a request of a case. The code of the response is 0 if there is none.
+	Send(context.Context, Request) (*client.Response, Answers)
+	// Undo takes back the writes of the case.
+	Undo(context.Context) error
+}
+
+// Request is a request of a case.
+type Request struct {
+	client.Request
+	// Part is the part of the case, such as steps[1]. IsSetup means that it comes before the steps.
+	Part    string
+	IsSetup bool
+	// Resource is the requested one.
+	Resource client.Resource
+	// Stores means that the request changes stored objects if it succeeds. Foreign is the path of its object
+	// if the case has not created that.
+	Stores  bool
+	Foreign string
+}
+
+// Answers says what the webhooks under test have made of a request.
+type Answers struct {
+	// IsCalled has the names of all admission webhooks.
+	IsCalled map[string]bool
+	// Denials are the messages of the deliberate denials.
+	Denials []string
+	// Problem says which webhook has crashed or has given an invalid answer, or is "".
+	Problem string
+	// Explanation has a line for each webhook.
+	Explanation string
+}
+
+// exchange sends a request, if necessary through the webhooks under test.
+func (r *run) exchange(ctx context.Context, a *action) (*client.Response, error) {
+	if r.server.Tested == nil {
+		return r.server.doWhenKindIsKnown(ctx, a.request)
+	}
+	request := Request{Request: *a.request, Part: r.part, IsSetup: !r.isSetUp, Resource: a.resource, Stores: a.writes}
+	if path := a.objectPath(nil); a.writes && !r.left.owns(path) {
+		request.Foreign = path
+	}
+	got, answers := r.server.Tested.Send(ctx, request)
+	if got.Code == 0 {
+		return nil, got.Err()
+	}
+	r.answers = answers
+	return got, nil
+}
+
+// checkResponse is like checkAnswer. If webhooks are under test, only they can deny a request.
+func (r *run) checkResponse(expect format.Expect, got *client.Response) ([]reports.Failure, error) {
+	const path = "expect.denied"
+	hasText := func(message string) bool { return strings.Contains(message, *expect.Denied) }
+	switch answers := r.answers; {
+	case answers.Problem != "" && expect.Error == nil:
+		return []reports.Failure{{Path: "expect", Message: answers.Problem}}, nil
+	case r.server.Tested == nil, expect.Denied == nil, got.Succeeded():
+	case len(answers.Denials) == 0:
+		message := fmt.Sprintf("no webhook denied the request. It failed with code %d: %s", got.Code, got.Problem())
+		return []reports.Failure{{Path: path, Message: message}}, nil
+	case slices.ContainsFunc(answers.Denials, hasText):
+		expect.Denied = new("") // the response has only one of several denials
+	}
+	return checkAnswer(expect, got, r.server.Strictness)
+}
+
+// checkSkipped checks that the webhook with a name was not called. Any other name, such as that of a
+// policy, stands for all webhooks.
+func (a Answers) checkSkipped(name string) []reports.Failure {
+	_, isWebhook := a.IsCalled[name]
+	for _, other := range slices.Sorted(maps.Keys(a.IsCalled)) {
+		if a.IsCalled[other] && (other == name || !isWebhook) {
+			return []reports.Failure{{Path: "expect.skipped", Message: "the webhook " + other + " is called"}}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,63 @@
+package casetext
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+)
+
+// ReferenceTo returns the text with which a table in a directory names an object, or "" if that is ambiguous.
+func ReferenceTo(dir string, m *manifest.Object, all []*manifest.Object) string {
+	others := slices.DeleteFunc(slices.Clone(all), func(other *manifest.Object) bool {
+		return other == m || other.Position.File != m.Position.File
+	})
+	switch {
+	case !CanBeNamed(Relative(dir, m.Position.File) + m.GetName()):
+		return ""
+	case len(others) == 0:
+		return Relative(dir, m.Position.File)
+	case m.GetName() == "",
+		slices.ContainsFunc(others, func(other *manifest.Object) bool { return other.GetName() == m.GetName() }):
+		return ""
+	}
+	return Relative(dir, m.Position.File) + "#" + m.GetName()
+}
+
+// CanBeNamed reports whether a path has no characters with another meaning in a table.
+func CanBeNamed(path string) bool {
+	return utf8.ValidString(path) && !strings.ContainsAny(path, "#\n") && !strings.Contains(path, "${")
+}
+
+// Relative returns the path with which a table in a directory names a file.
+func Relative(dir, file string) string {
+	from, fromErr := filepath.Abs(dir)
+	to, toErr := filepath.Abs(file)
+	path, err := filepath.Rel(from, to)
+	if cmp.Or(fromErr, toErr, err) != nil {
+		path = file
+	}
+	return filepath.ToSlash(path)
+}
+
+// CreateFile writes a new file, or none if there is an error.
+func CreateFile(path, text string) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, fs.FileMode(0o644))
+	if err != nil {
+		return err
+	}
+	_, err = file.WriteString(text)
+	if err := errors.Join(err, file.Close()); err != nil {
+		return errors.Join(err, os.Remove(path))
+	}
+	return nil
+}

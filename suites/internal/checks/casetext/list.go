@@ -1,0 +1,79 @@
+package casetext
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+)
+
+// List is the text of the cases of a table. The zero value is empty.
+type List struct {
+	strings.Builder
+	names []string
+}
+
+// Comment adds a comment on one line.
+func (l *List) Comment(format string, args ...any) {
+	const limit = 200
+	text := []rune(strings.Join(strings.Fields(fmt.Sprintf(format, args...)), " "))
+	if len(text) > limit {
+		text = append(text[:limit], []rune("...")...)
+	}
+	fmt.Fprintf(l, "# %s\n", output.Escape(string(text))) // YAML allows no control characters, even here
+}
+
+var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
+
+// NewName returns a name for a case that no other one has.
+func (l *List) NewName(words ...string) string {
+	wanted := strings.Trim(notInNames.ReplaceAllString(strings.ToLower(strings.Join(words, "-")), "-"), "-")
+	name := wanted
+	for i := 2; slices.Contains(l.names, name); i++ {
+		name = fmt.Sprint(wanted, "-", i)
+	}
+	l.names = append(l.names, name)
+	return name
+}
+
+// HasCases reports whether NewName was called.
+func (l *List) HasCases() bool { return len(l.names) > 0 }
+
+// Distinction returns words for the first field in which an object differs from another, with its value.
+// It returns "" for equal objects.
+func Distinction(of, other object) string {
+	const maxLength = 24
+	edits := edit.Between(other, of)
+	if len(edits) == 0 {
+		return ""
+	}
+	path := edits[0].Path
+	for _, side := range []object{of, other} {
+		if leaves := edit.Leaves(path.Get(side)); len(leaves) == 1 {
+			path = path.Child(leaves[0]...)
+		}
+	}
+	field := path.Field()
+	name := field[len(field)-1]
+	switch value := path.Get(secrets.OmitIn(of, nil)).(type) {
+	case nil:
+		return "without " + name
+	case object:
+		return "with " + name
+	case []any:
+		return fmt.Sprint(name, " ", reports.Count(len(value), "item"))
+	case string:
+		if len(value) > maxLength {
+			return fmt.Sprint(name, " ", len(value), " characters")
+		}
+		return name + " " + cmp.Or(value, "empty")
+	default:
+		return name + " " + strings.Replace(fmt.Sprint(value), "-", "minus ", 1)
+	}
+}

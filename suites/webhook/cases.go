@@ -1,0 +1,89 @@
+package webhook
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
+)
+
+// This file puts the author's cases into the result.
+
+// runCase runs a case, unless it has run.
+func (j *job) runCase(ctx context.Context, c *format.LoadedCase) reports.Case {
+	result, hasRun := j.results[c.ID]
+	if hasRun {
+		return result.Case
+	}
+	result = j.webhook.RunCase(ctx, c)
+	if last, n := result.Last(), len(result.Transcript); n > 0 && last.Broken != nil && last.Output != "" {
+		output := shorten(strings.TrimRight(withOwnFrames(last.Output), "\n"))
+		result.Transcript[n-1].Decision += strings.ReplaceAll("\n"+output, "\n", "\n  ")
+	}
+	j.results[c.ID] = result
+	return result.Case
+}
+
+// addCases adds the cases to a result and to a list.
+func (j *job) addCases(result *reports.Result, list *reports.Checklist) {
+	ran := map[string]reports.Case{}
+	for id, c := range j.results {
+		ran[id] = c.Case
+	}
+	result.AddCases(runner.AllResults(j.cases, j.cases, ran, result.Selection, endedEarly))
+	list.AddCases(result.Cases)
+	for _, loaded := range j.cases {
+		c := j.results[loaded.ID]
+		if j.Explain && c.Outcome == reports.Pass {
+			result.Explanations = append(result.Explanations, c.Explanations...)
+		}
+		if gap := j.gapOf(loaded); gap.Reason != "" {
+			list.Skip(c.Item(), gap)
+		}
+	}
+}
+
+// gapOf returns a gap if a case has passed only because no webhook was called, and else the zero value.
+func (j *job) gapOf(c *format.LoadedCase) reports.Gap {
+	result := j.results[c.ID]
+	if result.Outcome != reports.Pass || slices.ContainsFunc(result.Requests, (*check.Result).HasReached) ||
+		!tables.ExpectsAdmission(c) {
+		return reports.Gap{}
+	}
+	return reports.Gap{
+		Reason: "no request of the case reaches a webhook",
+		Remedy: "--explain says why. Correct the case, for example with namespace: {labels: ...}. If no webhook " +
+			"must be called, write expect: skipped.",
+	}
+}
+
+// listTables accounts for the files and the objects beside the cases.
+func (j *job) listTables(result *reports.Result, list *reports.Checklist) {
+	set := j.webhook.Tables
+	for _, table := range set.Tables {
+		if len(table.Cases) == 0 {
+			list.Add(driver.FileItem(table.Path), reports.Gap{Reason: "the table has no case", Remedy: "Add one."})
+		}
+	}
+	for _, m := range set.Manifests {
+		isUsed := slices.ContainsFunc(set.Tables, func(t *tables.Table) bool { return slices.Contains(t.Manifests, m) })
+		switch {
+		case isUsed || j.webhook.Manifests.Has(m.Object):
+		case m.IsAdmissionConfiguration():
+			driver.AddUnused(result, objectItem(m), "it is not installed, because the cases test the webhook")
+		default:
+			driver.AddUnused(result, objectItem(m), "no table uses it")
+		}
+	}
+	for _, file := range set.Foreign {
+		driver.AddUnused(result, driver.FileItem(file), "it is neither a table nor a Kubernetes object")
+	}
+	driver.AddRepeated(result, set.Repeated...)
+	driver.ListSkipped(list, set.Skipped...)
+}

@@ -1,0 +1,340 @@
+package webhook_test
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/onsi/ginkgo/v2"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/kubernetes"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+)
+
+// shopManifests register a mutating and a validating webhook for ConfigMaps and pods. Their workload names its
+// account in the old field, and their caBundle is a placeholder.
+var shopManifests = fmt.Sprintf(shopConfiguration, "Mutating", "mutate") + fmt.Sprintf(shopConfiguration, "Validating", "validate") + `
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: shop}
+roleRef: {kind: ClusterRole, name: cluster-admin}
+subjects: [{kind: ServiceAccount, name: shop, namespace: shop}]
+---
+{apiVersion: v1, kind: Service, metadata: {name: shop}, spec: {selector: {app: shop}, ports: [{port: 443}]}}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: shop}, data: {mode: strict}}
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: shop, labels: {app: shop}}
+spec: {serviceAccount: shop, containers: [{name: shop, image: shop}]}
+`
+
+const shopConfiguration = `apiVersion: admissionregistration.k8s.io/v1
+kind: %sWebhookConfiguration
+metadata: {name: shop}
+webhooks:
+- name: %s.example.com
+  clientConfig: {service: {name: shop, namespace: shop, path: /%[2]s}, caBundle: $CA_BUNDLE}
+  rules: [{operations: ["*"], apiGroups: [""], apiVersions: [v1], resources: [configmaps, pods, pods/status]}]
+  namespaceSelector: {matchExpressions: [{key: shop, operator: DoesNotExist}]}
+  failurePolicy: Ignore
+  sideEffects: None
+  admissionReviewVersions: [v1]
+---
+`
+
+// shop returns the options for the webhooks in shopManifests. These see a new ConfigMap only after a delay.
+func shop(t *testing.T, delay time.Duration, files map[string]string) webhook.Options {
+	files["shop.yaml"] = shopManifests
+	o := project(t, nil, files)
+	o.Handler = func(e webhook.Environment) (http.Handler, error) {
+		w := &shopWebhook{client: kubernetes.NewForConfigOrDie(e.RESTConfig), delay: delay}
+		mux := http.NewServeMux()
+		mux.Handle("/mutate", &admission.Webhook{Handler: admission.HandlerFunc(w.mutate)})
+		mux.Handle("/validate", &admission.Webhook{Handler: admission.HandlerFunc(w.validate)})
+		return mux, nil
+	}
+	return o
+}
+
+type shopWebhook struct {
+	client *kubernetes.Clientset
+	delay  time.Duration
+}
+
+func (w *shopWebhook) mutate(ctx context.Context, r admission.Request) admission.Response {
+	var u unstructured.Unstructured
+	if r.Operation != "CREATE" || u.UnmarshalJSON(r.Object.Raw) != nil {
+		return admission.Allowed("")
+	}
+	if u.GetKind() == "Pod" && !strings.Contains(string(r.Object.Raw), "kube-api-access") {
+		return admission.Denied("the pod has no token")
+	}
+	annotations := map[string]string{"owner": r.Namespace, "id": rand.Text(), "time": time.Now().Format(time.RFC3339Nano)}
+	if name := u.GetLabels()["secret"]; name != "" {
+		secret, _ := w.client.CoreV1().Secrets(r.Namespace).Get(ctx, name, metav1.GetOptions{})
+		annotations["password"] = string(secret.Data["password"])
+	}
+	u.SetAnnotations(annotations)
+	patched, _ := u.MarshalJSON()
+	return admission.PatchResponseFromRaw(r.Object.Raw, patched)
+}
+
+func (w *shopWebhook) validate(ctx context.Context, r admission.Request) admission.Response {
+	var now, old corev1.ConfigMap
+	_, _ = json.Unmarshal(r.Object.Raw, &now), json.Unmarshal(r.OldObject.Raw, &old)
+	switch {
+	case now.Data["color"] == "black":
+		panic("too dark")
+	case now.Data["color"] == "red" && r.UserInfo.Username != "painter":
+		return admission.Denied("not red")
+	case now.Data["color"] == "pink":
+		return admission.Allowed("").WithWarnings("nearly red")
+	case r.Operation == "DELETE" && old.Data["color"] == "gold", r.SubResource != "":
+		return admission.Denied("protected")
+	case len(now.Name) > 30:
+		return admission.Denied("the name is too long")
+	case now.Data["shelf"] != "" && !w.knows(ctx, r.Namespace, now.Data["shelf"]):
+		return admission.Denied("unknown shelf")
+	}
+	return admission.Allowed("")
+}
+
+func (w *shopWebhook) knows(ctx context.Context, namespace, name string) bool {
+	shelf, err := w.client.CoreV1().ConfigMaps(namespace).Get(ctx, name, metav1.GetOptions{})
+	if err != nil {
+		return false
+	}
+	createdAt, _ := time.Parse(time.RFC3339Nano, shelf.Annotations["time"])
+	return time.Since(createdAt) >= w.delay
+}
+
+func configMap(name, data string) string {
+	return "{apiVersion: v1, kind: ConfigMap, metadata: {name: " + name + "}, data: {" + data + "}}"
+}
+
+func TestCases(t *testing.T) {
+	t.Parallel()
+	const pod = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: a}]}}"
+	const passes, isGap = "", "gap"
+	colored := func(color string) string { return configMap("a", "color: "+color) }
+	settings := func(mode string) string { return configMap("settings, namespace: shop", "mode: "+mode) }
+	cases := []struct{ name, fields, want string }{
+		{"denied", "create: red.yaml, expect: {denied: not red}", passes},
+		{"other-message", "create: red.yaml, expect: {denied: example.com}", "does not contain this text"},
+		{"not-denied", "create: blue.yaml, expect: denied", "it should have been denied"},
+		{"not-allowed", "create: red.yaml", "not red"},
+		{"crash", "create: " + colored("black") + ", expect: {denied: too dark}", "the webhook panics: too dark"},
+		{"ignored-crash", "create: " + colored("black"), "the webhook panics"},
+		{"other-plugin", "create: " + configMap("A_", "") + ", expect: denied", "no webhook denied"},
+		{"invalid", "create: " + configMap("A_", "") + ", expect: invalid", passes},
+		{"warned", "create: " + colored("pink") + ", expect: {warned: nearly}", passes},
+		{"changed", `create: blue.yaml, expect: {object: {metadata: {annotations: {owner: "${namespace}"}}}}`, passes},
+		{"user", "create: red.yaml, user: {name: painter}", passes},
+		{"dry-run", "create: blue.yaml, dryRun: true, expect: {stored: false}", passes},
+		{"skipped", "create: red.yaml, namespace: {labels: {shop: a}}, expect: skipped", passes},
+		{"not-skipped", "create: blue.yaml, expect: {skipped: validate.example.com}", "validate.example.com is called"},
+		{"unreached", "create: red.yaml, namespace: {labels: {shop: a}}", isGap},
+		{"older", "setup: [red.yaml], patch: red.yaml, merge: {data: null}, expect: {object: {metadata: {annotations: {}}}}", passes},
+		{"delete", "setup: [gold.yaml], delete: gold.yaml, expect: denied", passes},
+		{"token", "create: pod.yaml, expect: {object: {spec: {volumes: null}}, stored: {spec: {volumes: null}}}", passes},
+		{"pod-update", "setup: [pod.yaml], patch: pod.yaml, merge: {spec: {containers: [{name: a, image: b}]}}", passes},
+		{"subresource", "setup: [pod.yaml], update: pod.yaml, subresource: status, expect: denied", passes},
+		{"changes-manifest", "setup: [" + settings("lax") + "], create: blue.yaml", passes},
+		{"deletes-manifest", "delete: settings.yaml", passes},
+		{"has-manifest", "patch: settings.yaml, merge: {data: {a: b}}, expect: {object: {data: {mode: strict}}}", passes},
+		{"slow-cache", "setup: [" + configMap("top", "") + "], create: " + configMap("a", "shelf: top"), passes},
+	}
+	table := "manifests: []\ncases:\n"
+	for _, c := range cases {
+		table += "- {name: " + c.name + ", " + c.fields + "}\n"
+	}
+	o := shop(t, 300*time.Millisecond, map[string]string{
+		"gatehouse.yaml": "{manifests: [shop.yaml], tests: [test.yaml]}", "test.yaml": table,
+		"pod.yaml": pod, "gold.yaml": colored("gold"), "settings.yaml": settings("strict"),
+	})
+	o.Inputs = -1
+	report := check(t, o)
+	for i, c := range cases {
+		got := report.Cases[i].Finding().Message + report.Cases[i].Reason
+		if slices.Contains(gapKeys(report), "gap "+report.Cases[i].Key()) {
+			got += isGap
+		}
+		if !strings.Contains(got, c.want) || c.want == passes && got != "" {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+	if got := keys(report, reports.LevelNote); !slices.Contains(got, "webhook.ca-bundle MutatingWebhookConfiguration shop") {
+		t.Errorf("no note in %q is about the placeholder", got)
+	}
+}
+
+func TestFailedCaseIsExplainedAndReplayed(t *testing.T) {
+	t.Parallel()
+	o := shop(t, 0, map[string]string{
+		"gatehouse.yaml": "{manifests: [shop.yaml], tests: [test.yaml]}",
+		"test.yaml":      "{manifests: [], cases: [{create: red.yaml}, {create: blue.yaml, expect: denied}]}",
+	})
+	o.Focus = "test/red"
+	report := check(t, o)
+	want := regexp.MustCompile(`^webhook mutate.example.com \(configuration shop\): changed: metadata.annotations is added: .*\n` +
+		`webhook validate.example.com \(configuration shop\): denied: not red$`)
+	if len(report.Cases) != 1 || !want.MatchString(report.Cases[0].Transcript[0].Decision) {
+		t.Fatalf("want one case with a line for each webhook:\n%s", text(report))
+	}
+	counts := []reports.Decisions{
+		{Webhook: "mutate.example.com (mutating)", Changed: 1}, {Webhook: "validate.example.com (validating)", Denied: 1},
+	}
+	if diff := cmp.Diff(counts, report.Decisions); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+	replayed := check(t, webhook.Options{Replay: report.Findings[0].Saved.Dir(), Handler: o.Handler})
+	if diff := cmp.Diff(keys(report, reports.LevelFailure), keys(replayed, reports.LevelFailure)); diff != "" {
+		t.Errorf("(-saved +replayed):\n%s", diff)
+	}
+}
+
+// TestReferences checks that samples and cases get the objects to which they refer, so that the one bug shows.
+func TestReferences(t *testing.T) {
+	t.Parallel()
+	shelf, order := configMap("top", ""), configMap("order", "shelf: top")
+	for _, input := range []string{"samples: [blue.yaml, shelf.yaml, order.yaml]", "tests: [test.yaml]"} {
+		o := shop(t, 300*time.Millisecond, map[string]string{
+			"gatehouse.yaml": "{manifests: [shop.yaml], " + input + "}", "shelf.yaml": shelf, "order.yaml": order,
+			"test.yaml": "{manifests: [], cases: [{setup: [shelf.yaml], create: order.yaml}]}",
+		})
+		o.Focus = "samples.admitted|removable.references"
+		want := []string{"contract.removable.references validate.example.com ConfigMap finalize-without-setup"}
+		if diff := cmp.Diff(want, keys(check(t, o), reports.LevelFailure)); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", input, diff)
+		}
+	}
+}
+
+func TestWebhookWithoutADecision(t *testing.T) {
+	t.Parallel()
+	o := project(t, nil, map[string]string{"gatehouse.yaml": "{manifests: [colors.yaml], samples: [blue.yaml]}"})
+	o.Inputs = -1
+	report := check(t, o)
+	want := []string{"gap undecided webhook colors.example.com (validating)"}
+	if report.Verdict != reports.VerdictPartial || !slices.Equal(gapKeys(report), want) {
+		t.Errorf("want the verdict partial, and one gap:\n%s", text(report))
+	}
+}
+
+func TestInit(t *testing.T) {
+	t.Parallel()
+	o := shop(t, 0, map[string]string{
+		"gatehouse.yaml": "{manifests: [shop.yaml], samples: [samples]}",
+		"samples/1.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: db}, stringData: {password: correct-horse}}",
+		"samples/2.yaml": configMap("top, labels: {secret: db}", ""),
+		"samples/3.yaml": configMap("order", "shelf: top"),
+	})
+	o.Tests, o.Inputs = []string{filepath.Join(filepath.Dir(o.ConfigFile), "tables")}, 40
+	if _, err := webhook.Init(t.Context(), o); err != nil {
+		t.Fatal(err)
+	}
+	table, _ := os.ReadFile(filepath.Join(o.Tests[0], "webhook.yaml"))
+	for part, isWanted := range map[string]bool{
+		"${namespace}": true, "denied: unknown shelf": true, "name-31-characters": true, "name-30-characters": true,
+		"correct-horse": false, "id:": false, "time:": false,
+	} {
+		if strings.Contains(string(table), part) != isWanted {
+			t.Errorf("%q: want %t in\n%s", part, isWanted, table)
+		}
+	}
+	o.Inputs = -1
+	if report := check(t, o); report.Verdict != reports.VerdictPassed {
+		t.Errorf("the cases do not pass:\n%s\n%s", table, text(report))
+	}
+}
+
+func TestClientCertificate(t *testing.T) {
+	t.Parallel()
+	for mode, isError := range map[tls.ClientAuthType]bool{
+		tls.RequireAnyClientCert: true, tls.RequestClientCert: false,
+	} {
+		server := httptest.NewUnstartedServer(http.NotFoundHandler())
+		server.TLS = &tls.Config{ClientAuth: mode}
+		server.StartTLS()
+		defer server.Close()
+		o := project(t, nil, map[string]string{"gatehouse.yaml": "manifests: [colors.yaml]\nurl: " + server.URL})
+		o.Handler = nil
+		_, err := webhook.Start(t.Context(), o)
+		if strings.Contains(fmt.Sprint(err), "wants a client certificate") != isError {
+			t.Errorf("%s: got the error %v", mode, err)
+		}
+	}
+}
+
+func TestCertificateFromAnInitContainer(t *testing.T) {
+	t.Parallel()
+	const mounts = "image: shop, volumeMounts: [{name: certs, mountPath: /certs}]}]"
+	o := project(t, nil, map[string]string{
+		"gatehouse.yaml": `{manifests: [shop.yaml], run: {command: ["false", "${port}"]}}`,
+		"shop.yaml": strings.Replace(shopManifests, "image: shop}]",
+			mounts+", volumes: [{name: certs}], initContainers: [{name: first, "+mounts, 1),
+	})
+	o.Handler = nil
+	if _, err := webhook.Start(t.Context(), o); !strings.Contains(fmt.Sprint(err), "first would make the certificate, use ${certDir}") {
+		t.Errorf("got the error %v", err)
+	}
+}
+
+// TestSelectedTests runs Specs and Run in other processes, because Ginkgo runs only one suite in each.
+func TestSelectedTests(t *testing.T) {
+	o := project(t, func(c corev1.ConfigMap) {
+		fmt.Println("review of", c.Name)
+		needsShape(c)
+	}, map[string]string{
+		"test.yaml": "{manifests: [], cases: [{create: red.yaml, expect: denied}, {create: blue.yaml, expect: denied}]}",
+	})
+	t.Chdir(filepath.Dir(o.ConfigFile))
+	o.ConfigFile, o.Focus = "gatehouse.yaml", "test/|contract.(answers|registration.timeout-small)"
+	switch os.Getenv("RUN_WITH") {
+	case "Specs":
+		webhook.Specs(o)
+		ginkgo.RunSpecs(t, "colors")
+		return
+	case "Run":
+		webhook.Run(t, o)
+		return
+	}
+	for _, test := range []struct {
+		function, flag, want string
+		reviews              int // 0 for any number
+	}{
+		{"Specs", "-ginkgo.v", "2 Passed | 3 Failed", 0},
+		{"Specs", "-ginkgo.focus=test/red", "1 Passed | 0 Failed", 1},
+		{"Specs", "-ginkgo.label-filter=case", "1 Passed | 1 Failed", 2},
+		{"Run", "-test.run=^TestSelectedTests$/test/blue", "it should have been denied", 1},
+	} {
+		command := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestSelectedTests$", "-ginkgo.no-color",
+			test.flag)
+		command.Env = append(os.Environ(), "RUN_WITH="+test.function)
+		output, _ := command.CombinedOutput()
+		reviews := strings.Count(string(output), "review of ")
+		if !strings.Contains(string(output), test.want) || test.reviews > 0 && reviews != test.reviews {
+			t.Errorf("%+v: got %d reviews and\n%s", test, reviews, output)
+		}
+	}
+}

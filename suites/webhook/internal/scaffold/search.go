@@ -1,0 +1,184 @@
+// Package scaffold writes the first table for a webhook. [Search] finds its requests, and [Table.Text] writes
+// what two runs of them agree on.
+package scaffold
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/casetext"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+type object = check.Object
+
+// request is the request of a case.
+type request struct {
+	check.Step
+	name string
+	// isSample means that the author expects it to be allowed.
+	isSample bool
+	isDenied bool // in the search
+}
+
+// searcher finds the requests of a table.
+type searcher struct {
+	ctx      context.Context
+	webhook  *undertest.Webhook
+	requests []request
+	// denials has the smallest input for each distinct denial, and order has their keys.
+	denials map[string]denial
+	order   []string
+}
+
+// denial is an input that is denied, although its sample is allowed.
+type denial struct {
+	check.Input
+	isUpdate bool
+}
+
+// Search returns a table for a running webhook, with at most some variations of each sample. dir is the
+// directory of the table.
+func Search(ctx context.Context, w *undertest.Webhook, dir string, o check.Options) (*Table, error) {
+	s := &searcher{ctx: ctx, webhook: w, denials: map[string]denial{}}
+	o.Checks, o.OmitsStatistics = []*check.Check{{Scope: check.Inputs, Run: s.visit}}, true
+	if _, _, err := w.Check(ctx, o); err != nil {
+		return nil, err
+	}
+	for _, key := range s.order {
+		s.addDenial(s.denials[key])
+	}
+	return newTable(w, dir, s.requests), cmp.Or(ctx.Err(), w.Err())
+}
+
+// visit adds the requests for a sample, or remembers a variation that is denied.
+func (s *searcher) visit(p *check.Pass) check.Outcome {
+	switch {
+	case !p.IsEdited():
+		s.addSample(p)
+	case !p.Base().Allowed() || p.Edits.Touch("status"):
+	case p.Edits.Touch("metadata", "namespace") && len(p.Sample.Setup) > 0: // the setup stays behind
+	case p.Created().Denied():
+		s.remember(p.Created(), denial{Input: p.Input})
+	case p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE"):
+		s.remember(p.Do(properties.Editing(p)), denial{Input: p.Input, isUpdate: true})
+	}
+	return check.Passed()
+}
+
+// addSample adds the creation of a sample, its conversions, and its deletion if that is denied.
+func (s *searcher) addSample(p *check.Pass) {
+	sample, created := p.Sample, p.Created()
+	resource := p.ResourceOf(sample.Object)
+	isWritten := sample.Source == check.Admitted || sample.Source == check.WorkloadPod
+	if !isWritten && (!sample.IsVaried() || created.Rejected()) {
+		return
+	}
+	name := "generated " + resource.Kind
+	if isWritten {
+		name = resource.Kind + " " + format.Object(cmp.Or(sample.Workload, sample).Object).Unstructured().GetName()
+	}
+	if p.Matches(resource, "", "CREATE") || !created.Allowed() {
+		s.add(request{Step: sample.Creation(), name: name, isSample: isWritten})
+	}
+	if !created.Allowed() {
+		return
+	}
+	for _, version := range resource.Versions() {
+		step := sample.Creation()
+		step.Version = resource.Group + "/" + version
+		if resource.HasConversionWebhook() {
+			s.add(request{Step: step, name: name + " in " + version})
+		}
+	}
+	if p.Matches(resource, "", "DELETE") && p.Do(properties.Deleting(sample.Object)).HasReached() {
+		s.add(request{Step: sample.Complete(properties.Deleting(sample.Object)), name: "delete " + name})
+	}
+}
+
+// add adds a request, unless the table has it.
+func (s *searcher) add(added request) {
+	if !slices.ContainsFunc(s.requests, func(r request) bool { return reflect.DeepEqual(r.Step, added.Step) }) {
+		s.requests = append(s.requests, added)
+	}
+}
+
+func (s *searcher) remember(r *check.Result, d denial) {
+	if !r.Denied() {
+		return
+	}
+	key := denialKey(r)
+	size := func(d denial) int { return len(fmt.Sprint(d.Edits.Paths(), d.Object())) }
+	known, isKnown := s.denials[key]
+	if !isKnown {
+		s.order = append(s.order, key)
+	}
+	if !isKnown || d.isUpdate == known.isUpdate && size(d) < size(known) {
+		s.denials[key] = d
+	}
+}
+
+// particulars matches the parts of a message that are often values.
+var particulars = regexp.MustCompile(`\{.*\}|"[^"]*"|-?\d+`)
+
+// denialKey returns what is the same for the denials with one reason. Only their messages can say that.
+func denialKey(r *check.Result) string {
+	values := sets.New[any]()
+	for _, o := range []object{r.Old, r.Body} {
+		for _, path := range edit.Leaves(o) {
+			values.Insert(fmt.Sprint(path.Get(o)))
+		}
+	}
+	isValue := func(word string) bool { return values.Has(strings.Trim(word, ".,:;'()[]")) }
+	words := strings.Join(slices.DeleteFunc(strings.Fields(r.Reason()), isValue), " ")
+	return r.Denial.Webhook.Name + " " + particulars.ReplaceAllString(words, "")
+}
+
+// addDenial adds the smallest request with a denial, and the allowed request nearest to it.
+func (s *searcher) addDenial(d denial) {
+	stepFor := func(base, o object) check.Step {
+		if d.isUpdate {
+			return d.Sample.Complete(check.Update("", "", base, o))
+		}
+		return d.Sample.Complete(check.Creation(o))
+	}
+	send := func(base, o object) *check.Result {
+		step := stepFor(base, o)
+		if d.isUpdate { // the setup of a case passes through the mutating webhooks
+			step.Old = s.webhook.Send(s.ctx, d.Sample.Complete(check.Creation(base))).Stored()
+		}
+		return s.webhook.Send(s.ctx, step)
+	}
+	first := send(d.Sample.Object, d.Object())
+	sideOf := func(base, o object) edit.Side {
+		switch r := send(base, o); {
+		case r.Allowed() && r.HasReached():
+			return edit.Inside
+		case r.Denied() && first.Denied() && denialKey(r) == denialKey(first):
+			return edit.Outside
+		}
+		return 0
+	}
+	base := edit.Shrink(d.Sample.Object, func(smaller object, removed edit.Path) bool {
+		return !d.Edits.Touch(removed...) && sideOf(smaller, d.Edits.Apply(smaller)) == edit.Outside &&
+			sideOf(smaller, smaller) == edit.Inside
+	})
+	allowed, denied := edit.Approach(base, d.Edits.Apply(base), func(o object) edit.Side { return sideOf(base, o) })
+	prefix := fmt.Sprint(base["kind"], " ")
+	if d.isUpdate {
+		prefix = "update " + prefix
+	}
+	s.add(request{Step: stepFor(base, denied), name: prefix + casetext.Distinction(denied, allowed), isDenied: true})
+	s.add(request{Step: stepFor(base, allowed), name: prefix + casetext.Distinction(allowed, denied)})
+}

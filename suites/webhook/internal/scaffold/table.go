@@ -1,0 +1,220 @@
+package scaffold
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"reflect"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/casetext"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+)
+
+// Table is a table whose expectations are not known yet.
+type Table struct {
+	// Remarks say what the author should look at.
+	Remarks []string
+
+	dir      string
+	webhook  *undertest.Webhook // that of the search
+	requests []request
+}
+
+func newTable(w *undertest.Webhook, dir string, requests []request) *Table {
+	t := &Table{dir: dir, webhook: w}
+	var names casetext.List
+	for _, r := range requests {
+		r.name = names.NewName(r.name)
+		patchesSecret := secrets.Is(r.Old) && r.Body != nil
+		if patchesSecret || slices.ContainsFunc(append([]object{r.Old, r.Body}, r.Setup...), t.wouldCopySecret) {
+			t.Remarks = append(t.Remarks, r.name+" is left out, because it would copy a Secret")
+		} else {
+			t.requests = append(t.requests, r)
+		}
+	}
+	return t
+}
+
+func (t *Table) wouldCopySecret(o object) bool {
+	isWrittenSecret := func(s *check.Sample) bool { return secrets.Is(s.Object) }
+	return secrets.Is(o) && t.fileOf(o) == "" && slices.ContainsFunc(t.webhook.Written, isWrittenSecret)
+}
+
+// fileOf returns how the table can name the file of a sample, or "" if no file has the object as it is.
+func (t *Table) fileOf(o object) string {
+	i := slices.IndexFunc(t.webhook.Written, func(s *check.Sample) bool { return reflect.DeepEqual(s.Object, o) })
+	if i < 0 || t.webhook.Written[i].Position.IsGenerated() {
+		return ""
+	}
+	if namespaceOf(o) == check.Namespace {
+		o = edit.Without(o, "metadata", "namespace")
+	}
+	files, _ := tables.Scan(nil, t.webhook.Written[i].Position.File) // a kustomization may have changed the object
+	for _, m := range files.Manifests {
+		if reflect.DeepEqual(m.Object, o) {
+			return casetext.ReferenceTo(t.dir, m, files.Manifests)
+		}
+	}
+	return ""
+}
+
+func namespaceOf(o object) string { return format.Object(o).Unstructured().GetNamespace() }
+
+// header returns the fields of the table before its cases.
+func (t *Table) header() string {
+	namespace := t.webhook.NewNamespace(check.Namespace)
+	shared := casetext.Context{Namespace: edit.Without(namespace, "metadata", "labels", corev1.LabelMetadataName)}
+	fields := append([]casetext.Field{{Name: "manifests", Value: []any{}}}, shared.Fields()...)
+	return "# What the webhook did when gatehouse webhook init ran. Correct each case in which that is wrong.\n" +
+		shared.Format(fields...) + "cases:\n"
+}
+
+// caseOf returns the text of a case.
+func (t *Table) caseOf(r request, expect any) string {
+	c := casetext.Context{Namespace: object{"metadata": object{"name": check.Namespace}}, FileOf: t.fileOf}
+	known := sets.New("", check.Namespace)
+	for _, o := range append([]object{r.Old, r.Body}, r.Setup...) {
+		namespace := edit.Without(t.webhook.Namespace(namespaceOf(o)), "metadata", "labels", corev1.LabelMetadataName)
+		isPlain := edit.IsZero(edit.Without(namespace, "metadata", "name")["metadata"]) // tables add these themselves
+		if !known.Has(namespaceOf(o)) && !isPlain {
+			c.Setup = append(c.Setup, namespace)
+		}
+		known.Insert(namespaceOf(o))
+	}
+	for _, o := range r.Setup {
+		c.Setup = append(c.Setup, t.webhook.AsSample(o))
+	}
+	return c.Case(r.name, r.Step, expect)
+}
+
+// Draft returns the table with only the verdicts of the search, or "" if it has no case.
+func (t *Table) Draft() string {
+	var cases string
+	for _, r := range t.requests {
+		var expect any
+		if r.isDenied {
+			expect = "denied"
+		}
+		if r.Version != "" {
+			expect = object{"stored": object{"apiVersion": r.Version}}
+		}
+		cases += t.caseOf(r, expect)
+	}
+	if cases == "" {
+		return ""
+	}
+	return t.header() + cases
+}
+
+// Text returns the table, or "" if it has no case. first and second are the results of the cases in Draft,
+// from two runs. server is that of the second run.
+func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, second []undertest.CaseResult) string {
+	var list casetext.List
+	remark := func(r request, text string) {
+		list.Comment("%s %s", r.name, text)
+		t.Remarks = append(t.Remarks, r.name+" "+text)
+	}
+	for i, r := range t.requests {
+		a, b := answerOf(first[i]), answerOf(second[i])
+		switch {
+		case a.problem != "" || b.problem != "":
+			remark(r, "is left out: "+cmp.Or(a.problem, b.problem))
+			continue
+		case a.Denied() != b.Denied() || a.HasReached() != b.HasReached():
+			remark(r, "is left out, because two runs have decided it differently")
+			continue
+		case a.Denied() && r.isSample:
+			remark(r, "is a sample, but it is denied: "+a.reason)
+		}
+		list.NewName(r.name)
+		list.WriteString(t.caseOf(r, expectation(ctx, server, r, a, b)))
+	}
+	if !list.HasCases() {
+		return ""
+	}
+	return t.header() + list.String()
+}
+
+// answer is the last result of a case, with check.Namespace instead of the namespace of the case.
+type answer struct {
+	check.Result
+	// reason and warning are those of a webhook. They are empty if they have the value of a Secret.
+	reason, warning string
+	// problem says why no case should expect the result, or is "".
+	problem string
+}
+
+func answerOf(c undertest.CaseResult) answer {
+	a := answer{Result: *c.Last()}
+	if !a.Denied() && a.Code/100 != 2 || c.Outcome == reports.Error {
+		a.problem = cmp.Or(c.Finding().Message, c.Reason)
+		return a
+	}
+	names := strings.NewReplacer(c.Namespace, check.Namespace)
+	for _, o := range []*object{&a.Sent, &a.Mutated, &a.Object} {
+		data, _ := json.Marshal(generate.WithoutToken(*o)) // no error for decoded JSON
+		*o = nil
+		_ = utiljson.Unmarshal([]byte(names.Replace(string(data))), o)
+	}
+	for _, call := range a.Calls {
+		if status := call.Response.Result; call == a.Denial && status != nil && status.Message == a.Reason() {
+			a.reason = names.Replace(status.Message)
+		}
+		for _, warning := range call.Response.Warnings {
+			if slices.Contains(a.Warnings, warning) {
+				a.warning = max(a.warning, names.Replace(warning)) // the calls are in any order
+			}
+		}
+	}
+	return a
+}
+
+// expectation returns the field expect of a case, with what two answers agree on.
+func expectation(ctx context.Context, server *undertest.Webhook, r request, a, b answer) any {
+	switch {
+	case a.Denied() && a.reason == b.reason && a.reason != "":
+		return object{"denied": a.reason}
+	case a.Denied():
+		return "denied"
+	case !a.HasReached() && r.Version == "":
+		return "skipped"
+	}
+	isStable := func(path edit.Path, value any) bool {
+		shown := a.Conceal(edit.Change{Path: path, New: value}).New
+		return reflect.DeepEqual([]any{shown, path.Get(a.Object), path.Get(b.Object)}, []any{value, value, value})
+	}
+	if r.Version != "" { // controllers write the metadata and the status
+		converted := edit.Without(edit.Without(a.Object, "metadata"), "status")
+		pins := func(path edit.Path, _ bool) bool { return isStable(path, path.Get(converted)) }
+		return object{"stored": casetext.Changes(nil, converted, pins)}
+	}
+	expect := object{}
+	pins := func(path edit.Path, isAdded bool) bool {
+		inDefault := edit.Without(a.Mutated, "metadata", "namespace")
+		return isStable(path, path.Get(a.Mutated)) && !(isAdded && casetext.IsDefault(ctx, server, inDefault, path))
+	}
+	if fields := casetext.Changes(a.Sent, a.Mutated, pins); len(fields) > 0 && runner.IsSubset(fields, b.Object) {
+		expect["object"] = fields
+	}
+	if a.warning == b.warning && a.warning != "" {
+		expect["warned"] = a.warning
+	}
+	if len(expect) == 0 {
+		return "allowed"
+	}
+	return expect
+}
