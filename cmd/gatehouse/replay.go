@@ -73,6 +73,7 @@ func replay(cmd *cobra.Command, dirs []string, options target.Options) error {
 	result := all[0].Result
 	for _, report := range all[1:] {
 		result.Include(report.Result)
+		result.Decisions, result.Statistics = nil, nil // they describe only the first run
 	}
 	report := reports.New(result)
 	return cmp.Or(reporter{output: textOutput}.print(cmd, report, output.Options{}), verdictError(report))

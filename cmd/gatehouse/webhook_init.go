@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -19,7 +20,7 @@ func webhookInitCommand() *cobra.Command {
 the fields that the webhook sets, and the smallest request for each distinct denial, beside the allowed request
 nearest to it. The cases expect only what is equal in two runs, and have no values of Secrets.
 
-The command also writes its flags and the program to gatehouse.yaml. It replaces no file.`,
+The command also writes the paths and the program to gatehouse.yaml. It replaces no file.`,
 		Example: `  gatehouse webhook init --manifests config/default --samples config/samples -- bin/manager
   gatehouse webhook`,
 		Args: onlyProgram,
@@ -43,7 +44,7 @@ The command also writes its flags and the program to gatehouse.yaml. It replaces
 				fmt.Fprintln(cmd.OutOrStdout(), output.Escape(line))
 			}
 			if err == nil {
-				fmt.Fprintln(cmd.OutOrStdout(), "next: read the cases, add your own, and run gatehouse webhook")
+				fmt.Fprintln(cmd.OutOrStdout(), "next: read the cases, add your own, and run", lineAfterInit(cmd))
 			}
 			return err
 		},
@@ -53,4 +54,10 @@ The command also writes its flags and the program to gatehouse.yaml. It replaces
 	command.Flags().Lookup("config").Usage = "the configuration `FILE` to write; if it exists, it is read"
 	command.Flags().Lookup("tests").Usage = "the `DIR` for the table; default: test/admission"
 	return command
+}
+
+// lineAfterInit returns the command line of a run, with the flags that gatehouse.yaml cannot have.
+func lineAfterInit(cmd *cobra.Command) string {
+	words := commandLine(cmd, nil, "manifests", "tests", "samples", "container-paths", "target")
+	return output.CommandLine(slices.DeleteFunc(words, func(word string) bool { return word == cmd.Name() }))
 }

@@ -41,7 +41,7 @@ func TestWebhookInit(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir(dir)
-	const line = "webhook init --manifests a/manifests.yaml --samples a/large.yaml --inputs 40 -- python3 a/webhook.py"
+	const line = "webhook init --manifests a/manifests.yaml --samples a/large.yaml -- python3 a/webhook.py"
 	for _, want := range []int{0, exitUsage} { // the second time, the table exists
 		if status, output := runLine(t, strings.Fields(line)...); status != want {
 			t.Fatalf("exit status %d, want %d: %s", status, want, output)
@@ -131,7 +131,7 @@ func TestWebhook(t *testing.T) {
 		{"wrong.yaml", nil, 1, []string{
 			"FAIL case ", "it should have been denied", "run it again: ", "\nfailed: ",
 		}},
-		{"wrong.yaml", []string{"--focus", "contract.answers", "--inputs", "1"}, 0, []string{"; 1 valid variation,"}},
+		{"wrong.yaml", []string{"--focus", "contract.answers", "--inputs", "1"}, 0, []string{"; 2 valid variations,"}},
 		{"wrong.yaml", []string{"--focus", "no-such-rule"}, 2, nil},
 		{"wrong.yaml", []string{"--inputs", "-1"}, 2, nil},
 		{"wrong.yaml", []string{"--baseline", baseline}, 2, nil},

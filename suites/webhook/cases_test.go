@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -57,6 +58,7 @@ webhooks:
   rules: [{operations: ["*"], apiGroups: [""], apiVersions: [v1], resources: [configmaps, pods, pods/status]}]
   namespaceSelector: {matchExpressions: [{key: shop, operator: DoesNotExist}]}
   failurePolicy: Ignore
+  timeoutSeconds: 3
   sideEffects: None
   admissionReviewVersions: [v1]
 ---
@@ -107,6 +109,11 @@ func (w *shopWebhook) validate(ctx context.Context, r admission.Request) admissi
 		panic("too dark")
 	case now.Data["color"] == "red" && r.UserInfo.Username != "painter":
 		return admission.Denied("not red")
+	case now.Data["color"] == "gray":
+		time.Sleep(3100 * time.Millisecond)
+		return admission.Denied("too late")
+	case now.Data["color"] == "brown":
+		return admission.Errored(http.StatusInternalServerError, errors.New("the database is down"))
 	case now.Data["color"] == "pink":
 		return admission.Allowed("").WithWarnings("nearly red")
 	case r.Operation == "DELETE" && old.Data["color"] == "gold", r.SubResource != "":
@@ -145,6 +152,10 @@ func TestCases(t *testing.T) {
 		{"not-allowed", "create: red.yaml", "not red"},
 		{"crash", "create: " + colored("black") + ", expect: {denied: too dark}", "the webhook panics: too dark"},
 		{"ignored-crash", "create: " + colored("black"), "the webhook panics"},
+		{"timeout", "create: " + colored("gray") + ", expect: denied", "within its timeout of 3s"},
+		{"error", "create: " + colored("brown") + ", expect: denied", "answers with the error 500"},
+		{"json-patch", "setup: [pod.yaml], patch: pod.yaml, json: [{op: replace, path: /spec/containers/0, value: {name: a, image: b}}]", passes},
+		{"freezes-manifest", "patch: settings.yaml, merge: {immutable: true}", passes},
 		{"other-plugin", "create: " + configMap("A_", "") + ", expect: denied", "no webhook denied"},
 		{"invalid", "create: " + configMap("A_", "") + ", expect: invalid", passes},
 		{"warned", "create: " + colored("pink") + ", expect: {warned: nearly}", passes},

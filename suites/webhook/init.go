@@ -52,18 +52,21 @@ func Init(ctx context.Context, o Options) (lines []string, err error) {
 		return nil, &reports.InputError{Err: fmt.Errorf("%s already exists: remove it, or name another directory "+
 			"with --tests", path)}
 	}
-	text, remarks, err := (&initializer{Options: o, dir: tests[0]}).table(ctx)
+	table, text, err := (&initializer{Options: o, dir: tests[0]}).table(ctx)
 	if err == nil {
 		err = casetext.CreateFile(path, text)
 	}
 	if err != nil {
-		return remarks, err
+		return table.Remarks, err
 	}
-	lines = append(remarks, "wrote "+path)
+	lines = append(table.Remarks, "wrote "+path)
 	if o.ConfigFile != "" {
 		return append(lines, fmt.Sprintf("kept %s: add %s to its tests", configPath, tests[0])), nil
 	}
 	o.Tests = tests
+	if table.HasAllSamples() {
+		o.Samples = nil
+	}
 	if err := casetext.CreateFile(configPath, configText(o, filepath.Dir(configPath))); err != nil {
 		return lines, err
 	}
@@ -95,17 +98,16 @@ func (i *initializer) run(ctx context.Context, do func(*job) error) error {
 	return errors.Join(cmp.Or(context.Cause(ctx), err), j.stop())
 }
 
-// table searches the requests, runs them twice as cases, and returns the text of the table.
-func (i *initializer) table(ctx context.Context) (text string, remarks []string, err error) {
+// table searches the requests, runs them twice as cases, and returns the table with its text.
+func (i *initializer) table(ctx context.Context) (table *scaffold.Table, text string, err error) {
 	shown := progress.New(i.Progress)
 	defer shown.End()
-	var table *scaffold.Table
 	err = i.run(ctx, func(j *job) (err error) {
 		table, err = scaffold.Search(ctx, j.webhook, i.dir, check.Options{Inputs: j.run.Inputs, Progress: shown.Show})
 		return err
 	})
 	if err != nil {
-		return "", nil, err
+		return &scaffold.Table{}, "", err
 	}
 	if table.Draft() != "" {
 		shown.Show("running the cases twice")
@@ -114,7 +116,7 @@ func (i *initializer) table(ctx context.Context) (text string, remarks []string,
 	if err == nil && text == "" {
 		err = errors.New("found no request that the webhook answers: add one of its objects with --samples")
 	}
-	return text, table.Remarks, err
+	return table, text, err
 }
 
 func (i *initializer) runDraft(ctx context.Context, table *scaffold.Table) (text string, err error) {

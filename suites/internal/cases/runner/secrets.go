@@ -2,6 +2,7 @@ package runner
 
 import (
 	"encoding/json"
+	"fmt"
 	"reflect"
 	"regexp"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
@@ -30,6 +32,15 @@ func ObjectsOf(c *format.LoadedCase) (objects []map[string]any) {
 	}
 	for _, m := range c.Manifests {
 		objects = append(objects, m.Object)
+	}
+	for i := range c.Steps {
+		step, _ := c.ResolveStep(i, format.Vars{Case: "case", Namespace: "case"}) // it may need an earlier answer
+		for _, operation := range step.JSON {
+			path := strings.Split(strings.TrimPrefix(fmt.Sprint(operation["path"]), "/"), "/")
+			if value, err := normalize(operation["value"]); err == nil && secrets.Is(step.Patch) {
+				objects = append(objects, edit.With(step.Patch, value, path...))
+			}
+		}
 	}
 	return objects
 }

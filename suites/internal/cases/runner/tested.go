@@ -4,8 +4,11 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -32,19 +35,21 @@ type Request struct {
 	IsSetup bool
 	// Resource is the requested one.
 	Resource client.Resource
-	// Stores means that the request changes stored objects if it succeeds. Foreign is the path of its object
-	// if the case has not created that.
-	Stores  bool
-	Foreign string
+	// Stores means that the request changes stored objects if it succeeds.
+	Stores bool
+	// Object is the path of its object, or "". IsForeign means that the case has not created that.
+	Object    string
+	IsForeign bool
 }
 
 // Answers says what the webhooks under test have made of a request.
 type Answers struct {
 	// IsCalled has the names of all admission webhooks.
 	IsCalled map[string]bool
-	// Denials are the messages of the deliberate denials.
-	Denials []string
-	// Problem says which webhook has crashed or has given an invalid answer, or is "".
+	// Denials and Warnings are those in the answers.
+	Denials  []metav1.Status
+	Warnings []string
+	// Problem says which webhook has crashed, was too slow or has given an invalid answer, or is "".
 	Problem string
 	// Explanation has a line for each webhook.
 	Explanation string
@@ -56,9 +61,8 @@ func (r *run) exchange(ctx context.Context, a *action) (*client.Response, error)
 		return r.server.doWhenKindIsKnown(ctx, a.request)
 	}
 	request := Request{Request: *a.request, Part: r.part, IsSetup: !r.isSetUp, Resource: a.resource, Stores: a.writes}
-	if path := a.objectPath(nil); a.writes && !r.left.owns(path) {
-		request.Foreign = path
-	}
+	request.Object = a.objectPath(nil)
+	request.IsForeign = request.Object != "" && !r.left.owns(request.Object)
 	got, answers := r.server.Tested.Send(ctx, request)
 	if got.Code == 0 {
 		return nil, got.Err()
@@ -70,14 +74,25 @@ func (r *run) exchange(ctx context.Context, a *action) (*client.Response, error)
 // checkResponse is like checkAnswer. If webhooks are under test, only they can deny a request.
 func (r *run) checkResponse(expect format.Expect, got *client.Response) ([]reports.Failure, error) {
 	const path = "expect.denied"
-	hasText := func(message string) bool { return strings.Contains(message, *expect.Denied) }
+	hasText := func(s metav1.Status) bool { return strings.Contains(s.Message, *expect.Denied) }
+	isDeliberate := func(s metav1.Status) bool { return s.Code < http.StatusInternalServerError }
+	isExpected := func(warning string) bool { return strings.Contains(warning, expect.Warned) }
 	switch answers := r.answers; {
+	case r.server.Tested == nil:
 	case answers.Problem != "" && expect.Error == nil:
 		return []reports.Failure{{Path: "expect", Message: answers.Problem}}, nil
-	case r.server.Tested == nil, expect.Denied == nil, got.Succeeded():
+	case expect.Warned != "" && got.Succeeded() && !slices.ContainsFunc(answers.Warnings, isExpected):
+		return []reports.Failure{difference("expect.warned", "no warning of a webhook contains this text",
+			expect.Warned, answers.Warnings)}, nil
+	case expect.Denied == nil, got.Succeeded():
 	case len(answers.Denials) == 0:
 		message := fmt.Sprintf("no webhook denied the request. It failed with code %d: %s", got.Code, got.Problem())
 		return []reports.Failure{{Path: path, Message: message}}, nil
+	case *expect.Denied == "" && !slices.ContainsFunc(answers.Denials, isDeliberate):
+		return []reports.Failure{{
+			Path: path, Message: fmt.Sprintf("the webhook answers with the error %d: %s", got.Code, got.Problem()),
+			Advice: "if it denies the request on purpose, let it use the code 403, or expect {denied: TEXT}",
+		}}, nil
 	case slices.ContainsFunc(answers.Denials, hasText):
 		expect.Denied = new("") // the response has only one of several denials
 	}

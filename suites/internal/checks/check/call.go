@@ -33,7 +33,8 @@ type Call struct {
 
 // Safe returns a review, an answer or a patch of the call without the values of Secrets.
 func (c *Call) Safe(body []byte) string {
-	return c.Hider.Body(string(body), c.Request != nil && c.Request.Kind.Kind == "Secret")
+	safe := c.Hider.Body(string(body), c.Request != nil && c.Request.Kind.Kind == "Secret")
+	return c.Hider.Hide(safe) // an earlier webhook may have copied a value anywhere
 }
 
 // Status returns the status in the answer, which may be empty. Its message has no values of Secrets.

@@ -68,6 +68,13 @@ func admits(sources ...check.Source) check.Func {
 		r := p.Created()
 		f := check.Finding{Result: r, Position: p.Sample.Position}
 		switch h := failedCondition(p, r); {
+		case r.Allowed() && !r.HasReached():
+			return InOtherVersions(p, func(converted *check.Result) check.Outcome {
+				if !converted.Allowed() {
+					return withoutConversion(converted)
+				}
+				return check.Passed(converted)
+			})
 		case r.Allowed():
 			return check.Passed(r)
 		case r.Denied():

@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"net/http"
 	"path"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
 
+	jsonpatch "github.com/evanphx/json-patch/v5"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -70,7 +72,7 @@ func (w *Webhook) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult 
 	w.arrange(ctx, check.Step{})
 	run := &caseRun{Webhook: w, pause: w.Waits.Reaction}
 	result := run.run(ctx, c)
-	if result.Outcome == reports.Fail && w.Proxy.IsUsed() && !run.hasCrashed {
+	if result.Outcome == reports.Fail && w.Proxy.IsUsed() && !run.hasCrashed && mayNeedCaches(c, result) {
 		first := result.Failures[:1]
 		result = (&caseRun{Webhook: w, pause: w.Waits.Caches}).run(ctx, c)
 		if result.Outcome == reports.Pass {
@@ -82,6 +84,13 @@ func (w *Webhook) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult 
 		w.countCalls(r)
 	}
 	return result
+}
+
+// mayNeedCaches reports whether a failed case may depend on a new object: on its namespace, its setup or
+// an earlier step.
+func mayNeedCaches(c *format.LoadedCase, failed CaseResult) bool {
+	namespace, _ := c.ResolveNamespace(format.Vars{Case: "case", Namespace: "case"}) // it has worked in the run
+	return failed.Last().Denied() || len(failed.Transcript) > 1 || len(namespace.Labels)+len(namespace.Annotations) > 0
 }
 
 // caseRun is one run of a case. It implements runner.Tested.
@@ -102,7 +111,8 @@ func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) CaseResult
 	c.forwarder.locked(func() { c.forwarder.isOff = false })
 	for i := range c.result.Failures { // the runner knows only the Secrets of the case
 		f := &c.result.Failures[i]
-		f.Message, f.Actual, f.Advice = c.Hide(f.Message), c.Hide(f.Actual), c.Hide(f.Advice)
+		f.Message, f.Advice = c.Hide(f.Message), c.Hide(f.Advice)
+		f.Expected, f.Actual = c.Hide(f.Expected), c.Hide(f.Actual)
 		if f.Path == "expect" {
 			f.Actual = "" // the message already says why the request failed
 		}
@@ -125,16 +135,16 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 			c.WaitForCaches(ctx)
 		}
 	}
-	exists := request.Foreign != "" && c.remember(ctx, request.Foreign)
+	exists := request.Stores && request.IsForeign && c.remember(ctx, request.Object)
 	if exists && request.IsSetup && request.Method == http.MethodPost {
 		// The setup can change an object of the manifests, such as the labels of a namespace.
-		request.Method, request.Path = http.MethodPatch, request.Foreign
+		request.Method, request.Path = http.MethodPatch, request.Object
 		request.ContentType = string(types.MergePatchType)
 	}
 	request.User = cmp.Or(request.User, new(userOfCases()))
 	isPod := request.Resource.GroupResource() == corev1.Resource("pods")
 	if isPod {
-		request.Body = bodyWithToken(request.Request)
+		c.addToken(ctx, &request)
 	}
 	got := c.record(ctx, r, &request.Request)
 	if isPod && r.Object["kind"] == "Pod" { // so that a table can expect the same of a policy
@@ -165,25 +175,33 @@ func (c *caseRun) remember(ctx context.Context, path string) bool {
 	return original.Succeeded()
 }
 
-// bodyWithToken returns the body of a request for a pod with the token that pods have in a cluster.
-func bodyWithToken(request client.Request) []byte {
-	var body Object
-	_ = utiljson.Unmarshal(request.Body, &body) // other bodies stay as they are
-	switch {
-	case body == nil:
-		return request.Body
-	case request.ContentType == string(types.MergePatchType): // it replaces whole lists
-		complete := generate.WithToken(body)
-		for _, list := range []string{"initContainers", "containers", "volumes"} {
-			if get(body, "spec", list) != nil {
-				body = edit.With(body, get(complete, "spec", list), "spec", list)
-			}
+// addToken changes a request for a pod, so that the pod has a token as in a cluster.
+func (c *caseRun) addToken(ctx context.Context, request *runner.Request) {
+	var pod Object
+	if request.Method != http.MethodPatch {
+		if utiljson.Unmarshal(request.Body, &pod) == nil {
+			request.Body, _ = json.Marshal(asInCluster(pod)) // no error for decoded JSON
 		}
-	case request.Method != http.MethodPatch:
-		body = asInCluster(body)
+		return
 	}
-	data, _ := json.Marshal(body) // no error for decoded JSON
-	return data
+	// These patches can replace a list or an item that has the token.
+	stored := c.prepare(ctx, http.MethodGet, request.Object, nil).Fields()
+	data, _ := json.Marshal(generate.WithoutToken(stored))
+	switch types.PatchType(request.ContentType) {
+	case types.MergePatchType:
+		data, _ = jsonpatch.MergePatch(data, request.Body)
+	case types.JSONPatchType:
+		patch, _ := jsonpatch.DecodePatch(request.Body)
+		data, _ = patch.Apply(data)
+	default:
+		return
+	}
+	hasToken := !reflect.DeepEqual(stored, generate.WithoutToken(stored))
+	if hasToken && utiljson.Unmarshal(data, &pod) == nil { // otherwise, the API server reports the error
+		restored := edit.Between(generate.WithoutToken(stored), stored).Apply(pod)
+		request.Body, _ = json.Marshal(edit.MergePatch(stored, restored))
+		request.ContentType = string(types.MergePatchType)
+	}
 }
 
 // Undo leaves the webhooks turned off, so that they cannot keep the namespace of the case.
@@ -207,12 +225,19 @@ func (c *caseRun) Undo(ctx context.Context) (err error) {
 
 // restore takes back the changes of an object, or its deletion.
 func (c *caseRun) restore(ctx context.Context, original Object) error {
+	resource := c.ResourceOf(original)
 	current, err := c.Read(ctx, original)
 	if err == nil && get(current, "metadata", "deletionTimestamp") == nil {
-		patch := edit.MergePatch(check.AsWritten(current), original)
-		return c.prepare(ctx, http.MethodPatch, objectPath(c.ResourceOf(original), original), patch).Err()
+		path, patch := objectPath(resource, original), edit.MergePatch(check.AsWritten(current), original)
+		err = c.prepare(ctx, http.MethodPatch, path, patch).Err()
+		if _, hasOtherStatus := patch["status"]; hasOtherStatus && resource.Has("status") {
+			err = errors.Join(err, c.prepare(ctx, http.MethodPatch, path+"/status", patch).Err())
+		}
+		if err == nil {
+			return nil
+		}
 	}
-	return errors.Join(c.remove(ctx, original), c.install(ctx, original))
+	return errors.Join(c.remove(ctx, original), c.install(ctx, original)) // no update takes some changes back
 }
 
 // answersTo describes the calls of a request.
@@ -235,7 +260,11 @@ func (w *Webhook) answersTo(r *check.Result, auditID string) runner.Answers {
 	answers.Explanation = strings.Join(lines, "\n")
 	for _, c := range r.Calls {
 		if r.Denied() && c.Denies() {
-			answers.Denials = append(answers.Denials, cmp.Or(c.Response.Result, &metav1.Status{}).Message)
+			answers.Denials = append(answers.Denials, *cmp.Or(c.Response.Result, &metav1.Status{}))
+		}
+		answers.Warnings = append(answers.Warnings, c.Response.Warnings...)
+		if h := c.Webhook; !h.IsConversion && c.Took > h.Timeout() { // the check has registered a longer one
+			answers.Problem = fmt.Sprintf("the webhook %s does not answer within its timeout of %s", h, h.Timeout())
 		}
 	}
 	switch {

@@ -27,8 +27,8 @@ type object = check.Object
 type request struct {
 	check.Step
 	name string
-	// isSample means that the author expects it to be allowed.
-	isSample bool
+	// sample is the author's sample that the request is for, or nil.
+	sample   object
 	isDenied bool // in the search
 }
 
@@ -86,11 +86,13 @@ func (s *searcher) addSample(p *check.Pass) {
 		return
 	}
 	name := "generated " + resource.Kind
+	var written object
 	if isWritten {
-		name = resource.Kind + " " + format.Object(cmp.Or(sample.Workload, sample).Object).Unstructured().GetName()
+		written = cmp.Or(sample.Workload, sample).Object
+		name = resource.Kind + " " + format.Object(written).Unstructured().GetName()
 	}
 	if p.Matches(resource, "", "CREATE") || !created.Allowed() {
-		s.add(request{Step: sample.Creation(), name: name, isSample: isWritten})
+		s.add(request{Step: sample.Creation(), name: name, sample: written})
 	}
 	if !created.Allowed() {
 		return
@@ -99,7 +101,7 @@ func (s *searcher) addSample(p *check.Pass) {
 		step := sample.Creation()
 		step.Version = resource.Group + "/" + version
 		if resource.HasConversionWebhook() {
-			s.add(request{Step: step, name: name + " in " + version})
+			s.add(request{Step: step, name: name + " in " + version, sample: written})
 		}
 	}
 	if p.Matches(resource, "", "DELETE") && p.Do(properties.Deleting(sample.Object)).HasReached() {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"net/http"
 	"reflect"
 	"slices"
 	"strings"
@@ -28,6 +29,8 @@ import (
 type Table struct {
 	// Remarks say what the author should look at.
 	Remarks []string
+	// sent are the samples that have a case in Text.
+	sent []object
 
 	dir      string
 	webhook  *undertest.Webhook // that of the search
@@ -137,16 +140,25 @@ func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, seco
 		case a.Denied() != b.Denied() || a.HasReached() != b.HasReached():
 			remark(r, "is left out, because two runs have decided it differently")
 			continue
-		case a.Denied() && r.isSample:
+		case a.Denied() && r.sample != nil:
 			remark(r, "is a sample, but it is denied: "+a.reason)
 		}
 		list.NewName(r.name)
+		t.sent = append(t.sent, r.sample)
 		list.WriteString(t.caseOf(r, expectation(ctx, server, r, a, b)))
 	}
 	if !list.HasCases() {
 		return ""
 	}
 	return t.header() + list.String()
+}
+
+// HasAllSamples reports whether the result of Text has a case for each sample.
+func (t *Table) HasAllSamples() bool {
+	return !slices.ContainsFunc(t.webhook.Written, func(s *check.Sample) bool {
+		isSame := func(o object) bool { return reflect.DeepEqual(o, s.Object) }
+		return s.Source != "" && !slices.ContainsFunc(t.sent, isSame)
+	})
 }
 
 // answer is the last result of a case, with check.Namespace instead of the namespace of the case.
@@ -188,6 +200,8 @@ func expectation(ctx context.Context, server *undertest.Webhook, r request, a, b
 	switch {
 	case a.Denied() && a.reason == b.reason && a.reason != "":
 		return object{"denied": a.reason}
+	case a.Denied() && a.Code >= http.StatusInternalServerError:
+		return object{"error": object{"code": a.Code}}
 	case a.Denied():
 		return "denied"
 	case !a.HasReached() && r.Version == "":
