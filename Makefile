@@ -75,7 +75,7 @@ NOT_TESTED := /hack/compare /hack/generate/kubectl /hack/release
 PACKAGES    = $(GO) list ./... | grep -v $(NOT_TESTED:%=-e %$$)
 
 # These tests build modules of their own, run all cases or all checks, or fill the memory: see test-slow.
-SLOW := ^(TestDocuments|TestModule|TestGinkgoCommand|TestPublishedModule|TestAllObjectsHaveTheLabel|TestOtherWordingIsConformant|TestFindingsOccurAgain|TestNoInputIsIgnored|TestMemory.*)$$
+SLOW := ^(TestDocuments|TestModule|TestGinkgoCommand|TestPublishedModule|TestAllObjectsHaveTheLabel|TestOtherWordingIsConformant|TestFindingsOccurAgain|TestNoInputIsIgnored|TestShapes|TestTablesCatchRegressions|TestMemory.*)$$
 TEST  = $(GO) test -short -timeout 20m $(TESTFLAGS)
 
 .PHONY: test
@@ -98,7 +98,7 @@ test-race: ## Run the tests of concurrent code with the race detector, which nee
 .PHONY: test-slow
 test-slow: ## Run the slow tests that test leaves out. CI and release run them.
 	GOGC=100 $(GO) test -run '$(SLOW)' -timeout 20m $(TESTFLAGS) ./cmd/gatehouse ./fakeapi ./hack/release \
-	  ./suites/webhook/internal/contract
+	  ./suites/policy ./suites/webhook/internal/contract
 
 .PHONY: lint
 lint: ## Check gofmt, go vet and staticcheck.

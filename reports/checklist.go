@@ -15,13 +15,14 @@ type ItemKind string
 
 // The kinds of items that several commands have, or that have a section in a result.
 const (
-	KindBehavior ItemKind = "behavior"
-	KindCase     ItemKind = "case"
-	KindFile     ItemKind = "file"
-	KindObject   ItemKind = "object"
-	KindRule     ItemKind = "rule"
-	KindSample   ItemKind = "sample"
-	KindWebhook  ItemKind = "webhook"
+	KindBehavior   ItemKind = "behavior"
+	KindCase       ItemKind = "case"
+	KindExpression ItemKind = "expression"
+	KindFile       ItemKind = "file"
+	KindObject     ItemKind = "object"
+	KindRule       ItemKind = "rule"
+	KindSample     ItemKind = "sample"
+	KindWebhook    ItemKind = "webhook"
 )
 
 // Item is something that the user has given to a command, or that follows from it.

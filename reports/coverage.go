@@ -38,6 +38,8 @@ type ExpressionCoverage struct {
 	True   int `json:"true"`
 	False  int `json:"false"`
 	Values int `json:"values"`
+	// Unchanged counts the evaluations of a mutation that changed nothing. They are not among Values.
+	Unchanged int `json:"unchanged,omitempty"`
 	// Errors counts the evaluations that failed. An expression with an error is not covered.
 	Errors int `json:"errors"`
 	// Cost is the estimated cost of a validation rule for the largest possible object, in the units
@@ -69,6 +71,8 @@ func (e ExpressionCoverage) Missing() string {
 	switch {
 	case e.Errors > 0:
 		return Count(e.Errors, "error")
+	case e.Values == 0 && e.Unchanged > 0:
+		return "never changed an object"
 	case e.True+e.False+e.Values == 0:
 		return "never evaluated"
 	case !e.Boolean || e.True > 0 && e.False > 0:
@@ -87,7 +91,7 @@ func (e ExpressionCoverage) Tally() string {
 		count int
 		shown bool
 	}{{"true", e.True, e.Boolean}, {"false", e.False, e.Boolean}, {"evaluated", e.Values, !e.Boolean},
-		{"error", e.Errors, e.Errors > 0}} {
+		{"without a change", e.Unchanged, e.Unchanged > 0}, {"error", e.Errors, e.Errors > 0}} {
 		if c.shown {
 			parts = append(parts, fmt.Sprintf("%s %d", c.name, c.count))
 		}

@@ -164,9 +164,13 @@ type Finding struct {
 	// Key identifies the finding in a baseline. It begins with the id of the rule, and is made of ids
 	// and paths: it has no title, message, value, line or time.
 	Key string `json:"key"`
-	// Cause, if not empty, is the same in the findings of a rule that have one cause. Reports for people
-	// show them once.
+	// Cause, if not empty, is the same in the findings that have one cause. Reports for people show
+	// them as one, and the last line counts them as one unless they are cases.
 	Cause string `json:"cause,omitempty"`
+	// Field is the field of an object in which the finding shows, if any.
+	Field string `json:"field,omitempty"`
+	// Version is the other version of its kind, if the finding needs one.
+	Version string `json:"version,omitempty"`
 	// Item is what breaks the rule.
 	Item Item `json:"item,omitzero"`
 	// Position is the place to change.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 )
 
 //go:generate go run ../hack/generate/reports-schema
@@ -68,16 +70,20 @@ func (v Verdict) ExitStatus() int {
 // New returns the report of a result.
 func New(r Result) Report {
 	r.Start, r.End = r.Start.UTC().Round(0), r.End.UTC().Round(0)
-	levels := LevelFailure.Values()
-	r.Findings = slices.SortedStableFunc(slices.Values(r.Findings), func(a, b Finding) int {
-		return slices.Index(levels, string(a.Level)) - slices.Index(levels, string(b.Level))
-	})
+	r.Findings = worstFirst(r.Findings)
 	r.Rules = slices.SortedFunc(slices.Values(r.Rules), func(a, b Rule) int { return cmp.Compare(a.ID, b.ID) })
 	verdict := verdictOf(r)
 	return Report{
 		SchemaVersion: SchemaVersion, Verdict: verdict, ExitStatus: verdict.ExitStatus(),
 		Summary: summary(r, verdict), Result: r,
 	}
+}
+
+func worstFirst(findings []Finding) []Finding {
+	levels := LevelFailure.Values()
+	return slices.SortedStableFunc(slices.Values(findings), func(a, b Finding) int {
+		return slices.Index(levels, string(a.Level)) - slices.Index(levels, string(b.Level))
+	})
 }
 
 // verdictOf is the only function that decides on a run.
@@ -104,11 +110,17 @@ func verdictOf(r Result) Verdict {
 type openCounts struct{ failures, warnings, gaps, accepted int }
 
 func countOpen(r Result) (n openCounts) {
-	for _, f := range r.Findings {
+	causes := sets.New[string]()
+	isKnown := func(f Finding) bool {
+		defer causes.Insert(f.Cause)
+		return f.Cause != "" && f.Case == "" && causes.Has(f.Cause)
+	}
+	for _, f := range worstFirst(r.Findings) {
 		switch {
 		case f.Level == LevelNote:
 		case f.Accepted != "":
 			n.accepted++
+		case isKnown(f):
 		case f.Level == LevelWarning:
 			n.warnings++
 		default:

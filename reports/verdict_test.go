@@ -107,7 +107,7 @@ func TestChecklist(t *testing.T) {
 	got.AddChecklist(&list)
 	want := reports.Result{Checked: []reports.Item{item("read", 3)}, Gaps: []reports.Gap{
 		{Key: "gap file forgotten", Reason: "unread", Items: []reports.Item{item("forgotten", 0)}},
-		{Key: "gap shared", Reason: "a part", Items: []reports.Item{item("half", 0), item("other", 0)}},
+		{Key: "gap shared", Reason: "a part", Items: []reports.Item{item("half", 1), item("other", 0)}},
 	}}
 	if diff := gocmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

@@ -107,6 +107,8 @@ type Evaluation struct {
 	// WithZeros is set if a validation has failed because of an absent field. It is True or False: the
 	// result if absent fields have their zero values, such as "" and 0.
 	WithZeros Result `json:"withZeros,omitempty"`
+	// Changed are the fields that a mutation has changed, as JSON pointers.
+	Changed []string `json:"changed,omitempty"`
 	// Parts are the evaluated parts of the expression, outermost first. In a policy, only validations
 	// that are false and expressions that failed have parts by default. See
 	// fakeapi.Admission.TraceExpressions.
@@ -128,7 +130,19 @@ type Part struct {
 	Value string `json:"value"`
 	// Failed reports whether the evaluation of the part failed.
 	Failed bool `json:"failed,omitempty"`
+	// Role says what a failed part means for the expression. It may be empty.
+	Role Role `json:"role,omitempty"`
 }
+
+// Role is the place of a part in its expression.
+type Role string
+
+const (
+	// Required means that the expression cannot be true without the part: it is in no loop and no alternative.
+	Required Role = "required"
+	// Filter means that the part picks items of a list, and has failed for one of them.
+	Filter Role = "filter"
+)
 
 // Result is the kind of an expression's value.
 type Result string
@@ -140,7 +154,8 @@ const (
 	False Result = "false"
 	// Value means that the value is not a boolean.
 	Value Result = "value"
-	// Error means that the expression did not compile, or that its evaluation failed.
+	// Error means that the expression did not compile, that its evaluation failed, or that the result of
+	// a mutation could not be applied.
 	Error Result = "error"
 )
 

@@ -255,6 +255,9 @@ func (e Evaluation) lines() []string {
 		}
 		lines = append(lines, line)
 	}
+	if strings.HasPrefix(e.Expression, "spec.mutations[") && e.Result == Value && e.Changed == nil {
+		lines = append(lines, prefix+"changes nothing")
+	}
 	return lines
 }
 

@@ -66,6 +66,12 @@ func main() {
 		}
 		return
 	}
+	if flag.Arg(0) == "operator" {
+		if err := runOperator(flag.Arg(1), flag.Arg(2)); err != nil {
+			log.Fatal(err)
+		}
+		return
+	}
 	if flag.NArg() != 1 {
 		fmt.Fprintln(os.Stderr, "usage: bench [-focus REGEXP] [-fake] GATEHOUSE")
 		os.Exit(2)

@@ -90,6 +90,13 @@ func (r *run) checkSamples(ctx context.Context, s *server.Server, g *group, set 
 	o := search.Options{
 		Server: policies, Manifests: manifests, Namespace: set.Namespace, Samples: matched,
 		Goal: search.Errors, Limit: r.Inputs,
+		Send: func(ctx context.Context, step check.Step) *check.Result {
+			result := policies.Send(ctx, step)
+			if result.FitsSchema() && (result.IsInvalid() || !result.Rejected()) { // no other fault of the object
+				r.locked(func() { r.generated.Add(manifests, result.Decisions) })
+			}
+			return result
+		},
 	}
 	for _, m := range tested {
 		if !slices.ContainsFunc(rules.Matched(policies, m), o.HasSample) { // other tables may have its cases
@@ -115,6 +122,9 @@ func (r *run) checkSamples(ctx context.Context, s *server.Server, g *group, set 
 func requestOf(f check.Finding, set *samples.Set) reports.Evidence {
 	name, step := strings.TrimPrefix(f.Check.ID, "policy.")+"-"+rowName(f), f.Result.WithoutSecrets()
 	if row := set.Case(name, step, f.Expect); row != "" {
+		if len(f.Result.Errors()) > 0 {
+			row = "# Choose the expectation: only you know whether this request should be allowed.\n" + row
+		}
 		return reports.Evidence{Title: "a case for " + set.Table.Path, Text: row}
 	}
 	return reports.Evidence{Title: "the request", Text: step.Title + " for " + f.Input.String()}
@@ -154,17 +164,20 @@ func (g *group) addErrors(c *format.LoadedCase, steps []decision.Step, hider sec
 func newWarning(f check.Finding, manifests []*manifest.Object) warning {
 	owner := rules.Owner(manifests, f.Expression)
 	w := warning{
-		rule: f.Check.Documented(), expression: rules.Text(owner, f.Expression.Path), fault: cmp.Or(f.Fault, f.Message),
+		rule: f.Check.Documented(), expression: rules.Text(owner, f.Expression.Path), fault: f.Fault,
 		Finding: reports.Finding{
 			Key: f.KeyFor(nil), Level: f.Level, Item: manifestItem(owner),
 			Position: format.PositionOf(owner, f.Expression.Path),
-			Message:  f.Message, Change: f.Change,
+			Message:  f.Message, Change: f.Change, Field: f.Field, Version: f.Version,
 		},
 	}
 	w.place = owner.Position.File + " " + owner.GetName()
 	if _, inSchema, isRule := strings.Cut(f.Expression.Path, ".openAPIV3Schema"); isRule {
 		field, _, _ := strings.Cut(inSchema, ".x-kubernetes-validations")
 		w.place += field
+	}
+	if f.Expression.IsMutation() && f.Result != nil && len(f.Result.Errors()) == 0 { // it can break several rules
+		w.Cause = w.Position.String()
 	}
 	if f.Expression.IsCEL() {
 		const limit = 120
@@ -176,33 +189,30 @@ func newWarning(f check.Finding, manifests []*manifest.Object) warning {
 	return w
 }
 
-// merge returns one warning for each cause. It lists the other places with this cause. If an
-// expression has a warning, it needs no note of the same rule.
-func merge(all []warning) (merged []warning) {
+// withCauses returns each warning once, and gives the same cause to those with the same fault in the same
+// expression or place. If there is such a warning, it needs no note.
+func withCauses(all []warning) (kept []warning) {
 	isNote := func(w warning) bool { return w.Level == reports.LevelNote }
 	all = slices.Concat(slices.DeleteFunc(slices.Clone(all), isNote),
 		slices.DeleteFunc(slices.Clone(all), func(w warning) bool { return !isNote(w) }))
-	places := map[int][]string{}
 	for _, w := range all {
-		i := slices.IndexFunc(merged, func(other warning) bool {
-			hasSameKey := other.Key == w.Key && other.Position.File == w.Position.File
-			isAlike := other.expression == w.expression || other.place == w.place
-			return other.rule.ID == w.rule.ID && (hasSameKey || isAlike && other.fault == w.fault)
+		isRepeated := slices.ContainsFunc(kept, func(other warning) bool {
+			return other.rule.ID == w.rule.ID && other.Key == w.Key && other.Position.File == w.Position.File
 		})
-		if i < 0 {
-			merged = append(merged, w)
+		i := slices.IndexFunc(kept, func(other warning) bool {
+			isAlike := other.expression == w.expression || other.place == w.place
+			return other.rule.ID == w.rule.ID && isAlike && other.fault == w.fault
+		})
+		if isRepeated || i >= 0 && isNote(w) && !isNote(kept[i]) {
 			continue
 		}
-		place := fmt.Sprintf("%s:%d", w.Position.File, w.Position.Line)
-		if w.Position != merged[i].Position && w.fault == merged[i].fault && !slices.Contains(places[i], place) {
-			places[i] = append(places[i], place)
+		w.Cause = cmp.Or(w.Cause, fmt.Sprint(w.rule.ID, " ", w.Position, " ", w.Key))
+		if i >= 0 {
+			w.Cause = kept[i].Cause
 		}
+		kept = append(kept, w)
 	}
-	for i, others := range places {
-		merged[i].Evidence = append(merged[i].Evidence,
-			reports.Evidence{Title: "the same cause is at", Text: strings.Join(others, "\n")})
-	}
-	return merged
+	return kept
 }
 
 // noteUnapplied adds a note if a case has passed only because no policy has applied to its requests.

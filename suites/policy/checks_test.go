@@ -107,20 +107,75 @@ var mistakes = map[string]struct {
 		good: pod("name: a", "image: a"),
 		want: []string{"11 policy.types undefined field 'hostNetwrok'"},
 	},
+	"misspelled field in a variable": {
+		manifest: validating + forConfigMaps + `  variables: [{name: a, expression: has(object.<<imutable|||immutable>>)}]
+  validations: [{expression: "!variables.a"}]`,
+		good: configMap(""),
+		want: []string{"8 policy.types undefined field 'imutable'"},
+	},
+	"misspelled field in a mutation": {
+		manifest: mutating + forConfigMaps + `  mutations:
+  - patchType: JSONPatch
+    jsonPatch: {expression: "has(object.<<date|||data>>) ? [JSONPatch{op: 'add', path: '/data/c', value: 'd'}] : []"}`,
+		good: configMap("a: b"),
+		want: []string{"11 policy.types undefined field 'date'"},
+	},
+	"misspelled field after a sum of lists": {
+		manifest: validating + forPods + `  validations:
+  - expression: (object.spec.containers + object.spec.?initContainers.orValue([])).all(c, !has(c.<<tyy|||tty>>))`,
+		good: pod("name: a", "image: a"),
+		want: []string{"9 policy.types undefined field 'tyy'"},
+	},
+	"patch without a parent": {
+		manifest: mutating + forConfigMaps + `  mutations:
+  - patchType: JSONPatch
+    jsonPatch: {expression: "<<|||!has(object.data) ? [] : >>[JSONPatch{op: 'add', path: '/data/c', value: 'd'}]"}`,
+		good: configMap("a: b"),
+		want: []string{"11 policy.error add operation does not apply"},
+	},
+	"an insertion each time": {
+		manifest: mutating + forConfigMaps + `  matchConditions: [{name: a, expression: "object.?data.a.orValue('')<<.contains||| == >>('a/b')"}]
+  mutations:
+  - patchType: JSONPatch
+    jsonPatch: {expression: "[JSONPatch{op: 'add', path: '/data/a', value: object.data.a.replace('a/', 'a/bin/')}]"}`,
+		good: configMap("a: a/b"),
+		want: []string{`12 policy.idempotent to "a/bin/bin/b"`},
+	},
+	"an optional field that no object can omit": {
+		manifest: definition + `            x-kubernetes-validations: [{rule: "<<|||!has(self.size) || >>self.size >= 1"}]
+            properties: {size: {type: integer}}`,
+		good: disk("size: 1"),
+		want: []string{"19 policy.error no such key: size"},
+	},
+	"a pattern that names what cannot be parsed": {
+		manifest: definition + `            properties:
+              ttl:
+                type: string
+                pattern: ^([0-9][ms]|Never)$
+                x-kubernetes-validations: [{rule: "<<|||self == 'Never' || >>duration(self) >= duration('1m')"}]`,
+		good: disk("ttl: 5m"),
+		want: []string{"23 policy.error type conversion error"},
+	},
+	"an item that would be skipped": {
+		manifest: validating + forPods + `  validations:
+  - expression: object.spec.containers.filter(c, <<|||has(c.ports) && >>c.ports.all(p, p.containerPort < 1024)).size() == 0`,
+		good: pod("name: a", "image: a, ports: [{containerPort: 8080}]"),
+		want: []string{"9 policy.error no such key: ports"},
+	},
 	"misspelled resource": {
 		manifest: validating + `    - apiGroups: ["", <<batch|||apps>>]
       apiVersions: [v1]
       operations: [CREATE, UPDATE]
       resources: [<<configmap|||configmaps>>, deployments]
     - {apiGroups: [other.example.com], apiVersions: [v1], operations: [CREATE], resources: [services]}
-  validations: [{expression: "object.metadata.generation != 7 || true"}]`,
+  validations: [{expression: "object.metadata.name != 'b'"}]`,
 		good: configMap(""),
 		want: []string{`10 policy.resources did you mean "configmaps"?`,
 			`10 policy.resources is in group "apps", version v1`},
 	},
 	"resource in another group": {
 		manifest: validating + forPods + `    - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [<<cronjobs|||pods>>]}
-  validations: [{expression: "size(object.spec.containers) > 0"}]`,
+  validations: [{expression: "object.metadata.name != 'b'"}]`,
 		good: pod("name: a", "image: a"),
 		want: []string{`8 policy.resources is in group "batch"`},
 	},
@@ -154,7 +209,7 @@ var mistakes = map[string]struct {
 	},
 	"cost": {
 		manifest: validating + forConfigMaps + `  validations:
-  - expression: "!has(object.data) || object.data.all(a, <<object.data.all(b, a == b || object.data[a] != object.data[b])|||a != ''>>)"`,
+  - expression: "!has(object.data) || object.data.all(a, <<object.data.all(b, a == b || object.data[a] != object.data[b])|||a != 'b'>>)"`,
 		good: configMap("a: one"),
 		want: []string{"9 policy.cost if data has 500 entries"},
 	},
@@ -204,7 +259,7 @@ var mistakes = map[string]struct {
 		manifest: validating + forConfigMaps + `  matchConditions:
   - {name: prefix, expression: "object.metadata.name.startsWith('backup-')"}
   - {name: owner, expression: "object.metadata.<<labels['owner']|||?labels['owner'].orValue('')>> == 'backup'"}
-  validations: [{expression: "true"}]`,
+  validations: [{expression: "object.metadata.name != 'backup-b'"}]`,
 		good: strings.Replace(configMap(""), "name: a", "name: backup-a, labels: {owner: backup}", 1),
 		want: []string{"10 policy.error no such key"},
 	},
@@ -337,8 +392,42 @@ func TestBindingWithoutPolicy(t *testing.T) {
 		"test.yaml": "cases: [{name: a, create: " + configMap("") + "}]",
 	})
 	report := run(t, policy.Options{Paths: []string{dir}, Bind: true, Inputs: -1})
-	if len(report.Gaps) != 1 || !strings.Contains(report.Gaps[0].Reason, "no manifest has the policy misspelled") {
-		t.Errorf("want a gap, got:\n%s", text(report))
+	const want = "names the policy misspelled, which is not among the manifests, and p has no binding"
+	if !hasWarning(report.Findings, "11 policy.binding "+want) {
+		t.Errorf("want a warning, got:\n%s", text(report))
+	}
+	if err := os.Remove(filepath.Join(dir, "test.yaml")); err != nil {
+		t.Fatal(err)
+	}
+	if log := initTables(t, policy.InitOptions{Dir: dir}); !strings.Contains(log, want) ||
+		strings.Contains(log, "wrote") {
+		t.Errorf("want that Init writes no table, got:\n%s", log)
+	}
+}
+
+// TestExpressionsWithoutEffect checks that they are one gap, which a baseline accepts one by one.
+func TestExpressionsWithoutEffect(t *testing.T) {
+	t.Parallel()
+	dir := writeFiles(t, map[string]string{
+		"manifest.yaml": validating + forPods + `  validations: [{expression: "object.metadata.name != 'a' || object.metadata.name != 'b'"}]
+---
+` + mutating + forPods + `  mutations:
+  - patchType: ApplyConfiguration # the field has a default
+    applyConfiguration:
+      expression: >-
+        Object{spec: Object.spec{containers: object.spec.containers.filter(c, !has(c.imagePullPolicy)).map(c,
+          Object.spec.containers{name: c.name, imagePullPolicy: 'Always'})}}
+  - patchType: ApplyConfiguration
+    applyConfiguration: {expression: "Object{metadata: Object.metadata{labels: {'team': 'none'}}}"}`,
+		"test.yaml": "cases: [{name: a, create: " + pod("name: a", "image: a") + "}]",
+	})
+	report := run(t, policy.Options{Paths: []string{dir}, Bind: true})
+	if len(report.Gaps) != 2 || !strings.Contains(text(report), "NOT CHECKED 2 expressions: p validations[0], p mutations[0]\n") {
+		t.Errorf("want two expressions, got:\n%s", text(report))
+	}
+	want := []string{"spec.mutations[1].applyConfiguration.expression"}
+	if got := report.Cases[0].Decided[0].Expressions; !slices.Equal(got, want) {
+		t.Errorf("the object is changed by %q, want %q", got, want)
 	}
 }
 

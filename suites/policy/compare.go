@@ -54,7 +54,7 @@ func differenceRule() reports.Rule {
 func equivalentRule() reports.Rule {
 	return reports.Rule{
 		ID: "compare.no-effect", Level: reports.LevelNote, Source: readme,
-		Statement: "An expression or a constraint that differs between the sides shows a difference.",
+		Statement: "An expression that differs between the sides shows a difference.",
 		Change:    "If the change is meant to have an effect, add a sample that shows it.",
 	}
 }
@@ -118,7 +118,7 @@ func reportComparison(result *reports.Result, c *compare.Comparison) {
 	for _, item := range c.List(&list) {
 		result.Add(equivalentRule(), reports.Finding{
 			Key: item.String(), Item: item, Position: item.Position,
-			Message: "it differs between the sides and has had all of its results, but no request has shown a difference",
+			Message: "it differs between the sides, but they have agreed wherever its new parts have decided",
 		})
 	}
 	for _, s := range check.Merge(c.Summaries) {

@@ -53,7 +53,7 @@ func TestCompare(t *testing.T) {
 		},
 		"a constraint as a rule": {
 			manifest: size(`<<maximum: 9|||x-kubernetes-validations: [{rule: self < 10}]>>`),
-			want:     []string{"NOTE compare.no-effect", "(and 1 more"},
+			want:     []string{"NOTE compare.no-effect", "NOT CHECKED constraint"},
 		},
 		"a constraint that no request violates": {
 			manifest: definition + "            properties: {a: {type: string<<|||, pattern: '.*'>>}}",
@@ -79,7 +79,7 @@ func TestCompare(t *testing.T) {
 		},
 		"a rule that also holds for new objects": {
 			manifest: size(`x-kubernetes-validations: [{rule: "self == 7 || type(oldSelf) == int"<<|||, optionalOldSelf: true>>}]`),
-			want:     []string{"CREATE of this Disk is allowed by the old rules", "NOT CHECKED expression old"},
+			want:     []string{"CREATE of this Disk is allowed by the old rules"},
 		},
 		"all instead of exists": {
 			manifest: validating + forPods + `  validations: [{expression: "object.spec.containers.<<exists|||all>>(c, c.image.startsWith('ok/'))"}]`,
@@ -88,6 +88,21 @@ func TestCompare(t *testing.T) {
 		"a character in a pattern": {
 			manifest: definition + `            properties: {a: {type: string, pattern: '^[a-z]([a-z<<|||.>>]*[a-z])?$'}}`,
 			want:     []string{"CREATE of this Disk is rejected by the old rules"},
+		},
+		"a length in a pattern": {
+			manifest: definition + `            properties: {a: {type: string, pattern: '^[a-z]{1,<<63|||40>>}$'}}`,
+			want:     []string{"{a: " + strings.Repeat("a", 41) + "}"},
+		},
+		"init containers": {
+			manifest: validating + forPods + `  validations:
+  - expression: >-
+      (object.spec.containers<< + object.spec.?initContainers.orValue([]) + object.spec.?ephemeralContainers.orValue([])|||>>).all(c,
+      !c.?securityContext.?privileged.orValue(false))`,
+			want: []string{"initContainers:"},
+		},
+		"a part that never decides": {
+			manifest: size(`x-kubernetes-validations: [{rule: "self < 10<<||| || self * self == 1369>>"}]`),
+			want:     []string{"this part has never decided a request: self * self == 1369", "NOTE compare.no-effect old"},
 		},
 		"an audit": {
 			manifest: validating + forConfigMaps + `  validations: [{expression: "has(object.data)<<||| || has(object.binaryData)>>"}]
@@ -146,7 +161,7 @@ func TestCompare(t *testing.T) {
 		"a deletion": {
 			manifest: validating + `    - {apiGroups: [""], apiVersions: [v1], operations: [DELETE], resources: [services]}
   validations: [{expression: "<<true|||!has(oldObject.metadata.labels)>>"}]`,
-			want: []string{"DELETE of this Service is allowed by the old rules", "NOT CHECKED expression old: p"},
+			want: []string{"DELETE of this Service is allowed by the old rules"},
 		},
 		"a value of a selector": {
 			manifest: validating + forConfigMaps + `    namespaceSelector:
@@ -241,7 +256,7 @@ func TestCompareRevision(t *testing.T) {
 		t.Fatal(err)
 	}
 	compare(t, policy.CompareOptions{Old: "git:HEAD:config/crd", New: "config/crd"},
-		"spec: {code: abc}", "NOT CHECKED expression old: disks.example.com")
+		"spec: {code: abc}")
 	for side, want := range map[string]string{
 		"git:HEAD": "want git:REF:PATH", "git:HEAD:other": "no such path", "git:--help:config": "git:--help:config: ",
 	} {

@@ -98,6 +98,8 @@ func ruling(step decision.Step) (reports.Ruling, []string) {
 		return reports.RulingSkipped, expressionsWith(step, "spec.matchConditions[", decision.False)
 	}
 	if len(step.Changes) > 0 {
+		hasNoChange := func(e decision.Evaluation) bool { return e.Changed == nil }
+		step.Evaluations = slices.DeleteFunc(slices.Clone(step.Evaluations), hasNoChange)
 		return reports.RulingChanged, expressionsWith(step, "spec.mutations[", decision.Value)
 	}
 	if failed := expressionsWith(step, "spec.validations[", decision.False); len(failed) > 0 {

@@ -36,12 +36,14 @@ type InitOptions struct {
 	Log func(line string)
 }
 
-// ErrInvalid means that Init has found a manifest that cannot be read, or that the API server rejects.
+// ErrInvalid means that Init has found a manifest that cannot be read, that the API server rejects, or a
+// binding with a misspelled policy.
 var ErrInvalid = errors.New("some manifests are invalid")
 
 // Init writes a table for each policy or definition that has none. The table has a case for each sample, a case
 // that is allowed for each kind, and a case for each validation and match condition for which a generated
-// request makes it false. The samples are the objects in Dir, and in a directory samples beside it or beside its
+// request makes it false, beside the nearest allowed request.
+// The samples are the objects in Dir, and in a directory samples beside it or beside its
 // parent, as in config/samples.
 //
 // Init never replaces a file or writes through a link below Dir, and writes the same for the same manifests. If
@@ -79,6 +81,11 @@ func Init(ctx context.Context, o InitOptions) error {
 		}
 		if link := linkBelow([]string{o.Dir, o.To}, path); link != "" {
 			logf("skipped %s: its table would be written through the link %s", m.GetName(), link)
+			continue
+		}
+		if i := slices.IndexFunc(all, func(b *manifest.Object) bool { return rules.MayMean(b, m, all) }); i >= 0 {
+			logf("skipped %s: %s: %s", m.GetName(), all[i].Position, describeOrphan(all[i], all))
+			invalid = append(invalid, &manifest.InvalidError{Position: all[i].Position})
 			continue
 		}
 		end := o.Sandbox.Begin(m.Position.String())

@@ -85,9 +85,12 @@ cases:
   create: {apiVersion: example.com/v1, kind: Disk, metadata: {name: sample}, spec: {size: 1}}
   expect: allowed
 # policies.yaml:19: has(object.spec.size) && object.spec.size <= int(params.data.max)
-- name: violates-0
+- name: without-size
   create: {apiVersion: example.com/v1, kind: Disk, metadata: {name: sample}, spec: {}}
   expect: {denied: too large}
+- name: size-1
+  create: {apiVersion: example.com/v1, kind: Disk, metadata: {name: sample}, spec: {size: 1}}
+  expect: allowed
 `
 	path := filepath.Join(dir, "tests", "size.yaml")
 	table, err := os.ReadFile(path)
@@ -95,7 +98,7 @@ cases:
 		t.Errorf("the table (-want +got): %v\n%s", err, diff)
 	}
 	report := run(t, policy.Options{Paths: []string{path}, Inputs: -1})
-	if report.Summary != "partial: 2 of 2 cases and 1 of 2 policies checked" { // exec has no case
+	if report.Summary != "partial: 3 of 3 cases and 1 of 2 policies checked (a selection: --inputs 0)" {
 		t.Error(text(report))
 	}
 	if log := initTables(t, policy.InitOptions{Dir: dir}); !strings.Contains(log, "skipped size: it has the table") {
@@ -118,9 +121,9 @@ func TestInitDefinitions(t *testing.T) {
 	}), "crd")
 	initTables(t, policy.InitOptions{Dir: dir, Definitions: true})
 	table, _ := os.ReadFile(filepath.Join(dir, "tests", "disks.example.com.yaml"))
-	report := run(t, policy.Options{Paths: []string{dir}, Definitions: true, CoverageMin: 75, Inputs: -1})
-	if report.Verdict != reports.VerdictPassed || len(report.Cases) != 4 || !strings.Contains(string(table), "SSD-1") {
-		t.Errorf("want four cases from the sample:\n%s%s", table, text(report))
+	report := run(t, policy.Options{Paths: []string{dir}, Definitions: true, CoverageMin: 100, Inputs: -1})
+	if report.Verdict != reports.VerdictPassed || len(report.Cases) != 6 || !strings.Contains(string(table), "SSD-1") {
+		t.Errorf("want six cases from the sample:\n%s%s", table, text(report))
 	}
 }
 
@@ -156,6 +159,13 @@ func TestInitFindsCases(t *testing.T) {
   - expression: params.data.mode == 'open'
   - expression: namespaceObject.metadata.?labels.frozen.orValue('') != 'yes'`,
 			want: []string{"{delete: {apiVersion: v1, kind: ConfigMap", `frozen: "yes"`},
+		},
+		"other params than those of the manifests": {
+			manifest: validating + forPods + `  paramKind: {apiVersion: v1, kind: ConfigMap}
+  validations: [{expression: "params.data.mode == 'open'"}]
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: default}, data: {mode: open}}`,
+			want: []string{"mode: OPEN"},
 		},
 		"an error in a mutating policy": {
 			manifest: mutating + forConfigMaps + `  matchConditions:

@@ -85,7 +85,7 @@ func Rules() []reports.Rule {
 	for _, c := range slices.Concat(rules.Checks(nil, nil), properties.Policies(nil)) {
 		all = append(all, c.Documented())
 	}
-	return append(all, notAppliedRule(), coverageRule(), minimumRule(), differenceRule(), equivalentRule())
+	return append(all, bindingRule(), notAppliedRule(), coverageRule(), minimumRule(), differenceRule(), equivalentRule())
 }
 
 // job is one call of Test.

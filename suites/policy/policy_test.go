@@ -55,10 +55,11 @@ func text(r reports.Report) string {
 	return out.String()
 }
 
-// warningsOf returns the warnings.
+// warningsOf returns a warning for each cause.
 func warningsOf(r reports.Report) []reports.Finding {
 	isOther := func(f reports.Finding) bool { return f.Level != reports.LevelWarning }
-	return slices.DeleteFunc(slices.Clone(r.Findings), isOther)
+	hasSameCause := func(a, b reports.Finding) bool { return a.Cause == b.Cause && a.Cause != "" }
+	return slices.CompactFunc(slices.DeleteFunc(slices.Clone(r.Findings), isOther), hasSameCause)
 }
 
 // TestExamples checks that all examples pass without warnings, and that their cases cover every expression.

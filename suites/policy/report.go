@@ -38,6 +38,15 @@ func notAppliedRule() reports.Rule {
 	}
 }
 
+func bindingRule() reports.Rule {
+	return reports.Rule{
+		ID: "policy.binding", Level: reports.LevelWarning, Source: readme,
+		Statement: "Each binding names a policy among the manifests.",
+		Effect:    "API servers accept the binding, but it has no effect.",
+		Change:    "Correct spec.policyName, or add the policy.",
+	}
+}
+
 func minimumRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.coverage-min", Level: reports.LevelFailure, Source: readme,
@@ -84,6 +93,9 @@ func (r *run) report(result *reports.Result, isComplete bool) {
 	r.addWarnings(result, &list)
 	if r.Focus == "" {
 		r.listOthers(result, &list)
+	}
+	if r.Focus == "" && r.Inputs > 0 && isComplete {
+		r.listExpressions(&list)
 	}
 	result.AddChecklist(&list)
 	if r.Target.Name == target.FakeAPI {
@@ -146,23 +158,51 @@ func (r *run) listTested(list *reports.Checklist) {
 	}
 }
 
+// listExpressions lists the validations and the mutations of all that has applied to a request.
+func (r *run) listExpressions(list *reports.Checklist) {
+	tested, generated := r.tested(), r.generated.Policies()
+	for i, p := range r.coverage.Policies() {
+		for j, e := range p.Expressions {
+			x, other := check.Expression{Kind: p.Kind, Path: e.Path}, generated[i].Expressions[j]
+			if r.applied[tested[i]] == 0 || !x.IsValidation() && !x.IsMutation() {
+				continue
+			}
+			list.Add(expressionItem(p, e), reports.Gap{
+				Key:    fmt.Sprint(reports.KindExpression, " ", p.Name, " ", e.Path),
+				Reason: "no request has made the validation false, or has let the mutation change an object",
+				Remedy: "Add a case that it rejects or changes. If there can be none, correct the expression.",
+			})
+			if e.False+other.False > 0 || x.IsMutation() && e.Values+other.Values > 0 {
+				list.Check(expressionItem(p, e))
+			}
+		}
+	}
+}
+
+func expressionItem(p reports.PolicyCoverage, e reports.ExpressionCoverage) reports.Item {
+	return reports.Item{
+		Kind: reports.KindExpression, Name: p.Name + " " + reports.ShortPath(e.Path),
+		Position: format.Position{File: p.File, Line: e.Line},
+	}
+}
+
 // listOthers accounts for the files and the objects that are not under test.
 func (r *run) listOthers(result *reports.Result, list *reports.Checklist) {
 	installed, isTested := sets.New[*manifest.Object](), sets.New(r.tested()...)
 	for _, table := range r.set.Tables {
 		installed.Insert(table.Manifests...)
 	}
-	for _, m := range slices.Concat(r.set.Manifests, r.set.Ignored) {
-		isBound := func(policy *manifest.Object) bool { return rules.Binds(m, policy) }
+	all := slices.Concat(r.set.Manifests, r.set.Ignored)
+	for _, m := range all {
 		switch item := manifestItem(m); {
 		case isTested.Has(m):
+		case !r.Definitions && rules.IsOrphan(m, all):
+			result.Add(bindingRule(), reports.Finding{
+				Key: item.Name, Item: item, Position: format.PositionOf(m, "spec.policyName"),
+				Message: describeOrphan(m, all),
+			})
 		case !installed.Has(m):
 			driver.AddUnused(result, item, "no table uses it")
-		case rules.IsBinding(m) && !slices.ContainsFunc(r.set.Manifests, isBound):
-			list.Add(item, reports.Gap{
-				Reason: "no manifest has the policy " + rules.SpecOf(m).PolicyName + ", so the binding has no effect",
-				Remedy: "Correct spec.policyName, or add the policy.",
-			})
 		case len(r.invalid) == 0:
 			item.Kind = kindManifest
 			list.Check(item)
@@ -191,7 +231,7 @@ func (r *run) addWarnings(result *reports.Result, list *reports.Checklist) {
 		s.List(list, result)
 	}
 	keys := sets.New[[2]string]()
-	for _, w := range merge(all) {
+	for _, w := range withCauses(all) {
 		if keys.Has([2]string{w.rule.ID, w.Key}) { // two files have a policy with this name
 			w.Key += " " + filepath.ToSlash(w.Position.File)
 		}
@@ -205,7 +245,7 @@ func (r *run) addWarnings(result *reports.Result, list *reports.Checklist) {
 // need only an object with their field.
 func isEvaluated(p reports.PolicyCoverage) bool {
 	return p.Kind == reports.Definition || slices.ContainsFunc(p.Expressions, func(e reports.ExpressionCoverage) bool {
-		return e.True+e.False+e.Values+e.Errors > 0
+		return e.True+e.False+e.Values+e.Unchanged+e.Errors > 0
 	})
 }
 
@@ -217,7 +257,8 @@ func (r *run) addCoverage(result *reports.Result) {
 			continue
 		}
 		for _, e := range p.Expressions {
-			if e.Missing() == "" {
+			hasItem := func(gap reports.Gap) bool { return slices.Contains(gap.Items, expressionItem(p, e)) }
+			if e.Missing() == "" || slices.ContainsFunc(result.Gaps, hasItem) {
 				continue
 			}
 			text := rules.Brief(e.Expression, maxLength)
@@ -237,4 +278,16 @@ func (r *run) addCoverage(result *reports.Result) {
 			Message: fmt.Sprintf("%s, but at least %d%% is required", message, r.CoverageMin),
 		})
 	}
+}
+
+// describeOrphan says that the policy of a binding is missing, and which one it may mean.
+func describeOrphan(binding *manifest.Object, all []*manifest.Object) string {
+	text := fmt.Sprintf("the binding %s names the policy %s, which is not among the manifests", binding.GetName(),
+		rules.SpecOf(binding).PolicyName)
+	for _, policy := range all {
+		if rules.MayMean(binding, policy, all) {
+			return fmt.Sprintf("%s, and %s has no binding", text, policy.GetName())
+		}
+	}
+	return text
 }

@@ -39,10 +39,11 @@ type run struct {
 	shown     *progress.Display
 	caseCount int
 
-	mu       sync.Mutex
-	info     reports.TargetInfo
-	results  map[string]reports.Case // of the cases that have run, by id
-	coverage *rules.Coverage
+	mu      sync.Mutex
+	info    reports.TargetInfo
+	results map[string]reports.Case // of the cases that have run, by id
+	// coverage counts the requests of cases, and generated counts those of the search.
+	coverage, generated *rules.Coverage
 	// applied counts the requests of cases to which a policy or a definition has applied.
 	applied map[*manifest.Object]int
 	// invalid are the manifests that the API server rejects.
@@ -78,7 +79,8 @@ func newRun(j *job) *run {
 		job: j, caseCount: len(casesOf(j.selected)), shown: progress.New(j.Progress),
 		info:    reports.TargetInfo{Name: j.Target.Name},
 		results: map[string]reports.Case{}, coverage: rules.NewCoverage(j.tested()),
-		applied: map[*manifest.Object]int{}, uncalled: sets.New[string](), explanations: map[string][]reports.Evidence{},
+		generated: rules.NewCoverage(j.tested()),
+		applied:   map[*manifest.Object]int{}, uncalled: sets.New[string](), explanations: map[string][]reports.Evidence{},
 	}
 	isSame := func(a, b *manifest.Object) bool {
 		return a == b || a.Position == b.Position && reflect.DeepEqual(a.Object, b.Object)

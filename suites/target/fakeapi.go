@@ -70,6 +70,9 @@ func openFakeAPI(ctx context.Context, options Options) (Target, error) {
 			serverOptions.ServiceAddresses[address] = address
 		}
 	}
+	if options.Isolated && !options.Needs.Has(format.NeedAudit) { // decisions need only the status of a response
+		serverOptions.Audit.Policy.Rules = []auditv1.PolicyRule{{Level: auditv1.LevelMetadata}}
+	}
 	if options.NoHistory {
 		serverOptions.History, serverOptions.Audit.Policy = -1, nil
 	}

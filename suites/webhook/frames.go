@@ -3,6 +3,7 @@ package webhook
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -48,4 +49,19 @@ func withOwnFrames(output string) string {
 		return output
 	}
 	return kept.String()
+}
+
+// lineInFrame matches the file and the line in a frame.
+var lineInFrame = regexp.MustCompile(`\w+\.\w+(:|", line )\d+`)
+
+// placeOfCrash returns the innermost line of the webhook's own code in its output, or "".
+func placeOfCrash(output string) string {
+	frames := slices.DeleteFunc(frame.FindAllString(withOwnFrames(output), -1), libraryFrame.MatchString)
+	if len(frames) == 0 {
+		return ""
+	}
+	if last := frames[len(frames)-1]; strings.Contains(last, `File "`) { // Python has the opposite order
+		return lineInFrame.FindString(last)
+	}
+	return lineInFrame.FindString(frames[0])
 }

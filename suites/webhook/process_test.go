@@ -217,7 +217,7 @@ func TestProcessThatCrashesIsStartedFewTimes(t *testing.T) {
 	o.Inputs = webhook.DefaultInputs
 	report := check(t, o)
 	starts, _ := os.ReadFile(filepath.Join(filepath.Dir(o.ConfigFile), "starts"))
-	if len(keys(report, reports.LevelFailure)) != 1 || len(starts) < 2 || len(starts) > 13 {
+	if strings.Count(text(report), "FAIL ") != 1 || len(starts) < 2 || len(starts) > 13 {
 		t.Errorf("got %d starts and\n%s", len(starts), text(report))
 	}
 }

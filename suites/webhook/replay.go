@@ -11,6 +11,7 @@ import (
 	"reflect"
 	"slices"
 
+	"k8s.io/apimachinery/pkg/util/sets"
 	kjson "sigs.k8s.io/json"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
@@ -49,13 +50,14 @@ type savedFinding struct {
 // maxSaved is the largest number of saved findings of a rule.
 const maxSaved = 20
 
-// save writes a bundle for each confirmed failure and warning that the baseline does not accept.
+// save writes a bundle for each cause of confirmed failures and warnings that the baseline does not accept.
 func (j *job) save(result *reports.Result) (err error) {
-	root, counts := j.Failures, map[string]int{}
+	root, counts, causes := j.Failures, map[string]int{}, sets.New[string]()
 	for i, finding := range result.Findings {
 		_, isConfirmed := j.confirmed[finding.Key]
 		canReplay := isConfirmed || finding.Case != ""
-		isRead := finding.Accepted == "" && finding.Level != reports.LevelNote
+		isRead := finding.Accepted == "" && finding.Level != reports.LevelNote &&
+			(finding.Cause == "" || !causes.Has(finding.Rule+finding.Cause))
 		if !j.SaveFindings || !canReplay || !isRead || counts[finding.Rule] == maxSaved {
 			continue
 		}
@@ -65,6 +67,7 @@ func (j *job) save(result *reports.Result) (err error) {
 			}
 		}
 		counts[finding.Rule]++
+		causes.Insert(finding.Rule + finding.Cause)
 		result.Findings[i].Saved = reports.Saved{Root: root, Name: fmt.Sprint(finding.Rule, "/", counts[finding.Rule])}
 		if c := result.Case(finding.Case); c != nil {
 			c.Saved = result.Findings[i].Saved

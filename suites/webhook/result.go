@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
@@ -58,7 +59,7 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 		}
 		crashed.Insert(f.Result.Broken.Webhook)
 		finding := j.newFinding(f)
-		finding.Level = reports.LevelWarning
+		finding.Level, finding.Cause = reports.LevelWarning, ""
 		finding.Key = f.Result.Broken.Webhook.Name + " unconfirmed" // the next time, it is another request
 		finding.Message += " (this did not occur again for the same request)"
 		result.Add(f.Check.Documented(), finding)
@@ -84,7 +85,14 @@ func (j *job) noteRaces(result *reports.Result, o *check.Summary) {
 func (j *job) newFinding(f check.Finding) reports.Finding {
 	finding := reports.Finding{
 		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position, Message: f.Message, Change: f.Change,
-		Level: f.Level, Effect: f.Effect, Evidence: evidenceOf(f),
+		Level: f.Level, Effect: f.Effect, Evidence: evidenceOf(f), Cause: f.Mistake(), Field: f.Field,
+		Version: f.Version,
+	}
+	if f.IsCrash() || f.Operation == nil && f.Result != nil && f.Result.FailsInConversion() {
+		finding.Cause += " " + placeOfCrash(f.Result.Output)
+	}
+	if o := f.Operation; o != nil && f.Level != reports.LevelNote {
+		finding.Change = cmp.Or(adviceFor(*o), f.Change)
 	}
 	if f.Path != "" {
 		finding.Message = f.Path + ": " + f.Message
@@ -101,10 +109,23 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 	if isBypassed(f) {
 		finding.Effect = strings.ReplaceAll(f.Check.Effect, "{fail}", "bypass the webhook")
 	}
-	if server := j.webhook.Server; server != nil && server.IsGo && f.Change == "" && f.Check.InGo != "" {
+	if server := j.webhook.Server; server != nil && server.IsGo && finding.Change == "" && f.Check.InGo != "" {
 		finding.Change = f.Check.Change + " " + f.Check.InGo
 	}
 	return finding
+}
+
+// adviceFor returns what to change in an operation, or "" if the advice of the rule fits.
+func adviceFor(o check.Operation) string {
+	switch {
+	case o.Err != nil:
+		return fmt.Sprintf("Check whether the object has what the operation on %s needs. If a map or a list is "+
+			"absent, add it first.", o.Pointer)
+	case o.Replaces():
+		return fmt.Sprintf("The operation replaces all of %s. If that exists, add single entries to it: a key "+
+			"to a map, and /- to a list.", o.Pointer)
+	}
+	return ""
 }
 
 // isBypassed reports whether the failurePolicy of the webhook lets the request of a finding pass in a cluster.
@@ -128,6 +149,16 @@ func evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 			evidence = append(evidence, reports.Evidence{Title: title, Text: shorten(text)})
 		}
 	}
+	if o := f.Operation; o != nil {
+		var changes []string
+		for _, change := range o.Changes {
+			changes = append(changes, r.Conceal(change).String())
+		}
+		if _, operations := readable(o.Call.Safe(o.Call.Body)); o.Index < len(operations) {
+			add("the operation at fault", operations[o.Index])
+		}
+		add("it changes", strings.Join(changes, "\n"))
+	}
 	title := r.Title
 	if f.Input.Sample != nil {
 		title += " (" + f.Input.String() + ")"
@@ -138,7 +169,9 @@ func evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 	step := reports.Step{Request: r.Request, Code: r.Code, Answer: r.SafeMessage}
 	if c := decidingCall(f); c != nil {
 		answer := c.Safe(c.Body)
-		add("answer", cmp.Or(readable(answer), c.Problem()))
+		response, operations := readable(answer)
+		add("answer", cmp.Or(response, c.Problem()))
+		add("patch", strings.Join(operations, "\n"))
 		step.Calls = []reports.Call{{Hook: c.Webhook.Name, Review: shorten(c.Safe(c.Review)), Answer: shorten(answer)}}
 	}
 	add("output of the webhook", withOwnFrames(r.Output))
@@ -148,24 +181,32 @@ func evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 	return evidence
 }
 
-// readable returns the response in an AdmissionReview with its patch as text, or else the whole answer.
-func readable(answer string) string {
+// readable returns the response in an AdmissionReview and the operations of its patch, or else the whole answer.
+func readable(answer string) (response string, operations []string) {
 	var review struct{ Response map[string]any }
 	var patched struct{ Response struct{ Patch []byte } } // decodes base64
+	var patch []any
 	if json.Unmarshal([]byte(answer), &review) != nil || review.Response == nil {
-		return answer
+		return answer, nil
 	}
-	if json.Unmarshal([]byte(answer), &patched) == nil && json.Valid(patched.Response.Patch) {
-		review.Response["patch"] = json.RawMessage(patched.Response.Patch)
+	if json.Unmarshal([]byte(answer), &patched) == nil && utiljson.Unmarshal(patched.Response.Patch, &patch) == nil {
+		delete(review.Response, "patch")
+	}
+	for _, operation := range patch {
+		data, _ := json.Marshal(operation) // with sorted keys, so op and path come before a long value
+		operations = append(operations, string(data))
 	}
 	data, _ := json.Marshal(review.Response) // no error for decoded JSON
-	return string(data)
+	return string(data), operations
 }
 
 // decidingCall returns the call that shows a finding, or nil.
 func decidingCall(f check.Finding) *check.Call {
 	if f.Result == nil {
 		return nil
+	}
+	if f.Operation != nil {
+		return f.Operation.Call
 	}
 	for _, c := range append([]*check.Call{f.Result.Deciding()}, f.Result.Calls...) {
 		if c != nil && c.Webhook == f.Webhook {

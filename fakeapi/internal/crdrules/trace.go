@@ -107,11 +107,7 @@ func (r *Rules) trace(
 		variables[cel.OldScopedVarName] = types.OptionalNone
 	}
 	_, evaluated, err := traced.Eval(ctx, variables)
-	for _, p := range evaluated {
-		e.Parts = append(e.Parts, decision.Part{
-			Expression: p.Source, Function: p.Function, Filled: p.Filled, Value: p.Value, Failed: p.Failed,
-		})
-	}
+	e.Parts = evaluated
 	if e.Result == decision.Error {
 		e.WithZeros = record.ResultOf(traced.WithZeros(ctx, variables))
 	}

@@ -89,12 +89,16 @@ func labelOf(f reports.Finding) string {
 	return Failure
 }
 
-// ByCause returns only the first of the entries that have the same label, rule and cause.
+// ByCause returns only the first of the entries that have the same cause. A failure can stand for
+// a warning; other labels stay apart.
 func ByCause(entries []Entry) (merged []Entry) {
-	type cause struct{ label, rule, text string }
+	type cause struct{ label, text string }
 	first := map[cause]int{}
 	for _, e := range entries {
-		c := cause{e.Label, e.Rule, e.Cause}
+		c := cause{e.Label, e.Cause}
+		if e.Label == Warning {
+			c.label = Failure
+		}
 		if i, isKnown := first[c]; isKnown && e.Cause != "" {
 			merged[i].SameCause = append(merged[i].SameCause, e.Finding)
 			continue
@@ -105,17 +109,36 @@ func ByCause(entries []Entry) (merged []Entry) {
 	return merged
 }
 
-// Others counts the findings with the same cause, and names at most limit of them. Without such
-// findings, it returns "".
+// Others counts the findings with the same cause, and lists in what they differ, with at most limit values
+// each. Without such findings, it returns "".
 func (e Entry) Others(limit int) string {
-	var names []string
-	for _, f := range e.SameCause {
-		names = append(names, strings.TrimPrefix(f.Key, f.Rule+" "))
-	}
-	if names == nil {
+	if len(e.SameCause) == 0 {
 		return ""
 	}
-	return Line(fmt.Sprintf("%d more with the same cause: %s", len(names), reports.Some(names, limit)))
+	var lists []string
+	list := func(title string, valueOf func(reports.Finding) string) {
+		var values []string
+		for _, f := range append([]reports.Finding{e.Finding}, e.SameCause...) {
+			if value := valueOf(f); value != "" && !slices.Contains(values, value) {
+				values = append(values, value)
+			}
+		}
+		if len(values) > 1 {
+			lists = append(lists, title+" "+reports.Some(values, limit))
+		}
+	}
+	list("fields", func(f reports.Finding) string { return f.Field })
+	list("versions", func(f reports.Finding) string { return f.Version })
+	list("in", func(f reports.Finding) string { return f.Item.Name })
+	list("rules", func(f reports.Finding) string { return f.Rule })
+	if lists == nil {
+		list("at", func(f reports.Finding) string { return Position(f.Position.File, f.Position.Line) })
+	}
+	count := fmt.Sprintf("%d times with the same cause", len(e.SameCause)+1)
+	if lists == nil {
+		return count
+	}
+	return Line(count + ": " + strings.Join(lists, "; "))
 }
 
 // ByRule splits entries into those with the same label and rule.

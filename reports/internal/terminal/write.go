@@ -140,6 +140,9 @@ func (p *writer) notes(entries []layout.Entry) {
 	}
 	if !p.All {
 		text := layout.Cut(entries[0].OneLine(), maxLength)
+		if others := entries[0].Others(maxNames); others != "" {
+			text += "; " + layout.Cut(others, maxLength)
+		}
 		if more := len(entries) - 1; more > 0 {
 			text += fmt.Sprintf(" (and %d more: --all)", more)
 		}

@@ -1,6 +1,7 @@
 package cel
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,6 +10,8 @@ import (
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/common/types/traits"
+	"k8s.io/apiserver/pkg/cel/mutation"
+	"k8s.io/apiserver/pkg/cel/mutation/dynamic"
 )
 
 // maxValueRunes is the maximum length of a formatted value.
@@ -49,6 +52,15 @@ func writeValue(text *strings.Builder, value ref.Val) {
 			return
 		}
 		writeValue(text, v.GetValue())
+	case *dynamic.ObjectVal: // a mutation has built it
+		writeValue(text, types.DefaultTypeAdapter.NativeToValue(v.Value()))
+	case *mutation.JSONPatchVal:
+		fmt.Fprintf(text, "{op: %q, path: %q", truncate(v.Op), truncate(v.Path))
+		if v.Val != nil {
+			text.WriteString(", value: ")
+			writeValue(text, v.Val)
+		}
+		text.WriteString("}")
 	case traits.Lister:
 		text.WriteString("[")
 		for i, it := 0, v.Iterator(); it.HasNext() == types.True && !isFull(text); i++ {

@@ -7,34 +7,20 @@ import (
 	"github.com/google/cel-go/cel"
 	celast "github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
+	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/interpreter"
 	"github.com/google/cel-go/parser"
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
-)
 
-// Part is a subexpression and its value: an operand of && and ||, or an operation within such an
-// operand. A subexpression of a macro such as all has the value for the last element that the macro
-// evaluated.
-type Part struct {
-	// Source is the text of the subexpression, in the standard format of CEL.
-	Source string
-	// Function is the function that it calls, or empty.
-	Function string
-	// Filled is Source with the values of the operands instead of the operands, such as 7 <= 5. It
-	// is empty if it would add no information.
-	Filled string
-	// Value is the value in CEL syntax, truncated if it is long.
-	Value string
-	// Failed reports whether Value is an error message.
-	Failed bool
-}
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+)
 
 // Trace evaluates an expression again and returns the values of its subexpressions, the outermost
 // first. It omits subexpressions that were not evaluated because others already determined the
 // result. Trace does not use the cost budget, and it does not evaluate variables again that were
 // read before.
-func (e *Evaluation) Trace(ctx context.Context, x *Expression) []Part {
+func (e *Evaluation) Trace(ctx context.Context, x *Expression) []decision.Part {
 	if x.traced == nil {
 		return nil
 	}
@@ -76,38 +62,53 @@ func CompileTraced(env *cel.Env, source string) (*Traced, error) {
 
 // Eval evaluates the expression with the variables of an activation, as in cel.Program. It returns
 // the values of the subexpressions, the outermost first, also if the evaluation fails.
-func (x *Traced) Eval(ctx context.Context, activation any) (ref.Val, []Part, error) {
+func (x *Traced) Eval(ctx context.Context, activation any) (ref.Val, []decision.Part, error) {
 	value, details, err := x.program.ContextEval(ctx, activation)
 	if details == nil {
 		return nil, nil, err
 	}
 	t := &tracer{info: x.ast.SourceInfo(), state: details.State(), texts: &x.texts}
-	t.addConditions(x.ast.Expr())
+	t.addConditions(x.ast.Expr(), place{isRequired: true})
 	return value, t.parts, err
 }
+
+// place says where a condition is in its expression.
+type place struct{ isRequired, isNegated bool }
 
 // tracer collects the parts of an evaluated expression.
 type tracer struct {
 	info  *celast.SourceInfo
 	state interpreter.EvalState
 	texts *sync.Map
-	parts []Part
+	parts []decision.Part
 }
 
 // addConditions adds an expression. If logical operators combine it from several conditions, it
 // adds these instead.
-func (t *tracer) addConditions(e celast.Expr) {
+func (t *tracer) addConditions(e celast.Expr, at place) {
 	if !t.wasEvaluated(e) {
 		return
 	}
-	if t.isLogical(e) {
-		for _, operand := range e.AsCall().Args() {
-			t.addConditions(operand)
-		}
+	if !t.isLogical(e) {
+		t.addPart(e, at)
+		t.addOperations(e)
 		return
 	}
-	t.addPart(e)
-	t.addOperations(e)
+	operator := e.AsCall().FunctionName()
+	for i, operand := range e.AsCall().Args() {
+		inner := at
+		switch operator {
+		case operators.LogicalNot:
+			inner.isNegated = !at.isNegated
+		case operators.LogicalAnd:
+			inner.isRequired = at.isRequired && !at.isNegated
+		case operators.LogicalOr:
+			inner.isRequired = at.isRequired && at.isNegated
+		case operators.Conditional:
+			inner.isRequired = at.isRequired && i == 0
+		}
+		t.addConditions(operand, inner)
+	}
 }
 
 // addOperations adds the operations in the operands of an expression.
@@ -115,10 +116,10 @@ func (t *tracer) addOperations(e celast.Expr) {
 	for _, operand := range t.operands(e) {
 		switch {
 		case t.isLogical(operand):
-			t.addConditions(operand)
+			t.addConditions(operand, place{})
 			continue
 		case t.wasEvaluated(operand) && t.isOperation(operand):
-			t.addPart(operand)
+			t.addPart(operand, place{})
 		}
 		t.addOperations(operand)
 	}
@@ -196,15 +197,41 @@ func (t *tracer) operands(e celast.Expr) []celast.Expr {
 	return operands
 }
 
-func (t *tracer) addPart(e celast.Expr) {
+func (t *tracer) addPart(e celast.Expr, at place) {
 	value, _ := t.state.Value(e.ID())
 	text, isKnown := t.texts.Load(e.ID())
 	if !isKnown {
 		text, _ = t.texts.LoadOrStore(e.ID(), t.unparse(e))
 	}
-	part := Part{Source: text.(string), Function: e.AsCall().FunctionName(), Filled: t.textWithValues(e)}
+	part := decision.Part{Expression: text.(string), Function: e.AsCall().FunctionName(), Filled: t.textWithValues(e)}
 	part.Value, part.Failed = formatValue(value)
+	if part.Failed {
+		part.Role = t.roleOf(e, at)
+	}
 	t.parts = append(t.parts, part)
+}
+
+// roleOf returns the role of a part that has failed.
+func (t *tracer) roleOf(e celast.Expr, at place) decision.Role {
+	written, isMacro := t.macroCall(e)
+	if !isMacro || !written.AsCall().IsMemberFunction() {
+		if at.isRequired {
+			return decision.Required
+		}
+		return ""
+	}
+	call := written.AsCall()
+	list, _ := t.state.Value(call.Target().ID())
+	switch name := call.FunctionName(); {
+	case types.IsError(list) && at.isRequired:
+		return decision.Required
+	case types.IsError(list):
+		return ""
+	case name == operators.Filter, name == operators.ExistsOne, name == operators.Exists && at.isNegated,
+		name == operators.Map && len(call.Args()) > 2:
+		return decision.Filter
+	}
+	return ""
 }
 
 func (t *tracer) unparse(e celast.Expr) string {

@@ -98,7 +98,7 @@ object.data.x + "` + strings.Repeat("y", 200) + `": "new" + "` + strings.Repeat(
 			budget := evaluation.Budget()
 			var got []string
 			for _, part := range evaluation.Trace(t.Context(), x) {
-				line := part.Source
+				line := part.Expression
 				if part.Filled != "" {
 					line += ": " + part.Filled
 				}

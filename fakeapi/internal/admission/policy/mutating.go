@@ -8,11 +8,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/google/cel-go/common/types/ref"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/managedfields"
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 	"k8s.io/client-go/kubernetes/scheme"
@@ -233,9 +235,26 @@ func (r *mutatingRun) apply(ctx context.Context, c *candidate[*mutations], m *mu
 	if err != nil {
 		return err
 	}
+	before := in.Attributes.VersionedObject.Object()
+	after, err := r.patch(c, m, value, converter)
+	if n := len(c.step.Evaluations); n > 0 && record.Wanted(ctx) {
+		evaluation := &c.step.Evaluations[n-1]
+		if err != nil {
+			evaluation.Result, evaluation.Error = decision.Error, err.Error()
+		} else {
+			evaluation.Changed = record.ChangedFields(before, after)
+		}
+	}
+	return err
+}
+
+// patch applies the value of a mutation, and returns the new object.
+func (r *mutatingRun) patch(
+	c *candidate[*mutations], m *mutation, value ref.Val, converter managedfields.TypeConverter,
+) (runtime.Object, error) {
 	version, err := r.objects.In(c.kind)
 	if err != nil {
-		return apierrors.NewInternalError(err)
+		return nil, apierrors.NewInternalError(err)
 	}
 	var object runtime.Object
 	if m.patchType == admissionregistrationv1.PatchTypeJSONPatch {
@@ -244,15 +263,15 @@ func (r *mutatingRun) apply(ctx context.Context, c *candidate[*mutations], m *mu
 		object, err = applyConfiguration(value, version.VersionedObject.Object(), converter)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if object, err = r.withOriginalType(object, version); err != nil {
-		return err
+		return nil, err
 	}
 	r.interfaces.GetObjectDefaulter().Default(object)
 	r.objects.Replace(version, object)
 	r.mutated = true
-	return nil
+	return object, nil
 }
 
 // withOriginalType converts a mutated object to the Go type of the original, unless it is a custom

@@ -42,11 +42,7 @@ func newObserver(ctx context.Context, step *decision.Step, param runtime.Object,
 		// cel-go ignores the cost limit in a trace, which could take hours if the evaluation exceeded the limit.
 		isCancelled := errors.As(r.Err, &interpreter.EvalCancelledError{})
 		if evaluation != nil && (traceAll || failed) && !isCancelled {
-			for _, p := range evaluation.Trace(ctx, x) {
-				e.Parts = append(e.Parts, decision.Part{
-					Expression: p.Source, Function: p.Function, Filled: p.Filled, Value: p.Value, Failed: p.Failed,
-				})
-			}
+			e.Parts = evaluation.Trace(ctx, x)
 			if e.Result == decision.Error && x.Purpose == cel.Validation {
 				e.WithZeros = record.ResultOf(evaluation.WithZeros(ctx, x))
 			}

@@ -66,10 +66,7 @@ func TestWebhookCheck(t *testing.T) {
 		}
 	}
 	slices.Sort(found)
-	want := []string{
-		"contract.preserves.values", // in v2, a port of 0 becomes 80
-		"contract.registration.ca-bundle",
-	}
+	want := []string{"contract.registration.ca-bundle"}
 	if diff := cmp.Diff(want, slices.Compact(found)); diff != "" {
 		t.Errorf("findings (-want +got):\n%s", diff)
 	}

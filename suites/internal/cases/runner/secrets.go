@@ -33,8 +33,7 @@ func ObjectsOf(c *format.LoadedCase) (objects []map[string]any) {
 	for _, m := range c.Manifests {
 		objects = append(objects, m.Object)
 	}
-	for i := range c.Steps {
-		step, _ := c.ResolveStep(i, format.Vars{Case: "case", Namespace: "case"}) // it may need an earlier answer
+	for _, step := range c.KnownSteps() {
 		for _, operation := range step.JSON {
 			path := strings.Split(strings.TrimPrefix(fmt.Sprint(operation["path"]), "/"), "/")
 			if value, err := normalize(operation["value"]); err == nil && secrets.Is(step.Patch) {

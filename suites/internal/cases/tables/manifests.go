@@ -109,7 +109,8 @@ func rank(m *manifest.Object) int {
 func (l *loader) checkCreated(cases []*format.LoadedCase, manifests []*manifest.Object) {
 	for _, m := range manifests {
 		i := slices.IndexFunc(cases, func(c *format.LoadedCase) bool {
-			return slices.ContainsFunc(c.Created, func(object format.Object) bool { return isSame(m.Object, object) })
+			isCreated := slices.ContainsFunc(c.Created, func(o format.Object) bool { return isSame(m.Object, o) })
+			return isCreated && !deletes(c, m)
 		})
 		if i >= 0 {
 			l.errs = append(l.errs, fmt.Errorf("%s: this %s already exists when %s creates it, because all manifests are "+
@@ -117,6 +118,11 @@ func (l *loader) checkCreated(cases []*format.LoadedCase, manifests []*manifest.
 				m.Position, m.GetKind(), cases[i].Position, filepath.Base(m.Position.File)))
 		}
 	}
+}
+
+// deletes reports whether a step of a case deletes a manifest.
+func deletes(c *format.LoadedCase, m *manifest.Object) bool {
+	return slices.ContainsFunc(c.KnownSteps(), func(step format.Step) bool { return isSame(m.Object, step.Delete) })
 }
 
 func isSame(a, b format.Object) bool {

@@ -156,13 +156,9 @@ func Load(options Options, paths ...string) (*Set, error) {
 // ExpectsAdmission reports whether all steps of a case must be allowed, and none must be skipped. Such a case
 // also passes if nothing gets its requests.
 func ExpectsAdmission(c *format.LoadedCase) bool {
-	for i := range c.Steps {
-		step, err := c.ResolveStep(i, format.Vars{Case: "case", Namespace: "case"})
-		if err == nil && (step.Expect.Skipped != nil || step.Expect.Fails()) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(c.KnownSteps(), func(step format.Step) bool {
+		return step.Expect.Skipped != nil || step.Expect.Fails()
+	})
 }
 
 // folderExpectations are the names of directories whose objects are cases, with the expected

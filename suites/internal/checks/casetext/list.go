@@ -34,6 +34,7 @@ var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 // NewName returns a name for a case that no other one has.
 func (l *List) NewName(words ...string) string {
 	wanted := strings.Trim(notInNames.ReplaceAllString(strings.ToLower(strings.Join(words, "-")), "-"), "-")
+	wanted = cmp.Or(wanted, "case")
 	name := wanted
 	for i := 2; slices.Contains(l.names, name); i++ {
 		name = fmt.Sprint(wanted, "-", i)

@@ -12,6 +12,7 @@ package check
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -54,6 +55,8 @@ type Surroundings struct {
 	Webhooks []*manifests.Webhook
 	// Controller is the user of the controllers in the webhook's process.
 	Controller *User
+	// AddsFinalizer reports whether that process puts a finalizer on an object that a step stores.
+	AddsFinalizer func(context.Context, Step) bool
 }
 
 // Check is one rule for webhooks or policies, with its documentation and its code.
@@ -147,9 +150,13 @@ type Finding struct {
 	// paths. The default is the id of the step of Result, or Path.
 	Cause   string
 	Message string
-	// Fault is the same for the findings that have one cause if their expressions have the same text, or are in
-	// the same policy or for the same field. The default is Message.
+	// Fault is the same for the findings of a check that one mistake explains, whatever their inputs and
+	// webhooks are. It is data, and no message of a webhook. The default is the id of the step of Result.
 	Fault string
+	// Field and Version say where the mistake shows. The default of Field are the edited fields.
+	Field, Version string
+	// Operation is the operation at fault, or nil; see Blame.
+	Operation *Operation
 	// Effect, Change and Level replace those of the check.
 	Effect, Change string
 	Level          reports.Level
@@ -170,6 +177,18 @@ type Finding struct {
 	Input         Input
 	// Key identifies the finding among those of its check. It stays the same while the input is shrunk.
 	Key string
+}
+
+// Mistake returns what is the same for the findings that people should see as one. A wrong operation or a
+// crash can break several rules.
+func (f Finding) Mistake() string {
+	if f.Operation != nil && cmp.Or(f.Level, f.Check.Level) != reports.LevelNote {
+		return f.Operation.cause()
+	}
+	if f.IsCrash() && cmp.Or(f.Level, f.Check.Level) == reports.LevelFailure {
+		return fmt.Sprint(f.Result.Broken.Webhook, " crash ", f.Result.Defect, f.Result.Broken.Code)
+	}
+	return fmt.Sprint(f.Check.ID, " ", f.Level, " ", f.Fault, f.Expression)
 }
 
 // IsCrash reports whether the finding is about a request without a valid answer.
@@ -216,13 +235,16 @@ func (p *Pass) report(f Finding) {
 	f.Check, f.Origin, f.Input = p.check, p.origin, p.Input
 	f.Message = strings.TrimSuffix(f.Message, ": ") // the message of a webhook can be empty
 	if r := f.Result; r != nil {
-		f.Cause = cmp.Or(f.Cause, r.ID)
+		f.Cause, f.Fault = cmp.Or(f.Cause, r.ID), cmp.Or(f.Fault, r.ID)
 		if c := r.Deciding(); f.Webhook == nil && c != nil {
 			f.Webhook = c.Webhook
 		}
 		f.Expression = cmp.Or(f.Expression, r.DecidingExpression())
 	}
 	f.Cause = cmp.Or(f.Cause, f.Path)
+	if f.Check.IsKeyedByInput && f.Input.IsEdited() {
+		f.Field = cmp.Or(f.Field, f.Input.Edits[0].Path.Field().String())
+	}
 	f.Key = f.KeyFor(f.Input.Edits)
 	p.findings = append(p.findings, f)
 }

@@ -73,6 +73,8 @@ type ExpressionError struct {
 	// RejectsAnyway means that a validation reads an absent field, and would be false for its zero value,
 	// or that it cannot parse a string, such as a quantity. Then only the message is wrong.
 	RejectsAnyway bool
+	// Unparsed is the call that cannot parse a string, with that string, or "".
+	Unparsed string
 }
 
 // errorContext matches what API servers write before an error of CEL.
@@ -99,7 +101,10 @@ func Errors(step decision.Step) []ExpressionError {
 		case failed.IsMessage() && !slices.ContainsFunc(Violations(step), isSent):
 		default:
 			failed.Reader, failed.Effect = failed.Expression, effectOf(step, failed.Expression)
-			failed.RejectsAnyway = rejectsAnyway(step)
+			failed.RejectsAnyway = rejectsAnyway(step) && !hasOtherIntent(step, e)
+			if i := slices.IndexFunc(e.Parts, cannotParse); i >= 0 {
+				failed.Unparsed = e.Parts[i].Filled
+			}
 			if variable != nil {
 				failed.Expression = variable.Expression
 			}
@@ -113,14 +118,34 @@ func Errors(step decision.Step) []ExpressionError {
 // rejectsAnyway reports whether a validation that has failed is meant to reject the request, and whether its
 // error has that effect.
 func rejectsAnyway(step decision.Step) bool {
-	cannotParse := func(part decision.Part) bool {
-		return part.Failed && part.Filled != "" && generate.Arguments(part.Function) != nil
-	}
 	rejects := func(e decision.Evaluation) bool {
 		isUnparsed := e.Result == decision.Error && slices.ContainsFunc(e.Parts, cannotParse)
 		return ExpressionOf(step, e).IsValidation() && (e.WithZeros == decision.False || isUnparsed)
 	}
 	return step.Outcome != decision.FailedOpen && slices.ContainsFunc(step.Evaluations, rejects)
+}
+
+func cannotParse(part decision.Part) bool {
+	return part.Failed && part.Filled != "" && generate.Arguments(part.Function) != nil
+}
+
+// hasOtherIntent reports whether the author probably wants to allow a request for which an absent field makes
+// an expression fail: the field belongs to an item that a filter would skip, or the schema of the same CRD
+// makes it optional although no object can omit it.
+func hasOtherIntent(step decision.Step, failed decision.Evaluation) bool {
+	isFilter := func(part decision.Part) bool { return part.Role == decision.Filter }
+	hasFilter := func(e decision.Evaluation) bool {
+		isRead := e.Expression == failed.Expression || ExpressionOf(step, e).IsVariable()
+		return isRead && slices.ContainsFunc(e.Parts, isFilter)
+	}
+	isRequired := func(part decision.Part) bool {
+		return part.Role == decision.Required && !strings.Contains(part.Expression, "oldSelf")
+	}
+	if slices.ContainsFunc(failed.Parts, cannotParse) {
+		return false
+	}
+	return slices.ContainsFunc(step.Evaluations, hasFilter) ||
+		ExpressionOf(step, failed).IsRule() && slices.ContainsFunc(failed.Parts, isRequired)
 }
 
 func effectOf(step decision.Step, failed Expression) string {
@@ -196,10 +221,17 @@ func (r *Result) Satisfies(x Expression) bool {
 }
 
 // Mutation returns the first mutation of a policy that changed the object, or nil.
-func (r *Result) Mutation() *Expression {
+func (r *Result) Mutation() *Expression { return r.mutationOf(nil) }
+
+// mutationOf returns the first mutation that changed a field, something in it or around it, or nil.
+func (r *Result) mutationOf(field edit.Path) *Expression {
+	overlaps := func(pointer string) bool {
+		a, b := pointer+"/", field.Pointer()+"/"
+		return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
+	}
 	for _, step := range r.Decisions {
 		for _, e := range step.Evaluations {
-			if len(step.Changes) > 0 && ExpressionOf(step, e).IsMutation() {
+			if slices.ContainsFunc(e.Changed, overlaps) {
 				return new(ExpressionOf(step, e))
 			}
 		}

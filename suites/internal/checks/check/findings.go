@@ -2,15 +2,18 @@ package check
 
 import (
 	"math"
+	"regexp"
 	"slices"
 	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// group merges the findings of a check that have one cause: the same message, for edits of the same
-// field or of fields inside each other. It keeps the one with the smallest edit.
-func group(findings []Finding) []Finding {
+// withoutNested omits the findings with the same mistake and cause as another one whose edit is in the same
+// field, or in a field inside or around it. It keeps the one with the smallest edit.
+func withoutNested(findings []Finding) []Finding {
 	pathOf := func(f Finding) edit.Path {
 		if !f.Input.IsEdited() || !f.Check.IsKeyedByInput {
 			return nil
@@ -27,7 +30,8 @@ func group(findings []Finding) []Finding {
 	}) {
 		hasSameCause := func(g Finding) bool {
 			a, b := pathOf(f), pathOf(g)
-			return g.isLike(f) && g.Path == f.Path && (len(a) == 0) == (len(b) == 0) && (a.HasPrefix(b) || b.HasPrefix(a))
+			isSame := g.Webhook == f.Webhook && g.Mistake() == f.Mistake() && g.Cause == f.Cause
+			return isSame && len(a) > 0 && len(b) > 0 && (a.HasPrefix(b) || b.HasPrefix(a))
 		}
 		if !slices.ContainsFunc(groups, hasSameCause) {
 			groups = append(groups, f)
@@ -55,11 +59,20 @@ const (
 	maxShrinksWithRestart = 4
 )
 
+// shrinkFirst shrinks the first finding with each mistake that somebody will read.
+func (r *run) shrinkFirst(findings []Finding) {
+	shrunk := sets.New[string]()
+	for i, f := range findings {
+		if r.canShrink(f) && !shrunk.Has(f.Mistake()) && (len(shrunk) < maxShrunk || r.ShrinksFully) {
+			r.progress("shrinking the input of a finding of " + f.Check.ID)
+			shrunk.Insert(f.Mistake())
+			r.shrink(&findings[i])
+		}
+	}
+}
+
 // shrink drops the edits and the fields of an input that a finding does not need.
 func (r *run) shrink(f *Finding) {
-	if !r.canShrink(*f) {
-		return
-	}
 	s := &shrinker{run: r, finding: *f, smallest: f.Input, triesLeft: maxShrinks}
 	switch {
 	case r.ShrinksFully:
@@ -141,9 +154,13 @@ func (s *shrinker) find(in Input, o rerunOptions) *Finding {
 	return nil
 }
 
-// isLike reports whether two findings say the same about the same webhook or expression.
+var numbers = regexp.MustCompile(`\d+`)
+
+// isLike reports whether two findings say the same about the same webhook or expression. A smaller
+// input with another message may show another mistake.
 func (f Finding) isLike(other Finding) bool {
-	return f.Webhook == other.Webhook && f.Expression == other.Expression && f.Message == other.Message
+	return f.Webhook == other.Webhook && f.Expression == other.Expression &&
+		numbers.ReplaceAllString(f.Message, "") == numbers.ReplaceAllString(other.Message, "")
 }
 
 // Case is a finding in a form that can be saved and run again.

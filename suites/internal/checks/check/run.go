@@ -96,11 +96,8 @@ func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string,
 	var summaries []Summary
 	for _, c := range o.Checks {
 		summary := r.summaries[c]
-		summary.Findings = group(summary.Findings)
-		for i := 0; i < len(summary.Findings) && (i < maxShrunk || o.ShrinksFully); i++ {
-			r.progress("shrinking the input of a finding of " + c.ID)
-			r.shrink(&summary.Findings[i])
-		}
+		summary.Findings = withoutNested(summary.Findings)
+		r.shrinkFirst(summary.Findings)
 		if lack := tested.Lacks(c.Needs); lack.Reason != "" && (c.Scope != Once || !summary.IsChecked()) {
 			summary.Lack = lack
 		}

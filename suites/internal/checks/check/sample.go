@@ -76,7 +76,7 @@ func (s *Sample) Complete(step Step) Step {
 
 // IsVaried reports whether the sample is meant to be allowed, and gets variations.
 func (s *Sample) IsVaried() bool {
-	return s.Source == Admitted || s.Source == Builtin || s.Source == FromSchema
+	return slices.Contains([]Source{Admitted, WorkloadPod, Builtin, FromSchema}, s.Source)
 }
 
 // Item returns the item for a sample.

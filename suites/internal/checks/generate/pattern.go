@@ -14,9 +14,10 @@ const maxMatches = 6
 func matchesOf(pattern string) []string { return style{}.matches(pattern) }
 
 // Matches returns strings that match a regular expression: the shortest ones, and others with its optional parts,
-// with repetitions, and with other characters of its classes.
+// with repetitions, with other characters of its classes, and last the longest ones.
 func Matches(pattern string) (all []string) {
-	for _, s := range []style{{}, {repeats: 1}, {3, 1}, {1, 2}, {1, 3}} {
+	for _, s := range []style{{}, {repeats: 1}, {repeats: 3, span: 1}, {repeats: 1, span: 2}, {repeats: 1, span: 3},
+		{isLongest: true}} {
 		for _, match := range s.matches(pattern) {
 			if !slices.Contains(all, match) {
 				all = append(all, match)
@@ -32,6 +33,8 @@ type style struct {
 	repeats int
 	// span is the number of the range in a class whose last character is used, or 0 for a plain character.
 	span int
+	// isLongest repeats each part as often as its upper bound allows.
+	isLongest bool
 }
 
 func (s style) matches(pattern string) []string {
@@ -73,6 +76,9 @@ func (s style) stringsOf(tree *syntax.Regexp) []string {
 	case syntax.OpQuest:
 		return repeated(min(s.repeats, 1))
 	case syntax.OpRepeat:
+		if tree.Max >= 0 && s.isLongest {
+			return repeated(tree.Max)
+		}
 		if tree.Max >= 0 {
 			return repeated(max(tree.Min, min(s.repeats, tree.Max)))
 		}

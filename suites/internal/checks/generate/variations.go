@@ -79,7 +79,19 @@ func podEdits(fields Object, path edit.Path) (all []edit.Edits) {
 }
 
 // variator collects variations.
-type variator struct{ found []variation }
+type variator struct {
+	found []variation
+	// pod is the path of the last spec of a pod that was visited.
+	pod edit.Path
+}
+
+// depth returns the number of names in a path. A field of a pod has the same depth in each workload.
+func (v *variator) depth(path edit.Path) int {
+	if len(v.pod) > 0 && path.HasPrefix(v.pod) {
+		return 1 + len(path[len(v.pod):].Field())
+	}
+	return len(path.Field())
+}
 
 // variation is a list of edits with a cost. A higher cost means that it shows fewer faults.
 type variation struct {
@@ -117,8 +129,12 @@ func isContent(path edit.Path) bool {
 
 // vary adds the variations of the fields of an object.
 func (v *variator) vary(fields Object, schema *Schema, path edit.Path) {
-	depth := len(path.Field())
-	for _, edits := range podEdits(fields, path) {
+	ofPod := podEdits(fields, path)
+	if ofPod != nil {
+		v.pod = path
+	}
+	depth := v.depth(path)
+	for _, edits := range ofPod {
 		v.found = append(v.found, variation{edits, depth / 2})
 	}
 	for _, name := range sortedKeys(fields) {
@@ -138,7 +154,7 @@ func (v *variator) vary(fields Object, schema *Schema, path edit.Path) {
 
 // varyValue adds the variations of a value that the object has.
 func (v *variator) varyValue(value any, schema *Schema, path edit.Path) {
-	cost := len(path.Field()) - 1
+	cost := v.depth(path) - 1
 	switch value := value.(type) {
 	case Object:
 		v.set(cost, path, value, Object{})
@@ -324,6 +340,9 @@ func InMutatedFields(schema *Schema, object, mutated Object) []edit.Edits {
 		case []any:
 			for _, item := range added {
 				addItem(change.Path, item)
+			}
+			if _, hasTexts := (edit.Path{edit.Index(0)}).Get(added).(string); hasTexts {
+				v.add(0, edit.Set, change.Path, append([]any{Word}, added...))
 			}
 		case Object:
 			for _, name := range sortedKeys(added) {

@@ -5,12 +5,9 @@ import (
 	"reflect"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/runtime/schema"
-
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
 func bypassChecks() []*check.Check {
@@ -93,6 +90,9 @@ func bypassed(p *check.Pass, r *check.Result, how string) check.Outcome {
 		Result: r, Expression: denied.DecidingExpression(), Expect: denial(denied.DecidingExpression()),
 		Message: name + " denies this in a new object, but " + how + reason,
 	}
+	if version := p.ResourceOf(r.Body); version != nil && version != p.ResourceOf(denied.Body) {
+		f.Fault, f.Version = "version", version.Version
+	}
 	if denied.Denial != nil {
 		f.Webhook = denied.Denial.Webhook
 	}
@@ -130,10 +130,13 @@ func inLaterRequests(p *check.Pass) check.Outcome {
 		scale := scaling(old, path.Get(updated))
 		outcome = check.Join(outcome, bySubresource(p, scale, "kubectl scale can make the same change later"))
 	}
-	template, isWorkload := workloads.TemplatePath(schema.GroupKind{Group: resource.Group, Kind: resource.Kind})
-	mayCheckPods := len(template) > 0 && p.Created().Denial != nil // a webhook may do that later
-	if isWorkload && !mayCheckPods {
-		outcome = check.Join(outcome, inOtherContainers(p, old, edit.Path(template).Child("spec")))
+	spec, pods := podSpecPath(resource), p.ResourceOf(object{"apiVersion": "v1", "kind": "Pod"})
+	mayCheckPods := resource != pods && p.Created().Denial != nil && p.Matches(pods, "", "CREATE") // later
+	if spec != nil && !mayCheckPods {
+		containers, _ := spec.Child("containers").Get(p.Input.Object()).([]any)
+		outcome = check.Join(outcome, check.Each(containers, func(denied any) check.Outcome {
+			return inOtherContainers(p, old, spec, denied)
+		}))
 	}
 	return outcome
 }
@@ -219,11 +222,11 @@ func inOtherVersions(p *check.Pass) check.Outcome {
 	})
 }
 
-// inOtherContainers tries the denied image or security context of a pod's container in an init container
-// and in an ephemeral container, and its denied resources in a resize. spec is the path of the pod's spec.
-func inOtherContainers(p *check.Pass, old object, spec edit.Path) check.Outcome {
+// inOtherContainers tries the image or security context of a container of a denied pod in an init
+// container and in an ephemeral container, and its denied resources in a resize. spec is the path of the pod's spec.
+func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) check.Outcome {
 	first, isPod := spec.Child("containers", edit.Index(0)), len(spec) == 1
-	own, denied := first.Get(p.Sample.Object), first.Get(p.Input.Object())
+	own := first.Get(p.Sample.Object)
 	// with returns a copy of the sample's container with some fields of the denied one.
 	with := func(names ...string) object {
 		container := object{"name": "gatehouse-other"}

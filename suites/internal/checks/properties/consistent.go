@@ -1,6 +1,8 @@
 package properties
 
 import (
+	"fmt"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 )
@@ -81,7 +83,8 @@ func agree(a, b *check.Result, otherwise string) check.Outcome {
 		a, b = b, a
 	}
 	if a.Denied() && b.Allowed() {
-		return check.Failedf(a, "the webhook denies this request, but allows it %s: %s", otherwise, a.Reason())
+		message := fmt.Sprintf("the webhook denies this request, but allows it %s: %s", otherwise, a.Reason())
+		return check.Failed(check.Finding{Result: a, Fault: otherwise, Message: message})
 	}
 	return check.Passed(a, b)
 }

@@ -3,17 +3,20 @@ package properties
 import (
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 func errorCheck() *check.Check {
 	return &check.Check{
 		Rule: reports.Rule{
 			ID: "policy.error", Level: reports.LevelWarning, Source: policyGuide,
-			Statement: "No expression ends in an error for a valid request.",
+			Statement: "No expression ends in an error for a valid request, and each patch applies.",
 			Change: "Test optional fields with has(), or read them as in object.?spec.?replicas.orValue(1). " +
 				"oldObject is null for CREATE, and object is null for DELETE.",
 		},
@@ -40,6 +43,13 @@ func ErrorFinding(failed check.ExpressionError, when string) check.Finding {
 		f.Change = "Test optional fields with has(), as in !has(self.size) || self.size < 10, also those of " +
 			"oldSelf. Or make the field required."
 	}
+	if failed.Unparsed != "" {
+		f.Change = "Test for the values that cannot be parsed first, or do not allow them."
+	}
+	if failed.IsMutation() {
+		f.Change = "Test optional fields with has(). A JSON patch must add a parent such as /metadata/labels " +
+			"before its fields; an ApplyConfiguration does that itself."
+	}
 	if failed.RejectsAnyway {
 		f.Message = "a request that is rejected anyway gets an error instead of the message: " + failed.Message
 	}
@@ -59,6 +69,7 @@ func evaluates(p *check.Pass, r *check.Result) check.Outcome {
 				continue
 			}
 			failed.Message = r.Hide(failed.Message)
+			failed.RejectsAnyway = failed.RejectsAnyway && !isNamedBySchema(p, r, failed)
 			f := ErrorFinding(failed, "for a valid request")
 			f.Result = r
 			outcome = check.Join(outcome, check.Failed(f))
@@ -66,4 +77,16 @@ func evaluates(p *check.Pass, r *check.Result) check.Outcome {
 		}
 	}
 	return outcome
+}
+
+// isNamedBySchema reports whether a rule cannot parse a value that an enum or a pattern of its own CRD names.
+func isNamedBySchema(p *check.Pass, r *check.Result, failed check.ExpressionError) bool {
+	return failed.IsRule() && slices.ContainsFunc(edit.Leaves(r.Sent), func(path edit.Path) bool {
+		text, isText := path.Get(r.Sent).(string)
+		if !isText || !strings.Contains(failed.Unparsed, strconv.Quote(text)) {
+			return false
+		}
+		schema := edit.SchemaAt(p.SchemaOf(r.Sent), path)
+		return len(schema.Enum) > 0 || len(text) > 1 && strings.Contains(schema.Pattern, text)
+	})
 }

@@ -1,6 +1,8 @@
 package properties
 
 import (
+	"cmp"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
@@ -11,8 +13,9 @@ func harmlessChecks() []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.harmless-update", Level: reports.LevelFailure,
-			Statement: "If an object is allowed, so are a new annotation, a status, and applying the object again.",
-			Effect:    "Users and controllers cannot update an object that the webhook has allowed.",
+			Statement: "If an object is allowed, so are a new annotation, a status, the same number of " +
+				"replicas, and applying the object again.",
+			Effect: "Users and controllers cannot update an object that the webhook has allowed.",
 			Change: "In an UPDATE, deny only what has changed. Compare values, not their texts or addresses. Allow a " +
 				"manifest that is applied again: it has the old values of the fields that the webhook changed.",
 			Source: GoodPractices,
@@ -20,6 +23,18 @@ func harmlessChecks() []*check.Check {
 		Scope: check.Inputs, IsKeyedByInput: true,
 		Run: harmlessUpdate,
 	}}
+}
+
+func policyHarmlessCheck() *check.Check {
+	return &check.Check{
+		Rule: reports.Rule{
+			ID: "policy.harmless-update", Level: reports.LevelWarning, Source: policyGuide,
+			Statement: "If a validation allows a new object, it also allows a new annotation, the same number of " +
+				"replicas, and applying the object again.",
+			Change: "In an update, deny only what has changed.",
+		},
+		Scope: check.Samples, Run: harmlessUpdate,
+	}
 }
 
 // writingStatus returns the update with which a controller says that an object is ready.
@@ -48,7 +63,9 @@ func annotatingOlder(p *check.Pass) check.Step {
 func allowsIfValid(p *check.Pass, update *check.Result, problem string) check.Outcome {
 	isWritten := !p.IsEdited() && p.Sample.Source == check.Admitted
 	switch {
-	case !update.Denied(), isWritten, p.Created().Called(update.Denial.Webhook):
+	case update.Violation != nil && !p.Created().Satisfies(*update.Violation):
+		return check.NotApplicable("the validation is only for updates")
+	case update.Denial == nil, isWritten, p.Created().Called(update.Denial.Webhook):
 		return allows(update, problem)
 	case p.IsEdited():
 		return check.NotApplicable("the variation may be invalid")
@@ -62,7 +79,8 @@ func allowsIfValid(p *check.Pass, update *check.Result, problem string) check.Ou
 func harmlessUpdate(p *check.Pass) check.Outcome {
 	resource := p.ResourceOf(p.Sample.Object)
 	switch {
-	case !p.Matches(resource, "", "UPDATE") && !p.Matches(resource, "status", "UPDATE"):
+	case !p.Matches(resource, "", "UPDATE") && !p.Matches(resource, "status", "UPDATE") &&
+		!p.Matches(resource, "scale", "UPDATE"):
 		return notMatched("UPDATE")
 	case p.Edits.Touch("status"):
 		return check.NotApplicable("a new object has no status")
@@ -70,7 +88,20 @@ func harmlessUpdate(p *check.Pass) check.Outcome {
 		return notAllowed(p)
 	}
 	old := p.Created().Stored()
-	return check.Join(harmlessStatus(p, old), harmlessChange(p, old))
+	return check.Join(harmlessStatus(p, old), harmlessScale(p, old), harmlessChange(p, old))
+}
+
+func harmlessScale(p *check.Pass, old object) check.Outcome {
+	resource := p.ResourceOf(old)
+	path := replicasPath(resource)
+	if p.IsEdited() || path == nil || !p.Matches(resource, "scale", "UPDATE") {
+		return notMatched("the scale of a sample")
+	}
+	replicas := cmp.Or(path.Get(old), path.Get(p.Created().Object))
+	if replicas == nil {
+		return check.NotApplicable("the sample has no number of replicas")
+	}
+	return allowsIfValid(p, p.Do(scaling(old, replicas)), "{denier} denies scaling to the same number of replicas")
 }
 
 func harmlessStatus(p *check.Pass, old object) check.Outcome {
@@ -82,6 +113,8 @@ func harmlessStatus(p *check.Pass, old object) check.Outcome {
 	byController := p.Do(step)
 	step.User = nil
 	switch {
+	case byController.Violation != nil:
+		return check.NotApplicable("the controller and the status that it writes are not known")
 	case !byController.Denied() || !p.Do(step).Denied(): // some users may not write the status
 		return check.Passed(byController)
 	case p.Sample.Source == check.FromSchema:
@@ -89,18 +122,18 @@ func harmlessStatus(p *check.Pass, old object) check.Outcome {
 			Reason: "the status of a generated sample is denied", Remedy: "Add a sample of this kind.",
 		})
 	}
-	return allows(byController, "the webhook denies the status that a controller writes")
+	return allows(byController, "{denier} denies the status that a controller writes")
 }
 
 func harmlessChange(p *check.Pass, old object) check.Outcome {
 	if !p.Matches(p.ResourceOf(old), "", "UPDATE") {
 		return notMatched("UPDATE")
 	}
-	annotated := allowsIfValid(p, p.Do(Annotating(old)), "the webhook denies an update that only adds an annotation")
+	annotated := allowsIfValid(p, p.Do(Annotating(old)), "{denier} denies an update that only adds an annotation")
 	if annotated.HasFailed() || p.IsEdited() {
 		return annotated
 	}
 	applied := p.Do(applying(p, old))
 	return check.Join(annotated,
-		allowsIfValid(p, applied, "the webhook denies the manifest with which the object was created"))
+		allowsIfValid(p, applied, "{denier} denies the manifest with which the object was created"))
 }

@@ -58,8 +58,11 @@ func idempotent(p *check.Pass) check.Outcome {
 		mutator = "the policy"
 	}
 	second := p.Do(check.Creation(first.Stored()).Named(ownResult, "CREATE of "+mutator+"'s own result"))
-	failed := func(expect any, problem string) check.Outcome {
+	failed := func(expect any, problem string, fields ...edit.Path) check.Outcome {
 		f := check.Finding{Result: second, Expect: expect, Message: mutator + " " + problem}
+		if !second.Denied() {
+			f = f.Blame(fields...)
+		}
 		if c := first.Patcher(); c != nil && !getsOwnResult(p, c.Webhook) {
 			f.Level = reports.LevelWarning
 			f.Effect = "If a user restores or copies an object, it is changed again or rejected. With these rules and " +
@@ -72,23 +75,40 @@ func idempotent(p *check.Pass) check.Outcome {
 	case second.Denied():
 		return failed("allowed", "denies an object that it has allowed and changed before: "+second.Reason())
 	case isMadeInvalid(p, second):
-		return failed("allowed", changesAgain+", and then it is rejected: "+withoutName(second))
+		return failed("allowed", changesAgain+", and then it is rejected: "+withoutName(second), second.InvalidFields()...)
 	case second.Allowed():
-		// A webhook may remove again what the API server has added again, such as default tolerations.
-		// The API server drops the status of a new object.
-		changes := slices.DeleteFunc(p.Diff(second.Sent, second.Mutated), func(change edit.Change) bool {
-			isDropped := change.Path[0] == "status" && p.ResourceOf(first.Body).Has("status")
-			return isDropped || reflect.DeepEqual(change.Path.Get(first.Mutated), change.Path.Get(second.Mutated))
-		})
-		if change, found := Structural(changes); found {
+		if changes := changedAgain(p, first, second); len(changes) > 0 {
+			change := changes[0]
 			path := change.Path.OutsideLists() // a case compares whole lists
 			unchanged := secrets.OmitIn(edit.With(object{}, path.Get(first.Mutated), path...), first.Body)
-			return failed(object{"object": unchanged}, changesAgain+": "+second.Conceal(change).String())
+			return failed(object{"object": unchanged}, changesAgain+": "+second.Conceal(change).String(), change.Path)
 		}
 	case second.Rejected():
 		return check.NotCheckedf("the API server rejects the changed object as a new one: %s", withoutName(second))
 	}
 	return check.Passed(first)
+}
+
+// changedAgain returns what admission has changed in its own result. To find the fields that vary by
+// themselves, it sends the first object again, with the name that the second one has.
+func changedAgain(p *check.Pass, first, second *check.Result) []edit.Change {
+	// A webhook may remove again what the API server has added again, such as default tolerations.
+	// The API server drops the status of a new object.
+	isHarmless := func(change edit.Change) bool {
+		isDropped := change.Path[0] == "status" && p.ResourceOf(first.Body).Has("status")
+		return isDropped || reflect.DeepEqual(change.Path.Get(first.Mutated), change.Path.Get(second.Mutated))
+	}
+	changes := slices.DeleteFunc(p.Diff(second.Sent, second.Mutated), isHarmless)
+	if len(changes) == 0 {
+		return nil
+	}
+	step := first.Step
+	step.Body = edit.With(step.Body, get(second.Body, "metadata", "name"), "metadata", "name")
+	third := p.Repeat(step)
+	if !third.Allowed() {
+		return changes
+	}
+	return slices.DeleteFunc(Lasting(p, second.Sent, second.Mutated, p.Diff(first.Mutated, third.Mutated)), isHarmless)
 }
 
 // getsOwnResult reports whether API servers call a webhook with an object that it has changed.

@@ -70,7 +70,7 @@ func messageChecks() []*check.Check {
 }
 
 func problem(cause, format string, args ...any) check.Finding {
-	return check.Finding{Cause: cause, Message: fmt.Sprintf(format, args...)}
+	return check.Finding{Cause: cause, Fault: cause, Message: fmt.Sprintf(format, args...)}
 }
 
 func disclosedSecrets(r *check.Result, c *check.Call) []check.Finding {

@@ -1,6 +1,7 @@
 package properties
 
 import (
+	"reflect"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -49,7 +50,7 @@ func inBothOrders(compare func(p *check.Pass, before, after *check.Result) check
 		}
 		first := check.Creation(created.Body).Named("create-after-peer", "CREATE after another webhook")
 		last := check.Creation(created.Body).Named("create-before-peer", "CREATE before another webhook")
-		first.Before, last.After = peerEdits(created), peerEdits(created)
+		first.Before, last.After = peerEdits(p, created), peerEdits(p, created)
 		before := p.Do(first)
 		if !before.Allowed() {
 			return check.NotApplicable("the changes of the other webhook are not allowed")
@@ -59,28 +60,46 @@ func inBothOrders(compare func(p *check.Pass, before, after *check.Result) check
 }
 
 // peerEdits returns the changes of another webhook.
-func peerEdits(created *check.Result) edit.Edits {
+func peerEdits(p *check.Pass, created *check.Result) edit.Edits {
 	edits := edit.Edits{
 		{Op: edit.Set, Path: edit.Path{"metadata", "labels", "peer.gatehouse.example.com/seen"}, Value: "yes"},
 		{Op: edit.Set, Path: edit.Path{"metadata", "annotations", "peer.gatehouse.example.com/touched"}, Value: "yes"},
 	}
-	first, _ := get(created.Sent, "spec", "containers", edit.Index(0)).(object)
-	if first != nil && created.Sent["kind"] == "Pod" {
+	spec := podSpecPath(p.ResourceOf(created.Body))
+	if model := changedContainer(created, spec); model != nil {
 		added := object{"terminationMessagePolicy": "File"}
 		for _, name := range []string{ // so that policies allow it, and API servers add no defaults
 			"image", "resources", "securityContext", "imagePullPolicy", "terminationMessagePath",
 		} {
-			if first[name] != nil {
-				added[name] = first[name]
+			if model[name] != nil {
+				added[name] = model[name]
 			}
 		}
 		edits = append(edits,
-			edit.Edit{Op: edit.Append, Path: edit.Path{"spec", "containers"},
+			edit.Edit{Op: edit.Append, Path: spec.Child("containers"),
 				Value: edit.With(added, "peer", "name")},
-			edit.Edit{Op: edit.Prepend, Path: edit.Path{"spec", "initContainers"},
+			edit.Edit{Op: edit.Prepend, Path: spec.Child("initContainers"),
 				Value: edit.With(added, "peer-first", "name")})
 	}
 	return edits
+}
+
+// changedContainer returns the first container that admission changes, or else the first one, or nil.
+func changedContainer(created *check.Result, spec edit.Path) object {
+	before, _ := spec.Child("containers").Get(created.Sent).([]any)
+	after, _ := spec.Child("containers").Get(created.Mutated).([]any)
+	if spec == nil || len(before) == 0 {
+		return nil
+	}
+	container, _ := before[max(firstNotIn(before, after), 0)].(object)
+	return container
+}
+
+// firstNotIn returns the index of the first item that another list lacks, or -1.
+func firstNotIn(items, others []any) int {
+	return slices.IndexFunc(items, func(item any) bool {
+		return !slices.ContainsFunc(others, func(other any) bool { return reflect.DeepEqual(item, other) })
+	})
 }
 
 func toleratesOthers(_ *check.Pass, _, after *check.Result) check.Outcome {

@@ -11,6 +11,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
 func preservesChecks() []*check.Check {
@@ -27,10 +28,10 @@ func preservesChecks() []*check.Check {
 		Scope: check.Inputs, Run: ifPatched(preservesFields),
 	}, {
 		Rule: reports.Rule{
-			ID: "contract.preserves.values", Level: reports.LevelWarning,
+			ID: "contract.preserves.values", Level: reports.LevelNote,
 			Statement: "A mutating webhook does not replace a value that the user has set.",
 			Effect:    "Objects get another value than the user has written.",
-			Change:    "Set a default only if the field is absent. Ignore this warning if the webhook enforces the value.",
+			Change:    "Set a default only if the field is absent. Ignore this note if the webhook enforces the value.",
 			Source:    GoodPractices,
 		},
 		InGo:  "If 0 or false are valid values, make the field a pointer.",
@@ -38,11 +39,23 @@ func preservesChecks() []*check.Check {
 	}}
 }
 
-// ifPatched returns a check for the inputs that a webhook has patched and that are allowed.
+func policyPreservesCheck() *check.Check {
+	return &check.Check{
+		Rule: reports.Rule{
+			ID: "policy.preserves", Level: reports.LevelWarning, Source: policyGuide,
+			Statement: "A mutating policy keeps the fields and list items that users have set.",
+			Change: "Add single keys instead of a whole map, and append to a list with the path /-. Or use an " +
+				"ApplyConfiguration.",
+		},
+		Scope: check.Inputs, Run: ifPatched(preservesFields),
+	}
+}
+
+// ifPatched returns a check for the inputs that admission has changed and that are allowed.
 func ifPatched(run func(p *check.Pass, created *check.Result) check.Outcome) check.Func {
 	return func(p *check.Pass) check.Outcome {
 		created := p.Created()
-		if created.Patcher() == nil {
+		if !created.IsChanged() {
 			return notChanged()
 		}
 		if !created.Allowed() || created.Mutated == nil {
@@ -54,7 +67,7 @@ func ifPatched(run func(p *check.Pass, created *check.Result) check.Outcome) che
 
 // overwritten returns the changes that the webhooks make to what the user has written.
 func overwritten(p *check.Pass, r *check.Result) []edit.Change {
-	return slices.DeleteFunc(p.Diff(r.Sent, r.Mutated), func(change edit.Change) bool {
+	return slices.DeleteFunc(p.Diff(beforeMutations(p, r), r.Mutated), func(change edit.Change) bool {
 		return change.Old == nil || change.Path.Get(r.Body) == nil || change.Path[0] == "status" ||
 			recordsUser(r, change.Path)
 	})
@@ -65,7 +78,8 @@ func overwritten(p *check.Pass, r *check.Result) []edit.Change {
 func recordsUser(r *check.Result, path edit.Path) bool {
 	for i, name := range path {
 		isIdentity := slices.Contains([]string{"username", "uid", "groups", "extra"}, name)
-		if isIdentity && path[:i].Child("username").Get(r.Mutated) == r.Patcher().Request.UserInfo.Username {
+		if isIdentity && r.Patcher() != nil &&
+			path[:i].Child("username").Get(r.Mutated) == r.Patcher().Request.UserInfo.Username {
 			return true
 		}
 	}
@@ -94,7 +108,7 @@ func scalarsIn(value any) (scalars []any) {
 // isMoved reports whether the patch writes all values of a removed field to other places.
 func isMoved(p *check.Pass, r *check.Result, removed edit.Change) bool {
 	var written []any
-	for _, change := range p.Diff(r.Sent, r.Mutated) {
+	for _, change := range p.Diff(beforeMutations(p, r), r.Mutated) {
 		written = append(written, scalarsIn(change.New)...)
 	}
 	return !slices.ContainsFunc(scalarsIn(removed.Old), func(value any) bool { return !slices.Contains(written, value) })
@@ -108,12 +122,17 @@ func preservesFields(p *check.Pass, r *check.Result) check.Outcome {
 		}
 		f := check.Finding{Result: r, Cause: fmt.Sprint(r.Body["kind"], " ", change.Path.Field()),
 			Message: fmt.Sprintf("the patch removes %s, which the user has set", change.Path)}
+		kept := change.Path.OutsideLists()
+		f.Field, f.Expect = change.Path.Field().String(), "allowed"
+		if len(kept) == len(change.Path) { // a case compares whole lists
+			f.Expect = object{"object": secrets.OmitIn(edit.With(object{}, change.Old, kept...), r.Body)}
+		}
 		if isMoved(p, r, change) {
 			f.Level, f.Cause = reports.LevelNote, f.Cause+" moved"
 			f.Message += ", but writes the same value to another field"
 			f.Change = "Nothing, if the webhook moves the field on purpose."
 		}
-		outcome = check.Join(outcome, check.Failed(f))
+		outcome = check.Join(outcome, check.Failed(f.Blame(change.Path)))
 	}
 	return outcome
 }
@@ -125,7 +144,8 @@ func preservesValues(p *check.Pass, r *check.Result) check.Outcome {
 		isCompleted := isText && strings.Contains(fmt.Sprint(change.New), before) // such as an image without a tag
 		if change.New != nil && !isCompleted {
 			f := check.Finding{Result: r, Cause: fmt.Sprint(r.Body["kind"], " ", change.Path.Field()),
-				Message: "the patch replaces a value of the user: " + r.Conceal(change).String()}
+				Message: "the patch replaces a value of the user: " + r.Conceal(change).String(),
+				Field:   change.Path.Field().String()}
 			outcome = check.Join(outcome, check.Failed(f))
 		}
 	}

@@ -16,25 +16,28 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
 // All returns the checks for webhooks.
 func All() []*check.Check {
 	return slices.Concat(
-		answerChecks(), sampleChecks(), validResultChecks(), idempotentChecks(), preservesChecks(),
+		answerChecks(), validResultChecks(), idempotentChecks(), preservesChecks(), sampleChecks(),
 		roundTripChecks(), bypassChecks(), harmlessChecks(), removableChecks(), orderChecks(), consistentChecks(),
 		messageChecks(), referenceChecks())
 }
 
 // Policies returns the checks for admission policies and the validation rules of custom resources. They need a
-// server that records its decisions.
+// server that records its decisions. README.md in suites/policy says why some properties are missing.
 func Policies(loops []check.Loop) []*check.Check {
 	checks := []*check.Check{
 		errorCheck(), policyBypassCheck(), immutableCheck(), costCheck(loops), policyIdempotentCheck(),
-		policyValidResultCheck(), policyRemovableCheck(),
+		policyValidResultCheck(), policyRemovableCheck(), policyPreservesCheck(), policyHarmlessCheck(),
 	}
 	for _, c := range checks {
 		c.Needs = check.NeedServer
@@ -82,10 +85,12 @@ func notMatched(operations string) check.Outcome {
 	return check.NotApplicable("no rule matches " + operations)
 }
 
-// allows fails if a request is denied. The message says why.
+// allows fails if a request is denied. In problem, {denier} stands for the webhook or the validation.
 func allows(r *check.Result, problem string) check.Outcome {
 	if r.Denied() {
-		return check.Failedf(r, "%s: %s", problem, r.Reason())
+		name, reason := denier(r)
+		message := strings.ReplaceAll(problem, "{denier}", name) + reason
+		return check.Failed(check.Finding{Result: r, Expect: "allowed", Message: message})
 	}
 	return check.Passed(r)
 }
@@ -141,15 +146,36 @@ func Annotating(old object) check.Step {
 		Body: edit.With(object{}, "yes", "metadata", "annotations", "example.com/reviewed")}
 }
 
-// Structural returns the first change that does more than replace a text by an unrelated one, such as a
-// time or a token.
-func Structural(changes []edit.Change) (edit.Change, bool) {
-	for _, change := range changes {
-		before, wasText := change.Old.(string)
-		after, isText := change.New.(string)
-		if !wasText || !isText || before != "" && strings.Contains(after, before) {
-			return change, true
-		}
+// Lasting returns the changes from one object to another, except in the fields that vary by themselves, such
+// as a time or a token. A list or a map that grows or shrinks has changed, even if its entries vary.
+func Lasting(p *check.Pass, from, to object, varying []edit.Change) []edit.Change {
+	size := func(value any) int {
+		items, _ := value.([]any)
+		entries, _ := value.(object)
+		return len(items) + len(entries)
 	}
-	return edit.Change{}, false
+	return slices.DeleteFunc(p.Diff(from, to), func(c edit.Change) bool {
+		parent := c.Path[:len(c.Path)-1]
+		isReplaced := c.Old != nil && c.New != nil || size(parent.Get(from)) == size(parent.Get(to))
+		return isReplaced && slices.ContainsFunc(varying, func(v edit.Change) bool { return c.Path.HasPrefix(v.Path) })
+	})
+}
+
+// podSpecPath returns the path of the spec of a pod, also in a workload. It is nil for other kinds.
+func podSpecPath(r *check.Resource) edit.Path {
+	if template, isWorkload := workloads.TemplatePath(schema.GroupKind{Group: r.Group, Kind: r.Kind}); isWorkload {
+		return edit.Path(template).Child("spec")
+	}
+	return nil
+}
+
+// beforeMutations returns the object of a creation as the mutations have got it, with its defaults.
+func beforeMutations(p *check.Pass, r *check.Result) object {
+	if r.Patcher() != nil {
+		return r.Sent
+	}
+	if unchanged := p.Control(r.Step, check.AllWebhooks).Object; unchanged != nil {
+		return check.AsWritten(unchanged)
+	}
+	return r.Sent
 }

@@ -1,7 +1,9 @@
 package properties
 
 import (
+	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -26,10 +28,11 @@ func removableChecks() []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.removable.older", Level: reports.LevelNote,
-			Statement: "An object that is older than the webhook can be corrected and removed.",
-			Effect:    "Objects that are older than a validation may be impossible to correct or to remove.",
-			Change:    allowRemovals + " In other updates, validate the new object, and use the old one to see what changes.",
-			Source:    source,
+			Statement: "An object that is older than the webhook can be corrected and removed. A finding is a " +
+				"warning if the webhook's own process puts finalizers on the kind.",
+			Effect: "Objects that are older than a validation may be impossible to correct or to remove.",
+			Change: allowRemovals + " In other updates, validate the new object, and use the old one to see what changes.",
+			Source: source,
 		},
 		Scope: check.Inputs, Run: removableIfOlder,
 	}, {
@@ -49,10 +52,11 @@ func policyRemovableCheck() *check.Check {
 	return &check.Check{
 		Rule: reports.Rule{
 			ID: "policy.removable", Level: reports.LevelWarning, Source: policyGuide,
-			Statement: "An object that is older than a policy can be deleted.",
-			Change:    "Remove DELETE from the operations, or let the validation be true for it.",
+			Statement: "An object can be removed, also by controllers and if it is older than the policy.",
+			Change:    "Let the validation be true for DELETE, and for objects with a deletionTimestamp.",
 		},
-		Scope: check.Inputs, Run: deletableIfOlder,
+		Scope: check.Inputs,
+		Run:   func(p *check.Pass) check.Outcome { return check.Join(deletableIfOlder(p), removable(p)) },
 	}
 }
 
@@ -133,18 +137,23 @@ func deletable(p *check.Pass, old object) check.Outcome {
 		return notMatched("DELETE")
 	}
 	byUser := p.Do(Deleting(old))
-	if byUser.Denied() && byUser.Denial.Status().Code >= http.StatusInternalServerError {
+	if byUser.Denial != nil && byUser.Denial.Status().Code >= http.StatusInternalServerError {
 		return allows(byUser, "the webhook answers the deletion with an error")
 	}
 	// The webhook may protect an object, but then its owner must not be the reason.
 	if p.IsEdited() && !p.Edits.Touch("metadata", "ownerReferences") || !p.Do(Deleting(p.Base().Stored())).Allowed() {
 		return check.Passed(byUser)
 	}
+	byAnyone := Deleting(old).Named("delete-by-user", "DELETE by a user without groups")
+	byAnyone.User = &check.User{Username: check.PlainUser}
+	if p.Sample.User != nil && p.Do(byAnyone).Denied() {
+		return check.NotApplicable("only some users may delete the object")
+	}
 	byCollector := Deleting(old).Named("delete-by-collector", "DELETE by the garbage collector")
 	byCollector.User = garbageCollector()
 	for _, step := range []check.Step{byCollector, deletingAll(old)} {
 		if r := p.Do(step); r.Denied() {
-			return allows(r, "the webhook lets a user delete the sample, but denies this request of a controller")
+			return allows(r, "{denier} lets a user delete the sample, but denies this request of a controller")
 		}
 	}
 	return check.Passed(byUser)
@@ -159,11 +168,11 @@ func finalizable(p *check.Pass, old object) check.Outcome {
 		return check.NotApplicable("the object cannot be deleted")
 	}
 	r := p.Do(finalizing(p, old))
-	if r.Allowed() && r.Patcher() != nil && hasFinalizers(r) && !hasFinalizers(p.Control(r.Step, check.AllWebhooks)) {
-		return check.Failedf(r, "the object stays forever, because the webhook adds a finalizer again during its deletion")
+	if r.Allowed() && r.IsChanged() && hasFinalizers(r) && !hasFinalizers(p.Control(r.Step, check.AllWebhooks)) {
+		return check.Failedf(r, "the object stays forever, because a patch adds a finalizer again during its deletion")
 	}
 	return allowsIfValid(p, finalize(p, old),
-		"the object stays forever if it has a finalizer, because the webhook denies the update that removes it")
+		"the object stays forever if it has a finalizer, because {denier} denies the update that removes it")
 }
 
 func removableIfOlder(p *check.Pass) check.Outcome {
@@ -210,12 +219,32 @@ func finalizableIfOlder(p *check.Pass, old object) check.Outcome {
 		return check.NotApplicable("the object cannot be deleted")
 	}
 	r := finalize(p, old)
-	if r.Denied() {
-		return failedForKind(p, r, "a stored object that the webhook would not allow now stays forever if it has a "+
-			"finalizer or is deleted in the foreground, as Argo CD does, because the webhook denies the update that "+
-			"removes the finalizer")
+	if !r.Denied() {
+		return check.Passed(r)
 	}
-	return check.Passed(r)
+	f := check.Finding{Result: r, Cause: p.ResourceOf(old).Kind + " " + r.ID}
+	condition := "if it has a finalizer or is deleted in the foreground, as Argo CD does"
+	if addsFinalizer(p) {
+		f.Level, condition = reports.LevelWarning, "with the finalizer that the operator puts on it"
+	}
+	f.Message = fmt.Sprintf("a stored object that the webhook would not allow now stays forever %s, because the "+
+		"webhook denies the update that removes the finalizer: %s", condition, r.Reason())
+	return check.Failed(f)
+}
+
+// addsFinalizer reports whether a webhook or a controller in its process puts a finalizer on the kind of the input.
+func addsFinalizer(p *check.Pass) bool {
+	for _, s := range p.Samples {
+		if !s.IsVaried() || s.Object["kind"] != p.Sample.Object["kind"] {
+			continue
+		}
+		if r := p.DoUnobserved(s.Creation()); r.Allowed() {
+			path := edit.Path{"metadata", "finalizers"}
+			return !reflect.DeepEqual(path.Get(r.Sent), path.Get(r.Mutated)) ||
+				p.Surroundings().AddsFinalizer(p.Context(), s.Complete(check.Step{Old: r.Stored()}))
+		}
+	}
+	return false
 }
 
 func correctableIfOlder(p *check.Pass, old object) check.Outcome {

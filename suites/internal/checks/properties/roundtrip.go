@@ -1,10 +1,15 @@
 package properties
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
@@ -18,7 +23,8 @@ func roundTripChecks() []*check.Check {
 		Rule: reports.Rule{
 			ID: "contract.round-trip", Level: reports.LevelFailure,
 			Statement: "Converting an object to each served version and back gives the same object, with its status " +
-				"and its metadata.",
+				"and its metadata. A value that has moved is a note, and a field of the status that the other " +
+				"version lacks is a warning.",
 			Effect: "Objects lose data when a user or a controller writes them in another version.",
 			Change: "Convert every field, also those of the status. Keep a field that the other version lacks in an " +
 				"annotation, and restore it on the way back.",
@@ -98,7 +104,9 @@ func converts(p *check.Pass) check.Outcome {
 			return withoutConversion(r)
 		}
 		hasFailed = true
-		return check.Failedf(r, "%s", conversionProblem(r))
+		return check.Failed(check.Finding{
+			Result: r, Fault: converterOf(p).Name, Version: r.Version, Message: conversionProblem(r),
+		})
 	})
 }
 
@@ -106,6 +114,11 @@ func conversionProblem(r *check.Result) string {
 	for _, c := range r.Calls {
 		if problem := c.Problem(); problem != "" {
 			return problem
+		}
+		var review apiextensionsv1.ConversionReview
+		_ = json.Unmarshal([]byte(c.Safe(c.Body)), &review) // otherwise, the API server says what is wrong
+		if answer := review.Response; answer != nil && answer.Result.Status == metav1.StatusFailure {
+			return "the conversion fails: " + answer.Result.Message
 		}
 	}
 	return strings.ReplaceAll(r.Reason(), "Internal error occurred: ", "")
@@ -129,30 +142,73 @@ func roundTrip(p *check.Pass) check.Outcome {
 		}
 		back.Old = there.Old
 		back.Step = back.Named("round-trip-"+to, fmt.Sprintf("conversion from %s to %s and back", from, to))
-		outcome := check.Passed(there, &back)
-		for _, change := range losses(p, there.Old, back.Object) {
-			outcome = check.Join(outcome, check.Failed(check.Finding{
-				Result: &back, Webhook: converterOf(p),
-				Cause:   fmt.Sprint(min(from, to), "-", max(from, to), " ", change.Path.Field()),
-				Message: fmt.Sprintf("in the %s, %s", back.Title, back.Conceal(change)),
-			}))
-		}
-		return outcome
+		lost, added := differences(p, there.Old, back.Object)
+		return check.Join(check.Passed(there, &back), check.Each(lost, func(change edit.Change) check.Outcome {
+			f := lossFinding(&back, change, added.take(change, lost), p.SchemaOf(there.Object))
+			f.Webhook, f.Version, f.Fault = converterOf(p), to, converterOf(p).Name
+			f.Cause = fmt.Sprint(min(from, to), "-", max(from, to), " ", f.Cause)
+			return check.Failed(f)
+		}))
 	})
 }
 
-// losses returns the values that an object has lost. If a whole spec or status is lost, it returns its fields.
-func losses(p *check.Pass, original, converted object) []edit.Change {
-	for _, name := range []string{"spec", "status"} {
-		if converted[name] == nil {
-			converted = edit.With(converted, object{}, name)
+// lossFinding returns the finding for a value that a round trip has changed. movedTo is its new place, or
+// nil. other is the schema of the other version.
+func lossFinding(back *check.Result, change edit.Change, movedTo edit.Path, other *edit.Schema) check.Finding {
+	field := change.Path.Field().String()
+	f := check.Finding{Result: back, Cause: field, Field: field}
+	f.Message = fmt.Sprintf("in the %s, %s", back.Title, back.Conceal(change))
+	switch {
+	case movedTo != nil:
+		f.Level, f.Cause = reports.LevelNote, field+" moved"
+		f.Message = fmt.Sprintf("in the %s, %s moves to %s", back.Title, change.Path, movedTo)
+		f.Effect = "A client that has written the field does not find it again."
+		f.Change = "Nothing, if the webhook moves it on purpose."
+	case change.Path[0] == "status" && !edit.HasField(other, change.Path):
+		f.Level = reports.LevelWarning
+		f.Effect = "A client that writes the status in the other version removes the field, until a controller " +
+			"writes it again."
+	}
+	return f
+}
+
+// additions are the values that a round trip has added outside of the metadata.
+type additions []edit.Change
+
+// take removes an addition with the value of a removal, and returns its path or nil. An addition that has the
+// name and the value of another lost field belongs to that one.
+func (a *additions) take(removal edit.Change, lost []edit.Change) edit.Path {
+	nameOf := func(c edit.Change) string { return c.Path.Field()[len(c.Path.Field())-1] }
+	for i, added := range *a {
+		isOrigin := func(c edit.Change) bool { return nameOf(c) == nameOf(added) && reflect.DeepEqual(c.Old, added.New) }
+		_, isFlag := added.New.(bool) // two of them are often equal by chance
+		isRenamed := !isFlag && reflect.DeepEqual(removal.Old, added.New) && !slices.ContainsFunc(lost, isOrigin)
+		if removal.IsRemoval() && (isOrigin(removal) || isRenamed) {
+			*a = slices.Delete(*a, i, i+1)
+			return added.Path
 		}
 	}
-	var lost []edit.Change
+	return nil
+}
+
+// differences returns each value that an object has lost, and each that it has gained.
+func differences(p *check.Pass, original, converted object) (lost []edit.Change, added additions) {
 	for _, change := range p.Diff(original, converted) {
-		if change.Old != nil && !edit.IsZero([]any{change.Old, change.New}) && change.Old != "" {
-			lost = append(lost, change)
+		leaves := append(edit.Leaves(change.Old), edit.Leaves(change.New)...)
+		isMetadata := change.Path[0] == "metadata"
+		if leaves == nil || isMetadata || change.Old != nil && change.New != nil {
+			leaves = []edit.Path{nil}
+		}
+		for _, path := range leaves {
+			c := edit.Change{Path: change.Path.Child(path...), Old: path.Get(change.Old), New: path.Get(change.New)}
+			switch {
+			case edit.IsZero([]any{c.Old, c.New}), c.Old == "":
+			case c.Old != nil:
+				lost = append(lost, c)
+			case !isMetadata:
+				added = append(added, c)
+			}
 		}
 	}
-	return lost
+	return lost, added
 }

@@ -66,7 +66,7 @@ func admits(sources ...check.Source) check.Func {
 			return check.NotApplicable("there is no such sample")
 		}
 		r := p.Created()
-		f := check.Finding{Result: r, Position: p.Sample.Position}
+		f := check.Finding{Result: r, Position: p.Sample.Position, Fault: p.Sample.String()}
 		switch h := failedCondition(p, r); {
 		case r.Allowed() && !r.HasReached():
 			return InOtherVersions(p, func(converted *check.Result) check.Outcome {
@@ -81,6 +81,9 @@ func admits(sources ...check.Source) check.Func {
 			f.Message = "the webhook denies the object: " + r.Reason()
 		case r.Broken != nil:
 			f.Message = "the request fails: " + r.Problem
+		case isMadeInvalid(p, r):
+			f = madeInvalid(r)
+			f.Position = p.Sample.Position
 		case r.Code == 0:
 			return check.Unanswered(r)
 		case h != nil && !h.FailsClosed():

@@ -72,7 +72,7 @@ func policyValidResultCheck() *check.Check {
 // validResult evaluates a patch, unless it fills an edited field with zero values. Then the object
 // may be of no use anyway.
 func validResult(p *check.Pass, r *check.Result) check.Outcome {
-	if r.IsChanged() && fillsZeros(p, r) {
+	if r.Patcher() != nil && fillsZeros(p, r) {
 		return check.NotApplicable("the patch adds zero values")
 	}
 	return staysValid(p, r)
@@ -90,10 +90,15 @@ func staysValid(p *check.Pass, r *check.Result) check.Outcome {
 		return notChanged()
 	}
 	if isMadeInvalid(p, r) {
-		return check.Failed(check.Finding{Result: r, Expect: "allowed",
-			Message: "the API server rejects the patched object: " + withoutName(r)})
+		return check.Failed(madeInvalid(r))
 	}
 	return check.Passed(r)
+}
+
+func madeInvalid(r *check.Result) check.Finding {
+	f := check.Finding{Result: r, Expect: "allowed",
+		Message: "the API server rejects the patched object: " + withoutName(r)}
+	return f.Blame(r.InvalidFields()...)
 }
 
 // isMadeInvalid reports whether the API server rejects a request only because admission has changed its object.
@@ -138,15 +143,16 @@ func containersOf(spec any) []any {
 }
 
 func usableContainers(p *check.Pass) check.Outcome {
-	if p.Sample.Object["kind"] != "Pod" {
-		return check.NotApplicable("the object is not a pod")
+	if podSpecPath(p.ResourceOf(p.Sample.Object)) == nil {
+		return check.NotApplicable("the object has no containers")
 	}
 	return ifPatched(addsNoProblem)(p)
 }
 
-func addsNoProblem(_ *check.Pass, created *check.Result) check.Outcome {
-	outcome, before := check.Passed(created), containerProblems(created.Sent["spec"])
-	for _, f := range containerProblems(created.Mutated["spec"]) {
+func addsNoProblem(p *check.Pass, created *check.Result) check.Outcome {
+	spec := podSpecPath(p.ResourceOf(created.Body))
+	outcome, before := check.Passed(created), containerProblems(spec.Get(created.Sent))
+	for _, f := range containerProblems(spec.Get(created.Mutated)) {
 		if !slices.ContainsFunc(before, func(old check.Finding) bool { return old.Message == f.Message }) {
 			f.Result, f.Message = created, "after the patch, "+f.Message
 			outcome = check.Join(outcome, check.Failed(f))
@@ -181,11 +187,9 @@ func containerProblems(spec any) []check.Finding {
 	return problems
 }
 
-func generatedName(p *check.Pass, withName *check.Result) check.Outcome {
-	name, _ := get(p.Sample.Object, "metadata", "name").(string)
-	if name == "" {
-		return check.NotApplicable("the sample has no name")
-	}
+func generatedName(p *check.Pass, created *check.Result) check.Outcome {
+	name, _ := get(created.Stored(), "metadata", "name").(string)
+	withName := p.Do(check.Creation(edit.With(p.Sample.Object, name, "metadata", "name")))
 	unnamed := edit.With(edit.Without(p.Sample.Object, "metadata", "name"), "gatehouse-", "metadata", "generateName")
 	r := p.Do(check.Creation(unnamed).Named("create-generate-name", "CREATE with generateName"))
 	if !r.Allowed() {

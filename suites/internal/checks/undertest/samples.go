@@ -102,7 +102,7 @@ func (w *Webhook) generatedSamples(written []*check.Sample) (generated []*check.
 		}
 		for _, h := range w.Manifests.AllWebhooks() {
 			selection := selectionOf(h)
-			isNeeded := selection.names(r) || r.IsConvertedBy(h)
+			isNeeded := selection.Names(r) || r.IsConvertedBy(h)
 			if isNeeded && !w.hasSampleFor(selection, r, slices.Concat(written, generated)) {
 				generated = append(generated, w.selectedForm(selection, plain))
 			}

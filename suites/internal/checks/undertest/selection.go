@@ -37,8 +37,8 @@ func (s Selection) Matches(r *check.Resource, subresource string, operations ...
 	return manifests.MatchesRules(s.Rules, s.IsExact, resource, operations...)
 }
 
-// names reports whether the rules name a resource or one of its subresources.
-func (s Selection) names(r *check.Resource) bool {
+// Names reports whether the rules name a resource or one of its subresources.
+func (s Selection) Names(r *check.Resource) bool {
 	isMatched := func(subresource string) bool { return s.Matches(r, subresource) }
 	return isMatched("") || slices.ContainsFunc(r.Subresources, isMatched)
 }
@@ -85,7 +85,7 @@ func (c *cluster) Matches(r *check.Resource, subresource string, operations ...o
 
 // Names reports whether any rule names a resource or one of its subresources.
 func (c *cluster) Names(r *check.Resource) bool {
-	return slices.ContainsFunc(c.selections(), func(s Selection) bool { return s.names(r) })
+	return slices.ContainsFunc(c.selections(), func(s Selection) bool { return s.Names(r) })
 }
 
 // NewNamespace returns a namespace that matches the selectors.
@@ -109,7 +109,7 @@ func (c *cluster) NewSample(r *check.Resource, name string) Object {
 	}
 	for _, s := range c.selections() {
 		for key, value := range s.labels(r) {
-			if s.names(r) {
+			if s.Names(r) {
 				object = edit.With(object, value, "metadata", "labels", key)
 			}
 		}

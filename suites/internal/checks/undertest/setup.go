@@ -237,9 +237,9 @@ func unservedSample(s *check.Sample) error {
 func (w *Webhook) namespaceFor(r *check.Resource) string {
 	name := check.Namespace
 	for _, s := range w.selections() {
-		if s.names(r) && s.namespace() == check.Namespace {
+		if s.Names(r) && s.namespace() == check.Namespace {
 			return check.Namespace
-		} else if s.names(r) && name == check.Namespace {
+		} else if s.Names(r) && name == check.Namespace {
 			name = s.namespace()
 		}
 	}

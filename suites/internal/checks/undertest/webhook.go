@@ -9,9 +9,11 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"reflect"
 	"slices"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
@@ -100,6 +102,9 @@ type running struct {
 	// ownSecrets are the Secrets to which Gatehouse has given its certificate.
 	ownSecrets []pod.MountedSecret
 
+	// finalizes has the results of addsFinalizer.
+	finalizes map[schema.GroupResource]bool
+
 	// crashes has the steps that have ended the process, and recoveries counts them.
 	crashes                map[string][]*check.Result
 	recoveries, reconnects int
@@ -116,14 +121,28 @@ func (w *Webhook) Surroundings() check.Surroundings {
 	account := w.Manifests.WebhookAccount()
 	return check.Surroundings{
 		Webhooks:   w.Manifests.AllWebhooks(),
-		Controller: check.ServiceAccount(account.Namespace, account.Name),
+		Controller: check.ServiceAccount(account.Namespace, account.Name), AddsFinalizer: w.addsFinalizer,
 	}
+}
+
+// addsFinalizer stores the old object of a step, and waits for a controller. It does so once for each kind.
+func (w *Webhook) addsFinalizer(ctx context.Context, step check.Step) bool {
+	kind := w.ResourceOf(step.Old).GroupResource()
+	hasNew := func() bool {
+		stored, err := w.Read(ctx, step.Old)
+		return err == nil && !reflect.DeepEqual(get(stored, "metadata", "finalizers"), get(w.state.stored, "metadata", "finalizers"))
+	}
+	if _, isKnown := w.finalizes[kind]; !isKnown && w.Proxy.IsUsed() && w.arrange(ctx, step) {
+		w.finalizes[kind] = w.Waits.Until(ctx, w.Waits.Caches, hasNew)
+	}
+	return w.finalizes[kind]
 }
 
 // Start starts an API server, installs the manifests, starts the webhook and registers it. A process that does
 // not become ready is no error; see StartError. Call Close in any case.
 func (w *Webhook) Start(ctx context.Context, options target.Options) error {
 	w.counts, w.hider, w.addsTokens = newCounts(), secrets.NewHider(w.Objects()...), !w.OmitsTokens
+	w.finalizes = map[schema.GroupResource]bool{}
 	w.namespaces = map[string]Object{}
 	w.crashes = map[string][]*check.Result{}
 	w.beforeWrite = func(context.Context) {}  // no webhook is called for the user who prepares steps

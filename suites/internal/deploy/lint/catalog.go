@@ -120,7 +120,7 @@ func Rules() []reports.Rule {
 			Source:    api + "MutatingWebhook.admissionReviewVersions",
 		},
 		{
-			ID: prefix + "narrow-rules", Level: reports.LevelWarning,
+			ID: prefix + "narrow-rules", Level: reports.LevelNote,
 			Statement: "The rules have no wildcards for operations, or for the resources of others.",
 			Effect:    "Requests that do not need the webhook wait for it too.",
 			Change:    "Name only the API groups, resources and operations that the webhook needs.",

@@ -22,6 +22,9 @@ type Change struct {
 	Old, New any
 }
 
+// IsRemoval reports whether a field or a list item was removed.
+func (c Change) IsRemoval() bool { return c.New == nil }
+
 // String describes the change, such as "spec.replicas changes from 1 to 2".
 func (c Change) String() string {
 	switch {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -141,4 +142,21 @@ func Leaves(value any) (paths []Path) {
 		add(name, fields[name])
 	}
 	return paths
+}
+
+// fieldNames matches the names in the path of a field as API servers write it, such as spec.rules[0].
+var fieldNames = regexp.MustCompile(`\[([^]]*)\]|([^.[]+)`)
+
+// ParseField returns the path of a field in an error about an object. API servers write an index and a key
+// in the same way, so the object decides.
+func ParseField(object any, field string) (path Path) {
+	for _, match := range fieldNames.FindAllStringSubmatch(field, -1) {
+		step := match[1] + match[2]
+		_, isInMap := path.Get(object).(Object)
+		if i, err := strconv.ParseUint(step, 10, 31); err == nil && !isInMap {
+			step = Index(int(i))
+		}
+		path = append(path, step)
+	}
+	return path
 }

@@ -39,3 +39,25 @@ func Items(s *Schema) *Schema {
 	}
 	return s.Items.Schema
 }
+
+// IsUntyped reports whether a schema allows any value.
+func IsUntyped(schema *Schema) bool {
+	return schema.Type == "" && !schema.XIntOrString && len(schema.OneOf) == 0
+}
+
+// Allows reports whether an object with a schema can have a field.
+func Allows(schema *Schema, name string) bool {
+	_, isDeclared := schema.Properties[name]
+	return isDeclared || IsMap(schema) || IsUntyped(schema) ||
+		schema.XPreserveUnknownFields != nil && *schema.XPreserveUnknownFields
+}
+
+// HasField reports whether an object with a schema can have a field at a path.
+func HasField(schema *Schema, path Path) bool {
+	for i, name := range path {
+		if !IsIndex(name) && !Allows(SchemaAt(schema, path[:i]), name) {
+			return false
+		}
+	}
+	return true
+}

@@ -85,6 +85,8 @@ type Difference struct {
 	resource string
 	// field is the one that is invalid or has another value, without indexes, or "".
 	field string
+	// expression is the one that has rejected the request, if any.
+	expression check.Expression
 	// policies are those that have applied to the request on a side.
 	policies sets.Set[string]
 }
@@ -308,7 +310,8 @@ func (c *Comparison) sendToBoth(ctx context.Context, step check.Step) (before, a
 		return before, after, false
 	}
 	c.Requests++
-	c.countConstraints(step)
+	c.Old.observe(before)
+	c.New.observe(after)
 	return before, after, true
 }
 
@@ -331,7 +334,8 @@ func (c *Comparison) compare(p *check.Pass, step check.Step) (outcome check.Outc
 			{Title: "the request as a case", Text: c.row(after.WithoutSecrets())},
 		}
 		c.details[detailKey{after, cause}] = d
-		outcome = check.Join(outcome, check.Failed(check.Finding{Result: after, Cause: cause, Message: cause}))
+		outcome = check.Join(outcome,
+			check.Failed(check.Finding{Result: after, Cause: cause, Fault: cause, Message: cause}))
 	}
 	answers := [2]string{answer(before), answer(after)}
 	switch {
@@ -452,6 +456,7 @@ func (s *Side) explain(d *Difference, r *check.Result, edits edit.Edits) (cause 
 		if owner := rules.Owner(s.tested, *x); owner != nil {
 			d.Key += x.Name + " " + s.Coverage.First(owner, x.Path)
 			d.Position = format.PositionOf(owner, x.Path)
+			d.expression = check.Expression{Kind: x.Kind, Name: x.Name, Path: s.Coverage.First(owner, x.Path)}
 			return d.Key
 		}
 	}

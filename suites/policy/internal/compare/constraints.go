@@ -3,7 +3,6 @@ package compare
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -13,8 +12,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/search"
@@ -27,14 +24,6 @@ type constraint struct {
 	path     edit.Path // in the result of constraintsOf
 	// Constraint has no schemas, unless the field is a part of the schema of a definition.
 	search.Constraint
-	// keywords has the keyword of each side that has it, if it makes values valid or invalid.
-	keywords []keyword
-}
-
-// keyword is a keyword of a schema, such as maximum, and says whether it was true and false.
-type keyword struct {
-	fits              func(any) bool
-	wasTrue, wasFalse bool
 }
 
 // differingConstraints returns the constraints, sorted by their manifests and paths.
@@ -61,7 +50,7 @@ func (c *Comparison) differingConstraints() (all []*constraint) {
 	return all
 }
 
-// readSchemas sets the field, the schemas and the keywords of a constraint in the schema of a version.
+// readSchemas sets the field and the schemas of a constraint in the schema of a version.
 func (k *constraint) readSchemas(sides []edit.Object) {
 	k.Version = k.path[0]
 	end := 1 // of the path of the field's schema
@@ -80,10 +69,6 @@ func (k *constraint) readSchemas(sides []edit.Object) {
 		if exists {
 			k.Schemas = append(k.Schemas, asSchema(fields))
 		}
-		if end < len(k.path) && fields[k.path[end]] != nil && isValidation(k.path[end]) {
-			only := asSchema(edit.Object{k.path[end]: fields[k.path[end]]})
-			k.keywords = append(k.keywords, keyword{fits: generate.Fits(only)})
-		}
 	}
 }
 
@@ -93,70 +78,20 @@ func asSchema(fields edit.Object) *edit.Schema {
 	return schema
 }
 
-// isValidation reports whether a keyword alone says whether a value is valid.
-func isValidation(keyword string) bool {
-	return strings.HasPrefix(keyword, "min") || strings.HasPrefix(keyword, "max") || slices.Contains(
-		[]string{"enum", "pattern", "format", "required", "multipleOf", "oneOf", "anyOf", "allOf", "not"}, keyword)
-}
-
-// countConstraints notes for which keywords the object of a step is valid and invalid.
-func (c *Comparison) countConstraints(step check.Step) {
-	if step.Verb != check.Create {
-		return
-	}
-	r := c.New.rules().ResourceOf(step.Body)
-	for _, k := range c.constraints {
-		if k.keywords == nil || r.Version != k.Version || r.GroupResource().String() != k.manifest.GetName() {
-			continue
-		}
-		for _, value := range valuesAt(step.Body, k.Field) {
-			for i := range k.keywords {
-				word := &k.keywords[i]
-				isValid := word.fits(value)
-				word.wasTrue, word.wasFalse = word.wasTrue || isValid, word.wasFalse || !isValid
-			}
-		}
-	}
-}
-
-// valuesAt returns the values of a field whose path may have rules.Any.
-func valuesAt(value any, path edit.Path) (all []any) {
-	switch {
-	case value == nil:
-		return nil
-	case len(path) == 0:
-		return []any{value}
-	case path[0] != rules.Any:
-		return valuesAt(path[:1].Get(value), path[1:])
-	}
-	items, _ := value.([]any)
-	entries, _ := value.(edit.Object)
-	for _, item := range slices.AppendSeq(slices.Clone(items), maps.Values(entries)) {
-		all = append(all, valuesAt(item, path[1:])...)
-	}
-	return all
-}
-
-// listConstraints lists the constraints, and returns those without an effect.
-func (c *Comparison) listConstraints(list *reports.Checklist) (withoutEffect []reports.Item) {
+// listConstraints lists the constraints.
+func (c *Comparison) listConstraints(list *reports.Checklist) {
 	for _, k := range c.constraints {
 		m := k.manifest
 		name := strings.TrimSpace(m.GetKind() + " " + m.GetName() + " " + k.path.String())
 		item := reports.Item{Kind: kindConstraint, Name: name, Position: m.Position}
 		list.Add(item, reports.Gap{
 			Reason: "it differs between the sides, but no request has shown a difference",
-			Remedy: "Add a sample or a case that depends on it.",
+			Remedy: "Add a sample or a case that depends on it. If the change has no effect, accept the gap in a baseline.",
 		})
-		isUncovered := func(word keyword) bool { return !word.wasTrue || !word.wasFalse }
-		switch {
-		case slices.ContainsFunc(c.Differences, func(d Difference) bool { return d.mayFollowFrom(k) }):
+		if slices.ContainsFunc(c.Differences, func(d Difference) bool { return d.mayFollowFrom(k) }) {
 			list.Check(item)
-		case k.keywords != nil && !slices.ContainsFunc(k.keywords, isUncovered):
-			list.Check(item)
-			withoutEffect = append(withoutEffect, item)
 		}
 	}
-	return withoutEffect
 }
 
 // bothHave reports whether both sides have the policy of a binding.

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 const constrained = `
@@ -54,17 +53,16 @@ func sideWith(t *testing.T, text string) *Side {
 func TestDifferingConstraints(t *testing.T) {
 	type found struct {
 		path, field string
-		keywords    int
 	}
 	for _, test := range []struct {
 		from, to string
 		want     []found
 	}{
-		{"maximum: 10", "maximum: 9", []found{{"v1.properties.size.maximum", "size", 2}}},
-		{"maximum: 10, ", "", []found{{"v1.properties.size.maximum", "size", 1}}},
-		{"default: 1", "default: 2", []found{{"v1.properties.size.default", "size", 0}}},
-		{"minLength: 2", "minLength: 3", []found{{"v1.properties.description.minLength", "description", 2}}},
-		{"^a", "^b", []found{{"v1.properties.items.items.pattern", "items.*", 2}}},
+		{"maximum: 10", "maximum: 9", []found{{"v1.properties.size.maximum", "size"}}},
+		{"maximum: 10, ", "", []found{{"v1.properties.size.maximum", "size"}}},
+		{"default: 1", "default: 2", []found{{"v1.properties.size.default", "size"}}},
+		{"minLength: 2", "minLength: 3", []found{{"v1.properties.description.minLength", "description"}}},
+		{"^a", "^b", []found{{"v1.properties.items.items.pattern", "items.*"}}},
 		{"Namespaced", "Cluster", []found{{path: "scope"}}},
 		{"served: false", "served: true", []found{{path: "v2"}}},
 		{"Fail", "Ignore", []found{{path: "spec.failurePolicy"}}},
@@ -78,19 +76,10 @@ func TestDifferingConstraints(t *testing.T) {
 		c := &Comparison{Old: sideWith(t, constrained), New: sideWith(t, changed)}
 		var got []found
 		for _, k := range c.differingConstraints() {
-			got = append(got, found{k.path.String(), k.Field.String(), len(k.keywords)})
+			got = append(got, found{k.path.String(), k.Field.String()})
 		}
 		if !slices.Equal(got, test.want) {
 			t.Errorf("from %q to %q: got %v, want %v", test.from, test.to, got, test.want)
-		}
-	}
-}
-
-func TestValuesAt(t *testing.T) {
-	object := edit.Object{"list": []any{edit.Object{"a": 1}, edit.Object{}}, "map": edit.Object{"key": 2}}
-	for path, want := range map[string][]any{"list.*.a": {1}, "map.*": {2}, "other.*": nil} {
-		if got := valuesAt(object, strings.Split(path, ".")); !slices.Equal(got, want) {
-			t.Errorf("%s: got %v, want %v", path, got, want)
 		}
 	}
 }

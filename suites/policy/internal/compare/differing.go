@@ -19,14 +19,10 @@ import (
 
 // This file lists what differs between the manifests of the sides. That is what a comparison has to check.
 
-// The kinds of the items that only a comparison has.
-const (
-	kindExpression reports.ItemKind = "expression"
-	kindConstraint reports.ItemKind = "constraint"
-)
+const kindConstraint reports.ItemKind = "constraint"
 
-// List puts on a list the samples, the webhooks, and each expression and constraint that differs. It returns those
-// of the last two that have had all of their results without showing a difference.
+// List puts on a list the samples, the webhooks, and each expression and constraint that differs. It returns the
+// expressions that are checked without a difference.
 func (c *Comparison) List(list *reports.Checklist) (withoutEffect []reports.Item) {
 	for _, s := range c.sent {
 		item := s.Item()
@@ -45,7 +41,8 @@ func (c *Comparison) List(list *reports.Checklist) (withoutEffect []reports.Item
 		pair[0].listWebhooks(list)
 		pair[0].listUncalled(list, pair[1])
 	}
-	return append(withoutEffect, c.listConstraints(list)...)
+	c.listConstraints(list)
+	return withoutEffect
 }
 
 func (s *Side) listWebhooks(list *reports.Checklist) {
@@ -121,27 +118,19 @@ func (c *Comparison) listExpressions(list *reports.Checklist, side, other *Side)
 				continue
 			}
 			item := reports.Item{
-				Kind: kindExpression, Name: side.Name + ": " + p.Name + " " + reports.ShortPath(e.Path),
+				Kind: reports.KindExpression, Name: side.Name + ": " + p.Name + " " + reports.ShortPath(e.Path),
 				Position: tree.Position{File: p.File, Line: e.Line},
 			}
-			list.Add(item, reports.Gap{
-				Reason: "it differs between the sides, but was not both true and false, and has shown no difference",
-				Remedy: "Add samples or cases for which it is true and false. Only --target fakeapi records that.",
+			isNear := slices.ContainsFunc(c.Differences, func(d Difference) bool { return d.isNear(x) })
+			isCause := slices.ContainsFunc(c.Differences, func(d Difference) bool {
+				return d.expression == check.Expression{Kind: x.Kind, Name: x.Name, Path: x.First} // on either side
 			})
-			isCause := func(d Difference) bool { return d.Position.File == p.File && d.Position.Line == e.Line }
-			isNear := func(d Difference) bool { return d.isNear(x) }
-			isCovered := e.True > 0 && e.False > 0 || !e.Boolean && e.Values > 0
-			if strings.Contains(x.Text, "authorizer") {
-				isCovered = false
-				list.Add(item, reports.Gap{
-					Reason: "it differs between the sides and asks the authorizer, whose answers are not varied",
-					Remedy: "Test it with cases whose users have other permissions, and accept the gap in a baseline.",
-				})
-			}
-			if isCovered || slices.ContainsFunc(c.Differences, isCause) {
+			gap := side.gapOf(x, e, other)
+			list.Add(item, gap)
+			if gap.Reason == "" || isCause || isNear && !x.IsValidation() {
 				list.Check(item)
 			}
-			if isCovered && !slices.ContainsFunc(c.Differences, isNear) {
+			if gap.Reason == "" && !isNear {
 				withoutEffect = append(withoutEffect, item)
 			}
 		}

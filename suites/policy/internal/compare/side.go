@@ -40,6 +40,7 @@ type Side struct {
 	manifests []*manifest.Object // for a webhook, only the definitions
 	tested    []*manifest.Object // the policies and the definitions whose expressions count
 	samples   []*check.Sample
+	observed  map[check.Expression][]observation
 	skipped   []*source.SkippedError
 	uncalled  []*manifest.Object // the webhook configurations in a directory
 	// Either webhook is set, or policies after start.
@@ -241,7 +242,7 @@ func withoutRules(value any) any {
 
 // start starts the API server, and the webhook if the side is one. Call stop in any case.
 func (s *Side) start(ctx context.Context, options target.Options) (err error) {
-	s.server.Options = options
+	s.server.Options, s.observed = options, map[check.Expression][]observation{}
 	if s.webhook == nil {
 		s.manifests = tables.Complete(s.manifests)
 		s.policies, err = s.server.Start(ctx, s.manifests, s.tested)

@@ -96,6 +96,10 @@ func count(e *reports.ExpressionCoverage, step decision.Step, evaluation decisio
 			e.Errors++
 		}
 	default:
-		e.Values++
+		if x.IsMutation() && evaluation.Changed == nil {
+			e.Unchanged++
+		} else {
+			e.Values++
+		}
 	}
 }

@@ -32,7 +32,7 @@ type Expression struct {
 // IsBoolean reports whether the expression must be true or false.
 func (x Expression) IsBoolean() bool { return x.IsValidation() || x.IsCondition() }
 
-var operationVariables = regexp.MustCompile(`\b(oldObject|oldSelf|request)\b`)
+var operationVariables = regexp.MustCompile(`\b(oldObject|oldSelf|request|deletionTimestamp|generation|resourceVersion)\b`)
 
 // KnowsOperation reports whether the result can differ between a creation and an update.
 func (x Expression) KnowsOperation() bool { return operationVariables.MatchString(x.Text) }

@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -23,7 +22,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 const readme = "suites/policy/README.md"
@@ -63,87 +61,46 @@ func Checks(server *undertest.Policies, all []*manifest.Object) []*check.Check {
 
 func failed(m *manifest.Object, path, cause, message string) check.Outcome {
 	at := check.Expression{Kind: m.GetKind(), Name: m.GetName(), Path: path}
-	return check.Failed(check.Finding{Expression: at, Cause: cause, Message: message, IsCertain: true})
+	return check.Failed(check.Finding{Expression: at, Cause: cause, Fault: message, Message: message, IsCertain: true})
 }
 
-// typeError matches an error in status.typeChecking, which has the format of the CEL compiler. It omits
+// overloadError matches an error in status.typeChecking, which has the format of the CEL compiler. It omits
 // operators for objects, whose types have a digit in their names: the compiler rejects containers +
 // initContainers, although it works.
-var typeError = regexp.MustCompile(
-	`ERROR: <input>:(\d+:\d+): (undefined field '(.*)'|found no matching overload for '.*' applied to '[^'0-9]*')`)
+var overloadError = regexp.MustCompile(
+	`ERROR: <input>:\d+:\d+: (found no matching overload for '.*' applied to '[^'0-9]*')`)
 
-// checkTypes reports the warnings of the type check. API servers check each expression for each kind,
-// also if it is meant for only some of them. So an error counts if all kinds have it, or if none of them has
-// a field with the name anywhere. Their type check also lacks some fields that objects can have.
+// checkTypes reports the fields that no kind has, and the operators that fit none. An expression may be meant
+// for only some of the kinds.
 func checkTypes(ctx context.Context, server *undertest.Policies, m *manifest.Object) check.Outcome {
-	if m.GetKind() != "ValidatingAdmissionPolicy" {
-		return check.NotApplicable("API servers check only the types of validating policies")
+	if !m.IsPolicy() {
+		return check.NotApplicable("API servers reject a CRD with wrong types")
+	}
+	outcome, fields := check.Passed(), newFieldChecker(server, m)
+	for _, x := range Expressions(m) {
+		for _, name := range fields.undefinedIn(x) {
+			message := fmt.Sprintf("the type check fails: undefined field '%s'", name)
+			outcome = check.Join(outcome, failed(m, x.Path, x.Path+" "+name, message))
+		}
+	}
+	if m.GetKind() != "ValidatingAdmissionPolicy" { // API servers check no others
+		return outcome
 	}
 	warnings, err := typeWarnings(ctx, server, m)
 	if err != nil {
-		return check.NotCheckedf("%v", err)
+		return check.Join(outcome, check.NotCheckedf("%v", err))
 	}
-	outcome, kinds := check.Passed(), Matched(server, m)
-	fields := sync.OnceValue(func() fieldNames { return fieldNamesOf(server, m, kinds) })
+	kinds := Matched(server, m)
 	for _, warning := range warnings {
 		text := errorsFor(kinds, warning.Warning)
-		for _, match := range typeError.FindAllStringSubmatch(text, -1) {
-			name, isInAll := match[3], strings.Count(text, match[0]) >= len(kinds)
-			if name != "" && fields().isUnchecked(name, Text(m, warning.FieldRef)) {
-				continue
-			}
-			if isInAll || name != "" && !fields().all.Has(name) {
-				message := "the type check fails: " + match[2]
-				outcome = check.Join(outcome, failed(m, warning.FieldRef, warning.FieldRef+" "+name, message))
+		for _, match := range overloadError.FindAllStringSubmatch(text, -1) {
+			if strings.Count(text, match[0]) >= len(kinds) {
+				outcome = check.Join(outcome,
+					failed(m, warning.FieldRef, warning.FieldRef, "the type check fails: "+match[1]))
 			}
 		}
 	}
 	return outcome
-}
-
-// fieldNames are the names of the fields in some schemas, at any depth.
-type fieldNames struct {
-	all sets.Set[string]
-	// untyped have no single type, such as quantities and the maps of these. The type check omits them.
-	untyped sets.Set[string]
-	// open can have fields that their schemas lack.
-	open sets.Set[string]
-}
-
-// fieldNamesOf returns the variables object, oldObject and params of a policy, and their fields.
-func fieldNamesOf(server *undertest.Policies, policy *manifest.Object, kinds []*check.Resource) fieldNames {
-	names := fieldNames{sets.New[string](), sets.New[string](), sets.New[string]()}
-	for _, r := range kinds {
-		names.add(server.SchemaOf(r.Empty()), "object", "oldObject")
-	}
-	kind := SpecOf(policy).ParamKind
-	if params := (check.Object{"apiVersion": kind.APIVersion, "kind": kind.Kind}); server.ResourceOf(params) != nil {
-		names.add(server.SchemaOf(params), "params")
-	}
-	return names
-}
-
-// add adds a field that has some names, and the fields in it.
-func (f fieldNames) add(schema *edit.Schema, names ...string) {
-	for schema.Type == "array" || edit.IsMap(schema) {
-		schema = edit.SchemaAt(schema, edit.Path{Any})
-	}
-	f.all.Insert(names...)
-	if schema.Type == "" {
-		f.untyped.Insert(names...)
-	}
-	if schema.XPreserveUnknownFields != nil && *schema.XPreserveUnknownFields {
-		f.open.Insert(names...)
-	}
-	for name, field := range schema.Properties {
-		f.add(&field, name)
-	}
-}
-
-// isUnchecked reports whether objects can have a field that an expression reads, although the type check lacks it.
-func (f fieldNames) isUnchecked(name, expression string) bool {
-	selections := regexp.MustCompile(`(\w+)\.\??`+regexp.QuoteMeta(name)+`\b`).FindAllStringSubmatch(expression, -1)
-	return f.untyped.Has(name) || slices.ContainsFunc(selections, func(match []string) bool { return f.open.Has(match[1]) })
 }
 
 // errorsFor returns the paragraphs of a warning that are about some kinds. API servers also check kinds that a

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
@@ -59,6 +60,22 @@ func IsBinding(m *manifest.Object) bool {
 // Binds reports whether a manifest is a binding of a policy.
 func Binds(m, policy *manifest.Object) bool {
 	return m.GetKind() == policy.GetKind()+"Binding" && SpecOf(m).PolicyName == policy.GetName()
+}
+
+// IsOrphan reports whether a manifest is a binding whose policy is not among the others.
+func IsOrphan(m *manifest.Object, all []*manifest.Object) bool {
+	isBound := func(policy *manifest.Object) bool { return Binds(m, policy) }
+	return IsBinding(m) && SpecOf(m).PolicyName != "" && !slices.ContainsFunc(all, isBound)
+}
+
+// MayMean reports whether a binding without a policy is probably meant for a policy without a binding: one
+// in the same file, or with a similar name.
+func MayMean(binding, policy *manifest.Object, all []*manifest.Object) bool {
+	binds := func(m *manifest.Object) bool { return Binds(m, policy) }
+	if binding.GetKind() != policy.GetKind()+"Binding" || !IsOrphan(binding, all) || slices.ContainsFunc(all, binds) {
+		return false
+	}
+	return binding.File == policy.File || tree.DidYouMean(SpecOf(binding).PolicyName, []string{policy.GetName()}) != ""
 }
 
 // Selects reports whether the paramRef of a binding has the name or the labels of an object.

@@ -5,12 +5,14 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"reflect"
 	"regexp"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
@@ -27,6 +29,8 @@ type writer struct {
 	server *undertest.Policies
 	tested *manifest.Object
 	limit  int // see Options
+	// warns means that a violation may be allowed with a warning.
+	warns bool
 	// shared has the fields of the table, and local is the same without them.
 	shared, local casetext.Context
 	text          casetext.List
@@ -86,30 +90,28 @@ func (w *writer) addAllowed(found *search.Results) {
 	}
 }
 
-// addViolations adds a case for each match condition and each validation, for which it is false.
+// addViolations adds a case for each match condition and each validation, for which it is false, and the nearest
+// case that is allowed.
 func (w *writer) addViolations(found *search.Results) {
 	const limit = 90
-	conditions, validations := 0, 0
 	for _, x := range rules.Expressions(w.tested) {
-		var name string
-		switch {
-		case x.IsCondition():
-			name = fmt.Sprint("skipped-", conditions)
-			conditions++
-		case x.IsValidation() && x.First == x.Path:
-			name = fmt.Sprint("violates-", validations)
-			validations++
-		default:
+		if !x.IsBoolean() || x.First != x.Path {
 			continue
 		}
 		at := format.PositionOf(w.tested, x.Path)
 		w.text.Comment("%s:%d: %s", path.Base(at.File), at.Line, rules.Brief(x.Text, limit))
-		if r := found.Violations[x.Path]; r != nil {
-			w.text.WriteString(w.local.Case(w.text.NewName(name), w.shrink(r).Step, w.expectationFor(x, r)))
-		} else {
+		switch pair := found.Pairs[x.Path]; {
+		case pair.Violation == nil:
 			w.text.Comment("Add a case for which this is false. The search has not found one.")
 			w.table.Unanswered = append(w.table.Unanswered,
 				fmt.Sprintf("found no request for which the expression at %s:%d is false", path.Base(at.File), at.Line))
+		case pair.Allowed == nil:
+			r := w.shrink(pair.Violation)
+			w.text.WriteString(w.local.Case(w.text.NewName(reports.ShortPath(x.Path)), r.Step, w.expectationFor(x, r)))
+		default:
+			r := pair.Violation
+			w.text.WriteString(w.local.Case(w.text.NewName(pair.Names[0]), r.Step, w.expectationFor(x, r)))
+			w.addRow(pair.Allowed, pair.Names[1])
 		}
 	}
 }
@@ -189,16 +191,22 @@ func (w *writer) expectation(r *check.Result) any {
 		return object{"error": object{"code": r.Code}}
 	case w.skippedBy(r) != "":
 		return "skipped"
+	case w.warns && len(r.Warnings) == 0:
+		return object{"warnings": []any{}}
 	case !r.IsChanged():
 		return "allowed"
 	}
 	control := r.Step
 	control.Without = check.AllWebhooks
 	unchanged, again := check.AsWritten(w.send(control).Object), check.AsWritten(w.send(control).Object)
-	fields, schema := object{}, w.server.SchemaOf(r.Mutated)
-	for _, change := range edit.Changes(schema, unchanged, r.Mutated, edit.Diff(schema, unchanged, again)) {
-		path := change.Path.OutsideLists()
-		fields = edit.With(fields, path.Get(r.Mutated), path...)
+	pins := func(path edit.Path, isAdded bool) bool {
+		value := path.Get(r.Mutated)
+		isChosen := !reflect.DeepEqual(path.Get(unchanged), path.Get(again)) // by the API server
+		isSecret := !reflect.DeepEqual(r.Conceal(edit.Change{Path: path, New: value}).New, value)
+		return !isChosen && !isSecret && !(isAdded && casetext.IsDefault(w.ctx, w.server, r.Mutated, path))
 	}
-	return object{"object": fields}
+	if fields := casetext.Changes(unchanged, r.Mutated, pins); fields != nil {
+		return object{"object": fields}
+	}
+	return "allowed"
 }

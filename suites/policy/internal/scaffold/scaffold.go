@@ -70,6 +70,7 @@ func New(ctx context.Context, tested *manifest.Object, o Options) (_ *Table, err
 	}
 	w := &writer{
 		ctx: ctx, server: policies, tested: tested, limit: o.Limit, table: &Table{},
+		warns: slices.ContainsFunc(needed, warns),
 	}
 	written := w.samplesIn(all, needed)
 	seeds := samples.Of(written)
@@ -98,6 +99,12 @@ func New(ctx context.Context, tested *manifest.Object, o Options) (_ *Table, err
 		w.table.Text = w.header(o.Dir, needed, all) + "cases:\n" + w.text.String()
 	}
 	return w.table, cmp.Or(context.Cause(ctx), policies.Err())
+}
+
+// warns reports whether a manifest is a binding with the action Warn.
+func warns(m *manifest.Object) bool {
+	actions, _ := edit.Path{"spec", "validationActions"}.Get(m.Object).([]any)
+	return slices.Contains(actions, "Warn")
 }
 
 // header returns the fields of a table before its cases.

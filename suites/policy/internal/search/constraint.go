@@ -1,6 +1,7 @@
 package search
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/google/cel-go/common/overloads"
@@ -56,5 +57,6 @@ func (c Constraint) target() *target {
 			t.reads = append(t.reads, &read{path: r.path.Child(rules.Any)})
 		}
 	}
+	slices.SortStableFunc(r.values, func(a, b any) int { return len(fmt.Sprint(a)) - len(fmt.Sprint(b)) })
 	return t
 }

@@ -112,12 +112,12 @@ func sizeOf(value any) int {
 // keepViolation keeps a request for which a target is false, if it has fewer obstacles than an earlier one.
 func (s *search) keepViolation(t *target, a *attempt) {
 	isOwn := func(o obstacle) bool { return o.target == t }
-	switch known := s.Violations[t.First]; {
+	switch known := s.violations[t.First]; {
 	case a.invalid > 0, !slices.ContainsFunc(a.obstacles, isOwn):
 	case !t.IsRule() && !isOwn(a.obstacles[0]): // users get the first message
 	case t.IsCondition() && (a.applies || !a.Allowed()):
 	case known == nil || len(a.obstacles) < len(known.Violations())+len(known.Errors()):
-		s.Violations[t.First] = a.Result
+		s.violations[t.First] = a
 	}
 }
 

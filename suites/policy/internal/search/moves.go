@@ -36,7 +36,7 @@ func (s *search) movesFor(t *target, request object, near edit.Path) (m moves) {
 		}
 		m.likely = appendNew(m.likely, s.likelyEdits(t, request, r, path)...)
 		if r.path[len(r.path)-1] == rules.Any && len(r.path) > len(t.Field)+1 {
-			m.likely = appendNew(m.likely, s.longerLists(request, path[:len(path)-1])...)
+			m.likely = appendNew(m.likely, s.otherLists(request, path[:len(path)-1])...)
 		}
 		if r.isUsed {
 			m.plain = appendNew(m.plain, s.plainEdits(t, request, path)...)
@@ -154,11 +154,17 @@ func (s *search) plainEdits(t *target, request object, path edit.Path) (all []ed
 	return append(plain, all...)
 }
 
-// longerLists returns edits that add an equal and a different item to a list with one item.
-func (s *search) longerLists(request object, path edit.Path) []edit.Edits {
+// otherLists returns edits that add an equal and a different item to a list with one item. It reverses a
+// longer list, because other edits change the last item.
+func (s *search) otherLists(request object, path edit.Path) []edit.Edits {
 	list, _ := path.Get(request).([]any)
-	if len(list) != 1 {
+	if len(list) == 0 {
 		return nil
+	}
+	if len(list) > 1 {
+		reversed := slices.Clone(list)
+		slices.Reverse(reversed)
+		return []edit.Edits{{{Op: edit.Set, Path: path, Value: reversed}}}
 	}
 	return appendNew(nil,
 		edit.Edits{{Op: edit.Append, Path: path, Value: list[0]}},

@@ -2,9 +2,7 @@ package search
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
@@ -156,7 +154,7 @@ func (s *search) outcomes(a *attempt) map[*target]outcome {
 				key += variables
 			}
 			if t.IsMutation() {
-				key += strconv.FormatBool(len(step.Changes) > 0)
+				key += strings.Join(e.Changed, " ")
 			}
 			if !strings.Contains(o.key, key) {
 				o.key += key
@@ -198,20 +196,7 @@ func keyOf(e decision.Evaluation) string {
 	return strings.Join(key, ";") + "\n"
 }
 
-// fieldNames matches the names in the path of a field as API servers write it, such as spec.rules[0].
-var fieldNames = regexp.MustCompile(`\[([^]]*)\]|([^.[]+)`)
-
-// parseField returns the path in the request for a field of its new object. API servers write an
-// index and a key in the same way, so the object decides.
+// parseField returns the path in the request for a field of its new object.
 func (a *attempt) parseField(field string) edit.Path {
-	path := edit.Path{newObject}
-	for _, match := range fieldNames.FindAllStringSubmatch(field, -1) {
-		step := match[1] + match[2]
-		_, isInMap := path.Get(a.request).(object)
-		if i, err := strconv.ParseUint(step, 10, 31); err == nil && !isInMap {
-			step = edit.Index(int(i))
-		}
-		path = append(path, step)
-	}
-	return path
+	return edit.Path{newObject}.Child(edit.ParseField(a.request[newObject], field)...)
 }

@@ -2,16 +2,16 @@ package search
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
-	"github.com/google/cel-go/common"
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
 	"github.com/google/cel-go/common/overloads"
-	"github.com/google/cel-go/parser"
 	apiservercel "k8s.io/apiserver/pkg/cel"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
@@ -107,6 +107,16 @@ func readsOf(x rules.Expression, all []rules.Expression) []*read {
 	return a.reads
 }
 
+// Fields returns the fields whose values matter for an expression. all are the expressions of its manifest.
+func Fields(x rules.Expression, all []rules.Expression) (fields []string) {
+	for _, r := range readsOf(x, all) {
+		if r.isUsed {
+			fields = append(fields, r.path.String())
+		}
+	}
+	return fields
+}
+
 func policyScope() scope {
 	names := scope{}
 	for _, name := range []string{newObject, oldObject, namespaceObject, params, "request", "variables"} {
@@ -115,18 +125,10 @@ func policyScope() scope {
 	return names
 }
 
-// analyze parses an expression. It leaves macros as they are written.
-func (a *analysis) analyze(text string, names scope) origin {
-	p, _ := parser.NewParser(parser.EnableOptionalSyntax(true), parser.EnableIdentEscapeSyntax(true)) // valid options
-	parsed, issues := p.Parse(common.NewTextSource(text))
-	if len(issues.GetErrors()) > 0 { // the API server reports them
-		return origin{}
-	}
-	return a.visit(parsed.Expr(), names)
-}
+// analyze returns the origin of an expression.
+func (a *analysis) analyze(text string, names scope) origin { return a.visit(rules.Parse(text), names) }
 
 func (a *analysis) visit(e ast.Expr, names scope) origin {
-	var inner []ast.Expr
 	switch e.Kind() {
 	case ast.IdentKind:
 		return names[e.AsIdent()]
@@ -137,18 +139,36 @@ func (a *analysis) visit(e ast.Expr, names scope) origin {
 		return a.child(a.visit(e.AsSelect().Operand(), names), cmp.Or(name, e.AsSelect().FieldName()))
 	case ast.CallKind:
 		return a.visitCall(e.AsCall(), names)
-	case ast.ListKind:
-		inner = e.AsList().Elements()
-	case ast.MapKind:
-		for _, entry := range e.AsMap().Entries() {
-			inner = append(inner, entry.AsMapEntry().Key(), entry.AsMapEntry().Value())
-		}
 	case ast.StructKind:
 		for _, field := range e.AsStruct().Fields() {
-			inner = append(inner, field.AsStructField().Value())
+			if name := field.AsStructField().Name(); e.AsStruct().TypeName() == "JSONPatch" && (name == "path" || name == "from") {
+				a.readPointer(field.AsStructField().Value())
+			}
 		}
 	}
-	return union(a.visitEach(inner, names)...)
+	return union(a.visitEach(rules.Operands(e), names)...)
+}
+
+// readPointer notes the fields that a JSON patch needs.
+func (a *analysis) readPointer(e ast.Expr) {
+	pointer, field := textOf(e), fieldAt(newObject)
+	for step := range strings.SplitSeq(strings.TrimPrefix(pointer, "/"), "/") {
+		if _, err := strconv.Atoi(step); err == nil || step == "-" || strings.Contains(step, rules.Any) {
+			step = rules.Any
+		}
+		field = a.child(field, strings.NewReplacer("~1", "/", "~0", "~").Replace(step))
+	}
+}
+
+// textOf returns a concatenation of strings, with rules.Any for each one that is no literal.
+func textOf(e ast.Expr) string {
+	if call := e.AsCall(); call.FunctionName() == operators.Add {
+		return textOf(call.Args()[0]) + textOf(call.Args()[1])
+	}
+	if e.Kind() == ast.LiteralKind {
+		return fmt.Sprint(e.AsLiteral().Value())
+	}
+	return rules.Any
 }
 
 func (a *analysis) visitEach(all []ast.Expr, names scope) (origins []origin) {
@@ -222,7 +242,7 @@ func (a *analysis) use(o origin) {
 
 func (a *analysis) visitCall(call ast.CallExpr, names scope) origin {
 	function, args := call.FunctionName(), call.Args()
-	if call.IsMemberFunction() && len(args) > 1 && args[0].Kind() == ast.IdentKind && isMacro(function) {
+	if rules.IsMacro(call) {
 		return a.visitMacro(call, names)
 	}
 	if call.IsMemberFunction() {
@@ -263,13 +283,6 @@ func (a *analysis) index(collection, key origin, isLiteral bool) origin {
 		}
 	}
 	return a.child(collection, rules.Any)
-}
-
-func isMacro(function string) bool {
-	return slices.Contains([]string{
-		operators.All, operators.Exists, operators.ExistsOne, "existsOne", operators.Filter, operators.Map, "sortBy",
-		"transformList", "transformMap", "transformMapEntry", "optMap", "optFlatMap",
-	}, function)
 }
 
 // isTest reports whether a function compares its operands.

@@ -147,18 +147,6 @@ func requestSchema(objectSchema, paramSchema *edit.Schema) *edit.Schema {
 	return &edit.Schema{Type: "object", Properties: all}
 }
 
-// isUntyped reports whether a schema allows any value.
-func isUntyped(schema *edit.Schema) bool {
-	return schema.Type == "" && !schema.XIntOrString && len(schema.OneOf) == 0
-}
-
-// allows reports whether an object with a schema can have a field.
-func allows(schema *edit.Schema, name string) bool {
-	_, isDeclared := schema.Properties[name]
-	return isDeclared || edit.IsMap(schema) || isUntyped(schema) ||
-		schema.XPreserveUnknownFields != nil && *schema.XPreserveUnknownFields
-}
-
 // locate returns a field of a request that a read means, or nil if the schema has none. The field may be
 // absent. For rules.Any, it takes the item or the entry in near, or else the last one.
 func locate(request object, schema *edit.Schema, r *read, near edit.Path) (path edit.Path) {
@@ -169,11 +157,12 @@ func locate(request object, schema *edit.Schema, r *read, near edit.Path) (path 
 		switch {
 		case i == 0 && (name == newObject || name == oldObject):
 			name = sidesOf(request)[0]
+		case isList && edit.IsIndex(name): // the API server has named the item
 		case name != rules.Any:
-			if !allows(schema, name) {
+			if !edit.Allows(schema, name) {
 				return nil
 			}
-		case isList || schema.Type == "array" || value == nil && isUntyped(schema):
+		case isList || schema.Type == "array" || value == nil && edit.IsUntyped(schema):
 			name = edit.Index(max(len(list)-1, 0))
 		case edit.IsMap(schema) || isObject && len(schema.Properties) == 0:
 			name = keyFor(entries, r)
@@ -211,7 +200,7 @@ func setting(request object, schema *edit.Schema, path edit.Path, value any) (ed
 			continue
 		}
 		var added any = object{}
-		if isUntyped(at) && edit.IsIndex(path[i]) {
+		if edit.IsUntyped(at) && edit.IsIndex(path[i]) {
 			added = []any{object{}}
 		} else if !edit.IsMap(at) && !isFull {
 			added = generate.Example(fieldName(parent), at)
@@ -230,7 +219,7 @@ func fieldName(path edit.Path) string {
 // valueFor returns a value for an absent field: one of the expression if the schema allows it.
 func valueFor(r *read, schema *edit.Schema, path edit.Path) any {
 	example := generate.Example(fieldName(path), schema)
-	if len(r.values) > 0 && (isScalar(example) || isUntyped(schema)) {
+	if len(r.values) > 0 && (isScalar(example) || edit.IsUntyped(schema)) {
 		fits := generate.Fits(schema)
 		for _, value := range r.values {
 			if value := asTypeOf(schema, value); !edit.IsZero(value) && fits(value) {
@@ -238,7 +227,7 @@ func valueFor(r *read, schema *edit.Schema, path edit.Path) any {
 			}
 		}
 	}
-	if isUntyped(schema) && (r.isUsed || len(r.sizes) > 0) {
+	if edit.IsUntyped(schema) && (r.isUsed || len(r.sizes) > 0) {
 		return generate.Word
 	}
 	return example

@@ -6,12 +6,10 @@
 package search
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"reflect"
 	"slices"
-	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -72,9 +70,11 @@ type Results struct {
 	// IsAllowed says which it is.
 	Nearest   map[*check.Resource]*check.Result
 	IsAllowed map[*check.Resource]bool
-	// Violations has a request for which a validation or a match condition is false, by Expression.First. For
-	// a policy, it is the first expression that is false.
-	Violations map[string]*check.Result
+	// Pairs has requests for which a validation or a match condition is false, by Expression.First. For a
+	// policy, it is the first expression that is false. It is only set for the goal Violations.
+	Pairs map[string]Pair
+	// violations has the same requests as they were found.
+	violations map[string]*attempt
 	// Inputs are those that are denied, changed or end in an error, each for another reason.
 	Inputs []check.Input
 	Loops  []check.Loop
@@ -88,7 +88,7 @@ func Run(ctx context.Context, tested *manifest.Object, o Options) *Results {
 	}
 	results := &Results{
 		Resources: resourcesOf(tested, o), Nearest: map[*check.Resource]*check.Result{},
-		IsAllowed: map[*check.Resource]bool{}, Violations: map[string]*check.Result{},
+		IsAllowed: map[*check.Resource]bool{}, Pairs: map[string]Pair{}, violations: map[string]*attempt{},
 	}
 	for _, resource := range results.Resources {
 		newSearch(ctx, tested, resource, o, results).run()
@@ -113,7 +113,7 @@ func Params(ctx context.Context, policy *manifest.Object, empty object, o Option
 		step.Without = check.AllWebhooks
 		return o.Server.Send(ctx, step)
 	}
-	s := newSearch(ctx, policy, o.Server.ResourceOf(empty), o, &Results{})
+	s := newSearch(ctx, policy, o.Server.ResourceOf(empty), o, &Results{violations: map[string]*attempt{}})
 	s.begin()
 	return objectOf(s.start(fill(s.requestWith(empty), s.schema, reads), "CREATE", nil).request)
 }
@@ -143,37 +143,6 @@ func operationsOf(tested *manifest.Object, r *check.Resource, o Options) []opera
 		})
 	})
 }
-
-// target is an expression or a constraint, and the state of its search.
-type target struct {
-	rules.Expression
-	reads        []*read
-	isConstraint bool
-	// queue has the requests with a new outcome that were not edited yet.
-	queue []queued
-	// seen has, for each outcome, the fields whose edits have led to it.
-	seen map[string]sets.Set[string]
-	// repairs counts the attempts to make the target the only obstacle of a request.
-	repairs int
-}
-
-type queued struct {
-	*attempt
-	outcome
-	// longLists is the number of lists with several items, whose edits can make the items differ.
-	longLists int
-	// isFirst means that the search for a target begins with this request.
-	isFirst bool
-}
-
-func (q queued) isSame(other queued) bool { return q.attempt == other.attempt }
-
-func (t *target) readsOld() bool {
-	return slices.ContainsFunc(t.reads, func(r *read) bool { return r.path[0] == oldObject }) ||
-		t.IsRule() && t.KnowsOperation()
-}
-
-func (t *target) readsVariables() bool { return strings.Contains(t.Text, "variables") }
 
 // search is the search for one resource.
 type search struct {
@@ -266,6 +235,11 @@ func (s *search) run() {
 	for _, t := range s.own {
 		s.begin()
 		s.explore(t)
+	}
+	for _, t := range s.own {
+		if _, isKnown := s.Pairs[t.First]; !isKnown && s.violations[t.First] != nil && s.Goal == Violations {
+			s.Pairs[t.First] = s.pairFor(s.violations[t.First])
+		}
 	}
 	if s.nearest != nil {
 		s.Nearest[s.resource], s.IsAllowed[s.resource] = s.nearest.Result, isAllowed(s.nearest)
@@ -385,19 +359,10 @@ func (s *search) start(creation object, op operation, kept *read) *attempt {
 	return s.repair(s.try(as(op, a.request), a, nil), nil, hasField)
 }
 
-// next removes a request from the queue: a clean one with long lists that has reached many parts.
-func (t *target) next() queued {
-	best := slices.MinFunc(t.queue, func(a, b queued) int {
-		return cmp.Or(a.distance(t).compare(b.distance(t)), b.longLists-a.longLists, b.depth-a.depth)
-	})
-	t.queue = slices.DeleteFunc(t.queue, best.isSame)
-	return best
-}
-
 // isReached reports whether a target has had the outcome that is hard to find.
 func (s *search) isReached(t *target) bool {
 	const maxRepairs = 3
-	found := s.Violations[t.First]
+	found := s.violations[t.First]
 	switch {
 	case t.IsMutation():
 		return s.nearest != nil && s.nearest.IsChanged()

@@ -45,6 +45,8 @@ func stringsFor(function, text string) (values []any) {
 		}
 		for _, match := range matches[:min(len(matches), 1)] {
 			values = append(values, match+"!", "-"+match, strings.ToUpper(match), match+match)
+			longest := []rune(matches[len(matches)-1])
+			values = append(values, string(longest)+string(longest[max(len(longest)-1, 0):]))
 		}
 		return values
 	case overloads.StartsWith:

@@ -89,15 +89,18 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 	waits.Sleep(p.Context(), 2*waits.Reaction)
 	return check.Each(early, func(r *check.Result) check.Outcome {
 		later := p.Repeat(r.Named("create-after-"+id, "CREATE a moment after "+needed))
-		change, isChanged := properties.Structural(p.Diff(r.Mutated, later.Mutated))
+		var changes []edit.Change
+		if r.Allowed() && later.Allowed() && len(p.Diff(r.Mutated, later.Mutated)) > 0 {
+			changes = properties.Lasting(p.Pass, r.Mutated, later.Mutated, varyingIn(p, later))
+		}
 		switch {
 		case !later.Allowed():
 			return check.NotApplicable("the object is not allowed later either")
 		case r.Denied():
 			return check.Failedf(r, "the webhook denies the object, but allows it a moment later: %s", r.Reason())
-		case r.Allowed() && isChanged:
+		case len(changes) > 0:
 			return check.Failedf(r, "the object lacks a change that the webhook makes a moment later: %s",
-				r.Conceal(change))
+				r.Conceal(changes[0]))
 		}
 		return check.Passed(r)
 	})

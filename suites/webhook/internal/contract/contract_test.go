@@ -41,7 +41,7 @@ import (
 type fault struct {
 	// rule is the id of the rule without "contract.".
 	rule, name string
-	// key is that of the only finding, and want is a part of its message.
+	// key is that of the first finding, and want is a part of its message.
 	key, want string
 	// level is that of the finding if it is not that of its rule.
 	level reports.Level
@@ -55,6 +55,8 @@ type fault struct {
 	replace, fix []string
 	// The samples, as YAML. The default of admitted is a widget.
 	admitted, denied, setup string
+	// inputs is the number of variations, if a few are not enough.
+	inputs int
 }
 
 func faults() []fault {
@@ -69,8 +71,9 @@ func TestChecks(t *testing.T) {
 		t.Run(f.rule+" "+f.name, func(t *testing.T) {
 			t.Parallel()
 			found := f.run(t, false).Findings
-			if len(found) != 1 {
-				t.Fatalf("got the findings\n%swant one", describe(found))
+			hasOtherCause := func(other check.Finding) bool { return other.Mistake() != found[0].Mistake() }
+			if len(found) == 0 || slices.ContainsFunc(found, hasOtherCause) {
+				t.Fatalf("got the findings\n%swant one cause", describe(found))
 			}
 			got := found[0]
 			if got.Check.ID != "contract."+f.rule || got.Key != f.key || got.Level != f.level {
@@ -101,7 +104,8 @@ func TestFindingsOccurAgain(t *testing.T) {
 				if strings.HasPrefix(summary.Check.ID, "contract.time.") || summary.Check.Needs == check.NeedManifests {
 					continue
 				}
-				for _, finding := range summary.Findings {
+				hasSameCause := func(a, b check.Finding) bool { return a.Mistake() == b.Mistake() }
+				for _, finding := range slices.CompactFunc(summary.Findings, hasSameCause) { // as they are shown
 					var again []check.Finding
 					for _, o := range f.runChecks(t, false, finding.Check.ID, finding.Origin.ID) {
 						again = append(again, o.Findings...)
@@ -248,7 +252,7 @@ func (f fault) runChecks(t *testing.T, isFixed bool, ids ...string) []check.Summ
 	if err := env.Start(t.Context(), target.Options{Name: target.FakeAPI, NoHistory: true}); err != nil {
 		t.Fatal(err)
 	}
-	summaries, _, err := env.Check(t.Context(), check.Options{Checks: checks, Inputs: 40})
+	summaries, _, err := env.Check(t.Context(), check.Options{Checks: checks, Inputs: cmp.Or(f.inputs, 40)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,8 @@
 package contract
 
 import (
+	"strings"
+
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
@@ -19,6 +21,10 @@ func harmlessFaults() []fault {
 				isController := r.UserInfo.Username == "system:serviceaccount:webhook:default"
 				r.denyIf(r.SubResource == "status" && !(isController && r.isFixed), "only the controller writes the status")
 			}},
+		{rule: "harmless-update", name: "takes a Scale for a widget without a color",
+			key: "validate.example.com scale example.com/v1 Widget small", want: "scaling to the same number",
+			replace: []string{"[widgets]", "[widgets, widgets/scale]"}, admitted: strings.Replace(widget, "size", "replicas", 1),
+			validate: func(r *review) { r.denyIf(r.SubResource == "scale" && !r.isFixed, "the color is missing") }},
 		{rule: "harmless-update", name: "moves a field, and denies objects with both",
 			key: "mutate.example.com apply example.com/v1 Widget small", want: "of size and replicas",
 			mutate: func(r *review) {

@@ -27,6 +27,13 @@ func idempotentFaults() []fault {
 					r.set("dark-"+color, "spec", "color")
 				}
 			}},
+		{rule: "idempotent", name: "inserts a letter each time",
+			key: "mutate.example.com create-result example.com/v1 Widget small", want: "spec.color changes",
+			mutate: func(r *review) {
+				if color, _ := r.get("spec", "color").(string); color == "green" || color != "" && !r.isFixed {
+					r.set(strings.Replace(color, "ee", "eee", 1), "spec", "color")
+				}
+			}},
 		{rule: "idempotent", name: "removes the tolerations of the API server, and counts that",
 			key: "mutate.example.com create-result v1 Pod web", want: "seen",
 			replace: forPods, admitted: pod,

@@ -8,6 +8,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/lint"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 func manifestChecks(w *undertest.Webhook) []*check.Check {
@@ -34,7 +35,7 @@ func linted(p *pass, rule string) check.Outcome {
 		if f.Rule == rule {
 			outcome = check.Join(outcome, check.Failed(check.Finding{
 				Webhook: f.Webhook, Position: f.Position, Path: f.Path, Message: f.Message, Level: f.Level,
-				IsCertain: true,
+				Fault: edit.ParseField(nil, f.Path).Field().String(), IsCertain: true,
 			}))
 		}
 	}
@@ -49,6 +50,7 @@ func accepted(p *pass) check.Outcome {
 		}
 		return check.Failed(check.Finding{
 			Position: configuration.Position,
+			Fault:    configuration.ID().String(),
 			Cause:    configuration.GetKind() + " " + configuration.GetName(),
 			Message:  fmt.Sprintf("the API server rejects the webhook configuration: %v", err),
 		})

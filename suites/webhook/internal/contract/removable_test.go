@@ -2,6 +2,8 @@ package contract
 
 import (
 	"net/http"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 func removableFaults() []fault {
@@ -32,6 +34,16 @@ func removableFaults() []fault {
 			}},
 		{rule: "removable.older", name: "validates objects that are being deleted",
 			key: "validate.example.com Widget finalize", want: "the size is negative",
+			validate: func(r *review) {
+				r.denyIf(r.get("spec", "size") == int64(-1) && !(r.isDeleting() && r.isFixed), "the size is negative")
+			}},
+		{rule: "removable.older", name: "adds a finalizer, and validates its removal", level: reports.LevelWarning,
+			key: "validate.example.com Widget finalize", want: "the finalizer that the operator puts on it",
+			mutate: func(r *review) {
+				if r.Operation == "CREATE" {
+					r.set([]any{"example.com/own"}, "metadata", "finalizers")
+				}
+			},
 			validate: func(r *review) {
 				r.denyIf(r.get("spec", "size") == int64(-1) && !(r.isDeleting() && r.isFixed), "the size is negative")
 			}},

@@ -10,6 +10,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // This file restarts the webhook's process in a cluster that is slow and has an API group that is down.
@@ -34,8 +35,13 @@ func restarts(p *pass) check.Outcome {
 	if len(before) == 0 {
 		return check.Join(check.Passed(), withoutTypicalCall(p))
 	}
-	for _, old := range before {
-		if early := firstResult(p, old); differs(p, old, early) {
+	for _, r := range before {
+		old := reference{Result: r}
+		early := firstResult(p, old)
+		if old.Allowed() && early.Allowed() && differs(p, old, early) {
+			old.varying = varyingIn(p, r)
+		}
+		if differs(p, old, early) {
 			return explainDifference(p, old, early)
 		}
 	}
@@ -72,7 +78,7 @@ func explainStart(p *pass, err error) check.Outcome {
 }
 
 // firstResult repeats a request as soon as a restarted pod could get it.
-func firstResult(p *pass, old *check.Result) *check.Result {
+func firstResult(p *pass, old reference) *check.Result {
 	waits, early := p.webhook.Waits, p.DoUnobserved(old.Step)
 	untilFirstProbe := p.webhook.Server.FirstProbe.Sub(waits.Clock.Now())
 	if untilFirstProbe <= 0 || !differs(p, old, early) {
@@ -83,7 +89,7 @@ func firstResult(p *pass, old *check.Result) *check.Result {
 }
 
 // explainDifference finds out what brings back the old result of a request: time, or the other API group.
-func explainDifference(p *pass, old, early *check.Result) check.Outcome {
+func explainDifference(p *pass, old reference, early *check.Result) check.Outcome {
 	f := check.Finding{
 		Result: early, Webhook: old.Calls[0].Webhook, Level: reports.LevelWarning, Cause: "first-requests",
 		Message: "right after a restart, the result is not the same as before and later: " + early.Reason(),
@@ -121,14 +127,29 @@ func explainDifference(p *pass, old, early *check.Result) check.Outcome {
 }
 
 // recovers reports whether a request gets its old result again when the caches are filled.
-func recovers(p *pass, old *check.Result) bool {
+func recovers(p *pass, old reference) bool {
 	waits := p.webhook.Waits
 	return waits.Until(p.Context(), waits.Caches, func() bool { return !differs(p, old, p.DoUnobserved(old.Step)) })
 }
 
-func differs(p *pass, old, now *check.Result) bool {
-	_, isChanged := properties.Structural(p.Diff(old.Mutated, now.Mutated))
-	return now.Broken != nil || old.Allowed() != now.Allowed() || old.Allowed() && isChanged
+// reference is the result of a request before the restart, with the fields that vary by themselves.
+type reference struct {
+	*check.Result
+	varying []edit.Change
+}
+
+func differs(p *pass, old reference, now *check.Result) bool {
+	return now.Broken != nil || old.Allowed() != now.Allowed() ||
+		old.Allowed() && len(properties.Lasting(p.Pass, old.Mutated, now.Mutated, old.varying)) > 0
+}
+
+// varyingIn repeats a request when the caches are filled, and returns the differences in its object.
+func varyingIn(p *pass, earlier *check.Result) []edit.Change {
+	p.webhook.Waits.Sleep(p.Context(), p.webhook.Waits.Caches)
+	if later := p.DoUnobserved(earlier.Step); later.Allowed() {
+		return p.Diff(earlier.Mutated, later.Mutated)
+	}
+	return nil
 }
 
 // isReadinessKnown reports whether the webhook gets requests in a cluster as soon as Gatehouse considers it ready.

@@ -3,10 +3,13 @@ package contract
 import (
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 func roundTripFaults() []fault {
+	const onlySpec = "{openAPIV3Schema: {type: object, properties: " +
+		"{spec: {type: object, x-kubernetes-preserve-unknown-fields: true}}}}"
 	return []fault{
 		{rule: "round-trip", name: "loses a field of the spec",
 			key: "conversion.widgets.example.com v1-v2 spec.color", want: "spec.color is removed",
@@ -15,8 +18,21 @@ func roundTripFaults() []fault {
 			key: "conversion.widgets.example.com v1-v2 spec.replicas", want: "spec.replicas is removed",
 			convert: losing("spec", "replicas")},
 		{rule: "round-trip", name: "loses the status",
-			key: "conversion.widgets.example.com v1-v2 status.conditions", want: "status.conditions is removed",
+			key: "conversion.widgets.example.com v1-v2 status.conditions.status", want: "status is removed",
 			convert: losing("status")},
+		{rule: "round-trip", name: "loses a status that the other version lacks", level: reports.LevelWarning,
+			key: "conversion.widgets.example.com v1-v2 status.conditions.status", want: "status is removed",
+			replace: []string{"*schema", onlySpec}, fix: []string{onlySpec, "*schema"},
+			convert: losing("status")},
+		{rule: "round-trip", name: "moves a value", level: reports.LevelNote,
+			key: "conversion.widgets.example.com v1-v2 spec.size moved", want: "spec.size moves to spec.lid.weight",
+			convert: func(r *review, widget object) object {
+				size := get(widget, "spec", "size")
+				if r.isFixed || size == nil || get(widget, "spec", "lid") != nil {
+					return widget
+				}
+				return edit.With(edit.Without(widget, "spec", "size"), size, "spec", "lid", "weight")
+			}},
 		{rule: "round-trip", name: "loses annotations",
 			key:     "conversion.widgets.example.com v1-v2 metadata.annotations",
 			want:    "metadata.annotations is removed",

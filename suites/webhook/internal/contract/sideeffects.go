@@ -89,7 +89,7 @@ func findWrites(p *pass, mode check.Mode, when string) check.Outcome {
 			return check.Passed(r)
 		}
 		return check.Each(slices.Sorted(maps.Keys(writes)), func(kind string) check.Outcome {
-			return check.Failed(check.Finding{Result: r, Cause: kind,
+			return check.Failed(check.Finding{Result: r, Cause: kind, Fault: kind,
 				Message: "the webhook writes to the API server " + when + ": " + writes[kind]})
 		})
 	})

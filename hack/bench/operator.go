@@ -1,0 +1,76 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"github.com/go-logr/logr"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	ctrl "sigs.k8s.io/controller-runtime"
+	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
+	"sigs.k8s.io/controller-runtime/pkg/webhook"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
+)
+
+// operatorWebhook has the kind of the webhook as its argument.
+const operatorWebhook = `
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: %[1]sWebhookConfiguration
+metadata: {name: operator}
+webhooks:
+- name: larges.example.com
+  clientConfig: {service: {name: operator, namespace: operator, path: /%[1]s}}
+  rules: [{operations: [CREATE, UPDATE], apiGroups: [example.com], apiVersions: [v1], resources: [larges]}]
+  sideEffects: None
+  admissionReviewVersions: [v1]
+`
+
+// operatorCheck returns the arguments of a job that checks runOperator, whose CRD has 1,500 fields.
+func operatorCheck(directory string) ([]string, error) {
+	manifests, err := json.Marshal(definition("large", 1500))
+	manifests = fmt.Appendf([]byte("---\n"+string(manifests)), operatorWebhook, "Mutating")
+	manifests = fmt.Appendf(manifests, operatorWebhook, "Validating")
+	file := filepath.Join(directory, "manifests.yaml")
+	return []string{"webhook", "--manifests", file, "--", os.Args[0], "operator", "${port}", "${certDir}"},
+		errors.Join(err, os.WriteFile(file, manifests, 0o600))
+}
+
+// runOperator runs a manager of controller-runtime that sets a default for a field and validates it.
+func runOperator(port, certDir string) error {
+	ctrl.SetLogger(logr.Discard())
+	number, err := strconv.Atoi(port)
+	if err != nil {
+		return err
+	}
+	manager, err := ctrl.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{
+		Metrics:       metricsserver.Options{BindAddress: "0"},
+		WebhookServer: webhook.NewServer(webhook.Options{Host: "127.0.0.1", Port: number, CertDir: certDir}),
+	})
+	if err != nil {
+		return err
+	}
+	for _, path := range []string{"/Mutating", "/Validating"} {
+		manager.GetWebhookServer().Register(path, &admission.Webhook{Handler: admission.HandlerFunc(admit)})
+	}
+	return manager.Start(ctrl.SetupSignalHandler())
+}
+
+func admit(_ context.Context, request admission.Request) admission.Response {
+	var object unstructured.Unstructured
+	if err := object.UnmarshalJSON(request.Object.Raw); err != nil {
+		return admission.Errored(http.StatusBadRequest, err)
+	}
+	if value, isSet, _ := unstructured.NestedString(object.Object, "spec", "p0"); isSet {
+		return admission.ValidationResponse(value != "", "spec.p0 must not be empty")
+	}
+	_ = unstructured.SetNestedField(object.Object, "default", "spec", "p0") // the schema makes spec an object
+	changed, _ := object.MarshalJSON()                                      // no error for decoded JSON
+	return admission.PatchResponseFromRaw(request.Object.Raw, changed)
+}

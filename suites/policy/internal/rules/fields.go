@@ -1,0 +1,206 @@
+package rules
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/google/cel-go/common/ast"
+	"github.com/google/cel-go/common/operators"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	apiservercel "k8s.io/apiserver/pkg/cel"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+// This file finds misspelled fields. The type check of API servers does not: it leaves out variables, match
+// conditions, mutations and sums of lists, and it lacks some fields that objects can have.
+
+// schemas are those that a value can have. An empty schema allows anything.
+type schemas []*edit.Schema
+
+func anything() schemas { return schemas{{}} }
+
+// fieldChecker follows the schemas of a policy's kinds through its expressions.
+type fieldChecker struct {
+	// names has the variables of CEL, and those of the policy with the prefix "variables.".
+	names     map[string]schemas
+	undefined []string
+}
+
+func newFieldChecker(server *undertest.Policies, policy *manifest.Object) *fieldChecker {
+	metadata := edit.Property(server.SchemaOf(check.Object{"apiVersion": "v1", "kind": "Namespace"}), "metadata")
+	complete := func(schema edit.Schema) *edit.Schema { // CRDs do not describe these fields
+		own := schema.Properties
+		schema.Properties = map[string]edit.Schema{"apiVersion": {}, "kind": {}}
+		maps.Copy(schema.Properties, own)
+		schema.Properties["metadata"] = *metadata
+		return &schema
+	}
+	var objects schemas
+	for _, schema := range objectSchemas(server, policy) {
+		objects = append(objects, complete(*schema))
+	}
+	kind := SpecOf(policy).ParamKind
+	params := complete(*server.SchemaOf(check.Object{"apiVersion": kind.APIVersion, "kind": kind.Kind}))
+	return &fieldChecker{names: map[string]schemas{"object": objects, "oldObject": objects, "params": {params}}}
+}
+
+// objectSchemas returns the schemas of the objects that a policy gets, as far as the API server has their kinds.
+func objectSchemas(server *undertest.Policies, policy *manifest.Object) (all schemas) {
+	for _, rule := range SpecOf(policy).MatchConstraints.ResourceRules {
+		for _, name := range rule.Resources {
+			switch resource, subresource, _ := strings.Cut(name, "/"); {
+			case resource != "*" && subresource == "scale":
+				part := edit.Schema{Type: "object", Properties: map[string]edit.Schema{"replicas": {}, "selector": {}}}
+				all = append(all, &edit.Schema{Type: "object",
+					Properties: map[string]edit.Schema{"spec": part, "status": part}})
+			case resource == "*", !slices.Contains([]string{"", "status", "ephemeralcontainers", "resize"}, subresource):
+				return anything()
+			}
+		}
+	}
+	selection := selectionOf(SpecOf(policy).MatchConstraints, admissionregistrationv1.MatchResources{})
+	selection.IsExact = true
+	for _, r := range server.Resources() {
+		if selection.Names(r) {
+			all = append(all, server.SchemaOf(r.Empty()))
+		}
+	}
+	if all == nil {
+		return anything()
+	}
+	return all
+}
+
+// undefinedIn returns the fields in an expression that no schema has. Call it in the order of evaluation.
+func (c *fieldChecker) undefinedIn(x Expression) []string {
+	c.undefined = nil
+	value := c.visit(Parse(x.Text), c.names)
+	if x.IsVariable() {
+		c.names["variables."+x.Variable] = value
+	}
+	return c.undefined
+}
+
+func (c *fieldChecker) visit(e ast.Expr, names map[string]schemas) schemas {
+	switch e.Kind() {
+	case ast.IdentKind:
+		return lookUp(names, e.AsIdent())
+	case ast.SelectKind:
+		parent, name := e.AsSelect().Operand(), e.AsSelect().FieldName()
+		if parent.AsIdent() == "variables" {
+			return lookUp(names, "variables."+name)
+		}
+		return c.field(c.visit(parent, names), name)
+	case ast.CallKind:
+		return c.visitCall(e, names)
+	case ast.StructKind:
+		c.visitStruct(e.AsStruct())
+	}
+	operands := Operands(e)
+	for _, operand := range operands {
+		c.visit(operand, names)
+	}
+	if len(operands) == 0 { // such as null and [], which have no fields to add to an alternative
+		return nil
+	}
+	return anything()
+}
+
+func lookUp(names map[string]schemas, name string) schemas {
+	if known, isKnown := names[name]; isKnown {
+		return known
+	}
+	return anything()
+}
+
+// field returns the schemas of a field, and notes it if no parent can have it.
+func (c *fieldChecker) field(parents schemas, name string) (found schemas) {
+	if unescaped, isValid := apiservercel.Unescape(name); isValid {
+		name = unescaped
+	}
+	for _, parent := range parents {
+		if edit.Allows(parent, name) || parent.Type == "object" && len(parent.Properties) == 0 ||
+			parent.XEmbeddedResource {
+			found = append(found, edit.Property(parent, name))
+		}
+	}
+	if found == nil && len(parents) > 0 {
+		c.undefined = append(c.undefined, name)
+		return anything()
+	}
+	return found
+}
+
+// visitStruct checks an object that a mutation builds, such as Object.spec{replicas: 1}.
+func (c *fieldChecker) visitStruct(s ast.StructExpr) {
+	path, value := strings.Split(s.TypeName(), "."), c.names["object"]
+	if path[0] != "Object" {
+		return
+	}
+	for _, name := range path[1:] {
+		value = c.field(value, name)
+		if slices.ContainsFunc(value, func(s *edit.Schema) bool { return s.Type == "array" }) {
+			value = entriesOf(value)
+		}
+	}
+	for _, field := range s.Fields() {
+		c.field(value, field.AsStructField().Name())
+	}
+}
+
+// entriesOf returns the schemas of the items of lists, and of the values of maps.
+func entriesOf(collections schemas) (entries schemas) {
+	for _, schema := range collections {
+		entries = append(entries, edit.SchemaAt(schema, edit.Path{Any}))
+	}
+	return entries
+}
+
+func (c *fieldChecker) visitCall(e ast.Expr, names map[string]schemas) schemas {
+	const maxSchemas = 200 // variables can double them again and again
+	call := e.AsCall()
+	if IsMacro(call) {
+		return c.visitMacro(call, names)
+	}
+	var operands []schemas
+	for _, operand := range Operands(e) {
+		operands = append(operands, c.visit(operand, names))
+	}
+	if len(slices.Concat(operands...)) > maxSchemas {
+		return anything()
+	}
+	switch call.FunctionName() {
+	case operators.OptSelect:
+		return c.field(operands[0], fmt.Sprint(call.Args()[1].AsLiteral().Value()))
+	case operators.Index, operators.OptIndex:
+		return entriesOf(operands[0])
+	case operators.Conditional:
+		return slices.Concat(operands[1:]...)
+	case operators.Add, "orValue", "or", "value", "dyn":
+		return slices.Concat(operands...)
+	}
+	return anything()
+}
+
+func (c *fieldChecker) visitMacro(call ast.CallExpr, outer map[string]schemas) schemas {
+	collection, names, args := c.visit(call.Target(), outer), maps.Clone(outer), call.Args()
+	for ; len(args) > 1 && args[0].Kind() == ast.IdentKind; args = args[1:] {
+		names[args[0].AsIdent()] = entriesOf(collection)
+		if strings.HasPrefix(call.FunctionName(), "opt") {
+			names[args[0].AsIdent()] = collection
+		}
+	}
+	for _, arg := range args {
+		c.visit(arg, names)
+	}
+	if call.FunctionName() == operators.Filter || call.FunctionName() == "sortBy" {
+		return collection
+	}
+	return anything()
+}
