@@ -45,16 +45,16 @@ var releases = []struct {
 
 type release struct {
 	name, manifest string
-	// definitions is the directory with the CustomResourceDefinitions of the manifest, if any. They
+	// crds is the directory with the CustomResourceDefinitions of the manifest, if any. They
 	// must be applied first, because kubectl looks up all kinds in a file before it applies the
 	// first object.
-	definitions string
+	crds string
 }
 
 func (r release) kubectl(t *testing.T, server *fakeapi.Server, apply ...string) {
 	t.Helper()
-	if r.definitions != "" {
-		kubectl(t, server, append(apply, "-f", r.definitions)...)
+	if r.crds != "" {
+		kubectl(t, server, append(apply, "-f", r.crds)...)
 	}
 	kubectl(t, server, append(apply, "-f", r.manifest)...)
 }
@@ -178,7 +178,7 @@ func resourcesOf(t *testing.T, server *fakeapi.Server) func(*unstructured.Unstru
 	cached := memory.NewMemCacheClient(discoverer)
 	return func(object *unstructured.Unstructured) dynamic.ResourceInterface {
 		t.Helper()
-		cached.Invalidate() // the previous object may be a definition
+		cached.Invalidate() // the previous object may be a CRD
 		mapper := restmapper.NewDeferredDiscoveryRESTMapper(cached)
 		mapping, err := mapper.RESTMapping(object.GroupVersionKind().GroupKind(), object.GroupVersionKind().Version)
 		if err != nil {

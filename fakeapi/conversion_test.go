@@ -69,11 +69,11 @@ func TestServiceAddressesOfConversion(t *testing.T) {
 		`{"namespace":"team","name":"hook"}`: {http.StatusInternalServerError,
 			`service \"hook\" not found`},
 	} {
-		definition := thingDefinition(fmt.Sprintf(`{"caBundle":%q,"service":%s}`,
+		crd := thingCRD(fmt.Sprintf(`{"caBundle":%q,"service":%s}`,
 			base64.StdEncoding.EncodeToString(bundle), service))
 		mustDo(t, server, "PATCH",
 			"/apis/apiextensions.k8s.io/v1/customresourcedefinitions/things.example.com?fieldManager=test&force=true",
-			definition, "application/apply-patch+yaml")
+			crd, "application/apply-patch+yaml")
 		mustDo(t, server, "PATCH", "/apis/example.com/v1/things/a?fieldManager=test",
 			`{"apiVersion":"example.com/v1","kind":"Thing","metadata":{"name":"a"}}`, "application/apply-patch+yaml")
 		answer := do(t, server, "GET", "/apis/example.com/v2/things/a", "")
@@ -96,7 +96,7 @@ func TestConversionsOfList(t *testing.T) {
 	server := start(t, fakeapi.Options{})
 	client := fmt.Sprintf(`{"url":%q,"caBundle":%q}`, webhookServer.URL,
 		base64.StdEncoding.EncodeToString(certificateOf(webhookServer)))
-	mustDo(t, server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", thingDefinition(client),
+	mustDo(t, server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", thingCRD(client),
 		"application/json")
 	for name, label := range map[string]string{"a": "yes", "b": "yes", "c": "no"} {
 		body := fmt.Sprintf(
@@ -144,7 +144,7 @@ func TestEndlessAnswerOfConversion(t *testing.T) {
 	server := start(t, fakeapi.Options{})
 	client := fmt.Sprintf(`{"url":%q,"caBundle":%q}`, webhookServer.URL,
 		base64.StdEncoding.EncodeToString(certificateOf(webhookServer)))
-	mustDo(t, server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", thingDefinition(client),
+	mustDo(t, server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", thingCRD(client),
 		"application/json")
 	mustDo(t, server, "POST", "/apis/example.com/v1/things",
 		`{"apiVersion":"example.com/v1","kind":"Thing","metadata":{"name":"a"}}`, "application/json")
@@ -159,9 +159,9 @@ func certificateOf(server *httptest.Server) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 }
 
-// thingDefinition returns a definition with two versions. client is the clientConfig of its conversion
+// thingCRD returns a CRD with two versions. client is the clientConfig of its conversion
 // webhook, in JSON.
-func thingDefinition(client string) string {
+func thingCRD(client string) string {
 	return fmt.Sprintf(`{"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomResourceDefinition","metadata":{"name":"things.example.com"},"spec":{
 		"group":"example.com","scope":"Cluster","names":{"plural":"things","kind":"Thing"},
 		"conversion":{"strategy":"Webhook","webhook":{"conversionReviewVersions":["v1"],"clientConfig":%s}},

@@ -20,7 +20,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/store"
 )
 
-const gadgetDefinition = `{
+const gadgetCRD = `{
 	"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
 	"metadata": {"name": "gadgets.example.com"},
 	"spec": {
@@ -51,7 +51,7 @@ items:
 - {apiVersion: v1, kind: Namespace, metadata: {name: default, labels: {loaded: "yes"}}}
 - {apiVersion: v1, kind: ConfigMap, metadata: {name: probe, labels: {team: a}}}
 - {apiVersion: v1, kind: Service, metadata: {name: probe}, spec: {ports: [{port: 80}]}}
-- `+gadgetDefinition+`
+- `+gadgetCRD+`
 - {apiVersion: example.com/v1, kind: Gadget, metadata: {name: probe}}
 `)},
 	}
@@ -122,7 +122,7 @@ func TestDataOfKilledServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	for key, object := range map[string]string{
-		"/apiextensions.k8s.io/customresourcedefinitions/gadgets.example.com": gadgetDefinition,
+		"/apiextensions.k8s.io/customresourcedefinitions/gadgets.example.com": gadgetCRD,
 		"/namespaces/ending": `{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "ending", "uid": "1",
 			"deletionTimestamp": "2026-01-01T00:00:00Z"}, "spec": {"finalizers": ["kubernetes"]}}`,
 	} {
@@ -137,7 +137,7 @@ func TestDataOfKilledServer(t *testing.T) {
 
 	server := start(t, fakeapi.Options{Storage: fakeapi.Storage{Dir: directory}})
 	if answer := do(t, server, http.MethodGet, "/apis/example.com/v1/gadgets", ""); answer.code != http.StatusOK {
-		t.Errorf("the definition has no effect: %d %s", answer.code, answer.body)
+		t.Errorf("the CRD has no effect: %d %s", answer.code, answer.body)
 	}
 	if answer := do(t, server, http.MethodGet, "/api/v1/namespaces/default", ""); answer.code != http.StatusOK {
 		t.Errorf("the server does not create the objects that are missing: %d %s", answer.code, answer.body)

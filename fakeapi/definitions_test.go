@@ -13,26 +13,26 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 )
 
-func TestNamesOfDefinitions(t *testing.T) {
+func TestNamesOfCRDs(t *testing.T) {
 	t.Parallel()
 	inBubble(t, fakeapi.Options{}, func(s script) {
-		s.must("POST "+definitionsPath, definitionOf("as", "kind: A, shortNames: [x]", ""))
-		s.must("POST "+definitionsPath, definitionOf("bs", "kind: B, shortNames: [x]", ""))
-		s.get(definitionsPath+"/bs.example.com", "ShortNamesConflict", "NotAccepted", `"manager":"kube-apiserver"`)
+		s.must("POST "+crdsPath, crdOf("as", "kind: A, shortNames: [x]", ""))
+		s.must("POST "+crdsPath, crdOf("bs", "kind: B, shortNames: [x]", ""))
+		s.get(crdsPath+"/bs.example.com", "ShortNamesConflict", "NotAccepted", `"manager":"kube-apiserver"`)
 		s.get("/apis/example.com/v1/bs", "^404")
-		s.must("PATCH "+definitionsPath+"/as.example.com", "spec: {names: {shortNames: null}}")
+		s.must("PATCH "+crdsPath+"/as.example.com", "spec: {names: {shortNames: null}}")
 		s.get("/apis/example.com/v1/bs", "^200")
 
-		s.must("PATCH "+definitionsPath+"/as.example.com", "spec: {names: {shortNames: [x]}}")
-		s.get(definitionsPath+"/as.example.com", "ShortNamesConflict", "InitialNamesAccepted")
-		s.must("DELETE "+definitionsPath+"/bs.example.com", "")
+		s.must("PATCH "+crdsPath+"/as.example.com", "spec: {names: {shortNames: [x]}}")
+		s.get(crdsPath+"/as.example.com", "ShortNamesConflict", "InitialNamesAccepted")
+		s.must("DELETE "+crdsPath+"/bs.example.com", "")
 		synctest.Wait()
-		s.get(definitionsPath+"/as.example.com", "NoConflicts")
+		s.get(crdsPath+"/as.example.com", "NoConflicts")
 
 		const registration = "/apis/apiregistration.k8s.io/v1/apiservices/v1.example.com"
 		s.must("DELETE "+registration, "")
 		s.get(registration, "automanaged", `"reason":"Local"`)
-		s.must("DELETE "+definitionsPath+"/as.example.com", "")
+		s.must("DELETE "+crdsPath+"/as.example.com", "")
 		synctest.Wait()
 		s.get(registration, "^404")
 	})
@@ -41,11 +41,11 @@ func TestNamesOfDefinitions(t *testing.T) {
 const unreachableConverter = `conversion: {strategy: Webhook,
   webhook: {conversionReviewVersions: [v1], clientConfig: {service: {namespace: a, name: a}, caBundle: %q}}}`
 
-func TestDefinitionWithInvalidCABundle(t *testing.T) {
+func TestCRDWithInvalidCABundle(t *testing.T) {
 	t.Parallel()
 	inBubble(t, fakeapi.Options{}, func(s script) {
-		const path = definitionsPath + "/as.example.com"
-		s.must("POST "+definitionsPath, definitionOf("as", "kind: A", fmt.Sprintf(unreachableConverter, "Cg==")))
+		const path = crdsPath + "/as.example.com"
+		s.must("POST "+crdsPath, crdOf("as", "kind: A", fmt.Sprintf(unreachableConverter, "Cg==")))
 		s.get(path, "NoConflicts", "InvalidCABundle")
 		s.get("/apis/example.com/v1", "^404")
 		s.must("PATCH "+path, "metadata: {finalizers: [example.com/a]}")
@@ -58,8 +58,8 @@ func TestDefinitionWithInvalidCABundle(t *testing.T) {
 func TestObjectThatCannotBeConverted(t *testing.T) {
 	t.Parallel()
 	inBubble(t, fakeapi.Options{}, func(s script) {
-		const path = definitionsPath + "/as.example.com"
-		s.must("POST "+definitionsPath, definitionOf("as", "kind: A", ""))
+		const path = crdsPath + "/as.example.com"
+		s.must("POST "+crdsPath, crdOf("as", "kind: A", ""))
 		s.must("POST /apis/example.com/v1/as", "{apiVersion: example.com/v1, kind: A, metadata: {name: a}}")
 		s.must("PATCH "+path, `spec: {`+fmt.Sprintf(unreachableConverter, "")+`, versions: [
   {name: v1, served: true, storage: false, schema: {openAPIV3Schema: {type: object}}},
@@ -77,15 +77,15 @@ func TestObjectThatCannotBeConverted(t *testing.T) {
 	})
 }
 
-func TestDefinitionInBuiltinGroup(t *testing.T) {
+func TestCRDInBuiltinGroup(t *testing.T) {
 	t.Parallel()
 	inBubble(t, fakeapi.Options{}, func(s script) {
-		s.must("POST "+definitionsPath, `
+		s.must("POST "+crdsPath, `
 metadata: {name: tunnels.node.k8s.io, annotations: {api-approved.kubernetes.io: unapproved}}
 spec: {group: node.k8s.io, scope: Cluster, names: {plural: tunnels, kind: Tunnel}, versions: [
   {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}},
   {name: v2, served: true, storage: false, schema: {openAPIV3Schema: {type: object}}}]}`)
-		s.get(definitionsPath+"/tunnels.node.k8s.io", "InitialNamesAccepted", "UnapprovedAnnotation")
+		s.get(crdsPath+"/tunnels.node.k8s.io", "InitialNamesAccepted", "UnapprovedAnnotation")
 		s.get("/apis/node.k8s.io", `"preferredVersion":{"groupVersion":"node.k8s.io/v2"`)
 		s.get("/apis/node.k8s.io/v1", "runtimeclasses", "!tunnels")
 		for _, path := range []string{"v1/tunnels", "v2", "v2/tunnels"} {
@@ -94,37 +94,37 @@ spec: {group: node.k8s.io, scope: Cluster, names: {plural: tunnels, kind: Tunnel
 	})
 }
 
-func TestWatchAfterDefinitionChanges(t *testing.T) {
+func TestWatchAfterCRDChanges(t *testing.T) {
 	t.Parallel()
 	inBubble(t, fakeapi.Options{}, func(s script) {
 		const objects, watch = "/apis/example.com/v1/as", "?watch=1&timeoutSeconds=1&resourceVersion="
-		s.must("POST "+definitionsPath, definitionOf("as", "kind: A", ""))
+		s.must("POST "+crdsPath, crdOf("as", "kind: A", ""))
 		s.get(objects+watch+"1", `"code":410`)
 		version := regexp.MustCompile(`"resourceVersion":"(\d+)"`).FindStringSubmatch(s.send("GET "+objects, ""))[1]
 		s.must("POST "+objects, "{apiVersion: example.com/v1, kind: A, metadata: {name: a}}")
-		s.must("PATCH "+definitionsPath+"/as.example.com", "metadata: {labels: {a: b}}")
+		s.must("PATCH "+crdsPath+"/as.example.com", "metadata: {labels: {a: b}}")
 		if err := s.server.Restart(s.Context()); err != nil {
 			s.Fatal(err)
 		}
 		s.get(objects+watch+version, "ADDED")
-		s.must("PATCH "+definitionsPath+"/as.example.com", "spec: {names: {categories: [all]}}")
+		s.must("PATCH "+crdsPath+"/as.example.com", "spec: {names: {categories: [all]}}")
 		s.get(objects+watch+version, `"code":410`, "!ADDED")
 	})
 }
 
-// After concurrent writes, the server serves the stored state of a definition.
-func TestConcurrentWritesOfDefinition(t *testing.T) {
+// After concurrent writes, the server serves the stored state of a CRD.
+func TestConcurrentWritesOfCRD(t *testing.T) {
 	t.Parallel()
 	s := script{t, start(t, fakeapi.Options{History: -1})}
 	client := clientFor(t, s.server.RESTConfig()).RESTClient()
-	s.must("POST "+definitionsPath, definitionOf("as", "kind: A", ""))
+	s.must("POST "+crdsPath, crdOf("as", "kind: A", ""))
 	for round := range 50 {
 		var writers sync.WaitGroup
 		for writer := range 8 {
 			writers.Go(func() {
 				patch := fmt.Sprintf(`[{"op": "add", "path": "/spec/versions/-", "value": {"name": "v%d",
 					"served": true, "schema": {"openAPIV3Schema": {"type": "object"}}}}]`, 10*(round+1)+writer)
-				err := client.Patch(types.JSONPatchType).AbsPath(definitionsPath, "as.example.com").Body([]byte(patch)).
+				err := client.Patch(types.JSONPatchType).AbsPath(crdsPath, "as.example.com").Body([]byte(patch)).
 					Do(t.Context()).Error()
 				if err != nil {
 					t.Error(err)
@@ -135,21 +135,21 @@ func TestConcurrentWritesOfDefinition(t *testing.T) {
 		if group := s.send("GET /apis/example.com", ""); strings.Count(group, "groupVersion") != 1+8+1 {
 			t.Fatalf("round %d: want the preferred version and 9 versions, got %s", round, group)
 		}
-		s.must("PATCH "+definitionsPath+"/as.example.com", definitionOf("as", "kind: A", ""))
+		s.must("PATCH "+crdsPath+"/as.example.com", crdOf("as", "kind: A", ""))
 	}
 }
 
-// Of concurrent definitions with the same kind, only one is established.
-func TestConcurrentDefinitionsOfKind(t *testing.T) {
+// Of concurrent CRDs with the same kind, only one is established.
+func TestConcurrentCRDsOfKind(t *testing.T) {
 	t.Parallel()
 	inBubble(t, fakeapi.Options{Audit: fakeapi.Audit{Sink: &writers{}}}, func(s script) {
 		var clients sync.WaitGroup
 		for i := range 8 {
-			clients.Go(func() { s.must("POST "+definitionsPath, definitionOf(fmt.Sprint("a", i), "kind: A", "")) })
+			clients.Go(func() { s.must("POST "+crdsPath, crdOf(fmt.Sprint("a", i), "kind: A", "")) })
 		}
 		clients.Wait()
-		if all := s.send("GET "+definitionsPath, ""); strings.Count(all, "InitialNamesAccepted") != 1 {
-			s.Errorf("want one established definition, got %s", all)
+		if all := s.send("GET "+crdsPath, ""); strings.Count(all, "InitialNamesAccepted") != 1 {
+			s.Errorf("want one established CRD, got %s", all)
 		}
 	})
 }
@@ -157,7 +157,7 @@ func TestConcurrentDefinitionsOfKind(t *testing.T) {
 func TestSizeOfObjects(t *testing.T) {
 	t.Parallel()
 	s := script{t, start(t, fakeapi.Options{History: -1})}
-	s.must("POST "+definitionsPath, definitionOf("as", "kind: A", ""))
+	s.must("POST "+crdsPath, crdOf("as", "kind: A", ""))
 	create := func(name, content string) string {
 		answer := do(t, s.server, "POST", "/apis/example.com/v1/as",
 			`{"apiVersion": "example.com/v1", "kind": "A", "metadata": {"name": "`+name+`"}, `+content+`}`)

@@ -22,7 +22,7 @@ func TestNothingOutlivesADeletion(t *testing.T) {
 	}
 	for _, test := range []struct{ holders, holder, name, objects, object string }{
 		{"/api/v1/namespaces", "metadata: {name: a}", "a", "/api/v1/namespaces/a/secrets", "metadata: {name: late}"},
-		{definitionsPath, definitionOf("as", "kind: A", ""), "as.example.com", "/apis/example.com/v1/as",
+		{crdsPath, crdOf("as", "kind: A", ""), "as.example.com", "/apis/example.com/v1/as",
 			"{apiVersion: example.com/v1, kind: A, metadata: {name: late}}"},
 	} {
 		inBubble(t, fakeapi.Options{Faults: fakeapi.Faults{Webhook: slow}}, func(s script) {
@@ -30,7 +30,7 @@ func TestNothingOutlivesADeletion(t *testing.T) {
 			s.must("POST "+webhooksPath, `{metadata: {name: a}, webhooks: [{name: a.example.com, sideEffects: None,
   admissionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:1"},
   rules: [{apiGroups: ["*"], apiVersions: [v1], operations: [CREATE], resources: [secrets, as]}]}]}`)
-			time.Sleep(time.Minute) // the first creates for a new definition are delayed
+			time.Sleep(time.Minute) // the first creates for a new CRD are delayed
 			var creating sync.WaitGroup
 			creating.Go(func() { s.must("POST "+test.objects, test.object) })
 			time.Sleep(time.Second)
@@ -46,8 +46,8 @@ func TestNothingOutlivesADeletion(t *testing.T) {
 func TestBrokenConverterKeepsNamespaces(t *testing.T) {
 	t.Parallel()
 	inBubble(t, fakeapi.Options{}, func(s script) {
-		const definition, namespace = definitionsPath + "/things.example.com", "/api/v1/namespaces/unrelated"
-		s.must("POST "+definitionsPath, strings.Replace(thingDefinition(`{"service": {"namespace": "a", "name": "a"}}`),
+		const crd, namespace = crdsPath + "/things.example.com", "/api/v1/namespaces/unrelated"
+		s.must("POST "+crdsPath, strings.Replace(thingCRD(`{"service": {"namespace": "a", "name": "a"}}`),
 			"Cluster", "Namespaced", 1))
 		s.must("POST /apis/example.com/v1/namespaces/default/things",
 			"{apiVersion: example.com/v1, kind: Thing, metadata: {name: a}}")
@@ -55,7 +55,7 @@ func TestBrokenConverterKeepsNamespaces(t *testing.T) {
 		s.must("DELETE "+namespace, "")
 		time.Sleep(time.Minute)
 		s.get(namespace, "Terminating", `"ContentDeletionFailed","message":"[^"]*conversion webhook`)
-		s.must("PATCH "+definition, "spec: {conversion: {strategy: None, webhook: null}}")
+		s.must("PATCH "+crd, "spec: {conversion: {strategy: None, webhook: null}}")
 		synctest.Wait()
 		s.get(namespace, "^404")
 	})

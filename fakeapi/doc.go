@@ -36,14 +36,14 @@
 //
 // The server always does five things itself, because the API depends on them:
 //   - The objects in a deleted namespace are deleted, and then the namespace.
-//   - The custom resources of a deleted CustomResourceDefinition are deleted, and then the definition.
+//   - The custom resources of a deleted CustomResourceDefinition are deleted, and then the CRD.
 //   - A deleted PersistentVolume, PersistentVolumeClaim or VolumeAttributesClass goes away when nothing uses it.
 //   - A ClusterRole with an aggregationRule gets the rules of the roles that it selects.
 //   - A ValidatingAdmissionPolicy gets the result of its type check in its status.
 //
 // [API.WithoutControllerManager] turns off all of these but the second.
 //
-// As in a cluster, admission sees these writes, and those for the status of definitions and the
+// As in a cluster, admission sees these writes, and those for the status of CRDs and the
 // IPAddresses of Services. A policy or webhook that matches too much can deny them. The last three
 // are done when the client gets its answer, unless they call a webhook.
 //
@@ -62,7 +62,7 @@
 //
 // [Server.Decisions] returns which webhooks and policies the server considered for a request, and why
 // it called them or not. For custom resources, it also returns the results of the validation rules of
-// their definition. [Options.Explain] prints the same as text.
+// their CRD. [Options.Explain] prints the same as text.
 //
 // # Time
 //

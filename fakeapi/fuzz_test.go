@@ -29,9 +29,9 @@ import (
 // FuzzRequest sends any request. The server must accept or reject it without an internal error.
 func FuzzRequest(f *testing.F) {
 	const (
-		maps        = "/api/v1/namespaces/default/configmaps"
-		definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
-		object      = `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a","labels":{"a":"1"}},"data":{"k":"v"}}`
+		maps   = "/api/v1/namespaces/default/configmaps"
+		crds   = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+		object = `{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a","labels":{"a":"1"}},"data":{"k":"v"}}`
 	)
 	f.Add("POST", maps, "application/json", []byte(object))
 	f.Add("POST", maps+"?dryRun=All&fieldValidation=Strict", "application/yaml",
@@ -54,8 +54,8 @@ func FuzzRequest(f *testing.F) {
 	f.Add("GET", maps+"?limit=1&continue=eyJ2IjoibWV0YS5rOHMuaW8vdjEiLCJydiI6MSwic3RhcnQiOiJhXHUwMDAwIn0", "",
 		[]byte(nil))
 	f.Add("GET", maps+"?resourceVersion=1&resourceVersionMatch=NotOlderThan", "", []byte(nil))
-	f.Add("POST", definitions, "application/json", []byte(thingDefinition(`{"url":"https://127.0.0.1:1"}`)))
-	f.Add("POST", definitions, "application/yaml", []byte(`
+	f.Add("POST", crds, "application/json", []byte(thingCRD(`{"url":"https://127.0.0.1:1"}`)))
+	f.Add("POST", crds, "application/yaml", []byte(`
 metadata: {name: parts.example.com}
 spec:
   group: example.com
@@ -145,7 +145,7 @@ func FuzzConversion(f *testing.F) {
 	}))
 	f.Cleanup(webhook.Close)
 	server := start(f, fakeapi.Options{})
-	mustDo(f, server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", thingDefinition(fmt.Sprintf(
+	mustDo(f, server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", thingCRD(fmt.Sprintf(
 		`{"url":%q,"caBundle":%q}`, webhook.URL, base64.StdEncoding.EncodeToString(certificateOf(webhook)))), "application/json")
 	mustDo(f, server, "POST", "/apis/example.com/v1/things",
 		`{"apiVersion":"example.com/v1","kind":"Thing","metadata":{"name":"a"}}`, "application/json")

@@ -37,8 +37,8 @@ const (
 	gadgetsPath = "/apis/example.com/v1/namespaces/default/gadgets"
 )
 
-// openGadgetDefinition allows all fields.
-var openGadgetDefinition = strings.Replace(gadgetDefinition, `"type": "object"`,
+// openGadgetCRD allows all fields.
+var openGadgetCRD = strings.Replace(gadgetCRD, `"type": "object"`,
 	`"type": "object", "x-kubernetes-preserve-unknown-fields": true`, 1)
 
 // largeGadget returns a custom resource of 1 MiB.
@@ -60,7 +60,7 @@ func TestMemoryOfOldVersions(t *testing.T) {
 // Decisions and audit events each have the object of the request.
 func TestMemoryOfRequestHistory(t *testing.T) {
 	server := start(t, fakeapi.Options{})
-	mustDo(t, server, "POST", definitionsPath, openGadgetDefinition, "application/json")
+	mustDo(t, server, "POST", crdsPath, openGadgetCRD, "application/json")
 	var auditID string
 	checkHeapGrowth(t, 90, 144, func(int) {
 		auditID = do(t, server, "POST", gadgetsPath+"?dryRun=All", largeGadget("a"),
@@ -71,30 +71,30 @@ func TestMemoryOfRequestHistory(t *testing.T) {
 	}
 }
 
-func TestMemoryOfDeletedDefinitions(t *testing.T) {
+func TestMemoryOfDeletedCRDs(t *testing.T) {
 	server := start(t, fakeapi.Options{History: -1})
 	checkHeapGrowth(t, 10, 8, func(i int) {
 		group := fmt.Sprintf("g%d.example.com", i)
 		inGroup := strings.NewReplacer("example.com", group).Replace
-		mustDo(t, server, "POST", definitionsPath, inGroup(openGadgetDefinition), "application/json")
+		mustDo(t, server, "POST", crdsPath, inGroup(openGadgetCRD), "application/json")
 		mustDo(t, server, "POST", inGroup(gadgetsPath), inGroup(largeGadget("a")), "application/json")
-		path := definitionsPath + "/gadgets." + group
+		path := crdsPath + "/gadgets." + group
 		mustDo(t, server, "DELETE", path, "", "application/json")
 		for end := time.Now().Add(testTimeout); do(t, server, "GET", path, "").code != http.StatusNotFound; {
 			if time.Now().After(end) {
-				t.Fatal("the definition still exists")
+				t.Fatal("the CRD still exists")
 			}
 		}
 	})
 }
 
-// The server decodes an object again after its definition has changed, and after a restart.
+// The server decodes an object again after its CRD has changed, and after a restart.
 func TestMemoryOfDecodedObjects(t *testing.T) {
 	server := start(t, fakeapi.Options{History: -1})
-	mustDo(t, server, "POST", definitionsPath, openGadgetDefinition, "application/json")
+	mustDo(t, server, "POST", crdsPath, openGadgetCRD, "application/json")
 	mustDo(t, server, "POST", gadgetsPath, largeGadget("a"), "application/json")
 	checkHeapGrowth(t, 10, 4, func(i int) {
-		mustDo(t, server, "PATCH", definitionsPath+"/gadgets.example.com",
+		mustDo(t, server, "PATCH", crdsPath+"/gadgets.example.com",
 			fmt.Sprintf(`{"spec":{"names":{"categories":["c%d"]}}}`, i), "application/merge-patch+json")
 		mustDo(t, server, "GET", gadgetsPath, "", "application/json")
 	})

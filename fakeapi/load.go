@@ -77,7 +77,7 @@ func (s *Server) load(ctx context.Context) error {
 	for i, o := range manifests {
 		manifests[i] = manifest.Object{} // free the memory of many large objects early
 		switch err := load(o); {
-		case errors.Is(err, manifest.ErrNoDefinition):
+		case errors.Is(err, manifest.ErrNoCRD):
 			s.notLoaded = append(s.notLoaded, fmt.Sprintf("%s %s (%s:%d)", o.GetKind(), o.GetName(), o.File, o.Line))
 		case err != nil:
 			problems = append(problems, fmt.Errorf("%s: %w", o.Where(), err))

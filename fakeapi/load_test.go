@@ -107,7 +107,7 @@ spec:
 	widgets := schema.GroupVersionResource{Group: "test.example.com", Version: "v1", Resource: "widgets"}
 	if _, err := dynamic.NewForConfigOrDie(server.RESTConfig()).Resource(widgets).Namespace("team").Get(t.Context(), "w",
 		metav1.GetOptions{}); err != nil {
-		t.Errorf("the object whose file comes before its definition: %v", err)
+		t.Errorf("the object whose file comes before its CRD: %v", err)
 	}
 	want := []string{"Certificate web (" + filepath.Join(dir, "certificate.yaml") + ":1)"}
 	if got := server.NotLoaded(); !slices.Equal(got, want) {

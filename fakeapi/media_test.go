@@ -163,8 +163,8 @@ func TestConnections(t *testing.T) {
 	}
 }
 
-// As on a kube-apiserver, a client that prefers CBOR gets the resources of a definition in JSON.
-func TestDiscoveryOfDefinitionsHasNoCBOR(t *testing.T) {
+// As on a kube-apiserver, a client that prefers CBOR gets the resources of a CRD in JSON.
+func TestDiscoveryOfCRDsHasNoCBOR(t *testing.T) {
 	if os.Getenv("WITH_CBOR") == "" { // the feature gate applies to the whole process
 		command := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
 		command.Env = append(os.Environ(), "WITH_CBOR=1", "KUBE_FEATURE_ClientsAllowCBOR=true",
@@ -178,7 +178,7 @@ func TestDiscoveryOfDefinitionsHasNoCBOR(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := script{t, start(t, fakeapi.Options{})}
-	s.must("POST "+definitionsPath, definitionOf("as", "kind: A", ""))
+	s.must("POST "+crdsPath, crdOf("as", "kind: A", ""))
 	found, err := clientFor(t, s.server.RESTConfig()).Discovery().ServerResourcesForGroupVersion("example.com/v1")
 	if err != nil || len(found.APIResources) != 1 {
 		t.Errorf("got %v and the error %v", found, err)

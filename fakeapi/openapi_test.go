@@ -11,11 +11,11 @@ import (
 
 // When a client gets the answer to a write of a CustomResourceDefinition, the OpenAPI documents
 // already describe the change.
-func TestOpenAPIFollowsDefinitions(t *testing.T) {
+func TestOpenAPIFollowsCRDs(t *testing.T) {
 	const (
-		definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
-		document    = "/openapi/v3/apis/example.com/v1"
-		definition  = `{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "widgets.example.com"},
+		crds     = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+		document = "/openapi/v3/apis/example.com/v1"
+		crd      = `{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "widgets.example.com"},
 			"spec": {"group": "example.com", "scope": "Cluster", "names": {"plural": "widgets", "kind": "Widget"}, "versions": [{"name": "v1",
 				"served": true, "storage": true, "schema": {"openAPIV3Schema": {"type": "object", "description": "the first words"}}}]}}`
 	)
@@ -28,10 +28,10 @@ func TestOpenAPIFollowsDefinitions(t *testing.T) {
 		method, path, body string
 		words              string // expected in the documents afterwards
 	}{
-		{http.MethodPost, definitions, definition, "the first words"},
-		{http.MethodPatch, definitions + "/widgets.example.com",
+		{http.MethodPost, crds, crd, "the first words"},
+		{http.MethodPatch, crds + "/widgets.example.com",
 			`[{"op": "replace", "path": "/spec/versions/0/schema/openAPIV3Schema/description", "value": "better words"}]`, "better words"},
-		{http.MethodDelete, definitions + "/widgets.example.com", "", ""},
+		{http.MethodDelete, crds + "/widgets.example.com", "", ""},
 	} {
 		contentType := "application/json"
 		if step.method == http.MethodPatch {
@@ -42,7 +42,7 @@ func TestOpenAPIFollowsDefinitions(t *testing.T) {
 			t.Fatalf("%s %s: %d %s", step.method, step.path, answer.code, answer.body)
 		}
 		if step.words == "" {
-			// A controller removes the definition later, and the documents change just after that.
+			// A controller removes the CRD later, and the documents change just after that.
 			end := time.Now().Add(testTimeout)
 			for contains("/openapi/v3", "apis/example.com/v1") || contains("/openapi/v2", "com.example.v1.Widget") ||
 				do(t, server, http.MethodGet, document, "").code != http.StatusNotFound {
@@ -51,7 +51,7 @@ func TestOpenAPIFollowsDefinitions(t *testing.T) {
 				}
 			}
 			if do(t, server, http.MethodGet, step.path, "").code != http.StatusNotFound {
-				t.Error("the definition is not removed")
+				t.Error("the CRD is not removed")
 			}
 			continue
 		}

@@ -28,7 +28,7 @@ type Options struct {
 	// Load names files and directories in YAML or JSON. Their objects are created in the same way as
 	// Objects, and after them, in the order of manifest.Sort. Missing namespaces are created.
 	// In a directory and its subdirectories, the files that end with .yaml, .yml or .json are read.
-	// Server.NotLoaded returns the objects of kinds without a definition, such as cert-manager's Certificate.
+	// Server.NotLoaded returns the objects of kinds without a CRD, such as cert-manager's Certificate.
 	Load []string
 
 	// Manifests are loaded like the objects in Load. Package suites/source reads them from kustomizations, from

@@ -65,7 +65,7 @@ func TestFirstResourceVersion(t *testing.T) {
 	}
 }
 
-// widgets returns a definition whose version v1 requires spec.size.
+// widgets returns a CRD whose version v1 requires spec.size.
 func widgets() *apiextensionsv1.CustomResourceDefinition {
 	object := func(properties map[string]apiextensionsv1.JSONSchemaProps,
 		required ...string) apiextensionsv1.JSONSchemaProps {
@@ -108,7 +108,7 @@ func widget(name string, size int64) *unstructured.Unstructured {
 
 var widgetResource = schema.GroupVersionResource{Group: "example.com", Version: "v1", Resource: "widgets"}
 
-// Options.Objects and Options.Load can contain custom resources after their definition.
+// Options.Objects and Options.Load can contain custom resources after their CRD.
 func TestStartWithCustomResources(t *testing.T) {
 	const more = `
 apiVersion: example.com/v1

@@ -14,14 +14,14 @@ import (
 
 // Paths of collections.
 const (
-	bindingsPath    = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings"
-	claimsPath      = "/api/v1/namespaces/default/persistentvolumeclaims"
-	definitionsPath = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
-	podsPath        = "/api/v1/namespaces/default/pods"
-	policiesPath    = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies"
-	rolesPath       = "/apis/rbac.authorization.k8s.io/v1/clusterroles"
-	servicesPath    = "/api/v1/namespaces/default/services"
-	webhooksPath    = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
+	bindingsPath = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings"
+	claimsPath   = "/api/v1/namespaces/default/persistentvolumeclaims"
+	crdsPath     = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+	podsPath     = "/api/v1/namespaces/default/pods"
+	policiesPath = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies"
+	rolesPath    = "/apis/rbac.authorization.k8s.io/v1/clusterroles"
+	servicesPath = "/api/v1/namespaces/default/services"
+	webhooksPath = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
 )
 
 // script sends requests as the administrator. A request is a method and a path, a body is YAML, and
@@ -82,8 +82,8 @@ func (s script) get(path string, patterns ...string) {
 	s.expect("GET "+path, "", patterns...)
 }
 
-// definitionOf returns a definition in the group example.com. more has further fields of its spec.
-func definitionOf(plural, names, more string) string {
+// crdOf returns a CRD in the group example.com. more has further fields of its spec.
+func crdOf(plural, names, more string) string {
 	return `{metadata: {name: ` + plural + `.example.com}, spec: {group: example.com, scope: Cluster,
   names: {plural: ` + plural + `, ` + names + `}, versions: [{name: v1, served: true, storage: true,
     schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}], ` + more + `}}`

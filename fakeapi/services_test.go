@@ -12,7 +12,7 @@ import (
 )
 
 // chartWithWebhooks has a Service whose endpoint is a pod, and three webhooks behind it. The
-// definition has a conversion webhook.
+// CRD has a conversion webhook.
 var chartWithWebhooks = `
 {apiVersion: v1, kind: Service, metadata: {name: hook}, spec: {ports: [{port: 443}]}}
 ---
@@ -39,7 +39,7 @@ webhooks:
   clientConfig: {service: {namespace: default, name: hook}}
   rules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [configmaps]}]
 ---
-` + thingDefinition(`{"service":{"namespace":"default","name":"hook"}}`) + `
+` + thingCRD(`{"service":{"namespace":"default","name":"hook"}}`) + `
 ---
 {apiVersion: example.com/v1, kind: Thing, metadata: {name: a}}
 `

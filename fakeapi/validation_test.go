@@ -8,7 +8,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 )
 
-const boxDefinition = `{"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomResourceDefinition",
+const boxCRD = `{"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomResourceDefinition",
 "metadata":{"name":"boxes.example.com"},"spec":{"group":"example.com","scope":"Cluster",
 "names":{"kind":"Box","plural":"boxes"},"versions":[{"name":"v1","served":true,"storage":true,
 "schema":{"openAPIV3Schema":{"type":"object","properties":{"spec":{"type":"object","required":["size"],"properties":{
@@ -18,7 +18,7 @@ const boxDefinition = `{"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomRes
 // TestValidationDecisions checks the records of the validation of custom resources.
 func TestValidationDecisions(t *testing.T) {
 	server := start(t, fakeapi.Options{})
-	mustDo(t, server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", boxDefinition, "application/json")
+	mustDo(t, server, "POST", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions", boxCRD, "application/json")
 	const boxes = "/apis/example.com/v1/boxes"
 	box := func(spec string) string {
 		return `{"apiVersion":"example.com/v1","kind":"Box","metadata":{"name":"a"},"spec":` + spec + `}`
@@ -51,7 +51,7 @@ func TestValidationDecisions(t *testing.T) {
 					got = strings.TrimSpace(string(step.Outcome) + ": " + strings.Join(results, ", "))
 				}
 				if text := decision.Explain(record); tt.name == "a transition" &&
-					!strings.Contains(text, "definition boxes.example.com: the object is invalid: spec.size: Invalid value: 1: smaller\n      spec.size: self >= oldSelf: 1 >= 2 is false") {
+					!strings.Contains(text, "CRD boxes.example.com: the object is invalid: spec.size: Invalid value: 1: smaller\n      spec.size:\n        self >= oldSelf: 1 >= 2 is false") {
 					t.Errorf("the explanation is\n%s", text)
 				}
 			}

@@ -48,19 +48,19 @@ func ownWrites() map[string]ownWrite {
 		apiServices = "/apis/apiregistration.k8s.io/v1/apiservices"
 		service     = `{metadata: {name: a}, spec: {clusterIP: 10.0.0.9, ports: [{port: 80}]}}`
 	)
-	definition := definitionOf("as", "kind: A", "")
+	crd := crdOf("as", "kind: A", "")
 	return map[string]ownWrite{
-		"status of a definition": {
-			send(), send("POST "+definitionsPath, definition), "system:apiserver", "customresourcedefinitions/status",
-			definitionsPath + "/as.example.com", `"manager":"kube-apiserver".*"InitialNamesAccepted"`, false,
+		"status of a CRD": {
+			send(), send("POST "+crdsPath, crd), "system:apiserver", "customresourcedefinitions/status",
+			crdsPath + "/as.example.com", `"manager":"kube-apiserver".*"InitialNamesAccepted"`, false,
 		},
-		"APIService of a definition": {
-			send(), send("POST "+definitionsPath, definition), "system:apiserver", "apiservices",
+		"APIService of a CRD": {
+			send(), send("POST "+crdsPath, crd), "system:apiserver", "apiservices",
 			"/apis", `"groupVersion":"example.com/v1"`, false,
 		},
-		"finalizer of a definition": {
-			send("POST "+definitionsPath, definition), send("DELETE "+definitionsPath+"/as.example.com", ""),
-			"system:apiserver", "customresourcedefinitions/status", definitionsPath + "/as.example.com", "^404", true,
+		"finalizer of a CRD": {
+			send("POST "+crdsPath, crd), send("DELETE "+crdsPath+"/as.example.com", ""),
+			"system:apiserver", "customresourcedefinitions/status", crdsPath + "/as.example.com", "^404", true,
 		},
 		"finalizer of a namespace": {
 			send("POST /api/v1/namespaces", "metadata: {name: a}"), send("DELETE /api/v1/namespaces/a", ""),
@@ -243,7 +243,7 @@ func TestUsersOfOwnWrites(t *testing.T) {
 		s.must("POST "+bindingsPath, "{metadata: {name: a}, spec: {policyName: a, validationActions: [Deny]}}")
 		s.must("POST /apis/apps/v1/namespaces/default/replicasets", `{metadata: {name: a}, spec: {selector: {matchLabels:
   {a: b}}, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: a}]}}}}`)
-		for _, name := range []string{"status of a definition", "finalizer of a namespace"} {
+		for _, name := range []string{"status of a CRD", "finalizer of a namespace"} {
 			write := ownWrites()[name]
 			write.setup(s)
 			write.cause(s)
@@ -263,8 +263,8 @@ func TestOwnWritesAfterRestart(t *testing.T) {
 	}
 	inBubble(t, fakeapi.Options{Faults: fakeapi.Faults{Webhook: decide}}, func(s script) {
 		writes := ownWrites()
-		delete(writes, "finalizer of a definition") // these use the objects of others
-		delete(writes, "APIService of a definition")
+		delete(writes, "finalizer of a CRD") // these use the objects of others
+		delete(writes, "APIService of a CRD")
 		delete(writes, "deleted address of a Service")
 		for _, write := range writes {
 			write.setup(s)

@@ -55,7 +55,7 @@ func TestBaselineAccepts(t *testing.T) {
 	if diff := gocmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	if want := "passed: 1 of 2 webhooks checked, 1 warning, 2 accepted by the baseline"; report.Summary != want {
+	if want := "passed: 1 warning, 2 accepted by the baseline; checked 1 of 2 webhooks"; report.Summary != want {
 		t.Errorf("got %q, want %q", report.Summary, want)
 	}
 }

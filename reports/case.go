@@ -19,9 +19,10 @@ const (
 	Pass Outcome = "pass"
 	// Fail: the case ran and something was not as expected.
 	Fail Outcome = "fail"
-	// Tolerated: the case has failed, but the server is still conformant. Either its release has a known
-	// fault, or the behaviors are optional. Reason says which.
-	Tolerated Outcome = "tolerated"
+	// KnownFault: the case has failed, because the release has a known fault. The server is still conformant.
+	KnownFault Outcome = "known-fault"
+	// Optional: the case has failed, but a server need not have its behaviors.
+	Optional Outcome = "optional"
 	// NotRun: the case was not run; Reason says why.
 	NotRun Outcome = "not-run"
 	// Error: the suite or the environment failed, so the case says nothing about the behavior.
@@ -30,11 +31,11 @@ const (
 
 // Values returns the closed list of outcomes.
 func (Outcome) Values() []string {
-	return []string{string(Pass), string(Fail), string(Tolerated), string(NotRun), string(Error)}
+	return []string{string(Pass), string(Fail), string(KnownFault), string(Optional), string(NotRun), string(Error)}
 }
 
 // IsExecuted reports whether the case says something about the server.
-func (o Outcome) IsExecuted() bool { return o == Pass || o == Fail || o == Tolerated }
+func (o Outcome) IsExecuted() bool { return o == Pass || o == Fail || o == KnownFault || o == Optional }
 
 // NotRunCause is the kind of reason why a case was not run.
 type NotRunCause string
@@ -72,9 +73,9 @@ type Case struct {
 	ID string `json:"id"`
 	// Title is the title of the case.
 	Title string `json:"title"`
-	// Area is the ledger area (the fixture's directory).
+	// Area is the area (the fixture's directory).
 	Area string `json:"area"`
-	// Behaviors are the ids of the ledger behaviors that the case covers.
+	// Behaviors are the ids of the behaviors that the case covers.
 	Behaviors []string `json:"behaviors,omitempty"`
 	// Fault is the id of the known fault that the case shows, if the server has it.
 	Fault string `json:"fault,omitempty"`
@@ -86,7 +87,7 @@ type Case struct {
 	Outcome Outcome `json:"outcome"`
 	// Cause is the kind of reason why the case was not run. It is set only if Outcome is not-run.
 	Cause NotRunCause `json:"cause,omitempty"`
-	// Reason explains in one line why the case was not run, or is tolerated.
+	// Reason explains in one line why the case was not run, or why its failure does not count.
 	Reason string `json:"reason,omitempty"`
 	// Failures are the expectations that did not hold, in order. If Outcome is error, the last one
 	// says what went wrong.
@@ -223,7 +224,7 @@ func (r *Result) AddCases(cases []Case) {
 			at := format.Position{File: c.File, Line: cmp.Or(line, c.Line)}
 			r.Add(rule, Finding{Key: c.ID, Item: c.Item(), Position: at, Message: message})
 		}
-		if c.Outcome == Tolerated && c.Fault == "" {
+		if c.Outcome == Optional {
 			note(optionalRule(), 0, c.Finding().Message)
 		}
 		for _, f := range slices.Compact(slices.Clone(c.Wording)) {

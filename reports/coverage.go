@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Definition is the kind of a PolicyCoverage for the validation rules of a custom resource.
-const Definition = "CustomResourceDefinition"
+// CRD is the kind of a PolicyCoverage for the validation rules of a custom resource.
+const CRD = "CustomResourceDefinition"
 
 // PolicyCoverage is the expression coverage of one policy, or of the validation rules of one
 // CustomResourceDefinition.
@@ -172,7 +172,7 @@ type Decided struct {
 type Ruling string
 
 const (
-	// RulingInvalid: the object does not fit the definition of its kind.
+	// RulingInvalid: the object does not fit the CRD of its kind.
 	RulingInvalid Ruling = "invalid"
 	// RulingDenied: the policy denied the request.
 	RulingDenied Ruling = "denied"

@@ -12,7 +12,7 @@
 //	partial                 there is a gap                                           0
 //	passed, conformant      anything else                                            0
 //
-// What only some commands have is a section of the result: cases, a [Ledger], the coverage of
+// What only some commands have is a section of the result: cases, a [Conformance], the coverage of
 // expressions. No format asks which command has made a result.
 //
 // report.json holds the whole [Report] ([WriteJSON], [ReadJSON]), and [Merge] combines the shards of a

@@ -20,6 +20,6 @@ func Example() {
 	fmt.Println(report.Summary)
 	fmt.Println(report.Gaps[0].Key)
 	// Output:
-	// partial: 1 of 2 files checked
+	// partial: 1 gap; checked 1 of 2 files
 	// gap file prod.yaml
 }

@@ -63,14 +63,14 @@ func (t TargetInfo) lacks(f format.Fault) bool {
 	return f.NotInFakeAPI && strings.HasSuffix(t.Version, "+gatehouse")
 }
 
-func faultsOf(ledger *format.Ledger, target TargetInfo, cases []Case) (faults []Fault) {
-	for _, f := range ledger.Faults {
+func faultsOf(listed *format.BehaviorList, target TargetInfo, cases []Case) (faults []Fault) {
+	for _, f := range listed.Faults {
 		hasOutcome := func(o Outcome) bool {
 			return slices.ContainsFunc(cases, func(c Case) bool { return c.Fault == f.ID && c.Outcome == o })
 		}
 		f.Notes = ""
 		state := FaultAbsent
-		if hasOutcome(Tolerated) {
+		if hasOutcome(KnownFault) {
 			state = FaultSeen
 		} else if target.Affects(f) && !hasOutcome(Pass) {
 			state = FaultByVersion
@@ -84,17 +84,17 @@ func faultsOf(ledger *format.Ledger, target TargetInfo, cases []Case) (faults []
 // note for each one that follows from the version.
 func (r *Result) addFaults() {
 	release, _ := r.Target.Release() // without it, no fault is present
-	for _, fault := range r.Ledger.Faults {
+	for _, fault := range r.Conformance.Faults {
 		if fault.State == FaultAbsent || release.Binary == nil {
 			continue
 		}
 		fix := fault.Outlook(release.Binary)
 		f := Finding{Message: fmt.Sprintf("known fault of %s, %s: %s", r.Target.Version, fix, fault.Symptom)}
 		if fault.State == FaultSeen {
-			showsFault := func(c Case) bool { return c.Fault == fault.ID && c.Outcome == Tolerated }
+			showsFault := func(c Case) bool { return c.Fault == fault.ID && c.Outcome == KnownFault }
 			c := r.Cases[slices.IndexFunc(r.Cases, showsFault)]
 			shown := c.Finding()
-			f.Focus = shown.Focus
+			f.Focus, f.Case = shown.Focus, c.ID
 			f.Evidence = []Evidence{{Title: "issue", Text: fault.Issue}, {Title: "case " + c.ID, Text: shown.Message}}
 			r.Add(FaultRule(fault.Fault), f)
 		} else if !r.Selection.Partial() {

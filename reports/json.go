@@ -89,8 +89,8 @@ func checkWords(r Report) error {
 	for i, f := range r.Findings {
 		errs = append(errs, checkWord(fmt.Sprintf("findings[%d].level", i), f.Level))
 	}
-	for i, b := range cmp.Or(r.Ledger, &Ledger{}).Behaviors {
-		at := fmt.Sprintf("ledger.behaviors[%d]", i)
+	for i, b := range cmp.Or(r.Conformance, &Conformance{}).Behaviors {
+		at := fmt.Sprintf("conformance.behaviors[%d]", i)
 		errs = append(errs, checkWord(at+".level", b.Level), checkWord(at+".kind", b.Kind))
 	}
 	for i, result := range r.Cases {
@@ -119,7 +119,7 @@ func checkWord[W word](path string, w W) error {
 	return fmt.Errorf("%s: %q is not supported: use one of %q", path, w, w.Values())
 }
 
-// checkVerdict returns an error if the verdict or the ledger of a report does not follow from the rest.
+// checkVerdict returns an error if a verdict in a report does not follow from the rest.
 func checkVerdict(r Report) error {
 	want := New(r.Result)
 	if want.Verdict != r.Verdict || want.ExitStatus != r.ExitStatus || want.Summary != r.Summary {
@@ -131,13 +131,14 @@ func checkVerdict(r Report) error {
 			return fmt.Errorf("the case %s has failed, but no finding says so", c.ID)
 		}
 	}
-	for _, f := range cmp.Or(r.Ledger, &Ledger{}).Faults {
+	for _, f := range cmp.Or(r.Conformance, &Conformance{}).Faults {
 		if !f.HasValidReleases() {
 			return fmt.Errorf("the fault %s has an invalid release: want one such as 1.34.3", f.ID)
 		}
 	}
-	if r.Ledger != nil && !reflect.DeepEqual(r.Ledger, newLedger(r.Ledger.source(), r.Target, r.Cases)) {
-		return errors.New("the ledger does not follow from the cases")
+	if r.Conformance != nil && !reflect.DeepEqual(r.Conformance,
+		newConformance(r.Conformance.source(), r.Target, r.Cases)) {
+		return errors.New("the verdicts on behaviors do not follow from the cases")
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ type NamedReport struct {
 
 // Merge combines the reports of the shards of one run into the report that a run without shards
 // would have given. It returns an error if the reports do not belong to the same run, because their
-// target, ledger or selection differ, or if a shard or the result of a case occurs
+// target, list of behaviors or selection differ, or if a shard or the result of a case occurs
 // twice. It returns a single report unchanged.
 func Merge(parts ...NamedReport) (Report, error) {
 	switch len(parts) {
@@ -38,7 +38,7 @@ func Merge(parts ...NamedReport) (Report, error) {
 	if merged.Cases, err = mergeCases(parts); err != nil {
 		return Report{}, err
 	}
-	merged.redoLedger()
+	merged.redoConformance()
 	return New(merged), nil
 }
 
@@ -88,11 +88,11 @@ func sameRun(a, b NamedReport) error {
 			return fmt.Errorf("their %s is different: %q and %q", field.name, field.x, field.y)
 		}
 	}
-	if x.Ledger == nil || y.Ledger == nil {
+	if x.Conformance == nil || y.Conformance == nil {
 		return errors.New("only runs of the conformance suite have shards")
 	}
-	if !reflect.DeepEqual(x.Ledger.source(), y.Ledger.source()) {
-		return errors.New("their ledgers are different")
+	if !reflect.DeepEqual(x.Conformance.source(), y.Conformance.source()) {
+		return errors.New("their lists of behaviors are different")
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func shard(whole reports.Result, i, n int) reports.NamedReport {
 	}
 	run := samples.Selected(selection, cases...)
 	run.Suite, run.Target = whole.Suite, whole.Target
-	run.Ledger.Behaviors[0].Level = whole.Ledger.Behaviors[0].Level
+	run.Conformance.Behaviors[0].Level = whole.Conformance.Behaviors[0].Level
 	return reports.NamedReport{fmt.Sprintf("%d.json", i), reports.New(run)}
 }
 
@@ -134,9 +134,9 @@ func TestMergeRejects(t *testing.T) {
 			`their --focus is different: "" and "x"`},
 		"other labels": {[]reports.NamedReport{one, changed(func(r *reports.Result) { r.Selection.Labels = "x" })},
 			`their --labels is different: "" and "x"`},
-		"another ledger": {[]reports.NamedReport{
-			one, changed(func(r *reports.Result) { r.Ledger.Behaviors[0].Level = "may" })},
-			`their ledgers are different`},
+		"another list of behaviors": {[]reports.NamedReport{
+			one, changed(func(r *reports.Result) { r.Conformance.Behaviors[0].Level = "may" })},
+			`their lists of behaviors are different`},
 		"a whole run":   {[]reports.NamedReport{one, {"whole.json", reports.New(run)}}, "whole.json is a complete run"},
 		"a shard twice": {[]reports.NamedReport{one, again}, "shard 1/2 is in 1.json and in again.json"},
 		"another number": {[]reports.NamedReport{one, shard(run, 3, 3)},

@@ -52,9 +52,11 @@ type Result struct {
 
 	// Cases are the results of the cases in tables.
 	Cases []Case `json:"cases,omitempty"`
-	// Ledger has the verdicts on the behaviors of an API server.
-	Ledger *Ledger `json:"ledger,omitempty"`
-	// Coverage counts the results of the expressions in policies and definitions.
+	// Tests are what JUnit has besides the cases.
+	Tests []Test `json:"tests,omitempty"`
+	// Conformance has the verdicts on the behaviors of an API server.
+	Conformance *Conformance `json:"conformance,omitempty"`
+	// Coverage counts the results of the expressions in policies and CRDs.
 	Coverage []PolicyCoverage `json:"coverage,omitempty"`
 	// Decisions count the answers of each webhook under test.
 	Decisions []Decisions `json:"decisions,omitempty"`
@@ -115,6 +117,7 @@ func (r *Result) Include(other Result) {
 	r.Findings = slices.Concat(r.Findings, other.Findings)
 	r.Gaps = slices.Concat(r.Gaps, other.Gaps)
 	r.Cases = slices.Concat(r.Cases, other.Cases)
+	r.Tests = slices.Concat(r.Tests, other.Tests)
 	r.Rules = slices.Clone(r.Rules)
 	for _, rule := range other.Rules {
 		r.addRule(rule)

@@ -13,7 +13,7 @@ import (
 
 // SchemaVersion is the version of the format of report.json. It increases when a reader of the old
 // version would misread a new file.
-const SchemaVersion = 2
+const SchemaVersion = 3
 
 // Report is a result with its verdict.
 type Report struct {
@@ -23,7 +23,7 @@ type Report struct {
 	Verdict Verdict `json:"verdict"`
 	// ExitStatus is the exit status of a command with this verdict: 0, 1 or 3.
 	ExitStatus int `json:"exitStatus"`
-	// Summary has the verdict and the counts, such as "partial: 1 of 33 webhooks checked, 4 warnings".
+	// Summary has the verdict and the counts, such as "partial: 2 gaps; checked 1 of 33 webhooks".
 	Summary string `json:"summary"`
 	Result
 }
@@ -90,7 +90,7 @@ func worstFirst(findings []Finding) []Finding {
 func verdictOf(r Result) Verdict {
 	n := countOpen(r)
 	switch {
-	case n.failures > 0 && r.Ledger != nil:
+	case n.failures > 0 && r.Conformance != nil:
 		return VerdictNotConformant
 	case n.failures > 0, r.Strict && n.warnings > 0:
 		return VerdictFailed
@@ -100,7 +100,7 @@ func verdictOf(r Result) Verdict {
 		return VerdictFailed
 	case n.gaps > 0:
 		return VerdictPartial
-	case r.Ledger != nil && !r.Selection.Partial() && n.accepted == 0:
+	case r.Conformance != nil && !r.Selection.Partial() && n.accepted == 0:
 		return VerdictConformant
 	}
 	return VerdictPassed
@@ -127,13 +127,15 @@ func countOpen(r Result) (n openCounts) {
 			n.failures++
 		}
 	}
+	reasons := sets.New[[2]string]() // people see one gap for each
 	for _, gap := range r.Gaps {
 		if gap.Accepted != "" {
 			n.accepted++
 		} else {
-			n.gaps++
+			reasons.Insert([2]string{gap.Reason, gap.Remedy})
 		}
 	}
+	n.gaps = len(reasons)
 	return n
 }
 
@@ -170,42 +172,58 @@ func (r Result) hasEvaluated() bool {
 
 // summary returns the last line of a run.
 func summary(r Result, verdict Verdict) string {
-	var checked []string
-	for i, t := range r.Tallies() {
-		if i == 0 || t.Checked < t.All {
-			checked = append(checked, fmt.Sprintf("%d of %s", t.Checked, Count(t.All, t.Kind)))
-		}
+	n, text := countOpen(r), string(verdict)+": "
+	if n != (openCounts{}) {
+		text += n.String() + "; "
 	}
-	if last := len(checked) - 1; last > 0 {
-		checked = []string{strings.Join(checked[:last], ", ") + " and " + checked[last]}
-	}
-	parts := []string{checked[0] + " checked"}
-	n := countOpen(r)
-	if n.failures > 0 {
-		parts = append(parts, Count(n.failures, LevelFailure))
-	}
-	if n.warnings > 0 {
-		parts = append(parts, Count(n.warnings, LevelWarning))
-	}
-	if n.accepted > 0 {
-		parts = append(parts, fmt.Sprintf("%d accepted by the baseline", n.accepted))
-	}
+	text += "checked " + describeTallies(r.Tallies())
 	var remarks []string
-	if r.Ledger != nil {
-		remarks = append(remarks, "profile "+string(r.Ledger.Profile))
+	if r.Conformance != nil {
+		remarks = append(remarks, "profile "+string(r.Conformance.Profile))
 	}
 	if verdict == VerdictFailed && n.failures == 0 {
 		remarks = append(remarks, "--strict")
 	}
-	if r.Selection.Partial() {
-		remarks = append(remarks, "a selection: "+r.Selection.String())
+	const maxSelection = 40 // bytes
+	if selection := r.Selection.String(); len(selection) > maxSelection {
+		remarks = append(remarks, "a selection")
+	} else if selection != "" {
+		remarks = append(remarks, "a selection: "+selection)
 	}
 	if problem, _, _ := strings.Cut(r.Problem(), "\n"); problem != "" {
 		remarks = append(remarks, problem)
 	}
-	text := string(verdict) + ": " + strings.Join(parts, ", ")
 	if len(remarks) > 0 {
 		text += " (" + strings.Join(remarks, "; ") + ")"
 	}
 	return text
+}
+
+// String returns the counts that are not zero.
+func (n openCounts) String() string {
+	var parts []string
+	add := func(count int, text string) {
+		if count > 0 {
+			parts = append(parts, text)
+		}
+	}
+	add(n.failures, Count(n.failures, LevelFailure))
+	add(n.warnings, Count(n.warnings, LevelWarning))
+	add(n.gaps, Count(n.gaps, "gap"))
+	add(n.accepted, fmt.Sprintf("%d accepted by the baseline", n.accepted))
+	return strings.Join(parts, ", ")
+}
+
+// describeTallies returns the first tally, and those with gaps.
+func describeTallies(tallies []Tally) string {
+	var parts []string
+	for i, t := range tallies {
+		if i == 0 || t.Checked < t.All {
+			parts = append(parts, fmt.Sprintf("%d of %s", t.Checked, Count(t.All, t.Kind)))
+		}
+	}
+	if last := len(parts) - 1; last > 0 {
+		return strings.Join(parts[:last], ", ") + " and " + parts[last]
+	}
+	return parts[0]
 }

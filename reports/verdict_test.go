@@ -49,41 +49,41 @@ func TestVerdict(t *testing.T) {
 		status int
 		want   string
 	}{
-		{newResult(false), 0, "passed: 1 of 1 webhook checked"},
-		{newResult(false, note, warning), 0, "passed: 1 of 1 webhook checked, 1 warning"},
-		{newResult(true, warning), 0, "partial: 1 of 2 webhooks checked, 1 warning"},
-		{newResult(true, warning, failure), 1, "failed: 1 of 2 webhooks checked, 1 failure, 1 warning"},
-		{with(newResult(false, note), strict), 0, "passed: 1 of 1 webhook checked"},
-		{with(newResult(false, warning), strict), 1, "failed: 1 of 1 webhook checked, 1 warning (--strict)"},
-		{with(newResult(true), strict), 1, "failed: 1 of 2 webhooks checked (--strict)"},
+		{newResult(false), 0, "passed: checked 1 of 1 webhook"},
+		{newResult(false, note, warning), 0, "passed: 1 warning; checked 1 of 1 webhook"},
+		{newResult(true, warning), 0, "partial: 1 warning, 1 gap; checked 1 of 2 webhooks"},
+		{newResult(true, warning, failure), 1, "failed: 1 failure, 1 warning, 1 gap; checked 1 of 2 webhooks"},
+		{with(newResult(false, note), strict), 0, "passed: checked 1 of 1 webhook"},
+		{with(newResult(false, warning), strict), 1, "failed: 1 warning; checked 1 of 1 webhook (--strict)"},
+		{with(newResult(true), strict), 1, "failed: 1 gap; checked 1 of 2 webhooks (--strict)"},
 		{with(with(newResult(true, failure, warning), strict), accepted), 0,
-			"passed: 1 of 2 webhooks checked, 3 accepted by the baseline"},
-		{with(newResult(false), interrupted), 3, "error: 1 of 1 webhook checked (signal: interrupt)"},
-		{with(with(newResult(true), strict), interrupted), 3, "error: 1 of 2 webhooks checked (signal: interrupt)"},
-		{with(newResult(false, failure), interrupted), 1, "failed: 1 of 1 webhook checked, 1 failure (signal: interrupt)"},
-		{with(newResult(true), unchecked), 3, "error: 0 of 1 webhook checked (nothing was checked)"},
+			"passed: 3 accepted by the baseline; checked 1 of 2 webhooks"},
+		{with(newResult(false), interrupted), 3, "error: checked 1 of 1 webhook (signal: interrupt)"},
+		{with(with(newResult(true), strict), interrupted), 3, "error: 1 gap; checked 1 of 2 webhooks (signal: interrupt)"},
+		{with(newResult(false, failure), interrupted), 1, "failed: 1 failure; checked 1 of 1 webhook (signal: interrupt)"},
+		{with(newResult(true), unchecked), 3, "error: 1 gap; checked 0 of 1 webhook (nothing was checked)"},
 		{with(with(newResult(true, failure), unchecked), accepted), 3,
-			"error: 0 of 1 webhook checked, 2 accepted by the baseline (nothing was checked)"},
+			"error: 2 accepted by the baseline; checked 0 of 1 webhook (nothing was checked)"},
 		{with(newResult(false), func(r *reports.Result) { r.Selection = selection }), 0,
-			"passed: 1 of 1 webhook checked (a selection: --focus x)"},
+			"passed: checked 1 of 1 webhook (a selection: --focus x)"},
 
-		{samples.Run(samples.Passing()...), 0, "conformant: 6 of 6 behaviors checked (profile server)"},
-		{samples.Run(samples.Passing()[:2]...), 0, "partial: 3 of 6 behaviors checked (profile server)"},
+		{samples.Run(samples.Passing()...), 0, "conformant: checked 6 of 6 behaviors (profile server)"},
+		{samples.Run(samples.Passing()[:2]...), 0, "partial: 1 gap; checked 3 of 6 behaviors (profile server)"},
 		{samples.Selected(selection, samples.Passing()[:2]...), 0,
-			"passed: 3 of 3 behaviors checked (profile server; a selection: --focus x)"},
-		{samples.Run(failing...), 1, "not conformant: 6 of 6 behaviors checked, 1 failure (profile server)"},
+			"passed: checked 3 of 3 behaviors (profile server; a selection: --focus x)"},
+		{samples.Run(failing...), 1, "not conformant: 1 failure; checked 6 of 6 behaviors (profile server)"},
 		{with(samples.Run(failing...), accepted), 0,
-			"passed: 6 of 6 behaviors checked, 1 accepted by the baseline (profile server)"},
-		{samples.FaultyRun(), 0, "conformant: 6 of 6 behaviors checked, 1 warning (profile server)"},
-		{with(samples.FaultyRun(), strict), 1, "failed: 6 of 6 behaviors checked, 1 warning (profile server; --strict)"},
+			"passed: 1 accepted by the baseline; checked 6 of 6 behaviors (profile server)"},
+		{samples.FaultyRun(), 0, "conformant: 1 warning; checked 6 of 6 behaviors (profile server)"},
+		{with(samples.FaultyRun(), strict), 1, "failed: 1 warning; checked 6 of 6 behaviors (profile server; --strict)"},
 		{samples.Run(inError...), 3,
-			"error: 4 of 6 behaviors checked (profile server; 1 case ended in an error: matching-rules/operations/create)"},
-		{samples.Run(), 3, "error: 0 of 6 behaviors checked (profile server; nothing was checked)"},
+			"error: 1 gap; checked 4 of 6 behaviors (profile server; 1 case ended in an error: matching-rules/operations/create)"},
+		{samples.Run(), 3, "error: 1 gap; checked 0 of 6 behaviors (profile server; nothing was checked)"},
 		{samples.Run(append(samples.Passing(), samples.Passing()[0])...), 3,
-			"error: 6 of 6 behaviors checked (profile server; case matching-rules/operations/create has two results)"},
+			"error: checked 6 of 6 behaviors (profile server; case matching-rules/operations/create has two results)"},
 		{samples.Run(append(samples.Passing(), samples.Result("x", 1, reports.Pass, "unknown"))...), 3,
-			"error: 6 of 6 behaviors checked (profile server; case matching-rules/operations/x covers a behavior that " +
-				"is not in the ledger)"},
+			"error: checked 6 of 6 behaviors (profile server; case matching-rules/operations/x covers a behavior that " +
+				"is not in behaviors.yaml)"},
 	} {
 		if got := reports.New(tt.result); got.Summary != tt.want || got.ExitStatus != tt.status {
 			t.Errorf("got %q with status %d, want %q with %d", got.Summary, got.ExitStatus, tt.want, tt.status)
@@ -119,7 +119,7 @@ func TestBehaviors(t *testing.T) {
 	later.Cause = reports.CauseTarget
 	run := samples.Run(append(samples.BadRun().Cases, later)...)
 	var got []string
-	for _, b := range run.Ledger.Behaviors {
+	for _, b := range run.Conformance.Behaviors {
 		got = append(got, b.ID+" "+string(b.Verdict)+" "+b.Reason)
 	}
 	want := []string{
@@ -127,23 +127,23 @@ func TestBehaviors(t *testing.T) {
 		"webhook.match.scope.namespaced failed ",
 		"webhook.match.wildcard failed ",
 		"webhook.match.later not-applicable only in Kubernetes 1.40 and later",
-		"webhook.order.by-name unproven a case ended in an error",
-		"webhook.order.parallel unproven target cannot: nodes",
-		"metrics.rejections unproven it has no case",
+		"webhook.order.by-name not-checked a case ended in an error",
+		"webhook.order.parallel not-checked target cannot: nodes",
+		"metrics.rejections not-checked it has no case",
 	}
 	if diff := gocmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	wantTotal := reports.Counts{
 		CaseCounts:     reports.CaseCounts{Pass: 1, Fail: 2, NotRun: 2, Error: 1},
-		BehaviorCounts: reports.BehaviorCounts{Failed: 3, Unproven: 3, NotApplicable: 1},
+		BehaviorCounts: reports.BehaviorCounts{Failed: 3, NotChecked: 3, NotApplicable: 1},
 	}
-	if run.Ledger.Total != wantTotal {
-		t.Errorf("got the counts %+v, want %+v", run.Ledger.Total, wantTotal)
+	if run.Conformance.Total != wantTotal {
+		t.Errorf("got the counts %+v, want %+v", run.Conformance.Total, wantTotal)
 	}
-	// A case that has run counts more than the versions in the ledger.
+	// A case that has run counts more than the versions in behaviors.yaml.
 	early := samples.Run(samples.Result("later", 1, reports.Pass, "webhook.match.later"))
-	if b := early.Ledger.Behaviors[3]; b.Verdict != reports.Held {
+	if b := early.Conformance.Behaviors[3]; b.Verdict != reports.Passed {
 		t.Errorf("%s is %s", b.ID, b.Verdict)
 	}
 }

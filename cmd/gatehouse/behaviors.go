@@ -28,7 +28,7 @@ func behaviorsCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "behaviors [--area AREA] [--changed FROM..TO] [--faults RELEASE] [ID|WORD]",
 		Short: "List or explain the behaviors of admission, and the rules of all commands",
-		Long: `Lists the behaviors in the ledger, the list of what the suite checks, by area. With an ID,
+		Long: `Lists the behaviors that the conformance suite checks, by area. With an ID,
 explains one behavior: what must be true, how strictly (must, should or may), where it is documented, and
 which cases cover it. With the beginning of an ID, lists the behaviors whose ids start with it. With a WORD,
 lists those whose id or statement has it.
@@ -63,7 +63,7 @@ vendor has fixed.`,
 		"list only what changes between two Kubernetes versions, as `FROM..TO`")
 	command.Flags().StringVar(&flags.faults, "faults", "", "list the known faults of this `RELEASE`, such as 1.33.4")
 	command.Flags().StringArrayVar(&flags.dirs, "fixtures", nil,
-		"also read the fixtures and the ledger in this `DIR`; may be repeated")
+		"also read the fixtures and behaviors.yaml in this `DIR`; may be repeated")
 	command.ValidArgsFunction = completeBehavior
 	setCompletion(command, "changed", cobra.NoFileCompletions)
 	setCompletion(command, "faults", cobra.NoFileCompletions)
@@ -79,10 +79,10 @@ func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) 
 		return usageError("--faults cannot be used with an ID, --area or --changed")
 	}
 	if flags.faults != "" {
-		return listFaults(set.Ledger, flags.faults, out)
+		return listFaults(set.BehaviorList, flags.faults, out)
 	}
-	selected, area := set.Ledger.Behaviors, flags.area
-	rules := rulesWithPrefix(set.Ledger, id)
+	selected, area := set.BehaviorList.Behaviors, flags.area
+	rules := rulesWithPrefix(set.BehaviorList, id)
 	if i := slices.IndexFunc(rules, func(r reports.Rule) bool { return r.ID == id }); i >= 0 {
 		return explainRule(rules[i], out)
 	}
@@ -90,21 +90,21 @@ func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) 
 		rules = nil
 	}
 	if id != "" {
-		found, err := set.Ledger.Find(id)
+		found, err := set.BehaviorList.Find(id)
 		if err != nil && len(rules) == 0 {
-			return usageError("%w%s", err, tree.DidYouMean(id, idsOf(catalog(set.Ledger))))
+			return usageError("%w%s", err, tree.DidYouMean(id, idsOf(catalog(set.BehaviorList))))
 		}
 		selected = found
 	}
 	if area != "" {
-		if _, err := set.Ledger.OfArea(area); err != nil {
+		if _, err := set.BehaviorList.OfArea(area); err != nil {
 			return exitError{exitUsage, fmt.Errorf("--area: %w", err)}
 		}
 	}
 	if flags.changed != "" {
 		inOtherArea := func(b format.Behavior) bool { return area != "" && b.Area != area }
 		return listChanges(slices.DeleteFunc(slices.Clone(selected), inOtherArea), flags.changed,
-			set.Ledger.Newest(), out)
+			set.BehaviorList.Newest(), out)
 	}
 	if len(selected) == 1 && selected[0].ID == id {
 		return explainBehavior(set, selected[0], out)
@@ -125,14 +125,14 @@ func listBehaviors(set *format.Set, selected []format.Behavior, area string, out
 				fmt.Fprintln(w)
 			}
 			heading = b.Area
-			a, _ := set.Ledger.Area(b.Area)
+			a, _ := set.BehaviorList.Area(b.Area)
 			covered := coverage(set, func(b format.Behavior) bool { return b.Area == a.ID })
 			fmt.Fprintf(w, "%s: %s (%s)\n", a.ID, a.Description, covered)
 		}
 		cases := countCases(len(set.CasesCovering(b.ID)))
 		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", b.ID, b.Level, b.Kind, cases)
 	}
-	if area == "" && len(selected) == len(set.Ledger.Behaviors) {
+	if area == "" && len(selected) == len(set.BehaviorList.Behaviors) {
 		fmt.Fprintf(w, "\ncovered in total: %s\n", coverage(set, func(format.Behavior) bool { return true }))
 	}
 	return w.Flush()
@@ -143,7 +143,7 @@ func coverage(set *format.Set, selected func(format.Behavior) bool) string {
 	var parts []string
 	for _, level := range []format.Level{format.Must, format.Should, format.May} {
 		covered, all := 0, 0
-		for _, b := range set.Ledger.Behaviors {
+		for _, b := range set.BehaviorList.Behaviors {
 			if b.Level != level || !selected(b) {
 				continue
 			}
@@ -170,9 +170,9 @@ func countCases(n int) string {
 	}
 }
 
-// explainBehavior writes what the ledger and the fixtures say about a behavior.
+// explainBehavior writes what behaviors.yaml and the fixtures say about a behavior.
 func explainBehavior(set *format.Set, b format.Behavior, out io.Writer) error {
-	area, _ := set.Ledger.Area(b.Area)
+	area, _ := set.BehaviorList.Area(b.Area)
 	fmt.Fprintf(out, "%s\n\n  %s\n\n", b.ID, b.Statement)
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "Area:\t%s (%s)\n", area.ID, area.Title)
@@ -184,7 +184,7 @@ func explainBehavior(set *format.Set, b format.Behavior, out io.Writer) error {
 	}
 	fmt.Fprintf(w, "Kind:\t%s\n", kind)
 	fmt.Fprintf(w, "Applies to:\t%s%s\n", strings.Join(b.API, ", "), versionRange(b))
-	fmt.Fprintf(w, "Ledger:\t%s\n", b.Position)
+	fmt.Fprintf(w, "Listed at:\t%s\n", b.Position)
 	writeList(w, "Sources:", b.Sources)
 	if b.Notes != "" {
 		fmt.Fprintf(w, "Notes:\t%s\n", b.Notes)

@@ -57,19 +57,19 @@ func listChanges(selected []format.Behavior, upgrade string, newest *utilversion
 }
 
 // listFaults writes the known faults of a release.
-func listFaults(ledger *format.Ledger, text string, out io.Writer) error {
+func listFaults(listed *format.BehaviorList, text string, out io.Writer) error {
 	release, err := utilversion.ParseGeneric(text)
 	if err != nil || len(release.Components()) != 3 || release.Major() != 1 ||
 		release.LessThan(utilversion.MustParse(format.OldestVersion)) {
 		return usageError("--faults is %q: want a release of Kubernetes %s or later, such as 1.33.4", text,
 			format.OldestVersion)
 	}
-	faults := slices.DeleteFunc(slices.Clone(ledger.Faults), func(f format.Fault) bool { return !f.Affects(release) })
+	faults := slices.DeleteFunc(slices.Clone(listed.Faults), func(f format.Fault) bool { return !f.Affects(release) })
 	w := bufio.NewWriter(out)
 	fmt.Fprintf(w, "Kubernetes %s has %s in admission.\n", release, reports.Count(len(faults), "known fault"))
-	newest := ledger.Newest()
+	newest := listed.Newest()
 	fmt.Fprintf(w, "Gatehouse knows %s in all, as of Kubernetes %s. It cannot know about later faults and fixes.\n",
-		reports.Count(len(ledger.Faults), "fault"), newest)
+		reports.Count(len(listed.Faults), "fault"), newest)
 	if release.Minor() > newest.Minor() {
 		fmt.Fprintf(w, "%s is newer than that: it may have other faults, and these may be fixed.\n", release)
 	}

@@ -81,7 +81,7 @@ Level:       must
 Profile:     api
 Kind:        documented, confirmed on kube-apiserver v1.37.3
 Applies to:  v1, since Kubernetes 1.30
-Ledger:      dir/behaviors.yaml:6:3
+Listed at:   dir/behaviors.yaml:6:3
 Sources:     k8s.io/api RuleWithOperations.operations
              the server
 Notes:       Not an update.
@@ -119,7 +119,7 @@ func TestCatalog(t *testing.T) {
 	set, err := format.Builtin()
 	check(t, err)
 	ids := sets.New[string]()
-	for _, rule := range catalog(set.Ledger) {
+	for _, rule := range catalog(set.BehaviorList) {
 		if ids.Has(rule.ID) || !slices.Contains(rule.Level.Values(), string(rule.Level)) ||
 			!strings.HasSuffix(rule.Statement, ".") || rule.Source == "" {
 			t.Errorf("want a new id, a level, a sentence and a source: %+v", rule)
@@ -140,7 +140,7 @@ func TestBehaviorsCommand(t *testing.T) {
 		{name: "unknown id", args: []string{"webhook.rules.operation.creat3"},
 			err: `did you mean "webhook.rules.operation.create"?`},
 		{name: "unknown area", args: []string{"--area", "matching-rule"},
-			err: `--area: the ledger has no area "matching-rule"; did you mean "matching-rules"?`},
+			err: `--area: behaviors.yaml has no area "matching-rule"; did you mean "matching-rules"?`},
 		{name: "missing directory", args: []string{"--fixtures", "testdata/none"}, err: "testdata/none"},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -14,17 +14,17 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
-// catalog returns the rules of all commands, and one for each known fault in a ledger.
-func catalog(ledger *format.Ledger) []reports.Rule {
+// catalog returns the rules of all commands, and one for each known fault in a list of behaviors.
+func catalog(listed *format.BehaviorList) []reports.Rule {
 	rules := slices.Concat(reports.Rules(), webhook.Rules(), policy.Rules(), preflight.Rules())
-	for _, f := range ledger.Faults {
+	for _, f := range listed.Faults {
 		rules = append(rules, reports.FaultRule(f))
 	}
 	return rules
 }
 
-func rulesWithPrefix(ledger *format.Ledger, prefix string) []reports.Rule {
-	return slices.DeleteFunc(catalog(ledger), func(r reports.Rule) bool { return !strings.HasPrefix(r.ID, prefix) })
+func rulesWithPrefix(listed *format.BehaviorList, prefix string) []reports.Rule {
+	return slices.DeleteFunc(catalog(listed), func(r reports.Rule) bool { return !strings.HasPrefix(r.ID, prefix) })
 }
 
 func idsOf(rules []reports.Rule) []string {

@@ -27,7 +27,7 @@ a revision, or webhook:FILE, where FILE is the gatehouse.yaml of a webhook. Only
 A search sends requests at the limits of the expressions and the constraints that differ. Other requests create,
 update and delete samples and variations of them. The samples are those of --samples, the objects and cases in both
 directories and in a directory samples beside them, those of a webhook, and generated ones. If only one side has a
-definition, the other one gets it without its validation rules.
+CRD, the other one gets it without its validation rules.
 
 A run without a difference does not prove that the rules are equivalent. An expression or a constraint that
 differs between the sides and shows no difference is a note if it was both true and false, and else a gap.

@@ -34,17 +34,17 @@ func completeFiles(command *cobra.Command, files map[string][]string, dirs ...st
 
 // completeLabels completes the last label of a filter.
 func completeLabels(_ *cobra.Command, _ []string, filter string) ([]string, cobra.ShellCompDirective) {
-	ledger, err := format.BuiltinLedger()
+	listed, err := format.BuiltinBehaviors()
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveError
 	}
 	word := strings.LastIndexAny(filter, "&|!(), ") + 1
-	return withPrefix(filter[:word], filter[word:], admission.Labels(ledger)), cobra.ShellCompDirectiveNoFileComp
+	return withPrefix(filter[:word], filter[word:], admission.Labels(listed)), cobra.ShellCompDirectiveNoFileComp
 }
 
 // completeFocus completes the area at the start of a case id.
 func completeFocus(_ *cobra.Command, _ []string, focus string) ([]string, cobra.ShellCompDirective) {
-	ledger, err := format.BuiltinLedger()
+	listed, err := format.BuiltinBehaviors()
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveError
 	}
@@ -53,7 +53,7 @@ func completeFocus(_ *cobra.Command, _ []string, focus string) ([]string, cobra.
 		anchor = "^"
 	}
 	var areas []string
-	for _, a := range ledger.Areas {
+	for _, a := range listed.Areas {
 		areas = append(areas, a.ID+"/")
 	}
 	return withPrefix(anchor, strings.TrimPrefix(focus, anchor), areas),
@@ -62,12 +62,12 @@ func completeFocus(_ *cobra.Command, _ []string, focus string) ([]string, cobra.
 
 // completeArea completes an area id.
 func completeArea(_ *cobra.Command, _ []string, word string) ([]string, cobra.ShellCompDirective) {
-	ledger, err := format.BuiltinLedger()
+	listed, err := format.BuiltinBehaviors()
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveError
 	}
 	var found []string
-	for _, a := range ledger.Areas {
+	for _, a := range listed.Areas {
 		if strings.HasPrefix(a.ID, word) {
 			found = append(found, cobra.CompletionWithDesc(a.ID, a.Title))
 		}
@@ -77,7 +77,7 @@ func completeArea(_ *cobra.Command, _ []string, word string) ([]string, cobra.Sh
 
 // completeBehavior completes a behavior id as the first argument.
 func completeBehavior(_ *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
-	ledger, err := format.BuiltinLedger()
+	listed, err := format.BuiltinBehaviors()
 	switch {
 	case err != nil:
 		return nil, cobra.ShellCompDirectiveError
@@ -85,12 +85,12 @@ func completeBehavior(_ *cobra.Command, args []string, word string) ([]string, c
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	var found []string
-	for _, b := range ledger.Behaviors {
+	for _, b := range listed.Behaviors {
 		if strings.HasPrefix(b.ID, word) {
 			found = append(found, cobra.CompletionWithDesc(b.ID, b.Statement))
 		}
 	}
-	for _, rule := range rulesWithPrefix(ledger, word) {
+	for _, rule := range rulesWithPrefix(listed, word) {
 		found = append(found, cobra.CompletionWithDesc(rule.ID, rule.Statement))
 	}
 	return found, cobra.ShellCompDirectiveNoFileComp

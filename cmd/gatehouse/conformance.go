@@ -89,7 +89,7 @@ If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.
 		"run only the cases that match this Ginkgo label `FILTER`, such as 'must && !serial'")
 	set.StringVar(&flags.Selection.Shard, "shard", "", "run only part I of N of the selected cases, as `I/N`")
 	set.StringArrayVar(&flags.Fixtures, "fixtures", nil,
-		"also run the cases in this `DIR`, which has its own ledger; may be repeated")
+		"also run the cases in this `DIR`, which has its own list of behaviors; may be repeated")
 	set.StringVar(&flags.Builtin, "builtin", "",
 		"read the built-in cases from this `DIR`, such as fixtures/ in a checkout, instead of the binary")
 	set.BoolVar(&flags.Exact, "exact", false, "also fail cases in which only the wording of a message differs")

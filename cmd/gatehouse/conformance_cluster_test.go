@@ -371,7 +371,7 @@ func checkLabelsOfRun(t *testing.T, filter string, controllers ...string) {
 	}
 	mu.Lock()
 	defer mu.Unlock()
-	if labeled.Len() < got.report.Ledger.Total.CaseCounts.Pass || unlabeled.Len() > 0 {
+	if labeled.Len() < got.report.Conformance.Total.CaseCounts.Pass || unlabeled.Len() > 0 {
 		t.Errorf("%d namespaces have the label; these objects do not: %q", labeled.Len(), sets.List(unlabeled))
 	}
 }
@@ -427,5 +427,5 @@ func TestServerWithoutWorkloads(t *testing.T) {
 	if got.status != 0 {
 		t.Errorf("exit status %d, want 0: %s%s", got.status, got.stdout, got.stderr)
 	}
-	expectTexts(t, "the output", got.stdout, "the target does not serve deployments.apps", "partial: 1 of 2 behaviors")
+	expectTexts(t, "the output", got.stdout, "the target does not serve deployments.apps", "partial: 1 gap; checked 1 of 2 behaviors")
 }

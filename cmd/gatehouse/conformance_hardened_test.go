@@ -183,7 +183,7 @@ func TestRulesOfOwnerHideNoFault(t *testing.T) {
 	loadRules(t, cluster.RESTConfig(), annotatingPolicy+ownerPolicy("*", "Warn", "false"))
 	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address", "127.0.0.1", "--focus",
 		deniedCase+"|owner-references/distinct$|^map-mutation/patches/operations$")...)
-	if got.status != exitNotConformant || got.report.Ledger.Total.CaseCounts.Fail != 3 {
+	if got.status != exitNotConformant || got.report.Conformance.Total.CaseCounts.Fail != 3 {
 		t.Errorf("exit status %d, want 3 failures:\n%s", got.status, got.stdout)
 	}
 }
@@ -233,12 +233,12 @@ func TestMissingKindOfAdmissionIsShownOnce(t *testing.T) {
 	cluster := startCluster(t, fakeapi.Options{API: fakeapi.API{RuntimeConfig: off}}, nil)
 	got := runConformance(t, t.Context(),
 		cluster.flags("--yes", "--focus", "^vap-evaluation/outcome/", "--skip", deniedCase)...)
-	counts := got.report.Ledger.Total.CaseCounts
+	counts := got.report.Conformance.Total.CaseCounts
 	if got.status != exitNotConformant || strings.Count(got.stdout+got.stderr, "FAIL ") != 2 {
 		t.Errorf("exit status %d, want one failure in the progress and the report:\n%s%s", got.status, got.stderr,
 			got.stdout)
 	}
-	expectTexts(t, "the output", got.stdout, fmt.Sprintf("%d more with the same cause", counts.Fail-1),
+	expectTexts(t, "the output", got.stdout, fmt.Sprintf("%d times with the same cause", counts.Fail),
 		fmt.Sprintf("0 of %d selected cases passed", counts.All()))
 	if skipped := got.report.Case(strings.Trim(deniedCase, "^$")); skipped.Cause != reports.CauseDeselected {
 		t.Errorf("the case of --skip has the outcome %s", skipped.Outcome)

@@ -25,7 +25,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 )
 
-// heldCase has objects that are hard to delete: a finalizer, and a definition whose conversion
+// heldCase has objects that are hard to delete: a finalizer, and a CRD whose conversion
 // webhook does not answer. The tests do not answer its last request.
 const heldCase = `- {name: other, set: {want: "y"}}
 - name: held

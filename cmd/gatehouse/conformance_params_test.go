@@ -26,7 +26,7 @@ func TestBuiltInParamsStayOffClusters(t *testing.T) {
 	t.Parallel()
 	cluster := startCluster(t, fakeapi.Options{}, nil)
 	got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", paramCases)...)
-	if counts := got.report.Ledger.Total.CaseCounts; got.status != 0 || counts.Pass != 1 {
+	if counts := got.report.Conformance.Total.CaseCounts; got.status != 0 || counts.Pass != 1 {
 		t.Errorf("exit status %d and %+v, want 0 and one case that passes", got.status, counts)
 	}
 	expectTexts(t, "the output", got.stdout, "disposable: the target cannot run a case that may harm it")

@@ -17,7 +17,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// writeFixtures writes a directory with a ledger and one table with these cases. The table checks
+// writeFixtures writes a directory with a list of behaviors and one table with these cases. The table checks
 // that the value of a config map equals the variable want, so a case passes with "y" and fails with
 // any other value.
 func writeFixtures(t *testing.T, rows string) string {
@@ -218,7 +218,7 @@ func TestReplay(t *testing.T) {
 	if err := os.WriteFile(table, []byte(mended), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if status, said := replay(failures); status != 0 || !strings.Contains(said, "passed: 1 of 1 case checked") {
+	if status, said := replay(failures); status != 0 || !strings.Contains(said, "passed: checked 1 of 1 case") {
 		t.Errorf("mended: exit status %d, said %s", status, said)
 	}
 	for name, test := range map[string]struct {
@@ -259,7 +259,7 @@ func TestMergedShards(t *testing.T) {
 	for _, shard := range []string{"1/3", "2/3", "3/3"} {
 		got := runConformance(t, t.Context(), "--builtin", builtin, "--shard", shard)
 		args = append(args, "--from", got.out)
-		if n := got.report.Ledger.Total.CaseCounts.Executed(); n < 2 || n > 4 {
+		if n := got.report.Conformance.Total.CaseCounts.Executed(); n < 2 || n > 4 {
 			t.Errorf("shard %s executes %d of 8 cases", shard, n)
 		}
 	}

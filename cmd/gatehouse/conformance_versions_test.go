@@ -40,7 +40,7 @@ func TestConformanceExact(t *testing.T) {
 	}
 
 	exact := runCases(t, t.Context(), rows, "--exact")
-	if exact.status != exitNotConformant || exact.report.Ledger.Total.CaseCounts.Fail != 1 {
+	if exact.status != exitNotConformant || exact.report.Conformance.Total.CaseCounts.Fail != 1 {
 		t.Errorf("with --exact, want one failure, got:\n%s", exact.stdout)
 	}
 	var out bytes.Buffer
@@ -105,7 +105,7 @@ func TestConformanceEmulation(t *testing.T) {
 
 func TestListChanges(t *testing.T) {
 	t.Parallel()
-	ledger := []format.Behavior{
+	listed := []format.Behavior{
 		{ID: "a.always", Statement: "Always."},
 		{ID: "a.before", Statement: "Before.", Since: "1.33"},
 		{ID: "a.new", Statement: "New.", Since: "1.34", Binary: true},
@@ -122,7 +122,7 @@ Kubernetes 1.35
   no changes
 `
 	var out bytes.Buffer
-	if err := behaviors(&format.Set{Ledger: &format.Ledger{Behaviors: ledger}},
+	if err := behaviors(&format.Set{BehaviorList: &format.BehaviorList{Behaviors: listed}},
 		behaviorsFlags{changed: "1.33..1.35"}, "", &out); err != nil {
 		t.Fatal(err)
 	}
@@ -140,9 +140,9 @@ Kubernetes 1.35
 
 func TestServerNewerThanTheSuite(t *testing.T) {
 	t.Parallel()
-	ledger, err := format.BuiltinLedger()
+	listed, err := format.BuiltinBehaviors()
 	check(t, err)
-	newest := ledger.Newest()
+	newest := listed.Newest()
 	for _, release := range []*version.Version{newest.WithPatch(99), newest.AddMinor(1).WithPatch(0)} {
 		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 			if r.URL.Path != "/version" {

@@ -160,7 +160,7 @@ func TestOtherWordingIsConformant(t *testing.T) {
 	}
 	cluster := startCluster(t, fakeapi.Options{Controllers: []string{"all"}}, proxy.handle)
 	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address=127.0.0.1", "--procs=32")...)
-	if got.report.Verdict != reports.VerdictConformant || got.report.Ledger.Profile != format.ProfileAPI {
+	if got.report.Verdict != reports.VerdictConformant || got.report.Conformance.Profile != format.ProfileAPI {
 		t.Errorf("want a conformant run for the profile api:\n%s", got.stdout)
 	}
 	if got.report.Rule("case.wording").ID == "" {

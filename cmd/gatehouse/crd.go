@@ -19,7 +19,7 @@ func crdCommand() *cobra.Command {
 }
 
 func crdTestCommand() *cobra.Command {
-	flags := tableFlags{Options: policy.Options{Definitions: true}}
+	flags := tableFlags{Options: policy.Options{CRDs: true}}
 	command := &cobra.Command{
 		Use:   "test DIR|FILE...",
 		Short: "Send valid and invalid objects to custom resources",

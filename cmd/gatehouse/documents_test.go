@@ -27,6 +27,7 @@ const repositoryRoot = "../.."
 //	<!-- needs: PROGRAM -->     the block is skipped on a machine without this program
 //	<!-- numbers vary -->       the output may have other numbers
 //	<!-- file: PATH -->         the block is a file that the reader writes
+//	<!-- copy of: PATH -->      the block is a file of the repository
 type block struct {
 	line           int
 	language, text string
@@ -97,9 +98,12 @@ func TestDocuments(t *testing.T) {
 				check(t, os.CopyFS(filepath.Join(dir, examples), os.DirFS(filepath.Join(repositoryRoot, examples))))
 			}
 			for _, b := range blocksOf(text) {
-				if b.mark == "file" {
+				switch {
+				case b.mark == "file":
 					writeNewFile(t, filepath.Join(dir, b.argument), b.text)
-				} else if b.language == "console" {
+				case b.mark == "copy of" && b.text != readFile(t, filepath.Join(dir, b.argument)):
+					t.Errorf("the block in line %d differs from %s", b.line, b.argument)
+				case b.language == "console":
 					t.Run(fmt.Sprint(b.line), func(t *testing.T) { b.run(t, dir) })
 				}
 			}

@@ -65,7 +65,7 @@ spec:
 			output string
 		}{
 			{"1.34", exitNotConformant, "undeclared reference to 'sort'"},
-			{"1.35", 0, "passed"},
+			{"1.35", 0, "checked 1 of 1 "},
 			{"1.33", exitUsage, `--kubernetes-version: "1.33" is not supported: use 1.34 to 1.37`},
 			{"1.38", exitUsage, `"1.38" is not supported`},
 			{"1.35 --target envtest", exitUsage, "--kubernetes-version works only with --target fakeapi"},

@@ -33,7 +33,7 @@ func TestFeatureGates(t *testing.T) {
 			"rules": [{"apiGroups": ["*"], "apiVersions": ["*"], "operations": ["*"], "resources": ["` + resource + `"]}]}]}`
 	}
 	const webhooks = registration + "v1/validatingwebhookconfigurations"
-	const definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+	const crds = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 	const anything = `"served": true, "schema": {"openAPIV3Schema": {"type": "object"}}`
 	tests := map[string]struct {
 		flags     []string
@@ -58,7 +58,7 @@ func TestFeatureGates(t *testing.T) {
 			{request: "POST /api/v1/namespaces/default/configmaps", body: `{"metadata": {"name": "a"}}`, want: "!mutated"},
 		}},
 		"no errors for corrupt objects": {[]string{"--emulated-version=1.36"}, []exchange{
-			{request: "POST " + definitions, want: "201 ", body: `{"metadata": {"name": "notes.example.com"},
+			{request: "POST " + crds, want: "201 ", body: `{"metadata": {"name": "notes.example.com"},
 				"spec": {"group": "example.com", "scope": "Cluster", "names": {"plural": "notes", "kind": "Note"},
 				"versions": [{"name": "v1", "storage": true, ` + anything + `}, {"name": "v2", ` + anything + `}],
 				"conversion": {"strategy": "Webhook",
@@ -71,7 +71,7 @@ func TestFeatureGates(t *testing.T) {
 		"CBOR": {[]string{"--feature-gates=CBORServingAndStorage=true"}, []exchange{
 			{request: "GET /api/v1/namespaces/default", headers: cbor, want: "200 application/cbor"},
 			{request: "GET /api/v1/namespaces", headers: cbor, want: "200 application/cbor"},
-			{request: "GET " + definitions, headers: cbor, want: "200 application/cbor"},
+			{request: "GET " + crds, headers: cbor, want: "200 application/cbor"},
 			{request: "GET /apis/apps/v1", headers: cbor, want: "200 application/cbor"},
 			{request: "GET /apis/apps/v1/unknown", headers: cbor, want: "404 application/cbor"},
 			{request: "PATCH /api/v1/namespaces/default/configmaps/a?fieldManager=a", want: "201 ",

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -66,7 +67,7 @@ func TestInterruptedRunsReport(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if !strings.HasPrefix(report.Summary, "error: 0 of ") || len(report.Gaps) == 0 {
+			if !regexp.MustCompile(`^error: \d gaps?; checked 0 of `).MatchString(report.Summary) {
 				t.Errorf("got %d gaps and %s", len(report.Gaps), report.Summary)
 			}
 		})

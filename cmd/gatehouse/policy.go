@@ -61,7 +61,7 @@ func policyTestCommand() *cobra.Command {
 		Long: `Runs tables of cases against policies. With --all, it also reports which expression decided each case,
 and which expressions were never true or never false. A policy that applies to no case is a gap.
 
-A DIR contains manifests (policies, bindings, and the definitions, params and namespaces that they need) and
+A DIR contains manifests (policies, bindings, and the CRDs, params and namespaces that they need) and
 tables. Tables are YAML files with cases:
 
   cases:
@@ -74,7 +74,7 @@ listed one with the same name.
 
 Then the command edits the objects of the cases, and warns about mistakes: expressions that fail or exceed the
 cost limit, denials that users can bypass, mutations that are not idempotent or make objects invalid, and unknown
-fields and resources. A warning has a row that shows the mistake, which you can paste into the table.
+fields and resources. A warning has a case that shows the mistake, which you can paste into the table.
 
 --policies also reads rendered charts and exported objects, such as the policies that Kyverno and Gatekeeper
 generate. It ignores objects that the policies do not need.

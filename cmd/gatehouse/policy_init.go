@@ -28,15 +28,15 @@ The command skips policies that have a table, and never replaces a file.`,
 }
 
 func crdInitCommand() *cobra.Command {
-	return withInit(policy.InitOptions{Definitions: true}, &cobra.Command{
+	return withInit(policy.InitOptions{CRDs: true}, &cobra.Command{
 		Use:   "init DIR",
-		Short: "Write first tests for the definitions in a directory",
+		Short: "Write first tests for the CRDs in a directory",
 		Long: `Writes a table for each CustomResourceDefinition in DIR and its subdirectories, as DIR/tests/NAME.yaml. The
 table has a case for each sample, and a valid object for each version. For each validation rule, it has an invalid
 object or update, if a search finds one. The samples are the objects in DIR, and in a directory samples beside it,
-such as config/samples. The cases show what the definition does now: read them.
+such as config/samples. The cases show what the CRD does now: read them.
 
-The command skips definitions that have a table, and never replaces a file.`,
+The command skips CRDs that have a table, and never replaces a file.`,
 		Example: `  gatehouse crd init config/crd
   gatehouse crd test config/crd`,
 	})

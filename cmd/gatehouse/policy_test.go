@@ -33,7 +33,7 @@ func TestPolicyTest(t *testing.T) {
 			"  CREATE deployments.apps all-there-", ""},
 		"a failure":           {[]string{decided, "--focus", "not-as-expected"}, 1, "FAIL case " + decided + "/test/not-as-expected", ""},
 		"too little coverage": {[]string{decided, "--coverage-min", "100"}, 1, "but at least 100% is required", ""},
-		"a selection":         {[]string{decided, "--focus", "/denied"}, 0, "passed: 1 of 1 case checked, 1 warning (a selection: --focus /denied)", ""},
+		"a selection":         {[]string{decided, "--focus", "/denied"}, 0, "passed: 1 warning; checked 1 of 1 case (a selection: --focus /denied)", ""},
 		"no binding": {[]string{"../../suites/policy/testdata/unbound"}, exitUsage, "",
 			"unbound/policy.yaml:1:1: the policy unbound has no binding, so it has no effect"},
 		"bound by a flag": {[]string{"../../suites/policy/testdata/unbound", "--bind", "--all"}, 0,
@@ -227,7 +227,7 @@ func TestCompareRules(t *testing.T) {
 		status int
 		want   string
 	}{
-		{[]string{after, after, "--samples", after + "/good.yaml"}, 0, "passed: 2 of 2 samples checked"},
+		{[]string{after, after, "--samples", after + "/good.yaml"}, 0, "passed: checked 2 of 2 samples"},
 		{[]string{before, after, "--bind", "--out", t.TempDir()}, 1,
 			"is allowed by the old rules and rejected by the new ones"},
 		{[]string{before, after}, exitUsage, "has no binding, so it has no effect: add one, or use --bind"},
@@ -252,7 +252,7 @@ func TestPolicyTestWithoutPolicies(t *testing.T) {
 		status int
 		says   string
 	}{
-		"0":  {0, "passed: 1 of 1 case checked\n"},
+		"0":  {0, "passed: checked 1 of 1 case\n"},
 		"50": {1, "the manifests contain no expressions, but at least 50% is required"},
 	} {
 		var stdout, stderr bytes.Buffer
@@ -283,7 +283,7 @@ func TestPolicyTestReports(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r.Verdict != reports.VerdictFailed || !strings.Contains(r.Summary, ", 2 failures") || len(r.Coverage) != 3 {
+	if r.Verdict != reports.VerdictFailed || !strings.Contains(r.Summary, ": 2 failures") || len(r.Coverage) != 3 {
 		t.Errorf("%s, with the coverage of %d policies", r.Summary, len(r.Coverage))
 	}
 	if junit, err := os.ReadFile(filepath.Join(out, "junit.xml")); err != nil ||

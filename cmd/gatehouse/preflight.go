@@ -98,7 +98,7 @@ func snapshotCommand() *cobra.Command {
 	command := &cobra.Command{
 		Use:   "snapshot",
 		Short: "Print what decides about admission in a cluster, for --cluster",
-		Long: `Prints the version of a cluster and its namespaces, definitions, policies with their params, limit ranges,
+		Long: `Prints the version of a cluster and its namespaces, CRDs, policies with their params, limit ranges,
 quotas, classes, webhook configurations, service accounts and roles. It only reads, and never reads Secrets.
 
 If you may not list a kind, the snapshot says so, and gatehouse preflight lists it as not checked.`,

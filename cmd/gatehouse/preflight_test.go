@@ -47,8 +47,8 @@ func TestPreflightStatus(t *testing.T) {
 		status int
 		want   string
 	}{
-		{[]string{deprecated}, 0, "passed: 1 of 1 object checked, 1 warning"},
-		{[]string{deprecated, "--strict"}, exitNotConformant, "1 warning (--strict)"},
+		{[]string{deprecated}, 0, "passed: 1 warning; checked 1 of 1 object"},
+		{[]string{deprecated, "--strict"}, exitNotConformant, "1 warning; checked 1 of 1 object (--strict)"},
 		{[]string{changed, "--from", old}, exitNotConformant, "field is immutable"},
 		{[]string{changed, "--from", old, "--baseline", baseline, "--write-baseline"}, 0, "wrote 1 entry"},
 		{[]string{changed, "--from", old, "--baseline", baseline}, 0, "1 accepted by the baseline"},

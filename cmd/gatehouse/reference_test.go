@@ -70,7 +70,7 @@ func commandReference(*testing.T) string {
 func ruleReference(t *testing.T) string {
 	set, err := format.Builtin()
 	check(t, err)
-	rules := catalog(set.Ledger)
+	rules := catalog(set.BehaviorList)
 	slices.SortFunc(rules, func(a, b reports.Rule) int { return strings.Compare(a.ID, b.ID) })
 	escape := strings.NewReplacer("<", "&lt;", "*", `\*`, "[", `\[`, "_", `\_`).Replace
 	var b strings.Builder
@@ -89,18 +89,19 @@ func ruleReference(t *testing.T) string {
 	return b.String()
 }
 
-// picture returns an SVG image of a terminal in which preflight has checked its example.
+// picture returns an SVG image of a terminal with a run of the areas that README.md names.
 func picture(t *testing.T) string {
-	const line = "preflight --cluster cluster.yaml --namespace shop shop.yaml"
+	const focus = "^(reinvocation|dry-run|vap-params|match-policy)"
 	program := gatehouseProgram(t)
-	program.Args, program.Dir = append(program.Args, strings.Fields(line+" --output json")...), preflightExample
-	data, _ := program.Output() // the example fails
+	program.Args = append(program.Args, "conformance", "--focus", focus, "--output", "json")
+	data, err := program.Output()
+	check(t, err)
 	report, err := reports.ReadJSON("stdout", data)
 	check(t, err)
-	report.End = report.Start.Add(100 * time.Millisecond) // the usual time, so that the file does not change
+	report.End = report.Start.Add(3 * time.Second) // the usual time, so that the file does not change
 	var text strings.Builder
 	check(t, output.WriteText(&text, report, reports.TextOptions{Color: true, Width: terminalColumns}))
-	return drawTerminal("\x1b[1m$ gatehouse " + line + "\x1b[0m\n" + text.String())
+	return drawTerminal("\x1b[1m$ gatehouse conformance --focus '" + focus + "'\x1b[0m\n" + text.String())
 }
 
 const terminalColumns = 100

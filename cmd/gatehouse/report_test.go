@@ -23,12 +23,12 @@ import (
 func shardReports(t *testing.T, outcomes ...reports.Outcome) (whole string, shards []string) {
 	t.Helper()
 	dir := t.TempDir()
-	ledger := &format.Ledger{Areas: []format.Area{{ID: "area", Title: "Area"}}}
+	listed := &format.BehaviorList{Areas: []format.Area{{ID: "area", Title: "Area"}}}
 	run := reports.Result{Target: reports.TargetInfo{Name: "fakeapi", Version: "v1.37.3"}, Start: time.Unix(0, 0),
 		End: time.Unix(60, 0)}
 	for i, o := range outcomes {
 		id := string(rune('a' + i))
-		ledger.Behaviors = append(ledger.Behaviors, format.Behavior{
+		listed.Behaviors = append(listed.Behaviors, format.Behavior{
 			ID: "webhook." + id, Area: "area", Statement: "It is so.", Level: format.Must,
 			Kind: format.Documented, Sources: []string{"x"}, API: []string{"v1"},
 		})
@@ -42,7 +42,7 @@ func shardReports(t *testing.T, outcomes ...reports.Outcome) (whole string, shar
 		cases := run.Cases
 		run.Cases = nil
 		run.AddCases(cases)
-		run.AddLedger(ledger)
+		run.AddConformance(listed)
 		path := filepath.Join(dir, name)
 		if err := (output.Files{Paths: map[string]string{"json": path}}).Write(reports.New(run)); err != nil {
 			t.Fatal(err)
@@ -82,11 +82,11 @@ func TestReport(t *testing.T) {
 		verdict  string
 	}{
 		"conformant": {[]reports.Outcome{reports.Pass, reports.Pass}, 0,
-			"\nconformant: 2 of 2 behaviors checked (profile server)\n"},
+			"\nconformant: checked 2 of 2 behaviors (profile server)\n"},
 		"not conformant": {[]reports.Outcome{reports.Pass, reports.Fail}, 1,
-			"\nnot conformant: 2 of 2 behaviors checked, 1 failure (profile server)\n"},
+			"\nnot conformant: 1 failure; checked 2 of 2 behaviors (profile server)\n"},
 		"error": {[]reports.Outcome{reports.Pass, reports.Error}, 3,
-			"\nerror: 1 of 2 behaviors checked (profile server; 1 case ended in an error: area/file/b)\n"},
+			"\nerror: 1 gap; checked 1 of 2 behaviors (profile server; 1 case ended in an error: area/file/b)\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			whole, shards := shardReports(t, tc.outcomes...)
@@ -135,7 +135,7 @@ func TestReportSideBySide(t *testing.T) {
 		if status != tc.status {
 			t.Errorf("%d runs: exit status %d (%v), want %d", len(tc.from), status, err, tc.status)
 		}
-		if got := strings.Count(stdout, " behaviors checked"); got != len(tc.from) {
+		if got := strings.Count(stdout, " behaviors (profile"); got != len(tc.from) {
 			t.Errorf("%d runs: %d verdicts are shown", len(tc.from), got)
 		}
 		last := fmt.Sprintf("fakeapi v1.37.3 (%d)", len(tc.from))

@@ -49,7 +49,7 @@ func readFiles(t *testing.T, dir string) string {
 	return text.String()
 }
 
-func TestServeHidesSecrets(t *testing.T) {
+func TestExplanationsHideSecrets(t *testing.T) {
 	t.Parallel()
 	const header = "---\napiVersion: admissionregistration.k8s.io/v1\nmetadata: {name: p}\n"
 	constraints := func(resource string) string {
@@ -62,7 +62,7 @@ func TestServeHidesSecrets(t *testing.T) {
   mutations: [{patchType: JSONPatch, jsonPatch: {expression: "[JSONPatch{op: 'add', path: '/data/b', value: object.data.a}]"}}]
 `+header+"kind: MutatingAdmissionPolicyBinding\nspec: {policyName: p}\n"+
 		header+"kind: ValidatingAdmissionPolicy\nspec:\n"+constraints("configmaps")+`  paramKind: {apiVersion: v1, kind: Secret}
-  validations: [{expression: "params.data.a != 'x'"}]
+  validations: [{expression: "params.data.a != 'x' && params.data.a.substring(1) != ''"}]
 `+header+`kind: ValidatingAdmissionPolicyBinding
 spec: {policyName: p, validationActions: [Deny], paramRef: {name: s, parameterNotFoundAction: Allow}}`)
 	server := startServe(t, "--load", policies, "--explain", "--audit-log", "-")
@@ -83,6 +83,14 @@ spec: {policyName: p, validationActions: [Deny], paramRef: {name: s, parameterNo
 			t.Errorf("%q is missing in\n%s", want, text)
 		}
 	}
+
+	objects := writeFile(t, t.TempDir(), "objects.yaml", `---
+{apiVersion: v1, kind: Secret, metadata: {name: s}, stringData: {a: `+password+`}}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: s}}`)
+	_, text = runLine(t, "preflight", "--explain", "--cluster", policies, objects)
+	checkHidden(t, text)
+	expectTexts(t, "the explanation", text, `params.data.a != "x" is true`)
 }
 
 // TestWebhookHidesSecrets checks a webhook that repeats the password in its manifests.

@@ -185,7 +185,7 @@ func TestKustomizeCrashes(t *testing.T) {
 		"3-null/kustomization.yaml": "{resources: [../a.yaml], replacements: [{source: {kind: ConfigMap}, targets: [null]}]}",
 	})
 	c.expect(t, "preflight 1-open 2-good 3-null", exitNotConformant, "1-open/kustomization.yaml: kustomize has crashed",
-		"3-null/kustomization.yaml: kustomize has crashed", "failed: 1 of 1 object checked, 2 failures")
+		"3-null/kustomization.yaml: kustomize has crashed", "failed: 2 failures, 1 warning; checked 1 of 1 object")
 }
 
 func TestCompareRunsOnlyNamedWebhooks(t *testing.T) {
@@ -280,7 +280,7 @@ func TestPathsStayInTheWorkTree(t *testing.T) {
 		},
 		"link instead of the named directory": {
 			map[string]string{"dir": "-> ../outside"},
-			[]string{"preflight dir", "preflight dir/object.yaml", "policy test dir", "crd init dir", "webhook init dir"},
+			[]string{"preflight dir", "preflight dir/object.yaml", "policy test dir", "crd init dir"},
 			outside,
 		},
 		"link into .git": {map[string]string{"dir/a.yaml": "-> ../.git/object.yaml"}, []string{"preflight dir"}, inGit},
@@ -374,7 +374,7 @@ func TestLinksInsideAreFollowed(t *testing.T) {
 		"real/dir": "-> ../shared/dir", "real/loop": "-> .",
 		"real/built/kustomization.yaml": "resources: [../../shared/4.yaml]",
 	})
-	c.expect(t, "preflight deploy deploy/built ../named", 0, "5 of 5 objects checked")
+	c.expect(t, "preflight deploy deploy/built ../named", 0, "checked 5 of 5 objects")
 }
 
 func TestLinksBelowOutputsAreReplaced(t *testing.T) {

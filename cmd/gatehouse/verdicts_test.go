@@ -205,7 +205,7 @@ func TestOnlyNamedKustomizationsAreBuilt(t *testing.T) {
 		"overlays/prod/kustomization.yaml": kustomization,
 		"overlays/prod/a.yaml":             strings.Replace(plainObject, "metadata:", "wrong: 1, metadata:", 1),
 	})
-	c.expect(t, "preflight apps", 0, "NOTE input.unused apps/shop/a.yaml", "passed: 1 of 1 object")
+	c.expect(t, "preflight apps", 0, "NOTE input.unused apps/shop/a.yaml", "passed: checked 1 of 1 object")
 	c.expect(t, "preflight overlays", exitEnvironment, "gatehouse preflight overlays/prod")
 	c.expect(t, "preflight --each overlays/dev overlays/prod", exitNotConformant, "overlays/prod/a.yaml:1")
 }

@@ -125,9 +125,9 @@ func TestWebhook(t *testing.T) {
 	}{
 		{"gatehouse.yaml", nil, 0, []string{
 			"WARN contract.registration.timeout-small colors.test.example.com (validating)",
-			"Gatehouse has not started the webhook's process", "\npartial: 1 of 1 webhook and ",
+			"Gatehouse has not started the webhook's process", "\npartial: 1 warning, 1 gap; checked 1 of 1 webhook and ",
 		}},
-		{"gatehouse.yaml", []string{"--strict"}, 1, []string{" 1 warning (--strict)\n"}},
+		{"gatehouse.yaml", []string{"--strict"}, 1, []string{" rules (--strict)\n"}},
 		{"wrong.yaml", nil, 1, []string{
 			"FAIL case ", "it should have been denied", "run it again: ", "\nfailed: ",
 		}},

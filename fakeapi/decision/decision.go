@@ -61,7 +61,7 @@ type Step struct {
 	// Plugin is the name of the admission plugin, such as MutatingAdmissionWebhook. It is
 	// CustomResourceDefinition if the step is the validation of a custom resource.
 	Plugin string `json:"plugin"`
-	// Configuration is the name of the webhook configuration, the policy or the definition.
+	// Configuration is the name of the webhook configuration, the policy or the CRD.
 	Configuration string `json:"configuration,omitempty"`
 	// Name is the name of the webhook or of the policy binding.
 	Name string `json:"name,omitempty"`
@@ -92,7 +92,7 @@ type Step struct {
 // CustomResourceDefinition.
 type Evaluation struct {
 	// Expression is the path of the expression in the policy, such as
-	// spec.validations[0].expression, or in the definition.
+	// spec.validations[0].expression, or in the CRD.
 	Expression string `json:"expression"`
 	// Field is the field of the object that a validation rule was evaluated for, such as
 	// spec.rules[0]. It is empty for the whole object, and for policies.

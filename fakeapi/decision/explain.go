@@ -67,7 +67,7 @@ func headline(record Record) string {
 	}
 	switch {
 	case !record.Allowed:
-		text.WriteString(": rejected: " + record.Error)
+		text.WriteString(strings.TrimSuffix(": rejected: "+record.Error, ": "))
 	case slices.ContainsFunc(record.Steps, func(s Step) bool { return s.isValidation() && s.Outcome == Denied }):
 		text.WriteString(": allowed by admission, but the object is invalid") // the step has the reason
 	case record.Failure != "":
@@ -114,10 +114,10 @@ func (s Step) stepName() string {
 	case s.Configuration == "":
 		return s.Plugin
 	case s.isValidation():
-		return "definition " + s.Configuration
+		return "CRD " + s.Configuration
 	case s.isWebhook():
 		return fmt.Sprintf("webhook %s (configuration %s)", s.Name, s.Configuration)
-	case s.Name == "":
+	case s.Name == "", s.Name == s.Configuration:
 		return "policy " + s.Configuration
 	default:
 		return fmt.Sprintf("policy %s (binding %s)", s.Configuration, s.Name)
@@ -203,15 +203,14 @@ func (s Step) details() []string {
 	}
 	printed := sets.New[string]() // the expressions for messages evaluate the variables again
 	for _, evaluation := range s.Evaluations {
-		if strings.HasSuffix(evaluation.Expression, ".messageExpression") &&
-			!isFalse.Has(evaluation.Param+" "+parentPath(evaluation.Expression)) {
-			continue // the server does not send the message
+		isSent := isFalse.Has(evaluation.Param + " " + parentPath(evaluation.Expression))
+		if strings.HasSuffix(evaluation.Expression, ".messageExpression") && (!isSent || evaluation.Result != Error) {
+			continue // the line of the step has the message, if there is one
 		}
-		for _, line := range evaluation.lines() {
-			if !printed.Has(line) {
-				lines = append(lines, line)
-			}
-			printed.Insert(line)
+		own := evaluation.lines()
+		if text := strings.Join(own, "\n"); !printed.Has(text) {
+			lines = append(lines, own...)
+			printed.Insert(text)
 		}
 	}
 	for _, change := range s.Changes {
@@ -228,23 +227,24 @@ func parentPath(expression string) string {
 	return strings.TrimSuffix(expression, path.Ext(expression))
 }
 
-// lines returns a line for each part of the expression, for example:
+// lines names the expression, and has a line for each of its parts, for example:
 //
-//	validations[0].expression: object.spec.replicas <= params.max: 7 <= 5 is false
+//	validations[0].expression:
+//	  object.spec.replicas <= params.max: 7 <= 5 is false
 func (e Evaluation) lines() []string {
-	prefix := strings.TrimPrefix(e.Expression, "spec.") + ": "
+	heading := strings.TrimPrefix(e.Expression, "spec.")
 	if strings.HasPrefix(e.Expression, "spec.versions[") {
-		if e.Result == True { // a definition may have hundreds
+		if e.Result == True { // a CRD may have hundreds
 			return nil
 		}
-		prefix = cmp.Or(e.Field, "the object") + ": " // the path of a validation rule is long
+		heading = cmp.Or(e.Field, "the object") // the path of a validation rule is long
 	}
 	if e.Param != "" {
-		prefix = "param " + e.Param + ": " + prefix
+		heading += ", with the param " + e.Param
 	}
-	var lines []string
+	lines := []string{heading + ":"}
 	for _, part := range e.Parts {
-		line := prefix + part.Expression
+		line := "  " + part.Expression
 		if part.Filled != "" {
 			line += ": " + part.Filled
 		}
@@ -256,7 +256,10 @@ func (e Evaluation) lines() []string {
 		lines = append(lines, line)
 	}
 	if strings.HasPrefix(e.Expression, "spec.mutations[") && e.Result == Value && e.Changed == nil {
-		lines = append(lines, prefix+"changes nothing")
+		lines = append(lines, "  changes nothing")
+	}
+	if len(lines) == 1 {
+		return nil
 	}
 	return lines
 }

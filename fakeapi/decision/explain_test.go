@@ -38,7 +38,7 @@ CREATE configmaps default/probe (v1 ConfigMap) by alice: allowed by admission, b
 				Reason: "a: Required value"}}}, `
 CREATE configmaps default/probe (v1 ConfigMap) by alice: allowed by admission, but the object is invalid
   validating
-    definition xs: the object is invalid: a: Required value`},
+    CRD xs: the object is invalid: a: Required value`},
 		{"mutating steps", Record{Request: configMaps, Allowed: true, Steps: []Step{
 			{Attempt: 1, Phase: Mutating, Plugin: "MutatingAdmissionWebhook", Configuration: "a",
 				Name: "first.example.com", Outcome: Skipped,
@@ -104,11 +104,13 @@ UPDATE deployments.apps/status n (apps/v1 Deployment), dry run: rejected: no
   validating, attempt 2
     policy p: applied: failed, so the request was rejected: no binding
     policy p (binding b): applied: denied the request: bad
-      param ns/p: validations[0].expression: object.spec.replicas <= params.max: 7 <= 5 is false
-      param ns/p: validations[0].expression: has(object.x) is true
-      validations[1].expression: object.y == 1 failed: no such key: y
-      param ns/p: validations[0].messageExpression: 'at most ' + string(params.max) is "at most 5"
-      validations[2].expression: has(object.z) is true
+      validations[0].expression, with the param ns/p:
+        object.spec.replicas <= params.max: 7 <= 5 is false
+        has(object.x) is true
+      validations[1].expression:
+        object.y == 1 failed: no such key: y
+      validations[2].expression:
+        has(object.z) is true
     webhook w (configuration c): called: denied the request: no
       POST https://127.0.0.1:8443/?timeout=10s, a v1 review of v1 ConfigMap: 200 after 3.2ms
       called because rules[0] matches

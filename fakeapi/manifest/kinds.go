@@ -13,8 +13,8 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 )
 
-// ErrNoDefinition means that a kind is not built in, and that no CustomResourceDefinition defines it.
-var ErrNoDefinition = errors.New("the kind has no CustomResourceDefinition")
+// ErrNoCRD means that a kind is not built in, and that no CustomResourceDefinition defines it.
+var ErrNoCRD = errors.New("the kind has no CustomResourceDefinition")
 
 // ErrNotServed means that the API server knows the group of a kind, but lacks the kind or its version.
 var ErrNotServed = errors.New("is not served")
@@ -50,7 +50,7 @@ func (l *Loader) resourceOf(ctx context.Context, kind schema.GroupVersionKind) (
 	case isBuiltIn(kind.Group):
 		return resource, fmt.Errorf("%s %w: the kind is unknown, removed or not enabled", name, ErrNotServed)
 	}
-	return resource, fmt.Errorf("%s: %w", name, ErrNoDefinition)
+	return resource, fmt.Errorf("%s: %w", name, ErrNoCRD)
 }
 
 func (l *Loader) discover(ctx context.Context) error {
@@ -77,7 +77,7 @@ func (l *Loader) discover(ctx context.Context) error {
 	return nil
 }
 
-// isBuiltIn reports whether a group belongs to the API server. The group of a definition has a dot.
+// isBuiltIn reports whether a group belongs to the API server. The group of a CRD has a dot.
 func isBuiltIn(group string) bool {
 	return !strings.Contains(group, ".") || scheme.Scheme.IsGroupRegistered(group) ||
 		group == "apiextensions.k8s.io" || group == "apiregistration.k8s.io"

@@ -24,7 +24,7 @@ import (
 )
 
 // Loader applies objects to an API server, as kubectl apply and Helm do. It does not wait until
-// definitions and policies are in effect, which is needless on fakeapi. It is not safe for concurrent use.
+// CRDs and policies are in effect, which is needless on fakeapi. It is not safe for concurrent use.
 type Loader struct {
 	// KeepExisting makes Load leave existing objects as they are.
 	KeepExisting bool
@@ -130,7 +130,7 @@ func (l *Loader) request(method string, resource schema.GroupVersionResource, o 
 func (l *Loader) SetExisting(id ID) { l.applied[id] = applied{} }
 
 // Locate returns the resource of an object, and corrects its namespace: "default" if it is missing, and
-// none if the kind is not namespaced. It returns ErrNoDefinition if the kind needs a definition that
+// none if the kind is not namespaced. It returns ErrNoCRD if the kind needs a CRD that
 // the server lacks. For other kinds that are not served, ErrNotServed names the kind or version to use.
 func (l *Loader) Locate(ctx context.Context, o Object) (schema.GroupVersionResource, error) {
 	kind := o.GroupVersionKind()

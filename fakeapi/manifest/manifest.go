@@ -81,8 +81,8 @@ func (o Object) IsWebhookConfiguration() bool {
 	return o.IsAdmissionConfiguration() && strings.HasSuffix(o.GetKind(), "WebhookConfiguration")
 }
 
-// IsDefinition reports whether the object is a CustomResourceDefinition.
-func (o Object) IsDefinition() bool { return o.GetKind() == "CustomResourceDefinition" }
+// IsCRD reports whether the object is a CustomResourceDefinition.
+func (o Object) IsCRD() bool { return o.GetKind() == "CustomResourceDefinition" }
 
 // RepeatedKeys returns the repeated keys in the document of the object. For a List, its first item has them.
 func (o Object) RepeatedKeys() []Repetition {

@@ -14,7 +14,7 @@ import (
 
 // The stages in which objects are created.
 const (
-	stageDefinitions = iota
+	stageCRDs = iota
 	stageParams
 	stagePolicies
 	stageBindings
@@ -28,7 +28,7 @@ func stageOf(kind schema.GroupKind) int {
 	const admission = "." + admissionregistrationv1.GroupName
 	switch kind.String() {
 	case "Namespace", "CustomResourceDefinition.apiextensions.k8s.io":
-		return stageDefinitions
+		return stageCRDs
 	case "ValidatingAdmissionPolicy" + admission, "MutatingAdmissionPolicy" + admission:
 		return stagePolicies
 	case "ValidatingAdmissionPolicyBinding" + admission, "MutatingAdmissionPolicyBinding" + admission:
@@ -44,11 +44,11 @@ func stageOf(kind schema.GroupKind) int {
 	return stageOthers
 }
 
-// HoldsObjects reports whether the deletion of the object deletes others: it is a namespace or a definition.
-func (o Object) HoldsObjects() bool { return stageOf(o.ID().GroupKind) == stageDefinitions }
+// HoldsObjects reports whether the deletion of the object deletes others: it is a namespace or a CRD.
+func (o Object) HoldsObjects() bool { return stageOf(o.ID().GroupKind) == stageCRDs }
 
 // Sort puts objects into an order in which an API server can create them, so that the order of files
-// does not matter: namespaces and definitions, policies with their params, limit ranges and quotas,
+// does not matter: namespaces and CRDs, policies with their params, limit ranges and quotas,
 // the accounts, roles and classes that other objects name, and then the rest in its present order.
 // Webhook configurations are last, because their webhooks may not run yet.
 //

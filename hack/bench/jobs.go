@@ -34,7 +34,7 @@ var jobs = []job{
 	{name: "preflight of 1,000 objects", arguments: preflight(1000, 0), isOnlyFake: true},
 	{name: "preflight of 1,000 objects, with 60 policies", arguments: preflight(1000, 60), isOnlyFake: true},
 	{name: "preflight of 20,000 objects", arguments: preflight(20000, 0), isOnlyFake: true},
-	{name: "preflight of 14 objects, with 173 definitions", arguments: manyDefinitions, isOnlyFake: true},
+	{name: "preflight of 14 objects, with 173 CRDs", arguments: manyCRDs, isOnlyFake: true},
 	{name: "preflight of 160 charts, with --each", arguments: manyCharts, isOnlyFake: true},
 }
 

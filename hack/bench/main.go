@@ -51,8 +51,8 @@ var rows = []row{
 	{"… and 12,000 ConfigMaps in another namespace", "×", besides(addConfigMaps), nil},
 	{"… and 1,000 watches of another namespace", "×", besides(addWatches), nil},
 	{"list 12,000 ConfigMaps as JSON", "ms", listConfigMaps, nil},
-	{"create 10 small definitions", "ms", createDefinitions, nil},
-	{"… when there are 60 large ones", "ms", createDefinitionsBesides, nil},
+	{"create 10 small CRDs", "ms", createCRDs, nil},
+	{"… when there are 60 large ones", "ms", createCRDsBesides, nil},
 	{"create a ConfigMap then, compared with a new gatehouse", "×", relativeCreate, nil},
 }
 
@@ -99,8 +99,8 @@ func run(ctx context.Context, program, focus string, onlyFake bool) error {
 			return err
 		}
 	}
-	if name := "`serve --load` of 190 large definitions, and the end of a namespace"; selected.MatchString(name) {
-		value, err := loadDefinitions(ctx, program)
+	if name := "`serve --load` of 190 large CRDs, and the end of a namespace"; selected.MatchString(name) {
+		value, err := loadCRDs(ctx, program)
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}

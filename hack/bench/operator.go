@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	ctrl "sigs.k8s.io/controller-runtime"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
-	"sigs.k8s.io/controller-runtime/pkg/webhook"
+	ctrlwebhook "sigs.k8s.io/controller-runtime/pkg/webhook"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 )
 
@@ -34,7 +34,7 @@ webhooks:
 
 // operatorCheck returns the arguments of a job that checks runOperator, whose CRD has 1,500 fields.
 func operatorCheck(directory string) ([]string, error) {
-	manifests, err := json.Marshal(definition("large", 1500))
+	manifests, err := json.Marshal(crd("large", 1500))
 	manifests = fmt.Appendf([]byte("---\n"+string(manifests)), operatorWebhook, "Mutating")
 	manifests = fmt.Appendf(manifests, operatorWebhook, "Validating")
 	file := filepath.Join(directory, "manifests.yaml")
@@ -51,7 +51,7 @@ func runOperator(port, certDir string) error {
 	}
 	manager, err := ctrl.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{
 		Metrics:       metricsserver.Options{BindAddress: "0"},
-		WebhookServer: webhook.NewServer(webhook.Options{Host: "127.0.0.1", Port: number, CertDir: certDir}),
+		WebhookServer: ctrlwebhook.NewServer(ctrlwebhook.Options{Host: "127.0.0.1", Port: number, CertDir: certDir}),
 	})
 	if err != nil {
 		return err

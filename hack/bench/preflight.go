@@ -62,12 +62,12 @@ metadata: {name: images-%[1]d}
 spec: {policyName: images-%[1]d, validationActions: [Deny]}
 `
 
-// manyDefinitions returns the arguments of a job that checks 14 objects, of which 4 are custom resources, in a
-// cluster with 173 definitions of 100 kB each.
-func manyDefinitions(directory string) ([]string, error) {
+// manyCRDs returns the arguments of a job that checks 14 objects, of which 4 are custom resources, in a
+// cluster with 173 CRDs of 100 kB each.
+func manyCRDs(directory string) ([]string, error) {
 	var cluster []byte
 	for i := range 173 {
-		cluster = fmt.Appendf(cluster, largeDefinition, i)
+		cluster = fmt.Appendf(cluster, largeCRD, i)
 		for field := range 400 {
 			cluster = fmt.Appendf(cluster, "          field%d:\n            description: %s\n            type: string\n",
 				field, strings.Repeat("A few words. ", 14))
@@ -82,8 +82,8 @@ func manyDefinitions(directory string) ([]string, error) {
 		errors.Join(os.WriteFile(manifestsFile, manifests, 0o600), os.WriteFile(clusterFile, cluster, 0o600))
 }
 
-// largeDefinition ends where the fields of its schema begin. Its argument is its number.
-const largeDefinition = `---
+// largeCRD ends where the fields of its schema begin. Its argument is its number.
+const largeCRD = `---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: kind%[1]ds.example.com}

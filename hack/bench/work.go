@@ -378,8 +378,8 @@ func addWatches(ctx context.Context, s *server) error {
 	return nil
 }
 
-// definition returns a definition in which spec has some properties.
-func definition(name string, properties int) *apiextensionsv1.CustomResourceDefinition {
+// crd returns a CRD in which spec has some properties.
+func crd(name string, properties int) *apiextensionsv1.CustomResourceDefinition {
 	spec := map[string]apiextensionsv1.JSONSchemaProps{}
 	for i := range properties {
 		spec[fmt.Sprintf("p%d", i)] = apiextensionsv1.JSONSchemaProps{Type: "string", MaxLength: ptr.To[int64](20),
@@ -400,7 +400,7 @@ func definition(name string, properties int) *apiextensionsv1.CustomResourceDefi
 	}
 }
 
-// define creates definitions and waits until the server serves the custom resources.
+// define creates CRDs and waits until the server serves the custom resources.
 func (s *server) define(ctx context.Context, prefix string, count, properties int) (cpu time.Duration, err error) {
 	client, err := apiextensionsclient.NewForConfig(s.config)
 	if err != nil {
@@ -412,7 +412,7 @@ func (s *server) define(ctx context.Context, prefix string, count, properties in
 	}
 	for i := range count {
 		if _, err := client.ApiextensionsV1().CustomResourceDefinitions().Create(ctx,
-			definition(fmt.Sprint(prefix, i), properties), metav1.CreateOptions{}); err != nil {
+			crd(fmt.Sprint(prefix, i), properties), metav1.CreateOptions{}); err != nil {
 			return 0, err
 		}
 	}
@@ -430,12 +430,12 @@ func (s *server) define(ctx context.Context, prefix string, count, properties in
 	return after.cpu - before.cpu, err
 }
 
-func createDefinitions(ctx context.Context, s *server) (float64, error) {
+func createCRDs(ctx context.Context, s *server) (float64, error) {
 	cpu, err := s.define(ctx, "first", 10, 0)
 	return cpu.Seconds() * 1e3, err
 }
 
-func createDefinitionsBesides(ctx context.Context, s *server) (float64, error) {
+func createCRDsBesides(ctx context.Context, s *server) (float64, error) {
 	if _, err := s.define(ctx, "large", 60, 1500); err != nil {
 		return 0, err
 	}
@@ -443,16 +443,16 @@ func createDefinitionsBesides(ctx context.Context, s *server) (float64, error) {
 	return cpu.Seconds() * 1e3, err
 }
 
-// loadDefinitions returns the CPU time in seconds until a server has loaded 14 MB of definitions and deleted a
+// loadCRDs returns the CPU time in seconds until a server has loaded 14 MB of CRDs and deleted a
 // namespace, in which there could be objects of each.
-func loadDefinitions(ctx context.Context, program string) (seconds float64, err error) {
+func loadCRDs(ctx context.Context, program string) (seconds float64, err error) {
 	directory, err := os.MkdirTemp("", "gatehouse-bench-")
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(directory)) }()
 	for i := range 190 {
-		data, err := json.Marshal(definition(fmt.Sprint("loaded", i), 500))
+		data, err := json.Marshal(crd(fmt.Sprint("loaded", i), 500))
 		if err != nil {
 			return 0, err
 		}

@@ -68,7 +68,7 @@ func TestPreflight(t *testing.T) {
 	}
 	want, applied := verdicts{}, apply(t, config, *manifestsPath)
 	for id, err := range applied {
-		if err != nil && !errors.Is(err, manifest.ErrNoDefinition) {
+		if err != nil && !errors.Is(err, manifest.ErrNoCRD) {
 			want.add(id, "denied", err.Error())
 		}
 	}

@@ -42,10 +42,10 @@ func applyReleases() map[string]release {
 	}
 }
 
-// orderReleases depend on the order of Helm. A hook that is a pod would never end, so definitions show the order.
+// orderReleases depend on the order of Helm. A hook that is a pod would never end, so CRDs show the order.
 func orderReleases() map[string]release {
 	const other = "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}"
-	definition := func(group, annotations, maximum string) string {
+	crd := func(group, annotations, maximum string) string {
 		return fmt.Sprintf("{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: "+
 			"widgets.%[1]s.example.com, annotations: {%s}}, spec: {group: %[1]s.example.com, scope: Namespaced, names: "+
 			"{kind: Widget, plural: widgets}, versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: "+
@@ -55,22 +55,22 @@ func orderReleases() map[string]release {
 		return fmt.Sprintf("{apiVersion: %s.example.com/v1, kind: Widget, metadata: {name: %s, annotations: {%s}}, size: 5}",
 			group, name, annotations)
 	}
-	withCRDs := func(definition string, objects ...string) map[string]string {
+	withCRDs := func(crd string, objects ...string) map[string]string {
 		files := templates(objects...)
-		files["crds/a.yaml"] = definition
+		files["crds/a.yaml"] = crd
 		return files
 	}
 	const before, after = "helm.sh/hook: pre-install", "helm.sh/hook: post-install"
 	return map[string]release{
-		"templates":   {new: templates(definition("a", "", "9"), widget("a", "w", ""))},
-		"hook-after":  {new: templates(definition("b", "", "9"), widget("b", "w", after))},
-		"hook-before": {new: templates(definition("c", "", "9"), widget("c", "w", before))},
-		"crds":        {new: withCRDs(definition("d", "", "9"), widget("d", "w", ""))},
-		"crds-stay":   {withCRDs(definition("e", "", "1"), other), withCRDs(definition("e", "", "9"), widget("e", "w", ""))},
-		"by-name":     {new: templates(definition("f", before, "9"), widget("f", "a", before))},
-		"by-weight": {new: templates(definition("g", before+", helm.sh/hook-weight: '-1'", "9"),
+		"templates":   {new: templates(crd("a", "", "9"), widget("a", "w", ""))},
+		"hook-after":  {new: templates(crd("b", "", "9"), widget("b", "w", after))},
+		"hook-before": {new: templates(crd("c", "", "9"), widget("c", "w", before))},
+		"crds":        {new: withCRDs(crd("d", "", "9"), widget("d", "w", ""))},
+		"crds-stay":   {withCRDs(crd("e", "", "1"), other), withCRDs(crd("e", "", "9"), widget("e", "w", ""))},
+		"by-name":     {new: templates(crd("f", before, "9"), widget("f", "a", before))},
+		"by-weight": {new: templates(crd("g", before+", helm.sh/hook-weight: '-1'", "9"),
 			widget("g", "a", before))},
-		"hook-kinds": {new: templates(definition("h", before, "9"), widget("h", "w", ""))},
+		"hook-kinds": {new: templates(crd("h", before, "9"), widget("h", "w", ""))},
 	}
 }
 
@@ -98,7 +98,7 @@ func TestPreflightWithTools(t *testing.T) {
 		}
 	}
 	for name, r := range orderReleases() {
-		// Without --wait, a post-install hook can run before the API server has established a definition.
+		// Without --wait, a post-install hook can run before the API server has established a CRD.
 		t.Run("helm-"+name, func(t *testing.T) { r.compareWithHelm(t, "", "--wait") })
 	}
 	account := "{apiVersion: v1, kind: ServiceAccount, metadata: {name: shop}}"

@@ -39,10 +39,10 @@ func TestModule(t *testing.T) {
 	}
 }
 
-// TestGinkgoCommand runs the command that CONTRIBUTING.md shows for Ginkgo, with the cases of one file.
+// TestGinkgoCommand runs the command that README.md shows for Ginkgo, with the cases of one file.
 func TestGinkgoCommand(t *testing.T) {
 	dir := t.TempDir()
-	command := exec.CommandContext(t.Context(), "go", "tool", "ginkgo", "-p", "--vet=off", "--output-dir="+dir,
+	command := exec.CommandContext(t.Context(), "hack/go", "tool", "ginkgo", "-p", "--vet=off", "--output-dir="+dir,
 		"--junit-report=out.xml", "--label-filter=must", "--focus=matching-rules/operations/", "./suites/admission")
 	command.Dir, command.Env = "../..", append(os.Environ(), "TARGET=fakeapi")
 	if out, err := command.CombinedOutput(); err != nil {

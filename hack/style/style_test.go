@@ -30,6 +30,13 @@ var phrases = []struct{ pattern, instead string }{
 	{`(nobody|no one) (asks|hears|sees|knows|makes|looks)`, "name the component, or say what does not happen"},
 	{`(is|are|be|was) held against`, "is compared with"},
 
+	// The words of the field
+	{`ledgers?`, "the list of behaviors, behaviors.yaml"},
+	{`(a|the|its|no|each|and|or|whose) definitions?`, "CRD"},
+	{`(rows? of (a|the) (fixture|file)|every row|the row's|paste the row)`, "case"},
+	{`behaviors? (that |has |have )?held`, "passed"},
+	{`(unproven|(is|are) lacking|(cases? (is|are)|but is) tolerated)`, "not checked, known fault, optional"},
+
 	// Riddles
 	{`(is|are|was|were) none of (its|the|these|those|them)`, "is not one of"},
 	{`(what|who|that|which) (is|are) none`, "invalid, not found, unknown"},

@@ -47,7 +47,7 @@ func Save(r reports.Result, f reports.Finding, inputs map[string][]byte) error {
 	}
 	saved := only(r, f)
 	withStatements := saved
-	withStatements.Ledger = r.Ledger
+	withStatements.Conformance = r.Conformance
 	entry := layout.Entries(withStatements)[0]
 	errs := []error{
 		put(layout.BundleReadme, []byte(readme(saved, entry))), put(transcriptFile, []byte(transcript(saved, entry))),

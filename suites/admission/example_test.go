@@ -25,6 +25,6 @@ func Example() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println(report.Verdict, report.Ledger.Total.CaseCounts.Pass)
+	fmt.Println(report.Verdict, report.Conformance.Total.CaseCounts.Pass)
 	// Output: passed 1
 }

@@ -23,7 +23,7 @@ type Options struct {
 	Confirm func(question string) error
 	// Builtin is a directory that replaces the built-in cases, or "".
 	Builtin string
-	// Fixtures are directories with more cases, each with its own ledger.
+	// Fixtures are directories with more cases, each with its own list of behaviors.
 	Fixtures []string
 	// Files, if not empty, are the only fixture files that are read, as AREA/FILE.yaml.
 	Files []string

@@ -53,7 +53,7 @@ func (j *job) run(ctx context.Context, result *reports.Result) error {
 	result.Target, result.Exact, result.Error = w.target, j.Exact, w.interrupted
 	result.Subject = strings.TrimSpace(result.Subject + " " + w.target.VersionText())
 	result.AddCases(runner.AllResults(j.set.Cases, j.selected, w.results, j.Selection, w.interrupted))
-	result.AddLedger(j.set.Ledger)
+	result.AddConformance(j.set.BehaviorList)
 	return errors.Join(err, removeErr)
 }
 

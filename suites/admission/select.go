@@ -51,13 +51,13 @@ func newSelector(s reports.Selection) (*selector, error) {
 // selectCases returns the cases to run. The shards of a run have no case in common, and together
 // contain all selected cases.
 func (s *selector) selectCases(set *format.Set) ([]*format.LoadedCase, error) {
-	if err := checkLabels(s.selection.Labels, Labels(set.Ledger)); err != nil {
+	if err := checkLabels(s.selection.Labels, Labels(set.BehaviorList)); err != nil {
 		return nil, err
 	}
 	var all []*format.LoadedCase
 	for _, c := range set.Cases {
 		isSkipped := s.selection.Skip != "" && runner.InFocus(s.skip, c)
-		if runner.InFocus(s.focus, c) && !isSkipped && s.labels(labelsOf(set.Ledger, c)) {
+		if runner.InFocus(s.focus, c) && !isSkipped && s.labels(labelsOf(set.BehaviorList, c)) {
 			all = append(all, c)
 		}
 	}
@@ -88,14 +88,14 @@ var (
 	filterOperators   = "&|!(), \t"
 )
 
-// Labels returns all labels that the cases of a ledger can have: levels, needs, "serial", and the ids
+// Labels returns all labels that the cases of a list of behaviors can have: levels, needs, "serial", and the ids
 // of areas and behaviors.
-func Labels(ledger *format.Ledger) []string {
+func Labels(listed *format.BehaviorList) []string {
 	labels := slices.Concat(format.Level("").Values(), format.Need("").Values(), []string{serialLabel})
-	for _, a := range ledger.Areas {
+	for _, a := range listed.Areas {
 		labels = append(labels, a.ID)
 	}
-	for _, b := range ledger.Behaviors {
+	for _, b := range listed.Behaviors {
 		labels = append(labels, b.ID)
 	}
 	return labels

@@ -12,7 +12,7 @@ import (
 // caseSet returns a set of four cases in two areas.
 func caseSet() *format.Set {
 	return &format.Set{
-		Ledger: &format.Ledger{Areas: []format.Area{{ID: "rules"}, {ID: "order"}},
+		BehaviorList: &format.BehaviorList{Areas: []format.Area{{ID: "rules"}, {ID: "order"}},
 			Behaviors: []format.Behavior{{ID: "webhook.a", Level: format.Must},
 				{ID: "webhook.b", Level: format.May}}},
 		Cases: []*format.LoadedCase{
@@ -71,7 +71,7 @@ func TestSelector(t *testing.T) {
 }
 
 func TestLabels(t *testing.T) {
-	ledger := &format.Ledger{Behaviors: []format.Behavior{{ID: "webhook.a", Level: format.Must},
+	listed := &format.BehaviorList{Behaviors: []format.Behavior{{ID: "webhook.a", Level: format.Must},
 		{ID: "webhook.b", Level: format.Must}, {ID: "webhook.c", Level: format.May}}}
 	for name, test := range map[string]struct {
 		c    format.LoadedCase
@@ -88,7 +88,7 @@ func TestLabels(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := labelsOf(ledger, &test.c); !slices.Equal(got, test.want) {
+			if got := labelsOf(listed, &test.c); !slices.Equal(got, test.want) {
 				t.Errorf("labels %q, want %q", got, test.want)
 			}
 		})

@@ -83,7 +83,8 @@ func describe(set *format.Set, run func(context.Context, *format.LoadedCase)) {
 	var files []string
 	entries := map[string][]ginkgo.TableEntry{}
 	for _, c := range set.Cases {
-		args := []any{types.NewCustomCodeLocation(c.Position.String()), ginkgo.Label(labelsOf(set.Ledger, c)...), c}
+		args := []any{types.NewCustomCodeLocation(c.Position.String()),
+			ginkgo.Label(labelsOf(set.BehaviorList, c)...), c}
 		if c.Serial {
 			args = append(args, ginkgo.Serial)
 		}
@@ -100,11 +101,11 @@ func describe(set *format.Set, run func(context.Context, *format.LoadedCase)) {
 
 // labelsOf returns the labels of a case's spec: its area, its behaviors with their levels, its needs
 // and, if the case is serial, serialLabel.
-func labelsOf(ledger *format.Ledger, c *format.LoadedCase) []string {
+func labelsOf(listed *format.BehaviorList, c *format.LoadedCase) []string {
 	labels := []string{c.Area}
 	for _, id := range c.Behaviors {
 		labels = append(labels, id)
-		if b, known := ledger.Behavior(id); known {
+		if b, known := listed.Behavior(id); known {
 			labels = append(labels, string(b.Level))
 		}
 	}
@@ -125,8 +126,8 @@ func assert(result reports.Case, dead error) {
 		ginkgo.AbortSuite(dead.Error())
 	case result.Outcome == reports.NotRun:
 		ginkgo.Skip(result.Reason)
-	case result.Outcome == reports.Tolerated:
-		ginkgo.Skip("tolerated: " + result.Reason)
+	case result.Outcome == reports.KnownFault, result.Outcome == reports.Optional:
+		ginkgo.Skip(result.Reason)
 	}
 	gomega.NewGomega(ginkgo.Fail).Expect(result).To(matchers.HavePassed())
 }

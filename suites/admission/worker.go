@@ -98,7 +98,7 @@ func loadPlanned(plan workerPlan) (*format.Set, error) {
 	if err != nil {
 		return nil, err
 	}
-	set := &format.Set{Ledger: all.Ledger}
+	set := &format.Set{BehaviorList: all.BehaviorList}
 	for _, c := range all.Cases {
 		if slices.Contains(plan.Cases, c.ID) {
 			set.Cases = append(set.Cases, c)

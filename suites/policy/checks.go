@@ -30,7 +30,7 @@ type warning struct {
 	rule reports.Rule
 	// expression is the text of the expression, and fault is check.Finding.Fault.
 	expression, fault string
-	// place names the policy, or the definition and the field.
+	// place names the policy, or the CRD and the field.
 	place string
 }
 
@@ -50,7 +50,7 @@ func (r *run) runChecks(ctx context.Context, s *server.Server, g *group) error {
 	}
 	checked := slices.DeleteFunc(manifests, func(m *manifest.Object) bool {
 		isServed := policies.ResourceOf(m.Object) != nil // otherwise, the cases have reported it
-		return m.IsDefinition() != r.Definitions || !isServed
+		return m.IsCRD() != r.CRDs || !isServed
 	})
 	findings, err := r.findings(ctx, g, policies, check.Options{Checks: rules.Checks(policies, checked)})
 	for _, f := range findings {
@@ -73,7 +73,7 @@ func (r *run) runChecks(ctx context.Context, s *server.Server, g *group) error {
 // checkSamples checks the properties with the samples of a set, and with the requests that a search finds.
 func (r *run) checkSamples(ctx context.Context, s *server.Server, g *group, set *samples.Set) error {
 	manifests := set.Table.Manifests
-	tested := underTest(manifests, r.Definitions)
+	tested := underTest(manifests, r.CRDs)
 	policies, err := s.Connect(ctx, manifests, tested)
 	if err != nil {
 		return err
@@ -118,20 +118,20 @@ func (r *run) checkSamples(ctx context.Context, s *server.Server, g *group, set 
 	return errors.Join(err, policies.Release(ctx))
 }
 
-// requestOf returns the request of a finding, if possible as a row for the table of a set.
+// requestOf returns the request of a finding, if possible as a case for the table of a set.
 func requestOf(f check.Finding, set *samples.Set) reports.Evidence {
-	name, step := strings.TrimPrefix(f.Check.ID, "policy.")+"-"+rowName(f), f.Result.WithoutSecrets()
+	name, step := strings.TrimPrefix(f.Check.ID, "policy.")+"-"+caseName(f), f.Result.WithoutSecrets()
 	if row := set.Case(name, step, f.Expect); row != "" {
-		if len(f.Result.Errors()) > 0 {
-			row = "# Choose the expectation: only you know whether this request should be allowed.\n" + row
+		if len(f.Result.Errors()) > 0 || f.Expect == nil {
+			row = "# Choose the expectation: only you know the right result of this request.\n" + row
 		}
 		return reports.Evidence{Title: "a case for " + set.Table.Path, Text: row}
 	}
 	return reports.Evidence{Title: "the request", Text: step.Title + " for " + f.Input.String()}
 }
 
-// rowName returns a short name that distinguishes the findings of a check.
-func rowName(f check.Finding) string {
+// caseName returns a short name that distinguishes the findings of a check.
+func caseName(f check.Finding) string {
 	return fmt.Sprintf("%04x", uint16(crc32.ChecksumIEEE([]byte(f.Check.ID+" "+f.Key))))
 }
 
@@ -177,7 +177,7 @@ func newWarning(f check.Finding, manifests []*manifest.Object) warning {
 		w.place += field
 	}
 	if f.Expression.IsMutation() && f.Result != nil && len(f.Result.Errors()) == 0 { // it can break several rules
-		w.Cause = w.Position.String()
+		w.Cause = w.Position.String() + " " + f.Fault
 	}
 	if f.Expression.IsCEL() {
 		const limit = 120

@@ -31,7 +31,7 @@ spec:
   matchConstraints:
     resourceRules:
 `
-	definition = `apiVersion: apiextensions.k8s.io/v1
+	crd = `apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: disks.example.com}
 spec:
@@ -51,7 +51,7 @@ spec:
             type: object
 `
 	// afterStatus fails in each update of a started object without a lane.
-	afterStatus = definition + `            properties: {lane: {type: string}}
+	afterStatus = crd + `            properties: {lane: {type: string}}
           status: {type: object, properties: {started: {type: boolean}}}
         x-kubernetes-validations:
         - rule: >-
@@ -122,7 +122,7 @@ var mistakes = map[string]struct {
 	},
 	"misspelled field after a sum of lists": {
 		manifest: validating + forPods + `  validations:
-  - expression: (object.spec.containers + object.spec.?initContainers.orValue([])).all(c, !has(c.<<tyy|||tty>>))`,
+  - expression: (object.spec.containers + object.spec.?initContainers.orValue([])).map(c, [c][0]).all(c, !has(c.<<tyy|||tty>>))`,
 		good: pod("name: a", "image: a"),
 		want: []string{"9 policy.types undefined field 'tyy'"},
 	},
@@ -142,17 +142,17 @@ var mistakes = map[string]struct {
 		want: []string{`12 policy.idempotent to "a/bin/bin/b"`},
 	},
 	"an optional field that no object can omit": {
-		manifest: definition + `            x-kubernetes-validations: [{rule: "<<|||!has(self.size) || >>self.size >= 1"}]
+		manifest: crd + `            x-kubernetes-validations: [{rule: "<<|||!has(self.size) || >>self.size >= 1"}]
             properties: {size: {type: integer}}`,
 		good: disk("size: 1"),
 		want: []string{"19 policy.error no such key: size"},
 	},
 	"a pattern that names what cannot be parsed": {
-		manifest: definition + `            properties:
+		manifest: crd + `            properties:
               ttl:
                 type: string
-                pattern: ^([0-9][ms]|Never)$
-                x-kubernetes-validations: [{rule: "<<|||self == 'Never' || >>duration(self) >= duration('1m')"}]`,
+                pattern: ^([0-9]{1,2}[ms]|[Nn]ever)$
+                x-kubernetes-validations: [{rule: "<<|||self in ['Never', 'never'] || >>duration(self) >= duration('1m')"}]`,
 		good: disk("ttl: 5m"),
 		want: []string{"23 policy.error type conversion error"},
 	},
@@ -236,7 +236,7 @@ var mistakes = map[string]struct {
 		want: []string{"12 policy.valid-result must be no more than 63"},
 	},
 	"rule without has": {
-		manifest: definition + `            x-kubernetes-validations: [{rule: "<<|||!has(self.size) || >>self.size < 10"}]
+		manifest: crd + `            x-kubernetes-validations: [{rule: "<<|||!has(self.size) || >>self.size < 10"}]
             properties: {size: {type: integer}}`,
 		good: disk("size: 1"), bad: disk("size: 10"),
 		want: []string{"19 policy.error no such key: size"},
@@ -246,7 +246,7 @@ var mistakes = map[string]struct {
 		want: []string{"23 policy.error no such key: lane"},
 	},
 	"copies of a rule": {
-		manifest: definition + `            properties:
+		manifest: crd + `            properties:
               a: &limit
                 type: object
                 properties: {low: {type: integer}, high: {type: integer}}
@@ -264,14 +264,14 @@ var mistakes = map[string]struct {
 		want: []string{"10 policy.error no such key"},
 	},
 	"immutable field": {
-		manifest: definition + `            x-kubernetes-validations: [{rule: "<<true|||!has(oldSelf.class) || has(self.class)>>"}]
+		manifest: crd + `            x-kubernetes-validations: [{rule: "<<true|||!has(oldSelf.class) || has(self.class)>>"}]
             properties:
               class: {type: string, x-kubernetes-validations: [{rule: self == oldSelf}]}`,
 		good: disk("class: fast"),
 		want: []string{"21 policy.immutable users can remove spec.class and add it again"},
 	},
 	"rule in one version": {
-		manifest: definition + `            properties: {size: {type: integer, x-kubernetes-validations: &rules [{rule: self < 10}]}}
+		manifest: crd + `            properties: {size: {type: integer, x-kubernetes-validations: &rules [{rule: self < 10}]}}
   - name: v2
     served: true
     storage: false
@@ -284,17 +284,17 @@ var mistakes = map[string]struct {
 	},
 }
 
-// TestMistakes checks that each mistake gets its warnings, and that its correction gets none. The row of a
+// TestMistakes checks that each mistake gets its warnings, and that its correction gets none. The case of a
 // warning must fail with the mistake, and pass with the correction.
 func TestMistakes(t *testing.T) {
 	t.Parallel()
 	for name, tt := range mistakes {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			options := policy.Options{Definitions: strings.HasPrefix(tt.manifest, definition), Bind: true,
+			options := policy.Options{CRDs: strings.HasPrefix(tt.manifest, crd), Bind: true,
 				Reporting: reports.Reporting{Strict: true}}
 			table := "cases:\n- {name: good, create: " + tt.good + "}\n"
-			if outcome := map[bool]string{false: "denied", true: "invalid"}[options.Definitions]; tt.bad != "" {
+			if outcome := map[bool]string{false: "denied", true: "invalid"}[options.CRDs]; tt.bad != "" {
 				table += "- {name: bad, create: " + tt.bad + ", expect: " + outcome + "}\n"
 			}
 			test := func(isRight bool, table string) reports.Report {
@@ -327,7 +327,7 @@ func TestMistakes(t *testing.T) {
 			options.Inputs = -1
 			if count > 0 {
 				if pasted := test(false, table+rows); failedCases(pasted) != count {
-					t.Errorf("want that the rows fail:\n%s%s", rows, text(pasted))
+					t.Errorf("want that the cases fail:\n%s%s", rows, text(pasted))
 				}
 			}
 		})
@@ -454,12 +454,12 @@ func TestBaseline(t *testing.T) {
 	}
 	options.WriteBaseline = false
 	report := run(t, options)
-	if report.Verdict != reports.VerdictPassed || !strings.HasSuffix(report.Summary, " 1 accepted by the baseline") {
+	if report.Verdict != reports.VerdictPassed || !strings.Contains(report.Summary, " 1 accepted by the baseline") {
 		t.Errorf("with the written baseline:\n%s", text(report))
 	}
 }
 
-func TestDefinitionsThatNeedMore(t *testing.T) {
+func TestCRDsThatNeedMore(t *testing.T) {
 	t.Parallel()
 	const second = `            properties: {size: {type: integer}}
   - {name: v2, served: true, storage: false, schema: {openAPIV3Schema: {type: object, properties: {bytes: {type: integer}}}}}
@@ -472,12 +472,12 @@ func TestDefinitionsThatNeedMore(t *testing.T) {
 		manifest string
 		want     []string
 	}{
-		"conversion": {definition + second, []string{"1 of 1 case and", "manifest.yaml:25: ", "InvalidCABundle",
+		"conversion": {crd + second, []string{"1 of 1 case and", "manifest.yaml:25: ", "InvalidCABundle",
 			"NOT CHECKED webhook disks.example.com (conversion)"}},
-		"conflict": {definition + "---\n" + strings.ReplaceAll(definition, "disks", "drives"),
-			[]string{"manifest.yaml:20: the definition is not served: "}},
+		"conflict": {crd + "---\n" + strings.ReplaceAll(crd, "disks", "drives"),
+			[]string{"manifest.yaml:20: the CRD is not served: "}},
 	} {
-		got := text(run(t, policy.Options{Definitions: true, Paths: []string{writeFiles(t, map[string]string{
+		got := text(run(t, policy.Options{CRDs: true, Paths: []string{writeFiles(t, map[string]string{
 			"manifest.yaml": tt.manifest,
 			"test.yaml": "cases: [{name: a, create: {apiVersion: example.com/v2, kind: Disk, metadata: {name: a}, bytes: 1}, " +
 				"expect: {stored: {bytes: 1}}}]",
@@ -493,7 +493,7 @@ func TestDefinitionsThatNeedMore(t *testing.T) {
 // TestNotes checks what is true, but is no warning.
 func TestNotes(t *testing.T) {
 	t.Parallel()
-	optionalSpec := strings.Replace(definition, "required: [spec]", "required: []", 1)
+	optionalSpec := strings.Replace(crd, "required: [spec]", "required: []", 1)
 	for name, tt := range map[string]struct {
 		manifest, row string
 		// want has the line, the rule and a part of the message of each note.
@@ -510,13 +510,19 @@ func TestNotes(t *testing.T) {
 			want: []string{"20 policy.error no such key: reason", "17 policy.immutable spec is optional"},
 		},
 		"a string that is no number": {
-			manifest: definition + "            properties: {size: {type: string, x-kubernetes-validations: [{rule: int(self) > 0}]}}",
+			manifest: crd + "            properties: {size: {type: string, x-kubernetes-validations: [{rule: int(self) > 0}]}}",
 			row:      "create: " + disk("size: '1'"),
 			want:     []string{"19 policy.error type conversion error"},
 		},
 		"a field that the type check lacks": {
 			manifest: validating + forPods + `  validations: [{expression: "object.spec.containers.all(c, has(c.resources.limits))"}]`,
 			row:      "create: " + pod("name: a", "image: a, resources: {limits: {cpu: '1'}}"),
+		},
+		"objects that only one user may touch": {
+			manifest: validating + strings.Replace(forConfigMaps, "UPDATE", "UPDATE, DELETE", 1) + `  validations:
+  - expression: >-
+      request.userInfo.username == 'admin' || !has((object == null ? oldObject : object).data)`,
+			row: "create: " + configMap("a: b") + ", user: {name: guest}, expect: denied",
 		},
 		"a user with extra": {
 			manifest: validating + forConfigMaps + `  matchConditions: [{name: a, expression: "request.userInfo.username == 'agent'"}]
@@ -532,8 +538,8 @@ func TestNotes(t *testing.T) {
 			t.Parallel()
 			table := "cases: [{name: a, " + tt.row + "}]"
 			dir := writeFiles(t, map[string]string{"manifest.yaml": tt.manifest, "test.yaml": table})
-			isDefinition := strings.Contains(tt.manifest, "kind: CustomResourceDefinition")
-			report := run(t, policy.Options{Paths: []string{dir}, Definitions: isDefinition, Bind: true,
+			isCRD := strings.Contains(tt.manifest, "kind: CustomResourceDefinition")
+			report := run(t, policy.Options{Paths: []string{dir}, CRDs: isCRD, Bind: true,
 				Reporting: reports.Reporting{Strict: true}})
 			notes := slices.DeleteFunc(report.Findings, func(f reports.Finding) bool { return f.Rule == "policy.coverage" })
 			isMissing := func(want string) bool { return !hasWarning(notes, want) }

@@ -109,7 +109,7 @@ func newComparison(ctx context.Context, o CompareOptions) (c *compare.Comparison
 
 // reportComparison adds the differences, the checklist and the coverage to a result.
 func reportComparison(result *reports.Result, c *compare.Comparison) {
-	result.Target = c.Info
+	result.Target, result.Tests = c.Info, c.Tests()
 	result.Statistics = append([]string{reports.Count(c.Requests, "request")}, c.Statistics...)
 	for _, d := range c.Differences {
 		result.Add(differenceRule(), d.Finding)

@@ -41,7 +41,7 @@ func compare(t *testing.T, o policy.CompareOptions, want ...string) {
 func TestCompare(t *testing.T) {
 	t.Parallel()
 	size := func(rule string) string {
-		return definition + "            properties: {size: {type: integer, " + rule + "}}"
+		return crd + "            properties: {size: {type: integer, " + rule + "}}"
 	}
 	for name, tt := range map[string]struct {
 		manifest, sample string
@@ -56,21 +56,21 @@ func TestCompare(t *testing.T) {
 			want:     []string{"NOTE compare.no-effect", "NOT CHECKED constraint"},
 		},
 		"a constraint that no request violates": {
-			manifest: definition + "            properties: {a: {type: string<<|||, pattern: '.*'>>}}",
+			manifest: crd + "            properties: {a: {type: string<<|||, pattern: '.*'>>}}",
 			want:     []string{"NOT CHECKED constraint CustomResourceDefinition disks.example.com v1.properties.spec"},
 		},
 		"a constraint deep inside": {
-			manifest: definition + `            properties:
+			manifest: crd + `            properties:
               a: {type: object, properties: {b: {type: array, items: {type: object, properties: {c: {type: object,
                 properties: {d: {type: object, properties: {e: {type: string, maxLength: <<30|||31>>}}}}}}}}}}`,
 			want: []string{"spec.a.b[0].c.d.e: Too long"},
 		},
 		"a version that looks like a number": {
-			manifest: definition + `            properties: {version: {type: string, default: "<<1.10|||1.1>>"}}`,
+			manifest: crd + `            properties: {version: {type: string, default: "<<1.10|||1.1>>"}}`,
 			want:     []string{`old: spec.version: "1.10" new: spec.version: "1.1"`},
 		},
 		"the order of arguments": {
-			manifest: definition + `            properties: {args: {type: array, items: {type: string}, default: [<<rm, x|||x, rm>>]}}`,
+			manifest: crd + `            properties: {args: {type: array, items: {type: string}, default: [<<rm, x|||x, rm>>]}}`,
 			want:     []string{`old: spec.args: ["rm","x"]`},
 		},
 		"a rule for objects with a status": {
@@ -86,11 +86,11 @@ func TestCompare(t *testing.T) {
 			want:     []string{"CREATE of this Pod is allowed by the old rules"},
 		},
 		"a character in a pattern": {
-			manifest: definition + `            properties: {a: {type: string, pattern: '^[a-z]([a-z<<|||.>>]*[a-z])?$'}}`,
+			manifest: crd + `            properties: {a: {type: string, pattern: '^[a-z]([a-z<<|||.>>]*[a-z])?$'}}`,
 			want:     []string{"CREATE of this Disk is rejected by the old rules"},
 		},
 		"a length in a pattern": {
-			manifest: definition + `            properties: {a: {type: string, pattern: '^[a-z]{1,<<63|||40>>}$'}}`,
+			manifest: crd + `            properties: {a: {type: string, pattern: '^[a-z]{1,<<63|||40>>}$'}}`,
 			want:     []string{"{a: " + strings.Repeat("a", 41) + "}"},
 		},
 		"init containers": {
@@ -133,7 +133,7 @@ func TestCompare(t *testing.T) {
 			want:     []string{"gives another object old: spec.size: 1 new: spec.size: 2"},
 		},
 		"two defaults": {
-			manifest: definition + "            properties: {a: {type: integer, default: <<1|||2>>}, b: {type: integer<<|||, default: 3>>}}",
+			manifest: crd + "            properties: {a: {type: integer, default: <<1|||2>>}, b: {type: integer<<|||, default: 3>>}}",
 			want:     []string{"new: spec.a: 2", "old: spec.b is absent"},
 		},
 		"a subresource": {
@@ -216,7 +216,7 @@ func TestCompareWebhook(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(review)
 	}))
 	defer server.Close()
-	rule := definition + "            properties: {size: {type: integer, x-kubernetes-validations: [{rule: self <= <<20|||10>>}]}}"
+	rule := crd + "            properties: {size: {type: integer, x-kubernetes-validations: [{rule: self <= <<20|||10>>}]}}"
 	dir := writeFiles(t, map[string]string{
 		"gatehouse.yaml": "{manifests: [webhook.yaml], ca: ca.crt, url: '" + server.URL + "'}",
 		"ca.crt":         string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})),
@@ -242,7 +242,7 @@ func TestCompareRevision(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("the test needs git")
 	}
-	rule := definition + `            properties:
+	rule := crd + `            properties:
               code: {type: string, maxLength: 9, x-kubernetes-validations: [{rule: "<<true|||self + self != 'abcabc'>>"}]}`
 	t.Chdir(writeFiles(t, map[string]string{
 		"config/crd/disks.yaml": version(rule, false), "config/samples/disk.yaml": disk("code: abc"),

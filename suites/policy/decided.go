@@ -19,7 +19,7 @@ import (
 func decided(c *format.LoadedCase, at string, record decision.Record, hider secrets.Hider) []reports.Decided {
 	var all []reports.Decided
 	for _, step := range record.Steps {
-		isInvalid := step.Plugin == reports.Definition && step.Outcome == decision.Denied
+		isInvalid := step.Plugin == reports.CRD && step.Outcome == decision.Denied
 		if !isInvalid && !runner.IsPolicy(step) {
 			continue
 		}
@@ -58,10 +58,12 @@ func explain(records []decision.Record) string {
 				record.Steps[i].Evaluations = slices.DeleteFunc(slices.Clone(step.Evaluations), isSatisfied)
 			}
 		}
+		if slices.ContainsFunc(record.Steps, func(s decision.Step) bool { return s.Outcome == decision.Denied }) {
+			record.Error = "" // it repeats the policy and the reason
+		}
 		lines = append(lines, decision.Explain(record))
-		if omitted := len(all) - len(record.Steps); omitted > 0 {
-			lines = append(lines, fmt.Sprintf("  not shown: %d more like these, and %d that did not matter",
-				alike-len(record.Steps), len(all)-alike))
+		if omitted := alike - len(record.Steps); omitted > 0 {
+			lines = append(lines, fmt.Sprintf("  not shown: %d more like these", omitted))
 		}
 	}
 	return strings.Join(lines, "\n")
@@ -84,7 +86,7 @@ func importance(step decision.Step) int {
 
 // ruling returns the result of a policy and the expressions that caused it.
 func ruling(step decision.Step) (reports.Ruling, []string) {
-	if step.Plugin == reports.Definition && step.Outcome == decision.Denied {
+	if step.Plugin == reports.CRD && step.Outcome == decision.Denied {
 		return reports.RulingInvalid, expressionsWith(step, "spec.versions[", decision.False, decision.Error)
 	}
 	switch step.Outcome {

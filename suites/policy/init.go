@@ -27,8 +27,8 @@ type InitOptions struct {
 	Dir string
 	// To is the directory for the tables. The default is the subdirectory tests of Dir.
 	To string
-	// Definitions selects the CustomResourceDefinitions instead of the policies.
-	Definitions bool
+	// CRDs selects the CustomResourceDefinitions instead of the policies.
+	CRDs bool
 	// Sandbox, if not nil, reads the files. Without it, links can lead anywhere.
 	Sandbox *source.Sandbox
 	// Log gets a line for each table that is written, each sample that is rejected, and each file or manifest
@@ -40,7 +40,7 @@ type InitOptions struct {
 // binding with a misspelled policy.
 var ErrInvalid = errors.New("some manifests are invalid")
 
-// Init writes a table for each policy or definition that has none. The table has a case for each sample, a case
+// Init writes a table for each policy or CRD that has none. The table has a case for each sample, a case
 // that is allowed for each kind, and a case for each validation and match condition for which a generated
 // request makes it false, beside the nearest allowed request.
 // The samples are the objects in Dir, and in a directory samples beside it or beside its
@@ -71,7 +71,7 @@ func Init(ctx context.Context, o InitOptions) error {
 	invalid, _ := manifest.Extract[*manifest.InvalidError](errors.Join(files.Problems...))
 	all := slices.DeleteFunc(files.Manifests, isPatch)
 	options := scaffold.Options{Dir: o.tableDir(), Manifests: all, Limit: DefaultInputs, Schemas: &undertest.Schemas{}}
-	candidates, tested := underTest(all, o.Definitions), 0
+	candidates, tested := underTest(all, o.CRDs), 0
 	for _, m := range candidates {
 		path := filepath.Join(options.Dir, tableName(m, candidates))
 		if table := existingTable(m, path, candidates, files.Tables); table != "" {
@@ -119,16 +119,16 @@ func Init(ctx context.Context, o InitOptions) error {
 	case len(invalid) > 0:
 		return ErrInvalid
 	case len(candidates) == 0:
-		return &reports.InputError{Err: fmt.Errorf("%s: found no %s", o.Dir, testedKinds(o.Definitions))}
+		return &reports.InputError{Err: fmt.Errorf("%s: found no %s", o.Dir, testedKinds(o.CRDs))}
 	case tested == 0:
 		return &reports.InputError{Err: fmt.Errorf("%s: could not write any table", o.Dir)}
 	}
 	return nil
 }
 
-// isPatch reports whether a manifest is the patch of a kustomization for a definition.
+// isPatch reports whether a manifest is the patch of a kustomization for a CRD.
 func isPatch(m *manifest.Object) bool {
-	return m.IsDefinition() && len(rules.DefinitionOf(m).Spec.Versions) == 0
+	return m.IsCRD() && len(rules.CRDOf(m).Spec.Versions) == 0
 }
 
 // dirs returns the directories to read.
@@ -199,8 +199,8 @@ func linkBelow(dirs []string, path string) string {
 }
 
 // testedKinds names the kinds for which Init writes tables.
-func testedKinds(isDefinitions bool) string {
-	if isDefinitions {
+func testedKinds(isCRDs bool) string {
+	if isCRDs {
 		return "CustomResourceDefinition"
 	}
 	return "ValidatingAdmissionPolicy or MutatingAdmissionPolicy"

@@ -65,7 +65,7 @@ func TestInit(t *testing.T) {
     namespaceSelector: {matchLabels: {env: production}}
   paramKind: {apiVersion: v1, kind: ConfigMap}
   validations: [{expression: "has(object.spec.size) && object.spec.size <= int(params.data.max)", message: too large}]`,
-		"definitions/disks.yaml": definition + "            properties: {size: {type: integer}}",
+		"definitions/disks.yaml": crd + "            properties: {size: {type: integer}}",
 	}
 	dir := writeFiles(t, files)
 	log := initTables(t, policy.InitOptions{Dir: dir})
@@ -98,7 +98,7 @@ cases:
 		t.Errorf("the table (-want +got): %v\n%s", err, diff)
 	}
 	report := run(t, policy.Options{Paths: []string{path}, Inputs: -1})
-	if report.Summary != "partial: 3 of 3 cases and 1 of 2 policies checked (a selection: --inputs 0)" {
+	if report.Summary != "partial: 1 gap; checked 3 of 3 cases and 1 of 2 policies (a selection: --inputs 0)" {
 		t.Error(text(report))
 	}
 	if log := initTables(t, policy.InitOptions{Dir: dir}); !strings.Contains(log, "skipped size: it has the table") {
@@ -106,10 +106,10 @@ cases:
 	}
 }
 
-func TestInitDefinitions(t *testing.T) {
+func TestInitCRDs(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(writeFiles(t, map[string]string{
-		"crd/bases/disks.yaml": definition + `            required: [class]
+		"crd/bases/disks.yaml": crd + `            required: [class]
             properties:
               class:
                 type: string
@@ -119,9 +119,9 @@ func TestInitDefinitions(t *testing.T) {
 		"crd/patches/disks.yaml": "{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: disks.example.com}}",
 		"samples/disk.yaml":      disk("class: SSD-1"),
 	}), "crd")
-	initTables(t, policy.InitOptions{Dir: dir, Definitions: true})
+	initTables(t, policy.InitOptions{Dir: dir, CRDs: true})
 	table, _ := os.ReadFile(filepath.Join(dir, "tests", "disks.example.com.yaml"))
-	report := run(t, policy.Options{Paths: []string{dir}, Definitions: true, CoverageMin: 100, Inputs: -1})
+	report := run(t, policy.Options{Paths: []string{dir}, CRDs: true, CoverageMin: 100, Inputs: -1})
 	if report.Verdict != reports.VerdictPassed || len(report.Cases) != 6 || !strings.Contains(string(table), "SSD-1") {
 		t.Errorf("want six cases from the sample:\n%s%s", table, text(report))
 	}
@@ -167,6 +167,18 @@ func TestInitFindsCases(t *testing.T) {
 {apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: default}, data: {mode: open}}`,
 			want: []string{"mode: OPEN"},
 		},
+		"a value that is the namespace": {
+			manifest: validating + forConfigMaps +
+				`  validations: [{expression: "object.?data.a.orValue('') == object.metadata.namespace"}]`,
+			want: []string{"a: '${namespace}'"},
+		},
+		"a mutation that sets a required field": {
+			manifest: mutating + `    - {apiGroups: [example.com], apiVersions: [v1], operations: [CREATE], resources: [disks]}
+  mutations: [{patchType: ApplyConfiguration, applyConfiguration: {expression: "Object{spec: Object.spec{size: 5}}"}}]
+---
+` + crd + "            required: [size]\n            properties: {size: {type: integer}}",
+			want: []string{"expect: {object: {spec: {size: 5}}}"},
+		},
 		"an error in a mutating policy": {
 			manifest: mutating + forConfigMaps + `  matchConditions:
   - {name: prefix, expression: "object.metadata.?name.orValue('').startsWith('backup-')"}
@@ -188,7 +200,7 @@ func TestInitFindsCases(t *testing.T) {
 			want:    []string{"secret-allowed", "the sample a is rejected: "},
 		},
 		"a rejected sample": {
-			manifest: definition + `            properties:
+			manifest: crd + `            properties:
               cache:
                 type: object
                 x-kubernetes-validations: [{rule: "!self.shared || has(self.pool)"}]
@@ -203,7 +215,7 @@ func TestInitFindsCases(t *testing.T) {
 			want:     []string{"status: {started: true}"},
 		},
 		"lists, patterns and unions": {
-			manifest: definition + `            x-kubernetes-validations:
+			manifest: crd + `            x-kubernetes-validations:
             - {rule: "(self.type == 'Range') == has(self.range)"}
             required: [type]
             properties:
@@ -225,7 +237,7 @@ func TestInitFindsCases(t *testing.T) {
 			t.Parallel()
 			dir := writeFiles(t, map[string]string{"rules/manifest.yaml": tt.manifest, "samples/all.yaml": tt.samples})
 			o := policy.InitOptions{Dir: filepath.Join(dir, "rules")}
-			o.Definitions = strings.HasPrefix(tt.manifest, definition)
+			o.CRDs = strings.HasPrefix(tt.manifest, crd)
 			write := func() string {
 				log := initTables(t, o)
 				paths, _ := filepath.Glob(filepath.Join(o.Dir, "tests", "*"))
@@ -236,7 +248,7 @@ func TestInitFindsCases(t *testing.T) {
 				return log + "\n\n" + string(table)
 			}
 			first := write()
-			report := run(t, policy.Options{Paths: o.TestPaths(), Definitions: o.Definitions})
+			report := run(t, policy.Options{Paths: o.TestPaths(), CRDs: o.CRDs})
 			got := first + text(report)
 			isMissing := func(want string) bool { return !strings.Contains(got, want) }
 			if report.Verdict != reports.VerdictPassed || strings.Contains(got, "# Add a") ||

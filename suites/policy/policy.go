@@ -22,6 +22,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
@@ -47,8 +48,8 @@ type Options struct {
 	Sandbox *source.Sandbox
 	// Bind binds the policies that have no binding. Otherwise, they are an error.
 	Bind bool
-	// Definitions means that the cases test CustomResourceDefinitions instead of policies.
-	Definitions bool
+	// CRDs means that the cases test CustomResourceDefinitions instead of policies.
+	CRDs bool
 
 	// Focus is a regular expression that selects cases by id or title.
 	Focus string
@@ -79,10 +80,13 @@ func Test(ctx context.Context, o Options) (reports.Report, error) {
 	}, driver.Job{Read: j.read, Run: j.test, WouldFind: j.wouldFind})
 }
 
+// checks returns all checks. They have no API server, so they cannot run.
+func checks() []*check.Check { return slices.Concat(rules.Checks(nil, nil), properties.Policies(nil)) }
+
 // Rules returns the rules of Test and Compare.
 func Rules() []reports.Rule {
 	var all []reports.Rule
-	for _, c := range slices.Concat(rules.Checks(nil, nil), properties.Policies(nil)) {
+	for _, c := range checks() {
 		all = append(all, c.Documented())
 	}
 	return append(all, bindingRule(), notAppliedRule(), coverageRule(), minimumRule(), differenceRule(), equivalentRule())
@@ -120,7 +124,7 @@ func (j *job) read(*reports.Baseline) error {
 		return fmt.Errorf("--focus: %w", err)
 	}
 	options := tables.Options{
-		Manifests: o.Manifests, Stdin: o.Stdin, Bind: o.Bind, Definitions: o.Definitions, Sandbox: o.Sandbox,
+		Manifests: o.Manifests, Stdin: o.Stdin, Bind: o.Bind, CRDs: o.CRDs, Sandbox: o.Sandbox,
 	}
 	j.set, err = tables.Load(options, o.Paths...)
 	if errors.Is(err, tables.ErrNoTests) {
@@ -148,7 +152,7 @@ func (j *job) read(*reports.Baseline) error {
 func (j *job) readSamples() {
 	j.samples = slices.DeleteFunc(slices.Clone(j.set.Manifests), func(m *manifest.Object) bool {
 		uses := func(table *tables.Table) bool { return slices.Contains(table.Manifests, m) }
-		return m.IsDefinition() || m.IsAdmissionConfiguration() || slices.ContainsFunc(j.set.Tables, uses)
+		return m.IsCRD() || m.IsAdmissionConfiguration() || slices.ContainsFunc(j.set.Tables, uses)
 	})
 	dirs := sets.New[string]()
 	for _, path := range slices.Concat(j.Paths, j.Manifests) {
@@ -178,7 +182,7 @@ func (j *job) checkOptions() error {
 
 // command returns the command of gatehouse that runs the job.
 func (j *job) command() string {
-	if j.Definitions {
+	if j.CRDs {
 		return "crd"
 	}
 	return "policy"
@@ -216,9 +220,9 @@ func casesOf(all []*tables.Table) []*format.LoadedCase {
 	return cases
 }
 
-// underTest returns the definitions among the manifests, or else the policies.
-func underTest(manifests []*manifest.Object, isDefinitions bool) []*manifest.Object {
+// underTest returns the CRDs among the manifests, or else the policies.
+func underTest(manifests []*manifest.Object, isCRDs bool) []*manifest.Object {
 	return slices.DeleteFunc(slices.Clone(manifests), func(m *manifest.Object) bool {
-		return !(isDefinitions && m.IsDefinition() || !isDefinitions && m.IsPolicy())
+		return !(isCRDs && m.IsCRD() || !isCRDs && m.IsPolicy())
 	})
 }

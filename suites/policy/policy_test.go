@@ -104,8 +104,8 @@ func TestExplanation(t *testing.T) {
 		"test.yaml":     "bind: true\ncases: [{name: a, create: " + configMap("a: '7'") + "}]",
 	}))
 	got := output.Describe(report.Cases[0])
-	if !strings.Contains(got, "policy p7") || strings.Contains(got, "p6") ||
-		!strings.Contains(got, "that did not matter") {
+	_, trace, _ := strings.Cut(got, "decision:")
+	if !strings.Contains(got, "policy p7") || strings.Contains(got, " p6") || strings.Count(trace, " p7") != 1 {
 		t.Errorf("want only the policy p7:\n%s", got)
 	}
 	// Built-in plugins change each pod.
@@ -167,7 +167,7 @@ func TestRejectedManifests(t *testing.T) {
 		{"testdata/unserved", "testdata/unserved/", "apps/v1 Deploymen is not served"},
 	} {
 		report := runCases(t, tt.dir)
-		if !strings.Contains(report.Summary, "checked, 1 failure") {
+		if !strings.Contains(report.Summary, "failed: 1 failure") {
 			t.Fatalf("%s: %s", tt.dir, text(report))
 		}
 		if f := report.Findings[0]; !strings.HasPrefix(f.Position.String(), tt.at) ||
@@ -236,7 +236,7 @@ func TestCoverage(t *testing.T) {
 // TestCustomResources checks the results and the coverage of tests of a custom resource.
 func TestCustomResources(t *testing.T) {
 	t.Parallel()
-	report := run(t, policy.Options{Paths: []string{"crd-example"}, Definitions: true, Inputs: -1})
+	report := run(t, policy.Options{Paths: []string{"crd-example"}, CRDs: true, Inputs: -1})
 	const schema = "spec.versions[0].schema.openAPIV3Schema.properties.spec."
 	want := []string{
 		"no-size pass; invalid",
@@ -253,7 +253,7 @@ func TestCustomResources(t *testing.T) {
 		t.Errorf("results (-want +got):\n%s", diff)
 	}
 	if len(report.Coverage) != 1 {
-		t.Fatalf("the coverage of %d definitions", len(report.Coverage))
+		t.Fatalf("the coverage of %d CRDs", len(report.Coverage))
 	}
 	var rules []string
 	for _, e := range report.Coverage[0].Expressions {
@@ -288,7 +288,7 @@ func TestEnvtest(t *testing.T) {
 	}
 	for _, options := range []policy.Options{
 		{Paths: []string{"examples/replica-limits", "examples/image-registries"}},
-		{Paths: []string{"crd-example"}, Definitions: true},
+		{Paths: []string{"crd-example"}, CRDs: true},
 	} {
 		options.Target.Name = target.Envtest
 		if report := run(t, options); report.Verdict != reports.VerdictPartial || report.Gaps[0].Key != "gap decisions" {

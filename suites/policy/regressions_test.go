@@ -65,8 +65,8 @@ func TestTablesCatchRegressions(t *testing.T) {
 			}
 		}
 		dir := writeFiles(t, map[string]string{"rules.yaml": original})
-		initTables(t, policy.InitOptions{Dir: dir, Definitions: isCRD})
-		options := policy.Options{Paths: []string{dir}, Definitions: isCRD, Inputs: -1}
+		initTables(t, policy.InitOptions{Dir: dir, CRDs: isCRD})
+		options := policy.Options{Paths: []string{dir}, CRDs: isCRD, Inputs: -1}
 		if report := run(t, options); report.ExitStatus != 0 {
 			t.Fatalf("%s: the table does not pass:\n%s", path, text(report))
 		}

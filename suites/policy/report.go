@@ -57,23 +57,33 @@ func minimumRule() reports.Rule {
 
 // The kinds of the items that only these tests have.
 const (
-	kindTable      reports.ItemKind = "table"
-	kindPolicy     reports.ItemKind = "policy"
-	kindDefinition reports.ItemKind = "definition"
-	kindManifest   reports.ItemKind = "other manifest"
+	kindTable    reports.ItemKind = "table"
+	kindPolicy   reports.ItemKind = "policy"
+	kindCRD      reports.ItemKind = "CRD"
+	kindManifest reports.ItemKind = "other manifest"
 )
 
-// tested returns the policies or the definitions that the user has given.
+// tested returns the policies or the CRDs that the user has given.
 func (j *job) tested() []*manifest.Object {
-	return slices.DeleteFunc(underTest(j.set.Manifests, j.Definitions), isPatch)
+	return slices.DeleteFunc(underTest(j.set.Manifests, j.CRDs), isPatch)
+}
+
+func (j *job) testedItems() (all []check.Tested) {
+	kinds := map[string]check.Kinds{
+		"MutatingAdmissionPolicy": check.Mutating, "ValidatingAdmissionPolicy": check.Validating, reports.CRD: check.CRD,
+	}
+	for _, m := range j.tested() {
+		all = append(all, check.Tested{Item: manifestItem(m), Kind: kinds[m.GetKind()]})
+	}
+	return all
 }
 
 func manifestItem(m *manifest.Object) reports.Item {
 	switch {
 	case m.IsPolicy():
 		return reports.Item{Kind: kindPolicy, Name: m.GetName(), Position: m.Position}
-	case m.IsDefinition():
-		return reports.Item{Kind: kindDefinition, Name: m.GetName(), Position: m.Position}
+	case m.IsCRD():
+		return reports.Item{Kind: kindCRD, Name: m.GetName(), Position: m.Position}
 	}
 	return reports.Item{Kind: kindManifest, Name: m.GetKind() + " " + m.GetName(), Position: m.Position}
 }
@@ -122,7 +132,7 @@ func (r *run) listTables(list *reports.Checklist) {
 	}
 }
 
-// listTested lists the policies or the definitions, and the webhooks that were not called.
+// listTested lists the policies or the CRDs, and the webhooks that were not called.
 func (r *run) listTested(list *reports.Checklist) {
 	const seeWebhook = "Check it with gatehouse webhook, and accept the gap in a baseline."
 	for _, m := range r.tested() {
@@ -141,7 +151,12 @@ func (r *run) listTested(list *reports.Checklist) {
 				Remedy: "Run the tests with --target fakeapi too, which also generates requests.",
 			})
 		default:
+			key := item.String()
+			if m.IsCRD() {
+				key = "definition " + item.Name // as in existing baselines
+			}
 			list.Add(item, reports.Gap{
+				Key:    key,
 				Reason: "it has not applied to the request of any case",
 				Remedy: fmt.Sprintf("Add a case that it matches. gatehouse %s init writes a first table.", r.command()),
 			})
@@ -192,11 +207,14 @@ func (r *run) listOthers(result *reports.Result, list *reports.Checklist) {
 	for _, table := range r.set.Tables {
 		installed.Insert(table.Manifests...)
 	}
+	if !r.CRDs {
+		result.Tests = append(result.Tests, reports.Test{Rule: bindingRule().ID})
+	}
 	all := slices.Concat(r.set.Manifests, r.set.Ignored)
 	for _, m := range all {
 		switch item := manifestItem(m); {
 		case isTested.Has(m):
-		case !r.Definitions && rules.IsOrphan(m, all):
+		case !r.CRDs && rules.IsOrphan(m, all):
 			result.Add(bindingRule(), reports.Finding{
 				Key: item.Name, Item: item, Position: format.PositionOf(m, "spec.policyName"),
 				Message: describeOrphan(m, all),
@@ -227,8 +245,12 @@ func (r *run) addWarnings(result *reports.Result, list *reports.Checklist) {
 		all, requests = append(all, g.warnings...), requests+g.requests
 		summaries = append(summaries, g.summaries...)
 	}
+	for _, c := range checks() { // also those that have not run are tests
+		summaries = append(summaries, check.Summary{Check: c})
+	}
 	for _, s := range check.Merge(summaries) {
 		s.List(list, result)
+		result.Tests = append(result.Tests, s.Tests(r.testedItems())...)
 	}
 	keys := sets.New[[2]string]()
 	for _, w := range withCauses(all) {
@@ -241,10 +263,10 @@ func (r *run) addWarnings(result *reports.Result, list *reports.Checklist) {
 	result.Statistics = append(result.Statistics, reports.Count(requests, "generated request"))
 }
 
-// isEvaluated reports whether a case has reached the expressions of a policy. Those of a definition
+// isEvaluated reports whether a case has reached the expressions of a policy. Those of a CRD
 // need only an object with their field.
 func isEvaluated(p reports.PolicyCoverage) bool {
-	return p.Kind == reports.Definition || slices.ContainsFunc(p.Expressions, func(e reports.ExpressionCoverage) bool {
+	return p.Kind == reports.CRD || slices.ContainsFunc(p.Expressions, func(e reports.ExpressionCoverage) bool {
 		return e.True+e.False+e.Values+e.Unchanged+e.Errors > 0
 	})
 }
@@ -268,12 +290,16 @@ func (r *run) addCoverage(result *reports.Result) {
 			})
 		}
 	}
+	if r.CoverageMin == 0 {
+		return
+	}
+	result.Tests = append(result.Tests, reports.Test{Rule: minimumRule().ID})
 	covered, all := reports.Covered(result.Coverage)
 	message := fmt.Sprintf("expression coverage is %d%%", reports.CoveragePercent(covered, all))
 	if all == 0 {
 		message = "the manifests contain no expressions"
 	}
-	if r.CoverageMin > 0 && (all == 0 || reports.CoveragePercent(covered, all) < r.CoverageMin) {
+	if all == 0 || reports.CoveragePercent(covered, all) < r.CoverageMin {
 		result.Add(minimumRule(), reports.Finding{
 			Message: fmt.Sprintf("%s, but at least %d%% is required", message, r.CoverageMin),
 		})

@@ -44,7 +44,7 @@ type run struct {
 	results map[string]reports.Case // of the cases that have run, by id
 	// coverage counts the requests of cases, and generated counts those of the search.
 	coverage, generated *rules.Coverage
-	// applied counts the requests of cases to which a policy or a definition has applied.
+	// applied counts the requests of cases to which a policy or a CRD has applied.
 	applied map[*manifest.Object]int
 	// invalid are the manifests that the API server rejects.
 	invalid []*manifest.InvalidError
@@ -54,7 +54,7 @@ type run struct {
 	checked      int                           // groups whose generated requests are done
 }
 
-// group is a list of tables with the same policies and definitions, which share an API server.
+// group is a list of tables with the same policies and CRDs, which share an API server.
 type group struct {
 	tables []*tables.Table
 	// passed are the tables with only the cases that have passed.
@@ -65,7 +65,7 @@ type group struct {
 	requests  int // generated ones
 }
 
-// manifests returns the policies and the definitions.
+// manifests returns the policies and the CRDs.
 func (g *group) manifests() []*manifest.Object { return sharedOf(g.tables[0]) }
 
 func sharedOf(table *tables.Table) []*manifest.Object {
@@ -226,7 +226,7 @@ func (r *run) runCase(ctx context.Context, s *server.Server, g *group, c *format
 			}
 		}
 	}
-	if result.Outcome == reports.Pass && !r.Definitions {
+	if result.Outcome == reports.Pass && !r.CRDs {
 		g.noteUnapplied(c, result)
 	}
 	for i, step := range result.Transcript {
@@ -245,11 +245,11 @@ func (r *run) count(c *format.LoadedCase, record decision.Record, isStep bool) {
 			r.uncalled.Insert(step.Name)
 		}
 	}
-	for _, m := range underTest(c.Manifests, r.Definitions) {
+	for _, m := range underTest(c.Manifests, r.CRDs) {
 		hasApplied := func(step decision.Step) bool {
 			return step.Plugin == m.GetKind() && step.Configuration == m.GetName() && step.Outcome != decision.Skipped
 		}
-		isDefined := m.IsDefinition() && m.GetName() == record.Request.Resource.GroupResource().String()
+		isDefined := m.IsCRD() && m.GetName() == record.Request.Resource.GroupResource().String()
 		if isStep && (isDefined || slices.ContainsFunc(record.Steps, hasApplied)) {
 			r.applied[m]++
 		}
@@ -285,7 +285,7 @@ func withoutManifest(c *format.LoadedCase, rejected *manifest.InvalidError) repo
 	return result
 }
 
-// validateUntested asks an API server about the policies and the definitions that no case has installed.
+// validateUntested asks an API server about the policies and the CRDs that no case has installed.
 func (r *run) validateUntested(ctx context.Context) (err error) {
 	s := server.Server{Options: r.Target}
 	defer func() { err = errors.Join(err, s.Stop()) }()

@@ -34,6 +34,9 @@ func TestShapes(t *testing.T) {
 		{rule: "preserves", name: "replaces the arguments", operations: "CREATE",
 			patch: "SPEC.containers.transformList(i, c, c.name == 'app'<<||| && !has(c.args)>>, " +
 				"JSONPatch{op: 'add', path: APP + '/args', value: ['--verbose']})"},
+		{rule: "preserves", name: "replaces the finalizers", operations: "CREATE",
+			patch: "<<|||has(object.metadata.finalizers) ? [] : >>" +
+				"[JSONPatch{op: 'add', path: '/metadata/finalizers', value: ['example.com/a']}]"},
 		{rule: "valid-result", name: "changes the name to that of another container", operations: "CREATE",
 			patch: "SPEC.containers.transformList(i, c, c.name == 'app' && !has(c.env), " +
 				"JSONPatch{op: 'add', path: APP + '/<<name|||workingDir>>', value: 'other'})"},

@@ -9,7 +9,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 )
 
-var _ = policy.Specs(policy.Options{Paths: []string{"crd-example"}, Definitions: true, CoverageMin: 100,
+var _ = policy.Specs(policy.Options{Paths: []string{"crd-example"}, CRDs: true, CoverageMin: 100,
 	Reporting: reports.Reporting{Strict: true}})
 
 var _ = ginkgo.ReportAfterSuite("has a spec for each case, and one for the verdict", func(report ginkgo.Report) {

@@ -123,10 +123,10 @@ func (c *checker) inOrder() []manifest.Object {
 	ordered := slices.Clone(c.manifests)
 	manifest.Sort(ordered, slices.Concat(c.existing, c.old)...)
 	// Webhooks apply to all other objects, as they do from the second installation on.
-	afterDefinitions := len(only(ordered, manifest.Object.HoldsObjects))
+	afterCRDs := len(only(ordered, manifest.Object.HoldsObjects))
 	webhooks := only(ordered, manifest.Object.IsWebhookConfiguration)
 	others := without(ordered, manifest.Object.IsWebhookConfiguration)
-	return c.inHelmOrder(slices.Insert(others, afterDefinitions, webhooks...))
+	return c.inHelmOrder(slices.Insert(others, afterCRDs, webhooks...))
 }
 
 // methodOf returns how an object is applied.
@@ -221,7 +221,7 @@ func (c *checker) apply(ctx context.Context, s *submission) (stored manifest.Res
 // isInconclusive reports whether the cluster may answer differently for an object. It then decides on the object.
 func (c *checker) isInconclusive(s *submission, a answer) bool {
 	switch {
-	case errors.Is(a.err, manifest.ErrNoDefinition):
+	case errors.Is(a.err, manifest.ErrNoCRD):
 		c.evaluateUnknown(s)
 	case errors.Is(a.err, manifest.ErrNotServed) && c.isOnlyInCluster(s.GroupVersionKind()):
 		s.gap = reports.Gap{
@@ -253,7 +253,7 @@ func (c *checker) findOmissions(s *submission) {
 
 // continueWithout keeps a rejected object from causing more findings.
 func (c *checker) continueWithout(ctx context.Context, o manifest.Object) {
-	if kind, isDefinition := definedKind(o); isDefinition {
+	if kind, isCRD := definedKind(o); isCRD {
 		c.rejectedKinds.Insert(kind)
 	}
 	c.ensureNamespace(ctx, o)
@@ -276,7 +276,7 @@ func (c *checker) followAdmitted(ctx context.Context, s *submission, stored mani
 	return c.admitChildren(ctx, s, s.typed, 1)
 }
 
-// evaluateUnknown decides on an object whose kind has no definition: it fails if the cluster is known to
+// evaluateUnknown decides on an object whose kind has no CRD: it fails if the cluster is known to
 // lack one, and else it is a gap.
 func (c *checker) evaluateUnknown(s *submission) {
 	kind := s.GroupVersionKind()
@@ -285,30 +285,30 @@ func (c *checker) evaluateUnknown(s *submission) {
 	}
 	if c.isLacking[kind.Group] {
 		s.state = answered
-		s.deny(ruleDefinitions, "", "the cluster does not serve the group %s, and no manifest defines %s", kind.Group,
+		s.deny(ruleCRDs, "", "the cluster does not serve the group %s, and no manifest defines %s", kind.Group,
 			kind.Kind)
 		return
 	}
 	s.state = undefined
 	s.gap = reports.Gap{
-		Key: "kind " + kind.GroupKind().String(), Reason: "the kind has no definition",
+		Key: "kind " + kind.GroupKind().String(), Reason: "the kind has no CRD",
 		Remedy: "Add its CustomResourceDefinition to the manifests or to --cluster.",
 	}
 }
 
 // evaluateVersion decides on an object whose version the cluster of a snapshot does not serve, unless a
-// definition may add it. It reports whether it has.
+// CRD may add it. It reports whether it has.
 func (c *checker) evaluateVersion(s *submission) bool {
 	kind := s.GroupVersionKind()
 	served := c.snapshot.versionsOf(kind.Group)
 	defines := func(o manifest.Object) bool {
-		defined, isDefinition := definedKind(o)
-		return isDefinition && defined.Group == kind.Group
+		defined, isCRD := definedKind(o)
+		return isCRD && defined.Group == kind.Group
 	}
 	isOnlyOurs := served == nil && scheme.Scheme.Recognizes(kind) && len(c.snapshot.APIVersions) > 0
 	if served == nil && !isOnlyOurs || slices.Contains(served, s.GetAPIVersion()) ||
 		slices.ContainsFunc(slices.Concat(c.cluster, c.old, c.manifests), defines) ||
-		!c.snapshot.hasAllDefinitions() && !scheme.Scheme.Recognizes(kind) {
+		!c.snapshot.hasAllCRDs() && !scheme.Scheme.Recognizes(kind) {
 		return false
 	}
 	s.state = answered
@@ -319,7 +319,7 @@ func (c *checker) evaluateVersion(s *submission) bool {
 
 // lacksGroup reports whether the snapshot proves that the cluster will not serve an API group.
 func (c *checker) lacksGroup(group string) bool {
-	if !c.snapshot.hasAllDefinitions() || c.snapshot.versionsOf(group) != nil || !c.isComplete {
+	if !c.snapshot.hasAllCRDs() || c.snapshot.versionsOf(group) != nil || !c.isComplete {
 		return false
 	}
 	mayDefine := func(o manifest.Object) bool {

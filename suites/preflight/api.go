@@ -52,6 +52,7 @@ func (c *checker) serverOptions() fakeapi.Options {
 			// Without a controller, its finalizer would keep a claim that a hook replaces.
 			DisablePlugins:       []string{"StorageObjectInUseProtection"},
 			OnlyServiceAddresses: true, RecordAllDenials: true, BriefDecisions: !c.Explain,
+			TraceExpressions: c.Explain,
 		},
 		API:     fakeapi.API{ServiceClusterIPRanges: serviceRanges(c.manifests)},
 		Audit:   fakeapi.Audit{Policy: &auditv1.Policy{Rules: []auditv1.PolicyRule{{Level: auditv1.LevelNone}}}},

@@ -23,5 +23,5 @@ func Example() {
 	// Output:
 	// preflight.pods CronJob shop/report LimitRanger
 	// gap kind ExternalSecret.external-secrets.io
-	// failed: 3 of 4 objects checked, 1 failure
+	// failed: 1 failure, 1 gap; checked 3 of 4 objects
 }

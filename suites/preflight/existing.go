@@ -50,8 +50,8 @@ func isShared(o manifest.Object) bool {
 	}, o.ID().GroupKind.String())
 }
 
-// definedKind returns the kind that an object defines, and whether it is a definition.
-func definedKind(o manifest.Object) (kind schema.GroupKind, isDefinition bool) {
+// definedKind returns the kind that an object defines, and whether it is a CRD.
+func definedKind(o manifest.Object) (kind schema.GroupKind, isCRD bool) {
 	kind.Group, _, _ = unstructured.NestedString(o.Object, "spec", "group")
 	kind.Kind, _, _ = unstructured.NestedString(o.Object, "spec", "names", "kind")
 	return kind, o.GetKind() == "CustomResourceDefinition"
@@ -79,8 +79,8 @@ func (c *checker) selectExisting() error {
 		}
 		return namespaces.Has(o.GetNamespace())
 	}
-	isDefinition := func(o manifest.Object) bool { return o.GetKind() == "CustomResourceDefinition" }
-	c.existing = only(without(c.cluster, isDefinition), isNeeded)
+	isCRD := func(o manifest.Object) bool { return o.GetKind() == "CustomResourceDefinition" }
+	c.existing = only(without(c.cluster, isCRD), isNeeded)
 
 	kinds := sets.New[string]() // in lower case, so that advice can name the right spelling
 	for _, o := range slices.Concat(own, c.existing) {
@@ -94,7 +94,7 @@ func (c *checker) selectExisting() error {
 		return kinds.Has(strings.ToLower(kind.String()))
 	}
 	for i, o := range c.cluster {
-		if !isDefinition(o) || !definesUsedKind(o) && !isOwn.has(o) {
+		if !isCRD(o) || !definesUsedKind(o) && !isOwn.has(o) {
 			continue
 		}
 		whole, err := o.WithSchemas()

@@ -61,9 +61,9 @@ func TestOverlays(t *testing.T) {
 		Each: true}
 	expect(t, checkFiles(t, each, files),
 		`apps/eu/prod/type.yaml:6  Service default/eu-web (apps/eu/prod/kustomization.yaml): ...spec.type: Unsupported...`,
-		"failed: 4 of 4 objects ...")
+		"failed: ...; checked 4 of 4 objects...")
 	const nested = "/kustomization.yaml: a kustomization below a directory is not built"
-	expect(t, checkFiles(t, preflight.Options{}, files), "gap file apps"+nested, "partial: 1 of 1 object ...")
+	expect(t, checkFiles(t, preflight.Options{}, files), "gap file apps"+nested, "partial: ...; checked 1 of 1 object...")
 	expect(t, checkFiles(t, preflight.Options{Manifests: []string{"apps/eu"}, Exclude: []string{"**/pro?"}}, files),
 		"gap file apps/eu/test"+nested, "error: ...nothing was checked)")
 	expect(t, checkFiles(t, preflight.Options{Manifests: []string{"platform"}, Cluster: []string{"apps/eu"}}, files),
@@ -89,7 +89,7 @@ func TestLooseFiles(t *testing.T) {
 	}), "broken.yaml:5  ...", "lost-head.yaml:3  ...it has no apiVersion", "template.yaml:1  ...render the template",
 		"b/other.yaml:1  warning: Job default/a: the manifests also have it at b/job.yaml:1, so this one is an update",
 		`repeated.yaml:7  warning: repeated.yaml: the key "type" is repeated...`,
-		"note: it has no Kubernetes object", "note: it has no Kubernetes object", "failed: 6 of 6 objects ...")
+		"note: it has no Kubernetes object", "note: it has no Kubernetes object", "failed: ...; checked 6 of 6 objects...")
 }
 
 func TestCharts(t *testing.T) {
@@ -106,8 +106,8 @@ func TestCharts(t *testing.T) {
 	expect(t, checkFiles(t, o, files), inTemplate, "failed: ...")
 }
 
-// TestUnusedDefinition checks that the schema of a definition in the cluster is read only if something needs it.
-func TestUnusedDefinition(t *testing.T) {
+// TestUnusedCRD checks that the schema of a CRD in the cluster is read only if something needs it.
+func TestUnusedCRD(t *testing.T) {
 	const cluster = `apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: widgets.example.com}
@@ -151,9 +151,9 @@ func TestNothingHidesInARepository(t *testing.T) {
 		}},
 		"does not read it": {files: map[string]string{"kustomization.yaml": one, "a.yaml": service, "b.yaml": service}},
 		"it needs Helm":    {files: map[string]string{"kustomization.yaml": "helmCharts: [{name: a, repo: 'https://example.com'}]"}},
-		"failed: 2 of 2": {files: map[string]string{"a.json": `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}}
+		"failed: 1 failure; checked 2 of 2": {files: map[string]string{"a.json": `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}}
 {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "_"}}`}},
-		"the old definitions are unknown": {upgrade, map[string]string{
+		"the old CRDs are unknown": {upgrade, map[string]string{
 			"old/a.yaml": rendered("templates/a.yaml", service)[0], "new/a.yaml": rendered("crds/a.yaml", definition("", ""))[0],
 		}},
 		"Helm creates that later": {files: map[string]string{"a.yaml": strings.Join(rendered("templates/a.yaml",

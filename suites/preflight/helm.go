@@ -81,7 +81,7 @@ func (c *checker) compareForHelm(a, b manifest.Object) int {
 	return cmp.Or(cmp.Compare(weight(a), weight(b)), cmp.Compare(a.GetName(), b.GetName()))
 }
 
-// inHelmOrder moves the hooks among sorted objects to their places. Namespaces and definitions stay first: see
+// inHelmOrder moves the hooks among sorted objects to their places. Namespaces and CRDs stay first: see
 // checkHelm. It records the objects that hooks may lack.
 func (c *checker) inHelmOrder(sorted []manifest.Object) []manifest.Object {
 	if !slices.ContainsFunc(sorted, func(o manifest.Object) bool { return isFromHelm(o) && o.IsReplaced }) {
@@ -105,14 +105,14 @@ func (c *checker) isLeftUnchanged(o manifest.Object) bool {
 // knowsCRDs reports whether the input says what an earlier installation has taken from crds/. The manifest of a
 // release lacks that.
 func (c *checker) knowsCRDs() bool {
-	return c.snapshot.hasAllDefinitions() || slices.ContainsFunc(c.old, source.IsInCRDs)
+	return c.snapshot.hasAllCRDs() || slices.ContainsFunc(c.old, source.IsInCRDs)
 }
 
 // checkHelm adds what depends on the order of Helm, but what the order of the check does not show.
 func (c *checker) checkHelm(s *submission) {
-	c.checkHelmDefinition(s)
+	c.checkHelmCRD(s)
 	if source.IsInCRDs(s.Object) && c.isUpgrade() && !c.knowsCRDs() {
-		s.omit(kindCondition, "crds", "Helm does not upgrade crds/, but the old definitions are unknown",
+		s.omit(kindCondition, "crds", "Helm does not upgrade crds/, but the old CRDs are unknown",
 			"Add them to --from or to --cluster.")
 	}
 	id := coreID("Namespace", "", s.GetNamespace())
@@ -123,16 +123,16 @@ func (c *checker) checkHelm(s *submission) {
 	}
 }
 
-// checkHelmDefinition denies a custom resource if Helm needs its definition before it creates that. Helm looks up
+// checkHelmCRD denies a custom resource if Helm needs its CRD before it creates that. Helm looks up
 // the kinds of all ordinary objects first, and those of a hook when it runs.
-func (c *checker) checkHelmDefinition(s *submission) {
+func (c *checker) checkHelmCRD(s *submission) {
 	kind := s.ID().GroupKind
 	if !isFromHelm(s.Object) || c.isDefined[kind] || scheme.Scheme.IsGroupRegistered(kind.Group) {
 		return
 	}
 	definitions := only(c.manifests, func(o manifest.Object) bool {
-		defined, isDefinition := definedKind(o)
-		return isDefinition && defined == kind
+		defined, isCRD := definedKind(o)
+		return isCRD && defined == kind
 	})
 
 	hasOwn := slices.ContainsFunc(definitions, func(o manifest.Object) bool { return chartOf(o) == chartOf(s.Object) })
@@ -148,11 +148,11 @@ func (c *checker) checkHelmDefinition(s *submission) {
 	switch {
 	case len(definitions) == 0 || slices.ContainsFunc(definitions, isInTime):
 	case source.IsInCRDs(definitions[0]):
-		s.deny(ruleDefinitions, "", "its definition is new in crds/, which Helm does not install in an upgrade")
-		s.advise("Apply the definition before the upgrade.")
+		s.deny(ruleCRDs, "", "its CRD is new in crds/, which Helm does not install in an upgrade")
+		s.advise("Apply the CRD before the upgrade.")
 	default:
-		s.deny(ruleDefinitions, "", "Helm needs its kind before it creates the definition in %s",
+		s.deny(ruleCRDs, "", "Helm needs its kind before it creates the CRD in %s",
 			source.Template(definitions[0]))
-		s.advise("Move the definition to crds/, or make the object a hook that runs after the installation.")
+		s.advise("Move the CRD to crds/, or make the object a hook that runs after the installation.")
 	}
 }

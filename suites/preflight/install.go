@@ -93,7 +93,7 @@ const (
 
 // notInstalled returns an error for a handwritten object that is invalid. Another one becomes a gap.
 func (c *checker) notInstalled(ctx context.Context, o manifest.Object, from provenance, err error) error {
-	if errors.Is(err, manifest.ErrNoDefinition) { // a manifest of its kind is a gap
+	if errors.Is(err, manifest.ErrNoCRD) { // a manifest of its kind is a gap
 		return nil
 	}
 	if from == handwritten {
@@ -212,7 +212,7 @@ func (c *checker) install(ctx context.Context, o manifest.Object, from provenanc
 	if from != oldManifest {
 		c.loader.SetExisting(o.ID())
 	}
-	if kind, isDefinition := definedKind(o); isDefinition {
+	if kind, isCRD := definedKind(o); isCRD {
 		c.isDefined[kind] = true
 	}
 	s := &submission{Object: o}
@@ -299,7 +299,7 @@ func isCharged(kind schema.GroupKind) bool {
 		slices.Contains([]string{"Service", "PersistentVolumeClaim", "ResourceQuota"}, kind.String())
 }
 
-// findPodTemplates records the versions of a definition whose schema has a pod template.
+// findPodTemplates records the versions of a CRD whose schema has a pod template.
 func (c *checker) findPodTemplates(definition manifest.Object) {
 	kind, _ := definedKind(definition)
 	versions, _ := edit.Path{"spec", "versions"}.Get(definition.Object).([]any)
@@ -311,7 +311,7 @@ func (c *checker) findPodTemplates(definition manifest.Object) {
 	}
 }
 
-// skipConversion removes the conversion webhook from a stored definition, unless it has an address.
+// skipConversion removes the conversion webhook from a stored CRD, unless it has an address.
 func (c *checker) skipConversion(ctx context.Context, s *submission, stored []byte) error {
 	strategy, _, _ := unstructured.NestedString(s.Unstructured.Object, "spec", "conversion", "strategy")
 	if strategy != string(apiextensionsv1.WebhookConverter) {

@@ -191,7 +191,7 @@ func TestObjects(t *testing.T) {
 				"new:1  Widget shop/w: it is invalid: spec.size: Invalid value: 3: ...",
 				"new:3  Deployment default/d: it is denied by ValidatingAdmissionPolicy p (new:9): ...wrong...",
 				"gap workload Deployment default/d: its pods were not sent, because it is not admitted",
-				"failed: 5 of 5 objects and 0 of 1 workload checked, 2 failures",
+				"failed: 2 failures, 1 gap; checked 5 of 5 objects and 0 of 1 workload",
 			},
 		},
 		"kinds": {
@@ -203,9 +203,9 @@ func TestObjects(t *testing.T) {
 				"new:1  ...: policy/v1beta1 PodDisruptionBudget is not served: use policy/v1 PodDisruptionBudget",
 				"new:3  ...: use apps/v1 Deployment",
 				`new:11  ConfigMap default/f: it is rejected: ...unknown field "date"`,
-				"gap kind Widget.example.com: the kind has no definition", "gap kind ClusterPolicy.kyverno.io: ...",
+				"gap kind Widget.example.com: the kind has no CRD", "gap kind ClusterPolicy.kyverno.io: ...",
 				"gap policies Gatekeeper: the policies of Gatekeeper are not evaluated", "gap policies Kyverno: ...",
-				"failed: 3 of 6 objects and 0 of 2 policies checked, 3 failures",
+				"failed: 3 failures, 3 gaps; checked 3 of 6 objects and 0 of 2 policies",
 			},
 		},
 		"advice": {
@@ -218,21 +218,21 @@ func TestObjects(t *testing.T) {
 		},
 		"two errors": {
 			manifests: []string{object("v1 Service", "A", "")},
-			want:      []string{"new:1  Service default/A: it is invalid: metadata.name: ...; spec.ports: Required value", "failed: ... 1 failure"},
+			want:      []string{"new:1  Service default/A: it is invalid: metadata.name: ...; spec.ports: Required value", "failed: 1 failure..."},
 		},
 		"a warning about a template": {
 			manifests: []string{workload("CronJob", "a", "", "", "env: [{name: a}, {name: a}]")},
-			want:      []string{"new:1  warning: CronJob default/a: spec.jobTemplate...", "passed: ... 1 warning"},
+			want:      []string{"new:1  warning: CronJob default/a: spec.jobTemplate...", "passed: 1 warning..."},
 		},
 		"only unknown kinds": {
 			manifests: []string{widget("w", "")},
-			want:      []string{"gap kind Widget.example.com: ...", "error: 0 of 1 object checked (nothing was checked)"},
+			want:      []string{"gap kind Widget.example.com: ...", "error: 1 gap; checked 0 of 1 object (nothing was checked)"},
 		},
 		"denied namespace": {
 			cluster:   []string{policy("p", "Deny", "namespaces", "false")},
 			manifests: []string{object("v1 Namespace", "shop", ""), deployment("d, namespace: shop", 1), deployment("d, namespace: new", 1)},
 			want: []string{"new:1  Namespace shop: it is denied by ...",
-				"note: these namespaces are in no file, and were created without labels: new", "failed: 3 of 3 objects ..."},
+				"note: these namespaces are in no file, and were created without labels: new", "failed: ...; checked 3 of 3 objects..."},
 		},
 		"warnings, strict": {
 			manifests: []string{policy("p", "Warn", "deployments, pods", "false"), deployment("a", 1), deployment("b", 1),
@@ -242,13 +242,13 @@ func TestObjects(t *testing.T) {
 				"new:7  warning: Deployment default/b: Validation failed ...",
 				"new:9  warning: Deployment default/b: the manifests also have it at new:7, ...",
 				"new:9  warning: Deployment default/b: Validation failed ...",
-				"failed: 5 of 5 objects checked, 4 warnings (--strict)"},
+				"failed: 4 warnings; checked 5 of 5 objects (--strict)"},
 		},
 		"the cluster is not checked": {
 			cluster: []string{policy("p", "Deny", "configmaps", "false"), object("v1 ConfigMap", "a", ""), baseline,
 				object("v1 Pod", "p", "spec: {hostPID: true, containers: [{name: c, image: i}]}")},
 			manifests: []string{object("v1 Service", "dns", "spec: {clusterIP: 172.20.0.10, ports: [{port: 53}]}")},
-			want:      []string{"passed: 1 of 1 object checked"},
+			want:      []string{"passed: checked 1 of 1 object"},
 		},
 		"user without known permissions": {
 			cluster:   []string{policy("p", "Deny", "deployments", "request.userInfo.username == 'ci' && 'a' in request.userInfo.groups")},
@@ -260,49 +260,49 @@ func TestObjects(t *testing.T) {
 				"roleRef: {kind: ClusterRole, name: edit}, subjects: [{kind: User, name: ci}]")},
 			manifests: []string{deployment("d", 1), limits}, options: preflight.Options{User: "ci"},
 			want: []string{`new:3  LimitRange default/l: it is rejected: ...User "ci" cannot create ...`,
-				"failed: 2 of 2 objects ..."},
+				"failed: ...; checked 2 of 2 objects..."},
 		},
 		"policy that asks for permissions": {
 			cluster:   []string{policy("p", "Deny", "pods", "authorizer.group('').resource('secrets').check('get').allowed()")},
 			manifests: []string{object("v1 Pod", "p", "spec: {containers: [{name: c, image: i}]}"), deployment("d", 1)},
-			want:      []string{"new:3  Deployment default/d: its pods are denied by ...", "failed: 2 of 2 objects ..."},
+			want:      []string{"new:3  Deployment default/d: its pods are denied by ...", "failed: ...; checked 2 of 2 objects..."},
 		},
 		"secrets": {
 			cluster: []string{strings.Replace(policy("p", "Deny", "secrets", "false"), "message: wrong",
 				"messageExpression: string(object.data.key)", 1)},
 			manifests: []string{object("v1 Secret", "s", "stringData: {key: very-secret-value}")},
-			want:      []string{"new:1  Secret default/s: ... failed: [hidden]...", "failed: 1 of 1 object ..."},
+			want:      []string{"new:1  Secret default/s: ... failed: [hidden]...", "failed: ...; checked 1 of 1 object..."},
 		},
 		"template": {
 			manifests: []string{"# Source: shop/templates/a.yaml\n" + object("v1 ConfigMap", "A/b", "")},
 			want: []string{"new:2  ConfigMap default/A/b (shop/templates/a.yaml): it is invalid: metadata.name: ...",
-				"failed: 1 of 1 object ..."},
+				"failed: ...; checked 1 of 1 object..."},
 		},
 	})
 }
 
-// TestMissingDefinitions checks that an unknown kind is a failure only if a snapshot proves it.
-func TestMissingDefinitions(t *testing.T) {
+// TestMissingCRDs checks that an unknown kind is a failure only if a snapshot proves it.
+func TestMissingCRDs(t *testing.T) {
 	snapshot := func(fields string) []string {
 		return []string{"{apiVersion: gatehouse.dev/v1, kind: Snapshot, version: v1.37.0, " + fields + "}"}
 	}
 	manifests := []string{widget("w", ""), object("v1 ConfigMap", "c, namespace: default", "")}
-	gap := []string{"gap kind Widget.example.com: ...", "partial: 1 of 2 objects checked"}
+	gap := []string{"gap kind Widget.example.com: ...", "partial: 1 gap; checked 1 of 2 objects"}
 	runAll(t, map[string]scenario{
 		"proved": {cluster: snapshot("apiVersions: [v1, apps/v1]"), manifests: manifests, want: []string{
 			"new:1  Widget default/w: the cluster does not serve the group example.com, and no manifest defines Widget",
-			"failed: 2 of 2 objects checked, 1 failure",
+			"failed: 1 failure; checked 2 of 2 objects",
 		}},
 		"no snapshot":         {cluster: []string{limits}, manifests: manifests, want: gap},
 		"an aggregated group": {cluster: snapshot("apiVersions: [v1, example.com/v1]"), manifests: manifests, want: gap},
-		"omitted definitions": {
+		"omitted CRDs": {
 			cluster: snapshot("omitted: [{name: customresourcedefinitions, reason: forbidden}]"), manifests: manifests,
 			want: []string{gap[0], "gap cluster condition customresourcedefinitions: ...", "partial: ..."},
 		},
 		"a chart": {
 			cluster:   snapshot("apiVersions: [v1, helm.toolkit.fluxcd.io/v2]"),
 			manifests: append([]string{object("helm.toolkit.fluxcd.io/v2 HelmRelease", "widgets", "")}, manifests...),
-			want:      []string{"note: what operators make...HelmRelease", "gap kind HelmRelease...", gap[0], "partial: 1 of 3 objects ..."},
+			want:      []string{"note: what operators make...HelmRelease", "gap kind HelmRelease...", gap[0], "partial: ...; checked 1 of 3 objects..."},
 		},
 		"a version that only the check serves": {
 			cluster:   snapshot("apiVersions: [v1, resource.k8s.io/v1beta1]"),
@@ -364,7 +364,7 @@ func TestPods(t *testing.T) {
 				deployment("b", 1)},
 			want: []string{"new:1  Deployment default/a: " + tooLarge, "new:3  StatefulSet default/a: " + tooLarge,
 				"new:5  DaemonSet default/a: " + tooLarge, "new:7  ReplicaSet default/a: " + tooLarge,
-				"new:9  Job default/a: " + tooLarge, "new:11  CronJob default/a: " + tooLarge, "failed: 7 of 7 objects ..."},
+				"new:9  Job default/a: " + tooLarge, "new:11  CronJob default/a: " + tooLarge, "failed: ...; checked 7 of 7 objects..."},
 		},
 		"all denials": {
 			cluster: []string{limits, baseline, quota("requests.cpu: 1", ""),
@@ -374,7 +374,7 @@ func TestPods(t *testing.T) {
 				`new:1  ...denied by Pod Security in Namespace default (cluster:3): violates PodSecurity "baseline:latest"...`,
 				"new:1  ...denied by ValidatingAdmissionPolicy p (cluster:9): ...",
 				"new:1  ...denied by ResourceQuota q (cluster:5): failed quota: q: must specify requests.cpu for: c",
-				"failed: 1 of 1 object ..."},
+				"failed: ...; checked 1 of 1 object..."},
 		},
 		"the token of the controller": {
 			cluster:   []string{policy("p", "Deny", "pods", "request.userInfo.uid != '' && size(request.userInfo.extra) == 1")},
@@ -384,20 +384,20 @@ func TestPods(t *testing.T) {
 			manifests: []string{widget("w", ""), strings.ReplaceAll(definition("", ""), "color: {type: string}",
 				"template: {type: object, properties: {spec: {type: object, properties: {containers: {type: array, "+
 					"items: {type: object, properties: {name: {type: string}, image: {type: string}}}}}}}}")},
-			want: []string{"note: what operators make of these kinds is not checked: Widget", "passed: 2 of 2 objects checked"},
+			want: []string{"note: what operators make of these kinds is not checked: Widget", "passed: checked 2 of 2 objects"},
 		},
 		"missing references": {
 			manifests: []string{needy("a"), object("v1 Pod", "p", "spec: {serviceAccountName: x, containers: [{name: c, image: i}]}")},
 			want: []string{"new:1  warning: Deployment default/a: its pods are denied unless the cluster has the PriorityClass p: ...",
 				"new:1  warning: ... RuntimeClass r: ...", "new:1  warning: ... ServiceAccount default/x: ...",
 				"new:3  warning: Pod default/p: it is denied unless ... ServiceAccount default/x: ...",
-				"passed: 2 of 2 objects checked, 4 warnings"},
+				"passed: 4 warnings; checked 2 of 2 objects"},
 		},
 		"missing references in a cluster": {
 			cluster:   []string{limits, object("node.k8s.io/v1 RuntimeClass", "r", "handler: r")},
 			manifests: []string{needy("a"), object("v1 ServiceAccount", "x", "")},
 			want: []string{"new:1  ...: its pods are denied, because the PriorityClass p does not exist: no PriorityClass with name p was found",
-				"new:1  Deployment default/a: " + tooLarge, "failed: 2 of 2 objects ..."},
+				"new:1  Deployment default/a: " + tooLarge, "failed: ...; checked 2 of 2 objects..."},
 		},
 	})
 }
@@ -409,24 +409,24 @@ func TestQuotas(t *testing.T) {
 			manifests: []string{workload("DaemonSet", "a", "", "", ""), workload("CronJob", "b", "", "", ""),
 				workload("Job", "c", "parallelism: 5, completions: 2", "", ""), deployment("d", 5), deployment("e", 0)},
 			want: []string{"new:7  Deployment default/d: 2 of its 5 pods are denied by ResourceQuota q (cluster:1): " +
-				"exceeded quota: q, requested: pods=1, used: pods=8, limited: pods=8", "failed: 5 of 5 objects ..."},
+				"exceeded quota: q, requested: pods=1, used: pods=8, limited: pods=8", "failed: ...; checked 5 of 5 objects..."},
 		},
 		"objects and claims": {
 			manifests: []string{object("v1 ConfigMap", "a", ""), object("v1 ConfigMap", "b", ""),
 				workload("StatefulSet", "s", "replicas: 3, "+claims, "", ""), quota("configmaps: 2, requests.storage: 2Gi", "")},
 			want: []string{"new:3  ConfigMap default/b: it is denied by ResourceQuota q (new:7): exceeded quota...",
-				"new:5  StatefulSet default/s: 1 of its 3 claims are denied by ...", "failed: 4 of 4 objects ..."},
+				"new:5  StatefulSet default/s: 1 of its 3 claims are denied by ...", "failed: ...; checked 4 of 4 objects..."},
 		},
 		"scopes": {
 			cluster:   []string{object("v1 ResourceQuota", "q", "spec: {hard: {pods: 1}, scopes: [NotBestEffort]}")},
 			manifests: []string{deployment("a", 5), workload("Job", "b", "", "", large)},
-			want:      []string{"passed: 2 of 2 objects checked"},
+			want:      []string{"passed: checked 2 of 2 objects"},
 		},
 		"rolling update": {
 			cluster:   []string{quota("pods: 5", "")},
 			manifests: []string{deployment("a", 4), workload("Deployment", "b", "strategy: {type: Recreate}", "", "")},
 			want: []string{"new:1  warning: Deployment default/a: a rolling update adds 1 pod, for which ResourceQuota q (cluster:1) has no room",
-				"passed: 2 of 2 objects checked, 1 warning"},
+				"passed: 1 warning; checked 2 of 2 objects"},
 		},
 		"less the old manifests": {
 			cluster: []string{quota("pods: 6, secrets: 2", "pods: 6, secrets: 2")},
@@ -434,13 +434,13 @@ func TestQuotas(t *testing.T) {
 			manifests: []string{deployment("a", 5), object("v1 Secret", "new", ""),
 				object("v1 Secret", "more", ""), object("v1 Secret", "kept", "")},
 			options: preflight.Options{Prune: true},
-			want:    []string{"new:5  Secret default/more: it is denied by ResourceQuota q ...", "failed: 4 of 4 objects ..."},
+			want:    []string{"new:5  Secret default/more: it is denied by ResourceQuota q ...", "failed: ...; checked 4 of 4 objects..."},
 		},
 		"rolling update to smaller pods": {
 			cluster:   []string{quota("limits.memory: 1Gi", "limits.memory: 1Gi")},
 			from:      []string{workload("Deployment", "a", "", "", large)},
 			manifests: []string{workload("Deployment", "a", "", "", "resources: {limits: {memory: 1Mi}}")},
-			want:      []string{"new:1  warning: ...a rolling update adds 1 pod...", "passed: 1 of 1 object checked, 1 warning"},
+			want:      []string{"new:1  warning: ...a rolling update adds 1 pod...", "passed: 1 warning; checked 1 of 1 object"},
 		},
 	})
 }
@@ -456,27 +456,27 @@ func TestUpgrades(t *testing.T) {
 			from:      []string{job("same", ""), job("changed", large), job("hook"+hook, large), service},
 			manifests: []string{job("same", ""), job("changed", ""), job("hook"+hook, ""), service},
 			want: []string{"new:3  Job default/changed: it is invalid: spec.template: field is immutable (spec.template.spec.containers[0].resources is removed: ...)",
-				"gap workload Job default/changed: ...", "failed: 4 of 4 objects ..."},
+				"gap workload Job default/changed: ...", "failed: ...; checked 4 of 4 objects..."},
 		},
 		"transition rules and ratcheting": {
 			cluster:   []string{definition("maximum: 5, x-kubernetes-validations: [{rule: self >= oldSelf}]", "")},
 			from:      []string{widget("same", "size: 9"), widget("smaller", "size: 3")},
 			manifests: []string{widget("same", "size: 9, color: red"), widget("smaller", "size: 2"), widget("new", "size: 9")},
 			want: []string{"new:3  Widget default/smaller: ...failed rule: self >= oldSelf (spec.size changes from 3 to 2)",
-				"new:5  Widget default/new: ...less than or equal to 5", "failed: 3 of 3 objects ..."},
+				"new:5  Widget default/new: ...less than or equal to 5", "failed: ...; checked 3 of 3 objects..."},
 		},
 		"hooks that take time to delete": {
-			from: slowHooks, manifests: slowHooks, want: []string{"passed: 2 of 2 objects checked"},
+			from: slowHooks, manifests: slowHooks, want: []string{"passed: checked 2 of 2 objects"},
 		},
 		"kept class": {
 			from:      []string{class},
 			manifests: []string{class, workload("Job", "a", "", "priorityClassName: p", "")},
-			want:      []string{"passed: 2 of 2 objects checked"},
+			want:      []string{"passed: checked 2 of 2 objects"},
 		},
 		"fields of the cluster stay": {
 			cluster:   []string{baseline},
 			manifests: []string{object("v1 Namespace", "default", ""), workload("Job", "a", "", "hostPID: true", "")},
-			want:      []string{"new:3  ...denied by Pod Security...", "failed: 2 of 2 objects ..."},
+			want:      []string{"new:3  ...denied by Pod Security...", "failed: ...; checked 2 of 2 objects..."},
 		},
 		"removed account and version": {
 			from:      []string{object("v1 ServiceAccount", "x", ""), object("batch/v1beta1 CronJob", "a", "")},
@@ -499,7 +499,7 @@ func TestInvalidInput(t *testing.T) {
 		"all files": {manifests: valid, cluster: []string{"kind: ["}, from: []string{"# nothing"},
 			want: []string{"old: found no Kubernetes objects", "cluster:1: ..."}},
 		"a broken manifest": {manifests: []string{"kind: [", deployment("a", 1)},
-			want: []string{"new:1  new: ...", "failed: 1 of 1 object checked, 1 failure"}},
+			want: []string{"new:1  new: ...", "failed: 1 failure; checked 1 of 1 object"}},
 		"metadata": {manifests: []string{"{apiVersion: v1, kind: Pod, metadata: a}", object("v1 Pod", "a, namespace: [7]", "")},
 			want: []string{"new:1  new: ...metadata: a value has the type string...",
 				"new:3  new: ...metadata.namespace: a value has the type array, want string", "failed: ..."}},
@@ -525,12 +525,12 @@ func TestBaseline(t *testing.T) {
 	s := scenario{cluster: []string{limits}, manifests: []string{workload("Job", "a", "", "", large), workload("Job", "b", "", "", large)},
 		options: preflight.Options{Reporting: reports.Reporting{Baseline: filepath.Join(t.TempDir(), "baseline"),
 			WriteBaseline: true}},
-		want: []string{"passed: 2 of 2 objects checked, 2 accepted by the baseline"}}
+		want: []string{"passed: 2 accepted by the baseline; checked 2 of 2 objects"}}
 	s.run(t)
 	s.options.WriteBaseline, s.manifests[0] = false, workload("Job", "c", "", "", large)
 	s.want = []string{"new:1  Job default/c: " + tooLarge,
 		"note: no longer occurs: preflight.pods Job default/a LimitRanger",
-		"failed: 2 of 2 objects checked, 1 failure, 1 accepted by the baseline"}
+		"failed: 1 failure, 1 accepted by the baseline; checked 2 of 2 objects"}
 	s.run(t)
 }
 
@@ -576,7 +576,7 @@ func TestClaimsAndHooks(t *testing.T) {
 	web := workload("Deployment", "web", "replicas: 2, strategy: {type: Recreate}", "", "")
 	runAll(t, map[string]scenario{
 		"a claim grows": {cluster: class("allowVolumeExpansion: true"), from: claim("1Gi"), manifests: claim("2Gi"),
-			want: []string{"passed: 1 of 1 object checked"}},
+			want: []string{"passed: checked 1 of 1 object"}},
 		"its class does not allow that": {cluster: class(""), from: claim("1Gi"), manifests: claim("2Gi"),
 			want: []string{"new:1 ...must support resize", "failed: ..."}},
 		"its class is unknown": {from: claim("1Gi"), manifests: claim("2Gi"),
@@ -589,7 +589,7 @@ func TestClaimsAndHooks(t *testing.T) {
 			want: []string{"new:1 ...1 of its 2 claims are denied by ResourceQuota...", "failed: ..."}},
 		"hooks end": {cluster: limit("pods: 2"),
 			manifests: []string{hook("a", "post-install"), web, hook("b", "pre-install")},
-			want:      []string{"passed: 3 of 3 objects checked"}},
+			want:      []string{"passed: checked 3 of 3 objects"}},
 		"a late hook has no room": {cluster: limit("pods: 2"), manifests: []string{web, hook("a", "post-install")},
 			want: []string{"new:3 ...pods are denied by ResourceQuota...", "failed: ..."}},
 	})

@@ -29,7 +29,7 @@ import (
 const (
 	ruleObjects       = "preflight.objects"
 	rulePods          = "preflight.pods"
-	ruleDefinitions   = "preflight.definitions"
+	ruleCRDs          = "preflight.definitions"
 	ruleReferences    = "preflight.references"
 	ruleRollingUpdate = "preflight.rolling-update"
 	ruleUnique        = "preflight.unique"
@@ -52,7 +52,7 @@ func Rules() []reports.Rule {
 		Statement: "The API server admits what the controller of a workload creates.",
 		Effect:    "The workload can be applied, but its pods do not start.",
 	}, {
-		ID: ruleDefinitions, Level: reports.LevelFailure,
+		ID: ruleCRDs, Level: reports.LevelFailure,
 		Source:    docs + "concepts/extend-kubernetes/api-extension/custom-resources/",
 		Statement: "The cluster or the manifests define the kind of each object.",
 		Change:    "Correct the apiVersion, or install the CustomResourceDefinition first.",
@@ -107,6 +107,7 @@ func (j *job) report(result *reports.Result) {
 	for _, c := range j.checkers {
 		c.report(result, &list, rules)
 	}
+	result.Tests = append(result.Tests, reports.Test{Rule: ruleKustomize})
 	j.listConditions(&list)
 	result.AddChecklist(&list)
 	for _, note := range j.assumptions() {
@@ -133,6 +134,7 @@ func (c *checker) report(result *reports.Result, list *reports.Checklist, rules 
 			item.Kind = kindDeletion
 			s.listAnswer(list, item)
 		}
+		result.Tests = append(result.Tests, reports.Test{Item: item})
 		for _, f := range s.findings {
 			reported := reports.Finding{
 				Level: f.level, Key: s.ID().String() + " " + f.cause, Item: item, Message: f.message, Change: f.change,

@@ -30,7 +30,7 @@ type snapshotInfo struct {
 	metav1.TypeMeta `json:",inline"`
 	// Version is the Kubernetes version of the cluster.
 	Version string `json:"version"`
-	// APIVersions are those that the cluster serves, also without a definition, such as apps/v1. In each group,
+	// APIVersions are those that the cluster serves, also without a CRD, such as apps/v1. In each group,
 	// the preferred one is first.
 	APIVersions []string `json:"apiVersions,omitempty"`
 	// Omitted is what the snapshot lacks.
@@ -48,7 +48,7 @@ func (s snapshotInfo) hasAll(resource string) bool {
 	return s.Version != "" && !slices.ContainsFunc(s.Omitted, func(o omitted) bool { return o.Name == resource })
 }
 
-func (s snapshotInfo) hasAllDefinitions() bool { return s.hasAll("customresourcedefinitions") }
+func (s snapshotInfo) hasAllCRDs() bool { return s.hasAll("customresourcedefinitions") }
 
 // versionsOf returns the versions of a group that the cluster serves.
 func (s snapshotInfo) versionsOf(group string) (served []string) {

@@ -61,7 +61,7 @@ func TestSnapshot(t *testing.T) {
 			"new:5  Job default/a: its pods are denied by LimitRange l (cluster:...",
 			"note: the cluster has Kubernetes v1.31.4-eks, but was checked as 1.37",
 			"gap cluster condition ValidatingAdmissionPolicyBinding secret-names: ...its params cannot be read",
-			"failed: 3 of 3 objects ..."},
+			"failed: ...; checked 3 of 3 objects..."},
 	}.run(t)
 
 	nobody, err := server.UserConfig("nobody")

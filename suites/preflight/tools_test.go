@@ -26,9 +26,9 @@ func TestWaysToApply(t *testing.T) {
 	}
 	serverSide := preflight.Options{Apply: preflight.ServerSide}
 	clientSide := preflight.Options{Apply: preflight.ClientSide}
-	passed, duplicate := []string{"passed: 1 of 1 object checked"}, `...duplicate entries for key [name="PORT"]`
+	passed, duplicate := []string{"passed: checked 1 of 1 object"}, `...duplicate entries for key [name="PORT"]`
 	runAll(t, map[string]scenario{
-		"a repeated variable":              {manifests: repeated, want: []string{"...hides previous...", "passed: ... 1 warning"}},
+		"a repeated variable":              {manifests: repeated, want: []string{"...hides previous...", "passed: 1 warning..."}},
 		"a repeated variable, server-side": {manifests: repeated, options: serverSide, want: []string{duplicate, "gap ...", "failed: ..."}},
 		"a repeated variable of Helm": {manifests: rendered("templates/a.yaml", repeated...),
 			want: []string{duplicate, "gap ...", "failed: ..."}},
@@ -55,7 +55,7 @@ func TestReplacement(t *testing.T) {
 			want: want,
 		}
 	}
-	const passed = "passed: 1 of 1 object checked"
+	const passed = "passed: checked 1 of 1 object"
 	runAll(t, map[string]scenario{
 		"a hook":       change("helm.sh/hook: pre-upgrade", passed),
 		"another tool": change("kustomize.toolkit.fluxcd.io/force: Enabled", "...field is immutable...", "gap ...", "failed: ..."),
@@ -76,7 +76,7 @@ func TestHelmOrder(t *testing.T) {
 	}
 	chart := func(objects ...string) []string { return rendered("templates/a.yaml", objects...) }
 	const before, after = "helm.sh/hook: pre-install", "helm.sh/hook: post-install"
-	passed := []string{"passed: 2 of 2 objects checked"}
+	passed := []string{"passed: checked 2 of 2 objects"}
 	tooEarly := []string{"...ServiceAccount default/shop does not exist: Helm creates it later...", "failed: ..."}
 	plain, crds := definition("maximum: 5", ""), rendered("crds/a.yaml", definition("", ""))
 	const unchanged = "note: Helm does not upgrade what is in crds/"
@@ -95,13 +95,13 @@ func TestHelmOrder(t *testing.T) {
 		"an upgrade with the old account": {
 			from: chart(account("")), manifests: chart(account(""), job("helm.sh/hook: pre-upgrade")), want: passed,
 		},
-		"a definition in templates": {manifests: chart(plain, widget("w", "")),
-			want: []string{"...Helm needs its kind before it creates the definition...", "failed: ..."}},
+		"a CRD in templates": {manifests: chart(plain, widget("w", "")),
+			want: []string{"...Helm needs its kind before it creates the CRD...", "failed: ..."}},
 		"a separator after the comment": {manifests: chart("---\n"+plain, widget("w", "")),
-			want: []string{"...Helm needs its kind before it creates the definition...", "failed: ..."}},
+			want: []string{"...Helm needs its kind before it creates the CRD...", "failed: ..."}},
 		"its object in a hook": {manifests: chart(plain, widget(annotated("w", after), "")), want: passed},
 		"the cluster has it":   {cluster: []string{plain}, manifests: chart(plain, widget("w", "")), want: passed},
-		"a definition in crds": {manifests: append(chart(widget("w", "size: 9")), crds...), want: passed},
+		"a CRD in crds":        {manifests: append(chart(widget("w", "size: 9")), crds...), want: passed},
 		"crds in an upgrade": {
 			from: rendered("crds/a.yaml", plain), manifests: append(chart(widget("w", "size: 9")), crds...),
 			want: []string{"...less than or equal to 5", unchanged, "failed: ..."},
@@ -136,7 +136,7 @@ func TestAsKubectl(t *testing.T) {
 	inShop, exported := []string{object("v1 ConfigMap", "a, namespace: shop", "")}, []string{object("v1 ConfigMap", "a, uid: u", "")}
 	shop, other := preflight.Options{Namespace: "shop"}, preflight.Options{Namespace: "other"}
 	serverSide := preflight.Options{Apply: preflight.ServerSide}
-	passed := []string{"passed: ... checked"}
+	passed := []string{"passed: checked ..."}
 	missing := []string{`...neither the cluster nor the manifests have "shop"`, "failed: ..."}
 	runAll(t, map[string]scenario{
 		"a missing namespace": {cluster: snapshot, manifests: inShop, want: missing},
@@ -158,7 +158,7 @@ func TestAsKubectl(t *testing.T) {
 			want: []string{"...cannot unmarshal string...", "gap workload ...", "failed: ..."}},
 		"a rejected CRD": {
 			from: []string{definition("maximum: 1", "")}, manifests: []string{definition("maximum: a", ""), widget("w", "size: 2")},
-			want: []string{"new:1  CustomResourceDefinition ...", "gap rejected-crds: ...", "failed: ... 1 failure"},
+			want: []string{"new:1  CustomResourceDefinition ...", "gap rejected-crds: ...", "failed: 1 failure..."},
 		},
 		"--each with --from": {from: inShop, manifests: inShop, options: preflight.Options{Each: true},
 			want: []string{"--each cannot be used with --from..."}},

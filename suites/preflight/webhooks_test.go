@@ -48,19 +48,19 @@ func TestWebhooks(t *testing.T) {
 				byURL+`, matchConditions: [{name: a, expression: "!object.metadata.generateName.startsWith('c')"}]`)},
 			manifests: []string{deployment("a", 2), workload("Job", "b", "", "", large), deployment("c", 1)},
 			want: []string{"new:3  Job default/b: " + tooLarge, "gap webhook validating.example.com: ...",
-				"failed: 3 of 3 objects ..."},
+				"failed: ...; checked 3 of 3 objects..."},
 		},
 		"denial after a mutating webhook": {
 			cluster:   []string{limits, webhook("Mutating", "jobs", byService)},
 			manifests: []string{workload("Job", "a", "", "", large), workload("DaemonSet", "b", "", "", large)},
 			want: []string{"new:1  Job default/a: " + tooLarge + " (the mutating webhook mutating.example.com was not called...)",
 				"new:3  DaemonSet default/b: " + tooLarge, "gap webhook mutating.example.com: ...",
-				"failed: 2 of 2 objects ..."},
+				"failed: ...; checked 2 of 2 objects..."},
 		},
-		"for everything": { // it also matches the write that establishes the definition
+		"for everything": { // it also matches the write that establishes the CRD
 			cluster:   []string{strings.Replace(webhook("Mutating", "'*/*'", byURL), "CREATE", "'*'", 1)},
 			manifests: []string{widget("a", ""), definition("", "")},
-			want:      []string{"gap webhook mutating.example.com: ...", "partial: 2 of 2 objects and 0 of 1 webhook checked"},
+			want:      []string{"gap webhook mutating.example.com: ...", "partial: 1 gap; checked 2 of 2 objects and 0 of 1 webhook"},
 		},
 		"with an address": {
 			cluster: []string{webhook("Validating", "pods",
@@ -70,27 +70,27 @@ func TestWebhooks(t *testing.T) {
 				ServiceAddresses: map[string]string{"example.com:443": server.Listener.Addr().String()},
 			},
 			want: []string{"new:1  Deployment default/a: its pods are denied by webhook validating.example.com of " +
-				"ValidatingWebhookConfiguration w (cluster:1): ...never", "failed: 1 of 1 object ..."},
+				"ValidatingWebhookConfiguration w (cluster:1): ...never", "failed: ...; checked 1 of 1 object..."},
 		},
 		"with the address of its Service": { // the certificate is for another name
 			cluster: []string{webhook("Validating", "deployments",
 				"clientConfig: {service: {namespace: a, name: b}, caBundle: "+caBundle+"}")},
 			manifests: []string{deployment("a", 1)},
 			options:   preflight.Options{ServiceAddresses: map[string]string{"a/b": server.Listener.Addr().String()}},
-			want:      []string{"new:1  ...denied by webhook validating.example.com ...not b.a.svc", "gap workload ...", "failed: 1 of 1 object ..."},
+			want:      []string{"new:1  ...denied by webhook validating.example.com ...not b.a.svc", "gap workload ...", "failed: ...; checked 1 of 1 object..."},
 		},
 		"conversion": {
 			manifests: []string{widget("a", ""), object("example.com/v2 Widget", "b", "spec: {size: 3}"), definition("maximum: 2",
 				"conversion: {strategy: Webhook, webhook: {conversionReviewVersions: [v1], "+byURL+"}}"), object("example.com/v2 Widget", "c", "")},
 			want: []string{"new:3  Widget default/b: it is invalid: spec.size...",
-				"gap webhook Widget.example.com (conversion): ...", "failed: 4 of 4 objects ..."},
+				"gap webhook Widget.example.com (conversion): ...", "failed: ...; checked 4 of 4 objects..."},
 		},
 		"among the manifests": {
 			manifests: []string{object("v1 ConfigMap", "a", ""), strings.Replace(webhook("Validating", "configmaps",
 				byURL+", timeoutSeconds: 30, failurePolicy: Ignore"), "apiGroups: ['*']", "apiGroups: ['']", 1)},
 			want: []string{"new:3  warning: ValidatingWebhookConfiguration w: webhooks[0].timeoutSeconds: ...",
 				"gap webhook validating.example.com: ...",
-				"partial: 2 of 2 objects and 0 of 1 webhook checked, 1 warning"},
+				"partial: 1 warning, 1 gap; checked 2 of 2 objects and 0 of 1 webhook"},
 		},
 	})
 }

@@ -320,7 +320,7 @@ func expectNoSentinels(t *testing.T, client dynamic.Interface, run string) {
 	t.Helper()
 	for _, gvr := range []schema.GroupVersionResource{namespaces, validatingWebhooks, mutatingWebhooks,
 		validatingPolicies, validatingBindings, mutatingPolicies, mutatingBindings, clusterRoles, clusterRoleBindings,
-		priorityClasses, definitions} {
+		priorityClasses, crds} {
 		list, err := client.Resource(gvr).List(t.Context(),
 			metav1.ListOptions{LabelSelector: runner.RunLabel + "=" + run})
 		if err != nil {

@@ -55,7 +55,7 @@ var (
 	roleBindings        = rbacv1.SchemeGroupVersion.WithResource("rolebindings")
 	clusterRoles        = rbacv1.SchemeGroupVersion.WithResource("clusterroles")
 	clusterRoleBindings = rbacv1.SchemeGroupVersion.WithResource("clusterrolebindings")
-	definitions         = apiextensionsv1.SchemeGroupVersion.WithResource("customresourcedefinitions")
+	crds                = apiextensionsv1.SchemeGroupVersion.WithResource("customresourcedefinitions")
 	accessReviews       = authorizationv1.SchemeGroupVersion.WithResource("subjectaccessreviews")
 )
 
@@ -89,8 +89,8 @@ func (p *prober) probesOf(ctx context.Context, resources []schema.GroupResource)
 			add(p.roleProbe())
 		case priorityClasses.GroupResource():
 			add(p.priorityProbe())
-		case definitions.GroupResource():
-			add(p.definitionProbe())
+		case crds.GroupResource():
+			add(p.crdProbe())
 		default:
 			params = append(params, resource)
 		}

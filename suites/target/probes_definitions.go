@@ -7,19 +7,19 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// definitionProbe waits for changes of CustomResourceDefinitions, such as versions, schemas and
+// crdProbe waits for changes of CustomResourceDefinitions, such as versions, schemas and
 // conversions. The sentinel's schema requires a field named like the token.
-func (p *prober) definitionProbe() probe {
+func (p *prober) crdProbe() probe {
 	sentinel := func(lane string) schema.GroupVersionResource {
 		group := p.sentinel(lane) + ".settle.gatehouse.dev"
 		return schema.GroupVersionResource{Group: group, Version: "v1", Resource: "sentinels"}
 	}
 	return probe{
-		name:       definitions.Resource,
+		name:       crds.Resource,
 		writeTwice: true,
 		write: func(ctx context.Context, lane, token string) error {
 			resource := sentinel(lane)
-			return p.write(ctx, definitions, "CustomResourceDefinition", "", resource.GroupResource().String(),
+			return p.write(ctx, crds, "CustomResourceDefinition", "", resource.GroupResource().String(),
 				map[string]any{"spec": map[string]any{
 					"group": resource.Group,
 					"scope": "Cluster",

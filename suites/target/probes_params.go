@@ -118,7 +118,7 @@ func (p *prober) paramProbe(kind policyKind, mapping *meta.RESTMapping) probe {
 		return result
 	}
 	if strings.HasSuffix(mapping.Resource.Group, format.ParamsDomain) {
-		return result // the definition stays until the end of the run, so later rounds can use the sentinel
+		return result // the CRD stays until the end of the run, so later rounds can use the sentinel
 	}
 	// Delete the sentinel. It would make the server continue to watch a custom resource that can be
 	// deleted and created again, and the policies of others could select the param.

@@ -142,18 +142,21 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	err = errors.Join(err, j.stop())
 	for _, c := range j.selected {
 		i := slices.IndexFunc(summaries, func(o check.Summary) bool { return o.Check == c })
+		summary := check.Summary{Check: c}
 		if i >= 0 {
-			j.addFindings(result, summaries[i])
-			j.noteRaces(result, &summaries[i])
+			summary = summaries[i]
 		}
-		switch {
-		case i < 0 || err != nil:
-			list.Add(check.RuleItem(c.ID), reports.Gap{Key: "run", Reason: endedEarly, Remedy: "Correct that first."})
-		case j.Replay != "":
-			listSaved(&list, j.Replay, summaries[i])
-		default:
-			summaries[i].List(&list, result)
+		j.addFindings(result, summary)
+		j.noteRaces(result, &summary)
+		if i < 0 || err != nil {
+			summary.Lack = reports.Gap{Key: "run", Reason: endedEarly, Remedy: "Correct that first."}
 		}
+		if j.Replay != "" && i >= 0 && err == nil {
+			listSaved(&list, j.Replay, summary)
+		} else {
+			summary.List(&list, result)
+		}
+		result.Tests = append(result.Tests, j.testsOf(summary)...)
 	}
 	result.AddChecklist(&list)
 	driver.AddInvalid(result, j.webhook.Rejected...)
@@ -204,7 +207,7 @@ func (j *job) execute(ctx context.Context, result *reports.Result) (summaries []
 func (j *job) listInput(ctx context.Context, result *reports.Result, list *reports.Checklist, runErr error) error {
 	unserved, err := j.webhook.ListWebhooks(ctx, list)
 	for _, item := range unserved {
-		driver.AddUnused(result, item, "the API server does not serve it: the manifests have no definition for it")
+		driver.AddUnused(result, item, "the API server does not serve it: the manifests have no CRD for it")
 	}
 	j.webhook.ListSamples(list)
 	j.listTables(result, list)
@@ -259,7 +262,7 @@ func (j *job) listObjects(result *reports.Result, list *reports.Checklist) {
 		item := objectItem(&o)
 		driver.AddRepeated(result, o.RepeatedKeys()...)
 		if unused.Has(o) {
-			driver.AddUnused(result, item, "it is not installed: the manifests have no definition for its kind")
+			driver.AddUnused(result, item, "it is not installed: the manifests have no CRD for its kind")
 		} else {
 			list.Check(item)
 		}

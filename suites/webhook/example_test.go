@@ -33,7 +33,7 @@ func Example() {
 		log.Fatal(err)
 	}
 	fmt.Println(report.Summary)
-	// Output: passed: 1 of 1 rule checked (a selection: --focus contract.answers)
+	// Output: passed: checked 1 of 1 rule (a selection: --focus contract.answers)
 }
 
 // limitReplicas is the webhook of the directory example, in Go.

@@ -244,7 +244,7 @@ func TestConfigurationsOneAfterAnother(t *testing.T) {
 	}
 }
 
-func TestOwnIssuerInADefinition(t *testing.T) {
+func TestOwnIssuerInACRD(t *testing.T) {
 	t.Parallel()
 	o := project(t, nil, map[string]string{"gatehouse.yaml": "manifests: [notes.yaml]", "notes.yaml": `
 apiVersion: apiextensions.k8s.io/v1

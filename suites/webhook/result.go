@@ -17,6 +17,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -260,4 +261,22 @@ func shorten(text string) string {
 		return text
 	}
 	return fmt.Sprintf("%s... (%d bytes)", text[:maxBytes], len(text))
+}
+
+// testsOf returns the tests of a rule: one for each webhook, and for the rule about samples one for each of them.
+func (j *job) testsOf(summary check.Summary) []reports.Test {
+	var all []check.Tested
+	for _, h := range j.webhook.Manifests.AllWebhooks() {
+		kind := check.Validating
+		if h.IsConversion {
+			kind = check.Conversion
+		} else if h.Mutating {
+			kind = check.Mutating
+		}
+		all = append(all, check.Tested{Item: check.WebhookItem(h), Kind: kind})
+	}
+	if summary.Check.ID == properties.SamplesRule {
+		return append(j.webhook.SampleTests(), summary.Tests(all)...)
+	}
+	return summary.Tests(all)
 }

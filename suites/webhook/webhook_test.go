@@ -262,7 +262,7 @@ func TestRejectedConfiguration(t *testing.T) {
 		o := project(t, nil, map[string]string{"colors.yaml": replacer.Replace(colors)})
 		o.Focus = "contract.registration.accepted"
 		got := strings.Join(strings.Fields(text(check(t, o))), " ")
-		if !strings.Contains(got, want) || !strings.Contains(got, "checked, 1 failure") {
+		if !strings.Contains(got, want) || !strings.Contains(got, "failed: 1 failure") {
 			t.Errorf("want a failure with %q, got %s", want, got)
 		}
 	}
@@ -275,7 +275,7 @@ func TestCorrectWebhook(t *testing.T) {
 	if err := os.WriteFile(o.Baseline, []byte("[{key: gap process}]"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got := text(webhook.Run(t, o)); strings.Count(got, "\n") > 6 || !strings.Contains(got, "\npassed: 1 of 1 webhook ") {
+	if got := text(webhook.Run(t, o)); strings.Count(got, "\n") > 6 || !strings.Contains(got, "\npassed: 1 accepted by the baseline; checked 1 of 1 webhook ") {
 		t.Errorf("want at most six lines, of which the last is passed:\n%s", got)
 	}
 }
@@ -327,7 +327,7 @@ func TestNothingPassesWithoutAnswers(t *testing.T) {
 		"gatehouse.yaml": "manifests: [colors.yaml]", "colors.yaml": strings.Replace(colors, "configmaps", "events", 1),
 	})
 	for want, o := range map[string]webhook.Options{
-		"FAIL contract.endpoint.path": wrongPath, "error: 0 of 1 webhook": unmatched,
+		"FAIL contract.endpoint.path": wrongPath, "checked 0 of 1 webhook": unmatched,
 	} {
 		report := check(t, o)
 		if !strings.Contains(text(report), want) || report.ExitStatus == 0 {

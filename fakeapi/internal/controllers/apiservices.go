@@ -35,14 +35,14 @@ func (b *Builtin) apiServiceTasks(ctx context.Context, namespace string) []task 
 	return tasks
 }
 
-// registerVersions keeps an APIService for each version that the definitions of a group serve, as
+// registerVersions keeps an APIService for each version that the CRDs of a group serve, as
 // k8s.io/kube-aggregator/pkg/controllers/autoregister does. Discovery lists only those versions.
 func (b *Builtin) registerVersions(ctx context.Context, t task) error {
 	if _, isServed := b.registry.ForKind(apiServiceKind); !isServed {
 		return nil
 	}
 	missing := sets.New[string]()
-	for _, d := range b.registry.Definitions(t.name) {
+	for _, d := range b.registry.CRDs(t.name) {
 		for _, version := range d.Spec.Versions {
 			if version.Served {
 				missing.Insert(version.Name)

@@ -38,11 +38,11 @@ import (
 
 // These controllers are part of a kube-apiserver.
 const (
-	definitionStatus    = "crd-status"
-	definitionFinalizer = "crd-finalizer"
-	addressRepair       = "ipaddress-repair"
-	autoRegistration    = "autoregister"
-	apiServiceStatus    = "apiservice-status"
+	crdStatus        = "crd-status"
+	crdFinalizer     = "crd-finalizer"
+	addressRepair    = "ipaddress-repair"
+	autoRegistration = "autoregister"
+	apiServiceStatus = "apiservice-status"
 )
 
 // Builtin runs the controllers that a server has without being asked: those of a kube-apiserver,
@@ -61,7 +61,7 @@ type Builtin struct {
 	isServing atomic.Bool
 
 	mu sync.Mutex
-	// accepting has the names that are being written to the status of definitions, by definition.
+	// accepting has the names that are being written to the status of CRDs, by definition.
 	accepting map[string]apiextensions.CustomResourceDefinitionNames
 }
 
@@ -91,11 +91,11 @@ func NewBuiltin(reg *registry.Registry, options BuiltinOptions) *Builtin {
 		accepting: map[string]apiextensions.CustomResourceDefinitionNames{},
 	}
 	b.controllers = map[string]builtinController{
-		definitionStatus:    {sync: b.syncDefinition},
-		definitionFinalizer: {sync: b.finalizeDefinition, inBackground: true},
-		addressRepair:       {sync: b.repairAddress},
-		autoRegistration:    {sync: b.registerVersions},
-		apiServiceStatus:    {sync: b.syncAPIService},
+		crdStatus:        {sync: b.syncCRD},
+		crdFinalizer:     {sync: b.finalizeCRD, inBackground: true},
+		addressRepair:    {sync: b.repairAddress},
+		autoRegistration: {sync: b.registerVersions},
+		apiServiceStatus: {sync: b.syncAPIService},
 	}
 	if !options.OnlyAPIServer {
 		for name, sync := range map[string]func(context.Context, task) error{
@@ -146,7 +146,7 @@ func (b *Builtin) Resume(ctx context.Context) error {
 }
 
 // Serve tells the controllers that the server has created its first objects. Until then, writes
-// also wait for webhooks, so that a custom resource can follow its definition.
+// also wait for webhooks, so that a custom resource can follow its CRD.
 func (b *Builtin) Serve() { b.isServing.Store(true) }
 
 // Stop returns when all goroutines have ended.
@@ -186,7 +186,7 @@ func (b *Builtin) tasksFor(ctx context.Context, object runtime.Object, event wat
 	case *apiextensions.CustomResourceDefinition:
 		isOther := func(t task) bool { return t.controller != names.NamespaceController }
 		waiting := slices.DeleteFunc(b.retries(), isOther) // a namespace may wait for its conversion webhook
-		return slices.Concat(tasks, b.definitionTasks(object), waiting)
+		return slices.Concat(tasks, b.crdTasks(object), waiting)
 	case *admissionregistration.ValidatingAdmissionPolicy:
 		if !deleted && object.Generation > object.Status.ObservedGeneration {
 			return append(b.retries(),
@@ -238,7 +238,7 @@ func (b *Builtin) retries() []task {
 	})
 }
 
-// cleanupsFor returns the tasks of the terminating namespace and definition that wait for an
+// cleanupsFor returns the tasks of the terminating namespace and CRD that wait for an
 // object.
 func (b *Builtin) cleanupsFor(ctx context.Context, object runtime.Object, deleted bool) []task {
 	metadata := object.(metav1.Object)
@@ -254,9 +254,9 @@ func (b *Builtin) cleanupsFor(ctx context.Context, object runtime.Object, delete
 	}
 	if _, isCustom := object.(runtime.Unstructured); isCustom && deleted {
 		kind := object.GetObjectKind().GroupVersionKind()
-		for _, definition := range b.registry.Definitions(kind.Group) {
-			if definition.DeletionTimestamp != nil && definition.Status.AcceptedNames.Kind == kind.Kind {
-				tasks = append(tasks, task{controller: definitionFinalizer, name: definition.Name})
+		for _, crd := range b.registry.CRDs(kind.Group) {
+			if crd.DeletionTimestamp != nil && crd.Status.AcceptedNames.Kind == kind.Kind {
+				tasks = append(tasks, task{controller: crdFinalizer, name: crd.Name})
 			}
 		}
 	}

@@ -27,40 +27,40 @@ import (
 // status, establish, apiapproval and finalizer. They need informers, and no client could wait for
 // them.
 
-type definition = apiextensions.CustomResourceDefinition
+type crd = apiextensions.CustomResourceDefinition
 
-// definitionTasks returns the tasks that a change of a definition causes. Other definitions of its
+// crdTasks returns the tasks that a change of a CRD causes. Other CRDs of its
 // group may wait for names that it no longer uses.
-func (b *Builtin) definitionTasks(changed *definition) []task {
+func (b *Builtin) crdTasks(changed *crd) []task {
 	tasks := []task{
-		{controller: definitionStatus, name: changed.Name}, {controller: autoRegistration, name: changed.Spec.Group},
+		{controller: crdStatus, name: changed.Name}, {controller: autoRegistration, name: changed.Spec.Group},
 	}
 	if changed.DeletionTimestamp != nil {
-		tasks = append(tasks, task{controller: definitionFinalizer, name: changed.Name})
+		tasks = append(tasks, task{controller: crdFinalizer, name: changed.Name})
 	}
 	return append(tasks, b.waitingForNames(changed)...)
 }
 
-// waitingForNames returns the tasks of the other definitions in a group whose names have a
+// waitingForNames returns the tasks of the other CRDs in a group whose names have a
 // conflict.
-func (b *Builtin) waitingForNames(changed *definition) []task {
+func (b *Builtin) waitingForNames(changed *crd) []task {
 	var tasks []task
-	for _, other := range b.registry.Definitions(changed.Spec.Group) {
+	for _, other := range b.registry.CRDs(changed.Spec.Group) {
 		if other.Name != changed.Name && apiextensions.IsCRDConditionFalse(other, apiextensions.NamesAccepted) &&
 			!hasItsNames(other) {
-			tasks = append(tasks, task{controller: definitionStatus, name: other.Name})
+			tasks = append(tasks, task{controller: crdStatus, name: other.Name})
 		}
 	}
 	return tasks
 }
 
-func hasItsNames(d *definition) bool {
+func hasItsNames(d *crd) bool {
 	return equality.Semantic.DeepEqual(d.Spec.Names, d.Status.AcceptedNames)
 }
 
-// syncDefinition sets the accepted names and the conditions of a definition, in one write.
-func (b *Builtin) syncDefinition(ctx context.Context, t task) error {
-	stored, err := b.registry.Definition(t.name)
+// syncCRD sets the accepted names and the conditions of a CRD, in one write.
+func (b *Builtin) syncCRD(ctx context.Context, t task) error {
+	stored, err := b.registry.CRD(t.name)
 	if err != nil {
 		return unlessGone(err)
 	}
@@ -68,12 +68,12 @@ func (b *Builtin) syncDefinition(ctx context.Context, t task) error {
 	b.acceptNames(d)
 	establish(d)
 	checkApproval(d)
-	// The handler would double the cost of a large definition. It is needed only if admission or a
+	// The handler would double the cost of a large CRD. It is needed only if admission or a
 	// log can see the write.
 	isReplaced := !equality.Semantic.DeepEqual(stored.Status, d.Status) && !b.isObserved(apiextensions.GroupName) &&
-		b.registry.ReplaceDefinitionStatus(ctx, stored, d.Status)
+		b.registry.ReplaceCRDStatus(ctx, stored, d.Status)
 	if !isReplaced {
-		err = b.updateDefinition(ctx, stored, d)
+		err = b.updateCRD(ctx, stored, d)
 	}
 
 	b.mu.Lock()
@@ -87,16 +87,16 @@ func (b *Builtin) syncDefinition(ctx context.Context, t task) error {
 	return err
 }
 
-// withOwnStatus returns a copy of a definition whose status and finalizers can be changed. It
+// withOwnStatus returns a copy of a CRD whose status and finalizers can be changed. It
 // shares the spec, which can be large.
-func withOwnStatus(stored *definition) *definition {
+func withOwnStatus(stored *crd) *crd {
 	d := *stored
 	d.Finalizers, d.Status = slices.Clone(stored.Finalizers), *stored.Status.DeepCopy()
 	return &d
 }
 
-// updateDefinition writes the status and the finalizers of a definition if they have changed.
-func (b *Builtin) updateDefinition(ctx context.Context, stored, d *definition) error {
+// updateCRD writes the status and the finalizers of a CRD if they have changed.
+func (b *Builtin) updateCRD(ctx context.Context, stored, d *crd) error {
 	if equality.Semantic.DeepEqual(stored.Status, d.Status) && slices.Equal(stored.Finalizers, d.Finalizers) {
 		return nil
 	}
@@ -116,7 +116,7 @@ func (b *Builtin) updateDefinition(ctx context.Context, stored, d *definition) e
 }
 
 func setCondition(
-	d *definition, kind apiextensions.CustomResourceDefinitionConditionType, isTrue bool, reason, message string,
+	d *crd, kind apiextensions.CustomResourceDefinitionConditionType, isTrue bool, reason, message string,
 ) {
 	status := apiextensions.ConditionFalse
 	if isTrue {
@@ -127,16 +127,16 @@ func setCondition(
 	})
 }
 
-// acceptNames accepts the names of a definition that are not in use in its group, and adds them to
+// acceptNames accepts the names of a CRD that are not in use in its group, and adds them to
 // b.accepting.
-func (b *Builtin) acceptNames(d *definition) {
+func (b *Builtin) acceptNames(d *crd) {
 	if hasItsNames(d) {
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	resources, kinds := sets.New[string](), sets.New[string]()
-	for _, other := range b.registry.Definitions(d.Spec.Group) {
+	for _, other := range b.registry.CRDs(d.Spec.Group) {
 		for _, used := range []apiextensions.CustomResourceDefinitionNames{
 			other.Status.AcceptedNames, b.accepting[other.Name],
 		} {
@@ -147,7 +147,7 @@ func (b *Builtin) acceptNames(d *definition) {
 	wanted, accepted := d.Spec.Names, &d.Status.AcceptedNames
 	reason, message := "NoConflicts", "no conflicts found"
 	isAccepted := true
-	// areFree reports whether each name is unused or one of those that the definition has.
+	// areFree reports whether each name is unused or one of those that the CRD has.
 	areFree := func(conflict string, used sets.Set[string], has []string, names ...string) bool {
 		var conflicts []error
 		for _, name := range names {
@@ -182,7 +182,7 @@ func (b *Builtin) acceptNames(d *definition) {
 }
 
 // establish sets the condition Established if the names are accepted. It never takes it back.
-func establish(d *definition) {
+func establish(d *crd) {
 	if !apiextensions.IsCRDConditionTrue(d, apiextensions.NamesAccepted) ||
 		apiextensions.IsCRDConditionTrue(d, apiextensions.Established) {
 		return
@@ -196,8 +196,8 @@ func establish(d *definition) {
 	setCondition(d, apiextensions.Established, true, "InitialNamesAccepted", "the initial names have been accepted")
 }
 
-// checkApproval sets the condition of a definition in a group that belongs to Kubernetes.
-func checkApproval(d *definition) {
+// checkApproval sets the condition of a CRD in a group that belongs to Kubernetes.
+func checkApproval(d *crd) {
 	if !apihelpers.IsProtectedCommunityGroup(d.Spec.Group) {
 		return
 	}
@@ -210,10 +210,10 @@ func checkApproval(d *definition) {
 		reason, message)
 }
 
-// finalizeDefinition deletes the custom resources of a terminating definition, and then removes its
+// finalizeCRD deletes the custom resources of a terminating CRD, and then removes its
 // finalizer. It runs again after each of its writes, and when a custom resource is gone.
-func (b *Builtin) finalizeDefinition(ctx context.Context, t task) error {
-	stored, err := b.registry.Definition(t.name)
+func (b *Builtin) finalizeCRD(ctx context.Context, t task) error {
+	stored, err := b.registry.CRD(t.name)
 	if err != nil || stored.DeletionTimestamp == nil ||
 		!apiextensions.CRDHasFinalizer(stored, apiextensions.CustomResourceCleanupFinalizer) {
 		return unlessGone(err)
@@ -224,7 +224,7 @@ func (b *Builtin) finalizeDefinition(ctx context.Context, t task) error {
 	// Nothing is deleted unless admission allows this write.
 	if old := apiextensions.FindCRDCondition(stored, apiextensions.Terminating); old == nil ||
 		old.Reason != inProgress && old.Reason != failed {
-		return b.updateDefinition(ctx, stored, d)
+		return b.updateCRD(ctx, stored, d)
 	}
 	switch {
 	case finalizer.OverlappingBuiltInResources()[schema.ParseGroupResource(d.Name)]:
@@ -238,19 +238,19 @@ func (b *Builtin) finalizeDefinition(ctx context.Context, t task) error {
 			setCondition(d, apiextensions.Terminating, true, failed, err.Error())
 		}
 		if err != nil || remaining > 0 {
-			return errors.Join(err, b.updateDefinition(ctx, stored, d))
+			return errors.Join(err, b.updateCRD(ctx, stored, d))
 		}
 		setCondition(d, apiextensions.Terminating, false, "InstanceDeletionCompleted", "removed all instances")
 	}
 	apiextensions.CRDRemoveFinalizer(d, apiextensions.CustomResourceCleanupFinalizer)
-	return b.updateDefinition(ctx, stored, d)
+	return b.updateCRD(ctx, stored, d)
 }
 
-// deleteInstances deletes the custom resources of a definition, and returns the number of those
+// deleteInstances deletes the custom resources of a CRD, and returns the number of those
 // that remain. As in a cluster, admission does not see these deletions.
 func (b *Builtin) deleteInstances(ctx context.Context, name string) (remaining int, err error) {
-	isOfDefinition := func(w registry.Write) bool { return w.Resource.String() == name }
-	if err := b.registry.WaitForWrites(ctx, isOfDefinition); err != nil {
+	isOfCRD := func(w registry.Write) bool { return w.Resource.String() == name }
+	if err := b.registry.WaitForWrites(ctx, isOfCRD); err != nil {
 		return 0, err
 	}
 	instances, err := b.registry.Instances(name)

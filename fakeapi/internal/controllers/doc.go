@@ -1,7 +1,7 @@
 // Package controllers does what the controllers of a Kubernetes cluster do.
 //
 // [Builtin] has the controllers that every server runs, such as the one that establishes
-// definitions. They work on the store, and a client can wait for them.
+// CRDs. They work on the store, and a client can wait for them.
 //
 // [Start] runs the controllers that a user selects. The code of most is that of
 // kube-controller-manager: k8s.io/kubernetes/pkg/controller. The package that wires them there,

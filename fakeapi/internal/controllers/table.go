@@ -246,7 +246,7 @@ func newGarbageCollector(m *manager) (runner, error) {
 		return nil, err
 	}
 	m.collector = collector
-	definitionsChanged, err := m.watchDefinitions()
+	crdsChanged, err := m.watchCRDs()
 	if err != nil {
 		return nil, err
 	}
@@ -260,7 +260,7 @@ func newGarbageCollector(m *manager) (runner, error) {
 			var syncing sync.WaitGroup
 			syncing.Go(func() { collector.Sync(round, client.Discovery(), discoveryPeriod) })
 			select {
-			case <-definitionsChanged:
+			case <-crdsChanged:
 			case <-ctx.Done():
 			}
 			cancel()
@@ -270,8 +270,8 @@ func newGarbageCollector(m *manager) (runner, error) {
 	}), nil
 }
 
-// watchDefinitions returns a channel that receives a value after CustomResourceDefinitions changed.
-func (m *manager) watchDefinitions() (<-chan struct{}, error) {
+// watchCRDs returns a channel that receives a value after CustomResourceDefinitions changed.
+func (m *manager) watchCRDs() (<-chan struct{}, error) {
 	changes := make(chan struct{}, 1)
 	notify := func() {
 		select {
@@ -279,8 +279,8 @@ func (m *manager) watchDefinitions() (<-chan struct{}, error) {
 		default: // the receiver has not handled the last change yet
 		}
 	}
-	definitions := apiextensionsv1.SchemeGroupVersion.WithResource("customresourcedefinitions")
-	_, err := m.metadata.ForResource(definitions).Informer().AddEventHandler(cache.ResourceEventHandlerFuncs{
+	crds := apiextensionsv1.SchemeGroupVersion.WithResource("customresourcedefinitions")
+	_, err := m.metadata.ForResource(crds).Informer().AddEventHandler(cache.ResourceEventHandlerFuncs{
 		AddFunc: func(any) { notify() }, UpdateFunc: func(_, _ any) { notify() }, DeleteFunc: func(any) { notify() },
 	})
 	return changes, err

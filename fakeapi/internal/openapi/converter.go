@@ -52,16 +52,16 @@ var recordedConverters = sync.OnceValue(func() map[string]func() (managedfields.
 })
 
 // CustomTypeConverter returns the converter for all versions of a CustomResourceDefinition.
-func CustomTypeConverter(definition *apiextensionsv1.CustomResourceDefinition) managedfields.TypeConverter {
+func CustomTypeConverter(crd *apiextensionsv1.CustomResourceDefinition) managedfields.TypeConverter {
 	models := map[string]*spec.Schema{}
-	for _, version := range definition.Spec.Versions {
-		document, err := builder.BuildOpenAPIV3(definition, version.Name, builder.Options{})
+	for _, version := range crd.Spec.Versions {
+		document, err := builder.BuildOpenAPIV3(crd, version.Name, builder.Options{})
 		if err != nil {
 			return managedfields.NewDeducedTypeConverter()
 		}
 		maps.Copy(models, document.Components.Schemas)
 	}
-	converter, err := managedfields.NewTypeConverter(models, definition.Spec.PreserveUnknownFields)
+	converter, err := managedfields.NewTypeConverter(models, crd.Spec.PreserveUnknownFields)
 	if err != nil {
 		return managedfields.NewDeducedTypeConverter()
 	}

@@ -16,21 +16,21 @@ import (
 
 // Custom builds the OpenAPI documents for one CustomResourceDefinition.
 type Custom struct {
-	definition *apiextensionsv1.CustomResourceDefinition
-	v3         map[string]func() (*spec3.OpenAPI, error) // by version
-	v2         func() ([][]byte, error)
+	crd *apiextensionsv1.CustomResourceDefinition
+	v3  map[string]func() (*spec3.OpenAPI, error) // by version
+	v2  func() ([][]byte, error)
 }
 
-// NewCustom returns the documents for a definition. The names of the definition must be accepted.
-// Callers must not change the definition afterwards.
-func NewCustom(definition *apiextensionsv1.CustomResourceDefinition) *Custom {
-	c := &Custom{definition: definition, v3: map[string]func() (*spec3.OpenAPI, error){}}
+// NewCustom returns the documents for a CRD. The names of the CRD must be accepted.
+// Callers must not change the CRD afterwards.
+func NewCustom(crd *apiextensionsv1.CustomResourceDefinition) *Custom {
+	c := &Custom{crd: crd, v3: map[string]func() (*spec3.OpenAPI, error){}}
 	for _, version := range c.versions() {
 		c.v3[version] = sync.OnceValues(func() (*spec3.OpenAPI, error) {
-			document, err := builder.BuildOpenAPIV3(definition, version,
+			document, err := builder.BuildOpenAPIV3(crd, version,
 				builder.Options{IncludeSelectableFields: true})
 			if err != nil {
-				return nil, fmt.Errorf("OpenAPI document of %s in version %s: %w", definition.Name, version, err)
+				return nil, fmt.Errorf("OpenAPI document of %s in version %s: %w", crd.Name, version, err)
 			}
 			return document, nil
 		})
@@ -42,7 +42,7 @@ func NewCustom(definition *apiextensionsv1.CustomResourceDefinition) *Custom {
 // versions returns the served versions.
 func (c *Custom) versions() []string {
 	var versions []string
-	for _, version := range c.definition.Spec.Versions {
+	for _, version := range c.crd.Spec.Versions {
 		if version.Served {
 			versions = append(versions, version.Name)
 		}
@@ -54,16 +54,16 @@ func (c *Custom) versions() []string {
 func (c *Custom) buildV2() ([][]byte, error) {
 	var documents [][]byte
 	for _, version := range c.versions() {
-		document, err := builder.BuildOpenAPIV2(c.definition, version,
+		document, err := builder.BuildOpenAPIV2(c.crd, version,
 			builder.Options{V2: true, IncludeSelectableFields: true})
 		if err != nil {
-			return nil, fmt.Errorf("OpenAPI document of %s in version %s: %w", c.definition.Name, version, err)
+			return nil, fmt.Errorf("OpenAPI document of %s in version %s: %w", c.crd.Name, version, err)
 		}
 		// Remove the defaults, so that the metadata types are the same as in the recorded document.
 		document.Definitions = handler.PruneDefaults(document.Definitions)
 		data, err := json.Marshal(document)
 		if err != nil {
-			return nil, fmt.Errorf("OpenAPI document of %s in version %s: %w", c.definition.Name, version, err)
+			return nil, fmt.Errorf("OpenAPI document of %s in version %s: %w", c.crd.Name, version, err)
 		}
 		documents = append(documents, data)
 	}
@@ -86,7 +86,7 @@ func (c *CustomV3) Documents(custom []*Custom) map[string]*Document {
 	parts := map[string][]*Custom{}
 	for _, resource := range custom {
 		for version := range resource.v3 {
-			name := "apis/" + resource.definition.Spec.Group + "/" + version
+			name := "apis/" + resource.crd.Spec.Group + "/" + version
 			parts[name] = append(parts[name], resource)
 		}
 	}

@@ -194,7 +194,7 @@ func v2(t *testing.T, served []schema.GroupVersion, custom []*openapi.Custom) *o
 	return document
 }
 
-// customResources returns the definitions of the recording.
+// customResources returns the CRDs of the recording.
 func customResources(t *testing.T) []*openapi.Custom {
 	t.Helper()
 	data, err := os.ReadFile("testdata/definitions.yaml")
@@ -276,7 +276,7 @@ func TestSchema(t *testing.T) {
 	}
 }
 
-// TestSchemaOfCustom checks that each version of a definition has its own schema.
+// TestSchemaOfCustom checks that each version of a CRD has its own schema.
 func TestSchemaOfCustom(t *testing.T) {
 	custom := openapi.NewCustom(&apiextensionsv1.CustomResourceDefinition{
 		ObjectMeta: metav1.ObjectMeta{Name: "things.example.com"},

@@ -96,7 +96,7 @@ func V2(served []schema.GroupVersion, custom []*Custom) (*Document, error) {
 		for _, c := range custom {
 			documents, err := c.v2()
 			if err != nil {
-				continue // leave out this definition; a request for its OpenAPI 3.0 document returns the error
+				continue // leave out this CRD; a request for its OpenAPI 3.0 document returns the error
 			}
 			additions = append(additions, documents...)
 		}

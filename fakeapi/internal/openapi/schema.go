@@ -28,7 +28,7 @@ func Schema(kind schema.GroupVersionKind) (*spec.Schema, error) {
 // Schema returns the schema of a served version of the custom resource, like the function Schema.
 func (c *Custom) Schema(version string) (*spec.Schema, error) {
 	kind := schema.GroupVersionKind{
-		Group: c.definition.Spec.Group, Version: version, Kind: c.definition.Status.AcceptedNames.Kind,
+		Group: c.crd.Spec.Group, Version: version, Kind: c.crd.Status.AcceptedNames.Kind,
 	}
 	build, ok := c.v3[version]
 	if !ok {

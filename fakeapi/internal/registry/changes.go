@@ -35,7 +35,7 @@ func (r *Registry) Changed(ctx context.Context, change store.Change) {
 	}
 	switch object := change.Object.(type) {
 	case *apiextensions.CustomResourceDefinition:
-		r.serveDefinition(object.Name)
+		r.serveCRD(object.Name)
 	case *apiregistration.APIService:
 		r.custom.mu.Lock()
 		r.custom.changes, r.custom.served = r.custom.changes+1, nil // discovery has changed
@@ -54,7 +54,7 @@ func (r *Registry) Changed(ctx context.Context, change store.Change) {
 func (r *Registry) Controlled() ([]runtime.Object, error) {
 	var objects []runtime.Object
 	for _, of := range []table{
-		r.definitionTable(),
+		r.crdTable(),
 		r.builtinTable(admissionregistrationv1.Resource("validatingadmissionpolicies"),
 			&admissionregistration.ValidatingAdmissionPolicy{}),
 		r.builtinTable(rbacv1.Resource("clusterroles"), &rbac.ClusterRole{}),
@@ -108,7 +108,7 @@ func (r *Registry) ConvertedResources() []*Resource {
 			continue
 		}
 		seen[prefix] = true
-		d, err := r.Definition(resource.GVR.GroupResource().String())
+		d, err := r.CRD(resource.GVR.GroupResource().String())
 		if err == nil && d.Spec.Conversion != nil && d.Spec.Conversion.Strategy == apiextensions.WebhookConverter {
 			resources = append(resources, resource)
 		}

@@ -46,7 +46,7 @@ import (
 )
 
 const (
-	// requestTimeout limits how long a request may continue with an old version of its definition.
+	// requestTimeout limits how long a request may continue with an old version of its CRD.
 	requestTimeout = time.Minute
 	// minWatchTimeout is the minimum duration of a watch without a timeout. The handler adds a
 	// random time.
@@ -54,7 +54,7 @@ const (
 )
 
 // customKinds holds the kind of each CustomResourceDefinition whose names are accepted, by the name
-// of the definition.
+// of the CRD.
 type customKinds struct {
 	mu    sync.RWMutex
 	kinds map[string]*customKind
@@ -65,11 +65,11 @@ type customKinds struct {
 }
 
 // customKind serves the custom resources of a CustomResourceDefinition. It is replaced when the
-// spec or the accepted names of the definition change.
+// spec or the accepted names of the CRD change.
 type customKind struct {
 	registry *Registry
-	// served holds the current definition.
-	served atomic.Pointer[servedDefinition]
+	// served holds the current CRD.
+	served atomic.Pointer[servedCRD]
 	// documents returns the OpenAPI documents, always the same.
 	documents func() *openapi.Custom
 	types     *typecheck.Types
@@ -77,10 +77,10 @@ type customKind struct {
 	// handler returns the handler of apiextensions-apiserver, which is created for the first
 	// request.
 	handler func() (customHandler, error)
-	// replaced is canceled when the definition changes or is removed. This ends watches.
+	// replaced is canceled when the CRD changes or is removed. This ends watches.
 	replaced context.Context
 	replace  context.CancelFunc
-	// isResumed is true if the definition was stored before the server started. Bind sets it.
+	// isResumed is true if the CRD was stored before the server started. Bind sets it.
 	isResumed bool
 
 	mu     sync.Mutex
@@ -91,36 +91,36 @@ type customKind struct {
 
 // customRules is the part of a customKind that decision records use. They can be in memory much longer.
 type customRules struct {
-	definition *servedDefinition
+	crd *servedCRD
 	// rules has a func() *crdrules.Rules for each version.
 	rules     sync.Map
 	isCounted atomic.Bool
 }
 
-// servedDefinition is a definition and the resources that it serves.
-type servedDefinition struct {
-	// CustomResourceDefinition has no schemas. withSchemas returns a definition that has them. It
-	// converts them for the first call, because clients use only a few of many definitions.
+// servedCRD is a CRD and the resources that it serves.
+type servedCRD struct {
+	// CustomResourceDefinition has no schemas. withSchemas returns a CRD that has them. It
+	// converts them for the first call, because clients use only a few of many CRDs.
 	*apiextensionsv1.CustomResourceDefinition
 	withSchemas func() *apiextensionsv1.CustomResourceDefinition
 	stored      *apiextensions.CustomResourceDefinition
 	resources   []*Resource
 }
 
-func (r *Registry) newServedDefinition(stored *apiextensions.CustomResourceDefinition) (*servedDefinition, error) {
-	definition := &apiextensionsv1.CustomResourceDefinition{}
-	if err := convertV1(withoutSchemas(stored), definition); err != nil {
+func (r *Registry) newServedCRD(stored *apiextensions.CustomResourceDefinition) (*servedCRD, error) {
+	crd := &apiextensionsv1.CustomResourceDefinition{}
+	if err := convertV1(withoutSchemas(stored), crd); err != nil {
 		return nil, err
 	}
 	var resources []*Resource
-	if apihelpers.IsCRDConditionTrue(definition, apiextensionsv1.Established) {
-		builtin := r.BuiltinVersions(definition.Spec.Group) // these hide the versions of the definition
-		resources = slices.DeleteFunc(customResources(definition), func(resource *Resource) bool {
+	if apihelpers.IsCRDConditionTrue(crd, apiextensionsv1.Established) {
+		builtin := r.BuiltinVersions(crd.Spec.Group) // these hide the versions of the CRD
+		resources = slices.DeleteFunc(customResources(crd), func(resource *Resource) bool {
 			return slices.Contains(builtin, resource.GVR.Version)
 		})
 	}
-	return &servedDefinition{
-		CustomResourceDefinition: definition, stored: stored, resources: resources,
+	return &servedCRD{
+		CustomResourceDefinition: crd, stored: stored, resources: resources,
 		withSchemas: sync.OnceValue(func() *apiextensionsv1.CustomResourceDefinition {
 			complete := &apiextensionsv1.CustomResourceDefinition{}
 			if err := convertV1(stored, complete); err != nil {
@@ -138,21 +138,21 @@ type customHandler interface {
 		finalizer.ListerCollectionDeleter, error)
 }
 
-func (r *Registry) newCustomKind(definition *servedDefinition) *customKind {
+func (r *Registry) newCustomKind(crd *servedCRD) *customKind {
 	k := &customKind{
-		registry: r, tables: map[string]table{}, validation: &customRules{definition: definition},
-		documents: sync.OnceValue(func() *openapi.Custom { return openapi.NewCustom(definition.withSchemas()) }),
+		registry: r, tables: map[string]table{}, validation: &customRules{crd: crd},
+		documents: sync.OnceValue(func() *openapi.Custom { return openapi.NewCustom(crd.withSchemas()) }),
 		converter: sync.OnceValue(func() managedfields.TypeConverter {
-			return openapi.CustomTypeConverter(definition.withSchemas())
+			return openapi.CustomTypeConverter(crd.withSchemas())
 		}),
 	}
-	k.served.Store(definition)
+	k.served.Store(crd)
 	k.replaced, k.replace = context.WithCancel(context.Background())
 	k.types = typecheck.NewTypes(func(kind schema.GroupVersionKind) (*spec.Schema, error) {
 		return k.documents().Schema(kind.Version)
 	})
 	k.handler = sync.OnceValues(func() (customHandler, error) {
-		return apiextensionsserver.NewCustomResourceDefinitionHandler(nil, nil, definitionSource{k: k},
+		return apiextensionsserver.NewCustomResourceDefinitionHandler(nil, nil, crdSource{k: k},
 			http.NotFoundHandler(), k, r.hooks.Admission, nil, r.options.Services, r.options.Services.ForConversion, 1,
 			r.hooks.Authorizer, requestTimeout, minWatchTimeout, map[string]*spec.Schema{}, maxRequestBody)
 	})
@@ -176,23 +176,23 @@ func (k *customKind) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	handler.ServeHTTP(w, req)
 }
 
-// Definition implements record.Validation.
-func (v *customRules) Definition() string { return v.definition.Name }
+// CRD implements record.Validation.
+func (v *customRules) CRD() string { return v.crd.Name }
 
 // UncountedSize implements record.Validation.
 func (v *customRules) UncountedSize() int {
 	if v.isCounted.Swap(true) {
 		return 0
 	}
-	return 2 * recent.SizeOf(v.definition.stored) // the definition is in memory in two versions
+	return 2 * recent.SizeOf(v.crd.stored) // the CRD is in memory in two versions
 }
 
 // Evaluate implements record.Validation.
 func (v *customRules) Evaluate(ctx context.Context, version string, object, old map[string]any) []decision.Evaluation {
 	compile := sync.OnceValue(func() *crdrules.Rules {
-		rules, err := crdrules.New(v.definition.withSchemas(), version)
+		rules, err := crdrules.New(v.crd.withSchemas(), version)
 		if err != nil {
-			return &crdrules.Rules{} // the definition was stored without validation
+			return &crdrules.Rules{} // the CRD was stored without validation
 		}
 		return rules
 	})
@@ -246,7 +246,7 @@ func (k *customKind) decorate(config *storagebackend.ConfigForResource, prefix s
 	conversion := k.served.Load().Spec.Conversion
 	hasWebhook := conversion != nil && conversion.Strategy == apiextensionsv1.WebhookConverter
 	// A kube-apiserver now starts a new watch cache, which has no earlier changes. So clients must
-	// list again, and see what the definition does to the objects.
+	// list again, and see what the CRD does to the objects.
 	var since uint64
 	if !k.isResumed {
 		since = k.registry.options.Store.Revision()
@@ -266,69 +266,69 @@ func (k *customKind) decorate(config *storagebackend.ConfigForResource, prefix s
 	return cached{stored}, func() {}, nil
 }
 
-// definitionSource is an informer that gives the handler its definition. It sends no events,
-// because a new definition gets a new handler.
-type definitionSource struct {
+// crdSource is an informer that gives the handler its CRD. It sends no events,
+// because a new CRD gets a new handler.
+type crdSource struct {
 	cache.SharedIndexInformer
 	listers.CustomResourceDefinitionLister
 	k *customKind
 }
 
-var _ informers.CustomResourceDefinitionInformer = definitionSource{}
+var _ informers.CustomResourceDefinitionInformer = crdSource{}
 
-func (s definitionSource) Informer() cache.SharedIndexInformer { return s }
+func (s crdSource) Informer() cache.SharedIndexInformer { return s }
 
-func (s definitionSource) Lister() listers.CustomResourceDefinitionLister { return s }
+func (s crdSource) Lister() listers.CustomResourceDefinitionLister { return s }
 
-func (definitionSource) AddEventHandler(cache.ResourceEventHandler) (cache.ResourceEventHandlerRegistration, error) {
+func (crdSource) AddEventHandler(cache.ResourceEventHandler) (cache.ResourceEventHandlerRegistration, error) {
 	return nil, nil
 }
 
-// Get returns the definition. It removes the time of the condition Established, because the handler
+// Get returns the CRD. It removes the time of the condition Established, because the handler
 // delays creates for some seconds after that time to wait for other API servers.
-func (s definitionSource) Get(name string) (*apiextensionsv1.CustomResourceDefinition, error) {
+func (s crdSource) Get(name string) (*apiextensionsv1.CustomResourceDefinition, error) {
 	current := s.k.served.Load().withSchemas()
 	if name != current.Name {
 		return nil, apierrors.NewNotFound(apiextensionsv1.Resource("customresourcedefinitions"), name)
 	}
-	definition := *current
-	definition.Status.Conditions = slices.Clone(definition.Status.Conditions)
-	if established := apihelpers.FindCRDCondition(&definition, apiextensionsv1.Established); established != nil {
+	crd := *current
+	crd.Status.Conditions = slices.Clone(crd.Status.Conditions)
+	if established := apihelpers.FindCRDCondition(&crd, apiextensionsv1.Established); established != nil {
 		established.LastTransitionTime = metav1.Time{}
 	}
-	return &definition, nil
+	return &crd, nil
 }
 
-func (s definitionSource) List(labels.Selector) ([]*apiextensionsv1.CustomResourceDefinition, error) {
+func (s crdSource) List(labels.Selector) ([]*apiextensionsv1.CustomResourceDefinition, error) {
 	return []*apiextensionsv1.CustomResourceDefinition{s.k.served.Load().withSchemas()}, nil
 }
 
-// customResources returns the resources that a definition serves, as in the discovery of
+// customResources returns the resources that a CRD serves, as in the discovery of
 // apiextensions-apiserver.
-func customResources(definition *apiextensionsv1.CustomResourceDefinition) []*Resource {
+func customResources(crd *apiextensionsv1.CustomResourceDefinition) []*Resource {
 	var (
 		resources []*Resource
-		names     = definition.Status.AcceptedNames
+		names     = crd.Status.AcceptedNames
 		verbs     = metav1.Verbs{"delete", "deletecollection", "get", "list", "patch", "create", "update", "watch"}
 		partVerbs = metav1.Verbs{"get", "patch", "update"}
 		hash      string
 	)
-	if apihelpers.IsCRDConditionTrue(definition, apiextensionsv1.Terminating) {
+	if apihelpers.IsCRDConditionTrue(crd, apiextensionsv1.Terminating) {
 		verbs = metav1.Verbs{"delete", "deletecollection", "get", "list", "watch"}
 	}
-	for _, version := range definition.Spec.Versions {
+	for _, version := range crd.Spec.Versions {
 		if version.Storage {
-			hash = discovery.StorageVersionHash(definition.Spec.Group, version.Name, definition.Spec.Names.Kind)
+			hash = discovery.StorageVersionHash(crd.Spec.Group, version.Name, crd.Spec.Names.Kind)
 		}
 	}
-	for _, version := range definition.Spec.Versions {
+	for _, version := range crd.Spec.Versions {
 		if !version.Served {
 			continue
 		}
-		gv := schema.GroupVersion{Group: definition.Spec.Group, Version: version.Name}
+		gv := schema.GroupVersion{Group: crd.Spec.Group, Version: version.Name}
 		add := func(subresource string, kind schema.GroupVersionKind, api metav1.APIResource) {
 			api.Name, api.Kind = strings.TrimSuffix(names.Plural+"/"+subresource, "/"), kind.Kind
-			api.Namespaced = definition.Spec.Scope == apiextensionsv1.NamespaceScoped
+			api.Namespaced = crd.Spec.Scope == apiextensionsv1.NamespaceScoped
 			resources = append(resources, &Resource{GVR: gv.WithResource(names.Plural), Subresource: subresource,
 				GVK: kind, Discovery: api, Custom: true})
 		}
@@ -347,17 +347,17 @@ func customResources(definition *apiextensionsv1.CustomResourceDefinition) []*Re
 	return resources
 }
 
-// set updates the kind of a definition. The definition is nil if it is gone or has no names.
-func (c *customKinds) set(r *Registry, name string, definition *servedDefinition) {
+// set updates the kind of a CRD. The CRD is nil if it is gone or has no names.
+func (c *customKinds) set(r *Registry, name string, crd *servedCRD) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.changes, c.served = c.changes+1, nil
 	old := c.kinds[name]
-	if old != nil && definition != nil {
+	if old != nil && crd != nil {
 		before := old.served.Load()
-		if before.UID == definition.UID && equality.Semantic.DeepEqual(before.stored.Spec, definition.stored.Spec) &&
-			equality.Semantic.DeepEqual(before.Status.AcceptedNames, definition.Status.AcceptedNames) {
-			old.served.Store(definition)
+		if before.UID == crd.UID && equality.Semantic.DeepEqual(before.stored.Spec, crd.stored.Spec) &&
+			equality.Semantic.DeepEqual(before.Status.AcceptedNames, crd.Status.AcceptedNames) {
+			old.served.Store(crd)
 			return
 		}
 	}
@@ -365,16 +365,16 @@ func (c *customKinds) set(r *Registry, name string, definition *servedDefinition
 		old.replace()
 		delete(c.kinds, name)
 		prefix := "/" + groupPrefix(schema.ParseGroupResource(name))
-		if definition == nil && r.findTable(prefix).Resource == nil { // a built-in resource can have the same name
+		if crd == nil && r.findTable(prefix).Resource == nil { // a built-in resource can have the same name
 			r.options.Store.RemoveIfEmpty(prefix)
 		}
 		r.options.Store.ClearDecoded(prefix)
 	}
-	if definition != nil {
+	if crd != nil {
 		if c.kinds == nil {
 			c.kinds = map[string]*customKind{}
 		}
-		c.kinds[name] = r.newCustomKind(definition)
+		c.kinds[name] = r.newCustomKind(crd)
 	}
 }
 
@@ -382,7 +382,7 @@ func (c *customKinds) set(r *Registry, name string, definition *servedDefinition
 func (c *customKinds) of(resource schema.GroupResource) *customKind {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	return c.kinds[resource.String()] // a definition has the name of its resource
+	return c.kinds[resource.String()] // a CRD has the name of its resource
 }
 
 func (c *customKinds) lookup(at address) (*Resource, bool) {
@@ -402,15 +402,15 @@ func (c *customKinds) forKind(gvk schema.GroupVersionKind) (*Resource, bool) {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	for _, kind := range c.kinds {
-		if definition := kind.served.Load(); definition.Spec.Group == gvk.Group &&
-			definition.Status.AcceptedNames.Kind == gvk.Kind {
-			return forKind(definition.resources, gvk)
+		if crd := kind.served.Load(); crd.Spec.Group == gvk.Group &&
+			crd.Status.AcceptedNames.Kind == gvk.Kind {
+			return forKind(crd.resources, gvk)
 		}
 	}
 	return nil, false
 }
 
-// all returns the kinds, sorted by the name of their definition.
+// all returns the kinds, sorted by the name of their CRD.
 func (c *customKinds) all() []*customKind {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -452,7 +452,7 @@ func (r *Registry) Custom(resource schema.GroupResource) http.Handler {
 }
 
 // CustomDocuments returns the OpenAPI documents of the custom resources, sorted by the name of
-// their definition. The pointers stay the same until a definition changes.
+// their CRD. The pointers stay the same until a CRD changes.
 func (r *Registry) CustomDocuments() []*openapi.Custom {
 	var documents []*openapi.Custom
 	for _, kind := range r.custom.all() {

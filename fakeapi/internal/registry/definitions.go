@@ -12,43 +12,43 @@ import (
 	storageerrors "k8s.io/apiserver/pkg/storage/errors"
 )
 
-var definitionResource = apiextensionsv1.Resource("customresourcedefinitions")
+var crdResource = apiextensionsv1.Resource("customresourcedefinitions")
 
-func (r *Registry) definitionTable() table {
-	return r.builtinTable(definitionResource, &apiextensions.CustomResourceDefinition{})
+func (r *Registry) crdTable() table {
+	return r.builtinTable(crdResource, &apiextensions.CustomResourceDefinition{})
 }
 
-// Definition returns a stored definition, or a NotFound error. It must not be changed.
-func (r *Registry) Definition(name string) (*apiextensions.CustomResourceDefinition, error) {
-	definitions := r.definitionTable()
-	found, err := definitions.Find(definitions.key("", name))
+// CRD returns a stored CRD, or a NotFound error. It must not be changed.
+func (r *Registry) CRD(name string) (*apiextensions.CustomResourceDefinition, error) {
+	crds := r.crdTable()
+	found, err := crds.Find(crds.key("", name))
 	if err != nil {
-		return nil, storageerrors.InterpretGetError(err, definitionResource, name)
+		return nil, storageerrors.InterpretGetError(err, crdResource, name)
 	}
 	return found.(*apiextensions.CustomResourceDefinition), nil
 }
 
-// Definitions returns the stored definitions of an API group. They must not be changed.
-func (r *Registry) Definitions(group string) []*apiextensions.CustomResourceDefinition {
-	stored, _ := r.definitionTable().list("") // fails only for a definition that was stored without validation
-	var definitions []*apiextensions.CustomResourceDefinition
+// CRDs returns the stored CRDs of an API group. They must not be changed.
+func (r *Registry) CRDs(group string) []*apiextensions.CustomResourceDefinition {
+	stored, _ := r.crdTable().list("") // fails only for a CRD that was stored without validation
+	var crds []*apiextensions.CustomResourceDefinition
 	for _, object := range stored {
-		if definition := object.(*apiextensions.CustomResourceDefinition); definition.Spec.Group == group {
-			definitions = append(definitions, definition)
+		if crd := object.(*apiextensions.CustomResourceDefinition); crd.Spec.Group == group {
+			crds = append(crds, crd)
 		}
 	}
-	return definitions
+	return crds
 }
 
-// ReplaceDefinitionStatus has the same effect as the server's update of the status of a definition,
+// ReplaceCRDStatus has the same effect as the server's update of the status of a CRD,
 // but bypasses audit and admission. Unlike the handler, it does not copy, compare and decode the
-// schemas, which takes as long as creating the definition. It reports whether it has written: it
-// does not if the stored definition has changed, or has become too large.
-func (r *Registry) ReplaceDefinitionStatus(
+// schemas, which takes as long as creating the CRD. It reports whether it has written: it
+// does not if the stored CRD has changed, or has become too large.
+func (r *Registry) ReplaceCRDStatus(
 	ctx context.Context, stored *apiextensions.CustomResourceDefinition,
 	status apiextensions.CustomResourceDefinitionStatus,
 ) (isReplaced bool) {
-	resource, ok := r.Lookup(apiextensionsv1.SchemeGroupVersion.WithResource(definitionResource.Resource), "status")
+	resource, ok := r.Lookup(apiextensionsv1.SchemeGroupVersion.WithResource(crdResource.Resource), "status")
 	if !ok {
 		return false
 	}
@@ -58,8 +58,8 @@ func (r *Registry) ReplaceDefinitionStatus(
 	managed := resource.Scope().FieldManager.UpdateNoErrors(before, after, ServerAgent)
 	updated := *stored
 	updated.Status, updated.ManagedFields = status, accessor(managed).GetManagedFields()
-	definitions := r.definitionTable()
-	err := definitions.Replace(ctx, definitions.key("", stored.Name), func(current runtime.Object) runtime.Object {
+	crds := r.crdTable()
+	err := crds.Replace(ctx, crds.key("", stored.Name), func(current runtime.Object) runtime.Object {
 		if isReplaced = current == stored; isReplaced {
 			return &updated
 		}
@@ -68,37 +68,37 @@ func (r *Registry) ReplaceDefinitionStatus(
 	return isReplaced && err == nil
 }
 
-// withoutSchemas returns a copy of a definition that shares all other parts with it.
+// withoutSchemas returns a copy of a CRD that shares all other parts with it.
 func withoutSchemas(stored *apiextensions.CustomResourceDefinition) *apiextensions.CustomResourceDefinition {
-	definition := *stored
-	definition.Spec.Validation, definition.Spec.Versions = nil, slices.Clone(stored.Spec.Versions)
-	for i := range definition.Spec.Versions {
-		definition.Spec.Versions[i].Schema = nil
+	crd := *stored
+	crd.Spec.Validation, crd.Spec.Versions = nil, slices.Clone(stored.Spec.Versions)
+	for i := range crd.Spec.Versions {
+		crd.Spec.Versions[i].Schema = nil
 	}
-	return &definition
+	return &crd
 }
 
-// Instances returns the storage of the custom resources of a definition.
-func (r *Registry) Instances(definition string) (finalizer.ListerCollectionDeleter, error) {
-	kind := r.custom.of(schema.ParseGroupResource(definition))
+// Instances returns the storage of the custom resources of a CRD.
+func (r *Registry) Instances(crd string) (finalizer.ListerCollectionDeleter, error) {
+	kind := r.custom.of(schema.ParseGroupResource(crd))
 	if kind == nil {
 		return nil, errNotDefined
 	}
 	return kind.deleter()
 }
 
-// serveDefinition updates the served resources after a write of a definition. Calls for concurrent
-// writes arrive in any order, so it reads the definition again, and holds a lock until it is
+// serveCRD updates the served resources after a write of a CRD. Calls for concurrent
+// writes arrive in any order, so it reads the CRD again, and holds a lock until it is
 // served.
-func (r *Registry) serveDefinition(name string) {
+func (r *Registry) serveCRD(name string) {
 	r.serving.Lock()
 	defer r.serving.Unlock()
-	var served *servedDefinition
+	var served *servedCRD
 	// As in a cluster, requests work when the names are accepted. Discovery waits for Established.
-	if stored, err := r.Definition(name); err == nil &&
+	if stored, err := r.CRD(name); err == nil &&
 		(apiextensions.IsCRDConditionTrue(stored, apiextensions.Established) ||
 			apiextensions.IsCRDConditionTrue(stored, apiextensions.NamesAccepted)) {
-		served, _ = r.newServedDefinition(stored) // fails only if it was stored without validation
+		served, _ = r.newServedCRD(stored) // fails only if it was stored without validation
 	}
 	r.custom.set(r, name, served)
 }

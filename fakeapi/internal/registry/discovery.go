@@ -22,7 +22,7 @@ type Group struct {
 }
 
 // Resources returns all served resources and subresources, sorted by group (as in Groups), version
-// and name. The result stays the same slice until a definition or APIService changes; it must not
+// and name. The result stays the same slice until a CRD or APIService changes; it must not
 // be changed.
 func (r *Registry) Resources() []*Resource {
 	r.custom.mu.Lock()
@@ -86,7 +86,7 @@ func (r *Registry) apiServiceTable() table {
 	return r.builtinTable(apiregistration.Resource("apiservices"), &apiregistration.APIService{})
 }
 
-// ListedGroups is like Groups, but has the version of a definition only if an APIService registers
+// ListedGroups is like Groups, but has the version of a CRD only if an APIService registers
 // it. Admission can prevent that.
 func (r *Registry) ListedGroups() []Group {
 	services := r.apiServiceTable()

@@ -164,7 +164,7 @@ func (r *Registry) builtinGroups() []*group {
 		r.newGroup("rbac.authorization.k8s.io", builtinCodecs, r.roleStorages),
 		provided("storage.k8s.io", func() provider { return storagerest.RESTStorageProvider{} }),
 		r.newGroup("admissionregistration.k8s.io", builtinCodecs, r.admissionStorages),
-		r.newGroup("apiextensions.k8s.io", extensionCodecs, r.definitionStorages),
+		r.newGroup("apiextensions.k8s.io", extensionCodecs, r.crdStorages),
 		provided("scheduling.k8s.io", func() provider { return schedulingrest.RESTStorageProvider{} }),
 		provided("coordination.k8s.io", func() provider { return coordinationrest.RESTStorageProvider{} }),
 		provided("node.k8s.io", func() provider { return noderest.RESTStorageProvider{} }),
@@ -235,16 +235,16 @@ func (r *Registry) registrationStorages() (storages, error) {
 		false).VersionedResourcesStorageMap, nil
 }
 
-func (r *Registry) definitionStorages() (storages, error) {
-	definitions, err := customresourcedefinition.NewREST(apiextensionsserver.Scheme,
+func (r *Registry) crdStorages() (storages, error) {
+	crds, err := customresourcedefinition.NewREST(apiextensionsserver.Scheme,
 		r.optionsFor("apiextensions.k8s.io"))
 	if err != nil {
 		return nil, err
 	}
 	return storages{"v1": {
-		"customresourcedefinitions": definitions,
+		"customresourcedefinitions": crds,
 		"customresourcedefinitions/status": customresourcedefinition.NewStatusREST(apiextensionsserver.Scheme,
-			definitions),
+			crds),
 	}}, nil
 }
 

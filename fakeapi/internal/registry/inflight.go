@@ -8,7 +8,7 @@ import (
 )
 
 // Write is a request that may create an object. Admission may have allowed it before the deletion of its namespace or
-// its definition began.
+// its CRD began.
 type Write struct {
 	Resource  schema.GroupResource
 	Namespace string

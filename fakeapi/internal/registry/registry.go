@@ -91,7 +91,7 @@ type Registry struct {
 	versionedNamespaces func() (table, error)
 
 	custom customKinds
-	// serving lets one call of serveDefinition run at a time.
+	// serving lets one call of serveCRD run at a time.
 	serving sync.Mutex
 
 	inFlight inFlight
@@ -166,13 +166,13 @@ func New(options Options) (*Registry, error) {
 	return r, nil
 }
 
-// Bind sets the hooks and starts to serve the stored definitions. It must be called once, before
+// Bind sets the hooks and starts to serve the stored CRDs. It must be called once, before
 // the first request.
 func (r *Registry) Bind(hooks Hooks) error {
 	r.hooks = hooks
-	stored, err := r.definitionTable().list("")
-	for _, definition := range stored {
-		r.serveDefinition(accessor(definition).GetName())
+	stored, err := r.crdTable().list("")
+	for _, crd := range stored {
+		r.serveCRD(accessor(crd).GetName())
 	}
 	for _, kind := range r.custom.all() {
 		kind.isResumed = true

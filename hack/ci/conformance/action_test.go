@@ -69,11 +69,11 @@ echo '{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: shop}}' >
 		m.must(t, `[ ! -e "$GITHUB_PATH" ] || PATH=$(cat "$GITHUB_PATH"):/usr/bin:/bin`+"\n"+step.Run, env...)
 	}
 	report := m.report(t, "gatehouse-reports/policies/report.json")
-	if want := "passed: 3 of 3 cases checked"; report.Summary != want {
+	if want := "passed: checked 3 of 3 cases"; report.Summary != want {
 		t.Errorf("the report says %q, want %q", report.Summary, want)
 	}
 	report = m.report(t, "gatehouse-reports/manifests/report.json")
-	if want := "passed: 2 of 2 objects checked"; report.Summary != want {
+	if want := "passed: checked 2 of 2 objects"; report.Summary != want {
 		t.Errorf("the report says %q, want %q", report.Summary, want)
 	}
 	if env := string(read(t, filepath.Join(m.dir, "env"))); !strings.Contains(env, "\nENVTEST_USE_ENV=true\n") {

@@ -193,7 +193,7 @@ func (m *machine) report(t *testing.T, name string) reports.Report {
 func (m *machine) checkWhole(t *testing.T, name string, cases, failed int) {
 	t.Helper()
 	r := m.report(t, name)
-	if c := r.Ledger.Total.CaseCounts; c.Executed() != cases || c.Fail != failed || r.Selection.Partial() {
+	if c := r.Conformance.Total.CaseCounts; c.Executed() != cases || c.Fail != failed || r.Selection.Partial() {
 		t.Errorf("%s: %+v of %q, want %d cases and %d failed", name, c, r.Selection, cases, failed)
 	}
 	if junit := read(t, filepath.Join(m.dir, filepath.Dir(name), "junit.xml")); !bytes.Contains(junit,

@@ -38,5 +38,6 @@ var cases = map[string]string{
 	"matching-rules/operations/connect": "failed",
 	"matching-rules/operations/exec":    "skipped",
 	"matching-rules/operations/delete":  "skipped",
-	"verdict":                           "failed",
+	"run":                               "passed",
+	"gap":                               "skipped",
 }

@@ -39,7 +39,7 @@ func recordCustom(ctx context.Context) (_ []byte, err error) {
 		V3 map[string]json.RawMessage `json:"v3"`
 		V2 *swagger                   `json:"v2"`
 	}{V3: map[string]json.RawMessage{}}
-	// The server updates the documents some time after the definitions.
+	// The server updates the documents some time after the CRDs.
 	err = wait.PollUntilContextTimeout(ctx, time.Second, time.Minute, true, func(ctx context.Context) (bool, error) {
 		after, err := o.get(ctx, "/openapi/v2", "application/json")
 		if err != nil {
@@ -68,7 +68,7 @@ func recordCustom(ctx context.Context) (_ []byte, err error) {
 	return compress(append(data, '\n'))
 }
 
-// define creates the definitions and returns the group versions that they add.
+// define creates the CRDs and returns the group versions that they add.
 func (o *oracle) define(ctx context.Context) (map[string]bool, error) {
 	data, err := os.ReadFile(definitionsFile)
 	if err != nil {

@@ -51,7 +51,7 @@ func newBehaviors(all []reports.Report, names []string, area string, anchors map
 	index := map[string]int{}
 	for run, r := range all {
 		results := layout.CasesByID(r)
-		for _, b := range layout.LedgerOf(r).Behaviors {
+		for _, b := range layout.ConformanceOf(r).Behaviors {
 			if b.Area != area {
 				continue
 			}

@@ -27,18 +27,18 @@ type (
 		Problems []problemData
 		Areas    []areaData
 		// Deselected are the areas in which no case was selected. Matrix and Areas do not have them.
-		Deselected []areaData
-		HasTimes   bool
-		HasDetails bool     // whether a run has gaps, notes or checked items
-		Verdicts   []string // the verdicts that the filter offers
-		Levels     []string
-		Behaviors  int
+		Deselected   []areaData
+		HasTimes     bool
+		HasDetails   bool     // whether a run has gaps, notes or checked items
+		Verdicts     []string // the verdicts that the filter offers
+		Levels       []string
+		HasBehaviors bool
 	}
 	runData struct {
 		Name, Verdict, Mark string // Mark is the CSS class of the verdict: good, soft or bad
 		Subject, Meaning    string
 		Summary             string
-		Effort              []string
+		Statistics          []string
 		Suffix              string // names the run in headings, if the page has several
 		Facts               []fact
 		Gaps                []gapData
@@ -85,12 +85,6 @@ type (
 	outcomeData struct{ Run, Outcome, Mark, Took, Anchor string }
 )
 
-// behaviorVerdicts returns all verdicts on behaviors. Those that need attention come first.
-func behaviorVerdicts() []string {
-	return []string{string(reports.Failed), string(reports.Lacking), string(reports.Unproven), string(reports.Held),
-		string(reports.NotApplicable)}
-}
-
 func newPage(all []reports.Report) (pageData, error) {
 	style, err1 := asset("style.css")
 	script, err2 := asset("script.js")
@@ -98,7 +92,7 @@ func newPage(all []reports.Report) (pageData, error) {
 		return pageData{}, err
 	}
 	page := pageData{
-		Style: template.CSS(style), Script: template.JS(script), Verdicts: behaviorVerdicts(),
+		Style: template.CSS(style), Script: template.JS(script), Verdicts: reports.Passed.Values(),
 		Levels: []string{string(format.Must), string(format.Should), string(format.May)},
 	}
 	names, subjects := layout.RunNames(all), layout.Subjects(all)
@@ -120,7 +114,7 @@ func newPage(all []reports.Report) (pageData, error) {
 	page.Matrix, page.Total = layout.AreaTable(all)
 	page.Matrix = slices.DeleteFunc(page.Matrix, func(row layout.AreaRow) bool { return !isSelected(all, row.ID) })
 	for _, area := range newAreas(all, names, page.Problems) {
-		page.Behaviors += len(area.Behaviors) + len(area.Deselected)
+		page.HasBehaviors = true
 		if isSelected(all, area.ID) {
 			page.Areas = append(page.Areas, area)
 		} else {
@@ -134,10 +128,10 @@ func newPage(all []reports.Report) (pageData, error) {
 func newRun(r reports.Report, name string) runData {
 	run := runData{
 		Name: name, Verdict: layout.Line(string(r.Verdict)), Mark: layout.VerdictMark(r.Verdict),
-		Meaning: layout.Meaning(r.Verdict), Summary: layout.Line(r.Summary), Effort: layout.Effort(r),
+		Meaning: layout.Meaning(r.Verdict), Summary: layout.Line(r.Summary), Statistics: layout.Statistics(r),
 		Gaps: newGaps(r), Notes: newNotes(r), Checked: newChecked(r), Policies: newPolicies(r.Coverage),
 	}
-	if r.Ledger != nil { // its many cases have the same setup, so their times say something about the server
+	if r.Conformance != nil { // its many cases have the same setup, so their times say something about the server
 		run.Slowest = slowest(r.Cases)
 	}
 	for _, e := range r.Explanations {
@@ -162,7 +156,7 @@ func newRun(r reports.Report, name string) runData {
 
 func newGaps(r reports.Report) (gaps []gapData) {
 	const maxNames = 5
-	for _, g := range layout.GapGroups(r) {
+	for _, g := range layout.GapGroups(r.Gaps) {
 		gap := gapData{Heading: g.Heading(maxNames), Reason: g.Reason, Remedy: g.Remedy, Accepted: g.Accepted}
 		for _, item := range g.Items {
 			gap.Items = append(gap.Items, itemLine(item))

@@ -68,7 +68,7 @@ type (
 // several runs.
 func problems(r reports.Report, name string, several bool) []problemData {
 	levels := map[string]string{}
-	for _, b := range layout.LedgerOf(r).Behaviors {
+	for _, b := range layout.ConformanceOf(r).Behaviors {
 		levels[b.ID] = string(b.Level)
 	}
 	var out []problemData

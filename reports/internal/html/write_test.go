@@ -66,7 +66,7 @@ func TestWrite(t *testing.T) {
 		"conformant": {
 			[]reports.Report{reports.New(samples.Run(samples.Passing()...))},
 			[]string{`Admission of envtest v1.37.3 <span class="badge good">conformant</span></h1>`,
-				"checked 6 behaviors in 83.0s", "The slowest cases"},
+				"checked 6 of 6 behaviors", "The slowest cases"},
 			[]string{`id="problems"`},
 		},
 		"what a server sent is shown, never run": {
@@ -87,7 +87,7 @@ func TestWrite(t *testing.T) {
 			[]reports.Report{reports.New(samples.BadRun()), other},
 			[]string{
 				`<th scope="colgroup" colspan="2">envtest v1.37.3</th><th scope="colgroup" colspan="2">envtest v1.36.0</th>`,
-				`<span class="badge bad" title="envtest v1.37.3">failed</span> <span class="badge good" title="envtest v1.36.0">held</span>`,
+				`<span class="badge bad" title="envtest v1.37.3">failed</span> <span class="badge good" title="envtest v1.36.0">passed</span>`,
 			},
 			nil,
 		},
@@ -102,7 +102,7 @@ func TestWrite(t *testing.T) {
 		"findings and gaps": {
 			[]reports.Report{reports.New(samples.WebhookRun())},
 			[]string{
-				`<h1 class="verdict">pods.example.com <span`, "failed: 1 of 3 webhooks checked, 2 failures, 1 warning",
+				`<h1 class="verdict">pods.example.com <span`, "failed: 2 failures, 1 warning, 1 gap, 1 accepted by the baseline; checked 1 of 3 webhooks",
 				`<span class="badge soft">WARN</span>`, "<b>Change:</b> Copy request.uid", "(accepted: ticket 7)",
 				"gatehouse webhook --focus contract.answers", "gatehouse replay out/failures/contract.answers/create",
 				"<h3>2 webhooks: a.example.com, b.example.com</h3>", "Issuer b: it is not installed",

@@ -110,7 +110,7 @@ func (j *writer) caseProperties(r reports.Case) []propertyElement {
 // level returns the strictest level of the behaviors that a case covers.
 func (j *writer) level(r reports.Case) format.Level {
 	for _, level := range []format.Level{format.Must, format.Should, format.May} {
-		if slices.ContainsFunc(r.Behaviors, func(id string) bool { return j.levels[id] == level }) {
+		if slices.ContainsFunc(r.Behaviors, func(id string) bool { return j.behaviors[id].Level == level }) {
 			return level
 		}
 	}

@@ -13,8 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
@@ -86,27 +84,18 @@ const (
 	classPrefix = "gatehouse"
 )
 
-// Write writes the report as a JUnit XML file for Jenkins, GitLab, TestGrid and others. It has a test
-// case for each selected case, for each other finding, for each item that was not checked, and for each
-// other item without a finding. Warnings, gaps and what the baseline accepts are skipped, unless they
-// fail the run. The first test case is named run: it has an error if the run gives no answer and no case
-// says why. Flavors add details that only one reader knows.
+// Write writes the report as a JUnit XML file for Jenkins, GitLab, TestGrid and others. A test has the
+// same suite, class and name whatever its outcome is. Warnings, gaps and what the baseline accepts skip
+// their test, unless they fail the run. The first test is named run: it has an error if the run gives no
+// answer and no case says why. Flavors add details that only one reader knows.
 func Write(w io.Writer, r reports.Report, o Options) error {
-	j := &writer{report: r, options: o, levels: map[string]format.Level{}, names: uniqueNames{}}
-	for _, b := range layout.LedgerOf(r).Behaviors {
-		j.levels[b.ID] = b.Level
+	j := &writer{report: r, options: o, behaviors: map[string]format.Behavior{}, names: uniqueNames{}}
+	for _, b := range layout.ConformanceOf(r).Behaviors {
+		j.behaviors[b.ID] = b.Behavior
 	}
 	entries := layout.Entries(r)
 	out := suitesElement{Name: classPrefix, Time: seconds(r.End.Sub(r.Start))}
-	out.Suites = slices.Concat([]suiteElement{j.runSuite(entries)}, j.caseSuites(entries))
-	for _, part := range []struct {
-		name  string
-		cases []caseElement
-	}{{"findings", j.findings(entries)}, {"gaps", j.gaps()}, {"checked", j.checked(entries)}} {
-		if len(part.cases) > 0 {
-			out.Suites = append(out.Suites, j.newSuite(part.name, r.Start, part.cases, 0))
-		}
-	}
+	out.Suites = append([]suiteElement{j.runSuite(entries)}, j.suites(testsOf(r, entries))...)
 	for _, s := range out.Suites {
 		out.Tests += s.Tests
 		out.Failures += s.Failures
@@ -122,10 +111,10 @@ func Write(w io.Writer, r reports.Report, o Options) error {
 
 // writer holds what the suites and cases of one file need.
 type writer struct {
-	report  reports.Report
-	options Options
-	levels  map[string]format.Level
-	names   uniqueNames
+	report    reports.Report
+	options   Options
+	behaviors map[string]format.Behavior
+	names     uniqueNames
 }
 
 // newTest returns a test case that has passed.
@@ -169,75 +158,71 @@ func (j *writer) runSuite(entries []layout.Entry) suiteElement {
 	}, coverageProperties(r.Coverage)...)...)
 }
 
-// findings returns a test case for each failure and each warning that is not about a case.
-func (j *writer) findings(entries []layout.Entry) (cases []caseElement) {
-	for _, e := range entries {
-		if e.Result == nil && e.Level != reports.LevelNote {
-			c := j.newTest(e.Rule, e.Key)
-			j.addEntry(&c, e)
-			cases = append(cases, c)
+// newElement returns the element of a test.
+func (j *writer) newElement(t *test) (c caseElement) {
+	if t.result != nil {
+		c = j.newCase(*t.result)
+	} else {
+		kind := cmp.Or(t.Rule, string(t.Item.Kind))
+		c = j.newTest(kind, kind+" "+t.Item.Name)
+		j.addPlace(&c, t.Item.Position, reports.Saved{})
+	}
+	isOpen := func(gap reports.Gap) bool { return gap.Accepted == "" }
+	open := slices.IndexFunc(t.gaps, isOpen)
+	switch {
+	case len(t.entries) > 0 && (t.entries[0].Label != layout.Accepted || open < 0):
+		j.addEntry(&c, t.entries[0], details(t))
+	case open >= 0 && j.report.Strict && j.report.ExitStatus == 1:
+		c.Failure, c.Skipped = gapProblem(t.gaps[open], details(t)), nil
+	case len(t.gaps) > 0:
+		c.Skipped = gapProblem(t.gaps[max(open, 0)], details(t))
+	case t.State == reports.TestNotApplicable:
+		c.Skipped = newProblem(string(t.State), "not applicable: no request of this run concerns it", nil)
+	case t.State == reports.TestNotChecked:
+		c.Skipped = newProblem(string(t.State), "not checked", nil)
+	}
+	return c
+}
+
+func gapProblem(gap reports.Gap, text layout.Text) *problemElement {
+	return newProblem(reports.GapRule().ID, "not checked: "+gap.Reason, text)
+}
+
+// details describes all findings and gaps of a test.
+func details(t *test) (text layout.Text) {
+	for i, e := range layout.ByCause(t.entries) {
+		if i > 0 {
+			text.Add(layout.Plain, 0, "\n%s %s", e.Label, e.Heading())
+		}
+		text = append(text, e.Text()...)
+		if others := e.Others(len(e.SameCause)); others != "" {
+			text.Add(layout.Plain, 0, "%s", others)
 		}
 	}
-	return cases
+	for _, g := range layout.GapGroups(t.gaps) {
+		text.Add(layout.Plain, 0, "NOT CHECKED %s", g.Heading(len(g.Items)))
+		text.Add(layout.Plain, 2, "%s", strings.TrimSpace(g.Reason+"\n"+g.Remedy))
+	}
+	return text
 }
 
 // addEntry gives a test case the outcome of an entry.
-func (j *writer) addEntry(c *caseElement, e layout.Entry) {
+func (j *writer) addEntry(c *caseElement, e layout.Entry, text layout.Text) {
 	message := e.OneLine()
 	if e.Result != nil { // the test case has its name
 		message = strings.TrimPrefix(strings.Join(e.Result.Behaviors[:min(1, len(e.Behaviors))], "")+": "+e.Message, ": ")
 	}
 	switch {
 	case e.Label == layout.Error:
-		c.Error = newProblem("environment", message, e.Text())
+		c.Error = newProblem("environment", message, text)
 	case e.Fails:
-		c.Failure = newProblem(cmp.Or(layout.Line(e.Rule), "finding"), message, e.Text())
+		c.Failure, c.Skipped = newProblem(cmp.Or(layout.Line(e.Rule), "finding"), message, text), nil
 	case e.Label == layout.Accepted:
-		c.Skipped = newProblem("accepted", "accepted: "+e.Accepted, e.Text())
+		c.Skipped = newProblem("accepted", "accepted: "+e.Accepted, text)
 	default:
-		c.Skipped = newProblem("warning", "warning: "+message, e.Text())
+		c.Skipped = newProblem("warning", "warning: "+message, text)
 	}
-	j.addPlace(c, e.Position, e.Saved)
-}
-
-// gaps returns a test case for each gap that is not about a case.
-func (j *writer) gaps() (cases []caseElement) {
-	for _, gap := range j.report.Gaps {
-		if slices.ContainsFunc(gap.Items, func(item reports.Item) bool { return item.Kind != reports.KindCase }) {
-			c := j.newTest(reports.GapRule().ID, gap.Key)
-			j.addGap(&c, gap)
-			cases = append(cases, c)
-		}
-	}
-	return cases
-}
-
-// addGap skips a test case, or fails it if the gap fails the run.
-func (j *writer) addGap(c *caseElement, gap reports.Gap) {
-	var text layout.Text
-	text.Add(layout.Plain, 0, "%s\n%s", layout.GapGroup{Items: gap.Items}.Heading(len(gap.Items)), gap.Remedy)
-	problem := newProblem(reports.GapRule().ID, "not checked: "+gap.Reason, text)
-	if j.report.Strict && gap.Accepted == "" && j.report.ExitStatus == 1 {
-		c.Failure, c.Skipped = problem, nil
-	} else {
-		c.Skipped = problem
-	}
-}
-
-// checked returns a test case for each item without a finding, except those that have a section.
-func (j *writer) checked(entries []layout.Entry) (cases []caseElement) {
-	withFinding := sets.New[reports.Item]()
-	for _, e := range entries {
-		if e.Level != reports.LevelNote {
-			withFinding.Insert(e.Item, reports.Item{Kind: reports.KindRule, Name: e.Rule})
-		}
-	}
-	for _, item := range j.report.Checked {
-		if !layout.HasSection(item) && !withFinding.Has(item.WithoutCount()) {
-			cases = append(cases, j.newTest(string(item.Kind), item.String()))
-		}
-	}
-	return cases
+	j.addPlace(c, cmp.Or(e.Position, format.Position{File: c.File, Line: c.Line}), e.Saved)
 }
 
 // coverageProperties returns the expression coverage: in total and for each expression.
@@ -277,45 +262,28 @@ func properties(all ...propertyElement) *propertiesElement {
 	return &propertiesElement{set}
 }
 
-// caseSuites returns a suite for each area with selected cases.
-func (j *writer) caseSuites(entries []layout.Entry) (suites []suiteElement) {
-	entryOf, gapOf := map[string]layout.Entry{}, map[string]reports.Gap{} // by the id of the case
-	for _, e := range entries {
-		if e.Result != nil {
-			entryOf[e.Case] = e
+// suites returns the suites of some tests, in the order of their first tests.
+func (j *writer) suites(all []*test) (suites []suiteElement) {
+	var names []string
+	elements, results := map[string][]caseElement{}, map[string][]reports.Case{}
+	for _, t := range all {
+		name := t.suite()
+		if elements[name] == nil {
+			names = append(names, name)
+		}
+		elements[name] = append(elements[name], j.newElement(t))
+		if t.result != nil {
+			results[name] = append(results[name], *t.result)
 		}
 	}
-	for _, gap := range j.report.Gaps {
-		for _, item := range gap.Items {
-			if item.Kind == reports.KindCase {
-				gapOf[item.Name] = gap
-			}
-		}
-	}
-	var areas []string
-	tests, results := map[string][]caseElement{}, map[string][]reports.Case{}
-	for _, r := range j.report.Cases {
-		if r.Cause == reports.CauseDeselected {
-			continue
-		}
-		c := j.newCase(r)
-		if e, hasEntry := entryOf[r.ID]; hasEntry {
-			j.addEntry(&c, e)
-		} else if gap, hasGap := gapOf[r.ID]; hasGap {
-			j.addGap(&c, gap)
-		}
-		if tests[r.Area] == nil {
-			areas = append(areas, r.Area)
-		}
-		tests[r.Area], results[r.Area] = append(tests[r.Area], c), append(results[r.Area], r)
-	}
-	for _, area := range areas {
-		suites = append(suites, j.areaSuite(area, tests[area], results[area]))
+	for _, name := range names {
+		suites = append(suites, j.suite(name, elements[name], results[name]))
 	}
 	return suites
 }
 
-func (j *writer) areaSuite(id string, tests []caseElement, results []reports.Case) suiteElement {
+// suite returns a suite with the times of its cases, and the counts of the area with this id.
+func (j *writer) suite(id string, tests []caseElement, results []reports.Case) suiteElement {
 	r := j.report
 	var sum time.Duration
 	var start time.Time
@@ -326,27 +294,30 @@ func (j *writer) areaSuite(id string, tests []caseElement, results []reports.Cas
 		sum += max(result.Duration, 0)
 	}
 	var own []propertyElement
-	for _, area := range layout.LedgerOf(r).Areas {
+	for _, area := range layout.ConformanceOf(r).Areas {
 		if area.ID == id {
 			b := area.BehaviorCounts
 			own = []propertyElement{
 				{"title", area.Title},
-				{"behaviors-held", strconv.Itoa(b.Held)},
+				{"behaviors-passed", strconv.Itoa(b.Passed)},
 				{"behaviors-failed", strconv.Itoa(b.Failed)},
-				{"behaviors-lacking", strconv.Itoa(b.Lacking)},
-				{"behaviors-unproven", strconv.Itoa(b.Unproven)},
+				{"behaviors-known-fault", strconv.Itoa(b.KnownFault)},
+				{"behaviors-optional", strconv.Itoa(b.Optional)},
+				{"behaviors-not-checked", strconv.Itoa(b.NotChecked)},
 				{"behaviors-not-applicable", strconv.Itoa(b.NotApplicable)},
 			}
 		}
 	}
-	return j.newSuite(cmp.Or(layout.Line(id), "cases"), cmp.Or(start, r.Start), tests, sum, own...)
+	return j.newSuite(id, cmp.Or(start, r.Start), tests, sum, own...)
 }
 
 // newSuite returns a suite with the properties of the target, and its own.
 func (j *writer) newSuite(
 	name string, start time.Time, cases []caseElement, sum time.Duration, own ...propertyElement,
 ) suiteElement {
-	target := []propertyElement{{"target", j.report.Target.Name}, {"kubernetes-version", j.report.Target.Version}}
+	target := []propertyElement{
+		{"target", cmp.Or(j.report.Target.Name, "unknown")}, {"kubernetes-version", j.report.Target.Version},
+	}
 	s := suiteElement{
 		Name:       name,
 		Tests:      len(cases),
@@ -374,14 +345,26 @@ func (j *writer) newCase(r reports.Case) caseElement {
 	c.Time, c.SystemOut = seconds(r.Duration), systemOut(append(retries(r), transcript(r)...))
 	switch r.Outcome {
 	case reports.Pass:
-		c.SystemOut = systemOut(slices.Concat(retries(r), layout.Decisions(r), layout.SkippedSteps(r)))
-	case reports.Tolerated:
-		c.Skipped = newProblem("tolerated", "tolerated: "+r.Reason, layout.Details(r, nil))
+		c.SystemOut = systemOut(slices.Concat(j.describe(r), retries(r), layout.Decisions(r), layout.SkippedSteps(r)))
+	case reports.KnownFault, reports.Optional:
+		c.Skipped = newProblem(string(r.Outcome), r.Reason, layout.Details(r, nil))
 	case reports.NotRun:
 		c.Skipped = newProblem("not-run", "not run: "+r.NotRunReason(), nil)
 	}
 	j.addFlavor(&c, r)
 	return c
+}
+
+// describe says what a case tests.
+func (j *writer) describe(r reports.Case) (t layout.Text) {
+	if r.Title != "" {
+		t.Add(layout.Plain, 0, "%s", layout.Line(r.Title))
+	}
+	for _, id := range r.Behaviors {
+		t.Add(layout.Plain, 0, "behavior %s: %s", id, layout.Line(j.behaviors[id].Statement))
+	}
+	t.Add(layout.Plain, 0, "file: %s", layout.Position(r.File, r.Line))
+	return t
 }
 
 // systemOut returns the system-out element for the text, or nil if the text is empty.

@@ -138,8 +138,8 @@ func TestReaders(t *testing.T) {
 			for _, f := range faults {
 				t.Error(f)
 			}
-			if len(cases) != len(ids)+4 {
-				t.Errorf("%d cases, want %d, the run and three gaps", len(cases), len(ids))
+			if len(cases) != len(ids)+2 {
+				t.Errorf("%d cases, want %d, the run and the gaps", len(cases), len(ids))
 			}
 			for id, outcome := range ids {
 				got, ok := cases[reader.key("matching-rules", class, "matching-rules/operations/"+id)]
@@ -197,18 +197,17 @@ func TestOutcomes(t *testing.T) {
 	strict.Strict = true
 	cases := samples.Passing()
 	cases[2].Outcome, cases[2].Cause = reports.NotRun, reports.CauseDeselected
-	const failures = "run; contract.answers create failure; contract.answers update failure; "
+	const ofWebhook = "run; contract.answers pods.example.com failure; contract.timeout pods.example.com %[1]s; " +
+		"contract.idempotent pods.example.com; gap %[1]s; input.valid; input.unique-keys"
 	for name, tt := range map[string]struct {
 		run  reports.Result
 		want string
 	}{
-		"findings": {samples.WebhookRun(), failures + "contract.timeout skipped; contract.answers delete skipped; " +
-			"gap webhook a.example.com skipped; gap webhook b.example.com skipped; rule contract.idempotent"},
-		"strict": {strict, failures + "contract.timeout failure; contract.answers delete skipped; " +
-			"gap webhook a.example.com failure; gap webhook b.example.com failure; rule contract.idempotent"},
+		"findings": {samples.WebhookRun(), fmt.Sprintf(ofWebhook, "skipped")},
+		"strict":   {strict, fmt.Sprintf(ofWebhook, "failure")},
 		"a selection": {samples.Selected(reports.Selection{Focus: "operations"}, cases...),
-			"run; matching-rules/operations/create; matching-rules/operations/namespaced"},
-		"nothing": {reports.Result{}, "run error"},
+			"run; matching-rules/operations/create; matching-rules/operations/namespaced; gap"},
+		"nothing": {reports.Result{}, "run error; gap skipped; input.valid skipped; input.unique-keys skipped"},
 	} {
 		root, _ := write(t, reports.New(tt.run))
 		var got []string
@@ -240,7 +239,7 @@ func TestTimestamps(t *testing.T) {
 	alone.ID, alone.Area = "invocation-order/names/alone", "invocation-order"
 	root, _ := write(t, reports.New(samples.Run(unstarted, late, early, alone)))
 	for _, suite := range root.all("testsuite") {
-		want := map[string]string{"run": "2026-03-01T12:00:00", "gaps": "2026-03-01T12:00:00",
+		want := map[string]string{"run": "2026-03-01T12:00:00", "rules": "2026-03-01T12:00:00",
 			"matching-rules":   "2026-03-01T12:00:05",
 			"invocation-order": "2026-03-01T12:00:00"}[suite.attrs["name"]]
 		if got := suite.attrs["timestamp"]; got != want {

@@ -112,27 +112,27 @@ func (s xsd) validate(n *node, path string) []string {
 	if !ok {
 		return []string{path + ": no such element"}
 	}
-	definition := element.child("complexType")
-	if definition == nil {
-		definition = s.types[element.attrs["type"]]
+	crd := element.child("complexType")
+	if crd == nil {
+		crd = s.types[element.attrs["type"]]
 	}
-	if definition.name == "simpleType" {
+	if crd.name == "simpleType" {
 		if len(n.children)+len(n.attrs) > 0 {
 			return []string{path + ": must hold text alone"}
 		}
-		return s.value(definition, n.text, path)
+		return s.value(crd, n.text, path)
 	}
-	faults := s.attributes(definition, n, path)
-	if strings.TrimSpace(n.text) != "" && definition.attrs["mixed"] != "true" {
+	faults := s.attributes(crd, n, path)
+	if strings.TrimSpace(n.text) != "" && crd.attrs["mixed"] != "true" {
 		faults = append(faults, fmt.Sprintf("%s: must not hold the text %q", path, n.text))
 	}
-	return append(faults, s.content(definition.child("sequence"), n, path)...)
+	return append(faults, s.content(crd.child("sequence"), n, path)...)
 }
 
-func (s xsd) attributes(definition, n *node, path string) []string {
+func (s xsd) attributes(crd, n *node, path string) []string {
 	var faults []string
 	known := map[string]bool{}
-	for _, a := range definition.all("attribute") {
+	for _, a := range crd.all("attribute") {
 		name := a.attrs["name"]
 		known[name] = true
 		value, ok := n.attrs[name]

@@ -19,16 +19,15 @@ type AreaRow struct {
 
 // AreaCell shows the counts of one area in one report.
 type AreaCell struct {
-	// Mark is the CSS class of the cell: good, soft (some behaviors did not hold), bad, or none if
+	// Mark is the CSS class of the cell: good, soft (some behaviors did not pass), bad, or none if
 	// nothing was run or nothing applies.
 	Mark string
 	// Cases says how many cases passed, Others counts the other outcomes, and Behaviors says how
-	// many behaviors held.
+	// many behaviors passed.
 	Cases, Others, Behaviors string
 }
 
-// AreaTable returns a row for each selected area of the reports, in the order of their ledgers, and the row of
-// totals.
+// AreaTable returns a row for each selected area of the reports, and the row of totals.
 func AreaTable(all []reports.Report) (rows []AreaRow, total AreaRow) {
 	for _, area := range AreasOfAll(all) {
 		isSelected := func(r reports.Report) bool {
@@ -45,7 +44,7 @@ func AreaTable(all []reports.Report) (rows []AreaRow, total AreaRow) {
 	}
 	total = AreaRow{Title: "Total"}
 	for _, r := range all {
-		total.Cells = append(total.Cells, NewAreaCell(LedgerOf(r).Total))
+		total.Cells = append(total.Cells, NewAreaCell(ConformanceOf(r).Total))
 	}
 	return rows, total
 }
@@ -55,7 +54,7 @@ func AreasOfAll(all []reports.Report) []format.Area {
 	var areas []format.Area
 	seen := map[string]bool{}
 	for _, r := range all {
-		for _, a := range LedgerOf(r).Areas {
+		for _, a := range ConformanceOf(r).Areas {
 			if !seen[a.ID] {
 				seen[a.ID] = true
 				areas = append(areas, a.Area)
@@ -67,7 +66,7 @@ func AreasOfAll(all []reports.Report) []format.Area {
 
 // AreaCounts returns the counts of an area in a report. They are zero if the report does not have the area.
 func AreaCounts(r reports.Report, area string) reports.Counts {
-	areas := LedgerOf(r).Areas
+	areas := ConformanceOf(r).Areas
 	i := slices.IndexFunc(areas, func(a reports.Area) bool { return a.ID == area })
 	if i < 0 {
 		return reports.Counts{}
@@ -82,7 +81,7 @@ const NoCases = "no cases"
 func NewAreaCell(c reports.Counts) AreaCell {
 	cell := AreaCell{
 		Cases:     fmt.Sprintf("%d of %d", c.CaseCounts.Pass, c.CaseCounts.All()),
-		Behaviors: fmt.Sprintf("%d of %d", c.BehaviorCounts.Held, c.BehaviorCounts.Applicable()),
+		Behaviors: fmt.Sprintf("%d of %d", c.BehaviorCounts.Passed, c.BehaviorCounts.Applicable()),
 	}
 	var others []string
 	for _, part := range []struct {
@@ -90,7 +89,8 @@ func NewAreaCell(c reports.Counts) AreaCell {
 		word string
 	}{
 		{c.CaseCounts.Fail, "failed"},
-		{c.CaseCounts.Tolerated, "tolerated"},
+		{c.CaseCounts.KnownFault, "with a known fault"},
+		{c.CaseCounts.Optional, "optional"},
 		{c.CaseCounts.Error, "with an error"},
 		{c.CaseCounts.NotRun, "not run"},
 	} {
@@ -106,7 +106,7 @@ func NewAreaCell(c reports.Counts) AreaCell {
 		cell.Mark = "none"
 	case c.BehaviorCounts.Applicable() == 0:
 		cell.Mark, cell.Behaviors = "none", "not applicable"
-	case c.BehaviorCounts.Held < c.BehaviorCounts.Applicable():
+	case c.BehaviorCounts.Passed < c.BehaviorCounts.Applicable():
 		cell.Mark = "soft"
 	default:
 		cell.Mark = "good"
@@ -181,11 +181,11 @@ func OutcomeMark(o reports.Outcome) string {
 // BehaviorMark returns the CSS class of a verdict on a behavior.
 func BehaviorMark(v reports.BehaviorVerdict) string {
 	switch v {
-	case reports.Held:
+	case reports.Passed:
 		return "good"
 	case reports.Failed:
 		return "bad"
-	case reports.Unproven, reports.Lacking:
+	case reports.NotChecked, reports.HasKnownFault, reports.IsOptional:
 		return "soft"
 	default:
 		return "none"

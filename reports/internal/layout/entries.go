@@ -42,7 +42,7 @@ const (
 // Entries returns the entries of a report in the order of the labels. Those of a rule are together.
 func Entries(r reports.Report) []Entry {
 	statements := map[string]string{}
-	for _, b := range LedgerOf(r).Behaviors {
+	for _, b := range ConformanceOf(r).Behaviors {
 		statements[b.ID] = b.Statement
 	}
 	cases := CasesByID(r)

@@ -17,11 +17,11 @@ type GapGroup struct {
 	Keys                     []string
 }
 
-// GapGroups returns the gaps of a report by their reasons.
-func GapGroups(r reports.Report) []GapGroup {
+// GapGroups returns gaps by their reasons.
+func GapGroups(gaps []reports.Gap) []GapGroup {
 	var groups []GapGroup
 	index := map[[3]string]int{}
-	for _, gap := range r.Gaps {
+	for _, gap := range gaps {
 		id := [...]string{Line(gap.Reason), Line(gap.Remedy), Line(gap.Accepted)}
 		if _, isKnown := index[id]; !isKnown {
 			index[id] = len(groups)
@@ -58,7 +58,14 @@ func countsOf(r reports.Result) string {
 
 // Effort says how much was tried, and in its last line what was checked, on which server, and how long
 // that took.
-func Effort(r reports.Report) (lines []string) {
+func Effort(r reports.Report) []string {
+	took := r.End.Sub(r.Start).Round(100 * time.Millisecond).Seconds()
+	return append(Statistics(r), Line(fmt.Sprintf("checked %s in %.1fs on %s %s", cmp.Or(countsOf(r.Result), "nothing"),
+		took, ServerName(r.Target), r.Target.Server)))
+}
+
+// Statistics says how much was tried.
+func Statistics(r reports.Report) (lines []string) {
 	for _, d := range r.Decisions {
 		counts := fmt.Sprintf("allowed %d, changed %d, denied %d", d.Allowed, d.Changed, d.Denied)
 		if d.Converted > 0 {
@@ -76,9 +83,7 @@ func Effort(r reports.Report) (lines []string) {
 	if len(statistics) > 0 {
 		lines = append(lines, Line(strings.Join(statistics, "; ")))
 	}
-	took := r.End.Sub(r.Start).Round(100 * time.Millisecond).Seconds()
-	return append(lines, Line(fmt.Sprintf("checked %s in %.1fs on %s %s", cmp.Or(countsOf(r.Result), "nothing"), took,
-		ServerName(r.Target), r.Target.Server)))
+	return lines
 }
 
 // Meaning says in one sentence what a verdict means for the reader.
@@ -101,8 +106,10 @@ func Meaning(v reports.Verdict) string {
 // ServerName returns the name and version of a target.
 func ServerName(t reports.TargetInfo) string { return Line(t.Name + " " + t.VersionText()) }
 
-// LedgerOf returns the ledger of a report, which is empty if it has none.
-func LedgerOf(r reports.Report) *reports.Ledger { return cmp.Or(r.Ledger, &reports.Ledger{}) }
+// ConformanceOf returns the verdicts on the behaviors in a report, which are empty if it has none.
+func ConformanceOf(r reports.Report) *reports.Conformance {
+	return cmp.Or(r.Conformance, &reports.Conformance{})
+}
 
 // HasSection reports whether a report has a section with the items of this kind.
 func HasSection(item reports.Item) bool {

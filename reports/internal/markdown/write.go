@@ -48,7 +48,7 @@ func Write(w io.Writer, all ...reports.Report) error {
 				}
 			}
 		}
-		for _, group := range layout.GapGroups(r) {
+		for _, group := range layout.GapGroups(r.Gaps) {
 			if group.Accepted == "" {
 				gaps = append(gaps, describeGap(group, where))
 			}
@@ -92,7 +92,7 @@ func areaTable(all []reports.Report, names []string) string {
 	var b strings.Builder
 	b.WriteString("### Areas\n\n| area |")
 	for _, name := range names {
-		fmt.Fprintf(&b, " %s: cases passed | behaviors held |", escape(name))
+		fmt.Fprintf(&b, " %s: cases passed | behaviors passed |", escape(name))
 	}
 	b.WriteString("\n|---|" + strings.Repeat("---:|---:|", len(all)) + "\n")
 	rows, total := layout.AreaTable(all)

@@ -46,9 +46,9 @@ type MatrixBehavior struct {
 
 // MatrixCell is the verdict of one report on one behavior.
 type MatrixCell struct {
-	// Verdict is empty if the report's ledger does not contain the behavior.
+	// Verdict is empty if the report's list of behaviors does not contain the behavior.
 	Verdict reports.BehaviorVerdict
-	// Note explains a verdict other than held: it names the failed cases or says why none was run.
+	// Note explains a verdict other than passed: it names the failed cases or says why none was run.
 	Note string
 }
 
@@ -81,7 +81,7 @@ type MatrixFault struct {
 func (m Matrix) Faults() []MatrixFault {
 	var all []MatrixFault
 	for i, c := range m.Columns {
-		for _, f := range c.Report.Ledger.Faults {
+		for _, f := range c.Report.Conformance.Faults {
 			at := slices.IndexFunc(all, func(other MatrixFault) bool { return other.ID == f.ID })
 			if at < 0 {
 				at, all = len(all), append(all, MatrixFault{f.Fault, make([]reports.FaultState, len(m.Columns))})
@@ -102,7 +102,7 @@ func New(parts ...reports.NamedReport) (Matrix, error) {
 	var m Matrix
 	titles := map[string]int{}
 	for _, p := range parts {
-		if p.Report.Ledger == nil {
+		if p.Report.Conformance == nil {
 			return Matrix{}, fmt.Errorf("%s: only reports of gatehouse conformance have behaviors",
 				p.Name)
 		}
@@ -116,7 +116,7 @@ func New(parts ...reports.NamedReport) (Matrix, error) {
 			title = layout.Line(title + " (" + p.Name + ")")
 		}
 		m.Columns = append(m.Columns, MatrixColumn{Title: title, Report: p.Report})
-		for _, a := range p.Report.Ledger.Areas {
+		for _, a := range p.Report.Conformance.Areas {
 			if _, there := areas[a.ID]; !there {
 				areas[a.ID] = len(m.Areas)
 				m.Areas = append(m.Areas, MatrixArea{Area: a.Area, Counts: make([]reports.Counts, len(parts))})
@@ -124,7 +124,7 @@ func New(parts ...reports.NamedReport) (Matrix, error) {
 			m.Areas[areas[a.ID]].Counts[i] = a.Counts
 		}
 		results := layout.CasesByID(p.Report)
-		for _, b := range p.Report.Ledger.Behaviors {
+		for _, b := range p.Report.Conformance.Behaviors {
 			at, there := places[b.ID]
 			if !there {
 				area := &m.Areas[areas[b.Area]]
@@ -139,7 +139,7 @@ func New(parts ...reports.NamedReport) (Matrix, error) {
 	return m, nil
 }
 
-// cellNote explains a verdict other than held.
+// cellNote explains a verdict other than passed.
 func cellNote(b reports.Behavior, results map[string]reports.Case) string {
 	if b.Verdict != reports.Failed {
 		return layout.Line(b.Reason)

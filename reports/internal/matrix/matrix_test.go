@@ -34,16 +34,16 @@ func TestNew(t *testing.T) {
 	}
 	const failed = "label `first` is <missing> | *gone*"
 	want := map[string]string{
-		"webhook.breaks": "held | failed: matching-rules/operations/breaks: " + failed,
+		"webhook.breaks": "passed | failed: matching-rules/operations/breaks: " + failed,
 		"webhook.worse": "failed: matching-rules/operations/worse: " + failed +
 			" | failed: matching-rules/operations/worse: " + failed + "; and 1 other case",
-		"webhook.mended":   "failed: matching-rules/operations/mended: " + failed + " | held",
-		"webhook.slow":     "held | held",
-		"webhook.left":     "held | unproven: hooks: the target cannot",
-		"webhook.gone":     "held | not in its ledger",
-		"webhook.new":      "not in its ledger | failed: matching-rules/operations/new: " + failed,
-		"webhook.taken-up": "unproven: hooks: the target cannot | held",
-		"webhook.same":     "held | held",
+		"webhook.mended":   "failed: matching-rules/operations/mended: " + failed + " | passed",
+		"webhook.slow":     "passed | passed",
+		"webhook.left":     "passed | not-checked: hooks: the target cannot",
+		"webhook.gone":     "passed | not listed",
+		"webhook.new":      "not listed | failed: matching-rules/operations/new: " + failed,
+		"webhook.taken-up": "not-checked: hooks: the target cannot | passed",
+		"webhook.same":     "passed | passed",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("cells (-want +got):\n%s", diff)
@@ -61,8 +61,8 @@ func TestNew(t *testing.T) {
 func TestMatrixMoves(t *testing.T) {
 	before, _ := changedRuns()
 	moved, after := samples.Run(samples.Passing()...), reports.NamedReport{}
-	moved.Ledger.Behaviors[0].Area = "invocation-order"
-	moved.Ledger.Behaviors[0].ID = before.Report.Ledger.Behaviors[0].ID
+	moved.Conformance.Behaviors[0].Area = "invocation-order"
+	moved.Conformance.Behaviors[0].ID = before.Report.Conformance.Behaviors[0].ID
 	after = reports.NamedReport{Name: "b", Report: reports.New(moved)}
 	m, err := New(before, after)
 	if err != nil {
@@ -71,7 +71,7 @@ func TestMatrixMoves(t *testing.T) {
 	count := 0
 	for _, a := range m.Areas {
 		for _, b := range a.Behaviors {
-			if b.ID == before.Report.Ledger.Behaviors[0].ID {
+			if b.ID == before.Report.Conformance.Behaviors[0].ID {
 				count++
 			}
 		}
@@ -160,18 +160,18 @@ func TestMatrixOfReleases(t *testing.T) {
 	samples.Golden(t, "releases.md", page.Bytes())
 }
 
-// withLedger returns a run with the same cases and another ledger.
-func withLedger(run reports.Result, ledger *format.Ledger) reports.Result {
+// withBehaviors returns a run with the same cases and another list of behaviors.
+func withBehaviors(run reports.Result, listed *format.BehaviorList) reports.Result {
 	other := reports.Result{Name: run.Name, Unit: run.Unit, Target: run.Target}
 	other.AddCases(run.Cases)
-	other.AddLedger(ledger)
+	other.AddConformance(listed)
 	return other
 }
 
 // changedRuns returns two runs between which behaviors change in every possible way.
 func changedRuns() (before, after reports.NamedReport) {
-	ledger := func(ids ...string) *format.Ledger {
-		l := &format.Ledger{Areas: samples.Ledger().Areas[:2]}
+	listed := func(ids ...string) *format.BehaviorList {
+		l := &format.BehaviorList{Areas: samples.BehaviorList().Areas[:2]}
 		for _, id := range ids {
 			l.Behaviors = append(l.Behaviors, format.Behavior{
 				ID: id, Area: "matching-rules", Statement: "It is so: a | b <c>.", Level: format.Must,
@@ -201,14 +201,14 @@ func changedRuns() (before, after reports.NamedReport) {
 		result("slow", reports.Pass, 1), result("left", reports.Pass, 1), result("gone", reports.Pass, 1),
 		result("taken-up", reports.NotRun, 0),
 		result("same", reports.Pass, 1))
-	early = withLedger(early, ledger("webhook.worse", "webhook.same", "webhook.breaks", "webhook.mended", "webhook.slow",
+	early = withBehaviors(early, listed("webhook.worse", "webhook.same", "webhook.breaks", "webhook.mended", "webhook.slow",
 		"webhook.left", "webhook.gone", "webhook.taken-up"))
 	late := samples.Run(result("worse", reports.Fail, 1), alike(reports.Fail), result("breaks", reports.Fail, 1),
 		result("mended", reports.Pass, 1),
 		result("slow", reports.Pass, 3), result("left", reports.NotRun, 0), result("new", reports.Fail, 1),
 		result("taken-up", reports.Pass, 1),
 		result("same", reports.Pass, 2))
-	late = withLedger(late, ledger("webhook.worse", "webhook.new", "webhook.same", "webhook.breaks", "webhook.mended",
+	late = withBehaviors(late, listed("webhook.worse", "webhook.new", "webhook.same", "webhook.breaks", "webhook.mended",
 		"webhook.slow", "webhook.left", "webhook.taken-up"))
 	late.Target.Version = "v1.38.0"
 	return reports.NamedReport{Name: "out/a/report.json", Report: reports.New(early)},

@@ -15,9 +15,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
-// heldOf returns how many of the applicable behaviors held, and how many failed.
-func heldOf(c reports.BehaviorCounts) string {
-	text := fmt.Sprintf("%d/%d", c.Held, c.Applicable())
+// passedOf returns how many of the applicable behaviors passed, and how many failed.
+func passedOf(c reports.BehaviorCounts) string {
+	text := fmt.Sprintf("%d/%d", c.Passed, c.Applicable())
 	if c.Failed > 0 {
 		text += fmt.Sprintf(", %d failed", c.Failed)
 	}
@@ -32,12 +32,12 @@ func WriteText(w io.Writer, m Matrix, o reports.TextOptions) error {
 	for _, a := range m.Areas {
 		row := []string{layout.Line(a.ID)}
 		for _, c := range a.Counts {
-			row = append(row, heldOf(c.BehaviorCounts))
+			row = append(row, passedOf(c.BehaviorCounts))
 		}
 		rows = append(rows, row)
 	}
 	rows = append(rows,
-		m.row("total", func(c MatrixColumn) string { return heldOf(c.Report.Ledger.Total.BehaviorCounts) }),
+		m.row("total", func(c MatrixColumn) string { return passedOf(c.Report.Conformance.Total.BehaviorCounts) }),
 		m.row("verdict", func(c MatrixColumn) string { return verdictOf(c.Report) }))
 	grid(p, rows)
 	differences := m.Differences()
@@ -85,7 +85,7 @@ func grid(p *layout.Printer, rows [][]string) {
 
 func cellStyle(v reports.BehaviorVerdict) layout.Style {
 	switch v {
-	case reports.Held:
+	case reports.Passed:
 		return layout.Added
 	case reports.Failed:
 		return layout.Removed
@@ -96,7 +96,7 @@ func cellStyle(v reports.BehaviorVerdict) layout.Style {
 
 // cellText returns the verdict and its explanation.
 func cellText(c MatrixCell) string {
-	text := cmp.Or(string(c.Verdict), "not in its ledger")
+	text := cmp.Or(string(c.Verdict), "not listed")
 	if c.Note != "" {
 		text += ": " + c.Note
 	}
@@ -106,18 +106,20 @@ func cellText(c MatrixCell) string {
 // cellMark returns the verdict as a symbol and a word, so that readers need not distinguish colors.
 func cellMark(v reports.BehaviorVerdict) string {
 	switch v {
-	case reports.Held:
-		return "✓ held"
+	case reports.Passed:
+		return "✓ passed"
 	case reports.Failed:
 		return "✗ failed"
-	case reports.Lacking:
-		return "! lacking"
-	case reports.Unproven:
-		return "? unproven"
+	case reports.HasKnownFault:
+		return "! known fault"
+	case reports.IsOptional:
+		return "! optional"
+	case reports.NotChecked:
+		return "? not checked"
 	case reports.NotApplicable:
 		return "– n.a."
 	default:
-		return "not in ledger"
+		return "not listed"
 	}
 }
 
@@ -158,7 +160,7 @@ func WriteMarkdown(w io.Writer, m Matrix) error {
 	page.head("server")
 	page.line(m.row("**verdict**", func(c MatrixColumn) string { return "**" + markdownText(verdictOf(c.Report)) + "**" }))
 	page.line(m.row("cases executed", func(c MatrixColumn) string {
-		return fmt.Sprint(c.Report.Ledger.Total.CaseCounts.Executed())
+		return fmt.Sprint(c.Report.Conformance.Total.CaseCounts.Executed())
 	}))
 	page.line(m.row("with wording notes", func(c MatrixColumn) string { return fmt.Sprint(withOtherWording(c.Report)) }))
 	page.faults()
@@ -236,8 +238,8 @@ func openIfShort(lines int) string {
 func (p *markdownMatrix) differences() {
 	differences := slices.DeleteFunc(p.Differences(), func(b MatrixBehavior) bool {
 		return !slices.ContainsFunc(b.Cells, func(c MatrixCell) bool {
-			return c.Verdict != reports.Held && c.Verdict != reports.NotApplicable &&
-				(c.Verdict != reports.Lacking || b.Level == format.May)
+			return c.Verdict != reports.Passed && c.Verdict != reports.NotApplicable &&
+				c.Verdict != reports.HasKnownFault
 		})
 	})
 	if len(differences) == 0 {
@@ -253,7 +255,7 @@ func (p *markdownMatrix) differences() {
 		cells := []string{markdownCode(d.ID) + "<br>" + markdownText(d.Statement)}
 		for _, c := range d.Cells {
 			cell := cellMark(c.Verdict)
-			if c.Note != "" && (c.Verdict == reports.Failed || c.Verdict == reports.Unproven) {
+			if c.Note != "" && (c.Verdict == reports.Failed || c.Verdict == reports.NotChecked) {
 				cell += ": " + markdownText(layout.Cut(c.Note, markdownLineLimit))
 			}
 			cells = append(cells, cell)
@@ -263,17 +265,17 @@ func (p *markdownMatrix) differences() {
 }
 
 func (p *markdownMatrix) areas() {
-	p.text.WriteString("\n### Areas\n\nThe cells show how many of the applicable behaviors held.\n\n")
+	p.text.WriteString("\n### Areas\n\nThe cells show how many of the applicable behaviors passed.\n\n")
 	p.head("area")
 	for _, a := range p.Areas {
 		cells := []string{markdownText(cmp.Or(a.Title, a.ID))}
 		for _, c := range a.Counts {
-			cells = append(cells, heldOf(c.BehaviorCounts))
+			cells = append(cells, passedOf(c.BehaviorCounts))
 		}
 		p.line(cells)
 	}
 	p.line(p.row("**total**", func(c MatrixColumn) string {
-		return "**" + heldOf(c.Report.Ledger.Total.BehaviorCounts) + "**"
+		return "**" + passedOf(c.Report.Conformance.Total.BehaviorCounts) + "**"
 	}))
 }
 
@@ -284,7 +286,7 @@ var matrixPage string
 // areas, the behaviors on which the reports differ, and all behaviors, folded by area.
 func WriteHTML(w io.Writer, m Matrix) error {
 	page, err := template.New("matrix").Funcs(template.FuncMap{
-		"held": heldOf, "mark": cellMark, "clean": layout.Line, "verdict": verdictOf,
+		"passed": passedOf, "mark": cellMark, "clean": layout.Line, "verdict": verdictOf,
 		"withOtherWording": withOtherWording, "faultMark": faultMark, "fix": fixOf,
 		"class": func(v reports.BehaviorVerdict) string { return cmp.Or(string(v), "absent") },
 		"bad":   func(v reports.Verdict) bool { return v.ExitStatus() != 0 },

@@ -20,8 +20,8 @@ import (
 // Start is when the sample runs started.
 var Start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// Ledger returns the ledger of the sample runs.
-func Ledger() *format.Ledger {
+// BehaviorList returns the list of behaviors of the sample runs.
+func BehaviorList() *format.BehaviorList {
 	behavior := func(area, id string, level format.Level, kind format.Kind) format.Behavior {
 		return format.Behavior{
 			ID: id, Area: area, Statement: "Something is so.", Level: level, Kind: kind,
@@ -31,7 +31,7 @@ func Ledger() *format.Ledger {
 	}
 	later := behavior("matching-rules", "webhook.match.later", format.Must, format.Documented)
 	later.Since = "1.40"
-	return &format.Ledger{
+	return &format.BehaviorList{
 		Areas: []format.Area{
 			{ID: "matching-rules", Title: "Rules", Description: "Which requests a rule selects."},
 			{ID: "invocation-order", Title: "Order", Description: "In which order webhooks run."},
@@ -78,18 +78,18 @@ func Passing() []reports.Case {
 // FaultyRun returns a conformant run of a release with known faults. A case shows one of them, another one
 // has no case, and the third is fixed. The server also lacks an optional behavior.
 func FaultyRun() reports.Result {
-	ledger := Ledger()
-	ledger.Faults = []format.Fault{
+	listed := BehaviorList()
+	listed.Faults = []format.Fault{
 		{ID: "shown", Symptom: "A rule matches too much.", Issue: "https://example.com/1", Fixed: []string{"1.37.5"}},
 		{ID: "race", Symptom: "A rule sometimes does not match.", Issue: "https://example.com/2"},
 		{ID: "old", Symptom: "No rule matches.", Issue: "https://example.com/3", Fixed: []string{"1.36.0"}},
 	}
-	shown := Result("faulty", 30, reports.Tolerated, "webhook.match.wildcard")
+	shown := Result("faulty", 30, reports.KnownFault, "webhook.match.wildcard")
 	shown.Fault, shown.Reason = "shown", "known fault shown"
 	shown.Failures = []reports.Failure{{Step: "steps[0]", Path: "expect.calls", Message: "a webhook was called"}}
-	optional := Result("optional", 40, reports.Tolerated, "webhook.order.parallel")
+	optional := Result("optional", 40, reports.Optional, "webhook.order.parallel")
 	optional.Reason, optional.Failures = "the behavior is optional", shown.Failures
-	return withLedger(ledger, reports.Selection{}, append(Passing(), shown, optional))
+	return withBehaviors(listed, reports.Selection{}, append(Passing(), shown, optional))
 }
 
 // Run returns the result of a conformance run with the given cases.
@@ -97,15 +97,15 @@ func Run(cases ...reports.Case) reports.Result { return Selected(reports.Selecti
 
 // Selected is like Run, for a selection.
 func Selected(selection reports.Selection, cases ...reports.Case) reports.Result {
-	return withLedger(Ledger(), selection, cases)
+	return withBehaviors(BehaviorList(), selection, cases)
 }
 
-func withLedger(ledger *format.Ledger, selection reports.Selection, cases []reports.Case) reports.Result {
+func withBehaviors(listed *format.BehaviorList, selection reports.Selection, cases []reports.Case) reports.Result {
 	r := begin("conformance", "Admission of envtest v1.37.3", reports.KindBehavior)
 	r.Target, r.End, r.Selection = Target(), Start.Add(83*time.Second), selection
 	r.Command = []string{"gatehouse", "conformance", "--target", "envtest"}
 	r.AddCases(cases)
-	r.AddLedger(ledger)
+	r.AddConformance(listed)
 	return r
 }
 
@@ -288,8 +288,8 @@ func PolicyRun() reports.Result {
 	return run
 }
 
-// DefinitionRun returns a run of tests of custom resources.
-func DefinitionRun() reports.Result {
+// CRDRun returns a run of tests of custom resources.
+func CRDRun() reports.Result {
 	run := begin("crd test", "crds", reports.KindCase)
 	for i, name := range []string{"invalid/no-spec", "invalid/wrong-range", "valid/good"} {
 		result := reports.Case{ID: "crds/" + name, Title: name, Area: "crds", File: "crds/" + name + ".yaml", Line: 1,
@@ -310,7 +310,7 @@ func DefinitionRun() reports.Result {
 	}
 	const schema = "spec.versions[0].schema.openAPIV3Schema.properties.spec"
 	run.Coverage = []reports.PolicyCoverage{
-		{Kind: reports.Definition, Name: "boxes.example.com", File: "crds/crd.yaml", Line: 1,
+		{Kind: reports.CRD, Name: "boxes.example.com", File: "crds/crd.yaml", Line: 1,
 			Expressions: []reports.ExpressionCoverage{
 				{Path: schema + ".x-kubernetes-validations[0].rule", Line: 20, Expression: "self.min <= self.max",
 					Boolean: true, True: 3, False: 1, Errors: 2, Cost: 5},
@@ -358,6 +358,7 @@ func WebhookRun() reports.Result {
 	list.Check(webhook)
 	for _, id := range []string{answers.ID, timeout.ID, "contract.idempotent"} {
 		list.Check(reports.Item{Kind: reports.KindRule, Name: id})
+		run.Tests = append(run.Tests, reports.Test{Rule: id, Item: webhook})
 	}
 	for _, name := range []string{"a.example.com", "b.example.com"} {
 		list.Add(reports.Item{Kind: reports.KindWebhook, Name: name, Position: at},
@@ -370,12 +371,12 @@ func WebhookRun() reports.Result {
 
 // ManyCases returns a run with n cases, of which some failed.
 func ManyCases(n int) reports.Result {
-	ledger := &format.Ledger{Areas: []format.Area{{ID: "many", Title: "Many"}}}
+	listed := &format.BehaviorList{Areas: []format.Area{{ID: "many", Title: "Many"}}}
 	run := begin("conformance", "Admission", reports.KindBehavior)
 	for i := range n {
 		id := fmt.Sprintf("behavior.%d", i/2)
 		if i%2 == 0 {
-			ledger.Behaviors = append(ledger.Behaviors, format.Behavior{ID: id, Area: "many", Statement: "It is so.",
+			listed.Behaviors = append(listed.Behaviors, format.Behavior{ID: id, Area: "many", Statement: "It is so.",
 				Level: format.Must, Kind: format.Documented})
 		}
 		r := reports.Case{ID: fmt.Sprintf("many/file/case-%d", i), Area: "many", Behaviors: []string{id},
@@ -391,6 +392,6 @@ func ManyCases(n int) reports.Result {
 		}
 		run.AddCases([]reports.Case{r})
 	}
-	run.AddLedger(ledger)
+	run.AddConformance(listed)
 	return run
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
-// coverage writes the expression coverage of each policy, and the validation rules of each definition.
+// coverage writes the expression coverage of each policy, and the validation rules of each CRD.
 func (p *writer) coverage(policies []reports.PolicyCoverage) {
 	rows := [][]string{{"expression coverage", "outcomes", ""}}
 	add := func(name string, covered, all int) {
@@ -17,7 +17,7 @@ func (p *writer) coverage(policies []reports.PolicyCoverage) {
 		})
 	}
 	for _, policy := range policies {
-		if covered, all := policy.Covered(); all > 0 { // a definition may have no validation rules
+		if covered, all := policy.Covered(); all > 0 { // a CRD may have no validation rules
 			add(layout.Line(policy.Name), covered, all)
 		}
 	}
@@ -31,7 +31,7 @@ func (p *writer) coverage(policies []reports.PolicyCoverage) {
 	p.columns(rows)
 	p.Line("")
 	for _, policy := range policies {
-		if policy.Kind == reports.Definition && len(policy.Expressions) > 0 {
+		if policy.Kind == reports.CRD && len(policy.Expressions) > 0 {
 			p.validationRules(policy)
 		}
 	}
@@ -39,11 +39,11 @@ func (p *writer) coverage(policies []reports.PolicyCoverage) {
 
 // validationRules lists the validation rules of a custom resource, with their results and costs.
 // Rules that are not covered are yellow.
-func (p *writer) validationRules(definition reports.PolicyCoverage) {
+func (p *writer) validationRules(crd reports.PolicyCoverage) {
 	const row = "%6s %9s %6s %6s %6s %7s  %s"
-	p.Line(layout.Line(definition.File))
+	p.Line(layout.Line(crd.File))
 	p.Line(p.Paint(layout.SGRBold, fmt.Sprintf(row, "line", "evaluated", "true", "false", "errors", "cost", "rule")))
-	for _, e := range definition.Expressions {
+	for _, e := range crd.Expressions {
 		isTrue, isFalse := fmt.Sprint(e.True), fmt.Sprint(e.False)
 		if !e.Boolean { // a messageExpression
 			isTrue, isFalse = "", ""

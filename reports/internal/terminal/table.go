@@ -2,6 +2,7 @@ package terminal
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -30,21 +31,23 @@ func tableColumns() []columnGroup {
 		{"cases", []column{
 			{"pass", layout.SGRGreen, func(c reports.Counts) int { return c.CaseCounts.Pass }},
 			{"fail", layout.SGRRed, func(c reports.Counts) int { return c.CaseCounts.Fail }},
-			{"tolerated", layout.SGRYellow, func(c reports.Counts) int { return c.CaseCounts.Tolerated }},
+			{"known-fault", layout.SGRYellow, func(c reports.Counts) int { return c.CaseCounts.KnownFault }},
+			{"optional", layout.SGRYellow, func(c reports.Counts) int { return c.CaseCounts.Optional }},
 			{"not-run", layout.SGRYellow, func(c reports.Counts) int { return c.CaseCounts.NotRun }},
 			{"error", layout.SGRRed, func(c reports.Counts) int { return c.CaseCounts.Error }},
 		}},
 		{"behaviors", []column{
-			{"held", layout.SGRGreen, func(c reports.Counts) int { return c.BehaviorCounts.Held }},
+			{"passed", layout.SGRGreen, func(c reports.Counts) int { return c.BehaviorCounts.Passed }},
 			{"failed", layout.SGRRed, func(c reports.Counts) int { return c.BehaviorCounts.Failed }},
-			{"lacking", layout.SGRYellow, func(c reports.Counts) int { return c.BehaviorCounts.Lacking }},
-			{"unproven", layout.SGRYellow, func(c reports.Counts) int { return c.BehaviorCounts.Unproven }},
+			{"known-fault", layout.SGRYellow, func(c reports.Counts) int { return c.BehaviorCounts.KnownFault }},
+			{"optional", layout.SGRYellow, func(c reports.Counts) int { return c.BehaviorCounts.Optional }},
+			{"not-checked", layout.SGRYellow, func(c reports.Counts) int { return c.BehaviorCounts.NotChecked }},
 			{"n.a.", layout.SGRFaint, func(c reports.Counts) int { return c.BehaviorCounts.NotApplicable }},
 		}},
 	}
 }
 
-// table writes the counts of the areas that have cases, and the total.
+// table writes the counts of the areas that have cases, and the total. It omits empty columns.
 func (p *writer) table(areas []reports.Area, total reports.Counts) {
 	var rows []reports.Area
 	var withoutCases, behaviors int
@@ -58,7 +61,12 @@ func (p *writer) table(areas []reports.Area, total reports.Counts) {
 	}
 	rows = append(rows, reports.Area{Area: format.Area{ID: "total"}, Counts: total})
 
+	const always = 2 // the columns for what has passed and failed
 	columns := tableColumns()
+	for i, g := range columns {
+		others := slices.DeleteFunc(g.columns[always:], func(c column) bool { return c.value(total) == 0 })
+		columns[i].columns = slices.Concat(g.columns[:always], others)
+	}
 	first, gap := p.tableWidths(rows, columns)
 	head, titles := fmt.Sprintf("%-*s", first, ""), fmt.Sprintf("%-*s", first, "area")
 	for _, g := range columns {

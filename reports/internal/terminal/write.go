@@ -48,19 +48,19 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 			p.findings(group)
 		}
 	}
-	if r.Ledger != nil && r.Selection.Partial() {
-		total := layout.NewAreaCell(r.Ledger.Total)
+	if r.Conformance != nil && r.Selection.Partial() {
+		total := layout.NewAreaCell(r.Conformance.Total)
 		p.Line(strings.TrimSuffix(total.Cases+" selected cases passed, "+total.Others, ", ") + "\n")
-	} else if r.Ledger != nil {
-		p.table(r.Ledger.Areas, r.Ledger.Total)
-		p.levels(r.Ledger.Levels)
+	} else if r.Conformance != nil {
+		p.table(r.Conformance.Areas, r.Conformance.Total)
+		p.levels(r.Conformance.Levels)
 	}
 	if p.All {
 		p.cases(r.Cases)
 		p.coverage(r.Coverage)
 		p.checked(r.Checked)
 	}
-	for _, group := range layout.GapGroups(r) {
+	for _, group := range layout.GapGroups(r.Gaps) {
 		p.gap(group, r.Strict)
 	}
 	for _, group := range notes {
@@ -189,17 +189,17 @@ func (p *writer) checked(items []reports.Item) {
 	}
 }
 
-// levels writes how many of the applicable behaviors held, by kind and level.
+// levels writes how many of the applicable behaviors passed, by kind and level.
 func (p *writer) levels(all []reports.LevelCounts) {
 	for _, kind := range []format.Kind{format.Documented, format.Observed} {
 		var parts []string
 		for _, c := range all {
 			if c.Kind == kind && c.All() > 0 {
-				parts = append(parts, fmt.Sprintf("%s %d of %d", c.Level, c.Held, c.Applicable()))
+				parts = append(parts, fmt.Sprintf("%s %d of %d", c.Level, c.Passed, c.Applicable()))
 			}
 		}
 		if len(parts) > 0 {
-			p.Line(fmt.Sprintf("%-10s behaviors that held: %s", kind, strings.Join(parts, ", ")))
+			p.Line(fmt.Sprintf("%-10s behaviors that passed: %s", kind, strings.Join(parts, ", ")))
 		}
 	}
 	p.Line("")

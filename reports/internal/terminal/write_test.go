@@ -32,7 +32,7 @@ func TestTextGolden(t *testing.T) {
 		"text-faults.txt":         {samples.FaultyRun(), reports.TextOptions{}},
 		"text-nothing.txt":        {samples.Run(), reports.TextOptions{}},
 		"text-policies.txt":       {samples.PolicyRun(), reports.TextOptions{}},
-		"text-definitions.txt":    {samples.DefinitionRun(), reports.TextOptions{All: true}},
+		"text-definitions.txt":    {samples.CRDRun(), reports.TextOptions{All: true}},
 		"text-policies-all.txt":   {samples.PolicyRun(), reports.TextOptions{All: true}},
 		"text-webhook.txt":        {samples.WebhookRun(), reports.TextOptions{Out: "out"}},
 		"text-webhook-all.txt":    {samples.WebhookRun(), reports.TextOptions{All: true}},
@@ -92,7 +92,7 @@ func TestTextManyFailures(t *testing.T) {
 	if got := strings.Count(out, "FAIL "); got != 500 {
 		t.Errorf("%d cases named, want 500", got)
 	}
-	if !strings.HasSuffix(out, "\nnot conformant: 1 of 6 behaviors checked, 500 failures (profile server)\n") {
+	if !strings.HasSuffix(out, "\nnot conformant: 500 failures, 1 gap; checked 1 of 6 behaviors (profile server)\n") {
 		t.Error("the verdict is not the last line")
 	}
 }

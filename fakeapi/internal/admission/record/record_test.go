@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -112,12 +111,12 @@ func TestLog(t *testing.T) {
 	}
 }
 
-// rules are the validation rules of a definition, with the same result for every object.
+// rules are the validation rules of a CRD, with the same result for every object.
 type rules []decision.Evaluation
 
 func (rules) UncountedSize() int { return 0 }
 
-func (rules) Definition() string { return "widgets.example.com" }
+func (rules) CRD() string { return "widgets.example.com" }
 
 func (r rules) Evaluate(_ context.Context, version string, _, old map[string]any) []decision.Evaluation {
 	results := slices.Clone(r)

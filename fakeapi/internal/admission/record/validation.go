@@ -20,8 +20,8 @@ const ValidationPlugin = "CustomResourceDefinition"
 
 // Validation evaluates the validation rules of a custom resource.
 type Validation interface {
-	// Definition returns the name of the CustomResourceDefinition.
-	Definition() string
+	// CRD returns the name of the CustomResourceDefinition.
+	CRD() string
 	// Evaluate returns the results of the rules in a version for an object. old is nil unless the
 	// object is updated.
 	Evaluate(ctx context.Context, version string, object, old map[string]any) []decision.Evaluation
@@ -66,7 +66,7 @@ func (v validated) addTo(record *decision.Record, rules Validation, status *meta
 		return
 	}
 	step := decision.Step{Attempt: v.attempt, Phase: decision.Validating, Plugin: ValidationPlugin,
-		Configuration: rules.Definition(), Outcome: decision.Allowed, Reason: "the object is valid"}
+		Configuration: rules.CRD(), Outcome: decision.Allowed, Reason: "the object is valid"}
 	if isInvalid {
 		step.Outcome, step.Reason = decision.Denied, errorsIn(status)
 	}

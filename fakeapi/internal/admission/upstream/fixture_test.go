@@ -146,7 +146,7 @@ func setup(c *cluster, q request) []format.Object {
 		add(params)
 	}
 	if e.kind.Group == widgets.Group {
-		objects = append(objects, decodeObject([]byte(widgetDefinition)))
+		objects = append(objects, decodeObject([]byte(widgetCRD)))
 	}
 	meta := metav1.ObjectMeta{Name: q.Name, Namespace: q.Namespace}
 	pod := corev1.PodSpec{Containers: []corev1.Container{{Name: "web", Image: "example.com/web"}}}
@@ -174,7 +174,7 @@ func setup(c *cluster, q request) []format.Object {
 	return objects
 }
 
-const widgetDefinition = `{
+const widgetCRD = `{
 	"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
 	"metadata": {"name": "widgets.example.com"},
 	"spec": {"group": "example.com", "scope": "Namespaced", "names": {"kind": "Widget", "plural": "widgets"}, "versions": [
@@ -278,13 +278,13 @@ func TestFixture(t *testing.T) {
 		c, q := g.cluster(), randomRequest(g.Rand)
 		text := fixture(c, q, send(t.Context(), newOurs(t, c), q, server), outcome{})
 		text = strings.Replace(text, "behaviors: []", "behaviors: [fuzz.found]", 1)
-		const ledger = `
+		const listed = `
 prefix: fuzz
 areas: [{id: fuzz-found, title: Fuzzing, description: Differences from upstream.}]
 behaviors:
 - {id: fuzz.found, area: fuzz-found, statement: It is as in k8s.io/apiserver., level: must, kind: observed, sources: [x], api: [v1]}
 `
-		files := fstest.MapFS{"behaviors.yaml": {Data: []byte(ledger)}, "fuzz-found/found.yaml": {Data: []byte(text)}}
+		files := fstest.MapFS{"behaviors.yaml": {Data: []byte(listed)}, "fuzz-found/found.yaml": {Data: []byte(text)}}
 		if _, err := format.Load(files, format.Options{}); err != nil {
 			t.Fatalf("seed %d: %v\n%s", seed, err, text)
 		}

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites name="gatehouse" tests="9" failures="1" errors="1" time="83.000000">
+<testsuites name="gatehouse" tests="7" failures="1" errors="1" time="83.000000">
   <testsuite name="run" tests="1" failures="0" errors="0" skipped="0" time="0.000000" timestamp="2026-03-01T12:00:00">
     <properties>
       <property name="target" value="envtest"></property>
@@ -13,7 +13,7 @@
       <system-out>NOTE case.steps matching-rules/operations/create: left out: steps[3]: target cannot: audit
 NOTE case.not-run matching-rules/operations/exec: target cannot: nodes
 checked 3 behaviors in 83.0s on envtest v1.37.3
-not conformant: 3 of 6 behaviors checked, 1 failure, 1 accepted by the baseline (profile server; 1 case ended in an error: matching-rules/operations/connect)
+not conformant: 1 failure, 3 gaps, 1 accepted by the baseline; checked 3 of 6 behaviors (profile server; 1 case ended in an error: matching-rules/operations/connect)
 </system-out>
     </testcase>
   </testsuite>
@@ -22,14 +22,18 @@ not conformant: 3 of 6 behaviors checked, 1 failure, 1 accepted by the baseline 
       <property name="target" value="envtest"></property>
       <property name="kubernetes-version" value="v1.37.3"></property>
       <property name="title" value="Rules"></property>
-      <property name="behaviors-held" value="0"></property>
+      <property name="behaviors-passed" value="0"></property>
       <property name="behaviors-failed" value="3"></property>
-      <property name="behaviors-lacking" value="0"></property>
-      <property name="behaviors-unproven" value="0"></property>
+      <property name="behaviors-known-fault" value="0"></property>
+      <property name="behaviors-optional" value="0"></property>
+      <property name="behaviors-not-checked" value="0"></property>
       <property name="behaviors-not-applicable" value="1"></property>
     </properties>
     <testcase classname="gatehouse.matching-rules.operations" name="matching-rules/operations/create" time="0.010000">
-      <system-out>left out: steps[3]: target cannot: audit
+      <system-out>Rules select by operation: create
+behavior webhook.match.operations.create: Something is so.
+file: fixtures/matching-rules/operations.yaml:12
+left out: steps[3]: target cannot: audit
 </system-out>
     </testcase>
     <testcase classname="gatehouse.matching-rules.operations" name="matching-rules/operations/update" time="0.010000">
@@ -105,24 +109,19 @@ run it again: gatehouse conformance --target envtest --focus '^matching-rules/op
 </error>
     </testcase>
   </testsuite>
-  <testsuite name="gaps" tests="3" failures="0" errors="0" skipped="3" time="0.000000" timestamp="2026-03-01T12:00:00">
+  <testsuite name="rules" tests="1" failures="0" errors="0" skipped="1" time="0.000000" timestamp="2026-03-01T12:00:00">
     <properties>
       <property name="target" value="envtest"></property>
       <property name="kubernetes-version" value="v1.37.3"></property>
     </properties>
-    <testcase classname="gatehouse.gap" name="gap behavior webhook.order.by-name" time="0.000000">
+    <testcase classname="gatehouse.gap" name="gap" time="0.000000">
       <skipped message="not checked: a case ended in an error" type="gap">not checked: a case ended in an error
-behavior webhook.order.by-name
-</skipped>
-    </testcase>
-    <testcase classname="gatehouse.gap" name="gap behavior webhook.order.parallel" time="0.000000">
-      <skipped message="not checked: target cannot: nodes" type="gap">not checked: target cannot: nodes
-behavior webhook.order.parallel
-</skipped>
-    </testcase>
-    <testcase classname="gatehouse.gap" name="gap behavior metrics.rejections" time="0.000000">
-      <skipped message="not checked: it has no case" type="gap">not checked: it has no case
-behavior metrics.rejections
+NOT CHECKED behavior webhook.order.by-name
+  a case ended in an error
+NOT CHECKED behavior webhook.order.parallel
+  target cannot: nodes
+NOT CHECKED behavior metrics.rejections
+  it has no case
 </skipped>
     </testcase>
   </testsuite>

@@ -67,7 +67,7 @@ func (e *pendingEffects) add(ctx context.Context, a *action, got *client.Respons
 	switch {
 	case resource == customResourceDefinitions:
 		if a.request.Method != http.MethodPost && a.request.Method != http.MethodDelete {
-			e.pending.Insert(resource) // no wait for new definitions: waitUntilServed checks them
+			e.pending.Insert(resource) // no wait for new CRDs: waitUntilServed checks them
 		}
 		return e.waitUntilServed(ctx, a, got)
 	case resource.Group == admissionregistrationv1.GroupName:
@@ -214,7 +214,7 @@ func (e *pendingEffects) waitForResource(
 	})
 }
 
-// whyNeverServed returns why the definition at this path is not served, if it is gone, has the names of
+// whyNeverServed returns why the CRD at this path is not served, if it is gone, has the names of
 // another custom resource, or has an invalid caBundle. Otherwise, it returns "".
 func (e *pendingEffects) whyNeverServed(ctx context.Context, path string) (string, error) {
 	got, err := e.server.client.Do(ctx, &client.Request{Method: http.MethodGet, Path: path})

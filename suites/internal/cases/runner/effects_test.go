@@ -14,8 +14,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
-// TestWaitForDeletedDefinition checks that the wait ends if discovery still lists a resource whose definition is gone.
-func TestWaitForDeletedDefinition(t *testing.T) {
+// TestWaitForDeletedCRD checks that the wait ends if discovery still lists a resource whose CRD is gone.
+func TestWaitForDeletedCRD(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/apis/example.com/v1", func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, `{"resources": [{"name": "things"}]}`)

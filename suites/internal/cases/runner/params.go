@@ -16,13 +16,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
-// defineParams creates format.ParamDefinitions, unless another process of the run has done that, and
+// defineParams creates format.ParamCRDs, unless another process of the run has done that, and
 // waits until they are served. They stay until the target stops.
 func (s *Server) defineParams(ctx context.Context) (schema.GroupVersion, error) {
 	ctx, cancel := context.WithTimeout(ctx, establishTimeout)
 	defer cancel()
 	version := format.ParamsVersion(cmp.Or(s.target.Labels()[RunLabel], "suite"))
-	for _, definition := range format.ParamDefinitions(version) {
+	for _, definition := range format.ParamCRDs(version) {
 		if err := s.define(ctx, version, definition.Unstructured()); err != nil {
 			return version, fmt.Errorf("define %s: %w", definition.Unstructured().GetName(), err)
 		}

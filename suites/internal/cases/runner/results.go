@@ -51,20 +51,20 @@ func InFocus(focus *regexp.Regexp, c *format.LoadedCase) bool {
 	return focus.MatchString(c.ID) || focus.MatchString(c.Title)
 }
 
-// applyLedger changes the outcome of a case that has a known fault, or that is optional. An exact run holds
-// what the ledger says about the server, also its faults.
-func (s *Server) applyLedger(c *format.LoadedCase, result *reports.Case) {
+// applyFaultAndLevel changes the outcome of a case that has a known fault, or that is optional. An exact
+// run requires what behaviors.yaml says about the server, also its faults.
+func (s *Server) applyFaultAndLevel(c *format.LoadedCase, result *reports.Case) {
 	info, isExact := s.target.Info(), s.Strictness == format.Exact
 	switch {
 	case result.Outcome == reports.Fail && c.Fault != nil && info.Excuses(*c.Fault):
-		result.Outcome, result.Reason = reports.Tolerated, "known fault "+c.Fault.ID
+		result.Outcome, result.Reason = reports.KnownFault, "known fault "+c.Fault.ID
 	case result.Outcome == reports.Fail && c.IsOptional() && !isExact:
-		result.Outcome, result.Reason = reports.Tolerated, "the behavior is optional"
+		result.Outcome, result.Reason = reports.Optional, "the behavior is optional"
 	case result.Outcome == reports.Pass && c.Fault != nil && info.Affects(*c.Fault) && isExact:
 		result.Outcome = reports.Fail
 		result.Failures = []reports.Failure{{
-			Message: "the case passes, but the ledger says that this server has the known fault " + c.Fault.ID,
-			Advice:  "correct the ledger, or run the suite without --exact",
+			Message: "the case passes, but behaviors.yaml says that this server has the known fault " + c.Fault.ID,
+			Advice:  "correct behaviors.yaml, or run the suite without --exact",
 		}}
 	}
 }

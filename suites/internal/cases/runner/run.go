@@ -54,7 +54,7 @@ func Run(ctx context.Context, s *Server, c *format.LoadedCase) reports.Case {
 
 // runOnce implements Run. It also returns the error in which the case ended, if it allows a retry.
 func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (result reports.Case, retryable error) {
-	defer s.applyLedger(c, &result)
+	defer s.applyFaultAndLevel(c, &result)
 	result = Describe(c)
 	result.Start = time.Now()
 	cause, reason := s.whyNotRun(ctx, c)

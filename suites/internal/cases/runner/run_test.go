@@ -426,7 +426,7 @@ func TestKnownFaults(t *testing.T) {
 		strictness          format.Strictness
 		want                reports.Outcome
 	}{
-		{"the release has it", "v1.34.3", failing, format.Contract, reports.Tolerated},
+		{"the release has it", "v1.34.3", failing, format.Contract, reports.KnownFault},
 		{"the release has the fix", "v1.35.0", failing, format.Contract, reports.Fail},
 		{"the vendor has fixed it", "v1.34.3-eks-1", passing, format.Contract, reports.Pass},
 		{"an exact run holds it", "v1.34.3", passing, format.Exact, reports.Fail},

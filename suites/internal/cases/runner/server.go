@@ -51,7 +51,7 @@ type Server struct {
 	defaultObjects func(context.Context) ([]string, error)
 	// username returns the name of the suite's own user.
 	username func(context.Context) (string, error)
-	// params returns the value of ${paramVersion}. The first call creates the definitions.
+	// params returns the value of ${paramVersion}. The first call creates the CRDs.
 	params func(context.Context) (schema.GroupVersion, error)
 }
 
@@ -127,7 +127,7 @@ func (s *Server) whyNotRun(ctx context.Context, c *format.LoadedCase) (reports.N
 		return reports.CauseVersion, fmt.Sprintf("the case applies to %s, but the target is %s", versions,
 			s.target.Info().VersionText())
 	}
-	// The ledger does not say what such a server should do, so the behaviors stay unproven.
+	// behaviors.yaml does not say what such a server should do, so the behaviors are not checked.
 	if c.Since == nil && !c.LikeKubectl && s.release.Emulated.LessThan(version.MustParse(format.OldestVersion)) {
 		return reports.CauseTarget, fmt.Sprintf("the case is written for Kubernetes %s and later, but the target is %s",
 			format.OldestVersion, s.target.Info().VersionText())

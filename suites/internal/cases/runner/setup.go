@@ -95,10 +95,10 @@ func (r *run) create(ctx context.Context, object format.Object, m *manifest.Obje
 	switch {
 	case !got.Succeeded():
 		r.fail(Rejected(m, got))
-	case m != nil && m.IsDefinition():
+	case m != nil && m.IsCRD():
 		reason, err := r.effects.whyNeverServed(ctx, a.objectPath(got))
 		if reason != "" {
-			r.fail(reports.Failure{Message: "the definition is not served: " + reason})
+			r.fail(reports.Failure{Message: "the CRD is not served: " + reason})
 		}
 		return err
 	case r.c.LikeKubectl && (m == nil || !m.IsAdmissionConfiguration()):
@@ -129,7 +129,7 @@ func Rejected(m *manifest.Object, got *client.Response) reports.Failure {
 	failure := reports.Failure{
 		Message: fmt.Sprintf("the object was rejected with code %d%s: %s", got.Code, faultPosition(m, got), got.Problem()),
 	}
-	if m != nil && !m.IsAdmissionConfiguration() && !m.IsDefinition() {
+	if m != nil && !m.IsAdmissionConfiguration() && !m.IsCRD() {
 		failure.Advice = "if a case should send this object, name its file there, as in {create: FILE}; all other " +
 			"manifests are created before each case"
 	}

@@ -29,13 +29,13 @@ type Leftover struct {
 	// Path is the object's path in the API, such as /api/v1/namespaces/demo.
 	Path string
 
-	name         string
-	isDefinition bool
+	name  string
+	isCRD bool
 }
 
 // FindLeftovers returns the objects with the label of the run with this id, or of any run if id is
 // "", in order of deletion. It omits namespaces that the server is already deleting, unless they are
-// blocked, and custom resources that are deleted with their definition. If it cannot list a resource,
+// blocked, and custom resources that are deleted with their CRD. If it cannot list a resource,
 // it returns the other objects with the error.
 func FindLeftovers(ctx context.Context, config *rest.Config, id string) ([]Leftover, error) {
 	l, err := newLister(ctx, config)
@@ -56,8 +56,8 @@ func FindLeftovers(ctx context.Context, config *rest.Config, id string) ([]Lefto
 		}
 		for _, o := range objects {
 			left := Leftover{Run: o.Labels[RunLabel], Path: r.Path(o.Namespace, o.Name, ""), name: o.Name,
-				isDefinition: r.GroupResource() == customResourceDefinitions}
-			if left.isDefinition {
+				isCRD: r.GroupResource() == customResourceDefinitions}
+			if left.isCRD {
 				definitions.Insert(o.Name)
 			}
 			isGoing := o.DeletionTimestamp != nil && isNamespace(left.Path) && !blocked.Has(o.Name)
@@ -89,7 +89,7 @@ func RemoveLeftovers(ctx context.Context, config *rest.Config, leftovers []Lefto
 	var errs []error
 	for _, left := range leftovers {
 		switch {
-		case left.isDefinition: // if the server rejects the patch, it will reject the deletion too
+		case left.isCRD: // if the server rejects the patch, it will reject the deletion too
 			_, err = c.Do(ctx, mergePatch(left.Path, `{"spec":{"conversion":{"strategy":"None","webhook":null}}}`))
 			errs = append(errs, err)
 		case isNamespace(left.Path):

@@ -50,14 +50,14 @@ func (l *loader) addManifests(table *tableFile, cases []*format.LoadedCase) *Tab
 		manifests = l.named
 	default:
 		manifests = l.manifestsIn(filepath.Dir(table.path))
-		if l.options.Definitions && !slices.ContainsFunc(manifests, (*manifest.Object).IsDefinition) {
+		if l.options.CRDs && !slices.ContainsFunc(manifests, (*manifest.Object).IsCRD) {
 			manifests = slices.Concat(l.neededManifests(l.manifests()), manifests)
 		}
 	}
-	if l.options.Definitions {
+	if l.options.CRDs {
 		manifests = slices.DeleteFunc(slices.Clone(manifests), (*manifest.Object).IsAdmissionConfiguration)
 	}
-	manifests = slices.Concat(missingDefinitions(manifests), manifests,
+	manifests = slices.Concat(missingCRDs(manifests), manifests,
 		l.missingBindings(root.Get("bind"), manifests, cases))
 	l.checkCreated(cases, manifests)
 	for _, c := range cases {
@@ -86,7 +86,7 @@ func withReplacements(manifests, replacements []*manifest.Object) []*manifest.Ob
 // Complete returns manifests as a table with bind: true has them.
 func Complete(manifests []*manifest.Object) []*manifest.Object {
 	bindings := newLoader(Options{Bind: true}).missingBindings(nil, manifests, nil)
-	return sortByRank(slices.Concat(missingDefinitions(manifests), manifests, bindings))
+	return sortByRank(slices.Concat(missingCRDs(manifests), manifests, bindings))
 }
 
 func sortByRank(manifests []*manifest.Object) []*manifest.Object {
@@ -251,7 +251,7 @@ func normalize(object format.Object) {
 func Objects(manifests []*manifest.Object) []map[string]any {
 	var objects []map[string]any
 	for _, m := range manifests {
-		if !m.IsDefinition() && !m.IsAdmissionConfiguration() {
+		if !m.IsCRD() && !m.IsAdmissionConfiguration() {
 			objects = append(objects, m.Object)
 		}
 	}

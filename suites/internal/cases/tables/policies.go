@@ -16,10 +16,10 @@ import (
 
 // neededManifests returns the manifests that tables need from files with many other objects.
 func (l *loader) neededManifests(all []*manifest.Object) []*manifest.Object {
-	if !l.options.Definitions {
+	if !l.options.CRDs {
 		return neededByPolicies(all)
 	}
-	return slices.DeleteFunc(slices.Clone(all), func(m *manifest.Object) bool { return !m.IsDefinition() })
+	return slices.DeleteFunc(slices.Clone(all), func(m *manifest.Object) bool { return !m.IsCRD() })
 }
 
 // Needed returns the policies among the manifests and what they need. Without policies, it returns nil.
@@ -31,7 +31,7 @@ func Needed(all []*manifest.Object) []*manifest.Object {
 }
 
 // neededByPolicies returns the policies among the manifests and what they need: bindings, params,
-// namespaces, roles, and the definitions of the custom resources that they match or use as params.
+// namespaces, roles, and the CRDs of the custom resources that they match or use as params.
 // It returns all manifests if there are no policies.
 func neededByPolicies(all []*manifest.Object) []*manifest.Object {
 	if !slices.ContainsFunc(all, (*manifest.Object).IsPolicy) {
@@ -74,12 +74,12 @@ func paramKind(policy *manifest.Object) schema.GroupVersionKind {
 	return schema.FromAPIVersionAndKind(kind["apiVersion"], kind["kind"])
 }
 
-// missingDefinitions returns definitions for the params of policies whose kinds the manifests do
-// not define. Gatekeeper, for example, generates these definitions. The params can have any fields.
-func missingDefinitions(manifests []*manifest.Object) []*manifest.Object {
+// missingCRDs returns CRDs for the params of policies whose kinds the manifests do
+// not define. Gatekeeper, for example, generates these CRDs. The params can have any fields.
+func missingCRDs(manifests []*manifest.Object) []*manifest.Object {
 	defined := map[schema.GroupKind]bool{}
 	for _, m := range manifests {
-		if m.IsDefinition() {
+		if m.IsCRD() {
 			group, _, _ := unstructured.NestedString(m.Object, "spec", "group")
 			kind, _, _ := unstructured.NestedString(m.Object, "spec", "names", "kind")
 			defined[schema.GroupKind{Group: group, Kind: kind}] = true

@@ -25,15 +25,15 @@ import (
 //
 // The functions in this file replace them by the full forms.
 
-// stepFields are the fields of a step that a row can have, too. A field that steps and cases have,
+// stepFields are the fields of a step that a case can have, too. A field that steps and cases have,
 // such as title, belongs to the case.
 var stepFields = slices.DeleteFunc(tree.FieldNames(reflect.TypeFor[format.Step]()), func(name string) bool {
 	return slices.Contains(tree.FieldNames(reflect.TypeFor[format.Case]()), name)
 })
 
-// expandRow returns the row for each object that a row creates: several if the row names a
-// directory, or a file with several objects. It gives rows without a name that of their file.
-func (l *loader) expandRow(row *tree.Node) []*tree.Node {
+// expandCase returns a case for each object that an entry creates: several if the entry names a
+// directory, or a file with several objects. It gives cases without a name that of their file.
+func (l *loader) expandCase(row *tree.Node) []*tree.Node {
 	file := row.Get("create")
 	if file == nil {
 		file = row.Get("update")
@@ -64,7 +64,7 @@ func (l *loader) expandRow(row *tree.Node) []*tree.Node {
 	return rows
 }
 
-// withName returns a row with a name, unless it has one.
+// withName returns a case with a name, unless it has one.
 func withName(row *tree.Node, name string) *tree.Node {
 	if row.Get("name") != nil {
 		return row
@@ -149,7 +149,7 @@ func (s sample) value() *tree.Node {
 	return tree.FromAny(object)
 }
 
-// fullForms replaces the short forms in a merged row. own is the row as it is in the table.
+// fullForms replaces the short forms in a merged case. own is the case as it is in the table.
 func (l *loader) fullForms(own, merged *tree.Node) *tree.Node {
 	merged = l.withStep(own, merged)
 	if setup := merged.Get("setup"); setup != nil {
@@ -170,7 +170,7 @@ func eachItem(list *tree.Node, change func(*tree.Node) *tree.Node) *tree.Node {
 	return &out
 }
 
-// withStep applies the fields of a step that a row has. If they include a verb, they are the only
+// withStep applies the fields of a step that a case has. If they include a verb, they are the only
 // step of the case. Otherwise, they replace fields of the table's last step.
 func (l *loader) withStep(own, merged *tree.Node) *tree.Node {
 	step := &tree.Node{Kind: tree.Map, Pos: own.Pos, Used: own.Used}

@@ -139,9 +139,9 @@ func TestShortFormErrors(t *testing.T) {
 
 // TestFolders checks the cases for objects in directories with certain names.
 func TestFolders(t *testing.T) {
-	const definition = "{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: crd}}"
+	const crd = "{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: crd}}"
 	files := map[string]string{
-		"crds/crd.yaml": definition, "crds/valid/good.yaml": goodObject, "crds/invalid/a/bad.yaml": badObject,
+		"crds/crd.yaml": crd, "crds/valid/good.yaml": goodObject, "crds/invalid/a/bad.yaml": badObject,
 		"crds/invalid/a/valid/good.yaml": goodObject, "crds/used/invalid/good.yaml": goodObject,
 		"crds/used/test.yaml":        "cases: [{setup: [invalid/old.yaml], create: invalid/good.yaml, expect: denied}]",
 		"crds/used/invalid/old.yaml": badObject,
@@ -182,18 +182,18 @@ func TestFolders(t *testing.T) {
 	}
 }
 
-// TestDefinitionsElsewhere checks that tests of custom resources use definitions from anywhere in the
+// TestCRDsElsewhere checks that tests of custom resources use CRDs from anywhere in the
 // given paths, but only if there are none beside the tests.
-func TestDefinitionsElsewhere(t *testing.T) {
-	definition := func(name string) string {
+func TestCRDsElsewhere(t *testing.T) {
+	crd := func(name string) string {
 		return "{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: " + name + "}}"
 	}
 	const object = "{apiVersion: example.com/v1, kind: Box, metadata: {name: good}}"
 	writeTree(t, map[string]string{
-		"p/bases/crd.yaml": definition("base"), "p/tests/valid/good.yaml": object,
-		"p/other/crd.yaml": definition("other"), "p/other/valid/good.yaml": object,
+		"p/bases/crd.yaml": crd("base"), "p/tests/valid/good.yaml": object,
+		"p/other/crd.yaml": crd("other"), "p/other/valid/good.yaml": object,
 	})
-	tables, err := Load(Options{Definitions: true}, "p")
+	tables, err := Load(Options{CRDs: true}, "p")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,15 +205,15 @@ func TestDefinitionsElsewhere(t *testing.T) {
 	}
 	want := map[string][]string{"p/tests/valid/good": {"base", "other"}, "p/other/valid/good": {"other"}}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("definitions by case (-want +got):\n%s", diff)
+		t.Errorf("CRDs by case (-want +got):\n%s", diff)
 	}
 
 	// The others are not tested, so they do not count for the coverage.
-	named := Options{Definitions: true, Manifests: []string{"p/bases"}}
+	named := Options{CRDs: true, Manifests: []string{"p/bases"}}
 	if tables, err = Load(named, "p"); err != nil {
 		t.Fatal(err)
 	}
 	if len(tables.Manifests) != 1 || tables.Manifests[0].GetName() != "base" {
-		t.Errorf("%d definitions are tested, want only the named one", len(tables.Manifests))
+		t.Errorf("%d CRDs are tested, want only the named one", len(tables.Manifests))
 	}
 }

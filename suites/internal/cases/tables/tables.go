@@ -2,7 +2,7 @@
 // [Load].
 //
 // A table is a YAML file with cases in the format of package format, with the short forms in
-// short.go. It has no ledger, and its cases run alone, so names do not need ${case}.
+// short.go. It has no list of behaviors, and its cases run alone, so names do not need ${case}.
 package tables
 
 import (
@@ -26,7 +26,7 @@ import (
 
 // Set holds the cases of tables, and the manifests that they test.
 type Set struct {
-	// Cases are the cases of all tables, in the order of file and row. The id of a case is
+	// Cases are the cases of all tables, in the order of file and case. The id of a case is
 	// PATH/NAME, where PATH is the path of the file without its extension. Its area is the
 	// directory of the file.
 	Cases []*format.LoadedCase
@@ -50,7 +50,7 @@ type Table struct {
 	Cases []*format.LoadedCase
 	// Manifests are those that all cases have, in the order in which to create them.
 	Manifests []*manifest.Object
-	// SharedSetup is the number of objects that the table adds before the setup of each row.
+	// SharedSetup is the number of objects that the table adds before the setup of each case.
 	SharedSetup int
 }
 
@@ -63,9 +63,9 @@ type Options struct {
 	Stdin     io.Reader
 	// Bind binds policies without a binding in all tables that do not set bind.
 	Bind bool
-	// Definitions means that the tables test custom resources. They use no policies and no webhook
+	// CRDs means that the tables test custom resources. They use no policies and no webhook
 	// configurations, and of Manifests only the CustomResourceDefinitions.
-	Definitions bool
+	CRDs bool
 	// Sandbox reads all files. It may be nil.
 	Sandbox *source.Sandbox
 }
@@ -79,7 +79,7 @@ var ErrNoTests = errors.New("found no tests")
 //
 // A table uses the manifests that it lists. If it lists none, it uses options.Manifests and the
 // manifest files that are named in paths. If there are none, it uses the manifests in its own
-// directory, except the files whose objects a case sends. With options.Definitions, if that directory
+// directory, except the files whose objects a case sends. With options.CRDs, if that directory
 // has no CustomResourceDefinition, it uses all that are in paths. Load skips kustomizations,
 // directories named testdata, and directories whose names begin with a dot or an underscore. The
 // error lists one problem per line. Cases are checked only if all files can be read.
@@ -284,7 +284,7 @@ type loader struct {
 func newLoader(options Options) *loader {
 	l := &loader{options: options, files: map[string]*tableFile{}}
 	l.dialect = &format.Dialect{
-		FileFields: []string{"manifests", "bind"}, RowFields: stepFields, Rows: l.expandRow, FullForm: l.fullForms,
+		FileFields: []string{"manifests", "bind"}, CaseFields: stepFields, Cases: l.expandCase, FullForm: l.fullForms,
 		Lines:    func(file string) []string { return l.files[filepath.FromSlash(file)].lines() },
 		Problems: &l.problems,
 	}

@@ -13,17 +13,17 @@ import (
 
 type object = edit.Object
 
-// Field is a field of a table or of a row.
+// Field is a field of a table or of a case.
 type Field struct {
 	Name  string
 	Value any
 }
 
-// Context is what the rows for some requests have in common.
+// Context is what the cases for some requests have in common.
 type Context struct {
 	// Namespace is the namespace for which a case has its own.
 	Namespace object
-	// Setup are objects that a row must create.
+	// Setup are objects that a case must create.
 	Setup []object
 	// FileOf, if not nil, returns the text with which a table can name an object, or "".
 	FileOf func(object) string
@@ -154,7 +154,9 @@ func (c Context) node(fields []Field) *tree.Node {
 	mapping := &tree.Node{Kind: tree.Map}
 	for _, field := range fields {
 		value, _ := tree.FromValue(field.Value) // no error for plain data
-		replaceIn(value, strings.NewReplacer(references...))
+		if field.Name != "name" {               // it cannot have references
+			replaceIn(value, strings.NewReplacer(references...))
+		}
 		mapping = mapping.With(field.Name, value)
 	}
 	return mapping

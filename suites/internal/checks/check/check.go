@@ -28,7 +28,7 @@ import (
 // Object is a Kubernetes object as decoded JSON.
 type Object = edit.Object
 
-// UnderTest is a webhook, or policies and definitions, behind an API server.
+// UnderTest is a webhook, or policies and CRDs, behind an API server.
 type UnderTest interface {
 	// ResourceOf returns the resource of an object, or nil if the API server does not serve its kind.
 	ResourceOf(Object) *Resource
@@ -68,6 +68,8 @@ type Check struct {
 	InGo  string
 	Needs Need
 	Scope Scope
+	// Only, if not zero, has the kinds of webhooks and policies for which the rule is a test.
+	Only Kinds
 	// IsKeyedByInput means that each input shows a fault of its own, so the input is a part of the key.
 	IsKeyedByInput bool
 	// Run makes the requests of the check and evaluates them. If one of them gets no valid answer, the
@@ -104,6 +106,26 @@ const (
 	// NeedManifests is nothing but the manifests.
 	NeedManifests
 )
+
+// Kinds is a set of kinds of what is tested.
+type Kinds int
+
+// The kinds. Mutating and Validating are webhooks or policies. A rule for the Process is one test.
+const (
+	Mutating Kinds = 1 << iota
+	Validating
+	Conversion
+	CRD
+	Process
+)
+
+// Only sets the field Only of some checks, and returns them.
+func Only(kinds Kinds, checks ...*Check) []*Check {
+	for _, c := range checks {
+		c.Only = kinds
+	}
+	return checks
+}
 
 // Scope says how often a check runs.
 type Scope int

@@ -12,9 +12,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// Expression identifies an expression of a policy, or a validation rule of a definition.
+// Expression identifies an expression of a policy, or a validation rule of a CRD.
 type Expression struct {
-	// Kind and Name are those of the policy or the definition.
+	// Kind and Name are those of the policy or the CRD.
 	Kind, Name string
 	// Path is the path in its manifest, such as spec.validations[0].expression.
 	Path string
@@ -25,8 +25,8 @@ func ExpressionOf(step decision.Step, e decision.Evaluation) Expression {
 	return Expression{step.Plugin, step.Configuration, e.Expression}
 }
 
-// IsRule reports whether the expression belongs to a definition.
-func (x Expression) IsRule() bool { return x.Kind == reports.Definition }
+// IsRule reports whether the expression belongs to a CRD.
+func (x Expression) IsRule() bool { return x.Kind == reports.CRD }
 
 // IsCEL reports whether the path is that of an expression, and not of another field.
 func (x Expression) IsCEL() bool {
@@ -176,7 +176,7 @@ func (r *Result) Errors() (all []ExpressionError) {
 	return all
 }
 
-// IsEvaluated reports whether the request has reached an expression of a policy or a definition.
+// IsEvaluated reports whether the request has reached an expression of a policy or a CRD.
 func (r *Result) IsEvaluated() bool {
 	return slices.ContainsFunc(r.Decisions, func(step decision.Step) bool { return len(step.Evaluations) > 0 })
 }
@@ -190,17 +190,17 @@ func (r *Result) DecidingExpression() Expression {
 // FitsSchema reports whether validation rules are the only reasons for which a custom resource is invalid.
 func (r *Result) FitsSchema() bool {
 	for _, step := range r.Decisions {
-		if step.Plugin == reports.Definition && step.Outcome == decision.Denied {
+		if step.Plugin == reports.CRD && step.Outcome == decision.Denied {
 			return len(r.Causes) <= len(Violations(step))+len(Errors(step))
 		}
 	}
 	return true
 }
 
-// IsInvalid reports whether the definition of a custom resource has rejected the object.
+// IsInvalid reports whether the CRD of a custom resource has rejected the object.
 func (r *Result) IsInvalid() bool {
 	return slices.ContainsFunc(r.Decisions, func(step decision.Step) bool {
-		return step.Plugin == reports.Definition && step.Outcome == decision.Denied
+		return step.Plugin == reports.CRD && step.Outcome == decision.Denied
 	})
 }
 

@@ -16,25 +16,25 @@ type Served = client.Resource
 // Resource is a resource that the API server serves.
 type Resource struct {
 	Served
-	// Definition is nil for a built-in resource.
-	Definition *apiextensionsv1.CustomResourceDefinition
+	// CRD is nil for a built-in resource.
+	CRD *apiextensionsv1.CustomResourceDefinition
 }
 
 // Versions returns the other served versions of a custom resource.
 func (r *Resource) Versions() []string {
 	var others []string
-	if r.Definition != nil {
-		for _, version := range generate.ServedVersions(r.Definition) {
+	if r.CRD != nil {
+		for _, version := range generate.ServedVersions(r.CRD) {
 			others = append(others, version.Name)
 		}
 	}
 	return slices.DeleteFunc(others, func(name string) bool { return name == r.Version })
 }
 
-// DefinedVersion returns the definition of the version of a custom resource, or the zero value.
+// DefinedVersion returns the CRD of the version of a custom resource, or the zero value.
 func (r *Resource) DefinedVersion() apiextensionsv1.CustomResourceDefinitionVersion {
-	if r.Definition != nil {
-		for _, version := range r.Definition.Spec.Versions {
+	if r.CRD != nil {
+		for _, version := range r.CRD.Spec.Versions {
 			if version.Name == r.Version {
 				return version
 			}
@@ -45,8 +45,8 @@ func (r *Resource) DefinedVersion() apiextensionsv1.CustomResourceDefinitionVers
 
 // HasConversionWebhook reports whether a webhook converts the objects of a custom resource.
 func (r *Resource) HasConversionWebhook() bool {
-	return r.Definition != nil && r.Definition.Spec.Conversion != nil &&
-		r.Definition.Spec.Conversion.Strategy == apiextensionsv1.WebhookConverter
+	return r.CRD != nil && r.CRD.Spec.Conversion != nil &&
+		r.CRD.Spec.Conversion.Strategy == apiextensionsv1.WebhookConverter
 }
 
 // IsConvertedBy reports whether a webhook is the conversion webhook of the resource.

@@ -129,7 +129,7 @@ func (p *Pass) Variations(limit int) []Input {
 	}
 	add(p.vary(s.Object, schema), false)
 	seesStatus := r.HasConversionWebhook() || p.Matches(r, "status") ||
-		r.Definition != nil && p.Matches(r, "", "UPDATE", "DELETE")
+		r.CRD != nil && p.Matches(r, "", "UPDATE", "DELETE")
 	seen := map[string]bool{fmt.Sprint(s.Object): true}
 	inputs = slices.DeleteFunc(inputs, func(in Input) bool {
 		if len(seen) > limit || in.Edits.Touch("status") && !seesStatus {

@@ -128,7 +128,7 @@ type Result struct {
 	// Sent and Mutated are the object before and after the mutating webhooks, with the defaults of
 	// the API server. They are nil if the request did not get that far. For policies, Sent has no defaults.
 	Sent, Mutated Object
-	// Decisions are those of the policies and definitions under test, if the server records them. Violation
+	// Decisions are those of the policies and CRDs under test, if the server records them. Violation
 	// is the validation that denied the request, or nil.
 	Decisions []decision.Step
 	Violation *Expression

@@ -140,6 +140,50 @@ func (s Summary) List(list *reports.Checklist, result *reports.Result) {
 	}
 }
 
+// Tested is a webhook, a policy or a CRD.
+type Tested struct {
+	Item reports.Item
+	Kind Kinds
+}
+
+// Tests returns the tests of the rule. Only their states depend on answers.
+func (s Summary) Tests(all []Tested) (tests []reports.Test) {
+	if s.Check.Only == Process {
+		return []reports.Test{{Rule: s.Check.ID, State: s.stateOfRule()}}
+	}
+	for _, t := range all {
+		if s.Check.Only == 0 || s.Check.Only&t.Kind != 0 {
+			tests = append(tests, reports.Test{Rule: s.Check.ID, Item: t.Item, State: s.stateFor(t.Item.Name)})
+		}
+	}
+	return tests
+}
+
+func (s Summary) stateOfRule() reports.TestState {
+	switch {
+	case s.Gap().Reason != "":
+		return reports.TestNotChecked
+	case !s.IsChecked():
+		return reports.TestNotApplicable
+	}
+	return ""
+}
+
+func (s Summary) stateFor(tested string) reports.TestState {
+	own, isCounted := s.tallies[tested]
+	_, hasNoName := s.tallies[""]
+	isDoubtful := len(s.Unconfirmed) > 0 && s.Gap().Reason != ""
+	switch {
+	case s.Lack.Reason != "", isDoubtful, isCounted && own.checked == 0:
+		return reports.TestNotChecked
+	case isCounted:
+		return ""
+	case hasNoName && len(s.tallies) == 1: // the check has one outcome for all
+		return s.stateOfRule()
+	}
+	return reports.TestNotApplicable
+}
+
 // InputsRule returns the rule of the notes that List adds.
 func InputsRule() reports.Rule {
 	return reports.Rule{

@@ -33,7 +33,16 @@
 - {apiVersion: apps/v1, kind: ControllerRevision, revision: 1, data: {}}
 - apiVersion: batch/v1
   kind: Job
-  spec: &job {template: {metadata: {labels: {gatehouse.example.com/app: sample}}, spec: {restartPolicy: Never, securityContext: {runAsNonRoot: true, runAsUser: 1000, seccompProfile: {type: RuntimeDefault}}, containers: [{name: main, image: "registry.example/gatehouse/sample:v1", securityContext: {allowPrivilegeEscalation: false, runAsNonRoot: true, capabilities: {drop: [ALL]}}}]}}}
+  spec: &job
+    template:
+      metadata: {labels: {gatehouse.example.com/app: sample}}
+      spec:
+        restartPolicy: Never
+        securityContext: {runAsNonRoot: true, runAsUser: 1000, seccompProfile: {type: RuntimeDefault}}
+        containers:
+        - name: main
+          image: "registry.example/gatehouse/sample:v1"
+          securityContext: {allowPrivilegeEscalation: false, runAsNonRoot: true, capabilities: {drop: [ALL]}}
 - {apiVersion: batch/v1, kind: CronJob, spec: {schedule: "0 3 * * *", jobTemplate: {spec: *job}}}
 - {apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, spec: {minReplicas: 1, maxReplicas: 3, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: gatehouse}}}
 - {apiVersion: policy/v1, kind: PodDisruptionBudget, spec: {minAvailable: 1, selector: *selector}}
@@ -43,9 +52,15 @@
 - {apiVersion: networking.k8s.io/v1, kind: IngressClass, spec: {controller: gatehouse.example.com/controller}}
 - {apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, spec: {podSelector: {}, policyTypes: [Ingress]}}
 - {apiVersion: rbac.authorization.k8s.io/v1, kind: Role, rules: [{apiGroups: [""], resources: [configmaps], verbs: [get]}]}
-- {apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: view}, subjects: [{kind: User, apiGroup: rbac.authorization.k8s.io, name: jane}]}
+- apiVersion: rbac.authorization.k8s.io/v1
+  kind: RoleBinding
+  roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: view}
+  subjects: [{kind: User, apiGroup: rbac.authorization.k8s.io, name: jane}]
 - {apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, rules: [{apiGroups: [""], resources: [configmaps], verbs: [get]}]}
-- {apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: view}, subjects: [{kind: User, apiGroup: rbac.authorization.k8s.io, name: jane}]}
+- apiVersion: rbac.authorization.k8s.io/v1
+  kind: ClusterRoleBinding
+  roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: view}
+  subjects: [{kind: User, apiGroup: rbac.authorization.k8s.io, name: jane}]
 - {apiVersion: storage.k8s.io/v1, kind: StorageClass, provisioner: gatehouse.example.com/provisioner}
 - {apiVersion: scheduling.k8s.io/v1, kind: PriorityClass, value: 1000}
 - {apiVersion: coordination.k8s.io/v1, kind: Lease, spec: {holderIdentity: gatehouse}}

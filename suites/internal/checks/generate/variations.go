@@ -36,7 +36,7 @@ func Variations(object Object, schema *Schema) []edit.Edits {
 		}
 		for _, key := range sortedKeys(entries) { // API servers hardly validate the values
 			v.add(1, edit.Remove, edit.Path{"metadata", name, key}, nil)
-			v.set(2, edit.Path{"metadata", name, key}, entries[key], "", Word, fmt.Sprint(entries[key], ","))
+			v.set(1, edit.Path{"metadata", name, key}, entries[key], "", Word, fmt.Sprint(entries[key], ","))
 		}
 	}
 	v.addConditions(root)
@@ -85,7 +85,7 @@ type variator struct {
 	pod edit.Path
 }
 
-// depth returns the number of names in a path. A field of a pod has the same depth in each workload.
+// depth returns the number of names in a path. A field that a pod has is equally deep in each workload.
 func (v *variator) depth(path edit.Path) int {
 	if len(v.pod) > 0 && path.HasPrefix(v.pod) {
 		return 1 + len(path[len(v.pod):].Field())
@@ -146,7 +146,7 @@ func (v *variator) vary(fields Object, schema *Schema, path edit.Path) {
 	for _, name := range sortedKeys(schema.Properties) {
 		if path := path.Child(name); fields[name] == nil && isContent(path) {
 			for _, added := range additions(name, edit.Property(schema, name), addedLevels) {
-				v.add(depth+added.cost, edit.Set, path, added.value)
+				v.add(len(path.Field())-1+added.cost, edit.Set, path, added.value)
 			}
 		}
 	}
@@ -328,6 +328,12 @@ func InMutatedFields(schema *Schema, object, mutated Object) []edit.Edits {
 		}
 	}
 	for _, change := range edit.Diff(schema, object, mutated) {
+		for _, list := range []edit.Path{change.Path, change.Path[:len(change.Path)-1]} {
+			if first, hasTexts := list.Child(edit.Index(0)).Get(mutated).(string); hasTexts {
+				items, _ := list.Get(mutated).([]any)
+				v.add(0, edit.Set, list, append([]any{"user-" + first}, items...))
+			}
+		}
 		if change.Old != nil || !isContent(change.Path) {
 			continue
 		}
@@ -340,9 +346,6 @@ func InMutatedFields(schema *Schema, object, mutated Object) []edit.Edits {
 		case []any:
 			for _, item := range added {
 				addItem(change.Path, item)
-			}
-			if _, hasTexts := (edit.Path{edit.Index(0)}).Get(added).(string); hasTexts {
-				v.add(0, edit.Set, change.Path, append([]any{Word}, added...))
 			}
 		case Object:
 			for _, name := range sortedKeys(added) {

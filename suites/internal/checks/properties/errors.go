@@ -2,6 +2,8 @@ package properties
 
 import (
 	"fmt"
+	"regexp"
+	"regexp/syntax"
 	"slices"
 	"strconv"
 	"strings"
@@ -59,7 +61,7 @@ func ErrorFinding(failed check.ExpressionError, when string) check.Finding {
 	return f
 }
 
-// evaluates reports the first error of each policy or definition.
+// evaluates reports the first error of each policy or CRD.
 func evaluates(p *check.Pass, r *check.Result) check.Outcome {
 	outcome := check.Passed(r)
 	for _, step := range r.Decisions {
@@ -87,6 +89,27 @@ func isNamedBySchema(p *check.Pass, r *check.Result, failed check.ExpressionErro
 			return false
 		}
 		schema := edit.SchemaAt(p.SchemaOf(r.Sent), path)
-		return len(schema.Enum) > 0 || len(text) > 1 && strings.Contains(schema.Pattern, text)
+		pattern, err := syntax.Parse(schema.Pattern, syntax.Perl)
+		return len(schema.Enum) > 0 || err == nil && text != "" && names(pattern, text)
 	})
+}
+
+// names reports whether an alternative of a pattern matches a text without repeating anything.
+func names(pattern *syntax.Regexp, text string) bool {
+	if !repeats(pattern) {
+		isMatch, _ := regexp.MatchString("^(?:"+pattern.String()+")$", text)
+		return isMatch
+	}
+	return !isRepetition(pattern) &&
+		slices.ContainsFunc(pattern.Sub, func(part *syntax.Regexp) bool {
+			return (pattern.Op == syntax.OpAlternate || repeats(part)) && names(part, text)
+		})
+}
+
+func repeats(pattern *syntax.Regexp) bool {
+	return isRepetition(pattern) || slices.ContainsFunc(pattern.Sub, repeats)
+}
+
+func isRepetition(pattern *syntax.Regexp) bool {
+	return pattern.Op == syntax.OpStar || pattern.Op == syntax.OpPlus || pattern.Op == syntax.OpRepeat
 }

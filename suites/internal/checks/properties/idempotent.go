@@ -58,7 +58,7 @@ func idempotent(p *check.Pass) check.Outcome {
 		mutator = "the policy"
 	}
 	second := p.Do(check.Creation(first.Stored()).Named(ownResult, "CREATE of "+mutator+"'s own result"))
-	failed := func(expect any, problem string, fields ...edit.Path) check.Outcome {
+	finding := func(expect any, problem string, fields ...edit.Path) check.Finding {
 		f := check.Finding{Result: second, Expect: expect, Message: mutator + " " + problem}
 		if !second.Denied() {
 			f = f.Blame(fields...)
@@ -68,25 +68,37 @@ func idempotent(p *check.Pass) check.Outcome {
 			f.Effect = "If a user restores or copies an object, it is changed again or rejected. With these rules and " +
 				"this reinvocationPolicy, that is the only way in which the webhook gets its own result."
 		}
-		return check.Failed(f)
+		return f
 	}
 	const changesAgain = "changes an object again that it has already changed"
 	switch {
 	case second.Denied():
-		return failed("allowed", "denies an object that it has allowed and changed before: "+second.Reason())
+		return check.Failed(finding("allowed", "denies an object that it has allowed and changed before: "+second.Reason()))
 	case isMadeInvalid(p, second):
-		return failed("allowed", changesAgain+", and then it is rejected: "+withoutName(second), second.InvalidFields()...)
+		problem := changesAgain + ", and then it is rejected: " + withoutName(second)
+		return check.Failed(finding("allowed", problem, second.InvalidFields()...))
 	case second.Allowed():
-		if changes := changedAgain(p, first, second); len(changes) > 0 {
-			change := changes[0]
-			path := change.Path.OutsideLists() // a case compares whole lists
+		changes := changedAgain(p, first, second)
+		return check.Join(check.Passed(first), check.Each(changes, func(c edit.Change) check.Outcome {
+			path := c.Path.OutsideLists() // a case compares whole lists
 			unchanged := secrets.OmitIn(edit.With(object{}, path.Get(first.Mutated), path...), first.Body)
-			return failed(object{"object": unchanged}, changesAgain+": "+second.Conceal(change).String(), change.Path)
-		}
+			f := finding(object{"object": unchanged}, changesAgain+": "+second.Conceal(c).String(), c.Path)
+			f.Field = fieldOf(c)
+			f.Cause = ownResult + " " + f.Field
+			return check.Failed(f)
+		}))
 	case second.Rejected():
 		return check.NotCheckedf("the API server rejects the changed object as a new one: %s", withoutName(second))
 	}
 	return check.Passed(first)
+}
+
+// fieldOf returns the field that has changed, or that has gained or lost an entry, whose key may be random.
+func fieldOf(c edit.Change) string {
+	if c.Old == nil || c.New == nil {
+		return c.Path[:len(c.Path)-1].Field().String()
+	}
+	return c.Path.Field().String()
 }
 
 // changedAgain returns what admission has changed in its own result. To find the fields that vary by

@@ -45,7 +45,7 @@ func policyPreservesCheck() *check.Check {
 			ID: "policy.preserves", Level: reports.LevelWarning, Source: policyGuide,
 			Statement: "A mutating policy keeps the fields and list items that users have set.",
 			Change: "Add single keys instead of a whole map, and append to a list with the path /-. Or use an " +
-				"ApplyConfiguration.",
+				"ApplyConfiguration. If the policy removes the field on purpose, accept that in a baseline.",
 		},
 		Scope: check.Inputs, Run: ifPatched(preservesFields),
 	}
@@ -123,7 +123,7 @@ func preservesFields(p *check.Pass, r *check.Result) check.Outcome {
 		f := check.Finding{Result: r, Cause: fmt.Sprint(r.Body["kind"], " ", change.Path.Field()),
 			Message: fmt.Sprintf("the patch removes %s, which the user has set", change.Path)}
 		kept := change.Path.OutsideLists()
-		f.Field, f.Expect = change.Path.Field().String(), "allowed"
+		f.Field = change.Path.Field().String()
 		if len(kept) == len(change.Path) { // a case compares whole lists
 			f.Expect = object{"object": secrets.OmitIn(edit.With(object{}, change.Old, kept...), r.Body)}
 		}

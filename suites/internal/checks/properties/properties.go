@@ -26,19 +26,25 @@ import (
 
 // All returns the checks for webhooks.
 func All() []*check.Check {
+	const admission = check.Mutating | check.Validating
 	return slices.Concat(
-		answerChecks(), validResultChecks(), idempotentChecks(), preservesChecks(), sampleChecks(),
-		roundTripChecks(), bypassChecks(), harmlessChecks(), removableChecks(), orderChecks(), consistentChecks(),
-		messageChecks(), referenceChecks())
+		answerChecks(),
+		check.Only(check.Mutating, slices.Concat(validResultChecks(), idempotentChecks(), preservesChecks())...),
+		sampleChecks(),
+		check.Only(check.Conversion, roundTripChecks()...),
+		check.Only(admission, slices.Concat(bypassChecks(), harmlessChecks(), removableChecks())...),
+		check.Only(check.Mutating, orderChecks()...),
+		consistentChecks(),
+		check.Only(admission, slices.Concat(messageChecks(), referenceChecks())...))
 }
 
 // Policies returns the checks for admission policies and the validation rules of custom resources. They need a
 // server that records its decisions. README.md in suites/policy says why some properties are missing.
 func Policies(loops []check.Loop) []*check.Check {
-	checks := []*check.Check{
-		errorCheck(), policyBypassCheck(), immutableCheck(), costCheck(loops), policyIdempotentCheck(),
-		policyValidResultCheck(), policyRemovableCheck(), policyPreservesCheck(), policyHarmlessCheck(),
-	}
+	checks := slices.Concat(
+		[]*check.Check{errorCheck(), policyBypassCheck(), immutableCheck(), costCheck(loops)},
+		check.Only(check.Mutating, policyIdempotentCheck(), policyValidResultCheck(), policyPreservesCheck()),
+		[]*check.Check{policyRemovableCheck(), policyHarmlessCheck()})
 	for _, c := range checks {
 		c.Needs = check.NeedServer
 	}

@@ -92,7 +92,6 @@ func notConverted() check.Outcome {
 }
 
 func converts(p *check.Pass) check.Outcome {
-	hasFailed := false
 	return InOtherVersions(p, func(r *check.Result) check.Outcome {
 		if r.Allowed() {
 			r = p.Convert(r.Object, p.ResourceOf(r.Old).Version)
@@ -100,28 +99,29 @@ func converts(p *check.Pass) check.Outcome {
 		switch {
 		case r.Allowed():
 			return check.Passed(r)
-		case r.Code < http.StatusInternalServerError, hasFailed: // other versions often have the same cause
+		case r.Code < http.StatusInternalServerError:
 			return withoutConversion(r)
 		}
-		hasFailed = true
+		kind, message := conversionProblem(r)
 		return check.Failed(check.Finding{
-			Result: r, Fault: converterOf(p).Name, Version: r.Version, Message: conversionProblem(r),
+			Result: r, Fault: converterOf(p).Name + " " + kind, Version: r.Version, Message: message,
 		})
 	})
 }
 
-func conversionProblem(r *check.Result) string {
+// conversionProblem returns in which way a conversion has failed.
+func conversionProblem(r *check.Result) (kind, message string) {
 	for _, c := range r.Calls {
 		if problem := c.Problem(); problem != "" {
-			return problem
+			return "no answer", problem
 		}
 		var review apiextensionsv1.ConversionReview
 		_ = json.Unmarshal([]byte(c.Safe(c.Body)), &review) // otherwise, the API server says what is wrong
 		if answer := review.Response; answer != nil && answer.Result.Status == metav1.StatusFailure {
-			return "the conversion fails: " + answer.Result.Message
+			return "failure", "the conversion fails: " + answer.Result.Message
 		}
 	}
-	return strings.ReplaceAll(r.Reason(), "Internal error occurred: ", "")
+	return "invalid answer", strings.ReplaceAll(r.Reason(), "Internal error occurred: ", "")
 }
 
 func roundTrip(p *check.Pass) check.Outcome {
@@ -145,7 +145,7 @@ func roundTrip(p *check.Pass) check.Outcome {
 		lost, added := differences(p, there.Old, back.Object)
 		return check.Join(check.Passed(there, &back), check.Each(lost, func(change edit.Change) check.Outcome {
 			f := lossFinding(&back, change, added.take(change, lost), p.SchemaOf(there.Object))
-			f.Webhook, f.Version, f.Fault = converterOf(p), to, converterOf(p).Name
+			f.Webhook, f.Version, f.Fault = converterOf(p), to, fmt.Sprint(converterOf(p).Name, " ", change.IsRemoval())
 			f.Cause = fmt.Sprint(min(from, to), "-", max(from, to), " ", f.Cause)
 			return check.Failed(f)
 		}))

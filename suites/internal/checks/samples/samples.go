@@ -22,14 +22,14 @@ import (
 type Set struct {
 	// Table is the first table with such a case.
 	Table *tables.Table
-	// Context has the namespace, and the objects that the rows of the cases create.
+	// Context has the namespace, and the objects that the cases create themselves.
 	casetext.Context
-	// Objects are all objects that exist besides the policies and the definitions.
+	// Objects are all objects that exist besides the policies and the CRDs.
 	Objects []check.Object
 	Samples []*check.Sample
 }
 
-// Sets returns the sets of the cases. It omits cases that create policies or definitions themselves.
+// Sets returns the sets of the cases. It omits cases that create policies or CRDs themselves.
 func Sets(all []*tables.Table) []*Set {
 	var sampleSets []*Set
 	byContent := map[string]*Set{}
@@ -83,7 +83,7 @@ func setOf(table *tables.Table, c *format.LoadedCase, namespace string) *Set {
 	setup, setupErr := c.ResolveSetup(vars)
 	if err != nil || setupErr != nil || slices.ContainsFunc(c.Created, func(o format.Object) bool {
 		m := &manifest.Object{Unstructured: format.Object(o).Unstructured()}
-		return m.IsDefinition() || m.IsAdmissionConfiguration()
+		return m.IsCRD() || m.IsAdmissionConfiguration()
 	}) {
 		return nil
 	}
@@ -122,7 +122,7 @@ func setOf(table *tables.Table, c *format.LoadedCase, namespace string) *Set {
 	return s
 }
 
-// add adds an object of a step. It gets another name if the setup of the table has it, so that a row can create it.
+// add adds an object of a step. It gets another name if the setup of the table has it, so that a case can create it.
 func (s *Set) add(object format.Object, step format.Step, shared []format.Object) {
 	u := object.Unstructured().DeepCopy()
 	u.SetResourceVersion("")

@@ -70,7 +70,7 @@ func (a *api) discover(ctx context.Context, definitions []*apiextensionsv1.Custo
 		r := &check.Resource{Served: listed}
 		for _, definition := range definitions {
 			if definition.Name == r.GroupResource().String() {
-				r.Definition = definition
+				r.CRD = definition
 			}
 		}
 		a.resources[r.GroupVersion().WithKind(r.Kind)] = r
@@ -174,8 +174,8 @@ func deleteNow() Object {
 // remove deletes an object in spite of its finalizers, and waits until it is gone.
 func (a *api) remove(ctx context.Context, object Object) error {
 	r := new(*a.ResourceOf(object))
-	if r.Definition != nil { // the conversion webhook may be broken
-		for _, version := range r.Definition.Spec.Versions {
+	if r.CRD != nil { // the conversion webhook may be broken
+		for _, version := range r.CRD.Spec.Versions {
 			if version.Storage && version.Served {
 				r.Version = version.Name
 			}

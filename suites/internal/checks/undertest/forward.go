@@ -130,7 +130,7 @@ func (f *forwarder) forward(h *manifests.Webhook) admissionregistrationv1.Webhoo
 	})
 }
 
-// redirectConversions returns where API servers reach a mutating webhook for definitions. It gives their conversion
+// redirectConversions returns where API servers reach a mutating webhook for CRDs. It gives their conversion
 // webhooks the address of the forwarder.
 func (f *forwarder) redirectConversions(all []*manifests.Webhook) admissionregistrationv1.WebhookClientConfig {
 	addresses := map[*manifests.Webhook]admissionregistrationv1.WebhookClientConfig{}

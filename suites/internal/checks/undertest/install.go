@@ -16,7 +16,7 @@ import (
 // This file creates the objects of the manifests.
 
 // installManifests creates the objects of the manifests, as kubectl apply does. It postpones those that may need the
-// webhook or a definition that its process creates.
+// webhook or a CRD that its process creates.
 func (w *Webhook) installManifests(ctx context.Context) error {
 	if err := w.discover(ctx, nil); err != nil {
 		return err
@@ -46,7 +46,7 @@ func (w *Webhook) installManifests(ctx context.Context) error {
 	return w.waitUntilInEffect(ctx)
 }
 
-// rediscover waits until new definitions are served, and reads the resources again.
+// rediscover waits until new CRDs are served, and reads the resources again.
 func (w *Webhook) rediscover(ctx context.Context) error {
 	return errors.Join(w.waitUntilInEffect(ctx), w.discover(ctx, w.Manifests.CRDs))
 }

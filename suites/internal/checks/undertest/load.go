@@ -42,12 +42,12 @@ func (w *Webhook) Load(sandbox *source.Sandbox, stdin io.Reader) error {
 		}
 	}
 	for _, o := range others { // the process may need all CRDs when it starts
-		if o.IsDefinition() && !hasID(objects, o.ID()) {
+		if o.IsCRD() && !hasID(objects, o.ID()) {
 			objects = append(objects, o)
 		}
 	}
 	for _, o := range written {
-		if !o.IsDefinition() {
+		if !o.IsCRD() {
 			w.Written = append(w.Written, &check.Sample{Object: o.Object, Source: check.Admitted, Position: o.Position})
 		}
 	}

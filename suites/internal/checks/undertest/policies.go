@@ -19,12 +19,12 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
-// Policies are admission policies and definitions of custom resources that an API server has. Set the first
+// Policies are admission policies and CRDs of custom resources that an API server has. Set the first
 // group of fields, and call Start and Use.
 type Policies struct {
-	// Selected are the selections of the policies and the definitions under test.
-	Selected    []Selection
-	Definitions []*apiextensionsv1.CustomResourceDefinition
+	// Selected are the selections of the policies and the CRDs under test.
+	Selected []Selection
+	CRDs     []*apiextensionsv1.CustomResourceDefinition
 	// Bindings do not exist yet. They are removed while a step is prepared.
 	Bindings []Object
 	// KnowsOperation reports whether an expression reads oldObject, oldSelf or request. Otherwise, it has the
@@ -48,7 +48,7 @@ func (p *Policies) Start(ctx context.Context, t runner.Target, schemas *Schemas)
 	if p.api, err = newAPI(t.RESTConfig(), schemas); err != nil {
 		return err
 	}
-	return p.discover(ctx, p.Definitions)
+	return p.discover(ctx, p.CRDs)
 }
 
 // Use creates the objects that the steps for some samples need. Objects without a namespace get the first one.

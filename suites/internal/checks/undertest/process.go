@@ -209,7 +209,7 @@ func (w *Webhook) explainStart(failed *deploy.StartError) *StartError {
 		case request.LacksPermission && !strings.Contains(request.Path, "/events"): // programs go on without them
 			e.Forbidden = request.String()
 		case unserved != "":
-			e.Cause = "it needs " + unserved + ", which the manifests do not define: add the definition to them"
+			e.Cause = "it needs " + unserved + ", which the manifests do not define: add the CRD to them"
 		case request.Code == http.StatusUnprocessableEntity:
 			e.Cause = fmt.Sprintf("the API server considers its request %s invalid", request)
 		}

@@ -130,6 +130,20 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 	}
 }
 
+// SampleTests returns a test for each of the author's samples.
+func (w *Webhook) SampleTests() (tests []reports.Test) {
+	for _, s := range w.Written {
+		t := reports.Test{Item: s.Item()}
+		if s.Source == "" {
+			t.State = reports.TestNotApplicable
+		} else if w.counts.samples[s] == 0 {
+			t.State = reports.TestNotChecked
+		}
+		tests = append(tests, t)
+	}
+	return tests
+}
+
 // ListWebhooks puts each webhook on a list that was registered at any time, and checks those that have
 // decided a request. Unless only cases have run, it also lists the resources that their rules name. It
 // returns the resources that the API server does not serve.
@@ -141,7 +155,7 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 		delete(registered, id)
 		list.Add(item, reports.Gap{
 			Reason: "no request reaches the webhook",
-			Remedy: "Check the rules, selectors and match conditions. Add the definitions of custom resources to the " +
+			Remedy: "Check the rules, selectors and match conditions. Add the CRDs of custom resources to the " +
 				"manifests, and a case that the webhook matches.",
 		})
 		if w.StartError != nil {

@@ -219,8 +219,8 @@ func (w *Webhook) addUnknown(object Object, stored admissionregistrationv1.Mutat
 	return nil
 }
 
-// holdConversions lets the conversion webhooks of all definitions lead to the forwarder, whatever is written there.
-// Some operators keep writing their own issuer into their definitions.
+// holdConversions lets the conversion webhooks of all CRDs lead to the forwarder, whatever is written there.
+// Some operators keep writing their own issuer into their CRDs.
 func (w *Webhook) holdConversions(ctx context.Context) error {
 	if len(w.Manifests.Conversions) == 0 {
 		return nil

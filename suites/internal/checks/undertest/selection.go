@@ -19,7 +19,7 @@ import (
 
 type operation = admissionregistrationv1.OperationType
 
-// Selection says which requests a webhook, a policy with its binding, or a definition is for.
+// Selection says which requests a webhook, a policy with its binding, or a CRD is for.
 type Selection struct {
 	Rules []admissionregistrationv1.RuleWithOperations
 	// IsExact means that the rules match only the versions that they name.
@@ -75,7 +75,7 @@ func RequiredLabels(selector *metav1.LabelSelector) Object {
 	return labels
 }
 
-// Selections returns what each webhook, policy or definition selects.
+// Selections returns what each webhook, policy or CRD selects.
 func (c *cluster) Selections() []Selection { return c.selections() }
 
 // Matches reports whether any rule names a resource or a subresource, with one of the operations.

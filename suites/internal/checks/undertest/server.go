@@ -1,5 +1,5 @@
 // Package undertest has what checks can test: a [Webhook] behind its forwarder, or [Policies] with the
-// definitions of custom resources. Both implement [check.UnderTest].
+// CRDs of custom resources. Both implement [check.UnderTest].
 package undertest
 
 import (

@@ -7,7 +7,7 @@ type File struct {
 	// Manifests are the files and directories with the manifests that deploy the webhook: webhook
 	// configurations, CustomResourceDefinitions, Services, RBAC objects and others. The value "-"
 	// means standard input, for example the output of kustomize build. Gatehouse creates them
-	// before the start, except kinds without a definition.
+	// before the start, except kinds without a CRD.
 	// A webhook that registers itself when it starts needs no manifests.
 	Manifests []string `json:"manifests,omitempty"`
 	// URL is the address of a webhook server that is already running, such as

@@ -152,7 +152,7 @@ func (c *checker) resourceNames() {
 			}
 		}
 		c.report("rules-match", "rules[0].resources",
-			"no definition has the resource %s, so the webhook is never called: the resources of its group are %s",
+			"no CRD has the resource %s, so the webhook is never called: the resources of its group are %s",
 			strings.Join(c.webhook.Rules[0].Resources, ", "), strings.Join(defined, ", "))
 	}
 }

@@ -36,11 +36,11 @@ type Set struct {
 	// Webhooks are the webhooks of all configurations. As in API servers, the configurations are
 	// sorted by name.
 	Webhooks []*Webhook
-	// Conversions are the conversion webhooks. Their Configuration is the name of the definition.
+	// Conversions are the conversion webhooks. Their Configuration is the name of the CRD.
 	Conversions []*Webhook
 	// Configurations are the webhook configurations as they are written.
 	Configurations []manifest.Object
-	// CRDs are the definitions of custom resources.
+	// CRDs are the CRDs of custom resources.
 	CRDs     []*apiextensionsv1.CustomResourceDefinition
 	Services []*corev1.Service
 	Secrets  []Secret
@@ -111,7 +111,7 @@ func New(objects []manifest.Object) (*Set, error) {
 
 // withoutPlaceholders returns an object without the values of caBundle that something must still replace.
 func (s *Set) withoutPlaceholders(o manifest.Object) manifest.Object {
-	if !o.IsDefinition() && !o.IsWebhookConfiguration() {
+	if !o.IsCRD() && !o.IsWebhookConfiguration() {
 		return o
 	}
 	paths := []edit.Path{{"spec", "conversion", "webhook", "clientConfig", "caBundle"}}

@@ -137,7 +137,7 @@ func isEquivalent(schema *Schema, a, b any) bool {
 }
 
 // isQuantity reports whether a schema is that of resource.Quantity. For a built-in kind, it allows strings and
-// numbers. In a definition, it has a pattern with the suffixes.
+// numbers. In a CRD, it has a pattern with the suffixes.
 func isQuantity(s *Schema) bool {
 	isNumber := func(alternative Schema) bool { return alternative.Type == "number" }
 	return slices.ContainsFunc(s.OneOf, isNumber) || s.XIntOrString && strings.Contains(s.Pattern, "KMGTPE")

@@ -30,7 +30,14 @@ cases:
   set: {labels: "${absent}", user: {name: "system:serviceaccount:kube-system:deployer"}}
 - name: label-taken-away
   steps:
-  - create: {apiVersion: apps/v1, kind: StatefulSet, metadata: {name: web, labels: "${labels}"}, spec: {serviceName: web, selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: registry.example.com/web:1.0}]}}}}
+  - create:
+      apiVersion: apps/v1
+      kind: StatefulSet
+      metadata: {name: web, labels: "${labels}"}
+      spec:
+        serviceName: web
+        selector: {matchLabels: {app: web}}
+        template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: registry.example.com/web:1.0}]}}
   - patch: {apiVersion: apps/v1, kind: StatefulSet, metadata: {name: web}}
     merge: {metadata: {labels: {team: null}}}
     expect: {denied: "labels are missing: team"}

@@ -63,7 +63,7 @@ type Comparison struct {
 	answered    map[*check.Sample]int // the requests that both sides have answered
 	namespaces  []check.Object        // the first one matches the selectors of both sides
 	labels      []label               // to try on objects
-	constraints []*constraint         // of the definitions, that differ
+	constraints []*constraint         // of the CRDs, that differ
 	found       []check.Input         // by the search
 	tried       sets.Set[string]      // the edits of the current verb
 	details     map[detailKey]Difference
@@ -81,7 +81,7 @@ type Difference struct {
 	reports.Finding
 
 	kind string
-	// resource has the form of the name of a definition.
+	// resource has the form of the name of a CRD.
 	resource string
 	// field is the one that is invalid or has another value, without indexes, or "".
 	field string
@@ -96,7 +96,7 @@ func (c *Comparison) Run(ctx context.Context) (err error) {
 	for _, pair := range [][2]*Side{{c.Old, c.New}, {c.New, c.Old}} {
 		if n := pair[0].borrow(pair[1]); n > 0 {
 			c.Statistics = append(c.Statistics,
-				fmt.Sprintf("%s gets %s of %s without rules", pair[0].Name, reports.Count(n, "definition"), pair[1].Name))
+				fmt.Sprintf("%s gets %s of %s without rules", pair[0].Name, reports.Count(n, "CRD"), pair[1].Name))
 		}
 	}
 	for _, s := range []*Side{c.Old, c.New} {
@@ -326,7 +326,7 @@ func (c *Comparison) compare(p *check.Pass, step check.Step) (outcome check.Outc
 	c.answered[p.Sample]++
 	d := Difference{kind: fmt.Sprint(p.Sample.Object["kind"]), policies: appliedIn(before).Union(appliedIn(after))}
 	d.Position, d.resource = tree.Position{File: c.New.Path}, p.ResourceOf(p.Sample.Object).GroupResource().String()
-	d.Item, d.Focus = reports.Item{Kind: "kind", Name: d.kind}, "^"+d.kind+"$"
+	d.Item, d.Focus = kindItem(d.kind), "^"+d.kind+"$"
 	report := func(cause, summary string, values [2]string) {
 		d.Message = fmt.Sprintf("%s of this %s %s", step.Title, d.kind, summary)
 		d.Evidence = []reports.Evidence{
@@ -389,7 +389,7 @@ func (c *Comparison) auditor(before, after *check.Result) *Side {
 func appliedIn(r *check.Result) sets.Set[string] {
 	names := sets.New[string]()
 	for _, step := range r.Decisions {
-		if step.Plugin != reports.Definition && step.Outcome != decision.Skipped {
+		if step.Plugin != reports.CRD && step.Outcome != decision.Skipped {
 			names.Insert(step.Configuration)
 		}
 	}

@@ -22,7 +22,7 @@ import (
 type constraint struct {
 	manifest *manifest.Object
 	path     edit.Path // in the result of constraintsOf
-	// Constraint has no schemas, unless the field is a part of the schema of a definition.
+	// Constraint has no schemas, unless the field is a part of the schema of a CRD.
 	search.Constraint
 }
 
@@ -41,7 +41,7 @@ func (c *Comparison) differingConstraints() (all []*constraint) {
 		sides := []edit.Object{constraintsOf(before[name]), constraintsOf(after[name])}
 		for _, path := range differingPaths(sides[0], sides[1]) {
 			k := &constraint{manifest: m, path: path}
-			if m.IsDefinition() && path[0] != "scope" && path[0] != "subresources" {
+			if m.IsCRD() && path[0] != "scope" && path[0] != "subresources" {
 				k.readSchemas(sides)
 			}
 			all = append(all, k)
@@ -109,10 +109,10 @@ func byName(manifests []*manifest.Object) map[string]*manifest.Object {
 }
 
 // constraintsOf returns the fields of a manifest that can decide about a request, except for expressions. For
-// a definition, these are the scope, and the schemas and subresources by version.
+// a CRD, these are the scope, and the schemas and subresources by version.
 func constraintsOf(m *manifest.Object) edit.Object {
 	object := m.Object
-	if !m.IsDefinition() {
+	if !m.IsCRD() {
 		for _, list := range []string{"variables", "matchConditions", "validations", "auditAnnotations", "mutations"} {
 			object = edit.Without(object, "spec", list)
 		}
@@ -161,7 +161,7 @@ func (d Difference) mayFollowFrom(k *constraint) bool {
 		return d.policies.Has(m.GetName())
 	case rules.IsBinding(m):
 		return d.policies.Has(rules.SpecOf(m).PolicyName)
-	case !m.IsDefinition():
+	case !m.IsCRD():
 		return len(d.policies) > 0 // it is a param, or something else that policies read
 	}
 	return d.resource == k.manifest.GetName() && d.field != "" && d.isAt(k.Field)

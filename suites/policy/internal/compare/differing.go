@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"fmt"
 	"reflect"
 	"regexp"
 	"slices"
@@ -43,6 +44,24 @@ func (c *Comparison) List(list *reports.Checklist) (withoutEffect []reports.Item
 	}
 	c.listConstraints(list)
 	return withoutEffect
+}
+
+func kindItem(kind string) reports.Item { return reports.Item{Kind: "kind", Name: kind} }
+
+// Tests returns a test for each kind that the rules match. A difference does not belong to one policy or sample.
+func (c *Comparison) Tests() (tests []reports.Test) {
+	answered := map[string]int{}
+	for _, s := range c.sent {
+		answered[fmt.Sprint(s.Object["kind"])] += c.answered[s]
+	}
+	for _, kind := range sets.List(sets.KeySet(answered)) {
+		t := reports.Test{Rule: c.Rule.ID, Item: kindItem(kind)}
+		if answered[kind] == 0 {
+			t.State = reports.TestNotChecked
+		}
+		tests = append(tests, t)
+	}
+	return tests
 }
 
 func (s *Side) listWebhooks(list *reports.Checklist) {

@@ -42,7 +42,7 @@ func (c *Comparison) search(ctx context.Context) {
 		for _, m := range side.tested {
 			o.Selects, o.Constraints = c.selection(m, other), nil
 			for _, k := range c.constraints {
-				if k.Schemas != nil && m.IsDefinition() && k.manifest.GetName() == m.GetName() && !searched.Has(k) {
+				if k.Schemas != nil && m.IsCRD() && k.manifest.GetName() == m.GetName() && !searched.Has(k) {
 					o.Constraints = append(o.Constraints, k.Constraint)
 					searched.Insert(k)
 				}
@@ -65,7 +65,7 @@ func (c *Comparison) search(ctx context.Context) {
 	})
 }
 
-// isInFocus reports whether a policy or a definition is for a selected kind.
+// isInFocus reports whether a policy or a CRD is for a selected kind.
 func (c *Comparison) isInFocus(side *Side, m *manifest.Object) bool {
 	return slices.ContainsFunc(rules.Matched(side.policies, m), func(r *check.Resource) bool {
 		return c.Focus.MatchString(r.Kind)
@@ -77,7 +77,7 @@ func (c *Comparison) isInFocus(side *Side, m *manifest.Object) bool {
 func (c *Comparison) selection(m *manifest.Object, other *Side) func(rules.Expression) bool {
 	shared := other.identities()
 	differs := func(x rules.Expression) bool { return !shared.Has(identify(x)) }
-	if m.IsDefinition() {
+	if m.IsCRD() {
 		return differs
 	}
 	mayApply := func(k *constraint) bool { return Difference{policies: sets.New(m.GetName())}.mayFollowFrom(k) }

@@ -37,8 +37,8 @@ type Side struct {
 	// Coverage counts the results of the side's expressions.
 	Coverage *rules.Coverage
 
-	manifests []*manifest.Object // for a webhook, only the definitions
-	tested    []*manifest.Object // the policies and the definitions whose expressions count
+	manifests []*manifest.Object // for a webhook, only the CRDs
+	tested    []*manifest.Object // the policies and the CRDs whose expressions count
 	samples   []*check.Sample
 	observed  map[check.Expression][]observation
 	skipped   []*source.SkippedError
@@ -147,8 +147,8 @@ func (s *Side) readSamples(sandbox *source.Sandbox) {
 			Path: path, Reason: what + " were not sent: " + problem, Remedy: "Correct the files.",
 		})
 	}
-	isDefinitions := !slices.ContainsFunc(s.tested, (*manifest.Object).IsPolicy)
-	set, err := tables.Load(tables.Options{Bind: true, Definitions: isDefinitions, Sandbox: sandbox}, s.Path)
+	isCRDs := !slices.ContainsFunc(s.tested, (*manifest.Object).IsPolicy)
+	set, err := tables.Load(tables.Options{Bind: true, CRDs: isCRDs, Sandbox: sandbox}, s.Path)
 	if err == nil {
 		for _, ofCases := range samples.Sets(set.Tables) {
 			s.samples = append(s.samples, ofCases.Portable()...)
@@ -184,7 +184,7 @@ func (s *Side) readWebhook(sandbox *source.Sandbox) error {
 		return err
 	}
 	for _, o := range s.webhook.Manifests.Installed {
-		if o.IsDefinition() {
+		if o.IsCRD() {
 			m := &manifest.Object{Unstructured: o.Unstructured, Position: tree.Position{File: s.Path}}
 			s.manifests = append(s.manifests, m)
 		}
@@ -198,12 +198,12 @@ func (s *Side) readWebhook(sandbox *source.Sandbox) error {
 	return nil
 }
 
-// borrow adds the definitions that only the other side has, without their validation rules. It returns
+// borrow adds the CRDs that only the other side has, without their validation rules. It returns
 // their number.
 func (s *Side) borrow(other *Side) (count int) {
 	for _, m := range other.manifests {
-		isSame := func(own *manifest.Object) bool { return own.IsDefinition() && own.GetName() == m.GetName() }
-		if !m.IsDefinition() || slices.ContainsFunc(s.manifests, isSame) {
+		isSame := func(own *manifest.Object) bool { return own.IsCRD() && own.GetName() == m.GetName() }
+		if !m.IsCRD() || slices.ContainsFunc(s.manifests, isSame) {
 			continue
 		}
 		plain := server.WithoutConversion(m)
@@ -211,7 +211,7 @@ func (s *Side) borrow(other *Side) (count int) {
 		s.manifests, count = append(s.manifests, plain), count+1
 		if s.webhook != nil {
 			set := s.webhook.Manifests
-			set.CRDs = append(set.CRDs, rules.DefinitionOf(plain))
+			set.CRDs = append(set.CRDs, rules.CRDOf(plain))
 			set.Installed = slices.Insert(set.Installed, 0, manifest.Object{
 				Unstructured: &unstructured.Unstructured{Object: plain.Object}, Position: m.Position,
 			})

@@ -11,7 +11,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 )
 
-// Coverage counts the results of the expressions in policies and definitions.
+// Coverage counts the results of the expressions in policies and CRDs.
 type Coverage struct {
 	order  []*manifest.Object
 	counts map[*manifest.Object]*reports.PolicyCoverage
@@ -19,13 +19,13 @@ type Coverage struct {
 	first map[*manifest.Object]map[string]string
 }
 
-// NewCoverage returns empty counts for policies and definitions.
+// NewCoverage returns empty counts for policies and CRDs.
 func NewCoverage(manifests []*manifest.Object) *Coverage {
 	c := &Coverage{order: manifests, counts: map[*manifest.Object]*reports.PolicyCoverage{},
 		first: map[*manifest.Object]map[string]string{}}
 	for _, m := range manifests {
 		var all []rule
-		if m.IsDefinition() {
+		if m.IsCRD() {
 			all = rulesOf(m, true)
 		} else {
 			for _, x := range Expressions(m) {
@@ -58,7 +58,7 @@ func (c *Coverage) Policies() []reports.PolicyCoverage {
 	return policies
 }
 
-// First returns the path of the same rule in the first version of a definition that has it. It returns other
+// First returns the path of the same rule in the first version of a CRD that has it. It returns other
 // paths unchanged.
 func (c *Coverage) First(m *manifest.Object, path string) string {
 	return cmp.Or(c.first[m][path], path)

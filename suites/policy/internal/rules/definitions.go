@@ -21,7 +21,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// rule is an expression of a definition, with its line and its estimated cost.
+// rule is an expression of a CRD, with its line and its estimated cost.
 type rule struct {
 	Expression
 	line int
@@ -38,15 +38,15 @@ type ruleList struct {
 	first map[[2]string]string
 }
 
-// rulesOf returns the rules of a definition, optionally with the costs that an API server estimates.
-// There are no rules if the definition is invalid: the API server will reject it.
+// rulesOf returns the rules of a CRD, optionally with the costs that an API server estimates.
+// There are no rules if the CRD is invalid: the API server will reject it.
 func rulesOf(m *manifest.Object, hasCosts bool) []rule {
 	l := ruleList{manifest: m, first: map[[2]string]string{}}
-	var definition apiextensionsv1.CustomResourceDefinition
-	if runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, &definition) != nil {
+	var crd apiextensionsv1.CustomResourceDefinition
+	if runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, &crd) != nil {
 		return nil
 	}
-	for i, version := range definition.Spec.Versions {
+	for i, version := range crd.Spec.Versions {
 		var schema apiextensions.JSONSchemaProps
 		if !version.Served || version.Schema == nil || version.Schema.OpenAPIV3Schema == nil ||
 			apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(version.Schema.OpenAPIV3Schema,
@@ -108,7 +108,7 @@ func (l *ruleList) addExpression(path string, field edit.Path, text string, cost
 }
 
 // ruleCosts returns the estimated costs of the rules of a schema and of their messageExpressions for
-// the largest possible object, as the API server computes them to accept or reject a definition.
+// the largest possible object, as the API server computes them to accept or reject a CRD.
 // Unknown costs are 0.
 func ruleCosts(schema *apiextensions.JSONSchemaProps, context *validation.CELSchemaContext) (
 	rules, messages []uint64) {

@@ -14,13 +14,13 @@ import (
 // Any is a name in a path that stands for any item of a list, or any entry of a map.
 const Any = "*"
 
-// Expression is an expression of a policy, or a validation rule of a definition or its messageExpression.
+// Expression is an expression of a policy, or a validation rule of a CRD or its messageExpression.
 type Expression struct {
 	check.Expression
 	Text string
 	// Variable is the name of the variable that the expression defines, or "".
 	Variable string
-	// Version and Field say where a definition has the expression. Field may have Any.
+	// Version and Field say where a CRD has the expression. Field may have Any.
 	Version string
 	Field   edit.Path
 	// HasOptionalOld means that a rule with oldSelf is also evaluated without an old value.
@@ -59,9 +59,9 @@ var policyFields = []struct {
 	{"mutations", []string{"applyConfiguration.expression", "jsonPatch.expression"}},
 }
 
-// Expressions returns the expressions of a policy, or those in all served versions of a definition.
+// Expressions returns the expressions of a policy, or those in all served versions of a CRD.
 func Expressions(m *manifest.Object) (all []Expression) {
-	if m.IsDefinition() {
+	if m.IsCRD() {
 		for _, rule := range rulesOf(m, false) {
 			all = append(all, rule.Expression)
 		}

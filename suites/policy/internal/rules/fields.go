@@ -9,6 +9,7 @@ import (
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apiservercel "k8s.io/apiserver/pkg/cel"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
@@ -22,6 +23,8 @@ import (
 
 // schemas are those that a value can have. An empty schema allows anything.
 type schemas []*edit.Schema
+
+const maxSchemas = 200 // variables can double them again and again
 
 func anything() schemas { return schemas{{}} }
 
@@ -103,10 +106,14 @@ func (c *fieldChecker) visit(e ast.Expr, names map[string]schemas) schemas {
 		c.visitStruct(e.AsStruct())
 	}
 	operands := Operands(e)
+	var items schemas
 	for _, operand := range operands {
-		c.visit(operand, names)
+		items = append(items, c.visit(operand, names)...)
 	}
-	if len(operands) == 0 { // such as null and [], which have no fields to add to an alternative
+	if e.Kind() == ast.ListKind && len(items) <= maxSchemas {
+		return listsOf(items)
+	}
+	if len(operands) == 0 { // such as null, which has no fields to add to an alternative
 		return nil
 	}
 	return anything()
@@ -154,6 +161,13 @@ func (c *fieldChecker) visitStruct(s ast.StructExpr) {
 	}
 }
 
+func listsOf(items schemas) (lists schemas) {
+	for _, item := range items {
+		lists = append(lists, &edit.Schema{Type: "array", Items: &apiextensionsv1.JSONSchemaPropsOrArray{Schema: item}})
+	}
+	return lists
+}
+
 // entriesOf returns the schemas of the items of lists, and of the values of maps.
 func entriesOf(collections schemas) (entries schemas) {
 	for _, schema := range collections {
@@ -163,7 +177,6 @@ func entriesOf(collections schemas) (entries schemas) {
 }
 
 func (c *fieldChecker) visitCall(e ast.Expr, names map[string]schemas) schemas {
-	const maxSchemas = 200 // variables can double them again and again
 	call := e.AsCall()
 	if IsMacro(call) {
 		return c.visitMacro(call, names)
@@ -196,11 +209,17 @@ func (c *fieldChecker) visitMacro(call ast.CallExpr, outer map[string]schemas) s
 			names[args[0].AsIdent()] = collection
 		}
 	}
+	var result schemas
 	for _, arg := range args {
-		c.visit(arg, names)
+		result = c.visit(arg, names)
 	}
-	if call.FunctionName() == operators.Filter || call.FunctionName() == "sortBy" {
+	switch call.FunctionName() {
+	case operators.Filter, "sortBy":
 		return collection
+	case operators.Map, "transformList":
+		return listsOf(result)
+	case "optMap", "optFlatMap":
+		return result
 	}
 	return anything()
 }

@@ -41,21 +41,21 @@ func Checks(server *undertest.Policies, all []*manifest.Object) []*check.Check {
 			Statement: "The expressions fit the schemas of the kinds that the policy matches.",
 			Change:    "Correct the expression. API servers only warn about it, and has() is always false for an unknown field.",
 		},
-		Needs: check.NeedServer, Run: forEach(checkTypes),
+		Needs: check.NeedServer, Only: check.Mutating | check.Validating, Run: forEach(checkTypes),
 	}, {
 		Rule: reports.Rule{
 			ID: "policy.resources", Level: reports.LevelWarning, Source: readme,
 			Statement: "The resources in rules exist.",
 			Change:    "Use the group, the version and the plural name that kubectl api-resources shows.",
 		},
-		Needs: check.NeedServer, Run: forEach(checkResources),
+		Needs: check.NeedServer, Only: check.Mutating | check.Validating, Run: forEach(checkResources),
 	}, {
 		Rule: reports.Rule{
 			ID: "policy.served", Level: reports.LevelWarning, Source: readme,
-			Statement: "API servers serve a definition as it is written.",
+			Statement: "API servers serve a CRD as it is written.",
 			Change:    "Omit caBundle if another program writes it.",
 		},
-		Needs: check.NeedServer, Run: forEach(checkServed),
+		Needs: check.NeedServer, Only: check.CRD, Run: forEach(checkServed),
 	}}
 }
 
@@ -156,7 +156,7 @@ func checkResources(_ context.Context, server *undertest.Policies, m *manifest.O
 }
 
 // whyUnmatched returns why a resource in a rule matches nothing, or "". It also returns "" if the rule has
-// a group of custom resources whose definitions are missing.
+// a group of custom resources whose CRDs are missing.
 func whyUnmatched(served []*check.Resource, rule admissionregistrationv1.Rule, pattern string) string {
 	has := func(list []string, name string) bool {
 		return slices.Contains(list, "*") || slices.Contains(list, name)
@@ -194,16 +194,16 @@ func whyUnmatched(served []*check.Resource, rule admissionregistrationv1.Rule, p
 	return problem
 }
 
-// checkServed reports a caBundle with which API servers do not establish a definition. The test server does
+// checkServed reports a caBundle with which API servers do not establish a CRD. The test server does
 // not get the conversion webhook, so it cannot say that.
 func checkServed(_ context.Context, _ *undertest.Policies, m *manifest.Object) check.Outcome {
-	if !m.IsDefinition() {
+	if !m.IsCRD() {
 		return check.NotApplicable("the manifest is not a CRD")
 	}
 	const path = "spec.conversion.webhook.clientConfig.caBundle"
-	if c := DefinitionOf(m).Spec.Conversion; c != nil && c.Webhook != nil && c.Webhook.ClientConfig != nil {
+	if c := CRDOf(m).Spec.Conversion; c != nil && c.Webhook != nil && c.Webhook.ClientConfig != nil {
 		if errs := webhook.ValidateCABundle(field.NewPath(path), c.Webhook.ClientConfig.CABundle); len(errs) > 0 {
-			return failed(m, path, path, "API servers do not serve the definition until caBundle is replaced "+
+			return failed(m, path, path, "API servers do not serve the CRD until caBundle is replaced "+
 				"(InvalidCABundle): "+errs[0].Detail)
 		}
 	}

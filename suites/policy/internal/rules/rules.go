@@ -1,4 +1,4 @@
-// Package rules reads the manifests of admission policies and of definitions of custom resources: their
+// Package rules reads the manifests of admission policies and of CRDs of custom resources: their
 // expressions, and what they match. It evaluates nothing.
 package rules
 
@@ -45,11 +45,11 @@ func (s Spec) Params() schema.GroupVersionKind {
 	return schema.FromAPIVersionAndKind(s.ParamKind.APIVersion, s.ParamKind.Kind)
 }
 
-// DefinitionOf returns a CustomResourceDefinition. It is incomplete if the API server rejects the manifest.
-func DefinitionOf(m *manifest.Object) *apiextensionsv1.CustomResourceDefinition {
-	definition := &apiextensionsv1.CustomResourceDefinition{}
-	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, definition)
-	return definition
+// CRDOf returns a CustomResourceDefinition. It is incomplete if the API server rejects the manifest.
+func CRDOf(m *manifest.Object) *apiextensionsv1.CustomResourceDefinition {
+	crd := &apiextensionsv1.CustomResourceDefinition{}
+	_ = runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, crd)
+	return crd
 }
 
 // IsBinding reports whether a manifest is the binding of a policy.
@@ -85,7 +85,7 @@ func Selects(binding *manifest.Object, object format.Object) bool {
 		ref.Selector != nil && manifests.Selects(ref.Selector, u.GetLabels()))
 }
 
-// Needs reports whether a policy has the params of a definition, or names its resource in a rule.
+// Needs reports whether a policy has the params of a CRD, or names its resource in a rule.
 func Needs(policy *manifest.Object, d *apiextensionsv1.CustomResourceDefinition) bool {
 	spec := SpecOf(policy)
 	isMatched := func(pattern string) bool { return manifests.MatchesPattern(pattern, d.Spec.Names.Plural) }
@@ -106,13 +106,13 @@ func Owner(manifests []*manifest.Object, x check.Expression) *manifest.Object {
 	return nil
 }
 
-// Describe returns the policies and the definitions in tested as something that checks can test. The
-// manifests have their bindings, and further definitions.
+// Describe returns the policies and the CRDs in tested as something that checks can test. The
+// manifests have their bindings, and further CRDs.
 func Describe(manifests, tested []*manifest.Object) *undertest.Policies {
 	p := &undertest.Policies{}
 	for _, m := range manifests {
-		if m.IsDefinition() {
-			p.Definitions = append(p.Definitions, DefinitionOf(m))
+		if m.IsCRD() {
+			p.CRDs = append(p.CRDs, CRDOf(m))
 		} else if IsBinding(m) {
 			p.Bindings = append(p.Bindings, m.Object)
 		}
@@ -124,10 +124,10 @@ func Describe(manifests, tested []*manifest.Object) *undertest.Policies {
 	return p
 }
 
-// Selections returns what a definition selects, or a policy with each of its bindings among the manifests.
+// Selections returns what a CRD selects, or a policy with each of its bindings among the manifests.
 func Selections(m *manifest.Object, manifests []*manifest.Object) (all []undertest.Selection) {
-	if m.IsDefinition() {
-		return []undertest.Selection{selectionOfDefinition(DefinitionOf(m))}
+	if m.IsCRD() {
+		return []undertest.Selection{selectionOfCRD(CRDOf(m))}
 	}
 	for _, binding := range slices.Backward(manifests) { // samples get the labels for the last selection
 		if Binds(binding, m) {
@@ -159,7 +159,7 @@ func selectionOf(policy, binding admissionregistrationv1.MatchResources) underte
 	return selection
 }
 
-func selectionOfDefinition(d *apiextensionsv1.CustomResourceDefinition) undertest.Selection {
+func selectionOfCRD(d *apiextensionsv1.CustomResourceDefinition) undertest.Selection {
 	return undertest.Selection{Rules: []admissionregistrationv1.RuleWithOperations{{
 		Operations: []admissionregistrationv1.OperationType{"CREATE", "UPDATE"},
 		Rule: admissionregistrationv1.Rule{
@@ -169,12 +169,12 @@ func selectionOfDefinition(d *apiextensionsv1.CustomResourceDefinition) undertes
 	}}}
 }
 
-// Matched returns the resources that a definition serves, or that the rules of a policy name in their version,
+// Matched returns the resources that a CRD serves, or that the rules of a policy name in their version,
 // not only by a subresource.
 func Matched(server *undertest.Policies, m *manifest.Object) []*check.Resource {
 	selection := selectionOf(SpecOf(m).MatchConstraints, admissionregistrationv1.MatchResources{})
-	if m.IsDefinition() {
-		selection = selectionOfDefinition(DefinitionOf(m))
+	if m.IsCRD() {
+		selection = selectionOfCRD(CRDOf(m))
 	}
 	selection.IsExact = true
 	return slices.DeleteFunc(server.Resources(), func(r *check.Resource) bool { return !selection.Matches(r, "") })

@@ -37,8 +37,8 @@ type writer struct {
 	table         *Table
 }
 
-// addRow adds a case that expects the result that a request has had.
-func (w *writer) addRow(r *check.Result, name ...string) {
+// addCase adds a case that expects the result that a request has had.
+func (w *writer) addCase(r *check.Result, name ...string) {
 	w.text.WriteString(w.local.Case(w.text.NewName(name...), r.Step, w.expectation(r)))
 }
 
@@ -56,7 +56,7 @@ func (w *writer) addSample(sample *check.Sample, reference string) {
 		return
 	}
 	if reference == "" {
-		w.addRow(r, "sample", name)
+		w.addCase(r, "sample", name)
 		return
 	}
 	w.text.WriteString(w.local.Item(casetext.Field{Name: "name", Value: w.text.NewName("sample", name)},
@@ -73,11 +73,11 @@ func reasonOf(r *check.Result) string { return r.Hide(objectInError.ReplaceAllSt
 func (w *writer) addAllowed(found *search.Results) {
 	for _, resource := range found.Resources {
 		nearest, version := found.Nearest[resource], ""
-		if w.tested.IsDefinition() {
+		if w.tested.IsCRD() {
 			version = resource.Version
 		}
 		if found.IsAllowed[resource] {
-			w.addRow(w.shrink(nearest), resource.Kind, version, "allowed")
+			w.addCase(w.shrink(nearest), resource.Kind, version, "allowed")
 			continue
 		}
 		answer := "the API server does not store the object that it needs"
@@ -111,7 +111,7 @@ func (w *writer) addViolations(found *search.Results) {
 		default:
 			r := pair.Violation
 			w.text.WriteString(w.local.Case(w.text.NewName(pair.Names[0]), r.Step, w.expectationFor(x, r)))
-			w.addRow(pair.Allowed, pair.Names[1])
+			w.addCase(pair.Allowed, pair.Names[1])
 		}
 	}
 }
@@ -199,6 +199,9 @@ func (w *writer) expectation(r *check.Result) any {
 	control := r.Step
 	control.Without = check.AllWebhooks
 	unchanged, again := check.AsWritten(w.send(control).Object), check.AsWritten(w.send(control).Object)
+	if unchanged["kind"] == nil { // only the mutation makes the object valid
+		unchanged, again = r.Sent, r.Sent
+	}
 	pins := func(path edit.Path, isAdded bool) bool {
 		value := path.Get(r.Mutated)
 		isChosen := !reflect.DeepEqual(path.Get(unchanged), path.Get(again)) // by the API server

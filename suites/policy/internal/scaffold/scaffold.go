@@ -1,4 +1,4 @@
-// Package scaffold writes the first table for a policy or a definition. It asks an API server about each
+// Package scaffold writes the first table for a policy or a CRD. It asks an API server about each
 // case that it writes, so the table passes. Start reading at [New].
 package scaffold
 
@@ -32,7 +32,7 @@ import (
 
 type object = edit.Object
 
-// Table is the first table for a policy or a definition.
+// Table is the first table for a policy or a CRD.
 type Table struct {
 	// Text is empty if there is no case.
 	Text string
@@ -44,14 +44,14 @@ type Table struct {
 type Options struct {
 	// Dir is the directory of the table.
 	Dir string
-	// Manifests have the bindings, the params, the definitions and the samples.
+	// Manifests have the bindings, the params, the CRDs and the samples.
 	Manifests []*manifest.Object
 	// Limit is the largest number of requests for each expression.
 	Limit   int
 	Schemas *undertest.Schemas
 }
 
-// New returns a table for a policy or a definition.
+// New returns a table for a policy or a CRD.
 func New(ctx context.Context, tested *manifest.Object, o Options) (_ *Table, err error) {
 	all := byDistance(tested, o.Manifests)
 	needed := neededBy(tested, all)
@@ -85,7 +85,7 @@ func New(ctx context.Context, tested *manifest.Object, o Options) (_ *Table, err
 		}
 		w.addSample(sample, reference)
 	}
-	seeds = slices.DeleteFunc(seeds, func(s *check.Sample) bool { return secrets.Is(s.Object) }) // rows would copy them
+	seeds = slices.DeleteFunc(seeds, func(s *check.Sample) bool { return secrets.Is(s.Object) }) // cases copy them
 	found := search.Run(ctx, tested, search.Options{
 		Server: policies, Manifests: manifests, Namespace: namespace, Samples: seeds, Limit: o.Limit,
 	})
@@ -110,8 +110,8 @@ func warns(m *manifest.Object) bool {
 // header returns the fields of a table before its cases.
 func (w *writer) header(dir string, needed, all []*manifest.Object) string {
 	title := "The policy "
-	if w.tested.IsDefinition() {
-		title = "The definition "
+	if w.tested.IsCRD() {
+		title = "The CRD "
 	}
 	fields := []casetext.Field{{Name: "title", Value: title + w.tested.GetName()},
 		{Name: "manifests", Value: references(dir, needed, all)}}
@@ -131,7 +131,7 @@ func (w *writer) samplesIn(all, needed []*manifest.Object) []*manifest.Object {
 
 // isSample reports whether a case can create a manifest without affecting other cases.
 func isSample(m *manifest.Object, needed []*manifest.Object) bool {
-	return !m.IsDefinition() && !m.IsAdmissionConfiguration() && m.GetKind() != "Namespace" &&
+	return !m.IsCRD() && !m.IsAdmissionConfiguration() && m.GetKind() != "Namespace" &&
 		!slices.Contains(needed, m)
 }
 
@@ -150,8 +150,8 @@ func byDistance(tested *manifest.Object, all []*manifest.Object) []*manifest.Obj
 	return slices.SortedStableFunc(slices.Values(all), func(a, b *manifest.Object) int { return distance(a) - distance(b) })
 }
 
-// neededBy returns a policy or definition and what it needs: the bindings in the first file that has some,
-// their params, and the definitions of the params and of the resources in its rules.
+// neededBy returns a policy or CRD and what it needs: the bindings in the first file that has some,
+// their params, and the CRDs of the params and of the resources in its rules.
 func neededBy(tested *manifest.Object, all []*manifest.Object) []*manifest.Object {
 	needed, spec := []*manifest.Object{tested}, rules.SpecOf(tested)
 	addFirst := func(is func(*manifest.Object) bool) {
@@ -176,8 +176,8 @@ func neededBy(tested *manifest.Object, all []*manifest.Object) []*manifest.Objec
 		addFirst(isParam)
 	}
 	for _, m := range all {
-		if m.IsDefinition() && tested.IsPolicy() && rules.Needs(tested, rules.DefinitionOf(m)) {
-			addFirst(func(other *manifest.Object) bool { return other.IsDefinition() && other.GetName() == m.GetName() })
+		if m.IsCRD() && tested.IsPolicy() && rules.Needs(tested, rules.CRDOf(m)) {
+			addFirst(func(other *manifest.Object) bool { return other.IsCRD() && other.GetName() == m.GetName() })
 		}
 	}
 	return needed

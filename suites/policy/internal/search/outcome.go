@@ -21,11 +21,11 @@ type attempt struct {
 	obstacles []obstacle
 	// invalid is the number of other reasons for which the API server has rejected the request.
 	invalid int
-	// applies means that the tested policy or definition has applied to the request.
+	// applies means that the tested policy or CRD has applied to the request.
 	applies bool
 }
 
-// obstacle is an evaluation that keeps a request from being allowed by a policy or a definition.
+// obstacle is an evaluation that keeps a request from being allowed by a policy or a CRD.
 type obstacle struct {
 	*target
 	decision.Evaluation
@@ -33,11 +33,11 @@ type obstacle struct {
 
 // newAttempt reads the decisions on a request.
 func (s *search) newAttempt(request object, r *check.Result) *attempt {
-	a := &attempt{Result: r, request: request, applies: s.tested.IsDefinition() && r.Code != 0}
+	a := &attempt{Result: r, request: request, applies: s.tested.IsCRD() && r.Code != 0}
 	isDenied, ruleCount := false, 0
 	for _, step := range r.Decisions {
 		a.applies = a.applies || s.isTested(step) && step.Outcome != decision.Skipped
-		isRule := step.Plugin == reports.Definition
+		isRule := step.Plugin == reports.CRD
 		isDenied = isDenied || !isRule && (step.Outcome == decision.Denied || step.Outcome == decision.Failed)
 		for _, e := range step.Evaluations {
 			t := s.targets[check.ExpressionOf(step, e)]

@@ -18,7 +18,7 @@ func readsIn(text string, field ...string) map[string]*read {
 	x := rules.Expression{Text: text, Field: field}
 	x.Path = "spec.validations[0].expression"
 	if field != nil {
-		x.Kind = reports.Definition
+		x.Kind = reports.CRD
 	}
 	variables := []rules.Expression{
 		{Variable: "all", Text: "object.a + object.b"}, {Variable: "loop", Text: "variables.loop"},

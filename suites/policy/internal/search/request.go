@@ -115,7 +115,7 @@ func requestSchema(objectSchema, paramSchema *edit.Schema) *edit.Schema {
 		entries := &apiextensionsv1.JSONSchemaPropsOrBool{Schema: &value}
 		return edit.Schema{Type: "object", AdditionalProperties: entries}
 	}
-	// Definitions do not describe metadata.
+	// CRDs do not describe metadata.
 	metadata := edit.Schema{
 		Type: "object", XPreserveUnknownFields: new(true), Required: []string{"name", "namespace"},
 		Properties: properties{

@@ -1,4 +1,4 @@
-// Package search finds requests that give the expressions of a policy or a definition new outcomes.
+// Package search finds requests that give the expressions of a policy or a CRD new outcomes.
 //
 // It works as a fuzzer does, but without chance: a request that gives any part of an expression a new outcome is
 // kept and edited further. The edits come from the expressions: the fields that they read, their literals, the
@@ -80,7 +80,7 @@ type Results struct {
 	Loops  []check.Loop
 }
 
-// Run searches requests for a policy or a definition. The same options give the same results. Server.Err says
+// Run searches requests for a policy or a CRD. The same options give the same results. Server.Err says
 // whether they are complete.
 func Run(ctx context.Context, tested *manifest.Object, o Options) *Results {
 	if o.Send == nil {
@@ -96,7 +96,7 @@ func Run(ctx context.Context, tested *manifest.Object, o Options) *Results {
 	return results
 }
 
-// Params returns an object with the fields that a policy reads in its params. If the definition of their kind is
+// Params returns an object with the fields that a policy reads in its params. If the CRD of their kind is
 // among the manifests, it also tries to make the object valid. Only Server, Manifests, Namespace and Limit count.
 func Params(ctx context.Context, policy *manifest.Object, empty object, o Options) object {
 	var reads []*read
@@ -118,16 +118,16 @@ func Params(ctx context.Context, policy *manifest.Object, empty object, o Option
 	return objectOf(s.start(fill(s.requestWith(empty), s.schema, reads), "CREATE", nil).request)
 }
 
-// resourcesOf returns each version of a definition, or one version of each resource that a policy matches.
+// resourcesOf returns each version of a CRD, or one version of each resource that a policy matches.
 func resourcesOf(tested *manifest.Object, o Options) []*check.Resource {
 	matched := rules.Matched(o.Server, tested)
-	if tested.IsDefinition() {
+	if tested.IsCRD() {
 		return matched
 	}
 	const many = 30 // only wildcards match so many
 	isWildcard := len(matched) > many
 	matched = slices.DeleteFunc(matched, func(r *check.Resource) bool {
-		isCommon := r.Definition != nil || slices.Contains([]string{"ConfigMap", "Pod", "Deployment"}, r.Kind)
+		isCommon := r.CRD != nil || slices.Contains([]string{"ConfigMap", "Pod", "Deployment"}, r.Kind)
 		return len(operationsOf(tested, r, o)) == 0 || isWildcard && !isCommon && !o.HasSample(r)
 	})
 	return slices.CompactFunc(matched, func(a, b *check.Resource) bool { return a.GroupResource() == b.GroupResource() })
@@ -155,7 +155,7 @@ type search struct {
 	schema     *edit.Schema // of requests
 	// surroundings is a request with only the namespace and the params.
 	surroundings object
-	// targets has the expressions of the tested manifest and of the resource's definition. own has those to
+	// targets has the expressions of the tested manifest and of the resource's CRD. own has those to
 	// search for, in order.
 	targets map[check.Expression]*target
 	own     []*target
@@ -177,7 +177,7 @@ func newSearch(ctx context.Context, tested *manifest.Object, r *check.Resource, 
 	}
 	s.schema = requestSchema(o.Server.SchemaOf(r.Empty()), paramSchema)
 	for _, m := range o.Manifests {
-		if m != tested && m.IsDefinition() && m.GetName() == r.GroupResource().String() {
+		if m != tested && m.IsCRD() && m.GetName() == r.GroupResource().String() {
 			s.addTargets(m)
 		}
 	}

@@ -1,4 +1,4 @@
-// Package server provides API servers that have the policies and the definitions of a table.
+// Package server provides API servers that have the policies and the CRDs of a table.
 package server
 
 import (
@@ -26,7 +26,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// Server is an API server on which cases run one after the other. They share the definitions and, on fakeapi,
+// Server is an API server on which cases run one after the other. They share the CRDs and, on fakeapi,
 // the policies, which take long to compile. A policy has no effect until a case creates its binding.
 type Server struct {
 	Options  target.Options
@@ -41,15 +41,15 @@ type Server struct {
 }
 
 // IsShared reports whether cases may share a manifest.
-func IsShared(m *manifest.Object) bool { return m.IsDefinition() || m.IsPolicy() }
+func IsShared(m *manifest.Object) bool { return m.IsCRD() || m.IsPolicy() }
 
 // installs reports whether Install creates a manifest. A real API server gets a policy after its params, because
 // only then the runner can find out when both are in effect.
 func (s *Server) installs(m *manifest.Object) bool {
-	return m.IsDefinition() || m.IsPolicy() && s.Options.Name == target.FakeAPI
+	return m.IsCRD() || m.IsPolicy() && s.Options.Name == target.FakeAPI
 }
 
-// Install replaces the policies and the definitions by those among the manifests. The error has a
+// Install replaces the policies and the CRDs by those among the manifests. The error has a
 // *manifest.InvalidError for each one that the API server rejects. On fakeapi, nothing else is left of earlier
 // cases.
 func (s *Server) Install(ctx context.Context, manifests []*manifest.Object) (err error) {
@@ -77,7 +77,7 @@ func (s *Server) Install(ctx context.Context, manifests []*manifest.Object) (err
 	return err
 }
 
-// Validate returns a *manifest.InvalidError if the API server rejects a policy or a definition in a dry run.
+// Validate returns a *manifest.InvalidError if the API server rejects a policy or a CRD in a dry run.
 func (s *Server) Validate(ctx context.Context, m *manifest.Object) error {
 	c, err := client.New(s.Target.RESTConfig())
 	if err != nil {
@@ -149,7 +149,7 @@ func (s *Server) Start(ctx context.Context, manifests, tested []*manifest.Object
 	return s.Connect(ctx, manifests, tested)
 }
 
-// Connect is like Start for a server that has the policies and the definitions.
+// Connect is like Start for a server that has the policies and the CRDs.
 func (s *Server) Connect(ctx context.Context, manifests, tested []*manifest.Object) (*undertest.Policies, error) {
 	policies := rules.Describe(manifests, tested)
 	return policies, policies.Start(ctx, s.Target, s.Schemas)
@@ -171,12 +171,12 @@ func (s *Server) Stop() error {
 	return s.Target.Stop()
 }
 
-// HasConversionWebhook reports whether a manifest is a definition that Install changes.
+// HasConversionWebhook reports whether a manifest is a CRD that Install changes.
 func HasConversionWebhook(m *manifest.Object) bool {
-	return m.IsDefinition() && edit.Path{"spec", "conversion", "strategy"}.Get(m.Object) == "Webhook"
+	return m.IsCRD() && edit.Path{"spec", "conversion", "strategy"}.Get(m.Object) == "Webhook"
 }
 
-// WithoutConversion returns a definition that needs no conversion webhook. Its objects are stored in an
+// WithoutConversion returns a CRD that needs no conversion webhook. Its objects are stored in an
 // additional version that keeps all fields, so they can be read back in the version in which they were written.
 func WithoutConversion(m *manifest.Object) *manifest.Object {
 	if !HasConversionWebhook(m) {
@@ -184,7 +184,7 @@ func WithoutConversion(m *manifest.Object) *manifest.Object {
 	}
 	path := edit.Path{"spec", "versions"}
 	edits := edit.Edits{{Op: edit.Remove, Path: edit.Path{"spec", "conversion"}}}
-	for i := range rules.DefinitionOf(m).Spec.Versions {
+	for i := range rules.CRDOf(m).Spec.Versions {
 		edits = append(edits, edit.Edit{Op: edit.Set, Path: path.Child(edit.Index(i), "storage"), Value: false})
 	}
 	anything := edit.Object{"type": "object", "x-kubernetes-preserve-unknown-fields": true}

@@ -17,8 +17,13 @@ import (
 // Checks returns the checks for a webhook. Those that run once are in the order in which they must
 // run. If only their rules are needed, w may be nil.
 func Checks(w *undertest.Webhook) []*check.Check {
-	return slices.Concat(startChecks(w), properties.All(), []*check.Check{listCheck(w), cacheCheck(w)},
-		sideEffectChecks(w), directChecks(w), processChecks(w), manifestChecks(w))
+	return slices.Concat(
+		check.Only(check.Process, startChecks(w)...),
+		properties.All(),
+		check.Only(check.Conversion, listCheck(w)),
+		[]*check.Check{cacheCheck(w)}, sideEffectChecks(w), directChecks(w),
+		check.Only(check.Process, processChecks(w)...),
+		manifestChecks(w))
 }
 
 // pass is one run of a check that needs the webhook itself.

@@ -150,7 +150,7 @@ const (
 	widgets = `{operations: [CREATE, UPDATE, DELETE], apiGroups: [example.com], apiVersions: [v1], resources: [widgets]}`
 	pods    = `{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [pods]}`
 
-	definition = `
+	crd = `
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: widgets.example.com}
@@ -260,7 +260,7 @@ func (f fault) runChecks(t *testing.T, isFixed bool, ids ...string) []check.Summ
 }
 
 func (f fault) manifests(t *testing.T, isFixed bool) *manifests.Set {
-	text := definition
+	text := crd
 	if f.mutate != nil {
 		text += fmt.Sprintf(configuration, "Mutating", "mutate") + "  reinvocationPolicy: IfNeeded\n"
 	}

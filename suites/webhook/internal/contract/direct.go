@@ -40,7 +40,7 @@ func directChecks(w *undertest.Webhook) []*check.Check {
 		Rule: reports.Rule{
 			ID: "contract.preserves.unknown-fields", Level: reports.LevelWarning,
 			Statement: "The webhook ignores fields that it does not know, and keeps them in the object.",
-			Effect:    "After an upgrade of Kubernetes or of a definition, requests {fail} or objects lose new fields.",
+			Effect:    "After an upgrade of Kubernetes or of a CRD, requests {fail} or objects lose new fields.",
 			Change:    "Do not decode reviews strictly. Patch single fields, instead of encoding the whole object.",
 			Source:    "k8s.io/api admission/v1 AdmissionRequest",
 		},

@@ -13,14 +13,14 @@ import (
 func idempotentFaults() []fault {
 	return []fault{
 		{rule: "idempotent", name: "adds a port each time",
-			key: "mutate.example.com create-result example.com/v1 Widget small", want: "spec.ports[1] is added",
+			key: "mutate.example.com create-result spec.ports example.com/v1 Widget small", want: "spec.ports[1] is added",
 			mutate: func(r *review) {
 				if ports, _ := r.get("spec", "ports").([]any); len(ports) == 0 || !r.isFixed {
 					r.set(append(ports, object{"name": "admin"}), "spec", "ports")
 				}
 			}},
 		{rule: "idempotent", name: "adds a prefix each time, or sets the time",
-			key: "mutate.example.com create-result example.com/v1 Widget small", want: "to \"dark-dark-green\"",
+			key: "mutate.example.com create-result spec.color example.com/v1 Widget small", want: "to \"dark-dark-green\"",
 			mutate: func(r *review) {
 				r.set(time.Now().Format(time.RFC3339Nano), "metadata", "annotations", "seen")
 				if color, _ := r.get("spec", "color").(string); !strings.HasPrefix(color, "dark-") || !r.isFixed {
@@ -28,14 +28,14 @@ func idempotentFaults() []fault {
 				}
 			}},
 		{rule: "idempotent", name: "inserts a letter each time",
-			key: "mutate.example.com create-result example.com/v1 Widget small", want: "spec.color changes",
+			key: "mutate.example.com create-result spec.color example.com/v1 Widget small", want: "spec.color changes",
 			mutate: func(r *review) {
 				if color, _ := r.get("spec", "color").(string); color == "green" || color != "" && !r.isFixed {
 					r.set(strings.Replace(color, "ee", "eee", 1), "spec", "color")
 				}
 			}},
 		{rule: "idempotent", name: "removes the tolerations of the API server, and counts that",
-			key: "mutate.example.com create-result v1 Pod web", want: "seen",
+			key: "mutate.example.com create-result metadata.labels.seen v1 Pod web", want: "seen",
 			replace: forPods, admitted: pod,
 			mutate: func(r *review) {
 				r.object = edit.Without(r.object, "spec", "tolerations")
@@ -54,7 +54,7 @@ func idempotentFaults() []fault {
 				}
 			}},
 		{rule: "idempotent", name: "uses a name that is set later",
-			key:      "mutate.example.com create-result example.com/v1 Widget small-*",
+			key:      "mutate.example.com create-result spec.ports example.com/v1 Widget small-*",
 			want:     "spec.ports[1] is added",
 			admitted: strings.Replace(widget, "name: small", "generateName: small-", 1),
 			mutate: func(r *review) {
@@ -65,7 +65,7 @@ func idempotentFaults() []fault {
 				}
 			}},
 		{rule: "idempotent", name: "changes the status, which is dropped, and a label",
-			key: "mutate.example.com create-result example.com/v1 Widget small", want: "seen",
+			key: "mutate.example.com create-result metadata.labels.seen example.com/v1 Widget small", want: "seen",
 			mutate: func(r *review) {
 				conditions, _ := r.get("status", "conditions").([]any)
 				r.set(append(conditions, object{"type": "Seen"}), "status", "conditions")

@@ -145,17 +145,17 @@ var _ = Describe("Relay", Ordered, func() {
 	})
 
 	It("is listed in both versions, whichever is stored", func() {
-		definition := &apiextensionsv1.CustomResourceDefinition{}
+		crd := &apiextensionsv1.CustomResourceDefinition{}
 		Eventually(func() error {
-			if err := k8sClient.Get(ctx, client.ObjectKey{Name: "relays.net.example.com"}, definition); err != nil {
+			if err := k8sClient.Get(ctx, client.ObjectKey{Name: "relays.net.example.com"}, crd); err != nil {
 				return err
 			}
-			for i := range definition.Spec.Versions {
-				definition.Spec.Versions[i].Storage = definition.Spec.Versions[i].Name == "v2"
+			for i := range crd.Spec.Versions {
+				crd.Spec.Versions[i].Storage = crd.Spec.Versions[i].Name == "v2"
 			}
-			return k8sClient.Update(ctx, definition)
+			return k8sClient.Update(ctx, crd)
 		}).WithTimeout(timeout).Should(Succeed())
-		Expect(definition.Status.StoredVersions).To(Equal([]string{"v1", "v2"}))
+		Expect(crd.Status.StoredVersions).To(Equal([]string{"v1", "v2"}))
 		Expect(k8sClient.Create(ctx,
 			&netv1.Relay{ObjectMeta: named("stored-at-v2"), Spec: netv1.RelaySpec{Target: "db:1"}})).To(Succeed())
 

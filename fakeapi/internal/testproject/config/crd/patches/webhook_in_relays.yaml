@@ -1,4 +1,4 @@
-# Enables the conversion webhook of the definition.
+# Enables the conversion webhook of the CRD.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

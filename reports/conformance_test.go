@@ -16,23 +16,23 @@ func TestBehaviorVerdict(t *testing.T) {
 		want     BehaviorVerdict
 		reason   string
 	}{
-		"no case":                       {nil, Unproven, "it has no case"},
-		"one pass":                      {[]Case{of(Pass)}, Held, ""},
+		"no case":                       {nil, NotChecked, "it has no case"},
+		"one pass":                      {[]Case{of(Pass)}, Passed, ""},
 		"a fail outweighs passes":       {[]Case{of(Pass), of(Fail), of(Pass)}, Failed, ""},
 		"a fail outweighs an error":     {[]Case{of(Error), of(Fail)}, Failed, ""},
-		"a pass beside a case not run":  {[]Case{notRun(CauseTarget, "x"), of(Pass)}, Held, ""},
-		"a pass beside an error":        {[]Case{of(Error), of(Pass)}, Held, ""},
-		"an error alone proves nothing": {[]Case{of(Error)}, Unproven, "a case ended in an error"},
-		"an error and another version":  {[]Case{version, of(Error)}, Unproven, "a case ended in an error"},
-		"the target cannot": {[]Case{notRun(CauseTarget, "target cannot: nodes")}, Unproven,
+		"a pass beside a case not run":  {[]Case{notRun(CauseTarget, "x"), of(Pass)}, Passed, ""},
+		"a pass beside an error":        {[]Case{of(Error), of(Pass)}, Passed, ""},
+		"an error alone proves nothing": {[]Case{of(Error)}, NotChecked, "a case ended in an error"},
+		"an error and another version":  {[]Case{version, of(Error)}, NotChecked, "a case ended in an error"},
+		"the target cannot": {[]Case{notRun(CauseTarget, "target cannot: nodes")}, NotChecked,
 			"target cannot: nodes"},
-		"deselected, without a reason":    {[]Case{notRun(CauseDeselected, "")}, Unproven, "deselected"},
-		"interrupted":                     {[]Case{notRun(CauseInterrupted, "interrupted")}, Unproven, "interrupted"},
-		"no cause given":                  {[]Case{notRun("", "who knows")}, Unproven, "who knows"},
+		"deselected, without a reason":    {[]Case{notRun(CauseDeselected, "")}, NotChecked, "deselected"},
+		"interrupted":                     {[]Case{notRun(CauseInterrupted, "interrupted")}, NotChecked, "interrupted"},
+		"no cause given":                  {[]Case{notRun("", "who knows")}, NotChecked, "who knows"},
 		"all cases are of other versions": {[]Case{version, version}, NotApplicable, "since 1.40"},
-		"one case is of this version": {[]Case{version, notRun(CauseTarget, "target cannot: audit")}, Unproven,
+		"one case is of this version": {[]Case{version, notRun(CauseTarget, "target cannot: audit")}, NotChecked,
 			"target cannot: audit"},
-		"a pass beside another version": {[]Case{version, of(Pass)}, Held, ""},
+		"a pass beside another version": {[]Case{version, of(Pass)}, Passed, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, reason := behaviorVerdict(tc.covering)

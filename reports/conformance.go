@@ -12,35 +12,35 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
-// Ledger has the verdicts on the behaviors of an API server. They follow from the cases.
-type Ledger struct {
+// Conformance has the verdicts on the behaviors of an API server. They follow from the cases.
+type Conformance struct {
 	// Profile is the set of behaviors that the run is about.
 	Profile format.Profile `json:"profile"`
 	// Total are the counts over all areas.
 	Total Counts `json:"total"`
-	// Areas are the areas, in the order of the ledger, with their counts.
+	// Areas are the areas, in the order of behaviors.yaml, with their counts.
 	Areas []Area `json:"areas"`
 	// Levels counts the behaviors by kind and level.
 	Levels []LevelCounts `json:"levels"`
-	// Behaviors are the behaviors, in the order of the ledger, with their verdicts.
+	// Behaviors are the behaviors, in the order of behaviors.yaml, with their verdicts.
 	Behaviors []Behavior `json:"behaviors"`
 	// Faults are the known faults of Kubernetes, with their states on this server.
 	Faults []Fault `json:"faults,omitempty"`
 }
 
-// Area is an area of the ledger with the counts of its behaviors and cases.
+// Area is an area of behaviors.yaml with the counts of its behaviors and cases.
 type Area struct {
 	format.Area
 	Counts
 }
 
-// Behavior is a behavior of the ledger with its verdict. It does not include the ledger's notes for
+// Behavior is a behavior of behaviors.yaml with its verdict. It does not include the notes for
 // authors.
 type Behavior struct {
 	format.Behavior
-	// Verdict says whether the behavior held.
+	// Verdict says whether the behavior passed.
 	Verdict BehaviorVerdict `json:"verdict"`
-	// Reason says why the behavior has neither held nor failed.
+	// Reason says why the behavior has neither passed nor failed.
 	Reason string `json:"reason,omitempty"`
 	// Cases are the ids of the cases that cover the behavior.
 	Cases []string `json:"cases"`
@@ -60,8 +60,10 @@ type CaseCounts struct {
 	Pass int `json:"pass"`
 	// Fail counts the cases that failed.
 	Fail int `json:"fail"`
-	// Tolerated counts the cases that failed because of a known fault, or that are optional.
-	Tolerated int `json:"tolerated"`
+	// KnownFault counts the cases that failed because of a known fault.
+	KnownFault int `json:"knownFault"`
+	// Optional counts the optional cases that failed.
+	Optional int `json:"optional"`
 	// NotRun counts the cases that were not run.
 	NotRun int `json:"notRun"`
 	// Error counts the cases that ended in an error.
@@ -69,7 +71,7 @@ type CaseCounts struct {
 }
 
 // Executed returns the number of cases that say something about the server.
-func (c CaseCounts) Executed() int { return c.Pass + c.Fail + c.Tolerated }
+func (c CaseCounts) Executed() int { return c.Pass + c.Fail + c.KnownFault + c.Optional }
 
 // All returns the number of cases.
 func (c CaseCounts) All() int { return c.Executed() + c.NotRun + c.Error }
@@ -81,8 +83,10 @@ func (c *CaseCounts) Add(o Outcome) {
 		c.Pass++
 	case Fail:
 		c.Fail++
-	case Tolerated:
-		c.Tolerated++
+	case KnownFault:
+		c.KnownFault++
+	case Optional:
+		c.Optional++
 	case NotRun:
 		c.NotRun++
 	case Error:
@@ -92,34 +96,40 @@ func (c *CaseCounts) Add(o Outcome) {
 
 // BehaviorCounts count behaviors by verdict.
 type BehaviorCounts struct {
-	// Held counts the behaviors that held.
-	Held int `json:"held"`
+	// Passed counts the behaviors that passed.
+	Passed int `json:"passed"`
 	// Failed counts the behaviors that failed.
 	Failed int `json:"failed"`
-	// Lacking counts the behaviors with a case that is tolerated.
-	Lacking int `json:"lacking"`
-	// Unproven counts the behaviors that are neither proved nor disproved.
-	Unproven int `json:"unproven"`
+	// KnownFault counts the behaviors that a known fault breaks.
+	KnownFault int `json:"knownFault"`
+	// Optional counts the optional behaviors that the server does not have.
+	Optional int `json:"optional"`
+	// NotChecked counts the behaviors for which no case has run.
+	NotChecked int `json:"notChecked"`
 	// NotApplicable counts the behaviors that the target is not expected to have.
 	NotApplicable int `json:"notApplicable"`
 }
 
 // Applicable returns the number of behaviors that the target is expected to have.
-func (c BehaviorCounts) Applicable() int { return c.Held + c.Failed + c.Lacking + c.Unproven }
+func (c BehaviorCounts) Applicable() int {
+	return c.Passed + c.Failed + c.KnownFault + c.Optional + c.NotChecked
+}
 
 // All returns the number of behaviors.
 func (c BehaviorCounts) All() int { return c.Applicable() + c.NotApplicable }
 
 func (c *BehaviorCounts) add(v BehaviorVerdict) {
 	switch v {
-	case Held:
-		c.Held++
+	case Passed:
+		c.Passed++
 	case Failed:
 		c.Failed++
-	case Lacking:
-		c.Lacking++
-	case Unproven:
-		c.Unproven++
+	case HasKnownFault:
+		c.KnownFault++
+	case IsOptional:
+		c.Optional++
+	case NotChecked:
+		c.NotChecked++
 	case NotApplicable:
 		c.NotApplicable++
 	}
@@ -134,32 +144,37 @@ type LevelCounts struct {
 	BehaviorCounts
 }
 
-// BehaviorVerdict says whether a behavior held, according to the cases that cover it.
+// BehaviorVerdict says whether a behavior passed, according to the cases that cover it.
 type BehaviorVerdict string
 
 const (
-	// Held: at least one case passed and none failed.
-	Held BehaviorVerdict = "held"
+	// Passed: at least one case passed and none failed.
+	Passed BehaviorVerdict = "passed"
 	// Failed: a case failed, even if the baseline accepts that.
 	Failed BehaviorVerdict = "failed"
-	// Lacking: a case is tolerated, because of a known fault or because the behavior is optional.
-	Lacking BehaviorVerdict = "lacking"
-	// Unproven: no case passed or failed, or the setup of the cluster has prevented one.
-	Unproven BehaviorVerdict = "unproven"
+	// HasKnownFault: a case failed because of a known fault.
+	HasKnownFault BehaviorVerdict = "known-fault"
+	// IsOptional: a case failed, but a server need not have the behavior.
+	IsOptional BehaviorVerdict = "optional"
+	// NotChecked: no case passed or failed, or the setup of the cluster has prevented one.
+	NotChecked BehaviorVerdict = "not-checked"
 	// NotApplicable: the target is not expected to have the behavior, because of its version or its profile.
 	NotApplicable BehaviorVerdict = "not-applicable"
 )
 
 // Values returns all verdicts on a behavior.
 func (BehaviorVerdict) Values() []string {
-	return []string{string(Held), string(Failed), string(Lacking), string(Unproven), string(NotApplicable)}
+	return []string{
+		string(Passed), string(Failed), string(HasKnownFault), string(IsOptional), string(NotChecked),
+		string(NotApplicable),
+	}
 }
 
-// AddLedger adds the verdicts on the behaviors that the cases of the result cover, and the known faults of
+// AddConformance adds the verdicts on the behaviors that the cases of the result cover, and the known faults of
 // the server. A behavior of the profile is checked if one of its cases has run. Otherwise, it is a gap.
-func (r *Result) AddLedger(ledger *format.Ledger) {
-	r.Error = cmp.Or(r.Error, contradiction(ledger, r.Cases))
-	r.Ledger = newLedger(ledger, r.Target, r.Cases)
+func (r *Result) AddConformance(listed *format.BehaviorList) {
+	r.Error = cmp.Or(r.Error, contradiction(listed, r.Cases))
+	r.Conformance = newConformance(listed, r.Target, r.Cases)
 	deselected, applicable := sets.New[string](), sets.New[string]()
 	for _, c := range r.Cases {
 		if c.Cause == CauseDeselected {
@@ -173,14 +188,14 @@ func (r *Result) AddLedger(ledger *format.Ledger) {
 	}
 	var list Checklist
 	prevented := gapsOfCluster(r.Cases)
-	for _, b := range r.Ledger.Behaviors {
+	for _, b := range r.Conformance.Behaviors {
 		item := Item{Kind: KindBehavior, Name: b.ID}
 		isLeftOut := r.Selection.Partial() && !applicable.HasAny(b.Cases...)
 		mayBeInOtherShard := r.Selection.Shard != "" && deselected.HasAny(b.Cases...)
 		switch {
-		case b.Verdict == Held || b.Verdict == Failed || b.Verdict == Lacking:
+		case b.Verdict != NotChecked && b.Verdict != NotApplicable:
 			list.Check(item)
-		case b.Verdict == Unproven && prevented[b.ID].Key != "":
+		case b.Verdict == NotChecked && prevented[b.ID].Key != "":
 			list.Add(item, prevented[b.ID])
 		case b.Verdict == NotApplicable || isLeftOut || mayBeInOtherShard:
 		default:
@@ -189,7 +204,7 @@ func (r *Result) AddLedger(ledger *format.Ledger) {
 	}
 	r.AddChecklist(&list)
 	r.addFaults()
-	r.noteNewerServer(ledger)
+	r.noteNewerServer(listed)
 }
 
 // gapsOfCluster returns the gaps of the behaviors with a case that was prevented, by their ids. There is one
@@ -219,8 +234,8 @@ func gapsOfCluster(cases []Case) map[string]Gap {
 }
 
 // noteNewerServer adds a note if no behavior is confirmed on the server's minor version or a later one.
-func (r *Result) noteNewerServer(ledger *format.Ledger) {
-	newest := ledger.Newest()
+func (r *Result) noteNewerServer(listed *format.BehaviorList) {
+	newest := listed.Newest()
 	server, err := version.ParseMajorMinor(r.Target.Version)
 	if err != nil || newest == nil || !server.GreaterThan(newest) {
 		return
@@ -229,8 +244,8 @@ func (r *Result) noteNewerServer(ledger *format.Ledger) {
 	r.Add(newerRule(), Finding{Message: message})
 }
 
-// redoLedger replaces what AddLedger has added to the parts of a merged result.
-func (r *Result) redoLedger() {
+// redoConformance replaces what AddConformance has added to the parts of a merged result.
+func (r *Result) redoConformance() {
 	accepted := map[string]string{}
 	for _, gap := range r.Gaps {
 		accepted[gap.Key] = cmp.Or(accepted[gap.Key], gap.Accepted)
@@ -239,11 +254,11 @@ func (r *Result) redoLedger() {
 		accepted[f.Key] = cmp.Or(accepted[f.Key], f.Accepted)
 	}
 	r.Checked, r.Gaps = nil, nil
-	isOfLedger := func(rule string) bool {
+	isOfConformance := func(rule string) bool {
 		return rule == notRunRule().ID || rule == newerRule().ID || strings.HasPrefix(rule, faultPrefix)
 	}
-	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool { return isOfLedger(f.Rule) })
-	r.Rules = slices.DeleteFunc(r.Rules, func(rule Rule) bool { return isOfLedger(rule.ID) })
+	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool { return isOfConformance(f.Rule) })
+	r.Rules = slices.DeleteFunc(r.Rules, func(rule Rule) bool { return isOfConformance(rule.ID) })
 	for i, c := range r.Cases {
 		if c.Cause == CauseDeselected {
 			r.Cases[i].Reason = "not selected by " + r.Selection.String()
@@ -253,7 +268,7 @@ func (r *Result) redoLedger() {
 		return slices.IndexFunc(r.Cases, func(c Case) bool { return c.ID == f.Item.Name })
 	}
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return order(a) - order(b) })
-	r.AddLedger(r.Ledger.source())
+	r.AddConformance(r.Conformance.source())
 	for i, gap := range r.Gaps {
 		r.Gaps[i].Accepted = accepted[gap.Key]
 	}
@@ -263,11 +278,11 @@ func (r *Result) redoLedger() {
 }
 
 // contradiction returns a reason for which no verdict on a behavior is reliable, or "".
-func contradiction(ledger *format.Ledger, cases []Case) string {
+func contradiction(listed *format.BehaviorList, cases []Case) string {
 	behaviors, ids := sets.New[string](), sets.New[string]()
-	for _, b := range ledger.Behaviors {
+	for _, b := range listed.Behaviors {
 		if behaviors.Has(b.ID) {
-			return "behavior " + b.ID + " is in the ledger twice"
+			return "behavior " + b.ID + " is in behaviors.yaml twice"
 		}
 		behaviors.Insert(b.ID)
 	}
@@ -278,15 +293,15 @@ func contradiction(ledger *format.Ledger, cases []Case) string {
 		case !slices.Contains(c.Outcome.Values(), string(c.Outcome)):
 			return fmt.Sprintf("case %s has the unknown outcome %q", c.ID, c.Outcome)
 		case !behaviors.HasAll(c.Behaviors...):
-			return "case " + c.ID + " covers a behavior that is not in the ledger"
+			return "case " + c.ID + " covers a behavior that is not in behaviors.yaml"
 		}
 		ids.Insert(c.ID)
 	}
 	return ""
 }
 
-func newLedger(source *format.Ledger, target TargetInfo, cases []Case) *Ledger {
-	l := &Ledger{
+func newConformance(source *format.BehaviorList, target TargetInfo, cases []Case) *Conformance {
+	l := &Conformance{
 		Profile: target.Profile(), Areas: []Area{}, Behaviors: behaviorsOf(source, target, cases),
 		Faults: faultsOf(source, target, cases),
 	}
@@ -320,9 +335,9 @@ func newLedger(source *format.Ledger, target TargetInfo, cases []Case) *Ledger {
 	return l
 }
 
-// source returns the ledger without verdicts and counts.
-func (l *Ledger) source() *format.Ledger {
-	source := &format.Ledger{}
+// source returns the list of behaviors without verdicts and counts.
+func (l *Conformance) source() *format.BehaviorList {
+	source := &format.BehaviorList{}
 	for _, b := range l.Behaviors {
 		source.Behaviors = append(source.Behaviors, b.Behavior)
 	}
@@ -335,23 +350,23 @@ func (l *Ledger) source() *format.Ledger {
 	return source
 }
 
-// behaviorsOf returns the behaviors of the ledger with their verdicts.
-func behaviorsOf(ledger *format.Ledger, target TargetInfo, results []Case) []Behavior {
+// behaviorsOf returns the behaviors of behaviors.yaml with their verdicts.
+func behaviorsOf(listed *format.BehaviorList, target TargetInfo, results []Case) []Behavior {
 	covering := map[string][]Case{}
 	for _, r := range results {
 		for _, id := range r.Behaviors {
 			covering[id] = append(covering[id], r)
 		}
 	}
-	behaviors := make([]Behavior, len(ledger.Behaviors))
-	for i, entry := range ledger.Behaviors {
+	behaviors := make([]Behavior, len(listed.Behaviors))
+	for i, entry := range listed.Behaviors {
 		entry.Notes, entry.Position = "", format.Position{}
 		b := Behavior{Behavior: entry, Cases: []string{}}
 		for _, r := range covering[b.ID] {
 			b.Cases = append(b.Cases, r.ID)
 		}
 		b.Verdict, b.Reason = behaviorVerdict(covering[b.ID])
-		if excluded := exclusion(entry, target); b.Verdict == Unproven && excluded != "" {
+		if excluded := exclusion(entry, target); b.Verdict == NotChecked && excluded != "" {
 			b.Verdict, b.Reason = NotApplicable, excluded
 		}
 		if !target.Profile().Has(entry) {
@@ -363,31 +378,34 @@ func behaviorsOf(ledger *format.Ledger, target TargetInfo, results []Case) []Beh
 }
 
 // behaviorVerdict returns the verdict on a behavior from the results of the cases that cover it. If
-// the behavior has neither held nor failed, it also returns the reason.
+// the behavior has neither passed nor failed, it also returns the reason.
 func behaviorVerdict(covering []Case) (BehaviorVerdict, string) {
-	count := CaseCounts{}
+	count, reasons := CaseCounts{}, map[Outcome]string{}
 	var notRun *Case // for another reason than the version; a selected one, if possible
 	for i, r := range covering {
 		count.Add(r.Outcome)
+		reasons[r.Outcome] = cmp.Or(reasons[r.Outcome], r.Reason)
 		if r.Outcome == NotRun && r.Cause != CauseVersion && (notRun == nil || notRun.Cause == CauseDeselected) {
 			notRun = &covering[i]
 		}
 	}
 	switch {
 	case len(covering) == 0:
-		return Unproven, "it has no case"
+		return NotChecked, "it has no case"
 	case count.Fail > 0:
 		return Failed, ""
 	case slices.ContainsFunc(covering, Case.isPrevented): // it might have failed
-		return Unproven, covering[slices.IndexFunc(covering, Case.isPrevented)].Reason
-	case count.Tolerated > 0:
-		return Lacking, covering[slices.IndexFunc(covering, func(c Case) bool { return c.Outcome == Tolerated })].Reason
+		return NotChecked, covering[slices.IndexFunc(covering, Case.isPrevented)].Reason
+	case count.KnownFault > 0:
+		return HasKnownFault, reasons[KnownFault]
+	case count.Optional > 0:
+		return IsOptional, reasons[Optional]
 	case count.Pass > 0:
-		return Held, ""
+		return Passed, ""
 	case count.Error > 0:
-		return Unproven, "a case ended in an error"
+		return NotChecked, "a case ended in an error"
 	case notRun != nil:
-		return Unproven, notRun.NotRunReason()
+		return NotChecked, notRun.NotRunReason()
 	default:
 		return NotApplicable, covering[0].NotRunReason()
 	}

@@ -1,0 +1,143 @@
+package junit
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
+)
+
+// This file gives each finding and each gap to the tests that it belongs to.
+
+// test is a test with its findings and gaps.
+type test struct {
+	reports.Test
+	// result is nil unless the test is a case.
+	result  *reports.Case
+	entries []layout.Entry // the worst one first
+	gaps    []reports.Gap
+}
+
+// plan has the tests of a report.
+type plan struct {
+	all        []*test
+	byCase     map[string]*test
+	byRule     map[string][]*test
+	byPosition map[format.Position][]*test // the samples and the objects
+}
+
+// testsOf returns the selected cases, the tests that a command has named, and those of the shared rules.
+func testsOf(r reports.Report, entries []layout.Entry) []*test {
+	p := &plan{byCase: map[string]*test{}, byRule: map[string][]*test{}, byPosition: map[format.Position][]*test{}}
+	for _, c := range r.Cases {
+		if c.Cause != reports.CauseDeselected {
+			p.byCase[c.ID] = &test{result: &c}
+			p.all = append(p.all, p.byCase[c.ID])
+		}
+	}
+	for _, t := range slices.Concat(r.Tests, sharedTests(r)) {
+		p.add(t)
+	}
+	for _, e := range entries {
+		if e.Level == reports.LevelNote {
+			continue
+		}
+		for _, t := range p.forFinding(e.Finding) {
+			t.entries = append(t.entries, e)
+		}
+	}
+	for _, gap := range r.Gaps {
+		p.addGap(gap)
+	}
+	return p.all
+}
+
+func sharedTests(r reports.Report) (tests []reports.Test) {
+	rules := []reports.Rule{reports.GapRule()}
+	if r.Unit != reports.KindBehavior { // the conformance suite reads no manifests
+		rules = append(rules, reports.ValidRule(), reports.UniqueKeysRule())
+	}
+	for _, rule := range rules {
+		t := reports.Test{Rule: rule.ID}
+		if r.Error != "" || len(r.Checked) == 0 {
+			t.State = reports.TestNotChecked
+		}
+		tests = append(tests, t)
+	}
+	return tests
+}
+
+func (p *plan) add(named reports.Test) {
+	t := &test{Test: named}
+	p.all = append(p.all, t)
+	if t.Rule != "" {
+		p.byRule[t.Rule] = append(p.byRule[t.Rule], t)
+	} else if at := t.Item.Position; at.File != "" {
+		p.byPosition[at] = append(p.byPosition[at], t)
+	}
+}
+
+// forFinding returns the case of a finding, or else its sample or object and the test of its rule. If the rule
+// has no test for the item, that is its first one.
+func (p *plan) forFinding(f reports.Finding) []*test {
+	if t := p.byCase[f.Case]; t != nil {
+		return []*test{t}
+	}
+	tests := p.forItem(f.Item)
+	if len(tests) == 0 {
+		tests = p.byPosition[f.Position]
+	}
+	if len(tests) == 0 && p.byRule[f.Rule] == nil {
+		p.add(reports.Test{Rule: f.Rule}) // no finding may be lost
+	}
+	ofRule := p.byRule[f.Rule]
+	if ofRule == nil {
+		return tests
+	}
+	i := slices.IndexFunc(ofRule, func(t *test) bool { return t.Item == f.Item.WithoutCount() })
+	return append(slices.Clone(tests), ofRule[max(i, 0)])
+}
+
+// forItem returns the tests of a case, of a sample, or of an object and its pods.
+func (p *plan) forItem(item reports.Item) []*test {
+	if t := p.byCase[item.Name]; t != nil && item.Kind == reports.KindCase {
+		return []*test{t}
+	}
+	isOther := func(t *test) bool { return t.Item.Name != item.Name }
+	return slices.DeleteFunc(slices.Clone(p.byPosition[item.Position]), isOther)
+}
+
+// addGap gives each item of a gap to its tests, or else to that of the rule for gaps.
+func (p *plan) addGap(gap reports.Gap) {
+	items := map[*test][]reports.Item{}
+	for _, item := range gap.Items {
+		tests := p.forItem(item)
+		if item.Kind == reports.KindRule {
+			hasNoGap := func(t *test) bool { return t.State != reports.TestNotChecked }
+			tests = slices.DeleteFunc(slices.Clone(p.byRule[item.Name]), hasNoGap)
+		}
+		if len(tests) == 0 {
+			tests = p.byRule[reports.GapRule().ID]
+		}
+		for _, t := range tests {
+			items[t] = append(items[t], item)
+		}
+	}
+	for t, own := range items {
+		gap.Items = own
+		t.gaps = append(t.gaps, gap)
+	}
+}
+
+// suite returns the name of the test's suite.
+func (t *test) suite() string {
+	switch {
+	case t.result != nil:
+		return cmp.Or(layout.Line(t.result.Area), "cases")
+	case t.Rule != "":
+		return "rules"
+	}
+	return layout.Line(string(t.Item.Kind) + "s")
+}
