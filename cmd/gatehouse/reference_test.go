@@ -91,7 +91,7 @@ func ruleReference(t *testing.T) string {
 
 // picture returns an SVG image of a terminal with a run of the areas that README.md names.
 func picture(t *testing.T) string {
-	const focus = "^(reinvocation|dry-run|vap-params|match-policy)"
+	const focus = "^(reinvocation/|dry-run-|vap-params|match-policy-)"
 	program := gatehouseProgram(t)
 	program.Args = append(program.Args, "conformance", "--focus", focus, "--output", "json")
 	data, err := program.Output()

@@ -22,11 +22,11 @@ import (
 const operatorWebhook = `
 ---
 apiVersion: admissionregistration.k8s.io/v1
-kind: %[1]sWebhookConfiguration
+kind: %sWebhookConfiguration
 metadata: {name: operator}
 webhooks:
 - name: larges.example.com
-  clientConfig: {service: {name: operator, namespace: operator, path: /%[1]s}}
+  clientConfig: {service: {name: operator, namespace: operator, path: /admit}}
   rules: [{operations: [CREATE, UPDATE], apiGroups: [example.com], apiVersions: [v1], resources: [larges]}]
   sideEffects: None
   admissionReviewVersions: [v1]
@@ -56,9 +56,7 @@ func runOperator(port, certDir string) error {
 	if err != nil {
 		return err
 	}
-	for _, path := range []string{"/Mutating", "/Validating"} {
-		manager.GetWebhookServer().Register(path, &admission.Webhook{Handler: admission.HandlerFunc(admit)})
-	}
+	manager.GetWebhookServer().Register("/admit", &admission.Webhook{Handler: admission.HandlerFunc(admit)})
 	return manager.Start(ctrl.SetupSignalHandler())
 }
 

@@ -49,6 +49,10 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 		}
 	}
 	if r.Conformance != nil && r.Selection.Partial() {
+		isLeftOut := func(a reports.Area) bool { return a.CaseCounts.All() == 0 }
+		if areas := slices.DeleteFunc(slices.Clone(r.Conformance.Areas), isLeftOut); len(areas) > 1 {
+			p.table(areas, r.Conformance.Total)
+		}
 		total := layout.NewAreaCell(r.Conformance.Total)
 		p.Line(strings.TrimSuffix(total.Cases+" selected cases passed, "+total.Others, ", ") + "\n")
 	} else if r.Conformance != nil {

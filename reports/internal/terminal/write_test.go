@@ -60,7 +60,7 @@ func TestTextNoColor(t *testing.T) {
 	}
 }
 
-// TestTextPartial checks that one line replaces the table of areas if the run was a selection.
+// TestTextPartial checks that a selection has only the counts of what was selected.
 func TestTextPartial(t *testing.T) {
 	other := samples.Result("more", 100, reports.NotRun, "webhook.match.wildcard")
 	other.Area = "metrics"
@@ -69,7 +69,7 @@ func TestTextPartial(t *testing.T) {
 	for focus, want := range map[string]bool{"": false, "^rules/": true} {
 		run.Selection.Focus = focus
 		out := write(t, reports.New(run), reports.TextOptions{})
-		if strings.Contains(out, sum) != want || strings.Contains(out, "\nmetrics ") == want {
+		if strings.Contains(out, sum) != want || strings.Contains(out, "behaviors that passed") == want {
 			t.Errorf("focus %q: got\n%s", focus, out)
 		}
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
-// Policies are admission policies and CRDs of custom resources that an API server has. Set the first
+// Policies are admission policies and CRDs that an API server has. Set the first
 // group of fields, and call Start and Use.
 type Policies struct {
 	// Selected are the selections of the policies and the CRDs under test.

@@ -155,7 +155,7 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 		delete(registered, id)
 		list.Add(item, reports.Gap{
 			Reason: "no request reaches the webhook",
-			Remedy: "Check the rules, selectors and match conditions. Add the CRDs of custom resources to the " +
+			Remedy: "Check the rules, selectors and match conditions. Add the CRDs to the " +
 				"manifests, and a case that the webhook matches.",
 		})
 		if w.StartError != nil {

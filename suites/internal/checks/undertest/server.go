@@ -1,5 +1,5 @@
 // Package undertest has what checks can test: a [Webhook] behind its forwarder, or [Policies] with the
-// CRDs of custom resources. Both implement [check.UnderTest].
+// CRDs. Both implement [check.UnderTest].
 package undertest
 
 import (

@@ -40,7 +40,7 @@ type Set struct {
 	Conversions []*Webhook
 	// Configurations are the webhook configurations as they are written.
 	Configurations []manifest.Object
-	// CRDs are the CRDs of custom resources.
+	// CRDs are the CustomResourceDefinitions.
 	CRDs     []*apiextensionsv1.CustomResourceDefinition
 	Services []*corev1.Service
 	Secrets  []Secret

@@ -1,4 +1,4 @@
-// Package rules reads the manifests of admission policies and of CRDs of custom resources: their
+// Package rules reads the manifests of admission policies and of CRDs: their
 // expressions, and what they match. It evaluates nothing.
 package rules
 
