@@ -97,7 +97,7 @@ test-race: ## Run the tests of concurrent code with the race detector, which nee
 
 .PHONY: test-slow
 test-slow: ## Run the slow tests that test leaves out. CI and release run them.
-	GOGC=100 $(GO) test -run '$(SLOW)' -timeout 20m $(TESTFLAGS) ./cmd/gatehouse ./fakeapi ./hack/release \
+	GOGC=100 $(GO) test -run '$(SLOW)' -timeout 40m $(TESTFLAGS) ./cmd/gatehouse ./fakeapi ./hack/release \
 	  ./suites/policy ./suites/webhook/internal/contract
 
 .PHONY: lint

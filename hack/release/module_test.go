@@ -43,6 +43,7 @@ func TestModule(t *testing.T) {
 func TestGinkgoCommand(t *testing.T) {
 	dir := t.TempDir()
 	command := exec.CommandContext(t.Context(), "hack/go", "tool", "ginkgo", "-p", "--vet=off", "--output-dir="+dir,
+		"--silence-skips",
 		"--junit-report=out.xml", "--label-filter=must", "--focus=matching-rules/operations/", "./suites/admission")
 	command.Dir, command.Env = "../..", append(os.Environ(), "TARGET=fakeapi")
 	if out, err := command.CombinedOutput(); err != nil {

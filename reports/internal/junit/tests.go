@@ -134,6 +134,8 @@ func (p *plan) addGap(gap reports.Gap) {
 // suite returns the name of the test's suite.
 func (t *test) suite() string {
 	switch {
+	case t.result != nil && t.result.Area == ".": // the table is in the working directory
+		return "cases"
 	case t.result != nil:
 		return cmp.Or(layout.Line(t.result.Area), "cases")
 	case t.Rule != "":
