@@ -21,7 +21,7 @@ import (
 type Tested interface {
 	// WaitForCaches lets the webhooks see earlier writes. It is called before each step.
 	WaitForCaches(context.Context)
-	// Send sends a request of a case. The code of the response is 0 if there is none.
+	// Send sends a request of a case. Without a response, the code is 0.
 	Send(context.Context, Request) (*client.Response, Answers)
 	// Undo takes back the writes of the case.
 	Undo(context.Context) error

@@ -54,7 +54,7 @@ type CaseResult struct {
 	Explanations []reports.Evidence
 }
 
-// Last returns the last request. It is empty if there is none.
+// Last returns the last request. It is empty before the first one.
 func (c CaseResult) Last() *check.Result {
 	if len(c.Requests) == 0 {
 		return &check.Result{}
