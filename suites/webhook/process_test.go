@@ -134,7 +134,10 @@ func runOperator(ctx context.Context) error {
 		}
 	})
 	decide := func(_ context.Context, r admission.Request) admission.Response {
-		if *mode == "crashes" && r.Name == "sky" {
+		if *mode == "crashes" && r.Name == "sky" || *mode == "always-crashes" {
+			os.Exit(1)
+		}
+		if *mode == "needs-groups" && len(r.UserInfo.Groups) < 2 {
 			os.Exit(1)
 		}
 		return admission.Allowed("").WithWarnings("ConfigMaps are deprecated here")
@@ -219,6 +222,38 @@ func TestProcessThatCrashesIsStartedFewTimes(t *testing.T) {
 	starts, _ := os.ReadFile(filepath.Join(filepath.Dir(o.ConfigFile), "starts"))
 	if strings.Count(text(report), "FAIL ") != 1 || len(starts) < 2 || len(starts) > 13 {
 		t.Errorf("got %d starts and\n%s", len(starts), text(report))
+	}
+}
+
+func TestCrashForOneUserSaysNothingAboutOthers(t *testing.T) {
+	t.Parallel()
+	o := operatorProject(t, "usual", "needs-groups")
+	o.Focus = "contract.(answers|consistent|samples)"
+	report := check(t, o)
+	failures := keys(report, reports.LevelFailure)
+	if len(failures) != 1 || !strings.Contains(failures[0], "create-by-user") || len(report.Gaps) > 0 {
+		t.Errorf("got the failures %q, want only one for the user:\n%s", failures, text(report))
+	}
+}
+
+// TestProcessThatAlwaysCrashes uses up the restarts before the findings are confirmed.
+func TestProcessThatAlwaysCrashes(t *testing.T) {
+	t.Parallel()
+	o := operatorProject(t, "usual", "always-crashes", "Validating", "Mutating", "[CREATE]", "['*']")
+	o.Focus, o.Tests = "", []string{filepath.Join(t.TempDir(), "test.yaml")}
+	table := []byte("cases:\n")
+	for i := range 5 {
+		table = fmt.Appendf(table, "- {name: c%d, create: {apiVersion: v1, kind: ConfigMap, "+
+			"metadata: {name: a, namespace: tenant}}}\n", i)
+	}
+	if err := os.WriteFile(o.Tests[0], table, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	report := check(t, o)
+	got, failures := text(report), fmt.Sprint(keys(report, reports.LevelFailure))
+	if !strings.Contains(got, "has ended more than") || strings.Contains(got, "did not occur again") ||
+		!strings.Contains(failures, "contract.samples.admitted") {
+		t.Errorf("want no more restarts, a failure for the sample and no doubt, got:\n%s", got)
 	}
 }
 

@@ -218,6 +218,9 @@ func (r *run) confirm(findings []Finding) {
 		if r.err() != nil {
 			return
 		}
+		if f.IsCrash() && r.tested.Lacks(NeedWebhook).Reason != "" { // it has not recovered
+			repeated = append(repeated, f)
+		}
 		summary, i := r.summaries[f.Check], slices.IndexFunc(repeated, isSame)
 		if i < 0 {
 			summary.Unconfirmed = append(summary.Unconfirmed, f)

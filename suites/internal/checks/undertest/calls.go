@@ -141,9 +141,8 @@ func (w *Webhook) chooseWrites(ctx context.Context) {
 // twice.
 func (w *Webhook) Send(ctx context.Context, step check.Step) *check.Result {
 	const maxCrashes, maxReconnects = 2, 3
-	request := []any{step.Verb, step.Subresource, step.Body, step.Old, step.Setup, step.Without}
-	key, _ := json.Marshal(request) // plain data
-	if earlier := w.crashes[string(key)]; len(earlier) == maxCrashes {
+	key := w.crashKey(step)
+	if earlier := w.crashes[key]; len(earlier) == maxCrashes {
 		r := *earlier[0]
 		r.Step = step
 		return &r
@@ -162,9 +161,22 @@ func (w *Webhook) Send(ctx context.Context, step check.Step) *check.Result {
 		w.setUpAt = time.Time{} // the webhook has what it needs
 	}
 	if r.Defect == check.EndsProcess {
-		w.crashes[string(key)] = append(w.crashes[string(key)], r)
+		w.crashes[key] = append(w.crashes[key], r)
+	} else if r.HasReached() {
+		w.survived.Insert(key)
 	}
 	return r
+}
+
+// crashKey returns what is the same for the steps for which one crash stands. To save restarts, details such
+// as the user count only if the process has survived the same objects.
+func (w *Webhook) crashKey(step check.Step) string {
+	parts := []any{step.Verb, step.Subresource, step.Body, step.Old, step.Setup, step.Without}
+	key, _ := json.Marshal(parts) // plain data
+	if w.survived.Has(string(key)) {
+		key, _ = json.Marshal(step.Named("", ""))
+	}
+	return string(key)
 }
 
 // mayLackSetup reports whether the setup of a step is so new that the caches of the webhook may lack it.
@@ -182,7 +194,7 @@ func (w *Webhook) waitForCaches(ctx context.Context, d time.Duration) {
 func (w *Webhook) sendOnce(ctx context.Context, step check.Step) *check.Result {
 	r := &check.Result{Step: step, Hider: w.hider}
 	switch {
-	case w.restartError != nil:
+	case w.restartError != nil && step.Without != check.AllWebhooks:
 		r.Gap = w.Lacks(check.NeedWebhook)
 	case !w.canSend(step):
 	case step.Verb == check.Get:

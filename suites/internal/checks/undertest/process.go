@@ -176,6 +176,8 @@ type StartError struct {
 	Forbidden string
 	// Cause is the likely cause otherwise, or "".
 	Cause string
+	// Differences say how the process runs differently from its pod. They need not be the cause.
+	Differences []string
 }
 
 func (e *StartError) Error() string {
@@ -188,6 +190,9 @@ func (e *StartError) Error() string {
 	}
 	if e.Cause != "" {
 		lines = append(lines, "the likely cause: "+e.Cause)
+	}
+	if len(e.Differences) > 0 {
+		lines = append(lines, "it does not run exactly as in its pod:", indent(strings.Join(e.Differences, "\n")))
 	}
 	return strings.Join(lines, "\n")
 }
@@ -218,20 +223,23 @@ func (w *Webhook) explainStart(failed *deploy.StartError) *StartError {
 	if cause := w.causeInSetup(failed.Output); cause != "" {
 		e.Forbidden, e.Cause = "", cause
 	}
-	differences := w.Container.Omitted
-	hasVolume := slices.ContainsFunc(w.Container.Mounts, func(m pod.Mount) bool { return m.Path != pod.AccountDir })
-	if hasVolume && !w.Config.Run.ContainerPaths { // not every program names a missing file
-		const paths = "its volumes have other paths, unless you add --container-paths"
-		differences = append([]string{paths}, differences...)
-	}
-	if e.Cause == "" && e.Forbidden == "" && len(differences) > 0 {
-		e.Cause = "it does not run exactly as in its pod: " + strings.Join(differences, "; ")
-	}
-	if e.Cause != "" && w.Container.Preparer != "" {
-		e.Cause += ". If the init container " + w.Container.Preparer + " would make the certificate, use " +
-			"${certDir}/tls.crt and ${certDir}/tls.key in a flag or in run.env"
+	if e.Forbidden == "" {
+		e.Differences = w.differencesFromPod()
 	}
 	return e
+}
+
+func (w *Webhook) differencesFromPod() []string {
+	differences := slices.Clone(w.Container.Omitted)
+	hasVolume := slices.ContainsFunc(w.Container.Mounts, func(m pod.Mount) bool { return m.Path != pod.AccountDir })
+	if hasVolume && !w.Config.Run.ContainerPaths { // not every program names a missing file
+		differences = append(differences, "its volumes have other paths, unless you add --container-paths")
+	}
+	if w.Container.Preparer != "" {
+		differences = append(differences, "if the init container "+w.Container.Preparer+" would make the "+
+			"certificate, use ${certDir}/tls.crt and ${certDir}/tls.key in a flag or in run.env")
+	}
+	return differences
 }
 
 // causeInSetup returns how the way in which Gatehouse runs a process has kept it from starting, or "".

@@ -155,11 +155,11 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 		delete(registered, id)
 		list.Add(item, reports.Gap{
 			Reason: "no request reaches the webhook",
-			Remedy: "Check the rules, selectors and match conditions. Add the CRDs to the " +
-				"manifests, and a case that the webhook matches.",
+			Remedy: "Check the rules, selectors and match conditions. Add the CRDs to the manifests, " +
+				"and a case that the webhook matches.",
 		})
-		if w.StartError != nil {
-			list.Add(item, reports.Gap{Reason: "the webhook has not started", Remedy: correctFirst})
+		if lack := w.Lacks(check.NeedWebhook); lack.Reason != "" { // an earlier webhook may have ended all requests
+			list.Add(item, reports.Gap{Reason: lack.Reason, Remedy: lack.Remedy})
 		}
 		if w.Config.Run != nil && w.Manifests.IsServedElsewhere(h) {
 			list.Add(item, reports.Gap{

@@ -14,6 +14,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
@@ -105,6 +106,8 @@ type running struct {
 	// finalizes has the results of addsFinalizer.
 	finalizes map[schema.GroupResource]bool
 
+	// survived has the steps that have reached the process and have not ended it.
+	survived sets.Set[string]
 	// crashes has the steps that have ended the process, and recoveries counts them.
 	crashes                map[string][]*check.Result
 	recoveries, reconnects int
@@ -144,7 +147,7 @@ func (w *Webhook) Start(ctx context.Context, options target.Options) error {
 	w.counts, w.hider, w.addsTokens = newCounts(), secrets.NewHider(w.Objects()...), !w.OmitsTokens
 	w.finalizes = map[schema.GroupResource]bool{}
 	w.namespaces = map[string]Object{}
-	w.crashes = map[string][]*check.Result{}
+	w.crashes, w.survived = map[string][]*check.Result{}, sets.New[string]()
 	w.beforeWrite = func(context.Context) {}  // no webhook is called for the user who prepares steps
 	w.selections = func() (all []Selection) { // the process may change them
 		for _, h := range w.Manifests.Webhooks {
