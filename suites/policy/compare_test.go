@@ -43,6 +43,10 @@ func TestCompare(t *testing.T) {
 	size := func(rule string) string {
 		return crd + "            properties: {size: {type: integer, " + rule + "}}"
 	}
+	pair := func(schema, rule string) string {
+		return crd + "            properties: {a: {" + schema + "}, b: {" + schema + "}}\n" +
+			"            required: [a, b]\n            x-kubernetes-validations: [{rule: '" + rule + "'}]"
+	}
 	for name, tt := range map[string]struct {
 		manifest, sample string
 		want             []string
@@ -127,6 +131,23 @@ func TestCompare(t *testing.T) {
 		"an update": {
 			manifest: size(`<<|||x-kubernetes-validations: [{rule: self >= oldSelf}]>>`), sample: disk("size: 5"),
 			want: []string{"UPDATE of this Disk is allowed by the old rules and rejected by the new ones"},
+		},
+		"an immutable text whose case can change": {
+			manifest: pair("type: string", "self.a<<|||.lowerAscii()>> == oldSelf.a<<|||.lowerAscii()>>"),
+			want:     []string{"UPDATE of this Disk is rejected by the old rules"},
+		},
+		"an immutable list whose items can change": {
+			manifest: pair("type: array, items: {type: string}", "<<self.a == oldSelf.a|||size(self.a) == size(oldSelf.a)>>"),
+			want:     []string{"UPDATE of this Disk is rejected by the old rules"},
+		},
+		"an immutable map whose values can change": {
+			manifest: pair("type: object, additionalProperties: {type: integer}",
+				"<<self.a == oldSelf.a|||size(self.a) == size(oldSelf.a)>>"),
+			want: []string{"UPDATE of this Disk is rejected by the old rules"},
+		},
+		"two lists that need only the same size": {
+			manifest: pair("type: array, items: {type: string}", "<<self.a == self.b|||size(self.a) == size(self.b)>>"),
+			want:     []string{"CREATE of this Disk is rejected by the old rules"},
 		},
 		"a default": {
 			manifest: size(`default: <<1|||2>>`),

@@ -99,8 +99,12 @@ func (s *search) likelyEdits(t *target, request object, r *read, path edit.Path)
 	}
 	values = appendNew(values, r.values...)
 	for _, p := range r.peers {
-		if at := locate(request, s.schema, &read{path: p.path}, path); at != nil && !slices.Equal(at, path) {
+		at := locate(request, s.schema, &read{path: p.path}, path)
+		if at != nil && !slices.Equal(at, path) {
 			values = appendNew(values, valuesFor(p.function, at.Get(request))...)
+		}
+		if at != nil && s.Goal == Boundaries {
+			values = appendNew(values, nearlyEqual(at.Get(request))...)
 		}
 	}
 	for _, size := range r.sizes {

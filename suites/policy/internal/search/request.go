@@ -247,10 +247,14 @@ func fill(request object, schema *edit.Schema, reads []*read) object {
 	innerFirst := func(a, b *read) int { return len(b.path) - len(a.path) }
 	for _, r := range slices.SortedStableFunc(slices.Values(reads), innerFirst) {
 		path := locate(request, schema, r, nil)
-		if path == nil || path.Get(original) != nil {
+		lacks := func(o object) bool { // two empty collections are equal by any comparison
+			value := path.Get(o)
+			return value == nil || len(r.peers) > 0 && !isScalar(value) && sizeOf(value) == 0
+		}
+		if path == nil || !lacks(original) {
 			continue
 		}
-		if value := path.Get(request); value == nil || isScalar(value) && len(r.values) > 0 {
+		if value := path.Get(request); lacks(request) || isScalar(value) && len(r.values) > 0 {
 			request = setting(request, schema, path, valueFor(r, edit.SchemaAt(schema, path), path)).Apply(request)
 		}
 	}

@@ -147,3 +147,20 @@ func plainValues(like any) []any {
 	}
 	return nil
 }
+
+// nearlyEqual returns values of the same size that a looser comparison takes for equal.
+func nearlyEqual(like any) (values []any) {
+	switch like := like.(type) {
+	case string:
+		return []any{strings.ToUpper(like), strings.Repeat("b", len(like))}
+	case int64:
+		return []any{like + 1}
+	}
+	holder, leaves := object{"value": like}, edit.Leaves(like)
+	for _, path := range leaves[:min(len(leaves), 1)] {
+		for _, value := range nearlyEqual(path.Get(like)) {
+			values = append(values, edit.With(holder, value, edit.Path{"value"}.Child(path...)...)["value"])
+		}
+	}
+	return values
+}
