@@ -18,6 +18,7 @@ type test struct {
 	result  *reports.Case
 	entries []layout.Entry // the worst one first
 	gaps    []reports.Gap
+	notes   layout.Text
 }
 
 // plan has the tests of a report.
@@ -42,6 +43,7 @@ func testsOf(r reports.Report, entries []layout.Entry) []*test {
 	}
 	for _, e := range entries {
 		if e.Level == reports.LevelNote {
+			p.addNote(e)
 			continue
 		}
 		for _, t := range p.forFinding(e.Finding) {
@@ -98,6 +100,16 @@ func (p *plan) forFinding(f reports.Finding) []*test {
 	}
 	i := slices.IndexFunc(ofRule, func(t *test) bool { return t.Item == f.Item.WithoutCount() })
 	return append(slices.Clone(tests), ofRule[max(i, 0)])
+}
+
+// addNote gives a note to its tests, if its rule has any.
+func (p *plan) addNote(e layout.Entry) {
+	if p.byRule[e.Rule] == nil {
+		return
+	}
+	for _, t := range p.forFinding(e.Finding) {
+		t.notes.Add(layout.Plain, 0, "note: %s", e.OneLine())
+	}
 }
 
 // forItem returns the tests of a case, of a sample, or of an object and its pods.

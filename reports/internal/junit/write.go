@@ -165,6 +165,7 @@ func (j *writer) newElement(t *test) (c caseElement) {
 	} else {
 		kind := cmp.Or(t.Rule, string(t.Item.Kind))
 		c = j.newTest(kind, kind+" "+t.Item.Name)
+		c.SystemOut = systemOut(t.notes)
 		j.addPlace(&c, t.Item.Position, reports.Saved{})
 	}
 	isOpen := func(gap reports.Gap) bool { return gap.Accepted == "" }

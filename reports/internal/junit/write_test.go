@@ -36,6 +36,23 @@ func writeWith(t *testing.T, r reports.Report, o Options) (*node, []byte) {
 	return root, out.Bytes()
 }
 
+func TestNoteIsOutputOfItsTest(t *testing.T) {
+	run, rule := samples.WebhookRun(), reports.Rule{ID: "noted", Level: reports.LevelNote}
+	run.Tests = append(run.Tests, reports.Test{Rule: rule.ID})
+	run.Add(rule, reports.Finding{Message: "the rules are wide"})
+	root, data := write(t, reports.New(run))
+	for _, suite := range root.all("testsuite") {
+		for _, c := range suite.all("testcase") {
+			out := c.child("system-out")
+			if c.attrs["name"] == rule.ID && c.child("skipped") == nil && out != nil &&
+				strings.Contains(out.text, "the rules are wide") {
+				return
+			}
+		}
+	}
+	t.Errorf("no passed test has the note:\n%s", data)
+}
+
 func TestGolden(t *testing.T) {
 	_, data := write(t, reports.New(samples.BadRun()))
 	samples.Golden(t, "junit.xml", data)

@@ -112,27 +112,27 @@ func (s xsd) validate(n *node, path string) []string {
 	if !ok {
 		return []string{path + ": no such element"}
 	}
-	crd := element.child("complexType")
-	if crd == nil {
-		crd = s.types[element.attrs["type"]]
+	declared := element.child("complexType")
+	if declared == nil {
+		declared = s.types[element.attrs["type"]]
 	}
-	if crd.name == "simpleType" {
+	if declared.name == "simpleType" {
 		if len(n.children)+len(n.attrs) > 0 {
 			return []string{path + ": must hold text alone"}
 		}
-		return s.value(crd, n.text, path)
+		return s.value(declared, n.text, path)
 	}
-	faults := s.attributes(crd, n, path)
-	if strings.TrimSpace(n.text) != "" && crd.attrs["mixed"] != "true" {
+	faults := s.attributes(declared, n, path)
+	if strings.TrimSpace(n.text) != "" && declared.attrs["mixed"] != "true" {
 		faults = append(faults, fmt.Sprintf("%s: must not hold the text %q", path, n.text))
 	}
-	return append(faults, s.content(crd.child("sequence"), n, path)...)
+	return append(faults, s.content(declared.child("sequence"), n, path)...)
 }
 
-func (s xsd) attributes(crd, n *node, path string) []string {
+func (s xsd) attributes(declared, n *node, path string) []string {
 	var faults []string
 	known := map[string]bool{}
-	for _, a := range crd.all("attribute") {
+	for _, a := range declared.all("attribute") {
 		name := a.attrs["name"]
 		known[name] = true
 		value, ok := n.attrs[name]
