@@ -73,7 +73,7 @@ type Case struct {
 	ID string `json:"id"`
 	// Title is the title of the case.
 	Title string `json:"title"`
-	// Area is the area (the fixture's directory).
+	// Area is the directory of the case's table.
 	Area string `json:"area"`
 	// Behaviors are the ids of the behaviors that the case covers.
 	Behaviors []string `json:"behaviors,omitempty"`

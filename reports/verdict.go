@@ -111,20 +111,18 @@ type openCounts struct{ failures, warnings, gaps, accepted int }
 
 func countOpen(r Result) (n openCounts) {
 	causes := sets.New[string]()
-	isKnown := func(f Finding) bool {
-		defer causes.Insert(f.Cause)
-		return f.Cause != "" && f.Case == "" && causes.Has(f.Cause)
-	}
 	for _, f := range worstFirst(r.Findings) {
 		switch {
 		case f.Level == LevelNote:
 		case f.Accepted != "":
 			n.accepted++
-		case isKnown(f):
+		case f.Cause != "" && f.Case == "" && causes.Has(f.Cause):
 		case f.Level == LevelWarning:
 			n.warnings++
+			causes.Insert(f.Cause)
 		default:
 			n.failures++
+			causes.Insert(f.Cause)
 		}
 	}
 	reasons := sets.New[[2]string]() // people see one gap for each

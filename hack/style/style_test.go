@@ -32,7 +32,7 @@ var phrases = []struct{ pattern, instead string }{
 
 	// The words of the field
 	{`ledgers?`, "the list of behaviors, behaviors.yaml"},
-	{`(a|the|its|no|each|and|or|whose) definitions?`, "CRD"},
+	{`(a|the|its|no|each|and|or|whose|custom resource) definitions?`, "CRD"},
 	{`(rows? of (a|the) (fixture|file)|every row|the row's|paste the row)`, "case"},
 	{`behaviors? (that |has |have )?held`, "passed"},
 	{`(unproven|(is|are) lacking|(cases? (is|are)|but is) tolerated)`, "not checked, known fault, optional"},

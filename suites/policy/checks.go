@@ -121,11 +121,11 @@ func (r *run) checkSamples(ctx context.Context, s *server.Server, g *group, set 
 // requestOf returns the request of a finding, if possible as a case for the table of a set.
 func requestOf(f check.Finding, set *samples.Set) reports.Evidence {
 	name, step := strings.TrimPrefix(f.Check.ID, "policy.")+"-"+caseName(f), f.Result.WithoutSecrets()
-	if row := set.Case(name, step, f.Expect); row != "" {
+	if text := set.Case(name, step, f.Expect); text != "" {
 		if len(f.Result.Errors()) > 0 || f.Expect == nil {
-			row = "# Choose the expectation: only you know the right result of this request.\n" + row
+			text = "# Choose the expectation: only you know the right result of this request.\n" + text
 		}
-		return reports.Evidence{Title: "a case for " + set.Table.Path, Text: row}
+		return reports.Evidence{Title: "a case for " + set.Table.Path, Text: text}
 	}
 	return reports.Evidence{Title: "the request", Text: step.Title + " for " + f.Input.String()}
 }

@@ -199,8 +199,8 @@ func linkBelow(dirs []string, path string) string {
 }
 
 // testedKinds names the kinds for which Init writes tables.
-func testedKinds(isCRDs bool) string {
-	if isCRDs {
+func testedKinds(testsCRDs bool) string {
+	if testsCRDs {
 		return "CustomResourceDefinition"
 	}
 	return "ValidatingAdmissionPolicy or MutatingAdmissionPolicy"

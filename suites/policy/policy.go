@@ -221,8 +221,8 @@ func casesOf(all []*tables.Table) []*format.LoadedCase {
 }
 
 // underTest returns the CRDs among the manifests, or else the policies.
-func underTest(manifests []*manifest.Object, isCRDs bool) []*manifest.Object {
+func underTest(manifests []*manifest.Object, testsCRDs bool) []*manifest.Object {
 	return slices.DeleteFunc(slices.Clone(manifests), func(m *manifest.Object) bool {
-		return !(isCRDs && m.IsCRD() || !isCRDs && m.IsPolicy())
+		return !(testsCRDs && m.IsCRD() || !testsCRDs && m.IsPolicy())
 	})
 }

@@ -59,8 +59,7 @@ func TestShapes(t *testing.T) {
 					})}})
 				}
 				hasRule := func(f reports.Finding) bool {
-					return f.Rule == "policy."+tt.rule &&
-						f.Level == reports.LevelWarning
+					return f.Rule == "policy."+tt.rule && f.Level == reports.LevelWarning
 				}
 				if wrong := test(false); !slices.ContainsFunc(wrong.Findings, hasRule) {
 					t.Errorf("the mistake is not found:\n%s", text(wrong))

@@ -130,29 +130,29 @@ func (c *checker) checkHelmCRD(s *submission) {
 	if !isFromHelm(s.Object) || c.isDefined[kind] || scheme.Scheme.IsGroupRegistered(kind.Group) {
 		return
 	}
-	definitions := only(c.manifests, func(o manifest.Object) bool {
+	crds := only(c.manifests, func(o manifest.Object) bool {
 		defined, isCRD := definedKind(o)
 		return isCRD && defined == kind
 	})
 
-	hasOwn := slices.ContainsFunc(definitions, func(o manifest.Object) bool { return chartOf(o) == chartOf(s.Object) })
-	isInTime := func(definition manifest.Object) bool {
+	hasOwn := slices.ContainsFunc(crds, func(o manifest.Object) bool { return chartOf(o) == chartOf(s.Object) })
+	isInTime := func(crd manifest.Object) bool {
 		switch {
-		case chartOf(definition) != chartOf(s.Object):
-			return !hasOwn || !isFromHelm(definition) || source.IsInCRDs(definition)
-		case source.IsInCRDs(definition):
+		case chartOf(crd) != chartOf(s.Object):
+			return !hasOwn || !isFromHelm(crd) || source.IsInCRDs(crd)
+		case source.IsInCRDs(crd):
 			return !c.isUpgrade() || !c.knowsCRDs()
 		}
-		return c.phaseOf(s.Object) != phaseMain && c.compareForHelm(definition, s.Object) < 0
+		return c.phaseOf(s.Object) != phaseMain && c.compareForHelm(crd, s.Object) < 0
 	}
 	switch {
-	case len(definitions) == 0 || slices.ContainsFunc(definitions, isInTime):
-	case source.IsInCRDs(definitions[0]):
+	case len(crds) == 0 || slices.ContainsFunc(crds, isInTime):
+	case source.IsInCRDs(crds[0]):
 		s.deny(ruleCRDs, "", "its CRD is new in crds/, which Helm does not install in an upgrade")
 		s.advise("Apply the CRD before the upgrade.")
 	default:
 		s.deny(ruleCRDs, "", "Helm needs its kind before it creates the CRD in %s",
-			source.Template(definitions[0]))
+			source.Template(crds[0]))
 		s.advise("Move the CRD to crds/, or make the object a hook that runs after the installation.")
 	}
 }

@@ -300,9 +300,9 @@ func isCharged(kind schema.GroupKind) bool {
 }
 
 // findPodTemplates records the versions of a CRD whose schema has a pod template.
-func (c *checker) findPodTemplates(definition manifest.Object) {
-	kind, _ := definedKind(definition)
-	versions, _ := edit.Path{"spec", "versions"}.Get(definition.Object).([]any)
+func (c *checker) findPodTemplates(crd manifest.Object) {
+	kind, _ := definedKind(crd)
+	versions, _ := edit.Path{"spec", "versions"}.Get(crd.Object).([]any)
 	for _, version := range versions {
 		name, _ := edit.Path{"name"}.Get(version).(string)
 		if workloads.HasPodSpec(edit.Path{"schema", "openAPIV3Schema"}.Get(version)) {
@@ -317,11 +317,11 @@ func (c *checker) skipConversion(ctx context.Context, s *submission, stored []by
 	if strategy != string(apiextensionsv1.WebhookConverter) {
 		return nil
 	}
-	var definition apiextensionsv1.CustomResourceDefinition
-	if err := json.Unmarshal(stored, &definition); err != nil {
+	var crd apiextensionsv1.CustomResourceDefinition
+	if err := json.Unmarshal(stored, &crd); err != nil {
 		return err
 	}
-	spec := &definition.Spec
+	spec := &crd.Spec
 	if webhook := spec.Conversion.Webhook; webhook == nil || c.hasAddress(webhook.ClientConfig) {
 		return nil
 	}
@@ -330,8 +330,8 @@ func (c *checker) skipConversion(ctx context.Context, s *submission, stored []by
 			c.converted[schema.GroupKind{Group: spec.Group, Kind: spec.Names.Kind}] = version.Name
 		}
 	}
-	spec.Conversion, definition.ResourceVersion = nil, ""
-	return c.store(ctx, definition)
+	spec.Conversion, crd.ResourceVersion = nil, ""
+	return c.store(ctx, crd)
 }
 
 func (c *checker) hasAddress(config *apiextensionsv1.WebhookClientConfig) bool {

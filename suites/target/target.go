@@ -31,7 +31,7 @@ type Target interface {
 	// WaitUntilEffective waits until all earlier writes to objects of these resources are in effect
 	// for admission and authorization. It supports the configurations, policies and bindings of
 	// admissionregistration.k8s.io, namespaces, the roles and bindings of
-	// rbac.authorization.k8s.io, priority classes and custom resource definitions. Objects of any
+	// rbac.authorization.k8s.io, priority classes and CRDs. Objects of any
 	// other resource are treated as params of policies. It may cause calls of webhooks that match
 	// Leases in the suite's own namespace.
 	WaitUntilEffective(ctx context.Context, resources ...schema.GroupResource) error

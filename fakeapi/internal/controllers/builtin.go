@@ -61,7 +61,7 @@ type Builtin struct {
 	isServing atomic.Bool
 
 	mu sync.Mutex
-	// accepting has the names that are being written to the status of CRDs, by definition.
+	// accepting has the names that are being written to the status of CRDs, by the name of the CRD.
 	accepting map[string]apiextensions.CustomResourceDefinitionNames
 }
 

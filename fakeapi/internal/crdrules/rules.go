@@ -43,9 +43,9 @@ const (
 )
 
 // New compiles the rules of a version.
-func New(definition *apiextensionsv1.CustomResourceDefinition, version string) (*Rules, error) {
+func New(crd *apiextensionsv1.CustomResourceDefinition, version string) (*Rules, error) {
 	r := &Rules{rules: map[string]apiextensionsv1.ValidationRule{}}
-	versions := definition.Spec.Versions
+	versions := crd.Spec.Versions
 	i := slices.IndexFunc(versions, func(v apiextensionsv1.CustomResourceDefinitionVersion) bool {
 		return v.Name == version
 	})

@@ -25,9 +25,9 @@ func addShortForms(document *jsonschema.Schema) {
 		Description: "Binds each policy that has no binding, so that it applies to all requests. If it is false, such " +
 			"a policy has no effect. If it is absent, such a policy is an error.",
 	})
-	row, step := document.Definitions["Case"], document.Definitions["Step"]
-	row.Required = nil
-	row.Properties.Delete("behaviors")
+	entry, step := document.Definitions["Case"], document.Definitions["Step"]
+	entry.Required = nil
+	entry.Properties.Delete("behaviors")
 	step.Properties.Delete("http")
 	step.Properties.Delete("staticFile")
 	delete(document.Definitions, "HTTPRequest")
@@ -38,7 +38,7 @@ func addShortForms(document *jsonschema.Schema) {
 		field, _ := step.Properties.Get(name)
 		field.AnyOf = append(slices.Clone(field.AnyOf), file)
 	}
-	for _, properties := range []*jsonschema.Schema{document, row} {
+	for _, properties := range []*jsonschema.Schema{document, entry} {
 		setup, _ := properties.Properties.Get("setup")
 		object := setup.AnyOf[0].Items
 		object.AnyOf = append(slices.Clone(object.AnyOf), file)
@@ -47,8 +47,8 @@ func addShortForms(document *jsonschema.Schema) {
 	expect.AnyOf = append(slices.Clone(expect.AnyOf),
 		&jsonschema.Schema{Type: "string", Enum: []any{"allowed", "denied", "invalid", "skipped"}})
 	for pair := step.Properties.Oldest(); pair != nil; pair = pair.Next() {
-		if _, ok := row.Properties.Get(pair.Key); !ok {
-			row.Properties.Set(pair.Key, pair.Value)
+		if _, ok := entry.Properties.Get(pair.Key); !ok {
+			entry.Properties.Set(pair.Key, pair.Value)
 		}
 	}
 }

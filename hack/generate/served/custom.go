@@ -76,11 +76,11 @@ func (o *oracle) define(ctx context.Context) (map[string]bool, error) {
 	}
 	groupVersions := map[string]bool{}
 	for document := range strings.SplitSeq(string(data), "\n---\n") {
-		var definition apiextensionsv1.CustomResourceDefinition
-		if err := yaml.UnmarshalStrict([]byte(document), &definition); err != nil {
+		var crd apiextensionsv1.CustomResourceDefinition
+		if err := yaml.UnmarshalStrict([]byte(document), &crd); err != nil {
 			return nil, fmt.Errorf("decode %s: %w", definitionsFile, err)
 		}
-		body, err := json.Marshal(definition)
+		body, err := json.Marshal(crd)
 		if err != nil {
 			return nil, err
 		}
@@ -88,9 +88,9 @@ func (o *oracle) define(ctx context.Context) (map[string]bool, error) {
 			body); err != nil {
 			return nil, err
 		}
-		for _, version := range definition.Spec.Versions {
+		for _, version := range crd.Spec.Versions {
 			if version.Served {
-				groupVersions[definition.Spec.Group+"/"+version.Name] = true
+				groupVersions[crd.Spec.Group+"/"+version.Name] = true
 			}
 		}
 	}

@@ -137,7 +137,7 @@ func (s *apiServer) discovery(w http.ResponseWriter, path string) {
 	io.WriteString(w, document)
 }
 
-// definition returns the custom resource definition for the group in a path, or nil.
+// definition returns the CRD for the group in a path, or nil.
 func (s *apiServer) definition(path string) map[string]any {
 	for at, object := range s.objects {
 		if strings.Contains(at, "/customresourcedefinitions/") && strings.HasPrefix(path,

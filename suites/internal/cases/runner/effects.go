@@ -43,7 +43,7 @@ var customResourceDefinitions = apiextensionsv1.Resource("customresourcedefiniti
 
 // pendingEffects collects the writes of a case that some servers apply with a delay, and waits
 // until they are in effect: configurations, policies and their params, roles, changes of
-// namespaces, and custom resource definitions.
+// namespaces, and CRDs.
 type pendingEffects struct {
 	server  *Server
 	needs   []format.Need
@@ -152,29 +152,29 @@ func (s *Server) WaitForConfigurations(ctx context.Context) error {
 	return effects.wait(ctx)
 }
 
-// waitUntilServed waits until the server serves all versions of a custom resource definition.
+// waitUntilServed waits until the server serves all versions of a CRD.
 func (e *pendingEffects) waitUntilServed(ctx context.Context, a *action, got *client.Response) error {
-	definition := apiextensionsv1.CustomResourceDefinition{}
+	crd := apiextensionsv1.CustomResourceDefinition{}
 	object, _ := got.Object.(map[string]any)
 	if object["kind"] != "CustomResourceDefinition" {
 		return nil // a deletion returns a Status
 	}
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &definition); err != nil {
-		return fmt.Errorf("decode the custom resource definition: %w", err)
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &crd); err != nil {
+		return fmt.Errorf("decode the CRD: %w", err)
 	}
-	e.server.client.Forget(definition.Spec.Group)
+	e.server.client.Forget(crd.Spec.Group)
 	if a.request.Method == http.MethodDelete {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, establishTimeout)
 	defer cancel()
 	path := a.objectPath(got)
-	for _, v := range definition.Spec.Versions {
+	for _, v := range crd.Spec.Versions {
 		if !v.Served {
 			continue
 		}
-		served := schema.GroupVersionResource{Group: definition.Spec.Group, Version: v.Name,
-			Resource: definition.Spec.Names.Plural}
+		served := schema.GroupVersionResource{Group: crd.Spec.Group, Version: v.Name,
+			Resource: crd.Spec.Names.Plural}
 		if err := e.waitForResource(ctx, path, served); err != nil {
 			return fmt.Errorf("wait until %s is served: %w", served, err)
 		}
@@ -182,7 +182,7 @@ func (e *pendingEffects) waitUntilServed(ctx context.Context, a *action, got *cl
 	// Policies with params of this kind were not in effect without it. They need a moment once it
 	// is served.
 	for kind := range e.missingKinds {
-		if kind.Group != definition.Spec.Group {
+		if kind.Group != crd.Spec.Group {
 			continue
 		}
 		if err := e.addParams(ctx, kind); err != nil {
@@ -195,7 +195,7 @@ func (e *pendingEffects) waitUntilServed(ctx context.Context, a *action, got *cl
 // waitForResource waits until a resource is in discovery and can be listed. It also returns if the
 // server will never serve it.
 func (e *pendingEffects) waitForResource(
-	ctx context.Context, definition string, gvr schema.GroupVersionResource,
+	ctx context.Context, crd string, gvr schema.GroupVersionResource,
 ) error {
 	return wait.PollUntilContextCancel(ctx, 50*time.Millisecond, true, func(ctx context.Context) (bool, error) {
 		_, listed, err := e.server.client.Find(ctx, gvr.GroupVersion(),
@@ -209,7 +209,7 @@ func (e *pendingEffects) waitForResource(
 				return isServed, err
 			}
 		}
-		reason, err := e.whyNeverServed(ctx, definition) // it can be deleted after discovery has listed it
+		reason, err := e.whyNeverServed(ctx, crd) // it can be deleted after discovery has listed it
 		return reason != "", err
 	})
 }
@@ -223,12 +223,12 @@ func (e *pendingEffects) whyNeverServed(ctx context.Context, path string) (strin
 	} else if err != nil || got.Code != http.StatusOK {
 		return "", err
 	}
-	definition := apiextensionsv1.CustomResourceDefinition{}
+	crd := apiextensionsv1.CustomResourceDefinition{}
 	object, _ := got.Object.(map[string]any)
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &definition); err != nil {
-		return "", fmt.Errorf("decode the custom resource definition: %w", err)
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &crd); err != nil {
+		return "", fmt.Errorf("decode the CRD: %w", err)
 	}
-	for _, c := range definition.Status.Conditions {
+	for _, c := range crd.Status.Conditions {
 		if c.Type == apiextensionsv1.NamesAccepted && c.Status == apiextensionsv1.ConditionFalse ||
 			c.Type == apiextensionsv1.Established && c.Reason == "InvalidCABundle" {
 			return c.Reason + ": " + c.Message, nil

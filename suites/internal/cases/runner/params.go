@@ -22,24 +22,24 @@ func (s *Server) defineParams(ctx context.Context) (schema.GroupVersion, error) 
 	ctx, cancel := context.WithTimeout(ctx, establishTimeout)
 	defer cancel()
 	version := format.ParamsVersion(cmp.Or(s.target.Labels()[RunLabel], "suite"))
-	for _, definition := range format.ParamCRDs(version) {
-		if err := s.define(ctx, version, definition.Unstructured()); err != nil {
-			return version, fmt.Errorf("define %s: %w", definition.Unstructured().GetName(), err)
+	for _, crd := range format.ParamCRDs(version) {
+		if err := s.define(ctx, version, crd.Unstructured()); err != nil {
+			return version, fmt.Errorf("define %s: %w", crd.Unstructured().GetName(), err)
 		}
 	}
 	return version, nil
 }
 
-func (s *Server) define(ctx context.Context, version schema.GroupVersion, definition *unstructured.Unstructured) error {
-	definition.SetLabels(s.target.Labels())
-	body, err := json.Marshal(definition.Object)
+func (s *Server) define(ctx context.Context, version schema.GroupVersion, crd *unstructured.Unstructured) error {
+	crd.SetLabels(s.target.Labels())
+	body, err := json.Marshal(crd.Object)
 	if err != nil {
 		return err
 	}
-	definitions := client.Resource{GroupVersionResource: customResourceDefinitions.WithVersion(
+	crds := client.Resource{GroupVersionResource: customResourceDefinitions.WithVersion(
 		apiextensionsv1.SchemeGroupVersion.Version)}
 	got, err := s.client.Do(ctx, &client.Request{
-		Method: http.MethodPost, Path: definitions.Path("", "", ""), ContentType: runtime.ContentTypeJSON, Body: body,
+		Method: http.MethodPost, Path: crds.Path("", "", ""), ContentType: runtime.ContentTypeJSON, Body: body,
 	})
 	if err != nil {
 		return err
@@ -47,7 +47,7 @@ func (s *Server) define(ctx context.Context, version schema.GroupVersion, defini
 	if !got.Succeeded() && got.Code != http.StatusConflict {
 		return fmt.Errorf("code %d: %s", got.Code, got.Problem())
 	}
-	plural, _, _ := unstructured.NestedString(definition.Object, "spec", "names", "plural")
-	path := definitions.Path("", definition.GetName(), "")
+	plural, _, _ := unstructured.NestedString(crd.Object, "spec", "names", "plural")
+	path := crds.Path("", crd.GetName(), "")
 	return newPendingEffects(s, nil).waitForResource(ctx, path, version.WithResource(plural))
 }

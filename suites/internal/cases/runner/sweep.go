@@ -44,9 +44,9 @@ func FindLeftovers(ctx context.Context, config *rest.Config, id string) ([]Lefto
 	}
 	blocked, firstErr := l.blockedNamespaces(ctx)
 	var found []Leftover
-	definitions := sets.New[string]() // of all runs
+	crds := sets.New[string]() // of all runs
 	for _, r := range l.resources {
-		if definitions.Has(r.GroupResource().String()) { // its conversion webhook may no longer run
+		if crds.Has(r.GroupResource().String()) { // its conversion webhook may no longer run
 			continue
 		}
 		objects, err := l.list(ctx, r, metav1.NamespaceAll, RunLabel)
@@ -58,7 +58,7 @@ func FindLeftovers(ctx context.Context, config *rest.Config, id string) ([]Lefto
 			left := Leftover{Run: o.Labels[RunLabel], Path: r.Path(o.Namespace, o.Name, ""), name: o.Name,
 				isCRD: r.GroupResource() == customResourceDefinitions}
 			if left.isCRD {
-				definitions.Insert(o.Name)
+				crds.Insert(o.Name)
 			}
 			isGoing := o.DeletionTimestamp != nil && isNamespace(left.Path) && !blocked.Has(o.Name)
 			if (id == "" || left.Run == id) && !isGoing {

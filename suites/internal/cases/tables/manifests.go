@@ -37,7 +37,7 @@ func (l *loader) checkFields(root *tree.Node) {
 }
 
 // addManifests adds the manifests that a table uses to its cases, in the order in which to create
-// them: namespaces and custom resource definitions first, policies, bindings and webhook
+// them: namespaces and CRDs first, policies, bindings and webhook
 // configurations last.
 func (l *loader) addManifests(table *tableFile, cases []*format.LoadedCase) *Table {
 	root, _ := tree.Parse(filepath.ToSlash(table.path), table.data)

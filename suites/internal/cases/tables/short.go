@@ -33,24 +33,24 @@ var stepFields = slices.DeleteFunc(tree.FieldNames(reflect.TypeFor[format.Step](
 
 // expandCase returns a case for each object that an entry creates: several if the entry names a
 // directory, or a file with several objects. It gives cases without a name that of their file.
-func (l *loader) expandCase(row *tree.Node) []*tree.Node {
-	file := row.Get("create")
+func (l *loader) expandCase(entry *tree.Node) []*tree.Node {
+	file := entry.Get("create")
 	if file == nil {
-		file = row.Get("update")
+		file = entry.Get("update")
 	}
 	if file == nil || file.Kind != tree.String || strings.Contains(file.Text, "${") {
-		return []*tree.Node{row}
+		return []*tree.Node{entry}
 	}
 	samples := l.samples(file, true)
 	name, _, _ := strings.Cut(file.Text, "#")
 	if len(samples) == 1 && samples[0].Position.File == filepath.ToSlash(besideTable(file, name)) {
-		return []*tree.Node{withName(row, samples[0].name)}
+		return []*tree.Node{withName(entry, samples[0].name)}
 	}
-	var rows []*tree.Node
+	var entries []*tree.Node
 	for _, sample := range samples {
 		at := &tree.Node{Pos: sample.Position}
 		one := &tree.Node{Kind: tree.Map, Pos: sample.Position}
-		for _, field := range row.Fields {
+		for _, field := range entry.Fields {
 			if field.Value == file {
 				field.Value = tree.Place(sample.value(), at)
 			}
@@ -59,17 +59,17 @@ func (l *loader) expandCase(row *tree.Node) []*tree.Node {
 		if !l.dialect.Grow(file, one.Size()) {
 			return nil
 		}
-		rows = append(rows, withName(one, sample.name))
+		entries = append(entries, withName(one, sample.name))
 	}
-	return rows
+	return entries
 }
 
 // withName returns a case with a name, unless it has one.
-func withName(row *tree.Node, name string) *tree.Node {
-	if row.Get("name") != nil {
-		return row
+func withName(entry *tree.Node, name string) *tree.Node {
+	if entry.Get("name") != nil {
+		return entry
 	}
-	return row.With("name", tree.Place(tree.FromAny(name), row))
+	return entry.With("name", tree.Place(tree.FromAny(name), entry))
 }
 
 // sample is an object that a case sends.

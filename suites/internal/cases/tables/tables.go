@@ -26,7 +26,7 @@ import (
 
 // Set holds the cases of tables, and the manifests that they test.
 type Set struct {
-	// Cases are the cases of all tables, in the order of file and case. The id of a case is
+	// Cases are the cases of all tables, in the order of their files and lines. The id of a case is
 	// PATH/NAME, where PATH is the path of the file without its extension. Its area is the
 	// directory of the file.
 	Cases []*format.LoadedCase

@@ -31,7 +31,7 @@ func (r *Resource) Versions() []string {
 	return slices.DeleteFunc(others, func(name string) bool { return name == r.Version })
 }
 
-// DefinedVersion returns the CRD of the version of a custom resource, or the zero value.
+// DefinedVersion returns the version of a custom resource as its CRD has it, or the zero value.
 func (r *Resource) DefinedVersion() apiextensionsv1.CustomResourceDefinitionVersion {
 	if r.CRD != nil {
 		for _, version := range r.CRD.Spec.Versions {

@@ -60,7 +60,7 @@ func newAPI(config *rest.Config, schemas *Schemas) (*api, error) {
 }
 
 // discover reads which resources the API server serves.
-func (a *api) discover(ctx context.Context, definitions []*apiextensionsv1.CustomResourceDefinition) error {
+func (a *api) discover(ctx context.Context, crds []*apiextensionsv1.CustomResourceDefinition) error {
 	all, err := a.client.Resources(ctx)
 	if err != nil {
 		return err
@@ -68,9 +68,9 @@ func (a *api) discover(ctx context.Context, definitions []*apiextensionsv1.Custo
 	a.resources = map[schema.GroupVersionKind]*check.Resource{}
 	for _, listed := range all {
 		r := &check.Resource{Served: listed}
-		for _, definition := range definitions {
-			if definition.Name == r.GroupResource().String() {
-				r.CRD = definition
+		for _, crd := range crds {
+			if crd.Name == r.GroupResource().String() {
+				r.CRD = crd
 			}
 		}
 		a.resources[r.GroupVersion().WithKind(r.Kind)] = r

@@ -140,10 +140,10 @@ func (f *forwarder) redirectConversions(all []*manifests.Webhook) admissionregis
 	return f.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
 		_ *check.Result,
 	) {
-		var definition apiextensionsv1.CustomResourceDefinition
-		_ = json.Unmarshal(review.Request.Object.Raw, &definition) // the API server has encoded it
-		i := slices.IndexFunc(all, func(h *manifests.Webhook) bool { return h.Configuration == definition.Name })
-		conversion := definition.Spec.Conversion
+		var crd apiextensionsv1.CustomResourceDefinition
+		_ = json.Unmarshal(review.Request.Object.Raw, &crd) // the API server has encoded it
+		i := slices.IndexFunc(all, func(h *manifests.Webhook) bool { return h.Configuration == crd.Name })
+		conversion := crd.Spec.Conversion
 		if i < 0 || conversion == nil || conversion.Webhook == nil || conversion.Webhook.ClientConfig == nil {
 			allow(w, review, nil)
 			return

@@ -331,7 +331,7 @@ func (c *Comparison) compare(p *check.Pass, step check.Step) (outcome check.Outc
 		d.Message = fmt.Sprintf("%s of this %s %s", step.Title, d.kind, summary)
 		d.Evidence = []reports.Evidence{
 			{Difference: &reports.Difference{Names: [2]string{c.Old.Name, c.New.Name}, Values: values}},
-			{Title: "the request as a case", Text: c.row(after.WithoutSecrets())},
+			{Title: "the request as a case", Text: c.caseOf(after.WithoutSecrets())},
 		}
 		c.details[detailKey{after, cause}] = d
 		outcome = check.Join(outcome,
@@ -411,7 +411,7 @@ func (c *Comparison) changes(ctx context.Context, before, after *check.Result) [
 	return edit.Changes(schema, from, to, append(chosen, edit.Diff(schema, from, repeated)...))
 }
 
-func (c *Comparison) row(step check.Step) string {
+func (c *Comparison) caseOf(step check.Step) string {
 	context := casetext.Context{Namespace: c.namespaces[0]}
 	for _, namespace := range c.namespaces {
 		if (edit.Path{"metadata", "name"}).Get(namespace) == (edit.Path{"metadata",

@@ -78,7 +78,7 @@ func asSchema(fields edit.Object) *edit.Schema {
 	return schema
 }
 
-// listConstraints lists the constraints.
+// listConstraints lists the constraints that differ, and checks those that have shown a difference.
 func (c *Comparison) listConstraints(list *reports.Checklist) {
 	for _, k := range c.constraints {
 		m := k.manifest

@@ -147,8 +147,8 @@ func (s *Side) readSamples(sandbox *source.Sandbox) {
 			Path: path, Reason: what + " were not sent: " + problem, Remedy: "Correct the files.",
 		})
 	}
-	isCRDs := !slices.ContainsFunc(s.tested, (*manifest.Object).IsPolicy)
-	set, err := tables.Load(tables.Options{Bind: true, CRDs: isCRDs, Sandbox: sandbox}, s.Path)
+	testsCRDs := !slices.ContainsFunc(s.tested, (*manifest.Object).IsPolicy)
+	set, err := tables.Load(tables.Options{Bind: true, CRDs: testsCRDs, Sandbox: sandbox}, s.Path)
 	if err == nil {
 		for _, ofCases := range samples.Sets(set.Tables) {
 			s.samples = append(s.samples, ofCases.Portable()...)
