@@ -17,10 +17,12 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	admissionv1 "k8s.io/api/admission/v1"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 	"sigs.k8s.io/yaml"
 
@@ -358,6 +360,31 @@ func TestOneBrokenWebhook(t *testing.T) {
 	if !strings.Contains(text(report), "keys.example.com (validating): a request gets no valid answer") ||
 		report.Verdict != reports.VerdictPartial {
 		t.Errorf("want the verdict partial:\n%s", text(report))
+	}
+}
+
+// TestOneWrongOperationIsOneFailure has a patch that removes the volume with the token of a pod.
+func TestOneWrongOperationIsOneFailure(t *testing.T) {
+	t.Parallel()
+	forNewPods := strings.NewReplacer("Validating", "Mutating", "configmaps", "pods", ", UPDATE", "")
+	o := project(t, nil, map[string]string{
+		"gatehouse.yaml": "manifests: [colors.yaml]\nsamples: [pod.yaml]",
+		"colors.yaml":    forNewPods.Replace(colors),
+		"pod.yaml":       "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: a}]}}",
+	})
+	setVolumes := func(context.Context, admission.Request) admission.Response {
+		answer := admission.Allowed("")
+		answer.PatchType = ptr.To(admissionv1.PatchTypeJSONPatch)
+		answer.Patch = []byte(`[{"op": "add", "path": "/spec/volumes", "value": [{"name": "logs", "emptyDir": {}}]}]`)
+		return answer
+	}
+	o.Handler = func(webhook.Environment) (http.Handler, error) {
+		return &admission.Webhook{Handler: admission.HandlerFunc(setVolumes)}, nil
+	}
+	o.Focus, o.Inputs = "contract.(samples|valid-result)", 5
+	got := text(check(t, o))
+	if strings.Count(got, "FAIL ") != 1 || !strings.Contains(got, "The operation replaces all of /spec/volumes") {
+		t.Errorf("want one failure that names the operation, got:\n%s", got)
 	}
 }
 
