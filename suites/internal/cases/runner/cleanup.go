@@ -114,9 +114,9 @@ func removeAll(ctx context.Context, c *client.Client, paths []string) error {
 	return all
 }
 
-// WaitUntilGone waits until the objects at these paths no longer exist. Namespaces and
-// CRDs still exist for some time after their deletion. If no controller finishes the
-// deletion of namespaces, WaitUntilGone does. Then objects in them that were not deleted stay.
+// WaitUntilGone waits until the objects at these paths no longer exist. Namespaces and CRDs still exist
+// for some time after their deletion. If no controller finishes the deletion of namespaces, WaitUntilGone
+// does. Then objects in them that were not deleted stay.
 func (s *Server) WaitUntilGone(ctx context.Context, paths []string) error {
 	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
 	defer cancel()
