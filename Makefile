@@ -75,7 +75,7 @@ NOT_TESTED := /hack/compare /hack/generate/kubectl /hack/release
 PACKAGES    = $(GO) list ./... | grep -v $(NOT_TESTED:%=-e %$$)
 
 # These tests build modules of their own, run all cases or all checks, or fill the memory: see test-slow.
-SLOW := ^(TestDocuments|TestModule|TestGinkgoCommand|TestPublishedModule|TestAllObjectsHaveTheLabel|TestOtherWordingIsConformant|TestFindingsOccurAgain|TestNoInputIsIgnored|TestShapes|TestTablesCatchRegressions|TestMemory.*)$$
+SLOW := ^(TestDocuments|TestModule|TestGinkgoCommand|TestPublishedModule|TestAllObjectsHaveTheLabel|TestOtherWordingIsConformant|TestFindingsOccurAgain|TestNoInputIsIgnored|TestShapes|TestMemory.*)$$
 TEST  = $(GO) test -short -timeout 20m $(TESTFLAGS)
 
 .PHONY: test
@@ -89,7 +89,7 @@ CONCURRENT := fakeapi $(addprefix fakeapi/internal/,admission admission/webhook 
   $(addprefix suites/,admission admission/internal/remote policy target webhook) \
   $(addprefix suites/internal/,deploy deploy/apiproxy process cases/runner cases/webhookserver)
 # These tests send many inputs through the same goroutines as the others in their packages.
-MANY_INPUTS := ^(TestExamples|TestInit.*|TestMistakes|TestNotes|TestCompare|TestBaseline|TestTooManyRequests|Fuzz.*)$$
+MANY_INPUTS := ^(TestExamples|TestInit.*|TestMistakes|TestNotes|TestBaseline|TestTooManyRequests|Fuzz.*)$$
 
 .PHONY: test-race
 test-race: ## Run the tests of concurrent code with the race detector, which needs a C compiler.
@@ -98,7 +98,7 @@ test-race: ## Run the tests of concurrent code with the race detector, which nee
 .PHONY: test-slow
 test-slow: ## Run the slow tests that test leaves out. CI and release run them.
 	GOGC=100 $(GO) test -run '$(SLOW)' -timeout 40m $(TESTFLAGS) ./cmd/gatehouse ./fakeapi ./hack/release \
-	  ./suites/policy ./suites/webhook/internal/contract
+	  ./suites/webhook/internal/contract
 
 .PHONY: lint
 lint: ## Check gofmt, go vet and staticcheck.

@@ -8,13 +8,12 @@ import (
 
 func crdCommand() *cobra.Command {
 	command := &cobra.Command{
-		Use:   "crd",
-		Short: "Test custom resources",
-		Long:  `Tests the schemas and the validation rules of CustomResourceDefinitions, without a cluster.`,
-		Example: `  gatehouse crd init config/crd
-  gatehouse crd test config/crd`,
+		Use:     "crd",
+		Short:   "Test custom resources",
+		Long:    `Tests the schemas and the validation rules of CustomResourceDefinitions, without a cluster.`,
+		Example: `  gatehouse crd test config/crd`,
 	}
-	command.AddCommand(crdTestCommand(), crdInitCommand())
+	command.AddCommand(crdTestCommand())
 	return groupCommand(command)
 }
 
@@ -33,7 +32,7 @@ for what an object reads back as, write a table:
   - {create: good.yaml, expect: {stored: {spec: {replicas: 1}}}}
   - {setup: [old.yaml], update: smaller.yaml, expect: {invalid: storage cannot shrink}}
 
-Then the command edits these objects, and warns about rules that fail, exceed the cost limit or can be bypassed.
+A rule that ends in an error is a warning, and one that no object has broken is a gap.
 Conversion webhooks are not called.
 
 The built-in API server needs no setup. --target envtest sends the objects to a real API server, which does not

@@ -68,7 +68,7 @@ func TestWrongInputLeavesNoEarlierReport(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t, map[string]string{"a.yaml": plainObject, "out/notes.txt": "of the user"})
 	for _, line := range []string{
-		"preflight --out out missing.yaml", "preflight --unknown --out out a.yaml", "compare --out=out one",
+		"preflight --out out missing.yaml", "preflight --unknown --out out a.yaml", "crd test --out=out",
 		"conformance --out out --procs -1", "webhook --out out", "policy test ---x --out out",
 	} {
 		c.expect(t, "preflight --out out a.yaml", 0)

@@ -59,11 +59,10 @@ func TestHistory(t *testing.T) {
 			"webhook.py", `!= "large"`, `!= "huge"`, "sample apps/v1 Deployment shop"},
 		{"an invalid answer", suites + "webhook/example", webhook,
 			"webhook.py", `request["uid"]`, `"x"`, "contract.answers replicas.example.com (validating)"},
-		{"a warning", first, "policy test --strict DIR", "policy.yaml", ", UPDATE", "", "policy.bypass team-label"},
+		{"a warning", first, "policy test --strict DIR", "policy.yaml", "[deployments", "[deployments, job",
+			"policy.resources team-label"},
 		{"an invalid policy", first, "policy test DIR", "policy.yaml", "&&", "&", "input.valid"},
 		{"a CRD", suites + "policy/crd-example", "crd test DIR", "crd.yaml", ">= oldSelf", "<= oldSelf", "test/smaller"},
-		{"compare", first, "compare --inputs 5 " + first + " DIR",
-			"policy.yaml", "'team'", "'owner'", "compare.difference Deployment"},
 		{"preflight", preflightExample, "preflight DIR/shop.yaml",
 			"shop.yaml", "replicas: 2", "replicas: -1", "object Deployment default/web"},
 	} {

@@ -59,7 +59,6 @@ func TestLimitsOfRuns(t *testing.T) {
 		"preflight --max-cpu-time 1s 0":                       "0/kustomization.yaml" + cpu,
 		"preflight --max-memory 400Mi large.yaml b.yaml":      "ConfigMap default/b (b.yaml:1)" + memory + "400Mi)",
 		"policy test --max-cpu-time 1s slow":                  "the case slow/test/a" + cpu,
-		"compare --max-cpu-time 1s new new":                   "new compared with new" + cpu,
 	} {
 		c.expect(t, line+" --out out", exitEnvironment, want)
 		report, err := output.Read(filepath.Join(c.dir, "out"))
@@ -67,15 +66,14 @@ func TestLimitsOfRuns(t *testing.T) {
 		expectTexts(t, "report.json", report.Report.Summary, "error: ", want)
 		expectTexts(t, "junit.xml", readFile(t, filepath.Join(c.dir, "out/junit.xml")), want, "</testsuites>")
 	}
-	c.expect(t, "policy init --max-cpu-time 1s new", exitEnvironment, "new/policy.yaml:1:1"+cpu)
-	c.expect(t, "crd init --max-cpu-time 0 new", exitUsage, "want a positive duration")
+	c.expect(t, "crd test --max-cpu-time 0 new", exitUsage, "want a positive duration")
 	c.expect(t, "crd test --max-memory 500m new", exitUsage, "such as 500Mi")
 }
 
 func TestEachWatchedRunHasItsLimit(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t, map[string]string{"policy.yaml": doublingPolicy("'b' in variables.all"), "test.yaml": plainTable})
-	command, printed := c.command(t, "policy test --watch --inputs 0 --max-cpu-time 2s ."), gbytes.NewBuffer()
+	command, printed := c.command(t, "policy test --watch --max-cpu-time 2s ."), gbytes.NewBuffer()
 	command.Stdout, command.Stderr = printed, printed
 	check(t, command.Start())
 	g := gomega.NewWithT(t)
@@ -102,19 +100,13 @@ func TestWorkerGetsOpenFiles(t *testing.T) {
 // TestSmallFilesEnd has inputs that have needed minutes or more. The limit is far above what they need now.
 func TestSmallFilesEnd(t *testing.T) {
 	t.Parallel()
-	pattern := strings.Repeat("(a|bb|cc|dd|ee|ff)(", 16) + "x" + strings.Repeat(")", 16)
 	c := newCheckout(t, map[string]string{
 		"doubling.yaml":                      doublingPolicy("size(variables.all) == 0") + "---\n" + plainObject,
 		"broken.yaml":                        strings.Repeat("---\na: b: c\n", 20_000),
 		strings.Repeat("d/", 400) + "a.yaml": plainObject,
-		"crd/crd.yaml": `{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition,
-  metadata: {name: things.example.com}, spec: {group: example.com, scope: Namespaced, names: {plural: things, kind: Thing},
-  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, required: [a],
-    properties: {a: {type: string, pattern: '` + pattern + `'}}}}}]}}`,
 	})
 	const limit = " --max-cpu-time 20s"
 	c.expect(t, "preflight --explain doubling.yaml"+limit, exitNotConformant)
 	c.expect(t, "preflight --out out broken.yaml"+limit, exitNotConformant, "20000 failures")
 	c.expect(t, "preflight d"+limit, exitEnvironment, "deeper than the limit of 64 levels")
-	c.expect(t, "crd init crd"+limit, 0, "wrote ")
 }

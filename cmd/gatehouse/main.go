@@ -182,7 +182,7 @@ suite for API servers, and checks for manifests, webhooks and admission policies
 	root.SetVersionTemplate("{{.Version}}")
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(serveCommand(), conformanceCommand(), conformanceWorkerCommand(), replayCommand(), webhookCommand(),
-		policyCommand(), crdCommand(), compareRulesCommand(), behaviorsCommand(), reportCommand(), assetsCommand(),
+		policyCommand(), crdCommand(), behaviorsCommand(), reportCommand(), assetsCommand(),
 		preflightCommand(), versionCommand())
 	return root
 }

@@ -18,13 +18,10 @@ func policyCommand() *cobra.Command {
 		Use:   "policy",
 		Short: "Test admission policies",
 		Long: `Tests ValidatingAdmissionPolicies, MutatingAdmissionPolicies and their bindings, without a
-cluster.
-
-gatehouse policy test runs tables of cases against them, and gatehouse policy init writes the first cases.`,
-		Example: `  gatehouse policy init policies/
-  gatehouse policy test policies/`,
+cluster.`,
+		Example: `  gatehouse policy test policies/`,
 	}
-	command.AddCommand(policyTestCommand(), policyInitCommand())
+	command.AddCommand(policyTestCommand())
 	return groupCommand(command)
 }
 
@@ -46,8 +43,6 @@ func addTableFlags(command *cobra.Command, flags *tableFlags) {
 		"fail if the cases cover less than this `PERCENT` of the expressions' outcomes")
 	set.BoolVar(&flags.Explain, "explain", false, "print what was decided in each case, and why, also if it passed")
 	set.BoolVar(&flags.watch, "watch", false, "run again whenever YAML files in the given directories change")
-	set.IntVar(&flags.Inputs, "inputs", policy.DefaultInputs,
-		"generate at most `N` requests for each expression; 0 generates none")
 	flags.Target.Name = target.FakeAPI
 	addTargetFlags(command, &flags.Target, "", target.FakeAPI, target.Envtest)
 	addKubernetesVersionFlag(command)
@@ -59,7 +54,8 @@ func policyTestCommand() *cobra.Command {
 		Use:   "test DIR|FILE...",
 		Short: "Run tables of cases against admission policies",
 		Long: `Runs tables of cases against policies. With --all, it also reports which expression decided each case,
-and which expressions were never true or never false. A policy that applies to no case is a gap.
+and which expressions were never true or never false. A policy, a validation or a mutation that no case
+triggers is a gap.
 
 A DIR contains manifests (policies, bindings, and the CRDs, params and namespaces that they need) and
 tables. Tables are YAML files with cases:
@@ -72,9 +68,7 @@ Each case runs alone, with the manifests of its table: those that the table list
 those of --policies, otherwise the manifests in the table's directory. An object of --policies also replaces a
 listed one with the same name.
 
-Then the command edits the objects of the cases, and warns about mistakes: expressions that fail or exceed the
-cost limit, denials that users can bypass, mutations that are not idempotent or make objects invalid, and unknown
-fields and resources. A warning has a case that shows the mistake, which you can paste into the table.
+The command warns about expressions that end in an error, and about unknown fields and resources.
 
 --policies also reads rendered charts and exported objects, such as the policies that Kyverno and Gatekeeper
 generate. It ignores objects that the policies do not need.
@@ -111,9 +105,6 @@ other and without coverage and warnings.
 func runTablesCommand(cmd *cobra.Command, flags tableFlags, paths []string) error {
 	flags.Paths, flags.Stdin, flags.Focus = paths, cmd.InOrStdin(), flags.focus
 	flags.Reporting = flags.reporting(cmd, rerunLine(cmd, paths, "explain"))
-	if flags.Inputs == 0 {
-		flags.Inputs = -1
-	}
 	test := func(ctx context.Context) error {
 		return flags.confined.run(ctx, slices.Concat(paths, flags.Manifests), func(sandbox *source.Sandbox) error {
 			return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {

@@ -46,7 +46,7 @@ func TestPolicyTest(t *testing.T) {
 			"the API server rejects the manifest at", ""},
 		"no arguments": {nil, exitUsage, "", "want at least one directory or file with policies and tables"},
 		"no table": {[]string{examples + "required-labels/policy.yaml"}, exitUsage, "",
-			"denied, invalid, valid; gatehouse policy init writes first tests"},
+			"denied, invalid, valid"},
 		"no case": {[]string{decided, "--focus", "nothing"}, exitUsage, "",
 			"--focus nothing selects 0 of the 11 cases"},
 		"no expression": {[]string{decided, "--focus", "("}, exitUsage, "", "--focus: error parsing regexp"},
@@ -103,15 +103,16 @@ func TestPolicyTestInputs(t *testing.T) {
 	}
 }
 
-// TestPoliciesReplaceListedOnes checks that --policies also works for tables that init has written.
+// TestPoliciesReplaceListedOnes checks that --policies also works for tables that list their manifests.
 func TestPoliciesReplaceListedOnes(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	policy := readFile(t, "../../suites/policy/examples/first-test/policy.yaml")
 	writeFile(t, dir, "policy.yaml", policy)
-	runCommand(t, "policy", "init", dir)
+	writeFile(t, dir, "bad.yaml", readFile(t, "../../suites/policy/examples/first-test/bad.yaml"))
+	writeFile(t, dir, "test.yaml", "{manifests: [policy.yaml], cases: [{create: bad.yaml, expect: denied}]}")
 	weaker := writeFile(t, t.TempDir(), "policy.yaml", strings.ReplaceAll(policy, "[Deny]", "[Warn]"))
-	status, output := runLine(t, "policy", "test", "--inputs=0", "--policies", weaker, dir)
+	status, output := runLine(t, "policy", "test", "--policies", weaker, dir)
 	if status != exitNotConformant || strings.Contains(output, "NOT CHECKED") {
 		t.Errorf("status %d, want a case that fails, and no gap:\n%s", status, output)
 	}
@@ -159,37 +160,6 @@ func TestPolicyTestWatch(t *testing.T) {
 	}
 }
 
-func TestPolicyInit(t *testing.T) {
-	t.Parallel()
-	dir, to := t.TempDir(), t.TempDir()
-	policy, err := os.ReadFile("../../suites/policy/examples/first-test/policy.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "policy.yaml"), policy, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	var stdout, stderr bytes.Buffer
-	if status := run(t.Context(), []string{"policy", "init", dir, "--to", to}, &stdout, &stderr); status != 0 {
-		t.Fatalf("status %d: %s", status, stderr.String())
-	}
-	_, next, _ := strings.Cut(stdout.String(), "run gatehouse ")
-	if status := run(t.Context(), strings.Fields(next), &stdout, &stderr); status != 0 {
-		t.Errorf("%s: status %d: %s%s", next, status, stdout.String(), stderr.String())
-	}
-	text, err := os.ReadFile(filepath.Join(to, "team-label.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if want := "expect: {denied: the label team is missing}"; !strings.Contains(string(text), want) {
-		t.Errorf("the table is\n%s\nwant it to contain %s", text, want)
-	}
-	if status := run(t.Context(), []string{"policy", "init", t.TempDir()}, &stdout, &stderr); status != exitUsage ||
-		!strings.Contains(stderr.String(), "found no ValidatingAdmissionPolicy") {
-		t.Errorf("without policies: status %d, %s", status, stderr.String())
-	}
-}
-
 // TestPolicyWarnings checks the flags for warnings, and that each format has a warning at its line.
 func TestPolicyWarnings(t *testing.T) {
 	out := t.TempDir()
@@ -199,9 +169,8 @@ func TestPolicyWarnings(t *testing.T) {
 		status int
 		want   string
 	}{
-		{[]string{"--strict", "--inputs", "0"}, 0, "0 generated requests"},
 		{[]string{"--strict", "--baseline", baseline, "--write-baseline"}, 0, "1 accepted by the baseline"},
-		{[]string{"--strict", "--out", out}, 1, "WARN policy.bypass team-label"},
+		{[]string{"--strict", "--out", out}, 1, "WARN policy.types team-label"},
 	} {
 		var stdout, stderr bytes.Buffer
 		args := append([]string{"policy", "test", "../../suites/policy/testdata/mistake"}, tt.flags...)
@@ -214,29 +183,8 @@ func TestPolicyWarnings(t *testing.T) {
 		"report.html": "policy.yaml:8", "report.json": `"line": 8`, "results.sarif": `"startLine": 8`} {
 		data, err := os.ReadFile(filepath.Join(out, name))
 		if err != nil || !bytes.Contains(data, []byte(line)) ||
-			!bytes.Contains(data, []byte("an update can make the same change")) {
+			!bytes.Contains(data, []byte("the type check fails")) {
 			t.Errorf("%s lacks the warning or %s: %v", name, line, err)
-		}
-	}
-}
-
-func TestCompareRules(t *testing.T) {
-	const before, after = "../../suites/policy/testdata/mistake", "../../suites/policy/examples/first-test"
-	for _, tt := range []struct {
-		args   []string
-		status int
-		want   string
-	}{
-		{[]string{after, after, "--samples", after + "/good.yaml"}, 0, "passed: checked 2 of 2 samples"},
-		{[]string{before, after, "--bind", "--out", t.TempDir()}, 1,
-			"is allowed by the old rules and rejected by the new ones"},
-		{[]string{before, after}, exitUsage, "has no binding, so it has no effect: add one, or use --bind"},
-	} {
-		var out bytes.Buffer
-		if status := run(t.Context(), append([]string{"compare", "--inputs", "5"}, tt.args...), &out,
-			&out); status != tt.status ||
-			!strings.Contains(out.String(), tt.want) {
-			t.Errorf("%v: status %d, %s; want %d and %s", tt.args, status, &out, tt.status, tt.want)
 		}
 	}
 }

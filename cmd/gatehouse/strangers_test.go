@@ -147,7 +147,7 @@ func TestKustomizationRunsNothing(t *testing.T) {
 	for line, status := range map[string]int{
 		"preflight deploy": exitEnvironment, "preflight --strict --cluster deploy a.yaml": exitNotConformant,
 		"policy test --policies deploy test.yaml": exitUsage, "crd test --crds deploy test.yaml": exitUsage,
-		"compare --samples deploy . .": exitUsage, "serve --load deploy": exitUsage, "webhook": exitUsage,
+		"serve --load deploy": exitUsage, "webhook": exitUsage,
 	} {
 		c.expect(t, line, status, "deploy/kustomization.yaml", "it needs", remote,
 			"kustomize build deploy | gatehouse preflight -")
@@ -186,23 +186,6 @@ func TestKustomizeCrashes(t *testing.T) {
 	})
 	c.expect(t, "preflight 1-open 2-good 3-null", exitNotConformant, "1-open/kustomization.yaml: kustomize has crashed",
 		"3-null/kustomization.yaml: kustomize has crashed", "failed: 2 failures, 1 warning; checked 1 of 1 object")
-}
-
-func TestCompareRunsOnlyNamedWebhooks(t *testing.T) {
-	t.Parallel()
-	c := newCheckout(t, map[string]string{
-		"main/policy.yaml": plainPolicy, "webhook.yaml": colorsManifest,
-		"policies": "manifests: [webhook.yaml]\nrun: {command: [sh, -c, 'touch ${configDir}/mark; : ${port}']}",
-	})
-	mark := filepath.Join(c.dir, "mark")
-	c.expect(t, "compare main policies", exitUsage, "policies: found no policy", "webhook:FILE")
-	if _, err := os.Stat(mark); err == nil {
-		t.Error("the command in the file has run")
-	}
-	c.expect(t, "compare main webhook:policies", exitEnvironment, "the webhook ended before it was ready")
-	if _, err := os.Stat(mark); err != nil {
-		t.Error("the command of a named webhook has not run")
-	}
 }
 
 func TestTablesCallOnlyTheirOwnWebhooks(t *testing.T) { checkWebhooksOfTables(t, "fakeapi") }
@@ -276,11 +259,11 @@ func TestPathsStayInTheWorkTree(t *testing.T) {
 	}{
 		"link to a file": {
 			map[string]string{"dir/a.yaml": "-> ../../outside/object.yaml"},
-			[]string{"preflight dir", "policy test dir", "crd test dir", "compare dir dir", "policy init dir"}, outside,
+			[]string{"preflight dir", "policy test dir", "crd test dir"}, outside,
 		},
 		"link instead of the named directory": {
 			map[string]string{"dir": "-> ../outside"},
-			[]string{"preflight dir", "preflight dir/object.yaml", "policy test dir", "crd init dir"},
+			[]string{"preflight dir", "preflight dir/object.yaml", "policy test dir", "crd test dir"},
 			outside,
 		},
 		"link into .git": {map[string]string{"dir/a.yaml": "-> ../.git/object.yaml"}, []string{"preflight dir"}, inGit},
@@ -356,14 +339,6 @@ func TestLongPaths(t *testing.T) {
 	c.expect(t, "preflight --explain dir", exitNotConformant, "file name too long")
 }
 
-func TestSchemaWithoutProperties(t *testing.T) {
-	t.Parallel()
-	newCheckout(t, map[string]string{"crd.yaml": `{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition,
-  metadata: {name: things.example.com}, spec: {group: example.com, scope: Namespaced, names: {plural: things, kind: Thing},
-  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}`,
-	}).expect(t, "compare . .", 0, "passed: ")
-}
-
 func TestLinksInsideAreFollowed(t *testing.T) {
 	t.Parallel()
 	object := func(name string) string { return strings.Replace(plainObject, "name: a", "name: "+name, 1) }
@@ -382,57 +357,11 @@ func TestLinksBelowOutputsAreReplaced(t *testing.T) {
 	c := newCheckout(t, map[string]string{
 		"a.yaml": plainObject, "out/report.md": "-> ../../outside/text", "out/report.json": "fifo",
 		"out/failures": "-> ../../outside", "written/objects.yaml": "-> ../../outside/text",
-		"policies/tests": "-> ../real", "real/text": "", "policies/policy.yaml": plainPolicy,
 	})
 	c.expect(t, "preflight --out out --write written a.yaml", 0)
 	expectTexts(t, "objects.yaml", readFile(t, filepath.Join(c.dir, "written/objects.yaml")), "kind: ConfigMap")
 	fixtures := writeFixtures(t, "- {name: one, set: {want: wrong}}\n")
 	c.expect(t, "conformance --out out --builtin "+fixtures, exitNotConformant, "gatehouse replay out/failures/")
-	c.expect(t, "policy init policies", exitUsage, "would be written through the link policies/tests")
-}
-
-// git runs commands of git in a directory below the work tree.
-func (c checkout) git(t *testing.T, dir string, lines ...string) {
-	t.Helper()
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("git is not installed")
-	}
-	for _, line := range lines {
-		command := exec.CommandContext(t.Context(), "git", strings.Fields("-c user.name=test -c user.email=- "+line)...)
-		command.Dir = filepath.Join(c.dir, dir)
-		if output, err := command.CombinedOutput(); err != nil {
-			t.Fatalf("git %s: %v: %s", line, err, output)
-		}
-	}
-}
-
-// TestRevisionRunsNothing starts compare in a directory that looks like a bare repository, and in a partial clone.
-func TestRevisionRunsNothing(t *testing.T) {
-	t.Parallel()
-	c := newCheckout(t, nil)
-	mark := filepath.Join(c.dir, "mark")
-	c.write(t, map[string]string{
-		"sub/rules/policy.yaml": plainPolicy, "sub/objects/keep": "", "sub/HEAD": "ref: refs/heads/main\n",
-		"sub/refs/heads/main": strings.Repeat("1", 40) + "\n",
-		"sub/config": "[core]\nrepositoryformatversion = 1\n[extensions]\npartialClone = origin\n" +
-			"[remote \"origin\"]\nurl = .\nuploadpack = touch " + mark + " && false\n",
-	})
-	c.git(t, ".", "init -b main", "add -A", "commit -m first", "worktree add ../linked",
-		"config uploadpack.allowFilter true", "clone --no-checkout --filter=blob:none file://"+c.dir+" ../partial")
-	for _, test := range []struct {
-		dir, path string
-		status    int
-	}{{"sub", "rules", 0}, {"../linked/sub", "../sub/rules", 0}, {"../partial", "sub/rules", exitUsage}} {
-		command := c.command(t, "compare --inputs 1 git:main:"+test.path+" "+filepath.Join(c.dir, "sub/rules"))
-		command.Dir = filepath.Join(c.dir, test.dir)
-		output, _ := command.CombinedOutput() // the status says it, too
-		if got := command.ProcessState.ExitCode(); got != test.status {
-			t.Errorf("in %s: exit status %d, want %d:\n%s", test.dir, got, test.status, output)
-		}
-	}
-	if _, err := os.Stat(mark); err == nil {
-		t.Error("the command in the file has run")
-	}
 }
 
 // TestMistakesShowNoSecret gives each reader Secrets with typing mistakes.
@@ -470,10 +399,8 @@ func TestCommandsAreQuoted(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t, map[string]string{
 		"$(a)/kustomization.yaml": "resources: ['https://example.com/a.yaml']", "b;/Chart.yaml": "", "b;/values.yaml": "",
-		"c&/policy.yaml": plainPolicy,
 	})
 	c.expect(t, "preflight $(a) b;", exitEnvironment, "kustomize build '$(a)' |", "helm template 'b;'")
-	c.expect(t, "policy init c&", 0, "policy test 'c&'")
 }
 
 func TestOutputHasNoCommands(t *testing.T) {

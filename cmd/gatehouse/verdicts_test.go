@@ -44,11 +44,10 @@ func examples() map[string]example {
 	all := []string{unusedObject, unusedKind, unusedPolicy, unusedWebhook}
 	return map[string]example{
 		"preflight":   {dir: preflightExample, line: "preflight -n shop new", unused: all, extended: "shop.yaml"},
-		"policy test": {dir: firstTest, line: "policy test --inputs 1 new", unused: all, extended: "policy.yaml"},
+		"policy test": {dir: firstTest, line: "policy test new", unused: all, extended: "policy.yaml"},
 		"crd test": {
-			dir: "../../suites/policy/crd-example", line: "crd test --inputs 1 new", unused: all, extended: "crd.yaml",
+			dir: "../../suites/policy/crd-example", line: "crd test new", unused: all, extended: "crd.yaml",
 		},
-		"compare": {dir: firstTest, line: "compare --inputs 1 --bind old new", unused: all, extended: "policy.yaml"},
 		"webhook": {
 			dir: "../../suites/webhook/example", line: "webhook --inputs 1 --config new/gatehouse.yaml",
 			unused: all, extended: "manifests.yaml", readsOnlyNamed: true,
@@ -108,7 +107,7 @@ func (e example) changes(files map[string]string) map[string]map[string]string {
 func (e example) account(t *testing.T, files, changed map[string]string) (lines []string) {
 	c := newCheckout(t, nil)
 	for name, text := range files {
-		c.write(t, map[string]string{"old/" + name: text, "new/" + name: text})
+		c.write(t, map[string]string{"new/" + name: text})
 	}
 	for name, text := range changed {
 		c.write(t, map[string]string{"new/" + name: text})
@@ -165,14 +164,14 @@ func TestSharedFlags(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t, map[string]string{
 		"webhook.yaml": colorsManifest, "gatehouse.yaml": "{manifests: [webhook.yaml], url: 'https://127.0.0.1:9'}", "pod.yaml": "kind: [",
-		"a.yaml": plainObject, "old/policy.yaml": plainPolicy,
+		"a.yaml":          plainObject,
 		"new/policy.yaml": strings.Replace(plainPolicy, "true", "false", 1), "new/test.yaml": plainTable,
 	})
 	check(t, os.CopyFS(path.Join(c.dir, "crds"), os.DirFS("../../suites/policy/crd-example")))
 	c.write(t, map[string]string{"crds/valid/wrong.yaml": readFile(t, path.Join(c.dir, "crds/invalid/no-size.yaml"))})
 	for _, line := range []string{
 		"conformance --builtin " + writeFixtures(t, "- {name: one, set: {want: wrong}}\n"), "webhook --focus timeout-small",
-		"preflight a.yaml pod.yaml", "policy test new --inputs 0", "crd test crds --inputs 0", "compare old new --inputs 1",
+		"preflight a.yaml pod.yaml", "policy test new", "crd test crds",
 	} {
 		name, _, _ := strings.Cut(line, " ")
 		t.Run(name, func(t *testing.T) {

@@ -104,9 +104,6 @@ type Evaluation struct {
 	Result Result `json:"result"`
 	// Error is the error message if Result is Error.
 	Error string `json:"error,omitempty"`
-	// WithZeros is set if a validation has failed because of an absent field. It is True or False: the
-	// result if absent fields have their zero values, such as "" and 0.
-	WithZeros Result `json:"withZeros,omitempty"`
 	// Changed are the fields that a mutation has changed, as JSON pointers.
 	Changed []string `json:"changed,omitempty"`
 	// Parts are the evaluated parts of the expression, outermost first. In a policy, only validations
@@ -120,8 +117,6 @@ type Evaluation struct {
 type Part struct {
 	// Expression is the text of the part, such as object.spec.replicas <= params.max.
 	Expression string `json:"expression"`
-	// Function is the function that the part calls, such as int or _<=_, or empty.
-	Function string `json:"function,omitempty"`
 	// Filled is the text with the values of the operands, such as 7 <= 5. It is empty if that adds
 	// no information.
 	Filled string `json:"filled,omitempty"`
@@ -130,19 +125,7 @@ type Part struct {
 	Value string `json:"value"`
 	// Failed reports whether the evaluation of the part failed.
 	Failed bool `json:"failed,omitempty"`
-	// Role says what a failed part means for the expression. It may be empty.
-	Role Role `json:"role,omitempty"`
 }
-
-// Role is the place of a part in its expression.
-type Role string
-
-const (
-	// Required means that the expression cannot be true without the part: it is in no loop and no alternative.
-	Required Role = "required"
-	// Filter means that the part picks items of a list, and has failed for one of them.
-	Filter Role = "filter"
-)
 
 // Result is the kind of an expression's value.
 type Result string

@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strings"
 )
 
 // job is a command that users wait for.
@@ -29,7 +28,6 @@ var jobs = []job{
 	{name: "50 webhook cases, with the Python example", arguments: webhookCases, isOnlyFake: true},
 	{name: "a webhook check, with controller-runtime and a large CRD", arguments: operatorCheck, isOnlyFake: true},
 	{name: "500 policy cases", arguments: policyCases, isOnlyFake: true},
-	{name: "compare for one changed word in a policy for pods", arguments: oneWord, status: 1, isOnlyFake: true},
 	{name: "preflight of 50 objects", arguments: preflight(50, 0), isOnlyFake: true},
 	{name: "preflight of 1,000 objects", arguments: preflight(1000, 0), isOnlyFake: true},
 	{name: "preflight of 1,000 objects, with 60 policies", arguments: preflight(1000, 60), isOnlyFake: true},
@@ -67,15 +65,6 @@ func webhookCases(directory string) ([]string, error) {
 	}
 	arguments := []string{"webhook", "--inputs", "0", "--config", filepath.Join(directory, "gatehouse.yaml")}
 	return arguments, os.WriteFile(filepath.Join(directory, "test.yaml"), table, 0o600)
-}
-
-// oneWord writes two policies that differ in one word.
-func oneWord(directory string) ([]string, error) {
-	policy := fmt.Sprintf(imagePolicy, 0)
-	changed := strings.Replace(policy, ".all(", ".exists(", 1)
-	before, after := filepath.Join(directory, "old.yaml"), filepath.Join(directory, "new.yaml")
-	return []string{"compare", before, after},
-		errors.Join(os.WriteFile(before, []byte(policy), 0o600), os.WriteFile(after, []byte(changed), 0o600))
 }
 
 // measureJobs prints a row for each selected job.

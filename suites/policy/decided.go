@@ -9,7 +9,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 )
@@ -25,7 +24,7 @@ func decided(c *format.LoadedCase, at string, record decision.Record, hider secr
 		}
 		d := reports.Decided{Step: at, Policy: step.Configuration, Binding: step.Name, Reason: hider.Hide(step.Reason)}
 		d.Ruling, d.Expressions = ruling(step)
-		if m := rules.Owner(c.Manifests, check.Expression{Kind: step.Plugin, Name: step.Configuration}); m != nil {
+		if m := rules.Owner(c.Manifests, rules.Place{Kind: step.Plugin, Name: step.Configuration}); m != nil {
 			where := m.Position
 			if len(d.Expressions) > 0 {
 				where = format.PositionOf(m, d.Expressions[0])
@@ -53,7 +52,7 @@ func explain(records []decision.Record) string {
 		for i, step := range record.Steps {
 			if step.Outcome == decision.Denied { // the validations that are true do not matter
 				isSatisfied := func(e decision.Evaluation) bool {
-					return e.Result == decision.True && check.ExpressionOf(step, e).IsValidation()
+					return e.Result == decision.True && rules.PlaceOf(step, e).IsValidation()
 				}
 				record.Steps[i].Evaluations = slices.DeleteFunc(slices.Clone(step.Evaluations), isSatisfied)
 			}
@@ -128,7 +127,7 @@ func expressionsWith(step decision.Step, prefix string, results ...decision.Resu
 				continue
 			}
 			seen[e.Expression] = true
-			if check.ExpressionOf(step, e).IsVariable() {
+			if rules.PlaceOf(step, e).IsVariable() {
 				variables = append(variables, e.Expression)
 			} else {
 				found = append(found, e.Expression)

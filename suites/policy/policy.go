@@ -1,9 +1,8 @@
 // Package policy tests admission policies and the validation rules of custom resources, without a cluster.
 //
 // [Test] runs tables of cases, reports which expression has decided each case and which expressions no
-// case covers, and looks for mistakes with requests that it generates from the cases. [Specs] does the same
-// in a Ginkgo suite. [Init] writes first tables. [Compare] finds requests that two sets of rules decide
-// differently. README.md explains the format of tables.
+// case covers, and looks for mistakes in the manifests. [Specs] does the same in a Ginkgo suite.
+// README.md explains the format of tables.
 package policy
 
 import (
@@ -15,25 +14,16 @@ import (
 	"regexp"
 	"slices"
 
-	"k8s.io/apimachinery/pkg/util/sets"
-
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/samples"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
-
-// DefaultInputs is the default for the largest number of requests for each expression, and of variations
-// of a sample.
-const DefaultInputs = 200
 
 // Options say what Test does. Only Paths is required.
 type Options struct {
@@ -57,9 +47,6 @@ type Options struct {
 	CoverageMin int
 	// Explain adds the server's decisions on the cases that pass to the result.
 	Explain bool
-	// Inputs is the largest number of generated requests for each expression. The default is DefaultInputs.
-	// If it is negative, no requests are generated.
-	Inputs int
 	// Target is the API server to start: fakeapi, which is the default, or envtest. Only fakeapi gives
 	// coverage and warnings.
 	Target target.Options
@@ -67,7 +54,7 @@ type Options struct {
 	reports.Reporting
 }
 
-// Test runs the cases and the generated requests. It returns a *reports.InputError if the options or the
+// Test runs the cases and checks the manifests. It returns a *reports.InputError if the options or the
 // tables are invalid. Any other error means that the environment failed or that ctx is done; if the run had
 // started by then, the report has the results so far.
 func Test(ctx context.Context, o Options) (reports.Report, error) {
@@ -75,21 +62,17 @@ func Test(ctx context.Context, o Options) (reports.Report, error) {
 	j := newJob(o)
 	return driver.Run(ctx, driver.Options{
 		Name: j.command() + " test", Subject: reports.Some(o.Paths, maxNames), Unit: reports.KindCase,
-		Selection: reports.Selection{Focus: o.Focus, OnlyCases: o.Inputs < 0}, Reporting: o.Reporting,
+		Selection: reports.Selection{Focus: o.Focus}, Reporting: o.Reporting,
 		Target: j.Target.Name,
 	}, driver.Job{Read: j.read, Run: j.test, WouldFind: j.wouldFind})
 }
 
-// checks returns all checks. They have no API server, so they cannot run.
-func checks() []*check.Check { return slices.Concat(rules.Checks(nil, nil), properties.Policies(nil)) }
-
-// Rules returns the rules of Test and Compare.
+// Rules returns the rules of Test.
 func Rules() []reports.Rule {
-	var all []reports.Rule
-	for _, c := range checks() {
-		all = append(all, c.Documented())
+	return []reports.Rule{
+		rules.TypesRule(), rules.ResourcesRule(), rules.ServedRule(), rules.ErrorRule(),
+		bindingRule(), notAppliedRule(), coverageRule(), minimumRule(),
 	}
-	return append(all, bindingRule(), notAppliedRule(), coverageRule(), minimumRule(), differenceRule(), equivalentRule())
 }
 
 // job is one call of Test.
@@ -97,19 +80,10 @@ type job struct {
 	Options
 	set      *tables.Set
 	selected []*tables.Table // with only the selected cases
-	// samples are the objects of the project that no table uses.
-	samples       []*manifest.Object
-	unreadSamples []unreadSamples
-}
-
-// unreadSamples says why a directory with samples was not read completely.
-type unreadSamples struct {
-	error
-	dir string
 }
 
 func newJob(o Options) *job {
-	o.Inputs, o.Target.Name = cmp.Or(o.Inputs, DefaultInputs), cmp.Or(o.Target.Name, target.FakeAPI)
+	o.Target.Name = cmp.Or(o.Target.Name, target.FakeAPI)
 	return &job{Options: o}
 }
 
@@ -127,9 +101,7 @@ func (j *job) read(*reports.Baseline) error {
 		Manifests: o.Manifests, Stdin: o.Stdin, Bind: o.Bind, CRDs: o.CRDs, Sandbox: o.Sandbox,
 	}
 	j.set, err = tables.Load(options, o.Paths...)
-	if errors.Is(err, tables.ErrNoTests) {
-		return fmt.Errorf("%w; gatehouse %s init writes first tests", err, j.command())
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	for _, table := range j.set.Tables {
@@ -144,27 +116,7 @@ func (j *job) read(*reports.Baseline) error {
 	if len(j.selected) == 0 {
 		return fmt.Errorf("--focus %s selects 0 of the %d cases", o.Focus, len(j.set.Cases))
 	}
-	j.readSamples()
 	return nil
-}
-
-// readSamples reads the objects among the manifests that no table uses, and those in directories of samples.
-func (j *job) readSamples() {
-	j.samples = slices.DeleteFunc(slices.Clone(j.set.Manifests), func(m *manifest.Object) bool {
-		uses := func(table *tables.Table) bool { return slices.Contains(table.Manifests, m) }
-		return m.IsCRD() || m.IsAdmissionConfiguration() || slices.ContainsFunc(j.set.Tables, uses)
-	})
-	dirs := sets.New[string]()
-	for _, path := range slices.Concat(j.Paths, j.Manifests) {
-		dirs.Insert(samples.Dir(j.Sandbox, path))
-	}
-	for _, dir := range sets.List(dirs.Delete("")) {
-		files, err := tables.Scan(j.Sandbox, dir)
-		j.samples = append(j.samples, files.Manifests...)
-		if err := cmp.Or(append(files.Problems, err)...); err != nil {
-			j.unreadSamples = append(j.unreadSamples, unreadSamples{err, dir})
-		}
-	}
 }
 
 func (j *job) checkOptions() error {
@@ -200,14 +152,14 @@ func (j *job) test(ctx context.Context, result *reports.Result) error {
 	return err
 }
 
-// wouldFind reports whether the run would have found a key of the baseline. Requests are generated only from
-// cases that pass.
+// wouldFind reports whether the run would have found a key of the baseline. A case that fails
+// may not have made all of its requests.
 func (j *job) wouldFind(r reports.Result, key string) bool {
 	hasPassed := func(c reports.Case) bool { return c.Outcome == reports.Pass }
 	if i := slices.IndexFunc(r.Cases, func(c reports.Case) bool { return c.Key() == key }); i >= 0 {
 		return hasPassed(r.Cases[i])
 	}
-	return j.Focus == "" && j.Inputs >= DefaultInputs && j.Target.Name == target.FakeAPI &&
+	return j.Focus == "" && j.Target.Name == target.FakeAPI &&
 		!slices.ContainsFunc(r.Cases, func(c reports.Case) bool { return !hasPassed(c) })
 }
 

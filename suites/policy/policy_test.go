@@ -32,7 +32,7 @@ func run(t *testing.T, o policy.Options) reports.Report {
 // runCases runs the cases in a directory, without generated requests.
 func runCases(t *testing.T, dir string) reports.Report {
 	t.Helper()
-	return run(t, policy.Options{Paths: []string{dir}, Inputs: -1})
+	return run(t, policy.Options{Paths: []string{dir}})
 }
 
 // writeFiles returns a new directory with files.
@@ -66,7 +66,7 @@ func warningsOf(r reports.Report) []reports.Finding {
 func TestExamples(t *testing.T) {
 	t.Parallel()
 	report := run(t, policy.Options{Paths: []string{"examples"}, CoverageMin: 100,
-		Reporting: reports.Reporting{Strict: true}, Inputs: 40})
+		Reporting: reports.Reporting{Strict: true}})
 	if report.Verdict != reports.VerdictPassed || len(report.Coverage) < 12 {
 		t.Error(text(report))
 	}
@@ -200,6 +200,7 @@ func TestPoliciesWithoutCases(t *testing.T) {
 	}
 	want := []string{
 		"ValidatingAdmissionPolicy first", "ValidatingAdmissionPolicy second", "gap policy unmatched", "gap policy untested",
+		"gap expression tested spec.validations[0].expression",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
@@ -236,7 +237,7 @@ func TestCoverage(t *testing.T) {
 // TestCustomResources checks the results and the coverage of tests of a custom resource.
 func TestCustomResources(t *testing.T) {
 	t.Parallel()
-	report := run(t, policy.Options{Paths: []string{"crd-example"}, CRDs: true, Inputs: -1})
+	report := run(t, policy.Options{Paths: []string{"crd-example"}, CRDs: true})
 	const schema = "spec.versions[0].schema.openAPIV3Schema.properties.spec."
 	want := []string{
 		"no-size pass; invalid",

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 
@@ -11,7 +12,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
@@ -68,14 +68,9 @@ func (j *job) tested() []*manifest.Object {
 	return slices.DeleteFunc(underTest(j.set.Manifests, j.CRDs), isPatch)
 }
 
-func (j *job) testedItems() (all []check.Tested) {
-	kinds := map[string]check.Kinds{
-		"MutatingAdmissionPolicy": check.Mutating, "ValidatingAdmissionPolicy": check.Validating, reports.CRD: check.CRD,
-	}
-	for _, m := range j.tested() {
-		all = append(all, check.Tested{Item: manifestItem(m), Kind: kinds[m.GetKind()]})
-	}
-	return all
+// isPatch reports whether a manifest is the patch of a kustomization for a CRD.
+func isPatch(m *manifest.Object) bool {
+	return m.IsCRD() && len(rules.CRDOf(m).Spec.Versions) == 0
 }
 
 func manifestItem(m *manifest.Object) reports.Item {
@@ -100,11 +95,12 @@ func (r *run) report(result *reports.Result, isComplete bool) {
 	list.AddCases(result.Cases)
 	r.listTables(&list)
 	r.listTested(&list)
-	r.addWarnings(result, &list)
+	r.listRules(result, &list)
+	r.addWarnings(result)
 	if r.Focus == "" {
 		r.listOthers(result, &list)
 	}
-	if r.Focus == "" && r.Inputs > 0 && isComplete {
+	if r.Focus == "" && isComplete {
 		r.listExpressions(&list)
 	}
 	result.AddChecklist(&list)
@@ -148,17 +144,12 @@ func (r *run) listTested(list *reports.Checklist) {
 		case r.Target.Name != target.FakeAPI:
 			list.Add(item, reports.Gap{
 				Key: "decisions", Reason: "this API server does not record what applies to a request",
-				Remedy: "Run the tests with --target fakeapi too, which also generates requests.",
+				Remedy: "Run the tests with --target fakeapi too.",
 			})
 		default:
-			key := item.String()
-			if m.IsCRD() {
-				key = "definition " + item.Name // as in existing baselines
-			}
 			list.Add(item, reports.Gap{
-				Key:    key,
 				Reason: "it has not applied to the request of any case",
-				Remedy: fmt.Sprintf("Add a case that it matches. gatehouse %s init writes a first table.", r.command()),
+				Remedy: "Add a case that it matches.",
 			})
 		}
 		if item.Requests > 0 && server.HasConversionWebhook(m) {
@@ -175,19 +166,19 @@ func (r *run) listTested(list *reports.Checklist) {
 
 // listExpressions lists the validations and the mutations of all that has applied to a request.
 func (r *run) listExpressions(list *reports.Checklist) {
-	tested, generated := r.tested(), r.generated.Policies()
+	tested := r.tested()
 	for i, p := range r.coverage.Policies() {
-		for j, e := range p.Expressions {
-			x, other := check.Expression{Kind: p.Kind, Path: e.Path}, generated[i].Expressions[j]
+		for _, e := range p.Expressions {
+			x := rules.Place{Kind: p.Kind, Path: e.Path}
 			if r.applied[tested[i]] == 0 || !x.IsValidation() && !x.IsMutation() {
 				continue
 			}
 			list.Add(expressionItem(p, e), reports.Gap{
 				Key:    fmt.Sprint(reports.KindExpression, " ", p.Name, " ", e.Path),
-				Reason: "no request has made the validation false, or has let the mutation change an object",
+				Reason: "no case has made the validation false, or has let the mutation change an object",
 				Remedy: "Add a case that it rejects or changes. If there can be none, correct the expression.",
 			})
-			if e.False+other.False > 0 || x.IsMutation() && e.Values+other.Values > 0 {
+			if e.False > 0 || x.IsMutation() && e.Values > 0 {
 				list.Check(expressionItem(p, e))
 			}
 		}
@@ -231,26 +222,45 @@ func (r *run) listOthers(result *reports.Result, list *reports.Checklist) {
 	}
 	driver.AddRepeated(result, r.set.Repeated...)
 	driver.ListSkipped(list, r.set.Skipped...)
-	for _, problem := range r.unreadSamples {
-		driver.AddUnused(result, driver.FileItem(problem.dir), "the search has not used all samples: "+problem.Error())
+}
+
+// listRules adds a test for each rule and each policy or CRD, and lists the rules that were checked.
+func (r *run) listRules(result *reports.Result, list *reports.Checklist) {
+	linted := map[*manifest.Object]error{}
+	for _, g := range r.groups {
+		maps.Copy(linted, g.linted)
+	}
+	for _, m := range r.tested() {
+		add := func(rule reports.Rule, hasRun bool, err error) {
+			item := reports.Item{Kind: reports.KindRule, Name: rule.ID}
+			test := reports.Test{Rule: rule.ID, Item: manifestItem(m)}
+			switch {
+			case err != nil:
+				test.State = reports.TestNotChecked
+				list.Skip(item, reports.Gap{Reason: err.Error(), Remedy: "Split the policy, or match fewer kinds."})
+			case hasRun:
+				list.Check(item)
+			default: // listTested adds the gap
+				test.State = reports.TestNotApplicable
+			}
+			result.Tests = append(result.Tests, test)
+		}
+		typesErr, isLinted := linted[m]
+		if m.IsCRD() {
+			add(rules.ServedRule(), isLinted, nil)
+		} else {
+			add(rules.TypesRule(), isLinted, typesErr)
+			add(rules.ResourcesRule(), isLinted, nil)
+		}
+		add(rules.ErrorRule(), r.applied[m] > 0, nil)
 	}
 }
 
-// addWarnings lists the rules, and adds a warning for each cause and the notes about cases.
-func (r *run) addWarnings(result *reports.Result, list *reports.Checklist) {
+// addWarnings adds a warning for each cause, and the notes about cases.
+func (r *run) addWarnings(result *reports.Result) {
 	var all []warning
-	var summaries []check.Summary
-	requests := 0
 	for _, g := range r.groups {
-		all, requests = append(all, g.warnings...), requests+g.requests
-		summaries = append(summaries, g.summaries...)
-	}
-	for _, c := range checks() { // also those that have not run are tests
-		summaries = append(summaries, check.Summary{Check: c})
-	}
-	for _, s := range check.Merge(summaries) {
-		s.List(list, result)
-		result.Tests = append(result.Tests, s.Tests(r.testedItems())...)
+		all = append(all, g.warnings...)
 	}
 	keys := sets.New[[2]string]()
 	for _, w := range withCauses(all) {
@@ -260,7 +270,6 @@ func (r *run) addWarnings(result *reports.Result, list *reports.Checklist) {
 		keys.Insert([2]string{w.rule.ID, w.Key})
 		result.Add(w.rule, w.Finding)
 	}
-	result.Statistics = append(result.Statistics, reports.Count(requests, "generated request"))
 }
 
 // isEvaluated reports whether a case has reached the expressions of a policy. Those of a CRD

@@ -23,8 +23,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
@@ -35,15 +34,14 @@ import (
 type run struct {
 	*job
 	groups    []*group
-	schemas   undertest.Schemas
+	schemas   client.Schemas
 	shown     *progress.Display
 	caseCount int
 
-	mu      sync.Mutex
-	info    reports.TargetInfo
-	results map[string]reports.Case // of the cases that have run, by id
-	// coverage counts the requests of cases, and generated counts those of the search.
-	coverage, generated *rules.Coverage
+	mu       sync.Mutex
+	info     reports.TargetInfo
+	results  map[string]reports.Case // of the cases that have run, by id
+	coverage *rules.Coverage
 	// applied counts the requests of cases to which a policy or a CRD has applied.
 	applied map[*manifest.Object]int
 	// invalid are the manifests that the API server rejects.
@@ -51,18 +49,14 @@ type run struct {
 	// uncalled are the webhooks that match requests, by name.
 	uncalled     sets.Set[string]
 	explanations map[string][]reports.Evidence // by the id of the case
-	checked      int                           // groups whose generated requests are done
 }
 
 // group is a list of tables with the same policies and CRDs, which share an API server.
 type group struct {
-	tables []*tables.Table
-	// passed are the tables with only the cases that have passed.
-	passed   []*tables.Table
+	tables   []*tables.Table
 	warnings []warning
-	// summaries are those of all runs of checks.
-	summaries []check.Summary
-	requests  int // generated ones
+	// linted has the error of rules.Linter for each manifest that it has checked.
+	linted map[*manifest.Object]error
 }
 
 // manifests returns the policies and the CRDs.
@@ -79,8 +73,7 @@ func newRun(j *job) *run {
 		job: j, caseCount: len(casesOf(j.selected)), shown: progress.New(j.Progress),
 		info:    reports.TargetInfo{Name: j.Target.Name},
 		results: map[string]reports.Case{}, coverage: rules.NewCoverage(j.tested()),
-		generated: rules.NewCoverage(j.tested()),
-		applied:   map[*manifest.Object]int{}, uncalled: sets.New[string](), explanations: map[string][]reports.Evidence{},
+		applied: map[*manifest.Object]int{}, uncalled: sets.New[string](), explanations: map[string][]reports.Evidence{},
 	}
 	isSame := func(a, b *manifest.Object) bool {
 		return a == b || a.Position == b.Position && reflect.DeepEqual(a.Object, b.Object)
@@ -90,7 +83,7 @@ func newRun(j *job) *run {
 			return slices.EqualFunc(g.manifests(), sharedOf(table), isSame)
 		})
 		if i < 0 {
-			i, r.groups = len(r.groups), append(r.groups, &group{})
+			i, r.groups = len(r.groups), append(r.groups, &group{linted: map[*manifest.Object]error{}})
 		}
 		r.groups[i].tables = append(r.groups[i].tables, table)
 	}
@@ -99,7 +92,7 @@ func newRun(j *job) *run {
 
 // runAll runs the groups: on fakeapi at the same time, and on envtest one after the other on one server.
 func (r *run) runAll(ctx context.Context) (err error) {
-	first := server.Server{Options: r.Target, Schemas: &r.schemas}
+	first := server.Server{Options: r.Target}
 	first.Options.Needs = target.Needs(casesOf(r.selected))
 	if first.Options.Needs.Has(format.NeedHooks) {
 		if first.Webhooks, err = webhookserver.NewPool("127.0.0.1"); err != nil {
@@ -132,7 +125,7 @@ func (r *run) runAll(ctx context.Context) (err error) {
 	return all.Wait()
 }
 
-// runGroup runs the cases of a group, and then the checks.
+// runGroup runs the cases of a group, and then checks its manifests.
 func (r *run) runGroup(ctx context.Context, s *server.Server, g *group) error {
 	if ctx.Err() != nil {
 		return nil
@@ -144,8 +137,6 @@ func (r *run) runGroup(ctx context.Context, s *server.Server, g *group) error {
 	}
 	r.locked(func() { r.info, r.invalid = s.Target.Info(), append(r.invalid, rejected...) })
 	for _, table := range g.tables {
-		passed := *table
-		passed.Cases = nil
 		for _, c := range table.Cases {
 			if ctx.Err() != nil {
 				return nil
@@ -164,17 +155,12 @@ func (r *run) runGroup(ctx context.Context, s *server.Server, g *group) error {
 				return err
 			}
 			r.progress()
-			if result.Outcome == reports.Pass {
-				passed.Cases = append(passed.Cases, c)
-			}
 		}
-		g.passed = append(g.passed, &passed)
 	}
 	if _, records := s.Target.(runner.DecisionRecorder); records && len(rejected) == 0 {
-		err = r.runChecks(ctx, s, g)
+		return r.lint(ctx, s, g)
 	}
-	r.locked(func() { r.checked++ })
-	return err
+	return nil
 }
 
 // runCase runs a case, and adds the decisions of policies to its result.
@@ -328,9 +314,5 @@ func (r *run) locked(do func()) {
 func (r *run) progress() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	text := fmt.Sprintf("%d of %d cases", len(r.results), r.caseCount)
-	if r.Inputs > 0 && r.Target.Name == target.FakeAPI {
-		text += fmt.Sprintf(", generated requests for %d of %d sets of manifests", r.checked, len(r.groups))
-	}
-	r.shown.Show(text)
+	r.shown.Show(fmt.Sprintf("%d of %d cases", len(r.results), r.caseCount))
 }

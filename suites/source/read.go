@@ -1,5 +1,5 @@
-// Package source is the way to the user's files: paths, directories, kustomizations, the output of Helm, and
-// revisions of Git. Start with [Read], or with [Sandbox] for files from strangers.
+// Package source is the way to the user's files: paths, directories, kustomizations, and the output of
+// Helm. Start with [Read], or with [Sandbox] for files from strangers.
 //
 // The API of this package may change.
 package source

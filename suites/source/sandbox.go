@@ -38,8 +38,6 @@ type Sandbox struct {
 	// named has the paths that the user has named, and that no link of a stranger redirects.
 	named   []string
 	builder *builder
-	// revision, if not nil, has the files instead of the disk.
-	revision fs.FS
 
 	mu     sync.Mutex
 	inWork []string
@@ -111,20 +109,6 @@ func (s *Sandbox) addWorkTree(path string) {
 	}
 }
 
-// workTree returns the top of the Git work tree that has the working directory. That is the nearest
-// directory with an entry .git, which no commit can contain.
-func workTree() (string, error) {
-	workDir, err := absolute(".")
-	if err != nil {
-		return "", fmt.Errorf("find the working directory: %w", err)
-	}
-	top := workTreeOf(workDir)
-	if top == "" {
-		return "", errors.New("the working directory is not in a Git work tree")
-	}
-	return top, nil
-}
-
 // workTreeOf returns the top of the Git work tree that contains an absolute path, or "".
 func workTreeOf(path string) string {
 	for dir := path; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
@@ -185,9 +169,6 @@ func (s *Sandbox) Check(name string) error {
 
 // Stat is like os.Stat.
 func (s *Sandbox) Stat(name string) (fs.FileInfo, error) {
-	if s.isRevision() {
-		return fs.Stat(s.revision, filepath.ToSlash(name))
-	}
 	if err := s.Check(name); err != nil {
 		return nil, err
 	}
@@ -197,9 +178,6 @@ func (s *Sandbox) Stat(name string) (fs.FileInfo, error) {
 // ReadFile is like manifest.ReadFile. Only a file that the user has named can be a pipe or a device.
 func (s *Sandbox) ReadFile(name string) ([]byte, error) {
 	defer s.Begin(name)()
-	if s.isRevision() {
-		return fs.ReadFile(s.revision, filepath.ToSlash(name))
-	}
 	if s.trusts(name) {
 		return manifest.ReadFile(name)
 	}
@@ -228,15 +206,6 @@ func (s *Sandbox) ReadFile(name string) ([]byte, error) {
 	}
 	return data, nil
 }
-
-func (s *Sandbox) readDir(name string) ([]fs.DirEntry, error) {
-	if s.isRevision() {
-		return fs.ReadDir(s.revision, filepath.ToSlash(name))
-	}
-	return os.ReadDir(name)
-}
-
-func (s *Sandbox) isRevision() bool { return s != nil && s.revision != nil }
 
 func (s *Sandbox) isDirectory(path string) bool {
 	info, err := s.Stat(path)

@@ -44,10 +44,7 @@ type walker struct {
 }
 
 func (w *walker) walk(dir string, isFirst bool) {
-	resolved, err := dir, error(nil)
-	if !w.sandbox.isRevision() {
-		resolved, err = withoutLinks(dir)
-	}
+	resolved, err := withoutLinks(dir)
 	if err != nil {
 		w.problems = append(w.problems, err)
 		return
@@ -70,7 +67,7 @@ func (w *walker) walk(dir string, isFirst bool) {
 		})
 		return
 	}
-	entries, err := w.sandbox.readDir(dir)
+	entries, err := os.ReadDir(dir)
 	w.problems = append(w.problems, err)
 	for _, entry := range entries {
 		w.handle(filepath.Join(dir, entry.Name()), entry)
@@ -85,10 +82,6 @@ func (w *walker) handle(path string, entry fs.DirEntry) {
 	isDir := err == nil && target.IsDir()
 	switch {
 	case isDir && strings.HasPrefix(entry.Name(), "."):
-	case entry.Type() == fs.ModeIrregular && w.sandbox.isRevision():
-		w.problems = append(w.problems, &SkippedError{
-			Path: path, Reason: "it is a link or a submodule", Remedy: "Check out the revision, and name its directory.",
-		})
 	case entry.IsDir():
 		w.walk(path, false)
 	case isDir:

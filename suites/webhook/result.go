@@ -265,16 +265,7 @@ func shorten(text string) string {
 
 // testsOf returns the tests of a rule: one for each webhook, and for the rule about samples one for each of them.
 func (j *job) testsOf(summary check.Summary) []reports.Test {
-	var all []check.Tested
-	for _, h := range j.webhook.Manifests.AllWebhooks() {
-		kind := check.Validating
-		if h.IsConversion {
-			kind = check.Conversion
-		} else if h.Mutating {
-			kind = check.Mutating
-		}
-		all = append(all, check.Tested{Item: check.WebhookItem(h), Kind: kind})
-	}
+	all := j.webhook.Manifests.AllWebhooks()
 	if summary.Check.ID == properties.SamplesRule {
 		return append(j.webhook.SampleTests(), summary.Tests(all)...)
 	}

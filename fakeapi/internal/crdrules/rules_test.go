@@ -93,7 +93,7 @@ func TestEvaluate(t *testing.T) {
 		}},
 		"an error": {version: "v1", object: "{metadata: {name: a}, spec: {min: 2}}", want: []string{
 			`.x-kubernetes-validations[0].rule true`,
-			`spec .properties.spec.allOf[0].x-kubernetes-validations[0].rule error no such key: max, with zeros false: self.min <= self.max: 2 <= self.max failed: no such key: max`,
+			`spec .properties.spec.allOf[0].x-kubernetes-validations[0].rule error no such key: max: self.min <= self.max: 2 <= self.max failed: no such key: max`,
 		}},
 		"keys with dots": {version: "v1",
 			object: `{metadata: {name: a}, spec: {min: 1, max: 1, dotted.name: bad, labels: {a.b: bad, a: good}}}`,
@@ -130,9 +130,6 @@ func TestEvaluate(t *testing.T) {
 			for _, e := range rules.Evaluate(t.Context(), decode(t, tt.object), old) {
 				path := strings.TrimPrefix(e.Expression, "spec.versions[0].schema.openAPIV3Schema")
 				line := strings.TrimSpace(fmt.Sprintf("%s %s %s %s", e.Field, path, e.Result, e.Error))
-				if e.WithZeros != "" {
-					line += ", with zeros " + string(e.WithZeros)
-				}
 				if strings.HasSuffix(path, ".messageExpression") {
 					line = fmt.Sprintf("%s %s %s", e.Field, path, e.Result)
 				} else if len(e.Parts) == 0 {

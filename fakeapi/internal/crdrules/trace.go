@@ -19,7 +19,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	admissioncel "github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/cel"
-	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/record"
 )
 
 // node is a field of an object with its schema.
@@ -108,9 +107,6 @@ func (r *Rules) trace(
 	}
 	_, evaluated, err := traced.Eval(ctx, variables)
 	e.Parts = evaluated
-	if e.Result == decision.Error {
-		e.WithZeros = record.ResultOf(traced.WithZeros(ctx, variables))
-	}
 	return err
 }
 

@@ -8,12 +8,15 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apiserver/pkg/cel/openapi/resolver"
 	"k8s.io/client-go/discovery"
 	"k8s.io/kube-openapi/pkg/validation/spec"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // Resource is a resource of the REST API. Kind and Subresources are known only from discovery.
@@ -173,6 +176,22 @@ func resourcesIn(gv schema.GroupVersion, listed []metav1.APIResource) []Resource
 // Schema returns the schema that the server publishes for a kind.
 func (c *Client) Schema(kind schema.GroupVersionKind) (*spec.Schema, error) {
 	return (&resolver.ClientDiscoveryResolver{Discovery: c.discovery}).ResolveSchema(kind)
+}
+
+// Schemas keeps the schemas of built-in kinds, which take long to read. It is safe for concurrent use.
+type Schemas struct{ byKind sync.Map }
+
+// Get returns the schema of a kind. It is empty if the server publishes none.
+func (s *Schemas) Get(c *Client, kind schema.GroupVersionKind) *edit.Schema {
+	read, _ := s.byKind.LoadOrStore(kind, sync.OnceValue(func() *edit.Schema {
+		converted := &edit.Schema{}
+		if published, err := c.Schema(kind); err == nil {
+			data, _ := json.Marshal(published) // both types are JSON Schemas
+			_ = json.Unmarshal(data, converted)
+		}
+		return converted
+	}))
+	return read.(func() *edit.Schema)()
 }
 
 // Forget clears the cache for a group, because its kinds may have changed.

@@ -7,7 +7,6 @@ import (
 	"github.com/google/cel-go/cel"
 	celast "github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
-	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/common/types/ref"
 	"github.com/google/cel-go/interpreter"
 	"github.com/google/cel-go/parser"
@@ -36,9 +35,7 @@ func (e *Evaluation) Trace(ctx context.Context, x *Expression) []decision.Part {
 type Traced struct {
 	program cel.Program
 	ast     *celast.AST // with the original text of macros
-	// withZeros has a program for each guess; see WithZeros.
-	withZeros []func() (cel.Program, error)
-	texts     sync.Map // of subexpressions, by their ids
+	texts   sync.Map    // of subexpressions, by their ids
 }
 
 // CompileTraced compiles an expression.
@@ -57,7 +54,7 @@ func CompileTraced(env *cel.Env, source string) (*Traced, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Traced{program: program, ast: ast.NativeRep(), withZeros: programsWithZeros(env, ast.NativeRep())}, nil
+	return &Traced{program: program, ast: ast.NativeRep()}, nil
 }
 
 // Eval evaluates the expression with the variables of an activation, as in cel.Program. It returns
@@ -68,12 +65,9 @@ func (x *Traced) Eval(ctx context.Context, activation any) (ref.Val, []decision.
 		return nil, nil, err
 	}
 	t := &tracer{info: x.ast.SourceInfo(), state: details.State(), texts: &x.texts}
-	t.addConditions(x.ast.Expr(), place{isRequired: true})
+	t.addConditions(x.ast.Expr())
 	return value, t.parts, err
 }
-
-// place says where a condition is in its expression.
-type place struct{ isRequired, isNegated bool }
 
 // tracer collects the parts of an evaluated expression.
 type tracer struct {
@@ -85,29 +79,17 @@ type tracer struct {
 
 // addConditions adds an expression. If logical operators combine it from several conditions, it
 // adds these instead.
-func (t *tracer) addConditions(e celast.Expr, at place) {
+func (t *tracer) addConditions(e celast.Expr) {
 	if !t.wasEvaluated(e) {
 		return
 	}
 	if !t.isLogical(e) {
-		t.addPart(e, at)
+		t.addPart(e)
 		t.addOperations(e)
 		return
 	}
-	operator := e.AsCall().FunctionName()
-	for i, operand := range e.AsCall().Args() {
-		inner := at
-		switch operator {
-		case operators.LogicalNot:
-			inner.isNegated = !at.isNegated
-		case operators.LogicalAnd:
-			inner.isRequired = at.isRequired && !at.isNegated
-		case operators.LogicalOr:
-			inner.isRequired = at.isRequired && at.isNegated
-		case operators.Conditional:
-			inner.isRequired = at.isRequired && i == 0
-		}
-		t.addConditions(operand, inner)
+	for _, operand := range e.AsCall().Args() {
+		t.addConditions(operand)
 	}
 }
 
@@ -116,10 +98,10 @@ func (t *tracer) addOperations(e celast.Expr) {
 	for _, operand := range t.operands(e) {
 		switch {
 		case t.isLogical(operand):
-			t.addConditions(operand, place{})
+			t.addConditions(operand)
 			continue
 		case t.wasEvaluated(operand) && t.isOperation(operand):
-			t.addPart(operand, place{})
+			t.addPart(operand)
 		}
 		t.addOperations(operand)
 	}
@@ -197,41 +179,15 @@ func (t *tracer) operands(e celast.Expr) []celast.Expr {
 	return operands
 }
 
-func (t *tracer) addPart(e celast.Expr, at place) {
+func (t *tracer) addPart(e celast.Expr) {
 	value, _ := t.state.Value(e.ID())
 	text, isKnown := t.texts.Load(e.ID())
 	if !isKnown {
 		text, _ = t.texts.LoadOrStore(e.ID(), t.unparse(e))
 	}
-	part := decision.Part{Expression: text.(string), Function: e.AsCall().FunctionName(), Filled: t.textWithValues(e)}
+	part := decision.Part{Expression: text.(string), Filled: t.textWithValues(e)}
 	part.Value, part.Failed = formatValue(value)
-	if part.Failed {
-		part.Role = t.roleOf(e, at)
-	}
 	t.parts = append(t.parts, part)
-}
-
-// roleOf returns the role of a part that has failed.
-func (t *tracer) roleOf(e celast.Expr, at place) decision.Role {
-	written, isMacro := t.macroCall(e)
-	if !isMacro || !written.AsCall().IsMemberFunction() {
-		if at.isRequired {
-			return decision.Required
-		}
-		return ""
-	}
-	call := written.AsCall()
-	list, _ := t.state.Value(call.Target().ID())
-	switch name := call.FunctionName(); {
-	case types.IsError(list) && at.isRequired:
-		return decision.Required
-	case types.IsError(list):
-		return ""
-	case name == operators.Filter, name == operators.ExistsOne, name == operators.Exists && at.isNegated,
-		name == operators.Map && len(call.Args()) > 2:
-		return decision.Filter
-	}
-	return ""
 }
 
 func (t *tracer) unparse(e celast.Expr) string {

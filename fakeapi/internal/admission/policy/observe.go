@@ -43,9 +43,6 @@ func newObserver(ctx context.Context, step *decision.Step, param runtime.Object,
 		isCancelled := errors.As(r.Err, &interpreter.EvalCancelledError{})
 		if evaluation != nil && (traceAll || failed) && !isCancelled {
 			e.Parts = evaluation.Trace(ctx, x)
-			if e.Result == decision.Error && x.Purpose == cel.Validation {
-				e.WithZeros = record.ResultOf(evaluation.WithZeros(ctx, x))
-			}
 		}
 		if isSecret {
 			e = record.WithoutValues(e)

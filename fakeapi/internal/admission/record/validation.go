@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/cel-go/common/types"
-	"github.com/google/cel-go/common/types/ref"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -87,15 +85,4 @@ func (v validated) addTo(record *decision.Record, rules Validation, status *meta
 		at = len(record.Steps)
 	}
 	record.Steps = slices.Insert(record.Steps, at, step)
-}
-
-// ResultOf returns the result for a boolean, or "" for any other value.
-func ResultOf(value ref.Val) decision.Result {
-	switch value {
-	case types.True:
-		return decision.True
-	case types.False:
-		return decision.False
-	}
-	return ""
 }

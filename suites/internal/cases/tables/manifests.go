@@ -83,12 +83,6 @@ func withReplacements(manifests, replacements []*manifest.Object) []*manifest.Ob
 	return manifests
 }
 
-// Complete returns manifests as a table with bind: true has them.
-func Complete(manifests []*manifest.Object) []*manifest.Object {
-	bindings := newLoader(Options{Bind: true}).missingBindings(nil, manifests, nil)
-	return sortByRank(slices.Concat(missingCRDs(manifests), manifests, bindings))
-}
-
 func sortByRank(manifests []*manifest.Object) []*manifest.Object {
 	slices.SortStableFunc(manifests, func(a, b *manifest.Object) int { return cmp.Compare(rank(a), rank(b)) })
 	return manifests

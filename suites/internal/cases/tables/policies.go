@@ -22,14 +22,6 @@ func (l *loader) neededManifests(all []*manifest.Object) []*manifest.Object {
 	return slices.DeleteFunc(slices.Clone(all), func(m *manifest.Object) bool { return !m.IsCRD() })
 }
 
-// Needed returns the policies among the manifests and what they need. Without policies, it returns nil.
-func Needed(all []*manifest.Object) []*manifest.Object {
-	if !slices.ContainsFunc(all, (*manifest.Object).IsPolicy) {
-		return nil
-	}
-	return neededByPolicies(all)
-}
-
 // neededByPolicies returns the policies among the manifests and what they need: bindings, params,
 // namespaces, roles, and the CRDs of the custom resources that they match or use as params.
 // It returns all manifests if there are no policies.

@@ -70,9 +70,6 @@ type Options struct {
 	Sandbox *source.Sandbox
 }
 
-// ErrNoTests means that Load found neither tables nor directories of cases.
-var ErrNoTests = errors.New("found no tests")
-
 // Load reads tables and manifests from files, and from directories and their subdirectories.
 // A YAML file with cases is a table; a file of Kubernetes objects contains manifests. Directories
 // with the names in folderExpectations need no table: each object in them is a case.
@@ -122,8 +119,8 @@ func Load(options Options, paths ...string) (*Set, error) {
 		tables = append(tables, folder)
 	}
 	if len(tables) == 0 {
-		err := fmt.Errorf("%s: %w: want a YAML file with cases, or objects in directories named %s",
-			strings.Join(paths, ", "), ErrNoTests, strings.Join(slices.Sorted(maps.Keys(folderExpectations)), ", "))
+		err := fmt.Errorf("%s: found no tests: want a YAML file with cases, or objects in directories named %s",
+			strings.Join(paths, ", "), strings.Join(slices.Sorted(maps.Keys(folderExpectations)), ", "))
 		if foreign := l.foreign(); len(foreign) > 0 {
 			err = fmt.Errorf("%s\n%w", Describe(foreign), err)
 		}
@@ -202,39 +199,6 @@ func caseFolder(root, file string) string {
 			return folder
 		}
 	}
-}
-
-// Files is the content of some directories.
-type Files struct {
-	// Manifests are in the order of file and line.
-	Manifests []*manifest.Object
-	// Tables are paths.
-	Tables []string
-	// Foreign are the files of other tools, Skipped is what was not read, and Problems are the errors.
-	Foreign  []string
-	Skipped  []*source.SkippedError
-	Problems []error
-	// Repeated are the repeated keys in manifests.
-	Repeated []manifest.Repetition
-}
-
-// Scan reads files, and directories with their subdirectories, but not the cases of tables. It returns an
-// error only if one of the paths cannot be read.
-func Scan(sandbox *source.Sandbox, paths ...string) (Files, error) {
-	var files Files
-	l := newLoader(Options{Sandbox: sandbox})
-	for _, path := range paths {
-		found, err := l.find(path)
-		if err != nil {
-			return Files{}, err
-		}
-		for _, table := range found {
-			files.Tables = append(files.Tables, table.path)
-		}
-	}
-	files.Manifests, files.Foreign, files.Skipped, files.Problems = l.manifests(), l.foreign(), l.skipped, l.errs
-	files.Repeated = l.repeated
-	return files, nil
 }
 
 // foreign returns the files of other tools.

@@ -83,21 +83,6 @@ func (c Context) Case(name string, step check.Step, expect any) string {
 	if expect != nil {
 		request = append(request, Field{"expect", expect})
 	}
-	var steps []any
-	for _, override := range step.Overrides {
-		if override["kind"] == "Namespace" {
-			c.Namespace = override
-		} else {
-			steps = append(steps, object{"delete": c.identity(override)}, object{"create": c.local(override)})
-		}
-	}
-	if steps != nil {
-		last := object{}
-		for _, field := range request {
-			last[field.Name] = field.Value
-		}
-		request = []Field{{"steps", append(steps, last)}}
-	}
 	surroundings := c.Fields()
 	if step.Old != nil {
 		surroundings = c.Fields(step.Old)

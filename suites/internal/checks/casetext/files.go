@@ -13,25 +13,24 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
-// ReferenceTo returns the text with which a table in a directory names an object, or "" if that is ambiguous.
-func ReferenceTo(dir string, m *manifest.Object, all []*manifest.Object) string {
-	others := slices.DeleteFunc(slices.Clone(all), func(other *manifest.Object) bool {
-		return other == m || other.Position.File != m.Position.File
-	})
+// ReferenceTo returns the text with which a table in a directory names one of the objects in a file, or ""
+// if that is ambiguous.
+func ReferenceTo(dir string, m manifest.Object, inFile []manifest.Object) string {
+	others := slices.DeleteFunc(slices.Clone(inFile), func(other manifest.Object) bool { return other == m })
 	switch {
-	case !CanBeNamed(Relative(dir, m.Position.File) + m.GetName()):
+	case !canBeNamed(Relative(dir, m.Position.File) + m.GetName()):
 		return ""
 	case len(others) == 0:
 		return Relative(dir, m.Position.File)
 	case m.GetName() == "",
-		slices.ContainsFunc(others, func(other *manifest.Object) bool { return other.GetName() == m.GetName() }):
+		slices.ContainsFunc(others, func(other manifest.Object) bool { return other.GetName() == m.GetName() }):
 		return ""
 	}
 	return Relative(dir, m.Position.File) + "#" + m.GetName()
 }
 
-// CanBeNamed reports whether a path has no characters with another meaning in a table.
-func CanBeNamed(path string) bool {
+// canBeNamed reports whether a path has no characters with another meaning in a table.
+func canBeNamed(path string) bool {
 	return utf8.ValidString(path) && !strings.ContainsAny(path, "#\n") && !strings.Contains(path, "${")
 }
 

@@ -6,7 +6,7 @@
 // and returns a [Summary] for each check.
 //
 // Start reading at Check and Step. The checks themselves are in package properties, and
-// package undertest has the webhook and the policies.
+// package undertest has the webhook.
 package check
 
 import (
@@ -28,7 +28,7 @@ import (
 // Object is a Kubernetes object as decoded JSON.
 type Object = edit.Object
 
-// UnderTest is a webhook, or policies and CRDs, behind an API server.
+// UnderTest is a webhook behind an API server. The tests of this package replace it.
 type UnderTest interface {
 	// ResourceOf returns the resource of an object, or nil if the API server does not serve its kind.
 	ResourceOf(Object) *Resource
@@ -37,7 +37,7 @@ type UnderTest interface {
 	// Matches reports whether a request with one of the operations may show something new. It only saves
 	// requests: the API server decides what applies to them.
 	Matches(r *Resource, subresource string, operations ...admissionregistrationv1.OperationType) bool
-	// Surroundings returns what belongs to a webhook. It is empty for policies.
+	// Surroundings returns what belongs to the webhook.
 	Surroundings() Surroundings
 	// Send makes a step. After an error of the environment, it does nothing.
 	Send(context.Context, Step) *Result
@@ -59,7 +59,7 @@ type Surroundings struct {
 	AddsFinalizer func(context.Context, Step) bool
 }
 
-// Check is one rule for webhooks or policies, with its documentation and its code.
+// Check is one rule for webhooks, with its documentation and its code.
 type Check struct {
 	// Rule may have {fail} in its Effect, which stands for what happens to a request without a valid
 	// answer. That depends on failurePolicy.
@@ -68,7 +68,7 @@ type Check struct {
 	InGo  string
 	Needs Need
 	Scope Scope
-	// Only, if not zero, has the kinds of webhooks and policies for which the rule is a test.
+	// Only, if not zero, has the kinds of webhooks for which the rule is a test.
 	Only Kinds
 	// IsKeyedByInput means that each input shows a fault of its own, so the input is a part of the key.
 	IsKeyedByInput bool
@@ -110,12 +110,11 @@ const (
 // Kinds is a set of kinds of what is tested.
 type Kinds int
 
-// The kinds. Mutating and Validating are webhooks or policies. A rule for the Process is one test.
+// The kinds. A rule for the Process is one test.
 const (
 	Mutating Kinds = 1 << iota
 	Validating
 	Conversion
-	CRD
 	Process
 )
 
@@ -184,10 +183,6 @@ type Finding struct {
 	Level          reports.Level
 	// Result is the request that shows the fault, or nil.
 	Result *Result
-	// Expression is the expression at fault, if policies are under test. The default is the one that decided
-	// Result. Expect is the field expect of a case for the request of Result.
-	Expression Expression
-	Expect     any
 	// Position and Path are the place of the fault in a manifest.
 	Position tree.Position
 	Path     string
@@ -210,7 +205,7 @@ func (f Finding) Mistake() string {
 	if f.IsCrash() && cmp.Or(f.Level, f.Check.Level) == reports.LevelFailure {
 		return fmt.Sprint(f.Result.Broken.Webhook, " crash ", f.Result.Defect, f.Result.Broken.Code)
 	}
-	return fmt.Sprint(f.Check.ID, " ", f.Level, " ", f.Fault, f.Expression)
+	return fmt.Sprint(f.Check.ID, " ", f.Level, " ", f.Fault)
 }
 
 // IsCrash reports whether the finding is about a request without a valid answer.
@@ -226,7 +221,6 @@ type Pass struct {
 
 	ctx           context.Context
 	check, origin *Check
-	vary          Vary
 	used          []*Result // by the check
 	*attempt
 }
@@ -261,7 +255,6 @@ func (p *Pass) report(f Finding) {
 		if c := r.Deciding(); f.Webhook == nil && c != nil {
 			f.Webhook = c.Webhook
 		}
-		f.Expression = cmp.Or(f.Expression, r.DecidingExpression())
 	}
 	f.Cause = cmp.Or(f.Cause, f.Path)
 	if f.Check.IsKeyedByInput && f.Input.IsEdited() {
@@ -273,7 +266,7 @@ func (p *Pass) report(f Finding) {
 
 // KeyFor returns the key that the finding has for its sample with some edits. It has no values.
 func (f Finding) KeyFor(edits edit.Edits) string {
-	words := []string{f.Expression.Name, f.Cause}
+	words := []string{"", f.Cause}
 	if f.Webhook != nil {
 		words[0] = f.Webhook.Name
 	}

@@ -11,11 +11,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
+
+var webhook = &manifests.Webhook{MutatingWebhook: admissionregistrationv1.MutatingWebhook{Name: "w"}}
 
 // fake denies the objects for which a function returns true.
 type fake struct {
@@ -40,9 +42,9 @@ func (f *fake) Matches(*check.Resource, string, ...admissionregistrationv1.Opera
 func (f *fake) Send(_ context.Context, step check.Step) *check.Result {
 	f.requests++
 	r := &check.Result{Step: step, Code: http.StatusCreated, Gap: f.gap}
-	r.Decisions = []decision.Step{{Configuration: "policy", Evaluations: []decision.Evaluation{{}}}}
+	r.Calls = []*check.Call{{Webhook: webhook}}
 	if f.denies != nil && f.denies(step.Body) {
-		r.Code, r.Violation = http.StatusForbidden, &check.Expression{Name: "policy"}
+		r.Code, r.Denial = http.StatusForbidden, r.Calls[0]
 	}
 	return r
 }
@@ -82,24 +84,12 @@ func isEmptyAndFast(o check.Object) bool {
 
 func TestFindingIsShrunk(t *testing.T) {
 	got := run(t, &fake{denies: isEmptyAndFast}, check.Options{Checks: []*check.Check{allows()}, Inputs: 100})
-	if len(got.Findings) != 1 || got.Findings[0].Key != "policy create" {
+	if len(got.Findings) != 1 || got.Findings[0].Key != "w create" {
 		t.Fatalf("got %+v, want one finding", got.Findings)
 	}
 	want := check.Object{"size": int64(0), "class": "fast"}
 	if diff := cmp.Diff(want, got.Findings[0].Result.Body["spec"]); diff != "" {
 		t.Errorf("the spec (-want +got):\n%s", diff)
-	}
-}
-
-func TestFoundInputsAreChecked(t *testing.T) {
-	edits := edit.Edits{{Op: edit.Set, Path: edit.Path{"spec", "size"}, Value: int64(0)}}
-	o := check.Options{Checks: []*check.Check{allows()}}
-	if got := run(t, &fake{denies: isEmptyAndFast}, o); len(got.Findings) > 0 || !got.IsChecked() {
-		t.Errorf("without variations: got %+v, want a check that has passed", got)
-	}
-	o.Found = []check.Input{{Sample: sample(), Edits: edits}}
-	if got := run(t, &fake{denies: isEmptyAndFast}, o); len(got.Findings) != 1 {
-		t.Errorf("with an input: got %+v, want one finding", got.Findings)
 	}
 }
 
@@ -135,9 +125,9 @@ func TestOutcomes(t *testing.T) {
 		"all pass":                {passed, passed, "checked"},
 		"none applies":            {other, other, ""},
 		"nothing is reached":      {check.Passed(&check.Result{}), other, ""},
-		"none is checked":         {skipped, other, "gap rule r policy: policy: no time"},
-		"a part is never checked": {check.Join(passed, skipped), other, "gap rule r policy: policy: no time"},
-		"some are checked":        {passed, skipped, "checked; 2 of 3 inputs were not checked for policy: no time"},
+		"none is checked":         {skipped, other, "gap rule r w (validating): w (validating): no time"},
+		"a part is never checked": {check.Join(passed, skipped), other, "gap rule r w (validating): w (validating): no time"},
+		"some are checked":        {passed, skipped, "checked; 2 of 3 inputs were not checked for w (validating): no time"},
 		"another one is checked":  {passed, skipped.For("second"), "gap rule r second: second: no time"},
 		"a finding counts":        {check.Join(skipped, check.Failedf(nil, "wrong")), other, "checked"},
 	} {
@@ -177,49 +167,34 @@ func TestWhatIsNotChecked(t *testing.T) {
 		t.Errorf("a check that cannot run has the gap %+v", got)
 	}
 	unanswered := run(t, &fake{gap: reports.Gap{Reason: "no answer"}}, o)
-	if got := unanswered.Gap(); got.Reason != "policy: no answer" {
+	if got := unanswered.Gap(); got.Reason != "w (validating): no answer" {
 		t.Errorf("a check that passes without an answer has the gap %+v", got)
-	}
-	merged := check.Merge([]check.Summary{unanswered, run(t, &fake{}, o)})
-	if got := listed(merged[0]); len(merged) != 1 || !strings.HasPrefix(got, "checked; 1 of 2 inputs") {
-		t.Errorf("with another run that has an answer, got %q", got)
 	}
 }
 
 func TestEditsAreShrunk(t *testing.T) {
-	set := func(name string, value any) edit.Edit {
-		return edit.Edit{Op: edit.Set, Path: edit.Path{"spec", name}, Value: value}
-	}
-	in := check.Input{Sample: sample(), Edits: edit.Edits{set("zone", "a"), set("size", int64(0)), set("new", true)}}
-	o := check.Options{Checks: []*check.Check{allows()}, Found: []check.Input{in}}
-	got := run(t, &fake{denies: isEmptyAndFast}, o).Findings
-	if len(got) != 1 || got[0].Input.Edits.Paths() != "spec.size" {
+	hasPrefix := func(o check.Object) bool { return edit.Path{"metadata", "generateName"}.Get(o) != nil }
+	o := check.Options{Checks: []*check.Check{allows()}, Inputs: 100}
+	got := run(t, &fake{denies: hasPrefix}, o).Findings // the variation also removes the name
+	if len(got) != 1 || got[0].Input.Edits.Paths() != "metadata.generateName" {
 		t.Errorf("got %+v, want one finding with one edit", got)
 	}
 }
 
 func TestFindingsAreMerged(t *testing.T) {
-	without := func(path ...string) check.Input {
-		return check.Input{Sample: sample(), Edits: edit.Edits{{Op: edit.Remove, Path: path}}}
-	}
 	isIncomplete := func(o check.Object) bool {
 		spec, _ := o["spec"].(check.Object)
 		return spec["size"] == nil || spec["zone"] == nil
 	}
 	keyed := allows()
 	keyed.IsKeyedByInput = true
-	for want, inputs := range map[string][]check.Input{
-		"-spec.size":            {without("spec"), without("spec", "size")},
-		"-spec.size -spec.zone": {without("spec", "size"), without("spec", "zone"), without("spec")},
-	} {
-		var got []string
-		o := check.Options{Checks: []*check.Check{keyed}, Found: inputs}
-		for _, f := range run(t, &fake{denies: isIncomplete}, o).Findings {
-			got = append(got, f.Input.Edits.Paths())
-		}
-		if strings.Join(got, " ") != want {
-			t.Errorf("got findings for %q, want %s", got, want)
-		}
+	var got []string
+	o := check.Options{Checks: []*check.Check{keyed}, Inputs: 100}
+	for _, f := range run(t, &fake{denies: isIncomplete}, o).Findings {
+		got = append(got, f.Input.Edits.Paths())
+	}
+	if want := "-spec.size -spec.zone"; strings.Join(got, " ") != want { // and none for the whole spec
+		t.Errorf("got findings for %q, want %s", got, want)
 	}
 }
 

@@ -1,7 +1,6 @@
 package check
 
 import (
-	"math"
 	"regexp"
 	"slices"
 	"time"
@@ -63,7 +62,7 @@ const (
 func (r *run) shrinkFirst(findings []Finding) {
 	shrunk := sets.New[string]()
 	for i, f := range findings {
-		if r.canShrink(f) && !shrunk.Has(f.Mistake()) && (len(shrunk) < maxShrunk || r.ShrinksFully) {
+		if r.canShrink(f) && !shrunk.Has(f.Mistake()) && len(shrunk) < maxShrunk {
 			r.progress("shrinking the input of a finding of " + f.Check.ID)
 			shrunk.Insert(f.Mistake())
 			r.shrink(&findings[i])
@@ -74,10 +73,7 @@ func (r *run) shrinkFirst(findings []Finding) {
 // shrink drops the edits and the fields of an input that a finding does not need.
 func (r *run) shrink(f *Finding) {
 	s := &shrinker{run: r, finding: *f, smallest: f.Input, triesLeft: maxShrinks}
-	switch {
-	case r.ShrinksFully:
-		s.triesLeft = math.MaxInt
-	case f.Result.Defect == EndsProcess:
+	if f.Result.Defect == EndsProcess {
 		s.triesLeft = maxShrinksWithRestart
 	}
 	s.dropEdits()
@@ -156,10 +152,10 @@ func (s *shrinker) find(in Input, o rerunOptions) *Finding {
 
 var numbers = regexp.MustCompile(`\d+`)
 
-// isLike reports whether two findings say the same about the same webhook or expression. A smaller
+// isLike reports whether two findings say the same about the same webhook. A smaller
 // input with another message may show another mistake.
 func (f Finding) isLike(other Finding) bool {
-	return f.Webhook == other.Webhook && f.Expression == other.Expression &&
+	return f.Webhook == other.Webhook &&
 		numbers.ReplaceAllString(f.Message, "") == numbers.ReplaceAllString(other.Message, "")
 }
 

@@ -1,7 +1,6 @@
 package check
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -55,15 +54,10 @@ func (o Operation) cause() string {
 
 var indexInPointer = regexp.MustCompile(`/\d+\b`)
 
-// Blame returns a finding with the operation or the mutation that has changed one of some fields of its
+// Blame returns a finding with the operation that has changed one of some fields of its
 // request. It prefers an operation that does not apply. Without a match, it takes one that has removed
 // something, which the fields may refer to.
 func (f Finding) Blame(fields ...edit.Path) Finding {
-	for _, field := range fields {
-		if x := cmp.Or(f.Result.mutationOf(field), f.Result.mutationOf(field.OutsideLists())); x != nil {
-			f.Expression = *x
-		}
-	}
 	overlaps := func(c edit.Change) bool {
 		return slices.ContainsFunc(fields, func(p edit.Path) bool { return p.HasPrefix(c.Path) || c.Path.HasPrefix(p) })
 	}

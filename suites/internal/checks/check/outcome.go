@@ -10,7 +10,7 @@ import (
 )
 
 // Outcome is what a check says about an input: its rule has passed, has failed, does not apply, or
-// could not be checked. It is about the webhooks and the policies that the requests of the check
+// could not be checked. It is about the webhooks that the requests of the check
 // have reached, unless [Outcome.For] names one.
 type Outcome struct{ parts []part }
 
@@ -26,17 +26,17 @@ const (
 
 type part struct {
 	state state
-	// tested is the name of a webhook, a policy or a sample, or "".
+	// tested is the name of a webhook or a sample, or "".
 	tested  string
 	why     reports.Gap
 	finding Finding
 }
 
 // Passed means that the results of some requests follow the rule. If none of them has reached a
-// webhook or a policy, the rule does not apply. A check that needs no request gives no results.
+// webhook, the rule does not apply. A check that needs no request gives no results.
 func Passed(evidence ...*Result) Outcome {
 	if len(evidence) > 0 && !slices.ContainsFunc(evidence, (*Result).HasReached) {
-		return NotApplicable("no webhook or policy gets the request")
+		return NotApplicable("no webhook gets the request")
 	}
 	return Outcome{[]part{{state: passed}}}
 }
@@ -80,7 +80,7 @@ func Each[T any](values []T, evaluate func(T) Outcome) (joined Outcome) {
 	return joined
 }
 
-// For returns the same outcome for only one webhook, policy or sample.
+// For returns the same outcome for only one webhook or sample.
 func (o Outcome) For(name string) Outcome {
 	o.parts = slices.Clone(o.parts)
 	for i := range o.parts {
@@ -125,7 +125,7 @@ func (p *Pass) count(added part) {
 	}
 }
 
-// ruleFor is a rule for one webhook, policy or sample.
+// ruleFor is a rule for one webhook or sample.
 type ruleFor struct {
 	check  *Check
 	tested string

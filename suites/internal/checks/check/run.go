@@ -16,10 +16,6 @@ import (
 type Options struct {
 	Checks  []*Check
 	Samples []*Sample
-	// Vary returns the variations of a sample. The default is generate.Variations.
-	Vary Vary
-	// Found are further inputs, which a search has found. Their samples need not be among Samples.
-	Found []Input
 	// Inputs is the largest number of variations of a sample. If there are several generated
 	// samples, each of them gets half as many.
 	Inputs int
@@ -27,8 +23,6 @@ type Options struct {
 	Replay *Case
 	// IsKnown, if not nil, reports whether nobody will read a finding, so that it need not be shrunk.
 	IsKnown func(Finding) bool
-	// ShrinksFully removes the limits for shrinking, which protect against slow webhooks.
-	ShrinksFully bool
 	// OmitsStatistics saves the requests that only the statistics need.
 	OmitsStatistics bool
 	// Progress, if not nil, gets the status of the run.
@@ -71,9 +65,6 @@ type run struct {
 // Run runs checks. It returns their summaries in the same order, and statistics on what was tried. If the
 // environment fails or ctx is done, it also returns an error, and only the findings are valid.
 func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string, error) {
-	if o.Vary == nil {
-		o.Vary = generate.Variations
-	}
 	r := &run{Options: o, ctx: ctx, tested: tested, summaries: map[*Check]*Summary{}, seen: sets.New[string]()}
 	for _, c := range o.Checks {
 		r.summaries[c] = &Summary{Check: c}
@@ -129,7 +120,7 @@ func (r *run) newAttempt() *attempt {
 
 func (r *run) newPass(c *Check, in Input, a *attempt) *Pass {
 	return &Pass{
-		UnderTest: r.tested, Samples: r.Samples, Input: in, ctx: r.ctx, check: c, origin: c, vary: r.Vary, attempt: a,
+		UnderTest: r.tested, Samples: r.Samples, Input: in, ctx: r.ctx, check: c, origin: c, attempt: a,
 	}
 }
 
@@ -154,7 +145,7 @@ func (r *run) runInputs() {
 	generated := len(slices.DeleteFunc(slices.Clone(r.Samples), func(s *Sample) bool {
 		return s.Source != Builtin && s.Source != FromSchema
 	}))
-	inputs := slices.Clone(r.Found)
+	var inputs []Input
 	for _, s := range r.Samples {
 		limit := r.Inputs
 		if s.Source != Admitted && generated > 1 {

@@ -29,8 +29,6 @@ type Sample struct {
 	User *User `json:"user,omitempty"`
 	// Setup are the objects that exist during the steps for the sample; see Step.
 	Setup []Object `json:"setup,omitempty"`
-	// Overrides are those of all steps for the sample; see Step.
-	Overrides []Object `json:"-"`
 	// Workload is the sample whose controller creates a WorkloadPod.
 	Workload *Sample `json:"-"`
 }
@@ -67,7 +65,7 @@ func (s *Sample) Creation() Step { return s.Complete(Creation(s.Object)) }
 
 // Complete returns a step with the user and the setup of the sample, unless it has its own.
 func (s *Sample) Complete(step Step) Step {
-	step.User, step.Overrides = cmp.Or(step.User, s.User), s.Overrides
+	step.User = cmp.Or(step.User, s.User)
 	if step.Setup == nil {
 		step.Setup = s.Setup
 	}
@@ -97,11 +95,8 @@ func ServiceAccount(namespace, name string) *User {
 	return account
 }
 
-// Vary returns the edits to try for an object.
-type Vary func(Object, *edit.Schema) []edit.Edits
-
 // Variations returns at most limit inputs for the sample of the pass: those with the values of denied
-// samples, with values where admission adds something, and those of Options.Vary.
+// samples, with values where admission adds something, and those of generate.Variations.
 func (p *Pass) Variations(limit int) []Input {
 	s := p.Sample
 	var inputs []Input
@@ -127,7 +122,7 @@ func (p *Pass) Variations(limit int) []Input {
 		move := edit.Edit{Op: edit.Set, Path: edit.Path{"metadata", "namespace"}, Value: "default"}
 		add([]edit.Edits{{move}}, false)
 	}
-	add(p.vary(s.Object, schema), false)
+	add(generate.Variations(s.Object, schema), false)
 	seesStatus := r.HasConversionWebhook() || p.Matches(r, "status") ||
 		r.CRD != nil && p.Matches(r, "", "UPDATE", "DELETE")
 	seen := map[string]bool{fmt.Sprint(s.Object): true}

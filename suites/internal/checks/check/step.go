@@ -8,7 +8,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
@@ -37,20 +36,16 @@ type Step struct {
 	Setup []Object
 	// IsEarly means that a denial counts even if the caches of a webhook may still lack the setup.
 	IsEarly bool
-	// Overrides replace the objects with the same names in the setup, or the namespace of the request. They
-	// and the User who makes the request are by default those of the sample.
-	Overrides []Object
-	User      *User
+	// User makes the request. The default is that of the sample.
+	User *User
 	// Version is the one in which Get reads Old.
 	Version string
 	// Mode says whether the request is a dry run.
 	Mode Mode
-	// IsStrict makes unknown fields errors, as with kubectl.
-	IsStrict bool
 	// Before and After are the changes of other mutating webhooks, which API servers call before and
 	// after those under test.
 	Before, After edit.Edits
-	// Without names webhooks that allow the request without being asked. Any selection turns off all policies.
+	// Without names webhooks that allow the request without being asked.
 	Without Webhooks
 	// AwaitsInformers lets the informers of a webhook and its output catch up.
 	AwaitsInformers bool `json:"-"`
@@ -123,15 +118,9 @@ type Result struct {
 	Causes  []metav1.StatusCause
 	// Warnings are those of the response, without the values of Secrets.
 	Warnings []string
-	// Previous is Old as the API server has stored it.
-	Previous Object
 	// Sent and Mutated are the object before and after the mutating webhooks, with the defaults of
-	// the API server. They are nil if the request did not get that far. For policies, Sent has no defaults.
+	// the API server. They are nil if the request did not get that far.
 	Sent, Mutated Object
-	// Decisions are those of the policies and CRDs under test, if the server records them. Violation
-	// is the validation that denied the request, or nil.
-	Decisions []decision.Step
-	Violation *Expression
 	// Calls are the calls of the webhooks under test.
 	Calls []*Call
 	// Denial is the call that denied the request on purpose, or nil.
@@ -185,7 +174,7 @@ func (r *Result) WithoutSecrets() Step {
 	return step
 }
 
-// Hide returns a text of a webhook or a policy without the values of Secrets.
+// Hide returns a text of a webhook without the values of Secrets.
 func (r *Result) Hide(text string) string { return r.Hider.Hide(text) }
 
 // Conceal returns a change that admission has made to the object without the values of Secrets.
@@ -200,8 +189,8 @@ func (r *Result) Conceal(change edit.Change) edit.Change {
 // Allowed reports whether admission has accepted the request.
 func (r *Result) Allowed() bool { return r.Code/100 == 2 || r.IsConflict }
 
-// Denied reports whether a webhook or a validation has denied the request on purpose.
-func (r *Result) Denied() bool { return r.Denial != nil || r.Violation != nil }
+// Denied reports whether a webhook has denied the request on purpose.
+func (r *Result) Denied() bool { return r.Denial != nil }
 
 // Rejected reports whether the API server itself has rejected the request.
 func (r *Result) Rejected() bool {
@@ -232,6 +221,9 @@ func (r *Result) Patcher() *Call {
 	return nil
 }
 
+// IsChanged reports whether a webhook has changed the object.
+func (r *Result) IsChanged() bool { return r.Patcher() != nil }
+
 // Deciding returns the call that explains the result best, or nil if no webhook was called.
 func (r *Result) Deciding() *Call {
 	for _, c := range append([]*Call{r.Broken, r.Denial, r.Patcher()}, r.Calls...) {
@@ -242,18 +234,13 @@ func (r *Result) Deciding() *Call {
 	return nil
 }
 
-// HasReached reports whether a webhook or an expression has got the request.
-func (r *Result) HasReached() bool { return len(r.Calls) > 0 || r.IsEvaluated() }
+// HasReached reports whether a webhook has got the request.
+func (r *Result) HasReached() bool { return len(r.Calls) > 0 }
 
-// reached returns the names of the webhooks, the policies and the CRDs that have got the request.
+// reached returns the names of the webhooks that have got the request.
 func (r *Result) reached() (names []string) {
 	for _, c := range r.Calls {
 		names = append(names, WebhookItem(c.Webhook).Name)
-	}
-	for _, step := range r.Decisions {
-		if len(step.Evaluations) > 0 {
-			names = append(names, step.Configuration)
-		}
 	}
 	return names
 }
@@ -293,7 +280,7 @@ func (p *Pass) sendObserved(step Step) *Result {
 	if p.isBrokenByInvalidObject(r) {
 		r.Broken, r.Defect, r.Calls = nil, 0, nil
 	}
-	if len(r.Calls)+len(r.Decisions) == 0 {
+	if !r.HasReached() {
 		return r
 	}
 	p.Count(r, p.Input)
@@ -354,19 +341,28 @@ func (p *Pass) Created() *Result { return p.Do(Creation(p.Input.Object())) }
 // Base returns the result of creating the sample of the input.
 func (p *Pass) Base() *Result { return p.Do(Creation(p.Sample.Object)) }
 
-// Stored returns the object that a CREATE stores. If a webhook or a policy rejects it, Stored returns the
-// object as it is if it is older than these. It returns nil for other results.
+// Stored returns the object that a CREATE stores. If a webhook denies it, Stored returns the
+// object as it is if it is older than the webhook. It returns nil for other results.
 func (r *Result) Stored() Object {
 	object := r.Body
 	if r.Allowed() {
 		object = r.Mutated
-	} else if r.IsInvalid() || !r.Denied() && len(r.Errors()) == 0 {
+	} else if !r.Denied() {
 		return nil
 	}
 	if prefix, _ := get(object, "metadata", "generateName").(string); prefix != "" && nameOf(object) == "" {
 		return edit.With(object, prefix+"x7k2p", "metadata", "name")
 	}
 	return object
+}
+
+// AsWritten returns an object without the metadata that an API server has set.
+func AsWritten(object Object) Object {
+	var edits edit.Edits
+	for _, name := range []string{"resourceVersion", "uid", "creationTimestamp", "generation", "managedFields"} {
+		edits = append(edits, edit.Edit{Op: edit.Remove, Path: edit.Path{"metadata", name}})
+	}
+	return edits.Apply(object)
 }
 
 func get(object Object, path ...string) any { return edit.Path(path).Get(object) }

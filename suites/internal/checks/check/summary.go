@@ -21,7 +21,7 @@ type Summary struct {
 	// NotApplicable says why the rule does not apply to one of the inputs, or is "".
 	NotApplicable string
 
-	tallies map[string]tally // by the names of the webhooks, policies or samples
+	tallies map[string]tally // by the names of the webhooks or samples
 }
 
 // tally counts inputs.
@@ -54,27 +54,6 @@ func (s *Summary) addTally(tested string, added tally) {
 	s.tallies[tested] = sum
 }
 
-// Merge returns one summary for each rule, from those of several runs.
-func Merge(all []Summary) (merged []Summary) {
-	for _, s := range all {
-		i := slices.IndexFunc(merged, func(other Summary) bool { return other.Check.ID == s.Check.ID })
-		if i < 0 {
-			i = len(merged)
-			merged = append(merged, Summary{Check: s.Check, NotApplicable: s.NotApplicable})
-		}
-		sum := &merged[i]
-		sum.Findings = append(sum.Findings, s.Findings...)
-		sum.Unconfirmed = append(sum.Unconfirmed, s.Unconfirmed...)
-		if sum.Lack.Reason == "" {
-			sum.Lack = s.Lack
-		}
-		for tested, t := range s.tallies {
-			sum.addTally(tested, t)
-		}
-	}
-	return merged
-}
-
 // IsChecked reports whether the rule has passed or failed for some input.
 func (s Summary) IsChecked() bool {
 	return len(s.testedWith(func(t tally) bool { return t.checked > 0 })) > 0
@@ -87,7 +66,7 @@ func (s Summary) testedWith(matches func(tally) bool) []string {
 	})
 }
 
-// Gap returns why the rule is not checked: it applies to a webhook or a policy, but no input could be
+// Gap returns why the rule is not checked: it applies to a webhook, but no input could be
 // checked. Otherwise, Gap returns the zero value.
 func (s Summary) Gap() reports.Gap {
 	const maxNames = 2
@@ -140,23 +119,28 @@ func (s Summary) List(list *reports.Checklist, result *reports.Result) {
 	}
 }
 
-// Tested is a webhook, a policy or a CRD.
-type Tested struct {
-	Item reports.Item
-	Kind Kinds
-}
-
 // Tests returns the tests of the rule. Only their states depend on answers.
-func (s Summary) Tests(all []Tested) (tests []reports.Test) {
+func (s Summary) Tests(all []*manifests.Webhook) (tests []reports.Test) {
 	if s.Check.Only == Process {
 		return []reports.Test{{Rule: s.Check.ID, State: s.stateOfRule()}}
 	}
-	for _, t := range all {
-		if s.Check.Only == 0 || s.Check.Only&t.Kind != 0 {
-			tests = append(tests, reports.Test{Rule: s.Check.ID, Item: t.Item, State: s.stateFor(t.Item.Name)})
+	for _, h := range all {
+		if s.Check.Only == 0 || s.Check.Only&kindOf(h) != 0 {
+			item := WebhookItem(h)
+			tests = append(tests, reports.Test{Rule: s.Check.ID, Item: item, State: s.stateFor(item.Name)})
 		}
 	}
 	return tests
+}
+
+func kindOf(h *manifests.Webhook) Kinds {
+	switch {
+	case h.IsConversion:
+		return Conversion
+	case h.Mutating:
+		return Mutating
+	}
+	return Validating
 }
 
 func (s Summary) stateOfRule() reports.TestState {

@@ -8,9 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
-	"k8s.io/apiextensions-apiserver/pkg/apiserver/validation"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/json"
@@ -31,19 +29,14 @@ func Custom(
 	if version.Schema != nil && version.Schema.OpenAPIV3Schema != nil {
 		schema = version.Schema.OpenAPIV3Schema
 	}
-	return &unstructured.Unstructured{Object: MinimalObject(crd.Spec.Group+"/"+version.Name, crd.Spec.Names.Kind, schema)}
-}
-
-// MinimalObject is like Custom, for any kind with a schema.
-func MinimalObject(apiVersion, kind string, schema *Schema) Object {
 	object := objectOf(schema, 0)
 	if spec, ok := schema.Properties["spec"]; ok && object["spec"] == nil {
 		object["spec"] = valueOf("spec", &spec, 0)
 	}
 	delete(object, "status")
 	delete(object, "metadata")
-	object["apiVersion"], object["kind"] = apiVersion, kind
-	return object
+	object["apiVersion"], object["kind"] = crd.Spec.Group+"/"+version.Name, crd.Spec.Names.Kind
+	return &unstructured.Unstructured{Object: object}
 }
 
 // maxDepth is the largest depth of an object. It stops the recursion if a schema requires itself.
@@ -231,28 +224,6 @@ func ServedVersions(
 		return strings.Compare(a.Name, b.Name)
 	})
 	return versions
-}
-
-// Example returns a value for the field with a name that fits its schema. A list or a map has an entry.
-func Example(name string, schema *Schema) any {
-	value := valueOf(name, schema, 0)
-	if list, isList := value.([]any); isList && len(list) == 0 {
-		return []any{Example(name, edit.Items(schema))}
-	}
-	if fields, isObject := value.(Object); isObject && len(fields) == 0 && edit.IsMap(schema) {
-		return Object{Word: Example(name, edit.Property(schema, Word))}
-	}
-	return value
-}
-
-// Fits returns a function that reports whether a value fits a schema, without its validation rules.
-func Fits(schema *Schema) func(value any) bool {
-	var internal apiextensions.JSONSchemaProps
-	err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(schema, &internal, nil)
-	validator, _, validatorErr := validation.NewSchemaValidator(&internal)
-	return func(value any) bool {
-		return err != nil || validatorErr != nil || validator.Validate(value).IsValid() // API servers decide
-	}
 }
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -16,14 +16,14 @@ var valuesYAML []byte
 
 // values is the content of values.yaml, which explains the fields.
 type values struct {
-	Strings, Functions []namedValues
-	Conditions         []string
-	Metadata           []edit.Edits
-	Pod                []edit.Edits
-	Kinds              map[string][]edit.Edits
+	Strings    []namedValues
+	Conditions []string
+	Metadata   []edit.Edits
+	Pod        []edit.Edits
+	Kinds      map[string][]edit.Edits
 }
 
-// namedValues are the values for the fields or the functions with some names.
+// namedValues are the values for the fields with some names.
 type namedValues struct {
 	Names  []string
 	Values []any
@@ -42,16 +42,6 @@ func wellKnown(name string) []any {
 	hasSuffix := func(suffix string) bool { return strings.HasSuffix(strings.ToLower(name), suffix) }
 	for _, entry := range table().Strings {
 		if slices.ContainsFunc(entry.Names, hasSuffix) {
-			return entry.Values
-		}
-	}
-	return nil
-}
-
-// Arguments returns strings that a function of CEL can parse, or nil.
-func Arguments(function string) []any {
-	for _, entry := range table().Functions {
-		if slices.Contains(entry.Names, function) {
 			return entry.Values
 		}
 	}

@@ -10,19 +10,6 @@ strings:
 - {names: [url], values: ["https://gatehouse.example.com/path"]}
 - {names: [timezone], values: [Etc/UTC]}
 
-# Values of string fields by the function of CEL that parses them.
-functions:
-- {names: [int, uint, double], values: ["1", "0", "-1", "1000000"]}
-- {names: [bool], values: ["true", "false"]}
-- {names: [quantity, isQuantity], values: ["1", "0", "-1", 1000Ti]}
-- {names: [duration], values: [1m, 0s, 1ms, -1s, 100000h]}
-- {names: [timestamp], values: ["2027-01-31T12:00:00Z", "2000-01-31T12:00:00Z", "2200-01-31T12:00:00Z"]}
-- {names: [ip, isIP, isCanonical], values: [192.0.2.1, "2001:db8::1", "2001:DB8::1", 127.0.0.1]}
-- {names: [cidr, isCIDR], values: [192.0.2.0/24, "2001:db8::/64", 192.0.2.1/24, 192.0.2.1/32, 0.0.0.0/0]}
-- {names: [url, isURL], values: ["https://gatehouse.example.com", "http://jane@gatehouse.example.com:8080/a?b=c#d", /a]}
-- {names: [semver, isSemver], values: [1.2.3, 0.0.1, 1000.0.0]}
-- {names: [lowerAscii, upperAscii, trim, validate], values: [gatehouse, " Gatehouse!"]}
-
 # Types of conditions in a status.
 conditions: [Ready, Complete]
 

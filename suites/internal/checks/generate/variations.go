@@ -44,29 +44,6 @@ func Variations(object Object, schema *Schema) []edit.Edits {
 	return v.sorted()
 }
 
-// Known returns only the variations in values.yaml.
-func Known(object Object) []edit.Edits {
-	all := slices.Concat(table().Metadata, table().Kinds[fmt.Sprint(object["kind"])])
-	var visit func(fields Object, path edit.Path)
-	visit = func(fields Object, path edit.Path) {
-		all = append(all, podEdits(fields, path)...)
-		for _, name := range sortedKeys(fields) {
-			if inner, isObject := fields[name].(Object); isObject {
-				visit(inner, path.Child(name))
-			}
-		}
-	}
-	visit(object, nil)
-	return all
-}
-
-// Others returns edits that give a field another value of its schema, the most useful ones first.
-func Others(value any, schema *Schema, path edit.Path) []edit.Edits {
-	v := &variator{}
-	v.varyValue(value, schema, path)
-	return v.sorted()
-}
-
 // podEdits returns the edits in values.yaml for the fields at a path, if they are the spec of a pod.
 func podEdits(fields Object, path edit.Path) (all []edit.Edits) {
 	if _, isPod := fields["containers"].([]any); !isPod {

@@ -49,24 +49,6 @@ func bypassChecks() []*check.Check {
 	}}
 }
 
-func policyBypassCheck() *check.Check {
-	return &check.Check{
-		Rule: reports.Rule{
-			ID: "policy.bypass", Level: reports.LevelWarning, Source: policyGuide,
-			Statement: "What is denied in a new object cannot be reached in another way.",
-			Change: "Match UPDATE and the subresources that change the field: scale, resize or ephemeralcontainers. " +
-				"Check initContainers and ephemeralContainers too, and use the same rules in all versions.",
-		},
-		Scope: check.Inputs,
-		Run: func(p *check.Pass) check.Outcome {
-			if !p.Created().Denied() {
-				return check.NotApplicable("the object is not denied")
-			}
-			return findBypass(p)
-		},
-	}
-}
-
 func findBypass(p *check.Pass) check.Outcome {
 	created := p.Created()
 	switch {
@@ -76,7 +58,7 @@ func findBypass(p *check.Pass) check.Outcome {
 		return sampleNotAllowed(p)
 	case !created.Denied():
 		return uncheckedCreation(p)
-	case !p.IsEdited(), created.DecidingExpression().IsRule(): // rules of a CRD get all requests in its version
+	case !p.IsEdited():
 		return check.Join(check.Passed(created), inOtherVersions(p))
 	}
 	return inLaterRequests(p)
@@ -85,18 +67,14 @@ func findBypass(p *check.Pass) check.Outcome {
 // bypassed returns the outcome for a request that has reached what is denied in the input.
 func bypassed(p *check.Pass, r *check.Result, how string) check.Outcome {
 	denied := p.Created()
-	name, reason := denier(denied)
 	f := check.Finding{
-		Result: r, Expression: denied.DecidingExpression(), Expect: denial(denied.DecidingExpression()),
-		Message: name + " denies this in a new object, but " + how + reason,
+		Result: r, Webhook: denied.Denial.Webhook,
+		Message: "the webhook denies this in a new object, but " + how + ": " + denied.Reason(),
 	}
 	if version := p.ResourceOf(r.Body); version != nil && version != p.ResourceOf(denied.Body) {
 		f.Fault, f.Version = "version", version.Version
 	}
-	if denied.Denial != nil {
-		f.Webhook = denied.Denial.Webhook
-	}
-	if f.Webhook != nil && !p.IsFromDenied && p.IsEdited() {
+	if !p.IsFromDenied && p.IsEdited() {
 		if f.Webhook.Mutating && !r.Called(f.Webhook) {
 			return check.NotApplicable("the mutating webhook only denies what it cannot change")
 		}
@@ -131,7 +109,7 @@ func inLaterRequests(p *check.Pass) check.Outcome {
 		outcome = check.Join(outcome, bySubresource(p, scale, "kubectl scale can make the same change later"))
 	}
 	spec, pods := podSpecPath(resource), p.ResourceOf(object{"apiVersion": "v1", "kind": "Pod"})
-	mayCheckPods := resource != pods && p.Created().Denial != nil && p.Matches(pods, "", "CREATE") // later
+	mayCheckPods := resource != pods && p.Matches(pods, "", "CREATE") // later
 	if spec != nil && !mayCheckPods {
 		containers, _ := spec.Child("containers").Get(p.Input.Object()).([]any)
 		outcome = check.Join(outcome, check.Each(containers, func(denied any) check.Outcome {
@@ -215,7 +193,7 @@ func inOtherVersions(p *check.Pass) check.Outcome {
 			return notConverted()
 		}
 		second := p.Do(check.Creation(back).Named("create-converted", "CREATE of the converted object"))
-		if second.Denied() && second.DecidingExpression() == p.Created().DecidingExpression() {
+		if second.Denied() {
 			return bypassed(p, r, "users can create the same object in version "+version)
 		}
 		return check.Passed(second)

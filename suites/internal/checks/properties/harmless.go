@@ -25,18 +25,6 @@ func harmlessChecks() []*check.Check {
 	}}
 }
 
-func policyHarmlessCheck() *check.Check {
-	return &check.Check{
-		Rule: reports.Rule{
-			ID: "policy.harmless-update", Level: reports.LevelWarning, Source: policyGuide,
-			Statement: "If a validation allows a new object, it also allows a new annotation, the same number of " +
-				"replicas, and applying the object again.",
-			Change: "In an update, deny only what has changed.",
-		},
-		Scope: check.Samples, Run: harmlessUpdate,
-	}
-}
-
 // writingStatus returns the update with which a controller says that an object is ready.
 func writingStatus(p *check.Pass, old object) check.Step {
 	return check.Step{ID: "status", Title: "request for status", Verb: check.Patch, Subresource: "status", Old: old,
@@ -63,8 +51,6 @@ func annotatingOlder(p *check.Pass) check.Step {
 func allowsIfValid(p *check.Pass, update *check.Result, problem string) check.Outcome {
 	isWritten := !p.IsEdited() && p.Sample.Source == check.Admitted
 	switch {
-	case update.Violation != nil && !p.Created().Satisfies(*update.Violation):
-		return check.NotApplicable("the validation is only for updates")
 	case update.Denial == nil, isWritten, p.Created().Called(update.Denial.Webhook):
 		return allows(update, problem)
 	case p.IsEdited():
@@ -101,7 +87,7 @@ func harmlessScale(p *check.Pass, old object) check.Outcome {
 	if replicas == nil {
 		return check.NotApplicable("the sample has no number of replicas")
 	}
-	return allowsIfValid(p, p.Do(scaling(old, replicas)), "{denier} denies scaling to the same number of replicas")
+	return allowsIfValid(p, p.Do(scaling(old, replicas)), "the webhook denies scaling to the same number of replicas")
 }
 
 func harmlessStatus(p *check.Pass, old object) check.Outcome {
@@ -113,8 +99,6 @@ func harmlessStatus(p *check.Pass, old object) check.Outcome {
 	byController := p.Do(step)
 	step.User = nil
 	switch {
-	case byController.Violation != nil:
-		return check.NotApplicable("the controller and the status that it writes are not known")
 	case !byController.Denied() || !p.Do(step).Denied(): // some users may not write the status
 		return check.Passed(byController)
 	case p.Sample.Source == check.FromSchema:
@@ -122,18 +106,18 @@ func harmlessStatus(p *check.Pass, old object) check.Outcome {
 			Reason: "the status of a generated sample is denied", Remedy: "Add a sample of this kind.",
 		})
 	}
-	return allows(byController, "{denier} denies the status that a controller writes")
+	return allows(byController, "the webhook denies the status that a controller writes")
 }
 
 func harmlessChange(p *check.Pass, old object) check.Outcome {
 	if !p.Matches(p.ResourceOf(old), "", "UPDATE") {
 		return notMatched("UPDATE")
 	}
-	annotated := allowsIfValid(p, p.Do(Annotating(old)), "{denier} denies an update that only adds an annotation")
+	annotated := allowsIfValid(p, p.Do(Annotating(old)), "the webhook denies an update that only adds an annotation")
 	if annotated.HasFailed() || p.IsEdited() {
 		return annotated
 	}
 	applied := p.Do(applying(p, old))
 	return check.Join(annotated,
-		allowsIfValid(p, applied, "{denier} denies the manifest with which the object was created"))
+		allowsIfValid(p, applied, "the webhook denies the manifest with which the object was created"))
 }

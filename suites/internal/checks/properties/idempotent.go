@@ -11,7 +11,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
 func idempotentChecks() []*check.Check {
@@ -30,18 +29,6 @@ func idempotentChecks() []*check.Check {
 	}}
 }
 
-func policyIdempotentCheck() *check.Check {
-	return &check.Check{
-		Rule: reports.Rule{
-			ID: "policy.idempotent", Level: reports.LevelWarning, Source: policyGuide,
-			Statement: "A mutating policy does not change an object again that it has changed.",
-			Change: "Test in a match condition whether the object has the change. The policy gets its own result in " +
-				"updates, in reinvocations, and when a user restores a backup.",
-		},
-		Scope: check.Inputs, Run: idempotent,
-	}
-}
-
 // ownResult is the id of the step that only idempotent reports on.
 const ownResult = "create-result"
 
@@ -53,17 +40,13 @@ func idempotent(p *check.Pass) check.Outcome {
 	if !first.Allowed() || first.Mutated == nil {
 		return notAllowed(p)
 	}
-	mutator := "the webhook"
-	if first.Patcher() == nil {
-		mutator = "the policy"
-	}
-	second := p.Do(check.Creation(first.Stored()).Named(ownResult, "CREATE of "+mutator+"'s own result"))
-	finding := func(expect any, problem string, fields ...edit.Path) check.Finding {
-		f := check.Finding{Result: second, Expect: expect, Message: mutator + " " + problem}
+	second := p.Do(check.Creation(first.Stored()).Named(ownResult, "CREATE of the webhook's own result"))
+	finding := func(problem string, fields ...edit.Path) check.Finding {
+		f := check.Finding{Result: second, Message: "the webhook " + problem}
 		if !second.Denied() {
 			f = f.Blame(fields...)
 		}
-		if c := first.Patcher(); c != nil && !getsOwnResult(p, c.Webhook) {
+		if !getsOwnResult(p, first.Patcher().Webhook) {
 			f.Level = reports.LevelWarning
 			f.Effect = "If a user restores or copies an object, it is changed again or rejected. With these rules and " +
 				"this reinvocationPolicy, that is the only way in which the webhook gets its own result."
@@ -73,16 +56,14 @@ func idempotent(p *check.Pass) check.Outcome {
 	const changesAgain = "changes an object again that it has already changed"
 	switch {
 	case second.Denied():
-		return check.Failed(finding("allowed", "denies an object that it has allowed and changed before: "+second.Reason()))
+		return check.Failed(finding("denies an object that it has allowed and changed before: " + second.Reason()))
 	case isMadeInvalid(p, second):
 		problem := changesAgain + ", and then it is rejected: " + withoutName(second)
-		return check.Failed(finding("allowed", problem, second.InvalidFields()...))
+		return check.Failed(finding(problem, second.InvalidFields()...))
 	case second.Allowed():
 		changes := changedAgain(p, first, second)
 		return check.Join(check.Passed(first), check.Each(changes, func(c edit.Change) check.Outcome {
-			path := c.Path.OutsideLists() // a case compares whole lists
-			unchanged := secrets.OmitIn(edit.With(object{}, path.Get(first.Mutated), path...), first.Body)
-			f := finding(object{"object": unchanged}, changesAgain+": "+second.Conceal(c).String(), c.Path)
+			f := finding(changesAgain+": "+second.Conceal(c).String(), c.Path)
 			f.Field = fieldOf(c)
 			f.Cause = ownResult + " " + f.Field
 			return check.Failed(f)

@@ -11,7 +11,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
 func preservesChecks() []*check.Check {
@@ -39,18 +38,6 @@ func preservesChecks() []*check.Check {
 	}}
 }
 
-func policyPreservesCheck() *check.Check {
-	return &check.Check{
-		Rule: reports.Rule{
-			ID: "policy.preserves", Level: reports.LevelWarning, Source: policyGuide,
-			Statement: "A mutating policy keeps the fields and list items that users have set.",
-			Change: "Add single keys instead of a whole map, and append to a list with the path /-. Or use an " +
-				"ApplyConfiguration. If the policy removes the field on purpose, accept that in a baseline.",
-		},
-		Scope: check.Inputs, Run: ifPatched(preservesFields),
-	}
-}
-
 // ifPatched returns a check for the inputs that admission has changed and that are allowed.
 func ifPatched(run func(p *check.Pass, created *check.Result) check.Outcome) check.Func {
 	return func(p *check.Pass) check.Outcome {
@@ -67,7 +54,7 @@ func ifPatched(run func(p *check.Pass, created *check.Result) check.Outcome) che
 
 // overwritten returns the changes that the webhooks make to what the user has written.
 func overwritten(p *check.Pass, r *check.Result) []edit.Change {
-	return slices.DeleteFunc(p.Diff(beforeMutations(p, r), r.Mutated), func(change edit.Change) bool {
+	return slices.DeleteFunc(p.Diff(r.Sent, r.Mutated), func(change edit.Change) bool {
 		return change.Old == nil || change.Path.Get(r.Body) == nil || change.Path[0] == "status" ||
 			recordsUser(r, change.Path)
 	})
@@ -78,8 +65,7 @@ func overwritten(p *check.Pass, r *check.Result) []edit.Change {
 func recordsUser(r *check.Result, path edit.Path) bool {
 	for i, name := range path {
 		isIdentity := slices.Contains([]string{"username", "uid", "groups", "extra"}, name)
-		if isIdentity && r.Patcher() != nil &&
-			path[:i].Child("username").Get(r.Mutated) == r.Patcher().Request.UserInfo.Username {
+		if isIdentity && path[:i].Child("username").Get(r.Mutated) == r.Patcher().Request.UserInfo.Username {
 			return true
 		}
 	}
@@ -108,7 +94,7 @@ func scalarsIn(value any) (scalars []any) {
 // isMoved reports whether the patch writes all values of a removed field to other places.
 func isMoved(p *check.Pass, r *check.Result, removed edit.Change) bool {
 	var written []any
-	for _, change := range p.Diff(beforeMutations(p, r), r.Mutated) {
+	for _, change := range p.Diff(r.Sent, r.Mutated) {
 		written = append(written, scalarsIn(change.New)...)
 	}
 	return !slices.ContainsFunc(scalarsIn(removed.Old), func(value any) bool { return !slices.Contains(written, value) })
@@ -122,11 +108,7 @@ func preservesFields(p *check.Pass, r *check.Result) check.Outcome {
 		}
 		f := check.Finding{Result: r, Cause: fmt.Sprint(r.Body["kind"], " ", change.Path.Field()),
 			Message: fmt.Sprintf("the patch removes %s, which the user has set", change.Path)}
-		kept := change.Path.OutsideLists()
 		f.Field = change.Path.Field().String()
-		if len(kept) == len(change.Path) { // a case compares whole lists
-			f.Expect = object{"object": secrets.OmitIn(edit.With(object{}, change.Old, kept...), r.Body)}
-		}
 		if isMoved(p, r, change) {
 			f.Level, f.Cause = reports.LevelNote, f.Cause+" moved"
 			f.Message += ", but writes the same value to another field"

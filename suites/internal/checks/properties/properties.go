@@ -6,15 +6,12 @@
 // equal requests get equal answers; an allowed object can be updated and
 // removed; a denied one cannot be reached in another way; and conversions lose nothing.
 //
-// [All] returns the checks for webhooks, and [Policies] those for admission policies and validation rules.
-//
 // A check does not know its inputs. To find more faults, add a value to package generate.
 // The faulty webhooks that test the checks are in suites/webhook/internal/contract.
 package properties
 
 import (
 	"slices"
-	"strings"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -24,7 +21,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
-// All returns the checks for webhooks.
+// All returns the checks.
 func All() []*check.Check {
 	const admission = check.Mutating | check.Validating
 	return slices.Concat(
@@ -38,23 +35,9 @@ func All() []*check.Check {
 		check.Only(admission, slices.Concat(messageChecks(), referenceChecks())...))
 }
 
-// Policies returns the checks for admission policies and the validation rules of custom resources. They need a
-// server that records its decisions. README.md in suites/policy says why some properties are missing.
-func Policies(loops []check.Loop) []*check.Check {
-	checks := slices.Concat(
-		[]*check.Check{errorCheck(), policyBypassCheck(), immutableCheck(), costCheck(loops)},
-		check.Only(check.Mutating, policyIdempotentCheck(), policyValidResultCheck(), policyPreservesCheck()),
-		[]*check.Check{policyRemovableCheck(), policyHarmlessCheck()})
-	for _, c := range checks {
-		c.Needs = check.NeedServer
-	}
-	return checks
-}
-
 // Sources that several checks have.
 const (
 	GoodPractices = "https://kubernetes.io/docs/concepts/cluster-administration/admission-webhooks-good-practices/"
-	policyGuide   = "suites/policy/README.md"
 	Reference     = "https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/"
 )
 
@@ -91,34 +74,16 @@ func notMatched(operations string) check.Outcome {
 	return check.NotApplicable("no rule matches " + operations)
 }
 
-// allows fails if a request is denied. In problem, {denier} stands for the webhook or the validation.
+// allows fails if a request is denied.
 func allows(r *check.Result, problem string) check.Outcome {
 	if r.Denied() {
-		name, reason := denier(r)
-		message := strings.ReplaceAll(problem, "{denier}", name) + reason
-		return check.Failed(check.Finding{Result: r, Expect: "allowed", Message: message})
+		return check.Failedf(r, "%s: %s", problem, r.Reason())
 	}
 	return check.Passed(r)
 }
 
 func garbageCollector() *check.User {
 	return check.ServiceAccount("kube-system", "generic-garbage-collector")
-}
-
-// denier returns what has denied a request, and why if only its message says so.
-func denier(r *check.Result) (name, reason string) {
-	if r.Denial == nil {
-		return "the validation", ""
-	}
-	return "the webhook", ": " + r.Reason()
-}
-
-// denial returns the expectation of a case that an expression denies.
-func denial(x check.Expression) string {
-	if x.IsRule() {
-		return "invalid"
-	}
-	return "denied"
 }
 
 // stored returns the input as it is stored, or nil if no cluster can have it.
@@ -173,15 +138,4 @@ func podSpecPath(r *check.Resource) edit.Path {
 		return edit.Path(template).Child("spec")
 	}
 	return nil
-}
-
-// beforeMutations returns the object of a creation as the mutations have got it, with its defaults.
-func beforeMutations(p *check.Pass, r *check.Result) object {
-	if r.Patcher() != nil {
-		return r.Sent
-	}
-	if unchanged := p.Control(r.Step, check.AllWebhooks).Object; unchanged != nil {
-		return check.AsWritten(unchanged)
-	}
-	return r.Sent
 }

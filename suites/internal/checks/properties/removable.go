@@ -48,18 +48,6 @@ func removableChecks() []*check.Check {
 	}}
 }
 
-func policyRemovableCheck() *check.Check {
-	return &check.Check{
-		Rule: reports.Rule{
-			ID: "policy.removable", Level: reports.LevelWarning, Source: policyGuide,
-			Statement: "An object can be removed, also by controllers and if it is older than the policy.",
-			Change:    "Let the validation be true for DELETE, and for objects with a deletionTimestamp.",
-		},
-		Scope: check.Inputs,
-		Run:   func(p *check.Pass) check.Outcome { return check.Join(deletableIfOlder(p), removable(p)) },
-	}
-}
-
 // Deleting returns the deletion of a stored object.
 func Deleting(old object) check.Step {
 	return check.Step{ID: "delete", Title: "DELETE", Verb: check.Delete, Old: old}
@@ -153,7 +141,7 @@ func deletable(p *check.Pass, old object) check.Outcome {
 	byCollector.User = garbageCollector()
 	for _, step := range []check.Step{byCollector, deletingAll(old)} {
 		if r := p.Do(step); r.Denied() {
-			return allows(r, "{denier} lets a user delete the sample, but denies this request of a controller")
+			return allows(r, "the webhook lets a user delete the sample, but denies this request of a controller")
 		}
 	}
 	return check.Passed(byUser)
@@ -172,7 +160,7 @@ func finalizable(p *check.Pass, old object) check.Outcome {
 		return check.Failedf(r, "the object stays forever, because a patch adds a finalizer again during its deletion")
 	}
 	return allowsIfValid(p, finalize(p, old),
-		"the object stays forever if it has a finalizer, because {denier} denies the update that removes it")
+		"the object stays forever if it has a finalizer, because the webhook denies the update that removes it")
 }
 
 func removableIfOlder(p *check.Pass) check.Outcome {
@@ -272,9 +260,7 @@ func deletableIfOlder(p *check.Pass) check.Outcome {
 		return check.Passed(r)
 	}
 	if r.Denied() && r.Reason() == created.Reason() {
-		_, reason := denier(r)
-		return check.Failed(check.Finding{Result: r, Cause: resource.Kind + " " + r.ID, Expect: "allowed",
-			Message: "nobody can delete an object that is older than this validation" + reason})
+		return failedForKind(p, r, "nobody can delete an object that is older than this validation")
 	}
 	return check.Passed(r)
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -57,18 +56,6 @@ func validResultChecks() []*check.Check {
 	}}
 }
 
-func policyValidResultCheck() *check.Check {
-	return &check.Check{
-		Rule: reports.Rule{
-			ID: "policy.valid-result", Level: reports.LevelWarning, Source: policyGuide,
-			Statement: "If an object is valid, it is still valid after a mutating policy.",
-			Change: "Use only values that the kind allows. Do not change immutable fields, such as the containers " +
-				"of a pod, in an UPDATE.",
-		},
-		Scope: check.Inputs, Requests: sendRequests, Observe: validResult,
-	}
-}
-
 // validResult evaluates a patch, unless it fills an edited field with zero values. Then the object
 // may be of no use anyway.
 func validResult(p *check.Pass, r *check.Result) check.Outcome {
@@ -86,7 +73,7 @@ func validZeros(p *check.Pass, r *check.Result) check.Outcome {
 }
 
 func staysValid(p *check.Pass, r *check.Result) check.Outcome {
-	if !r.IsChanged() && !reachesMutating(r) || r.ID == ownResult {
+	if !reachesMutating(r) || r.ID == ownResult {
 		return notChanged()
 	}
 	if isMadeInvalid(p, r) {
@@ -96,16 +83,14 @@ func staysValid(p *check.Pass, r *check.Result) check.Outcome {
 }
 
 func madeInvalid(r *check.Result) check.Finding {
-	f := check.Finding{Result: r, Expect: "allowed",
-		Message: "the API server rejects the patched object: " + withoutName(r)}
+	f := check.Finding{Result: r, Message: "the API server rejects the patched object: " + withoutName(r)}
 	return f.Blame(r.InvalidFields()...)
 }
 
 // isMadeInvalid reports whether the API server rejects a request only because admission has changed its object.
 func isMadeInvalid(p *check.Pass, r *check.Result) bool {
-	hasFailed := func(step decision.Step) bool { return step.Outcome == decision.Failed }
 	switch {
-	case !r.IsChanged(), !r.Rejected(), r.Code == http.StatusConflict, slices.ContainsFunc(r.Decisions, hasFailed):
+	case !r.IsChanged(), !r.Rejected(), r.Code == http.StatusConflict:
 		return false
 	case !p.Control(r.Step, check.AllWebhooks).Allowed():
 		return false

@@ -1,30 +1,23 @@
-// Package samples finds the objects from which searches and checks start: those in the cases of tables, and
-// those in the directory samples of a project.
+// Package samples finds the objects in the cases of tables, from which checks start.
 package samples
 
 import (
 	"encoding/json"
 	"fmt"
-	"path/filepath"
 	"reflect"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // Set has the objects that cases send in the same surroundings.
 type Set struct {
-	// Table is the first table with such a case.
-	Table *tables.Table
-	// Context has the namespace, and the objects that the cases create themselves.
-	casetext.Context
-	// Objects are all objects that exist besides the policies and the CRDs.
+	// Namespace stands for the namespaces of the cases.
+	Namespace check.Object
+	// Objects are all objects that exist besides the manifests of the webhook.
 	Objects []check.Object
 	Samples []*check.Sample
 }
@@ -34,18 +27,12 @@ func Sets(all []*tables.Table) []*Set {
 	var sampleSets []*Set
 	byContent := map[string]*Set{}
 	for _, table := range all {
-		var bindings []format.Object
-		for _, m := range table.Manifests {
-			if m.IsAdmissionConfiguration() && !m.IsPolicy() {
-				bindings = append(bindings, m.Object)
-			}
-		}
 		for _, c := range table.Cases {
 			s := setOf(table, c, check.Namespace)
 			if s == nil {
 				continue
 			}
-			key, _ := json.Marshal([]any{s.Namespace, s.Setup, s.Objects, bindings}) // no error for decoded JSON
+			key, _ := json.Marshal([]any{s.Namespace, s.Objects}) // no error for decoded JSON
 			set := byContent[string(key)]
 			if set == nil { // each set has its own namespace, because the labels differ
 				set = setOf(table, c, fmt.Sprintf("%s-%d", check.Namespace, len(sampleSets)+1))
@@ -66,16 +53,6 @@ func Sets(all []*tables.Table) []*Set {
 
 func (s *Set) namespace() string { return format.Object(s.Namespace).Unstructured().GetName() }
 
-// Portable returns the samples without the namespace of the set.
-func (s *Set) Portable() []*check.Sample {
-	for _, sample := range s.Samples {
-		if format.Object(sample.Object).Unstructured().GetNamespace() == s.namespace() {
-			sample.Object = edit.Without(sample.Object, "metadata", "namespace")
-		}
-	}
-	return s.Samples
-}
-
 // setOf returns the set of one case, or nil.
 func setOf(table *tables.Table, c *format.LoadedCase, namespace string) *Set {
 	vars := format.Vars{Case: "sample", Namespace: namespace}
@@ -91,7 +68,7 @@ func setOf(table *tables.Table, c *format.LoadedCase, namespace string) *Set {
 	own.SetName(namespace)
 	own.SetLabels(settings.Labels)
 	own.SetAnnotations(settings.Annotations)
-	s := &Set{Table: table, Context: casetext.Context{Namespace: own.Object}, Objects: tables.Objects(table.Manifests)}
+	s := &Set{Namespace: own.Object, Objects: tables.Objects(table.Manifests)}
 	shared, changed := setup[:min(table.SharedSetup, len(setup))], []format.Object{}
 	for i := range c.Steps {
 		step, err := c.ResolveStep(i, vars)
@@ -110,13 +87,9 @@ func setOf(table *tables.Table, c *format.LoadedCase, namespace string) *Set {
 			}
 		}
 	}
-	for i, object := range setup {
-		if slices.ContainsFunc(changed, isSameAs(object)) {
-			continue
-		}
-		s.Objects = append(s.Objects, object)
-		if i >= len(shared) {
-			s.Setup = append(s.Setup, object)
+	for _, object := range setup {
+		if !slices.ContainsFunc(changed, isSameAs(object)) {
+			s.Objects = append(s.Objects, object)
 		}
 	}
 	return s
@@ -144,24 +117,4 @@ func isSameAs(a format.Object) func(format.Object) bool {
 		x, y := a.Unstructured(), b.Unstructured()
 		return b != nil && x.GetKind() == y.GetKind() && x.GetName() == y.GetName()
 	}
-}
-
-// Dir returns the directory samples beside a directory or beside its parent, as config/samples is beside
-// config/crd. It returns "" if there is none.
-func Dir(sandbox *source.Sandbox, dir string) string {
-	for _, up := range []string{"..", "../.."} {
-		path := filepath.Join(dir, up, "samples")
-		if info, err := sandbox.Stat(path); err == nil && info.IsDir() {
-			return path
-		}
-	}
-	return ""
-}
-
-// Of returns a sample for each manifest.
-func Of(manifests []*manifest.Object) (all []*check.Sample) {
-	for _, m := range manifests {
-		all = append(all, &check.Sample{Object: m.Object, Position: m.Position, Source: check.Similar})
-	}
-	return all
 }

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -29,6 +28,11 @@ func setupUser() check.User {
 	return check.User{Username: "gatehouse-setup", Groups: []string{"system:masters"}}
 }
 
+// userOfCases returns the user who makes the requests of a case that names none.
+func userOfCases() check.User {
+	return check.User{Username: "admin", Groups: []string{"system:masters"}}
+}
+
 // collectionPath returns the URL path of the objects in the namespace of an object.
 func collectionPath(r *check.Resource, object Object) string {
 	return r.Path(namespaceOf(object), "", "")
@@ -44,19 +48,16 @@ func namespaceOf(object Object) string {
 	return cmp.Or(namespace, metav1.NamespaceDefault)
 }
 
-// Schemas keeps the schemas of built-in kinds, which take long to read. It is safe for concurrent use.
-type Schemas struct{ byKind sync.Map }
-
 // api is a client of the API server.
 type api struct {
 	client    *client.Client
 	resources map[schema.GroupVersionKind]*check.Resource
-	schemas   *Schemas
+	schemas   client.Schemas
 }
 
-func newAPI(config *rest.Config, schemas *Schemas) (*api, error) {
+func newAPI(config *rest.Config) (*api, error) {
 	c, err := client.New(config)
-	return &api{client: c, schemas: cmp.Or(schemas, &Schemas{})}, err
+	return &api{client: c}, err
 }
 
 // discover reads which resources the API server serves.
@@ -92,16 +93,7 @@ func (a *api) SchemaOf(object Object) *edit.Schema {
 	if defined := r.DefinedVersion().Schema; defined != nil {
 		return defined.OpenAPIV3Schema
 	}
-	kind := r.GroupVersion().WithKind(r.Kind)
-	read, _ := a.schemas.byKind.LoadOrStore(kind, sync.OnceValue(func() *edit.Schema {
-		converted := &edit.Schema{}
-		if published, err := a.client.Schema(kind); err == nil {
-			data, _ := json.Marshal(published) // both types are JSON Schemas
-			_ = json.Unmarshal(data, converted)
-		}
-		return converted
-	}))
-	return read.(func() *edit.Schema)()
+	return a.schemas.Get(a.client, r.GroupVersion().WithKind(r.Kind))
 }
 
 // send sends a request as a user.

@@ -19,7 +19,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
 // This file makes the steps of checks for a webhook.
@@ -87,7 +86,7 @@ func (w *Webhook) withoutDefaults(ctx context.Context, r check.Result) *check.Re
 	w.removeObject(ctx)
 	complete := func(object Object) Object {
 		path := collectionPath(w.ResourceOf(object), object) + "?dryRun=All"
-		return w.prepare(ctx, http.MethodPost, path, w.withToken(object)).Fields()
+		return w.prepare(ctx, http.MethodPost, path, asInCluster(object)).Fields()
 	}
 	want, schema := complete(*shown), w.SchemaOf(*shown)
 	chosen := edit.Diff(schema, want, complete(*shown)) // such as the uid
@@ -105,22 +104,6 @@ func (w *Webhook) withoutDefaults(ctx context.Context, r check.Result) *check.Re
 		r.Body = edit.MergePatch(r.Old, edit.Between(original, edit.Merged(original, r.Body)).Apply(r.Old))
 	}
 	return &r
-}
-
-// Use prepares the webhook for other samples than its own. Objects without a namespace get the first one.
-func (w *Webhook) Use(ctx context.Context, namespaces, objects []Object, samples []*check.Sample) error {
-	w.hider = secrets.NewHider(slices.Concat(w.Objects(), objects, objectsOf(samples))...)
-	w.forwarder.locked(func() { w.forwarder.hider = w.hider })
-	w.samples = samples
-	for _, s := range w.Written {
-		isSent := slices.ContainsFunc(samples, func(sent *check.Sample) bool { return sent.Position == s.Position })
-		if !isSent && !w.isNamed(s.Object) && !w.Manifests.Has(s.Object) {
-			objects = append(objects, s.Object)
-		}
-	}
-	err := w.use(ctx, namespaces, objects, samples)
-	w.chooseWrites(ctx)
-	return err
 }
 
 // chooseWrites decides whether steps are dry runs: only if no webhook declares side effects, and the

@@ -101,7 +101,7 @@ func (w *Webhook) generatedSamples(written []*check.Sample) (generated []*check.
 			continue
 		}
 		for _, h := range w.Manifests.AllWebhooks() {
-			selection := selectionOf(h)
+			selection := selection{h}
 			isNeeded := selection.Names(r) || r.IsConvertedBy(h)
 			if isNeeded && !w.hasSampleFor(selection, r, slices.Concat(written, generated)) {
 				generated = append(generated, w.selectedForm(selection, plain))
@@ -127,7 +127,7 @@ func (w *Webhook) plainSamples() (samples []*check.Sample) {
 
 // hasSampleFor reports whether a sample of a resource has the namespace and the labels that a selection
 // asks for. Only samples that get variations count.
-func (w *Webhook) hasSampleFor(selection Selection, r *check.Resource, samples []*check.Sample) bool {
+func (w *Webhook) hasSampleFor(selection selection, r *check.Resource, samples []*check.Sample) bool {
 	namespace, labels := selection.namespace(), sets.KeySet(selection.labels(r))
 	return slices.ContainsFunc(samples, func(s *check.Sample) bool {
 		if !s.IsVaried() || w.ResourceOf(s.Object) != r {
@@ -140,7 +140,7 @@ func (w *Webhook) hasSampleFor(selection Selection, r *check.Resource, samples [
 }
 
 // selectedForm returns a plain sample with a name, and with the namespace and the labels of a selection.
-func (w *Webhook) selectedForm(selection Selection, plain *check.Sample) *check.Sample {
+func (w *Webhook) selectedForm(selection selection, plain *check.Sample) *check.Sample {
 	r := w.ResourceOf(plain.Object)
 	object := edit.With(plain.Object, "gatehouse-"+r.Resource+"-"+r.Version, "metadata", "name")
 	object = w.inNamespace(object, selection.namespace())

@@ -1,12 +1,10 @@
-// Package undertest has what checks can test: a [Webhook] behind its forwarder, or [Policies] with the
-// CRDs. Both implement [check.UnderTest].
+// Package undertest runs a [Webhook] behind an API server and a forwarder, as a [check.UnderTest].
 package undertest
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/url"
 	"reflect"
@@ -16,7 +14,6 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
@@ -30,29 +27,21 @@ import (
 // Object is a Kubernetes object as decoded JSON.
 type Object = check.Object
 
-// cluster is an API server on which steps are made. Webhook and Policies build on it.
+// cluster is an API server on which steps are made.
 type cluster struct {
 	// Requests is the number of steps that were made.
 	Requests int
-	// Setup is that of the steps and the samples that have none.
-	Setup []Object
 	*api
 
-	target runner.Target
-	// selections returns what the webhooks or the policies select.
-	selections      func() []Selection
-	addsTokens      bool // to pods, as the plugin ServiceAccount does
+	target          runner.Target
 	needsRealWrites bool
 	state           state
 	setUpAt         time.Time // when the setup has last got an object
 	hider           secrets.Hider
 	err             error
 
-	// namespaces has each namespace as use has left it, and labeled has it as Prepare has.
-	namespaces, labeled map[string]Object
-	users               sets.Set[string] // that may do everything
-	// beforeWrite keeps what is under test from seeing the next writes.
-	beforeWrite func(context.Context)
+	// namespaces has those of the samples, by name.
+	namespaces map[string]Object
 }
 
 // Err returns the first error of the environment.
@@ -74,10 +63,9 @@ type state struct {
 func (c *cluster) makeRequest(r *check.Result, send func(*client.Request) *client.Response) {
 	step := r.Step
 	c.Requests++
-	r.Previous = c.state.stored
 	object, body := step.Old, step.Body
 	if step.Verb == check.Create {
-		object, body = body, c.withToken(body)
+		object, body = body, asInCluster(body)
 	}
 	resource := c.ResourceOf(object)
 	method, path := http.MethodPost, objectPath(resource, object)
@@ -97,9 +85,6 @@ func (c *cluster) makeRequest(r *check.Result, send func(*client.Request) *clien
 	case check.DeleteCollection:
 		method, path, body = http.MethodDelete, collectionPath(resource, object), deleteNow()
 		query.Set("fieldSelector", "metadata.name="+nameOf(object))
-	}
-	if step.IsStrict && method != http.MethodDelete {
-		query.Set("fieldValidation", metav1.FieldValidationStrict)
 	}
 	isDryRun := body != nil && (step.Mode == check.DryRun || step.Mode == check.Auto && !c.needsRealWrites)
 	switch {
@@ -137,13 +122,6 @@ func (c *cluster) fill(r *check.Result, request string, answer *client.Response)
 	}
 }
 
-func (c *cluster) withToken(object Object) Object {
-	if c.addsTokens {
-		return asInCluster(object)
-	}
-	return object
-}
-
 // asInCluster returns an object as webhooks get it in a cluster.
 func asInCluster(object Object) Object {
 	if object["apiVersion"] == "v1" && object["kind"] == "Pod" {
@@ -157,25 +135,9 @@ func (c *cluster) canSend(step check.Step) bool {
 	return c.err == nil && (step.Verb == check.Create || nameOf(step.Old) != "")
 }
 
-// setupOf returns the objects that a step needs besides its own.
-func (c *cluster) setupOf(step check.Step) []Object {
-	setup := step.Setup
-	if setup == nil {
-		setup = c.Setup
-	}
-	for _, override := range step.Overrides {
-		isReplaced := func(o Object) bool { return o["kind"] == override["kind"] && nameOf(o) == nameOf(override) }
-		if i := slices.IndexFunc(setup, isReplaced); i >= 0 {
-			setup = slices.Clone(setup)
-			setup[i] = override
-		}
-	}
-	return setup
-}
-
 // hasSetup reports whether the API server has the setup of a step.
 func (c *cluster) hasSetup(step check.Step) bool {
-	return slices.EqualFunc(c.setupOf(step), c.state.setup, func(a, b Object) bool { return reflect.DeepEqual(a, b) })
+	return slices.EqualFunc(step.Setup, c.state.setup, func(a, b Object) bool { return reflect.DeepEqual(a, b) })
 }
 
 // isArranged reports whether the API server has the state that a step needs.
@@ -191,7 +153,7 @@ func (c *cluster) arrange(ctx context.Context, step check.Step) bool {
 		return true
 	}
 	c.removeObject(ctx)
-	isArranged := c.hasSetup(step) || c.replaceSetup(ctx, c.setupOf(step)) == nil
+	isArranged := c.hasSetup(step) || c.replaceSetup(ctx, step.Setup) == nil
 	if step.Old != nil && isArranged {
 		isArranged = c.store(ctx, step.Old, step.IsDeleting)
 	}
@@ -200,7 +162,7 @@ func (c *cluster) arrange(ctx context.Context, step check.Step) bool {
 
 // store stores the object of a step, and reports whether the API server has accepted it.
 func (c *cluster) store(ctx context.Context, object Object, isDeleting bool) bool {
-	answer := c.create(ctx, c.withToken(object))
+	answer := c.create(ctx, asInCluster(object))
 	if answer.Status().Reason == metav1.StatusReasonAlreadyExists { // it belongs to the manifests or to a controller
 		c.state.gap = reports.Gap{
 			Key: "name", Reason: "a sample cannot be stored, because another object has its name",
@@ -286,42 +248,12 @@ func (c *cluster) inNamespace(object Object, fallback string) Object {
 	return edit.With(object, cmp.Or(namespace, fallback), "metadata", "namespace")
 }
 
-// use creates the objects that steps need, and lets the users of the samples do everything. Namespaces that
-// exist get the labels. The first namespace is that of the objects and the samples that have none.
-func (c *cluster) use(ctx context.Context, namespaces, objects []Object, samples []*check.Sample) error {
-	c.removeObject(ctx)
-	errs, own := []error{c.err}, nameOf(namespaces[0])
-	c.namespaces, c.labeled, c.users = map[string]Object{}, map[string]Object{}, sets.New(userOfCases().Username)
-	for _, object := range slices.Concat(namespaces, objects) {
-		switch r := c.ResourceOf(object); {
-		case r == nil || nameOf(object) == "":
-		case object["kind"] == "Namespace":
-			c.namespaces[nameOf(object)] = object
-			errs = append(errs, c.install(ctx, object))
-			errs = append(errs, c.prepare(ctx, http.MethodPatch, objectPath(r, object), object).Err())
-		default:
-			c.Setup = append(slices.Clone(c.Setup), c.inNamespace(object, own))
-		}
+// Namespace returns the namespace with a name.
+func (c *cluster) Namespace(name string) Object {
+	if known := c.namespaces[name]; known != nil {
+		return known
 	}
-	if err := c.replaceSetup(ctx, c.Setup); err != nil {
-		err = fmt.Errorf("the API server rejects an object that the rules need: %w", err)
-		errs = append(errs, &reports.InputError{Err: err})
-	}
-	subjects, known := []Object{{"kind": "Group", "name": check.ControllerGroup}}, sets.New("")
-	for _, s := range samples {
-		s.Object = c.inNamespace(s.Object, own)
-		if name, _ := get(s.Object, "metadata", "namespace").(string); !known.Has(name) {
-			errs = append(errs, c.install(ctx, newNamespace(name, nil)))
-			known.Insert(name)
-		}
-		if s.User != nil {
-			subjects = append(subjects, Object{"kind": "User", "name": s.User.Username})
-			c.users.Insert(s.User.Username)
-		}
-	}
-	binding := newBinding("cluster-admin", subjects...)
-	binding["metadata"] = Object{"generateName": ownPrefix}
-	return errors.Join(append(errs, c.install(ctx, binding), c.waitUntilInEffect(ctx))...)
+	return newNamespace(name, nil)
 }
 
 // objectsOf returns the objects of samples.

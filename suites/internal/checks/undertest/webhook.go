@@ -53,9 +53,7 @@ type Options struct {
 	Tables *tables.Set
 	// Handler makes the webhook's handler if it runs in this process. It must not change dir.
 	Handler func(config *rest.Config, dir string) (http.Handler, error)
-	// OmitsTokens sends pods as they are written, without what the plugin ServiceAccount adds in a cluster.
-	OmitsTokens bool
-	Waits       Waits
+	Waits   Waits
 }
 
 // Results say what has happened to a webhook. They stay valid after Close.
@@ -144,17 +142,10 @@ func (w *Webhook) addsFinalizer(ctx context.Context, step check.Step) bool {
 // Start starts an API server, installs the manifests, starts the webhook and registers it. A process that does
 // not become ready is no error; see StartError. Call Close in any case.
 func (w *Webhook) Start(ctx context.Context, options target.Options) error {
-	w.counts, w.hider, w.addsTokens = newCounts(), secrets.NewHider(w.Objects()...), !w.OmitsTokens
+	w.counts, w.hider = newCounts(), secrets.NewHider(w.Objects()...)
 	w.finalizes = map[schema.GroupResource]bool{}
 	w.namespaces = map[string]Object{}
 	w.crashes, w.survived = map[string][]*check.Result{}, sets.New[string]()
-	w.beforeWrite = func(context.Context) {}  // no webhook is called for the user who prepares steps
-	w.selections = func() (all []Selection) { // the process may change them
-		for _, h := range w.Manifests.Webhooks {
-			all = append(all, selectionOf(h))
-		}
-		return all
-	}
 	if w.Config.Run != nil {
 		w.Manifests.Program = w.Config.Run.Command[0]
 	}
@@ -214,7 +205,7 @@ func (w *Webhook) open(ctx context.Context, options target.Options) (err error) 
 	if w.runner, err = runner.New(unobserved{opened}, scripted); err != nil {
 		return err
 	}
-	w.api, err = newAPI(opened.RESTConfig(), nil)
+	w.api, err = newAPI(opened.RESTConfig())
 	return err
 }
 

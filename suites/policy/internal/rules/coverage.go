@@ -1,14 +1,12 @@
 package rules
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 )
 
 // Coverage counts the results of the expressions in policies and CRDs.
@@ -26,7 +24,7 @@ func NewCoverage(manifests []*manifest.Object) *Coverage {
 	for _, m := range manifests {
 		var all []rule
 		if m.IsCRD() {
-			all = rulesOf(m, true)
+			all = rulesOf(m)
 		} else {
 			for _, x := range Expressions(m) {
 				all = append(all, rule{Expression: x, line: format.PositionOf(m, x.Path).Line})
@@ -58,22 +56,16 @@ func (c *Coverage) Policies() []reports.PolicyCoverage {
 	return policies
 }
 
-// First returns the path of the same rule in the first version of a CRD that has it. It returns other
-// paths unchanged.
-func (c *Coverage) First(m *manifest.Object, path string) string {
-	return cmp.Or(c.first[m][path], path)
-}
-
 // Add counts the evaluations in the steps of a decision. The server has the manifests.
 func (c *Coverage) Add(manifests []*manifest.Object, steps []decision.Step) {
 	for _, step := range steps {
-		m := Owner(manifests, check.Expression{Kind: step.Plugin, Name: step.Configuration})
+		m := Owner(manifests, Place{Kind: step.Plugin, Name: step.Configuration})
 		if c.counts[m] == nil {
 			continue
 		}
 		expressions := c.counts[m].Expressions
 		for _, evaluation := range step.Evaluations {
-			path := c.First(m, evaluation.Expression)
+			path := c.first[m][evaluation.Expression]
 			i := slices.IndexFunc(expressions, func(e reports.ExpressionCoverage) bool { return e.Path == path })
 			if i >= 0 {
 				count(&expressions[i], step, evaluation)
@@ -83,15 +75,15 @@ func (c *Coverage) Add(manifests []*manifest.Object, steps []decision.Step) {
 }
 
 func count(e *reports.ExpressionCoverage, step decision.Step, evaluation decision.Evaluation) {
-	x := check.ExpressionOf(step, evaluation)
+	x := PlaceOf(step, evaluation)
 	switch evaluation.Result {
 	case decision.True: // a variable can have any type
 		e.True, e.Boolean = e.True+1, e.Boolean || x.IsVariable()
 	case decision.False:
 		e.False, e.Boolean = e.False+1, e.Boolean || x.IsVariable()
 	case decision.Error:
-		if slices.ContainsFunc(check.Errors(step), func(failed check.ExpressionError) bool {
-			return failed.Expression == x || failed.Reader == x
+		if slices.ContainsFunc(errorsIn(step), func(failed expressionError) bool {
+			return failed.Place == x || failed.Reader == x
 		}) {
 			e.Errors++
 		}

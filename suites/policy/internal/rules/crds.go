@@ -18,7 +18,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // rule is an expression of a CRD, with its line and its estimated cost.
@@ -32,15 +31,14 @@ type rule struct {
 // messageExpressions.
 type ruleList struct {
 	manifest *manifest.Object
-	version  string
 	rules    []rule
 	// first has the first path of each expression, by its path in a schema and its text.
 	first map[[2]string]string
 }
 
-// rulesOf returns the rules of a CRD, optionally with the costs that an API server estimates.
+// rulesOf returns the rules of a CRD, with the costs that an API server estimates.
 // There are no rules if the CRD is invalid: the API server will reject it.
-func rulesOf(m *manifest.Object, hasCosts bool) []rule {
+func rulesOf(m *manifest.Object) []rule {
 	l := ruleList{manifest: m, first: map[[2]string]string{}}
 	var crd apiextensionsv1.CustomResourceDefinition
 	if runtime.DefaultUnstructuredConverter.FromUnstructured(m.Object, &crd) != nil {
@@ -53,12 +51,8 @@ func rulesOf(m *manifest.Object, hasCosts bool) []rule {
 				&schema, nil) != nil {
 			continue
 		}
-		var context *validation.CELSchemaContext
-		if hasCosts {
-			context = validation.RootCELContext(&schema)
-		}
-		l.version = version.Name
-		l.add(fmt.Sprintf("spec.versions[%d].schema.openAPIV3Schema", i), nil, &schema, context)
+		context := validation.RootCELContext(&schema)
+		l.add(fmt.Sprintf("spec.versions[%d].schema.openAPIV3Schema", i), &schema, context)
 	}
 	slices.SortStableFunc(l.rules, func(a, b rule) int {
 		return cmp.Or(a.line-b.line, strings.Compare(a.Path, b.Path))
@@ -68,15 +62,13 @@ func rulesOf(m *manifest.Object, hasCosts bool) []rule {
 
 // add adds the rules of a schema and of the schemas in it. The context is nil where the API server
 // does not estimate costs.
-func (l *ruleList) add(path string, field edit.Path, schema *apiextensions.JSONSchemaProps,
-	context *validation.CELSchemaContext) {
+func (l *ruleList) add(path string, schema *apiextensions.JSONSchemaProps, context *validation.CELSchemaContext) {
 	costs, messageCosts := ruleCosts(schema, context)
 	for i, rule := range schema.XValidations {
 		at := fmt.Sprintf("%s.x-kubernetes-validations[%d]", path, i)
-		l.addExpression(at+".rule", field, rule.Rule, costs[i])
-		l.rules[len(l.rules)-1].HasOptionalOld = rule.OptionalOldSelf != nil && *rule.OptionalOldSelf
+		l.addExpression(at+".rule", rule.Rule, costs[i])
 		if rule.MessageExpression != "" {
-			l.addExpression(at+".messageExpression", field, rule.MessageExpression, messageCosts[i])
+			l.addExpression(at+".messageExpression", rule.MessageExpression, messageCosts[i])
 		}
 	}
 	for name, property := range schema.Properties {
@@ -84,26 +76,26 @@ func (l *ruleList) add(path string, field edit.Path, schema *apiextensions.JSONS
 		if strings.ContainsAny(name, ".[") {
 			step = fmt.Sprintf("[%q]", name)
 		}
-		l.add(path+".properties"+step, field.Child(name), &property, context.ChildPropertyContext(&property, name))
+		l.add(path+".properties"+step, &property, context.ChildPropertyContext(&property, name))
 	}
 	if schema.Items != nil && schema.Items.Schema != nil {
-		l.add(path+".items", field.Child(Any), schema.Items.Schema, context.ChildItemsContext(schema.Items.Schema))
+		l.add(path+".items", schema.Items.Schema, context.ChildItemsContext(schema.Items.Schema))
 	}
 	if more := schema.AdditionalProperties; more != nil && more.Schema != nil {
-		l.add(path+".additionalProperties", field.Child(Any), more.Schema,
+		l.add(path+".additionalProperties", more.Schema,
 			context.ChildAdditionalPropertiesContext(more.Schema))
 	}
 	for i := range schema.AllOf {
-		l.add(fmt.Sprintf("%s.allOf[%d]", path, i), field, &schema.AllOf[i], nil)
+		l.add(fmt.Sprintf("%s.allOf[%d]", path, i), &schema.AllOf[i], nil)
 	}
 }
 
-func (l *ruleList) addExpression(path string, field edit.Path, text string, cost uint64) {
+func (l *ruleList) addExpression(path string, text string, cost uint64) {
 	x := newExpression(l.manifest, path, text)
 	_, inSchema, _ := strings.Cut(path, ".openAPIV3Schema")
 	place := [2]string{inSchema, x.Text}
 	l.first[place] = cmp.Or(l.first[place], path)
-	x.Version, x.Field, x.First = l.version, field, l.first[place]
+	x.First = l.first[place]
 	l.rules = append(l.rules, rule{x, format.PositionOf(l.manifest, path).Line, cost})
 }
 

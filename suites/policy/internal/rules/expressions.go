@@ -2,40 +2,25 @@ package rules
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// Any is a name in a path that stands for any item of a list, or any entry of a map.
-const Any = "*"
-
 // Expression is an expression of a policy, or a validation rule of a CRD or its messageExpression.
 type Expression struct {
-	check.Expression
+	Place
 	Text string
 	// Variable is the name of the variable that the expression defines, or "".
 	Variable string
-	// Version and Field say where a CRD has the expression. Field may have Any.
-	Version string
-	Field   edit.Path
-	// HasOptionalOld means that a rule with oldSelf is also evaluated without an old value.
-	HasOptionalOld bool
 	// First is the path of the same rule in the first version that has it. For a policy, it equals Path.
 	First string
 }
 
 // IsBoolean reports whether the expression must be true or false.
 func (x Expression) IsBoolean() bool { return x.IsValidation() || x.IsCondition() }
-
-var operationVariables = regexp.MustCompile(`\b(oldObject|oldSelf|request|deletionTimestamp|generation|resourceVersion)\b`)
-
-// KnowsOperation reports whether the result can differ between a creation and an update.
-func (x Expression) KnowsOperation() bool { return operationVariables.MatchString(x.Text) }
 
 // Brief returns the beginning of an expression, on one line.
 func Brief(text string, limit int) string {
@@ -59,14 +44,8 @@ var policyFields = []struct {
 	{"mutations", []string{"applyConfiguration.expression", "jsonPatch.expression"}},
 }
 
-// Expressions returns the expressions of a policy, or those in all served versions of a CRD.
+// Expressions returns the expressions of a policy.
 func Expressions(m *manifest.Object) (all []Expression) {
-	if m.IsCRD() {
-		for _, rule := range rulesOf(m, false) {
-			all = append(all, rule.Expression)
-		}
-		return all
-	}
 	for _, fields := range policyFields {
 		items, _ := edit.Path{"spec", fields.list}.Get(m.Object).([]any)
 		for i, item := range items {
@@ -86,23 +65,14 @@ func Expressions(m *manifest.Object) (all []Expression) {
 }
 
 func newExpression(m *manifest.Object, path, text string) Expression {
-	id := check.Expression{Kind: m.GetKind(), Name: m.GetName(), Path: path}
-	return Expression{Expression: id, Text: strings.TrimSpace(text), First: path}
+	id := Place{Kind: m.GetKind(), Name: m.GetName(), Path: path}
+	return Expression{Place: id, Text: strings.TrimSpace(text), First: path}
 }
 
 // Text returns the text at a path in a manifest, or "" if the field is not a string.
 func Text(m *manifest.Object, path string) string {
 	text, _ := pathOf(path).Get(m.Object).(string)
 	return strings.TrimSpace(text)
-}
-
-// Message returns the message of the validation with an expression, or "" if it is computed or absent.
-func Message(m *manifest.Object, expression string) string {
-	validation := expression[:strings.LastIndex(expression, ".")]
-	if Text(m, validation+".messageExpression") != "" {
-		return ""
-	}
-	return Text(m, validation+".message")
 }
 
 // pathOf returns the names in the path of a field in a manifest.

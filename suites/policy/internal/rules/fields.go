@@ -8,13 +8,11 @@ import (
 
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
-	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	apiservercel "k8s.io/apiserver/pkg/cel"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
@@ -35,8 +33,8 @@ type fieldChecker struct {
 	undefined []string
 }
 
-func newFieldChecker(server *undertest.Policies, policy *manifest.Object) *fieldChecker {
-	metadata := edit.Property(server.SchemaOf(check.Object{"apiVersion": "v1", "kind": "Namespace"}), "metadata")
+func (l *Linter) newFieldChecker(policy *manifest.Object) *fieldChecker {
+	metadata := edit.Property(l.schemaOf(corev1.SchemeGroupVersion.WithKind("Namespace")), "metadata")
 	complete := func(schema edit.Schema) *edit.Schema { // CRDs do not describe these fields
 		own := schema.Properties
 		schema.Properties = map[string]edit.Schema{"apiVersion": {}, "kind": {}}
@@ -45,16 +43,15 @@ func newFieldChecker(server *undertest.Policies, policy *manifest.Object) *field
 		return &schema
 	}
 	var objects schemas
-	for _, schema := range objectSchemas(server, policy) {
+	for _, schema := range l.objectSchemas(policy) {
 		objects = append(objects, complete(*schema))
 	}
-	kind := SpecOf(policy).ParamKind
-	params := complete(*server.SchemaOf(check.Object{"apiVersion": kind.APIVersion, "kind": kind.Kind}))
+	params := complete(*l.schemaOf(SpecOf(policy).Params()))
 	return &fieldChecker{names: map[string]schemas{"object": objects, "oldObject": objects, "params": {params}}}
 }
 
 // objectSchemas returns the schemas of the objects that a policy gets, as far as the API server has their kinds.
-func objectSchemas(server *undertest.Policies, policy *manifest.Object) (all schemas) {
+func (l *Linter) objectSchemas(policy *manifest.Object) (all schemas) {
 	for _, rule := range SpecOf(policy).MatchConstraints.ResourceRules {
 		for _, name := range rule.Resources {
 			switch resource, subresource, _ := strings.Cut(name, "/"); {
@@ -67,11 +64,11 @@ func objectSchemas(server *undertest.Policies, policy *manifest.Object) (all sch
 			}
 		}
 	}
-	selection := selectionOf(SpecOf(policy).MatchConstraints, admissionregistrationv1.MatchResources{})
-	selection.IsExact = true
-	for _, r := range server.Resources() {
-		if selection.Names(r) {
-			all = append(all, server.SchemaOf(r.Empty()))
+	spec := SpecOf(policy)
+	for _, r := range l.served {
+		isMatched := func(subresource string) bool { return spec.matches(r, subresource) }
+		if isMatched("") || slices.ContainsFunc(r.Subresources, isMatched) {
+			all = append(all, l.schemaOf(r.GroupVersion().WithKind(r.Kind)))
 		}
 	}
 	if all == nil {
@@ -171,7 +168,7 @@ func listsOf(items schemas) (lists schemas) {
 // entriesOf returns the schemas of the items of lists, and of the values of maps.
 func entriesOf(collections schemas) (entries schemas) {
 	for _, schema := range collections {
-		entries = append(entries, edit.SchemaAt(schema, edit.Path{Any}))
+		entries = append(entries, edit.SchemaAt(schema, edit.Path{"*"}))
 	}
 	return entries
 }

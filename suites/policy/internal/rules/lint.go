@@ -3,14 +3,16 @@ package rules
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/apiserver/pkg/util/webhook"
@@ -19,49 +21,120 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 const readme = "suites/policy/README.md"
 
-// Checks returns the checks that show what an API server knows about the manifests without any request.
-func Checks(server *undertest.Policies, all []*manifest.Object) []*check.Check {
-	forEach := func(run func(context.Context, *undertest.Policies, *manifest.Object) check.Outcome) check.Func {
-		return func(p *check.Pass) check.Outcome {
-			return check.Each(all, func(m *manifest.Object) check.Outcome {
-				return run(p.Context(), server, m).For(m.GetName())
-			})
-		}
-	}
-	return []*check.Check{{
-		Rule: reports.Rule{
-			ID: "policy.types", Level: reports.LevelWarning, Source: readme,
-			Statement: "The expressions fit the schemas of the kinds that the policy matches.",
-			Change:    "Correct the expression. API servers only warn about it, and has() is always false for an unknown field.",
-		},
-		Needs: check.NeedServer, Only: check.Mutating | check.Validating, Run: forEach(checkTypes),
-	}, {
-		Rule: reports.Rule{
-			ID: "policy.resources", Level: reports.LevelWarning, Source: readme,
-			Statement: "The resources in rules exist.",
-			Change:    "Use the group, the version and the plural name that kubectl api-resources shows.",
-		},
-		Needs: check.NeedServer, Only: check.Mutating | check.Validating, Run: forEach(checkResources),
-	}, {
-		Rule: reports.Rule{
-			ID: "policy.served", Level: reports.LevelWarning, Source: readme,
-			Statement: "API servers serve a CRD as it is written.",
-			Change:    "Omit caBundle if another program writes it.",
-		},
-		Needs: check.NeedServer, Only: check.CRD, Run: forEach(checkServed),
-	}}
+// Finding is a mistake in a manifest.
+type Finding struct {
+	Rule  reports.Rule
+	Place Place
+	// Key distinguishes the findings of a rule in one manifest. Fault is the same for copies of a mistake.
+	Key, Fault string
+	Message    string
+	// Change and Level replace those of the rule.
+	Change string
+	Level  reports.Level
 }
 
-func failed(m *manifest.Object, path, cause, message string) check.Outcome {
-	at := check.Expression{Kind: m.GetKind(), Name: m.GetName(), Path: path}
-	return check.Failed(check.Finding{Expression: at, Cause: cause, Fault: message, Message: message, IsCertain: true})
+// TypesRule returns the rule for the expressions of a policy.
+func TypesRule() reports.Rule {
+	return reports.Rule{
+		ID: "policy.types", Level: reports.LevelWarning, Source: readme,
+		Statement: "The expressions fit the schemas of the kinds that the policy matches.",
+		Change:    "Correct the expression. API servers only warn about it, and has() is always false for an unknown field.",
+	}
+}
+
+// ResourcesRule returns the rule for the resources in a policy or a binding.
+func ResourcesRule() reports.Rule {
+	return reports.Rule{
+		ID: "policy.resources", Level: reports.LevelWarning, Source: readme,
+		Statement: "The resources in rules exist.",
+		Change:    "Use the group, the version and the plural name that kubectl api-resources shows.",
+	}
+}
+
+// ServedRule returns the rule for a CRD.
+func ServedRule() reports.Rule {
+	return reports.Rule{
+		ID: "policy.served", Level: reports.LevelWarning, Source: readme,
+		Statement: "API servers serve a CRD as it is written.",
+		Change:    "Omit caBundle if another program writes it.",
+	}
+}
+
+// Linter checks manifests with the resources and the schemas of an API server that has them.
+type Linter struct {
+	client  *client.Client
+	served  []client.Resource
+	builtin *client.Schemas
+	custom  map[schema.GroupVersionKind]*edit.Schema
+}
+
+// NewLinter reads the resources of an API server on which some manifests are installed.
+func NewLinter(
+	ctx context.Context, c *client.Client, builtin *client.Schemas, installed []*manifest.Object,
+) (*Linter, error) {
+	served, err := c.Resources(ctx)
+	if err != nil {
+		return nil, err
+	}
+	l := &Linter{client: c, served: served, builtin: builtin, custom: map[schema.GroupVersionKind]*edit.Schema{}}
+	for _, m := range installed {
+		if !m.IsCRD() {
+			continue
+		}
+		spec := CRDOf(m).Spec
+		for _, version := range spec.Versions {
+			kind := schema.GroupVersionKind{Group: spec.Group, Version: version.Name, Kind: spec.Names.Kind}
+			l.custom[kind] = version.Schema.OpenAPIV3Schema // API servers require it
+		}
+	}
+	return l, nil
+}
+
+// schemaOf returns the schema of a kind. It is empty if the API server publishes none.
+func (l *Linter) schemaOf(kind schema.GroupVersionKind) *edit.Schema {
+	if defined := l.custom[kind]; defined != nil {
+		return defined
+	}
+	return l.builtin.Get(l.client, kind)
+}
+
+// Lint returns the mistakes in a policy, a binding or a CRD. An error means that TypesRule is not
+// checked completely, because the API server has no result of its own type check.
+func (l *Linter) Lint(ctx context.Context, m *manifest.Object) ([]Finding, error) {
+	switch {
+	case m.IsCRD():
+		return checkServed(m), nil
+	case IsBinding(m):
+		return l.checkResources(m), nil
+	case m.IsPolicy():
+		operators, err := l.checkOperators(ctx, m)
+		return slices.Concat(l.checkFields(m), operators, l.checkResources(m)), err
+	}
+	return nil, nil
+}
+
+func newFinding(rule reports.Rule, m *manifest.Object, path, key, message string) Finding {
+	at := Place{Kind: m.GetKind(), Name: m.GetName(), Path: path}
+	return Finding{Rule: rule, Place: at, Key: key, Fault: message, Message: message}
+}
+
+// checkFields reports the fields that no kind has. An expression may be meant for only some of the kinds.
+func (l *Linter) checkFields(m *manifest.Object) (findings []Finding) {
+	fields := l.newFieldChecker(m)
+	for _, x := range Expressions(m) {
+		for _, name := range fields.undefinedIn(x) {
+			message := fmt.Sprintf("the type check fails: undefined field '%s'", name)
+			findings = append(findings, newFinding(TypesRule(), m, x.Path, x.Path+" "+name, message))
+		}
+	}
+	return findings
 }
 
 // overloadError matches an error in status.typeChecking, which has the format of the CEL compiler. It omits
@@ -70,57 +143,46 @@ func failed(m *manifest.Object, path, cause, message string) check.Outcome {
 var overloadError = regexp.MustCompile(
 	`ERROR: <input>:\d+:\d+: (found no matching overload for '.*' applied to '[^'0-9]*')`)
 
-// checkTypes reports the fields that no kind has, and the operators that fit none. An expression may be meant
-// for only some of the kinds.
-func checkTypes(ctx context.Context, server *undertest.Policies, m *manifest.Object) check.Outcome {
-	if !m.IsPolicy() {
-		return check.NotApplicable("API servers reject a CRD with wrong types")
-	}
-	outcome, fields := check.Passed(), newFieldChecker(server, m)
-	for _, x := range Expressions(m) {
-		for _, name := range fields.undefinedIn(x) {
-			message := fmt.Sprintf("the type check fails: undefined field '%s'", name)
-			outcome = check.Join(outcome, failed(m, x.Path, x.Path+" "+name, message))
-		}
-	}
+// checkOperators reports the operators that fit no kind.
+func (l *Linter) checkOperators(ctx context.Context, m *manifest.Object) (findings []Finding, _ error) {
 	if m.GetKind() != "ValidatingAdmissionPolicy" { // API servers check no others
-		return outcome
+		return nil, nil
 	}
-	warnings, err := typeWarnings(ctx, server, m)
+	warnings, err := l.typeWarnings(ctx, m.GetName())
 	if err != nil {
-		return check.Join(outcome, check.NotCheckedf("%v", err))
+		return nil, fmt.Errorf("the policy %s: %w", m.GetName(), err)
 	}
-	kinds := Matched(server, m)
+	spec := SpecOf(m)
+	kinds := slices.DeleteFunc(slices.Clone(l.served), func(r client.Resource) bool { return !spec.matches(r, "") })
 	for _, warning := range warnings {
 		text := errorsFor(kinds, warning.Warning)
 		for _, match := range overloadError.FindAllStringSubmatch(text, -1) {
 			if strings.Count(text, match[0]) >= len(kinds) {
-				outcome = check.Join(outcome,
-					failed(m, warning.FieldRef, warning.FieldRef, "the type check fails: "+match[1]))
+				message := "the type check fails: " + match[1]
+				findings = append(findings, newFinding(TypesRule(), m, warning.FieldRef, warning.FieldRef, message))
 			}
 		}
 	}
-	return outcome
+	return findings, nil
 }
 
 // errorsFor returns the paragraphs of a warning that are about some kinds. API servers also check kinds that a
 // rule does not match: for them, the group "" means any group.
-func errorsFor(kinds []*check.Resource, warning string) string {
+func errorsFor(kinds []client.Resource, warning string) string {
 	paragraphs := slices.DeleteFunc(strings.Split(warning, "\n\n"), func(paragraph string) bool {
-		return !slices.ContainsFunc(kinds, func(r *check.Resource) bool {
+		return !slices.ContainsFunc(kinds, func(r client.Resource) bool {
 			return strings.HasPrefix(paragraph, r.GroupVersion().WithKind(r.Kind).String()+": ")
 		})
 	})
 	return strings.Join(paragraphs, "\n")
 }
 
-func typeWarnings(
-	ctx context.Context, server *undertest.Policies, m *manifest.Object,
-) ([]admissionregistrationv1.ExpressionWarning, error) {
+func (l *Linter) typeWarnings(ctx context.Context, name string) ([]admissionregistrationv1.ExpressionWarning, error) {
+	const policies = "/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicies/"
 	var policy admissionregistrationv1.ValidatingAdmissionPolicy
-	stored, err := server.Read(ctx, m.Object)
-	if err := cmp.Or(err, runtime.DefaultUnstructuredConverter.FromUnstructured(stored, &policy)); err != nil {
-		return nil, fmt.Errorf("read the policy: %w", err)
+	stored := l.client.Send(ctx, &client.Request{Method: http.MethodGet, Path: policies + name})
+	if err := cmp.Or(stored.Err(), json.Unmarshal(stored.Body, &policy)); err != nil {
+		return nil, err
 	}
 	if policy.Status.TypeChecking == nil {
 		return nil, errors.New("the API server has not checked its types")
@@ -129,11 +191,8 @@ func typeWarnings(
 }
 
 // checkResources reports the resources in the rules of a policy or a binding that match nothing.
-func checkResources(_ context.Context, server *undertest.Policies, m *manifest.Object) check.Outcome {
-	if !m.IsAdmissionConfiguration() {
-		return check.NotApplicable("the manifest has no rules")
-	}
-	outcome, spec, served := check.Passed(), SpecOf(m), server.Resources()
+func (l *Linter) checkResources(m *manifest.Object) (findings []Finding) {
+	spec := SpecOf(m)
 	for _, list := range []struct {
 		path  string
 		rules []admissionregistrationv1.NamedRuleWithOperations
@@ -145,19 +204,20 @@ func checkResources(_ context.Context, server *undertest.Policies, m *manifest.O
 	} {
 		for i, rule := range list.rules {
 			for j, name := range rule.Resources {
-				if problem := whyUnmatched(served, rule.Rule, name); problem != "" {
-					outcome = check.Join(outcome, failed(m, fmt.Sprintf("%s[%d].resources[%d]", list.path, i, j), name,
-						fmt.Sprintf("the rule never matches %s: %s", name, problem)))
+				if problem := whyUnmatched(l.served, rule.Rule, name); problem != "" {
+					path := fmt.Sprintf("%s[%d].resources[%d]", list.path, i, j)
+					message := fmt.Sprintf("the rule never matches %s: %s", name, problem)
+					findings = append(findings, newFinding(ResourcesRule(), m, path, name, message))
 				}
 			}
 		}
 	}
-	return outcome
+	return findings
 }
 
 // whyUnmatched returns why a resource in a rule matches nothing, or "". It also returns "" if the rule has
 // a group of custom resources whose CRDs are missing.
-func whyUnmatched(served []*check.Resource, rule admissionregistrationv1.Rule, pattern string) string {
+func whyUnmatched(served []client.Resource, rule admissionregistrationv1.Rule, pattern string) string {
 	has := func(list []string, name string) bool {
 		return slices.Contains(list, "*") || slices.Contains(list, name)
 	}
@@ -196,16 +256,13 @@ func whyUnmatched(served []*check.Resource, rule admissionregistrationv1.Rule, p
 
 // checkServed reports a caBundle with which API servers do not establish a CRD. The test server does
 // not get the conversion webhook, so it cannot say that.
-func checkServed(_ context.Context, _ *undertest.Policies, m *manifest.Object) check.Outcome {
-	if !m.IsCRD() {
-		return check.NotApplicable("the manifest is not a CRD")
-	}
+func checkServed(m *manifest.Object) []Finding {
 	const path = "spec.conversion.webhook.clientConfig.caBundle"
 	if c := CRDOf(m).Spec.Conversion; c != nil && c.Webhook != nil && c.Webhook.ClientConfig != nil {
 		if errs := webhook.ValidateCABundle(field.NewPath(path), c.Webhook.ClientConfig.CABundle); len(errs) > 0 {
-			return failed(m, path, path, "API servers do not serve the CRD until caBundle is replaced "+
-				"(InvalidCABundle): "+errs[0].Detail)
+			message := "API servers do not serve the CRD until caBundle is replaced (InvalidCABundle): " + errs[0].Detail
+			return []Finding{newFinding(ServedRule(), m, path, path, message)}
 		}
 	}
-	return check.Passed()
+	return nil
 }

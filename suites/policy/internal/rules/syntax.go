@@ -31,33 +31,9 @@ func Operands(e ast.Expr) (operands []ast.Expr) {
 // IsMacro reports whether a call has variables, such as list.all(item, condition).
 func IsMacro(call ast.CallExpr) bool {
 	return call.IsMemberFunction() && len(call.Args()) > 1 && call.Args()[0].Kind() == ast.IdentKind &&
-		(isQuantifier(call.FunctionName()) || slices.Contains([]string{
+		slices.Contains([]string{
+			operators.All, operators.Exists, operators.ExistsOne, "existsOne",
 			operators.Filter, operators.Map, "sortBy", "transformList", "transformMap", "transformMapEntry", "optMap",
 			"optFlatMap",
-		}, call.FunctionName()))
-}
-
-func isQuantifier(function string) bool {
-	return slices.Contains([]string{operators.All, operators.Exists, operators.ExistsOne, "existsOne"}, function)
-}
-
-// Conditions returns the parts of an expression that are true or false, without those that only combine
-// others. Their texts are those of decision.Part.
-func (x Expression) Conditions() (all []string) {
-	var visit func(e ast.Expr, isCondition bool)
-	visit = func(e ast.Expr, isCondition bool) {
-		function, operands := e.AsCall().FunctionName(), Operands(e)
-		isLogical := slices.Contains([]string{operators.LogicalAnd, operators.LogicalOr, operators.LogicalNot}, function)
-		if isCondition && !isLogical && function != operators.Conditional && e.Kind() != ast.LiteralKind {
-			text, _ := parser.Unparse(e, nil, parser.WrapOnColumn(1<<16)) // no error without expanded macros
-			all = append(all, text)
-		}
-		for i, operand := range operands {
-			isTest := operand.Kind() == ast.CallKind && operand.AsCall().FunctionName() != operators.Index
-			isPredicate := (isQuantifier(function) || function == operators.Filter) && i == len(operands)-1 && isTest
-			visit(operand, isLogical || isPredicate || function == operators.Conditional && (i == 0 || isCondition))
-		}
-	}
-	visit(Parse(x.Text), x.IsBoolean())
-	return all
+		}, call.FunctionName())
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
@@ -31,7 +30,6 @@ import (
 type Server struct {
 	Options  target.Options
 	Webhooks *webhookserver.Pool // nil if no case needs webhook servers
-	Schemas  *undertest.Schemas  // may be nil
 
 	// Target and Runner are set by Install.
 	Target target.Target
@@ -139,27 +137,6 @@ func (s *Server) Run(ctx context.Context, c *format.LoadedCase) (reports.Case, e
 		return result, fmt.Errorf("delete the objects of %s: %w", c.ID, err)
 	}
 	return result, nil
-}
-
-// Start installs manifests and returns those in tested for checks. The errors are those of Install.
-func (s *Server) Start(ctx context.Context, manifests, tested []*manifest.Object) (*undertest.Policies, error) {
-	if err := s.Install(ctx, manifests); err != nil {
-		return nil, err
-	}
-	return s.Connect(ctx, manifests, tested)
-}
-
-// Connect is like Start for a server that has the policies and the CRDs.
-func (s *Server) Connect(ctx context.Context, manifests, tested []*manifest.Object) (*undertest.Policies, error) {
-	policies := rules.Describe(manifests, tested)
-	return policies, policies.Start(ctx, s.Target, s.Schemas)
-}
-
-// AddPolicies creates the policies among the manifests that Start has left out. Their params must exist.
-func (s *Server) AddPolicies(ctx context.Context, manifests []*manifest.Object) error {
-	isDone := func(m *manifest.Object) bool { return !m.IsPolicy() || s.installs(m) }
-	_, err := runner.Install(ctx, s.Runner, slices.DeleteFunc(slices.Clone(manifests), isDone))
-	return err
 }
 
 // Stop stops the API server, if it runs.

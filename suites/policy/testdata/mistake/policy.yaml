@@ -5,4 +5,4 @@ spec:
   matchConstraints:
     resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [configmaps]}]
   validations:
-  - expression: has(object.metadata.labels) && 'team' in object.metadata.labels
+  - expression: has(object.imutable) || has(object.metadata.labels) && 'team' in object.metadata.labels

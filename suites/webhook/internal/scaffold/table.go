@@ -16,13 +16,13 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // Table is a table whose expectations are not known yet.
@@ -66,10 +66,10 @@ func (t *Table) fileOf(o object) string {
 	if namespaceOf(o) == check.Namespace {
 		o = edit.Without(o, "metadata", "namespace")
 	}
-	files, _ := tables.Scan(nil, t.webhook.Written[i].Position.File) // a kustomization may have changed the object
-	for _, m := range files.Manifests {
+	inFile, _ := source.Read(t.webhook.Written[i].Position.File) // a kustomization may have changed the object
+	for _, m := range inFile {
 		if reflect.DeepEqual(m.Object, o) {
-			return casetext.ReferenceTo(t.dir, m, files.Manifests)
+			return casetext.ReferenceTo(t.dir, m, inFile)
 		}
 	}
 	return ""

@@ -50,14 +50,6 @@ spec:
           spec:
             type: object
 `
-	// afterStatus fails in each update of a started object without a lane.
-	afterStatus = crd + `            properties: {lane: {type: string}}
-          status: {type: object, properties: {started: {type: boolean}}}
-        x-kubernetes-validations:
-        - rule: >-
-            !has(oldSelf.status) || !has(oldSelf.status.started) ||
-            <<self.spec.lane == oldSelf.spec.lane|||self.spec == oldSelf.spec>>
-    subresources: {status: {}}`
 	forPods       = `    - {apiGroups: [""], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [pods]}` + "\n"
 	forConfigMaps = `    - {apiGroups: [""], apiVersions: [v1], operations: [CREATE, UPDATE], resources: [configmaps]}` + "\n"
 )
@@ -89,25 +81,12 @@ func disk(spec string) string {
 	return "{apiVersion: example.com/v1, kind: Disk, metadata: {name: a}, spec: {" + spec + "}}"
 }
 
-func deployment(replicas string) string {
-	return "{apiVersion: apps/v1, kind: Deployment, metadata: {name: a}, spec: {replicas: " + replicas +
-		", selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: a}]}}}}"
-}
-
 func hasWarning(warnings []reports.Finding, want string) bool {
 	parts := strings.SplitN(want, " ", 3)
 	return slices.ContainsFunc(warnings, func(w reports.Finding) bool {
 		return filepath.Base(w.Position.File) == "manifest.yaml" && strconv.Itoa(w.Position.Line) == parts[0] &&
 			w.Rule == parts[1] && strings.Contains(w.Message, parts[2])
 	})
-}
-
-func failedCases(report reports.Report) int {
-	var counts reports.CaseCounts
-	for _, c := range report.Cases {
-		counts.Add(c.Outcome)
-	}
-	return counts.Fail
 }
 
 // TestErrorInCase checks an error that failurePolicy hides from a case.
@@ -120,7 +99,7 @@ func TestErrorInCase(t *testing.T) {
 			configMap("a: c") +
 			", expect: denied}\n- {name: empty, create: " + configMap("") + "}",
 	})
-	report := run(t, policy.Options{Paths: []string{dir}, Inputs: -1})
+	report := run(t, policy.Options{Paths: []string{dir}})
 	const want = "9 policy.error fails in the case empty, so the request passes unchecked: no such key: data"
 	if covered, _ := reports.Covered(report.Coverage); covered > 0 || !hasWarning(warningsOf(report), want) ||
 		report.ExitStatus != 0 {
@@ -131,9 +110,9 @@ func TestErrorInCase(t *testing.T) {
 // TestPoliciesWithOneName checks that each of them has a warning with its own key.
 func TestPoliciesWithOneName(t *testing.T) {
 	t.Parallel()
-	mistake, files := mistakes["no update"], map[string]string{}
+	mistake, files := mistakes["misspelled field in a variable"], map[string]string{}
 	for _, dir := range []string{"a/", "b/"} {
-		files[dir+"manifest.yaml"] = strings.Replace(version(mistake.manifest, false), `labels"`, `labels && '`+dir+`' != ''"`, 1)
+		files[dir+"manifest.yaml"] = strings.Replace(version(mistake.manifest, false), `imutable)`, `imutable) && '`+dir+`' != ''`, 1)
 		files[dir+"test.yaml"] = "cases: [{name: a, create: " + mistake.good + "}]"
 	}
 	report := run(t, policy.Options{Paths: []string{writeFiles(t, files)}, Bind: true})
@@ -151,17 +130,10 @@ func TestBindingWithoutPolicy(t *testing.T) {
   spec: {policyName: misspelled, validationActions: [Deny]}}`,
 		"test.yaml": "cases: [{name: a, create: " + configMap("") + "}]",
 	})
-	report := run(t, policy.Options{Paths: []string{dir}, Bind: true, Inputs: -1})
+	report := run(t, policy.Options{Paths: []string{dir}, Bind: true})
 	const want = "names the policy misspelled, which is not among the manifests, and p has no binding"
 	if !hasWarning(report.Findings, "11 policy.binding "+want) {
 		t.Errorf("want a warning, got:\n%s", text(report))
-	}
-	if err := os.Remove(filepath.Join(dir, "test.yaml")); err != nil {
-		t.Fatal(err)
-	}
-	if log := initTables(t, policy.InitOptions{Dir: dir}); !strings.Contains(log, want) ||
-		strings.Contains(log, "wrote") {
-		t.Errorf("want that Init writes no table, got:\n%s", log)
 	}
 }
 
@@ -193,28 +165,30 @@ func TestExpressionsWithoutEffect(t *testing.T) {
 
 func TestBaseline(t *testing.T) {
 	t.Parallel()
-	mistake := mistakes["no update"]
+	mistake := mistakes["misspelled field in a variable"]
 	dir := writeFiles(t, map[string]string{
 		"manifest.yaml": version(mistake.manifest, false),
 		"test.yaml":     "cases: [{name: a, create: " + mistake.good + "}]",
-		"baseline":      "- key: policy.cost p gone\n",
+		"baseline":      "- key: policy.error p gone\n",
 	})
 	options := policy.Options{Paths: []string{dir}, Bind: true,
 		Reporting: reports.Reporting{Strict: true, Baseline: filepath.Join(dir, "baseline")}}
-	if got := text(run(t, options)); !strings.Contains(got, "no longer occurs: policy.cost p gone") ||
+	if got := text(run(t, options)); !strings.Contains(got, "no longer occurs: policy.error p gone") ||
 		!strings.Contains(got, "\nfailed: ") {
 		t.Errorf("with another warning in the baseline:\n%s", got)
 	}
 	options.WriteBaseline = true
 	run(t, options)
 	written, err := os.ReadFile(options.Baseline)
+	const want = "key: gap expression p spec.validations[0].expression\n" +
+		"- key: policy.types p spec.variables[0].expression imutable\n"
 	_, keys, _ := strings.Cut(string(written), "\n- ")
-	if diff := cmp.Diff("key: policy.bypass p update\n", keys); err != nil || diff != "" {
+	if diff := cmp.Diff(want, keys); err != nil || diff != "" {
 		t.Errorf("the baseline (-want +got): %v\n%s", err, diff)
 	}
 	options.WriteBaseline = false
 	report := run(t, options)
-	if report.Verdict != reports.VerdictPassed || !strings.Contains(report.Summary, " 1 accepted by the baseline") {
+	if report.ExitStatus != 0 || !strings.Contains(report.Summary, " 2 accepted by the baseline") {
 		t.Errorf("with the written baseline:\n%s", text(report))
 	}
 }
@@ -250,79 +224,13 @@ func TestCRDsThatNeedMore(t *testing.T) {
 	}
 }
 
-// TestNotes checks what is true, but is no warning.
-func TestNotes(t *testing.T) {
-	t.Parallel()
-	optionalSpec := strings.Replace(crd, "required: [spec]", "required: []", 1)
-	for name, tt := range map[string]struct {
-		manifest, entry string
-		// want has the line, the rule and a part of the message of each note.
-		want []string
-	}{
-		"optional spec, and an ugly message": {
-			manifest: optionalSpec + `            required: [zone, size]
-            x-kubernetes-validations: [{rule: "self.size < 10 || size(self.reason) > 0"}]
-            properties:
-              zone: {type: string, maxLength: 9, x-kubernetes-validations: [{rule: self == oldSelf}]}
-              size: {type: integer, x-kubernetes-validations: [{rule: self == oldSelf}]}
-              reason: {type: string, maxLength: 9}`,
-			entry: "create: " + disk("zone: a, size: 1"),
-			want:  []string{"20 policy.error no such key: reason", "17 policy.immutable spec is optional"},
-		},
-		"a string that is no number": {
-			manifest: crd + "            properties: {size: {type: string, x-kubernetes-validations: [{rule: int(self) > 0}]}}",
-			entry:    "create: " + disk("size: '1'"),
-			want:     []string{"19 policy.error type conversion error"},
-		},
-		"a field that the type check lacks": {
-			manifest: validating + forPods + `  validations: [{expression: "object.spec.containers.all(c, has(c.resources.limits))"}]`,
-			entry:    "create: " + pod("name: a", "image: a, resources: {limits: {cpu: '1'}}"),
-		},
-		"objects that only one user may touch": {
-			manifest: validating + strings.Replace(forConfigMaps, "UPDATE", "UPDATE, DELETE", 1) + `  validations:
-  - expression: >-
-      request.userInfo.username == 'admin' || !has((object == null ? oldObject : object).data)`,
-			entry: "create: " + configMap("a: b") + ", user: {name: guest}, expect: denied",
-		},
-		"a user with extra": {
-			manifest: validating + forConfigMaps + `  matchConditions: [{name: a, expression: "request.userInfo.username == 'agent'"}]
-  variables: [{name: zone, expression: "request.userInfo.?extra[?'example.com/zone'][0].orValue('')"}]
-  validations:
-  - expression: variables.zone != ''
-  - expression: object.data.zone == variables.zone`,
-			entry: "create: " + configMap("zone: north") + ", user: {name: agent, extra: {example.com/zone: [north]}}",
-			want:  []string{"12 policy.error no such key"},
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			table := "cases: [{name: a, " + tt.entry + "}]"
-			dir := writeFiles(t, map[string]string{"manifest.yaml": tt.manifest, "test.yaml": table})
-			isCRD := strings.Contains(tt.manifest, "kind: CustomResourceDefinition")
-			report := run(t, policy.Options{Paths: []string{dir}, CRDs: isCRD, Bind: true,
-				Reporting: reports.Reporting{Strict: true}})
-			notes := slices.DeleteFunc(report.Findings, func(f reports.Finding) bool { return f.Rule == "policy.coverage" })
-			isMissing := func(want string) bool { return !hasWarning(notes, want) }
-			if report.Verdict != reports.VerdictPassed || len(notes) != len(tt.want) ||
-				slices.ContainsFunc(tt.want, isMissing) {
-				t.Errorf("want only the notes %q, got %s and:\n%+v", tt.want, report.Summary, notes)
-			}
-			for _, note := range notes {
-				if entry := note.Evidence[0].Text; strings.Contains(entry, "expect: allowed") {
-					t.Errorf("the case expects that a wrong request is allowed:\n%s", entry)
-				}
-			}
-		})
-	}
-}
-
 func TestSkipped(t *testing.T) {
 	t.Parallel()
 	manifest := validating + forConfigMaps + `  matchConditions: [{name: a, expression: has(object.data)}]
   validations: [{expression: "true"}]`
 	for entry, want := range map[string]string{
-		configMap("") + ", expect: skipped":          "passed: ",
-		configMap("") + ", expect: {skipped: p}":     "passed: ",
+		configMap("") + ", expect: skipped":          "partial: 1 gap; checked 2 of 2 cases",
+		configMap("") + ", expect: {skipped: p}":     "partial: 1 gap; checked 2 of 2 cases",
 		configMap("") + ", expect: {skipped: other}": `no bound policy with the name "other"`,
 		configMap("a: b") + ", expect: skipped":      "the policy p applies to the request",
 		configMap(""):                                "NOTE policy.not-applied",

@@ -1,0 +1,157 @@
+package rules
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// Place identifies an expression or another field in a policy, a binding or a CRD.
+type Place struct {
+	// Kind and Name are those of the policy or the CRD.
+	Kind, Name string
+	// Path is the path in its manifest, such as spec.validations[0].expression.
+	Path string
+}
+
+// PlaceOf returns the place of an evaluation in a step.
+func PlaceOf(step decision.Step, e decision.Evaluation) Place {
+	return Place{step.Plugin, step.Configuration, e.Expression}
+}
+
+// IsRule reports whether the expression belongs to a CRD.
+func (x Place) IsRule() bool { return x.Kind == reports.CRD }
+
+// IsCEL reports whether the path is that of an expression, and not of another field.
+func (x Place) IsCEL() bool {
+	return strings.HasSuffix(x.Path, "xpression") || strings.HasSuffix(x.Path, "].rule")
+}
+
+// IsVariable reports whether the expression is that of a variable.
+func (x Place) IsVariable() bool { return strings.HasPrefix(x.Path, "spec.variables[") }
+
+// IsCondition reports whether the expression is a match condition.
+func (x Place) IsCondition() bool { return strings.HasPrefix(x.Path, "spec.matchConditions[") }
+
+// IsMutation reports whether the expression is that of a mutation.
+func (x Place) IsMutation() bool { return strings.HasPrefix(x.Path, "spec.mutations[") }
+
+// IsValidation reports whether an object is denied if the expression is false.
+func (x Place) IsValidation() bool {
+	return (x.IsRule() || strings.HasPrefix(x.Path, "spec.validations[")) && !x.IsMessage()
+}
+
+// IsMessage reports whether the expression is a messageExpression.
+func (x Place) IsMessage() bool { return strings.HasSuffix(x.Path, ".messageExpression") }
+
+// violationsIn returns the validations that were false in a step.
+func violationsIn(step decision.Step) []Place {
+	var found []Place
+	for _, e := range step.Evaluations {
+		if x := PlaceOf(step, e); x.IsValidation() && e.Result == decision.False {
+			found = append(found, x)
+		}
+	}
+	return found
+}
+
+// expressionError is an evaluation that ended in an error.
+type expressionError struct {
+	// Place is the expression that failed, or the variable that made it fail.
+	Place
+	// Reader is the expression that has read this variable, or else the same.
+	Reader  Place
+	Message string
+	// Effect says what users see.
+	Effect string
+}
+
+// errorContext matches what API servers write before an error of CEL.
+var errorContext = regexp.MustCompile(`(?s)^.*(' resulted in error|" fails to evaluate): `)
+
+// errorsIn returns the errors of a step that have an effect. API servers evaluate the messages of
+// validations that are true, and all match conditions even if one is false. CEL can ignore the error of
+// a variable in && and ||.
+func errorsIn(step decision.Step) []expressionError {
+	var found []expressionError
+	var variable *expressionError // the last one that failed, unless an expression has ignored that
+	for _, e := range step.Evaluations {
+		message := errorContext.ReplaceAllString(e.Error, "")
+		failed := expressionError{Place: PlaceOf(step, e), Message: message}
+		validation := strings.TrimSuffix(failed.Path, "messageExpression")
+		isSent := func(x Place) bool { return strings.HasPrefix(x.Path, validation) }
+		switch {
+		case failed.IsVariable():
+			if e.Result == decision.Error && variable == nil {
+				variable = &failed
+			}
+			continue
+		case e.Result != decision.Error, step.Outcome == decision.Skipped:
+		case failed.IsMessage() && !slices.ContainsFunc(violationsIn(step), isSent):
+		default:
+			failed.Reader, failed.Effect = failed.Place, effectOf(step, failed.Place)
+			if variable != nil {
+				failed.Place = variable.Place
+			}
+			found = append(found, failed)
+		}
+		variable = nil
+	}
+	return found
+}
+
+func effectOf(step decision.Step, failed Place) string {
+	switch {
+	case failed.IsMessage():
+		return "users do not get its message"
+	case step.Outcome == decision.FailedOpen:
+		return "the request passes unchecked"
+	case step.Outcome == decision.Allowed:
+		return "the error is reported as a violation"
+	}
+	return "the request is rejected with this error"
+}
+
+// ErrorRule returns the rule of the findings of Errors.
+func ErrorRule() reports.Rule {
+	return reports.Rule{
+		ID: "policy.error", Level: reports.LevelWarning, Source: readme,
+		Statement: "No expression ends in an error for the request of a case, and each patch applies.",
+		Change: "Test optional fields with has(), or read them as in object.?spec.?replicas.orValue(1). " +
+			"oldObject is null for CREATE, and object is null for DELETE.",
+	}
+}
+
+// Errors returns a finding for each expression that has failed in a step of a case. If a validation is
+// false in the same step, only the errors of messages count.
+func Errors(step decision.Step, caseName string) (findings []Finding) {
+	for _, failed := range errorsIn(step) {
+		if failed.Reader.IsMessage() || len(violationsIn(step)) == 0 {
+			findings = append(findings, failed.finding(caseName))
+		}
+	}
+	return findings
+}
+
+func (e expressionError) finding(caseName string) Finding {
+	f := Finding{
+		Rule: ErrorRule(), Place: e.Place, Key: e.Path, Fault: e.Message,
+		Message: fmt.Sprintf("the expression fails in the case %s, so %s: %s", caseName, e.Effect, e.Message),
+	}
+	switch {
+	case e.IsRule():
+		f.Change = "Test optional fields with has(), as in !has(self.size) || self.size < 10, also those of " +
+			"oldSelf. Or make the field required."
+	case e.IsMutation():
+		f.Change = "Test optional fields with has(). A JSON patch must add a parent such as /metadata/labels " +
+			"before its fields; an ApplyConfiguration does that itself."
+	}
+	if e.Reader.IsMessage() { // the request still gets the right verdict
+		f.Level, f.Key = reports.LevelNote, f.Key+" message"
+	}
+	return f
+}

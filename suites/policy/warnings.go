@@ -1,0 +1,131 @@
+package policy
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
+)
+
+// warning is a finding with its rule.
+type warning struct {
+	reports.Finding
+	rule reports.Rule
+	// expression is the text of the expression, and fault is rules.Finding.Fault.
+	expression, fault string
+	// place names the policy, or the CRD and the field.
+	place string
+}
+
+// lint checks the manifests of a group.
+func (r *run) lint(ctx context.Context, s *server.Server, g *group) error {
+	c, err := client.New(s.Target.RESTConfig())
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	linter, err := rules.NewLinter(ctx, c, &r.schemas, g.manifests())
+	if err != nil {
+		return err
+	}
+	for _, table := range g.tables {
+		for _, m := range table.Manifests {
+			if _, isDone := g.linted[m]; isDone || m.IsCRD() != r.CRDs {
+				continue
+			}
+			findings, err := linter.Lint(ctx, m)
+			for _, f := range findings {
+				g.warnings = append(g.warnings, newWarning(f, m))
+			}
+			g.linted[m] = err
+		}
+	}
+	return nil
+}
+
+// addErrors adds a warning for each expression that has failed in a case.
+func (g *group) addErrors(c *format.LoadedCase, steps []decision.Step, hider secrets.Hider) {
+	for _, step := range steps {
+		for _, f := range rules.Errors(step, path.Base(c.ID)) {
+			f.Message = hider.Hide(f.Message)
+			if owner := rules.Owner(c.Manifests, f.Place); owner != nil {
+				g.warnings = append(g.warnings, newWarning(f, owner))
+			}
+		}
+	}
+}
+
+// newWarning returns the warning for a finding in a manifest.
+func newWarning(f rules.Finding, owner *manifest.Object) warning {
+	w := warning{
+		rule: f.Rule, expression: rules.Text(owner, f.Place.Path), fault: f.Fault,
+		Finding: reports.Finding{
+			Key: f.Place.Name + " " + f.Key, Level: f.Level, Item: manifestItem(owner),
+			Position: format.PositionOf(owner, f.Place.Path),
+			Message:  f.Message, Change: f.Change,
+		},
+	}
+	w.place = owner.Position.File + " " + owner.GetName()
+	if _, inSchema, isRule := strings.Cut(f.Place.Path, ".openAPIV3Schema"); isRule {
+		field, _, _ := strings.Cut(inSchema, ".x-kubernetes-validations")
+		w.place += field
+	}
+	if f.Place.IsCEL() {
+		const limit = 120
+		w.Message += "; the expression: " + rules.Brief(w.expression, limit)
+	}
+	if f.Level == reports.LevelNote { // its one line has room for only the position
+		w.Item = reports.Item{}
+	}
+	return w
+}
+
+// withCauses returns each warning once, and gives the same cause to those with the same fault in the same
+// expression or place. If there is such a warning, it needs no note.
+func withCauses(all []warning) (kept []warning) {
+	isNote := func(w warning) bool { return w.Level == reports.LevelNote }
+	all = slices.Concat(slices.DeleteFunc(slices.Clone(all), isNote),
+		slices.DeleteFunc(slices.Clone(all), func(w warning) bool { return !isNote(w) }))
+	for _, w := range all {
+		isRepeated := slices.ContainsFunc(kept, func(other warning) bool {
+			return other.rule.ID == w.rule.ID && other.Key == w.Key && other.Position.File == w.Position.File
+		})
+		i := slices.IndexFunc(kept, func(other warning) bool {
+			isAlike := other.expression == w.expression || other.place == w.place
+			return other.rule.ID == w.rule.ID && isAlike && other.fault == w.fault
+		})
+		if isRepeated || i >= 0 && isNote(w) && !isNote(kept[i]) {
+			continue
+		}
+		w.Cause = fmt.Sprint(w.rule.ID, " ", w.Position, " ", w.Key)
+		if i >= 0 {
+			w.Cause = kept[i].Cause
+		}
+		kept = append(kept, w)
+	}
+	return kept
+}
+
+// noteUnapplied adds a note if a case has passed only because no policy has applied to its requests.
+func (g *group) noteUnapplied(c *format.LoadedCase, result reports.Case) {
+	hasApplied := func(d reports.Decided) bool { return d.Ruling != reports.RulingSkipped }
+	if len(result.Decided) == 0 || slices.ContainsFunc(result.Decided, hasApplied) || !tables.ExpectsAdmission(c) {
+		return
+	}
+	last := result.Decided[len(result.Decided)-1]
+	g.warnings = append(g.warnings, warning{rule: notAppliedRule(), fault: c.ID, Finding: reports.Finding{
+		Key: c.ID, Item: result.Item(), Position: c.Position,
+		Message: fmt.Sprintf("the request is allowed, but no policy has applied to it: %s: %s", last.Policy, last.Reason),
+	}})
+}
