@@ -1,73 +1,53 @@
 package fakeapi_test
 
 import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
 	"encoding/base64"
 	"net/http"
 	"testing"
 	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
+	"k8s.io/kubernetes/pkg/serviceaccount"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 )
 
-// With all controllers, the objects that helm install --wait looks at become ready.
-func TestClusterBecomesReady(t *testing.T) {
-	t.Parallel()
-	inBubble(t, fakeapi.Options{Controllers: []string{"all"}}, func(s script) {
-		const (
-			apiServices = "/apis/apiregistration.k8s.io/v1/apiservices"
-			migrations  = "/apis/storagemigration.k8s.io/v1/storageversionmigrations"
-			ranges      = "/apis/networking.k8s.io/v1/servicecidrs"
-		)
-		s.must("POST "+podsPath, podWith("web, labels: {app: web}", "nodeSelector: {kubernetes.io/os: linux}"))
-		s.must("POST "+podsPath, podWith("other", "nodeSelector: {kubernetes.io/os: windows}"))
-		s.must("POST "+claimsPath, claimOf("data", ""))
-		s.must("POST "+servicesPath, `{metadata: {name: web},
-  spec: {type: LoadBalancer, selector: {app: web}, ports: [{port: 443}]}}`)
-		s.must("POST "+apiServices, `{metadata: {name: v1.metrics.example.com}, spec: {group: metrics.example.com,
-  version: v1, groupPriorityMinimum: 1, versionPriority: 1, service: {namespace: default, name: web}}}`)
-		s.must("POST "+ranges, "{metadata: {name: more}, spec: {cidrs: [10.9.0.0/24]}}")
-		s.must("POST "+migrations, `{metadata: {name: a}, spec: {resource: {group: "", resource: configmaps}}}`)
-		time.Sleep(3 * time.Minute) // the migration waits for a bookmark
-
-		s.get(podsPath+"/web", `"phase":"Running"`, `"containerID":"gatehouse://`, `"manager":"kubelet"`)
-		s.get(podsPath+"/web/log", "no containers run")
-		s.get("/api/v1/namespaces/default/events?fieldSelector=reason=FailedScheduling",
-			`0/1 nodes are available: 1 node\(s\) didn't match Pod's node selector kubernetes.io/os=windows`)
-		s.get(claimsPath+"/data", `"phase":"Bound"`)
-		s.get(servicesPath+"/web", `"ingress":\[{"ip":"10\.`)
-		s.get(apiServices+"/v1.metrics.example.com", "FailedDiscoveryCheck")
-		s.get("/apis/metrics.example.com/v1", "^503")
-		s.get(ranges+"/more", `"type":"Ready","status":"True"`)
-		s.get(migrations+"/a", `"type":"Succeeded","status":"True"`)
-
-		s.must("DELETE "+claimsPath+"/data", "")
-		time.Sleep(20 * time.Second)
-		s.get("/api/v1/persistentvolumes", `"items":\[\]`)
-	})
-}
-
 func TestTokens(t *testing.T) {
 	t.Parallel()
-	options := fakeapi.Options{
-		Controllers: []string{"serviceaccount-token"},
-		Access:      fakeapi.Access{Users: []fakeapi.User{{Token: "secret", Name: "jane"}}},
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
 	}
+	signer, err := serviceaccount.JWTTokenGenerator(serviceaccount.LegacyIssuer, key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	options := fakeapi.Options{Access: fakeapi.Access{
+		Users:                []fakeapi.User{{Token: "secret", Name: "jane"}},
+		ServiceAccountTokens: fakeapi.ServiceAccountTokens{SigningKey: key},
+	}}
 	inBubble(t, options, func(s script) {
 		const secret, reviews = "/api/v1/namespaces/default/secrets", "POST /apis/authentication.k8s.io/v1/tokenreviews"
 		core := clientFor(s, s.server.RESTConfig()).CoreV1()
 		s.must("POST /api/v1/namespaces/default/serviceaccounts", "metadata: {name: robot}")
-		s.must("POST "+secret, `{type: kubernetes.io/service-account-token,
-  metadata: {name: robot, annotations: {kubernetes.io/service-account.name: robot}}}`)
-		time.Sleep(time.Second)
-		filled, err := core.Secrets("default").Get(s.Context(), "robot", metav1.GetOptions{})
+		account, err := core.ServiceAccounts("default").Get(s.Context(), "robot", metav1.GetOptions{})
 		if err != nil {
 			s.Fatal(err)
 		}
-		review := "spec: {token: " + string(filled.Data["token"]) + "}"
+		public, private := serviceaccount.LegacyClaims(*account, corev1.Secret{ObjectMeta: account.ObjectMeta})
+		token, err := signer.GenerateToken(s.Context(), public, private)
+		if err != nil {
+			s.Fatal(err)
+		}
+		s.must("POST "+secret, `{type: kubernetes.io/service-account-token, stringData: {token: `+token+`},
+  metadata: {name: robot, annotations: {kubernetes.io/service-account.name: robot}}}`)
+		review := "spec: {token: " + token + "}"
 		s.expect(reviews, review, `"username":"system:serviceaccount:default:robot"`)
 		s.get(secret+"/robot", "kubernetes.io/legacy-token-last-used")
 		s.must("DELETE "+secret+"/robot", "")

@@ -22,17 +22,9 @@
 //
 // # Controllers
 //
-// By default, the server runs no controllers of a cluster. It does not schedule pods, create the pods
-// of a Deployment, or delete objects whose owner is deleted. A test that needs the result of a
-// controller writes it itself, for example the status of a Job, or sets [Options.Controllers].
-//
-// The controllers are those of kube-controller-manager, and "pods". This one replaces the scheduler
-// and the kubelets: it assigns pods to nodes, and gives them the status that they have when their
-// containers run. Pods are ready at once, or have succeeded if their restartPolicy is not Always. If
-// the server starts without nodes, there is a node named gatehouse. The annotation
-// pods.gatehouse.dev/state on a pod selects another state: Running, NotReady, Succeeded, Failed,
-// CrashLoopBackOff, or any other reason for which containers wait, such as ImagePullBackOff. The
-// controllers "volumes" and "load-balancers" replace a cloud provider.
+// The server is no cluster. It does not schedule pods, or create the pods of a Deployment. A test that
+// needs the result of a controller writes it itself, for example the status of a Job. Objects are
+// deleted with their owners only if [Options.GarbageCollector] is set.
 //
 // The server always does five things itself, because the API depends on them:
 //   - The objects in a deleted namespace are deleted, and then the namespace.

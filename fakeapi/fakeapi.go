@@ -88,7 +88,7 @@ func Start(ctx context.Context, options Options) (*Server, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.running.builtin.Serve()
-	if err := s.runControllers(ctx); err != nil {
+	if err := s.startCollector(); err != nil {
 		s.running.stop()
 		return nil, errors.Join(err, s.close())
 	}
@@ -233,7 +233,7 @@ func (s *Server) Restart(ctx context.Context) error {
 	if s.running == nil {
 		return fmt.Errorf("restart: %w", errStopped)
 	}
-	s.running.stopControllers()
+	s.running.stopCollector()
 	s.running.server.NotifyClients()
 	s.running.stop()
 	s.running = nil
@@ -241,7 +241,7 @@ func (s *Server) Restart(ctx context.Context) error {
 	if err := s.run(ctx, false); err != nil {
 		return errors.Join(fmt.Errorf("restart: %w", err), s.close())
 	}
-	if err := s.runControllers(ctx); err != nil {
+	if err := s.startCollector(); err != nil {
 		return fmt.Errorf("restart: %w", err)
 	}
 	return nil

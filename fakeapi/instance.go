@@ -32,17 +32,17 @@ type instance struct {
 	server   *server.Server
 	// configurations are the webhook configurations and policies.
 	configurations *plugins.Configurations
-	// builtin are the controllers that run without Options.Controllers.
+	// builtin are the controllers that always run.
 	builtin *controllers.Builtin
 	// cancel stops what runs in background: the watches of directories with configurations.
 	cancel     context.CancelFunc
 	background sync.WaitGroup
-	// stopControllers stops the controllers of Options.Controllers.
-	stopControllers func()
+	// stopCollector stops the garbage collector, if it runs.
+	stopCollector func()
 }
 
 func (i *instance) stop() {
-	i.stopControllers()
+	i.stopCollector()
 	i.server.Stop()
 	i.builtin.Stop()
 	i.cancel()
@@ -70,30 +70,21 @@ func (s *Server) run(ctx context.Context, first bool) error {
 	i.cancel = cancel
 	i.background.Go(func() { i.configurations.Run(background, s.options.Logger) })
 	i.server = server.Run(s.listener, s.identity, s.options.Logger, handler)
-	i.stopControllers = func() {}
+	i.stopCollector = func() {}
 	s.running = i
 	return nil
 }
 
-// runControllers starts the controllers of Options.Controllers. The caller must hold s.mu.
-func (s *Server) runControllers(ctx context.Context) error {
-	selected, err := controllers.Select(s.options.Controllers)
-	if err != nil || len(selected) == 0 {
-		return err
+// startCollector starts the garbage collector if the options ask for it. The caller must hold s.mu.
+func (s *Server) startCollector() error {
+	if !s.options.GarbageCollector {
+		return nil
 	}
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	wait, err := controllers.Start(ctx, selected, controllers.Options{
-		Registry: s.running.registry, Admin: s.RESTConfig(), PodsNotCreated: s.options.PodsNotCreated,
-		Logger: s.options.Logger,
-	})
+	stop, err := controllers.StartGarbageCollector(s.RESTConfig(), s.options.Logger)
 	if err != nil {
-		cancel()
 		return err
 	}
-	s.running.stopControllers = sync.OnceFunc(func() {
-		cancel()
-		wait()
-	})
+	s.running.stopCollector = sync.OnceFunc(stop)
 	return nil
 }
 
@@ -176,13 +167,9 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		Intercept:     s.interceptRequests(),
 		Logger:        s.options.Logger,
 	}
-	selected, err := controllers.Select(s.options.Controllers)
-	if err != nil {
-		return nil, nil, err
-	}
 	isLogged := s.options.Audit.Log != nil || s.options.Audit.Sink != nil || s.options.Explain != nil
 	builtin := controllers.NewBuiltin(reg, controllers.BuiltinOptions{
-		OnlyAPIServer: s.options.API.WithoutControllerManager, Selected: selected, Logger: s.options.Logger,
+		OnlyAPIServer: s.options.API.WithoutControllerManager, Logger: s.options.Logger,
 		IsObserved: func(group string) bool {
 			return isLogged || match.HasRuleFor(configurations, group)
 		},

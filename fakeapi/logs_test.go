@@ -15,7 +15,7 @@ import (
 func TestNothingIsLogged(t *testing.T) {
 	t.Parallel()
 	if os.Getenv("LOG_SOMETHING") != "" {
-		s := script{t, start(t, fakeapi.Options{Controllers: []string{"all"}})}
+		s := script{t, start(t, fakeapi.Options{GarbageCollector: true})}
 		s.must("POST "+servicesPath, "{metadata: {name: a}, spec: {selector: {a: b}, ports: [{port: 80}]}}")
 		s.expect("POST "+servicesPath, "metadata: {name: b, resourceVersion: '1'}", "^[45]")
 		s.expect("POST /api/v1/namespaces/default/secrets", "metadata: {name: b, resourceVersion: '1'}", "^500")

@@ -10,7 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/controllers"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 )
 
@@ -45,21 +44,12 @@ type Options struct {
 	// to a cluster IP, which can belong to any machine in your network.
 	ServiceAddresses map[string]string
 
-	// Controllers are the controllers of a cluster to run, for example
-	// []string{"deployment", "replicaset", "pods"}. The names are those of kube-controller-manager, such
-	// as deployment-controller, or their short forms. The name "all" selects all controllers, and a name
-	// after a minus sign, such as "-pods", removes one. If Controllers is empty, no controllers run. See
-	// "Controllers" in the documentation of the package.
+	// GarbageCollector runs the garbage collector of kube-controller-manager, which deletes an object when
+	// its owners are gone, and completes deletions in the foreground.
 	//
-	// Controllers also log to klog, for example when they try something again. In a testing/synctest
-	// bubble, remove the second of the ErrorHandlers in k8s.io/apimachinery/pkg/util/runtime: it sleeps
-	// until the clock of the bubble reaches today's date.
-	Controllers []string
-
-	// PodsNotCreated, if not nil, is called once for each workload whose controller cannot create a
-	// pod, for example because a policy denies it. The workload has the form "Deployment
-	// default/web". PodsNotCreated must be safe for concurrent use.
-	PodsNotCreated func(workload, reason string)
+	// In a testing/synctest bubble, remove the second of the ErrorHandlers in
+	// k8s.io/apimachinery/pkg/util/runtime: it sleeps until the clock of the bubble reaches today's date.
+	GarbageCollector bool
 
 	// Faults can delay, change or fail requests and webhook calls.
 	Faults Faults
@@ -113,9 +103,6 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	if o.History == 0 {
 		o.History = 4096
-	}
-	if _, err := controllers.Select(o.Controllers); err != nil {
-		return o, fmt.Errorf("options: Controllers: %w", err)
 	}
 	return o, nil
 }

@@ -234,15 +234,14 @@ func TestUsersOfOwnWrites(t *testing.T) {
 	t.Parallel()
 	const isComplete = `request.userInfo.username == 'admin' ||
   request.userInfo.username == 'system:apiserver' && request.userInfo.uid != '' ||
-  request.userInfo.extra['authentication.kubernetes.io/credential-id'][0].startsWith(
-    has(request.userInfo.uid) ? 'JTI=' : 'X509SHA256=')`
-	inBubble(t, fakeapi.Options{Controllers: []string{"replicaset", "pods"}}, func(s script) {
+  request.userInfo.uid != '' && request.userInfo.extra['authentication.kubernetes.io/credential-id'][0] != ''`
+	inBubble(t, fakeapi.Options{GarbageCollector: true}, func(s script) {
 		s.must("POST "+policiesPath, fmt.Sprintf(`{metadata: {name: a}, spec: {validations: [{expression: %q}],
   matchConstraints: {resourceRules: [{apiGroups: ["*"], apiVersions: ["*"], operations: ["*"], resources: ["*/*"]}]}}}`,
 			isComplete))
 		s.must("POST "+bindingsPath, "{metadata: {name: a}, spec: {policyName: a, validationActions: [Deny]}}")
-		s.must("POST /apis/apps/v1/namespaces/default/replicasets", `{metadata: {name: a}, spec: {selector: {matchLabels:
-  {a: b}}, template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: a}]}}}}`)
+		s.createOwned(configMapsPath, "apiVersion: v1, kind: ConfigMap")
+		s.must("DELETE "+configMapsPath+"/owner", "")
 		for _, name := range []string{"status of a CRD", "finalizer of a namespace"} {
 			write := ownWrites()[name]
 			write.setup(s)
@@ -250,7 +249,7 @@ func TestUsersOfOwnWrites(t *testing.T) {
 			time.Sleep(time.Minute)
 			s.get(write.path, write.done)
 		}
-		s.get(podsPath, `"phase":"Running"`)
+		s.get(configMapsPath+"/owned", "^404")
 	})
 }
 

@@ -23,6 +23,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/sets"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/client-go/kubernetes"
@@ -323,15 +324,19 @@ func TestAllObjectsHaveTheLabel(t *testing.T) {
 	t.Parallel()
 	// Cases about cost limits time out on a slow machine.
 	t.Run("without controllers", func(t *testing.T) { checkLabelsOfRun(t, `!/\.cost/`) })
-	// The suite recognizes a cluster with controllers by the objects of this one.
-	t.Run("with controllers", func(t *testing.T) { checkLabelsOfRun(t, "controllers", "root-ca-cert-publisher") })
+	t.Run("with controllers", func(t *testing.T) { checkLabelsOfRun(t, "controllers", rootCA()) })
 }
 
-func checkLabelsOfRun(t *testing.T, filter string, controllers ...string) {
+// rootCA returns the object by which the suite recognizes a cluster with controllers.
+func rootCA() runtime.Object {
+	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "kube-root-ca.crt"}}
+}
+
+func checkLabelsOfRun(t *testing.T, filter string, objects ...runtime.Object) {
 	var mu sync.Mutex
 	labeled, unlabeled := sets.New[string](), sets.New[string]() // namespaces; other objects
 	cluster := startCluster(t, fakeapi.Options{
-		Controllers: controllers,
+		Objects: objects,
 		Audit: fakeapi.Audit{
 			Policy: &auditv1.Policy{Rules: []auditv1.PolicyRule{
 				{Level: auditv1.LevelRequestResponse, Verbs: []string{"create", "update", "patch"}},
@@ -347,7 +352,7 @@ func checkLabelsOfRun(t *testing.T, filter string, controllers ...string) {
 				defer mu.Unlock()
 				switch {
 				case o.UID == "" || strings.Contains(event.RequestURI, "dryRun") || labeled.Has(o.Namespace):
-				case o.Name == "kube-root-ca.crt": // the controller creates it
+				case o.Name == "kube-root-ca.crt": // see rootCA
 				case o.Kind == "IPAddress", o.Kind == "APIService": // the server creates and deletes them
 				case o.Labels[admission.RunLabel] == "":
 					unlabeled.Insert(o.Kind + " " + o.Name)
@@ -357,11 +362,6 @@ func checkLabelsOfRun(t *testing.T, filter string, controllers ...string) {
 			}),
 		},
 	}, nil)
-	if len(controllers) > 0 {
-		configMaps := kubernetes.NewForConfigOrDie(cluster.RESTConfig()).CoreV1().ConfigMaps(metav1.NamespaceDefault)
-		gomega.NewWithT(t).Eventually(configMaps.Get, time.Minute).
-			WithArguments(t.Context(), "kube-root-ca.crt", metav1.GetOptions{}).ShouldNot(gomega.BeNil())
-	}
 	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address", "127.0.0.1", "--labels", filter)...)
 	if got.status != 0 {
 		t.Errorf("exit status %d, want 0:\n%s", got.status, got.stdout)

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"k8s.io/apimachinery/pkg/runtime"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
@@ -158,7 +159,7 @@ func TestOtherWordingIsConformant(t *testing.T) {
 		check(t, err)
 		proxy.keepJSON(answers)
 	}
-	cluster := startCluster(t, fakeapi.Options{Controllers: []string{"all"}}, proxy.handle)
+	cluster := startCluster(t, fakeapi.Options{Objects: []runtime.Object{rootCA()}}, proxy.handle)
 	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address=127.0.0.1", "--procs=32")...)
 	if got.report.Verdict != reports.VerdictConformant || got.report.Conformance.Profile != format.ProfileAPI {
 		t.Errorf("want a conformant run for the profile api:\n%s", got.stdout)

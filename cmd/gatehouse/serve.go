@@ -28,17 +28,17 @@ import (
 
 // serveFlags are the flags of gatehouse serve.
 type serveFlags struct {
-	bindAddress   string
-	port          int
-	data          string
-	kubeconfigOut string
-	load          []string
-	services      map[string]string
-	auditLog      string
-	auditPolicy   string
-	explain       bool
-	controllers   []string
-	serviceRanges []string
+	bindAddress     string
+	port            int
+	data            string
+	kubeconfigOut   string
+	load            []string
+	services        map[string]string
+	auditLog        string
+	auditPolicy     string
+	explain         bool
+	collectsGarbage bool
+	serviceRanges   []string
 
 	enablePlugins       []string
 	disablePlugins      []string
@@ -64,17 +64,14 @@ another process uses it, so earlier kubeconfigs still work. Nothing is lost if t
 can be damaged if the machine crashes. The exit status is 3 if another process uses the directory, or if the disk
 is full at startup. Later, writes fail with code 500 while the disk is full.
 
-With --controllers, it also runs controllers of a cluster: those of kube-controller-manager, by their names or
-short names; "pods", which gives pods the status that they have when their containers run; and "volumes" and
-"load-balancers", which replace a cloud provider. No containers run.
+It is an API server, not a cluster: workloads get no pods.
 
 The kubeconfig contains an administrator's token, and only you can read the file. It is written to the path of
 --kubeconfig-out or of the environment variable KUBECONFIG_OUT. Without either, it is a temporary file, which
 is removed when the server stops.`,
 		Example: `  gatehouse serve --kubeconfig-out kubeconfig --load testdata/ --explain
   KUBECONFIG=kubeconfig kubectl create configmap demo
-  gatehouse serve --data ~/.cache/demo
-  gatehouse serve --controllers=deployment,replicaset,pods,gc`,
+  gatehouse serve --data ~/.cache/demo --garbage-collector`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if flags.kubeconfigOut == "" {
@@ -111,8 +108,7 @@ is removed when the server stops.`,
 		"do not run these default admission `PLUGINS`, separated by commas")
 	set.StringVar(&flags.admissionConfigFile, "admission-control-config-file", "",
 		"configure admission plugins with the AdmissionConfiguration in this YAML `FILE`")
-	set.StringSliceVar(&flags.controllers, "controllers", nil,
-		"run these controllers of a cluster, as `NAME,...`; all runs all, and -NAME leaves one out")
+	set.BoolVar(&flags.collectsGarbage, "garbage-collector", false, "delete objects when their owners are gone")
 	set.BoolVar(&flags.v1beta1Configurations, "v1beta1-configurations", false,
 		"also serve webhook configurations in admissionregistration.k8s.io/v1beta1, as Kubernetes did until v1.21")
 	set.BoolVar(&flags.legacyWorkloads, "legacy-workloads", false,
@@ -139,7 +135,7 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 		return usageError("--bind-address is %q: want an IP address", flags.bindAddress)
 	}
 	options := fakeapi.Options{
-		Controllers:      flags.controllers,
+		GarbageCollector: flags.collectsGarbage,
 		Serving:          fakeapi.Serving{Address: net.JoinHostPort(flags.bindAddress, strconv.Itoa(flags.port))},
 		Storage:          fakeapi.Storage{Dir: flags.data},
 		ServiceAddresses: flags.services,
@@ -171,9 +167,6 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 	}
 	if flags.explain {
 		options.Explain = stdout
-	}
-	options.PodsNotCreated = func(workload, reason string) {
-		fmt.Fprintf(stdout, "gatehouse: %s gets no pods: %s\n", workload, reason)
 	}
 	if flags.skipUnreachable {
 		var named sync.Map
@@ -241,9 +234,6 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 	}
 	if omitted := server.NotLoaded(); len(omitted) > 0 {
 		fmt.Fprintf(stdout, "gatehouse: not loaded, because their kinds are not served: %s\n", strings.Join(omitted, ", "))
-	}
-	if len(flags.controllers) == 0 {
-		fmt.Fprintln(stdout, "gatehouse: no controllers run, so Deployments get no pods; --controllers=all runs them")
 	}
 	fmt.Fprintf(stdout, "export KUBECONFIG=%s\n", shellescape.Quote(path))
 	<-ctx.Done()

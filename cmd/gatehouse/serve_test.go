@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/onsi/gomega"
 	"github.com/onsi/gomega/gbytes"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/clientcmd"
 )
@@ -153,34 +153,6 @@ webhooks:
 	}
 }
 
-func TestServeSaysWhyPodsAreMissing(t *testing.T) {
-	dir := t.TempDir()
-	objects := writeFile(t, dir, "objects.yaml", `
-{apiVersion: v1, kind: Namespace, metadata: {name: safe, labels: {pod-security.kubernetes.io/enforce: restricted}}}
----
-apiVersion: apps/v1
-kind: Deployment
-metadata: {name: web, namespace: safe}
-spec:
-  replicas: 3
-  selector: {matchLabels: {app: web}}
-  template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: web}]}}
-`)
-	server := startServe(t, "--kubeconfig-out", filepath.Join(dir, "kubeconfig"), "--load", objects,
-		"--controllers=deployment,replicaset")
-	events := clientOf(t, server.kubeconfig(t)).CoreV1().Events("safe")
-	const want = "gatehouse: Deployment safe/web gets no pods: Error creating: pods "
-	err := wait.PollUntilContextTimeout(t.Context(), 10*time.Millisecond, time.Minute, true,
-		func(ctx context.Context) (bool, error) {
-			failures, err := events.List(ctx, metav1.ListOptions{FieldSelector: "reason=FailedCreate"})
-			return len(failures.Items) > 3 && bytes.Contains(server.stdout.Contents(), []byte(want)), err
-		})
-	server.stop()
-	if text := string(server.stdout.Contents()); err != nil || strings.Count(text, want) != 1 {
-		t.Errorf("got %v and\n%s\nwant once: %s", err, text, want)
-	}
-}
-
 func TestServeRangeOfServices(t *testing.T) {
 	for want, args := range map[string][]string{
 		"[10.0.0.0/16]":             nil,
@@ -194,6 +166,17 @@ func TestServeRangeOfServices(t *testing.T) {
 		}
 		server.stop()
 	}
+}
+
+func TestServeCollectsGarbage(t *testing.T) {
+	dir := t.TempDir()
+	orphan := writeFile(t, dir, "orphan.yaml", `{apiVersion: v1, kind: Secret, metadata: {name: a,
+  ownerReferences: [{apiVersion: v1, kind: Pod, name: gone, uid: gone}]}}`)
+	server := startServe(t, "--kubeconfig-out", filepath.Join(dir, "kubeconfig"), "--load", orphan, "--garbage-collector")
+	defer server.stop()
+	secrets := clientOf(t, server.kubeconfig(t)).CoreV1().Secrets("default")
+	gomega.NewWithT(t).Eventually(secrets.List, time.Minute).WithArguments(t.Context(), metav1.ListOptions{}).
+		Should(gomega.HaveField("Items", gomega.BeEmpty()))
 }
 
 func TestServeKubeconfigOutVariable(t *testing.T) {
@@ -260,8 +243,6 @@ func TestServeErrors(t *testing.T) {
 			`rules[0].level: Unsupported value: "Loud"`},
 		"unknown plugin": {[]string{"--enable-admission-plugins", "Priority,Magic"}, exitUsage,
 			`the admission plugin "Magic" is unknown: want one of AlwaysAdmit, AlwaysDeny, `},
-		"unknown controller": {[]string{"--controllers", "pods,magic"}, exitUsage,
-			`Controllers: unknown controller "magic": want all, `},
 		"plugin configuration field": {[]string{"--admission-control-config-file", policy("d",
 			"apiVersion: apiserver.config.k8s.io/v1\nkind: AdmissionConfiguration\nplugins: [{name: PodSecurity, configuration: "+
 				"{apiVersion: pod-security.admission.config.k8s.io/v1, kind: PodSecurityConfiguration, default: {}}}]\n")},

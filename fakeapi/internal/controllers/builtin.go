@@ -3,7 +3,6 @@ package controllers
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"slices"
@@ -75,9 +74,6 @@ type builtinController struct {
 type BuiltinOptions struct {
 	// OnlyAPIServer leaves out the controllers of kube-controller-manager.
 	OnlyAPIServer bool
-	// Selected are the controllers that Start will run. They replace the built-in ones of the same
-	// name.
-	Selected []Controller
 	// IsObserved reports whether a webhook, a policy or a log can see the writes in an API group.
 	IsObserved func(group string) bool
 	Logger     logr.Logger
@@ -108,11 +104,6 @@ func NewBuiltin(reg *registry.Registry, options BuiltinOptions) *Builtin {
 			b.controllers[name] = builtinController{sync: sync}
 		}
 		b.controllers[names.NamespaceController] = builtinController{sync: b.deleteNamespace, inBackground: true}
-	}
-	for _, c := range options.Selected {
-		if c.create != nil {
-			delete(b.controllers, c.name)
-		}
 	}
 	b.queue = newQueue(klog.NewContext(context.Background(), options.Logger), func(ctx context.Context, t task) error {
 		return b.controllers[t.controller].sync(ctx, t)
@@ -273,14 +264,6 @@ func accountOf(name string) *user.DefaultInfo {
 		Name: username, UID: registry.StableUID(username),
 		Groups: append(serviceaccount.MakeGroupNames(metav1.NamespaceSystem), user.AllAuthenticated),
 		Extra:  map[string][]string{user.CredentialIDKey: {"JTI=" + registry.StableUID("token of "+username)}},
-	}
-}
-
-// certified returns a user that has a client certificate in a cluster.
-func certified(name string, groups ...string) *user.DefaultInfo {
-	return &user.DefaultInfo{
-		Name: name, Groups: append(groups, user.AllAuthenticated),
-		Extra: map[string][]string{user.CredentialIDKey: {fmt.Sprintf("X509SHA256=%x", sha256.Sum256([]byte(name)))}},
 	}
 }
 

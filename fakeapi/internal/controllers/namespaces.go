@@ -3,13 +3,16 @@ package controllers
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apiserver/pkg/authentication/user"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/metadata"
 	"k8s.io/kubernetes/pkg/controller/namespace/deletion"
@@ -126,11 +129,22 @@ func (b *Builtin) removeDeletedPods(ctx context.Context, namespace string) error
 		if ptr.Deref(pod.DeletionGracePeriodSeconds, 0) == 0 {
 			continue
 		}
-		core, err := corev1client.NewForConfigAndClient(b.registry.Client(kubeletOf(pod.Spec.NodeName), kubeletAgent))
+		core, err := corev1client.NewForConfigAndClient(b.registry.Client(kubeletOf(pod.Spec.NodeName), "kubelet"))
 		if err == nil {
-			err = removePod(ctx, core, pod)
+			err = core.Pods(namespace).Delete(ctx, pod.Name, metav1.DeleteOptions{
+				GracePeriodSeconds: ptr.To[int64](0), Preconditions: metav1.NewUIDPreconditions(string(pod.UID)),
+			})
 		}
 		failures = append(failures, err)
 	}
 	return errors.Join(failures...)
+}
+
+// kubeletOf returns the user of the kubelet on a node, which has a client certificate in a cluster.
+func kubeletOf(node string) user.Info {
+	name := "system:node:" + node
+	return &user.DefaultInfo{
+		Name: name, Groups: []string{user.NodesGroup, user.AllAuthenticated},
+		Extra: map[string][]string{user.CredentialIDKey: {fmt.Sprintf("X509SHA256=%x", sha256.Sum256([]byte(name)))}},
+	}
 }

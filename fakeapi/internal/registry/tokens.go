@@ -23,12 +23,11 @@ const defaultIssuer = "https://kubernetes.default.svc"
 // Tokens signs and verifies service account tokens, which are JSON Web Tokens. They expire by the
 // wall clock.
 type Tokens struct {
-	issuers   []string
-	audiences authenticator.Audiences
-	// generator signs the tokens of TokenRequests, forSecrets those that never expire.
-	generator, forSecrets serviceaccount.TokenGenerator
-	maxExpiration         time.Duration
-	keys                  serviceaccount.PublicKeysGetter
+	issuers       []string
+	audiences     authenticator.Audiences
+	generator     serviceaccount.TokenGenerator
+	maxExpiration time.Duration
+	keys          serviceaccount.PublicKeysGetter
 }
 
 // TokenOptions configure Tokens. See fakeapi.ServiceAccountTokens.
@@ -59,10 +58,6 @@ func NewTokens(options TokenOptions) (*Tokens, error) {
 	if err != nil {
 		return nil, fmt.Errorf("use the signing key: %w", err)
 	}
-	forSecrets, err := serviceaccount.JWTTokenGenerator(serviceaccount.LegacyIssuer, options.SigningKey)
-	if err != nil {
-		return nil, fmt.Errorf("use the signing key: %w", err)
-	}
 	public := []any{options.SigningKey.Public()}
 	for _, key := range options.PublicKeys {
 		public = append(public, key)
@@ -71,14 +66,11 @@ func NewTokens(options TokenOptions) (*Tokens, error) {
 	if err != nil {
 		return nil, fmt.Errorf("use the public keys: %w", err)
 	}
-	return &Tokens{options.Issuers, options.Audiences, generator, forSecrets, options.MaxExpiration, keys}, nil
+	return &Tokens{options.Issuers, options.Audiences, generator, options.MaxExpiration, keys}, nil
 }
 
 // Audiences returns the audiences that the server accepts.
 func (t *Tokens) Audiences() authenticator.Audiences { return t.audiences }
-
-// SecretTokens returns the generator of the tokens in Secrets.
-func (r *Registry) SecretTokens() serviceaccount.TokenGenerator { return r.options.Tokens.forSecrets }
 
 // TokenAuthenticator returns an authenticator for service account tokens, from Secrets and from
 // TokenRequests. It rejects a token if its service account or the object that it is bound to no

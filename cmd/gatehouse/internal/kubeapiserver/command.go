@@ -60,10 +60,10 @@ kube-apiserver. When it starts, it names the given flags that have no effect.`,
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			reportIgnored(cmd.Flags(), cmd.ErrOrStderr())
-			if os.Getenv(controllersVariable) == "" {
+			if os.Getenv(collectorVariable) == "" {
 				fmt.Fprintf(cmd.ErrOrStderr(),
 					"gatehouse runs no controllers, like envtest: for example, foreground deletion "+
-						"does not end; set %s=all to run them\n", controllersVariable)
+						"does not end; set %s=true to collect garbage\n", collectorVariable)
 			}
 			completed, err := complete(cmd.Context(), flags)
 			if err != nil {

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/onsi/gomega"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	authorizationv1 "k8s.io/api/authorization/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -271,4 +272,17 @@ func TestFlags(t *testing.T) {
 			t.Errorf("message %q, want one about --profiling", text)
 		}
 	})
+}
+
+func TestGarbageCollector(t *testing.T) {
+	t.Setenv(collectorVariable, "true")
+	s := start(t)
+	secrets := s.client(s.certificate(t, "admin", "system:masters")).CoreV1().Secrets("default")
+	gone := metav1.OwnerReference{APIVersion: "v1", Kind: "Pod", Name: "gone", UID: "gone"}
+	orphan := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "a", OwnerReferences: []metav1.OwnerReference{gone}}}
+	if _, err := secrets.Create(t.Context(), orphan, metav1.CreateOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	gomega.NewWithT(t).Eventually(secrets.List, time.Minute).WithArguments(t.Context(), metav1.ListOptions{}).
+		Should(gomega.HaveField("Items", gomega.BeEmpty()))
 }

@@ -1,6 +1,7 @@
 package kubeapiserver
 
 import (
+	"cmp"
 	"context"
 	"crypto"
 	"crypto/rand"
@@ -12,7 +13,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
@@ -41,10 +41,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 )
 
-// controllersVariable is the environment variable with the names of controllers to run, as in
-// fakeapi.Options.Controllers, separated by commas. Without it, no controllers run: suites for envtest
-// rely on that.
-const controllersVariable = "GATEHOUSE_CONTROLLERS"
+// collectorVariable is the environment variable that turns on fakeapi.Options.GarbageCollector, and with
+// it the deletion of namespaces. Suites for envtest rely on both being off.
+const collectorVariable = "GATEHOUSE_GARBAGE_COLLECTOR"
 
 // serve runs a server until ctx is done.
 func serve(ctx context.Context, flags options.CompletedOptions) error {
@@ -69,15 +68,14 @@ func serve(ctx context.Context, flags options.CompletedOptions) error {
 	if !slices.Contains(admission.DisablePlugins, "ServiceAccount") { // fakeapi disables it by default
 		server.Admission.EnablePlugins = append(server.Admission.EnablePlugins, "ServiceAccount")
 	}
-	if names := os.Getenv(controllersVariable); names != "" {
-		server.Controllers = strings.Split(names, ",")
-	} else {
-		server.API.WithoutControllerManager = true
+	collects, err := strconv.ParseBool(cmp.Or(os.Getenv(collectorVariable), "false"))
+	if err != nil {
+		return fmt.Errorf("%s is %q: want true or false", collectorVariable, os.Getenv(collectorVariable))
 	}
+	server.GarbageCollector, server.API.WithoutControllerManager = collects, !collects
 	if second := flags.SecondaryServiceClusterIPRange; second.IP != nil {
 		server.API.ServiceClusterIPRanges = append(server.API.ServiceClusterIPRanges, second)
 	}
-	var err error
 	if server.Serving.TLS, err = tlsConfig(serving); err != nil {
 		return err
 	}

@@ -1,0 +1,120 @@
+package controllers
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/go-logr/logr"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/discovery/cached/memory"
+	"k8s.io/client-go/informers"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/metadata"
+	"k8s.io/client-go/metadata/metadatainformer"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/restmapper"
+	"k8s.io/client-go/tools/cache"
+	"k8s.io/controller-manager/pkg/informerfactory"
+	"k8s.io/klog/v2"
+	"k8s.io/kubernetes/pkg/controller/garbagecollector"
+)
+
+// These are the defaults of kube-controller-manager.
+const (
+	resyncPeriod    = 12 * time.Hour
+	discoveryPeriod = 30 * time.Second
+)
+
+// StartGarbageCollector starts the controller that deletes objects when their owners are gone. admin
+// configures a client for the administrator of the server. stop returns when all goroutines have ended.
+func StartGarbageCollector(admin *rest.Config, logger logr.Logger) (stop func(), _ error) {
+	const workers = 5
+	tls, err := rest.TLSConfigFor(admin)
+	if err != nil {
+		return nil, err
+	}
+	tls.InsecureSkipVerify = true // the server is in this process, and its certificate can be for other hosts
+	connection := &http.Transport{TLSClientConfig: tls, DialContext: admin.Dial, ForceAttemptHTTP2: true}
+	config := collectorConfig(admin, connection)
+	client, metadataClient := kubernetes.NewForConfigOrDie(config), metadata.NewForConfigOrDie(config)
+	mapper := restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(client.Discovery()))
+	builtin := informers.NewSharedInformerFactory(client, resyncPeriod)
+	custom := metadatainformer.NewSharedInformerFactory(metadataClient, resyncPeriod)
+	crdsChanged, err := watchCRDs(custom)
+	if err != nil {
+		return nil, err
+	}
+
+	ctx, cancel := context.WithCancel(klog.NewContext(context.Background(), logger))
+	started := make(chan struct{})
+	collector, err := garbagecollector.NewGarbageCollector(ctx, client, metadataClient, mapper,
+		garbagecollector.DefaultIgnoredResources(), informerfactory.NewInformerFactory(builtin, custom), started)
+	if err != nil {
+		cancel()
+		return nil, fmt.Errorf("create the garbage collector: %w", err)
+	}
+	var running sync.WaitGroup
+	running.Go(func() { collector.Run(ctx, workers, discoveryPeriod) })
+	running.Go(func() {
+		// Sync looks for new kinds when it starts. Tests should not have to wait for its period.
+		restartOn(ctx, crdsChanged, func(ctx context.Context) {
+			collector.Sync(ctx, client.Discovery(), discoveryPeriod)
+		})
+	})
+	custom.Start(ctx.Done())
+	close(started)
+	return func() {
+		cancel()
+		running.Wait()
+		builtin.Shutdown()
+		custom.Shutdown()
+		connection.CloseIdleConnections()
+	}, nil
+}
+
+// collectorConfig configures a client with the service account that the collector has in a cluster.
+func collectorConfig(admin *rest.Config, connection http.RoundTripper) *rest.Config {
+	const account = "generic-garbage-collector"
+	who := accountOf(account)
+	return &rest.Config{
+		Host: admin.Host, BearerToken: admin.BearerToken, Transport: connection, QPS: -1,
+		UserAgent:     managerAgent + "/" + account,
+		Impersonate:   rest.ImpersonationConfig{UserName: who.Name, UID: who.UID, Groups: who.Groups, Extra: who.Extra},
+		ContentConfig: rest.ContentConfig{ContentType: runtime.ContentTypeProtobuf},
+	}
+}
+
+// restartOn runs a function until ctx is done. It stops it and starts it again after each change.
+func restartOn(ctx context.Context, changes <-chan struct{}, run func(context.Context)) {
+	for ctx.Err() == nil {
+		round, cancel := context.WithCancel(ctx)
+		var running sync.WaitGroup
+		running.Go(func() { run(round) })
+		select {
+		case <-changes:
+		case <-ctx.Done():
+		}
+		cancel()
+		running.Wait()
+	}
+}
+
+// watchCRDs returns a channel that receives a value after CustomResourceDefinitions changed.
+func watchCRDs(factory metadatainformer.SharedInformerFactory) (<-chan struct{}, error) {
+	changes := make(chan struct{}, 1)
+	notify := func() {
+		select {
+		case changes <- struct{}{}:
+		default: // the receiver has not handled the last change yet
+		}
+	}
+	crds := apiextensionsv1.SchemeGroupVersion.WithResource("customresourcedefinitions")
+	_, err := factory.ForResource(crds).Informer().AddEventHandler(cache.ResourceEventHandlerFuncs{
+		AddFunc: func(any) { notify() }, UpdateFunc: func(_, _ any) { notify() }, DeleteFunc: func(any) { notify() },
+	})
+	return changes, err
+}
