@@ -1,7 +1,6 @@
 package fakeapi_test
 
 import (
-	"context"
 	"strings"
 	"sync"
 	"testing"
@@ -16,19 +15,19 @@ import (
 // A create that has passed admission when a deletion begins leaves no object behind.
 func TestNothingOutlivesADeletion(t *testing.T) {
 	t.Parallel()
-	slow := func(context.Context, *fakeapi.WebhookCall) (*admissionv1.AdmissionResponse, error) {
+	slow := func() *admissionv1.AdmissionResponse {
 		time.Sleep(3 * time.Second)
-		return &admissionv1.AdmissionResponse{Allowed: true}, nil
+		return &admissionv1.AdmissionResponse{Allowed: true}
 	}
 	for _, test := range []struct{ holders, holder, name, objects, object string }{
 		{"/api/v1/namespaces", "metadata: {name: a}", "a", "/api/v1/namespaces/a/secrets", "metadata: {name: late}"},
 		{crdsPath, crdOf("as", "kind: A", ""), "as.example.com", "/apis/example.com/v1/as",
 			"{apiVersion: example.com/v1, kind: A, metadata: {name: late}}"},
 	} {
-		inBubble(t, fakeapi.Options{Faults: fakeapi.Faults{Webhook: slow}}, func(s script) {
+		withWebhook(t, slow, func(s script, clientConfig string) {
 			s.must("POST "+test.holders, test.holder)
 			s.must("POST "+webhooksPath, `{metadata: {name: a}, webhooks: [{name: a.example.com, sideEffects: None,
-  admissionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:1"},
+  admissionReviewVersions: [v1], clientConfig: `+clientConfig+`,
   rules: [{apiGroups: ["*"], apiVersions: [v1], operations: [CREATE], resources: [secrets, as]}]}]}`)
 			time.Sleep(time.Minute) // the first creates for a new CRD are delayed
 			var creating sync.WaitGroup

@@ -58,8 +58,6 @@
 //
 // # Time
 //
-// With [Storage.Clock] and [Storage.UIDs], objects have the same times and uids in each run.
-//
 // With [Options.InMemory], the server and its clients can run in a [testing/synctest] bubble. There a
 // test can skip hours, and wait until all goroutines are idle instead of polling:
 //
@@ -69,9 +67,8 @@
 //		time.Sleep(10 * time.Hour) // the controller resyncs
 //		synctest.Wait()
 //
-// # Faults
+// # Restarts
 //
-// [Options.Faults] simulates rare failures: conflicts, throttling, lost answers, and webhooks that are
-// down, slow or wrong. [Server.Restart] closes all connections and keeps the objects. With
+// [Server.Restart] closes all connections and keeps the objects. With
 // [Storage.Dir], a server in a later process also has them.
 package fakeapi

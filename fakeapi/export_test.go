@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/memconn"
 )
 
 // WithDialRecorder returns options whose server calls record before it connects to a webhook. The
@@ -18,5 +20,11 @@ func WithDialRecorder(options Options, record func(address string, isLoopback bo
 		}
 		return (&net.Dialer{}).DialContext(ctx, network, address)
 	}
+	return options
+}
+
+// WithWebhookListener returns options whose server finds all webhooks at a listener in memory.
+func WithWebhookListener(options Options, listener *memconn.Listener) Options {
+	options.dialWebhook = func(ctx context.Context, _, _ string) (net.Conn, error) { return listener.Dial(ctx) }
 	return options
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/apiserver/pkg/authentication/authenticator"
 	"k8s.io/apiserver/pkg/authentication/token/tokenfile"
@@ -45,8 +44,6 @@ type Server struct {
 	decisions *server.Decisions
 	// unbindContext removes the function that stops the server when the context of Start is done.
 	unbindContext func() bool
-	// loaded is true when Start has created all objects of the options. Faults apply from then on.
-	loaded atomic.Bool
 
 	mu      lock
 	running *instance // nil when stopped
@@ -84,7 +81,6 @@ func Start(ctx context.Context, options Options) (*Server, error) {
 		s.Stop()
 		return nil, cmp.Or(s.store.BackendError(), err)
 	}
-	s.loaded.Store(true)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.running.builtin.Serve()
@@ -121,9 +117,6 @@ func newServer(options Options, data data) (*Server, error) {
 	recorderOptions := audit.RecorderOptions{
 		Requests: options.History, Log: options.Audit.Log, Sink: options.Audit.Sink, Logger: options.Logger,
 	}
-	if options.Storage.Clock != nil {
-		recorderOptions.Clock = options.Storage.Clock
-	}
 	if options.Access.ServiceAccountTokens.SigningKey == nil {
 		options.Access.ServiceAccountTokens.SigningKey = credentials.Accounts.PrivateKey
 	}
@@ -151,8 +144,6 @@ func newServer(options Options, data data) (*Server, error) {
 	}
 	s.decisions.AreBrief = options.Admission.BriefDecisions
 	s.store = store.New(store.Options{
-		Revision: options.Storage.FirstResourceVersion,
-		Stamp:    func(object, old metav1.Object) { s.registry.Load().Stamp(object, old) },
 		Written:  func(ctx context.Context, change store.Change) { s.registry.Load().Changed(ctx, change) },
 		Backend:  data.objects,
 		Snapshot: snapshot,

@@ -12,12 +12,10 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
-	testingclock "k8s.io/utils/clock/testing"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 )
@@ -170,32 +168,6 @@ func TestRESTConfigIsACopy(t *testing.T) {
 	server.RESTConfig().BearerToken = "changed"
 	if server.RESTConfig().BearerToken == "changed" {
 		t.Error("a caller changed the server's configuration")
-	}
-}
-
-func TestClockAndUIDs(t *testing.T) {
-	day := time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC)
-	ids := 0
-	server := start(t, fakeapi.Options{Storage: fakeapi.Storage{
-		Clock: testingclock.NewFakeClock(day),
-		UIDs:  func() types.UID { ids++; return types.UID(strings.Repeat("u", ids)) },
-	}})
-	client := clientFor(t, server.RESTConfig())
-	before := ids
-	probe := configMap("probe")
-	probe.Data = map[string]string{"a": "b"}
-	created, err := client.CoreV1().ConfigMaps("default").Create(t.Context(), probe, metav1.CreateOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if want := strings.Repeat("u", before+1); string(created.UID) != want {
-		t.Errorf("uid %q, want %q", created.UID, want)
-	}
-	if !created.CreationTimestamp.Time.Equal(day) {
-		t.Errorf("created at %v, want %v", created.CreationTimestamp, day)
-	}
-	if managed := created.ManagedFields; len(managed) != 1 || !managed[0].Time.Time.Equal(day) {
-		t.Errorf("managed fields %+v, want one entry of %v", managed, day)
 	}
 }
 

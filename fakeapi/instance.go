@@ -97,13 +97,10 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 	resolver := services.Resolver{Addresses: s.options.ServiceAddresses, Dial: s.options.dialWebhook}
 	resolver.OnlyAddresses = s.options.Admission.OnlyServiceAddresses
 	registryOptions := registry.Options{
-		Store: s.store, UID: s.options.Storage.UIDs, RuntimeConfig: s.options.API.RuntimeConfig,
+		Store: s.store, RuntimeConfig: s.options.API.RuntimeConfig,
 		V1beta1Configurations: s.options.API.V1beta1Configurations, LegacyWorkloads: s.options.API.LegacyWorkloads,
 		Services: resolver, Tokens: s.accountTokens,
 		ServiceRanges: s.options.API.ServiceClusterIPRanges,
-	}
-	if s.options.Storage.Clock != nil {
-		registryOptions.Clock = s.options.Storage.Clock
 	}
 	reg, err := registry.New(registryOptions)
 	if err != nil {
@@ -133,15 +130,10 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		SkipUnreachable:  s.options.Admission.SkipUnreachableWebhooks,
 		RecordAllDenials: s.options.Admission.RecordAllDenials,
 		Plugins:          enabled,
-		Intercept:        s.interceptWebhooks(),
 		Authorizer:       authorizer,
 		TypeConverter:    sources.TypeConverter,
 		Metrics:          counts,
-		ReviewUIDs:       s.options.Storage.UIDs,
 		TraceExpressions: s.options.Admission.TraceExpressions || s.options.Explain != nil,
-	}
-	if s.options.Storage.Clock != nil {
-		chainOptions.Clock = s.options.Storage.Clock
 	}
 	chain := admission.New(chainOptions)
 	handlers, err := s.accountTokens.OpenIDHandlers(s.listener.Address())
@@ -164,7 +156,6 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		AuditPolicy:   policy,
 		AuditSink:     s.recorder,
 		Decisions:     s.decisions,
-		Intercept:     s.interceptRequests(),
 		Logger:        s.options.Logger,
 	}
 	isLogged := s.options.Audit.Log != nil || s.options.Audit.Sink != nil || s.options.Explain != nil

@@ -1,7 +1,6 @@
 package fakeapi_test
 
 import (
-	"context"
 	"errors"
 	"io"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	admissionv1 "k8s.io/api/admission/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -63,23 +63,17 @@ func TestInMemory(t *testing.T) {
 	}
 }
 
-// Stop does not wait for watches, or for faults that do not return.
+// Stop does not wait for watches, or for requests that hang.
 func TestStopDoesNotWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		hanging := make(chan struct{})
-		server, err := fakeapi.Start(t.Context(), fakeapi.Options{InMemory: true, Faults: fakeapi.Faults{
-			Request: func(ctx context.Context, r *fakeapi.Request) error {
-				if r.Verb != "create" {
-					return r.Do(ctx)
-				}
-				close(hanging)
-				<-ctx.Done()
-				return ctx.Err()
-			},
-		}})
-		if err != nil {
-			t.Fatal(err)
-		}
+	hang := func() *admissionv1.AdmissionResponse {
+		time.Sleep(time.Minute)
+		return &admissionv1.AdmissionResponse{Allowed: true}
+	}
+	withWebhook(t, hang, func(s script, clientConfig string) {
+		t, server := s.T, s.server
+		s.must("POST "+webhooksPath, `{metadata: {name: a}, webhooks: [{name: a.example.com, sideEffects: None,
+  admissionReviewVersions: [v1], clientConfig: `+clientConfig+`,
+  rules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [configmaps]}]}]}`)
 		configMaps := clientFor(t, server.RESTConfig()).CoreV1().ConfigMaps("default")
 		watching, err := configMaps.Watch(t.Context(), metav1.ListOptions{})
 		if err != nil {
@@ -90,7 +84,7 @@ func TestStopDoesNotWait(t *testing.T) {
 			_, err := configMaps.Create(t.Context(), configMap("probe"), metav1.CreateOptions{})
 			created <- err
 		}()
-		<-hanging
+		synctest.Wait()
 		begin := time.Now()
 		server.Stop()
 		// this is the time of the bubble, which does not depend on the load of the machine

@@ -51,9 +51,6 @@ type Options struct {
 	// k8s.io/apimachinery/pkg/util/runtime: it sleeps until the clock of the bubble reaches today's date.
 	GarbageCollector bool
 
-	// Faults can delay, change or fail requests and webhook calls.
-	Faults Faults
-
 	// Explain receives a text about each admission decision when its request ends: which webhooks and
 	// policies the server considered, what they did, and why. See decision.Explain. For Secrets,
 	// the text omits the values of changes and expressions.
@@ -84,7 +81,7 @@ type Options struct {
 	API       API
 	Storage   Storage
 
-	// dialWebhook lets tests record the connections to webhooks.
+	// dialWebhook lets tests replace the connections to webhooks.
 	dialWebhook utilnet.DialFunc
 }
 

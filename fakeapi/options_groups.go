@@ -5,12 +5,10 @@ import (
 	"io"
 	"net"
 
-	"k8s.io/apimachinery/pkg/types"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/apiserver/pkg/audit"
 	"k8s.io/apiserver/pkg/authentication/authenticator"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
-	"k8s.io/utils/clock"
 )
 
 // Serving says where and how the server listens.
@@ -139,7 +137,7 @@ type API struct {
 	LegacyWorkloads bool
 }
 
-// Storage says where objects are kept, and which times, uids and resource versions they get.
+// Storage says where objects are kept.
 type Storage struct {
 	// Dir is the directory of a file in which the server keeps its objects and its credentials. It
 	// is created if it does not exist. A later server with the same directory has the same objects,
@@ -160,19 +158,4 @@ type Storage struct {
 
 	// Raw enables Server.StoreRaw, which stores objects that the API would reject.
 	Raw bool
-
-	// Clock provides the times in metadata of objects, the times in audit events, and the durations of
-	// webhook calls in Server.Decisions. Other times, such as those in status, always come from the wall
-	// clock. If Clock is nil, all times do.
-	Clock clock.Clock
-
-	// FirstResourceVersion is the resource version of the first write. Each later write gets the next
-	// number. The first writes create the objects that every server starts with. Clients cannot list
-	// or watch from an earlier resource version. If FirstResourceVersion is 0, it is 2. It has no effect
-	// if Dir or URL has the objects of an earlier server.
-	FirstResourceVersion uint64
-
-	// UIDs returns the uid of a new object, or the uid of the request in an AdmissionReview. It must be
-	// safe for concurrent use. If UIDs is nil, the server uses random UUIDs.
-	UIDs func() types.UID
 }

@@ -3,12 +3,9 @@ package fakeapi_test
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"testing"
 
-	corev1 "k8s.io/api/core/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -17,53 +14,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 )
-
-func TestFirstResourceVersion(t *testing.T) {
-	const first = 9_007_199_254_740_993 // a float64 cannot represent it
-	server := start(t, fakeapi.Options{Storage: fakeapi.Storage{FirstResourceVersion: first}})
-	configMaps := clientFor(t, server.RESTConfig()).CoreV1().ConfigMaps("default")
-
-	namespaces, err := clientFor(t, server.RESTConfig()).CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var versions []uint64 // of objects that the server creates first
-	for _, namespace := range namespaces.Items {
-		version, err := strconv.ParseUint(namespace.ResourceVersion, 10, 64)
-		if err != nil {
-			t.Fatal(err)
-		}
-		versions = append(versions, version)
-	}
-	if got := slices.Min(versions); got < first || got > first+100 {
-		t.Errorf("the first namespace has resource version %d, want one soon after %d", got, first)
-	}
-	created, err := configMaps.Create(t.Context(), configMap("probe"), metav1.CreateOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	watching, err := configMaps.Watch(t.Context(), metav1.ListOptions{ResourceVersion: strconv.Itoa(first)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer watching.Stop()
-	if event := <-watching.ResultChan(); event.Object.(*corev1.ConfigMap).ResourceVersion != created.ResourceVersion {
-		t.Errorf("event %+v", event)
-	}
-
-	tooOld := metav1.ListOptions{ResourceVersion: "1000", ResourceVersionMatch: metav1.ResourceVersionMatchExact}
-	if _, err := configMaps.List(t.Context(), tooOld); !apierrors.IsResourceExpired(err) {
-		t.Errorf("a list from before: %v", err)
-	}
-	early, err := configMaps.Watch(t.Context(), metav1.ListOptions{ResourceVersion: "1000"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer early.Stop()
-	if event := <-early.ResultChan(); !apierrors.IsResourceExpired(apierrors.FromObject(event.Object)) {
-		t.Errorf("a watch from before: %+v", event)
-	}
-}
 
 // widgets returns a CRD whose version v1 requires spec.size.
 func widgets() *apiextensionsv1.CustomResourceDefinition {

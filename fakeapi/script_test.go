@@ -1,15 +1,22 @@
 package fakeapi_test
 
 import (
+	"encoding/base64"
+	"encoding/json"
+	"encoding/pem"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
 
+	admissionv1 "k8s.io/api/admission/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/memconn"
 )
 
 // Paths of collections.
@@ -37,6 +44,30 @@ func inBubble(t *testing.T, options fakeapi.Options, run func(script)) {
 	t.Helper()
 	options.InMemory = true
 	synctest.Test(t, func(t *testing.T) { run(script{t, start(t, options)}) })
+}
+
+// withWebhook is like inBubble, with a webhook server in the bubble. The script registers it.
+func withWebhook(t *testing.T, answer func() *admissionv1.AdmissionResponse, run func(s script, clientConfig string)) {
+	t.Helper()
+	handle := func(w http.ResponseWriter, r *http.Request) {
+		var review admissionv1.AdmissionReview
+		if json.NewDecoder(r.Body).Decode(&review) != nil {
+			return // the server has stopped
+		}
+		review.Response = answer()
+		review.Response.UID = review.Request.UID
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(review)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		listener := memconn.Listen("127.0.0.1:1")
+		webhook := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.HandlerFunc(handle)}}
+		webhook.StartTLS()
+		t.Cleanup(webhook.Close)
+		ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: webhook.Certificate().Raw})
+		clientConfig := fmt.Sprintf("{url: %q, caBundle: %s}", webhook.URL, base64.StdEncoding.EncodeToString(ca))
+		run(script{t, start(t, fakeapi.WithWebhookListener(fakeapi.Options{InMemory: true}, listener))}, clientConfig)
+	})
 }
 
 // send returns the code and the body of the answer.

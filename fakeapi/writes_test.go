@@ -1,7 +1,6 @@
 package fakeapi_test
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"slices"
@@ -172,15 +171,15 @@ func TestOwnWritesPassWebhooks(t *testing.T) {
 	for name, write := range ownWrites() {
 		t.Run(name, func(t *testing.T) {
 			var isAllowed atomic.Bool
-			slow := func(context.Context, *fakeapi.WebhookCall) (*admissionv1.AdmissionResponse, error) {
+			slow := func() *admissionv1.AdmissionResponse {
 				time.Sleep(time.Second)
-				return &admissionv1.AdmissionResponse{Allowed: isAllowed.Load()}, nil
+				return &admissionv1.AdmissionResponse{Allowed: isAllowed.Load()}
 			}
-			inBubble(t, fakeapi.Options{Faults: fakeapi.Faults{Webhook: slow}}, func(s script) {
+			withWebhook(t, slow, func(s script, clientConfig string) {
 				write.setup(s)
 				rule, condition := write.rule()
 				s.must("POST "+webhooksPath, `{metadata: {name: a}, webhooks: [{name: a.example.com, sideEffects: None,
-  admissionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:1"},
+  admissionReviewVersions: [v1], clientConfig: `+clientConfig+`,
   rules: `+rule+`, matchConditions: `+condition+`}]}`)
 				before := time.Now()
 				write.cause(s)
@@ -205,15 +204,15 @@ func TestOwnWritesAfterOtherCodes(t *testing.T) {
 		for _, code := range []int32{http.StatusNotFound, http.StatusConflict} {
 			t.Run(fmt.Sprint(name, " ", code), func(t *testing.T) {
 				var calls atomic.Int32
-				deny := func(context.Context, *fakeapi.WebhookCall) (*admissionv1.AdmissionResponse, error) {
+				deny := func() *admissionv1.AdmissionResponse {
 					calls.Add(1)
-					return &admissionv1.AdmissionResponse{Result: &metav1.Status{Code: code}}, nil
+					return &admissionv1.AdmissionResponse{Result: &metav1.Status{Code: code}}
 				}
-				inBubble(t, fakeapi.Options{Faults: fakeapi.Faults{Webhook: deny}}, func(s script) {
+				withWebhook(t, deny, func(s script, clientConfig string) {
 					write.setup(s)
 					rule, condition := write.rule()
 					s.must("POST "+webhooksPath, `{metadata: {name: a}, webhooks: [{name: a.example.com, sideEffects: None,
-  admissionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:1"},
+  admissionReviewVersions: [v1], clientConfig: `+clientConfig+`,
   rules: `+rule+`, matchConditions: `+condition+`}]}`)
 					write.cause(s)
 					time.Sleep(time.Minute)
@@ -257,10 +256,10 @@ func TestUsersOfOwnWrites(t *testing.T) {
 func TestOwnWritesAfterRestart(t *testing.T) {
 	t.Parallel()
 	var isAllowed atomic.Bool
-	decide := func(context.Context, *fakeapi.WebhookCall) (*admissionv1.AdmissionResponse, error) {
-		return &admissionv1.AdmissionResponse{Allowed: isAllowed.Load()}, nil
+	decide := func() *admissionv1.AdmissionResponse {
+		return &admissionv1.AdmissionResponse{Allowed: isAllowed.Load()}
 	}
-	inBubble(t, fakeapi.Options{Faults: fakeapi.Faults{Webhook: decide}}, func(s script) {
+	withWebhook(t, decide, func(s script, clientConfig string) {
 		writes := ownWrites()
 		delete(writes, "finalizer of a CRD") // these use the objects of others
 		delete(writes, "APIService of a CRD")
@@ -269,7 +268,7 @@ func TestOwnWritesAfterRestart(t *testing.T) {
 			write.setup(s)
 		}
 		s.must("POST "+webhooksPath, `{metadata: {name: a}, webhooks: [{name: a.example.com, sideEffects: None,
-  admissionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:1"},
+  admissionReviewVersions: [v1], clientConfig: `+clientConfig+`,
   rules: [{apiGroups: ["*"], apiVersions: ["*"], operations: ["*"], resources: ["*/*"]}],
   matchConditions: [{name: user, expression: "request.userInfo.username != 'admin'"}]}]}`)
 		for _, write := range writes {

@@ -1,7 +1,7 @@
 package preflight_test
 
 import (
-	"context"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -29,19 +29,13 @@ func TestSnapshot(t *testing.T) {
 	}, "\n---\n")), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	server, err := fakeapi.Start(t.Context(), fakeapi.Options{Load: []string{path}, Faults: fakeapi.Faults{
-		Request: func(ctx context.Context, r *fakeapi.Request) error {
-			if r.Verb != "get" && r.Verb != "list" || r.Resource.Resource == "secrets" {
-				t.Errorf("the snapshot sends %s %s", r.Verb, r.Path)
-			}
-			return r.Do(ctx)
-		},
-	}})
+	server, err := fakeapi.Start(t.Context(), fakeapi.Options{Load: []string{path}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(server.Stop)
 	take := func(config *rest.Config) string {
+		config.Wrap(func(next http.RoundTripper) http.RoundTripper { return onlyReads{t, next} })
 		var text strings.Builder
 		if _, err := preflight.Snapshot(t.Context(), config, &text); err != nil {
 			t.Fatal(err)
@@ -72,4 +66,17 @@ func TestSnapshot(t *testing.T) {
 	if !strings.Contains(text, "gap cluster condition limitranges: ") || !strings.Contains(text, "\npartial: ") {
 		t.Errorf("with the snapshot of a user without permissions, got\n%s", text)
 	}
+}
+
+// onlyReads fails a test for each write, and for each request for Secrets.
+type onlyReads struct {
+	t    *testing.T
+	next http.RoundTripper
+}
+
+func (o onlyReads) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Method != http.MethodGet || strings.Contains(r.URL.Path, "/secrets") {
+		o.t.Errorf("the snapshot sends %s %s", r.Method, r.URL)
+	}
+	return o.next.RoundTrip(r)
 }

@@ -34,14 +34,11 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/managedfields"
-	"k8s.io/apimachinery/pkg/util/uuid"
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
 	"k8s.io/apiserver/pkg/features"
 	utilfeature "k8s.io/apiserver/pkg/util/feature"
-	"k8s.io/utils/clock"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/lifecycle"
@@ -75,17 +72,10 @@ type Options struct {
 	// objects of a kind. It returns nil for a kind without a schema; policies cannot mutate objects
 	// of such a kind. TypeConverter is required.
 	TypeConverter func(schema.GroupVersionKind) managedfields.TypeConverter
-	// Intercept, if not nil, is called in place of each webhook call.
-	Intercept webhook.Intercept
-	// Clock measures the duration of webhook calls. The default is the real clock.
-	Clock clock.PassiveClock
 	// TraceExpressions adds the values of all subexpressions to the decision records of policies.
 	// It evaluates each expression twice. By default, records have these values only for
 	// validations that are false and for errors.
 	TraceExpressions bool
-	// ReviewUIDs generates request.uid of the reviews sent to webhooks. The default is random
-	// UUIDs.
-	ReviewUIDs func() types.UID
 	// Metrics counts what the chain does. By default, nobody can read the counts.
 	Metrics *metrics.Metrics
 }
@@ -125,12 +115,6 @@ type runStage = func(
 
 // New returns a chain. The caller must call Close when the server stops.
 func New(options Options) *Chain {
-	if options.Clock == nil {
-		options.Clock = clock.RealClock{}
-	}
-	if options.ReviewUIDs == nil {
-		options.ReviewUIDs = uuid.NewUUID
-	}
 	if options.Metrics == nil {
 		options.Metrics = metrics.New("")
 	}
@@ -152,10 +136,7 @@ func New(options Options) *Chain {
 			Metrics:         options.Metrics,
 			Namespaces:      options.Namespaces,
 			Clients:         clients,
-			Clock:           options.Clock,
-			ReviewUIDs:      options.ReviewUIDs,
 			Authorizer:      options.Authorizer,
-			Intercept:       options.Intercept,
 			SkipUnreachable: options.SkipUnreachable,
 		}
 	}

@@ -56,7 +56,7 @@ func TestReview(t *testing.T) {
 	}
 	got := server.calls[0].request
 	want := map[string]any{
-		"uid": "review-1", "operation": "UPDATE", "name": "probe", "namespace": "default", "dryRun": true,
+		"uid": string(got.UID), "operation": "UPDATE", "name": "probe", "namespace": "default", "dryRun": true,
 		"kind":            map[string]any{"group": "", "version": "v1", "kind": "ConfigMap"},
 		"requestKind":     map[string]any{"group": "", "version": "v1", "kind": "ConfigMap"},
 		"resource":        map[string]any{"group": "", "version": "v1", "resource": "configmaps"},
@@ -76,7 +76,7 @@ func TestReview(t *testing.T) {
 	}
 	deletion := asMap(t, server.calls[1].request)
 	if deletion["object"] != nil || deletion["oldObject"] == nil || deletion["dryRun"] != false ||
-		deletion["uid"] != "review-2" {
+		deletion["uid"] == want["uid"] {
 		t.Errorf("request of the deletion: %v", deletion)
 	}
 }

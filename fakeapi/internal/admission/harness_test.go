@@ -23,7 +23,6 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apiserver/pkg/admission"
 	auditinternal "k8s.io/apiserver/pkg/apis/audit"
 	"k8s.io/apiserver/pkg/audit"
@@ -381,16 +380,8 @@ func newChain(t *testing.T, s *sources, builtin ...chain.Plugin) *chain.Chain {
 	if s.namespaces == nil {
 		s.namespaces = map[string]*corev1.Namespace{"default": {ObjectMeta: metav1.ObjectMeta{Name: "default"}}}
 	}
-	var mu sync.Mutex
-	uids := 0
 	c := chain.New(chain.Options{
 		Namespaces: s, Configurations: s, Objects: s, Plugins: slices.Concat(builtin, ownPlugins),
-		ReviewUIDs: func() types.UID {
-			mu.Lock()
-			defer mu.Unlock()
-			uids++
-			return types.UID(fmt.Sprintf("review-%d", uids))
-		},
 	})
 	t.Cleanup(c.Close)
 	return c

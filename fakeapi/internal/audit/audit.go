@@ -9,13 +9,11 @@ import (
 	"sync"
 
 	"github.com/go-logr/logr"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	auditinternal "k8s.io/apiserver/pkg/apis/audit"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/apiserver/pkg/apis/audit/validation"
 	"k8s.io/apiserver/pkg/audit"
 	"k8s.io/apiserver/pkg/audit/policy"
-	"k8s.io/utils/clock"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/recent"
 )
@@ -39,7 +37,6 @@ func NewPolicy(config *auditv1.Policy) (audit.PolicyRuleEvaluator, error) {
 // Recorder records audit events. It is safe for concurrent use.
 type Recorder struct {
 	events *recent.Log[auditv1.Event]
-	clock  clock.PassiveClock
 	logger logr.Logger
 
 	mu  sync.Mutex // for writes to log
@@ -56,8 +53,6 @@ type RecorderOptions struct {
 	Log io.Writer
 	// Sink, if not nil, also processes each event. If it returns false, the request fails.
 	Sink audit.Sink
-	// Clock provides the times of the events. The default is the wall clock.
-	Clock clock.PassiveClock
 	// Logger receives an error for each event that cannot be recorded.
 	Logger logr.Logger
 }
@@ -65,7 +60,6 @@ type RecorderOptions struct {
 func NewRecorder(options RecorderOptions) *Recorder {
 	return &Recorder{
 		events: recent.New[auditv1.Event](options.Requests),
-		clock:  options.Clock,
 		logger: options.Logger,
 		log:    options.Log,
 		sink:   options.Sink,
@@ -100,9 +94,6 @@ func (r *Recorder) record(internal *auditinternal.Event) error {
 		return err
 	}
 	event.SetGroupVersionKind(auditv1.SchemeGroupVersion.WithKind("Event"))
-	if r.clock != nil {
-		r.stamp(&event)
-	}
 	r.events.Add(string(event.AuditID), event)
 	if r.log == nil {
 		return nil
@@ -115,15 +106,4 @@ func (r *Recorder) record(internal *auditinternal.Event) error {
 	defer r.mu.Unlock()
 	_, err = r.log.Write(append(line, '\n'))
 	return err
-}
-
-// stamp sets the times of an event from the recorder's clock. All events of a request have the time
-// of its first event as the time when it was received.
-func (r *Recorder) stamp(event *auditv1.Event) {
-	now := metav1.NewMicroTime(r.clock.Now())
-	event.StageTimestamp = now
-	event.RequestReceivedTimestamp = now
-	if earlier := r.events.Get(string(event.AuditID)); len(earlier) > 0 {
-		event.RequestReceivedTimestamp = earlier[0].RequestReceivedTimestamp
-	}
 }

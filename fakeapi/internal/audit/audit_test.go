@@ -7,16 +7,13 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/go-logr/logr"
 	"github.com/go-logr/logr/funcr"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	auditinternal "k8s.io/apiserver/pkg/apis/audit"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
-	testingclock "k8s.io/utils/clock/testing"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/audit"
 )
@@ -63,20 +60,16 @@ func TestNewPolicy(t *testing.T) {
 
 func TestRecorder(t *testing.T) {
 	var log bytes.Buffer
-	clock := testingclock.NewFakePassiveClock(time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC))
-	recorder := audit.NewRecorder(audit.RecorderOptions{Requests: 8, Log: &log, Clock: clock})
+	recorder := audit.NewRecorder(audit.RecorderOptions{Requests: 8, Log: &log})
 
 	event := &auditinternal.Event{
-		AuditID:                  "one",
-		Level:                    auditinternal.LevelMetadata,
-		Stage:                    auditinternal.StageRequestReceived,
-		Annotations:              map[string]string{"a": "1"},
-		RequestReceivedTimestamp: metav1.NowMicro(),
-		StageTimestamp:           metav1.NowMicro(),
+		AuditID:     "one",
+		Level:       auditinternal.LevelMetadata,
+		Stage:       auditinternal.StageRequestReceived,
+		Annotations: map[string]string{"a": "1"},
 	}
 	recorder.ProcessEvents(event)
 	// The audit filters change an event after they send it.
-	clock.SetTime(clock.Now().Add(time.Second))
 	event.Stage = auditinternal.StageResponseComplete
 	event.Annotations["a"] = "2"
 	recorder.ProcessEvents(event, &auditinternal.Event{AuditID: "two"})
@@ -85,20 +78,16 @@ func TestRecorder(t *testing.T) {
 	if len(events) != 2 {
 		t.Fatalf("%d events, want 2", len(events))
 	}
-	received := time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC)
 	for i, want := range []struct {
 		stage      auditv1.Stage
 		annotation string
-		time       time.Time
 	}{
-		{auditv1.StageRequestReceived, "1", received},
-		{auditv1.StageResponseComplete, "2", received.Add(time.Second)},
+		{auditv1.StageRequestReceived, "1"},
+		{auditv1.StageResponseComplete, "2"},
 	} {
 		got := events[i]
-		if got.Stage != want.stage || got.Annotations["a"] != want.annotation ||
-			!got.StageTimestamp.Time.Equal(want.time) || !got.RequestReceivedTimestamp.Time.Equal(received) {
-			t.Errorf("event %d is %s %v at %v of %v, want %+v", i, got.Stage, got.Annotations, got.StageTimestamp,
-				got.RequestReceivedTimestamp, want)
+		if got.Stage != want.stage || got.Annotations["a"] != want.annotation {
+			t.Errorf("event %d is %s %v, want %+v", i, got.Stage, got.Annotations, want)
 		}
 	}
 

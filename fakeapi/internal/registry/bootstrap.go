@@ -32,7 +32,7 @@ import (
 // roles, priority classes and others. The address is that of the server. clientAuthority is the PEM
 // certificate of the authority that signs client certificates.
 func (r *Registry) Bootstrap(ctx context.Context, address string, clientAuthority []byte) error {
-	service, err := serviceObjects(address, r.options.ServiceRanges, r.now())
+	service, err := serviceObjects(address, r.options.ServiceRanges, metav1.Now().Rfc3339Copy())
 	if err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (r *Registry) bootstrap(ctx context.Context, object internalObject) error {
 	wanted := object.DeepCopyObject()
 	metadata := accessor(wanted)
 	metadata.SetUID(uuid.NewUUID())
-	metadata.SetCreationTimestamp(r.now())
+	metadata.SetCreationTimestamp(metav1.Now().Rfc3339Copy())
 	objects := r.builtinTable(object.resource, newLike(wanted))
 	key := objects.key(metadata.GetNamespace(), metadata.GetName())
 	err := objects.Create(ctx, key, wanted, nil, 0)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/uuid"
@@ -36,13 +37,10 @@ func (r *Registry) StoreRaw(ctx context.Context, data []byte) error {
 		object.SetNamespace("")
 	}
 	if object.GetUID() == "" {
-		r.identify(object)
-	}
-	if object.GetUID() == "" {
 		object.SetUID(uuid.NewUUID())
 	}
 	if at := object.GetCreationTimestamp(); at.IsZero() {
-		object.SetCreationTimestamp(r.now())
+		object.SetCreationTimestamp(metav1.Now().Rfc3339Copy())
 	}
 	encoded, err := json.Marshal(object)
 	if err != nil {

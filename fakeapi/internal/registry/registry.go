@@ -22,7 +22,6 @@ import (
 	"k8s.io/apiserver/pkg/registry/rest"
 	serverstorage "k8s.io/apiserver/pkg/server/storage"
 	"k8s.io/kubernetes/pkg/capabilities"
-	"k8s.io/utils/clock"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/services"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/store"
@@ -32,10 +31,6 @@ import (
 type Options struct {
 	// Store holds the objects. Its Written function must call Changed.
 	Store *store.Store
-	// Clock sets creation and deletion times. The default is the wall clock.
-	Clock clock.PassiveClock
-	// UID returns the uid of a new object. The default is a random UUID.
-	UID func() types.UID
 	// RuntimeConfig enables or disables versions and resources, as the flag --runtime-config of a
 	// kube-apiserver.
 	RuntimeConfig map[string]string
@@ -103,10 +98,6 @@ type Registry struct {
 	// followed holds, by uid, the resource versions that built-in controllers started from or
 	// created, the latest last.
 	followed map[types.UID][]string
-
-	// stamping holds the generic stores that stampNew has changed. identified holds the uids of new
-	// objects that are not stored yet.
-	stamping, identified sync.Map
 }
 
 // Resource is a resource or subresource in a served version.
@@ -222,14 +213,6 @@ func (r *Registry) ForKind(gvk schema.GroupVersionKind) (*Resource, bool) {
 type address struct {
 	resource    schema.GroupVersionResource
 	subresource string
-}
-
-// now returns the time of the server's clock in the precision of object timestamps.
-func (r *Registry) now() metav1.Time {
-	if r.options.Clock == nil {
-		return metav1.Now().Rfc3339Copy()
-	}
-	return metav1.NewTime(r.options.Clock.Now()).Rfc3339Copy()
 }
 
 // accessor returns the metadata of a stored object.

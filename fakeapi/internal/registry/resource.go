@@ -75,7 +75,6 @@ func (r *Registry) newResource(codecs codecs, gv schema.GroupVersion, path strin
 		}
 		return scope
 	})
-	r.stampNew(storage)
 	return resource, nil
 }
 

@@ -36,8 +36,6 @@ type Config struct {
 	AuditSink   audit.Sink
 	// Decisions records admission decisions.
 	Decisions *Decisions
-	// Intercept, if not nil, is called instead of the router.
-	Intercept Intercept
 	// Logger receives messages about errors inside the server.
 	Logger logr.Logger
 }
@@ -51,7 +49,6 @@ func NewHandler(stopping context.Context, router *Router, config Config) http.Ha
 	codecs := metaCodecs()
 	handler := http.Handler(router)
 	handler = config.Decisions.filter(handler)
-	handler = withIntercept(handler, config.Intercept, stopping)
 	handler = filters.WithAuthorization(handler, config.Authorizer, codecs)
 	handler = withFlowControl(handler, router.registry.Sources())
 	if utilfeature.DefaultFeatureGate.Enabled(features.ConstrainedImpersonation) {

@@ -1,9 +1,8 @@
 package server
 
 import (
-	"bytes"
-	"io"
 	"net/http"
+	"net/http/httptest"
 
 	"k8s.io/apiserver/pkg/authentication/user"
 	"k8s.io/apiserver/pkg/endpoints/filters"
@@ -11,8 +10,8 @@ import (
 )
 
 // NewTransport returns a function that makes the transports of the server's own clients. Their
-// requests pass audit and admission as those of the given user, but no authentication,
-// authorization or Intercept.
+// requests pass audit and admission as those of the given user, but no authentication and no
+// authorization.
 func NewTransport(router *Router, config Config) func(user.Info) http.RoundTripper {
 	handler := config.Decisions.filter(router)
 	handler = filters.WithAudit(handler, config.AuditSink, config.AuditPolicy, isLongRunning)
@@ -36,12 +35,9 @@ func (t transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if reqWithUser.Body == nil {
 		reqWithUser.Body = http.NoBody
 	}
-	response := newBufferedResponse()
-	t.handler.ServeHTTP(response, reqWithUser)
-	return &http.Response{
-		Status: http.StatusText(response.code), StatusCode: response.code, Proto: "HTTP/1.1", ProtoMajor: 1,
-		ProtoMinor: 1,
-		Header:     response.header, Body: io.NopCloser(bytes.NewReader(response.body.Bytes())),
-		ContentLength: int64(response.body.Len()), Request: req,
-	}, nil
+	recorder := httptest.NewRecorder()
+	t.handler.ServeHTTP(recorder, reqWithUser)
+	response := recorder.Result()
+	response.Request = req
+	return response, nil
 }

@@ -188,7 +188,7 @@ func (r *Resource) GetCurrentResourceVersion(context.Context) (uint64, error) {
 func (r *Resource) CompactRevision() int64 {
 	r.store.mu.RLock()
 	defer r.store.mu.RUnlock()
-	if r.collection.forgotten < r.store.options.Revision {
+	if r.collection.forgotten <= max(r.store.options.Snapshot.Revision, 1) {
 		return 0
 	}
 	return int64(r.collection.forgotten)

@@ -15,19 +15,12 @@ import (
 	"strings"
 	"sync"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/watch"
 )
 
 // Options configure a Store.
 type Options struct {
-	// Revision is the resource version of the first write; 2 when 0. Clients cannot watch or list
-	// from before the first write.
-	Revision uint64
-	// Stamp, if set, may correct timestamps of an object before it is written. old is the stored
-	// object that it replaces, or nil. Stamp must not change old.
-	Stamp func(object, old metav1.Object)
 	// Written, if set, is called after each write, before the writer gets its answer, and without a
 	// lock. Calls for concurrent writes may arrive in any order. It is not called for an object that
 	// the codec of the writer cannot decode. It gets the context of the writer.
@@ -77,17 +70,13 @@ type Store struct {
 
 // New returns a store with the objects of Options.Snapshot, which usually is empty.
 func New(options Options) *Store {
-	if options.Snapshot.Revision > 0 {
-		options.Revision = options.Snapshot.Revision + 1
-	}
 	// The empty store needs a revision, too, and 0 has a special meaning in the API.
-	options.Revision = max(options.Revision, 2)
-	s := &Store{options: options, revision: options.Revision - 1, collections: map[string]*collection{}}
+	s := &Store{options: options, revision: max(options.Snapshot.Revision, 1), collections: map[string]*collection{}}
 	s.loaded, s.forgotten = newCollection(nil, 0), s.revision
 	for _, record := range options.Snapshot.Records {
 		s.loaded.entries.ReplaceOrInsert(&entry{key: record.Key, data: record.Data, revision: record.Revision})
 	}
-	s.options.Snapshot = Snapshot{} // the entries have the data
+	s.options.Snapshot.Records = nil // the entries have the data
 	return s
 }
 

@@ -56,7 +56,7 @@ func remove(t *testing.T, pods storage.Interface) {
 func TestWritten(t *testing.T) {
 	var pods *store.Resource
 	var got []string
-	s := store.New(store.Options{Revision: 100, Written: func(_ context.Context, change store.Change) {
+	s := store.New(store.Options{Written: func(_ context.Context, change store.Change) {
 		_, err := pods.Find(key) // the write is visible, and there is no lock
 		pod := change.Object.(*example.Pod)
 		got = append(got, fmt.Sprint(change.Type, change.Replaced, change.Revision,
@@ -68,32 +68,12 @@ func TestWritten(t *testing.T) {
 	label(t, pods, "x") // writes nothing
 	remove(t, pods)
 	want := []string{
-		fmt.Sprint(watch.Added, 0, 100, "100", "", false),
-		fmt.Sprint(watch.Modified, 100, 101, "101", "x", false),
-		fmt.Sprint(watch.Deleted, 101, 102, "102", "x", true),
+		fmt.Sprint(watch.Added, 0, 2, "2", "", false),
+		fmt.Sprint(watch.Modified, 2, 3, "3", "x", false),
+		fmt.Sprint(watch.Deleted, 3, 4, "4", "x", true),
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got changes %q, want %q", got, want)
-	}
-}
-
-func TestStamp(t *testing.T) {
-	var replaced metav1.Object
-	stamp := metav1.Unix(1, 0)
-	pods := store.New(store.Options{Stamp: func(object, old metav1.Object) {
-		object.SetCreationTimestamp(stamp)
-		replaced = old
-	}}).Resource(podConfig(newCodec()))
-	if pod := create(t, pods, "a"); !pod.CreationTimestamp.Equal(&stamp) || replaced != nil {
-		t.Errorf("created at %v instead of %v, replacing %v", pod.CreationTimestamp, stamp, replaced)
-	}
-	stored, err := pods.Find(key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	label(t, pods, "x")
-	if replaced != stored.(metav1.Object) {
-		t.Errorf("the update replaced %v, want %v", replaced, stored)
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"reflect"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/conversion"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/storage"
@@ -23,7 +22,7 @@ func (r *Resource) Create(ctx context.Context, key string, object, out runtime.O
 	if version, err := versioner.ObjectResourceVersion(object); err == nil && version != 0 {
 		return storage.ErrResourceVersionSetOnCreate
 	}
-	data, err := r.encode(object, nil)
+	data, err := r.encode(object)
 	if err != nil {
 		return err
 	}
@@ -76,7 +75,7 @@ func (r *Resource) GuaranteedUpdate(
 		if err != nil {
 			return err
 		}
-		data, err := r.encode(updated, old)
+		data, err := r.encode(updated)
 		if err != nil {
 			return err
 		}
@@ -114,7 +113,7 @@ func (r *Resource) Replace(
 		if replacement == old {
 			return nil
 		}
-		data, err := r.encode(replacement, old)
+		data, err := r.encode(replacement)
 		if err != nil {
 			return err
 		}
@@ -195,18 +194,10 @@ func (r *Resource) Put(ctx context.Context, key string, data []byte) error {
 	return ctx.Err()
 }
 
-// encode returns the data to write for an object that replaces old, which may be nil.
-func (r *Resource) encode(object, old runtime.Object) ([]byte, error) {
+// encode returns the data to write for an object.
+func (r *Resource) encode(object runtime.Object) ([]byte, error) {
 	if err := versioner.PrepareObjectForStorage(object); err != nil {
 		return nil, fmt.Errorf("PrepareObjectForStorage failed: %w", err)
-	}
-	if r.store.options.Stamp != nil {
-		objectMeta, err := meta.Accessor(object)
-		if err != nil {
-			return nil, err
-		}
-		oldMeta, _ := meta.Accessor(old) // nil if old is nil
-		r.store.options.Stamp(objectMeta, oldMeta)
 	}
 	return runtime.Encode(r.config.Codec, object)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"go.etcd.io/bbolt"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/hack/generate/internal/exchange"
@@ -20,9 +22,7 @@ func TestExchanges(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatal("no files: ", err)
 	}
-	// Use large resource versions. Otherwise, the comparison could replace other numbers in
-	// messages.
-	server, err := fakeapi.Start(t.Context(), fakeapi.Options{Storage: fakeapi.Storage{FirstResourceVersion: 1_000_000}})
+	server, err := fakeapi.Start(t.Context(), fakeapi.Options{Storage: fakeapi.Storage{Dir: usedDataDir(t)}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,4 +61,25 @@ func TestExchanges(t *testing.T) {
 			}
 		})
 	}
+}
+
+// usedDataDir returns a data directory whose resource versions are large. The comparison could mistake
+// other numbers in messages for small ones.
+func usedDataDir(t *testing.T) string {
+	dir := t.TempDir()
+	db, err := bbolt.Open(filepath.Join(dir, "gatehouse.db"), 0o600, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = db.Update(func(tx *bbolt.Tx) error {
+		bucket, err := tx.CreateBucket([]byte("/registry"))
+		if err != nil {
+			return err
+		}
+		return bucket.SetSequence(1_000_000)
+	})
+	if err := errors.Join(err, db.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }

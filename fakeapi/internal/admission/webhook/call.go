@@ -10,6 +10,7 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/uuid"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/match"
@@ -19,7 +20,7 @@ import (
 
 // prepare creates the review for a webhook that matches the request. It returns an error if the
 // webhook must not be called.
-func (o *Options) prepare(h *webhook, objects *versions.Version, outcome match.Outcome) (review, error) {
+func (h *webhook) prepare(objects *versions.Version, outcome match.Outcome) (review, error) {
 	if objects.IsDryRun() {
 		if err := h.checkDryRun(); err != nil {
 			return review{}, err
@@ -29,7 +30,7 @@ func (o *Options) prepare(h *webhook, objects *versions.Version, outcome match.O
 	if err != nil {
 		return review{}, h.callErrorf(http.StatusBadRequest, "could not create admission objects: %w", err)
 	}
-	prepared, err := newReview(o.ReviewUIDs(), version, objects, outcome)
+	prepared, err := newReview(uuid.NewUUID(), version, objects, outcome)
 	if err != nil {
 		return review{}, h.callErrorf(http.StatusBadRequest, "could not create admission objects: %w", err)
 	}
@@ -85,15 +86,10 @@ func (o *Options) send(ctx context.Context, h *webhook, sent review, mutating bo
 	}
 	call := &decision.Call{URL: request.URL().String(), ReviewVersion: sent.version, UID: string(sent.uid)}
 
-	start := o.Clock.Now()
-	post := func(ctx context.Context) (runtime.Object, error) {
-		result := request.Do(ctx)
-		result.StatusCode(&call.Status)
-		decoded := emptyReview(sent.version)
-		return decoded, result.Into(decoded)
-	}
-	decoded, err := o.sendIntercepted(ctx, h, sent, mutating, call.URL, post)
-	call.Duration = o.Clock.Since(start)
+	start := time.Now()
+	decoded := emptyReview(sent.version)
+	err = request.Do(ctx).StatusCode(&call.Status).Into(decoded)
+	call.Duration = time.Since(start)
 	if err != nil {
 		code := http.StatusServiceUnavailable
 		if status, ok := err.(*apierrors.StatusError); ok { // a wrapped one is not the webhook's response

@@ -25,7 +25,6 @@ import (
 
 	admissionv1 "k8s.io/api/admission/v1"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	"k8s.io/utils/clock"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/services"
 )
@@ -121,7 +120,7 @@ func sendSpaces(pause time.Duration) http.HandlerFunc {
 
 func newOptions(t testing.TB, clients *Clients) *Options {
 	t.Cleanup(clients.Close)
-	return &Options{Clients: clients, Clock: clock.RealClock{}}
+	return &Options{Clients: clients}
 }
 
 // testReview returns a review for Options.send.

@@ -28,15 +28,12 @@
 //
 // Start reading at Mutating.Admit or Validating.Validate. A request passes through the files in
 // this order: compile.go (the compiled configuration), match.go (whether to call the webhook),
-// review.go (the review), call.go, client.go and service.go (the call), intercept.go (faults that
-// tests inject), response.go (validation of the response), outcome.go (denials and failurePolicy)
-// and patch.go (the changed object).
+// review.go (the review), call.go, client.go and service.go (the call), response.go (validation of the
+// response), outcome.go (denials and failurePolicy) and patch.go (the changed object).
 package webhook
 
 import (
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
-	"k8s.io/utils/clock"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/lookup"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/metrics"
@@ -56,14 +53,8 @@ type Options struct {
 	Clients *Clients
 	// Metrics counts the calls.
 	Metrics *metrics.Metrics
-	// Clock measures the duration of calls.
-	Clock clock.PassiveClock
-	// ReviewUIDs returns request.uid of a review. Each call must return a different value.
-	ReviewUIDs func() types.UID
 	// Authorizer implements the variable authorizer of matchConditions.
 	Authorizer authorizer.UnconditionalAuthorizer
-	// Intercept, if not nil, is called in place of each webhook call.
-	Intercept Intercept
 	// SkipUnreachable, if not nil, makes the stages skip webhooks whose service has no address. It
 	// is called for each such webhook whose rules and selectors match a request.
 	SkipUnreachable func(configuration, webhook string, reason error)

@@ -171,7 +171,7 @@ func (m *mutation) invoke(
 	ctx context.Context, h *webhook, objects *versions.Version, outcome match.Outcome,
 	suffix string, step *decision.Step,
 ) (changed bool, err error) {
-	review, err := m.prepare(h, objects, outcome)
+	review, err := h.prepare(objects, outcome)
 	if err != nil {
 		return false, err
 	}
