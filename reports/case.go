@@ -113,7 +113,7 @@ type Case struct {
 	// Decided lists what admission policies decided in the steps, in order. It is set in policy
 	// tests on servers that record decisions.
 	Decided []Decided `json:"decided,omitempty"`
-	// Saved is where the case is saved for gatehouse replay.
+	// Saved is where the requests of the case are saved.
 	Saved Saved `json:"saved,omitzero"`
 }
 

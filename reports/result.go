@@ -193,7 +193,7 @@ type Finding struct {
 	Case string `json:"case,omitempty"`
 	// Focus is a value for --focus with which the command shows the finding again.
 	Focus string `json:"focus,omitempty"`
-	// Saved is where the finding is saved for gatehouse replay.
+	// Saved is where the requests of the finding are saved.
 	Saved Saved `json:"saved,omitzero"`
 	// Accepted says why the baseline accepts the finding. It is empty if the finding counts.
 	Accepted string `json:"accepted,omitempty"`

@@ -17,10 +17,10 @@ func TestCompletion(t *testing.T) {
 		args []string
 		want []string // the first completions
 	}{
-		"a command":          {[]string{"conf"}, []string{"conformance"}},
-		"a target":           {[]string{"conformance", "--target", ""}, []string{"fakeapi", "envtest", "kubeconfig"}},
-		"a target of replay": {[]string{"replay", "--target", "f"}, []string{"fakeapi", "envtest"}},
-		"a label":            {[]string{"conformance", "--labels", "seri"}, []string{"serial"}},
+		"a command":           {[]string{"conf"}, []string{"conformance"}},
+		"a target":            {[]string{"conformance", "--target", ""}, []string{"fakeapi", "envtest", "kubeconfig"}},
+		"a target of webhook": {[]string{"webhook", "--target", "f"}, []string{"fakeapi", "envtest"}},
+		"a label":             {[]string{"conformance", "--labels", "seri"}, []string{"serial"}},
 		"a label after others": {[]string{"conformance", "--labels", "must&&!(dry-run-side"},
 			[]string{"must&&!(dry-run-side-effects"}},
 		"a behavior's label": {[]string{"conformance", "--labels", "webhook.dry-run.none-c"},

@@ -48,9 +48,9 @@ reports.
 Known failures. --baseline FILE --write-baseline writes the failures to a YAML file, in which you can add a reason
 and an expiry date to each entry. With --baseline FILE, these failures do not fail the run.
 
-Reports. For each failed case, --out also writes a directory failures/CASE with the fixture, the requests, the
-reviews and the responses, which gatehouse replay can run again. The files are first written before the run
-starts, so a killed run leaves reports that say that it did not end.
+Reports. For each failed case, --out also writes a directory failures/CASE with the requests, the reviews and the
+responses. The files are first written before the run starts, so a killed run leaves reports that say that it did
+not end.
 
 Environment. KUBECONFIG and KUBEBUILDER_ASSETS are used as defaults. NO_COLOR and TERM=dumb turn colors off.
 If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.

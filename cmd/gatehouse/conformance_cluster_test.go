@@ -127,13 +127,6 @@ func TestOnlyConformanceUsesClusters(t *testing.T) {
 			expectTexts(t, line, output, "only gatehouse conformance writes to an existing cluster: use envtest")
 		}
 	}
-	cluster := startCluster(t, fakeapi.Options{}, nil)
-	failed := runCases(t, t.Context(), "- {name: wrong, set: {want: z}}\n", cluster.flags("--yes")...)
-	status, output := runLine(t, "replay", filepath.Join(failed.out, "failures"))
-	if status != exitUsage {
-		t.Errorf("replay: exit status %d, want %d", status, exitUsage)
-	}
-	expectTexts(t, "replay", output, "was recorded on an existing cluster: set --target")
 }
 
 func TestClusterNeedsConsent(t *testing.T) {

@@ -195,47 +195,13 @@ func TestConformanceBaseline(t *testing.T) {
 	}
 }
 
-// TestReplay checks that a failed case leaves a bundle, which can be run again unchanged or
-// corrected, and that a passed case leaves none.
-func TestReplay(t *testing.T) {
+func TestFailuresAreSaved(t *testing.T) {
 	t.Parallel()
 	got := runCases(t, t.Context(), "- {name: right, set: {want: \"y\"}}\n- {name: wrong, set: {want: z}}\n")
 	failures := filepath.Join(got.out, "failures")
 	bundle := filepath.Join(failures, "demo-objects", "read", "wrong")
-	if !strings.Contains(got.stdout, "gatehouse replay "+bundle) {
-		t.Errorf("the summary does not say how to run it again:\n%s", got.stdout)
-	}
-	replay := func(args ...string) (status int, said string) {
-		var stdout, stderr bytes.Buffer
-		status = run(t.Context(), append([]string{"replay"}, args...), &stdout, &stderr)
-		return status, stdout.String() + stderr.String()
-	}
-	if status, said := replay(bundle); status != exitNotConformant || !strings.Contains(said, "FAIL case demo-objects/read/wrong") {
-		t.Errorf("as it is: exit status %d, said %s", status, said)
-	}
-	table := filepath.Join(bundle, "fixture", "demo-objects", "read.yaml")
-	mended := strings.Replace(readFile(t, table), "x: z", "x: \"y\"", 1)
-	if err := os.WriteFile(table, []byte(mended), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if status, said := replay(failures); status != 0 || !strings.Contains(said, "passed: checked 1 of 1 case") {
-		t.Errorf("mended: exit status %d, said %s", status, said)
-	}
-	for name, test := range map[string]struct {
-		args []string
-		want string
-	}{
-		"no directory":      {nil, "want the directory of a saved finding"},
-		"no bundle":         {[]string{t.TempDir()}, "found no saved finding"},
-		"missing directory": {[]string{"/nonexistent"}, "/nonexistent"},
-		"unknown target":    {[]string{bundle, "--target", "kind"}, `"kind" for "--target" flag: want fakeapi or envtest`},
-		"wrong flag": {[]string{bundle, "--assets", "x"},
-			"--assets works only with --target envtest, not with fakeapi"},
-	} {
-		if status, said := replay(test.args...); status != exitUsage || !strings.Contains(said, test.want) {
-			t.Errorf("%s: exit status %d, said %s; want %s", name, status, said, test.want)
-		}
-	}
+	expectTexts(t, "the summary", got.stdout, "saved in: "+bundle, "--focus '^demo-objects/read/wrong$'")
+	expectTexts(t, "the transcript", readFile(t, filepath.Join(bundle, "transcript.txt")), "/configmaps", "ConfigMap")
 	again := runCases(t, t.Context(), "- {name: right, set: {want: \"y\"}}\n")
 	if _, err := os.Stat(filepath.Join(again.out, "failures")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("a run without failures left a directory for them: %v", err)

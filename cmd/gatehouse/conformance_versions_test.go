@@ -43,11 +43,6 @@ func TestConformanceExact(t *testing.T) {
 	if exact.status != exitNotConformant || exact.report.Conformance.Total.CaseCounts.Fail != 1 {
 		t.Errorf("with --exact, want one failure, got:\n%s", exact.stdout)
 	}
-	var out bytes.Buffer
-	status := run(t.Context(), []string{"replay", filepath.Join(exact.out, "failures")}, &out, &out)
-	if status != exitNotConformant {
-		t.Errorf("the replay has exit status %d, want it to fail again:\n%s", status, &out)
-	}
 }
 
 // runInProcess runs gatehouse conformance in a process of its own, because the flags for emulation

@@ -361,7 +361,7 @@ func TestLinksBelowOutputsAreReplaced(t *testing.T) {
 	c.expect(t, "preflight --out out --write written a.yaml", 0)
 	expectTexts(t, "objects.yaml", readFile(t, filepath.Join(c.dir, "written/objects.yaml")), "kind: ConfigMap")
 	fixtures := writeFixtures(t, "- {name: one, set: {want: wrong}}\n")
-	c.expect(t, "conformance --out out --builtin "+fixtures, exitNotConformant, "gatehouse replay out/failures/")
+	c.expect(t, "conformance --out out --builtin "+fixtures, exitNotConformant, "saved in: out/failures/")
 }
 
 // TestMistakesShowNoSecret gives each reader Secrets with typing mistakes.

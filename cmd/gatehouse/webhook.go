@@ -32,7 +32,7 @@ webhook, and runs the tables in --tests. They are those of gatehouse policy test
 
 Then it creates, updates and deletes the objects of the cases, your samples, generated objects, and variations of
 them. It reports each rule of the Kubernetes documentation that the webhook breaks, with the smallest object that
-shows it, and saves the finding for gatehouse replay.
+shows it, and saves its review for curl.
 
 Name the manifests and the program. It runs as its pod would: with the arguments, the variables, the volumes,
 the service account and the probes of the workload that the webhook's Service selects. Flags after the program

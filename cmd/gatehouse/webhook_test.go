@@ -68,7 +68,7 @@ func TestOneTableForAWebhookAndAPolicy(t *testing.T) {
 	}
 }
 
-// TestWebhookWithoutAFile checks the example of the guide with flags alone, and replays its finding.
+// TestWebhookWithoutAFile checks the example of the guide with flags alone.
 func TestWebhookWithoutAFile(t *testing.T) {
 	if _, err := exec.LookPath("python3"); err != nil {
 		t.Skip("the example needs python3")
@@ -80,10 +80,8 @@ func TestWebhookWithoutAFile(t *testing.T) {
 	if status != 1 || !strings.Contains(output, "--focus contract.answers -- python3 webhook.py\n") {
 		t.Fatalf("exit status %d\n%s", status, output)
 	}
-	t.Chdir(out)
-	if status, output := runLine(t, "replay", "failures"); status != 1 || !strings.Contains(output, "KeyError") {
-		t.Errorf("replay: exit status %d\n%s", status, output)
-	}
+	saved := readFile(t, filepath.Join(out, "failures/contract.answers/1/transcript.txt"))
+	expectTexts(t, "the transcript", saved, "KeyError")
 }
 
 // TestWebhook checks a running webhook that is built with controller-runtime.
@@ -154,12 +152,6 @@ func TestWebhook(t *testing.T) {
 			}
 			if test.code == 2 {
 				return
-			}
-			if strings.Contains(stdout.String(), "FAIL") {
-				status, output := runLine(t, "replay", filepath.Join(out, "failures"))
-				if status != 1 || !strings.Contains(output, "FAIL case ") {
-					t.Errorf("replay: exit status %d\n%s", status, output)
-				}
 			}
 			data, err := os.ReadFile(filepath.Join(out, "report.json"))
 			if err != nil {

@@ -1,12 +1,10 @@
 package output
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -18,47 +16,32 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
 
-// Bundle is a saved finding, or a saved case that ended in an error, with all that is needed to run it
-// again.
-type Bundle struct {
-	// Dir is its directory.
-	Dir string
-	// Report has only this finding or case, and describes the run in which it occurred.
-	Report reports.Report
-}
-
-// The files that each bundle has.
+// A bundle is a directory with a README and these files about one finding.
 const (
-	findingFile    = "finding.json"
 	transcriptFile = "transcript.txt"
+	reviewFile     = "review.json" // optional
 )
 
-// Save writes the bundle of a finding to the directory f.Saved. inputs are the files from which the
-// command can run it again, by their paths in the bundle. Save follows no link below the root of the
-// bundles, and replaces the root if that is one. It continues after an error and returns all errors.
-func Save(r reports.Result, f reports.Finding, inputs map[string][]byte) error {
+// Save writes the bundle of a finding to the directory f.Saved. review is what a webhook under test
+// has got, or "". Save follows no link below the root of the bundles, and replaces the root if that
+// is one. It continues after an error and returns all errors.
+func Save(r reports.Result, f reports.Finding, review string) error {
 	root := filepath.Clean(f.Saved.Root)
-	put := func(name string, content []byte) error {
+	put := func(name, content string) error {
 		name = path.Join(filepath.Base(root), f.Saved.Name, name)
 		return reports.WriteBelow(filepath.Dir(root), name, 0o644, func(w io.Writer) error {
-			_, err := w.Write(content)
+			_, err := io.WriteString(w, content)
 			return err
 		})
 	}
 	saved := only(r, f)
-	withStatements := saved
-	withStatements.Conformance = r.Conformance
-	entry := layout.Entries(withStatements)[0]
-	errs := []error{
-		put(layout.BundleReadme, []byte(readme(saved, entry))), put(transcriptFile, []byte(transcript(saved, entry))),
+	saved.Conformance = r.Conformance // for the statements of behaviors
+	entry := layout.Entries(saved)[0]
+	err := errors.Join(put(layout.BundleReadme, readme(saved, entry)), put(transcriptFile, transcript(saved, entry)))
+	if review != "" {
+		err = errors.Join(err, put(reviewFile, review))
 	}
-	for _, name := range slices.Sorted(maps.Keys(inputs)) {
-		errs = append(errs, put(name, inputs[name]))
-	}
-	// Write the finding last: a directory that has one holds a complete bundle.
-	var data bytes.Buffer
-	errs = append(errs, reports.WriteJSON(&data, saved))
-	return errors.Join(append(errs, put(findingFile, data.Bytes()))...)
+	return err
 }
 
 // BundleName returns the name for the bundle of a case. It stays in the root, whatever the id is.
@@ -82,13 +65,14 @@ func only(r reports.Result, f reports.Finding) reports.Report {
 func readme(r reports.Report, e layout.Entry) string {
 	const width = 118
 	text := fmt.Sprintf("`gatehouse %s` found this on %s at %s: %s. "+
-		"`%s` shows the evidence, and `%s` has it for programs, with the version and flags of the server. "+
-		"The other files are the input, which you can edit. "+
-		"Run it again with this command; add `--target fakeapi` or `--target envtest` to choose the server:",
+		"`%s` has the requests, the reviews and the responses, with the version and flags of the server.",
 		layout.Line(r.Name), layout.ServerName(r.Target), r.Start.Format(time.RFC3339),
-		strings.TrimSuffix(e.OneLine(), "."), transcriptFile, findingFile)
+		strings.TrimSuffix(e.OneLine(), "."), transcriptFile)
 	paragraph := strings.ReplaceAll(strings.Join(layout.Wrap(text, width), "\n"), "\n  ", "\n")
-	return paragraph + "\n\n    " + e.Replay() + "\n"
+	if e.Rerun == "" {
+		return paragraph + "\n"
+	}
+	return paragraph + "\n\nRun it again with this command:\n\n    " + e.Rerun + "\n"
 }
 
 // transcript returns the finding with all its requests, webhook calls and responses.
@@ -109,30 +93,6 @@ func transcript(r reports.Report, e layout.Entry) string {
 // only smaller bodies, so nothing is cut off.
 const maxBody = 16 << 20
 
-// ReadBundles reads the bundles in directories and below them. Its error is a *reports.InputError,
-// also if a directory has no bundle.
-func ReadBundles(dirs ...string) ([]Bundle, error) {
-	var bundles []Bundle
-	for _, dir := range dirs {
-		found, err := findBundles(dir)
-		if err == nil && len(found) == 0 {
-			err = fmt.Errorf("%s: found no saved finding: want a directory with %s, such as out/failures", dir,
-				findingFile)
-		}
-		if err != nil {
-			return nil, &reports.InputError{Err: err}
-		}
-		for _, name := range found {
-			named, err := Read(filepath.Join(name, findingFile))
-			if err != nil {
-				return nil, err
-			}
-			bundles = append(bundles, Bundle{name, named.Report})
-		}
-	}
-	return bundles, nil
-}
-
 // findBundles returns the directories of all bundles in dir, in order. It returns dir itself if
 // that is a bundle.
 func findBundles(dir string) ([]string, error) {
@@ -141,7 +101,7 @@ func findBundles(dir string) ([]string, error) {
 		if err != nil || !entry.IsDir() {
 			return err
 		}
-		for _, part := range []string{findingFile, transcriptFile} {
+		for _, part := range []string{layout.BundleReadme, transcriptFile} {
 			if _, err := os.Stat(filepath.Join(name, part)); err != nil {
 				return nil
 			}
@@ -161,8 +121,10 @@ func RemoveBundles(dir string) error {
 	}
 	errs := []error{err}
 	for _, bundle := range found {
-		errs = append(errs, os.RemoveAll(bundle))
-		for parent := filepath.Dir(bundle); ; parent = filepath.Dir(parent) {
+		for _, name := range []string{reviewFile, transcriptFile, layout.BundleReadme} {
+			errs = append(errs, os.RemoveAll(filepath.Join(bundle, name)))
+		}
+		for parent := bundle; ; parent = filepath.Dir(parent) {
 			// Stop at the first directory that is not empty: it holds other bundles or files of the
 			// user.
 			if os.Remove(parent) != nil || parent == filepath.Clean(dir) {

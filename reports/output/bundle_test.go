@@ -23,14 +23,14 @@ func saveAll(t *testing.T, root string) {
 	for i, c := range cases.Cases {
 		if c.Line == 24 || c.Outcome == reports.Error {
 			cases.Cases[i].Saved = reports.Saved{Root: root, Name: BundleName(c.ID)}
-			if err := Save(cases, cases.Cases[i].Finding(), map[string][]byte{"fixture/a.yaml": nil}); err != nil {
+			if err := Save(cases, cases.Cases[i].Finding(), ""); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
 	f := webhook.Findings[0]
 	f.Saved.Root = root
-	if err := Save(webhook, f, map[string][]byte{"case.yaml": nil}); err != nil {
+	if err := Save(webhook, f, "{}"); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -38,26 +38,24 @@ func saveAll(t *testing.T, root string) {
 func TestBundles(t *testing.T) {
 	root := filepath.Join(t.TempDir(), "failures")
 	saveAll(t, root)
-	bundles, err := ReadBundles(root)
+	bundles, err := findBundles(root)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var got []string
 	for _, b := range bundles {
-		files, _ := fs.Glob(os.DirFS(b.Dir), "*")
-		got = append(got, fmt.Sprint(b.Report.Name, " ", b.Report.Verdict, " ", files))
+		files, _ := fs.Glob(os.DirFS(b), "*")
+		got = append(got, fmt.Sprint(files))
 	}
 	want := []string{
-		"webhook failed [README.md case.yaml finding.json transcript.txt]",
-		"conformance error [README.md finding.json fixture transcript.txt]",
-		"conformance failed [README.md finding.json fixture transcript.txt]",
+		"[README.md review.json transcript.txt]", "[README.md transcript.txt]", "[README.md transcript.txt]",
 	}
 	if diff := gocmp.Diff(want, got); diff != "" {
 		t.Fatalf("(-want +got):\n%s", diff)
 	}
 	for file, golden := range map[string]string{"README.md": "bundle-readme.md",
 		transcriptFile: "bundle-transcript.txt"} {
-		text := strings.ReplaceAll(fileText(t, filepath.Join(bundles[2].Dir, file)), root, "failures")
+		text := strings.ReplaceAll(fileText(t, filepath.Join(bundles[2], file)), root, "failures")
 		samples.Golden(t, golden, []byte(text))
 	}
 }
@@ -76,15 +74,12 @@ func TestRemoveBundles(t *testing.T) {
 		t.Errorf("no directory: %v", err)
 	}
 	saveAll(t, root)
-	mine := filepath.Join(root, "matching-rules", findingFile)
+	mine := filepath.Join(root, "matching-rules", transcriptFile)
 	if err := errors.Join(os.WriteFile(mine, nil, 0o644), RemoveBundles(root)); err != nil {
 		t.Fatal(err)
 	}
-	if got, _ := fs.Glob(os.DirFS(root), "*/*"); !slices.Equal(got, []string{"matching-rules/" + findingFile}) {
+	if got, _ := fs.Glob(os.DirFS(root), "*/*"); !slices.Equal(got, []string{"matching-rules/" + transcriptFile}) {
 		t.Errorf("there is %q, want only the file that is not in a bundle", got)
-	}
-	if _, err := ReadBundles(root); !errors.As(err, new(*reports.InputError)) {
-		t.Errorf("a directory without bundles: got %v", err)
 	}
 }
 
@@ -95,7 +90,7 @@ func TestSaveReturnsErrors(t *testing.T) {
 	if err := os.WriteFile(f.Saved.Root, nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if err := Save(run, f, nil); err == nil || !strings.Contains(err.Error(), "writing "+f.Saved.Root) {
+	if err := Save(run, f, ""); err == nil || !strings.Contains(err.Error(), "writing "+f.Saved.Root) {
 		t.Errorf("got %v", err)
 	}
 }

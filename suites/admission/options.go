@@ -40,7 +40,7 @@ type RunOptions struct {
 	Worker []string
 	// Procs is the number of workers. The default depends on the target and the machine.
 	Procs int
-	// Failures is the directory that gets an output.Bundle for each failed case, or "".
+	// Failures is the directory that gets the requests of each failed case, or "".
 	Failures string
 
 	reports.Reporting

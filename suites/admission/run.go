@@ -66,6 +66,26 @@ func (j *job) wouldFind(r reports.Result, key string) bool {
 	return !j.Selection.Partial() && len(j.Files) == 0
 }
 
+// save writes a bundle for each case that has failed or ended in an error, unless the baseline accepts it.
+func (j *job) save(result *reports.Result) error {
+	var errs []error
+	for i, c := range result.Cases {
+		if j.Failures == "" || c.Outcome != reports.Fail && c.Outcome != reports.Error {
+			continue
+		}
+		c.Saved = reports.Saved{Root: j.Failures, Name: output.BundleName(c.ID)}
+		if at := slices.IndexFunc(result.Findings, func(f reports.Finding) bool { return f.Case == c.ID }); at >= 0 {
+			if result.Findings[at].Accepted != "" {
+				continue
+			}
+			result.Findings[at].Saved = c.Saved
+		}
+		result.Cases[i] = c
+		errs = append(errs, output.Save(*result, c.Finding(), ""))
+	}
+	return errors.Join(errs...)
+}
+
 // outcome is what the workers have done.
 type outcome struct {
 	target      reports.TargetInfo

@@ -199,7 +199,7 @@ func TestCases(t *testing.T) {
 	}
 }
 
-func TestFailedCaseIsExplainedAndReplayed(t *testing.T) {
+func TestFailedCaseIsExplainedAndRunsAgain(t *testing.T) {
 	t.Parallel()
 	o := shop(t, 0, map[string]string{
 		"gatehouse.yaml": "{manifests: [shop.yaml], tests: [test.yaml]}",
@@ -218,9 +218,10 @@ func TestFailedCaseIsExplainedAndReplayed(t *testing.T) {
 	if diff := cmp.Diff(counts, report.Decisions); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	replayed := check(t, webhook.Options{Replay: report.Findings[0].Saved.Dir(), Handler: o.Handler})
-	if diff := cmp.Diff(keys(report, reports.LevelFailure), keys(replayed, reports.LevelFailure)); diff != "" {
-		t.Errorf("(-saved +replayed):\n%s", diff)
+	o.Focus = report.Findings[0].Focus
+	focused := check(t, o)
+	if diff := cmp.Diff(keys(report, reports.LevelFailure), keys(focused, reports.LevelFailure)); diff != "" {
+		t.Errorf("(-all +focused):\n%s", diff)
 	}
 }
 

@@ -69,7 +69,6 @@ func (j *job) report(ctx context.Context) (reports.Report, error) {
 		Selection: reports.Selection{Focus: j.Focus, OnlyCases: j.Inputs < 0}, Reporting: j.Reporting,
 		Target: cmp.Or(j.Target.Name, target.FakeAPI),
 	}
-	options.Strict = j.Strict || j.Replay != ""
 	read := func(baseline *reports.Baseline) error {
 		j.run.IsKnown = func(f check.Finding) bool { return j.WriteBaseline || baseline.Has(f.Check.ID+" "+f.Key) }
 		return err
@@ -83,8 +82,6 @@ const Command = "webhook"
 // unit returns what the run is about.
 func (j *job) unit() reports.ItemKind {
 	switch {
-	case j.run.Replay != nil:
-		return kindSaved
 	case len(j.cases) > 0 && (j.isSelection() || j.Inputs < 0):
 		return reports.KindCase
 	case j.isSelection():
@@ -94,7 +91,7 @@ func (j *job) unit() reports.ItemKind {
 }
 
 // isSelection reports whether the user has chosen some cases or rules.
-func (j *job) isSelection() bool { return j.Focus != "" || j.Replay != "" }
+func (j *job) isSelection() bool { return j.Focus != "" }
 
 // start starts the servers, unless it has done so. They outlive ctx: call stop in any case.
 func (j *job) start(ctx context.Context) error {
@@ -140,7 +137,7 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 		err = cmp.Or(err, j.listInput(ctx, result, &list, err))
 	}
 	err = errors.Join(err, j.stop())
-	for _, c := range j.selected {
+	for _, c := range j.run.Checks {
 		i := slices.IndexFunc(summaries, func(o check.Summary) bool { return o.Check == c })
 		summary := check.Summary{Check: c}
 		if i >= 0 {
@@ -151,11 +148,7 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 		if i < 0 || err != nil {
 			summary.Lack = reports.Gap{Key: "run", Reason: endedEarly, Remedy: "Correct that first."}
 		}
-		if j.Replay != "" && i >= 0 && err == nil {
-			listSaved(&list, j.Replay, summary)
-		} else {
-			summary.List(&list, result)
-		}
+		summary.List(&list, result)
 		result.Tests = append(result.Tests, j.testsOf(summary)...)
 	}
 	result.AddChecklist(&list)
@@ -291,7 +284,7 @@ func (j *job) wouldFind(r reports.Result, key string) bool {
 		return !j.isSelection() && j.Inputs >= 0
 	}
 	isInGap := func(gap reports.Gap) bool { return slices.Contains(gap.Items, check.RuleItem(id)) }
-	isSelected := slices.ContainsFunc(j.selected, func(c *check.Check) bool { return c.ID == id })
+	isSelected := slices.ContainsFunc(j.run.Checks, func(c *check.Check) bool { return c.ID == id })
 	c := checks()[i]
 	// The finding of a check that observes others may need their requests.
 	hasAllInputs := (c.Scope != check.Inputs || j.run.Inputs >= DefaultInputs) && (c.Observe == nil || !j.isSelection())

@@ -36,7 +36,7 @@ const (
 )
 
 // Options describe the webhook to check and how to check it. Set ConfigFile, or Manifests and either Program or
-// Handler, or Replay.
+// Handler.
 type Options struct {
 	// ConfigFile is the path of a gatehouse.yaml. The next fields replace what it says.
 	ConfigFile string
@@ -53,8 +53,6 @@ type Options struct {
 	// Handler returns the webhook's HTTP handler, if the webhook runs in this process. Gatehouse serves
 	// it over HTTPS. It replaces run and url in ConfigFile.
 	Handler func(Environment) (http.Handler, error)
-	// Replay is the directory of a saved finding. The check then makes only its requests.
-	Replay string
 
 	// Focus is a regular expression that selects cases by id or title, and rules by id.
 	Focus string
@@ -75,7 +73,7 @@ type Options struct {
 	// start git. It does not confine any path, because a gatehouse.yaml can run a command.
 	Sandbox *source.Sandbox
 
-	// SaveFindings saves each finding for Replay: in the directory Failures, from which it removes the
+	// SaveFindings saves the requests of each finding: in the directory Failures, from which it removes the
 	// earlier ones, or else in a new temporary directory.
 	SaveFindings bool
 	Failures     string
@@ -100,25 +98,22 @@ type job struct {
 	run     check.Options
 	// load reads the files.
 	load func() error
-	// selected are the checks whose rules the user has asked for, and cases are the selected cases.
-	selected []*check.Check
-	cases    []*format.LoadedCase
-	// replayed is the saved finding, or the zero value.
-	replayed savedFinding
+	// cases are the selected cases.
+	cases []*format.LoadedCase
 
 	// cancel ends the context of the servers. It is nil before they start.
 	cancel   context.CancelFunc
 	startErr error
 	// results has the cases that have run, by id.
 	results map[string]undertest.CaseResult
-	// confirmed has the findings that can be replayed, by their keys in the result.
-	confirmed map[string]check.Finding
+	// confirmed has the findings about requests by their keys, each with the call that shows it or nil.
+	confirmed map[string]*check.Call
 }
 
 func newJob(o Options) *job {
 	j := &job{
 		Options: o, webhook: undertest.NewWebhook(),
-		results: map[string]undertest.CaseResult{}, confirmed: map[string]check.Finding{},
+		results: map[string]undertest.CaseResult{}, confirmed: map[string]*check.Call{},
 	}
 	j.load = sync.OnceValue(j.read)
 	return j
@@ -129,9 +124,6 @@ func (j *job) read() error {
 	j.run.Inputs = max(cmp.Or(j.Inputs, DefaultInputs), 0)
 	if j.RotationWait < 0 {
 		return fmt.Errorf("rotation-wait: got %s, want a positive duration", j.RotationWait)
-	}
-	if err := j.readSaved(); err != nil {
-		return err
 	}
 	file, err := j.readConfig()
 	if err != nil {
@@ -155,9 +147,6 @@ func (j *job) read() error {
 	}
 	if err := j.webhook.Load(j.Sandbox.Unconfined(), stdin); err != nil {
 		return err
-	}
-	if j.Replay != "" {
-		return j.selectSaved()
 	}
 	return j.selectInFocus()
 }
@@ -185,12 +174,11 @@ func (j *job) selectInFocus() error {
 	for _, c := range contract.Checks(j.webhook) {
 		createsSamples := c.ID == properties.SamplesRule && len(j.webhook.Written) > 0
 		if focus.MatchString(c.ID) && (j.Inputs >= 0 || createsSamples) {
-			j.selected = append(j.selected, c)
+			j.run.Checks = append(j.run.Checks, c)
 		}
 	}
-	j.run.Checks = j.selected
 	switch {
-	case len(j.cases)+len(j.selected) > 0:
+	case len(j.cases)+len(j.run.Checks) > 0:
 		return nil
 	case j.Inputs < 0:
 		return errors.New("--inputs 0 runs only cases and samples, but none is selected: name tables with --tests")
@@ -201,26 +189,26 @@ func (j *job) selectInFocus() error {
 
 // readConfig reads ConfigFile, and adds the other options to it.
 func (j *job) readConfig() (file *config.File, err error) {
-	file = &config.File{Dir: cmp.Or(j.replayed.Dir, ".")}
+	file = &config.File{Dir: "."}
 	if j.ConfigFile != "" {
 		if file, err = config.Load(j.ConfigFile); err != nil {
 			return nil, err
 		}
 	}
 	if j.Manifests != nil {
-		file.Manifests = j.pathsFor(file, j.Manifests...)
+		file.Manifests = pathsFor(file, j.Manifests...)
 	}
 	if j.Tests != nil {
-		file.Tests = j.pathsFor(file, j.Tests...)
+		file.Tests = pathsFor(file, j.Tests...)
 	}
 	if j.Samples != nil {
-		file.Samples = j.pathsFor(file, j.Samples...)
+		file.Samples = pathsFor(file, j.Samples...)
 	}
 	if len(j.Program) > 0 {
 		file.Run, file.URL = cmp.Or(file.Run, &config.Run{}), ""
 		file.Run.Command = slices.Clone(j.Program)
 		if strings.Contains(j.Program[0], "/") && j.ConfigFile != "" {
-			file.Run.Command[0] = j.pathsFor(file, j.Program[0])[0]
+			file.Run.Command[0] = pathsFor(file, j.Program[0])[0]
 		}
 	}
 	switch {
@@ -238,11 +226,11 @@ func (j *job) readConfig() (file *config.File, err error) {
 }
 
 // pathsFor returns paths of the options in the form that a configuration must have.
-func (j *job) pathsFor(file *config.File, paths ...string) []string {
+func pathsFor(file *config.File, paths ...string) []string {
 	paths = slices.Clone(paths)
 	for i, path := range paths {
 		if path != "-" && file.Path != "" && !filepath.IsAbs(path) {
-			paths[i], _ = filepath.Abs(filepath.Join(j.replayed.Dir, path)) // an empty path is an error later
+			paths[i], _ = filepath.Abs(path) // an empty path is an error later
 		}
 	}
 	return paths

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -25,20 +24,6 @@ import (
 
 // This file turns the summaries of the checks into findings and items.
 
-const kindSaved reports.ItemKind = "saved finding"
-
-// listSaved puts a saved finding on the list. It is checked if it occurs again, or if its rule was evaluated.
-func listSaved(list *reports.Checklist, dir string, o check.Summary) {
-	item := reports.Item{Kind: kindSaved, Name: filepath.ToSlash(dir)}
-	list.Add(item, reports.Gap{
-		Reason: cmp.Or(o.Gap().Reason, o.NotApplicable, "its request does not reach the webhook"),
-		Remedy: "Run the whole check again.",
-	})
-	if len(o.Findings) > 0 || o.IsChecked() && o.Gap().Reason == "" && len(o.Unconfirmed) == 0 {
-		list.Check(item)
-	}
-}
-
 // addFindings adds the confirmed findings of a check, and a warning for each webhook with a crash that did
 // not occur again.
 func (j *job) addFindings(result *reports.Result, o check.Summary) {
@@ -49,8 +34,8 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 			finding.Focus = "^(" + regexp.QuoteMeta(f.Check.ID) + "|" + regexp.QuoteMeta(f.Origin.ID) + ")$"
 		}
 		result.Add(f.Check.Documented(), finding)
-		if f.Check.Needs != check.NeedManifests { // there is no request to replay
-			j.confirmed[result.Findings[len(result.Findings)-1].Key] = f
+		if f.Check.Needs != check.NeedManifests { // there is no request to save
+			j.confirmed[result.Findings[len(result.Findings)-1].Key] = decidingCall(f)
 		}
 	}
 	crashed := sets.New[*manifests.Webhook]()
@@ -70,7 +55,7 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 // noteRaces turns the findings that did not occur again into notes, if a controller may have caused them.
 // Otherwise, they are a gap.
 func (j *job) noteRaces(result *reports.Result, o *check.Summary) {
-	if len(o.Unconfirmed) == 0 || j.Replay != "" || j.webhook.Proxy == nil ||
+	if len(o.Unconfirmed) == 0 || j.webhook.Proxy == nil ||
 		!slices.ContainsFunc(j.webhook.Proxy.Requests(), apiproxy.Request.IsWrite) {
 		return
 	}

@@ -74,7 +74,7 @@ func (s *suite) tests() (all []test) {
 		run := func(ctx context.Context, t testing.TB) { s.assertCase(ctx, t, c) }
 		all = append(all, test{c.ID, c.Title, ginkgo.Label("case"), run})
 	}
-	for _, c := range s.selected {
+	for _, c := range s.run.Checks {
 		run := func(ctx context.Context, t testing.TB) { assertRule(t, s.finish(ctx, t), c.ID) }
 		all = append(all, test{c.ID, c.Statement, ginkgo.Label("rule", string(c.Level)), run})
 	}

@@ -154,8 +154,8 @@ func TestWebhookThatRegistersItself(t *testing.T) {
 	}
 }
 
-// TestFindingIsShrunkAndReplayed follows one bug from its finding to its fix.
-func TestFindingIsShrunkAndReplayed(t *testing.T) {
+// TestFindingIsShrunkAndRunsAgain follows one bug from its finding to its fix.
+func TestFindingIsShrunkAndRunsAgain(t *testing.T) {
 	t.Parallel()
 	var isFixed atomic.Bool
 	o := project(t, func(c corev1.ConfigMap) {
@@ -177,20 +177,13 @@ func TestFindingIsShrunkAndReplayed(t *testing.T) {
 	if !strings.Contains(string(review), `"data":{"color":"blue"}`) {
 		t.Errorf("got the review %s and the error %v", review, err)
 	}
-	replay := webhook.Options{Replay: f.Saved.Dir(), Handler: o.Handler}
-	if again := check(t, replay); !slices.Equal(keys(again, reports.LevelFailure), want) {
-		t.Errorf("the replay does not fail in the same way:\n%s", text(again))
+	o.Focus = f.Focus
+	if again := check(t, o); !slices.Equal(keys(again, reports.LevelFailure), want) {
+		t.Errorf("the second run does not fail in the same way:\n%s", text(again))
 	}
 	isFixed.Store(true)
-	if check(t, replay).ExitStatus != 0 {
-		t.Error("the replay fails after the fix")
-	}
-	manifests := filepath.Join(filepath.Dir(o.ConfigFile), "colors.yaml")
-	if err := os.WriteFile(manifests, []byte(strings.Replace(colors, "configmaps", "secrets", 1)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if unmatched := check(t, replay); unmatched.ExitStatus == 0 || len(unmatched.Gaps) != 1 {
-		t.Errorf("want a gap if the request does not reach the webhook:\n%s", text(unmatched))
+	if check(t, o).ExitStatus != 0 {
+		t.Error("the second run fails after the fix")
 	}
 }
 
@@ -230,19 +223,13 @@ func TestHangingWebhookFails(t *testing.T) {
 
 func TestUselessInputIsAnError(t *testing.T) {
 	t.Parallel()
-	const saved = "failures/1/case.yaml"
 	for want, files := range map[string]map[string]string{
-		"blue.yaml has no objects":  {"blue.yaml": "# nothing"},
-		"standard input is empty":   {"gatehouse.yaml": `manifests: ["-"]`},
-		`unknown rule "contract.x"`: {saved: "{rule: contract.x, origin: contract.answers}"},
-		"object is missing":         {saved: "{rule: contract.answers, origin: contract.answers}"},
-		"on which port":             {"gatehouse.yaml": `{manifests: [colors.yaml], run: {command: [sleep]}}`},
-		"dir: stat":                 {"gatehouse.yaml": `{manifests: [colors.yaml], run: {command: [sleep, "${port}"], dir: typo}}`},
+		"blue.yaml has no objects": {"blue.yaml": "# nothing"},
+		"standard input is empty":  {"gatehouse.yaml": `manifests: ["-"]`},
+		"on which port":            {"gatehouse.yaml": `{manifests: [colors.yaml], run: {command: [sleep]}}`},
+		"dir: stat":                {"gatehouse.yaml": `{manifests: [colors.yaml], run: {command: [sleep, "${port}"], dir: typo}}`},
 	} {
 		o := project(t, nil, files)
-		if files[saved] != "" {
-			o.Replay = filepath.Join(filepath.Dir(o.ConfigFile), filepath.Dir(saved))
-		}
 		if strings.Contains(files["gatehouse.yaml"], "run:") {
 			o.Handler = nil
 		}
@@ -449,8 +436,7 @@ func TestCrashThatDoesNotOccurAgain(t *testing.T) {
 	}
 }
 
-// TestSecretIsReplayed checks that a saved finding has no value of a Secret, and can be replayed all the same.
-func TestSecretIsReplayed(t *testing.T) {
+func TestSavedFindingHasNoSecret(t *testing.T) {
 	t.Parallel()
 	const password = "Y29ycmVjdC1ob3JzZQ=="
 	o := project(t, func(c corev1.ConfigMap) {
@@ -474,9 +460,6 @@ func TestSecretIsReplayed(t *testing.T) {
 		if data, _ := os.ReadFile(file); strings.Contains(string(data), password) {
 			t.Errorf("%s has the password:\n%s", file, data)
 		}
-	}
-	if replayed := check(t, webhook.Options{Replay: saved, Handler: o.Handler}); len(replayed.Findings) != 1 {
-		t.Errorf("the replay does not fail:\n%s", text(replayed))
 	}
 }
 

@@ -24,7 +24,7 @@ type (
 		Failures                          []failureData
 		Effect, Change                    string
 		Rule, RuleURL                     string
-		Key, Replay, Rerun                string
+		Key, Saved, Rerun                 string
 		Steps                             []stepData
 
 		// These are set if a case shows the finding.
@@ -79,7 +79,7 @@ func problems(r reports.Report, name string, several bool) []problemData {
 		}
 		p := problemData{
 			Run: name, Several: several, Label: e.Label, Mark: "bad", Heading: e.Heading(), Key: layout.Line(e.Key),
-			Effect: layout.Line(e.Effect), Change: layout.Line(e.Change), Replay: e.Replay(), Rerun: e.Rerun,
+			Effect: layout.Line(e.Effect), Change: layout.Line(e.Change), Saved: layout.Line(e.Saved.Dir()), Rerun: e.Rerun,
 			Anchor: anchor("case", name+" "+cmp.Or(e.Case, e.Key)),
 			Rule:   layout.Line(e.Rule), RuleURL: layout.RuleURL(e.Rule),
 		}

@@ -213,24 +213,16 @@ func (e Entry) Advice() Text {
 	return t
 }
 
-// Commands returns the command lines that show the entry again. Writers do not wrap them.
+// Commands returns where the entry is saved, and the command that shows it again. Writers do not wrap them.
 func (e Entry) Commands() Text {
 	var t Text
-	if replay := e.Replay(); replay != "" {
-		t.Add(Faint, 0, "replay: %s", replay)
+	if e.Saved.Name != "" {
+		t.Add(Faint, 0, "saved in: %s", Line(e.Saved.Dir()))
 	}
 	if e.Focus != "" && e.Rerun != "" {
 		t.Add(Faint, 0, "run it again: %s", e.Rerun)
 	}
 	return t
-}
-
-// Replay returns the command line that runs a saved finding again, or "".
-func (e Entry) Replay() string {
-	if e.Saved.Name == "" {
-		return ""
-	}
-	return CommandLine([]string{"gatehouse", "replay", e.Saved.Dir()})
 }
 
 // AllLines is a value of maxLines for formats that are not read on one screen.

@@ -37,7 +37,7 @@ type Job struct {
 	// WouldFind reports whether the run would have found a key of the baseline. By default, it would
 	// unless it is a selection.
 	WouldFind func(r reports.Result, key string) bool
-	// Save, if not nil, saves the findings for gatehouse replay.
+	// Save, if not nil, saves the requests of the findings.
 	Save func(*reports.Result) error
 }
 

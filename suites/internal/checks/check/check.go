@@ -140,10 +140,10 @@ const (
 
 // Input is a sample with edits.
 type Input struct {
-	Sample *Sample    `json:"sample"`
-	Edits  edit.Edits `json:"edits,omitempty"`
+	Sample *Sample
+	Edits  edit.Edits
 	// IsFromDenied means that the values of the edits come from a case that is denied.
-	IsFromDenied bool `json:"fromDenied,omitempty"`
+	IsFromDenied bool
 }
 
 // Object returns the edited sample.

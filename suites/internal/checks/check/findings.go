@@ -86,7 +86,7 @@ func (r *run) shrink(f *Finding) {
 
 // canShrink reports whether a finding has an input, a reader, and requests that are fast enough.
 func (r *run) canShrink(f Finding) bool {
-	if f.Origin.Scope != Inputs || f.Result == nil || r.Replay != nil {
+	if f.Origin.Scope != Inputs || f.Result == nil {
 		return false
 	}
 	if r.IsKnown != nil && r.IsKnown(f) {
@@ -157,31 +157,4 @@ var numbers = regexp.MustCompile(`\d+`)
 func (f Finding) isLike(other Finding) bool {
 	return f.Webhook == other.Webhook &&
 		numbers.ReplaceAllString(f.Message, "") == numbers.ReplaceAllString(other.Message, "")
-}
-
-// Case is a finding in a form that can be saved and run again.
-type Case struct {
-	// Rule is the id of the broken rule, and Origin that of the check that makes the request.
-	Rule   string `json:"rule,omitempty"`
-	Origin string `json:"origin,omitempty"`
-	// Cause is that of the finding.
-	Cause string `json:"cause,omitempty"`
-	// Input is absent for a check that runs once.
-	Input Input `json:"input,omitzero"`
-}
-
-// replay runs the check of a case on its input, and keeps only the findings with its cause.
-func (r *run) replay() {
-	for _, c := range r.Checks {
-		cannotRun := c.Scope != Once && (r.tested.Lacks(NeedWebhook).Reason != "" || r.Replay.Input.Sample == nil)
-		if c.ID != r.Replay.Origin || cannotRun {
-			continue
-		}
-		r.evaluate(c, r.Replay.Input, r.newAttempt())
-	}
-	for c, summary := range r.summaries {
-		summary.Findings = slices.DeleteFunc(summary.Findings, func(f Finding) bool {
-			return c.ID != r.Replay.Rule || f.Cause != r.Replay.Cause
-		})
-	}
 }

@@ -19,8 +19,6 @@ type Options struct {
 	// Inputs is the largest number of variations of a sample. If there are several generated
 	// samples, each of them gets half as many.
 	Inputs int
-	// Replay, if not nil, limits the run to one case.
-	Replay *Case
 	// IsKnown, if not nil, reports whether nobody will read a finding, so that it need not be shrunk.
 	IsKnown func(Finding) bool
 	// OmitsStatistics saves the requests that only the statistics need.
@@ -77,13 +75,9 @@ func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string,
 			}
 		}
 	}
-	if o.Replay != nil {
-		r.replay()
-	} else {
-		runOnce(false)
-		r.runInputs()
-		runOnce(true)
-	}
+	runOnce(false)
+	r.runInputs()
+	runOnce(true)
 	var summaries []Summary
 	for _, c := range o.Checks {
 		summary := r.summaries[c]

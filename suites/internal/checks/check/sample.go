@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	utiljson "k8s.io/apimachinery/pkg/util/json"
-
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/generate"
@@ -19,24 +17,18 @@ const Namespace = "gatehouse-check"
 
 // Sample is an object from which inputs are made.
 type Sample struct {
-	Object Object `json:"object"`
-	Source Source `json:"source"`
+	Object Object
+	Source Source
 	// Position is where the author has written the object. It is zero for a generated one.
-	Position tree.Position `json:"position,omitzero"`
+	Position tree.Position
 	// IsFromCase means that a case sends the object, and checks the answer.
-	IsFromCase bool `json:"fromCase,omitempty"`
+	IsFromCase bool
 	// User creates the object. The default is an administrator.
-	User *User `json:"user,omitempty"`
+	User *User
 	// Setup are the objects that exist during the steps for the sample; see Step.
-	Setup []Object `json:"setup,omitempty"`
+	Setup []Object
 	// Workload is the sample whose controller creates a WorkloadPod.
-	Workload *Sample `json:"-"`
-}
-
-// UnmarshalJSON decodes a sample. Integers in its object become int64, as everywhere.
-func (s *Sample) UnmarshalJSON(data []byte) error {
-	type plain Sample // without this method
-	return utiljson.Unmarshal(data, (*plain)(s))
+	Workload *Sample
 }
 
 // Source says where a sample comes from.

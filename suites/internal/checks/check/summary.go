@@ -18,8 +18,6 @@ type Summary struct {
 	Findings, Unconfirmed []Finding
 	// Lack says why the check could not run to its end. It has no reason if it could.
 	Lack reports.Gap
-	// NotApplicable says why the rule does not apply to one of the inputs, or is "".
-	NotApplicable string
 
 	tallies map[string]tally // by the names of the webhooks or samples
 }
@@ -36,8 +34,6 @@ func (s *Summary) add(p part) {
 		s.addTally(p.tested, tally{checked: 1})
 	case notChecked:
 		s.addTally(p.tested, tally{notChecked: 1, why: p.why})
-	case notApplicable:
-		s.NotApplicable = cmp.Or(s.NotApplicable, p.why.Reason)
 	}
 }
 

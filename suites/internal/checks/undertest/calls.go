@@ -31,21 +31,14 @@ func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Summary, 
 		}
 	}
 	sendsInputs := w.Server != nil && o.NeedsInputs()
-	if o.Replay != nil {
-		s := o.Replay.Input.Sample
-		sendsInputs = sendsInputs && s != nil
-		if sendsInputs && w.ResourceOf(s.Object) == nil {
-			return nil, nil, &reports.InputError{Err: fmt.Errorf("the API server does not serve the kind of %s", s)}
-		}
-	}
 	summaries, statistics, err := w.checkOnce(ctx, o, sendsInputs)
-	if err == nil && sendsInputs && o.Replay == nil {
+	if err == nil && sendsInputs {
 		var isLate bool
 		if isLate, err = w.registerLate(ctx); isLate && err == nil {
 			summaries, statistics, err = w.checkOnce(ctx, o, sendsInputs)
 		}
 	}
-	if !sendsInputs || o.Replay != nil || slices.ContainsFunc(w.Manifests.AllWebhooks(), w.Reached) {
+	if !sendsInputs || slices.ContainsFunc(w.Manifests.AllWebhooks(), w.Reached) {
 		return summaries, statistics, err
 	}
 	for i, summary := range summaries {

@@ -1,0 +1,52 @@
+package webhook
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
+)
+
+// maxSaved is the largest number of saved findings of a rule.
+const maxSaved = 20
+
+// save writes a bundle for each cause of confirmed failures and warnings that the baseline does not accept.
+func (j *job) save(result *reports.Result) (err error) {
+	root, counts, causes := j.Failures, map[string]int{}, sets.New[string]()
+	for i, finding := range result.Findings {
+		_, isConfirmed := j.confirmed[finding.Key]
+		hasRequests := isConfirmed || finding.Case != ""
+		isRead := finding.Accepted == "" && finding.Level != reports.LevelNote &&
+			(finding.Cause == "" || !causes.Has(finding.Rule+finding.Cause))
+		if !j.SaveFindings || !hasRequests || !isRead || counts[finding.Rule] == maxSaved {
+			continue
+		}
+		if root == "" {
+			if root, err = os.MkdirTemp("", "gatehouse-failures-*"); err != nil {
+				return err
+			}
+		}
+		counts[finding.Rule]++
+		causes.Insert(finding.Rule + finding.Cause)
+		result.Findings[i].Saved = reports.Saved{Root: root, Name: fmt.Sprint(finding.Rule, "/", counts[finding.Rule])}
+		if c := result.Case(finding.Case); c != nil {
+			c.Saved = result.Findings[i].Saved
+		}
+		err = errors.Join(err, output.Save(*result, result.Findings[i], j.reviewOf(finding)))
+	}
+	return err
+}
+
+// reviewOf returns the review that shows a finding, or "".
+func (j *job) reviewOf(finding reports.Finding) string {
+	deciding := cmp.Or(j.confirmed[finding.Key], j.results[finding.Case].Last().Deciding())
+	if deciding == nil {
+		return ""
+	}
+	return deciding.Safe(deciding.Review)
+}
