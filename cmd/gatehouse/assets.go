@@ -22,7 +22,6 @@ import (
 type assetsFlags struct {
 	kubernetesVersion string
 	env               bool
-	archive           string
 }
 
 func assetsCommand() *cobra.Command {
@@ -37,8 +36,7 @@ if there is one.
 The directory is in DIR, by default in your cache directory. DIR has the same layout as the --bin-dir of
 setup-envtest.`,
 		Example: `  eval "$(gatehouse assets --env)" && go test ./...
-  gatehouse assets --kubernetes-version 1.35.0
-  gatehouse assets --archive http://127.0.0.1:8000 downloads/`,
+  gatehouse assets --kubernetes-version 1.35.0`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return writeAssets(strings.Join(args, ""), flags, cmd.OutOrStdout())
@@ -48,8 +46,6 @@ setup-envtest.`,
 	set.StringVar(&flags.kubernetesVersion, "kubernetes-version", strings.TrimPrefix(assets.Version, "v"),
 		"the `VERSION` of Kubernetes that the API server acts as")
 	set.BoolVar(&flags.env, "env", false, "print the environment variables for envtest, as input of the shell's eval")
-	set.StringVar(&flags.archive, "archive", "",
-		"write an index and an archive for envtest's DownloadBinaryAssets, which a web server will offer at this `URL`")
 	command.ValidArgsFunction = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
 	return command
 }
@@ -70,9 +66,6 @@ func writeAssets(dir string, flags assetsFlags, stdout io.Writer) error {
 	programs, err := findPrograms()
 	if err != nil {
 		return err
-	}
-	if flags.archive != "" {
-		return writeArchive(dir, release, flags.archive, programs, stdout)
 	}
 	if dir, err = filepath.Abs(dir); err != nil {
 		return err

@@ -7,7 +7,6 @@ import (
 	"log"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -29,8 +28,6 @@ import (
 	logf "sigs.k8s.io/controller-runtime/pkg/log"
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
-
-	"github.com/gatehouse-dev/gatehouse/cmd/gatehouse/internal/kubeapiserver"
 )
 
 // runCommand runs a gatehouse command that must succeed and returns its standard output.
@@ -137,37 +134,6 @@ func TestEnvtest(t *testing.T) {
 			t.Errorf("something still listens on %s", address)
 		}
 	})
-}
-
-// TestArchive lets envtest download programs that gatehouse assets --archive has packed.
-func TestArchive(t *testing.T) {
-	dir, downloaded := t.TempDir(), t.TempDir()
-	server := httptest.NewServer(http.FileServer(http.Dir(dir)))
-	defer server.Close()
-	const script = "#!/bin/sh\nexit 1\n"
-	path := writeFile(t, t.TempDir(), "program", script)
-	release, err := kubeapiserver.ParseRelease("1.36")
-	if err != nil {
-		t.Fatal(err)
-	}
-	programs := []program{{"kube-apiserver", path}, {"etcd", path}}
-	if err := writeArchive(dir, release, server.URL, programs, io.Discard); err != nil {
-		t.Fatal(err)
-	}
-	environment := &envtest.Environment{
-		DownloadBinaryAssets: true, DownloadBinaryAssetsIndexURL: server.URL + "/" + indexFile,
-		BinaryAssetsDirectory: downloaded,
-	}
-	if _, err := environment.Start(); err == nil || !strings.Contains(err.Error(), "unable to start control plane") {
-		t.Errorf("error %v, want that the downloaded programs do not start", err)
-	}
-	found, err := filepath.Glob(filepath.Join(downloaded, "1.36.0-*", "kube-apiserver"))
-	if err != nil || len(found) != 1 {
-		t.Fatalf("found %v, %v; want one kube-apiserver", found, err)
-	}
-	if content, err := os.ReadFile(found[0]); err != nil || string(content) != script {
-		t.Errorf("downloaded %q, %v; want %q", content, err, script)
-	}
 }
 
 // A real kube-apiserver must not be replaced by a link.

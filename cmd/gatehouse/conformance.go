@@ -15,7 +15,7 @@ import (
 type conformanceFlags struct {
 	admission.RunOptions
 	reporter
-	watch, yes bool
+	yes bool
 }
 
 func conformanceCommand() *cobra.Command {
@@ -61,16 +61,13 @@ If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.
   gatehouse conformance --target kubeconfig --kubeconfig ~/.kube/config --webhook-address 192.0.2.7:9443
   gatehouse conformance --labels 'must && !serial' --shard 1/3 --out out
   gatehouse conformance --baseline baseline.yaml --out out --junit-flavor gitlab
-  gatehouse conformance --builtin fixtures --watch --focus matching-rules/operations/`,
+  gatehouse conformance --builtin fixtures --focus matching-rules/operations/`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			surviveClosedOutput()
 			flags.Reporting = flags.reporting(cmd, rerunLine(cmd, nil, "skip", "labels", "shard", "procs", "yes"))
 			flags.Selection.Focus = flags.focus
 			flags.Confirm = confirmation(cmd, flags.yes)
-			if flags.watch {
-				return watchConformance(cmd, flags)
-			}
 			return runConformanceSuite(cmd.Context(), cmd, flags)
 		},
 	}
@@ -96,8 +93,6 @@ If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.
 	flags.addFlags(command, "the cases whose id or title matches this regular `EXPRESSION`")
 	set.IntVar(&flags.Procs, "procs", 0,
 		"the number of processes that run cases; 0 chooses a number for the target and the machine")
-	set.BoolVar(&flags.watch, "watch", false,
-		"run again whenever files in the directories of --fixtures or --builtin change")
 	command.AddCommand(cleanupCommand())
 	setCompletion(command, "webhook-address", cobra.NoFileCompletions)
 	setCompletion(command, "labels", completeLabels)

@@ -134,15 +134,12 @@ func TestClusterNeedsConsent(t *testing.T) {
 	cluster := startCluster(t, fakeapi.Options{}, func(_ http.ResponseWriter, r *http.Request, _ http.Handler) {
 		t.Errorf("got the request %s %s", r.Method, r.URL)
 	})
-	for _, flags := range [][]string{nil, {"--watch", "--builtin", "../../fixtures"}} {
-		args := append(cluster.flags("--focus", "^matching-selectors/cluster-scoped/"), flags...)
-		status, output := runLine(t, append([]string{"conformance"}, args...)...)
-		if status != exitUsage {
-			t.Errorf("exit status %d, want %d", status, exitUsage)
-		}
-		expectTexts(t, "the output", output, "context: staging", "server: http://127.0.0.1:", "Namespace Node",
-			"add --yes")
+	args := cluster.flags("--focus", "^matching-selectors/cluster-scoped/")
+	status, output := runLine(t, append([]string{"conformance"}, args...)...)
+	if status != exitUsage {
+		t.Errorf("exit status %d, want %d", status, exitUsage)
 	}
+	expectTexts(t, "the output", output, "context: staging", "server: http://127.0.0.1:", "Namespace Node", "add --yes")
 }
 
 func TestMissingPermissions(t *testing.T) {

@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/onsi/gomega"
-	"github.com/onsi/gomega/gbytes"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
@@ -103,7 +101,7 @@ func TestConformance(t *testing.T) {
 - {name: one, set: {want: "y"}}
 - {name: two, set: {want: "y"}}
 - {name: alone, serial: true, set: {want: "y"}}
-- {name: elsewhere, needs: [nodes], set: {want: "y"}}
+- {name: elsewhere, until: '1.30', set: {want: "y"}}
 `)
 	got := runConformance(t, t.Context(), "--fixtures", dir, "--focus", "^demo", "--procs", "2")
 	if got.status != 0 {
@@ -140,7 +138,7 @@ func TestConformanceWithFailure(t *testing.T) {
 
 func TestConformanceWithNothingExecuted(t *testing.T) {
 	t.Parallel()
-	got := runCases(t, t.Context(), "- {name: elsewhere, needs: [nodes], set: {want: \"y\"}}\n")
+	got := runCases(t, t.Context(), "- {name: elsewhere, until: '1.30', set: {want: \"y\"}}\n")
 	if got.status != exitEnvironment || got.report.Verdict != reports.VerdictError {
 		t.Errorf("exit status %d, verdict %s; want %d and an error", got.status, got.report.Verdict, exitEnvironment)
 	}
@@ -217,7 +215,7 @@ func TestMergedShards(t *testing.T) {
 		rows.WriteString("- {name: " + name + ", set: {want: \"y\"}}\n")
 	}
 	rows.WriteString(
-		"- {name: alone, serial: true, set: {want: \"y\"}}\n- {name: elsewhere, needs: [nodes], set: {want: \"y\"}}\n")
+		"- {name: alone, serial: true, set: {want: \"y\"}}\n- {name: elsewhere, until: '1.30', set: {want: \"y\"}}\n")
 	builtin := writeFixtures(t, rows.String())
 	whole := runConformance(t, t.Context(), "--builtin", builtin)
 	merged := filepath.Join(t.TempDir(), "report.json")
@@ -248,19 +246,4 @@ func withoutTimes(r reports.Report) reports.Report {
 		r.Cases[i].Start, r.Cases[i].Duration = time.Time{}, 0
 	}
 	return r
-}
-
-// TestConformanceWatch checks that the cases run again after a change.
-func TestConformanceWatch(t *testing.T) {
-	t.Parallel()
-	dir := writeFixtures(t, "- {name: one, set: {want: \"y\"}}\n")
-	ctx, cancel := context.WithCancel(t.Context())
-	output, ended := gbytes.NewBuffer(), make(chan int)
-	go func() { ended <- run(ctx, []string{"conformance", "--builtin", dir, "--watch"}, output, output) }()
-	defer func() { cancel(); <-ended }()
-	g := gomega.NewWithT(t)
-	g.Eventually(output, time.Minute).Should(gbytes.Say("(?s)\\nconformant: .*waiting for changes"))
-	table := filepath.Join(dir, "demo-objects", "read.yaml")
-	check(t, os.WriteFile(table, []byte(readFile(t, table)+"- {name: two, set: {want: z}}\n"), 0o600))
-	g.Eventually(output, time.Minute).Should(gbytes.Say("(?s)FAIL demo-objects/read/two.*\nnot conformant: "))
 }

@@ -7,10 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/onsi/gomega"
-	"github.com/onsi/gomega/gbytes"
 
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
@@ -68,20 +64,6 @@ func TestLimitsOfRuns(t *testing.T) {
 	}
 	c.expect(t, "crd test --max-cpu-time 0 new", exitUsage, "want a positive duration")
 	c.expect(t, "crd test --max-memory 500m new", exitUsage, "such as 500Mi")
-}
-
-func TestEachWatchedRunHasItsLimit(t *testing.T) {
-	t.Parallel()
-	c := newCheckout(t, map[string]string{"policy.yaml": doublingPolicy("'b' in variables.all"), "test.yaml": plainTable})
-	command, printed := c.command(t, "policy test --watch --max-cpu-time 2s ."), gbytes.NewBuffer()
-	command.Stdout, command.Stderr = printed, printed
-	check(t, command.Start())
-	g := gomega.NewWithT(t)
-	g.Eventually(printed, time.Minute).Should(gbytes.Say(`(?s)limit of CPU time.*waiting for changes`))
-	c.write(t, map[string]string{"policy.yaml": plainPolicy})
-	g.Eventually(printed, time.Minute).Should(gbytes.Say(`(?s)1 of 1 case.*waiting for changes`))
-	check(t, command.Process.Signal(os.Interrupt))
-	check(t, command.Wait())
 }
 
 func TestWorkerGetsOpenFiles(t *testing.T) {

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"context"
-	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -30,7 +28,6 @@ type tableFlags struct {
 	policy.Options
 	reporter
 	confined confinement
-	watch    bool
 }
 
 // addTableFlags adds the flags that all commands that run tables have.
@@ -42,7 +39,6 @@ func addTableFlags(command *cobra.Command, flags *tableFlags) {
 	set.IntVar(&flags.CoverageMin, "coverage-min", 0,
 		"fail if the cases cover less than this `PERCENT` of the expressions' outcomes")
 	set.BoolVar(&flags.Explain, "explain", false, "print what was decided in each case, and why, also if it passed")
-	set.BoolVar(&flags.watch, "watch", false, "run again whenever YAML files in the given directories change")
 	flags.Target.Name = target.FakeAPI
 	addTargetFlags(command, &flags.Target, "", target.FakeAPI, target.Envtest)
 	addKubernetesVersionFlag(command)
@@ -100,33 +96,15 @@ other and without coverage and warnings.
 	return command
 }
 
-// runTablesCommand runs the tables at these paths, with --watch after every change again until ctx
-// is done.
+// runTablesCommand runs the tables at these paths.
 func runTablesCommand(cmd *cobra.Command, flags tableFlags, paths []string) error {
 	flags.Paths, flags.Stdin, flags.Focus = paths, cmd.InOrStdin(), flags.focus
 	flags.Reporting = flags.reporting(cmd, rerunLine(cmd, paths, "explain"))
-	test := func(ctx context.Context) error {
-		return flags.confined.run(ctx, slices.Concat(paths, flags.Manifests), func(sandbox *source.Sandbox) error {
-			return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
-				flags.Sandbox, flags.OnStart = sandbox, onStart
-				return policy.Test(ctx, flags.Options)
-			})
+	ctx := cmd.Context()
+	return flags.confined.run(ctx, slices.Concat(paths, flags.Manifests), func(sandbox *source.Sandbox) error {
+		return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
+			flags.Sandbox, flags.OnStart = sandbox, onStart
+			return policy.Test(ctx, flags.Options)
 		})
-	}
-	if !flags.watch || isWorker(cmd.Context()) {
-		return test(cmd.Context())
-	}
-	var dirs []string
-	for _, path := range slices.Concat(paths, flags.Manifests) {
-		if path == "-" {
-			return usageError("--watch: standard input cannot be read again: name files or directories")
-		}
-		if !isDir(path) {
-			path = filepath.Dir(path)
-		}
-		if !slices.Contains(dirs, path) {
-			dirs = append(dirs, path)
-		}
-	}
-	return watchCommand(cmd, dirs, func(ctx context.Context, _ []string) error { return test(ctx) })
+	})
 }

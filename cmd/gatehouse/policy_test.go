@@ -1,10 +1,7 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
-	"context"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -115,48 +112,6 @@ func TestPoliciesReplaceListedOnes(t *testing.T) {
 	status, output := runLine(t, "policy", "test", "--policies", weaker, dir)
 	if status != exitNotConformant || strings.Contains(output, "NOT CHECKED") {
 		t.Errorf("status %d, want a case that fails, and no gap:\n%s", status, output)
-	}
-}
-
-// TestPolicyTestWatch checks that a change of a table runs it again, also after an invalid one.
-func TestPolicyTestWatch(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("../../suites/policy/examples/first-test")); err != nil {
-		t.Fatal(err)
-	}
-	check(t, os.Mkdir(filepath.Join(dir, ".git"), 0o700)) // so that the table reaches the files beside it
-	ctx, stop := context.WithCancel(t.Context())
-	output, input := io.Pipe()
-	status := make(chan int)
-	go func() {
-		status <- run(ctx, []string{"policy", "test", "--watch", filepath.Join(dir, "test.yaml")}, input, input)
-	}()
-	lines := bufio.NewScanner(output)
-	for _, step := range []struct{ table, want string }{
-		{"", "\npassed: "},
-		{"cases: [{create: good.yaml, expects: allowed}]", `unknown field "expects"`},
-		{"cases: [{create: good.yaml, expect: denied}, {create: bad.yaml, expect: denied}]", "\nfailed: "},
-	} {
-		if step.table != "" {
-			if err := reports.WriteFile(filepath.Join(dir, "test.yaml"), func(w io.Writer) error {
-				_, err := io.WriteString(w, step.table)
-				return err
-			}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		var text strings.Builder
-		for lines.Scan() && lines.Text() != "gatehouse: waiting for changes in "+dir {
-			text.WriteString(lines.Text() + "\n")
-		}
-		if !strings.Contains(text.String(), step.want) {
-			t.Errorf("with the table %q, the output is %s\nwant %s", step.table, text.String(), step.want)
-		}
-	}
-	stop()
-	if got := <-status; got != 0 {
-		t.Errorf("status %d", got)
 	}
 }
 

@@ -70,7 +70,7 @@ func outputs() []string {
 // rerunLine returns the command line that shows a finding again if --focus is added. It omits the flags that
 // only select and report, and the named ones.
 func rerunLine(cmd *cobra.Command, args []string, except ...string) []string {
-	return commandLine(cmd, args, append(except, "focus", "out", "output", "junit-flavor", "write-baseline", "watch")...)
+	return commandLine(cmd, args, append(except, "focus", "out", "output", "junit-flavor", "write-baseline")...)
 }
 
 // reporting returns the options that all suites share. command is the result of rerunLine.
@@ -205,4 +205,9 @@ func verdictError(all ...reports.Report) error {
 		}
 	}
 	return exitWith(worst)
+}
+
+func isDir(name string) bool {
+	info, err := os.Stat(name)
+	return err == nil && info.IsDir()
 }

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilrand "k8s.io/apimachinery/pkg/util/rand"
@@ -122,7 +121,6 @@ func findAbilities(
 ) (sets.Set[format.Need], error) {
 	can, err := findNeeds(ctx, client, append([]needCheck{
 		{format.NeedControllers, hasControllers},
-		{format.NeedNodes, hasNodes},
 	}, removedVersionChecks()...))
 	if err == nil && options.WebhookAddress != "" {
 		can.Insert(format.NeedHooks)
@@ -161,21 +159,6 @@ func findNeeds(ctx context.Context, client kubernetes.Interface, checks []needCh
 func hasControllers(ctx context.Context, client kubernetes.Interface) (bool, error) {
 	_, err := client.CoreV1().ConfigMaps(metav1.NamespaceDefault).Get(ctx, "kube-root-ca.crt", metav1.GetOptions{})
 	return err == nil, err
-}
-
-func hasNodes(ctx context.Context, client kubernetes.Interface) (bool, error) {
-	nodes, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return false, err
-	}
-	for _, node := range nodes.Items {
-		for _, condition := range node.Status.Conditions {
-			if condition.Type == corev1.NodeReady && condition.Status == corev1.ConditionTrue {
-				return true, nil
-			}
-		}
-	}
-	return false, nil
 }
 
 func hasLegacyWorkloads(_ context.Context, client kubernetes.Interface) (bool, error) {

@@ -32,7 +32,6 @@ const Timeout = 90 * time.Second
 type Client struct {
 	base      *url.URL
 	admin     *http.Client
-	anonymous *http.Client
 	discovery *discovery.DiscoveryClient
 
 	mu     sync.Mutex
@@ -49,16 +48,12 @@ func New(config *rest.Config) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create an HTTP client: %w", err)
 	}
-	anonymous, err := rest.HTTPClientFor(rest.AnonymousClientConfig(config))
-	if err != nil {
-		return nil, fmt.Errorf("create an anonymous HTTP client: %w", err)
-	}
 	discoverer, err := discovery.NewDiscoveryClientForConfigAndClient(config, admin)
 	if err != nil {
 		return nil, fmt.Errorf("create a discovery client: %w", err)
 	}
 	return &Client{
-		base: base, admin: admin, anonymous: anonymous, discovery: discoverer,
+		base: base, admin: admin, discovery: discoverer,
 		served: map[schema.GroupVersion][]Resource{},
 	}, nil
 }
@@ -74,9 +69,8 @@ type Request struct {
 	ContentType string
 	Headers     map[string]string
 	Body        []byte
-	// User is impersonated. Without it, the administrator sends the request, unless Anonymous is set.
-	User      *User
-	Anonymous bool
+	// User is impersonated. Without it, the administrator sends the request.
+	User *User
 	// Watch makes the client return after the first event, which becomes the object of the response.
 	Watch bool
 }
@@ -158,9 +152,6 @@ func (c *Client) Close() { utilnet.CloseIdleConnectionsFor(c.admin.Transport) }
 
 // httpClient returns the HTTP client with the credentials for the request.
 func (c *Client) httpClient(r *Request) *http.Client {
-	if r.Anonymous {
-		return c.anonymous
-	}
 	if r.User == nil {
 		return c.admin
 	}

@@ -112,9 +112,7 @@ func expand(expected format.Calls) [][]expectedCall {
 			if len(group) > 1 {
 				path += fmt.Sprintf("[%d]", j)
 			}
-			for range max(c.Times, 1) {
-				groups[i] = append(groups[i], expectedCall{Call: c, path: path})
-			}
+			groups[i] = append(groups[i], expectedCall{Call: c, path: path})
 		}
 	}
 	return groups

@@ -58,9 +58,9 @@ func TestCallsInOrder(t *testing.T) {
 		"a group with one twice":     {anyOrder(by("a"), by("b")), []string{"a", "a"}, false},
 		"groups do not mix":          {format.Calls{{by("a"), by("b")}, {by("c")}}, []string{"a", "c", "b"}, false},
 		"groups one after the other": {format.Calls{{by("a"), by("b")}, {by("c")}}, []string{"b", "a", "c"}, true},
-		"times": {format.Calls{one(format.Call{Hook: "a", Times: 2}), one(by("b"))},
+		"twice": {format.Calls{one(by("a")), one(by("a")), one(by("b"))},
 			[]string{"a", "a", "b"}, true},
-		"times, once": {format.Calls{one(format.Call{Hook: "a", Times: 2}), one(by("b"))},
+		"twice, once": {format.Calls{one(by("a")), one(by("a")), one(by("b"))},
 			[]string{"a", "b"}, false},
 		"a received optional call": {format.Calls{one(optional("a")), one(by("b"))}, []string{"a", "b"}, true},
 		"a missing optional call":  {format.Calls{one(optional("a")), one(by("b"))}, []string{"b"}, true},
@@ -129,10 +129,6 @@ func TestCallsContent(t *testing.T) {
 				Request: format.Object{"operation": "UPDATE"}}),
 				one(expect("a", format.Object{"operation": "CREATE"})), one(optional("a"))},
 			[][2]string{{"a", create}, {"a", update}}, nil,
-		},
-		"every call of times is checked": {
-			format.Calls{one(format.Call{Hook: "a", Times: 2, Request: format.Object{"operation": "CREATE"}})},
-			[][2]string{{"a", create}, {"a", update}}, []string{"expect.calls[0].request.operation"},
 		},
 		"asserts are true": {
 			format.Calls{one(by("a")),

@@ -299,8 +299,7 @@ func prepareHTTP(step format.Step) (*action, error) {
 	if method == "" {
 		method = http.MethodGet
 	}
-	r := &client.Request{Method: method, Path: step.HTTP.Path, Headers: step.HTTP.Headers, User: step.User.Info(),
-		Anonymous: step.HTTP.Anonymous}
+	r := &client.Request{Method: method, Path: step.HTTP.Path, Headers: step.HTTP.Headers, User: step.User.Info()}
 	switch body := step.HTTP.Body.(type) {
 	case nil:
 	case string:

@@ -123,9 +123,9 @@ steps:
 			file: `
 steps:
 - {get: {apiVersion: v1, kind: Namespace, metadata: {name: "${namespace}"}}}
-- {needs: [nodes], create: ` + configMap + `}
+- {needs: [controllers], create: ` + configMap + `}
 `,
-			outcome: reports.Pass, message: "steps[1]: nodes: the target cannot run pods",
+			outcome: reports.Pass, message: "steps[1]: controllers: the target cannot run kube-controller-manager",
 		},
 		"waits for writes that take effect late": {
 			file: `

@@ -169,7 +169,6 @@ var abilities = map[format.Need]string{
 	format.NeedRawStore:              "store objects without admission and validation",
 	format.NeedControllers:           "run kube-controller-manager",
 	format.NeedRestart:               "restart its API server",
-	format.NeedNodes:                 "run pods",
 	format.NeedInTreePlugins:         "run the default admission plugins, such as Priority",
 	format.NeedStaticConfigurations:  "read webhook configurations and policies from files",
 	format.NeedDisposable:            "run a case that may harm it",

@@ -45,9 +45,6 @@ func Parse(path string, data []byte) (*File, error) {
 			"use envtest for a real kube-apiserver, or url for a webhook that runs elsewhere", name.Text)
 		return nil, problems.Err()
 	}
-	if old := oldKeys(root); len(old) > 0 {
-		return nil, old.Err()
-	}
 	decoder := &tree.Decoder{Problems: problems}
 	file := &File{Path: path, Dir: filepath.Dir(path)}
 	decoder.Decode(root, file)
@@ -60,31 +57,6 @@ func Parse(path string, data []byte) (*File, error) {
 		return nil, err
 	}
 	return file, nil
-}
-
-// oldKeys returns a problem for each key of an earlier format, with the new form.
-func oldKeys(root *tree.Node) (problems tree.Problems) {
-	const inTable = "name a table in tests, and write there "
-	for _, old := range []struct{ path, advice string }{
-		{"run.certDir", "remove it: the certificate is in the volumes of the workload and in the default directory " +
-			"of controller-runtime; for another fixed path, set containerPaths: true"},
-		{"skip", "a baseline has replaced it: run gatehouse webhook --baseline FILE --write-baseline, and add the " +
-			"reasons and the dates to that file"},
-		{"fixtures", "write tests: [DIR]"},
-		{"samples.admitted", "write samples: [FILE], or " + inTable + "cases: [{create: FILE, expect: allowed}]"},
-		{"samples.denied", inTable + "cases: [{create: FILE, expect: {denied: MESSAGE}}]"},
-		{"samples.setup", "list the objects first in samples: [FILE], or " + inTable + "setup: [FILE]"},
-		{"samples.user", inTable + "cases: [{create: FILE, user: {name: NAME, groups: [GROUP]}}]"},
-	} {
-		n := root
-		for key := range strings.SplitSeq(old.path, ".") {
-			n = n.Get(key)
-		}
-		if n != nil {
-			problems.Addf(n, "%s: %s", old.path, old.advice)
-		}
-	}
-	return problems
 }
 
 // checker checks values for which the types are not enough.

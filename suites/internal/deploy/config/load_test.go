@@ -86,13 +86,6 @@ func TestParseErrors(t *testing.T) {
 			`2:44: path: got "healthz", want an absolute path`},
 		{"an invalid duration", "manifests: [webhook.yaml]\nrun: {command: [x], port: 1, ready: {timeout: soon}}\n",
 			`2:47: timeout: got "soon", want a duration`},
-		{"denied samples", server + "samples: {denied: []}\n", "3:19: samples.denied: name a table in tests"},
-		{"admitted samples", server + "samples: {admitted: []}\n", "3:21: samples.admitted: write samples: [FILE]"},
-		{"a setup", server + "samples: {setup: []}\n", "3:18: samples.setup: list the objects first"},
-		{"a user", server + "samples: {user: {}}\n", "3:17: samples.user: name a table in tests"},
-		{"fixtures", server + "fixtures: []\n", "3:11: fixtures: write tests: [DIR]"},
-		{"a list that is now a baseline", server + "skip: [{rule: contract.idempotent}]\n",
-			"3:7: skip: a baseline has replaced it"},
 		{"an existing cluster", server + "target: kubeconfig\n", `3:9: target: "kubeconfig" is not supported`},
 		{"an unknown target", server + "target: kind\n", `3:9: target: unknown value "kind"`},
 	} {
