@@ -63,12 +63,11 @@ older-versions: build ## Run the cases of FOCUS on the real kube-apiserver of ea
 	done; exit $$failed
 
 .PHONY: versions
-versions: build ## Run the suite on a real kube-apiserver of each version; write fixtures/VERSIONS.md and out/versions.html.
+versions: build ## Run the suite on a real kube-apiserver of each version; write fixtures/VERSIONS.md.
 	@failed=0; for version in $(OTHER_VERSIONS) ''; do \
 	  $(MAKE) --no-print-directory conformance TARGET=envtest KUBERNETES=$$version KUBEBUILDER_ASSETS= || failed=1; \
 	done; exit $$failed
-	$(GATEHOUSE) report matrix $(VERSION_REPORTS:%=--from %) \
-	  --markdown fixtures/VERSIONS.md --html out/versions.html >/dev/null
+	$(GO) run ./hack/generate/versions fixtures/VERSIONS.md $(VERSION_REPORTS)
 
 # The tests of these packages run in compare and in test-slow.
 NOT_TESTED := /hack/compare /hack/generate/kubectl /hack/release

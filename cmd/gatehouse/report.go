@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"io"
-	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -42,11 +41,7 @@ Exit status: that of the run, or the worst of several runs: 0, 1 or 3. 2 means a
 			// The shell expands --from shard-*/report.json to one value of the flag and further
 			// arguments.
 			flags.from = append(flags.from, args...)
-			err := report(flags, cmd.OutOrStdout())
-			if len(args) > 0 && errors.Is(err, fs.ErrNotExist) { // the first argument may be a misspelled subcommand
-				return usageError("%w%s", err, tree.DidYouMean(args[0], []string{"matrix"}))
-			}
-			return err
+			return report(flags, cmd.OutOrStdout())
 		},
 		ValidArgsFunction: cobra.FixedCompletions([]string{"json"}, cobra.ShellCompDirectiveFilterFileExt),
 	}
@@ -62,7 +57,6 @@ Exit status: that of the run, or the worst of several runs: 0, 1 or 3. 2 means a
 	set.StringVar(&flags.files.Bundles, "bundles", "",
 		"the `DIR` of the saved findings, relative to the GitLab project; junit.xml links to it")
 	completeFiles(command, extensions, "bundles")
-	command.AddCommand(reportMatrixCommand())
 	return command
 }
 

@@ -188,36 +188,3 @@ func TestReportErrors(t *testing.T) {
 		})
 	}
 }
-
-func TestReportMatrix(t *testing.T) {
-	t.Parallel()
-	good, _ := shardReports(t, reports.Pass, reports.Pass)
-	bad, _ := shardReports(t, reports.Pass, reports.Fail)
-	dir := t.TempDir()
-	html, md := filepath.Join(dir, "matrix.html"), filepath.Join(dir, "matrix.md")
-	status, stdout, err := runReport("matrix", "--from", good, filepath.Dir(good)+"/whole.json", bad, "--html", html,
-		"--markdown", md)
-	if err != nil || status != 0 {
-		t.Fatal(status, err)
-	}
-	if !strings.Contains(stdout, "the reports differ on 1 behavior") {
-		t.Errorf("said %s", stdout)
-	}
-	for _, name := range []string{html, md} {
-		if got := readFile(t, name); strings.Count(got, "fakeapi v1.37.3") < 3 || !strings.Contains(got, "webhook.b") {
-			t.Errorf("%s: %s", name, got)
-		}
-	}
-	for name, tc := range map[string]struct {
-		args   []string
-		status int
-	}{
-		"nothing":         {nil, exitUsage},
-		"missing file":    {[]string{"--from", "gone.json"}, exitUsage},
-		"unwritable file": {[]string{"--from", good, "--html", dir}, exitEnvironment},
-	} {
-		if status, _, err := runReport(append([]string{"matrix"}, tc.args...)...); status != tc.status {
-			t.Errorf("%s: exit status %d, %v; want %d", name, status, err, tc.status)
-		}
-	}
-}

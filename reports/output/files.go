@@ -2,7 +2,7 @@
 // Markdown for people, and as JSON and SARIF for programs.
 //
 // [Formats] lists the files. [Files.Record] runs a suite and keeps them correct at all times.
-// [WriteText] prints a report. [Matrix] compares reports. [Save] saves the requests of a finding.
+// [WriteText] prints a report. [Save] saves the requests of a finding.
 //
 // The API of this package may change.
 package output

@@ -1,13 +1,11 @@
 package output
 
 import (
-	"errors"
 	"io"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
-	"github.com/gatehouse-dev/gatehouse/reports/internal/matrix"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/terminal"
 )
 
@@ -36,17 +34,3 @@ func CommandLine(words []string) string { return layout.CommandLine(words) }
 // Escape makes the control characters in a text visible, so that a terminal does not execute them.
 // The writers of this package escape what they quote.
 func Escape(text string) string { return terminal.Escape(text) }
-
-// Matrix writes the verdicts on all behaviors, with a column for each report: as text to w, and to
-// an HTML and a Markdown file, unless their paths are empty. It returns a *reports.InputError if the
-// reports cannot be compared.
-func Matrix(w io.Writer, columns []reports.NamedReport, html, markdown string, o reports.TextOptions) error {
-	m, err := matrix.New(columns...)
-	if err != nil {
-		return &reports.InputError{Err: err}
-	}
-	return errors.Join(
-		writeTo(html, func(w io.Writer) error { return matrix.WriteHTML(w, m) }),
-		writeTo(markdown, func(w io.Writer) error { return matrix.WriteMarkdown(w, m) }),
-		matrix.WriteText(w, m, o))
-}
