@@ -170,7 +170,7 @@ func TestSharedFlags(t *testing.T) {
 	check(t, os.CopyFS(path.Join(c.dir, "crds"), os.DirFS("../../suites/policy/crd-example")))
 	c.write(t, map[string]string{"crds/valid/wrong.yaml": readFile(t, path.Join(c.dir, "crds/invalid/no-size.yaml"))})
 	for _, line := range []string{
-		"conformance --builtin " + writeFixtures(t, "- {name: one, set: {want: wrong}}\n"), "webhook --focus timeout-small",
+		"conformance --builtin " + writeFixtures(t, "- {name: one, set: {want: wrong}}\n"), "webhook --focus names-unique",
 		"preflight a.yaml pod.yaml", "policy test new", "crd test crds",
 	} {
 		name, _, _ := strings.Cut(line, " ")

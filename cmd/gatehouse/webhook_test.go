@@ -17,17 +17,16 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// colorsManifest has one mistake: a long timeout.
+// colorsManifest has one mistake: the default name of a generator.
 const colorsManifest = `apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
-metadata: {name: colors}
+metadata: {name: validating-webhook-configuration}
 webhooks:
 - name: colors.test.example.com
   clientConfig: {url: "https://example.com/"}
   rules: [{operations: [CREATE, UPDATE], apiGroups: [""], apiVersions: [v1], resources: [configmaps]}]
   namespaceSelector: {matchExpressions: [{key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system]}]}
   sideEffects: None
-  timeoutSeconds: 30
   admissionReviewVersions: [v1]
 `
 
@@ -122,7 +121,7 @@ func TestWebhook(t *testing.T) {
 		want  []string
 	}{
 		{"gatehouse.yaml", nil, 0, []string{
-			"WARN contract.registration.timeout-small colors.test.example.com (validating)",
+			"WARN contract.registration.names-unique colors.test.example.com (validating)",
 			"Gatehouse has not started the webhook's process", "\npartial: 1 warning, 1 gap; checked 1 of 1 webhook and ",
 		}},
 		{"gatehouse.yaml", []string{"--strict"}, 1, []string{" rules (--strict)\n"}},

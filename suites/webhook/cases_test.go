@@ -24,6 +24,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -68,8 +69,8 @@ webhooks:
 func shop(t *testing.T, delay time.Duration, files map[string]string) webhook.Options {
 	files["shop.yaml"] = shopManifests
 	o := project(t, nil, files)
-	o.Handler = func(e webhook.Environment) (http.Handler, error) {
-		w := &shopWebhook{client: kubernetes.NewForConfigOrDie(e.RESTConfig), delay: delay}
+	o.Handler = func(config *rest.Config) (http.Handler, error) {
+		w := &shopWebhook{client: kubernetes.NewForConfigOrDie(config), delay: delay}
 		mux := http.NewServeMux()
 		mux.Handle("/mutate", &admission.Webhook{Handler: admission.HandlerFunc(w.mutate)})
 		mux.Handle("/validate", &admission.Webhook{Handler: admission.HandlerFunc(w.validate)})
@@ -321,7 +322,7 @@ func TestSelectedTests(t *testing.T) {
 		"test.yaml": "{manifests: [], cases: [{create: red.yaml, expect: denied}, {create: blue.yaml, expect: denied}]}",
 	})
 	t.Chdir(filepath.Dir(o.ConfigFile))
-	o.ConfigFile, o.Focus = "gatehouse.yaml", "test/|contract.(answers|registration.timeout-small)"
+	o.ConfigFile, o.Focus = "gatehouse.yaml", "test/|contract.(answers|registration.names-unique)"
 	switch os.Getenv("RUN_WITH") {
 	case "Specs":
 		webhook.Specs(o)

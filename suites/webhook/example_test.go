@@ -12,6 +12,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/suites/source"
@@ -25,7 +26,7 @@ func Example() {
 	})
 	report, err := webhook.Check(context.Background(), webhook.Options{
 		Manifests: []string{"example/manifests.yaml"},
-		Handler:   func(webhook.Environment) (http.Handler, error) { return &admission.Webhook{Handler: allowAll}, nil },
+		Handler:   func(*rest.Config) (http.Handler, error) { return &admission.Webhook{Handler: allowAll}, nil },
 		Focus:     "contract.answers",
 		Inputs:    5,
 	})
@@ -37,7 +38,7 @@ func Example() {
 }
 
 // limitReplicas is the webhook of the directory example, in Go.
-func limitReplicas(webhook.Environment) (http.Handler, error) {
+func limitReplicas(*rest.Config) (http.Handler, error) {
 	handle := func(_ context.Context, r admission.Request) admission.Response {
 		var d appsv1.Deployment
 		if err := json.Unmarshal(r.Object.Raw, &d); err != nil {

@@ -51,8 +51,9 @@ type Options struct {
 	Program        []string
 	ContainerPaths bool
 	// Handler returns the webhook's HTTP handler, if the webhook runs in this process. Gatehouse serves
-	// it over HTTPS. It replaces run and url in ConfigFile.
-	Handler func(Environment) (http.Handler, error)
+	// it over HTTPS. It replaces run and url in ConfigFile. The client configuration has the
+	// credentials of the service account that the manifests name.
+	Handler func(*rest.Config) (http.Handler, error)
 
 	// Focus is a regular expression that selects cases by id or title, and rules by id.
 	Focus string
@@ -79,15 +80,6 @@ type Options struct {
 	Failures     string
 
 	reports.Reporting
-}
-
-// Environment is what a webhook handler in this process may use.
-type Environment struct {
-	// RESTConfig is a client configuration for the API server. It has the credentials of the
-	// service account that the manifests name.
-	RESTConfig *rest.Config
-	// Dir is a directory that the handler should not change.
-	Dir string
 }
 
 // job is a check. It reads its files once, starts the webhook once, and runs each case once, so that
@@ -134,11 +126,7 @@ func (j *job) read() error {
 		return err
 	}
 	j.webhook.Config, j.webhook.Waits.Rotation = file, cmp.Or(j.RotationWait, DefaultRotationWait)
-	if j.Handler != nil {
-		j.webhook.Handler = func(config *rest.Config, dir string) (http.Handler, error) {
-			return j.Handler(Environment{config, dir})
-		}
-	}
+	j.webhook.Handler = j.Handler
 	stdin := bufio.NewReader(cmp.Or[io.Reader](j.Stdin, strings.NewReader("")))
 	if slices.Contains(file.Manifests, "-") {
 		if _, err := stdin.Peek(1); err != nil {

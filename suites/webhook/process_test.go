@@ -261,8 +261,8 @@ func TestConfigurationsOneAfterAnother(t *testing.T) {
 	t.Parallel()
 	o := project(t, nil, map[string]string{"gatehouse.yaml": "tests: [test.yaml]"})
 	newHandler := o.Handler
-	o.Inputs, o.Handler = 1, func(e webhook.Environment) (http.Handler, error) {
-		client := kubernetes.NewForConfigOrDie(e.RESTConfig).AdmissionregistrationV1().ValidatingWebhookConfigurations()
+	o.Inputs, o.Handler = 1, func(config *rest.Config) (http.Handler, error) {
+		client := kubernetes.NewForConfigOrDie(config).AdmissionregistrationV1().ValidatingWebhookConfigurations()
 		register := func(name string) {
 			var configuration admissionregistrationv1.ValidatingWebhookConfiguration
 			_ = yaml.Unmarshal([]byte(strings.ReplaceAll(colors, "colors", name)), &configuration)
@@ -272,7 +272,7 @@ func TestConfigurationsOneAfterAnother(t *testing.T) {
 		}
 		register("first")
 		time.AfterFunc(300*time.Millisecond, func() { register("second") })
-		return newHandler(e)
+		return newHandler(config)
 	}
 	if got := text(check(t, o)); !strings.Contains(got, "2 of 2 webhooks") {
 		t.Errorf("got\n%s", got)
@@ -302,7 +302,7 @@ metadata: {name: notes}
 roleRef: {kind: ClusterRole, name: cluster-admin}
 subjects: [{kind: Group, name: "system:serviceaccounts"}]
 `})
-	o.Focus, o.Handler = "contract.round-trip.answers", func(e webhook.Environment) (http.Handler, error) {
+	o.Focus, o.Handler = "contract.round-trip.answers", func(config *rest.Config) (http.Handler, error) {
 		issuer, err := certs.NewAuthority("operator")
 		if err != nil {
 			return nil, err
@@ -310,7 +310,7 @@ subjects: [{kind: Group, name: "system:serviceaccounts"}]
 		patch := fmt.Sprintf(`{"spec": {"conversion": {"webhook": {"clientConfig": {"caBundle": %q}}}}}`,
 			base64.StdEncoding.EncodeToString(issuer.PEM()))
 		inject := func() error {
-			return kubernetes.NewForConfigOrDie(e.RESTConfig).RESTClient().Patch(types.MergePatchType).
+			return kubernetes.NewForConfigOrDie(config).RESTClient().Patch(types.MergePatchType).
 				AbsPath("/apis/apiextensions.k8s.io/v1/customresourcedefinitions/notes.example.com").
 				Body([]byte(patch)).Do(t.Context()).Error()
 		}

@@ -22,6 +22,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 	"sigs.k8s.io/yaml"
@@ -76,7 +77,7 @@ func project(t testing.TB, bug func(corev1.ConfigMap), files map[string]string) 
 	return webhook.Options{
 		ConfigFile:   filepath.Join(dir, "gatehouse.yaml"),
 		SaveFindings: true, Failures: filepath.Join(dir, "failures"),
-		Handler: func(webhook.Environment) (http.Handler, error) {
+		Handler: func(*rest.Config) (http.Handler, error) {
 			return &admission.Webhook{Handler: admission.HandlerFunc(handle)}, nil
 		},
 	}
@@ -138,16 +139,16 @@ func TestWebhookThatRegistersItself(t *testing.T) {
 	t.Parallel()
 	o := project(t, needsShape, map[string]string{"gatehouse.yaml": "samples: [blue.yaml]"})
 	newHandler := o.Handler
-	o.Focus, o.Handler = "contract.answers", func(e webhook.Environment) (http.Handler, error) {
+	o.Focus, o.Handler = "contract.answers", func(config *rest.Config) (http.Handler, error) {
 		var configuration admissionregistrationv1.ValidatingWebhookConfiguration
 		if err := yaml.Unmarshal([]byte(colors), &configuration); err != nil {
 			return nil, err
 		}
-		client := kubernetes.NewForConfigOrDie(e.RESTConfig).AdmissionregistrationV1().ValidatingWebhookConfigurations()
+		client := kubernetes.NewForConfigOrDie(config).AdmissionregistrationV1().ValidatingWebhookConfigurations()
 		if _, err := client.Create(t.Context(), &configuration, metav1.CreateOptions{}); err != nil {
 			return nil, err
 		}
-		return newHandler(e)
+		return newHandler(config)
 	}
 	if report := check(t, o); len(keys(report, reports.LevelFailure)) != 1 {
 		t.Errorf("want one failure:\n%s", text(report))
@@ -209,7 +210,7 @@ func TestHangingWebhookFails(t *testing.T) {
 		"colors.yaml":    colors + "  timeoutSeconds: 1\n",
 	})
 	var calls atomic.Int32
-	o.Focus, o.Handler = "contract.answers", func(webhook.Environment) (http.Handler, error) {
+	o.Focus, o.Handler = "contract.answers", func(*rest.Config) (http.Handler, error) {
 		return http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 			calls.Add(1)
 			_, _ = io.Copy(io.Discard, r.Body) // so that the server notices the end of the request
@@ -295,7 +296,7 @@ func TestBaseline(t *testing.T) {
 
 func TestUnusedEntryOfASelectedRule(t *testing.T) {
 	t.Parallel()
-	const rule = "contract.registration.timeout-small"
+	const rule = "contract.registration.names-unique"
 	o := project(t, nil, map[string]string{
 		"baseline.yaml": "[{key: " + rule + " colors.example.com, reason: slow, expires: 2099-01-01}, {key: contract.order x}]",
 	})
@@ -311,7 +312,7 @@ func TestUnusedEntryOfASelectedRule(t *testing.T) {
 func TestNothingPassesWithoutAnswers(t *testing.T) {
 	t.Parallel()
 	wrongPath := project(t, nil, nil)
-	wrongPath.Handler = func(webhook.Environment) (http.Handler, error) { return http.NotFoundHandler(), nil }
+	wrongPath.Handler = func(*rest.Config) (http.Handler, error) { return http.NotFoundHandler(), nil }
 	unmatched := project(t, nil, map[string]string{
 		"gatehouse.yaml": "manifests: [colors.yaml]", "colors.yaml": strings.Replace(colors, "configmaps", "events", 1),
 	})
@@ -365,7 +366,7 @@ func TestOneWrongOperationIsOneFailure(t *testing.T) {
 		answer.Patch = []byte(`[{"op": "add", "path": "/spec/volumes", "value": [{"name": "logs", "emptyDir": {}}]}]`)
 		return answer
 	}
-	o.Handler = func(webhook.Environment) (http.Handler, error) {
+	o.Handler = func(*rest.Config) (http.Handler, error) {
 		return &admission.Webhook{Handler: admission.HandlerFunc(setVolumes)}, nil
 	}
 	o.Focus, o.Inputs = "contract.(samples|valid-result)", 5
@@ -386,17 +387,17 @@ func TestGaps(t *testing.T) {
 	})
 	// The process registers a webhook while it answers, and removes it again.
 	newHandler := o.Handler
-	o.Inputs, o.Handler = 1, func(e webhook.Environment) (http.Handler, error) {
+	o.Inputs, o.Handler = 1, func(config *rest.Config) (http.Handler, error) {
 		var late admissionregistrationv1.ValidatingWebhookConfiguration
 		_ = yaml.Unmarshal([]byte(strings.NewReplacer("colors", "late", "configmaps", "nodes").Replace(colors)), &late)
-		client := kubernetes.NewForConfigOrDie(e.RESTConfig).AdmissionregistrationV1().ValidatingWebhookConfigurations()
+		client := kubernetes.NewForConfigOrDie(config).AdmissionregistrationV1().ValidatingWebhookConfigurations()
 		register := sync.OnceFunc(func() {
 			_, err := client.Create(t.Context(), &late, metav1.CreateOptions{})
 			if err := errors.Join(err, client.Delete(t.Context(), late.Name, metav1.DeleteOptions{})); err != nil {
 				t.Error(err)
 			}
 		})
-		handler, err := newHandler(e)
+		handler, err := newHandler(config)
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			register()
 			handler.ServeHTTP(w, r)

@@ -100,10 +100,10 @@ type Answer struct {
 }
 
 // Do sends a request with a JSON body, and waits at most for the limit. The path may have a query.
-func (c *Client) Do(ctx context.Context, method, path string, body []byte, limit time.Duration) (answer Answer) {
+func (c *Client) Do(ctx context.Context, path string, body []byte, limit time.Duration) (answer Answer) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, "https://"+c.address+path, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+c.address+path, bytes.NewReader(body))
 	if err != nil {
 		return Answer{Err: err}
 	}

@@ -27,7 +27,7 @@ func TestClient(t *testing.T) {
 				fmt.Fprint(w, strings.Repeat(" ", 1<<16))
 			}
 		}
-	}), authority, []string{"webhook.test.svc"}, "")
+	}), authority, []string{"webhook.test.svc"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +45,7 @@ func TestClient(t *testing.T) {
 	} {
 		output := server.Follow()
 		answer := server.NewClient(t.Context(), test.name, nil).
-			Do(t.Context(), http.MethodPost, test.path, nil, test.limit)
+			Do(t.Context(), test.path, nil, test.limit)
 		if !strings.Contains(fmt.Sprint(answer.Err), test.want) {
 			t.Errorf("%s%s: got %v, want %s", test.name, test.path, answer.Err, test.want)
 		}

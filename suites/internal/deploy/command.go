@@ -47,12 +47,11 @@ type Command struct {
 // *StartError.
 func Start(ctx context.Context, command Command) (*Server, error) {
 	command.ports = map[int]int{}
-	return start(ctx, command, 5*time.Second, true)
+	return start(ctx, command, 5*time.Second)
 }
 
-// start is like Start. The process has the time grace to end after SIGTERM before it is killed. For needsPort,
-// see waitUntilReady.
-func start(ctx context.Context, command Command, grace time.Duration, needsPort bool) (_ *Server, err error) {
+// start is like Start. The process has the time grace to end after SIGTERM before it is killed.
+func start(ctx context.Context, command Command, grace time.Duration) (_ *Server, err error) {
 	group, err := process.NewGroup("webhook")
 	if err != nil {
 		return nil, err
@@ -69,23 +68,21 @@ func start(ctx context.Context, command Command, grace time.Duration, needsPort 
 	if err := p.writeFiles(ctx); err != nil {
 		return nil, err
 	}
-	started := time.Now()
 	if err := p.start(); err != nil {
 		return nil, err
 	}
-	if err := p.waitUntilReady(ctx, needsPort); err != nil {
+	if err := p.waitUntilReady(ctx); err != nil {
 		return nil, err
 	}
 	command.OnStart = nil
 	return &Server{
-		Address: localAddress(p.port), Roots: command.Authority.Pool(), Dir: p.workDir, IsGo: p.isGo,
-		FirstProbe: started.Add(initialDelay(command.Container.Probes)),
-		terminate:  p.Terminate, follow: p.Follow, done: p.Done(), rotate: p.writeCertificate,
+		Address: localAddress(p.port), Roots: command.Authority.Pool(), IsGo: p.isGo,
+		terminate: p.Terminate, follow: p.Follow, done: p.Done(), rotate: p.writeCertificate,
 		stop: sync.OnceValue(func() error {
 			p.Stop(grace)
 			return p.close()
 		}),
-		restart: func(ctx context.Context, needsPort bool) (*Server, error) { return start(ctx, command, 0, needsPort) },
+		restart: func(ctx context.Context) (*Server, error) { return start(ctx, command, 0) },
 	}, nil
 }
 

@@ -3,9 +3,6 @@ package deploy_test
 import (
 	"fmt"
 	"net"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -76,34 +73,5 @@ func TestConnectErrors(t *testing.T) {
 	if _, err := deploy.Connect(t.Context(), url, nil); err == nil ||
 		!strings.Contains(err.Error(), "start the webhook's server first") {
 		t.Errorf("closed port: %v", err)
-	}
-}
-
-func TestSnapshot(t *testing.T) {
-	dir := t.TempDir()
-	write := func(name, text string) {
-		t.Helper()
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	write("same", "a")
-	write("changed", "a")
-	write("deleted", "a")
-	before, err := deploy.Snapshot(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	write("changed", "ab")
-	write("new", "a")
-	if err := os.Remove(filepath.Join(dir, "deleted")); err != nil {
-		t.Fatal(err)
-	}
-	after, err := deploy.Snapshot(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, want := after.ChangedSince(before), []string{"changed", "deleted", "new"}; !slices.Equal(got, want) {
-		t.Errorf("changed %q, want %q", got, want)
 	}
 }

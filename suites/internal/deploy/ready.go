@@ -54,14 +54,11 @@ func portOf(probe *corev1.Probe) *intstr.IntOrString {
 	return &probe.TCPSocket.Port
 }
 
-// waitUntilReady waits until the probes have succeeded. If there are none, or if needsPort is true, it also waits
-// until the webhook's port is open.
-func (p *childProcess) waitUntilReady(ctx context.Context, needsPort bool) error {
+// waitUntilReady waits until the probes have succeeded and the webhook's port is open.
+func (p *childProcess) waitUntilReady(ctx context.Context) error {
 	timeout, probes := p.command.Run.ReadyTimeout(), p.probes()
-	if needsPort || len(probes) == 0 {
-		open := &corev1.TCPSocketAction{Port: intstr.FromInt(p.port)}
-		probes = append(probes, corev1.Probe{ProbeHandler: corev1.ProbeHandler{TCPSocket: open}})
-	}
+	open := &corev1.TCPSocketAction{Port: intstr.FromInt(p.port)}
+	probes = append(probes, corev1.Probe{ProbeHandler: corev1.ProbeHandler{TCPSocket: open}})
 	deadline := time.After(timeout)
 	for pause := 5 * time.Millisecond; len(probes) > 0; pause = min(2*pause, 100*time.Millisecond) {
 		err := runProbe(ctx, &probes[0])
@@ -120,11 +117,3 @@ func runProbe(ctx context.Context, probe *corev1.Probe) error {
 }
 
 func localAddress(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
-
-// initialDelay returns the time after the start of a container before which a kubelet does not probe it.
-func initialDelay(probes []corev1.Probe) (delay time.Duration) {
-	for _, probe := range probes {
-		delay = max(delay, time.Duration(probe.InitialDelaySeconds)*time.Second)
-	}
-	return delay
-}

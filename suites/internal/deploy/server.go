@@ -29,18 +29,14 @@ type Server struct {
 	// URLHost is the host of the URL given to Connect. The certificate may be valid for this name
 	// instead of the one that API servers use.
 	URLHost string
-	// Dir is the working directory, which the webhook should not change. It is "" if it is unknown.
-	Dir string
 	// IsGo is true if the server is known to be written in Go.
 	IsGo bool
-	// FirstProbe is the earliest time at which a kubelet would find the process ready.
-	FirstProbe time.Time
 
 	// These functions are nil if the server does not support them.
 	rotate    func() error
 	terminate func() error
 	stop      func() error
-	restart   func(ctx context.Context, needsPort bool) (*Server, error)
+	restart   func(ctx context.Context) (*Server, error)
 	follow    func() func() string
 	done      <-chan struct{}
 }
@@ -115,17 +111,16 @@ func (s *Server) Stop() error {
 	return s.stop()
 }
 
-// Restart stops the process, starts its command again on the same port, and waits until its probes succeed. If
-// needsPort is true, it also waits until the port is open. Stop kills the new process at once, because its end does
-// not matter.
-func (s *Server) Restart(ctx context.Context, needsPort bool) (*Server, error) {
+// Restart stops the process, starts its command again on the same port, and waits until it is ready. Stop
+// kills the new process at once, because its end does not matter.
+func (s *Server) Restart(ctx context.Context) (*Server, error) {
 	if s.restart == nil {
 		return nil, ErrNotStarted
 	}
 	if err := s.Stop(); err != nil {
 		return nil, err
 	}
-	return s.restart(ctx, needsPort)
+	return s.restart(ctx)
 }
 
 // Connect returns a server that is already running at a URL. It returns an error if nothing listens
@@ -154,9 +149,8 @@ func Connect(ctx context.Context, serverURL string, ca []byte) (*Server, error) 
 	return s, connection.Close()
 }
 
-// Serve serves a handler in this process. The authority signs a certificate for serverNames. The
-// handler should not change the directory dir, which may be "".
-func Serve(handler http.Handler, authority *certs.Authority, serverNames []string, dir string) (*Server, error) {
+// Serve serves a handler in this process. The authority signs a certificate for serverNames.
+func Serve(handler http.Handler, authority *certs.Authority, serverNames []string) (*Server, error) {
 	certificate, err := serverCertificate(authority, serverNames)
 	if err != nil {
 		return nil, err
@@ -177,7 +171,7 @@ func Serve(handler http.Handler, authority *certs.Authority, serverNames []strin
 		_ = server.ServeTLS(l, "", "")
 	}()
 	return &Server{
-		Address: l.Addr().String(), Roots: authority.Pool(), Dir: dir, IsGo: true,
+		Address: l.Addr().String(), Roots: authority.Pool(), IsGo: true,
 		follow: output.Follow,
 		stop: func() error {
 			err := server.Close()

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -47,7 +48,7 @@ func TestPolicies(t *testing.T) {
 func TestWebhook(t *testing.T) {
 	report, err := webhook.Check(t.Context(), webhook.Options{
 		Manifests: []string{"webhook.yaml"},
-		Handler:   func(webhook.Environment) (http.Handler, error) { return http.NotFoundHandler(), nil },
+		Handler:   func(*rest.Config) (http.Handler, error) { return http.NotFoundHandler(), nil },
 	})
 	if err != nil {
 		t.Fatal(err)

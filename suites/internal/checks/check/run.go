@@ -67,17 +67,17 @@ func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string,
 	for _, c := range o.Checks {
 		r.summaries[c] = &Summary{Check: c}
 	}
-	runOnce := func(needsWebhook bool) {
+	runOnce := func(areForManifests bool) {
 		for _, c := range o.Checks {
-			if c.Scope == Once && (c.Needs < NeedServer) == needsWebhook && r.err() == nil {
+			if c.Scope == Once && (c.Needs == NeedManifests) == areForManifests && r.err() == nil {
 				r.progress("checking " + c.ID)
 				r.evaluate(c, Input{}, r.newAttempt())
 			}
 		}
 	}
-	runOnce(false)
-	r.runInputs()
 	runOnce(true)
+	r.runInputs()
+	runOnce(false)
 	var summaries []Summary
 	for _, c := range o.Checks {
 		summary := r.summaries[c]

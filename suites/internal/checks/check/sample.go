@@ -43,7 +43,6 @@ const (
 	WorkloadPod Source = "workload-pod" // a pod of a workload among the admitted samples
 	OwnPod      Source = "own-pod"      // a pod of a workload in the manifests
 	Similar     Source = "similar"      // like an admitted sample, so it is not varied
-	SystemPod   Source = "system-pod"   // a plain pod in kube-system
 )
 
 // String returns the version, the kind and the name of the sample.

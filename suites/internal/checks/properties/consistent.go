@@ -18,15 +18,6 @@ func consistentChecks() []*check.Check {
 			Source: GoodPractices,
 		},
 		Scope: check.Samples, Run: sameDecision,
-	}, {
-		Rule: reports.Rule{
-			ID: "contract.consistent.patches", Level: reports.LevelWarning,
-			Statement: "An object gets the same changes in a dry run, and when the request is repeated.",
-			Effect:    "The same object gets different values each time, and kubectl diff shows another result.",
-			Change:    "Make the same patch for the same object, also in a dry run. Do not use random values or the time.",
-			Source:    GoodPractices,
-		},
-		Scope: check.Samples, Run: samePatch,
 	}}
 }
 
@@ -87,21 +78,4 @@ func agree(a, b *check.Result, otherwise string) check.Outcome {
 		return check.Failed(check.Finding{Result: a, Fault: otherwise, Message: message})
 	}
 	return check.Passed(a, b)
-}
-
-func samePatch(p *check.Pass) check.Outcome {
-	dry, stored := dryAndReal(p)
-	if !reachesMutating(dry) {
-		return notChanged()
-	}
-	if !dry.Allowed() {
-		return notAllowed(p)
-	}
-	for _, other := range []*check.Result{p.Repeat(dry.Step), stored} {
-		if changes := p.Diff(dry.Mutated, other.Mutated); other.Allowed() && len(changes) > 0 {
-			return check.Failed(check.Finding{Result: other, Cause: changes[0].Path.Field().String(),
-				Message: "the result differs from that of an earlier dry run in " + changes[0].Path.String()})
-		}
-	}
-	return check.Passed(dry)
 }

@@ -1,7 +1,6 @@
 package properties
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -35,17 +34,6 @@ func sampleChecks() []*check.Check {
 		},
 		Scope: check.Samples, IsKeyedByInput: true,
 		Run: admits(check.Admitted, check.WorkloadPod),
-	}, {
-		Rule: reports.Rule{
-			ID: "contract.samples.usual", Level: reports.LevelWarning,
-			Statement: "The webhook admits a plain object of each built-in kind, the pods in kube-system, and pods " +
-				"that controllers create.",
-			Effect: "Requests that most clusters need are denied.",
-			Change: "Allow these requests. If the webhook denies a plain object on purpose, add a case or a " +
-				"sample of this kind that it allows.",
-			Source: GoodPractices,
-		},
-		Scope: check.Samples, IsKeyedByInput: true, Run: admitsUsual,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.registration.match-conditions", Level: reports.LevelFailure,
@@ -99,30 +87,6 @@ func admits(sources ...check.Source) check.Func {
 		}
 		return check.Failed(f)
 	}
-}
-
-// isLabeledFor reports whether a generated sample has got labels so that a webhook selects it. Then it is not plain.
-func isLabeledFor(h *manifests.Webhook, sample object) bool {
-	return h.RequiresLabels() || sample["kind"] == "Namespace" && get(sample, "metadata", "labels") != nil
-}
-
-func admitsUsual(p *check.Pass) check.Outcome {
-	r, source := p.Created(), p.Sample.Source
-	switch {
-	case source == check.SystemPod && r.Denied():
-		return allows(r, "nobody can create such a pod in kube-system, although the cluster needs it")
-	case source == check.SystemPod && r.Patcher() != nil:
-		return check.Failedf(r, "the webhook also changes the pods in kube-system")
-	case source == check.Builtin && r.Denied() && !isLabeledFor(r.Denial.Webhook, p.Sample.Object):
-		return allows(r, fmt.Sprint("the webhook denies a plain ", p.Sample.Object["kind"]))
-	case r.Allowed() && p.Sample.Object["kind"] == "Pod" && p.Sample.User == nil:
-		step := check.Creation(p.Sample.Object).Named("create-by-controller", "CREATE by a controller")
-		step.User = check.ServiceAccount("kube-system", "replicaset-controller")
-		return allows(p.Do(step), "the webhook lets a user create this pod, but not a controller")
-	case r.Allowed() && (source == check.Builtin || source == check.SystemPod):
-		return check.Passed(r)
-	}
-	return check.NotApplicable("the sample is not a plain object of a built-in kind")
 }
 
 // failedCondition returns the webhook whose match condition made the API server reject a request, or nil.

@@ -26,16 +26,6 @@ func validResultChecks() []*check.Check {
 		Requests: sendRequests, Observe: validResult,
 	}, {
 		Rule: reports.Rule{
-			ID: "contract.valid-result.zero-values", Level: reports.LevelWarning,
-			Statement: "The webhook does not fill an optional field with a zero value that the API server rejects.",
-			Effect:    "Users cannot omit a field that the schema calls optional.",
-			Change:    "Do not add fields without a value. Or make the field required in the schema.",
-			Source:    "k8s.io/api admission/v1 AdmissionResponse.patch",
-		},
-		InGo:  "Add omitempty to the JSON tag of the field, or make it a pointer.",
-		Scope: check.Inputs, Requests: sendRequests, Observe: validZeros,
-	}, {
-		Rule: reports.Rule{
 			ID: "contract.valid-result.containers", Level: reports.LevelWarning,
 			Statement: "Containers that a webhook adds or changes can start, have resources, and leave their node alone.",
 			Effect:    "Pods that the webhook has changed are rejected by quotas, do not start, or harm their node.",
@@ -62,17 +52,6 @@ func validResult(p *check.Pass, r *check.Result) check.Outcome {
 	if r.Patcher() != nil && fillsZeros(p, r) {
 		return check.NotApplicable("the patch adds zero values")
 	}
-	return staysValid(p, r)
-}
-
-func validZeros(p *check.Pass, r *check.Result) check.Outcome {
-	if r.IsChanged() && !fillsZeros(p, r) {
-		return check.Passed(r)
-	}
-	return staysValid(p, r)
-}
-
-func staysValid(p *check.Pass, r *check.Result) check.Outcome {
 	if !reachesMutating(r) || r.ID == ownResult {
 		return notChanged()
 	}

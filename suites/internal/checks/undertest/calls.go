@@ -290,9 +290,9 @@ func (w *Webhook) convert(ctx context.Context, step check.Step) *check.Result {
 
 // Post sends a body directly to a webhook. It is for what no API server would send. It is safe for
 // concurrent use.
-func (w *Webhook) Post(ctx context.Context, method string, to *check.Call, body []byte) *check.Call {
+func (w *Webhook) Post(ctx context.Context, to *check.Call, body []byte) *check.Call {
 	path := fmt.Sprintf("%s?timeout=%s", to.Webhook.Path(), to.Webhook.Timeout())
-	c := w.forwarder.call(ctx, to.Webhook, method, path, body)
+	c := w.forwarder.call(ctx, to.Webhook, path, body)
 	c.Request = to.Request
 	return c
 }

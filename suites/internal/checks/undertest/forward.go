@@ -47,7 +47,7 @@ type forwarder struct {
 func newForwarder(authority *certs.Authority, hider secrets.Hider) (f *forwarder, err error) {
 	f = &forwarder{mux: http.NewServeMux(), caBundle: authority.PEM(), hider: hider}
 	f.conversionCAs = map[*manifests.Webhook][]byte{}
-	f.server, err = deploy.Serve(f.mux, authority, nil, "")
+	f.server, err = deploy.Serve(f.mux, authority, nil)
 	return f, err
 }
 
@@ -114,7 +114,7 @@ func (f *forwarder) forward(h *manifests.Webhook) admissionregistrationv1.Webhoo
 			allow(w, review, nil)
 			return
 		}
-		c := f.call(r.Context(), h, http.MethodPost, fmt.Sprintf("%s?timeout=%s", h.Path(), h.Timeout()), body)
+		c := f.call(r.Context(), h, fmt.Sprintf("%s?timeout=%s", h.Path(), h.Timeout()), body)
 		c.Request = review.Request
 		f.update(step, func() { step.Calls = append(step.Calls, c) })
 		switch {
@@ -170,10 +170,10 @@ func answerLimit(h *manifests.Webhook) time.Duration {
 }
 
 // call sends a body to a webhook under test.
-func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, method, path string, body []byte) *check.Call {
+func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, path string, body []byte) *check.Call {
 	c := &check.Call{Webhook: h, Review: body, Answer: deploy.Answer{Err: errors.New("the webhook is not ready yet")}}
 	if client := f.client(h); client != nil {
-		c.Answer = client.Do(ctx, method, path, body, answerLimit(h))
+		c.Answer = client.Do(ctx, path, body, answerLimit(h))
 	}
 	f.locked(func() { c.Hider = f.hider })
 	var answer admissionv1.AdmissionReview

@@ -151,19 +151,12 @@ func (w *Webhook) selectedForm(selection selection, plain *check.Sample) *check.
 }
 
 // pods returns the pods that controllers create for the workloads in the manifests and in
-// the samples, and one in kube-system. It returns nil if no webhook is for pods.
+// the samples. It returns nil if no webhook is for pods.
 func (w *Webhook) pods(ctx context.Context, written []*check.Sample) []*check.Sample {
-	system := Object{
-		"apiVersion": "v1", "kind": "Pod",
-		"metadata": Object{"namespace": metav1.NamespaceSystem, "generateName": "gatehouse-system-"},
-		"spec":     Object{"containers": []any{Object{"name": "main", "image": "registry.k8s.io/kube-proxy:v1"}}},
-	}
-	if !w.Matches(w.ResourceOf(system), "", admissionregistrationv1.Create) {
+	if !w.Matches(w.ResourceOf(Object{"apiVersion": "v1", "kind": "Pod"}), "", admissionregistrationv1.Create) {
 		return nil
 	}
-	pods := []*check.Sample{
-		{Object: system, Source: check.SystemPod, User: check.ServiceAccount(metav1.NamespaceSystem, "replicaset-controller")},
-	}
+	var pods []*check.Sample
 	for _, own := range w.Manifests.Workloads {
 		workload := edit.With(own.Object.Object, own.Namespace, "metadata", "namespace")
 		pod, _ := w.podOf(ctx, workload) // Rejected has the error

@@ -23,10 +23,6 @@ type Waits struct {
 	Issuer time.Duration
 	// Rotation is the time that the process gets to serve a renewed certificate.
 	Rotation time.Duration
-	// List is the time that the API server needs to list objects for a restarted process.
-	List time.Duration
-	// Endpoints is the time after which a pod that is ready gets requests.
-	Endpoints time.Duration
 	// Caches is the time that the process gets to fill its caches, and for which events are held back.
 	Caches time.Duration
 	// Shutdown is the time that the process gets to close its port.
@@ -38,18 +34,16 @@ type Waits struct {
 // DefaultWaits returns the waits of a run, with the real clock.
 func DefaultWaits() Waits {
 	return Waits{
-		Clock:     clock.RealClock{},
-		Interval:  20 * time.Millisecond,
-		Reaction:  50 * time.Millisecond,
-		Idle:      500 * time.Millisecond,
-		Quiet:     1500 * time.Millisecond,
-		Issuer:    5 * time.Second,
-		Rotation:  DefaultRotation,
-		List:      400 * time.Millisecond,
-		Endpoints: 100 * time.Millisecond,
-		Caches:    time.Second,
-		Shutdown:  time.Second,
-		Answer:    30 * time.Second,
+		Clock:    clock.RealClock{},
+		Interval: 20 * time.Millisecond,
+		Reaction: 50 * time.Millisecond,
+		Idle:     500 * time.Millisecond,
+		Quiet:    1500 * time.Millisecond,
+		Issuer:   5 * time.Second,
+		Rotation: DefaultRotation,
+		Caches:   time.Second,
+		Shutdown: time.Second,
+		Answer:   30 * time.Second,
 	}
 }
 

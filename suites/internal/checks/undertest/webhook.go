@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"reflect"
 	"slices"
 
@@ -51,8 +50,8 @@ type Options struct {
 	Written []*check.Sample
 	// Tables have the author's cases.
 	Tables *tables.Set
-	// Handler makes the webhook's handler if it runs in this process. It must not change dir.
-	Handler func(config *rest.Config, dir string) (http.Handler, error)
+	// Handler makes the webhook's handler if it runs in this process.
+	Handler func(*rest.Config) (http.Handler, error)
 	Waits   Waits
 }
 
@@ -287,16 +286,11 @@ func (w *Webhook) newServer(ctx context.Context) (server *deploy.Server, err err
 	var content []byte
 	switch {
 	case w.Handler != nil:
-		dir, err := os.MkdirTemp("", "gatehouse-webhook-*")
-		if err != nil {
-			return nil, err
-		}
-		w.cleanups = append(w.cleanups, func() error { return os.RemoveAll(dir) })
-		handler, err := w.Handler(w.Proxy.RESTConfig(), dir)
+		handler, err := w.Handler(w.Proxy.RESTConfig())
 		if err != nil {
 			return nil, fmt.Errorf("make the webhook's handler: %w", err)
 		}
-		return deploy.Serve(handler, w.authority, w.Manifests.ServerNames(), dir)
+		return deploy.Serve(handler, w.authority, w.Manifests.ServerNames())
 	case w.Config.Run != nil:
 		return w.startProcess(ctx)
 	case w.Config.CA != "":
@@ -387,23 +381,17 @@ func (w *Webhook) IsOwn(certificate *x509.Certificate) bool {
 func (w *Webhook) Restart(ctx context.Context) error {
 	w.forwarder.locked(func() { w.forwarder.isOff = true })
 	defer w.forwarder.locked(func() { w.forwarder.isOff = false })
-	const awaitsPort = true
-	return w.restart(ctx, awaitsPort)
+	return w.RestartAsInCluster(ctx)
 }
 
 // RestartAsInCluster is like Restart, but the API server calls the webhook for the requests of the
-// starting process, and the process counts as ready as soon as its probes succeed.
+// starting process.
 func (w *Webhook) RestartAsInCluster(ctx context.Context) error {
-	const awaitsPort = false
-	return w.restart(ctx, awaitsPort)
-}
-
-func (w *Webhook) restart(ctx context.Context, awaitsPort bool) error {
 	if w.Config.Run == nil {
 		return deploy.ErrNotStarted
 	}
 	w.forwarder.disconnect()
-	server, err := w.Server.Restart(ctx, awaitsPort)
+	server, err := w.Server.Restart(ctx)
 	w.restartError = err
 	if err != nil {
 		return err
@@ -412,6 +400,9 @@ func (w *Webhook) restart(ctx context.Context, awaitsPort bool) error {
 	w.err = cmp.Or(w.err, w.connect(ctx))
 	return nil
 }
+
+// RestartError returns why the process no longer runs, or nil.
+func (w *Webhook) RestartError() error { return w.restartError }
 
 // maxRecoveries is how often a process that has ended is started again.
 const maxRecoveries = 12

@@ -117,13 +117,11 @@ type Proxy struct {
 
 	writes sync.Map // has a *sync.RWMutex for each resource; see HoldWrites
 
-	mu           sync.Mutex
-	requests     []*Request
-	size         int           // of requests, in bytes
-	heldAt       time.Time     // when HoldEvents was called the last time
-	released     chan struct{} // closed when the events since heldAt are released
-	listDelay    time.Duration
-	hasDownGroup bool
+	mu       sync.Mutex
+	requests []*Request
+	size     int           // of requests, in bytes
+	heldAt   time.Time     // when HoldEvents was called the last time
+	released chan struct{} // closed when the events since heldAt are released
 }
 
 // Start starts a proxy to the API server of config. The proxy accepts only requests with token,
@@ -151,22 +149,11 @@ func Start(config *rest.Config, token string, certificate tls.Certificate, caBun
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(&url.URL{Scheme: base.Scheme, Host: base.Host, Path: strings.TrimSuffix(base.Path, "/")})
 			r.Out.Host = base.Host
-			if r.In.URL.Path == "/apis" {
-				r.Out.Header.Del("Accept-Encoding") // the transport decompresses only what it has asked for
-			}
 		},
-		Transport: p.transport,
-		ModifyResponse: func(answer *http.Response) error {
-			p.mu.Lock()
-			hasDownGroup := p.hasDownGroup
-			p.mu.Unlock()
-			if hasDownGroup {
-				return errors.Join(markVersion(answer), addDownGroup(answer))
-			}
-			return markVersion(answer)
-		},
-		FlushInterval: -1, // send the events of watches at once
-		ErrorLog:      quiet,
+		Transport:      p.transport,
+		ModifyResponse: markVersion,
+		FlushInterval:  -1, // send the events of watches at once
+		ErrorLog:       quiet,
 	}
 	p.server = &http.Server{
 		Handler:   p.authenticate(p.record(forward)),
@@ -200,44 +187,6 @@ func replaceBody(answer *http.Response, value any) error {
 	answer.Body, answer.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	answer.Header.Set("Content-Length", strconv.Itoa(len(body)))
 	return err
-}
-
-// DownGroup is an API group whose extension server does not answer, such as metrics-server while it is down.
-const DownGroup = "metrics.gatehouse.example.com"
-
-// ShowDownGroup decides whether the API server seems to have the DownGroup.
-func (p *Proxy) ShowDownGroup(show bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.hasDownGroup = show
-}
-
-// addDownGroup adds the DownGroup to the API groups in an answer, and makes requests for this group fail.
-func addDownGroup(answer *http.Response) error {
-	path := answer.Request.URL.Path
-	if strings.HasPrefix(path, "/apis/"+DownGroup) {
-		answer.StatusCode = http.StatusServiceUnavailable
-		return errors.Join(answer.Body.Close(), replaceBody(answer, apierrors.NewServiceUnavailable(
-			"the server is currently unable to handle the request").Status()))
-	}
-	if path != "/apis" || answer.StatusCode != http.StatusOK {
-		return nil
-	}
-	var list map[string]any
-	err := json.NewDecoder(answer.Body).Decode(&list)
-	if err := errors.Join(err, answer.Body.Close()); err != nil {
-		return err
-	}
-	const name = "v1beta1"
-	if items, ok := list["items"].([]any); ok { // an APIGroupDiscoveryList
-		list["items"] = append(items, map[string]any{"metadata": map[string]any{"name": DownGroup},
-			"versions": []any{map[string]any{"version": name, "freshness": "Stale"}}})
-	} else if groups, ok := list["groups"].([]any); ok {
-		version := map[string]any{"groupVersion": DownGroup + "/" + name, "version": name}
-		list["groups"] = append(groups, map[string]any{"name": DownGroup, "versions": []any{version},
-			"preferredVersion": version})
-	}
-	return replaceBody(answer, list)
 }
 
 // HoldEvents holds back the events of the current watches until release is called, as if the network was slow. It does
@@ -290,15 +239,7 @@ func (p *Proxy) record(next http.Handler) http.Handler {
 		if p.size <= maxRecorded {
 			p.requests = append(p.requests, received)
 		}
-		delay := p.listDelay
 		p.mu.Unlock()
-		if delay > 0 && isList(r) {
-			select {
-			case <-time.After(delay):
-			case <-r.Context().Done():
-				return
-			}
-		}
 		if info, err := resolver.NewRequestInfo(r); err == nil && received.IsWrite() {
 			lock := p.lockOf(info.Resource)
 			lock.RLock()
@@ -331,19 +272,6 @@ func (p *Proxy) HoldWrites(resource string) (release func()) {
 func (p *Proxy) lockOf(resource string) *sync.RWMutex {
 	lock, _ := p.writes.LoadOrStore(resource, &sync.RWMutex{})
 	return lock.(*sync.RWMutex)
-}
-
-// DelayLists delays the answers to requests that list objects, as if there were many. It affects new requests only.
-func (p *Proxy) DelayLists(delay time.Duration) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.listDelay = delay
-}
-
-// isList reports whether a request lists objects. Newer informers do this with a watch.
-func isList(r *http.Request) bool {
-	info, err := resolver.NewRequestInfo(r)
-	return err == nil && info.IsResourceRequest && (info.Verb == "list" || r.URL.Query().Has("sendInitialEvents"))
 }
 
 // isDryRun reports whether a request is a dry run. Clients send this in the URL, or in the DeleteOptions of a deletion.

@@ -1,7 +1,6 @@
 package apiproxy_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -15,7 +14,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
@@ -140,14 +138,8 @@ func TestProxy(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	proxy.DelayLists(time.Hour)
 	if _, err := maps.Get(t.Context(), "b", metav1.GetOptions{}); !apierrors.IsNotFound(err) {
-		t.Errorf("get an object while lists are delayed: %v", err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	if _, err := maps.Watch(ctx, metav1.ListOptions{SendInitialEvents: new(true)}); !errors.Is(err, ctx.Err()) {
-		t.Errorf("the initial events of a watch are not delayed: %v", err)
+		t.Errorf("get an object: %v", err)
 	}
 	type line struct {
 		Line   string
@@ -214,29 +206,6 @@ func TestUnserved(t *testing.T) {
 	unserved := apiproxy.Request{Method: "GET", Path: "/apis/example.com/v1/widgets", Code: 404}
 	if got := unserved.Unserved("install: the server could not find the requested resource\n"); got == "" {
 		t.Error("the error of client-go is ignored")
-	}
-}
-
-// TestDownGroup tests API servers without aggregated discovery. The faulty webhooks test the others.
-func TestDownGroup(t *testing.T) {
-	proxy := startProxy(t, func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		switch r.URL.Path {
-		case "/api":
-			fmt.Fprint(w, `{"kind": "APIVersions", "versions": []}`)
-		case "/apis":
-			fmt.Fprint(w, `{"kind": "APIGroupList", "apiVersion": "v1", "groups": []}`)
-		default:
-			w.WriteHeader(http.StatusNotFound)
-		}
-	})
-	client := discovery.NewDiscoveryClientForConfigOrDie(proxy.RESTConfig())
-	for _, isDown := range []bool{true, false} {
-		proxy.ShowDownGroup(isDown)
-		_, _, err := client.ServerGroupsAndResources()
-		if failed := (*discovery.ErrGroupDiscoveryFailed)(nil); errors.As(err, &failed) != isDown {
-			t.Errorf("with the group: %t, error %v", isDown, err)
-		}
 	}
 }
 

@@ -71,13 +71,6 @@ func Rules() []reports.Rule {
 			Source:    api + "ServiceReference",
 		},
 		{
-			ID: prefix + "certificate-lasting", Level: reports.LevelWarning,
-			Statement: "The certificates in the manifests are strong, and last 30 days.",
-			Effect:    "When the certificate expires or API servers reject its key, users' requests {fail}.",
-			Change:    "Use an RSA key of at least 2048 bits or an ECDSA key on P-256, and automate the renewal.",
-			Source:    api + "WebhookClientConfig.caBundle",
-		},
-		{
 			ID: prefix + "names-unique", Level: reports.LevelWarning,
 			Statement: "A configuration does not have the default name of a generator.",
 			Effect:    "Another project with the same name replaces the configuration.",
@@ -85,53 +78,11 @@ func Rules() []reports.Rule {
 			Source:    api + "MutatingWebhookConfiguration",
 		},
 		{
-			ID: prefix + "object-selector-opt-in-only", Level: reports.LevelWarning,
-			Statement: "A validating webhook does not depend on labels that users choose.",
-			Effect:    "Users can bypass the webhook: they only need to set or remove a label.",
-			Change:    "Use namespaceSelector, or match conditions that users cannot influence.",
-			Source:    api + "MutatingWebhook.objectSelector",
-		},
-		{
-			ID: prefix + "match-policy-equivalent", Level: reports.LevelWarning,
-			Statement: "The webhook gets the requests for all versions of a resource.",
-			Effect:    "Users can bypass the webhook: they only need to use another version of the resource.",
-			Change:    "Use matchPolicy: Equivalent, which is the default.",
-			Source:    api + "MutatingWebhook.matchPolicy",
-		},
-		{
 			ID: prefix + "connect-operation", Level: reports.LevelWarning,
 			Statement: "A rule for exec, attach, portforward or proxy has the operation CONNECT.",
 			Effect:    "The webhook has no effect on this subresource.",
 			Change:    "Add a separate rule for the subresource, with the operation CONNECT.",
 			Source:    api + "RuleWithOperations.operations",
-		},
-		{
-			ID: prefix + "timeout-small", Level: reports.LevelWarning,
-			Statement: "The timeout is at most 10 seconds.",
-			Effect:    "If the webhook hangs, users wait a long time for each request.",
-			Change:    "Set timeoutSeconds to 10 or less. For most webhooks, 5 is enough.",
-			Source:    api + "MutatingWebhook.timeoutSeconds",
-		},
-		{
-			ID: prefix + "review-version-v1", Level: reports.LevelWarning,
-			Statement: "The webhook accepts AdmissionReview v1.",
-			Effect:    "A later version of Kubernetes may be unable to call the webhook.",
-			Change:    "Add v1 to admissionReviewVersions, before v1beta1, and answer in the version of the review.",
-			Source:    api + "MutatingWebhook.admissionReviewVersions",
-		},
-		{
-			ID: prefix + "narrow-rules", Level: reports.LevelNote,
-			Statement: "The rules have no wildcards for operations, or for the resources of others.",
-			Effect:    "Requests that do not need the webhook wait for it too.",
-			Change:    "Name only the API groups, resources and operations that the webhook needs.",
-			Source:    api + "Rule",
-		},
-		{
-			ID: prefix + "no-shadows", Level: reports.LevelWarning,
-			Statement: "No two webhooks call the same URL for the same request.",
-			Effect:    "The webhook's server does the same work twice.",
-			Change:    "Remove one of the two webhooks, or change the rules so that no request matches both.",
-			Source:    api + "MutatingWebhook.rules",
 		},
 	}
 }

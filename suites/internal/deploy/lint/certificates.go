@@ -43,8 +43,8 @@ func (c *checker) certificates() {
 		}
 		if certificate, err := parseFirst(h.ClientConfig.CABundle); err != nil {
 			c.report("ca-bundle", "clientConfig.caBundle", "caBundle does not contain a certificate: %v", err)
-		} else if problem := ValidityProblem(certificate, c.now); problem != "" {
-			c.report(c.validityRule(certificate), "clientConfig.caBundle", "the certificate in caBundle %s", problem)
+		} else if problem := c.whyRejected(certificate); problem != "" {
+			c.report("certificate-names", "clientConfig.caBundle", "the certificate in caBundle %s", problem)
 		}
 	}
 }
@@ -112,15 +112,15 @@ func (c *checker) requestedCertificate() {
 
 // servingCertificate checks a certificate that the webhook's server presents.
 func (c *checker) servingCertificate(secret manifests.Secret, data []byte) {
-	report := func(rule, format string, args ...any) {
+	report := func(format string, args ...any) {
 		c.findings = append(c.findings, Finding{
-			Rule: prefix + rule, Position: secret.Position, Path: "data[tls.crt]",
+			Rule: prefix + "certificate-names", Position: secret.Position, Path: "data[tls.crt]",
 			Message: fmt.Sprintf("Secret %s/%s: ", secret.Namespace, secret.Name) + fmt.Sprintf(format, args...),
 		})
 	}
 	certificate, err := parseFirst(data)
 	if err != nil {
-		report("certificate-names", "tls.crt does not contain a certificate: %v", err)
+		report("tls.crt does not contain a certificate: %v", err)
 		return
 	}
 	for _, h := range c.set.Webhooks {
@@ -129,31 +129,32 @@ func (c *checker) servingCertificate(secret manifests.Secret, data []byte) {
 			continue
 		}
 		if err := certificate.VerifyHostname(h.ServerName()); err != nil {
-			report("certificate-names", "the certificate is not valid for %s, the name that API servers use: %v",
+			report("the certificate is not valid for %s, the name that API servers use: %v",
 				h.ServerName(), err)
 			break
 		}
 		if len(h.ClientConfig.CABundle) > 0 && !c.injectsCABundle(h) && c.mounts(h, secret) &&
 			!isTrusted(h.ClientConfig.CABundle, data, certificate) {
-			report("certificate-names", "the caBundle of %s does not contain the issuer of the certificate, so that API servers "+
+			report("the caBundle of %s does not contain the issuer of the certificate, so that API servers "+
 				"reject it", h.Name)
 			break
 		}
 	}
-	if problem := ValidityProblem(certificate, c.now); problem != "" {
-		report(c.validityRule(certificate), "the certificate %s", problem)
-	}
-	if problem := StrengthProblem(certificate); problem != "" {
-		report("certificate-lasting", "the certificate %s", problem)
+	if problem := c.whyRejected(certificate); problem != "" {
+		report("the certificate %s", problem)
 	}
 }
 
-// validityRule returns the rule for a certificate with a ValidityProblem. API servers accept one that expires soon.
-func (c *checker) validityRule(certificate *x509.Certificate) string {
+// whyRejected returns why API servers reject a certificate now, whatever its names are, or "".
+func (c *checker) whyRejected(certificate *x509.Certificate) string {
+	const minAcceptedBits = 1024
 	if c.now.After(certificate.NotAfter) || c.now.Before(certificate.NotBefore) {
-		return "certificate-names"
+		return ValidityProblem(certificate, c.now)
 	}
-	return "certificate-lasting"
+	if key, isRSA := certificate.PublicKey.(*rsa.PublicKey); isRSA && key.N.BitLen() < minAcceptedBits {
+		return StrengthProblem(certificate)
+	}
+	return ""
 }
 
 // parseFirst returns the first certificate in PEM data.

@@ -15,7 +15,7 @@ import (
 
 // Finding is a mistake in a manifest.
 type Finding struct {
-	// Rule is the id of the broken rule, such as contract.registration.timeout-small.
+	// Rule is the id of the broken rule, such as contract.registration.names-unique.
 	Rule string
 	// Webhook is nil if the finding is about another object.
 	Webhook *manifests.Webhook
@@ -37,12 +37,11 @@ func Check(set *manifests.Set, now time.Time) []Finding {
 		c.webhook, c.dead = h, sets.New[ruleEntry]()
 		for _, check := range []func(){
 			// registration.go
-			c.name, c.reviewVersions, c.timeout, c.objectSelector,
-			c.clientConfig,
+			c.name, c.clientConfig,
 			// versions.go
-			c.matchPolicy, c.resourceVersions, c.resourceNames, c.resourceGroups,
+			c.builtinVersions, c.resourceVersions, c.resourceNames, c.resourceGroups,
 			// rules.go
-			c.wildcards, c.busyResources, c.webhookConfigurations, c.connectOperation, c.duplicateCalls,
+			c.busyResources, c.webhookConfigurations, c.connectOperation,
 			// outages.go
 			c.namespaces, c.bootstrap, c.installation, c.ownStatus,
 		} {

@@ -2,48 +2,18 @@ package lint
 
 import (
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
-	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 )
 
 // admissionRule is an entry in the rules of a webhook.
 type admissionRule = admissionregistrationv1.RuleWithOperations
-
-// wildcards reports rules that match more requests than the webhook needs.
-func (c *checker) wildcards() {
-	for i, rule := range c.webhook.Rules {
-		field := fmt.Sprintf("rules[%d]", i)
-		if !c.isOwn(rule.APIGroups) && !c.webhook.RequiresLabels() && (slices.Contains(rule.APIGroups, "*") ||
-			slices.ContainsFunc(rule.Resources, isWildcard)) {
-			c.report("narrow-rules", field,
-				"%s matches apiGroups %q and resources %q: name only those that the webhook needs",
-				field, rule.APIGroups, rule.Resources)
-		}
-		if slices.Contains(rule.Operations, admissionregistrationv1.OperationAll) {
-			c.report("narrow-rules", field+".operations",
-				"operations is *, which includes CONNECT and all future operations: name only those that the webhook needs")
-		}
-	}
-}
-
-// isOwn reports whether all groups are those of custom resources in the manifests.
-func (c *checker) isOwn(groups []string) bool {
-	return !slices.ContainsFunc(groups, func(group string) bool {
-		return !slices.ContainsFunc(c.set.CRDs, func(crd *apiextensionsv1.CustomResourceDefinition) bool {
-			return crd.Spec.Group == group
-		})
-	})
-}
-
-func isWildcard(resource string) bool { return resource == "*" || resource == "*/*" }
 
 // busyResources are resources that are written very often or that keep the cluster running.
 var busyResources = []struct{ group, resource, reason string }{
@@ -173,62 +143,4 @@ func isClusterScoped(rule admissionRule) bool {
 // contains reports whether list contains word or the wildcard *.
 func contains(list []string, word string) bool {
 	return slices.Contains(list, "*") || slices.Contains(list, word)
-}
-
-// duplicateCalls reports a webhook if another one calls the same URL for the same requests. If two
-// webhooks match exactly the same requests, it reports only the second one.
-func (c *checker) duplicateCalls() {
-	isEarlier := true
-	for _, other := range c.set.Webhooks {
-		if other == c.webhook {
-			isEarlier = false
-			continue
-		}
-		if other.Mutating != c.webhook.Mutating || other.Name == c.webhook.Name || other.Path() != c.webhook.Path() ||
-			other.ServerName() != c.webhook.ServerName() || !selectsAll(other, c.webhook) {
-			continue
-		}
-		for i, rule := range c.webhook.Rules {
-			if slices.ContainsFunc(other.Rules, func(wide admissionRule) bool {
-				return covers(wide, rule) && (isEarlier || !covers(rule, wide))
-			}) {
-				c.report("no-shadows", fmt.Sprintf("rules[%d]", i),
-					"webhook %s calls the same URL for all requests that "+
-						"rules[%d] matches: the server gets each review twice", other.Name, i)
-				return
-			}
-		}
-	}
-}
-
-// selectsAll reports whether the selectors and match conditions of wide are empty or equal to those
-// of narrow.
-func selectsAll(wide, narrow *manifests.Webhook) bool {
-	emptyOrEqual := func(a, b any) bool { return reflect.ValueOf(a).IsZero() || reflect.DeepEqual(a, b) }
-	return emptyOrEqual(wide.NamespaceSelector, narrow.NamespaceSelector) &&
-		emptyOrEqual(wide.ObjectSelector, narrow.ObjectSelector) &&
-		emptyOrEqual(wide.MatchConditions, narrow.MatchConditions)
-}
-
-// covers reports whether the rule wide matches every request that the rule narrow matches.
-func covers(wide, narrow admissionRule) bool {
-	containsAll := func(wide, narrow []string) bool {
-		return !slices.ContainsFunc(narrow, func(word string) bool { return !contains(wide, word) })
-	}
-	operations := func(list []admissionregistrationv1.OperationType) []string {
-		var words []string
-		for _, o := range list {
-			words = append(words, string(o))
-		}
-		return words
-	}
-	isAllScopes := func(scope *admissionregistrationv1.ScopeType) bool {
-		return scope == nil || *scope == admissionregistrationv1.AllScopes
-	}
-	if !isAllScopes(wide.Scope) && (isAllScopes(narrow.Scope) || *wide.Scope != *narrow.Scope) {
-		return false
-	}
-	return containsAll(operations(wide.Operations), operations(narrow.Operations)) &&
-		containsAll(wide.APIGroups, narrow.APIGroups) &&
-		containsAll(wide.APIVersions, narrow.APIVersions) && containsAll(wide.Resources, narrow.Resources)
 }

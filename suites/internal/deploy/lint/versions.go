@@ -10,58 +10,40 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 )
 
-// matchPolicy reports webhooks with matchPolicy Exact whose rules do not name all versions of a
-// resource. The manifests define all versions of their custom resources.
-func (c *checker) matchPolicy() {
-	if policy := c.webhook.MatchPolicy; policy == nil || *policy != admissionregistrationv1.Exact {
+// builtinVersions reports the built-in resources of which a webhook with matchPolicy Exact matches no stable
+// version, although they have one.
+func (c *checker) builtinVersions() {
+	if c.webhook.MatchesEquivalent() {
 		return
 	}
+	isMatched := func(r schema.GroupVersionResource) bool { return c.webhook.MatchesResource(r) }
 	for i, rule := range c.webhook.Rules {
-		if contains(rule.APIVersions, "*") {
-			continue
-		}
-		crds := c.customResources(rule)
-		for _, crd := range crds {
-			if missing := c.unmatchedVersions(crd); len(missing) > 0 {
-				c.report("match-policy-equivalent", "matchPolicy",
-					"matchPolicy is Exact, but no rule matches version %s "+
-						"of %s: the webhook does not see requests in this version", strings.Join(missing, ", "),
-					crd.Name)
-				return
+		for _, name := range rule.Resources {
+			if stable := stableVersions(rule.APIGroups, name); stable != nil && !slices.ContainsFunc(stable, isMatched) {
+				c.reportDead(i, name, "apiVersions", "matchPolicy is Exact, and rules[%d] matches no stable version of "+
+					"%s: by default, API servers serve no other", i, name)
 			}
-		}
-		if other := c.unmatchedBuiltin(rule); !other.Empty() {
-			c.report("match-policy-equivalent", "matchPolicy",
-				"matchPolicy is Exact, and rules[%d] does not match version %s of %s: the webhook does not see "+
-					"requests in this version", i, other.Version, other.GroupResource())
-			return
 		}
 	}
 }
 
-// unmatchedBuiltin returns a stable version of a built-in resource in a rule that the webhook does not match, or
-// the zero value.
-func (c *checker) unmatchedBuiltin(rule admissionRule) schema.GroupVersionResource {
-	var found []schema.GroupVersionResource
+// stableVersions returns the stable versions of a built-in resource or subresource in some groups.
+func stableVersions(groups []string, name string) (found []schema.GroupVersionResource) {
+	parent, _, _ := strings.Cut(name, "/")
 	for kind := range scheme.Scheme.AllKnownTypes() {
 		resource, _ := meta.UnsafeGuessKindToResource(kind)
-		isStable := !strings.Contains(kind.Version, "alpha") && !strings.Contains(kind.Version, "beta") &&
-			kind.Version != runtime.APIVersionInternal
-		if isStable && scheme.Scheme.Recognizes(kind.GroupVersion().WithKind(kind.Kind+"List")) &&
-			manifests.MatchesRules([]admissionRule{rule}, false, resource) && !c.webhook.MatchesResource(resource) {
-			found = append(found, resource)
+		isStable := !strings.Contains(kind.Version, "alpha") && !strings.Contains(kind.Version, "beta")
+		if isStable && resource.Resource == parent && slices.Contains(groups, kind.Group) {
+			found = append(found, kind.GroupVersion().WithResource(name))
 		}
 	}
-	slices.SortFunc(found, func(a, b schema.GroupVersionResource) int { return strings.Compare(a.String(), b.String()) })
-	return append(found, schema.GroupVersionResource{})[0]
+	return found
 }
 
 // ruleEntry is a resource in the rule with an index.
@@ -261,26 +243,6 @@ func (c *checker) customResources(
 		}
 	}
 	return crds
-}
-
-// unmatchedVersions returns the served versions of a custom resource that no rule of the webhook, or of another
-// one of the same type, matches.
-func (c *checker) unmatchedVersions(crd *apiextensionsv1.CustomResourceDefinition) []string {
-	var rules []admissionRule
-	for _, h := range c.set.Webhooks {
-		if h.Mutating == c.webhook.Mutating {
-			rules = append(rules, h.Rules...)
-		}
-	}
-	return slices.DeleteFunc(servedVersions(crd), func(version string) bool {
-		return slices.ContainsFunc(rules, func(rule admissionregistrationv1.RuleWithOperations) bool {
-			return contains(rule.APIGroups, crd.Spec.Group) && contains(rule.APIVersions, version) &&
-				slices.ContainsFunc(rule.Resources, func(resource string) bool {
-					parent, _, _ := strings.Cut(resource, "/")
-					return parent == "*" || parent == crd.Spec.Names.Plural
-				})
-		})
-	})
 }
 
 func servedVersions(crd *apiextensionsv1.CustomResourceDefinition) []string {

@@ -105,3 +105,12 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 		return check.Passed(r)
 	})
 }
+
+// varyingIn repeats a request when the caches are filled, and returns the differences in its object.
+func varyingIn(p *pass, earlier *check.Result) []edit.Change {
+	p.webhook.Waits.Sleep(p.Context(), p.webhook.Waits.Caches)
+	if later := p.DoUnobserved(earlier.Step); later.Allowed() {
+		return p.Diff(earlier.Mutated, later.Mutated)
+	}
+	return nil
+}

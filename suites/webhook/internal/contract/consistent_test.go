@@ -24,12 +24,5 @@ func consistentFaults() []fault {
 			validate: func(r *review) {
 				r.denyIf(r.Kind.Version == "v2" && r.get("spec", "color") != nil && !r.isFixed, "no colors")
 			}},
-		{rule: "consistent.patches", name: "sets a random value",
-			key: "mutate.example.com metadata.labels.id", want: "metadata.labels.id",
-			mutate: func(r *review) {
-				if r.set("fixed", "metadata", "labels", "id"); !r.isFixed {
-					r.set(string(r.UID), "metadata", "labels", "id")
-				}
-			}},
 	}
 }

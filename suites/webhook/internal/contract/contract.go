@@ -18,7 +18,6 @@ import (
 // run. If only their rules are needed, w may be nil.
 func Checks(w *undertest.Webhook) []*check.Check {
 	return slices.Concat(
-		check.Only(check.Process, startChecks(w)...),
 		properties.All(),
 		check.Only(check.Conversion, listCheck(w)),
 		[]*check.Check{cacheCheck(w)}, sideEffectChecks(w), directChecks(w),

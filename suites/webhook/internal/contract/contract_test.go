@@ -237,8 +237,8 @@ func (f fault) runChecks(t *testing.T, isFixed bool, ids ...string) []check.Summ
 		}
 	}
 	if f.serve == nil {
-		env.Handler = func(config *rest.Config, dir string) (http.Handler, error) {
-			return f.handler(&server{isFixed: isFixed, dir: dir, client: kubernetes.NewForConfigOrDie(config)}), nil
+		env.Handler = func(config *rest.Config) (http.Handler, error) {
+			return f.handler(&server{isFixed: isFixed, client: kubernetes.NewForConfigOrDie(config)}), nil
 		}
 	} else {
 		env.Config.Run = &config.Run{
@@ -294,7 +294,6 @@ func parse(t *testing.T, text string) []manifest.Object {
 // server is the state of a test webhook.
 type server struct {
 	isFixed bool
-	dir     string
 	client  *kubernetes.Clientset
 	shared  sync.Map
 	// tls and stop are those of a process.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -65,15 +64,6 @@ func directChecks(w *undertest.Webhook) []*check.Check {
 			Source: "k8s.io/apiserver pkg/server/config.go",
 		},
 		Run: on(w, acceptsLargeReviews),
-	}, {
-		Rule: reports.Rule{
-			ID: "contract.endpoint.malformed-requests", Level: reports.LevelWarning,
-			Statement: "The webhook still answers reviews after requests that are not reviews.",
-			Effect:    "One request of a scanner or a probe can stop the webhook. Until it runs again, users' requests {fail}.",
-			Change:    "Answer a body that is not an AdmissionReview with status 400, and other methods with status 405.",
-			Source:    properties.Reference + "#request",
-		},
-		Run: on(w, survivesMalformed),
 	}}
 }
 
@@ -156,7 +146,7 @@ func withoutTypicalCall(p *pass) check.Outcome {
 func resend(p *pass, c *check.Call) (*check.Call, string) {
 	uid := uuid.NewUUID()
 	review := bytes.Replace(c.Review, []byte(c.Request.UID), []byte(uid), 1)
-	sent := p.webhook.Post(p.Context(), http.MethodPost, c, review)
+	sent := p.webhook.Post(p.Context(), c, review)
 	if problem := sent.Problem(); problem != "" || sent.Response.UID == uid || c.Response.UID != c.Request.UID {
 		return sent, problem
 	}
@@ -285,7 +275,7 @@ func toleratesUnknownFields(p *pass) check.Outcome {
 		for _, before := range []string{`{"`, `"request":{"`, `"object":{"`} {
 			body = bytes.Replace(body, []byte(before), []byte(before+field+`":"a field of a later version","`), 1)
 		}
-		switch sent := p.webhook.Post(p.Context(), http.MethodPost, c, body); {
+		switch sent := p.webhook.Post(p.Context(), c, body); {
 		case sent.Problem() != "":
 			return failedCall(p, r, sent, step, sent.Problem(), "")
 		case c.Response.Allowed && !sent.Response.Allowed:
@@ -301,38 +291,11 @@ func acceptsLargeReviews(p *pass) check.Outcome {
 	return forServer(p, func(r *check.Result) check.Outcome {
 		c := r.Calls[0]
 		review := slices.Concat(c.Review[:1], bytes.Repeat([]byte(" "), 3<<20), c.Review[1:])
-		sent := p.webhook.Post(p.Context(), http.MethodPost, c, review)
+		sent := p.webhook.Post(p.Context(), c, review)
 		sent.Review = c.Review
 		if sent.Problem() != "" || c.Response.Allowed && !sent.Response.Allowed {
 			return failedCall(p, r, sent, directStep{"large", "review of 3 MiB"},
 				"the webhook does not accept a review of 3 MiB: "+sent.Problem()+sent.Status().Message, "")
-		}
-		return check.Passed()
-	})
-}
-
-func survivesMalformed(p *pass) check.Outcome {
-	w := p.webhook
-	return forServer(p, func(r *check.Result) check.Outcome {
-		for _, request := range []struct{ id, title, method, body string }{
-			{"empty", "an empty body", http.MethodPost, ""},
-			{"not-json", "a body that is not JSON", http.MethodPost, "{"},
-			{"no-request", "a review without a request", http.MethodPost,
-				`{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview"}`},
-			{"get", "a GET request", http.MethodGet, ""},
-		} {
-			output := w.Server.Follow()
-			sent := w.Post(p.Context(), request.method, r.Calls[0], []byte(request.body))
-			if _, problem := resend(p, r.Calls[0]); problem != "" {
-				outcome := check.Failed(check.Finding{
-					Result: &check.Result{Step: check.Step{ID: request.id, Title: request.title},
-						Calls:  []*check.Call{sent},
-						Output: w.Hide(output())},
-					Message: "the webhook no longer answers valid reviews after " + request.title, IsCertain: true,
-				})
-				_ = w.Restart(p.Context()) // so that later checks get answers, if the process is ours
-				return outcome
-			}
 		}
 		return check.Passed()
 	})

@@ -47,8 +47,5 @@ func directFaults() []fault {
 		{rule: "endpoint.large-objects", name: "reads at most 1 MiB",
 			key: "validate.example.com large", want: "does not accept a review of 3 MiB",
 			validate: func(r *review) { r.crashIf(len(r.body) > 1<<20) }},
-		{rule: "endpoint.malformed-requests", name: "ends after an empty body",
-			key: "validate.example.com empty", want: "reviews after an empty body",
-			serve: func(s *server) { s.shared.Store("exit", !s.isFixed) }},
 	}
 }

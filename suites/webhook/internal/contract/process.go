@@ -3,6 +3,7 @@ package contract
 import (
 	"bufio"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/manifests"
 )
@@ -21,19 +23,6 @@ import (
 
 const grantPermission = "Add the missing permission to a Role or ClusterRole of the webhook's service account, or " +
 	"remove the request from the webhook."
-
-func startChecks(w *undertest.Webhook) []*check.Check {
-	return []*check.Check{{
-		Rule: reports.Rule{
-			ID: "contract.process.starts", Level: reports.LevelFailure,
-			Statement: "The webhook's own roles allow what it needs to start.",
-			Effect:    "All requests that the webhook matches {fail}, because it answers no review.",
-			Change:    grantPermission,
-			Source:    properties.GoodPractices,
-		},
-		Needs: check.NeedServer, Run: on(w, starts),
-	}}
-}
 
 func processChecks(w *undertest.Webhook) []*check.Check {
 	const caBundle = "k8s.io/api admissionregistration/v1 WebhookClientConfig.caBundle"
@@ -68,17 +57,6 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 		Needs: check.NeedProcess, Run: on(w, reloadsCertificate),
 	}, {
 		Rule: reports.Rule{
-			ID: "contract.availability.restart", Level: reports.LevelFailure,
-			Statement: "The webhook starts again while it is registered and while another API group is down, and " +
-				"answers as before as soon as it is ready. Unless the process ends, a finding is a warning.",
-			Effect: "When the webhook restarts, requests {fail} or have a wrong result.",
-			Change: "Let the readiness probe fail until the webhook's port is open and its caches are filled, or wait " +
-				"for the caches before you answer a review.",
-			Source: properties.GoodPractices,
-		},
-		Needs: check.NeedProcess, Run: on(w, restarts),
-	}, {
-		Rule: reports.Rule{
 			ID: "contract.availability.graceful-shutdown", Level: reports.LevelWarning,
 			Statement: "After SIGTERM, the webhook answers the reviews that are in progress.",
 			Effect:    "Each time the webhook restarts, some requests {fail}.",
@@ -87,6 +65,15 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 		},
 		InGo:  "Use http.Server.Shutdown.",
 		Needs: check.NeedProcess, Run: on(w, shutsDownGracefully),
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.process.starts", Level: reports.LevelFailure,
+			Statement: "The webhook starts with its own roles, and starts again while it is registered.",
+			Effect:    "All requests that the webhook matches {fail}, because it answers no review.",
+			Change:    grantPermission,
+			Source:    properties.GoodPractices,
+		},
+		Needs: check.NeedServer, Run: on(w, starts),
 	}}
 }
 
@@ -94,7 +81,7 @@ func starts(p *pass) check.Outcome {
 	w := p.webhook
 	switch failed := w.StartError; {
 	case failed == nil:
-		return check.Passed()
+		return startsAgain(p)
 	case failed.Forbidden != "":
 		return check.Failed(check.Finding{
 			Cause: "start", Message: "the webhook does not start: " + forbidden(p, failed.Forbidden),
@@ -102,6 +89,33 @@ func starts(p *pass) check.Outcome {
 		})
 	}
 	return check.NotChecked(w.Lacks(check.NeedWebhook))
+}
+
+// startsAgain restarts the process, unless an earlier restart has failed.
+func startsAgain(p *pass) check.Outcome {
+	w := p.webhook
+	if w.Lacks(check.NeedProcess).Reason == "" {
+		_ = w.RestartAsInCluster(p.Context()) // see RestartError
+	}
+	failed, hasRun := errors.AsType[*deploy.StartError](w.RestartError())
+	if !hasRun { // any other obstacle is a gap of the checks that need the process
+		return check.Passed()
+	}
+	f := check.Finding{
+		Result: &check.Result{Output: w.Hide(failed.Output)}, IsCertain: true,
+		Cause: "second-start", Message: "the webhook starts only once",
+		Change: "Let the process start with what an earlier one left, such as objects on the API server.",
+	}
+	if w.Restart(p.Context()) == nil {
+		f.Cause, f.IsCertain = "own-requests", false
+		f.Message = "after a crash, the webhook cannot start again, because it matches its own requests"
+		f.Change = "Serve the webhook before you send requests that it matches, or exclude these requests."
+	}
+	f.Message += ": " + failed.Err.Error()
+	if !failed.HasEnded { // the machine may be slow
+		f.Level = reports.LevelWarning
+	}
+	return check.Failed(f)
 }
 
 func forbidden(p *pass, request string) string {
@@ -200,7 +214,7 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	_, _ = connection.Write(c.Review[half:]) // the answer shows an error
 	answer, err := http.ReadResponse(bufio.NewReader(connection), nil)
 	_ = connection.Close()
-	_ = w.Restart(ctx) // another check has reported a process that does not start again
+	_ = w.Restart(ctx) // the next check reports a process that does not start again
 	if err != nil || answer.StatusCode != http.StatusOK {
 		const message = "after SIGTERM, the server does not answer a review in progress"
 		return check.Failed(check.Finding{Webhook: c.Webhook, Message: message})

@@ -14,7 +14,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
-	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 func processFaults() []fault {
@@ -46,14 +45,14 @@ func processFaults() []fault {
 					s.stop = func(*http.Server) {}
 				}
 			}},
-		{rule: "availability.restart", name: "starts only once",
+		{rule: "process.starts", name: "starts only once",
 			key: "second-start", want: "starts only once",
 			serve: func(s *server) {
 				if err := s.createLock(); !s.isFixed {
 					must(err)
 				}
 			}},
-		{rule: "availability.restart", name: "needs itself to start",
+		{rule: "process.starts", name: "needs itself to start",
 			key: "own-requests", want: "matches its own requests",
 			replace: []string{widgets, widgets + ", " + strings.Replace(pods, "pods", "configmaps", 1)},
 			fix:     []string{"sideEffects:", "failurePolicy: Ignore\n  sideEffects:"},
@@ -61,27 +60,6 @@ func processFaults() []fault {
 				if err := s.createLock(); !apierrors.IsAlreadyExists(err) {
 					must(err)
 				}
-			}},
-		{rule: "availability.restart", name: "needs all API groups to start",
-			key: "down-group", want: "another API group is down",
-			serve: func(s *server) {
-				if _, _, err := s.client.Discovery().ServerGroupsAndResources(); !s.isFixed {
-					must(err)
-				}
-			}},
-		{rule: "availability.restart", name: "is ready before its cache is filled", level: reports.LevelWarning,
-			key: "validate.example.com first-requests", want: "right after a restart",
-			serve: func(s *server) {
-				fill := func() { s.shared.Store("filled", s.listNodes() == nil) }
-				if s.isFixed {
-					fill()
-				} else {
-					go fill() // ends with the list
-				}
-			},
-			validate: func(r *review) {
-				isFilled, _ := r.shared.Load("filled")
-				r.denyIf(isFilled != true, "the cache is empty")
 			}},
 	}
 }

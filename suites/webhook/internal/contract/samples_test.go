@@ -29,10 +29,6 @@ func sampleFaults() []fault {
 			admitted: "{apiVersion: batch/v1, kind: CronJob, metadata: {name: nightly}, spec: {schedule: '@daily', jobTemplate: " +
 				"{spec: {template: {metadata: {labels: {app: a}}, spec: {restartPolicy: Never, containers: [{name: a, image: a}]}}}}}}",
 			validate: func(r *review) { r.denyIf(r.get("metadata", "labels", "app") != nil && !r.isFixed, "unknown app") }},
-		{rule: "samples.usual", name: "denies the pods in kube-system",
-			key: "validate.example.com create v1 Pod gatehouse-system-*", want: "in kube-system",
-			replace:  forPods,
-			validate: func(r *review) { r.denyIf(r.Namespace == "kube-system" && !r.isFixed, "the namespace has no tenant") }},
 		{rule: "registration.match-conditions", name: "has a condition that fails for deletions",
 			key: "validate.example.com delete", want: "the API server rejects",
 			replace: []string{"sideEffects:", "matchConditions: [{name: a, expression: \"has(object.metadata.name)\"}]\n  sideEffects:"},

@@ -3,13 +3,11 @@ package contract
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
 )
 
@@ -35,15 +33,6 @@ func sideEffectChecks(w *undertest.Webhook) []*check.Check {
 		},
 		Needs: check.NeedProxy, Scope: check.Samples,
 		Run: on(w, func(p *pass) check.Outcome { return findWrites(p, check.Real, "although sideEffects is None") }),
-	}, {
-		Rule: reports.Rule{
-			ID: "contract.no-side-effects.files", Level: reports.LevelWarning,
-			Statement: "The webhook writes no files in its working directory during reviews.",
-			Effect:    "In a container with a read-only file system, the webhook may not work.",
-			Change:    "Do not write to the working directory.",
-			Source:    source,
-		},
-		Needs: check.NeedProxy, Scope: check.Samples, Run: on(w, findFiles),
 	}}
 }
 
@@ -111,21 +100,4 @@ func writesIn(requests []apiproxy.Request) map[string]string {
 		}
 	}
 	return writes
-}
-
-func findFiles(p *pass) check.Outcome {
-	dir := p.webhook.Server.Dir
-	before, err := deploy.Snapshot(dir)
-	var results []*check.Result
-	for _, step := range writeSteps(p, check.Real) {
-		results = append(results, p.Repeat(step))
-	}
-	after, errAfter := deploy.Snapshot(dir)
-	if err != nil || errAfter != nil {
-		return check.NotCheckedf("cannot read the working directory %s", dir)
-	}
-	if changed := after.ChangedSince(before); len(changed) > 0 {
-		return check.Failedf(nil, "files in the working directory change during reviews: %s", strings.Join(changed, ", "))
-	}
-	return check.Passed(results...)
 }

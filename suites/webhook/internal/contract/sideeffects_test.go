@@ -2,8 +2,6 @@ package contract
 
 import (
 	"context"
-	"os"
-	"path/filepath"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -27,13 +25,6 @@ func sideEffectFaults() []fault {
 						s.writeIf(true)
 					}
 				}()
-			}},
-		{rule: "no-side-effects.files", name: "writes a file",
-			key: "", want: "last-request",
-			validate: func(r *review) {
-				if !r.isFixed {
-					_ = os.WriteFile(filepath.Join(r.dir, "last-request"), []byte(r.UID), 0o600)
-				}
 			}},
 	}
 }

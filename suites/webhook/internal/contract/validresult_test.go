@@ -18,13 +18,6 @@ func validResultFaults() []fault {
 					r.set(r.Name, "metadata", "labels", "name")
 				}
 			}},
-		{rule: "valid-result.zero-values", name: "encodes an absent field",
-			key: "mutate.example.com create", want: "spec.color",
-			mutate: func(r *review) {
-				if r.get("spec", "size") != nil && r.get("spec", "color") == nil && !r.isFixed {
-					r.set("", "spec", "color")
-				}
-			}},
 		{rule: "valid-result.containers", name: "adds a container without resources",
 			key: "mutate.example.com resources", want: "agent has no requests or limits",
 			replace: forPods, admitted: pod,
