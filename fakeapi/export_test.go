@@ -11,6 +11,9 @@ import (
 // WithDialRecorder returns options whose server calls record before it connects to a webhook. The
 // server connects only to loopback addresses.
 func WithDialRecorder(options Options, record func(address string, isLoopback bool)) Options {
+	if options.dialWebhook != nil { // see WithWebhookListener
+		return options
+	}
 	options.dialWebhook = func(ctx context.Context, network, address string) (net.Conn, error) {
 		host, _, _ := net.SplitHostPort(address)
 		isLoopback := host == "localhost" || net.ParseIP(host).IsLoopback()

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	admissionv1 "k8s.io/api/admission/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -63,28 +62,15 @@ func TestInMemory(t *testing.T) {
 	}
 }
 
-// Stop does not wait for watches, or for requests that hang.
+// Stop does not wait for watches.
 func TestStopDoesNotWait(t *testing.T) {
-	hang := func() *admissionv1.AdmissionResponse {
-		time.Sleep(time.Minute)
-		return &admissionv1.AdmissionResponse{Allowed: true}
-	}
-	withWebhook(t, hang, func(s script, clientConfig string) {
-		t, server := s.T, s.server
-		s.must("POST "+webhooksPath, `{metadata: {name: a}, webhooks: [{name: a.example.com, sideEffects: None,
-  admissionReviewVersions: [v1], clientConfig: `+clientConfig+`,
-  rules: [{apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [configmaps]}]}]}`)
+	synctest.Test(t, func(t *testing.T) {
+		server := start(t, fakeapi.Options{InMemory: true})
 		configMaps := clientFor(t, server.RESTConfig()).CoreV1().ConfigMaps("default")
 		watching, err := configMaps.Watch(t.Context(), metav1.ListOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		created := make(chan error)
-		go func() {
-			_, err := configMaps.Create(t.Context(), configMap("probe"), metav1.CreateOptions{})
-			created <- err
-		}()
-		synctest.Wait()
 		begin := time.Now()
 		server.Stop()
 		// this is the time of the bubble, which does not depend on the load of the machine
@@ -92,9 +78,6 @@ func TestStopDoesNotWait(t *testing.T) {
 			t.Errorf("it took %v", took)
 		}
 		for range watching.ResultChan() { // wait until the watch ends
-		}
-		if err := <-created; err == nil {
-			t.Error("the request that hung was answered with success")
 		}
 	})
 }

@@ -24,15 +24,13 @@ func addClusterFlags(command *cobra.Command, options *target.Options, yes *bool)
 	setCompletion(command, "context", cobra.NoFileCompletions)
 }
 
-// confirmation returns a function that asks the user until the answer has been yes once. yes is the
-// value of --yes.
+// confirmation returns a function that asks the user. yes is the value of --yes.
 func confirmation(cmd *cobra.Command, yes bool) func(question string) error {
-	return func(question string) (err error) {
-		if !yes {
-			err = ask(cmd, question)
-			yes = err == nil
+	return func(question string) error {
+		if yes {
+			return nil
 		}
-		return err
+		return ask(cmd, question)
 	}
 }
 

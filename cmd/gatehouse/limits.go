@@ -20,18 +20,12 @@ import (
 // started. Without the key, as in tests, the command line is not that of the process, and runs without limits.
 type workerKey struct{}
 
-// isWorker reports whether another process has started this one for a single run.
-func isWorker(ctx context.Context) bool {
-	worker, _ := ctx.Value(workerKey{}).(*limit.Worker)
-	return worker != nil
-}
-
 // confinement runs a command that is safe for the files of strangers: with a Sandbox, and within limits.
 type confinement struct {
 	command *cobra.Command
 	cpuTime time.Duration
 	memory  resource.QuantityValue
-	// reporter and unit make the reports of a run that is stopped. reporter is nil for a command without reports.
+	// reporter and unit make the reports of a run that is stopped.
 	reporter *reporter
 	unit     reports.ItemKind
 }
@@ -86,9 +80,6 @@ func (c *confinement) supervise(ctx context.Context) error {
 	args := c.command.Flags().Args()
 	subject := strings.Join(args, ", ")
 	err = fmt.Errorf("%s: %w", strings.ReplaceAll(cmp.Or(stopped.Work, subject), "\n", " "), c.explain(stopped))
-	if c.reporter == nil {
-		return err
-	}
 	report := reports.New(reports.Result{
 		Name: strings.TrimPrefix(c.command.CommandPath(), "gatehouse "), Subject: subject, Unit: c.unit,
 		Start: start, End: time.Now(), Error: err.Error(),

@@ -31,7 +31,7 @@ func TestRun(t *testing.T) {
 		"help":            {[]string{"serve", "--help"}, 0, "--kubeconfig-out FILE", ""},
 		"version flag":    {[]string{"--version"}, 0, "gatehouse  ", ""},
 		"unknown command": {[]string{"serf"}, exitUsage, "", `gatehouse: unknown command "serf" for "gatehouse"`},
-		"no subcommand":   {[]string{"policy"}, 0, "gatehouse policy test runs tables", ""},
+		"no subcommand":   {[]string{"policy"}, 0, "gatehouse policy test policies/", ""},
 		"wrong subcommand": {[]string{"policy", "tst"}, exitUsage, "",
 			`gatehouse: unknown command "gatehouse policy tst"; did you mean "test"?`},
 		"unknown shell": {[]string{"completion", "bsh"}, exitUsage, "",

@@ -86,9 +86,9 @@ func TestWebhooks(t *testing.T) {
 				"gap webhook Widget.example.com (conversion): ...", "failed: ...; checked 4 of 4 objects..."},
 		},
 		"among the manifests": {
-			manifests: []string{object("v1 ConfigMap", "a", ""), strings.Replace(webhook("Validating", "configmaps",
-				byURL+", timeoutSeconds: 30, failurePolicy: Ignore"), "apiGroups: ['*']", "apiGroups: ['']", 1)},
-			want: []string{"new:3  warning: ValidatingWebhookConfiguration w: webhooks[0].timeoutSeconds: ...",
+			manifests: []string{object("v1 ConfigMap", "a", ""), strings.Replace(webhook("Validating", "configmaps, pods/exec",
+				byURL+", failurePolicy: Ignore"), "apiGroups: ['*']", "apiGroups: ['']", 1)},
+			want: []string{"new:3  warning: ValidatingWebhookConfiguration w: webhooks[0].rules[0]...",
 				"gap webhook validating.example.com: ...",
 				"partial: 1 warning, 1 gap; checked 2 of 2 objects and 0 of 1 webhook"},
 		},

@@ -55,16 +55,6 @@ func (r *Registry) Bootstrap(ctx context.Context, address string, clientAuthorit
 	return nil
 }
 
-// AddInitial stores an object of a built-in kind that the server starts with, unless it exists.
-// Like the objects of Bootstrap, it bypasses the handlers.
-func (r *Registry) AddInitial(ctx context.Context, object runtime.Object) error {
-	converted, err := internalObjects([]runtime.Object{object})
-	if err != nil {
-		return err
-	}
-	return r.bootstrap(ctx, converted[0])
-}
-
 // internalObject is an object of a built-in kind in its internal version.
 type internalObject struct {
 	runtime.Object

@@ -2,7 +2,6 @@ package registry
 
 import (
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -194,17 +193,4 @@ func (e equivalents) EquivalentResourcesFor(resource schema.GroupVersionResource
 func (e equivalents) KindFor(resource schema.GroupVersionResource, subresource string) schema.GroupVersionKind {
 	e.registry.Resources()
 	return e.registry.equivalents.KindFor(resource, subresource)
-}
-
-// embedded returns the value of a struct field, or nil if there is no exported field of this name.
-func embedded(storage any, name string) any {
-	value := reflect.Indirect(reflect.ValueOf(storage))
-	if value.Kind() != reflect.Struct {
-		return nil
-	}
-	field := value.FieldByName(name)
-	if !field.IsValid() || !field.CanInterface() {
-		return nil
-	}
-	return field.Interface()
 }

@@ -79,7 +79,8 @@ func problems(r reports.Report, name string, several bool) []problemData {
 		}
 		p := problemData{
 			Run: name, Several: several, Label: e.Label, Mark: "bad", Heading: e.Heading(), Key: layout.Line(e.Key),
-			Effect: layout.Line(e.Effect), Change: layout.Line(e.Change), Saved: layout.Line(e.Saved.Dir()), Rerun: e.Rerun,
+			Effect: layout.Line(e.Effect), Change: layout.Line(e.Change), Rerun: e.Rerun,
+			Saved:  layout.Line(e.Saved.Dir()),
 			Anchor: anchor("case", name+" "+cmp.Or(e.Case, e.Key)),
 			Rule:   layout.Line(e.Rule), RuleURL: layout.RuleURL(e.Rule),
 		}

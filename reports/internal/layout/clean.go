@@ -1,7 +1,6 @@
 package layout
 
 import (
-	"fmt"
 	"regexp"
 	"strings"
 	"unicode"
@@ -90,12 +89,4 @@ func Wrap(s string, width int) []string {
 		}
 	}
 	return append(lines, current)
-}
-
-// Plural returns the number with the singular or plural word.
-func Plural(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }

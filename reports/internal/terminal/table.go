@@ -83,8 +83,7 @@ func (p *writer) table(areas []reports.Area, total reports.Counts) {
 		p.row(a, columns, first, gap)
 	}
 	if withoutCases > 0 {
-		p.Line(p.Paint(layout.SGRFaint, fmt.Sprintf("%s: %s",
-			layout.Plural(withoutCases, "area without cases", "areas without cases"),
+		p.Line(p.Paint(layout.SGRFaint, fmt.Sprintf("%s without cases: %s", reports.Count(withoutCases, "area"),
 			reports.Count(behaviors, "behavior"))))
 	}
 	p.Line("")

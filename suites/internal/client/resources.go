@@ -10,13 +10,12 @@ import (
 	"strings"
 	"sync"
 
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apiserver/pkg/cel/openapi/resolver"
 	"k8s.io/client-go/discovery"
 	"k8s.io/kube-openapi/pkg/validation/spec"
-
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // Resource is a resource of the REST API. Kind and Subresources are known only from discovery.
@@ -182,16 +181,16 @@ func (c *Client) Schema(kind schema.GroupVersionKind) (*spec.Schema, error) {
 type Schemas struct{ byKind sync.Map }
 
 // Get returns the schema of a kind. It is empty if the server publishes none.
-func (s *Schemas) Get(c *Client, kind schema.GroupVersionKind) *edit.Schema {
-	read, _ := s.byKind.LoadOrStore(kind, sync.OnceValue(func() *edit.Schema {
-		converted := &edit.Schema{}
+func (s *Schemas) Get(c *Client, kind schema.GroupVersionKind) *apiextensionsv1.JSONSchemaProps {
+	read, _ := s.byKind.LoadOrStore(kind, sync.OnceValue(func() *apiextensionsv1.JSONSchemaProps {
+		converted := &apiextensionsv1.JSONSchemaProps{}
 		if published, err := c.Schema(kind); err == nil {
 			data, _ := json.Marshal(published) // both types are JSON Schemas
 			_ = json.Unmarshal(data, converted)
 		}
 		return converted
 	}))
-	return read.(func() *edit.Schema)()
+	return read.(func() *apiextensionsv1.JSONSchemaProps)()
 }
 
 // Forget clears the cache for a group, because its kinds may have changed.

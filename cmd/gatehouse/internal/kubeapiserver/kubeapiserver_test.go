@@ -151,8 +151,10 @@ func (s *server) certificate(t *testing.T, user string, groups ...string) func(*
 }
 
 func TestFlags(t *testing.T) {
+	t.Setenv(collectorVariable, "true")
 	s := start(t)
 	admin := s.client(s.certificate(t, "admin", "system:masters"))
+	expectCollectedGarbage(t, admin)
 	proxy := s.certificate(t, "proxy")
 	account, err := admin.CoreV1().ServiceAccounts("default").Create(t.Context(),
 		&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: "robot"}}, metav1.CreateOptions{})
@@ -274,10 +276,8 @@ func TestFlags(t *testing.T) {
 	})
 }
 
-func TestGarbageCollector(t *testing.T) {
-	t.Setenv(collectorVariable, "true")
-	s := start(t)
-	secrets := s.client(s.certificate(t, "admin", "system:masters")).CoreV1().Secrets("default")
+func expectCollectedGarbage(t *testing.T, admin *kubernetes.Clientset) {
+	secrets := admin.CoreV1().Secrets("default")
 	gone := metav1.OwnerReference{APIVersion: "v1", Kind: "Pod", Name: "gone", UID: "gone"}
 	orphan := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "a", OwnerReferences: []metav1.OwnerReference{gone}}}
 	if _, err := secrets.Create(t.Context(), orphan, metav1.CreateOptions{}); err != nil {

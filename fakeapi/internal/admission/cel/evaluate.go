@@ -38,7 +38,6 @@ type Observe func(ctx context.Context, e *Evaluation, x *Expression, r Result)
 // values of the policy's variables, each of which is evaluated when it is first read. An Evaluation
 // is not safe for concurrent use, and its input must not change while it is in use.
 type Evaluation struct {
-	scope      *Scope // may be nil
 	activation *activation
 	budget     int64
 	// variables is the cost of the variables that the current expression was the first to read.
@@ -67,7 +66,7 @@ func (s *Scope) EvaluatePatch(ctx context.Context, in *Input, budget int64) (*Ev
 }
 
 func (s *Scope) begin(ctx context.Context, a *activation, budget int64) *Evaluation {
-	e := &Evaluation{scope: s, activation: a, budget: budget, observe: a.in.Observe}
+	e := &Evaluation{activation: a, budget: budget, observe: a.in.Observe}
 	a.bind = func() ref.Val { return s.bind(ctx, e) }
 	return e
 }

@@ -61,7 +61,7 @@ steps:
       webhook first.example.com was called: rule 0 selects it
       it denied the request
   steps[2] GET /healthz -&gt; no answer
-replay: gatehouse replay out/failures/matching-rules/operations/update
+saved in: out/failures/matching-rules/operations/update
 run it again: gatehouse conformance --target envtest --focus '^matching-rules/operations/update$'
 </failure>
       <system-out>setup[0] POST /apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations -&gt; 201

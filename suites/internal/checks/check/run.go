@@ -238,17 +238,15 @@ func (r *run) rerun(f Finding, in Input, o rerunOptions) []Finding {
 
 // coverage counts what the variations have tried.
 type coverage struct {
-	valid, invalid, crashed int
-	fields                  map[*Resource]sets.Set[string]
+	valid, crashed int
+	fields         map[*Resource]sets.Set[string]
 }
 
 func (c *coverage) add(p *Pass) {
 	switch created := p.Created(); {
 	case created.Code == 0 || len(p.broken) > 0:
 		c.crashed++
-	case created.Rejected():
-		c.invalid++
-	default:
+	case !created.Rejected():
 		c.valid++
 		r := p.ResourceOf(created.Body)
 		c.fields[r] = c.fields[r].Union(sets.New(generate.Fields(p.SchemaOf(created.Body), created.Body)...))

@@ -161,7 +161,6 @@ func TestProxy(t *testing.T) {
 		{"DELETE /api/v1/namespaces/default/configmaps/a", 200, false},
 		{"DELETE /api/v1/namespaces/default/configmaps/a", 200, true},
 		{"GET /api/v1/namespaces/default/configmaps/b", 404, false},
-		{"GET /api/v1/namespaces/default/configmaps", 0, false},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

@@ -77,9 +77,7 @@ type Workload struct {
 	Object                manifest.Object
 	Kind, Namespace, Name string
 	Labels                map[string]string
-	// Replicas is 0 if the manifest does not set it.
-	Replicas int32
-	Template corev1.PodTemplateSpec
+	Template              corev1.PodTemplateSpec
 }
 
 // Certificate is a request for a certificate, which cert-manager makes.
@@ -260,10 +258,9 @@ func (s *Set) addWorkload(o manifest.Object) error {
 	if err != nil {
 		return err
 	}
-	replicas, _, _ := unstructured.NestedInt64(o.Object, "spec", "replicas")
 	s.Workloads = append(s.Workloads, Workload{
 		Object: o, Kind: o.GetKind(), Namespace: s.namespaceOr(o.GetNamespace()), Name: o.GetName(),
-		Labels: o.GetLabels(), Replicas: int32(replicas), Template: template,
+		Labels: o.GetLabels(), Template: template,
 	})
 	return nil
 }

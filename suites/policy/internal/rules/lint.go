@@ -260,7 +260,8 @@ func checkServed(m *manifest.Object) []Finding {
 	const path = "spec.conversion.webhook.clientConfig.caBundle"
 	if c := CRDOf(m).Spec.Conversion; c != nil && c.Webhook != nil && c.Webhook.ClientConfig != nil {
 		if errs := webhook.ValidateCABundle(field.NewPath(path), c.Webhook.ClientConfig.CABundle); len(errs) > 0 {
-			message := "API servers do not serve the CRD until caBundle is replaced (InvalidCABundle): " + errs[0].Detail
+			message := "API servers do not serve the CRD until caBundle is replaced (InvalidCABundle): " +
+				errs[0].Detail
 			return []Finding{newFinding(ServedRule(), m, path, path, message)}
 		}
 	}
