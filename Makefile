@@ -6,6 +6,7 @@ FOCUS  ?=
 LABELS ?=
 PROCS  ?=
 FLAGS  ?=
+GINKGO_FLAGS ?=
 
 # This is go with the settings that let all builds share their compiled packages.
 GO        := hack/go
@@ -19,7 +20,7 @@ help: ## Print this list.
 	@echo
 	@echo '  Variables of conformance: TARGET=fakeapi|envtest|kubeconfig (with KUBECONFIG=FILE); FOCUS=REGEXP and LABELS=FILTER'
 	@echo '  select cases; OUT=DIR is the directory for reports; PROCS=N is the number of processes; FLAGS has more flags.'
-	@echo '  With TARGET=envtest, KUBERNETES=1.34 selects another version of kube-apiserver.'
+	@echo '  GINKGO_FLAGS has flags of Ginkgo. With TARGET=envtest, KUBERNETES=1.34 selects another version of kube-apiserver.'
 
 .PHONY: build
 build: ## Build bin/gatehouse.
@@ -39,11 +40,14 @@ TARGET_FLAGS = --target $(TARGET) $(if $(filter envtest,$(TARGET)),--assets "$$a
   $(if $(KUBERNETES),$(error KUBERNETES=$(KUBERNETES) needs TARGET=envtest)))
 
 .PHONY: conformance
-conformance: build ## Run the conformance suite on TARGET, or check the webhook in WEBHOOK=DIR. Writes reports to OUT.
+conformance: $(if $(WEBHOOK),build) ## Run the conformance suite on TARGET, or check the webhook in WEBHOOK=DIR. Writes reports to OUT.
 ifdef WEBHOOK
 	@$(WITH_ASSETS) $(GATEHOUSE) webhook --config $(WEBHOOK)/gatehouse.yaml $(TARGET_FLAGS) --out $(OUT) $(FLAGS)
 else
-	@$(WITH_ASSETS) $(GATEHOUSE) conformance $(TARGET_FLAGS) --out $(OUT) $(if $(OTHER_SERVER),,--exact) \
+	@# A build can fail or be interrupted. Then the reports of an earlier run must not stand for this one.
+	@! grep -qs '"name": "conformance"' '$(OUT)/report.json' || \
+	  (cd '$(OUT)' && rm -f junit.xml report.html report.json report.md results.sarif)
+	@$(WITH_ASSETS) exec hack/conformance '$(OUT)' $(GINKGO_FLAGS) -- $(TARGET_FLAGS) $(if $(OTHER_SERVER),,--exact) \
 	  $(if $(FOCUS),--focus '$(FOCUS)') $(if $(LABELS),--labels '$(LABELS)') $(if $(PROCS),--procs $(PROCS)) \
 	  $(if $(and $(filter kubeconfig,$(TARGET)),$(KUBECONFIG)),--kubeconfig '$(KUBECONFIG)') $(FLAGS)
 endif
@@ -57,13 +61,13 @@ VERSION_REPORTS = $(subst -$(PINNED_VERSION),,$(addprefix out/envtest-,$(sort $(
 DOWNLOADED_VERSIONS = 1.30 1.31 1.32 1.33 1.34
 
 .PHONY: older-versions
-older-versions: build ## Run the cases of FOCUS on the real kube-apiserver of each version that needs no compiling.
+older-versions: ## Run the cases of FOCUS on the real kube-apiserver of each version that needs no compiling.
 	@failed=0; for version in $(DOWNLOADED_VERSIONS); do \
 	  $(MAKE) --no-print-directory conformance TARGET=envtest KUBERNETES=$$version KUBEBUILDER_ASSETS= || failed=1; \
 	done; exit $$failed
 
 .PHONY: versions
-versions: build ## Run the suite on a real kube-apiserver of each version; write fixtures/VERSIONS.md.
+versions: ## Run the suite on a real kube-apiserver of each version; write fixtures/VERSIONS.md.
 	@failed=0; for version in $(OTHER_VERSIONS) ''; do \
 	  $(MAKE) --no-print-directory conformance TARGET=envtest KUBERNETES=$$version KUBEBUILDER_ASSETS= || failed=1; \
 	done; exit $$failed
@@ -74,7 +78,7 @@ NOT_TESTED := /hack/compare /hack/generate/kubectl /hack/release
 PACKAGES    = $(GO) list ./... | grep -v $(NOT_TESTED:%=-e %$$)
 
 # These tests build modules of their own, run all cases or all checks, or fill the memory: see test-slow.
-SLOW := ^(TestDocuments|TestModule|TestGinkgoCommand|TestPublishedModule|TestAllObjectsHaveTheLabel|TestOtherWordingIsConformant|TestFindingsOccurAgain|TestNoInputIsIgnored|TestShapes|TestMemory.*)$$
+SLOW := ^(TestDocuments|TestModule|TestGinkgo.*|TestPublishedModule|TestAllObjectsHaveTheLabel|TestOtherWordingIsConformant|TestFindingsOccurAgain|TestNoInputIsIgnored|TestShapes|TestMemory.*)$$
 TEST  = $(GO) test -short -timeout 20m $(TESTFLAGS)
 
 .PHONY: test
@@ -85,7 +89,7 @@ test: ## Run the tests that need no real API server.
 # These packages start goroutines, or guard what goroutines share. The tests of fakeapi also run its other
 # internal packages concurrently, and those of suites/webhook run the checks.
 CONCURRENT := fakeapi $(addprefix fakeapi/internal/,admission admission/webhook audit datafile memconn recent server store) \
-  $(addprefix suites/,admission admission/internal/remote policy target webhook) \
+  $(addprefix suites/,admission policy target webhook) \
   $(addprefix suites/internal/,deploy deploy/apiproxy process cases/runner cases/webhookserver)
 # These tests send many inputs through the same goroutines as the others in their packages.
 MANY_INPUTS := ^(TestExamples|TestInit.*|TestMistakes|TestNotes|TestBaseline|TestTooManyRequests|Fuzz.*)$$

@@ -32,6 +32,8 @@ type TextOptions struct {
 	Color bool
 	// All shows all findings with all their evidence, and what has passed.
 	All bool
+	// OmitsCases leaves out the cases that have failed or ended in an error, because their tests show them.
+	OmitsCases bool
 	// Out is the directory with the report files, which is named before the verdict. It may be empty.
 	Out string
 }

@@ -21,6 +21,8 @@ type Selection struct {
 	// Shard is the value of --shard, in the form I/N, where I starts at 1. After a merge of some of
 	// the shards, it lists them, separated by commas.
 	Shard string `json:"shard,omitempty"`
+	// Ginkgo has the filters of the command ginkgo, such as "--focus-file a.yaml".
+	Ginkgo string `json:"ginkgo,omitempty"`
 	// OnlyCases means that no requests are generated, as with --inputs 0.
 	OnlyCases bool `json:"onlyCases,omitempty"`
 }
@@ -37,6 +39,9 @@ func (s Selection) String() string {
 		if f.value != "" {
 			flags = append(flags, "--"+f.name+" "+f.value)
 		}
+	}
+	if s.Ginkgo != "" {
+		flags = append(flags, "ginkgo "+s.Ginkgo)
 	}
 	if s.OnlyCases {
 		flags = append(flags, "--inputs 0")

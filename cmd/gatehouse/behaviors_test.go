@@ -42,7 +42,7 @@ cases:
 - name: one
 - name: two
 `)},
-	}, format.Options{Name: "dir"})
+	}, "fixtures")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,9 +1,6 @@
 package main
 
 import (
-	"context"
-	"os"
-
 	"github.com/spf13/cobra"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -11,16 +8,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// conformanceFlags are the flags of gatehouse conformance.
-type conformanceFlags struct {
-	admission.RunOptions
-	reporter
-	yes bool
-}
-
 func conformanceCommand() *cobra.Command {
-	flags := conformanceFlags{}
-	flags.Target.Name = target.FakeAPI
 	command := &cobra.Command{
 		Use:   "conformance",
 		Short: "Run the admission conformance suite against an API server",
@@ -63,37 +51,24 @@ If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.
   gatehouse conformance --baseline baseline.yaml --out out --junit-flavor gitlab
   gatehouse conformance --builtin fixtures --focus matching-rules/operations/`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			surviveClosedOutput()
-			flags.Reporting = flags.reporting(cmd, rerunLine(cmd, nil, "skip", "labels", "shard", "procs", "yes"))
-			flags.Selection.Focus = flags.focus
-			flags.Confirm = confirmation(cmd, flags.yes)
-			return runConformanceSuite(cmd.Context(), cmd, flags)
-		},
 	}
-	set := command.Flags()
-	addTargetFlags(command, &flags.Target, "", target.FakeAPI, target.Envtest, target.Kubeconfig)
-	addClusterFlags(command, &flags.Target, &flags.yes)
-	set.StringVar(&flags.Target.WebhookAddress, "webhook-address", "",
-		"the address at which the cluster reaches webhook servers on this machine, as `HOST[:PORT[-LAST]]`")
-	set.StringArrayVar(&flags.Target.NamespaceLabels, "namespace-label", nil,
-		"add a label that the rules of the cluster require to all namespaces of the run, as `KEY=VALUE`; may be repeated")
-	addEmulationFlags(command)
-	emulateOnTarget(command, &flags.Target)
-	set.StringVar(&flags.Selection.Skip, "skip", "",
-		"leave out the cases whose id or title matches this regular `EXPRESSION`")
-	set.StringVar(&flags.Selection.Labels, "labels", "",
-		"run only the cases that match this Ginkgo label `FILTER`, such as 'must && !serial'")
-	set.StringVar(&flags.Selection.Shard, "shard", "", "run only part I of N of the selected cases, as `I/N`")
-	set.StringArrayVar(&flags.Fixtures, "fixtures", nil,
-		"also run the cases in this `DIR`, which has its own list of behaviors; may be repeated")
-	set.StringVar(&flags.Builtin, "builtin", "",
-		"read the built-in cases from this `DIR`, such as fixtures/ in a checkout, instead of the binary")
-	set.BoolVar(&flags.Exact, "exact", false, "also fail cases in which only the wording of a message differs")
-	flags.addFlags(command, "the cases whose id or title matches this regular `EXPRESSION`")
-	set.IntVar(&flags.Procs, "procs", 0,
-		"the number of processes that run cases; 0 chooses a number for the target and the machine")
+	flags := admission.NewFlags(command.Flags())
+	command.RunE = func(cmd *cobra.Command, _ []string) error {
+		surviveClosedOutput()
+		options, err := flags.Options(cmd.Context(), cmd.InOrStdin(), progressOf(cmd))
+		if err != nil {
+			return err
+		}
+		r := reporter{shared: flags.Reports, grace: graceOnCluster}
+		return r.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
+			options.OnStart = onStart
+			return admission.Run(cmd.Context(), options)
+		})
+	}
 	command.AddCommand(cleanupCommand())
+	completeSharedFlags(command)
+	completeTargets(command, target.FakeAPI, target.Envtest, target.Kubeconfig)
+	setCompletion(command, "context", cobra.NoFileCompletions)
 	setCompletion(command, "webhook-address", cobra.NoFileCompletions)
 	setCompletion(command, "labels", completeLabels)
 	setCompletion(command, "focus", completeFocus)
@@ -101,36 +76,4 @@ If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.
 	setCompletion(command, "namespace-label", cobra.NoFileCompletions)
 	completeFiles(command, nil, "fixtures", "builtin")
 	return command
-}
-
-// runConformanceSuite runs the cases and writes the reports. Its error has the exit status.
-func runConformanceSuite(ctx context.Context, cmd *cobra.Command, flags conformanceFlags) error {
-	if err := flags.Target.Check(); err != nil {
-		return exitError{exitUsage, err}
-	}
-	executable, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	flags.Worker = []string{executable, workerArgument}
-	flags.Failures, flags.grace = flags.failures(), graceOnCluster
-	return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
-		flags.OnStart = onStart
-		return admission.Run(ctx, flags.RunOptions)
-	})
-}
-
-// workerArgument is the hidden command that runs a worker of gatehouse conformance.
-const workerArgument = "conformance-worker"
-
-func conformanceWorkerCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:    workerArgument,
-		Hidden: true,
-		Args:   cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			setGrace(cmd.Context(), graceOnCluster)
-			return admission.RunWorker(cmd.Context())
-		},
-	}
 }

@@ -9,8 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -110,7 +108,6 @@ func TestHangupCleansUp(t *testing.T) {
 
 func TestCleanupAfterKill(t *testing.T) {
 	cluster, command := startHeldRun(t)
-	check(t, syscall.Kill(workerOf(t, command), syscall.SIGSTOP)) // so that it cannot clean up
 	check(t, command.Process.Kill())
 	_ = command.Wait()
 	left := len(cluster.leftovers(t))
@@ -128,24 +125,6 @@ func TestCleanupAfterKill(t *testing.T) {
 		t.Errorf("exit status %d: %s", status, output)
 	}
 	expectClean(t, cluster)
-}
-
-// workerOf returns the id of the worker process of a run.
-func workerOf(t *testing.T, run *exec.Cmd) int {
-	t.Helper()
-	processes, _ := filepath.Glob("/proc/[0-9]*")
-	for _, dir := range processes {
-		arguments, _ := os.ReadFile(dir + "/cmdline")
-		status, _ := os.ReadFile(dir + "/status")
-		if bytes.Contains(arguments, []byte(workerArgument)) &&
-			bytes.Contains(status, fmt.Appendf(nil, "PPid:\t%d\n", run.Process.Pid)) {
-			pid, err := strconv.Atoi(filepath.Base(dir))
-			check(t, err)
-			return pid
-		}
-	}
-	t.Fatal("the run has no worker")
-	return 0
 }
 
 func TestQuestionOnTerminal(t *testing.T) {

@@ -181,7 +181,7 @@ suite for API servers, and checks for manifests, webhooks and admission policies
 	root.Version = version.String()
 	root.SetVersionTemplate("{{.Version}}")
 	root.SetFlagErrorFunc(flagError)
-	root.AddCommand(serveCommand(), conformanceCommand(), conformanceWorkerCommand(), webhookCommand(),
+	root.AddCommand(serveCommand(), conformanceCommand(), webhookCommand(),
 		policyCommand(), crdCommand(), behaviorsCommand(), reportCommand(), assetsCommand(),
 		preflightCommand(), versionCommand())
 	return root

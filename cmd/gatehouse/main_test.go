@@ -13,7 +13,7 @@ func TestMain(m *testing.M) {
 	case "gatehouse", "kube-apiserver", "etcd": // tests start this program by these names
 		main()
 	}
-	if len(os.Args) > 1 && (os.Args[1] == workerArgument || os.Args[1] == builderArgument) {
+	if len(os.Args) > 1 && os.Args[1] == builderArgument {
 		main()
 	}
 	os.Exit(m.Run())

@@ -98,8 +98,8 @@ other and without coverage and warnings.
 
 // runTablesCommand runs the tables at these paths.
 func runTablesCommand(cmd *cobra.Command, flags tableFlags, paths []string) error {
-	flags.Paths, flags.Stdin, flags.Focus = paths, cmd.InOrStdin(), flags.focus
-	flags.Reporting = flags.reporting(cmd, rerunLine(cmd, paths, "explain"))
+	flags.Paths, flags.Stdin, flags.Focus = paths, cmd.InOrStdin(), flags.shared.Focus
+	flags.Reporting = flags.reporting(cmd, paths, "explain")
 	ctx := cmd.Context()
 	return flags.confined.run(ctx, slices.Concat(paths, flags.Manifests), func(sandbox *source.Sandbox) error {
 		return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {

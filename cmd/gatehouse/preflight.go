@@ -47,8 +47,8 @@ applied in Helm's order. A kustomization or a chart below a named directory is n
 			if err != nil {
 				return err
 			}
-			options.Manifests, options.Stdin, options.Focus = paths, cmd.InOrStdin(), reporter.focus
-			options.Reporting = reporter.reporting(cmd, rerunLine(cmd, paths, "write"))
+			options.Manifests, options.Stdin, options.Focus = paths, cmd.InOrStdin(), reporter.shared.Focus
+			options.Reporting = reporter.reporting(cmd, paths, "write")
 			if !cmd.Flags().Changed("kubernetes-version") {
 				options.UseVersion = kubeapiserver.SetNearestRelease
 			}

@@ -5,12 +5,10 @@ import (
 	"errors"
 	"io"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
@@ -53,7 +51,8 @@ Exit status: that of the run, or the worst of several runs: 0, 1 or 3. 2 means a
 		flags.paths[format.Name] = set.String(format.Name, "", "write "+format.Description+" to this `FILE`")
 		extensions[format.Name] = []string{strings.TrimPrefix(filepath.Ext(format.File), ".")}
 	}
-	addFlavorFlag(command, &flags.files.JUnitFlavor)
+	output.AddFlavorFlag(command.Flags(), &flags.files.JUnitFlavor)
+	setCompletion(command, "junit-flavor", completeOneOf(output.JUnitFlavors()...))
 	set.StringVar(&flags.files.Bundles, "bundles", "",
 		"the `DIR` of the saved findings, relative to the GitLab project; junit.xml links to it")
 	completeFiles(command, extensions, "bundles")
@@ -65,7 +64,7 @@ func report(flags reportFlags, stdout io.Writer) error {
 	if len(flags.from) == 0 {
 		return usageError("--from: want the report.json of a run, or those of its shards")
 	}
-	if err := checkFlavor(flags.files.JUnitFlavor); err != nil {
+	if err := (output.Flags{Output: output.Text, JUnitFlavor: flags.files.JUnitFlavor}).Check(); err != nil {
 		return err
 	}
 	parts, err := readReports(flags.from)
@@ -104,18 +103,4 @@ func readReports(names []string) ([]reports.NamedReport, error) {
 		parts = append(parts, part)
 	}
 	return parts, nil
-}
-
-func addFlavorFlag(command *cobra.Command, flavor *string) {
-	command.Flags().StringVar(flavor, "junit-flavor", output.JUnitFlavors()[0],
-		"the `FORMAT` of junit.xml: portable, or for gitlab, github or testgrid")
-	setCompletion(command, "junit-flavor", completeOneOf(output.JUnitFlavors()...))
-}
-
-// checkFlavor checks the value of --junit-flavor.
-func checkFlavor(name string) error {
-	if known := output.JUnitFlavors(); !slices.Contains(known, name) {
-		return usageError("--junit-flavor is %q: want %s%s", name, joinOr(known), tree.DidYouMean(name, known))
-	}
-	return nil
 }

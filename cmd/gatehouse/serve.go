@@ -24,6 +24,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // serveFlags are the flags of gatehouse serve.
@@ -74,6 +75,9 @@ is removed when the server stops.`,
   gatehouse serve --data ~/.cache/demo --garbage-collector`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := (&target.Options{Name: target.FakeAPI}).Emulate(cmd.Flags()); err != nil {
+				return exitError{exitUsage, err}
+			}
 			if flags.kubeconfigOut == "" {
 				flags.kubeconfigOut = os.Getenv("KUBECONFIG_OUT")
 			}
@@ -115,7 +119,7 @@ is removed when the server stops.`,
 		"also serve workloads in apps/v1beta1, apps/v1beta2 and extensions/v1beta1, as Kubernetes did until v1.15")
 	set.StringToStringVar(&flags.runtimeConfig, "runtime-config", nil,
 		"enable or disable API versions, as a kube-apiserver does: `GROUP/VERSION=true|false`, or api/all=true")
-	addEmulationFlags(command)
+	target.AddEmulationFlags(set)
 	return command
 }
 

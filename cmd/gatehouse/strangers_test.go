@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
 
 // These tests give the commands files that a hostile pull request can contain.
@@ -407,7 +409,7 @@ func TestOutputHasNoCommands(t *testing.T) {
 	t.Parallel()
 	const name = `name: "###[error]a ##vso[task.a]b \e[2J \x7f \x9b \u202e"`
 	c := newCheckout(t, map[string]string{"a.yaml": strings.Replace(plainObject, "name: a", name, 1)})
-	for _, format := range outputs() {
+	for _, format := range output.Outputs() {
 		output, _ := c.command(t, "preflight a.yaml --output "+format).CombinedOutput() // the name is invalid
 		expectTexts(t, format, string(output), "task.a")
 		if found := regexp.MustCompile("##(vso)?\\[|[\x1b\x7f\u009b\u202e]").Find(output); found != nil {

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -41,13 +40,4 @@ func flagError(command *cobra.Command, err error) error {
 		}
 	})
 	return fmt.Errorf("%w%s", err, tree.DidYouMean("--"+unknown.GetSpecifiedName(), known))
-}
-
-// joinOr joins words for a sentence: "a, b or c".
-func joinOr(words []string) string {
-	last := len(words) - 1
-	if last == 0 {
-		return words[0]
-	}
-	return strings.Join(words[:last], ", ") + " or " + words[last]
 }

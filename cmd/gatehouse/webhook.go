@@ -112,12 +112,12 @@ func runWebhook(cmd *cobra.Command, flags webhookFlags) (err error) {
 		return err
 	}
 	defer flags.Sandbox.Close()
-	flags.Stdin, flags.Focus = cmd.InOrStdin(), flags.focus
-	flags.Reporting = flags.reporting(cmd, rerunLine(cmd, nil, "explain"))
+	flags.Stdin, flags.Focus = cmd.InOrStdin(), flags.shared.Focus
+	flags.Reporting = flags.reporting(cmd, nil, "explain")
 	if len(flags.Program) > 0 {
 		flags.Command = slices.Concat(flags.Command, []string{"--"}, flags.Program)
 	}
-	flags.Failures, flags.SaveFindings = flags.failures(), true
+	flags.Failures, flags.SaveFindings = flags.shared.Failures(), true
 	return flags.run(cmd, func(onStart func(reports.Report) error) (reports.Report, error) {
 		flags.OnStart = onStart
 		return webhook.Check(cmd.Context(), flags.Options)

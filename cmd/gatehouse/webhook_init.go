@@ -58,6 +58,6 @@ The command also writes the paths and the program to gatehouse.yaml. It replaces
 
 // lineAfterInit returns the command line of a run, with the flags that gatehouse.yaml cannot have.
 func lineAfterInit(cmd *cobra.Command) string {
-	words := commandLine(cmd, nil, "manifests", "tests", "samples", "container-paths", "target")
+	words := output.RerunLine(cmd.CommandPath(), cmd.Flags(), "manifests", "tests", "samples", "container-paths", "target")
 	return output.CommandLine(slices.DeleteFunc(words, func(word string) bool { return word == cmd.Name() }))
 }

@@ -22,7 +22,7 @@ type job struct {
 }
 
 var jobs = []job{
-	{name: "a conformance run, with all its processes", arguments: fixed("conformance")},
+	{name: "gatehouse conformance", arguments: fixed("conformance")},
 	{name: "a webhook check, with the Python example",
 		arguments: fixed("webhook", "--config", "suites/webhook/example/gatehouse.yaml"), status: 1},
 	{name: "50 webhook cases, with the Python example", arguments: webhookCases, isOnlyFake: true},

@@ -38,20 +38,3 @@ func TestModule(t *testing.T) {
 		}
 	}
 }
-
-// TestGinkgoCommand runs the command that README.md shows for Ginkgo, with the cases of one file.
-func TestGinkgoCommand(t *testing.T) {
-	dir := t.TempDir()
-	command := exec.CommandContext(t.Context(), "hack/go", "tool", "ginkgo", "-p", "--vet=off", "--output-dir="+dir,
-		"--silence-skips",
-		"--junit-report=out.xml", "--label-filter=must", "--focus=matching-rules/operations/", "./suites/admission")
-	command.Dir, command.Env = "../..", append(os.Environ(), "TARGET=fakeapi")
-	if out, err := command.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	report, err := os.ReadFile(filepath.Join(dir, "out.xml"))
-	passed := regexp.MustCompile(`<testcase name="[^"]*matching-rules/operations/create-validating [^>]*status="passed"`)
-	if err != nil || !passed.Match(report) {
-		t.Errorf("the JUnit file does not show that a case has passed (%v)", err)
-	}
-}

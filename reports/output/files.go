@@ -105,9 +105,7 @@ type Suite func(onStart func(unfinished reports.Report) error) (reports.Report, 
 func (f Files) Record(suite Suite) (*reports.Report, error) {
 	hasStarted := false
 	report, err := suite(func(unfinished reports.Report) error {
-		first := f
-		first.StepSummary = "" // the step summary is appended to, so it gets only the final report
-		err := first.Write(unfinished)
+		err := f.Begin(unfinished)
 		hasStarted = err == nil
 		return err
 	})
@@ -115,6 +113,30 @@ func (f Files) Record(suite Suite) (*reports.Report, error) {
 		return nil, err
 	}
 	return &report, errors.Join(err, f.Write(report))
+}
+
+// Begin writes the report of a run that has not ended.
+func (f Files) Begin(unfinished reports.Report) error {
+	if err := checkWritable(f.Dir); err != nil {
+		return err
+	}
+	f.StepSummary = "" // it is appended to, so it gets only the final report
+	return f.Write(unfinished)
+}
+
+// checkWritable returns one error for an unusable directory, instead of one for each file.
+func checkWritable(dir string) error {
+	if dir == "" {
+		return nil
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return fmt.Errorf("--out: %w", err)
+	}
+	probe, err := os.CreateTemp(dir, ".gatehouse-*")
+	if err != nil {
+		return fmt.Errorf("--out: %w", err)
+	}
+	return errors.Join(probe.Close(), os.Remove(probe.Name()))
 }
 
 // Remove removes the report files from a directory, so that they are not taken for the result of a run

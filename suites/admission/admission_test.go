@@ -1,8 +1,7 @@
-package admission_test
+package admission
 
 import (
 	"cmp"
-	"errors"
 	"maps"
 	"os"
 	"path"
@@ -10,36 +9,26 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/go-logr/logr"
 	"github.com/onsi/ginkgo/v2"
-	"k8s.io/klog/v2"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/suites/admission"
-	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// TestAdmission runs the conformance suite on the target that environment variables select: TARGET
-// is fakeapi, envtest or kubeconfig; KUBECONFIG, WEBHOOK_ADDRESS and YES=1 are like --kubeconfig,
-// --webhook-address and --yes of "gatehouse conformance". With -short, it runs one file of each area.
+// TestAdmission is the conformance suite. It has the flags of gatehouse conformance, as in
+//
+//	ginkgo -p ./suites/admission -- --target=envtest --out=/tmp/reports
+//
+// With -short, it runs one file of each area.
 func TestAdmission(t *testing.T) {
-	o := admission.Options{
-		Target: target.Options{
-			Name: cmp.Or(os.Getenv("TARGET"), target.FakeAPI), WebhookAddress: os.Getenv("WEBHOOK_ADDRESS"),
-		},
-		Confirm: func(string) error {
-			if os.Getenv("YES") == "" {
-				return errors.New("the cases create objects in the cluster of the current context: set YES=1 to allow that")
-			}
-			return nil
-		},
+	o, err := flags.Options(t.Context(), os.Stdin, os.Stderr)
+	if err != nil {
+		t.Fatal(err)
 	}
-	klog.SetLogger(logr.Discard()) // its messages are for operators of a cluster
-	o.Exact = o.Target.Name == target.FakeAPI
 	if testing.Short() {
-		o.Files = shortestFiles(t)
+		o.Selection.Focus, o.Exact = "^("+strings.Join(shortestFiles(t), "|")+")/", true
 	}
-	if err := admission.Specs(o); err != nil {
+	o.Progress = nil // Ginkgo shows it
+	if err := Specs(o, flags.Reports.Files()); err != nil {
 		t.Fatal(err)
 	}
 	ginkgo.RunSpecs(t, "Kubernetes admission")
@@ -54,7 +43,7 @@ func shortestFiles(t *testing.T) []string {
 	}
 	weight := map[string]int{}
 	for _, c := range set.Cases {
-		file := path.Dir(c.ID) + ".yaml"
+		file := path.Dir(c.ID)
 		if weight[file]++; strings.Contains(strings.Join(c.Behaviors, " "), ".cost") {
 			weight[file] += len(set.Cases)
 		}

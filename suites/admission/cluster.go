@@ -6,16 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/rest"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -32,30 +32,35 @@ func openCluster(options target.Options, out io.Writer) (target.Cluster, error) 
 
 // confirm says what the cases will create on an existing cluster, and calls Confirm. It does nothing
 // for other targets.
-func (o *Options) confirm(out io.Writer, cases []*format.LoadedCase) error {
-	if o.Target.Name != target.Kubeconfig {
+func (j *job) confirm(ctx context.Context) error {
+	if j.Target.Name != target.Kubeconfig {
 		return nil
 	}
-	if o.Confirm == nil {
+	if j.Confirm == nil {
 		return &reports.InputError{Err: errors.New("the cases create objects in an existing cluster: set Confirm")}
 	}
-	cluster, err := openCluster(o.Target, out)
+	out := cmp.Or(j.Progress, io.Discard)
+	cluster, err := openCluster(j.Target, out)
 	if err != nil {
 		return err
 	}
-	o.Target.Context = cluster.Context // even if the user changes the current context now
+	j.Target.Context = cluster.Context // even if the user changes the current context now
 	// The suite creates these kinds for all cases, for example to find out when changes take effect.
 	kinds := sets.New("Namespace", "ClusterRole", "ClusterRoleBinding",
 		"MutatingWebhookConfiguration", "MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding",
 		"ValidatingWebhookConfiguration", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding")
-	for _, c := range cases {
+	for _, c := range j.selected {
 		kinds.Insert(c.ClusterKinds...)
 	}
 	fmt.Fprintf(out, "The run creates namespaces with test objects, and may create these cluster-scoped kinds:\n"+
 		"  %s\nIt marks them with the label %s and deletes them again. Do not use a production cluster.\n"+
 		"If Pod Security restricts its own namespaces, it labels them as privileged.\n",
 		output.Escape(strings.Join(sets.List(kinds), "\n  ")), RunLabel)
-	return o.Confirm("Run the cases on this cluster?")
+	if err := j.Confirm("Run the cases on this cluster?"); err != nil || j.Progress == nil {
+		return err
+	}
+	showLeftovers(ctx, cluster.Config, progress.New(out))
+	return nil
 }
 
 // RunLabel is the label of the objects that a run creates in an existing cluster. Its value is the id
@@ -93,18 +98,17 @@ func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm
 }
 
 // showLeftovers says whether a cluster has objects of other runs.
-func showLeftovers(ctx context.Context, t runner.Target, progress display) {
-	leftovers, err := runner.FindLeftovers(ctx, t.RESTConfig(), "")
-	leftovers = slices.DeleteFunc(leftovers, func(left runner.Leftover) bool { return left.Run == t.Labels()[RunLabel] })
+func showLeftovers(ctx context.Context, config *rest.Config, shown *progress.Display) {
+	leftovers, err := runner.FindLeftovers(ctx, config, "")
 	runs := sets.New[string]()
 	for _, left := range leftovers {
 		runs.Insert(left.Run)
 	}
 	switch {
 	case err != nil:
-		progress.Print("warning: could not look for objects of earlier runs: " + err.Error())
+		shown.Print("warning: could not look for objects of earlier runs: " + err.Error())
 	case len(leftovers) > 0:
-		progress.Print(fmt.Sprintf("warning: the cluster has objects of other runs (%d, of %s); "+
+		shown.Print(fmt.Sprintf("warning: the cluster has objects of other runs (%d, of %s); "+
 			"when these runs have ended, remove them with gatehouse conformance cleanup",
 			len(leftovers), strings.Join(sets.List(runs), ", ")))
 	}

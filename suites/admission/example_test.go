@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log"
-	"os"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/admission"
@@ -13,14 +12,9 @@ import (
 
 // This example runs one case on fakeapi.
 func Example() {
-	report, err := admission.Run(context.Background(), admission.RunOptions{
-		Options: admission.Options{
-			Target: target.Options{Name: target.FakeAPI},
-			Files:  []string{"matching-rules/operations.yaml"},
-		},
-		Selection: reports.Selection{Focus: "/create-validating$"},
-		// With this argument, the main function of this program calls admission.RunWorker.
-		Worker: []string{os.Args[0], "worker"},
+	report, err := admission.Run(context.Background(), admission.Options{
+		Target:    target.Options{Name: target.FakeAPI},
+		Selection: reports.Selection{Focus: "^matching-rules/operations/create-validating$"},
 	})
 	if err != nil {
 		log.Fatal(err)

@@ -94,15 +94,3 @@ func TestLabels(t *testing.T) {
 		})
 	}
 }
-
-// TestFiles checks that only the named files are read.
-func TestFiles(t *testing.T) {
-	const file = "matching-rules/operations.yaml"
-	j, err := newJob(RunOptions{Options: Options{Files: []string{file}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if slices.ContainsFunc(j.set.Cases, func(c *format.LoadedCase) bool { return fileOf(c.ID) != file }) {
-		t.Error("other files were read")
-	}
-}

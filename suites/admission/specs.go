@@ -2,9 +2,7 @@ package admission
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"io"
+	"maps"
 	"slices"
 
 	"github.com/onsi/ginkgo/v2"
@@ -13,89 +11,121 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/admission/internal/remote"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/matchers"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // serialLabel is the label of cases that must not run at the same time as other cases.
 const serialLabel = "serial"
 
 // Specs adds the conformance suite to a Ginkgo suite: a table for each fixture file, with an entry for
-// each case. The text of an entry is the case's id and title; [Labels] lists the labels. Specs also adds
-// the suite's SynchronizedBeforeSuite and SynchronizedAfterSuite nodes, which start and stop the API
-// server. It returns an error if the fixtures are invalid, or if Confirm returns one.
-func Specs(o Options) error {
-	set, err := o.source().load(o.Files...)
+// each selected case. The text of an entry is the case's id and title, and [Labels] lists the labels.
+// The suite writes its reports to files, and fails exactly if gatehouse conformance would.
+//
+// Specs also adds the SynchronizedBeforeSuite and SynchronizedAfterSuite nodes, which start and stop the
+// API server. It returns a *reports.InputError for invalid options or fixtures, and the error of Confirm.
+func Specs(o Options, files output.Files) error {
+	j, err := newJob(o)
 	if err != nil {
-		return &reports.InputError{Err: err}
-	}
-	if err := o.confirm(io.Discard, set.Cases); err != nil {
 		return err
 	}
-	g := gomega.NewGomega(ginkgo.Fail)
-	groups := groupByServer(o.Target.Name, set.Cases)
-	var started []shared // only in the first process
-	servers := map[*format.LoadedCase]*runner.Server{}
-	ginkgo.SynchronizedBeforeSuite(func(ctx context.Context) []byte {
-		var handovers []remote.Handover
-		for _, cases := range groups {
-			t, err := share(ctx, o.Target, cases)
-			g.Expect(err).To(gomega.Succeed())
-			started, handovers = append(started, t), append(handovers, t.owner.Handover())
-		}
-		data, err := json.Marshal(handovers)
-		g.Expect(err).To(gomega.Succeed())
-		return data
-	}, func(data []byte) {
-		var handovers []remote.Handover
-		g.Expect(json.Unmarshal(data, &handovers)).To(gomega.Succeed())
-		for i, handover := range handovers {
-			server, disconnect, err := connect(handover, o.Exact)
-			g.Expect(err).To(gomega.Succeed())
-			ginkgo.DeferCleanup(disconnect)
-			for _, c := range groups[i] {
-				servers[c] = server
-			}
-		}
-	})
-	ginkgo.SynchronizedAfterSuite(func() {}, func() {
-		var err error
-		for _, t := range started {
-			err = errors.Join(err, t.close())
-		}
-		g.Expect(err).To(gomega.Succeed())
-	})
-	describe(set, func(ctx context.Context, c *format.LoadedCase) {
-		assert(runner.RunWithRetry(ctx, servers[c], c))
-	})
-	ginkgo.ReportAfterSuite("cases executed", func(report ginkgo.Report) {
-		specs := report.SpecReports.WithLeafNodeType(types.NodeTypeIt)
-		if !report.SuiteConfig.DryRun && specs.CountWithState(types.SpecStatePassed|types.SpecStateFailureStates) == 0 {
-			ginkgo.Fail("no case was executed")
-		}
-	})
+	if err := j.confirm(context.Background()); err != nil {
+		return err
+	}
+	s := &suite{job: j, files: files, gomega: gomega.NewGomega(ginkgo.Fail)}
+	ginkgo.ReportBeforeSuite(func(ginkgo.Report) { mustSucceed(j.begin(files)) })
+	ginkgo.SynchronizedBeforeSuite(s.start, s.join)
+	s.addTables()
+	ginkgo.SynchronizedAfterSuite(s.leave, s.stop)
+	ginkgo.ReportAfterSuite("verdict", s.conclude)
 	return nil
 }
 
-// describe adds a table for each fixture file to Ginkgo's tree. Its entries call run.
-func describe(set *format.Set, run func(context.Context, *format.LoadedCase)) {
-	var files []string
+// suite is the state of one of Ginkgo's processes.
+type suite struct {
+	*job
+	files   output.Files
+	gomega  gomega.Gomega
+	servers *servers // nil until they have started
+}
+
+// addTables adds a table for each fixture file.
+func (s *suite) addTables() {
 	entries := map[string][]ginkgo.TableEntry{}
-	for _, c := range set.Cases {
-		args := []any{types.NewCustomCodeLocation(c.Position.String()),
-			ginkgo.Label(labelsOf(set.BehaviorList, c)...), c}
-		if c.Serial {
-			args = append(args, ginkgo.Serial)
+	for _, c := range s.selected {
+		file := c.Position.File
+		args := []any{
+			c, types.CodeLocation{FileName: file, LineNumber: c.Position.Line},
+			ginkgo.Label(labelsOf(s.set.BehaviorList, c)...),
 		}
-		file := fileOf(c.ID)
-		if entries[file] == nil {
-			files = append(files, file)
+		if c.Serial && s.sharesServer() {
+			args = append(args, ginkgo.Serial)
 		}
 		entries[file] = append(entries[file], ginkgo.Entry(c.ID+" "+c.Title, args...))
 	}
-	for _, file := range files {
-		ginkgo.DescribeTable(file, run, entries[file])
+	for _, file := range slices.Sorted(maps.Keys(entries)) {
+		ginkgo.DescribeTable(file, types.CodeLocation{FileName: file, LineNumber: 1}, s.runCase, entries[file])
+	}
+}
+
+// runCase is the body of each spec.
+func (s *suite) runCase(ctx context.Context, c *format.LoadedCase) {
+	result, fatal := runner.RunWithRetry(ctx, s.servers.runners[c], c)
+	addToReport(result)
+	switch {
+	case fatal != nil:
+		ginkgo.AbortSuite(output.Escape(fatal.Error()))
+	case result.Outcome == reports.NotRun, result.Outcome == reports.KnownFault, result.Outcome == reports.Optional:
+		ginkgo.Skip(output.Escape(result.Reason))
+	case result.Outcome == reports.Fail && driver.Accepts(s.Reporting, result):
+		ginkgo.Skip("the baseline accepts the failure")
+	}
+	s.gomega.Expect(result).To(matchers.HavePassed())
+}
+
+// sharesServer reports whether all processes use one API server.
+func (s *suite) sharesServer() bool { return s.Target.Name == target.Kubeconfig }
+
+// start opens the servers of the first process, and returns what the others need to join it.
+func (s *suite) start(ctx context.Context) []byte {
+	var err error
+	s.servers, err = s.openServers(ctx)
+	mustSucceed(err)
+	return []byte(s.servers.target.Labels()[RunLabel])
+}
+
+// join opens the servers of the other processes.
+func (s *suite) join(ctx context.Context, run []byte) {
+	if s.servers != nil {
+		return
+	}
+	var err error
+	s.Target.Run = string(run)
+	s.servers, err = s.openServers(ctx)
+	mustSucceed(err)
+}
+
+// leave closes the servers of the other processes.
+func (s *suite) leave() {
+	if ginkgo.GinkgoParallelProcess() > 1 {
+		s.stop()
+	}
+}
+
+// stop closes the servers. The first process calls it last, and thereby removes the objects of the run.
+func (s *suite) stop() {
+	if s.servers != nil {
+		mustSucceed(s.servers.close())
+	}
+}
+
+// mustSucceed fails a node of the suite with only the text of an error, which the reports get too.
+func mustSucceed(err error) {
+	if err != nil {
+		ginkgo.Fail(output.Escape(err.Error()), 1)
 	}
 }
 
@@ -117,17 +147,4 @@ func labelsOf(listed *format.BehaviorList, c *format.LoadedCase) []string {
 	}
 	slices.Sort(labels)
 	return slices.Compact(labels)
-}
-
-// assert ends the running spec according to the results of runner.RunWithRetry.
-func assert(result reports.Case, dead error) {
-	switch {
-	case dead != nil:
-		ginkgo.AbortSuite(dead.Error())
-	case result.Outcome == reports.NotRun:
-		ginkgo.Skip(result.Reason)
-	case result.Outcome == reports.KnownFault, result.Outcome == reports.Optional:
-		ginkgo.Skip(result.Reason)
-	}
-	gomega.NewGomega(ginkgo.Fail).Expect(result).To(matchers.HavePassed())
 }

@@ -58,13 +58,9 @@ type Options struct {
 // tables are invalid. Any other error means that the environment failed or that ctx is done; if the run had
 // started by then, the report has the results so far.
 func Test(ctx context.Context, o Options) (reports.Report, error) {
-	const maxNames = 2
 	j := newJob(o)
-	return driver.Run(ctx, driver.Options{
-		Name: j.command() + " test", Subject: reports.Some(o.Paths, maxNames), Unit: reports.KindCase,
-		Selection: reports.Selection{Focus: o.Focus}, Reporting: o.Reporting,
-		Target: j.Target.Name,
-	}, driver.Job{Read: j.read, Run: j.test, WouldFind: j.wouldFind})
+	test := func(ctx context.Context, result *reports.Result) error { return newRun(j).finish(ctx, result) }
+	return driver.Run(ctx, j.driverOptions(), driver.Job{Read: j.read, Run: test, WouldFind: j.wouldFind})
 }
 
 // Rules returns the rules of Test.
@@ -140,16 +136,12 @@ func (j *job) command() string {
 	return "policy"
 }
 
-// test runs the job, and adds what it finds to a result.
-func (j *job) test(ctx context.Context, result *reports.Result) error {
-	r := newRun(j)
-	defer r.shown.End()
-	err := cmp.Or(r.runAll(ctx), ctx.Err())
-	if err == nil && j.Focus == "" {
-		err = r.validateUntested(ctx)
+func (j *job) driverOptions() driver.Options {
+	const maxNames = 2
+	return driver.Options{
+		Name: j.command() + " test", Subject: reports.Some(j.Paths, maxNames), Unit: reports.KindCase,
+		Selection: reports.Selection{Focus: j.Focus}, Reporting: j.Reporting, Target: j.Target.Name,
 	}
-	r.report(result, err == nil)
-	return err
 }
 
 // wouldFind reports whether the run would have found a key of the baseline. A case that fails

@@ -14,7 +14,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
-	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/installer"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -152,7 +152,7 @@ func (r *run) listTested(list *reports.Checklist) {
 				Remedy: "Add a case that it matches.",
 			})
 		}
-		if item.Requests > 0 && server.HasConversionWebhook(m) {
+		if item.Requests > 0 && installer.HasConversionWebhook(m) {
 			conversion := reports.Item{Kind: reports.KindWebhook, Name: m.GetName() + " (conversion)",
 				Position: m.Position}
 			list.Add(conversion, reports.Gap{Reason: "the versions are tested without conversion", Remedy: seeWebhook})

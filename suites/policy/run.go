@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,11 +23,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/installer"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
-	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -55,6 +55,8 @@ type run struct {
 type group struct {
 	tables   []*tables.Table
 	warnings []warning
+	// rejected has the errors of the manifests that the API server rejects.
+	rejected []*manifest.InvalidError
 	// linted has the error of rules.Linter for each manifest that it has checked.
 	linted map[*manifest.Object]error
 }
@@ -64,7 +66,7 @@ func (g *group) manifests() []*manifest.Object { return sharedOf(g.tables[0]) }
 
 func sharedOf(table *tables.Table) []*manifest.Object {
 	return slices.DeleteFunc(slices.Clone(table.Manifests), func(m *manifest.Object) bool {
-		return !server.IsShared(m)
+		return !installer.IsShared(m)
 	})
 }
 
@@ -90,16 +92,26 @@ func newRun(j *job) *run {
 	return r
 }
 
-// runAll runs the groups: on fakeapi at the same time, and on envtest one after the other on one server.
-func (r *run) runAll(ctx context.Context) (err error) {
-	first := server.Server{Options: r.Target}
-	first.Options.Needs = target.Needs(casesOf(r.selected))
-	if first.Options.Needs.Has(format.NeedHooks) {
-		if first.Webhooks, err = webhookserver.NewPool("127.0.0.1"); err != nil {
-			return err
-		}
-		defer func() { err = errors.Join(err, first.Webhooks.Close()) }()
+// finish runs the cases that have not run, checks the manifests, and adds all that was found to a result.
+func (r *run) finish(ctx context.Context, result *reports.Result) error {
+	defer r.shown.End()
+	err := cmp.Or(r.runAll(ctx), ctx.Err())
+	if err == nil && r.Focus == "" {
+		err = r.validateUntested(ctx)
 	}
+	r.report(result, err == nil)
+	return err
+}
+
+// newInstaller returns an Installer for the selected cases. The caller must call Stop.
+func (r *run) newInstaller() *installer.Installer {
+	options := r.Target
+	options.Needs = target.Needs(casesOf(r.selected))
+	return &installer.Installer{Options: options}
+}
+
+// runAll runs the groups: on fakeapi at the same time, and on envtest one after the other on one server.
+func (r *run) runAll(ctx context.Context) error {
 	workers, next := 1, make(chan *group, len(r.groups))
 	if r.Target.Name == target.FakeAPI {
 		workers = runtime.GOMAXPROCS(0)
@@ -112,10 +124,10 @@ func (r *run) runAll(ctx context.Context) (err error) {
 	for range workers {
 		all.Go(func() (err error) {
 			defer utilruntime.HandleCrash()
-			s := first
+			s := r.newInstaller()
 			defer func() { err = errors.Join(err, s.Stop()) }()
 			for g := range next {
-				if err := r.runGroup(ctx, &s, g); err != nil {
+				if err := r.runGroup(ctx, s, g); err != nil {
 					return err
 				}
 			}
@@ -126,45 +138,66 @@ func (r *run) runAll(ctx context.Context) (err error) {
 }
 
 // runGroup runs the cases of a group, and then checks its manifests.
-func (r *run) runGroup(ctx context.Context, s *server.Server, g *group) error {
-	if ctx.Err() != nil {
+func (r *run) runGroup(ctx context.Context, s *installer.Installer, g *group) error {
+	defer r.Sandbox.Begin("the manifests of " + g.tables[0].Path)()
+	for _, c := range casesOf(g.tables) {
+		if ctx.Err() != nil {
+			return nil
+		}
+		if r.resultOf(c).ID != "" { // its spec has run it
+			continue
+		}
+		if err := r.installAndRun(ctx, s, g, c); err != nil {
+			return err
+		}
+		r.progress()
+	}
+	if r.Target.Name != target.FakeAPI || len(g.rejected) > 0 {
 		return nil
 	}
-	defer r.Sandbox.Begin("the manifests of " + g.tables[0].Path)()
-	rejected, err := manifest.Extract[*manifest.InvalidError](s.Install(ctx, g.manifests()))
-	if err != nil {
+	if err := r.install(ctx, s, g); err != nil {
 		return err
 	}
-	r.locked(func() { r.info, r.invalid = s.Target.Info(), append(r.invalid, rejected...) })
-	for _, table := range g.tables {
-		for _, c := range table.Cases {
-			if ctx.Err() != nil {
-				return nil
-			}
-			var result reports.Case
-			if len(rejected) > 0 {
-				result = withoutManifest(c, rejected[0])
-			} else {
-				result, err = r.runCase(ctx, s, g, c)
-			}
-			r.locked(func() { r.results[c.ID] = result })
-			if err == nil && s.Runner.HasChangedOthers() {
-				err = s.Install(ctx, g.manifests())
-			}
-			if err != nil {
-				return err
-			}
-			r.progress()
-		}
+	return r.lint(ctx, s, g)
+}
+
+// install installs the manifests of a group, unless the server has them.
+func (r *run) install(ctx context.Context, s *installer.Installer, g *group) (err error) {
+	if s.Has(g.manifests()) {
+		return nil
 	}
-	if _, records := s.Target.(runner.DecisionRecorder); records && len(rejected) == 0 {
-		return r.lint(ctx, s, g)
+	if g.rejected, err = manifest.Extract[*manifest.InvalidError](s.Install(ctx, g.manifests())); err != nil {
+		return err
 	}
+	r.locked(func() { r.info, r.invalid = s.Target.Info(), append(r.invalid, g.rejected...) })
 	return nil
 }
 
+// installAndRun runs a case with the manifests of its group, and keeps its result.
+func (r *run) installAndRun(ctx context.Context, s *installer.Installer, g *group, c *format.LoadedCase) error {
+	err := r.install(ctx, s, g)
+	if err != nil {
+		return err
+	}
+	var result reports.Case
+	if len(g.rejected) > 0 {
+		result = withoutManifest(c, g.rejected[0])
+	} else {
+		result, err = r.runCase(ctx, s, g, c)
+	}
+	r.locked(func() { r.results[c.ID] = result })
+	return err
+}
+
+// resultOf returns the result of a case, or the zero value if it has not run.
+func (r *run) resultOf(c *format.LoadedCase) reports.Case {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.results[c.ID]
+}
+
 // runCase runs a case, and adds the decisions of policies to its result.
-func (r *run) runCase(ctx context.Context, s *server.Server, g *group, c *format.LoadedCase) (reports.Case, error) {
+func (r *run) runCase(ctx context.Context, s *installer.Installer, g *group, c *format.LoadedCase) (reports.Case, error) {
 	defer r.Sandbox.Begin("the case " + c.ID)()
 	var answered []reports.Step
 	s.Runner.OnAnswer = func(_ string, step reports.Step) { answered = append(answered, step) }
@@ -273,7 +306,7 @@ func withoutManifest(c *format.LoadedCase, rejected *manifest.InvalidError) repo
 
 // validateUntested asks an API server about the policies and the CRDs that no case has installed.
 func (r *run) validateUntested(ctx context.Context) (err error) {
-	s := server.Server{Options: r.Target}
+	s := installer.Installer{Options: r.Target}
 	defer func() { err = errors.Join(err, s.Stop()) }()
 	for _, m := range r.tested() {
 		hasIt := func(g *group) bool { return slices.Contains(g.manifests(), m) }

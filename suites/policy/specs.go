@@ -1,61 +1,75 @@
 package policy
 
 import (
-	"bytes"
-	"slices"
+	"context"
 	"strings"
 
 	"github.com/onsi/ginkgo/v2"
+	"github.com/onsi/ginkgo/v2/types"
 	"github.com/onsi/gomega"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/matchers"
 )
 
-// Specs adds a container to a Ginkgo suite. It has a table for each table of the options, with an entry for
-// each case, and a last spec that fails exactly if gatehouse policy test would. That spec shows the
-// warnings and the gaps. Test runs once, before the first spec. Specs returns true, as Describe does.
+// Specs adds a container to a Ginkgo suite. It has a table for each table of the options, with an entry that
+// runs each case, and a last spec that fails exactly if gatehouse policy test would. That spec runs the cases
+// that a filter has left out, and shows the warnings and the gaps. Specs returns true, as Describe does.
 func Specs(o Options) bool {
 	return ginkgo.Describe("policies", ginkgo.Ordered, ginkgo.ContinueOnFailure, func() {
 		j := newJob(o)
-		if o.Stdin != nil { // it can be read only once
-			data, _ := manifest.ReadAll(o.Stdin, manifest.MaxFile) // Test reports that the manifests are missing
-			j.Stdin, o.Stdin = bytes.NewReader(data), bytes.NewReader(data)
+		err := j.read(nil)
+		steps := driver.Job{Read: func(*reports.Baseline) error { return err }, WouldFind: j.wouldFind}
+		if err == nil {
+			r := newRun(j)
+			r.addTables()
+			steps.Run = r.finish
 		}
-		_ = j.read(nil) // Test reports the error
-		var report reports.Report
-		expect := gomega.NewGomega(ginkgo.Fail).Expect
-		ginkgo.BeforeAll(func(ctx ginkgo.SpecContext) {
-			var err error
-			if report, err = Test(ctx, o); err != nil {
-				ginkgo.Fail(output.Escape(err.Error()))
-			}
-		})
-		for _, table := range j.selected {
+		ginkgo.It("verdict", func(ctx context.Context) { assertVerdict(driver.Run(ctx, j.driverOptions(), steps)) })
+	})
+}
+
+// addTables adds a spec for each selected case.
+func (r *run) addTables() {
+	s := r.newInstaller()
+	expect := gomega.NewGomega(ginkgo.Fail).Expect
+	ginkgo.AfterAll(func() { expect(s.Stop()).To(gomega.Succeed()) })
+	runCase := func(ctx context.Context, g *group, c *format.LoadedCase) {
+		if err := r.installAndRun(ctx, s, g, c); err != nil {
+			ginkgo.Fail(output.Escape(err.Error()))
+		}
+		result := r.resultOf(c)
+		switch {
+		case result.Outcome == reports.NotRun:
+			ginkgo.Skip(output.Escape(result.NotRunReason()))
+		case result.Outcome == reports.Fail && driver.Accepts(r.Reporting, result):
+			ginkgo.Skip("the baseline accepts the failure")
+		}
+		expect(result).To(matchers.HavePassed())
+	}
+	for _, g := range r.groups {
+		for _, table := range g.tables {
 			var entries []ginkgo.TableEntry
 			for _, c := range table.Cases {
-				entries = append(entries, ginkgo.Entry(c.ID, c.ID))
+				location := types.CodeLocation{FileName: c.Position.File, LineNumber: c.Position.Line}
+				entries = append(entries, ginkgo.Entry(c.ID, location, g, c))
 			}
-			ginkgo.DescribeTable(table.Path, func(id string) {
-				result := report.Case(id)
-				isAccepted := func(f reports.Finding) bool { return f.Case == id && f.Accepted != "" }
-				if result.Outcome == reports.NotRun {
-					ginkgo.Skip(output.Escape(result.NotRunReason()))
-				} else if slices.ContainsFunc(report.Findings, isAccepted) {
-					ginkgo.Skip("the baseline accepts the failure")
-				}
-				expect(*result).To(matchers.HavePassed())
-			}, entries)
+			ginkgo.DescribeTable(table.Path, runCase, entries)
 		}
-		ginkgo.It("verdict", func() {
-			var text strings.Builder
-			_ = output.WriteText(&text, report, reports.TextOptions{}) // a Builder returns no errors
-			if report.ExitStatus != 0 {
-				ginkgo.Fail(text.String())
-			}
-			ginkgo.AddReportEntry("verdict", text.String())
-		})
-	})
+	}
+}
+
+func assertVerdict(report reports.Report, err error) {
+	if err != nil {
+		ginkgo.Fail(output.Escape(err.Error()))
+	}
+	var text strings.Builder
+	_ = output.WriteText(&text, report, reports.TextOptions{}) // a Builder returns no errors
+	if report.ExitStatus != 0 {
+		ginkgo.Fail(text.String())
+	}
+	ginkgo.AddReportEntry("verdict", text.String())
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
-	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/server"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/installer"
 )
 
 // warning is a finding with its rule.
@@ -29,7 +29,7 @@ type warning struct {
 }
 
 // lint checks the manifests of a group.
-func (r *run) lint(ctx context.Context, s *server.Server, g *group) error {
+func (r *run) lint(ctx context.Context, s *installer.Installer, g *group) error {
 	c, err := client.New(s.Target.RESTConfig())
 	if err != nil {
 		return err

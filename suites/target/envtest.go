@@ -26,6 +26,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 )
 
@@ -187,7 +188,7 @@ func (t *envtestTarget) connect() error {
 	if err != nil {
 		return fmt.Errorf("create a user of the control plane: %w", err)
 	}
-	if t.prober, err = newProber(user.Config(), newRunID(), t.info); err != nil {
+	if t.prober, err = newProber(user.Config(), runner.NewRunID(), t.info); err != nil {
 		return err
 	}
 	client, err := discovery.NewDiscoveryClientForConfig(t.admin)
@@ -263,6 +264,8 @@ func (t *envtestTarget) Abilities() sets.Set[format.Need] {
 }
 
 func (t *envtestTarget) WebhookAddress() string { return "127.0.0.1" }
+
+func (t *envtestTarget) IsExistingCluster() bool { return false }
 
 func (t *envtestTarget) Labels() map[string]string { return nil }
 

@@ -107,6 +107,8 @@ func (t *fakeTarget) Abilities() sets.Set[format.Need] {
 
 func (t *fakeTarget) WebhookAddress() string { return "127.0.0.1" }
 
+func (t *fakeTarget) IsExistingCluster() bool { return false }
+
 func (t *fakeTarget) Labels() map[string]string { return nil }
 
 // WaitUntilEffective does nothing: fakeapi applies every write before it answers.

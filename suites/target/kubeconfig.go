@@ -10,7 +10,6 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	utilrand "k8s.io/apimachinery/pkg/util/rand"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/version"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
@@ -30,6 +29,7 @@ type clusterTarget struct {
 	info           reports.TargetInfo
 	can            sets.Set[format.Need]
 	webhookAddress string
+	isShared       bool // see Options.Run
 }
 
 // Cluster is an existing cluster in a kubeconfig file.
@@ -57,9 +57,6 @@ func LoadKubeconfig(options Options) (Cluster, error) {
 	file, err := loader.RawConfig()
 	return Cluster{Context: cmp.Or(options.Context, file.CurrentContext), Config: unthrottled(config)}, err
 }
-
-// newRunID returns a value for runner.RunLabel.
-func newRunID() string { return utilrand.String(8) }
 
 func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) {
 	defer func() {
@@ -97,7 +94,7 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 	}
 	info := describe(Kubeconfig, served)
 	info.Server = config.Host
-	prober, err := newProber(config, newRunID(), info)
+	prober, err := newProber(config, cmp.Or(options.Run, runner.NewRunID()), info)
 	if err != nil {
 		return nil, err
 	}
@@ -107,6 +104,7 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 		info:           info,
 		can:            can,
 		webhookAddress: options.WebhookAddress,
+		isShared:       options.Run != "",
 	}
 	if err := t.tryOut(ctx, client, options); err != nil {
 		return nil, errors.Join(err, t.Stop())
@@ -115,7 +113,7 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 }
 
 // findAbilities finds out what a cluster supports. It looks for objects that controllers create,
-// for nodes and for API versions.
+// and for API versions.
 func findAbilities(
 	ctx context.Context, client kubernetes.Interface, options Options,
 ) (sets.Set[format.Need], error) {
@@ -188,6 +186,8 @@ func (t *clusterTarget) Abilities() sets.Set[format.Need] { return t.can.Clone()
 
 func (t *clusterTarget) WebhookAddress() string { return t.webhookAddress }
 
+func (t *clusterTarget) IsExistingCluster() bool { return true }
+
 func (t *clusterTarget) Labels() map[string]string { return maps.Clone(t.labels) }
 
 func (t *clusterTarget) AuditEvents(context.Context, string) ([]auditv1.Event, error) {
@@ -209,10 +209,8 @@ func (t *clusterTarget) Logs() string { return "" }
 // Stop deletes the objects of the run: the sentinels, and those of cases that could not clean up.
 func (t *clusterTarget) Stop() error {
 	t.prober.close()
-	ctx := context.Background() // each request has a timeout
-	leftovers, err := runner.FindLeftovers(ctx, t.config, t.labels[runner.RunLabel])
-	if err := errors.Join(err, runner.RemoveLeftovers(ctx, t.config, leftovers)); err != nil {
-		return fmt.Errorf("objects of the run may remain; gatehouse conformance cleanup removes them: %w", err)
+	if t.isShared {
+		return nil
 	}
-	return nil
+	return runner.RemoveRun(t.config, t.labels[runner.RunLabel])
 }

@@ -51,6 +51,9 @@ type Options struct {
 	WebhookAddress string
 	// NamespaceLabels are added to all namespaces that a run creates in the cluster. Each is KEY=VALUE.
 	NamespaceLabels []string
+	// Run, if not empty, is the id of the run that another target has begun on the cluster. Only the Stop
+	// of that target removes the objects of the run.
+	Run string
 
 	// Assets is the directory of kube-apiserver, etcd and kube-controller-manager for Envtest;
 	// empty means KUBEBUILDER_ASSETS if that is set, otherwise the directory that `make

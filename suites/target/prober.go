@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	utilrand "k8s.io/apimachinery/pkg/util/rand"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/discovery/cached/memory"
@@ -95,7 +96,7 @@ func newProber(config *rest.Config, run string, server reports.TargetInfo) (*pro
 		// The server calls webhooks of different configurations in the order of their names. The
 		// name starts with a digit, so that a sentinel rejects the dry-run request before other
 		// webhooks are called.
-		name:   "0-gatehouse-settle-" + run,
+		name:   "0-gatehouse-settle-" + utilrand.String(8),
 		labels: runner.RunLabels(run),
 		ctx:    ctx,
 		cancel: cancel,

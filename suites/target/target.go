@@ -25,8 +25,9 @@ type Target interface {
 	// machine, as HOST, HOST:PORT or HOST:FIRST-LAST. It is
 	// empty if the API server cannot call them.
 	WebhookAddress() string
-	// Labels returns the labels of the objects that this run creates. It returns nil
-	// for a server that ends with the run.
+	// IsExistingCluster reports whether the server has an owner, and outlives the run.
+	IsExistingCluster() bool
+	// Labels returns the labels of the objects that this run creates. Only an existing cluster needs any.
 	Labels() map[string]string
 	// WaitUntilEffective waits until all earlier writes to objects of these resources are in effect
 	// for admission and authorization. It supports the configurations, policies and bindings of

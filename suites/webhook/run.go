@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/onsi/ginkgo/v2"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 )
 
 // Run checks a webhook in a Go test and returns the report. The test fails exactly if gatehouse webhook
@@ -107,21 +107,11 @@ func (s *suite) assertCase(ctx context.Context, t testing.TB, c *format.LoadedCa
 	switch result := s.runCase(ctx, c); {
 	case result.Outcome == reports.NotRun || s.gapOf(c).Reason != "":
 		t.Skip("not checked: " + output.Escape(cmp.Or(s.gapOf(c).Reason, result.NotRunReason())))
-	case result.Outcome == reports.Fail && s.isAccepted(result):
+	case result.Outcome == reports.Fail && driver.Accepts(s.Reporting, result):
 		t.Skip("the baseline accepts the failure")
 	case result.Outcome != reports.Pass:
 		t.Error(output.Describe(result))
 	}
-}
-
-// isAccepted reports whether the baseline accepts a case that has failed.
-func (s *suite) isAccepted(failed reports.Case) bool {
-	const isWritten = false
-	result := reports.Result{Start: time.Now()}
-	result.AddCases([]reports.Case{failed})
-	baseline, _ := reports.ReadBaseline(s.Baseline, isWritten) // the verdict reports the error
-	_ = baseline.Apply(&result, func(string) bool { return false })
-	return s.WriteBaseline || result.Findings[0].Accepted != ""
 }
 
 // assertRule fails a test if a finding of a rule fails the run, and skips it if the rule was not checked.

@@ -35,7 +35,9 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 		p.Lines(0, layout.EvidenceText(e, layout.AllLines))
 	}
 	var notes [][]layout.Entry
-	entries := layout.Entries(r)
+	entries := slices.DeleteFunc(layout.Entries(r), func(e layout.Entry) bool {
+		return o.OmitsCases && e.Result != nil && (e.Label == layout.Failure || e.Label == layout.Error)
+	})
 	if !p.All {
 		entries = layout.ByCause(entries)
 	}

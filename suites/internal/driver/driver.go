@@ -45,7 +45,7 @@ type Job struct {
 // another mistake in the input, Run returns a *reports.InputError. Any other error means that the
 // environment failed or that ctx is done; if OnStart was called, the report has the findings so far.
 func Run(ctx context.Context, o Options, job Job) (reports.Report, error) {
-	result := begin(o)
+	result := Unfinished(o)
 	baseline, baselineErr := reports.ReadBaseline(o.Baseline, o.WriteBaseline)
 	var err error
 	if job.Read != nil {
@@ -87,8 +87,8 @@ func Run(ctx context.Context, o Options, job Job) (reports.Report, error) {
 	return reports.New(result), err
 }
 
-// begin returns the result of a run that starts now, and has not ended.
-func begin(o Options) reports.Result {
+// Unfinished returns the result of a run that starts now, and has not ended.
+func Unfinished(o Options) reports.Result {
 	now := time.Now()
 	r := reports.Result{
 		Name: o.Name, Subject: o.Subject, Unit: o.Unit, Selection: o.Selection, Strict: o.Strict, Command: o.Command,
@@ -98,6 +98,16 @@ func begin(o Options) reports.Result {
 		r.Suite = info.Main.Version
 	}
 	return r
+}
+
+// Accepts reports whether the baseline accepts a case that has failed.
+func Accepts(o reports.Reporting, failed reports.Case) bool {
+	const isWritten = false
+	result := reports.Result{Start: time.Now()}
+	result.AddCases([]reports.Case{failed})
+	baseline, _ := reports.ReadBaseline(o.Baseline, isWritten) // Run reports the error
+	_ = baseline.Apply(&result, func(string) bool { return false })
+	return o.WriteBaseline || result.Findings[0].Accepted != ""
 }
 
 // AddInvalid adds a failure for each manifest that cannot be read or installed, unless the result has it.

@@ -21,9 +21,6 @@ import (
 type Group struct {
 	// Dir is a directory that only this user can read. It is removed when the processes end.
 	Dir string
-	// Foreground lets commands read from the terminal and get its signals, such as Ctrl-C. They stay
-	// in the process group of this process, so their descendants are found only on Linux.
-	Foreground bool
 
 	guard     *guard // nil if the system has no shell
 	processes []*Process

@@ -15,9 +15,9 @@ type guard struct{}
 
 func startGuard(string) (*guard, error) { return nil, nil }
 
-func (*guard) adopt(*exec.Cmd, bool) {}
-func (*guard) terminateAll()         {}
-func (*guard) killAll()              {}
+func (*guard) adopt(*exec.Cmd) {}
+func (*guard) terminateAll()   {}
+func (*guard) killAll()        {}
 
 // Wrap returns the program unchanged.
 func (*Group) Wrap(program string) (string, error) { return program, nil }

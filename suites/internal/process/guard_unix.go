@@ -69,11 +69,9 @@ func startGuard(dir string) (*guard, error) {
 }
 
 // adopt makes a command start as a member of the group.
-func (g *guard) adopt(cmd *exec.Cmd, foreground bool) {
+func (g *guard) adopt(cmd *exec.Cmd) {
 	cmd.Env = append(cmd.Environ(), g.marker)
-	if !foreground {
-		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: g.cmd.Process.Pid}
-	}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: g.cmd.Process.Pid}
 }
 
 // terminateAll asks all members of the process group to end.

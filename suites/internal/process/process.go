@@ -40,7 +40,7 @@ func (g *Group) Start(cmd *exec.Cmd) (*Process, error) {
 		cmd.Stdout = writer
 	}
 	if g.guard != nil {
-		g.guard.adopt(cmd, g.Foreground)
+		g.guard.adopt(cmd)
 	}
 	if err := cmd.Start(); err != nil {
 		return nil, errors.Join(err, reader.Close())

@@ -285,7 +285,7 @@ behaviors:
 - {id: fuzz.found, area: fuzz-found, statement: It is as in k8s.io/apiserver., level: must, kind: observed, sources: [x], api: [v1]}
 `
 		files := fstest.MapFS{"behaviors.yaml": {Data: []byte(listed)}, "fuzz-found/found.yaml": {Data: []byte(text)}}
-		if _, err := format.Load(files, format.Options{}); err != nil {
+		if _, err := format.Load(files, ""); err != nil {
 			t.Fatalf("seed %d: %v\n%s", seed, err, text)
 		}
 	}

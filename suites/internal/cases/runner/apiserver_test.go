@@ -37,7 +37,7 @@ faults: [{id: bug, symptom: It is not so., issue: x, fixed: [1.35.0], absentOn: 
 `)},
 		"area/file.yaml": {Data: []byte("title: it is so\n" + strings.TrimPrefix(text, "\n") +
 			"\nbehaviors: [webhook.x]\ncases: [{name: one}]\n")},
-	}, format.Options{})
+	}, "fixtures")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -218,6 +218,7 @@ func (f *fakeTarget) Info() reports.TargetInfo {
 }
 func (f *fakeTarget) RESTConfig() *rest.Config      { return rest.CopyConfig(f.config) }
 func (f *fakeTarget) WebhookAddress() string        { return "" }
+func (f *fakeTarget) IsExistingCluster() bool       { return false }
 func (f *fakeTarget) Labels() map[string]string     { return nil }
 func (f *fakeTarget) Restart(context.Context) error { return nil }
 func (f *fakeTarget) Explain(auditID string) string { return "decided on " + auditID }

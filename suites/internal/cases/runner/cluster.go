@@ -27,7 +27,7 @@ import (
 // whyPrevented returns how the setup of an existing cluster has caused the failures or the error of a case. The
 // reason is empty if it has not. It may delete the policies and the webhook configurations of the case.
 func (r *run) whyPrevented(ctx context.Context, err error) (reports.NotRunCause, string) {
-	if r.server.target.Labels() == nil || errors.Is(err, errCannotWait) {
+	if !r.server.target.IsExistingCluster() || errors.Is(err, errCannotWait) {
 		return "", ""
 	}
 	missing, isMissing := errors.AsType[*client.NotServedError](err)

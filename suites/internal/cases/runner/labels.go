@@ -6,11 +6,15 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
+	utilrand "k8s.io/apimachinery/pkg/util/rand"
 )
 
 // RunLabel is the label whose value is the id of the run that created an object on an existing
 // cluster. Objects in a namespace with this label belong to the same run.
 const RunLabel = "gatehouse.dev/run"
+
+// NewRunID returns a value for RunLabel.
+func NewRunID() string { return utilrand.String(8) }
 
 const managedByLabel, manager = "app.kubernetes.io/managed-by", "gatehouse"
 
@@ -24,7 +28,7 @@ func RunLabels(id string) map[string]string {
 func (r *run) addLabels(a *action) error {
 	runLabels := r.server.target.Labels()
 	isNamespace := a.object["kind"] == "Namespace" // the rules of the cluster also apply to its dry run
-	if runLabels == nil || a.object == nil || !a.writes && !isNamespace {
+	if !r.server.target.IsExistingCluster() || a.object == nil || !a.writes && !isNamespace {
 		return nil
 	}
 	if isNamespace {

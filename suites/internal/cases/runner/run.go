@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"runtime/debug"
 	"slices"
 	"time"
 
@@ -91,6 +92,9 @@ func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (result repor
 	result.Transcript, result.Failures = r.transcript, r.failures
 	if err != nil {
 		failure := r.failure(reports.Failure{Message: err.Error()})
+		if crash, isCrash := errors.AsType[*panicError](err); isCrash {
+			failure.Actual = crash.stack
+		}
 		if dead := (*DeadError)(nil); errors.As(err, &dead) {
 			failure.Actual = dead.Log
 		}
@@ -110,6 +114,25 @@ func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (result repor
 // errUnchecked means that a step got a response, but ended before all expectations were checked. A
 // retry could hide a mismatch.
 var errUnchecked = errors.New("the step was not checked completely")
+
+// panicError is a panic of the suite in a case. The other cases go on.
+type panicError struct {
+	reason any
+	stack  string
+}
+
+func (e *panicError) Error() string {
+	return fmt.Sprint("internal error: please report it: ", e.reason)
+}
+
+func (e *panicError) Unwrap() error { return errUnchecked }
+
+// recoverAs turns a panic into an error. Defer it.
+func recoverAs(err *error) {
+	if reason := recover(); reason != nil {
+		*err = &panicError{reason, string(debug.Stack())}
+	}
+}
 
 // run is the state of one running case. It is not safe for concurrent use.
 type run struct {
@@ -158,6 +181,7 @@ func newRun(s *Server, c *format.LoadedCase) *run {
 // execute runs the case until a step does not meet its expectations. It adds the differences to
 // r.failures. An error means that the suite or the environment failed.
 func (r *run) execute(ctx context.Context) (err error) {
+	defer recoverAs(&err)
 	if r.c.UsesParams {
 		if r.vars.Params, err = r.server.params(ctx); err != nil {
 			return err
@@ -386,14 +410,15 @@ func joinErrors(a, b error) error {
 // cleanUp deletes the case's objects, even if ctx was canceled. It closes the webhook servers last,
 // because configurations can be in effect until they are deleted. If the server is dead or
 // disposable, there is nothing to delete.
-func (r *run) cleanUp(ctx context.Context, failed error) error {
+func (r *run) cleanUp(ctx context.Context, failed error) (err error) {
+	defer recoverAs(&err)
 	if r.webhooks != nil {
 		defer r.webhooks.Close()
 	}
 	if errors.As(failed, new(*DeadError)) {
 		return nil
 	}
-	err := r.server.removeStaticFiles(r.staticFiles)
+	err = r.server.removeStaticFiles(r.staticFiles)
 	if r.server.Tested != nil {
 		err = joinErrors(err, r.server.Tested.Undo(context.WithoutCancel(ctx)))
 	}

@@ -249,6 +249,21 @@ steps:
 	}
 }
 
+func TestPanicIsAnErrorOfTheCase(t *testing.T) {
+	_, apiTarget := newAPIServer(t)
+	s, err := New(apiTarget, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.OnAnswer = func(string, reports.Step) { panic("a bug") }
+	c := caseOf(t, "steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]")
+	result, fatal := RunWithRetry(t.Context(), s, c)
+	checkResult(t, result, reports.Error, []string{"steps[0]  2"}, "please report it: a bug")
+	if fatal != nil || len(result.Retries) > 0 {
+		t.Errorf("got %v and the retries %v, want that only this case ends", fatal, result.Retries)
+	}
+}
+
 // abortFirstCreate makes the server abort its answer to the first request that creates a ConfigMap.
 func abortFirstCreate(server *apiServer, _ *fakeTarget) {
 	var once sync.Once

@@ -197,3 +197,13 @@ func (l *lister) list(ctx context.Context, r client.Resource, namespace, selecto
 	}
 	return nil, nil
 }
+
+// RemoveRun deletes what a run has left: its probes, and the objects of cases that could not clean up.
+func RemoveRun(config *rest.Config, id string) error {
+	ctx := context.Background() // each request has a timeout
+	leftovers, err := FindLeftovers(ctx, config, id)
+	if err := errors.Join(err, RemoveLeftovers(ctx, config, leftovers)); err != nil {
+		return fmt.Errorf("objects of the run may remain; gatehouse conformance cleanup removes them: %w", err)
+	}
+	return nil
+}

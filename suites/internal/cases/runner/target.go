@@ -20,6 +20,7 @@ type Target interface {
 	RESTConfig() *rest.Config
 	Abilities() sets.Set[format.Need]
 	WebhookAddress() string
+	IsExistingCluster() bool
 	Labels() map[string]string
 	WaitUntilEffective(ctx context.Context, resources ...schema.GroupResource) error
 	AuditEvents(ctx context.Context, auditID string) ([]auditv1.Event, error)

@@ -30,7 +30,7 @@ func (p *Cases) Started(id string) {
 		p.start = p.now()
 	}
 	p.current = id
-	p.Tick()
+	p.showStatus()
 }
 
 // Finished records the result of a case.
@@ -55,8 +55,7 @@ func (p *Cases) Finished(c reports.Case) {
 	p.print(label + " " + output.Escape(c.ID+message))
 }
 
-// Tick updates the status. Call it every second, so that the estimate counts down.
-func (p *Cases) Tick() {
+func (p *Cases) showStatus() {
 	text := fmt.Sprintf("%d of %d cases", p.done, p.all)
 	if p.failed > 0 {
 		text += fmt.Sprintf(", %d not as expected", p.failed)

@@ -37,7 +37,7 @@ func TestProgressLeft(t *testing.T) {
 			}
 			now = now.Add(test.after)
 			p.shownAt = time.Time{}
-			p.Tick()
+			p.showStatus()
 			if got := p.status; got != test.want {
 				t.Errorf("got %q, want %q", got, test.want)
 			}
@@ -66,7 +66,7 @@ func TestProgress(t *testing.T) {
 			p.out, p.shownAt, p.now = &out, start, func() time.Time { return now }
 			tickLater := func() {
 				now = now.Add(plainInterval)
-				p.Tick()
+				p.showStatus()
 			}
 			p.start = start.Add(time.Hour) // this prevents an estimate
 			p.Print("go")

@@ -1,5 +1,5 @@
-// Package server provides API servers that have the policies and the CRDs of a table.
-package server
+// Package installer gives an API server the policies and the CRDs of a table.
+package installer
 
 import (
 	"context"
@@ -25,17 +25,18 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
-// Server is an API server on which cases run one after the other. They share the CRDs and, on fakeapi,
+// Installer has an API server on which cases run one after the other. They share the CRDs and, on fakeapi,
 // the policies, which take long to compile. A policy has no effect until a case creates its binding.
-type Server struct {
-	Options  target.Options
-	Webhooks *webhookserver.Pool // nil if no case needs webhook servers
+type Installer struct {
+	Options target.Options
 
 	// Target and Runner are set by Install.
 	Target target.Target
 	Runner *runner.Server
 
-	paths []string // of the installed objects
+	webhooks  *webhookserver.Pool // nil if no case needs webhook servers
+	manifests []*manifest.Object  // those of the last Install
+	paths     []string            // of the installed objects
 }
 
 // IsShared reports whether cases may share a manifest.
@@ -43,14 +44,14 @@ func IsShared(m *manifest.Object) bool { return m.IsCRD() || m.IsPolicy() }
 
 // installs reports whether Install creates a manifest. A real API server gets a policy after its params, because
 // only then the runner can find out when both are in effect.
-func (s *Server) installs(m *manifest.Object) bool {
+func (s *Installer) installs(m *manifest.Object) bool {
 	return m.IsCRD() || m.IsPolicy() && s.Options.Name == target.FakeAPI
 }
 
 // Install replaces the policies and the CRDs by those among the manifests. The error has a
 // *manifest.InvalidError for each one that the API server rejects. On fakeapi, nothing else is left of earlier
 // cases.
-func (s *Server) Install(ctx context.Context, manifests []*manifest.Object) (err error) {
+func (s *Installer) Install(ctx context.Context, manifests []*manifest.Object) (err error) {
 	if s.Options.Name == target.FakeAPI {
 		err = s.Stop()
 	} else if s.Target != nil {
@@ -60,7 +61,7 @@ func (s *Server) Install(ctx context.Context, manifests []*manifest.Object) (err
 		err = s.open(ctx)
 	}
 	if err == nil {
-		s.Runner, err = runner.New(s.Target, s.Webhooks)
+		s.Runner, err = runner.New(s.Target, s.webhooks)
 	}
 	if err != nil {
 		return err
@@ -71,12 +72,18 @@ func (s *Server) Install(ctx context.Context, manifests []*manifest.Object) (err
 			shared = append(shared, WithoutConversion(m))
 		}
 	}
+	s.manifests = manifests
 	s.paths, err = runner.Install(ctx, s.Runner, shared)
 	return err
 }
 
+// Has reports whether these manifests are installed, and no case has changed an object that others use.
+func (s *Installer) Has(manifests []*manifest.Object) bool {
+	return s.Runner != nil && !s.Runner.HasChangedOthers() && slices.Equal(s.manifests, manifests)
+}
+
 // Validate returns a *manifest.InvalidError if the API server rejects a policy or a CRD in a dry run.
-func (s *Server) Validate(ctx context.Context, m *manifest.Object) error {
+func (s *Installer) Validate(ctx context.Context, m *manifest.Object) error {
 	c, err := client.New(s.Target.RESTConfig())
 	if err != nil {
 		return err
@@ -100,11 +107,14 @@ func (s *Server) Validate(ctx context.Context, m *manifest.Object) error {
 }
 
 // open starts an API server that connects only to the webhook servers of cases.
-func (s *Server) open(ctx context.Context) (err error) {
+func (s *Installer) open(ctx context.Context) (err error) {
 	options := s.Options
 	options.Isolated = true
-	if s.Webhooks != nil {
-		if options.Reachable, err = s.Webhooks.Addresses(); err != nil {
+	if options.Needs.Has(format.NeedHooks) {
+		if s.webhooks, err = webhookserver.NewPool("127.0.0.1"); err != nil {
+			return err
+		}
+		if options.Reachable, err = s.webhooks.Addresses(); err != nil {
 			return err
 		}
 	}
@@ -113,12 +123,12 @@ func (s *Server) open(ctx context.Context) (err error) {
 }
 
 // Omits reports whether cases run without a manifest. A real API server cannot skip a webhook that matches.
-func (s *Server) Omits(m *manifest.Object) bool {
+func (s *Installer) Omits(m *manifest.Object) bool {
 	return m.IsWebhookConfiguration() && s.Options.Name != target.FakeAPI
 }
 
 // Run runs a case, and waits until its objects are gone and no longer in effect.
-func (s *Server) Run(ctx context.Context, c *format.LoadedCase) (reports.Case, error) {
+func (s *Installer) Run(ctx context.Context, c *format.LoadedCase) (reports.Case, error) {
 	own := *c
 	own.Manifests = slices.DeleteFunc(slices.Clone(c.Manifests), s.installs)
 	own.Manifests = slices.DeleteFunc(own.Manifests, s.Omits)
@@ -139,13 +149,16 @@ func (s *Server) Run(ctx context.Context, c *format.LoadedCase) (reports.Case, e
 	return result, nil
 }
 
-// Stop stops the API server, if it runs.
-func (s *Server) Stop() error {
-	if s.Target == nil {
-		return nil
+// Stop stops the API server and the webhook servers, if they run.
+func (s *Installer) Stop() (err error) {
+	if s.Target != nil {
+		err = s.Target.Stop()
 	}
-	defer func() { s.Target = nil }()
-	return s.Target.Stop()
+	if s.webhooks != nil {
+		err = errors.Join(err, s.webhooks.Close())
+	}
+	*s = Installer{Options: s.Options}
+	return err
 }
 
 // HasConversionWebhook reports whether a manifest is a CRD that Install changes.

@@ -1,0 +1,129 @@
+package admission
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
+)
+
+// job is a run whose options are checked and whose cases are selected. Specs and Run share it.
+type job struct {
+	Options
+	set      *format.Set
+	selected []*format.LoadedCase
+}
+
+// newJob reads the files that the options name. The error is a *reports.InputError.
+func newJob(o Options) (*job, error) {
+	j := &job{Options: o}
+	if err := j.read(); err != nil {
+		return nil, &reports.InputError{Err: err}
+	}
+	return j, nil
+}
+
+func (j *job) read() error {
+	if j.Procs < 0 {
+		return fmt.Errorf("--procs is %d: want 1 or more, or 0 to choose a number automatically", j.Procs)
+	}
+	selector, selectorErr := newSelector(j.Selection)
+	_, baselineErr := reports.ReadBaseline(j.Baseline, j.WriteBaseline)
+	err := cmp.Or(j.Target.Check(), selectorErr, baselineErr)
+	if err != nil {
+		return err
+	}
+	if j.set, err = j.load(); err != nil {
+		return err
+	}
+	j.selected, err = selector.selectCases(j.set)
+	return err
+}
+
+// procs returns how many cases run at the same time. That is more than there are processors, because
+// some cases wait for slow webhooks. On a real API server, most also wait until configurations take effect.
+func (j *job) procs() int {
+	const maxDefault = 16
+	procs := max(8, runtime.GOMAXPROCS(0))
+	if j.Target.Name == target.FakeAPI {
+		procs = 2 * runtime.GOMAXPROCS(0)
+	}
+	return min(cmp.Or(j.Procs, min(procs, maxDefault)), len(j.selected))
+}
+
+func (j *job) driverOptions() driver.Options {
+	return driver.Options{
+		Name: "conformance", Subject: "Admission of " + j.Target.Name, Unit: reports.KindBehavior,
+		Selection: j.Selection, Reporting: j.Reporting, Target: j.Target.Name,
+	}
+}
+
+// outcome is what a run has done.
+type outcome struct {
+	start   time.Time
+	target  reports.TargetInfo
+	results map[string]reports.Case // of the cases that have run, by id
+	// err says why the run has ended early or has not cleaned up, or is nil.
+	err error
+}
+
+// report calls run, and returns the verdict on its outcome.
+func (j *job) report(ctx context.Context, run func(context.Context) outcome) (reports.Report, error) {
+	add := func(ctx context.Context, result *reports.Result) error {
+		var removeErr error
+		if j.Failures != "" {
+			removeErr = output.RemoveBundles(j.Failures)
+		}
+		o := run(ctx)
+		o.target.Name = j.Target.Name // it may not have started
+		result.Start, result.Target, result.Exact = o.start, o.target, j.Exact
+		result.Subject = strings.TrimSpace(result.Subject + " " + o.target.VersionText())
+		if o.err != nil {
+			result.Error = o.err.Error()
+		}
+		result.AddCases(runner.AllResults(j.set.Cases, j.selected, o.results, j.Selection, result.Error))
+		result.AddConformance(j.set.BehaviorList)
+		return errors.Join(o.err, removeErr)
+	}
+	return driver.Run(ctx, j.driverOptions(), driver.Job{Run: add, WouldFind: j.wouldFind, Save: j.save})
+}
+
+// wouldFind reports whether the run would have found a key of the baseline.
+func (j *job) wouldFind(r reports.Result, key string) bool {
+	i := slices.IndexFunc(r.Cases, func(c reports.Case) bool { return c.Key() == key })
+	if i >= 0 {
+		return r.Cases[i].Outcome == reports.Pass
+	}
+	return !j.Selection.Partial()
+}
+
+// save writes a bundle for each case that has failed or ended in an error, unless the baseline accepts it.
+func (j *job) save(result *reports.Result) error {
+	var errs []error
+	for i, c := range result.Cases {
+		if j.Failures == "" || c.Outcome != reports.Fail && c.Outcome != reports.Error {
+			continue
+		}
+		c.Saved = reports.Saved{Root: j.Failures, Name: output.BundleName(c.ID)}
+		if at := slices.IndexFunc(result.Findings, func(f reports.Finding) bool { return f.Case == c.ID }); at >= 0 {
+			if result.Findings[at].Accepted != "" {
+				continue
+			}
+			result.Findings[at].Saved = c.Saved
+		}
+		result.Cases[i] = c
+		errs = append(errs, output.Save(*result, c.Finding(), ""))
+	}
+	return errors.Join(errs...)
+}

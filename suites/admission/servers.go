@@ -1,0 +1,82 @@
+package admission
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
+)
+
+// groupByServer divides cases into groups that can share one server of the named target. Only
+// fakeapi can need more than one server:
+// one serves the removed API versions, the other does not. No group is empty, and the cases keep
+// their order.
+func groupByServer(name string, cases []*format.LoadedCase) [][]*format.LoadedCase {
+	var current, old []*format.LoadedCase
+	for _, c := range cases {
+		if name == target.FakeAPI && sets.New(format.RemovedVersions()...).HasAny(c.Needs...) {
+			old = append(old, c)
+		} else {
+			current = append(current, c)
+		}
+	}
+	var parts [][]*format.LoadedCase
+	for _, part := range [][]*format.LoadedCase{current, old} {
+		if len(part) > 0 {
+			parts = append(parts, part)
+		}
+	}
+	return parts
+}
+
+// servers are the API servers on which one process runs cases.
+type servers struct {
+	// target is one of them. They differ only in the API versions that they serve.
+	target  target.Target
+	runners map[*format.LoadedCase]*runner.Server
+	stops   []func() error
+}
+
+// openServers starts the servers for the selected cases, or connects to them. The caller must call close.
+func (j *job) openServers(ctx context.Context) (*servers, error) {
+	s := &servers{runners: map[*format.LoadedCase]*runner.Server{}}
+	for _, cases := range groupByServer(j.Target.Name, j.selected) {
+		if err := s.open(ctx, j.Options, cases); err != nil {
+			return nil, errors.Join(err, s.close())
+		}
+	}
+	return s, nil
+}
+
+func (s *servers) open(ctx context.Context, o Options, cases []*format.LoadedCase) (err error) {
+	o.Target.Needs = target.Needs(cases)
+	if s.target, err = target.Open(ctx, o.Target); err != nil {
+		return err
+	}
+	s.stops = append(s.stops, s.target.Stop)
+	r, stop, err := runner.Connect(s.target)
+	if err != nil {
+		return err
+	}
+	s.stops = append(s.stops, stop)
+	r.KeepNamespaces, r.Strictness = !s.target.IsExistingCluster(), format.Contract
+	if o.Exact {
+		r.Strictness = format.Exact
+	}
+	for _, c := range cases {
+		s.runners[c] = r
+	}
+	return nil
+}
+
+func (s *servers) close() (err error) {
+	for _, stop := range slices.Backward(s.stops) {
+		err = errors.Join(err, stop())
+	}
+	return err
+}
