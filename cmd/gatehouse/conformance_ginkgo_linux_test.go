@@ -66,7 +66,7 @@ func TestGinkgoAgreesWithCommand(t *testing.T) {
 	failing := "--builtin " + writeFixtures(t, rightRow+wrongRow)
 	baseline := writeFile(t, t.TempDir(), "b.yaml", "- key: case demo-objects/read/wrong\n")
 	passing := "--builtin " + writeFixtures(t, rightRow) + " --baseline " + baseline
-	tests := regexp.MustCompile(`<testsuite name="[^"]*"|<testcase name="[^"]*" classname="[^"]*"|<(failure|error|skipped)`)
+	tests := regexp.MustCompile(`<testsuite name="[^"]*"|<testcase( \w*name="[^"]*"){2}|<(failure|error|skipped)`)
 	for name, test := range map[string]struct {
 		flags string
 		want  reports.Verdict
@@ -98,7 +98,7 @@ func TestGinkgoFlags(t *testing.T) {
 	dir := t.TempDir()
 	const file = "--focus-file fixtures/matching-rules/operations.yaml"
 	startMake(t, dir, "GINKGO_FLAGS="+file+" --repeat=1 --junit-report=own.xml --output-dir="+dir).
-		expect(t, reports.VerdictPassed, file)
+		expect(t, reports.VerdictPassed, "a selection", "attempt 1 of 2")
 	own, err := os.ReadFile(filepath.Join(dir, "own.xml"))
 	check(t, err)
 	if !regexp.MustCompile(`operations/create-validating [^>]*status="passed"`).Match(own) {
@@ -123,7 +123,7 @@ func TestGinkgoOnCluster(t *testing.T) {
 	expectTexts(t, "the output", unasked.printed.String(), "add --yes")
 
 	startMake(t, t.TempDir(), append(variables, "FLAGS=--yes")...).expect(t, reports.VerdictPartial)
-	startMake(t, t.TempDir(), append(variables, "FLAGS=--yes --strict")...).expect(t, reports.VerdictNotConformant)
+	startMake(t, t.TempDir(), append(variables, "FLAGS=--yes --strict")...).expect(t, reports.VerdictFailed)
 	expectClean(t, cluster)
 }
 

@@ -40,7 +40,7 @@ applied in Helm's order. A kustomization or a chart below a named directory is n
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, paths []string) error {
 			if os.Getenv("GOGC") == "" {
-				defer debug.SetGCPercent(debug.SetGCPercent(gcPercentAtStart))
+				defer debug.SetGCPercent(debug.SetGCPercent(gcPercentFast))
 			}
 			ctx := cmd.Context()
 			err := checkPath(ctx, "--write", options.WriteDir)

@@ -126,8 +126,8 @@ is removed when the server stops.`,
 // How much the heap grows before the garbage collector runs, in percent. Go's default is 100. A higher value makes a
 // start with many objects faster. With a lower one, a server that runs all day uses less memory.
 const (
-	gcPercentAtStart = 200
-	gcPercent        = 50
+	gcPercentFast  = 200
+	gcPercentSmall = 50
 )
 
 // serve runs a server until ctx is done.
@@ -210,7 +210,7 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 
 	isSetByUser := os.Getenv("GOGC") != ""
 	if !isSetByUser {
-		defer debug.SetGCPercent(debug.SetGCPercent(gcPercentAtStart))
+		defer debug.SetGCPercent(debug.SetGCPercent(gcPercentFast))
 	}
 	if options.Manifests, err = readManifests(ctx, flags.load); err != nil {
 		return err
@@ -225,7 +225,7 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 	setGrace(ctx, graceWhileRunning)
 	defer server.Stop()
 	if !isSetByUser {
-		debug.SetGCPercent(gcPercent)
+		debug.SetGCPercent(gcPercentSmall)
 	}
 	path, remove, err := writeKubeconfig(flags.kubeconfigOut, server.Kubeconfig())
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -26,6 +27,9 @@ func TestAdmission(t *testing.T) {
 	}
 	if testing.Short() {
 		o.Selection.Focus, o.Exact = "^("+strings.Join(shortestFiles(t), "|")+")/", true
+	}
+	if config, _ := ginkgo.GinkgoConfiguration(); config.ParallelTotal > runtime.GOMAXPROCS(0) {
+		runtime.GOMAXPROCS(1) // more threads would only cost CPU time
 	}
 	o.Progress = nil // Ginkgo shows it
 	if err := Specs(o, flags.Reports.Files()); err != nil {

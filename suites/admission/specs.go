@@ -2,6 +2,7 @@ package admission
 
 import (
 	"context"
+	"encoding/json"
 	"maps"
 	"slices"
 
@@ -87,23 +88,25 @@ func (s *suite) runCase(ctx context.Context, c *format.LoadedCase) {
 }
 
 // sharesServer reports whether all processes use one API server.
-func (s *suite) sharesServer() bool { return s.Target.Name == target.Kubeconfig }
+func (s *suite) sharesServer() bool { return s.Target.Name != target.FakeAPI }
 
 // start opens the servers of the first process, and returns what the others need to join it.
 func (s *suite) start(ctx context.Context) []byte {
 	var err error
 	s.servers, err = s.openServers(ctx)
 	mustSucceed(err)
-	return []byte(s.servers.target.Labels()[RunLabel])
+	shared, err := json.Marshal(s.servers.target.Share())
+	mustSucceed(err)
+	return shared
 }
 
 // join opens the servers of the other processes.
-func (s *suite) join(ctx context.Context, run []byte) {
+func (s *suite) join(ctx context.Context, shared []byte) {
 	if s.servers != nil {
 		return
 	}
-	var err error
-	s.Target.Run = string(run)
+	err := json.Unmarshal(shared, &s.Target.Shared)
+	mustSucceed(err)
 	s.servers, err = s.openServers(ctx)
 	mustSucceed(err)
 }

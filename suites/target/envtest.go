@@ -21,6 +21,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
+	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -40,16 +41,15 @@ const (
 // envtestTarget is a kube-apiserver with its own etcd, started by controller-runtime's envtest.
 type envtestTarget struct {
 	*prober
+	shared Shared
+	admin  *rest.Config
+	store  rawStore
+	log    *process.Tail
+
+	// These fields are empty if another target has started the server.
 	processes         *process.Group
 	plane             *envtest.ControlPlane
-	controllerManager string                // the path of the binary; "" if no controllers run
-	hasStaticFiles    bool                  // see format.NeedStaticConfigurations
-	removedVersions   sets.Set[format.Need] // the removed API versions that the server still serves
-	admin             *rest.Config
-	info              reports.TargetInfo
-	store             rawStore
-	audit             *auditLog
-	log               *process.Tail
+	controllerManager string       // the path of the binary; "" if no controllers run
 	egress            *egressProxy // nil unless the server is isolated
 
 	mu          sync.Mutex   // held while the API server starts or stops
@@ -57,29 +57,64 @@ type envtestTarget struct {
 	stopped     bool
 }
 
-func openEnvtest(ctx context.Context, options Options) (_ Target, err error) {
+func openEnvtest(ctx context.Context, options Options) (Target, error) {
+	t := &envtestTarget{log: &process.Tail{}}
+	var err error
+	if options.Shared != nil {
+		t.shared = *options.Shared
+	} else {
+		err = t.launch(ctx, options)
+	}
+	if err == nil {
+		err = t.connect()
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("target %s: %w", Envtest, err), t.Stop())
+	}
+	return t, nil
+}
+
+// launch starts the processes, and describes them in t.shared.
+func (t *envtestTarget) launch(ctx context.Context, options Options) error {
 	found, err := findAssets(options.Assets)
 	if err != nil {
-		return nil, fmt.Errorf("target %s: %w", Envtest, err)
+		return err
 	}
 	release, err := versionOf(ctx, found.apiServer)
 	if err != nil {
-		return nil, fmt.Errorf("target %s: %w", Envtest, err)
+		return err
 	}
-
-	t := &envtestTarget{audit: newAuditLog(), log: &process.Tail{}}
-	// Older releases lack one of the controllers.
-	if options.Needs.Has(format.NeedControllers) && release.AtLeast(version.MustParse(format.OldestVersion)) {
-		t.controllerManager = found.controllerManager
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(fmt.Errorf("target %s: %w", Envtest, err), t.Stop())
-		}
-	}()
 	if t.processes, err = process.NewGroup(Envtest); err != nil {
-		return nil, err
+		return err
 	}
+	t.shared = Shared{Dir: t.processes.Dir, Abilities: []format.Need{
+		format.NeedHooks, format.NeedAudit, format.NeedRawStore, format.NeedRestart, format.NeedInTreePlugins,
+		format.NeedMetrics, format.NeedDisposable,
+	}}
+	// Older releases lack one of the controllers.
+	hasControllers := found.controllerManager != "" && release.AtLeast(version.MustParse(format.OldestVersion))
+	if options.Needs.Has(format.NeedControllers) && hasControllers {
+		t.controllerManager = found.controllerManager
+		t.shared.Abilities = append(t.shared.Abilities, format.NeedControllers)
+	}
+	flags, err := t.configure(options, release)
+	if err != nil {
+		return err
+	}
+	if err := t.start(found, flags); err != nil {
+		return err
+	}
+	if err := t.waitUntilReady(ctx); err != nil {
+		return err
+	}
+	if err := t.describe(ctx, options, flags); err != nil {
+		return err
+	}
+	return t.startControllers()
+}
+
+// configure returns the flags of kube-apiserver, and writes the files that they name.
+func (t *envtestTarget) configure(options Options, release *version.Version) (map[string][]string, error) {
 	auditPolicyFile := filepath.Join(t.processes.Dir, "audit-policy.yaml")
 	policy, err := tree.Marshal(auditPolicy())
 	if err != nil {
@@ -99,7 +134,7 @@ func openEnvtest(ctx context.Context, options Options) (_ Target, err error) {
 			return nil, err
 		}
 		flags["admission-control-config-file"] = []string{config}
-		t.hasStaticFiles = true
+		t.shared.Abilities = append(t.shared.Abilities, format.NeedStaticConfigurations)
 	}
 	if options.Isolated {
 		if t.egress, err = startEgressProxy(t.processes.Dir, options.Reachable); err != nil {
@@ -108,36 +143,30 @@ func openEnvtest(ctx context.Context, options Options) (_ Target, err error) {
 		flags["egress-selector-config-file"] = []string{t.egress.configFile}
 		flags["kubelet-preferred-address-types"] = []string{""} // or the proxy of nodes sends DNS queries
 	}
-	if err = t.start(found, flags); err != nil {
-		return nil, err
-	}
-	if err = t.waitUntilReady(ctx); err != nil {
-		return nil, err
-	}
+	return flags, nil
+}
 
+// describe asks the server for its version, and for the removed API versions that it still serves.
+func (t *envtestTarget) describe(ctx context.Context, options Options, flags map[string][]string) error {
 	client, err := kubernetes.NewForConfig(t.admin)
 	if err != nil {
-		return nil, fmt.Errorf("create a client of the control plane: %w", err)
+		return fmt.Errorf("create a client of the control plane: %w", err)
 	}
 	served, err := client.Discovery().ServerVersion()
 	if err != nil {
-		return nil, fmt.Errorf("get the server's version: %w", err)
+		return fmt.Errorf("get the server's version: %w", err)
 	}
-	if t.removedVersions, err = findNeeds(ctx, client, removedVersionChecks()); err != nil {
-		return nil, err
-	}
-	t.info = describe(Envtest, served)
+	info := describe(Envtest, served)
 	if options.EmulatedVersion != nil && served.EmulationMinor == "" { // servers before v1.33 do not report it
-		t.info.EmulatedVersion = options.EmulatedVersion.String()
+		info.EmulatedVersion = options.EmulatedVersion.String()
 	}
 	for name, values := range flags {
-		t.info.Flags = append(t.info.Flags, fmt.Sprintf("--%s=%s", name, values[0]))
+		info.Flags = append(info.Flags, fmt.Sprintf("--%s=%s", name, values[0]))
 	}
-	slices.Sort(t.info.Flags)
-	if err = t.connect(); err != nil {
-		return nil, err
-	}
-	return t, t.startControllers()
+	slices.Sort(info.Flags)
+	removed, err := findNeeds(ctx, client, removedVersionChecks())
+	t.shared.Info, t.shared.Abilities = info, append(t.shared.Abilities, sets.List(removed)...)
+	return err
 }
 
 func (t *envtestTarget) start(found binaries, flags map[string][]string) error {
@@ -158,7 +187,7 @@ func (t *envtestTarget) start(found binaries, flags map[string][]string) error {
 	plane := &envtest.ControlPlane{
 		APIServer: &envtest.APIServer{
 			Path: apiServer, CertDir: certs, StartTimeout: startTimeout, StopTimeout: stopTimeout,
-			Out: t.audit, Err: t.log,
+			Out: t.log, Err: t.log,
 		},
 		Etcd: &envtest.Etcd{
 			Path: etcd, DataDir: data, StartTimeout: startTimeout, StopTimeout: stopTimeout,
@@ -172,23 +201,44 @@ func (t *envtestTarget) start(found binaries, flags map[string][]string) error {
 	if err := plane.Start(); err != nil {
 		return fmt.Errorf("start the control plane: %w; the end of its log:\n%s", err, t.log)
 	}
-	admin, err := plane.AddUser(envtest.User{Name: "gatehouse-admin", Groups: []string{"system:masters"}},
-		unthrottled(&rest.Config{}))
-	if err != nil {
-		return fmt.Errorf("create a user of the control plane: %w", err)
+	t.shared.EtcdURL = plane.Etcd.URL.String()
+	if t.shared.Admin, err = t.addAdministrator("gatehouse-admin"); err != nil {
+		return err
 	}
-	t.admin = admin.Config()
-	return nil
+	if t.shared.Prober, err = t.addAdministrator(probeUser); err != nil {
+		return err
+	}
+	t.admin, err = configOf(t.shared.Admin)
+	return err
 }
 
-// connect creates the clients that observe the running server.
-func (t *envtestTarget) connect() error {
-	user, err := t.plane.AddUser(envtest.User{Name: probeUser, Groups: []string{"system:masters"}},
-		unthrottled(&rest.Config{}))
+// addAdministrator returns the kubeconfig of a new user.
+func (t *envtestTarget) addAdministrator(name string) ([]byte, error) {
+	user, err := t.plane.AddUser(envtest.User{Name: name, Groups: []string{"system:masters"}}, nil)
 	if err != nil {
-		return fmt.Errorf("create a user of the control plane: %w", err)
+		return nil, fmt.Errorf("create a user of the control plane: %w", err)
 	}
-	if t.prober, err = newProber(user.Config(), runner.NewRunID(), t.info); err != nil {
+	return user.KubeConfig()
+}
+
+func configOf(kubeconfig []byte) (*rest.Config, error) {
+	config, err := clientcmd.RESTConfigFromKubeConfig(kubeconfig)
+	if err != nil {
+		return nil, err
+	}
+	return unthrottled(config), nil
+}
+
+// connect creates the clients of the running server.
+func (t *envtestTarget) connect() (err error) {
+	if t.admin, err = configOf(t.shared.Admin); err != nil {
+		return err
+	}
+	probing, err := configOf(t.shared.Prober)
+	if err != nil {
+		return err
+	}
+	if t.prober, err = newProber(probing, runner.NewRunID(), t.shared.Info); err != nil {
 		return err
 	}
 	client, err := discovery.NewDiscoveryClientForConfig(t.admin)
@@ -196,7 +246,7 @@ func (t *envtestTarget) connect() error {
 		return fmt.Errorf("create a client of the control plane: %w", err)
 	}
 	t.store = rawStore{
-		etcdURL: t.plane.Etcd.URL.String(),
+		etcdURL: t.shared.EtcdURL,
 		mapper:  restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(client)),
 	}
 	return nil
@@ -247,21 +297,11 @@ func (t *envtestTarget) waitUntilReady(ctx context.Context) error {
 	return nil
 }
 
-func (t *envtestTarget) Info() reports.TargetInfo { return t.info }
+func (t *envtestTarget) Info() reports.TargetInfo { return t.shared.Info }
 
 func (t *envtestTarget) RESTConfig() *rest.Config { return rest.CopyConfig(t.admin) }
 
-func (t *envtestTarget) Abilities() sets.Set[format.Need] {
-	can := sets.New(format.NeedHooks, format.NeedAudit, format.NeedRawStore, format.NeedRestart,
-		format.NeedInTreePlugins, format.NeedMetrics, format.NeedDisposable)
-	if t.controllerManager != "" {
-		can.Insert(format.NeedControllers)
-	}
-	if t.hasStaticFiles {
-		can.Insert(format.NeedStaticConfigurations)
-	}
-	return can.Union(t.removedVersions)
-}
+func (t *envtestTarget) Abilities() sets.Set[format.Need] { return sets.New(t.shared.Abilities...) }
 
 func (t *envtestTarget) WebhookAddress() string { return "127.0.0.1" }
 
@@ -270,20 +310,20 @@ func (t *envtestTarget) IsExistingCluster() bool { return false }
 func (t *envtestTarget) Labels() map[string]string { return nil }
 
 func (t *envtestTarget) AuditEvents(ctx context.Context, auditID string) ([]auditv1.Event, error) {
-	return t.audit.eventsOf(ctx, auditID)
+	return readAuditLog(ctx, t.shared.Dir, auditID)
 }
 
 func (t *envtestTarget) StoreRaw(ctx context.Context, object []byte) error {
 	return t.store.put(ctx, object)
 }
 
-func (t *envtestTarget) StaticDir() string { return filepath.Join(t.processes.Dir, "static") }
+func (t *envtestTarget) StaticDir() string { return filepath.Join(t.shared.Dir, "static") }
 
 func (t *envtestTarget) Restart(ctx context.Context) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.stopped {
-		return errors.New("restart the API server: the target has been stopped")
+	if t.stopped || t.plane == nil {
+		return errors.New("restart the API server: the target has been stopped, or has not started it")
 	}
 	// The watches of a controller manager that kept running would back off for up to a minute.
 	if err := t.stopControllers(); err != nil {
@@ -304,6 +344,8 @@ func (t *envtestTarget) Restart(ctx context.Context) error {
 func (t *envtestTarget) Explain(string) string { return "" }
 
 func (t *envtestTarget) Logs() string { return t.log.String() }
+
+func (t *envtestTarget) Share() *Shared { return new(t.shared) }
 
 func (t *envtestTarget) Stop() error {
 	t.mu.Lock()

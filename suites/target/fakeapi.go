@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/go-logr/logr/funcr"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/apimachinery/pkg/util/wait"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 	"k8s.io/apiserver/pkg/features"
 	"k8s.io/apiserver/pkg/util/compatibility"
@@ -115,15 +113,7 @@ func (t *fakeTarget) Labels() map[string]string { return nil }
 func (t *fakeTarget) WaitUntilEffective(context.Context, ...schema.GroupResource) error { return nil }
 
 func (t *fakeTarget) AuditEvents(ctx context.Context, auditID string) ([]auditv1.Event, error) {
-	var events []auditv1.Event
-	err := wait.PollUntilContextTimeout(ctx, time.Millisecond, auditWait, true, func(context.Context) (bool, error) {
-		events = t.server.AuditEvents(auditID)
-		return len(events) > 0 && isLast(events[len(events)-1].Stage), nil
-	})
-	if err != nil {
-		return nil, fmt.Errorf("audit events of request %s: the last event is missing: %w", auditID, err)
-	}
-	return events, nil
+	return waitForLastEvent(ctx, auditID, func() []auditv1.Event { return t.server.AuditEvents(auditID) })
 }
 
 func (t *fakeTarget) StoreRaw(ctx context.Context, object []byte) error {
@@ -153,6 +143,8 @@ func (t *fakeTarget) Explain(auditID string) string {
 }
 
 func (t *fakeTarget) Logs() string { return t.log.String() }
+
+func (t *fakeTarget) Share() *Shared { return nil }
 
 func (t *fakeTarget) Stop() error {
 	t.server.Stop()

@@ -31,16 +31,17 @@ func auditPolicy() *auditv1.Policy {
 // apiServerFlags returns the flags for kube-apiserver, without the flags that envtest sets itself:
 // ports, certificates, etcd and --authorization-mode=RBAC. No optional API version of a current
 // release is enabled, since the fixtures describe a server with default settings. auditPolicyFile
-// must contain auditPolicy().
+// must contain auditPolicy(). The audit log is written beside it.
 func apiServerFlags(auditPolicyFile string, release *version.Version) map[string][]string {
 	flags := map[string][]string{
 		// ServiceAccount rejects pods until a controller has created the service account "default".
 		"disable-admission-plugins": {"ServiceAccount"},
-		// Write audit events to the standard output, one JSON object a line, before the request
-		// ends.
-		"audit-log-path":    {"-"},
-		"audit-log-mode":    {"blocking"},
-		"audit-policy-file": {auditPolicyFile},
+		// Write audit events before the request ends, and keep two files of at most 32 MB.
+		"audit-log-path":      {filepath.Join(filepath.Dir(auditPolicyFile), "audit.log")},
+		"audit-log-maxsize":   {"32"},
+		"audit-log-maxbackup": {"1"},
+		"audit-log-mode":      {"blocking"},
+		"audit-policy-file":   {auditPolicyFile},
 		// The "kubernetes" service needs an address, even on a host without a network. No client
 		// uses it.
 		"advertise-address": {"127.0.0.1"},

@@ -29,7 +29,7 @@ type clusterTarget struct {
 	info           reports.TargetInfo
 	can            sets.Set[format.Need]
 	webhookAddress string
-	isShared       bool // see Options.Run
+	isShared       bool // see Options.Shared
 }
 
 // Cluster is an existing cluster in a kubeconfig file.
@@ -94,7 +94,8 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 	}
 	info := describe(Kubeconfig, served)
 	info.Server = config.Host
-	prober, err := newProber(config, cmp.Or(options.Run, runner.NewRunID()), info)
+	shared := cmp.Or(options.Shared, &Shared{Run: runner.NewRunID()})
+	prober, err := newProber(config, shared.Run, info)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +105,7 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 		info:           info,
 		can:            can,
 		webhookAddress: options.WebhookAddress,
-		isShared:       options.Run != "",
+		isShared:       options.Shared != nil,
 	}
 	if err := t.tryOut(ctx, client, options); err != nil {
 		return nil, errors.Join(err, t.Stop())
@@ -205,6 +206,8 @@ var errExistingServer = errors.New("target kubeconfig: this is possible only wit
 func (t *clusterTarget) Explain(string) string { return "" }
 
 func (t *clusterTarget) Logs() string { return "" }
+
+func (t *clusterTarget) Share() *Shared { return &Shared{Run: t.labels[runner.RunLabel]} }
 
 // Stop deletes the objects of the run: the sentinels, and those of cases that could not clean up.
 func (t *clusterTarget) Stop() error {

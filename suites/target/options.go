@@ -51,9 +51,10 @@ type Options struct {
 	WebhookAddress string
 	// NamespaceLabels are added to all namespaces that a run creates in the cluster. Each is KEY=VALUE.
 	NamespaceLabels []string
-	// Run, if not empty, is the id of the run that another target has begun on the cluster. Only the Stop
-	// of that target removes the objects of the run.
-	Run string
+
+	// Shared, if not nil, is the result of Share for a target that is open. Only that target can restart
+	// the API server, and only its Stop ends the server or removes the objects of the run.
+	Shared *Shared
 
 	// Assets is the directory of kube-apiserver, etcd and kube-controller-manager for Envtest;
 	// empty means KUBEBUILDER_ASSETS if that is set, otherwise the directory that `make

@@ -54,6 +54,23 @@ type Target interface {
 	// Logs returns the end of the API server's log, for reports about a server that stopped. It
 	// returns "" if the log is not available.
 	Logs() string
+	// Share returns the value of Options.Shared with which other processes can use the same API server,
+	// or nil if they cannot.
+	Share() *Shared
+
 	// Stop stops everything that the target started. It may be called more than once.
 	Stop() error
+}
+
+// Shared describes the API server of a target for other processes. It can be encoded as JSON.
+type Shared struct {
+	// Run is the id of the run on an existing cluster. The other fields are for Envtest.
+	Run string
+	// Admin and Prober are the kubeconfigs of the cases and of the probes.
+	Admin, Prober []byte
+	// Dir has the audit log and the static manifests.
+	Dir       string
+	EtcdURL   string
+	Info      reports.TargetInfo
+	Abilities []format.Need
 }
