@@ -90,7 +90,8 @@ test: ## Run the tests that need no real API server.
 # internal packages concurrently, and those of suites/webhook run the checks.
 CONCURRENT := fakeapi $(addprefix fakeapi/internal/,admission admission/webhook audit datafile memconn recent server store) \
   $(addprefix suites/,admission policy target webhook) \
-  $(addprefix suites/internal/,deploy deploy/apiproxy process cases/runner cases/webhookserver)
+  $(addprefix suites/webhook/internal/,deploy deploy/apiproxy undertest) \
+  $(addprefix suites/internal/,process cases/runner cases/webhookserver)
 # These tests send many inputs through the same goroutines as the others in their packages.
 MANY_INPUTS := ^(TestExamples|TestInit.*|TestMistakes|TestNotes|TestBaseline|TestTooManyRequests|Fuzz.*)$$
 

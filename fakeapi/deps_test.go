@@ -22,7 +22,7 @@ func TestDependencies(t *testing.T) {
 	}
 	const ours, internal = "github.com/gatehouse-dev/gatehouse/", "github.com/gatehouse-dev/gatehouse/fakeapi/internal/"
 	allowed := []string{
-		ours + "suites/preflight", ours + "suites/internal/workloads", ours + "suites/internal/deploy/pod",
+		ours + "suites/preflight", ours + "suites/internal/workloads", ours + "suites/webhook/internal/deploy/pod",
 		internal + "registry", internal + "plugins", internal + "controllers", ours + "cmd/gatehouse/internal/kubeapiserver",
 	}
 	for line := range strings.Lines(string(output)) {
@@ -57,7 +57,13 @@ func below(path, root string) bool { return path == root || strings.HasPrefix(pa
 
 // mayImport reports whether one of our packages may import another package.
 func mayImport(path, imported string) bool {
-	const shared, server = "suites/internal/", "fakeapi/internal/"
+	const shared, server, webhook = "suites/internal/", "fakeapi/internal/", "suites/webhook/internal/"
+	if imported == "fixtures/model" {
+		return true
+	}
+	if path == "reports" || path == "fixtures/model" { // programs that read reports import only these
+		return !below(imported, "fakeapi") && !below(imported, "fixtures") && !below(imported, "suites")
+	}
 	for dir, forbidden := range map[string][]string{
 		"fakeapi":            {"fixtures", "reports", "suites", "sigs.k8s.io/kustomize", "os/exec"},
 		"fixtures":           {"reports", "suites"},
@@ -66,14 +72,15 @@ func mayImport(path, imported string) bool {
 		server + "registry":  {server + "server"},
 		server + "admission": {server + "store", server + "registry", server + "server"},
 
-		"suites/internal":            {"suites/admission", "suites/policy", "suites/preflight", "suites/webhook"},
-		shared + "client":            {"fakeapi", "fixtures", "reports", "suites"},
-		shared + "object":            {shared + "cases", shared + "checks", shared + "deploy"},
-		shared + "driver":            {shared + "cases", shared + "checks", shared + "deploy"},
-		shared + "deploy":            {shared + "cases", shared + "checks"},
-		shared + "cases":             {shared + "checks", shared + "deploy"},
-		shared + "checks/check":      {shared + "checks/properties", shared + "checks/undertest"},
-		shared + "checks/properties": {shared + "checks/undertest"},
+		"suites/internal":      {"suites/admission", "suites/policy", "suites/preflight", "suites/webhook"},
+		shared + "client":      {"fakeapi", "fixtures", "reports", "suites"},
+		shared + "object":      {shared + "cases", shared + "lint"},
+		shared + "driver":      {shared + "cases", shared + "lint"},
+		shared + "lint":        {shared + "cases"},
+		shared + "cases":       {shared + "lint"},
+		webhook + "deploy":     {shared + "cases", webhook + "check"},
+		webhook + "check":      {webhook + "properties", webhook + "undertest"},
+		webhook + "properties": {webhook + "undertest"},
 	} {
 		if below(path, dir) && slices.ContainsFunc(forbidden, func(root string) bool { return below(imported, root) }) {
 			return false

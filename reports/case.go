@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
 // Outcome is the result of one case.
@@ -94,7 +94,7 @@ type Case struct {
 	Failures []Failure `json:"failures,omitempty"`
 	// Fixture holds the lines of the fixture that contain the case and its failures. It is set for
 	// cases that did not pass.
-	Fixture []format.Excerpt `json:"fixture,omitempty"`
+	Fixture []model.Excerpt `json:"fixture,omitempty"`
 	// Retries are the errors, such as lost connections, after which the case or one of its requests
 	// was run again. The other fields describe the last attempt.
 	Retries []Failure `json:"retries,omitempty"`
@@ -188,7 +188,7 @@ func (c Case) isPrevented() bool { return c.Cause == CauseClusterRule || c.Cause
 
 // Item returns the case as an item.
 func (c Case) Item() Item {
-	return Item{Kind: KindCase, Name: c.ID, Position: format.Position{File: c.File, Line: c.Line}}
+	return Item{Kind: KindCase, Name: c.ID, Position: model.Position{File: c.File, Line: c.Line}}
 }
 
 // Key returns the key that the case has in a baseline if it fails.
@@ -221,7 +221,7 @@ func (r *Result) AddCases(cases []Case) {
 			r.Add(caseRule(), c.Finding())
 		}
 		note := func(rule Rule, line int, message string) {
-			at := format.Position{File: c.File, Line: cmp.Or(line, c.Line)}
+			at := model.Position{File: c.File, Line: cmp.Or(line, c.Line)}
 			r.Add(rule, Finding{Key: c.ID, Item: c.Item(), Position: at, Message: message})
 		}
 		if c.Outcome == Optional {

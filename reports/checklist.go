@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
 // ItemKind is a noun in the singular, such as "webhook".
@@ -32,7 +32,7 @@ type Item struct {
 	// Name is made of ids and paths.
 	Name string `json:"name"`
 	// Position is where the user has written it.
-	Position format.Position `json:"position,omitzero"`
+	Position model.Position `json:"position,omitzero"`
 	// Requests is the number of requests for the item, if they were counted.
 	Requests int `json:"requests,omitempty"`
 }

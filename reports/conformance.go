@@ -6,16 +6,15 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/version"
-
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
 // Conformance has the verdicts on the behaviors of an API server. They follow from the cases.
 type Conformance struct {
 	// Profile is the set of behaviors that the run is about.
-	Profile format.Profile `json:"profile"`
+	Profile model.Profile `json:"profile"`
 	// Total are the counts over all areas.
 	Total Counts `json:"total"`
 	// Areas are the areas, in the order of behaviors.yaml, with their counts.
@@ -30,14 +29,14 @@ type Conformance struct {
 
 // Area is an area of behaviors.yaml with the counts of its behaviors and cases.
 type Area struct {
-	format.Area
+	model.Area
 	Counts
 }
 
 // Behavior is a behavior of behaviors.yaml with its verdict. It does not include the notes for
 // authors.
 type Behavior struct {
-	format.Behavior
+	model.Behavior
 	// Verdict says whether the behavior passed.
 	Verdict BehaviorVerdict `json:"verdict"`
 	// Reason says why the behavior has neither passed nor failed.
@@ -138,9 +137,9 @@ func (c *BehaviorCounts) add(v BehaviorVerdict) {
 // LevelCounts count the behaviors of one kind and level.
 type LevelCounts struct {
 	// Kind says whether the behaviors are documented or observed.
-	Kind format.Kind `json:"kind"`
+	Kind model.Kind `json:"kind"`
 	// Level says whether servers must, should or may have the behaviors.
-	Level format.Level `json:"level"`
+	Level model.Level `json:"level"`
 	BehaviorCounts
 }
 
@@ -172,7 +171,7 @@ func (BehaviorVerdict) Values() []string {
 
 // AddConformance adds the verdicts on the behaviors that the cases of the result cover, and the known faults of
 // the server. A behavior of the profile is checked if one of its cases has run. Otherwise, it is a gap.
-func (r *Result) AddConformance(listed *format.BehaviorList) {
+func (r *Result) AddConformance(listed *model.BehaviorList) {
 	r.Error = cmp.Or(r.Error, contradiction(listed, r.Cases))
 	r.Conformance = newConformance(listed, r.Target, r.Cases)
 	deselected, applicable := sets.New[string](), sets.New[string]()
@@ -234,7 +233,7 @@ func gapsOfCluster(cases []Case) map[string]Gap {
 }
 
 // noteNewerServer adds a note if no behavior is confirmed on the server's minor version or a later one.
-func (r *Result) noteNewerServer(listed *format.BehaviorList) {
+func (r *Result) noteNewerServer(listed *model.BehaviorList) {
 	newest := listed.Newest()
 	server, err := version.ParseMajorMinor(r.Target.Version)
 	if err != nil || newest == nil || !server.GreaterThan(newest) {
@@ -278,7 +277,7 @@ func (r *Result) redoConformance() {
 }
 
 // contradiction returns a reason for which no verdict on a behavior is reliable, or "".
-func contradiction(listed *format.BehaviorList, cases []Case) string {
+func contradiction(listed *model.BehaviorList, cases []Case) string {
 	behaviors, ids := sets.New[string](), sets.New[string]()
 	for _, b := range listed.Behaviors {
 		if behaviors.Has(b.ID) {
@@ -300,13 +299,13 @@ func contradiction(listed *format.BehaviorList, cases []Case) string {
 	return ""
 }
 
-func newConformance(source *format.BehaviorList, target TargetInfo, cases []Case) *Conformance {
+func newConformance(source *model.BehaviorList, target TargetInfo, cases []Case) *Conformance {
 	l := &Conformance{
 		Profile: target.Profile(), Areas: []Area{}, Behaviors: behaviorsOf(source, target, cases),
 		Faults: faultsOf(source, target, cases),
 	}
 	index := map[string]int{}
-	countsOf := func(area format.Area) *Counts {
+	countsOf := func(area model.Area) *Counts {
 		if _, isKnown := index[area.ID]; !isKnown {
 			index[area.ID] = len(l.Areas)
 			l.Areas = append(l.Areas, Area{Area: area})
@@ -320,7 +319,7 @@ func newConformance(source *format.BehaviorList, target TargetInfo, cases []Case
 	for _, c := range cases {
 		if c.Cause != CauseDeselected {
 			selected.Insert(c.ID)
-			countsOf(format.Area{ID: c.Area}).CaseCounts.Add(c.Outcome)
+			countsOf(model.Area{ID: c.Area}).CaseCounts.Add(c.Outcome)
 			l.Total.CaseCounts.Add(c.Outcome)
 		}
 	}
@@ -328,7 +327,7 @@ func newConformance(source *format.BehaviorList, target TargetInfo, cases []Case
 		return selected.Len() < len(cases) && !selected.HasAny(b.Cases...)
 	})
 	for _, b := range counted {
-		countsOf(format.Area{ID: b.Area}).BehaviorCounts.add(b.Verdict)
+		countsOf(model.Area{ID: b.Area}).BehaviorCounts.add(b.Verdict)
 		l.Total.BehaviorCounts.add(b.Verdict)
 	}
 	l.Levels = levelsOf(counted)
@@ -336,8 +335,8 @@ func newConformance(source *format.BehaviorList, target TargetInfo, cases []Case
 }
 
 // source returns the list of behaviors without verdicts and counts.
-func (l *Conformance) source() *format.BehaviorList {
-	source := &format.BehaviorList{}
+func (l *Conformance) source() *model.BehaviorList {
+	source := &model.BehaviorList{}
 	for _, b := range l.Behaviors {
 		source.Behaviors = append(source.Behaviors, b.Behavior)
 	}
@@ -351,7 +350,7 @@ func (l *Conformance) source() *format.BehaviorList {
 }
 
 // behaviorsOf returns the behaviors of behaviors.yaml with their verdicts.
-func behaviorsOf(listed *format.BehaviorList, target TargetInfo, results []Case) []Behavior {
+func behaviorsOf(listed *model.BehaviorList, target TargetInfo, results []Case) []Behavior {
 	covering := map[string][]Case{}
 	for _, r := range results {
 		for _, id := range r.Behaviors {
@@ -360,7 +359,7 @@ func behaviorsOf(listed *format.BehaviorList, target TargetInfo, results []Case)
 	}
 	behaviors := make([]Behavior, len(listed.Behaviors))
 	for i, entry := range listed.Behaviors {
-		entry.Notes, entry.Position = "", format.Position{}
+		entry.Notes, entry.Position = "", model.Position{}
 		b := Behavior{Behavior: entry, Cases: []string{}}
 		for _, r := range covering[b.ID] {
 			b.Cases = append(b.Cases, r.ID)
@@ -412,7 +411,7 @@ func behaviorVerdict(covering []Case) (BehaviorVerdict, string) {
 }
 
 // exclusion returns the reason why a behavior does not apply to the target, or "" if it applies.
-func exclusion(b format.Behavior, target TargetInfo) string {
+func exclusion(b model.Behavior, target TargetInfo) string {
 	if release, err := target.Release(); err == nil && !b.Versions().Contains(release) {
 		return "only in " + b.Versions().String()
 	}
@@ -423,8 +422,8 @@ func exclusion(b format.Behavior, target TargetInfo) string {
 // the same rows.
 func levelsOf(behaviors []Behavior) []LevelCounts {
 	var rows []LevelCounts
-	for _, kind := range []format.Kind{format.Documented, format.Observed} {
-		for _, level := range []format.Level{format.Must, format.Should, format.May} {
+	for _, kind := range []model.Kind{model.Documented, model.Observed} {
+		for _, level := range []model.Level{model.Must, model.Should, model.May} {
 			row := LevelCounts{Kind: kind, Level: level}
 			for _, b := range behaviors {
 				if b.Kind == kind && b.Level == level {

@@ -3,7 +3,7 @@ package reports
 import (
 	"testing"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
 func TestBehaviorVerdict(t *testing.T) {
@@ -44,14 +44,14 @@ func TestBehaviorVerdict(t *testing.T) {
 }
 
 func TestExclusion(t *testing.T) {
-	since := format.Behavior{ID: "webhook.a", Since: "1.30"}
-	until := format.Behavior{ID: "webhook.b", Until: "1.21"}
+	since := model.Behavior{ID: "webhook.a", Since: "1.30"}
+	until := model.Behavior{ID: "webhook.b", Until: "1.21"}
 	for name, tc := range map[string]struct {
-		behavior format.Behavior
+		behavior model.Behavior
 		version  string
 		want     string
 	}{
-		"always":                   {format.Behavior{ID: "webhook.c"}, "v1.37.3", ""},
+		"always":                   {model.Behavior{ID: "webhook.c"}, "v1.37.3", ""},
 		"before since":             {since, "v1.29.9", "only in Kubernetes 1.30 and later"},
 		"at since":                 {since, "v1.30.0", ""},
 		"a pre-release of since":   {since, "v1.30.0-alpha.1", ""},

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
 // Fault is a known fault of Kubernetes with its state on a server.
 type Fault struct {
-	format.Fault
+	model.Fault
 	// State says whether the server has the fault.
 	State FaultState `json:"state"`
 }
@@ -35,7 +35,7 @@ func (FaultState) Values() []string {
 const faultPrefix = "fault."
 
 // FaultRule returns the rule that a server breaks if it has a known fault.
-func FaultRule(f format.Fault) Rule {
+func FaultRule(f model.Fault) Rule {
 	return Rule{
 		ID: faultPrefix + f.ID, Level: LevelWarning, Source: f.Issue,
 		Statement: "The API server does not have this known fault: " + f.Symptom,
@@ -43,14 +43,14 @@ func FaultRule(f format.Fault) Rule {
 }
 
 // Affects reports whether the server has a fault, according to its version.
-func (t TargetInfo) Affects(f format.Fault) bool {
+func (t TargetInfo) Affects(f model.Fault) bool {
 	release, err := t.Release()
 	return err == nil && f.Affects(release.Binary) && !t.lacks(f)
 }
 
 // Excuses reports whether the server may fail the cases of a fault. Emulating an older version turns off
 // the fixes that have a feature gate.
-func (t TargetInfo) Excuses(f format.Fault) bool {
+func (t TargetInfo) Excuses(f model.Fault) bool {
 	release, err := t.Release()
 	if err != nil || t.lacks(f) {
 		return false
@@ -59,11 +59,11 @@ func (t TargetInfo) Excuses(f format.Fault) bool {
 }
 
 // lacks reports whether the server is the fake one, and is known to be better than its release.
-func (t TargetInfo) lacks(f format.Fault) bool {
+func (t TargetInfo) lacks(f model.Fault) bool {
 	return f.NotInFakeAPI && strings.HasSuffix(t.Version, "+gatehouse")
 }
 
-func faultsOf(listed *format.BehaviorList, target TargetInfo, cases []Case) (faults []Fault) {
+func faultsOf(listed *model.BehaviorList, target TargetInfo, cases []Case) (faults []Fault) {
 	for _, f := range listed.Faults {
 		hasOutcome := func(o Outcome) bool {
 			return slices.ContainsFunc(cases, func(c Case) bool { return c.Fault == f.ID && c.Outcome == o })

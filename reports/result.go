@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/version"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
 // Result is what a command has found.
@@ -177,7 +178,7 @@ type Finding struct {
 	// Item is what breaks the rule.
 	Item Item `json:"item,omitzero"`
 	// Position is the place to change.
-	Position format.Position `json:"position,omitzero"`
+	Position model.Position `json:"position,omitzero"`
 	// Source is the kustomization or the template of a chart from which the file of Position was
 	// generated, if any.
 	Source string `json:"source,omitempty"`
@@ -259,22 +260,22 @@ type ClusterInfo struct {
 }
 
 // Release returns the versions of the server.
-func (t TargetInfo) Release() (format.Release, error) {
+func (t TargetInfo) Release() (model.Release, error) {
 	binary, err := version.ParseGeneric(t.Version)
 	if err != nil {
-		return format.Release{}, err
+		return model.Release{}, err
 	}
 	emulated, err := version.ParseGeneric(cmp.Or(t.EmulatedVersion, t.Version))
-	return format.Release{Binary: binary, Emulated: emulated}, err
+	return model.Release{Binary: binary, Emulated: emulated}, err
 }
 
 // Profile returns the profile that the suite checks on the server. On an existing cluster, it can only use
 // the API.
-func (t TargetInfo) Profile() format.Profile {
+func (t TargetInfo) Profile() model.Profile {
 	if t.Name == "kubeconfig" {
-		return format.ProfileAPI
+		return model.ProfileAPI
 	}
-	return format.ProfileServer
+	return model.ProfileServer
 }
 
 // VersionText returns the versions of the server for people, such as "v1.37.3 emulating 1.35".
@@ -283,4 +284,9 @@ func (t TargetInfo) VersionText() string {
 		return t.Version
 	}
 	return t.Version + " emulating " + t.EmulatedVersion
+}
+
+// newKey returns the key of a finding or a gap, in a form that a baseline can hold.
+func newKey(rule Rule, ids string) string {
+	return strings.Join(strings.Fields(rule.ID+" "+strings.ToValidUTF8(ids, "\ufffd")), " ")
 }

@@ -4,7 +4,7 @@ package reports
 func Rules() []Rule {
 	return []Rule{
 		caseRule(), wordingRule(), retryRule(), stepsRule(), notRunRule(), optionalRule(), newerRule(),
-		GapRule(), ValidRule(), UniqueKeysRule(), UnusedRule(), expiredRule(), staleRule(),
+		GapRule(), ValidRule(), UniqueKeysRule(), UnusedRule(), ExpiredRule(), StaleRule(),
 	}
 }
 
@@ -103,7 +103,8 @@ func UnusedRule() Rule {
 	}
 }
 
-func expiredRule() Rule {
+// ExpiredRule returns the rule for entries of a baseline that have expired.
+func ExpiredRule() Rule {
 	return Rule{
 		ID: "baseline.expired", Level: LevelNote, Source: reportsSource,
 		Statement: "No entry of the baseline has expired.",
@@ -111,7 +112,8 @@ func expiredRule() Rule {
 	}
 }
 
-func staleRule() Rule {
+// StaleRule returns the rule for entries of a baseline that no longer occur.
+func StaleRule() Rule {
 	return Rule{
 		ID: "baseline.unused", Level: LevelNote, Source: reportsSource,
 		Statement: "Each entry of the baseline accepts a finding or a gap.",

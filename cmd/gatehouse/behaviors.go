@@ -8,6 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/spf13/cobra"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -90,19 +91,19 @@ func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) 
 		rules = nil
 	}
 	if id != "" {
-		found, err := set.BehaviorList.Find(id)
+		found, err := format.FindBehaviors(set.BehaviorList, id)
 		if err != nil && len(rules) == 0 {
 			return usageError("%w%s", err, tree.DidYouMean(id, idsOf(catalog(set.BehaviorList))))
 		}
 		selected = found
 	}
 	if area != "" {
-		if _, err := set.BehaviorList.OfArea(area); err != nil {
+		if err := format.CheckArea(set.BehaviorList, area); err != nil {
 			return exitError{exitUsage, fmt.Errorf("--area: %w", err)}
 		}
 	}
 	if flags.changed != "" {
-		inOtherArea := func(b format.Behavior) bool { return area != "" && b.Area != area }
+		inOtherArea := func(b model.Behavior) bool { return area != "" && b.Area != area }
 		return listChanges(slices.DeleteFunc(slices.Clone(selected), inOtherArea), flags.changed,
 			set.BehaviorList.Newest(), out)
 	}
@@ -113,7 +114,7 @@ func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) 
 }
 
 // listBehaviors writes one line for each behavior, under the heading of its area.
-func listBehaviors(set *format.Set, selected []format.Behavior, area string, out io.Writer) error {
+func listBehaviors(set *format.Set, selected []model.Behavior, area string, out io.Writer) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	heading := ""
 	for _, b := range selected {
@@ -126,22 +127,22 @@ func listBehaviors(set *format.Set, selected []format.Behavior, area string, out
 			}
 			heading = b.Area
 			a, _ := set.BehaviorList.Area(b.Area)
-			covered := coverage(set, func(b format.Behavior) bool { return b.Area == a.ID })
+			covered := coverage(set, func(b model.Behavior) bool { return b.Area == a.ID })
 			fmt.Fprintf(w, "%s: %s (%s)\n", a.ID, a.Description, covered)
 		}
 		cases := countCases(len(set.CasesCovering(b.ID)))
 		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", b.ID, b.Level, b.Kind, cases)
 	}
 	if area == "" && len(selected) == len(set.BehaviorList.Behaviors) {
-		fmt.Fprintf(w, "\ncovered in total: %s\n", coverage(set, func(format.Behavior) bool { return true }))
+		fmt.Fprintf(w, "\ncovered in total: %s\n", coverage(set, func(model.Behavior) bool { return true }))
 	}
 	return w.Flush()
 }
 
 // coverage returns, for each level, how many of the selected behaviors have a case that covers them.
-func coverage(set *format.Set, selected func(format.Behavior) bool) string {
+func coverage(set *format.Set, selected func(model.Behavior) bool) string {
 	var parts []string
-	for _, level := range []format.Level{format.Must, format.Should, format.May} {
+	for _, level := range []model.Level{model.Must, model.Should, model.May} {
 		covered, all := 0, 0
 		for _, b := range set.BehaviorList.Behaviors {
 			if b.Level != level || !selected(b) {
@@ -171,13 +172,13 @@ func countCases(n int) string {
 }
 
 // explainBehavior writes what behaviors.yaml and the fixtures say about a behavior.
-func explainBehavior(set *format.Set, b format.Behavior, out io.Writer) error {
+func explainBehavior(set *format.Set, b model.Behavior, out io.Writer) error {
 	area, _ := set.BehaviorList.Area(b.Area)
 	fmt.Fprintf(out, "%s\n\n  %s\n\n", b.ID, b.Statement)
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "Area:\t%s (%s)\n", area.ID, area.Title)
 	fmt.Fprintf(w, "Level:\t%s\n", b.Level)
-	fmt.Fprintf(w, "Profile:\t%s\n", cmp.Or(b.Profile, format.ProfileAPI))
+	fmt.Fprintf(w, "Profile:\t%s\n", cmp.Or(b.Profile, model.ProfileAPI))
 	kind := string(b.Kind)
 	if b.Confirmed != "" {
 		kind += ", confirmed on kube-apiserver " + b.Confirmed
@@ -200,7 +201,7 @@ func explainBehavior(set *format.Set, b format.Behavior, out io.Writer) error {
 	return w.Flush()
 }
 
-func versionRange(b format.Behavior) string {
+func versionRange(b model.Behavior) string {
 	text := ""
 	if b.Since != "" {
 		text += ", since Kubernetes " + b.Since

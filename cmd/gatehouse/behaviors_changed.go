@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	utilversion "k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -30,13 +31,13 @@ func parseUpgrade(text string, newest *utilversion.Version) (from, to *utilversi
 }
 
 // listChanges writes, for each minor version of an upgrade, the behaviors that end and begin with it.
-func listChanges(selected []format.Behavior, upgrade string, newest *utilversion.Version, out io.Writer) error {
+func listChanges(selected []model.Behavior, upgrade string, newest *utilversion.Version, out io.Writer) error {
 	from, to, err := parseUpgrade(upgrade, newest)
 	if err != nil {
 		return err
 	}
-	has := func(b format.Behavior, v *utilversion.Version) bool {
-		return b.Versions().Contains(format.Release{Binary: v, Emulated: v})
+	has := func(b model.Behavior, v *utilversion.Version) bool {
+		return b.Versions().Contains(model.Release{Binary: v, Emulated: v})
 	}
 	var sections []string
 	for before := from; before.LessThan(to); before = before.AddMinor(1) {
@@ -57,14 +58,14 @@ func listChanges(selected []format.Behavior, upgrade string, newest *utilversion
 }
 
 // listFaults writes the known faults of a release.
-func listFaults(listed *format.BehaviorList, text string, out io.Writer) error {
+func listFaults(listed *model.BehaviorList, text string, out io.Writer) error {
 	release, err := utilversion.ParseGeneric(text)
 	if err != nil || len(release.Components()) != 3 || release.Major() != 1 ||
 		release.LessThan(utilversion.MustParse(format.OldestVersion)) {
 		return usageError("--faults is %q: want a release of Kubernetes %s or later, such as 1.33.4", text,
 			format.OldestVersion)
 	}
-	faults := slices.DeleteFunc(slices.Clone(listed.Faults), func(f format.Fault) bool { return !f.Affects(release) })
+	faults := slices.DeleteFunc(slices.Clone(listed.Faults), func(f model.Fault) bool { return !f.Affects(release) })
 	w := bufio.NewWriter(out)
 	fmt.Fprintf(w, "Kubernetes %s has %s in admission.\n", release, reports.Count(len(faults), "known fault"))
 	newest := listed.Newest()

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 	"github.com/gatehouse-dev/gatehouse/suites/preflight"
@@ -15,7 +16,7 @@ import (
 )
 
 // catalog returns the rules of all commands, and one for each known fault in a list of behaviors.
-func catalog(listed *format.BehaviorList) []reports.Rule {
+func catalog(listed *model.BehaviorList) []reports.Rule {
 	rules := slices.Concat(reports.Rules(), webhook.Rules(), policy.Rules(), preflight.Rules())
 	for _, f := range listed.Faults {
 		rules = append(rules, reports.FaultRule(f))
@@ -23,7 +24,7 @@ func catalog(listed *format.BehaviorList) []reports.Rule {
 	return rules
 }
 
-func rulesWithPrefix(listed *format.BehaviorList, prefix string) []reports.Rule {
+func rulesWithPrefix(listed *model.BehaviorList, prefix string) []reports.Rule {
 	return slices.DeleteFunc(catalog(listed), func(r reports.Rule) bool { return !strings.HasPrefix(r.ID, prefix) })
 }
 

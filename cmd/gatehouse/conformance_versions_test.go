@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/apimachinery/pkg/util/version"
 
@@ -100,7 +101,7 @@ func TestConformanceEmulation(t *testing.T) {
 
 func TestListChanges(t *testing.T) {
 	t.Parallel()
-	listed := []format.Behavior{
+	listed := []model.Behavior{
 		{ID: "a.always", Statement: "Always."},
 		{ID: "a.before", Statement: "Before.", Since: "1.33"},
 		{ID: "a.new", Statement: "New.", Since: "1.34", Binary: true},
@@ -117,7 +118,7 @@ Kubernetes 1.35
   no changes
 `
 	var out bytes.Buffer
-	if err := behaviors(&format.Set{BehaviorList: &format.BehaviorList{Behaviors: listed}},
+	if err := behaviors(&format.Set{BehaviorList: &model.BehaviorList{Behaviors: listed}},
 		behaviorsFlags{changed: "1.33..1.35"}, "", &out); err != nil {
 		t.Fatal(err)
 	}

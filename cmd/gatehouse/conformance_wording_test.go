@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"k8s.io/apimachinery/pkg/runtime"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
@@ -161,7 +162,7 @@ func TestOtherWordingIsConformant(t *testing.T) {
 	}
 	cluster := startCluster(t, fakeapi.Options{Objects: []runtime.Object{rootCA()}}, proxy.handle)
 	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address=127.0.0.1", "--procs=32")...)
-	if got.report.Verdict != reports.VerdictConformant || got.report.Conformance.Profile != format.ProfileAPI {
+	if got.report.Verdict != reports.VerdictConformant || got.report.Conformance.Profile != model.ProfileAPI {
 		t.Errorf("want a conformant run for the profile api:\n%s", got.stdout)
 	}
 	if got.report.Rule("case.wording").ID == "" {

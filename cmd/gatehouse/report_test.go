@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 )
@@ -23,14 +23,14 @@ import (
 func shardReports(t *testing.T, outcomes ...reports.Outcome) (whole string, shards []string) {
 	t.Helper()
 	dir := t.TempDir()
-	listed := &format.BehaviorList{Areas: []format.Area{{ID: "area", Title: "Area"}}}
+	listed := &model.BehaviorList{Areas: []model.Area{{ID: "area", Title: "Area"}}}
 	run := reports.Result{Target: reports.TargetInfo{Name: "fakeapi", Version: "v1.37.3"}, Start: time.Unix(0, 0),
 		End: time.Unix(60, 0)}
 	for i, o := range outcomes {
 		id := string(rune('a' + i))
-		listed.Behaviors = append(listed.Behaviors, format.Behavior{
-			ID: "webhook." + id, Area: "area", Statement: "It is so.", Level: format.Must,
-			Kind: format.Documented, Sources: []string{"x"}, API: []string{"v1"},
+		listed.Behaviors = append(listed.Behaviors, model.Behavior{
+			ID: "webhook." + id, Area: "area", Statement: "It is so.", Level: model.Must,
+			Kind: model.Documented, Sources: []string{"x"}, API: []string{"v1"},
 		})
 		run.Cases = append(run.Cases, reports.Case{
 			ID: "area/file/" + id, Area: "area", Behaviors: []string{"webhook." + id},

@@ -39,7 +39,7 @@ func (j *job) read() error {
 		return fmt.Errorf("--procs is %d: want 1 or more, or 0 to choose a number automatically", j.Procs)
 	}
 	selector, selectorErr := newSelector(j.Selection)
-	_, baselineErr := reports.ReadBaseline(j.Baseline, j.WriteBaseline)
+	_, baselineErr := driver.ReadBaseline(j.Baseline, j.WriteBaseline)
 	err := cmp.Or(j.Target.Check(), selectorErr, baselineErr)
 	if err != nil {
 		return err

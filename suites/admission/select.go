@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/onsi/ginkgo/v2/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -90,8 +91,8 @@ var (
 
 // Labels returns all labels that the cases of a list of behaviors can have: levels, needs, "serial", and the ids
 // of areas and behaviors.
-func Labels(listed *format.BehaviorList) []string {
-	labels := slices.Concat(format.Level("").Values(), format.Need("").Values(), []string{serialLabel})
+func Labels(listed *model.BehaviorList) []string {
+	labels := slices.Concat(model.Level("").Values(), format.Need("").Values(), []string{serialLabel})
 	for _, a := range listed.Areas {
 		labels = append(labels, a.ID)
 	}

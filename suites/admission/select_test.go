@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
@@ -12,9 +14,9 @@ import (
 // caseSet returns a set of four cases in two areas.
 func caseSet() *format.Set {
 	return &format.Set{
-		BehaviorList: &format.BehaviorList{Areas: []format.Area{{ID: "rules"}, {ID: "order"}},
-			Behaviors: []format.Behavior{{ID: "webhook.a", Level: format.Must},
-				{ID: "webhook.b", Level: format.May}}},
+		BehaviorList: &model.BehaviorList{Areas: []model.Area{{ID: "rules"}, {ID: "order"}},
+			Behaviors: []model.Behavior{{ID: "webhook.a", Level: model.Must},
+				{ID: "webhook.b", Level: model.May}}},
 		Cases: []*format.LoadedCase{
 			{ID: "rules/a/1", Area: "rules", Title: "the first", Behaviors: []string{"webhook.a"}},
 			{ID: "rules/a/2", Area: "rules", Title: "the second", Behaviors: []string{"webhook.b"},
@@ -71,8 +73,8 @@ func TestSelector(t *testing.T) {
 }
 
 func TestLabels(t *testing.T) {
-	listed := &format.BehaviorList{Behaviors: []format.Behavior{{ID: "webhook.a", Level: format.Must},
-		{ID: "webhook.b", Level: format.Must}, {ID: "webhook.c", Level: format.May}}}
+	listed := &model.BehaviorList{Behaviors: []model.Behavior{{ID: "webhook.a", Level: model.Must},
+		{ID: "webhook.b", Level: model.Must}, {ID: "webhook.c", Level: model.May}}}
 	for name, test := range map[string]struct {
 		c    format.LoadedCase
 		want []string

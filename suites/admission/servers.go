@@ -38,13 +38,13 @@ func groupByServer(name string, cases []*format.LoadedCase) [][]*format.LoadedCa
 type servers struct {
 	// target is one of them. They differ only in the API versions that they serve.
 	target  target.Target
-	runners map[*format.LoadedCase]*runner.Server
+	runners map[*format.LoadedCase]*runner.Runner
 	stops   []func() error
 }
 
 // openServers starts the servers for the selected cases, or connects to them. The caller must call close.
 func (j *job) openServers(ctx context.Context) (*servers, error) {
-	s := &servers{runners: map[*format.LoadedCase]*runner.Server{}}
+	s := &servers{runners: map[*format.LoadedCase]*runner.Runner{}}
 	for _, cases := range groupByServer(j.Target.Name, j.selected) {
 		if err := s.open(ctx, j.Options, cases); err != nil {
 			return nil, errors.Join(err, s.close())

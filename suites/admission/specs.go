@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/ginkgo/v2/types"
 	"github.com/onsi/gomega"
@@ -134,7 +135,7 @@ func mustSucceed(err error) {
 
 // labelsOf returns the labels of a case's spec: its area, its behaviors with their levels, its needs
 // and, if the case is serial, serialLabel.
-func labelsOf(listed *format.BehaviorList, c *format.LoadedCase) []string {
+func labelsOf(listed *model.BehaviorList, c *format.LoadedCase) []string {
 	labels := []string{c.Area}
 	for _, id := range c.Behaviors {
 		labels = append(labels, id)

@@ -74,7 +74,7 @@ func Rules() []reports.Rule {
 // job is one call of Test.
 type job struct {
 	Options
-	set      *tables.Set
+	set      *tables.Loaded
 	selected []*tables.Table // with only the selected cases
 }
 
@@ -84,7 +84,7 @@ func newJob(o Options) *job {
 }
 
 // read reads the files that the options name.
-func (j *job) read(*reports.Baseline) error {
+func (j *job) read(*driver.Baseline) error {
 	o := j.Options
 	if err := j.checkOptions(); err != nil {
 		return err

@@ -22,7 +22,7 @@ func Specs(o Options) bool {
 	return ginkgo.Describe("policies", ginkgo.Ordered, ginkgo.ContinueOnFailure, func() {
 		j := newJob(o)
 		err := j.read(nil)
-		steps := driver.Job{Read: func(*reports.Baseline) error { return err }, WouldFind: j.wouldFind}
+		steps := driver.Job{Read: func(*driver.Baseline) error { return err }, WouldFind: j.wouldFind}
 		if err == nil {
 			r := newRun(j)
 			r.addTables()

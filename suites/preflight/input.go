@@ -18,7 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
-	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
@@ -48,7 +48,7 @@ type part struct {
 	isComplete bool
 }
 
-func (j *job) read(*reports.Baseline) error {
+func (j *job) read(*driver.Baseline) error {
 	paths := slices.Concat(j.Manifests, j.Cluster, j.From)
 	if i := slices.Index(paths, "-"); i >= 0 && slices.Contains(paths[i+1:], "-") {
 		return errors.New(`"-" is given twice, but standard input can be read only once`)

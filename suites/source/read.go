@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"al.essio.dev/pkg/shellescape"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
@@ -248,7 +249,7 @@ func (c *collector) build(directory string) []manifest.Object {
 			c.Unused = append(c.Unused, path)
 		}
 	})
-	file := c.Parse(filepath.Clean(directory)+manifest.BuiltSuffix, built.YAML)
+	file := c.Parse(filepath.Clean(directory)+model.BuiltSuffix, built.YAML)
 	c.report(file.Err)
 	for i, o := range file.Objects {
 		at := origin{build: from, file: from.kustomization}

@@ -13,10 +13,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/contract"
 )
 
@@ -69,7 +69,7 @@ func (j *job) report(ctx context.Context) (reports.Report, error) {
 		Selection: reports.Selection{Focus: j.Focus, OnlyCases: j.Inputs < 0}, Reporting: j.Reporting,
 		Target: cmp.Or(j.Target.Name, target.FakeAPI),
 	}
-	read := func(baseline *reports.Baseline) error {
+	read := func(baseline *driver.Baseline) error {
 		j.run.IsKnown = func(f check.Finding) bool { return j.WriteBaseline || baseline.Has(f.Check.ID+" "+f.Key) }
 		return err
 	}

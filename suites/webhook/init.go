@@ -16,12 +16,12 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/casetext"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/scaffold"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 // The files that Init writes by default.
@@ -161,7 +161,7 @@ func configText(o Options, dir string) string {
 	}
 	file := config.File{
 		Manifests: fromDir(o.Manifests...), Tests: fromDir(o.Tests...), Samples: fromDir(o.Samples...),
-		Target: config.Target(o.Target.Name),
+		Target: config.TargetName(o.Target.Name),
 	}
 	if len(o.Program) > 0 {
 		file.Run = &config.Run{Command: slices.Clone(o.Program), ContainerPaths: o.ContainerPaths}

@@ -8,8 +8,8 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// Server is a running API server that calls a webhook.
-type Server struct {
+// Instance is a running API server that calls a webhook.
+type Instance struct {
 	config *rest.Config
 	stop   func() error
 }
@@ -17,7 +17,7 @@ type Server struct {
 // Start starts an API server and a webhook as Check does, and returns when the webhook is registered. It
 // sends no cases and no samples. Both servers run until ctx is done or Stop is called. The error is a
 // *reports.InputError if the options or the files that they name are invalid.
-func Start(ctx context.Context, o Options) (*Server, error) {
+func Start(ctx context.Context, o Options) (*Instance, error) {
 	o.Focus, o.Inputs = "", 0
 	j := newJob(o)
 	err := j.launch(ctx)
@@ -30,13 +30,13 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	if err != nil {
 		return nil, errors.Join(err, j.stop())
 	}
-	s := &Server{config: j.webhook.RESTConfig(), stop: sync.OnceValue(j.stop)}
+	s := &Instance{config: j.webhook.RESTConfig(), stop: sync.OnceValue(j.stop)}
 	context.AfterFunc(ctx, func() { _ = s.stop() }) // Stop returns the error
 	return s, nil
 }
 
 // RESTConfig returns the client configuration of an administrator.
-func (s *Server) RESTConfig() *rest.Config { return rest.CopyConfig(s.config) }
+func (s *Instance) RESTConfig() *rest.Config { return rest.CopyConfig(s.config) }
 
 // Stop stops the webhook and the API server, and waits until they have ended. It may be called again.
-func (s *Server) Stop() error { return s.stop() }
+func (s *Instance) Stop() error { return s.stop() }

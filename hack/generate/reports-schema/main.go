@@ -15,10 +15,10 @@ import (
 func main() { schema.Main("reports-schema", generate) }
 
 // generate returns the schema. The working directory must be that of package reports, because
-// generate reads the comments in the source code of the packages reports and format.
+// generate reads the comments in the source code of the packages reports and model.
 func generate() ([]byte, error) {
 	r := &jsonschema.Reflector{Anonymous: true, ExpandedStruct: true, Mapper: schema.Words}
-	for _, dir := range []string{"./", "../fixtures/format"} {
+	for _, dir := range []string{"./", "../fixtures/model"} {
 		if err := r.AddGoComments("github.com/gatehouse-dev/gatehouse/reports", dir,
 			jsonschema.WithFullComment()); err != nil {
 			return nil, fmt.Errorf("read the comments of %s: %w", dir, err)

@@ -4,7 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -12,9 +13,9 @@ func TestChanges(t *testing.T) {
 	run := func(version string, old, added reports.BehaviorVerdict) (r reports.Report) {
 		r.Target = reports.TargetInfo{Name: "envtest", Version: version}
 		r.Conformance = &reports.Conformance{Behaviors: []reports.Behavior{
-			{Behavior: format.Behavior{ID: "same"}, Verdict: reports.Passed},
-			{Behavior: format.Behavior{ID: "old", Statement: "Old."}, Verdict: old},
-			{Behavior: format.Behavior{ID: "new", Statement: "* matches."}, Verdict: added},
+			{Behavior: model.Behavior{ID: "same"}, Verdict: reports.Passed},
+			{Behavior: model.Behavior{ID: "old", Statement: "Old."}, Verdict: old},
+			{Behavior: model.Behavior{ID: "new", Statement: "* matches."}, Verdict: added},
 		}}
 		return r
 	}

@@ -9,7 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
@@ -93,7 +94,7 @@ func newPage(all []reports.Report) (pageData, error) {
 	}
 	page := pageData{
 		Style: template.CSS(style), Script: template.JS(script), Verdicts: reports.Passed.Values(),
-		Levels: []string{string(format.Must), string(format.Should), string(format.May)},
+		Levels: []string{string(model.Must), string(model.Should), string(model.May)},
 	}
 	names, subjects := layout.RunNames(all), layout.Subjects(all)
 	var titles []string

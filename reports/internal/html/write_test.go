@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"golang.org/x/net/html"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
@@ -50,11 +50,11 @@ func TestWrite(t *testing.T) {
 	hostile.Title = `</title><script>alert(1)</script>`
 	hostile.Failures = []reports.Failure{{Message: `<img src=x onerror=alert(1)>`, Expected: "</pre><b>",
 		Actual: "\x00"}}
-	hostile.Fixture = []format.Excerpt{{Line: 24, Text: "- name: update # </script>"}}
+	hostile.Fixture = []model.Excerpt{{Line: 24, Text: "- name: update # </script>"}}
 
 	shown := samples.Result("update", 24, reports.Fail, "webhook.match.scope.namespaced")
 	shown.Failures = []reports.Failure{{Step: "steps[0]", Line: 26, Path: "expect.stored", Message: "it was stored"}}
-	shown.Fixture = []format.Excerpt{{Line: 24, Text: "- name: update\n  steps:\n  - update: {}"}}
+	shown.Fixture = []model.Excerpt{{Line: 24, Text: "- name: update\n  steps:\n  - update: {}"}}
 	shown.Transcript = []reports.Step{{Step: "steps[0]", Request: "PUT /x", Body: `{"a":{"b":1}}`, Code: 200}}
 
 	other := reports.New(samples.Run(samples.Passing()...))

@@ -6,7 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
@@ -63,7 +64,7 @@ func (j *writer) addFlavor(c *caseElement, r reports.Case) {
 				problemElement{Message: layout.Cut(message, messageLimit), Type: "environment", Text: escaped(message)})
 		}
 	}
-	j.addPlace(c, format.Position{File: r.File, Line: r.Line}, reports.Saved{})
+	j.addPlace(c, model.Position{File: r.File, Line: r.Line}, reports.Saved{})
 	switch j.options.Flavor {
 	case GitHub:
 		c.Properties = properties(j.caseProperties(r)...)
@@ -73,7 +74,7 @@ func (j *writer) addFlavor(c *caseElement, r reports.Case) {
 }
 
 // addPlace adds the position of a test case and the link to its saved finding, if the flavor has them.
-func (j *writer) addPlace(c *caseElement, at format.Position, saved reports.Saved) {
+func (j *writer) addPlace(c *caseElement, at model.Position, saved reports.Saved) {
 	switch j.options.Flavor {
 	case GitLab:
 		c.File = layout.Line(at.File)
@@ -108,8 +109,8 @@ func (j *writer) caseProperties(r reports.Case) []propertyElement {
 }
 
 // level returns the strictest level of the behaviors that a case covers.
-func (j *writer) level(r reports.Case) format.Level {
-	for _, level := range []format.Level{format.Must, format.Should, format.May} {
+func (j *writer) level(r reports.Case) model.Level {
+	for _, level := range []model.Level{model.Must, model.Should, model.May} {
 		if slices.ContainsFunc(r.Behaviors, func(id string) bool { return j.behaviors[id].Level == level }) {
 			return level
 		}

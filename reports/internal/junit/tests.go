@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
@@ -26,12 +27,12 @@ type plan struct {
 	all        []*test
 	byCase     map[string]*test
 	byRule     map[string][]*test
-	byPosition map[format.Position][]*test // the samples and the objects
+	byPosition map[model.Position][]*test // the samples and the objects
 }
 
 // testsOf returns the selected cases, the tests that a command has named, and those of the shared rules.
 func testsOf(r reports.Report, entries []layout.Entry) []*test {
-	p := &plan{byCase: map[string]*test{}, byRule: map[string][]*test{}, byPosition: map[format.Position][]*test{}}
+	p := &plan{byCase: map[string]*test{}, byRule: map[string][]*test{}, byPosition: map[model.Position][]*test{}}
 	for _, c := range r.Cases {
 		if c.Cause != reports.CauseDeselected {
 			p.byCase[c.ID] = &test{result: &c}

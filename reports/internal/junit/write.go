@@ -13,7 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
@@ -89,7 +90,7 @@ const (
 // their test, unless they fail the run. The first test is named run: it has an error if the run gives no
 // answer and no case says why. Flavors add details that only one reader knows.
 func Write(w io.Writer, r reports.Report, o Options) error {
-	j := &writer{report: r, options: o, behaviors: map[string]format.Behavior{}, names: uniqueNames{}}
+	j := &writer{report: r, options: o, behaviors: map[string]model.Behavior{}, names: uniqueNames{}}
 	for _, b := range layout.ConformanceOf(r).Behaviors {
 		j.behaviors[b.ID] = b.Behavior
 	}
@@ -113,7 +114,7 @@ func Write(w io.Writer, r reports.Report, o Options) error {
 type writer struct {
 	report    reports.Report
 	options   Options
-	behaviors map[string]format.Behavior
+	behaviors map[string]model.Behavior
 	names     uniqueNames
 }
 
@@ -223,7 +224,7 @@ func (j *writer) addEntry(c *caseElement, e layout.Entry, text layout.Text) {
 	default:
 		c.Skipped = newProblem("warning", "warning: "+message, text)
 	}
-	j.addPlace(c, cmp.Or(e.Position, format.Position{File: c.File, Line: c.Line}), e.Saved)
+	j.addPlace(c, cmp.Or(e.Position, model.Position{File: c.File, Line: c.Line}), e.Saved)
 }
 
 // coverageProperties returns the expression coverage: in total and for each expression.

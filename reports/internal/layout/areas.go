@@ -7,7 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -50,8 +51,8 @@ func AreaTable(all []reports.Report) (rows []AreaRow, total AreaRow) {
 }
 
 // AreasOfAll returns the areas of all reports, without duplicates.
-func AreasOfAll(all []reports.Report) []format.Area {
-	var areas []format.Area
+func AreasOfAll(all []reports.Report) []model.Area {
+	var areas []model.Area
 	seen := map[string]bool{}
 	for _, r := range all {
 		for _, a := range ConformanceOf(r).Areas {

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -21,30 +21,30 @@ import (
 var Start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 // BehaviorList returns the list of behaviors of the sample runs.
-func BehaviorList() *format.BehaviorList {
-	behavior := func(area, id string, level format.Level, kind format.Kind) format.Behavior {
-		return format.Behavior{
+func BehaviorList() *model.BehaviorList {
+	behavior := func(area, id string, level model.Level, kind model.Kind) model.Behavior {
+		return model.Behavior{
 			ID: id, Area: area, Statement: "Something is so.", Level: level, Kind: kind,
 			Sources: []string{"k8s.io/api admissionregistration/v1 RuleWithOperations.operations"}, API: []string{"v1"},
 			Notes: "not for reports",
 		}
 	}
-	later := behavior("matching-rules", "webhook.match.later", format.Must, format.Documented)
+	later := behavior("matching-rules", "webhook.match.later", model.Must, model.Documented)
 	later.Since = "1.40"
-	return &format.BehaviorList{
-		Areas: []format.Area{
+	return &model.BehaviorList{
+		Areas: []model.Area{
 			{ID: "matching-rules", Title: "Rules", Description: "Which requests a rule selects."},
 			{ID: "invocation-order", Title: "Order", Description: "In which order webhooks run."},
 			{ID: "metrics", Title: "Metrics", Description: "What the server counts."},
 		},
-		Behaviors: []format.Behavior{
-			behavior("matching-rules", "webhook.match.operations.create", format.Must, format.Documented),
-			behavior("matching-rules", "webhook.match.scope.namespaced", format.Must, format.Documented),
-			behavior("matching-rules", "webhook.match.wildcard", format.Should, format.Observed),
+		Behaviors: []model.Behavior{
+			behavior("matching-rules", "webhook.match.operations.create", model.Must, model.Documented),
+			behavior("matching-rules", "webhook.match.scope.namespaced", model.Must, model.Documented),
+			behavior("matching-rules", "webhook.match.wildcard", model.Should, model.Observed),
 			later,
-			behavior("invocation-order", "webhook.order.by-name", format.Must, format.Observed),
-			behavior("invocation-order", "webhook.order.parallel", format.May, format.Documented),
-			behavior("metrics", "metrics.rejections", format.May, format.Documented),
+			behavior("invocation-order", "webhook.order.by-name", model.Must, model.Observed),
+			behavior("invocation-order", "webhook.order.parallel", model.May, model.Documented),
+			behavior("metrics", "metrics.rejections", model.May, model.Documented),
 		},
 	}
 }
@@ -79,7 +79,7 @@ func Passing() []reports.Case {
 // has no case, and the third is fixed. The server also lacks an optional behavior.
 func FaultyRun() reports.Result {
 	listed := BehaviorList()
-	listed.Faults = []format.Fault{
+	listed.Faults = []model.Fault{
 		{ID: "shown", Symptom: "A rule matches too much.", Issue: "https://example.com/1", Fixed: []string{"1.37.5"}},
 		{ID: "race", Symptom: "A rule sometimes does not match.", Issue: "https://example.com/2"},
 		{ID: "old", Symptom: "No rule matches.", Issue: "https://example.com/3", Fixed: []string{"1.36.0"}},
@@ -100,7 +100,7 @@ func Selected(selection reports.Selection, cases ...reports.Case) reports.Result
 	return withBehaviors(BehaviorList(), selection, cases)
 }
 
-func withBehaviors(listed *format.BehaviorList, selection reports.Selection, cases []reports.Case) reports.Result {
+func withBehaviors(listed *model.BehaviorList, selection reports.Selection, cases []reports.Case) reports.Result {
 	r := begin("conformance", "Admission of envtest v1.37.3", reports.KindBehavior)
 	r.Target, r.End, r.Selection = Target(), Start.Add(83*time.Second), selection
 	r.Command = []string{"gatehouse", "conformance", "--target", "envtest"}
@@ -205,7 +205,7 @@ func HostileRun() reports.Result {
 	dotty := reports.Case{ID: "../a b//c.d/x", Area: "area\x00", Outcome: reports.Fail, Reason: "\n\n"}
 	run := Run(odd, twice, twice, long, nameless, dotty)
 	const text = "\x1b[2J\x00\xff<script>``` ]]> [[ATTACHMENT|/etc/passwd]]\n::error::x"
-	item := reports.Item{Kind: text, Name: text, Position: format.Position{File: text}}
+	item := reports.Item{Kind: text, Name: text, Position: model.Position{File: text}}
 	run.Add(reports.Rule{ID: text, Level: reports.LevelWarning, Effect: text, Change: text}, reports.Finding{
 		Key: text, Item: item, Position: item.Position, Message: text, Focus: text,
 		Evidence: []reports.Evidence{
@@ -266,7 +266,7 @@ func PolicyRun() reports.Result {
 	var list reports.Checklist
 	list.AddCases(run.Cases)
 	list.Check(reports.Item{Kind: "policy", Name: "owner", Requests: 5})
-	list.Add(reports.Item{Kind: "policy", Name: "idle", Position: format.Position{File: "policies/idle.yaml", Line: 1}},
+	list.Add(reports.Item{Kind: "policy", Name: "idle", Position: model.Position{File: "policies/idle.yaml", Line: 1}},
 		reports.Gap{Reason: "it has not applied to the request of any case", Remedy: "Add a case that it matches."})
 	run.AddChecklist(&list)
 	run.Coverage = []reports.PolicyCoverage{
@@ -326,7 +326,7 @@ func CRDRun() reports.Result {
 // WebhookRun returns the run of a webhook check, with findings of all levels, an accepted one, and gaps.
 func WebhookRun() reports.Result {
 	run := begin("webhook", "pods.example.com", reports.KindWebhook)
-	at := format.Position{File: "webhook.yaml", Line: 7}
+	at := model.Position{File: "webhook.yaml", Line: 7}
 	webhook := reports.Item{Kind: reports.KindWebhook, Name: "pods.example.com", Position: at}
 	answers := reports.Rule{
 		ID: "contract.answers", Level: reports.LevelFailure, Statement: "Valid requests get valid answers.",
@@ -347,7 +347,7 @@ func WebhookRun() reports.Result {
 	run.Add(answers, reports.Finding{Key: "delete", Item: webhook, Position: at, Message: "no uid", Accepted: "ticket 7"})
 	timeout := reports.Rule{ID: "contract.timeout", Level: reports.LevelWarning, Statement: "The timeout is short."}
 	run.Add(timeout, reports.Finding{
-		Item: webhook, Position: format.Position{File: "config (built)", Line: 9}, Source: "config/kustomization.yaml",
+		Item: webhook, Position: model.Position{File: "config (built)", Line: 9}, Source: "config/kustomization.yaml",
 		Message: "requests may wait for 30s",
 	})
 	for _, name := range []string{"Certificate a", "Issuer b"} {
@@ -371,13 +371,13 @@ func WebhookRun() reports.Result {
 
 // ManyCases returns a run with n cases, of which some failed.
 func ManyCases(n int) reports.Result {
-	listed := &format.BehaviorList{Areas: []format.Area{{ID: "many", Title: "Many"}}}
+	listed := &model.BehaviorList{Areas: []model.Area{{ID: "many", Title: "Many"}}}
 	run := begin("conformance", "Admission", reports.KindBehavior)
 	for i := range n {
 		id := fmt.Sprintf("behavior.%d", i/2)
 		if i%2 == 0 {
-			listed.Behaviors = append(listed.Behaviors, format.Behavior{ID: id, Area: "many", Statement: "It is so.",
-				Level: format.Must, Kind: format.Documented})
+			listed.Behaviors = append(listed.Behaviors, model.Behavior{ID: id, Area: "many", Statement: "It is so.",
+				Level: model.Must, Kind: model.Documented})
 		}
 		r := reports.Case{ID: fmt.Sprintf("many/file/case-%d", i), Area: "many", Behaviors: []string{id},
 			File: "many/file.yaml", Line: i + 1, Outcome: reports.Pass, Start: Start,

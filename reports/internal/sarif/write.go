@@ -11,9 +11,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/owenrumney/go-sarif/v3/pkg/report/v210/sarif"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
@@ -67,7 +67,7 @@ func (s *writer) addEntry(rule reports.Rule, level string, e layout.Entry) {
 	}
 	at := e.Position
 	if at.IsGenerated() {
-		at = format.Position{File: e.Source}
+		at = model.Position{File: e.Source}
 	}
 	s.add(rule, level, e.Key, at, append(text, e.Advice()...))
 }
@@ -80,7 +80,7 @@ func (s *writer) addGap(gap reports.Gap) {
 	if gap.Remedy != "" {
 		text.Add(layout.Plain, 0, "change: %s", gap.Remedy)
 	}
-	var at format.Position
+	var at model.Position
 	if len(gap.Items) > 0 {
 		at = gap.Items[0].Position
 	}
@@ -88,7 +88,7 @@ func (s *writer) addGap(gap reports.Gap) {
 }
 
 // add adds a result. The key identifies it in later runs, when its line may be different.
-func (s *writer) add(rule reports.Rule, level, key string, at format.Position, text layout.Text) {
+func (s *writer) add(rule reports.Rule, level, key string, at model.Position, text layout.Text) {
 	id, message := layout.Line(rule.ID), strings.TrimSpace(text.String())
 	if at.File == "" || at.IsGenerated() {
 		s.notify(level, id+": "+message)

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
@@ -59,7 +60,7 @@ func (p *writer) table(areas []reports.Area, total reports.Counts) {
 			rows = append(rows, a)
 		}
 	}
-	rows = append(rows, reports.Area{Area: format.Area{ID: "total"}, Counts: total})
+	rows = append(rows, reports.Area{Area: model.Area{ID: "total"}, Counts: total})
 
 	const always = 2 // the columns for what has passed and failed
 	columns := tableColumns()

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )
@@ -197,7 +197,7 @@ func (p *writer) checked(items []reports.Item) {
 
 // levels writes how many of the applicable behaviors passed, by kind and level.
 func (p *writer) levels(all []reports.LevelCounts) {
-	for _, kind := range []format.Kind{format.Documented, format.Observed} {
+	for _, kind := range []model.Kind{model.Documented, model.Observed} {
 		var parts []string
 		for _, c := range all {
 			if c.Kind == kind && c.All() > 0 {

@@ -31,7 +31,7 @@ type Options struct {
 // Job is what distinguishes the commands.
 type Job struct {
 	// Read, if not nil, reads the input. Its error is a mistake of the user, or a *manifest.InvalidError.
-	Read func(*reports.Baseline) error
+	Read func(*Baseline) error
 	// Run makes the requests. It adds to the result all that it has found, also if it returns an error.
 	Run func(context.Context, *reports.Result) error
 	// WouldFind reports whether the run would have found a key of the baseline. By default, it would
@@ -46,7 +46,7 @@ type Job struct {
 // environment failed or that ctx is done; if OnStart was called, the report has the findings so far.
 func Run(ctx context.Context, o Options, job Job) (reports.Report, error) {
 	result := Unfinished(o)
-	baseline, baselineErr := reports.ReadBaseline(o.Baseline, o.WriteBaseline)
+	baseline, baselineErr := ReadBaseline(o.Baseline, o.WriteBaseline)
 	var err error
 	if job.Read != nil {
 		err = job.Read(baseline)
@@ -105,7 +105,7 @@ func Accepts(o reports.Reporting, failed reports.Case) bool {
 	const isWritten = false
 	result := reports.Result{Start: time.Now()}
 	result.AddCases([]reports.Case{failed})
-	baseline, _ := reports.ReadBaseline(o.Baseline, isWritten) // Run reports the error
+	baseline, _ := ReadBaseline(o.Baseline, isWritten) // Run reports the error
 	_ = baseline.Apply(&result, func(string) bool { return false })
 	return o.WriteBaseline || result.Findings[0].Accepted != ""
 }

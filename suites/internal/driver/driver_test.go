@@ -48,7 +48,7 @@ func TestRun(t *testing.T) {
 				return nil
 			}
 			report, err := Run(t.Context(), o, Job{
-				Read: func(*reports.Baseline) error { return test.read },
+				Read: func(*Baseline) error { return test.read },
 				Run:  checking(test.run),
 				Save: func(*reports.Result) error { return test.save },
 			})

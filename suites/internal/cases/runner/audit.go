@@ -21,7 +21,7 @@ func (r *run) checkAudit(ctx context.Context, expect format.Expect, auditID stri
 	if len(expect.AuditAnnotations) == 0 && expect.AuditEvent == nil {
 		return nil, nil
 	}
-	if reason := r.server.missingNeeds([]format.Need{format.NeedAudit}); reason != "" { // see NeedsIn
+	if reason := r.runner.missingNeeds([]format.Need{format.NeedAudit}); reason != "" { // see NeedsIn
 		r.leftOut = append(r.leftOut, r.part+".expect: "+reason)
 		return nil, nil
 	}
@@ -31,7 +31,7 @@ func (r *run) checkAudit(ctx context.Context, expect format.Expect, auditID stri
 	}
 	ctx, cancel := context.WithTimeout(ctx, auditTimeout)
 	defer cancel()
-	events, err := r.server.target.AuditEvents(ctx, auditID)
+	events, err := r.runner.target.AuditEvents(ctx, auditID)
 	if err != nil {
 		return nil, fmt.Errorf("get the request's audit events: %w", err)
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/fixtures/format/expr"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
@@ -268,7 +267,7 @@ func checkCall(want expectedCall, calls []call, index int) ([]reports.Failure, e
 		"protocol": got.protocol, "serverName": got.serverName,
 		"object": got.request()["object"], "oldObject": got.request()["oldObject"], "options": got.request()["options"],
 	}
-	failed, err := checkAsserts(want.path+".assert", expr.Call, want.Assert, variables)
+	failed, err := checkAsserts(want.path+".assert", format.InCall, want.Assert, variables)
 	return append(failures, failed...), err
 }
 
@@ -276,12 +275,12 @@ func checkCall(want expectedCall, calls []call, index int) ([]reports.Failure, e
 // error means that a condition does not compile. A condition that cannot be evaluated, for example
 // because a field is missing, counts as false.
 func checkAsserts(
-	path string, scope expr.Scope, conditions []string, variables map[string]any,
+	path string, scope format.Scope, conditions []string, variables map[string]any,
 ) ([]reports.Failure, error) {
 	var failures []reports.Failure
 	for i, condition := range conditions {
 		at := fmt.Sprintf("%s[%d]", path, i)
-		compiled, err := expr.Compile(scope, condition)
+		compiled, err := format.CompileCondition(scope, condition)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %q: %w", at, condition, err)
 		}

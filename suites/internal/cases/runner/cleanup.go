@@ -94,7 +94,7 @@ func isNamespace(path string) bool {
 
 // Remove deletes the objects at these paths in order; see OnLeftovers. The error names all objects
 // that it could not delete.
-func (s *Server) Remove(ctx context.Context, paths []string) error {
+func (s *Runner) Remove(ctx context.Context, paths []string) error {
 	return removeAll(ctx, s.client, paths)
 }
 
@@ -117,7 +117,7 @@ func removeAll(ctx context.Context, c *client.Client, paths []string) error {
 // WaitUntilGone waits until the objects at these paths no longer exist. Namespaces and CRDs still exist
 // for some time after their deletion. If no controller finishes the deletion of namespaces, WaitUntilGone
 // does. Then objects in them that were not deleted stay.
-func (s *Server) WaitUntilGone(ctx context.Context, paths []string) error {
+func (s *Runner) WaitUntilGone(ctx context.Context, paths []string) error {
 	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
 	defer cancel()
 	for _, path := range paths {

@@ -121,7 +121,7 @@ func TestRemoveReportsReason(t *testing.T) {
 			cancel()
 		}
 	}
-	err := (&Server{client: server.client}).Remove(ctx, []string{"/api/v1/namespaces/x"})
+	err := (&Runner{client: server.client}).Remove(ctx, []string{"/api/v1/namespaces/x"})
 	if err == nil || !strings.Contains(err.Error(), "/api/v1/namespaces/x was not deleted") ||
 		!strings.Contains(err.Error(), "denied by a webhook") {
 		t.Errorf("error %v, want the path and the reason", err)
@@ -149,7 +149,7 @@ func TestWaitUntilGone(t *testing.T) {
 					t.Errorf("the finalizer is still there: %s", body)
 				}
 			}
-			s := &Server{client: server.client, can: test.can}
+			s := &Runner{client: server.client, can: test.can}
 			if err := s.WaitUntilGone(t.Context(), []string{path}); err != nil {
 				t.Fatal(err)
 			}

@@ -27,14 +27,14 @@ import (
 // whyPrevented returns how the setup of an existing cluster has caused the failures or the error of a case. The
 // reason is empty if it has not. It may delete the policies and the webhook configurations of the case.
 func (r *run) whyPrevented(ctx context.Context, err error) (reports.NotRunCause, string) {
-	if !r.server.target.IsExistingCluster() || errors.Is(err, errCannotWait) {
+	if !r.runner.target.IsExistingCluster() || errors.Is(err, errCannotWait) {
 		return "", ""
 	}
 	missing, isMissing := errors.AsType[*client.NotServedError](err)
 	if isMissing && len(r.failures) == 0 && isBuiltInGroup(missing.Group) {
 		return reports.CauseKind, missing.Error()
 	}
-	cluster := r.server.target.Info().Cluster
+	cluster := r.runner.target.Info().Cluster
 	if rule := RuleIn(cluster, r.rejection(err)); rule != "" {
 		return reports.CauseClusterRule, rule + " denies a request"
 	}
@@ -54,7 +54,7 @@ const unknownKind = "There can be a delay between when CustomResourceDefinitions
 
 // doWhenKindIsKnown sends a request. It repeats it while a mutating policy of the cluster's owner may
 // lack the schema of a new kind, which kube-apiserver looks for every five seconds.
-func (s *Server) doWhenKindIsKnown(ctx context.Context, request *client.Request) (*client.Response, error) {
+func (s *Runner) doWhenKindIsKnown(ctx context.Context, request *client.Request) (*client.Response, error) {
 	deadline := time.Now().Add(eventuallyTimeout)
 	for {
 		got, err := s.client.Do(ctx, request)
@@ -111,7 +111,7 @@ func (r *run) reasonFromProbes(ctx context.Context, cluster reports.ClusterInfo)
 	configurations := slices.DeleteFunc(r.left.all(), func(path string) bool {
 		return !strings.HasPrefix(path, "/apis/"+admissionregistrationv1.GroupName+"/")
 	})
-	if r.server.Remove(ctx, configurations) != nil || r.server.WaitForConfigurations(ctx) != nil {
+	if r.runner.Remove(ctx, configurations) != nil || r.runner.WaitForConfigurations(ctx) != nil {
 		return "" // the failure stays
 	}
 	for _, a := range r.creations {
@@ -140,11 +140,11 @@ func (r *run) probe(ctx context.Context, a *action) (sent edit.Object, got *clie
 	request := *a.request
 	request.Path, _, _ = strings.Cut(request.Path, "?")
 	request.Query = url.Values{"dryRun": {metav1.DryRunAll}}
-	got, err := r.server.doWhenKindIsKnown(ctx, &request)
+	got, err := r.runner.doWhenKindIsKnown(ctx, &request)
 	if err == nil && got.Code == http.StatusConflict {
 		sent = edit.With(sent, r.vars.Case+"-probe", "metadata", "name")
 		request.Body, _ = json.Marshal(sent) // no error for decoded JSON
-		got, err = r.server.doWhenKindIsKnown(ctx, &request)
+		got, err = r.runner.doWhenKindIsKnown(ctx, &request)
 	}
 	if err != nil || !got.Succeeded() {
 		return nil, nil

@@ -16,7 +16,7 @@ import (
 // isFromController reports whether a review is for a request that a component of a cluster
 // sent, and not the step's user. Controllers, the scheduler and kubelets write objects of a case at
 // any time, and the case's webhooks are called for that too.
-func (s *Server) isFromController(ctx context.Context, review map[string]any, sender *format.User) (bool, error) {
+func (s *Runner) isFromController(ctx context.Context, review map[string]any, sender *format.User) (bool, error) {
 	name, _, _ := unstructured.NestedString(review, "request", "userInfo", "username")
 	switch {
 	case !strings.HasPrefix(name, "system:"), name == user.APIServerUser, name == user.Anonymous:
@@ -29,7 +29,7 @@ func (s *Server) isFromController(ctx context.Context, review map[string]any, se
 }
 
 // findUsername returns the name of the suite's own user, or "" if the server does not say it.
-func (s *Server) findUsername(ctx context.Context) (string, error) {
+func (s *Runner) findUsername(ctx context.Context) (string, error) {
 	reviews := client.Resource{GroupVersionResource: authenticationv1.SchemeGroupVersion.WithResource("selfsubjectreviews")}
 	got, err := s.client.Do(ctx, &client.Request{Method: http.MethodPost, Path: reviews.Path("", "", ""), Body: []byte("{}")})
 	if err != nil {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/fixtures/format/expr"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -42,7 +41,7 @@ func checkConversion(path string, want format.Conversion, got call) ([]reports.F
 		expected, err := normalize(want.Request)
 		found.add(subset(path+".request", expected, anyMap(got.request())), err)
 	}
-	found.add(checkAsserts(path+".assert", expr.ConversionCall, want.Assert, map[string]any{
+	found.add(checkAsserts(path+".assert", format.InConversionCall, want.Assert, map[string]any{
 		"review": got.review, "request": anyMap(got.request()), "objects": got.request()["objects"],
 		"headers": got.headers, "url": got.url,
 		"protocol": got.protocol, "serverName": got.serverName,

@@ -45,7 +45,7 @@ var customResourceDefinitions = apiextensionsv1.Resource("customresourcedefiniti
 // until they are in effect: configurations, policies and their params, roles, changes of
 // namespaces, and CRDs.
 type pendingEffects struct {
-	server  *Server
+	runner  *Runner
 	needs   []format.Need
 	params  sets.Set[schema.GroupResource]
 	pending sets.Set[schema.GroupResource]
@@ -54,9 +54,9 @@ type pendingEffects struct {
 	missingKinds sets.Set[schema.GroupVersionKind]
 }
 
-func newPendingEffects(s *Server, needs []format.Need) *pendingEffects {
+func newPendingEffects(s *Runner, needs []format.Need) *pendingEffects {
 	return &pendingEffects{
-		server: s, needs: needs, params: sets.New[schema.GroupResource](), pending: sets.New[schema.GroupResource](),
+		runner: s, needs: needs, params: sets.New[schema.GroupResource](), pending: sets.New[schema.GroupResource](),
 		missingKinds: sets.New[schema.GroupVersionKind](),
 	}
 }
@@ -108,7 +108,7 @@ func (e *pendingEffects) addPolicy(ctx context.Context, object any) error {
 
 // addParams adds a kind whose objects are params.
 func (e *pendingEffects) addParams(ctx context.Context, kind schema.GroupVersionKind) error {
-	found, err := e.server.client.ResourceOf(ctx, kind)
+	found, err := e.runner.client.ResourceOf(ctx, kind)
 	var missing *client.NotServedError
 	if errors.As(err, &missing) {
 		e.missingKinds.Insert(kind)
@@ -129,7 +129,7 @@ func (e *pendingEffects) wait(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, effectTimeout)
 	defer cancel()
-	if err := e.server.target.WaitUntilEffective(ctx, e.pending.UnsortedList()...); err != nil {
+	if err := e.runner.target.WaitUntilEffective(ctx, e.pending.UnsortedList()...); err != nil {
 		return fmt.Errorf("%w: %w", errCannotWait, err)
 	}
 	e.pending = sets.New[schema.GroupResource]()
@@ -140,7 +140,7 @@ var errCannotWait = errors.New("the suite cannot find out when changes take effe
 
 // WaitForConfigurations waits until all earlier changes of webhook configurations and policies are
 // in effect. A deleted policy still applies for up to a second.
-func (s *Server) WaitForConfigurations(ctx context.Context) error {
+func (s *Runner) WaitForConfigurations(ctx context.Context) error {
 	served, err := s.client.Discover(ctx, admissionregistrationv1.SchemeGroupVersion)
 	if err != nil {
 		return err
@@ -162,7 +162,7 @@ func (e *pendingEffects) waitUntilServed(ctx context.Context, a *action, got *cl
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &crd); err != nil {
 		return fmt.Errorf("decode the CRD: %w", err)
 	}
-	e.server.client.Forget(crd.Spec.Group)
+	e.runner.client.Forget(crd.Spec.Group)
 	if a.request.Method == http.MethodDelete {
 		return nil
 	}
@@ -198,13 +198,13 @@ func (e *pendingEffects) waitForResource(
 	ctx context.Context, crd string, gvr schema.GroupVersionResource,
 ) error {
 	return wait.PollUntilContextCancel(ctx, 50*time.Millisecond, true, func(ctx context.Context) (bool, error) {
-		_, listed, err := e.server.client.Find(ctx, gvr.GroupVersion(),
+		_, listed, err := e.runner.client.Find(ctx, gvr.GroupVersion(),
 			func(r client.Resource) bool { return r.Resource == gvr.Resource })
 		if err != nil {
 			return false, err
 		}
 		if listed {
-			isServed, err := e.server.exists(ctx, client.Resource{GroupVersionResource: gvr}.Path("", "", ""))
+			isServed, err := e.runner.exists(ctx, client.Resource{GroupVersionResource: gvr}.Path("", "", ""))
 			if isServed || err != nil {
 				return isServed, err
 			}
@@ -217,7 +217,7 @@ func (e *pendingEffects) waitForResource(
 // whyNeverServed returns why the CRD at this path is not served, if it is gone, has the names of
 // another custom resource, or has an invalid caBundle. Otherwise, it returns "".
 func (e *pendingEffects) whyNeverServed(ctx context.Context, path string) (string, error) {
-	got, err := e.server.client.Do(ctx, &client.Request{Method: http.MethodGet, Path: path})
+	got, err := e.runner.client.Do(ctx, &client.Request{Method: http.MethodGet, Path: path})
 	if err == nil && got.Code == http.StatusNotFound {
 		return "it was deleted", nil
 	} else if err != nil || got.Code != http.StatusOK {

@@ -29,7 +29,7 @@ func TestWaitForDeletedCRD(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	things := schema.GroupVersionResource{Group: "example.com", Version: "v1", Resource: "things"}
-	effects := newPendingEffects(&Server{client: c}, nil)
+	effects := newPendingEffects(&Runner{client: c}, nil)
 	if err := effects.waitForResource(ctx, "/definition", things); err != nil {
 		t.Error(err)
 	}

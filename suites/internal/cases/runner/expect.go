@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/fixtures/format/expr"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
@@ -37,7 +36,7 @@ func checkAnswer(expect format.Expect, a *client.Response, s format.Strictness) 
 		expected, err := normalize(expect.Object)
 		found.add(subset("expect.object", expected, a.Object), err)
 	}
-	found.add(checkAsserts("expect.assert", expr.Step, expect.Assert, variablesOf(a)))
+	found.add(checkAsserts("expect.assert", format.InStep, expect.Assert, variablesOf(a)))
 	found.add(checkWarnings(expect.Warnings, a.Warnings, s))
 	isExpected := func(warning string) bool { return strings.Contains(warning, expect.Warned) }
 	if expect.Warned != "" && !slices.ContainsFunc(a.Warnings, isExpected) {

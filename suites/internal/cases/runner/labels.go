@@ -26,13 +26,13 @@ func RunLabels(id string) map[string]string {
 // addLabels adds the labels of the run to the object that a request stores. Objects in the case's
 // own namespace stay as the fixture wrote them, because cases test objects without labels too.
 func (r *run) addLabels(a *action) error {
-	runLabels := r.server.target.Labels()
+	runLabels := r.runner.target.Labels()
 	isNamespace := a.object["kind"] == "Namespace" // the rules of the cluster also apply to its dry run
-	if !r.server.target.IsExistingCluster() || a.object == nil || !a.writes && !isNamespace {
+	if !r.runner.target.IsExistingCluster() || a.object == nil || !a.writes && !isNamespace {
 		return nil
 	}
 	if isNamespace {
-		runLabels = labels.Merge(r.server.target.Info().Cluster.NamespaceLabels, runLabels)
+		runLabels = labels.Merge(r.runner.target.Info().Cluster.NamespaceLabels, runLabels)
 	}
 	object := &unstructured.Unstructured{}
 	if err := json.Unmarshal(a.request.Body, &object.Object); err != nil {

@@ -18,7 +18,7 @@ import (
 )
 
 // readMetrics returns the current value of each metric.
-func (s *Server) readMetrics(ctx context.Context, metrics []format.Metric) ([]float64, error) {
+func (s *Runner) readMetrics(ctx context.Context, metrics []format.Metric) ([]float64, error) {
 	if len(metrics) == 0 {
 		return nil, nil
 	}
@@ -79,7 +79,7 @@ func selects(metric format.Metric, series model.Metric) bool {
 
 // checkMetrics compares the current metrics with the expectations. before are their values before the
 // step.
-func (s *Server) checkMetrics(
+func (s *Runner) checkMetrics(
 	ctx context.Context, expected []format.Metric, before []float64,
 ) ([]reports.Failure, error) {
 	after, err := s.readMetrics(ctx, expected)

@@ -43,7 +43,7 @@ func uniqueName(id string) string {
 
 // createNamespace creates the case's namespace and waits until controllers have created the default
 // objects in it. Otherwise, the case could observe their creation.
-func (s *Server) createNamespace(ctx context.Context, name string, settings format.Namespace) error {
+func (s *Runner) createNamespace(ctx context.Context, name string, settings format.Namespace) error {
 	labels := map[string]string{managedByLabel: manager}
 	if s.release.Binary.LessThan(version.MajorMinor(1, 21)) { // later servers add this label themselves
 		labels[corev1.LabelMetadataName] = name
@@ -77,7 +77,7 @@ func (s *Server) createNamespace(ctx context.Context, name string, settings form
 
 // findDefaultObjects returns the objects that controllers create in every namespace, as paths below
 // the namespace. It looks for them in kube-public, in which users hardly create objects.
-func (s *Server) findDefaultObjects(ctx context.Context) ([]string, error) {
+func (s *Runner) findDefaultObjects(ctx context.Context) ([]string, error) {
 	var found []string
 	for _, path := range []string{"/serviceaccounts/default", "/configmaps/kube-root-ca.crt"} {
 		there, err := s.exists(ctx, "/api/v1/namespaces/kube-public"+path)
@@ -91,7 +91,7 @@ func (s *Server) findDefaultObjects(ctx context.Context) ([]string, error) {
 	return found, nil
 }
 
-func (s *Server) exists(ctx context.Context, path string) (bool, error) {
+func (s *Runner) exists(ctx context.Context, path string) (bool, error) {
 	a, err := s.client.Do(ctx, &client.Request{Method: http.MethodGet, Path: path})
 	if err != nil {
 		return false, err

@@ -18,7 +18,7 @@ import (
 
 // defineParams creates format.ParamCRDs, unless another process of the run has done that, and
 // waits until they are served. They stay until the target stops.
-func (s *Server) defineParams(ctx context.Context) (schema.GroupVersion, error) {
+func (s *Runner) defineParams(ctx context.Context) (schema.GroupVersion, error) {
 	ctx, cancel := context.WithTimeout(ctx, establishTimeout)
 	defer cancel()
 	version := format.ParamsVersion(cmp.Or(s.target.Labels()[RunLabel], "suite"))
@@ -30,7 +30,7 @@ func (s *Server) defineParams(ctx context.Context) (schema.GroupVersion, error) 
 	return version, nil
 }
 
-func (s *Server) define(ctx context.Context, version schema.GroupVersion, crd *unstructured.Unstructured) error {
+func (s *Runner) define(ctx context.Context, version schema.GroupVersion, crd *unstructured.Unstructured) error {
 	crd.SetLabels(s.target.Labels())
 	body, err := json.Marshal(crd.Object)
 	if err != nil {

@@ -99,10 +99,10 @@ func (r *run) checkSkipped(name *string, auditID string) []reports.Failure {
 	if name == nil {
 		return nil
 	}
-	if r.server.Tested != nil {
+	if r.runner.Tested != nil {
 		return r.answers.checkSkipped(*name)
 	}
-	recorder, records := r.server.target.(DecisionRecorder)
+	recorder, records := r.runner.target.(DecisionRecorder)
 	if !records {
 		r.leftOut = append(r.leftOut, r.part+".expect.skipped: this API server does not record which policies apply")
 		return nil

@@ -53,7 +53,7 @@ func InFocus(focus *regexp.Regexp, c *format.LoadedCase) bool {
 
 // applyFaultAndLevel changes the outcome of a case that has a known fault, or that is optional. An exact
 // run requires what behaviors.yaml says about the server, also its faults.
-func (s *Server) applyFaultAndLevel(c *format.LoadedCase, result *reports.Case) {
+func (s *Runner) applyFaultAndLevel(c *format.LoadedCase, result *reports.Case) {
 	info, isExact := s.target.Info(), s.Strictness == format.Exact
 	switch {
 	case result.Outcome == reports.Fail && c.Fault != nil && info.Excuses(*c.Fault):

@@ -26,7 +26,7 @@ import (
 //
 // The error says why no other case can run either: it is a *DeadError, or the suite cannot find out when
 // changes take effect.
-func RunWithRetry(ctx context.Context, s *Server, c *format.LoadedCase) (_ reports.Case, fatal error) {
+func RunWithRetry(ctx context.Context, s *Runner, c *format.LoadedCase) (_ reports.Case, fatal error) {
 	first, retryable := runOnce(ctx, s, c)
 	if first.Outcome != reports.Error {
 		return first, nil
@@ -48,13 +48,13 @@ func RunWithRetry(ctx context.Context, s *Server, c *format.LoadedCase) (_ repor
 // Run runs one case on the server and deletes its objects, even if the case failed or ctx was
 // canceled. The outcome is reports.Error if the suite or the environment failed. If the case found
 // a fault before that, the outcome is reports.Fail, and the last failure is the error.
-func Run(ctx context.Context, s *Server, c *format.LoadedCase) reports.Case {
+func Run(ctx context.Context, s *Runner, c *format.LoadedCase) reports.Case {
 	result, _ := runOnce(ctx, s, c)
 	return result
 }
 
 // runOnce implements Run. It also returns the error in which the case ended, if it allows a retry.
-func runOnce(ctx context.Context, s *Server, c *format.LoadedCase) (result reports.Case, retryable error) {
+func runOnce(ctx context.Context, s *Runner, c *format.LoadedCase) (result reports.Case, retryable error) {
 	defer s.applyFaultAndLevel(c, &result)
 	result = Describe(c)
 	result.Start = time.Now()
@@ -136,7 +136,7 @@ func recoverAs(err *error) {
 
 // run is the state of one running case. It is not safe for concurrent use.
 type run struct {
-	server   *Server
+	runner   *Runner
 	c        *format.LoadedCase
 	vars     format.Vars
 	webhooks *webhookserver.Servers
@@ -160,7 +160,7 @@ type run struct {
 	secretParts sets.Set[string]
 }
 
-func newRun(s *Server, c *format.LoadedCase) *run {
+func newRun(s *Runner, c *format.LoadedCase) *run {
 	name := uniqueName(c.ID)
 	left := &leftovers{namespace: name + "-ns", caseName: name, onChange: func(all []string) {
 		if s.OnLeftovers != nil {
@@ -168,8 +168,8 @@ func newRun(s *Server, c *format.LoadedCase) *run {
 		}
 	}}
 	return &run{
-		server: s, c: c, left: left, effects: newPendingEffects(s, c.Needs), part: "namespace",
-		users: &users{server: s, caseName: name, left: left}, staticFiles: sets.New[string](),
+		runner: s, c: c, left: left, effects: newPendingEffects(s, c.Needs), part: "namespace",
+		users: &users{runner: s, caseName: name, left: left}, staticFiles: sets.New[string](),
 		secretParts: sets.New[string](),
 		vars: format.Vars{
 			Case: name, Namespace: left.namespace,
@@ -183,7 +183,7 @@ func newRun(s *Server, c *format.LoadedCase) *run {
 func (r *run) execute(ctx context.Context) (err error) {
 	defer recoverAs(&err)
 	if r.c.UsesParams {
-		if r.vars.Params, err = r.server.params(ctx); err != nil {
+		if r.vars.Params, err = r.runner.params(ctx); err != nil {
 			return err
 		}
 	}
@@ -192,12 +192,12 @@ func (r *run) execute(ctx context.Context) (err error) {
 		return err
 	}
 	if r.c.Serial && !r.c.LikeKubectl { // the runner of tables waits itself, only where it is needed
-		if err := r.server.WaitForConfigurations(ctx); err != nil {
+		if err := r.runner.WaitForConfigurations(ctx); err != nil {
 			return err
 		}
 	}
 	r.left.set(nil)
-	if err := r.server.createNamespace(ctx, r.vars.Namespace, settings); err != nil {
+	if err := r.runner.createNamespace(ctx, r.vars.Namespace, settings); err != nil {
 		return err
 	}
 	if err := r.openWebhookServers(); err != nil {
@@ -226,10 +226,10 @@ func (r *run) openWebhookServers() error {
 	if err != nil || len(webhooks) == 0 {
 		return err
 	}
-	if r.server.webhooks == nil {
+	if r.runner.webhooks == nil {
 		return errors.New("the API server cannot call webhook servers")
 	}
-	if r.webhooks, err = r.server.webhooks.Open(r.vars.Case, webhooks); err != nil {
+	if r.webhooks, err = r.runner.webhooks.Open(r.vars.Case, webhooks); err != nil {
 		return err
 	}
 	for name, config := range r.webhooks.ClientConfigs() {
@@ -246,7 +246,7 @@ func (r *run) prepareUsers(ctx context.Context) error {
 	for i := range r.c.Steps {
 		r.part = fmt.Sprintf("steps[%d].user", i)
 		step, err := r.c.ResolveStep(i, r.vars)
-		if err != nil || r.server.missingNeeds(step.Needs) != "" {
+		if err != nil || r.runner.missingNeeds(step.Needs) != "" {
 			continue
 		}
 		if err := r.users.grant(ctx, step.User); err != nil {
@@ -311,10 +311,10 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	entry := &r.transcript[len(r.transcript)-1]
 	entry.Code, entry.Answer, entry.Warnings = got.Code, string(got.Body), got.Warnings
 	entry.AuditID, entry.Duration, entry.Decision = got.AuditID, got.Duration, r.answers.Explanation
-	isOfOwner := func(warning string) bool { return RuleIn(r.server.target.Info().Cluster, warning) != "" }
+	isOfOwner := func(warning string) bool { return RuleIn(r.runner.target.Info().Cluster, warning) != "" }
 	got.Warnings = slices.DeleteFunc(slices.Clone(got.Warnings), isOfOwner)
-	if r.server.OnAnswer != nil {
-		r.server.OnAnswer(r.c.ID, *entry)
+	if r.runner.OnAnswer != nil {
+		r.runner.OnAnswer(r.c.ID, *entry)
 	}
 	forget()
 	if !a.writes || !got.Succeeded() {
@@ -322,7 +322,7 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	}
 	path = a.objectPath(got)
 	if got.Code != http.StatusCreated && !r.left.owns(path) {
-		r.server.hasChangedOthers.Store(true)
+		r.runner.hasChangedOthers.Store(true)
 	}
 	if got.Code == http.StatusCreated || len(finalizers(got.Object)) > 0 && r.left.owns(path) {
 		r.left.add(path, got.Object)
@@ -350,7 +350,7 @@ func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversion
 			return nil, nil, fmt.Errorf("webhook server %s: the review: %w", c.Webhook, err)
 		}
 		decoded, _ := review.(map[string]any)
-		switch isForeign, err := r.server.isFromController(ctx, decoded, sender); {
+		switch isForeign, err := r.runner.isFromController(ctx, decoded, sender); {
 		case err != nil:
 			return nil, nil, fmt.Errorf("find the suite's user name: %w", err)
 		case isForeign:
@@ -378,8 +378,8 @@ func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversion
 func (r *run) addDecisions() {
 	for i := range r.transcript {
 		// The decision on a Secret shows parts of it.
-		if step := r.transcript[i]; step.AuditID != "" && r.server.Tested == nil && !r.secretParts.Has(step.Step) {
-			r.transcript[i].Decision = r.server.target.Explain(step.AuditID)
+		if step := r.transcript[i]; step.AuditID != "" && r.runner.Tested == nil && !r.secretParts.Has(step.Step) {
+			r.transcript[i].Decision = r.runner.target.Explain(step.AuditID)
 		}
 	}
 }
@@ -393,7 +393,7 @@ func (r *run) explainError(ctx context.Context, err error) error {
 	case ctx.Err() != nil:
 		return fmt.Errorf("interrupted (%w)", context.Cause(ctx))
 	}
-	return joinErrors(err, r.server.CheckAlive(ctx))
+	return joinErrors(err, r.runner.CheckAlive(ctx))
 }
 
 // joinErrors joins two errors, which may be nil, in one line.
@@ -418,15 +418,15 @@ func (r *run) cleanUp(ctx context.Context, failed error) (err error) {
 	if errors.As(failed, new(*DeadError)) {
 		return nil
 	}
-	err = r.server.removeStaticFiles(r.staticFiles)
-	if r.server.Tested != nil {
-		err = joinErrors(err, r.server.Tested.Undo(context.WithoutCancel(ctx)))
+	err = r.runner.removeStaticFiles(r.staticFiles)
+	if r.runner.Tested != nil {
+		err = joinErrors(err, r.runner.Tested.Undo(context.WithoutCancel(ctx)))
 	}
 	paths := r.left.all()
-	if r.server.KeepNamespaces {
+	if r.runner.KeepNamespaces {
 		paths = paths[:len(paths)-1]
 	}
-	return joinErrors(err, r.server.Remove(context.WithoutCancel(ctx), paths))
+	return joinErrors(err, r.runner.Remove(context.WithoutCancel(ctx), paths))
 }
 
 // fail adds failures of the running part.

@@ -56,7 +56,7 @@ func (r *run) setUp(ctx context.Context) error {
 // Install creates manifests that several cases use, and waits until they are in effect. It returns
 // the paths of the objects, for Remove. The error has a *manifest.InvalidError for each manifest that
 // the API server rejects.
-func Install(ctx context.Context, s *Server, manifests []*manifest.Object) (paths []string, _ error) {
+func Install(ctx context.Context, s *Runner, manifests []*manifest.Object) (paths []string, _ error) {
 	r := newRun(s, &format.LoadedCase{LikeKubectl: true})
 	var rejected []error
 	for _, m := range manifests {
@@ -84,7 +84,7 @@ func (r *run) create(ctx context.Context, object format.Object, m *manifest.Obje
 	if m != nil {
 		step.Options = format.Object{"fieldValidation": metav1.FieldValidationStrict}
 	}
-	a, err := prepare(ctx, r.server.client, step, r.vars.Namespace)
+	a, err := prepare(ctx, r.runner.client, step, r.vars.Namespace)
 	if err != nil {
 		return r.failUnlessServed(err)
 	}
@@ -113,7 +113,7 @@ func (r *run) writeStatus(ctx context.Context, created *action, object format.Ob
 		return nil
 	}
 	step := format.Step{Patch: object, Subresource: "status", Merge: format.Object{"status": object["status"]}}
-	a, err := prepare(ctx, r.server.client, step, r.vars.Namespace)
+	a, err := prepare(ctx, r.runner.client, step, r.vars.Namespace)
 	if err != nil {
 		return err
 	}

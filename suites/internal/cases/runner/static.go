@@ -23,7 +23,7 @@ const reloadTimeout = 90 * time.Second
 
 // changeStaticFile runs a step with a staticFile, and waits until the metrics are as expected.
 func (r *run) changeStaticFile(ctx context.Context, step format.Step) error {
-	before, err := r.server.readMetrics(ctx, step.Expect.Metrics)
+	before, err := r.runner.readMetrics(ctx, step.Expect.Metrics)
 	if err != nil {
 		return err
 	}
@@ -35,13 +35,13 @@ func (r *run) changeStaticFile(ctx context.Context, step format.Step) error {
 	r.transcript = append(r.transcript, reports.Step{Step: r.part, Request: "(file) " + name, Body: content,
 		Code: http.StatusOK})
 	r.staticFiles.Insert(name)
-	if err := r.server.writeStaticFile(name, content); err != nil {
+	if err := r.runner.writeStaticFile(name, content); err != nil {
 		return fmt.Errorf("change the static manifests: %w", err)
 	}
 	var failures []reports.Failure
 	deadline := time.Now().Add(reloadTimeout)
 	err = wait.PollUntilContextCancel(ctx, eventuallyInterval, true, func(ctx context.Context) (_ bool, err error) {
-		failures, err = r.server.checkMetrics(ctx, step.Expect.Metrics, before)
+		failures, err = r.runner.checkMetrics(ctx, step.Expect.Metrics, before)
 		return len(failures) == 0 || time.Now().After(deadline), err
 	})
 	if err == nil {
@@ -51,7 +51,7 @@ func (r *run) changeStaticFile(ctx context.Context, step format.Step) error {
 }
 
 // writeStaticFile replaces a file below the target's StaticDir, or removes it if the content is empty.
-func (s *Server) writeStaticFile(name, content string) error {
+func (s *Runner) writeStaticFile(name, content string) error {
 	path := filepath.Join(s.target.StaticDir(), name)
 	if content == "" {
 		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
@@ -68,7 +68,7 @@ func (s *Server) writeStaticFile(name, content string) error {
 }
 
 // removeStaticFiles removes the files of a case.
-func (s *Server) removeStaticFiles(names sets.Set[string]) (err error) {
+func (s *Runner) removeStaticFiles(names sets.Set[string]) (err error) {
 	for name := range names {
 		err = joinErrors(err, s.writeStaticFile(name, ""))
 	}

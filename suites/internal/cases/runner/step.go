@@ -35,14 +35,14 @@ func (r *run) step(ctx context.Context, index int) error {
 		r.fail(reports.Failure{Message: err.Error()})
 		return nil
 	}
-	if reason := r.server.missingNeeds(step.Needs); reason != "" {
+	if reason := r.runner.missingNeeds(step.Needs); reason != "" {
 		r.leftOut = append(r.leftOut, r.part+": "+reason)
 		return nil
 	}
 	if step.Restart {
 		r.transcript = append(r.transcript, reports.Step{Step: r.part, Request: "(restart of the API server)",
 			Code: http.StatusOK})
-		return r.server.target.Restart(ctx)
+		return r.runner.target.Restart(ctx)
 	}
 	if step.StaticFile != nil {
 		return r.changeStaticFile(ctx, step)
@@ -53,15 +53,15 @@ func (r *run) step(ctx context.Context, index int) error {
 	if err := r.users.grant(ctx, step.User); err != nil {
 		return err
 	}
-	if r.server.Tested != nil {
-		r.server.Tested.WaitForCaches(ctx)
+	if r.runner.Tested != nil {
+		r.runner.Tested.WaitForCaches(ctx)
 	}
 	if r.c.LikeKubectl {
 		if err := r.adaptLikeKubectl(ctx, &step); err != nil {
 			return r.failUnlessServed(err)
 		}
 	}
-	a, err := prepare(ctx, r.server.client, step, r.vars.Namespace)
+	a, err := prepare(ctx, r.runner.client, step, r.vars.Namespace)
 	if err != nil {
 		return r.failUnlessServed(err)
 	}
@@ -89,7 +89,7 @@ func (r *run) step(ctx context.Context, index int) error {
 
 // noteWording notes where the wording differs in an answer that has met the expectations.
 func (r *run) noteWording(expect format.Expect, got *client.Response) error {
-	if r.server.Strictness == format.Exact || expect.Error == nil && expect.Warnings == nil {
+	if r.runner.Strictness == format.Exact || expect.Error == nil && expect.Warnings == nil {
 		return nil
 	}
 	differences, err := checkAnswer(expect, got, format.Exact)
@@ -115,11 +115,11 @@ func (r *run) adaptLikeKubectl(ctx context.Context, step *format.Step) error {
 		return nil
 	}
 	get := format.Step{Get: step.Update, Resource: step.Resource, Namespace: step.Namespace}
-	read, err := prepare(ctx, r.server.client, get, r.vars.Namespace)
+	read, err := prepare(ctx, r.runner.client, get, r.vars.Namespace)
 	if err != nil {
 		return err
 	}
-	stored, err := r.server.client.Do(ctx, read.request)
+	stored, err := r.runner.client.Do(ctx, read.request)
 	if err != nil || !stored.Succeeded() {
 		return err // without a stored object, the update fails
 	}
@@ -132,7 +132,7 @@ func (r *run) adaptLikeKubectl(ctx context.Context, step *format.Step) error {
 // attempt sends the step's request once and compares the result with the expectations. It also
 // returns the failures that it found before an error.
 func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client.Response, []reports.Failure, error) {
-	metrics, err := r.server.readMetrics(ctx, step.Expect.Metrics)
+	metrics, err := r.runner.readMetrics(ctx, step.Expect.Metrics)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -148,7 +148,7 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 		got, err = r.send(ctx, a)
 	}
 	if err != nil && got != nil { // the write did not take effect, perhaps because it should have been rejected
-		failures, _ := checkAnswer(step.Expect, got, r.server.Strictness) // err is the earlier error
+		failures, _ := checkAnswer(step.Expect, got, r.runner.Strictness) // err is the earlier error
 		return got, failures, fmt.Errorf("%w: %w", errUnchecked, err)
 	}
 	if err != nil {
@@ -165,7 +165,7 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	found.add(r.checkSkipped(step.Expect.Skipped, got.AuditID), nil)
 	found.add(r.checkStored(ctx, step.Expect.Stored, a, got))
 	found.add(r.checkAudit(ctx, step.Expect, got.AuditID))
-	found.add(r.server.checkMetrics(ctx, step.Expect.Metrics, metrics))
+	found.add(r.runner.checkMetrics(ctx, step.Expect.Metrics, metrics))
 	return got, found.failures, found.err
 }
 
@@ -243,7 +243,7 @@ func checkStoredObject(path string, expected any, stored *client.Response) ([]re
 // namespace, it uses the case's own.
 func (r *run) storeRaw(ctx context.Context, step format.Step) error {
 	create := format.Step{Create: step.Raw, Resource: step.Resource, Namespace: step.Namespace}
-	a, err := prepare(ctx, r.server.client, create, r.vars.Namespace)
+	a, err := prepare(ctx, r.runner.client, create, r.vars.Namespace)
 	if err != nil {
 		return err
 	}
@@ -259,7 +259,7 @@ func (r *run) storeRaw(ctx context.Context, step format.Step) error {
 	r.transcript = append(r.transcript, reports.Step{Step: r.part, Request: "(store) " + path, Body: string(body),
 		Code: http.StatusOK})
 	forget := r.left.addExpected(path)
-	if err := r.server.target.StoreRaw(ctx, body); err != nil {
+	if err := r.runner.target.StoreRaw(ctx, body); err != nil {
 		return fmt.Errorf("write to the store: %w", err)
 	}
 	forget()

@@ -13,9 +13,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
-// Target is what the runner uses of a target.Target, which documents the methods. Package target
+// APIServer is what the runner uses of a target.Target, which documents the methods. Package target
 // imports this one.
-type Target interface {
+type APIServer interface {
 	Info() reports.TargetInfo
 	RESTConfig() *rest.Config
 	Abilities() sets.Set[format.Need]

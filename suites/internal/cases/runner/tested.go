@@ -57,13 +57,13 @@ type Answers struct {
 
 // exchange sends a request, if necessary through the webhooks under test.
 func (r *run) exchange(ctx context.Context, a *action) (*client.Response, error) {
-	if r.server.Tested == nil {
-		return r.server.doWhenKindIsKnown(ctx, a.request)
+	if r.runner.Tested == nil {
+		return r.runner.doWhenKindIsKnown(ctx, a.request)
 	}
 	request := Request{Request: *a.request, Part: r.part, IsSetup: !r.isSetUp, Resource: a.resource, Stores: a.writes}
 	request.Object = a.objectPath(nil)
 	request.IsForeign = request.Object != "" && !r.left.owns(request.Object)
-	got, answers := r.server.Tested.Send(ctx, request)
+	got, answers := r.runner.Tested.Send(ctx, request)
 	if got.Code == 0 {
 		return nil, got.Err()
 	}
@@ -78,7 +78,7 @@ func (r *run) checkResponse(expect format.Expect, got *client.Response) ([]repor
 	isDeliberate := func(s metav1.Status) bool { return s.Code < http.StatusInternalServerError }
 	isExpected := func(warning string) bool { return strings.Contains(warning, expect.Warned) }
 	switch answers := r.answers; {
-	case r.server.Tested == nil:
+	case r.runner.Tested == nil:
 	case answers.Problem != "" && expect.Error == nil:
 		return []reports.Failure{{Path: "expect", Message: answers.Problem}}, nil
 	case expect.Warned != "" && got.Succeeded() && !slices.ContainsFunc(answers.Warnings, isExpected):
@@ -96,7 +96,7 @@ func (r *run) checkResponse(expect format.Expect, got *client.Response) ([]repor
 	case slices.ContainsFunc(answers.Denials, hasText):
 		expect.Denied = new("") // the response has only one of several denials
 	}
-	return checkAnswer(expect, got, r.server.Strictness)
+	return checkAnswer(expect, got, r.runner.Strictness)
 }
 
 // checkSkipped checks that the webhook with a name was not called. Any other name, such as that of a

@@ -17,7 +17,7 @@ import (
 
 // users grants the users of a case their rights.
 type users struct {
-	server   *Server
+	runner   *Runner
 	caseName string
 	left     *leftovers
 	known    []format.User
@@ -67,7 +67,7 @@ func policyRules(allow []format.Object) ([]rbacv1.PolicyRule, error) {
 // bind creates a cluster role for a user and binds it.
 func (u *users) bind(ctx context.Context, name string, rules []rbacv1.PolicyRule) error {
 	meta := metav1.ObjectMeta{Name: fmt.Sprintf("%s-user-%d", u.caseName, len(u.known)+1),
-		Labels: u.server.target.Labels()}
+		Labels: u.runner.target.Labels()}
 	version := rbacv1.SchemeGroupVersion
 	role := rbacv1.ClusterRole{TypeMeta: metav1.TypeMeta{APIVersion: version.String(), Kind: "ClusterRole"},
 		ObjectMeta: meta, Rules: rules}
@@ -83,13 +83,13 @@ func (u *users) bind(ctx context.Context, name string, rules []rbacv1.PolicyRule
 		object any
 	}{{roles, role}, {bindings, binding}} {
 		u.left.addExpected(made.Path("", meta.Name, ""))
-		if _, err := u.server.client.Post(ctx, made.Path("", "", ""), made.object); err != nil {
+		if _, err := u.runner.client.Post(ctx, made.Path("", "", ""), made.object); err != nil {
 			return err
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, effectTimeout)
 	defer cancel()
-	if err := u.server.target.WaitUntilEffective(ctx, roles.GroupResource(), bindings.GroupResource()); err != nil {
+	if err := u.runner.target.WaitUntilEffective(ctx, roles.GroupResource(), bindings.GroupResource()); err != nil {
 		return fmt.Errorf("wait until its rights take effect: %w", err)
 	}
 	return nil

@@ -25,7 +25,7 @@ import (
 )
 
 // Set holds the cases of tables, and the manifests that they test.
-type Set struct {
+type Loaded struct {
 	// Cases are the cases of all tables, in the order of their files and lines. The id of a case is
 	// PATH/NAME, where PATH is the path of the file without its extension. Its area is the
 	// directory of the file.
@@ -80,7 +80,7 @@ type Options struct {
 // has no CustomResourceDefinition, it uses all that are in paths. Load skips kustomizations,
 // directories named testdata, and directories whose names begin with a dot or an underscore. The
 // error lists one problem per line. Cases are checked only if all files can be read.
-func Load(options Options, paths ...string) (*Set, error) {
+func Load(options Options, paths ...string) (*Loaded, error) {
 	l := newLoader(options)
 	for _, path := range options.Manifests {
 		if err := l.addNamed(path); err != nil {
@@ -103,7 +103,7 @@ func Load(options Options, paths ...string) (*Set, error) {
 		return nil, err
 	}
 	l.named = l.neededManifests(l.named)
-	out := &Set{}
+	out := &Loaded{}
 	cases := map[*tableFile][]*format.LoadedCase{}
 	load := func(table *tableFile) {
 		defer options.Sandbox.Begin(table.path)()

@@ -11,7 +11,6 @@ import (
 	admissionv1 "k8s.io/api/admission/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/fixtures/format/expr"
 )
 
 // script is a responder that gives the first answer whose condition is true.
@@ -19,17 +18,17 @@ type script []scriptedAnswer
 
 // scriptedAnswer is one answer of a fixture, with its expressions compiled.
 type scriptedAnswer struct {
-	when  *expr.Condition // nil means always
-	patch []byte          // JSON; nil means no patch
-	merge []byte          // the JSON merge patch for the review; nil means no change
+	when  *format.Condition // nil means always
+	patch []byte            // JSON; nil means no patch
+	merge []byte            // the JSON merge patch for the review; nil means no change
 	delay time.Duration
 	format.Answer
 }
 
 func newScript(webhook format.Webhook) (responder, error) {
-	scope := expr.Answer
+	scope := format.InAnswer
 	if webhook.Versions != nil {
-		scope = expr.Conversion
+		scope = format.InConversion
 	}
 	var s script
 	for i, answer := range webhook.Answer {
@@ -46,11 +45,11 @@ func newScript(webhook format.Webhook) (responder, error) {
 }
 
 // newScriptedAnswer compiles an answer. Its errors start with the name of the field.
-func newScriptedAnswer(scope expr.Scope, answer format.Answer) (scriptedAnswer, error) {
+func newScriptedAnswer(scope format.Scope, answer format.Answer) (scriptedAnswer, error) {
 	a := scriptedAnswer{Answer: answer}
 	var err error
 	if answer.When != "" {
-		if a.when, err = expr.Compile(scope, answer.When); err != nil {
+		if a.when, err = format.CompileCondition(scope, answer.When); err != nil {
 			return a, fmt.Errorf("when: %q: %w", answer.When, err)
 		}
 	}

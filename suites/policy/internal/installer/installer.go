@@ -32,7 +32,7 @@ type Installer struct {
 
 	// Target and Runner are set by Install.
 	Target target.Target
-	Runner *runner.Server
+	Runner *runner.Runner
 
 	webhooks  *webhookserver.Pool // nil if no case needs webhook servers
 	manifests []*manifest.Object  // those of the last Install

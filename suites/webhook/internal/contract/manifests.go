@@ -5,10 +5,10 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/lint"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 func manifestChecks(w *undertest.Webhook) []*check.Check {

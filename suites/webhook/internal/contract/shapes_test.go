@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
 // shape is an object with the containers app and other. Faults concern app, which has an environment

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/check"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/properties"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/checks/undertest"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/deploy/apiproxy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 func sideEffectChecks(w *undertest.Webhook) []*check.Check {

@@ -1,0 +1,208 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/version"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+)
+
+// Runner runs cases on an API server. It has the connections and the discovery cache that all cases
+// share. It can run several cases at the same time.
+type Runner struct {
+	// OnLeftovers, if not nil, is called before a case creates an object that it must delete later.
+	// It gets the case's id and the paths of all such objects, in order of deletion. Set OnLeftovers
+	// before the first case runs.
+	OnLeftovers func(id string, paths []string)
+	// OnAnswer, if not nil, is called for every request of a case, with the case's id and the
+	// request and response as in transcripts. Set OnAnswer before the first case runs.
+	OnAnswer func(id string, step reports.Step)
+	// Strictness says whether a difference in wording fails a case. Otherwise, the result notes it.
+	Strictness format.Strictness
+	// KeepNamespaces leaves the namespace of each case on the server, with the objects in it. To delete
+	// a namespace costs a server more than most cases do.
+	KeepNamespaces bool
+	// Tested, if not nil, gets the requests of the cases, which then must run one after the other.
+	Tested Tested
+
+	target   APIServer
+	webhooks *webhookserver.Pool
+	client   *client.Client
+	can      sets.Set[format.Need]
+	release  model.Release
+
+	hasChangedOthers atomic.Bool
+
+	// defaultObjects returns the objects that the server's controllers create in every namespace.
+	defaultObjects func(context.Context) ([]string, error)
+	// username returns the name of the suite's own user.
+	username func(context.Context) (string, error)
+	// params returns the value of ${paramVersion}. The first call creates the CRDs.
+	params func(context.Context) (schema.GroupVersion, error)
+}
+
+// New returns a Runner for a target. The webhook servers of the cases run in the pool; it is nil if
+// the target cannot call webhook servers.
+func New(t APIServer, pool *webhookserver.Pool) (*Runner, error) {
+	release, err := t.Info().Release()
+	if err != nil {
+		return nil, fmt.Errorf("the target's version %q: %w", t.Info().VersionText(), err)
+	}
+	c, err := client.New(t.RESTConfig())
+	if err != nil {
+		return nil, err
+	}
+	s := &Runner{target: t, webhooks: pool, client: c, can: t.Abilities().Clone(), release: release}
+	if pool == nil {
+		s.can.Delete(format.NeedHooks)
+	}
+	s.defaultObjects = cached(s.findDefaultObjects)
+	s.username = cached(s.findUsername)
+	s.params = cached(s.defineParams)
+	return s, nil
+}
+
+// Connect is like New, but starts the pool itself. The caller must call stop to close it.
+func Connect(t APIServer) (s *Runner, stop func() error, err error) {
+	var pool *webhookserver.Pool
+	stop = func() error { return nil }
+	if address := t.WebhookAddress(); address != "" {
+		if pool, err = webhookserver.NewPool(address); err != nil {
+			return nil, nil, err
+		}
+		stop = pool.Close
+	}
+	if s, err = New(t, pool); err != nil {
+		return nil, nil, errors.Join(err, stop())
+	}
+	return s, stop, nil
+}
+
+// HasChangedOthers reports whether a case has changed or deleted an object that it has not created.
+func (s *Runner) HasChangedOthers() bool { return s.hasChangedOthers.Load() }
+
+// DeadError means that the API server no longer responds.
+type DeadError struct {
+	// Err is the error of the last request.
+	Err error
+	// Log is the end of the server's log, or empty if it is not available.
+	Log string
+}
+
+func (e *DeadError) Error() string { return "the API server no longer answers: " + e.Err.Error() }
+
+func (e *DeadError) Unwrap() error { return e.Err }
+
+// CheckAlive returns a *DeadError if the server no longer responds. It returns nil if ctx is done,
+// because then it cannot find out.
+func (s *Runner) CheckAlive(ctx context.Context) error {
+	a, err := s.client.Do(ctx, &client.Request{Method: http.MethodGet, Path: "/version"})
+	if err == nil && a.Code != http.StatusOK {
+		err = fmt.Errorf("GET /version: code %d: %s", a.Code, a.Problem())
+	}
+	if err == nil || ctx.Err() != nil {
+		return nil
+	}
+	return &DeadError{Err: err, Log: strings.TrimSpace(s.target.Logs())}
+}
+
+// whyNotRun returns the reason why the case cannot run on this server, as a cause and as text. Both
+// are empty if the case can run.
+func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase) (reports.NotRunCause, string) {
+	if versions, isExcluded := c.Excludes(s.release); isExcluded {
+		return reports.CauseVersion, fmt.Sprintf("the case applies to %s, but the target is %s", versions,
+			s.target.Info().VersionText())
+	}
+	// behaviors.yaml does not say what such a server should do, so the behaviors are not checked.
+	if c.Since == nil && !c.LikeKubectl && s.release.Emulated.LessThan(version.MustParse(format.OldestVersion)) {
+		return reports.CauseTarget, fmt.Sprintf("the case is written for Kubernetes %s and later, but the target is %s",
+			format.OldestVersion, s.target.Info().VersionText())
+	}
+	denial := s.target.Info().Cluster.PodDenial
+	if denial != "" && slices.Contains(c.WorkloadResources, corev1.Resource("pods")) {
+		return reports.CauseClusterRule, "the cluster denies pods: " + denial
+	}
+	reason := s.missingNeeds(c.NeedsIn(s.target.Info().Profile()))
+	if reason == "" {
+		return s.missingResource(ctx, c.WorkloadResources)
+	}
+	// If a Kubernetes version does not serve these, no target of that version can run the case.
+	for _, need := range format.RemovedVersions() {
+		if slices.Contains(c.Needs, need) && !s.can.Has(need) {
+			return reports.CauseVersion, reason
+		}
+	}
+	return reports.CauseTarget, reason
+}
+
+// missingResource is like whyNotRun, for the first of the resources that the server does not serve.
+func (s *Runner) missingResource(ctx context.Context, resources []schema.GroupResource) (reports.NotRunCause, string) {
+	for _, gr := range resources {
+		// The case itself reports other errors, when it looks for the resource again.
+		_, err := s.client.ResourceNamed(ctx, gr.Resource+".v1."+gr.Group, schema.GroupVersion{})
+		if errors.As(err, new(*client.NotServedError)) {
+			return reports.CauseKind, "the target does not serve " + gr.String()
+		}
+	}
+	return "", ""
+}
+
+// abilities describes each need as the end of the sentence "the target cannot ...".
+var abilities = map[format.Need]string{
+	format.NeedHooks:                 "call the suite's webhook servers (see --webhook-address)",
+	format.NeedAudit:                 "return audit events",
+	format.NeedMetrics:               "return admission metrics",
+	format.NeedRawStore:              "store objects without admission and validation",
+	format.NeedControllers:           "run kube-controller-manager",
+	format.NeedRestart:               "restart its API server",
+	format.NeedInTreePlugins:         "run the default admission plugins, such as Priority",
+	format.NeedStaticConfigurations:  "read webhook configurations and policies from files",
+	format.NeedDisposable:            "run a case that may harm it",
+	format.NeedLegacyWorkloads:       "serve workloads in apps/v1beta1, apps/v1beta2 and extensions/v1beta1",
+	format.NeedV1beta1Configurations: "serve webhook configurations in admissionregistration.k8s.io/v1beta1",
+}
+
+// missingNeeds returns a text that lists the needs that the target does not meet, or "" if it meets
+// all.
+func (s *Runner) missingNeeds(needs []format.Need) string {
+	var missing []string
+	for _, need := range needs {
+		if !s.can.Has(need) {
+			missing = append(missing, fmt.Sprintf("%s: the target cannot %s", need, abilities[need]))
+		}
+	}
+	return strings.Join(missing, "; ")
+}
+
+// cached returns a function that calls f until it succeeds, and then returns that result.
+func cached[T any](f func(context.Context) (T, error)) func(context.Context) (T, error) {
+	var mu sync.Mutex
+	var kept *T
+	return func(ctx context.Context) (T, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if kept != nil {
+			return *kept, nil
+		}
+		v, err := f(ctx)
+		if err == nil {
+			kept = &v
+		}
+		return v, err
+	}
+}

@@ -1,0 +1,217 @@
+package driver
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// Baseline is a YAML file with the findings and the gaps that a project accepts for now:
+//
+//	# gatehouse.baseline.yaml
+//	- key: case matching-rules/operations/create
+//	  reason: Our proxy answers 500 here, see https://tracker.example.com/7
+//	  expires: 2026-12-31
+//
+// The nil Baseline accepts nothing.
+type Baseline struct {
+	path      string
+	isWritten bool
+	entries   map[string]baselineEntry // by key
+}
+
+type baselineEntry struct {
+	Key    string `json:"key"`
+	Reason string `json:"reason,omitempty"`
+	// Expires is the last day (UTC) on which the entry is valid.
+	Expires string `json:"expires,omitempty"`
+
+	position model.Position
+}
+
+func (e baselineEntry) hasExpired(now time.Time) bool {
+	day, err := time.Parse(time.DateOnly, e.Expires)
+	return err == nil && !now.Before(day.AddDate(0, 0, 1))
+}
+
+// ReadBaseline reads a baseline. It returns nil if the path is empty. If isWritten is true, Apply
+// replaces the file, which may be absent. The error has a line for each problem, with its position.
+func ReadBaseline(path string, isWritten bool) (*Baseline, error) {
+	if path == "" && isWritten {
+		return nil, errors.New("the baseline to write has no name: set --baseline FILE")
+	}
+	if path == "" {
+		return nil, nil
+	}
+	b := &Baseline{path: path, isWritten: isWritten, entries: map[string]baselineEntry{}}
+	data, err := manifest.ReadFile(path)
+	isAbsent := errors.Is(err, fs.ErrNotExist)
+	switch {
+	case isAbsent && !isWritten:
+		return nil, fmt.Errorf("read the baseline: %w: --write-baseline writes it", err)
+	case err != nil && !isAbsent:
+		return nil, fmt.Errorf("read the baseline: %w", err)
+	case len(bytes.TrimSpace(data)) == 0:
+		return b, nil
+	}
+	return b, b.parse(data)
+}
+
+func (b *Baseline) parse(data []byte) error {
+	root, problems := tree.Parse(b.path, data)
+	if root == nil {
+		return problems.Err()
+	}
+	d := tree.Decoder{Problems: problems}
+	var entries []baselineEntry
+	if root.Kind == tree.List {
+		d.Decode(root, &entries)
+	} else {
+		d.Problems.Addf(root, "got %s, want a list of entries: each with key, and optionally reason and expires",
+			root.Describe())
+	}
+	if len(d.Problems) > 0 { // the entries are incomplete
+		return d.Problems.Err()
+	}
+	for i, e := range entries {
+		node := root.Items[i]
+		if earlier, isTwice := b.entries[e.Key]; isTwice {
+			d.Problems.Addf(node.Get("key"), "key: line %d has the same key", earlier.position.Line)
+		}
+		if _, err := time.Parse(time.DateOnly, e.Expires); err != nil && node.Get("expires") != nil {
+			d.Problems.Addf(node.Get("expires"),
+				"expires: got %q, want the last day on which the entry counts, such as 2026-12-31", e.Expires)
+		}
+		e.position = model.Position{File: b.path, Line: node.Pos.Line}
+		b.entries[e.Key] = e
+	}
+	return d.Problems.Err()
+}
+
+// Has reports whether the baseline has an entry with a key.
+func (b *Baseline) Has(key string) bool {
+	if b == nil {
+		return false
+	}
+	_, has := b.entries[key]
+	return has
+}
+
+// Apply marks the findings and the gaps that the baseline accepts, and adds notes on entries that have
+// expired or no longer occur. If the baseline is to be written, Apply first replaces its entries by the
+// failures, the warnings and the gaps of the result, and keeps their reasons and dates. It does not
+// write for a run that has no complete answer.
+//
+// wouldFind reports whether the run would have found a key. If not, the entry stays, without a note.
+func (b *Baseline) Apply(r *reports.Result, wouldFind func(key string) bool) error {
+	if b == nil {
+		return nil
+	}
+	occurring, isComplete := keysOf(*r), r.Problem() == ""
+	var unused []baselineEntry
+	for _, key := range slices.Sorted(maps.Keys(b.entries)) {
+		if isComplete && !occurring.Has(key) && wouldFind(key) {
+			unused = append(unused, b.entries[key])
+		}
+	}
+	if b.isWritten && !isComplete {
+		r.Statistics = append(r.Statistics, "did not write "+b.path)
+	} else if b.isWritten {
+		if err := b.write(occurring, unused); err != nil {
+			return err
+		}
+		r.Statistics = append(r.Statistics, fmt.Sprintf("wrote %s to %s", reports.Count(len(b.entries), "entry"), b.path))
+		unused = nil
+	}
+	b.accept(r)
+	for _, e := range unused {
+		r.Add(reports.StaleRule(), reports.Finding{Key: e.Key, Position: e.position, Message: "no longer occurs: " + e.Key})
+	}
+	return nil
+}
+
+// keysOf returns the keys of the failures, the warnings and the gaps.
+func keysOf(r reports.Result) sets.Set[string] {
+	keys := sets.New[string]()
+	for _, f := range r.Findings {
+		if f.Level != reports.LevelNote {
+			keys.Insert(f.Key)
+		}
+	}
+	for _, gap := range r.Gaps {
+		keys.Insert(gap.Key)
+	}
+	return keys
+}
+
+// accept marks what has an entry that has not expired.
+func (b *Baseline) accept(r *reports.Result) {
+	var expired []baselineEntry
+	reasonFor := func(key string) string {
+		e, has := b.entries[key]
+		switch {
+		case !has:
+			return ""
+		case e.hasExpired(r.Start):
+			expired = append(expired, e)
+			return ""
+		}
+		return cmp.Or(e.Reason, "it is in "+b.path)
+	}
+	for i, f := range r.Findings {
+		r.Findings[i].Accepted = reasonFor(f.Key)
+	}
+	for i, gap := range r.Gaps {
+		r.Gaps[i].Accepted = reasonFor(gap.Key)
+	}
+	for _, e := range expired {
+		r.Add(reports.ExpiredRule(), reports.Finding{Key: e.Key, Position: e.position, Message: "expired on " + e.Expires + ": " + e.Key})
+	}
+}
+
+// write adds the keys, removes the unused entries, and replaces the file.
+func (b *Baseline) write(keys sets.Set[string], unused []baselineEntry) error {
+	for key := range keys {
+		if !b.Has(key) {
+			b.entries[key] = baselineEntry{Key: key}
+		}
+	}
+	for _, e := range unused {
+		delete(b.entries, e.Key)
+	}
+	const header = "# The findings and gaps that Gatehouse accepts. An entry may have a reason, and a date: expires: 2030-12-31.\n" +
+		"# --write-baseline keeps both, but no comments.\n"
+	list := &tree.Node{Kind: tree.List}
+	for _, key := range slices.Sorted(maps.Keys(b.entries)) {
+		list.Items = append(list.Items, b.entries[key].node())
+	}
+	return reports.WriteFile(b.path, func(w io.Writer) error {
+		_, err := w.Write(append([]byte(header), tree.Encode(list)...))
+		return err
+	})
+}
+
+// node returns the entry with its key first.
+func (e baselineEntry) node() *tree.Node {
+	n := tree.FromAny(map[string]string{"key": e.Key})
+	if e.Reason != "" {
+		n = n.With("reason", tree.FromAny(e.Reason))
+	}
+	if e.Expires != "" {
+		n = n.With("expires", tree.FromAny(e.Expires))
+	}
+	return n
+}

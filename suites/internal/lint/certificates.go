@@ -1,0 +1,203 @@
+package lint
+
+import (
+	"crypto/ecdsa"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+)
+
+// renewBefore is the shortest time for which a certificate should remain valid.
+const renewBefore = 30 * 24 * time.Hour
+
+// minRSABits is the shortest RSA key that counts as strong.
+const minRSABits = 2048
+
+// certificates checks the certificates in caBundle fields and in Secrets that the webhook's server presents: those of
+// type kubernetes.io/tls, and others that its pods have in a volume.
+func (c *checker) certificates() {
+	for _, secret := range c.set.Secrets {
+		if secret.Type != corev1.SecretTypeTLS && !(hasCertificate(secret) && c.isMounted(secret)) {
+			continue
+		}
+		data := secret.Data[corev1.TLSCertKey]
+		if text, ok := secret.StringData[corev1.TLSCertKey]; ok {
+			data = []byte(text)
+		}
+		c.servingCertificate(secret, data)
+	}
+	for _, h := range c.set.Webhooks {
+		c.webhook = h
+		c.requestedCertificate()
+		if len(h.ClientConfig.CABundle) == 0 || c.injectsCABundle(h) { // an injected caBundle replaces this one
+			continue
+		}
+		if certificate, err := parseFirst(h.ClientConfig.CABundle); err != nil {
+			c.report("ca-bundle", "clientConfig.caBundle", "caBundle does not contain a certificate: %v", err)
+		} else if problem := c.whyRejected(certificate); problem != "" {
+			c.report("certificate-names", "clientConfig.caBundle", "the certificate in caBundle %s", problem)
+		}
+	}
+}
+
+// hasCertificate reports whether a Secret has a certificate and its key under the usual names.
+func hasCertificate(secret manifests.Secret) bool {
+	has := func(key string) bool { return len(secret.Data[key]) > 0 || secret.StringData[key] != "" }
+	return has(corev1.TLSCertKey) && has(corev1.TLSPrivateKeyKey)
+}
+
+// isMounted reports whether the pods of any webhook have a volume with a Secret.
+func (c *checker) isMounted(secret manifests.Secret) bool {
+	return slices.ContainsFunc(c.set.Webhooks, func(h *manifests.Webhook) bool { return c.mounts(h, secret) })
+}
+
+// mounts reports whether the pods of a webhook have a volume with a Secret.
+func (c *checker) mounts(h *manifests.Webhook, secret manifests.Secret) bool {
+	ref := h.ClientConfig.Service
+	return ref != nil && ref.Namespace == secret.Namespace && slices.ContainsFunc(c.set.WorkloadsOf(ref),
+		func(w manifests.Workload) bool {
+			return slices.ContainsFunc(w.Template.Spec.Volumes, func(v corev1.Volume) bool {
+				return v.Secret != nil && v.Secret.SecretName == secret.Name
+			})
+		})
+}
+
+// isTrusted reports whether a caBundle verifies the first certificate in PEM data. It ignores when they are valid.
+func isTrusted(caBundle, data []byte, certificate *x509.Certificate) bool {
+	roots, others := x509.NewCertPool(), x509.NewCertPool()
+	roots.AppendCertsFromPEM(caBundle)
+	others.AppendCertsFromPEM(data)
+	_, err := certificate.Verify(x509.VerifyOptions{
+		Roots: roots, Intermediates: others, CurrentTime: certificate.NotBefore,
+		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+	})
+	return !errors.As(err, new(x509.UnknownAuthorityError))
+}
+
+// requestedCertificate checks the Certificate of cert-manager from which the webhook's caBundle comes.
+func (c *checker) requestedCertificate() {
+	const annotation = "cert-manager.io/inject-ca-from"
+	name, isRequested := c.webhook.Annotations[annotation]
+	if c.webhook.ClientConfig.Service == nil || !isRequested {
+		return
+	}
+	server := c.webhook.ServerName()
+	_, domain, _ := strings.Cut(server, ".")
+	isForServer := func(requested manifests.Certificate) bool {
+		return slices.Contains(requested.DNSNames, server) || slices.Contains(requested.DNSNames, "*."+domain)
+	}
+	i := slices.IndexFunc(c.set.Certificates, func(requested manifests.Certificate) bool { return requested.Name == name })
+	other := slices.IndexFunc(c.set.Certificates, isForServer)
+	switch {
+	case strings.Count(name, "/") != 1:
+		c.report("certificate-names", "clientConfig.caBundle", "the annotation %s is %q, not NAMESPACE/CERTIFICATE, so "+
+			"that cert-manager sets no caBundle", annotation, name)
+	case i < 0 && other >= 0:
+		c.report("certificate-names", "clientConfig.caBundle", "the annotation %s names the Certificate %s, which the "+
+			"manifests do not contain: that of the Service is %s", annotation, name, c.set.Certificates[other].Name)
+	case i >= 0 && !isForServer(c.set.Certificates[i]):
+		c.report("certificate-names", "clientConfig.service", "the dnsNames of the Certificate %s are %q, without %s, the "+
+			"name that API servers use", name, c.set.Certificates[i].DNSNames, server)
+	}
+}
+
+// servingCertificate checks a certificate that the webhook's server presents.
+func (c *checker) servingCertificate(secret manifests.Secret, data []byte) {
+	report := func(format string, args ...any) {
+		c.findings = append(c.findings, Finding{
+			Rule: prefix + "certificate-names", Position: secret.Position, Path: "data[tls.crt]",
+			Message: fmt.Sprintf("Secret %s/%s: ", secret.Namespace, secret.Name) + fmt.Sprintf(format, args...),
+		})
+	}
+	certificate, err := parseFirst(data)
+	if err != nil {
+		report("tls.crt does not contain a certificate: %v", err)
+		return
+	}
+	for _, h := range c.set.Webhooks {
+		ref := h.ClientConfig.Service
+		if ref == nil || ref.Namespace != secret.Namespace {
+			continue
+		}
+		if err := certificate.VerifyHostname(h.ServerName()); err != nil {
+			report("the certificate is not valid for %s, the name that API servers use: %v",
+				h.ServerName(), err)
+			break
+		}
+		if len(h.ClientConfig.CABundle) > 0 && !c.injectsCABundle(h) && c.mounts(h, secret) &&
+			!isTrusted(h.ClientConfig.CABundle, data, certificate) {
+			report("the caBundle of %s does not contain the issuer of the certificate, so that API servers "+
+				"reject it", h.Name)
+			break
+		}
+	}
+	if problem := c.whyRejected(certificate); problem != "" {
+		report("the certificate %s", problem)
+	}
+}
+
+// whyRejected returns why API servers reject a certificate now, whatever its names are, or "".
+func (c *checker) whyRejected(certificate *x509.Certificate) string {
+	const minAcceptedBits = 1024
+	if c.now.After(certificate.NotAfter) || c.now.Before(certificate.NotBefore) {
+		return ValidityProblem(certificate, c.now)
+	}
+	if key, isRSA := certificate.PublicKey.(*rsa.PublicKey); isRSA && key.N.BitLen() < minAcceptedBits {
+		return StrengthProblem(certificate)
+	}
+	return ""
+}
+
+// parseFirst returns the first certificate in PEM data.
+func parseFirst(data []byte) (*x509.Certificate, error) {
+	block, _ := pem.Decode(data)
+	if block == nil || block.Type != "CERTIFICATE" {
+		return nil, errors.New("use a certificate in PEM format")
+	}
+	return x509.ParseCertificate(block.Bytes)
+}
+
+// ValidityProblem describes why a certificate is not valid at the time now, or that it expires
+// within 30 days. It returns "" if there is no problem.
+func ValidityProblem(certificate *x509.Certificate, now time.Time) string {
+	switch left := certificate.NotAfter.Sub(now); {
+	case now.Before(certificate.NotBefore):
+		return "is not valid before " + certificate.NotBefore.Format(time.DateOnly)
+	case left <= 0:
+		return "expired on " + certificate.NotAfter.Format(time.DateOnly)
+	case left < renewBefore:
+		return fmt.Sprintf("expires on %s, in %d days", certificate.NotAfter.Format(time.DateOnly),
+			int(left.Hours()/24))
+	default:
+		return ""
+	}
+}
+
+// StrengthProblem describes why the key or the signature of a certificate is weak. It returns "" if
+// both are strong.
+func StrengthProblem(certificate *x509.Certificate) string {
+	switch key := certificate.PublicKey.(type) {
+	case *rsa.PublicKey:
+		if key.N.BitLen() < minRSABits {
+			return fmt.Sprintf("has an RSA key of %d bits: use at least %d bits", key.N.BitLen(), minRSABits)
+		}
+	case *ecdsa.PublicKey:
+		if curve := key.Curve.Params(); curve.BitSize < 256 {
+			return fmt.Sprintf("has a key of %d bits on %s: use at least 256 bits", curve.BitSize, curve.Name)
+		}
+	}
+	switch certificate.SignatureAlgorithm {
+	case x509.SHA1WithRSA, x509.ECDSAWithSHA1, x509.MD5WithRSA, x509.DSAWithSHA1:
+		return fmt.Sprintf("is signed with %s: use SHA-256 or better", certificate.SignatureAlgorithm)
+	}
+	return ""
+}

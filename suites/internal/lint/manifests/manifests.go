@@ -1,0 +1,372 @@
+// Package manifests reads the manifests with which a webhook is deployed. A [Installation] holds them by
+// their purpose: the webhooks themselves, custom resources, and the objects that the webhook's
+// server needs.
+package manifests
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+)
+
+// Set holds the objects of the manifests.
+type Installation struct {
+	// All has each object.
+	All []manifest.Object
+	// Namespace is that of the objects that name none, as for kubectl apply -n.
+	Namespace string
+	// Webhooks are the webhooks of all configurations. As in API servers, the configurations are
+	// sorted by name.
+	Webhooks []*Webhook
+	// Conversions are the conversion webhooks. Their Configuration is the name of the CRD.
+	Conversions []*Webhook
+	// Configurations are the webhook configurations as they are written.
+	Configurations []manifest.Object
+	// CRDs are the CustomResourceDefinitions.
+	CRDs     []*apiextensionsv1.CustomResourceDefinition
+	Services []*corev1.Service
+	Secrets  []Secret
+	// Certificates are those that cert-manager makes.
+	Certificates []Certificate
+	// Roles are the ClusterRoles and Roles. A Role is held as a ClusterRole.
+	Roles []*rbacv1.ClusterRole
+	// NetworkPolicies restrict who can send requests to pods.
+	NetworkPolicies []*networkingv1.NetworkPolicy
+	// Workloads are the pod templates. They name the service account of the webhook.
+	Workloads       []Workload
+	ServiceAccounts []Account
+	// Installed are the objects to create on the API server, in the order in which to create them. They
+	// lack the webhook configurations.
+	Installed []manifest.Object
+	// Placeholders are the objects whose caBundle is too short for a certificate. All other fields
+	// but All have them without it.
+	Placeholders []manifest.Object
+	// ServerPort is the port on which the webhook's server always listens, or 0 if it is not known.
+	ServerPort int
+	// Program is the command that stands for a container. Its name helps to choose among workloads.
+	Program string
+}
+
+// Secret is a Secret with the position of its manifest.
+type Secret struct {
+	*corev1.Secret
+	Position tree.Position
+}
+
+// Workload is a pod, or the pod template of another object.
+type Workload struct {
+	// Object is the manifest.
+	Object                manifest.Object
+	Kind, Namespace, Name string
+	Labels                map[string]string
+	Template              corev1.PodTemplateSpec
+}
+
+// Certificate is a request for a certificate, which cert-manager makes.
+type Certificate struct {
+	// Name is NAMESPACE/NAME, as in the annotation cert-manager.io/inject-ca-from.
+	Name string
+	// DNSNames are the names for which the certificate is valid.
+	DNSNames []string
+	// SecretName is the name of the Secret that gets the certificate.
+	SecretName string
+}
+
+// Account is the namespace and the name of a service account.
+type Account struct{ Namespace, Name string }
+
+// New returns a set of the objects. An error names the position of an object that does not fit its
+// kind.
+func New(objects []manifest.Object) (*Installation, error) {
+	s := &Installation{All: objects, Namespace: namespaceOf(objects)}
+	for _, object := range objects {
+		if err := s.add(s.withoutPlaceholders(object)); err != nil {
+			name := object.GetKind() + " " + object.GetName()
+			return nil, &manifest.InvalidError{Position: object.Position, Object: name, Err: err}
+		}
+	}
+	slices.SortStableFunc(s.Installed, func(a, b manifest.Object) int { return rank(a) - rank(b) })
+	return s, nil
+}
+
+// withoutPlaceholders returns an object without the values of caBundle that something must still replace.
+func (s *Installation) withoutPlaceholders(o manifest.Object) manifest.Object {
+	if !o.IsCRD() && !o.IsWebhookConfiguration() {
+		return o
+	}
+	paths := []edit.Path{{"spec", "conversion", "webhook", "clientConfig", "caBundle"}}
+	webhooks, _ := o.Object["webhooks"].([]any)
+	for i := range webhooks {
+		paths = append(paths, edit.Path{"webhooks", edit.Index(i), "clientConfig", "caBundle"})
+	}
+	const minCertificate = 200 // characters
+	var removals edit.Edits
+	for _, path := range paths {
+		text, _ := path.Get(o.Object).(string)
+		if text != "" && len(text) < minCertificate {
+			removals = append(removals, edit.Edit{Op: edit.Remove, Path: path})
+		}
+	}
+	if removals != nil {
+		s.Placeholders = append(s.Placeholders, o)
+		o.Unstructured = &unstructured.Unstructured{Object: removals.Apply(o.Object)}
+	}
+	return o
+}
+
+// Has reports whether the manifests have an object with the same kind, namespace and name.
+func (s *Installation) Has(object edit.Object) bool {
+	id := (&manifest.Object{Unstructured: &unstructured.Unstructured{Object: object}}).ID()
+	return slices.ContainsFunc(s.All, func(o manifest.Object) bool { return o.ID() == id })
+}
+
+// firstKinds are the kinds that other objects may need, in the order in which to create them.
+var firstKinds = []string{
+	"Namespace", "CustomResourceDefinition", "ServiceAccount", "ClusterRole", "Role", "ClusterRoleBinding",
+	"RoleBinding", "ConfigMap", "Secret", "Service", "PriorityClass", "RuntimeClass",
+}
+
+// IsBasic reports whether an object is of a kind that a webhook or other objects may need to exist.
+func IsBasic(o manifest.Object) bool {
+	return usedGroups.Has(o.GroupVersionKind().Group) && slices.Contains(firstKinds, o.GetKind())
+}
+
+// rank orders the objects to create. Policies come last, so that they do not deny the others.
+func rank(o manifest.Object) int {
+	switch {
+	case IsBasic(o):
+		return slices.Index(firstKinds, o.GetKind())
+	case o.GroupVersionKind().Group == admissionregistrationv1.GroupName:
+		return len(firstKinds) + 1
+	}
+	return len(firstKinds)
+}
+
+// namespaceOf returns the namespace for which manifests are written: that of the Service of a webhook, or of a
+// service account in a binding.
+func namespaceOf(objects []manifest.Object) string {
+	for _, path := range []edit.Path{
+		{"webhooks", edit.Index(0), "clientConfig", "service", "namespace"},
+		{"spec", "conversion", "webhook", "clientConfig", "service", "namespace"},
+		{"subjects", edit.Index(0), "namespace"},
+	} {
+		for _, o := range objects {
+			if name, _ := path.Get(o.Object).(string); name != "" {
+				return name
+			}
+		}
+	}
+	return metav1.NamespaceDefault
+}
+
+// usedGroups are the API groups whose objects are read.
+var usedGroups = sets.New("", "apps", "batch", "admissionregistration.k8s.io", "apiextensions.k8s.io",
+	"rbac.authorization.k8s.io", "scheduling.k8s.io", "node.k8s.io", "networking.k8s.io")
+
+func (s *Installation) add(o manifest.Object) error {
+	gvk := o.GroupVersionKind()
+	if gvk.GroupKind() == (schema.GroupKind{Group: "cert-manager.io", Kind: "Certificate"}) {
+		names, _, err := unstructured.NestedStringSlice(o.Object, "spec", "dnsNames")
+		secret, _, secretErr := unstructured.NestedString(o.Object, "spec", "secretName")
+		s.Certificates = append(s.Certificates, Certificate{
+			Name: s.namespaceOr(o.GetNamespace()) + "/" + o.GetName(), DNSNames: names, SecretName: secret,
+		})
+		if err := errors.Join(err, secretErr); err != nil {
+			return err
+		}
+	}
+	if !strings.HasSuffix(gvk.Kind, "WebhookConfiguration") || gvk.Group != admissionregistrationv1.GroupName {
+		s.Installed = append(s.Installed, o)
+	}
+	if !usedGroups.Has(gvk.Group) {
+		return nil
+	}
+	switch gvk.Kind {
+	case "ValidatingWebhookConfiguration", "MutatingWebhookConfiguration":
+		return s.addConfiguration(o)
+	case "CustomResourceDefinition":
+		crd := &apiextensionsv1.CustomResourceDefinition{}
+		if err := convert(o, crd); err != nil {
+			return err
+		}
+		s.CRDs = append(s.CRDs, crd)
+		if h := conversionWebhook(crd); h != nil {
+			h.Position = o.Position
+			s.Conversions = append(s.Conversions, h)
+		}
+	case "ClusterRole", "Role":
+		role := &rbacv1.ClusterRole{}
+		if err := convert(o, role); err != nil {
+			return err
+		}
+		s.Roles = append(s.Roles, role)
+	case "Service":
+		service := &corev1.Service{}
+		if err := convert(o, service); err != nil {
+			return err
+		}
+		s.Services = append(s.Services, service)
+	case "NetworkPolicy":
+		policy := &networkingv1.NetworkPolicy{}
+		if err := convert(o, policy); err != nil {
+			return err
+		}
+		policy.Namespace = s.namespaceOr(policy.Namespace)
+		s.NetworkPolicies = append(s.NetworkPolicies, policy)
+	case "Secret":
+		secret := &corev1.Secret{}
+		if err := convert(o, secret); err != nil {
+			return err
+		}
+		s.Secrets = append(s.Secrets, Secret{secret, o.Position})
+	case "ServiceAccount":
+		s.ServiceAccounts = append(s.ServiceAccounts, Account{s.namespaceOr(o.GetNamespace()), o.GetName()})
+	}
+	if workloads.Is(gvk.GroupKind()) {
+		return s.addWorkload(o)
+	}
+	return nil
+}
+
+func convert(o manifest.Object, into any) error {
+	return runtime.DefaultUnstructuredConverter.FromUnstructuredWithValidation(o.Object, into, false)
+}
+
+func (s *Installation) namespaceOr(namespace string) string { return cmp.Or(namespace, s.Namespace) }
+
+// addWorkload adds a workload.
+func (s *Installation) addWorkload(o manifest.Object) error {
+	template, err := workloads.Template(o.Unstructured)
+	if err != nil {
+		return err
+	}
+	s.Workloads = append(s.Workloads, Workload{
+		Object: o, Kind: o.GetKind(), Namespace: s.namespaceOr(o.GetNamespace()), Name: o.GetName(),
+		Labels: o.GetLabels(), Template: template,
+	})
+	return nil
+}
+
+// addConfiguration adds the webhooks of a configuration. It accepts values that the API server would
+// reject, because rules report them.
+func (s *Installation) addConfiguration(o manifest.Object) error {
+	s.Configurations = append(s.Configurations, o)
+	version := o.GroupVersionKind().Version
+	mutating := o.GetKind() == "MutatingWebhookConfiguration"
+	entries, _, err := unstructured.NestedSlice(o.Object, "webhooks")
+	if err != nil {
+		return fmt.Errorf("webhooks: %w", err)
+	}
+	for i, entry := range entries {
+		fields, ok := entry.(map[string]any)
+		if !ok {
+			return fmt.Errorf("webhooks[%d]: got %v, want a mapping", i, entry)
+		}
+		webhook := &Webhook{
+			Configuration: o.GetName(), Index: i, Mutating: mutating, Version: version,
+			Position: o.Position, Annotations: o.GetAnnotations(),
+		}
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &webhook.MutatingWebhook); err != nil {
+			return fmt.Errorf("webhooks[%d]: %w", i, err)
+		}
+		s.AddWebhook(webhook)
+	}
+	return nil
+}
+
+// AddWebhook adds a webhook at its place among the others.
+func (s *Installation) AddWebhook(h *Webhook) {
+	s.Webhooks = append(s.Webhooks, h)
+	slices.SortStableFunc(s.Webhooks, func(a, b *Webhook) int {
+		return strings.Compare(a.Configuration, b.Configuration)
+	})
+}
+
+// AllWebhooks returns the admission webhooks and the conversion webhooks.
+func (s *Installation) AllWebhooks() []*Webhook { return slices.Concat(s.Webhooks, s.Conversions) }
+
+// WebhookAccount returns the service account of the webhook's pods. It is the account of the
+// webhook's workload, else the only ServiceAccount in the manifests, else the account "default" in the
+// Service's namespace.
+func (s *Installation) WebhookAccount() Account {
+	if w := s.ServerWorkload(); w != nil {
+		return Account{w.Namespace, cmp.Or(w.Template.Spec.ServiceAccountName, "default")}
+	}
+	if len(s.ServiceAccounts) == 1 {
+		return s.ServiceAccounts[0]
+	}
+	for _, webhook := range s.AllWebhooks() {
+		if ref := webhook.ClientConfig.Service; ref != nil {
+			return Account{ref.Namespace, "default"}
+		}
+	}
+	return Account{"default", "default"}
+}
+
+// WorkloadsOf returns the workloads whose pods the Service selects.
+func (s *Installation) WorkloadsOf(ref *admissionregistrationv1.ServiceReference) []Workload {
+	var found []Workload
+	for _, service := range s.Services {
+		if service.Name != ref.Name || s.namespaceOr(service.Namespace) != ref.Namespace ||
+			len(service.Spec.Selector) == 0 {
+			continue
+		}
+		for _, workload := range s.Workloads {
+			if workload.Namespace == ref.Namespace && includes(workload.Template.Labels, service.Spec.Selector) {
+				found = append(found, workload)
+			}
+		}
+	}
+	return found
+}
+
+func includes(labels, selector map[string]string) bool {
+	for key, value := range selector {
+		if labels[key] != value {
+			return false
+		}
+	}
+	return true
+}
+
+// Service returns the Service that ref names, or nil if the manifests do not contain it.
+func (s *Installation) Service(ref *admissionregistrationv1.ServiceReference) *corev1.Service {
+	for _, service := range s.Services {
+		if service.Name == ref.Name && s.namespaceOr(service.Namespace) == ref.Namespace {
+			return service
+		}
+	}
+	return nil
+}
+
+// ServerNames returns the names for which the certificate of the webhook's server must be valid:
+// those of the webhooks, and of the Services that select its pods.
+func (s *Installation) ServerNames() []string {
+	names := sets.New[string]()
+	for _, webhook := range s.AllWebhooks() {
+		names.Insert(webhook.ServerName())
+	}
+	for _, service := range s.servicesOf(s.ServerWorkload()) {
+		names.Insert(service.Name + "." + s.namespaceOr(service.Namespace) + ".svc")
+	}
+	names.Delete("")
+	return sets.List(names)
+}

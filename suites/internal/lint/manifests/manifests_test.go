@@ -1,0 +1,161 @@
+package manifests_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
+)
+
+const deployment = `
+apiVersion: v1
+kind: Service
+metadata: {name: webhook, namespace: system}
+spec: {selector: {app: manager}, ports: [{port: 443}]}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: manager, namespace: system}
+spec: {template: {metadata: {labels: {app: manager}}, spec: {serviceAccountName: manager, containers: []}}}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: manager, namespace: system}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: other, namespace: system}
+---
+apiVersion: cert-manager.io/v1
+kind: Issuer
+metadata: {name: webhook, namespace: system}
+---
+apiVersion: v1
+kind: Namespace
+metadata: {name: system}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata: {name: m}
+webhooks:
+- name: a.example.com
+  clientConfig: {service: {name: webhook, namespace: system, path: /mutate}}
+  sideEffects: None
+  admissionReviewVersions: [v1, v2]
+- name: b.example.com
+  clientConfig: {url: "https://hooks.example.com:8443/b"}
+  sideEffects: NoneOnDryRun
+  timeoutSeconds: 3
+  reinvocationPolicy: IfNeeded
+  failurePolicy: Ignore
+  admissionReviewVersions: [v1]
+`
+
+func read(t *testing.T, text string) (*manifests.Installation, error) {
+	t.Helper()
+	objects, err := manifest.Parse("stdin", []byte(text))
+	if err != nil {
+		return nil, err
+	}
+	return manifests.New(objects)
+}
+
+func TestRead(t *testing.T) {
+	set, err := read(t, deployment)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := (manifests.Account{Namespace: "system", Name: "manager"}); set.WebhookAccount() != want {
+		t.Errorf("service account %v, want %v", set.WebhookAccount(), want)
+	}
+	if diff := cmp.Diff([]string{"hooks.example.com", "webhook.system.svc"}, set.ServerNames()); diff != "" {
+		t.Errorf("server names (-want +got):\n%s", diff)
+	}
+	var installed []string
+	for _, o := range set.Installed {
+		installed = append(installed, o.GetKind())
+	}
+	inOrder := []string{"Namespace", "ServiceAccount", "ServiceAccount", "Service", "Deployment", "Issuer"}
+	if diff := cmp.Diff(inOrder, installed); diff != "" {
+		t.Errorf("installed (-want +got):\n%s", diff)
+	}
+	type webhook struct {
+		Path, ServerName, Field                 string
+		Timeout                                 time.Duration
+		FailsClosed, HasSideEffects, Equivalent bool
+		ReviewVersions                          []string
+	}
+	var got []webhook
+	for _, h := range set.Webhooks {
+		got = append(got, webhook{
+			h.Path(), h.ServerName(), h.Field(), h.Timeout(),
+			h.FailsClosed(), h.HasSideEffects(), h.MatchesEquivalent(), h.ReviewVersions(),
+		})
+	}
+	want := []webhook{
+		{"/mutate", "webhook.system.svc", "webhooks[0]", 10 * time.Second, true, false, true, []string{"v1"}},
+		{"/b", "hooks.example.com", "webhooks[1]", 3 * time.Second, false, true, true, []string{"v1"}},
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("webhooks (-want +got):\n%s", diff)
+	}
+}
+
+func TestReadErrors(t *testing.T) {
+	for _, test := range []struct{ name, text, want string }{
+		{"a wrong type", strings.Replace(deployment, "timeoutSeconds: 3", "timeoutSeconds: soon", 1),
+			`stdin:28: MutatingWebhookConfiguration m: webhooks[1]: `},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			if _, err := read(t, test.text); err == nil || !strings.Contains(err.Error(), test.want) {
+				t.Errorf("got %v, want %s", err, test.want)
+			}
+		})
+	}
+}
+
+func TestReadFiles(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "webhook.yaml"), []byte(deployment), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	objects, err := source.Read(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	set, err := manifests.New(objects)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(set.Webhooks) != 2 || set.Webhooks[0].Position.String() != filepath.Join(dir, "webhook.yaml")+":28" {
+		t.Errorf("webhooks at %s", set.Webhooks[0].Position)
+	}
+}
+
+func TestMatchesPattern(t *testing.T) {
+	for _, test := range []struct {
+		pattern, resource string
+		want              bool
+	}{
+		{"pods", "pods", true},
+		{"pods", "pods/status", false},
+		{"pods/*", "pods/status", true},
+		{"pods/*", "pods", true},
+		{"*", "pods", true},
+		{"*", "pods/status", false},
+		{"*/*", "pods", true},
+		{"*/scale", "deployments/scale", true},
+		{"*/scale", "deployments", false},
+	} {
+		if got := manifests.MatchesPattern(test.pattern, test.resource); got != test.want {
+			t.Errorf("%s matches %s: %t, want %t", test.pattern, test.resource, got, test.want)
+		}
+	}
+}

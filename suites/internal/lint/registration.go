@@ -1,0 +1,36 @@
+package lint
+
+import (
+	"slices"
+
+	rbacv1 "k8s.io/api/rbac/v1"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+)
+
+// defaultNames are the names that controller-gen gives to configurations.
+var defaultNames = []string{"mutating-webhook-configuration", "validating-webhook-configuration"}
+
+// name requires a configuration with a name of its own.
+func (c *checker) name() {
+	if c.webhook.Index == 0 && slices.Contains(defaultNames, c.webhook.Configuration) {
+		c.report("names-unique", "", "the configuration has the default name %s: another project with this name replaces it, "+
+			"or is replaced", c.webhook.Configuration)
+	}
+}
+
+// injectsCABundle reports whether another program sets the caBundle of a webhook: because an annotation
+// asks for it, or because a role in the manifests lets a program change webhook configurations.
+func (c *checker) injectsCABundle(h *manifests.Webhook) bool {
+	hasPlaceholder := func(o manifest.Object) bool { return o.Position == h.Position && o.GetName() == h.Configuration }
+	if slices.ContainsFunc(c.set.Placeholders, hasPlaceholder) {
+		return true
+	}
+	return h.InjectsCABundle() || slices.ContainsFunc(c.set.Roles, func(role *rbacv1.ClusterRole) bool {
+		return slices.ContainsFunc(role.Rules, func(rule rbacv1.PolicyRule) bool {
+			return contains(rule.APIGroups, "admissionregistration.k8s.io") &&
+				(contains(rule.Verbs, "update") || contains(rule.Verbs, "patch"))
+		})
+	})
+}

@@ -1,0 +1,146 @@
+package lint
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+)
+
+// admissionRule is an entry in the rules of a webhook.
+type admissionRule = admissionregistrationv1.RuleWithOperations
+
+// busyResources are resources that are written very often or that keep the cluster running.
+var busyResources = []struct{ group, resource, reason string }{
+	{"coordination.k8s.io", "leases", "every node and every elected leader renews a lease every few seconds"},
+	{"", "nodes", "without the webhook, no node can register, and controllers cannot mark nodes as ready"},
+	{"discovery.k8s.io", "endpointslices", "they change each time a pod of a Service starts or ends, also one of the webhook"},
+	{"", "endpoints", "they change each time a pod of a Service starts or ends, also one of the webhook"},
+	{"events.k8s.io", "events", "the cluster writes events all the time"},
+	{"", "events", "the cluster writes events all the time"},
+}
+
+// leaderTimeout is how long the components of Kubernetes wait for the renewal of their leases: half of their default
+// renewDeadline.
+const leaderTimeout = 5 * time.Second
+
+// busyResources reports rules for busy resources. If the webhook fails closed, its own node may fail together with it.
+func (c *checker) busyResources() {
+	for i, rule := range c.webhook.Rules {
+		for _, busy := range busyResources {
+			scope, isExcluded := admissionregistrationv1.NamespacedScope, false
+			switch busy.resource {
+			case "nodes":
+				scope = admissionregistrationv1.ClusterScope
+			case "leases":
+				isExcluded = !c.matchesNamespace(corev1.NamespaceNodeLease) && !c.matchesNamespace(systemNamespace)
+			case "endpointslices", "endpoints":
+				isExcluded = !c.matchesNamespace(c.ownNamespace())
+			}
+			if isExcluded || !contains(rule.APIGroups, busy.group) || !matchesResource(rule, busy.resource) ||
+				!matchesScope(rule, scope) || c.webhook.RequiresLabels() ||
+				!includes(rule, admissionregistrationv1.Create, admissionregistrationv1.Update) {
+				continue
+			}
+			name, reason := "hot-resources", busy.reason
+			isInCluster := c.ownNamespace() != "" && len(c.webhook.MatchConditions) == 0
+			switch {
+			case isInCluster && c.webhook.FailsClosed() && busy.resource != "events":
+				name = "does-not-block-itself"
+			case isInCluster && c.webhook.Timeout() >= leaderTimeout && busy.resource == "leases" &&
+				c.matchesNamespace(systemNamespace):
+				name = "namespace-exclusion"
+				reason = fmt.Sprintf("while the webhook does not answer, each renewal of a lease takes %s, but "+
+					"kube-controller-manager and kube-scheduler stop if it takes %s, so timeoutSeconds must be smaller",
+					c.webhook.Timeout(), leaderTimeout)
+			}
+			c.report(name, fmt.Sprintf("rules[%d].resources", i), "the rule matches %s: %s", busy.resource, reason)
+			break
+		}
+	}
+}
+
+// webhookConfigurations reports rules for webhook configurations: API servers never call webhooks
+// for them.
+func (c *checker) webhookConfigurations() {
+	for i, rule := range c.webhook.Rules {
+		if !slices.Contains(rule.APIGroups, "admissionregistration.k8s.io") {
+			continue
+		}
+		for _, resource := range []string{"mutatingwebhookconfigurations", "validatingwebhookconfigurations"} {
+			if slices.Contains(rule.Resources, resource) {
+				c.reportDead(i, resource, "resources",
+					"the rule names %s, but API servers never call webhooks for them", resource)
+			}
+		}
+	}
+}
+
+// connectResources are the subresources whose only operation is CONNECT.
+var connectResources = []string{
+	"pods/exec", "pods/attach", "pods/portforward", "pods/proxy", "services/proxy", "nodes/proxy",
+}
+
+func (c *checker) connectOperation() {
+	for i, rule := range c.webhook.Rules {
+		if slices.Contains(rule.Operations, admissionregistrationv1.Connect) ||
+			slices.Contains(rule.Operations, admissionregistrationv1.OperationAll) {
+			continue
+		}
+		for _, resource := range rule.Resources {
+			if slices.Contains(connectResources, resource) {
+				c.report("connect-operation", fmt.Sprintf("rules[%d].operations", i),
+					"the only operation of %s is CONNECT, but the rule has %v: the webhook is never called for it",
+					resource, rule.Operations)
+			}
+		}
+	}
+}
+
+// matches reports whether a rule matches one of the operations for a namespaced resource.
+func (c *checker) matches(group, resource string, operations ...admissionregistrationv1.OperationType) bool {
+	return slices.ContainsFunc(c.webhook.Rules, func(rule admissionRule) bool {
+		return includes(rule, operations...) && contains(rule.APIGroups, group) && !isClusterScoped(rule) &&
+			matchesResource(rule, resource)
+	})
+}
+
+func matchesScope(rule admissionRule, scope admissionregistrationv1.ScopeType) bool {
+	return rule.Scope == nil || *rule.Scope == admissionregistrationv1.AllScopes || *rule.Scope == scope
+}
+
+// matchesResource reports whether a rule matches a resource.
+func matchesResource(rule admissionRule, resource string) bool {
+	return slices.ContainsFunc(rule.Resources, func(r string) bool { return manifests.MatchesPattern(r, resource) })
+}
+
+// includes reports whether a rule matches one of the operations.
+func includes(rule admissionRule, operations ...admissionregistrationv1.OperationType) bool {
+	return slices.ContainsFunc(rule.Operations, func(o admissionregistrationv1.OperationType) bool {
+		return o == admissionregistrationv1.OperationAll || slices.Contains(operations, o)
+	})
+}
+
+// clusterResources are the cluster-scoped resources in systemGroups.
+var clusterResources = []string{"namespaces", "nodes", "persistentvolumes", "clusterroles", "clusterrolebindings"}
+
+// isClusterScoped reports whether a rule matches only cluster-scoped resources.
+func isClusterScoped(rule admissionRule) bool {
+	if rule.Scope != nil && *rule.Scope == admissionregistrationv1.ClusterScope {
+		return true
+	}
+	return !slices.ContainsFunc(rule.Resources, func(r string) bool {
+		parent, _, _ := strings.Cut(r, "/")
+		return !slices.Contains(clusterResources, parent)
+	})
+}
+
+// contains reports whether list contains word or the wildcard *.
+func contains(list []string, word string) bool {
+	return slices.Contains(list, "*") || slices.Contains(list, word)
+}

@@ -1,0 +1,162 @@
+// Package casetext writes requests as the cases of tables. Start reading at [Context.Case].
+package casetext
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+type object = edit.Object
+
+// Field is a field of a table or of a case.
+type Field struct {
+	Name  string
+	Value any
+}
+
+// Context is what the cases for some requests have in common.
+type Context struct {
+	// Namespace is the namespace for which a case has its own.
+	Namespace object
+	// Setup are objects that a case must create.
+	Setup []object
+	// FileOf, if not nil, returns the text with which a table can name an object, or "".
+	FileOf func(object) string
+}
+
+// Fields returns the fields namespace and setup, as far as they are needed.
+func (c Context) Fields(more ...object) []Field {
+	var fields []Field
+	settings := object{}
+	for _, name := range []string{"labels", "annotations"} {
+		if entries, _ := (edit.Path{"metadata", name}).Get(c.Namespace).(object); len(entries) > 0 {
+			settings[name] = entries
+		}
+	}
+	if len(settings) > 0 {
+		fields = append(fields, Field{"namespace", settings})
+	}
+	var setup []any
+	for _, list := range [][]object{c.Setup, more} {
+		for _, o := range list {
+			setup = append(setup, c.written(o))
+		}
+	}
+	if setup != nil {
+		fields = append(fields, Field{"setup", setup})
+	}
+	return fields
+}
+
+// written returns an object as a case has it.
+func (c Context) written(o object) any {
+	if c.FileOf != nil && c.FileOf(o) != "" {
+		return c.FileOf(o)
+	}
+	return c.local(o)
+}
+
+// local returns an object without the namespace of the context.
+func (c Context) local(o object) object {
+	if (edit.Path{"metadata", "namespace"}).Get(o) == c.name() {
+		return edit.Without(o, "metadata", "namespace")
+	}
+	return o
+}
+
+func (c Context) name() string {
+	name, _ := edit.Path{"metadata", "name"}.Get(c.Namespace).(string)
+	return name
+}
+
+// Case returns a case that makes a step, or "" if tables have no form for it. It omits the expectation if it is nil.
+func (c Context) Case(name string, step check.Step, expect any) string {
+	request := c.request(step)
+	if request == nil {
+		return ""
+	}
+	if expect != nil {
+		request = append(request, Field{"expect", expect})
+	}
+	surroundings := c.Fields()
+	if step.Old != nil {
+		surroundings = c.Fields(step.Old)
+	}
+	return c.Item(slices.Concat([]Field{{"name", name}}, surroundings, request)...)
+}
+
+// Item returns fields as an item of a list.
+func (c Context) Item(fields ...Field) string {
+	return string(tree.EncodeShort(&tree.Node{Kind: tree.List, Items: []*tree.Node{c.node(fields)}}))
+}
+
+// request returns the fields of a step that describe its request, or nil.
+func (c Context) request(step check.Step) (fields []Field) {
+	switch {
+	case step.Verb == check.Create:
+		fields = []Field{{"create", c.written(step.Body)}}
+	case step.Verb == check.Delete:
+		fields = []Field{{"delete", c.identity(step.Old)}}
+	case step.Verb == check.Patch && !step.IsDeleting:
+		fields = []Field{{"patch", c.identity(step.Old)}, {"merge", step.Body}}
+	default:
+		return nil
+	}
+	if step.Subresource != "" {
+		fields = append(fields, Field{"subresource", step.Subresource})
+	}
+	if u := step.User; u != nil {
+		user := format.User{Name: u.Username, UID: u.UID, Groups: u.Groups, Extra: u.Extra}
+		fields = append(fields, Field{"user", user})
+	}
+	return fields
+}
+
+// identity returns the fields by which a step names an object.
+func (c Context) identity(o object) object {
+	metadata, _ := c.local(o)["metadata"].(object)
+	identity := object{"apiVersion": o["apiVersion"], "kind": o["kind"], "metadata": object{"name": metadata["name"]}}
+	if namespace := metadata["namespace"]; namespace != nil {
+		identity = edit.With(identity, namespace, "metadata", "namespace")
+	}
+	return identity
+}
+
+// Format returns fields as YAML.
+func (c Context) Format(fields ...Field) string { return string(tree.EncodeShort(c.node(fields))) }
+
+// node returns a mapping with the fields. The name of the namespace becomes a reference.
+func (c Context) node(fields []Field) *tree.Node {
+	references := []string{"${", "$${"}
+	if c.name() != "" {
+		references = append(references, c.name(), "${namespace}")
+	}
+	mapping := &tree.Node{Kind: tree.Map}
+	for _, field := range fields {
+		value, _ := tree.FromValue(field.Value) // no error for plain data
+		if field.Name != "name" {               // it cannot have references
+			replaceIn(value, strings.NewReplacer(references...))
+		}
+		mapping = mapping.With(field.Name, value)
+	}
+	return mapping
+}
+
+// replaceIn changes all strings and keys in a node.
+func replaceIn(n *tree.Node, replacer *strings.Replacer) {
+	if n.Kind == tree.String {
+		n.Value = replacer.Replace(n.Text)
+	}
+	for _, item := range n.Items {
+		replaceIn(item, replacer)
+	}
+	for i, field := range n.Fields {
+		n.Fields[i].Key = replacer.Replace(field.Key)
+		replaceIn(field.Value, replacer)
+	}
+}

@@ -1,0 +1,212 @@
+package check_test
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+var webhook = &manifests.Webhook{MutatingWebhook: admissionregistrationv1.MutatingWebhook{Name: "w"}}
+
+// fake denies the objects for which a function returns true.
+type fake struct {
+	denies   func(check.Object) bool
+	lacks    reports.Gap
+	gap      reports.Gap // of each result
+	err      error
+	requests int
+}
+
+func (f *fake) ResourceOf(check.Object) *check.Resource { return &check.Resource{} }
+func (f *fake) SchemaOf(check.Object) *edit.Schema      { return &edit.Schema{} }
+func (f *fake) Count(*check.Result, check.Input)        {}
+func (f *fake) Lacks(check.Need) reports.Gap            { return f.lacks }
+func (f *fake) Surroundings() check.Surroundings        { return check.Surroundings{} }
+func (f *fake) Err() error                              { return f.err }
+
+func (f *fake) Matches(*check.Resource, string, ...admissionregistrationv1.OperationType) bool {
+	return true
+}
+
+func (f *fake) Send(_ context.Context, step check.Step) *check.Result {
+	f.requests++
+	r := &check.Result{Step: step, Code: http.StatusCreated, Gap: f.gap}
+	r.Calls = []*check.Call{{Webhook: webhook}}
+	if f.denies != nil && f.denies(step.Body) {
+		r.Code, r.Denial = http.StatusForbidden, r.Calls[0]
+	}
+	return r
+}
+
+func sample() *check.Sample {
+	return &check.Sample{Source: check.Admitted, Object: check.Object{
+		"kind": "Disk", "metadata": check.Object{"name": "a"},
+		"spec": check.Object{"size": int64(1), "class": "fast", "zone": "north"},
+	}}
+}
+
+// allows is a check that each input is allowed.
+func allows() *check.Check {
+	return &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) check.Outcome {
+		r := p.Created()
+		if r.Denied() {
+			return check.Failedf(r, "it is denied")
+		}
+		return check.Passed(r)
+	}}
+}
+
+func run(t *testing.T, tested *fake, o check.Options) check.Summary {
+	t.Helper()
+	o.Samples = []*check.Sample{sample()}
+	summaries, _, err := check.Run(t.Context(), tested, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return summaries[0]
+}
+
+func isEmptyAndFast(o check.Object) bool {
+	spec, _ := o["spec"].(check.Object)
+	return spec["size"] == int64(0) && spec["class"] == "fast"
+}
+
+func TestFindingIsShrunk(t *testing.T) {
+	got := run(t, &fake{denies: isEmptyAndFast}, check.Options{Checks: []*check.Check{allows()}, Inputs: 100})
+	if len(got.Findings) != 1 || got.Findings[0].Key != "w create" {
+		t.Fatalf("got %+v, want one finding", got.Findings)
+	}
+	want := check.Object{"size": int64(0), "class": "fast"}
+	if diff := cmp.Diff(want, got.Findings[0].Result.Body["spec"]); diff != "" {
+		t.Errorf("the spec (-want +got):\n%s", diff)
+	}
+}
+
+func TestFindingMustOccurAgain(t *testing.T) {
+	tested := &fake{}
+	tested.denies = func(check.Object) bool { return tested.requests == 1 }
+	got := run(t, tested, check.Options{Checks: []*check.Check{allows()}})
+	if len(got.Findings) > 0 || len(got.Unconfirmed) != 1 {
+		t.Errorf("got %+v, want only an unconfirmed finding", got)
+	}
+}
+
+func TestChecksShareRequests(t *testing.T) {
+	tested, observed := &fake{}, 0
+	observer := &check.Check{Requests: func(*check.Pass) {}}
+	observer.Observe = func(_ *check.Pass, r *check.Result) check.Outcome {
+		observed++
+		return check.Passed(r)
+	}
+	run(t, tested, check.Options{Checks: []*check.Check{allows(), allows(), observer}})
+	if tested.requests != 1 || observed != 1 {
+		t.Errorf("got %d requests, of which %d were observed, want 1", tested.requests, observed)
+	}
+}
+
+// TestOutcomes checks what the outcomes for a sample and for two variations put into a result.
+func TestOutcomes(t *testing.T) {
+	passed, skipped, other := check.Passed(), check.NotCheckedf("no time"), check.NotApplicable("no pod")
+	for name, test := range map[string]struct {
+		ofSample, ofVariations check.Outcome
+		want                   string
+	}{
+		"all pass":                {passed, passed, "checked"},
+		"none applies":            {other, other, ""},
+		"nothing is reached":      {check.Passed(&check.Result{}), other, ""},
+		"none is checked":         {skipped, other, "gap rule r w (validating): w (validating): no time"},
+		"a part is never checked": {check.Join(passed, skipped), other, "gap rule r w (validating): w (validating): no time"},
+		"some are checked":        {passed, skipped, "checked; 2 of 3 inputs were not checked for w (validating): no time"},
+		"another one is checked":  {passed, skipped.For("second"), "gap rule r second: second: no time"},
+		"a finding counts":        {check.Join(skipped, check.Failedf(nil, "wrong")), other, "checked"},
+	} {
+		c := &check.Check{Rule: reports.Rule{ID: "r"}, Scope: check.Inputs}
+		c.Run = func(p *check.Pass) check.Outcome {
+			p.Created()
+			if p.IsEdited() {
+				return test.ofVariations
+			}
+			return test.ofSample
+		}
+		if got := listed(run(t, &fake{}, check.Options{Checks: []*check.Check{c}, Inputs: 2})); got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}
+
+// listed returns what a summary puts into a result.
+func listed(s check.Summary) string {
+	var list reports.Checklist
+	var result reports.Result
+	s.List(&list, &result)
+	result.AddChecklist(&list)
+	parts := slices.Repeat([]string{"checked"}, len(result.Checked))
+	for _, gap := range result.Gaps {
+		parts = append(parts, gap.Key+": "+gap.Reason)
+	}
+	for _, note := range result.Findings {
+		parts = append(parts, note.Message)
+	}
+	return strings.Join(parts, "; ")
+}
+
+func TestWhatIsNotChecked(t *testing.T) {
+	o := check.Options{Checks: []*check.Check{allows()}}
+	if got := run(t, &fake{lacks: reports.Gap{Reason: "no webhook"}}, o).Gap(); got.Reason != "no webhook" {
+		t.Errorf("a check that cannot run has the gap %+v", got)
+	}
+	unanswered := run(t, &fake{gap: reports.Gap{Reason: "no answer"}}, o)
+	if got := unanswered.Gap(); got.Reason != "w (validating): no answer" {
+		t.Errorf("a check that passes without an answer has the gap %+v", got)
+	}
+}
+
+func TestEditsAreShrunk(t *testing.T) {
+	hasPrefix := func(o check.Object) bool { return edit.Path{"metadata", "generateName"}.Get(o) != nil }
+	o := check.Options{Checks: []*check.Check{allows()}, Inputs: 100}
+	got := run(t, &fake{denies: hasPrefix}, o).Findings // the variation also removes the name
+	if len(got) != 1 || got[0].Input.Edits.Paths() != "metadata.generateName" {
+		t.Errorf("got %+v, want one finding with one edit", got)
+	}
+}
+
+func TestFindingsAreMerged(t *testing.T) {
+	isIncomplete := func(o check.Object) bool {
+		spec, _ := o["spec"].(check.Object)
+		return spec["size"] == nil || spec["zone"] == nil
+	}
+	keyed := allows()
+	keyed.IsKeyedByInput = true
+	var got []string
+	o := check.Options{Checks: []*check.Check{keyed}, Inputs: 100}
+	for _, f := range run(t, &fake{denies: isIncomplete}, o).Findings {
+		got = append(got, f.Input.Edits.Paths())
+	}
+	if want := "-spec.size -spec.zone"; strings.Join(got, " ") != want { // and none for the whole spec
+		t.Errorf("got findings for %q, want %s", got, want)
+	}
+}
+
+func TestErrorEndsTheRun(t *testing.T) {
+	tested, want := &fake{}, errors.New("the server has stopped")
+	tested.denies = func(check.Object) bool {
+		tested.err = want
+		return true
+	}
+	o := check.Options{Checks: []*check.Check{allows()}, Samples: []*check.Sample{sample()}, Inputs: 100}
+	summaries, _, err := check.Run(t.Context(), tested, o)
+	if !errors.Is(err, want) || len(summaries[0].Findings) > 0 || tested.requests != 1 {
+		t.Errorf("got %v, %d requests and the findings %+v", err, tested.requests, summaries[0].Findings)
+	}
+}

@@ -1,0 +1,60 @@
+package check
+
+import (
+	"slices"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
+)
+
+// Served lets Resource embed client.Resource without hiding its field Resource.
+type Served = client.Resource
+
+// Resource is a resource that the API server serves.
+type Resource struct {
+	Served
+	// CRD is nil for a built-in resource.
+	CRD *apiextensionsv1.CustomResourceDefinition
+}
+
+// Versions returns the other served versions of a custom resource.
+func (r *Resource) Versions() []string {
+	var others []string
+	if r.CRD != nil {
+		for _, version := range generate.ServedVersions(r.CRD) {
+			others = append(others, version.Name)
+		}
+	}
+	return slices.DeleteFunc(others, func(name string) bool { return name == r.Version })
+}
+
+// DefinedVersion returns the version of a custom resource as its CRD has it, or the zero value.
+func (r *Resource) DefinedVersion() apiextensionsv1.CustomResourceDefinitionVersion {
+	if r.CRD != nil {
+		for _, version := range r.CRD.Spec.Versions {
+			if version.Name == r.Version {
+				return version
+			}
+		}
+	}
+	return apiextensionsv1.CustomResourceDefinitionVersion{}
+}
+
+// HasConversionWebhook reports whether a webhook converts the objects of a custom resource.
+func (r *Resource) HasConversionWebhook() bool {
+	return r.CRD != nil && r.CRD.Spec.Conversion != nil &&
+		r.CRD.Spec.Conversion.Strategy == apiextensionsv1.WebhookConverter
+}
+
+// IsConvertedBy reports whether a webhook is the conversion webhook of the resource.
+func (r *Resource) IsConvertedBy(h *manifests.Webhook) bool {
+	return h.IsConversion && h.Configuration == r.GroupResource().String()
+}
+
+// Empty returns an object of the resource that has only apiVersion and kind.
+func (r *Resource) Empty() Object {
+	return Object{"apiVersion": r.GroupVersion().String(), "kind": r.Kind}
+}

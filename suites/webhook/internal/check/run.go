@@ -1,0 +1,269 @@
+package check
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
+)
+
+// Options say what a run does.
+type Options struct {
+	Checks  []*Check
+	Samples []*Sample
+	// Inputs is the largest number of variations of a sample. If there are several generated
+	// samples, each of them gets half as many.
+	Inputs int
+	// IsKnown, if not nil, reports whether nobody will read a finding, so that it need not be shrunk.
+	IsKnown func(Finding) bool
+	// OmitsStatistics saves the requests that only the statistics need.
+	OmitsStatistics bool
+	// Progress, if not nil, gets the status of the run.
+	Progress func(string)
+}
+
+// attempt holds what the checks find for one input.
+type attempt struct {
+	findings []Finding
+	states   map[ruleFor]part
+	// results are those of this attempt by their steps, and ofSample those of the unedited sample.
+	results, ofSample map[string]*Result
+	// broken has the ids of the steps that crashed the webhook, and brokenForSample those that did
+	// so for the unedited sample.
+	broken, brokenForSample sets.Set[string]
+	// hanging has the verbs of the steps that got no answer in time.
+	hanging   sets.Set[Verb]
+	observers []*Check
+	// onlyStep, if not "", is the id of the only step to make besides creations.
+	onlyStep        string
+	awaitsInformers bool
+}
+
+// omits reports whether a step is of no use.
+func (a *attempt) omits(step Step) bool {
+	return a.brokenForSample.Has(step.ID) || a.hanging.HasAny(step.Verb, Create) ||
+		a.onlyStep != "" && step.ID != a.onlyStep && step.ID != creationID
+}
+
+// run is the state of a call of Run.
+type run struct {
+	Options
+	ctx        context.Context
+	tested     UnderTest
+	summaries  map[*Check]*Summary
+	seen       sets.Set[string] // the ids and the keys of confirmed findings
+	statistics []string
+}
+
+// Run runs checks. It returns their summaries in the same order, and statistics on what was tried. If the
+// environment fails or ctx is done, it also returns an error, and only the findings are valid.
+func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string, error) {
+	r := &run{Options: o, ctx: ctx, tested: tested, summaries: map[*Check]*Summary{}, seen: sets.New[string]()}
+	for _, c := range o.Checks {
+		r.summaries[c] = &Summary{Check: c}
+	}
+	runOnce := func(areForManifests bool) {
+		for _, c := range o.Checks {
+			if c.Scope == Once && (c.Needs == NeedManifests) == areForManifests && r.err() == nil {
+				r.progress("checking " + c.ID)
+				r.evaluate(c, Input{}, r.newAttempt())
+			}
+		}
+	}
+	runOnce(true)
+	r.runInputs()
+	runOnce(false)
+	var summaries []Summary
+	for _, c := range o.Checks {
+		summary := r.summaries[c]
+		summary.Findings = withoutNested(summary.Findings)
+		r.shrinkFirst(summary.Findings)
+		if lack := tested.Lacks(c.Needs); lack.Reason != "" && (c.Scope != Once || !summary.IsChecked()) {
+			summary.Lack = lack
+		}
+		summaries = append(summaries, *summary)
+	}
+	return summaries, r.statistics, r.err()
+}
+
+func (r *run) err() error { return cmp.Or(context.Cause(r.ctx), r.tested.Err()) }
+
+// NeedsInputs reports whether some check runs for samples.
+func (o Options) NeedsInputs() bool {
+	return slices.ContainsFunc(o.Checks, func(c *Check) bool { return c.Scope != Once })
+}
+
+func (r *run) progress(text string) {
+	if r.Progress != nil {
+		r.Progress(text)
+	}
+}
+
+func (r *run) newAttempt() *attempt {
+	return &attempt{
+		states: map[ruleFor]part{}, results: map[string]*Result{},
+		broken: sets.New[string](), hanging: sets.New[Verb](),
+		observers: slices.DeleteFunc(slices.Clone(r.Checks), func(c *Check) bool { return c.Observe == nil }),
+	}
+}
+
+func (r *run) newPass(c *Check, in Input, a *attempt) *Pass {
+	return &Pass{
+		UnderTest: r.tested, Samples: r.Samples, Input: in, ctx: r.ctx, check: c, origin: c, attempt: a,
+	}
+}
+
+// runInputs gives each sample to the checks, and then each of their variations.
+func (r *run) runInputs() {
+	checks := slices.DeleteFunc(slices.Clone(r.Checks), func(c *Check) bool {
+		return c.Scope == Once || r.tested.Lacks(c.Needs).Reason != ""
+	})
+	ofSample := map[*Sample]*attempt{}
+	for i, s := range r.Samples {
+		r.progress(fmt.Sprintf("%d of %d samples", i, len(r.Samples)))
+		ofSample[s] = r.newAttempt()
+		for _, c := range checks {
+			if r.err() == nil {
+				r.evaluate(c, Input{Sample: s}, ofSample[s])
+			}
+		}
+	}
+	if !slices.ContainsFunc(checks, func(c *Check) bool { return c.Scope == Inputs }) {
+		return
+	}
+	generated := len(slices.DeleteFunc(slices.Clone(r.Samples), func(s *Sample) bool {
+		return s.Source != Builtin && s.Source != FromSchema
+	}))
+	var inputs []Input
+	for _, s := range r.Samples {
+		limit := r.Inputs
+		if s.Source != Admitted && generated > 1 {
+			limit = (limit + 1) / 2
+		}
+		inputs = append(inputs, r.newPass(nil, Input{Sample: s}, ofSample[s]).Variations(limit)...)
+	}
+	tried := coverage{fields: map[*Resource]sets.Set[string]{}}
+	for i, in := range inputs {
+		if r.err() != nil {
+			return
+		}
+		r.progress(fmt.Sprintf("%d of %d inputs", i, len(inputs)))
+		a := r.newAttempt()
+		if base := ofSample[in.Sample]; base != nil {
+			a.ofSample, a.brokenForSample, a.hanging = base.results, base.broken, base.hanging.Clone()
+		}
+		for _, c := range checks {
+			if c.Scope == Inputs && len(a.broken) == 0 { // a crash is reported once
+				r.evaluate(c, in, a)
+			}
+		}
+		if !r.OmitsStatistics {
+			tried.add(r.newPass(nil, in, a))
+		}
+	}
+	r.statistics = tried.statistics(r.tested)
+}
+
+// evaluate runs a check, counts its outcome, and keeps the new findings that it can confirm.
+func (r *run) evaluate(c *Check, in Input, a *attempt) {
+	if gap := r.tested.Lacks(c.Needs); gap.Reason != "" && c.Scope == Once {
+		r.summaries[c].Lack = gap
+		return
+	}
+	a.findings = nil
+	clear(a.states)
+	r.newPass(c, in, a).run()
+	for rule, part := range a.states {
+		r.summaries[rule.check].add(part)
+	}
+	r.confirm(a.findings)
+}
+
+// confirm runs the checks of new findings again.
+func (r *run) confirm(findings []Finding) {
+	var repeated []Finding // the findings of further runs of the check
+	for _, f := range findings {
+		// An edit is not the cause if the sample has the fault too.
+		if r.seen.HasAny(f.Check.ID+" "+f.Key, f.Check.ID+" "+f.KeyFor(nil)) {
+			continue
+		}
+		isSame := func(other Finding) bool { return other.Check == f.Check && other.Key == f.Key }
+		if f.IsCertain {
+			repeated = append(repeated, f)
+		}
+		for i := 0; i < maxConfirmations && !slices.ContainsFunc(repeated, isSame) && r.err() == nil; i++ {
+			how := rerunOptions{awaitsInformers: true, isShort: i == 0}
+			repeated = append(repeated, r.rerun(f, f.Input, how)...)
+		}
+		if r.err() != nil {
+			return
+		}
+		if f.IsCrash() && r.tested.Lacks(NeedWebhook).Reason != "" { // it has not recovered
+			repeated = append(repeated, f)
+		}
+		summary, i := r.summaries[f.Check], slices.IndexFunc(repeated, isSame)
+		if i < 0 {
+			summary.Unconfirmed = append(summary.Unconfirmed, f)
+			continue
+		}
+		summary.Findings = append(summary.Findings, repeated[i])
+		r.seen.Insert(f.Check.ID + " " + f.Key)
+	}
+}
+
+// maxConfirmations is how often a check runs again for a finding. Races do not show each time.
+const maxConfirmations = 3
+
+type rerunOptions struct {
+	awaitsInformers bool
+	// isShort omits the other steps if a finding is about one request, although that may depend on them.
+	isShort bool
+}
+
+// rerun runs the check that has led to a finding again, with an input.
+func (r *run) rerun(f Finding, in Input, o rerunOptions) []Finding {
+	a := r.newAttempt()
+	a.awaitsInformers = o.awaitsInformers
+	if o.isShort && f.Check.Observe != nil && f.Result != nil && in.Sample != nil {
+		a.onlyStep = f.Result.ID
+	}
+	r.newPass(f.Origin, in, a).run()
+	return a.findings
+}
+
+// coverage counts what the variations have tried.
+type coverage struct {
+	valid, crashed int
+	fields         map[*Resource]sets.Set[string]
+}
+
+func (c *coverage) add(p *Pass) {
+	switch created := p.Created(); {
+	case created.Code == 0 || len(p.broken) > 0:
+		c.crashed++
+	case !created.Rejected():
+		c.valid++
+		r := p.ResourceOf(created.Body)
+		c.fields[r] = c.fields[r].Union(sets.New(generate.Fields(p.SchemaOf(created.Body), created.Body)...))
+	}
+}
+
+func (c *coverage) statistics(tested UnderTest) []string {
+	tried, all := 0, 0
+	for r, fields := range c.fields {
+		tried += len(fields)
+		all += len(generate.Fields(tested.SchemaOf(r.Empty()), nil))
+	}
+	statistics := []string{
+		fmt.Sprintf("%s, with %d of the %d fields in the schemas", reports.Count(c.valid, "valid variation"), tried, all),
+	}
+	if c.crashed > 0 {
+		statistics = append(statistics, reports.Count(c.crashed, "variation")+" without a valid answer")
+	}
+	return statistics
+}

@@ -1,0 +1,129 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
+)
+
+// Namespace is the namespace of the samples that have none. It matches the selectors of what is under test.
+const Namespace = "gatehouse-check"
+
+// Sample is an object from which inputs are made.
+type Sample struct {
+	Object Object
+	Source Source
+	// Position is where the author has written the object. It is zero for a generated one.
+	Position tree.Position
+	// IsFromCase means that a case sends the object, and checks the answer.
+	IsFromCase bool
+	// User creates the object. The default is an administrator.
+	User *User
+	// Setup are the objects that exist during the steps for the sample; see Step.
+	Setup []Object
+	// Workload is the sample whose controller creates a WorkloadPod.
+	Workload *Sample
+}
+
+// Source says where a sample comes from.
+type Source string
+
+// The sources of samples.
+const (
+	Admitted    Source = "admitted"     // the author expects it to be allowed
+	Denied      Source = "denied"       // a case expects it to be denied
+	Builtin     Source = "builtin"      // a plain object of a built-in kind
+	FromSchema  Source = "schema"       // the smallest object of a custom resource, which may be invalid
+	WorkloadPod Source = "workload-pod" // a pod of a workload among the admitted samples
+	OwnPod      Source = "own-pod"      // a pod of a workload in the manifests
+	Similar     Source = "similar"      // like an admitted sample, so it is not varied
+)
+
+// String returns the version, the kind and the name of the sample.
+func (s *Sample) String() string {
+	name := cmp.Or(nameOf(s.Object), fmt.Sprint(get(s.Object, "metadata", "generateName"), "*"))
+	return fmt.Sprint(s.Object["apiVersion"], " ", s.Object["kind"], " ", name)
+}
+
+// Creation returns the step that creates the sample, for checks that have no input.
+func (s *Sample) Creation() Step { return s.Complete(Creation(s.Object)) }
+
+// Complete returns a step with the user and the setup of the sample, unless it has its own.
+func (s *Sample) Complete(step Step) Step {
+	step.User = cmp.Or(step.User, s.User)
+	if step.Setup == nil {
+		step.Setup = s.Setup
+	}
+	return step
+}
+
+// IsVaried reports whether the sample is meant to be allowed, and gets variations.
+func (s *Sample) IsVaried() bool {
+	return slices.Contains([]Source{Admitted, WorkloadPod, Builtin, FromSchema}, s.Source)
+}
+
+// Item returns the item for a sample.
+func (s *Sample) Item() reports.Item {
+	return reports.Item{Kind: reports.KindSample, Name: s.String(), Position: s.Position}
+}
+
+// Steps may impersonate this user, and members of this group.
+const (
+	PlainUser       = "jane@example.com"
+	ControllerGroup = "gatehouse:controllers"
+)
+
+// ServiceAccount returns the user of a service account, with access to the resources of the samples.
+func ServiceAccount(namespace, name string) *User {
+	account := workloads.Account(namespace, name)
+	account.Groups = append(account.Groups, ControllerGroup)
+	return account
+}
+
+// Variations returns at most limit inputs for the sample of the pass: those with the values of denied
+// samples, with values where admission adds something, and those of generate.Variations.
+func (p *Pass) Variations(limit int) []Input {
+	s := p.Sample
+	var inputs []Input
+	add := func(all []edit.Edits, isFromDenied bool) {
+		for _, edits := range all {
+			inputs = append(inputs, Input{s, edits, isFromDenied})
+		}
+	}
+	if !s.IsVaried() {
+		return nil
+	}
+	r, schema := p.ResourceOf(s.Object), p.SchemaOf(s.Object)
+	for _, other := range p.Samples {
+		if other.Source == Denied && p.ResourceOf(other.Object) == r {
+			add(generate.ValuesOf(s.Object, other.Object), true)
+		}
+	}
+	limit += min(len(inputs), limit) // they should not displace the others
+	if base := p.Base(); base.Allowed() && base.IsChanged() {
+		add(generate.InMutatedFields(schema, base.Sent, base.Mutated), false)
+	}
+	if r.IsNamespaced {
+		move := edit.Edit{Op: edit.Set, Path: edit.Path{"metadata", "namespace"}, Value: "default"}
+		add([]edit.Edits{{move}}, false)
+	}
+	add(generate.Variations(s.Object, schema), false)
+	seesStatus := r.HasConversionWebhook() || p.Matches(r, "status") ||
+		r.CRD != nil && p.Matches(r, "", "UPDATE", "DELETE")
+	seen := map[string]bool{fmt.Sprint(s.Object): true}
+	inputs = slices.DeleteFunc(inputs, func(in Input) bool {
+		if len(seen) > limit || in.Edits.Touch("status") && !seesStatus {
+			return true
+		}
+		text := fmt.Sprint(in.Object())
+		defer func() { seen[text] = true }()
+		return seen[text]
+	})
+	return inputs
+}

@@ -1,0 +1,139 @@
+package deploy
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"time"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+)
+
+// maxAnswer is the limit in bytes for an answer. It is enough for a patch that replaces the largest
+// object that an API server accepts.
+const maxAnswer = 5 << 20
+
+// Client sends requests to the server of a webhook as an API server does. It is safe for concurrent use.
+type Client struct {
+	// Certificate is the certificate that the server presented when the client was made, or nil.
+	Certificate *x509.Certificate
+	// TLS verifies the server.
+	TLS *tls.Config
+
+	address   string
+	transport *http.Transport
+}
+
+// NewClient returns a client that requires a certificate for serverName, which caBundle or the roots
+// of the server verify. If only URLHost fits the certificate, the client requires that name.
+func (s *Endpoint) NewClient(ctx context.Context, serverName string, caBundle []byte) *Client {
+	c := &Client{address: s.Address, TLS: &tls.Config{RootCAs: s.RootsWith(caBundle), ServerName: serverName}}
+	c.Certificate, _ = s.Certificate(ctx, serverName) // requests report the error
+	if c.Certificate != nil && c.Certificate.VerifyHostname(serverName) != nil && s.URLHost != "" {
+		if other, err := s.Certificate(ctx, s.URLHost); err == nil && other.VerifyHostname(s.URLHost) == nil {
+			c.Certificate, c.TLS.ServerName = other, s.URLHost
+		}
+	}
+	c.transport = &http.Transport{TLSClientConfig: c.TLS.Clone(), MaxIdleConnsPerHost: 128}
+	return c
+}
+
+// Certificate returns the certificate that the server presents for a name. It does not verify it.
+func (s *Endpoint) Certificate(ctx context.Context, serverName string) (*x509.Certificate, error) {
+	dialer := &tls.Dialer{
+		NetDialer: &net.Dialer{Timeout: 10 * time.Second},
+		Config:    &tls.Config{InsecureSkipVerify: true, ServerName: serverName},
+	}
+	connection, err := dialer.DialContext(ctx, "tcp", s.Address)
+	if err != nil {
+		return nil, err
+	}
+	defer connection.Close()
+	return connection.(*tls.Conn).ConnectionState().PeerCertificates[0], nil
+}
+
+// RequiresClientCertificate reports whether the server asks for a certificate, and ends the connection
+// without one.
+func (s *Endpoint) RequiresClientCertificate(ctx context.Context) bool {
+	hasAsked := false
+	config := &tls.Config{InsecureSkipVerify: true}
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		hasAsked = true
+		return &tls.Certificate{}, nil
+	}
+	dialer := &tls.Dialer{NetDialer: &net.Dialer{Timeout: 10 * time.Second}, Config: config}
+	connection, err := dialer.DialContext(ctx, "tcp", s.Address)
+	if err != nil {
+		return hasAsked
+	}
+	defer connection.Close()
+	if !hasAsked {
+		return false
+	}
+	// With TLS 1.3, a client learns only after its handshake that the server has rejected it.
+	_ = connection.SetReadDeadline(time.Now().Add(300 * time.Millisecond))
+	_, err = connection.Read(make([]byte, 1))
+	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// Close closes the client's idle connections.
+func (c *Client) Close() { c.transport.CloseIdleConnections() }
+
+// Answer is the result of a request.
+type Answer struct {
+	// Code, Header and Body are those of the response. Code is 0 if the server has not answered.
+	Code   int
+	Header http.Header
+	Body   []byte
+	// Took is the time from the start of the request to the end of the answer.
+	Took time.Duration
+	// Err says why there is no whole response. It wraps a *tls.CertificateVerificationError if the
+	// certificate is the reason.
+	Err error
+}
+
+// Do sends a request with a JSON body, and waits at most for the limit. The path may have a query.
+func (c *Client) Do(ctx context.Context, path string, body []byte, limit time.Duration) (answer Answer) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+c.address+path, bytes.NewReader(body))
+	if err != nil {
+		return Answer{Err: err}
+	}
+	request.Header = http.Header{
+		"Accept": {"application/json, */*"}, "Content-Type": {"application/json"},
+		"User-Agent": {"kube-apiserver-admission"},
+	}
+	start := time.Now()
+	response, err := c.transport.RoundTrip(request)
+	if err == nil {
+		answer.Code, answer.Header = response.StatusCode, response.Header
+		answer.Body, err = manifest.ReadAll(response.Body, maxAnswer)
+		err = errors.Join(err, response.Body.Close())
+	}
+	answer.Took = time.Since(start)
+	switch {
+	case errors.Is(ctx.Err(), context.DeadlineExceeded): // a handler that ends because of it may still answer
+		answer.Err = fmt.Errorf("no answer within %s", limit)
+	case errors.As(err, new(manifest.TooLargeError)):
+		answer.Err = fmt.Errorf("the answer is larger than %d MiB, which no review needs", maxAnswer>>20)
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), isConnectionError(err):
+		answer.Err = errors.New("the connection ends without an answer")
+	default:
+		answer.Err = err
+	}
+	return answer
+}
+
+// isConnectionError reports whether a connection was made and then broke.
+func isConnectionError(err error) bool {
+	operation, ok := errors.AsType[*net.OpError](err)
+	return ok && (operation.Op == "read" || operation.Op == "write")
+}

@@ -1,0 +1,77 @@
+// Package config reads gatehouse.yaml, the file that describes a webhook to check: its manifests,
+// how to reach or start its server, and its cases. Call [Load].
+package config
+
+// File is the content of gatehouse.yaml. Paths are relative to the directory of the file.
+type File struct {
+	// Manifests are the files and directories with the manifests that deploy the webhook: webhook
+	// configurations, CustomResourceDefinitions, Services, RBAC objects and others. The value "-"
+	// means standard input, for example the output of kustomize build. Gatehouse creates them
+	// before the start, except kinds without a CRD.
+	// A webhook that registers itself when it starts needs no manifests.
+	Manifests []string `json:"manifests,omitempty"`
+	// URL is the address of a webhook server that is already running, such as
+	// https://127.0.0.1:9443, without a path. The server's certificate must be valid for the
+	// Service in the webhook configuration or for the host of this URL. Set either url or run.
+	URL string `json:"url,omitempty"`
+	// CA is a file with PEM certificates that verify the server at url. The certificates in
+	// caBundle verify it too. If both are absent, the system's authorities verify it.
+	CA string `json:"ca,omitempty"`
+	// Run describes how Gatehouse starts the webhook's server.
+	Run *Run `json:"run,omitempty"`
+	// Tests are files and directories with tables of cases, as for gatehouse policy test.
+	Tests []string `json:"tests,omitempty"`
+	// Samples are files and directories with objects that the webhook must allow. A sample may need
+	// earlier ones. Objects of a kind that no rule names are only created for the others.
+	Samples []string `json:"samples,omitempty"`
+	// Target is the API server to use: fakeapi (the default) or envtest.
+	Target TargetName `json:"target,omitempty"`
+
+	// Path is the path of the file, and Dir is its directory.
+	Path string `json:"-"`
+	Dir  string `json:"-"`
+}
+
+// Run describes how Gatehouse starts the webhook's server. The arguments, the environment, the files, the
+// ports and the probes are those of the workload in the manifests; set only what must differ. In command,
+// args, env and dir, Gatehouse replaces these placeholders: ${certDir} is a directory with tls.crt, tls.key
+// and ca.crt, ${port} is the port on which to serve, ${kubeconfig} is a kubeconfig file for the API server
+// with the webhook's service account, and ${configDir} is the directory of gatehouse.yaml.
+type Run struct {
+	// Command replaces the program of the container. Its flags replace those with the same names. It does
+	// not run in a shell.
+	Command []string `json:"command"`
+	// Args replace all arguments of the container, also if the list is empty.
+	Args []string `json:"args,omitempty"`
+	// Env are further environment variables. The program also gets KUBECONFIG and the environment of
+	// Gatehouse.
+	Env map[string]string `json:"env,omitempty"`
+	// Dir is the working directory, which the webhook should not change. The default is the directory of
+	// gatehouse.yaml.
+	Dir string `json:"dir,omitempty"`
+	// Port is the port on which the webhook serves. The default is a free port if an argument or a variable
+	// sets it, and else the port in the manifests.
+	Port int `json:"port,omitempty"`
+	// ContainerPaths runs the command under bubblewrap, with the volumes and the token of the service account
+	// at their paths in the container. It is for programs that have these paths compiled in, and needs Linux.
+	ContainerPaths bool `json:"containerPaths,omitempty"`
+	// Ready replaces the probes of the container. Without both, the server is ready if it accepts connections.
+	Ready Ready `json:"ready,omitempty,omitzero"`
+}
+
+// Ready describes how Gatehouse detects that the server is ready.
+type Ready struct {
+	// Path is a path that succeeds over HTTPS if the server is ready.
+	Path string `json:"path,omitempty"`
+	// Port is the port for readiness requests if it is not the webhook's port. Gatehouse uses HTTP
+	// on this port.
+	Port int `json:"port,omitempty"`
+	// Timeout is how long Gatehouse waits for the server, such as 10s. The default is 30s.
+	Timeout string `json:"timeout,omitempty"`
+}
+
+// TargetName is the name of an API server to use.
+type TargetName string
+
+// Values returns the valid targets.
+func (TargetName) Values() []string { return []string{"fakeapi", "envtest"} }

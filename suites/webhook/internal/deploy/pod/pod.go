@@ -1,0 +1,212 @@
+// Package pod reads how a kubelet would run the container of a webhook: its arguments, its environment, its
+// files, its ports and its probes. It runs nothing; package deploy does. Start reading at [Read].
+package pod
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/kubernetes/pkg/api/v1/resource"
+	"k8s.io/kubernetes/pkg/fieldpath"
+	"k8s.io/kubernetes/third_party/forked/golang/expansion"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+)
+
+// Container is a container of a pod, with all references resolved.
+type Container struct {
+	// Command is the entry point, which is empty if the image has it. Args follow it.
+	Command, Args []string
+	// Env is in the order of the manifest.
+	Env    []Variable
+	Mounts []Mount
+	// Port is the one on which the container serves the webhook, or 0 if it is not known. Ports are all
+	// that the manifests name.
+	Port  int
+	Ports []int
+	// Probes must succeed one after the other before the pod is ready. Their ports are numbers.
+	Probes []corev1.Probe
+	// Omitted says what a kubelet would do in addition.
+	Omitted []string
+	// Preparer is the name of an init container that shares a volume which is empty at first, or "".
+	Preparer string
+}
+
+// Variable is an environment variable.
+type Variable struct{ Name, Value string }
+
+// Source has the objects and the credentials that a pod can refer to.
+type Source struct {
+	// Data returns the content of the ConfigMap or the Secret with a name, and whether it exists. It must be
+	// safe for concurrent use.
+	Data func(ctx context.Context, kind, name string) (map[string][]byte, bool)
+	// Token and CA are those for the API server.
+	Token, CA []byte
+}
+
+// The kinds for Source.Data.
+const (
+	ConfigMap = "ConfigMap"
+	Secret    = "Secret"
+)
+
+// reader resolves the references of a container.
+type reader struct {
+	Source
+	pod       *corev1.Pod
+	container *corev1.Container
+	out       *Container
+	values    map[string]string // of the variables so far
+}
+
+// Read returns a container of a pod. ports are those to which Services send requests; the first one is that
+// of the webhook, or 0.
+func Read(ctx context.Context, p *corev1.Pod, container *corev1.Container, ports []int, source Source) *Container {
+	r := &reader{Source: source, pod: p, container: container, out: &Container{}, values: map[string]string{}}
+	r.readEnv(ctx)
+	r.out.Command, r.out.Args = r.expandEach(container.Command), r.expandEach(container.Args)
+	if isShell(r.out.Command) {
+		r.out.Command, r.out.Args = nil, nil
+		r.omit("the container runs a shell script, so the command gets none of its arguments")
+	}
+	r.out.Port, r.out.Ports = append(ports, 0)[0], slices.Clone(ports)
+	for _, port := range container.Ports {
+		r.out.Ports = append(r.out.Ports, int(port.ContainerPort))
+	}
+	r.readProbes()
+	r.readMounts()
+	for _, other := range slices.Concat(p.Spec.InitContainers, p.Spec.Containers) {
+		if other.Name != container.Name {
+			r.omit("the container %s of the pod does not run", other.Name)
+		}
+	}
+	return r.out
+}
+
+func (r *reader) omit(format string, args ...any) {
+	r.out.Omitted = append(r.out.Omitted, fmt.Sprintf(format, args...))
+}
+
+func isShell(command []string) bool {
+	return len(command) > 0 && slices.Contains([]string{"sh", "bash", "ash", "dash"}, path.Base(command[0]))
+}
+
+// expandEach replaces each $(NAME) by the value of a variable.
+func (r *reader) expandEach(texts []string) (expanded []string) {
+	for _, text := range texts {
+		expanded = append(expanded, expansion.Expand(text, expansion.MappingFuncFor(r.values)))
+	}
+	return expanded
+}
+
+func (r *reader) set(name, value string) {
+	r.values[name], r.out.Env = value, append(r.out.Env, Variable{name, value})
+}
+
+func (r *reader) readEnv(ctx context.Context) {
+	r.set("HOSTNAME", r.pod.Name)
+	for _, from := range r.container.EnvFrom {
+		var kind, name string
+		var optional *bool
+		switch {
+		case from.ConfigMapRef != nil:
+			kind, name, optional = ConfigMap, from.ConfigMapRef.Name, from.ConfigMapRef.Optional
+		case from.SecretRef != nil:
+			kind, name, optional = Secret, from.SecretRef.Name, from.SecretRef.Optional
+		}
+		data, exists := r.Data(ctx, kind, name)
+		if !exists && !isTrue(optional) {
+			r.omit("the variables of the %s %s are not set, because the manifests lack it", kind, name)
+		}
+		for _, key := range sets.List(sets.KeySet(data)) {
+			r.set(from.Prefix+key, string(data[key]))
+		}
+	}
+	for _, variable := range r.container.Env {
+		if variable.ValueFrom == nil {
+			r.set(variable.Name, r.expandEach([]string{variable.Value})[0])
+		} else if value, found := r.valueFrom(ctx, variable); found {
+			r.set(variable.Name, value)
+		}
+	}
+}
+
+// valueFrom returns the value of a variable that refers to something else, and whether that exists.
+func (r *reader) valueFrom(ctx context.Context, variable corev1.EnvVar) (string, bool) {
+	keyOf := func(kind, name, key string, optional *bool) (string, bool) {
+		data, _ := r.Data(ctx, kind, name)
+		value, found := data[key]
+		if !found && !isTrue(optional) {
+			r.omit("the variable %s is not set, because the manifests lack the key %s of the %s %s",
+				variable.Name, key, kind, name)
+		}
+		return string(value), found
+	}
+	switch from := variable.ValueFrom; {
+	case from.ConfigMapKeyRef != nil:
+		return keyOf(ConfigMap, from.ConfigMapKeyRef.Name, from.ConfigMapKeyRef.Key, from.ConfigMapKeyRef.Optional)
+	case from.SecretKeyRef != nil:
+		return keyOf(Secret, from.SecretKeyRef.Name, from.SecretKeyRef.Key, from.SecretKeyRef.Optional)
+	case from.FieldRef != nil:
+		return r.field(from.FieldRef.FieldPath), true
+	case from.ResourceFieldRef != nil:
+		value := r.resource(from.ResourceFieldRef)
+		return value, value != "0" // without a limit, it would be that of the node
+	}
+	r.omit("the variable %s is not set, because its source is not supported", variable.Name)
+	return "", false
+}
+
+// field returns a field of the downward API.
+func (r *reader) field(path string) string {
+	switch {
+	case path == "spec.nodeName":
+		return r.pod.Spec.NodeName
+	case path == "spec.serviceAccountName":
+		return r.pod.Spec.ServiceAccountName
+	case strings.HasPrefix(path, "status."): // the addresses of the pod and of its node
+		return "127.0.0.1"
+	}
+	value, _ := fieldpath.ExtractFieldPathAsString(r.pod, path) // the API server has validated it
+	return value
+}
+
+func (r *reader) resource(selector *corev1.ResourceFieldSelector) string {
+	value, _ := resource.ExtractContainerResourceValue(selector, r.container) // the API server has validated it
+	return value
+}
+
+func isTrue(optional *bool) bool { return optional != nil && *optional }
+
+// readProbes adds the startup probe and the readiness probe. A process that runs a short time needs no
+// liveness probe.
+func (r *reader) readProbes() {
+	for _, written := range []*corev1.Probe{r.container.StartupProbe, r.container.ReadinessProbe} {
+		if written == nil {
+			continue
+		}
+		probe := written.DeepCopy()
+		if probe.GRPC != nil {
+			probe.TCPSocket = &corev1.TCPSocketAction{Port: intstr.FromInt32(probe.GRPC.Port)}
+			r.omit("a gRPC probe succeeds as soon as its port is open")
+		}
+		var port *intstr.IntOrString
+		switch {
+		case probe.HTTPGet != nil:
+			port = &probe.HTTPGet.Port
+		case probe.TCPSocket != nil:
+			port = &probe.TCPSocket.Port
+		default:
+			r.omit("a probe that runs a command of the image is left out")
+			continue
+		}
+		*port = intstr.FromInt(manifests.PortNumber(r.container, *port))
+		r.out.Ports, r.out.Probes = append(r.out.Ports, port.IntValue()), append(r.out.Probes, *probe)
+	}
+}

@@ -1,0 +1,101 @@
+package pod_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/yaml"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
+)
+
+const manifest = `
+metadata: {name: hook-1, namespace: shop, labels: {app: hook}}
+spec:
+  initContainers: [{name: setup}]
+  containers:
+  - name: hook
+    command: [/manager]
+    args: [--namespace=$(NAMESPACE), --key=/certs/key.pem]
+    ports: [{name: health, containerPort: 8081}]
+    envFrom: [{prefix: APP_, configMapRef: {name: settings}}, {secretRef: {name: absent, optional: true}}]
+    env:
+    - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+    - {name: URL, value: "https://$(APP_mode).$(NAMESPACE)"}
+    - {name: GOMEMLIMIT, valueFrom: {resourceFieldRef: {resource: limits.memory}}}
+    - {name: TOKEN, valueFrom: {secretKeyRef: {name: absent, key: token}}}
+    startupProbe: {exec: {command: ["true"]}}
+    readinessProbe: {httpGet: {port: health, path: /readyz}}
+    volumeMounts: [{name: certs, mountPath: /certs/}, {name: all, mountPath: /etc/app}]
+  volumes:
+  - {name: certs, secret: {secretName: certs}}
+  - name: all
+    projected:
+      sources:
+      - configMap: {name: settings, items: [{key: mode, path: conf/mode}]}
+      - serviceAccountToken: {path: token}
+      - downwardAPI: {items: [{path: app, fieldRef: {fieldPath: "metadata.labels['app']"}}]}
+`
+
+func TestRead(t *testing.T) {
+	var p corev1.Pod
+	if err := yaml.UnmarshalStrict([]byte(manifest), &p); err != nil {
+		t.Fatal(err)
+	}
+	source := pod.Source{Token: []byte("secret")}
+	source.Data = func(_ context.Context, _, name string) (map[string][]byte, bool) {
+		data := map[string]pod.Files{"settings": {"mode": []byte("fast")}}[name]
+		return data, data != nil
+	}
+	c := pod.Read(t.Context(), &p, &p.Spec.Containers[0], []int{9443}, source)
+	for name, pair := range map[string][2]any{
+		"arguments": {c.Args, []string{"--namespace=shop", "--key=/certs/key.pem"}},
+		"variables": {c.Env, []pod.Variable{
+			{"HOSTNAME", "hook-1"}, {"APP_mode", "fast"}, {"NAMESPACE", "shop"}, {"URL", "https://fast.shop"},
+		}},
+		"the port of the probe": {c.Probes[0].HTTPGet.Port.IntValue(), 8081},
+		"files": {c.Mounts[1].Files(t.Context()),
+			pod.Files{"conf/mode": []byte("fast"), "token": []byte("secret"), "app": []byte("hook")}},
+		"the token": {c.Mounts[2].Path, pod.AccountDir},
+		"omitted":   {len(c.Omitted), 3}, // TOKEN, the startup probe and the init container
+		"Secrets": {pod.Secrets(&p, &p.Spec.Containers[0]),
+			[]pod.MountedSecret{{Name: "certs", Keys: []string{"key.pem"}}}},
+		"paths": {c.WithRoot("--a=/certs/a,/certsx,/etc/app --b=x/certs", "/r"), "--a=/r/certs/a,/certsx,/r/etc/app --b=x/certs"},
+	} {
+		if diff := cmp.Diff(pair[1], pair[0]); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+func TestCommandLine(t *testing.T) {
+	for _, tt := range []struct{ entryPoint, args, command, want string }{
+		{"/manager --a=1", "--b", "bin/manager", "bin/manager --a=1 --b"},
+		{"", "serve --b", "hook", "hook serve --b"},
+		{"/hook serve", "", "./hook", "./hook serve"},
+		{"python3 /app/main.py", "--b", "python3 -u main.py", "python3 -u main.py --b"},
+		{"python3 -u /app/main.py --a", "", "python3 main.py", "python3 main.py --a"},
+		{"/manager", "--a=1 -b 2 --c", "manager -a=2 --b=3", "manager -a=2 --b=3 --c"},
+	} {
+		c := pod.Container{Command: strings.Fields(tt.entryPoint), Args: strings.Fields(tt.args)}
+		if got := strings.Join(c.CommandLine(strings.Fields(tt.command)), " "); got != tt.want {
+			t.Errorf("%+v: got %q", tt, got)
+		}
+	}
+}
+
+func TestWithPorts(t *testing.T) {
+	replace := func(port int) int { return map[bool]int{true: 1234, false: port}[port == 8443] }
+	for text, want := range map[string]string{
+		"8443": "1234", "--port=8443": "--port=1234", "https://localhost:8443/b": "https://localhost:1234/b", "--port=84430": "--port=84430",
+		"image:v8443": "image:v8443", "--mode=0644": "--mode=0644", "--metrics=:8443": "--metrics=:1234",
+		"--threshold=8443": "--threshold=8443", "https://other.svc:8443": "https://other.svc:8443",
+	} {
+		if got := pod.WithPorts("", text, replace); got != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}

@@ -1,0 +1,225 @@
+package properties
+
+import (
+	"cmp"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+func answerChecks() []*check.Check {
+	return []*check.Check{{
+		Rule: reports.Rule{
+			ID: "contract.endpoint.tls", Level: reports.LevelFailure,
+			Statement: "The webhook serves a certificate that is valid for its name and that caBundle verifies.",
+			Effect:    "All requests that the webhook matches {fail}, because API servers do not trust its certificate.",
+			Change: "Serve a certificate that caBundle verifies. Its subject alternative names must contain " +
+				"SERVICE.NAMESPACE.svc, or the host of clientConfig.url. If Gatehouse starts the server, use the " +
+				"certificate in ${certDir}. If the server runs at a url, set ca or caBundle.",
+			Source: "k8s.io/api admissionregistration/v1 WebhookClientConfig.caBundle",
+		},
+		Scope: check.Samples, Requests: sendRequests, Observe: isTrusted,
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.endpoint.path", Level: reports.LevelFailure,
+			Statement: "The webhook's server serves the path in its configuration.",
+			Effect:    "All requests that the webhook matches {fail}, because its server does not serve the path.",
+			Change: "Register the path that the server serves, in clientConfig.service.path or in clientConfig.url. " +
+				"Ignore the query parameter timeout, which API servers add.",
+			Source: "k8s.io/api admissionregistration/v1 ServiceReference.path",
+		},
+		Scope: check.Samples, Requests: sendRequests, Observe: isServed,
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.answers", Level: reports.LevelFailure,
+			Statement: "No valid request crashes the webhook or gets an answer that the API server rejects.",
+			Effect:    "Valid requests {fail}, because the webhook crashes or the API server rejects its answer.",
+			Change: "Answer each review with status 200 and an AdmissionReview with the same apiVersion and uid, also " +
+				"to deny it. Optional fields may be absent, and lists may be empty. request.oldObject is null for " +
+				"CREATE, request.object is null for DELETE, and request.kind says what the object is.",
+			Source: Reference + "#response",
+		},
+		InGo:  "Compare a pointer with nil before you read it.",
+		Scope: check.Inputs, IsKeyedByInput: true, Requests: sendRequests, Observe: answers,
+	}}
+}
+
+func isTrusted(_ *check.Pass, r *check.Result) check.Outcome {
+	if r.Defect == check.Untrusted {
+		return check.Failed(check.Finding{Result: r, Cause: "certificate", Message: r.Problem})
+	}
+	return check.Passed(r)
+}
+
+func isServed(_ *check.Pass, r *check.Result) check.Outcome {
+	switch r.Defect {
+	case check.Untrusted:
+		return check.Unanswered(r)
+	case check.NotServed:
+		message := "the server does not serve the path " + r.Broken.Webhook.Path() + ": status 404"
+		return check.Failed(check.Finding{Result: r, Cause: "path", Message: message})
+	}
+	return check.Passed(r)
+}
+
+func answers(_ *check.Pass, r *check.Result) check.Outcome {
+	switch {
+	case r.Defect == check.Untrusted, r.Defect == check.NotServed:
+		return check.Unanswered(r)
+	case r.Broken != nil:
+		return check.Failedf(r, "%s", r.Problem)
+	}
+	return check.Passed(r)
+}
+
+// sendRequests makes the requests that users and controllers make for an object. It reports nothing
+// itself: checks observe the results.
+func sendRequests(p *check.Pass) {
+	created := p.Created()
+	isInvalid := created.Rejected() && created.Stored() == nil
+	if isInvalid || p.IsEdited() && created.Broken != nil {
+		return
+	}
+	resource := p.ResourceOf(p.Sample.Object)
+	do := func(step check.Step) bool {
+		return p.Do(step).Broken == nil || !p.IsEdited() // one crash is enough for an edit
+	}
+	isUpdated := p.Matches(resource, "", "UPDATE")
+	if p.IsEdited() && (isUpdated || p.Edits.Touch("status")) && !do(Editing(p)) {
+		return
+	}
+	old := stored(p)
+	if created.Broken != nil {
+		old = p.Sample.Object
+	}
+	if old == nil {
+		return
+	}
+	var steps []check.Step
+	if isUpdated {
+		steps = append(steps, Annotating(old), correcting(p, old))
+	}
+	if p.Matches(resource, "", "DELETE") {
+		steps = append(steps, Deleting(old))
+	}
+	if isUpdated && (!p.IsEdited() || created.Denied() || p.Edits.Touch("status")) { // it takes five requests
+		steps = append(steps, finalizing(p, old))
+	}
+	if !p.IsEdited() {
+		steps = append(steps, otherRequests(p, old)...)
+	}
+	for _, step := range steps {
+		if !do(step) {
+			return
+		}
+	}
+}
+
+// otherRequests returns requests for a sample that do not depend much on its content.
+func otherRequests(p *check.Pass, old object) []check.Step {
+	resource := p.ResourceOf(old)
+	byUser := func(id, title string, user *check.User) check.Step {
+		return check.Step{ID: id, Title: title, Body: p.Sample.Object, User: user}
+	}
+	steps := []check.Step{
+		{ID: "create-real", Title: "CREATE that is no dry run", Body: p.Sample.Object, User: p.Sample.User,
+			Mode: check.Real},
+		byUser("create-by-user", "CREATE by a user without groups", &check.User{Username: check.PlainUser}),
+		byUser("create-by-controller", "CREATE by a controller", check.ServiceAccount("kube-system", "replicaset-controller")),
+	}
+	if p.Matches(resource, "", "UPDATE") {
+		steps = append(steps, applying(p, old), annotatingOlder(p))
+	}
+	if p.Matches(resource, "", "DELETE") && resource.Resource != "namespaces" {
+		steps = append(steps, deletingAll(old))
+	}
+	return append(steps, SubresourceSteps(p, old)...)
+}
+
+// SubresourceSteps returns a request for each subresource of a stored object that a rule matches.
+func SubresourceSteps(p *check.Pass, old object) (steps []check.Step) {
+	resource := p.ResourceOf(old)
+	for _, subresource := range resource.Subresources {
+		if step, isKnown := subresourceStep(p, old, subresource); isKnown && p.Matches(resource, subresource) {
+			steps = append(steps, step)
+		}
+	}
+	return steps
+}
+
+// subresourceStep returns the usual request for a subresource, or false if webhooks get none.
+func subresourceStep(p *check.Pass, old object, subresource string) (check.Step, bool) {
+	step := check.Step{
+		ID: subresource, Title: "request for " + subresource, Verb: check.Post, Subresource: subresource, Old: old,
+	}
+	body := func(apiVersion, kind, field string, value object) object {
+		return object{"apiVersion": apiVersion, "kind": kind, field: value,
+			"metadata": object{"name": get(old, "metadata", "name")}}
+	}
+	switch subresource {
+	case "log":
+		return step, false
+	case "status":
+		return writingStatus(p, old), true
+	case "scale":
+		return scaling(old, int64(1)), true
+	case "exec", "attach":
+		step.Subresource += "?command=date&stdout=true"
+	case "portforward", "proxy":
+	case "eviction":
+		step.Body = body("policy/v1", "Eviction", "deleteOptions", object{})
+	case "binding":
+		step.Body = body("v1", "Binding", "target", object{"kind": "Node", "name": nodeName(p)})
+	case "token":
+		step.Body = body("authentication.k8s.io/v1", "TokenRequest", "spec", object{})
+	case "finalize":
+		step.Verb, step.Body = check.Put, body("v1", "Namespace", "spec", object{})
+	case "ephemeralcontainers":
+		return debugging(old, object{"name": "debugger", "image": "busybox"}), true
+	case "resize":
+		resources, _ := get(old, "spec", "containers", edit.Index(0), "resources").(object)
+		if get(resources, "requests", "cpu") != nil && get(resources, "limits") == nil { // the QoS class must stay
+			resources = edit.With(resources, "150m", "requests", "cpu")
+		}
+		return resizing(old, resources), true
+	case "approval":
+		approved := object{"type": "Approved", "status": "True", "reason": "Gatehouse"}
+		step.Verb, step.Body = check.Patch, object{"status": object{"conditions": []any{approved}}}
+	default:
+		step.Verb, step.Body = check.Patch, object{}
+	}
+	return step, true
+}
+
+// nodeName returns the name of the first Node in the setup, or any name.
+func nodeName(p *check.Pass) any {
+	for _, other := range cmp.Or(p.Sample, &check.Sample{}).Setup {
+		if other["kind"] == "Node" {
+			return get(other, "metadata", "name")
+		}
+	}
+	return "gatehouse"
+}
+
+// scaling returns the request of kubectl scale.
+func scaling(old object, replicas any) check.Step {
+	return check.Step{ID: "scale", Title: "request for scale", Verb: check.Patch, Subresource: "scale", Old: old,
+		Body: edit.With(object{}, replicas, "spec", "replicas")}
+}
+
+// debugging returns the request of kubectl debug, which adds a container to a pod.
+func debugging(old, container object) check.Step {
+	return check.Step{
+		ID: "ephemeralcontainers", Title: "request for ephemeralcontainers", Verb: check.Patch, Old: old,
+		Subresource: "ephemeralcontainers", Body: edit.With(object{}, []any{container}, "spec", "ephemeralContainers"),
+	}
+}
+
+// resizing returns the request that gives the first container of a pod other resources.
+func resizing(old object, resources any) check.Step {
+	resized := edit.With(old, resources, "spec", "containers", edit.Index(0), "resources")
+	step := check.Update("resize", "request for resize", old, resized)
+	step.Subresource = "resize"
+	return step
+}

@@ -1,0 +1,253 @@
+package properties
+
+import (
+	"maps"
+	"reflect"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+func bypassChecks() []*check.Check {
+	const (
+		source = "k8s.io/api admissionregistration/v1 Rule.resources"
+		change = "Add the missing operation, version or subresource to the rules, and deny there what you deny in a " +
+			"CREATE. Check init containers and ephemeral containers too. The object of a request for scale is a Scale."
+	)
+	return []*check.Check{{
+		Rule: reports.Rule{
+			ID: "contract.no-bypass", Level: reports.LevelFailure,
+			Statement: "The values that a case expects to be denied cannot be reached by an update, a subresource, " +
+				"another kind of container or another version.",
+			Effect: "Users can bypass the webhook: they can make the same change in another way.",
+			Change: change, Source: source,
+		},
+		Scope: check.Inputs, IsKeyedByInput: true,
+		Run: func(p *check.Pass) check.Outcome {
+			if !p.IsFromDenied && p.Sample.Source != check.Denied {
+				return check.NotApplicable("the values are not those of a denied sample")
+			}
+			return findBypass(p)
+		},
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.no-bypass.generated", Level: reports.LevelWarning,
+			Statement: "A generated value that one kind of request denies cannot be reached by another.",
+			Effect:    "Users may be able to bypass the webhook: it denies a value only in some requests.",
+			Change:    change + " Ignore this warning if the value is wrong only for a new object.",
+			Source:    source,
+		},
+		Scope: check.Inputs,
+		Run: func(p *check.Pass) check.Outcome {
+			if p.IsFromDenied || !p.IsEdited() {
+				return check.NotApplicable("the values are not generated")
+			}
+			return findBypass(p)
+		},
+	}}
+}
+
+func findBypass(p *check.Pass) check.Outcome {
+	created := p.Created()
+	switch {
+	case p.Edits.Touch("status"):
+		return check.NotApplicable("a new object has no status")
+	case p.IsEdited() && !p.Base().Allowed():
+		return sampleNotAllowed(p)
+	case !created.Denied():
+		return uncheckedCreation(p)
+	case !p.IsEdited():
+		return check.Join(check.Passed(created), inOtherVersions(p))
+	}
+	return inLaterRequests(p)
+}
+
+// bypassed returns the outcome for a request that has reached what is denied in the input.
+func bypassed(p *check.Pass, r *check.Result, how string) check.Outcome {
+	denied := p.Created()
+	f := check.Finding{
+		Result: r, Webhook: denied.Denial.Webhook,
+		Message: "the webhook denies this in a new object, but " + how + ": " + denied.Reason(),
+	}
+	if version := p.ResourceOf(r.Body); version != nil && version != p.ResourceOf(denied.Body) {
+		f.Fault, f.Version = "version", version.Version
+	}
+	if !p.IsFromDenied && p.IsEdited() {
+		if f.Webhook.Mutating && !r.Called(f.Webhook) {
+			return check.NotApplicable("the mutating webhook only denies what it cannot change")
+		}
+		f.Cause = p.ResourceOf(p.Sample.Object).Kind + " " + r.ID
+	}
+	return check.Failed(f)
+}
+
+// bySubresource tries to reach what is denied in the input by a request for a subresource.
+func bySubresource(p *check.Pass, step check.Step, how string) check.Outcome {
+	r := p.Do(step)
+	if r.Allowed() && !r.IsChanged() {
+		return bypassed(p, r, how)
+	}
+	return check.Passed(r)
+}
+
+// inLaterRequests tries to reach the denied edits of an allowed sample by an update, a subresource or another
+// kind of container.
+func inLaterRequests(p *check.Pass) check.Outcome {
+	old, resource := p.Base().Stored(), p.ResourceOf(p.Sample.Object)
+	updated := p.Edits.Apply(old)
+	if !p.Do(check.Creation(updated).Named("create-updated", "CREATE of the updated object")).Denied() {
+		return check.NotApplicable("the value is right with the defaults of the stored sample")
+	}
+	if r := p.Do(Editing(p)); r.Allowed() && hasEdits(p, r.Object, updated) {
+		return bypassed(p, r, "an update can make the same change later")
+	}
+	outcome := check.Passed(p.Created())
+	if path := replicasPath(resource); path != nil && isOnly(p.Edits, path) && path.Get(updated) != nil {
+		scale := scaling(old, path.Get(updated))
+		outcome = check.Join(outcome, bySubresource(p, scale, "kubectl scale can make the same change later"))
+	}
+	spec, pods := podSpecPath(resource), p.ResourceOf(object{"apiVersion": "v1", "kind": "Pod"})
+	mayCheckPods := resource != pods && p.Matches(pods, "", "CREATE") // later
+	if spec != nil && !mayCheckPods {
+		containers, _ := spec.Child("containers").Get(p.Input.Object()).([]any)
+		outcome = check.Join(outcome, check.Each(containers, func(denied any) check.Outcome {
+			return inOtherContainers(p, old, spec, denied)
+		}))
+	}
+	return outcome
+}
+
+// hasEdits reports whether an object has the wanted values in the edited fields. API servers and
+// mutating webhooks may take a change back.
+func hasEdits(p *check.Pass, got, want object) bool {
+	for _, change := range p.Diff(want, got) {
+		for _, e := range p.Edits {
+			if change.Path.HasPrefix(e.Path) && (change.Old != nil || len(change.Path) == len(e.Path)) ||
+				e.Path.HasPrefix(change.Path) && !edit.IsZero([]any{change.Old, change.New}) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+func isOnly(edits edit.Edits, path edit.Path) bool {
+	return len(edits) == 1 && reflect.DeepEqual(edits[0].Path, path)
+}
+
+// replicasPath returns the field that kubectl scale sets, or nil.
+func replicasPath(resource *check.Resource) edit.Path {
+	switch subresources := resource.DefinedVersion().Subresources; {
+	case !resource.Has("scale"):
+		return nil
+	case subresources != nil:
+		return strings.Split(strings.TrimPrefix(subresources.Scale.SpecReplicasPath, "."), ".")
+	}
+	return edit.Path{"spec", "replicas"}
+}
+
+// uncheckedCreation reports a value that a webhook denies in every update, although it is not called for
+// a CREATE. Webhooks that only protect immutable fields need no CREATE requests.
+func uncheckedCreation(p *check.Pass) check.Outcome {
+	created := p.Created()
+	if !created.Allowed() || !p.IsEdited() || !p.Matches(p.ResourceOf(created.Body), "", "UPDATE") {
+		return check.NotApplicable("no request denies the object")
+	}
+	r := p.Do(Annotating(created.Stored()))
+	if r.Denied() && !created.Called(r.Denial.Webhook) && p.Do(Annotating(p.Base().Stored())).Allowed() {
+		return check.Failed(check.Finding{Result: r, Cause: p.ResourceOf(created.Body).Kind + " create",
+			Message: "the webhook is not called for CREATE, so users can create this invalid object: " + r.Reason()})
+	}
+	return check.Passed(r)
+}
+
+// inOtherVersions creates a denied object in the other versions of its kind.
+func inOtherVersions(p *check.Pass) check.Outcome {
+	resource := p.ResourceOf(p.Sample.Object)
+	convert := func(r *check.Result, version string) object {
+		switch {
+		case resource.HasConversionWebhook():
+			if converted := p.Convert(r.Stored(), version); converted.Allowed() {
+				return converted.Object
+			}
+			return nil
+		case r.Object != nil: // without the fields that its version lacks
+			return edit.With(check.AsWritten(r.Object), resource.Group+"/"+version, "apiVersion")
+		}
+		return edit.With(r.Body, resource.Group+"/"+version, "apiVersion")
+	}
+	return check.Each(resource.Versions(), func(version string) check.Outcome {
+		converted := convert(p.Created(), version)
+		if converted == nil {
+			return check.NotApplicable("the denied object has no form in version " + version)
+		}
+		r := p.Do(check.Creation(converted).Named("create-in-"+version, "CREATE in version "+version))
+		if !r.Allowed() {
+			return check.Passed(r)
+		}
+		// The conversion may have lost the value that is denied.
+		back := convert(r, resource.Version)
+		if back == nil {
+			return notConverted()
+		}
+		second := p.Do(check.Creation(back).Named("create-converted", "CREATE of the converted object"))
+		if second.Denied() {
+			return bypassed(p, r, "users can create the same object in version "+version)
+		}
+		return check.Passed(second)
+	})
+}
+
+// inOtherContainers tries the image or security context of a container of a denied pod in an init
+// container and in an ephemeral container, and its denied resources in a resize. spec is the path of the pod's spec.
+func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) check.Outcome {
+	first, isPod := spec.Child("containers", edit.Index(0)), len(spec) == 1
+	own := first.Get(p.Sample.Object)
+	// with returns a copy of the sample's container with some fields of the denied one.
+	with := func(names ...string) object {
+		container := object{"name": "gatehouse-other"}
+		for _, name := range []string{"image", "securityContext", "resources"} {
+			container[name] = get(own, name)
+		}
+		for _, name := range names {
+			container[name] = get(denied, name)
+		}
+		maps.DeleteFunc(container, func(_ string, value any) bool { return value == nil })
+		return container
+	}
+	adding := func(list string, container object) *check.Result {
+		edits := edit.Edits{{Op: edit.Append, Path: spec.Child(list), Value: container}}
+		step := check.Creation(edits.Apply(p.Sample.Object))
+		return p.Do(step.Named("create-with-"+list, "CREATE with one more of "+list))
+	}
+	replacing := func(names ...string) object {
+		pod := p.Sample.Object
+		for _, name := range names {
+			pod = edit.With(pod, get(denied, name), first.Child(name)...)
+		}
+		return pod
+	}
+	isReason := func(names ...string) bool {
+		step := check.Creation(replacing(names...))
+		return p.Do(step.Named("create-container-part", "CREATE with a part of the denied container")).Denied()
+	}
+	var outcomes []check.Outcome
+	if isReason("image", "securityContext") {
+		container := with("image", "securityContext")
+		if r := adding("initContainers", container); r.Allowed() {
+			outcomes = append(outcomes, bypassed(p, r, "allows it in an init container"))
+		}
+		if isPod {
+			debug := debugging(old, edit.Without(container, "resources"))
+			outcomes = append(outcomes, bySubresource(p, debug, "kubectl debug can add such a container later"))
+		}
+	}
+	resources := get(denied, "resources")
+	if isPod && !reflect.DeepEqual(resources, get(own, "resources")) && isReason("resources") {
+		resize := resizing(old, resources)
+		outcomes = append(outcomes, bySubresource(p, resize, "a resize can make the same change later"))
+	}
+	return check.Join(outcomes...)
+}

@@ -1,0 +1,123 @@
+package properties
+
+import (
+	"cmp"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
+)
+
+func harmlessChecks() []*check.Check {
+	return []*check.Check{{
+		Rule: reports.Rule{
+			ID: "contract.harmless-update", Level: reports.LevelFailure,
+			Statement: "If an object is allowed, so are a new annotation, a status, the same number of " +
+				"replicas, and applying the object again.",
+			Effect: "Users and controllers cannot update an object that the webhook has allowed.",
+			Change: "In an UPDATE, deny only what has changed. Compare values, not their texts or addresses. Allow a " +
+				"manifest that is applied again: it has the old values of the fields that the webhook changed.",
+			Source: GoodPractices,
+		},
+		Scope: check.Inputs, IsKeyedByInput: true,
+		Run: harmlessUpdate,
+	}}
+}
+
+// writingStatus returns the update with which a controller says that an object is ready.
+func writingStatus(p *check.Pass, old object) check.Step {
+	return check.Step{ID: "status", Title: "request for status", Verb: check.Patch, Subresource: "status", Old: old,
+		Body: object{"status": generate.Status(p.SchemaOf(old), "Ready")}, User: p.Surroundings().Controller}
+}
+
+// applying returns the request of kubectl apply --server-side with the manifest of a stored sample.
+func applying(p *check.Pass, old object) check.Step {
+	return check.Step{ID: "apply", Title: "UPDATE that applies the same manifest again", Verb: check.Apply, Old: old,
+		Body: edit.With(edit.Without(p.Sample.Object, "status"), get(old, "metadata", "name"), "metadata", "name")}
+}
+
+// annotatingOlder returns an update of a sample that is older than the mutating webhooks.
+func annotatingOlder(p *check.Pass) check.Step {
+	step := Annotating(nil).Named("update-older", "UPDATE of an object that is older than the webhook")
+	if created := p.Created(); created.Allowed() && created.IsChanged() {
+		step.Old = edit.With(created.Body, get(created.Stored(), "metadata", "name"), "metadata", "name")
+	}
+	return step
+}
+
+// allowsIfValid is like allows for an update of the input. A generated object may be invalid if the
+// webhook that denies the update has not seen its creation.
+func allowsIfValid(p *check.Pass, update *check.Result, problem string) check.Outcome {
+	isWritten := !p.IsEdited() && p.Sample.Source == check.Admitted
+	switch {
+	case update.Denial == nil, isWritten, p.Created().Called(update.Denial.Webhook):
+		return allows(update, problem)
+	case p.IsEdited():
+		return check.NotApplicable("the variation may be invalid")
+	}
+	return check.NotChecked(reports.Gap{
+		Key: "valid-sample", Reason: "an update of a generated sample is denied, but the sample may be invalid",
+		Remedy: "Add a sample of this kind.",
+	})
+}
+
+func harmlessUpdate(p *check.Pass) check.Outcome {
+	resource := p.ResourceOf(p.Sample.Object)
+	switch {
+	case !p.Matches(resource, "", "UPDATE") && !p.Matches(resource, "status", "UPDATE") &&
+		!p.Matches(resource, "scale", "UPDATE"):
+		return notMatched("UPDATE")
+	case p.Edits.Touch("status"):
+		return check.NotApplicable("a new object has no status")
+	case !p.Created().Allowed() || p.Sample.Source == check.Denied:
+		return notAllowed(p)
+	}
+	old := p.Created().Stored()
+	return check.Join(harmlessStatus(p, old), harmlessScale(p, old), harmlessChange(p, old))
+}
+
+func harmlessScale(p *check.Pass, old object) check.Outcome {
+	resource := p.ResourceOf(old)
+	path := replicasPath(resource)
+	if p.IsEdited() || path == nil || !p.Matches(resource, "scale", "UPDATE") {
+		return notMatched("the scale of a sample")
+	}
+	replicas := cmp.Or(path.Get(old), path.Get(p.Created().Object))
+	if replicas == nil {
+		return check.NotApplicable("the sample has no number of replicas")
+	}
+	return allowsIfValid(p, p.Do(scaling(old, replicas)), "the webhook denies scaling to the same number of replicas")
+}
+
+func harmlessStatus(p *check.Pass, old object) check.Outcome {
+	resource := p.ResourceOf(old)
+	if p.IsEdited() || !resource.Has("status") || !p.Matches(resource, "status", "UPDATE") {
+		return notMatched("the status of a sample")
+	}
+	step := writingStatus(p, old)
+	byController := p.Do(step)
+	step.User = nil
+	switch {
+	case !byController.Denied() || !p.Do(step).Denied(): // some users may not write the status
+		return check.Passed(byController)
+	case p.Sample.Source == check.FromSchema:
+		return check.NotChecked(reports.Gap{
+			Reason: "the status of a generated sample is denied", Remedy: "Add a sample of this kind.",
+		})
+	}
+	return allows(byController, "the webhook denies the status that a controller writes")
+}
+
+func harmlessChange(p *check.Pass, old object) check.Outcome {
+	if !p.Matches(p.ResourceOf(old), "", "UPDATE") {
+		return notMatched("UPDATE")
+	}
+	annotated := allowsIfValid(p, p.Do(Annotating(old)), "the webhook denies an update that only adds an annotation")
+	if annotated.HasFailed() || p.IsEdited() {
+		return annotated
+	}
+	applied := p.Do(applying(p, old))
+	return check.Join(annotated,
+		allowsIfValid(p, applied, "the webhook denies the manifest with which the object was created"))
+}

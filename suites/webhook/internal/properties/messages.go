@@ -1,0 +1,137 @@
+package properties
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// This file checks the texts in answers.
+
+func messageChecks() []*check.Check {
+	const source = "k8s.io/api admission/v1 AdmissionResponse."
+	newCheck := func(find func(*check.Result, *check.Call) []check.Finding, rule reports.Rule) *check.Check {
+		observe := func(_ *check.Pass, r *check.Result) check.Outcome {
+			outcome := check.Join(check.Passed(r), check.Unanswered(r))
+			for _, c := range r.Calls {
+				for _, f := range find(r, c) {
+					f.Result, f.Webhook = r, c.Webhook
+					outcome = check.Join(outcome, check.Failed(f))
+				}
+			}
+			return outcome
+		}
+		return &check.Check{Rule: rule, Scope: check.Inputs, Requests: sendRequests, Observe: observe}
+	}
+	return []*check.Check{
+		newCheck(disclosedSecrets, reports.Rule{
+			ID: "contract.messages.secrets", Level: reports.LevelWarning,
+			Statement: "Messages, warnings and audit annotations do not contain the values of Secrets.",
+			Effect:    "Passwords and keys from Secrets appear in logs and on terminals.",
+			Change:    "Name the key of a Secret, not its value.",
+			Source:    source + "status",
+		}),
+		newCheck(denialProblems, reports.Rule{
+			ID: "contract.messages.denials", Level: reports.LevelWarning,
+			Statement: "A denial has a message, and no code that means an error of the server.",
+			Effect:    "Users do not learn why their request is denied, or clients send it again and again.",
+			Change: "Explain in response.status.message why you deny the request and what would be correct. Omit " +
+				"response.status.code, or use one from 400 to 499. If the code is right, correct the error in the webhook.",
+			Source: source + "status",
+		}),
+		newCheck(warningProblems, reports.Rule{
+			ID: "contract.messages.warnings", Level: reports.LevelWarning,
+			Statement: `A warning is one line of at most 256 characters, without the prefix "Warning:".`,
+			Effect:    "Users may see only a part of the warning, or nothing.",
+			Change:    `Write each warning in one line, preferably of at most 120 characters. Clients add "Warning:".`,
+			Source:    source + "warnings",
+		}),
+		newCheck(annotationProblems, reports.Rule{
+			ID: "contract.messages.audit-annotations", Level: reports.LevelWarning,
+			Statement: "Audit annotations have valid keys and short values.",
+			Effect:    "The audit log does not contain what the webhook reports, or grows fast.",
+			Change: "Use at most 63 letters, digits, -, _ and . in a key: the API server adds the webhook's name " +
+				"and a slash before it. Put a short text into the value, not an object.",
+			Source: source + "auditAnnotations",
+		}),
+	}
+}
+
+func problem(cause, format string, args ...any) check.Finding {
+	return check.Finding{Cause: cause, Fault: cause, Message: fmt.Sprintf(format, args...)}
+}
+
+func disclosedSecrets(r *check.Result, c *check.Call) []check.Finding {
+	if r.Sent["kind"] != "Secret" {
+		return nil
+	}
+	texts := fmt.Sprint(cmp.Or(c.Response.Result, &metav1.Status{}).Message, c.Response.Warnings,
+		c.Response.AuditAnnotations)
+	data, _ := r.Sent["data"].(object)
+	for _, key := range slices.Sorted(maps.Keys(data)) {
+		encoded, _ := data[key].(string)
+		value, _ := base64.StdEncoding.DecodeString(encoded)
+		const minBytes = 6 // a text may contain shorter values by chance
+		if len(value) >= minBytes && (strings.Contains(texts, string(value)) || strings.Contains(texts, encoded)) {
+			return []check.Finding{problem("value", "the answer contains the value of data[%s]", key)}
+		}
+	}
+	return nil
+}
+
+func denialProblems(r *check.Result, c *check.Call) []check.Finding {
+	switch status := c.Status(); {
+	case c != r.Denial:
+	case strings.TrimSpace(status.Message) == "" && status.Reason == "":
+		return []check.Finding{
+			problem("message", `the denial has no message: users see only "denied the request without explanation"`),
+		}
+	case status.Code >= http.StatusInternalServerError:
+		return []check.Finding{
+			problem("code", "the webhook denies the request with code %d: %s", status.Code, status.Message),
+		}
+	}
+	return nil
+}
+
+func warningProblems(r *check.Result, c *check.Call) []check.Finding {
+	var found []check.Finding
+	for _, warning := range c.Response.Warnings {
+		switch length := utf8.RuneCountInString(warning); {
+		case length > 256:
+			found = append(found, problem("length", "a warning has %d characters: API servers may cut it at 256", length))
+		case strings.ContainsFunc(warning, unicode.IsControl):
+			found = append(found,
+				problem("control", "API servers drop the warning %q: it has control characters", r.Hide(warning)))
+		case strings.HasPrefix(strings.ToLower(strings.TrimSpace(warning)), "warning:"):
+			found = append(found, problem("prefix", `the warning %q begins with "Warning:"`, r.Hide(warning)))
+		}
+	}
+	return found
+}
+
+func annotationProblems(_ *check.Result, c *check.Call) []check.Finding {
+	var found []check.Finding
+	for _, key := range slices.Sorted(maps.Keys(c.Response.AuditAnnotations)) {
+		if len(validation.IsQualifiedName(c.Webhook.Name+"/"+key)) > 0 {
+			found = append(found, problem("key", "the API server ignores the audit annotation %q", key))
+		}
+		if size := len(c.Response.AuditAnnotations[key]); size > 1024 {
+			found = append(found, problem("size", "the audit annotation %q adds %d bytes to each event",
+				key, size))
+		}
+	}
+	return found
+}

@@ -1,0 +1,141 @@
+// Package properties has the checks that only send requests through the API server: one file for each
+// property that admission must have, and the checks of a webhook's samples.
+//
+// With m for what admission makes of an object, the properties are: valid requests get valid answers;
+// m(x) is valid; m(m(x)) = m(x); m keeps what users have set; the order of webhooks does not matter;
+// equal requests get equal answers; an allowed object can be updated and
+// removed; a denied one cannot be reached in another way; and conversions lose nothing.
+//
+// A check does not know its inputs. To find more faults, add a value to package generate.
+// The faulty webhooks that test the checks are in suites/webhook/internal/contract.
+package properties
+
+import (
+	"slices"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// All returns the checks.
+func All() []*check.Check {
+	const admission = check.Mutating | check.Validating
+	return slices.Concat(
+		answerChecks(),
+		check.Only(check.Mutating, slices.Concat(validResultChecks(), idempotentChecks(), preservesChecks())...),
+		sampleChecks(),
+		check.Only(check.Conversion, roundTripChecks()...),
+		check.Only(admission, slices.Concat(bypassChecks(), harmlessChecks(), removableChecks())...),
+		check.Only(check.Mutating, orderChecks()...),
+		consistentChecks(),
+		check.Only(admission, slices.Concat(messageChecks(), referenceChecks())...))
+}
+
+// Sources that several checks have.
+const (
+	GoodPractices = "https://kubernetes.io/docs/concepts/cluster-administration/admission-webhooks-good-practices/"
+	Reference     = "https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/"
+)
+
+type object = check.Object
+
+func get(value any, path ...string) any { return edit.Path(path).Get(value) }
+
+// notAllowed returns the outcome of a rule about allowed objects for an input that is not allowed.
+// Variations may be denied, but a sample is meant to be allowed.
+func notAllowed(p *check.Pass) check.Outcome {
+	if p.IsEdited() {
+		return check.NotApplicable("the variation is not allowed")
+	}
+	return sampleNotAllowed(p)
+}
+
+// sampleNotAllowed returns the outcome of a rule that needs the sample of the input to be allowed.
+func sampleNotAllowed(p *check.Pass) check.Outcome {
+	if p.Base().Broken != nil {
+		return check.Unanswered(p.Base())
+	}
+	if !p.Sample.IsVaried() {
+		return check.NotApplicable("the sample need not be allowed")
+	}
+	return check.NotChecked(reports.Gap{
+		Key: "allowed-sample", Reason: "the rule needs an allowed object, but the sample is rejected",
+		Remedy: "Add a case or a sample that is allowed, for each kind.",
+	})
+}
+
+func notChanged() check.Outcome { return check.NotApplicable("admission does not change the object") }
+
+func notMatched(operations string) check.Outcome {
+	return check.NotApplicable("no rule matches " + operations)
+}
+
+// allows fails if a request is denied.
+func allows(r *check.Result, problem string) check.Outcome {
+	if r.Denied() {
+		return check.Failedf(r, "%s: %s", problem, r.Reason())
+	}
+	return check.Passed(r)
+}
+
+func garbageCollector() *check.User {
+	return check.ServiceAccount("kube-system", "generic-garbage-collector")
+}
+
+// stored returns the input as it is stored, or nil if no cluster can have it.
+func stored(p *check.Pass) object {
+	created := p.Created()
+	// The code 400 often means that the webhook cannot decode the object. Then its informers cannot either.
+	if p.IsEdited() && created.Denial != nil && created.Denial.Status().Code == 400 ||
+		p.Edits.Touch("status") && !p.Do(Editing(p)).Allowed() {
+		return nil
+	}
+	return created.Stored()
+}
+
+// Editing returns the update that makes the edits of the input in its stored sample.
+func Editing(p *check.Pass) check.Step {
+	old := p.Base().Stored()
+	if old == nil || p.Edits.Touch("metadata", "name") || p.Edits.Touch("metadata", "namespace") {
+		return check.Step{Verb: check.Patch}
+	}
+	step := check.Update("update", "UPDATE", old, p.Edits.Apply(old))
+	if p.Edits.Touch("status") && p.ResourceOf(old).Has("status") {
+		step = step.Named("update-status", "UPDATE of the status")
+		step.Subresource, step.User = "status", p.Surroundings().Controller
+	}
+	return step
+}
+
+// Annotating returns the update that adds an annotation to a stored object.
+func Annotating(old object) check.Step {
+	return check.Step{ID: "update-annotation", Title: "UPDATE that adds an annotation", Verb: check.Patch, Old: old,
+		Body: edit.With(object{}, "yes", "metadata", "annotations", "example.com/reviewed")}
+}
+
+// Lasting returns the changes from one object to another, except in the fields that vary by themselves, such
+// as a time or a token. A list or a map that grows or shrinks has changed, even if its entries vary.
+func Lasting(p *check.Pass, from, to object, varying []edit.Change) []edit.Change {
+	size := func(value any) int {
+		items, _ := value.([]any)
+		entries, _ := value.(object)
+		return len(items) + len(entries)
+	}
+	return slices.DeleteFunc(p.Diff(from, to), func(c edit.Change) bool {
+		parent := c.Path[:len(c.Path)-1]
+		isReplaced := c.Old != nil && c.New != nil || size(parent.Get(from)) == size(parent.Get(to))
+		return isReplaced && slices.ContainsFunc(varying, func(v edit.Change) bool { return c.Path.HasPrefix(v.Path) })
+	})
+}
+
+// podSpecPath returns the path of the spec of a pod, also in a workload. It is nil for other kinds.
+func podSpecPath(r *check.Resource) edit.Path {
+	if template, isWorkload := workloads.TemplatePath(schema.GroupKind{Group: r.Group, Kind: r.Kind}); isWorkload {
+		return edit.Path(template).Child("spec")
+	}
+	return nil
+}

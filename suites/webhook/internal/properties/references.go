@@ -1,0 +1,115 @@
+package properties
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
+)
+
+// This file checks webhooks that read other objects. Users create, change and delete these in any order.
+
+func referenceChecks() []*check.Check {
+	return []*check.Check{{
+		Rule: reports.Rule{
+			ID: "contract.removable.references", Level: reports.LevelFailure,
+			Statement: "An object can be removed after the objects in its setup were deleted.",
+			Effect:    "Some objects can never be removed, nor can their namespaces, which delete objects in any order.",
+			Change:    allowRemovals,
+			Source:    "https://kubernetes.io/docs/concepts/overview/working-with-objects/finalizers/",
+		},
+		Run: withoutReferences,
+	}}
+}
+
+// AllowedSamples returns the samples that webhooks get and allow, grouped by their setups.
+func AllowedSamples(p *check.Pass) (groups [][]*check.Sample) {
+	for _, s := range p.Samples {
+		if s.Source == check.Denied {
+			continue
+		}
+		if r := p.Do(s.Creation()); !r.Allowed() || len(r.Calls) == 0 {
+			continue
+		}
+		hasSameSetup := func(group []*check.Sample) bool { return reflect.DeepEqual(group[0].Setup, s.Setup) }
+		if i := slices.IndexFunc(groups, hasSameSetup); i >= 0 {
+			groups[i] = append(groups[i], s)
+		} else {
+			groups = append(groups, []*check.Sample{s})
+		}
+	}
+	return groups
+}
+
+func withoutReferences(p *check.Pass) check.Outcome {
+	return check.Each(AllowedSamples(p), func(samples []*check.Sample) check.Outcome {
+		if len(samples[0].Setup) == 0 {
+			return check.NotApplicable("the sample has no setup")
+		}
+		outcome := check.Each(samples, func(s *check.Sample) check.Outcome { return removeLast(p, s) })
+		varySetup(p, samples)
+		return outcome
+	})
+}
+
+// varySetup creates samples while an object in their setup is absent or lacks a field. Other checks
+// observe whether the webhook crashes.
+func varySetup(p *check.Pass, samples []*check.Sample) {
+	complete := samples[0].Setup
+	create := func(id, title string, setup []object) {
+		for _, s := range samples {
+			p.Do(check.Step{ID: id, Title: title, Body: s.Object, User: s.User, Setup: setup, IsEarly: true})
+		}
+	}
+	create("create-without-setup", "CREATE without the setup", []object{})
+	const perObject = 4
+	for i, other := range complete {
+		edits := slices.DeleteFunc(generate.Variations(other, nil), func(edits edit.Edits) bool {
+			return edits[0].Op != edit.Remove || len(edits) > 1
+		})
+		for _, e := range edits[:min(len(edits), perObject)] {
+			setup := slices.Clone(complete)
+			setup[i] = e.Apply(other)
+			creation := check.Step{Body: setup[i], Setup: slices.Delete(slices.Clone(setup), i, i+1), IsEarly: true}
+			if p.Matches(p.ResourceOf(other), "", "CREATE") && p.DoUnobserved(creation).Denied() {
+				continue // no cluster has such an object
+			}
+			create("create-with-setup"+e.Paths(), "CREATE with an object in the setup "+e.String(), setup)
+		}
+	}
+}
+
+// removeLast removes a stored sample after those in the setup whose deletion the webhook allows while it exists.
+func removeLast(p *check.Pass, s *check.Sample) check.Outcome {
+	setup, old := s.Setup, p.Do(s.Creation()).Stored()
+	deletion := s.Complete(Deleting(old))
+	if p.Do(deletion).Denied() {
+		return check.NotApplicable("the object cannot be deleted")
+	}
+	var removals []check.Step // those that are allowed while the objects exist
+	for _, step := range []check.Step{s.Complete(finalizing(p, old)), deletion} {
+		if r := p.Do(step); r.Allowed() && len(r.Calls) > 0 {
+			removals = append(removals, step)
+		}
+	}
+	protected := []object{}
+	for i, other := range setup {
+		step := Deleting(other)
+		step.Setup = append(slices.Delete(slices.Clone(setup), i, i+1), old)
+		if removals != nil && p.Matches(p.ResourceOf(other), "", "DELETE") && p.DoUnobserved(step).Denied() {
+			protected = append(protected, other)
+		}
+	}
+	return check.Each(removals, func(step check.Step) check.Outcome {
+		step = step.Named(step.ID+"-without-setup", step.Title+", after the setup was deleted")
+		step.Setup = protected
+		r := p.Do(step)
+		if r.Denied() {
+			return failedForKind(p, r, "the object stays forever if another object is deleted first")
+		}
+		return check.Passed(r)
+	})
+}

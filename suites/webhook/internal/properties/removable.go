@@ -1,0 +1,296 @@
+package properties
+
+import (
+	"fmt"
+	"net/http"
+	"reflect"
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+const allowRemovals = "Allow DELETE requests, and updates of objects with a deletionTimestamp that do not change the " +
+	"spec. Do not validate the object then: it may be older than the validation, or refer to a deleted object."
+
+func removableChecks() []*check.Check {
+	const source = "https://kubernetes.io/docs/concepts/overview/working-with-objects/finalizers/"
+	return []*check.Check{{
+		Rule: reports.Rule{
+			ID: "contract.removable", Level: reports.LevelFailure,
+			Statement: "An object that the webhook has allowed can be removed, also by the controllers of Kubernetes.",
+			Effect:    "Some objects can never be removed, nor can their namespaces.",
+			Change:    allowRemovals + " If the webhook denies a deletion on purpose, answer with code 403.",
+			Source:    source,
+		},
+		Scope: check.Inputs, IsKeyedByInput: true, Run: removable,
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.removable.older", Level: reports.LevelNote,
+			Statement: "An object that is older than the webhook can be corrected and removed. A finding is a " +
+				"warning if the webhook's own process puts finalizers on the kind.",
+			Effect: "Objects that are older than a validation may be impossible to correct or to remove.",
+			Change: allowRemovals + " In other updates, validate the new object, and use the old one to see what changes.",
+			Source: source,
+		},
+		Scope: check.Inputs, Run: removableIfOlder,
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.removable.protected", Level: reports.LevelWarning,
+			Statement: "The webhook does not deny the deletion of every object of a kind.",
+			Effect:    "Nobody can delete these objects, nor their namespaces.",
+			Change: "For DELETE, read request.oldObject, because request.object is null. Ignore this warning if the " +
+				"webhook protects all of these objects on purpose.",
+			Source: "k8s.io/api admission/v1 AdmissionRequest.oldObject",
+		},
+		Scope: check.Samples, Run: someAreDeletable,
+	}}
+}
+
+// Deleting returns the deletion of a stored object.
+func Deleting(old object) check.Step {
+	return check.Step{ID: "delete", Title: "DELETE", Verb: check.Delete, Old: old}
+}
+
+func deletingAll(old object) check.Step {
+	return check.Step{ID: "delete-collection", Title: "DELETE of a collection", Verb: check.DeleteCollection, Old: old,
+		User: check.ServiceAccount("kube-system", "namespace-controller")}
+}
+
+// finalizing returns the update with which a controller removes the finalizers of a deleted object.
+func finalizing(p *check.Pass, old object) check.Step {
+	step := check.Step{
+		ID: "finalize", Title: "UPDATE that removes the last finalizers", Verb: check.Patch, IsDeleting: true,
+		Body: object{"metadata": object{"finalizers": nil}}, User: p.Surroundings().Controller,
+	}
+	if old != nil {
+		finalizers := edit.Path{"metadata", "finalizers"}
+		step.Old = edit.Edits{
+			{Op: edit.Append, Path: finalizers, Value: "example.com/first"},
+			{Op: edit.Append, Path: finalizers, Value: "example.com/second"},
+		}.Apply(old)
+	}
+	return step
+}
+
+// finalizingOne returns the update with which the garbage collector removes one of several finalizers.
+func finalizingOne(p *check.Pass, old object) check.Step {
+	step := finalizing(p, old).Named("finalize-one", "UPDATE that removes one of several finalizers")
+	if all, _ := get(step.Old, "metadata", "finalizers").([]any); len(all) > 0 {
+		step.Body, step.User = edit.With(step.Body, all[:len(all)-1], "metadata", "finalizers"), garbageCollector()
+	}
+	return step
+}
+
+// correcting returns the update that takes back the edits of a stored input.
+func correcting(p *check.Pass, old object) check.Step {
+	base := p.Base().Stored()
+	if base == nil || !p.IsEdited() || p.Edits.Touch("metadata", "name") || p.Edits.Touch("metadata", "namespace") {
+		return check.Step{Verb: check.Patch}
+	}
+	return check.Update("update-correct", "UPDATE to the sample from an object", old, base)
+}
+
+// isProtected reports whether the deletion of an object is denied, so that nobody has to remove its finalizers.
+func isProtected(p *check.Pass, old object) bool {
+	return p.Matches(p.ResourceOf(old), "", "DELETE") && p.Do(Deleting(old)).Denied()
+}
+
+// finalize removes the finalizers of an object in two ways. It returns the result that is denied, or else
+// the last one.
+func finalize(p *check.Pass, old object) *check.Result {
+	if r := p.Do(finalizing(p, old)); r.Denied() {
+		return r
+	}
+	return p.Do(finalizingOne(p, old))
+}
+
+func removable(p *check.Pass) check.Outcome {
+	switch {
+	case !p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE", "DELETE"):
+		return notMatched("UPDATE or DELETE")
+	case p.Edits.Touch("status"):
+		return check.NotApplicable("a new object has no status")
+	case !p.Created().Allowed() || p.Sample.Source == check.Denied:
+		return notAllowed(p)
+	}
+	old := p.Created().Stored()
+	return check.Join(finalizable(p, old), deletable(p, old))
+}
+
+// deletable checks that users and controllers can delete an allowed object.
+func deletable(p *check.Pass, old object) check.Outcome {
+	if !p.Matches(p.ResourceOf(old), "", "DELETE") {
+		return notMatched("DELETE")
+	}
+	byUser := p.Do(Deleting(old))
+	if byUser.Denial != nil && byUser.Denial.Status().Code >= http.StatusInternalServerError {
+		return allows(byUser, "the webhook answers the deletion with an error")
+	}
+	// The webhook may protect an object, but then its owner must not be the reason.
+	if p.IsEdited() && !p.Edits.Touch("metadata", "ownerReferences") || !p.Do(Deleting(p.Base().Stored())).Allowed() {
+		return check.Passed(byUser)
+	}
+	byAnyone := Deleting(old).Named("delete-by-user", "DELETE by a user without groups")
+	byAnyone.User = &check.User{Username: check.PlainUser}
+	if p.Sample.User != nil && p.Do(byAnyone).Denied() {
+		return check.NotApplicable("only some users may delete the object")
+	}
+	byCollector := Deleting(old).Named("delete-by-collector", "DELETE by the garbage collector")
+	byCollector.User = garbageCollector()
+	for _, step := range []check.Step{byCollector, deletingAll(old)} {
+		if r := p.Do(step); r.Denied() {
+			return allows(r, "the webhook lets a user delete the sample, but denies this request of a controller")
+		}
+	}
+	return check.Passed(byUser)
+}
+
+// finalizable checks that controllers can remove the finalizers of an allowed sample.
+func finalizable(p *check.Pass, old object) check.Outcome {
+	if p.IsEdited() || !p.Matches(p.ResourceOf(old), "", "UPDATE") {
+		return notMatched("an UPDATE of a sample")
+	}
+	if isProtected(p, old) {
+		return check.NotApplicable("the object cannot be deleted")
+	}
+	r := p.Do(finalizing(p, old))
+	if r.Allowed() && r.IsChanged() && hasFinalizers(r) && !hasFinalizers(p.Control(r.Step, check.AllWebhooks)) {
+		return check.Failedf(r, "the object stays forever, because a patch adds a finalizer again during its deletion")
+	}
+	return allowsIfValid(p, finalize(p, old),
+		"the object stays forever if it has a finalizer, because the webhook denies the update that removes it")
+}
+
+func removableIfOlder(p *check.Pass) check.Outcome {
+	if !p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE", "DELETE") {
+		return notMatched("UPDATE or DELETE")
+	}
+	// The webhook may deny a generated sample for each user, and for any reason.
+	isInvalid := p.Created().Denied() && (p.Sample.Source == check.Denied || p.IsEdited() && p.Base().Allowed())
+	if !isInvalid && !p.Edits.Touch("status") {
+		return updatableIfOlder(p)
+	}
+	old := stored(p)
+	if old == nil {
+		return check.NotApplicable("no cluster can have the object")
+	}
+	if !isInvalid {
+		return finalizableIfOlder(p, old)
+	}
+	return check.Join(finalizableIfOlder(p, old), deletableIfOlder(p), correctableIfOlder(p, old))
+}
+
+// failedForKind returns a finding about a denied request that is the same for all objects of a kind.
+func failedForKind(p *check.Pass, r *check.Result, problem string) check.Outcome {
+	cause := p.ResourceOf(r.Old).Kind + " " + r.ID
+	return check.Failed(check.Finding{Result: r, Cause: cause, Message: problem + ": " + r.Reason()})
+}
+
+func updatableIfOlder(p *check.Pass) check.Outcome {
+	if p.IsEdited() || !p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE") {
+		return notMatched("an UPDATE of a sample")
+	}
+	r := p.Do(annotatingOlder(p))
+	if r.Denied() && p.Do(Annotating(p.Created().Stored())).Allowed() {
+		return failedForKind(p, r, "an object that lacks the changes of the mutating webhook cannot be updated")
+	}
+	return check.Passed(r)
+}
+
+func finalizableIfOlder(p *check.Pass, old object) check.Outcome {
+	if !p.Matches(p.ResourceOf(old), "", "UPDATE") {
+		return notMatched("UPDATE")
+	}
+	if isProtected(p, old) {
+		return check.NotApplicable("the object cannot be deleted")
+	}
+	r := finalize(p, old)
+	if !r.Denied() {
+		return check.Passed(r)
+	}
+	f := check.Finding{Result: r, Cause: p.ResourceOf(old).Kind + " " + r.ID}
+	condition := "if it has a finalizer or is deleted in the foreground, as Argo CD does"
+	if addsFinalizer(p) {
+		f.Level, condition = reports.LevelWarning, "with the finalizer that the operator puts on it"
+	}
+	f.Message = fmt.Sprintf("a stored object that the webhook would not allow now stays forever %s, because the "+
+		"webhook denies the update that removes the finalizer: %s", condition, r.Reason())
+	return check.Failed(f)
+}
+
+// addsFinalizer reports whether a webhook or a controller in its process puts a finalizer on the kind of the input.
+func addsFinalizer(p *check.Pass) bool {
+	for _, s := range p.Samples {
+		if !s.IsVaried() || s.Object["kind"] != p.Sample.Object["kind"] {
+			continue
+		}
+		if r := p.DoUnobserved(s.Creation()); r.Allowed() {
+			path := edit.Path{"metadata", "finalizers"}
+			return !reflect.DeepEqual(path.Get(r.Sent), path.Get(r.Mutated)) ||
+				p.Surroundings().AddsFinalizer(p.Context(), s.Complete(check.Step{Old: r.Stored()}))
+		}
+	}
+	return false
+}
+
+func correctableIfOlder(p *check.Pass, old object) check.Outcome {
+	if !p.IsEdited() || !p.Matches(p.ResourceOf(old), "", "UPDATE") {
+		return notMatched("an UPDATE of a variation")
+	}
+	r := p.Do(correcting(p, old))
+	if r.Denied() && r.Reason() == p.Created().Reason() {
+		return failedForKind(p, r, "users cannot correct an object that is older than this validation, because the "+
+			"webhook also validates the old object")
+	}
+	return check.Passed(r)
+}
+
+// deletableIfOlder checks that the deletion of a denied object is not denied for the same reason.
+func deletableIfOlder(p *check.Pass) check.Outcome {
+	created, resource := p.Created(), p.ResourceOf(p.Sample.Object)
+	if !created.Denied() || !p.Matches(resource, "", "DELETE") {
+		return notMatched("a DELETE of a denied object")
+	}
+	r := p.Do(Deleting(created.Stored()))
+	byAdministrator := r.Step
+	byAdministrator.User = nil
+	if r.Denied() && p.Sample.User != nil && p.Send(p.Context(), byAdministrator).Allowed() {
+		return check.Passed(r)
+	}
+	if r.Denied() && r.Reason() == created.Reason() {
+		return failedForKind(p, r, "nobody can delete an object that is older than this validation")
+	}
+	return check.Passed(r)
+}
+
+func someAreDeletable(p *check.Pass) check.Outcome {
+	const tries = 50
+	resource := p.ResourceOf(p.Sample.Object)
+	if !p.Matches(resource, "", "DELETE") {
+		return notMatched("DELETE")
+	}
+	if !p.Created().Allowed() {
+		return notAllowed(p)
+	}
+	old := p.Created().Stored()
+	r := p.Do(Deleting(old))
+	if !r.Denied() {
+		return check.Passed(r)
+	}
+	inputs := p.Variations(tries)
+	isDeletable := func(in check.Input) bool { return p.Do(Deleting(in.Edits.Apply(old))).Allowed() }
+	switch {
+	case len(inputs) == 0:
+		return check.NotApplicable("this kind of sample is not varied")
+	case slices.ContainsFunc(inputs, isDeletable):
+		return check.Passed(r)
+	}
+	return check.Failed(check.Finding{Result: r, Cause: resource.Kind,
+		Message: "the webhook denies the deletion of this object and of all its variations: " + r.Reason()})
+}
+
+func hasFinalizers(r *check.Result) bool {
+	return !edit.IsZero(get(r.Object, "metadata", "finalizers"))
+}

@@ -1,0 +1,214 @@
+package properties
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+func roundTripChecks() []*check.Check {
+	const source = "https://kubernetes.io/docs/tasks/extend-kubernetes/custom-resources/custom-resource-definition-versioning/"
+	return []*check.Check{{
+		Rule: reports.Rule{
+			ID: "contract.round-trip", Level: reports.LevelFailure,
+			Statement: "Converting an object to each served version and back gives the same object, with its status " +
+				"and its metadata. A value that has moved is a note, and a field of the status that the other " +
+				"version lacks is a warning.",
+			Effect: "Objects lose data when a user or a controller writes them in another version.",
+			Change: "Convert every field, also those of the status. Keep a field that the other version lacks in an " +
+				"annotation, and restore it on the way back.",
+			Source: source,
+		},
+		Scope: check.Inputs, Run: roundTrip,
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.round-trip.answers", Level: reports.LevelFailure,
+			Statement: "The conversion webhook converts every object that admission allows.",
+			Effect:    "One such object makes all requests fail that list the resource in another version.",
+			Change: "Optional fields may be absent. Keep the name and the uid of the object. If a value cannot be " +
+				"converted, deny it in admission or in the schema.",
+			Source: source,
+		},
+		Scope: check.Inputs, IsKeyedByInput: true,
+		Run: converts,
+	}}
+}
+
+// InOtherVersions evaluates the conversions of the input to the other served versions. The Old of each
+// result is the input as the API server decodes it.
+func InOtherVersions(p *check.Pass, evaluate func(*check.Result) check.Outcome) check.Outcome {
+	resource := p.ResourceOf(p.Sample.Object)
+	if converterOf(p) == nil || len(resource.Versions()) == 0 {
+		return check.NotApplicable("no webhook converts the kind")
+	}
+	isValid := func(r *check.Result) bool {
+		return r.Allowed() || r.FailsInConversion() && p.Control(r.Step, check.OtherVersions).Allowed()
+	}
+	created, name := p.Created(), check.WebhookItem(converterOf(p)).Name
+	if !isValid(created) || p.Edits.Touch("status") && !isValid(p.Do(Editing(p))) {
+		return notAllowed(p).For(name)
+	}
+	original := p.Input.Object()
+	if created.Allowed() {
+		original = created.Stored()
+	}
+	var outcome check.Outcome
+	for _, version := range resource.Versions() {
+		outcome = check.Join(outcome, evaluate(p.Convert(original, version)))
+	}
+	return outcome.For(name)
+}
+
+// converterOf returns the conversion webhook for the input, or nil.
+func converterOf(p *check.Pass) *manifests.Webhook {
+	all := p.Surroundings().Webhooks
+	if i := slices.IndexFunc(all, p.ResourceOf(p.Sample.Object).IsConvertedBy); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+// withoutConversion returns the outcome of a rule that needs a conversion which has not succeeded.
+func withoutConversion(r *check.Result) check.Outcome {
+	if r.Code == 0 {
+		return check.NotApplicable("the API server does not store the object")
+	}
+	return notConverted()
+}
+
+func notConverted() check.Outcome {
+	return check.NotChecked(reports.Gap{Key: "conversion", Reason: "a conversion fails", Remedy: "Correct that first."})
+}
+
+func converts(p *check.Pass) check.Outcome {
+	return InOtherVersions(p, func(r *check.Result) check.Outcome {
+		if r.Allowed() {
+			r = p.Convert(r.Object, p.ResourceOf(r.Old).Version)
+		}
+		switch {
+		case r.Allowed():
+			return check.Passed(r)
+		case r.Code < http.StatusInternalServerError:
+			return withoutConversion(r)
+		}
+		kind, message := conversionProblem(r)
+		return check.Failed(check.Finding{
+			Result: r, Fault: converterOf(p).Name + " " + kind, Version: r.Version, Message: message,
+		})
+	})
+}
+
+// conversionProblem returns in which way a conversion has failed.
+func conversionProblem(r *check.Result) (kind, message string) {
+	for _, c := range r.Calls {
+		if problem := c.Problem(); problem != "" {
+			return "no answer", problem
+		}
+		var review apiextensionsv1.ConversionReview
+		_ = json.Unmarshal([]byte(c.Safe(c.Body)), &review) // otherwise, the API server says what is wrong
+		if answer := review.Response; answer != nil && answer.Result.Status == metav1.StatusFailure {
+			return "failure", "the conversion fails: " + answer.Result.Message
+		}
+	}
+	return "invalid answer", strings.ReplaceAll(r.Reason(), "Internal error occurred: ", "")
+}
+
+func roundTrip(p *check.Pass) check.Outcome {
+	return InOtherVersions(p, func(there *check.Result) check.Outcome {
+		if !there.Allowed() {
+			return withoutConversion(there)
+		}
+		from, to := p.ResourceOf(there.Old).Version, there.Version
+		back := *p.Convert(there.Object, from)
+		if back.Code == 0 && !p.IsEdited() {
+			return check.NotChecked(reports.Gap{
+				Reason: "the API server rejects the sample after its conversion to " + to,
+				Remedy: "Add a sample that is valid in all versions.",
+			})
+		}
+		if !back.Allowed() {
+			return withoutConversion(&back)
+		}
+		back.Old = there.Old
+		back.Step = back.Named("round-trip-"+to, fmt.Sprintf("conversion from %s to %s and back", from, to))
+		lost, added := differences(p, there.Old, back.Object)
+		return check.Join(check.Passed(there, &back), check.Each(lost, func(change edit.Change) check.Outcome {
+			f := lossFinding(&back, change, added.take(change, lost), p.SchemaOf(there.Object))
+			f.Webhook, f.Version, f.Fault = converterOf(p), to, fmt.Sprint(converterOf(p).Name, " ", change.IsRemoval())
+			f.Cause = fmt.Sprint(min(from, to), "-", max(from, to), " ", f.Cause)
+			return check.Failed(f)
+		}))
+	})
+}
+
+// lossFinding returns the finding for a value that a round trip has changed. movedTo is its new place, or
+// nil. other is the schema of the other version.
+func lossFinding(back *check.Result, change edit.Change, movedTo edit.Path, other *edit.Schema) check.Finding {
+	field := change.Path.Field().String()
+	f := check.Finding{Result: back, Cause: field, Field: field}
+	f.Message = fmt.Sprintf("in the %s, %s", back.Title, back.Conceal(change))
+	switch {
+	case movedTo != nil:
+		f.Level, f.Cause = reports.LevelNote, field+" moved"
+		f.Message = fmt.Sprintf("in the %s, %s moves to %s", back.Title, change.Path, movedTo)
+		f.Effect = "A client that has written the field does not find it again."
+		f.Change = "Nothing, if the webhook moves it on purpose."
+	case change.Path[0] == "status" && !edit.HasField(other, change.Path):
+		f.Level = reports.LevelWarning
+		f.Effect = "A client that writes the status in the other version removes the field, until a controller " +
+			"writes it again."
+	}
+	return f
+}
+
+// additions are the values that a round trip has added outside of the metadata.
+type additions []edit.Change
+
+// take removes an addition with the value of a removal, and returns its path or nil. An addition that has the
+// name and the value of another lost field belongs to that one.
+func (a *additions) take(removal edit.Change, lost []edit.Change) edit.Path {
+	nameOf := func(c edit.Change) string { return c.Path.Field()[len(c.Path.Field())-1] }
+	for i, added := range *a {
+		isOrigin := func(c edit.Change) bool { return nameOf(c) == nameOf(added) && reflect.DeepEqual(c.Old, added.New) }
+		_, isFlag := added.New.(bool) // two of them are often equal by chance
+		isRenamed := !isFlag && reflect.DeepEqual(removal.Old, added.New) && !slices.ContainsFunc(lost, isOrigin)
+		if removal.IsRemoval() && (isOrigin(removal) || isRenamed) {
+			*a = slices.Delete(*a, i, i+1)
+			return added.Path
+		}
+	}
+	return nil
+}
+
+// differences returns each value that an object has lost, and each that it has gained.
+func differences(p *check.Pass, original, converted object) (lost []edit.Change, added additions) {
+	for _, change := range p.Diff(original, converted) {
+		leaves := append(edit.Leaves(change.Old), edit.Leaves(change.New)...)
+		isMetadata := change.Path[0] == "metadata"
+		if leaves == nil || isMetadata || change.Old != nil && change.New != nil {
+			leaves = []edit.Path{nil}
+		}
+		for _, path := range leaves {
+			c := edit.Change{Path: change.Path.Child(path...), Old: path.Get(change.Old), New: path.Get(change.New)}
+			switch {
+			case edit.IsZero([]any{c.Old, c.New}), c.Old == "":
+			case c.Old != nil:
+				lost = append(lost, c)
+			case !isMetadata:
+				added = append(added, c)
+			}
+		}
+	}
+	return lost, added
+}

@@ -1,0 +1,126 @@
+package properties
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// SamplesRule is the id of the check that only creates the samples.
+const SamplesRule = "contract.samples.admitted"
+
+func sampleChecks() []*check.Check {
+	const source = "suites/webhook/README.md"
+	return []*check.Check{{
+		Rule: reports.Rule{
+			ID: "contract.own-pods", Level: reports.LevelFailure,
+			Statement: "The webhook admits the pods of the workloads in its own manifests.",
+			Effect:    "The project itself cannot be installed or started again.",
+			Change:    "Allow these pods, or exclude their namespace with namespaceSelector.",
+			Source:    GoodPractices,
+		},
+		Scope: check.Samples, IsKeyedByInput: true,
+		Run: admits(check.OwnPod),
+	}, {
+		Rule: reports.Rule{
+			ID: SamplesRule, Level: reports.LevelFailure,
+			Statement: "The samples, and the pods of their workloads, can be created.",
+			Effect:    "Users cannot create an object that the webhook must allow.",
+			Change:    "Allow the object. Or correct it, or name the objects that it needs as earlier samples.",
+			Source:    source,
+		},
+		Scope: check.Samples, IsKeyedByInput: true,
+		Run: admits(check.Admitted, check.WorkloadPod),
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.registration.match-conditions", Level: reports.LevelFailure,
+			Statement: "The match conditions of a webhook that fails closed can be evaluated for each request.",
+			Effect:    "Users' requests fail, even if they do not concern the webhook.",
+			Change: "Test optional fields with has(), and map keys with in. For DELETE, object is null: read " +
+				"oldObject instead. For CREATE, oldObject is null.",
+			Source: "k8s.io/api admissionregistration/v1 MutatingWebhook.matchConditions",
+		},
+		Scope: check.Inputs, Run: conditionsEvaluate,
+	}}
+}
+
+// admits returns a check that the samples of some sources can be created.
+func admits(sources ...check.Source) check.Func {
+	return func(p *check.Pass) check.Outcome {
+		if !slices.Contains(sources, p.Sample.Source) || p.Sample.IsFromCase {
+			return check.NotApplicable("there is no such sample")
+		}
+		r := p.Created()
+		f := check.Finding{Result: r, Position: p.Sample.Position, Fault: p.Sample.String()}
+		switch h := failedCondition(p, r); {
+		case r.Allowed() && !r.HasReached():
+			return InOtherVersions(p, func(converted *check.Result) check.Outcome {
+				if !converted.Allowed() {
+					return withoutConversion(converted)
+				}
+				return check.Passed(converted)
+			})
+		case r.Allowed():
+			return check.Passed(r)
+		case r.Denied():
+			f.Message = "the webhook denies the object: " + r.Reason()
+		case r.Broken != nil:
+			f.Message = "the request fails: " + r.Problem
+		case isMadeInvalid(p, r):
+			f = madeInvalid(r)
+			f.Position = p.Sample.Position
+		case r.Code == 0:
+			return check.Unanswered(r)
+		case h != nil && !h.FailsClosed():
+			outcome := check.NotCheckedf("a match condition of %s fails, so API servers skip the webhook", h.Name)
+			return outcome.For(p.Sample.String())
+		case r.Patcher() == nil && p.Sample.Source != check.Admitted:
+			return check.NotChecked(reports.Gap{
+				Reason: "the API server rejects a pod: " + withoutName(r),
+				Remedy: "Add the objects that the pod needs to the samples.",
+			}).For(p.Sample.String())
+		default:
+			f.Message = "the API server rejects the object: " + r.Reason()
+		}
+		return check.Failed(f)
+	}
+}
+
+// failedCondition returns the webhook whose match condition made the API server reject a request, or nil.
+func failedCondition(p *check.Pass, r *check.Result) *manifests.Webhook {
+	for _, h := range p.Surroundings().Webhooks {
+		for _, condition := range h.MatchConditions {
+			if r.Rejected() && strings.Contains(r.Message, "'"+condition.Expression+"'") {
+				return h
+			}
+		}
+	}
+	return nil
+}
+
+func conditionsEvaluate(p *check.Pass) check.Outcome {
+	hasConditions := func(h *manifests.Webhook) bool { return len(h.MatchConditions) > 0 }
+	if !slices.ContainsFunc(p.Surroundings().Webhooks, hasConditions) {
+		return check.NotApplicable("no webhook has match conditions")
+	}
+	steps := []check.Step{check.Creation(p.Input.Object())}
+	if !p.IsEdited() {
+		old := p.Created().Stored()
+		steps = append(steps, Annotating(old), Deleting(old))
+	}
+	return check.Each(steps, func(step check.Step) check.Outcome {
+		r := p.Do(step)
+		h := failedCondition(p, r)
+		if h == nil || !h.FailsClosed() {
+			return check.Passed()
+		}
+		_, reason, _ := strings.Cut(r.Reason(), " is forbidden: ")
+		return check.Failed(check.Finding{
+			Result: r, Webhook: h, Position: h.Position, Path: h.Field() + ".matchConditions",
+			Message: "the API server rejects the request, because a match condition fails: " + reason,
+		})
+	})
+}

@@ -1,0 +1,170 @@
+package properties
+
+import (
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+func validResultChecks() []*check.Check {
+	return []*check.Check{{
+		Rule: reports.Rule{
+			ID: "contract.valid-result", Level: reports.LevelFailure,
+			Statement: "If an object is valid, it is still valid after the patch of a mutating webhook.",
+			Effect:    "Valid requests fail, because the webhook's patch does not apply or makes the object invalid.",
+			Change: "Add a parent such as /metadata/annotations before you add its fields. Use only values that " +
+				"the kind allows: shorten a name before you use it in a label, and do not change immutable fields, " +
+				"such as the containers of a pod, in an UPDATE.",
+			Source: "k8s.io/api admission/v1 AdmissionResponse.patch",
+		},
+		Scope: check.Inputs, IsKeyedByInput: true,
+		Requests: sendRequests, Observe: validResult,
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.valid-result.containers", Level: reports.LevelWarning,
+			Statement: "Containers that a webhook adds or changes can start, have resources, and leave their node alone.",
+			Effect:    "Pods that the webhook has changed are rejected by quotas, do not start, or harm their node.",
+			Change: "Set requests and limits in the containers that the webhook adds. Set runAsNonRoot: false in " +
+				"those that must run as root. Leave pods with hostNetwork: true unchanged.",
+			Source: "https://kubernetes.io/docs/concepts/policy/resource-quotas/",
+		},
+		Scope: check.Inputs, Run: usableContainers,
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.valid-result.generated-name", Level: reports.LevelWarning,
+			Statement: "A mutating webhook does not copy metadata.name if the API server generates the name.",
+			Effect:    "Objects with a generated name, such as the pods of a Deployment, get an incomplete value.",
+			Change:    "Use generateName if the name is empty: API servers generate it after they call mutating webhooks.",
+			Source:    "k8s.io/api admission/v1 AdmissionRequest.name",
+		},
+		Scope: check.Samples, Run: ifPatched(generatedName),
+	}}
+}
+
+// validResult evaluates a patch, unless it fills an edited field with zero values. Then the object
+// may be of no use anyway.
+func validResult(p *check.Pass, r *check.Result) check.Outcome {
+	if r.Patcher() != nil && fillsZeros(p, r) {
+		return check.NotApplicable("the patch adds zero values")
+	}
+	if !reachesMutating(r) || r.ID == ownResult {
+		return notChanged()
+	}
+	if isMadeInvalid(p, r) {
+		return check.Failed(madeInvalid(r))
+	}
+	return check.Passed(r)
+}
+
+func madeInvalid(r *check.Result) check.Finding {
+	f := check.Finding{Result: r, Message: "the API server rejects the patched object: " + withoutName(r)}
+	return f.Blame(r.InvalidFields()...)
+}
+
+// isMadeInvalid reports whether the API server rejects a request only because admission has changed its object.
+func isMadeInvalid(p *check.Pass, r *check.Result) bool {
+	switch {
+	case !r.IsChanged(), !r.Rejected(), r.Code == http.StatusConflict:
+		return false
+	case !p.Control(r.Step, check.AllWebhooks).Allowed():
+		return false
+	case r.FailsInConversion():
+		return p.Control(r.Step, check.MutatingWebhooks).Allowed()
+	}
+	return !p.IsEdited() || !p.Control(r.Step, check.MutatingWebhooks).Denied() // or the request would fail anyway
+}
+
+func fillsZeros(p *check.Pass, r *check.Result) bool {
+	return slices.ContainsFunc(p.Diff(r.Sent, r.Mutated), func(change edit.Change) bool {
+		return r.Mutated != nil && change.Old == nil && hasZero(change.New) &&
+			slices.ContainsFunc(p.Edits, func(e edit.Edit) bool { return change.Path.HasPrefix(e.Path) })
+	})
+}
+
+func hasZero(value any) bool {
+	fields, _ := value.(object)
+	return edit.IsZero(value) || slices.ContainsFunc(slices.Collect(maps.Values(fields)), hasZero)
+}
+
+// withoutName returns the error of the API server without the name of the object, which may be random.
+func withoutName(r *check.Result) string {
+	if _, reason, found := strings.Cut(r.Reason(), `" is invalid: `); found {
+		return reason
+	}
+	return r.Reason()
+}
+
+// containersOf returns the init containers and the containers in the spec of a pod.
+func containersOf(spec any) []any {
+	first, _ := get(spec, "initContainers").([]any)
+	others, _ := get(spec, "containers").([]any)
+	return slices.Concat(first, others)
+}
+
+func usableContainers(p *check.Pass) check.Outcome {
+	if podSpecPath(p.ResourceOf(p.Sample.Object)) == nil {
+		return check.NotApplicable("the object has no containers")
+	}
+	return ifPatched(addsNoProblem)(p)
+}
+
+func addsNoProblem(p *check.Pass, created *check.Result) check.Outcome {
+	spec := podSpecPath(p.ResourceOf(created.Body))
+	outcome, before := check.Passed(created), containerProblems(spec.Get(created.Sent))
+	for _, f := range containerProblems(spec.Get(created.Mutated)) {
+		if !slices.ContainsFunc(before, func(old check.Finding) bool { return old.Message == f.Message }) {
+			f.Result, f.Message = created, "after the patch, "+f.Message
+			outcome = check.Join(outcome, check.Failed(f))
+		}
+	}
+	return outcome
+}
+
+func containerProblems(spec any) []check.Finding {
+	var problems []check.Finding
+	for _, container := range containersOf(spec) {
+		add := func(cause, message string) {
+			problems = append(problems, problem(cause, "the container %v %s", get(container, "name"), message))
+		}
+		security := func(name string) any {
+			if own := get(container, "securityContext", name); own != nil {
+				return own
+			}
+			return get(spec, "securityContext", name)
+		}
+		if edit.IsZero(get(container, "resources")) && get(spec, "resources") == nil {
+			add("resources", "has no requests or limits")
+		}
+		if security("runAsNonRoot") == true && security("runAsUser") == int64(0) {
+			add("runAsUser", "can never start: it has runAsUser: 0 and runAsNonRoot: true")
+		}
+		capabilities, _ := get(container, "securityContext", "capabilities", "add").([]any)
+		if get(spec, "hostNetwork") == true && slices.Contains(capabilities, "NET_ADMIN") {
+			add("hostNetwork", "can change the network of its node: it has NET_ADMIN in a pod with hostNetwork")
+		}
+	}
+	return problems
+}
+
+func generatedName(p *check.Pass, created *check.Result) check.Outcome {
+	name, _ := get(created.Stored(), "metadata", "name").(string)
+	withName := p.Do(check.Creation(edit.With(p.Sample.Object, name, "metadata", "name")))
+	unnamed := edit.With(edit.Without(p.Sample.Object, "metadata", "name"), "gatehouse-", "metadata", "generateName")
+	r := p.Do(check.Creation(unnamed).Named("create-generate-name", "CREATE with generateName"))
+	if !r.Allowed() {
+		return check.NotApplicable("a generated name is not allowed")
+	}
+	for _, change := range p.Diff(withName.Mutated, r.Mutated) {
+		text, _ := change.Old.(string)
+		isCopied := strings.Contains(text, name) && change.Path.Get(withName.Sent) != text
+		if isCopied && change.New == strings.ReplaceAll(text, name, "") {
+			return check.Failedf(r, "the webhook copies metadata.name to %s, but the name is still empty", change.Path)
+		}
+	}
+	return check.Passed(r)
+}

@@ -1,0 +1,329 @@
+package undertest
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"path"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	jsonpatch "github.com/evanphx/json-patch/v5"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
+)
+
+// This file runs the author's cases.
+
+// unobserved is a target whose administrator no webhook sees. The runner prepares and cleans up with it.
+type unobserved struct{ target.Target }
+
+func (t unobserved) RESTConfig() *rest.Config {
+	config := rest.CopyConfig(t.Target.RESTConfig())
+	config.Impersonate = rest.ImpersonationConfig{UserName: setupUser().Username, Groups: setupUser().Groups}
+	return config
+}
+
+// CaseResult is what has happened to a case.
+type CaseResult struct {
+	reports.Case
+	// Namespace is the name of the namespace that the case has had.
+	Namespace string
+	// Requests are those of the steps, also those that read a stored object.
+	Requests []*check.Result
+	// Explanations has the answers of the webhooks for each step.
+	Explanations []reports.Evidence
+}
+
+// Last returns the last request. It is empty before the first one.
+func (c CaseResult) Last() *check.Result {
+	if len(c.Requests) == 0 {
+		return &check.Result{}
+	}
+	return c.Requests[len(c.Requests)-1]
+}
+
+// RunCase runs a case. If it fails and the webhook may have a cache, it runs again with more time for that.
+func (w *Webhook) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult {
+	if gap := w.lacksServer(); gap.Reason != "" {
+		result := runner.Describe(c)
+		result.Outcome, result.Cause, result.Reason = reports.NotRun, reports.CauseInterrupted, gap.Reason
+		return CaseResult{Case: result}
+	}
+	w.arrange(ctx, check.Step{})
+	run := &caseRun{Webhook: w, pause: w.Waits.Reaction}
+	result := run.run(ctx, c)
+	if result.Outcome == reports.Fail && w.Proxy.IsUsed() && !run.hasCrashed && mayNeedCaches(c, result) {
+		first := result.Failures[:1]
+		result = (&caseRun{Webhook: w, pause: w.Waits.Caches}).run(ctx, c)
+		if result.Outcome == reports.Pass {
+			result.Retries = first
+		}
+	}
+	for _, r := range result.Requests {
+		w.Requests++
+		w.countCalls(r)
+	}
+	return result
+}
+
+// mayNeedCaches reports whether a failed case may depend on a new object: on its namespace, its setup or
+// an earlier step.
+func mayNeedCaches(c *format.LoadedCase, failed CaseResult) bool {
+	namespace, _ := c.ResolveNamespace(format.Vars{Case: "case", Namespace: "case"}) // it has worked in the run
+	return failed.Last().Denied() || len(failed.Transcript) > 1 || len(namespace.Labels)+len(namespace.Annotations) > 0
+}
+
+// caseRun is one run of a case. It implements runner.Tested.
+type caseRun struct {
+	*Webhook
+	pause      time.Duration // for the caches
+	result     CaseResult
+	hasCrashed bool
+	// created are the objects of the case, and originals are other objects before the case has written them.
+	created, originals []Object
+}
+
+func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) CaseResult {
+	c.runner.Tested = c
+	c.runner.OnLeftovers = func(_ string, paths []string) { c.result.Namespace = path.Base(paths[len(paths)-1]) }
+	c.result.ID = loaded.ID
+	c.result.Case = runner.Run(ctx, c.runner, loaded)
+	c.forwarder.locked(func() { c.forwarder.isOff = false })
+	for i := range c.result.Failures { // the runner knows only the Secrets of the case
+		f := &c.result.Failures[i]
+		f.Message, f.Advice = c.Hide(f.Message), c.Hide(f.Advice)
+		f.Expected, f.Actual = c.Hide(f.Expected), c.Hide(f.Actual)
+		if f.Path == "expect" {
+			f.Actual = "" // the message already says why the request failed
+		}
+	}
+	for i := range c.result.Transcript {
+		step := &c.result.Transcript[i]
+		step.Answer, step.Warnings = c.Hide(step.Answer), c.hider.HideEach(step.Warnings)
+	}
+	return c.result
+}
+
+func (c *caseRun) WaitForCaches(ctx context.Context) { c.waitForCaches(ctx, c.pause) }
+
+func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Response, runner.Answers) {
+	r := &check.Result{Hider: c.hider}
+	r.Body = Object{"kind": request.Resource.Kind} // for IsSecret
+	if request.IsSetup {
+		r.Without = check.ValidatingWebhooks
+		if c.Names(&check.Resource{Served: request.Resource}) {
+			c.WaitForCaches(ctx)
+		}
+	}
+	exists := request.Stores && request.IsForeign && c.remember(ctx, request.Object)
+	if exists && request.IsSetup && request.Method == http.MethodPost {
+		// The setup can change an object of the manifests, such as the labels of a namespace.
+		request.Method, request.Path = http.MethodPatch, request.Object
+		request.ContentType = string(types.MergePatchType)
+	}
+	request.User = cmp.Or(request.User, new(userOfCases()))
+	isPod := request.Resource.GroupResource() == corev1.Resource("pods")
+	if isPod {
+		c.addToken(ctx, &request)
+	}
+	got := c.record(ctx, r, &request.Request)
+	if isPod && r.Object["kind"] == "Pod" { // so that a table can expect the same of a policy
+		r.Object = generate.WithoutToken(r.Object)
+		got.Object = r.Object
+	}
+	if request.Stores && got.Code == http.StatusCreated && get(r.Object, "metadata", "resourceVersion") != nil {
+		c.created = append(c.created, r.Object)
+	}
+	answers := c.answersTo(r, got.AuditID)
+	c.hasCrashed = c.hasCrashed || answers.Problem != ""
+	if !request.IsSetup {
+		c.result.Requests = append(c.result.Requests, r)
+	}
+	if !request.IsSetup && (request.Method != http.MethodGet || r.HasReached()) {
+		explanation := reports.Evidence{Title: c.result.ID + " " + request.Part, Text: answers.Explanation}
+		c.result.Explanations = append(c.result.Explanations, explanation)
+	}
+	return got, answers
+}
+
+// remember keeps the object at a path for Undo, and reports whether it exists.
+func (c *caseRun) remember(ctx context.Context, path string) bool {
+	original := c.prepare(ctx, http.MethodGet, path, nil)
+	if original.Succeeded() {
+		c.originals = append(c.originals, original.Fields())
+	}
+	return original.Succeeded()
+}
+
+// addToken changes a request for a pod, so that the pod has a token as in a cluster.
+func (c *caseRun) addToken(ctx context.Context, request *runner.Request) {
+	var pod Object
+	if request.Method != http.MethodPatch {
+		if utiljson.Unmarshal(request.Body, &pod) == nil {
+			request.Body, _ = json.Marshal(asInCluster(pod)) // no error for decoded JSON
+		}
+		return
+	}
+	// These patches can replace a list or an item that has the token.
+	stored := c.prepare(ctx, http.MethodGet, request.Object, nil).Fields()
+	data, _ := json.Marshal(generate.WithoutToken(stored))
+	switch types.PatchType(request.ContentType) {
+	case types.MergePatchType:
+		data, _ = jsonpatch.MergePatch(data, request.Body)
+	case types.JSONPatchType:
+		patch, _ := jsonpatch.DecodePatch(request.Body)
+		data, _ = patch.Apply(data)
+	default:
+		return
+	}
+	hasToken := !reflect.DeepEqual(stored, generate.WithoutToken(stored))
+	if hasToken && utiljson.Unmarshal(data, &pod) == nil { // otherwise, the API server reports the error
+		restored := edit.Between(generate.WithoutToken(stored), stored).Apply(pod)
+		request.Body, _ = json.Marshal(edit.MergePatch(stored, restored))
+		request.ContentType = string(types.MergePatchType)
+	}
+}
+
+// Undo leaves the webhooks turned off, so that they cannot keep the namespace of the case.
+func (c *caseRun) Undo(ctx context.Context) (err error) {
+	isUnknown := func(object Object) bool { return c.ResourceOf(object) == nil } // it ends with its CRD
+	for _, object := range slices.Backward(slices.DeleteFunc(c.created, isUnknown)) {
+		if c.ResourceOf(object).Group == admissionregistrationv1.GroupName {
+			c.registrations.ofCases = append(c.registrations.ofCases, nameOf(object))
+		}
+		if slices.ContainsFunc(c.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) { // it may undo them
+			c.send(ctx, userOfCases(), http.MethodDelete, objectPath(c.ResourceOf(object), object), deleteNow())
+		}
+		err = errors.Join(err, c.remove(ctx, object))
+	}
+	c.forwarder.locked(func() { c.forwarder.isOff = true })
+	for _, original := range slices.Backward(slices.DeleteFunc(c.originals, isUnknown)) {
+		err = errors.Join(err, c.restore(ctx, check.AsWritten(original)))
+	}
+	return err
+}
+
+// restore takes back the changes of an object, or its deletion.
+func (c *caseRun) restore(ctx context.Context, original Object) error {
+	resource := c.ResourceOf(original)
+	current, err := c.Read(ctx, original)
+	if err == nil && get(current, "metadata", "deletionTimestamp") == nil {
+		path, patch := objectPath(resource, original), edit.MergePatch(check.AsWritten(current), original)
+		err = c.prepare(ctx, http.MethodPatch, path, patch).Err()
+		if _, hasOtherStatus := patch["status"]; hasOtherStatus && resource.Has("status") {
+			err = errors.Join(err, c.prepare(ctx, http.MethodPatch, path+"/status", patch).Err())
+		}
+		if err == nil {
+			return nil
+		}
+	}
+	return errors.Join(c.remove(ctx, original), c.install(ctx, original)) // no update takes some changes back
+}
+
+// answersTo describes the calls of a request.
+func (w *Webhook) answersTo(r *check.Result, auditID string) runner.Answers {
+	answers := runner.Answers{IsCalled: map[string]bool{}}
+	var lines []string
+	for i, h := range w.Manifests.AllWebhooks() {
+		var texts []string
+		for _, c := range r.Calls {
+			if c.Webhook == h {
+				texts = append(texts, describeCall(r, c))
+			}
+		}
+		if !h.IsConversion {
+			answers.IsCalled[h.Name] = answers.IsCalled[h.Name] || r.Called(h)
+		}
+		text := cmp.Or(strings.Join(slices.Compact(texts), "; called again: "), "not called"+w.whySkipped(i, auditID))
+		lines = append(lines, titleOf(h)+": "+text)
+	}
+	answers.Explanation = strings.Join(lines, "\n")
+	for _, c := range r.Calls {
+		if r.Denied() && c.Denies() {
+			answers.Denials = append(answers.Denials, *cmp.Or(c.Response.Result, &metav1.Status{}))
+		}
+		answers.Warnings = append(answers.Warnings, c.Response.Warnings...)
+		if h := c.Webhook; !h.IsConversion && c.Took > h.Timeout() { // the check has registered a longer one
+			answers.Problem = fmt.Sprintf("the webhook %s does not answer within its timeout of %s", h, h.Timeout())
+		}
+	}
+	switch {
+	case r.Broken != nil:
+		answers.Problem = fmt.Sprintf("the webhook %s gives no valid answer: %s", r.Broken.Webhook, r.Problem)
+	case r.FailsInConversion():
+		answers.Problem = "a conversion fails: " + r.Reason()
+	}
+	return answers
+}
+
+func titleOf(h *manifests.Webhook) string {
+	if h.IsConversion {
+		return "conversion webhook of " + h.Configuration
+	}
+	return fmt.Sprintf("webhook %s (configuration %s)", h.Name, h.Configuration)
+}
+
+// describeCall returns the answer of a call, with its changes and its warnings.
+func describeCall(r *check.Result, c *check.Call) string {
+	var changes []string
+	for _, change := range c.Changes() {
+		changes = append(changes, r.Conceal(change).String())
+	}
+	text := "allowed"
+	switch {
+	case c == r.Broken:
+		text = "failed: " + r.Problem
+	case c.Problem() != "" || c.Panic() != "":
+		text = "failed: " + cmp.Or(c.Problem(), c.Panic())
+	case c.Webhook.IsConversion && r.FailsInConversion():
+		text = "failed"
+	case c.Webhook.IsConversion:
+		text = "converted"
+	case c.Denies():
+		text = "denied: " + c.Status().Message
+	case changes != nil:
+		text = "changed: " + strings.Join(changes, ", ")
+	}
+	for _, warning := range c.Response.Warnings {
+		text += "; warning: " + r.Hide(warning)
+	}
+	return strings.Join(strings.Fields(text), " ")
+}
+
+// whySkipped returns a colon and the reason why the API server has not called the webhook with an index, or ""
+// if it does not record that.
+func (w *Webhook) whySkipped(index int, auditID string) string {
+	recorder, records := w.target.(runner.DecisionRecorder)
+	if !records {
+		return ""
+	}
+	for _, record := range recorder.Decisions(auditID) {
+		for _, step := range record.Steps {
+			if step.Configuration == ownPrefix+forwardedName(index) && step.Outcome == decision.Skipped {
+				return ": " + w.Hide(step.Reason)
+			}
+		}
+	}
+	return ""
+}

@@ -1,0 +1,268 @@
+package undertest
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+)
+
+// forwarder is the webhook server that the API server calls. It passes reviews on to the webhooks
+// under test and records those of the current step. It also serves the two other webhooks of steps.
+type forwarder struct {
+	server   *deploy.Endpoint
+	mux      *http.ServeMux
+	caBundle []byte
+
+	mu      sync.Mutex
+	clients map[*manifests.Webhook]*deploy.Client
+	hider   secrets.Hider
+	// conversionCAs has the caBundle that was last written for each conversion webhook.
+	conversionCAs map[*manifests.Webhook][]byte
+	isOff         bool          // all requests are allowed without a call
+	result        *check.Result // of the current step, or nil
+	user          check.User    // of the current step
+}
+
+func newForwarder(authority *certs.Authority, hider secrets.Hider) (f *forwarder, err error) {
+	f = &forwarder{mux: http.NewServeMux(), caBundle: authority.PEM(), hider: hider}
+	f.conversionCAs = map[*manifests.Webhook][]byte{}
+	f.server, err = deploy.Serve(f.mux, authority, nil)
+	return f, err
+}
+
+// handle serves reviews at a new URL, which other users of this machine cannot guess. The function
+// gets the review, and the result of the step if the review belongs to it.
+func (f *forwarder) handle(
+	serve func(http.ResponseWriter, *http.Request, []byte, *admissionv1.AdmissionReview, *check.Result),
+) admissionregistrationv1.WebhookClientConfig {
+	path := "/" + strings.ToLower(rand.Text())
+	f.mux.HandleFunc("POST "+path, func(w http.ResponseWriter, r *http.Request) {
+		body, err := manifest.ReadAll(r.Body, manifest.MaxBody)
+		var review admissionv1.AdmissionReview
+		if err != nil || utiljson.Unmarshal(body, &review) != nil || review.Request == nil {
+			http.Error(w, "want a review", http.StatusBadRequest)
+			return
+		}
+		f.mu.Lock()
+		step, user, sender := f.result, f.user, review.Request.UserInfo
+		f.mu.Unlock()
+		lacks := func(group string) bool { return !slices.Contains(sender.Groups, group) }
+		if review.Kind != "ConversionReview" &&
+			(sender.Username != user.Username || slices.ContainsFunc(user.Groups, lacks)) {
+			step = nil // a controller in the webhook's process made the request
+		}
+		serve(w, r, body, &review, step)
+	})
+	url := "https://" + f.server.Address + path
+	return admissionregistrationv1.WebhookClientConfig{URL: &url, CABundle: f.caBundle}
+}
+
+// record adds the calls for the requests of a user to a result, until stop is called.
+func (f *forwarder) record(r *check.Result, user check.User) (stop func()) {
+	f.locked(func() { f.result, f.user = r, user })
+	return func() { f.locked(func() { f.result = nil }) }
+}
+
+func (f *forwarder) locked(do func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	do()
+}
+
+// update changes the result of a step, unless the step has ended.
+func (f *forwarder) update(step *check.Result, change func()) {
+	f.locked(func() {
+		if step != nil && step == f.result {
+			change()
+		}
+	})
+}
+
+// forward returns where API servers reach a webhook under test.
+func (f *forwarder) forward(h *manifests.Webhook) admissionregistrationv1.WebhookClientConfig {
+	return f.handle(func(w http.ResponseWriter, r *http.Request, body []byte, review *admissionv1.AdmissionReview,
+		step *check.Result,
+	) {
+		isOff := step != nil && isAmong(step.Without, h, review.Request)
+		f.locked(func() { isOff = isOff || f.isOff && !h.IsConversion })
+		switch {
+		case isOff && h.IsConversion:
+			relabel(w, body)
+			return
+		case isOff:
+			allow(w, review, nil)
+			return
+		}
+		c := f.call(r.Context(), h, fmt.Sprintf("%s?timeout=%s", h.Path(), h.Timeout()), body)
+		c.Request = review.Request
+		f.update(step, func() { step.Calls = append(step.Calls, c) })
+		switch {
+		case c.Problem() != "" && step == nil && !h.FailsClosed():
+			allow(w, review, nil)
+		case c.Err != nil:
+			http.Error(w, c.Err.Error(), http.StatusBadGateway)
+		default:
+			w.Header()["Content-Type"] = c.Header["Content-Type"]
+			w.WriteHeader(c.Code)
+			_, _ = w.Write(c.Body) // the API server may be gone
+		}
+	})
+}
+
+// redirectConversions returns where API servers reach a mutating webhook for CRDs. It gives their conversion
+// webhooks the address of the forwarder.
+func (f *forwarder) redirectConversions(all []*manifests.Webhook) admissionregistrationv1.WebhookClientConfig {
+	addresses := map[*manifests.Webhook]admissionregistrationv1.WebhookClientConfig{}
+	for _, h := range all {
+		addresses[h] = f.forward(h)
+	}
+	return f.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
+		_ *check.Result,
+	) {
+		var crd apiextensionsv1.CustomResourceDefinition
+		_ = json.Unmarshal(review.Request.Object.Raw, &crd) // the API server has encoded it
+		i := slices.IndexFunc(all, func(h *manifests.Webhook) bool { return h.Configuration == crd.Name })
+		conversion := crd.Spec.Conversion
+		if i < 0 || conversion == nil || conversion.Webhook == nil || conversion.Webhook.ClientConfig == nil {
+			allow(w, review, nil)
+			return
+		}
+		if written := conversion.Webhook.ClientConfig.CABundle; !bytes.Equal(written, f.caBundle) {
+			f.locked(func() { f.conversionCAs[all[i]] = written })
+		}
+		const path = "/spec/conversion/webhook/clientConfig"
+		allow(w, review, []Object{{"op": "add", "path": path, "value": addresses[all[i]]}})
+	})
+}
+
+// writtenCA returns the caBundle that was last written for a conversion webhook.
+func (f *forwarder) writtenCA(h *manifests.Webhook) []byte {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.conversionCAs[h]
+}
+
+// answerLimit returns the time after which a call counts as a hang. It is longer than the webhook's
+// timeout, so that a slow machine causes no findings, and shorter than the forwarder's.
+func answerLimit(h *manifests.Webhook) time.Duration {
+	return min(h.Timeout()+5*time.Second, 25*time.Second)
+}
+
+// call sends a body to a webhook under test.
+func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, path string, body []byte) *check.Call {
+	c := &check.Call{Webhook: h, Review: body, Answer: deploy.Answer{Err: errors.New("the webhook is not ready yet")}}
+	if client := f.client(h); client != nil {
+		c.Answer = client.Do(ctx, path, body, answerLimit(h))
+	}
+	f.locked(func() { c.Hider = f.hider })
+	var answer admissionv1.AdmissionReview
+	if utiljson.Unmarshal(c.Body, &answer) == nil && answer.Response != nil { // case-sensitive, as API servers
+		c.Response = *answer.Response
+	}
+	return c
+}
+
+func (f *forwarder) client(h *manifests.Webhook) *deploy.Client {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.clients[h]
+}
+
+// connect replaces the clients of the webhooks under test.
+func (f *forwarder) connect(clients map[*manifests.Webhook]*deploy.Client) {
+	f.disconnect()
+	f.locked(func() { f.clients = clients })
+}
+
+// disconnect closes the idle connections, for which servers would wait before they end.
+func (f *forwarder) disconnect() {
+	f.locked(func() {
+		for _, client := range f.clients {
+			client.Close()
+		}
+	})
+}
+
+// peer returns where API servers reach the mutating webhook that comes first, or last. It records the
+// object, and makes the changes of the step once.
+func (f *forwarder) peer(isLast bool) admissionregistrationv1.WebhookClientConfig {
+	return f.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
+		step *check.Result,
+	) {
+		var patch []Object
+		f.update(step, func() {
+			var object Object
+			_ = utiljson.Unmarshal(review.Request.Object.Raw, &object) // the API server has encoded it
+			seen, edits := &step.Sent, step.Before
+			if isLast {
+				seen, edits = &step.Mutated, step.After
+			}
+			if *seen == nil {
+				object = edits.Apply(object)
+				for _, e := range edits {
+					patch = append(patch, Object{"op": "add", "path": "/" + e.Path[0], "value": object[e.Path[0]]})
+				}
+			}
+			*seen = edit.Without(object, "metadata", "managedFields")
+			if step.Verb == check.Create {
+				*seen = asInCluster(*seen)
+			}
+		})
+		allow(w, review, patch)
+	})
+}
+
+// allow answers a review.
+func allow(w http.ResponseWriter, review *admissionv1.AdmissionReview, patch []Object) {
+	response := &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: true}
+	if patch != nil {
+		response.Patch, _ = json.Marshal(patch) // no error for decoded JSON
+		response.PatchType = new(admissionv1.PatchTypeJSONPatch)
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(admissionv1.AdmissionReview{TypeMeta: review.TypeMeta, Response: response})
+}
+
+// relabel answers a ConversionReview as the strategy None would: it changes only apiVersion. API servers
+// convert an object for admission before they validate it, so that nothing else shows whether it is valid.
+func relabel(w http.ResponseWriter, body []byte) {
+	var review Object
+	_ = utiljson.Unmarshal(body, &review) // the API server has encoded it
+	objects, _ := get(review, "request", "objects").([]any)
+	for _, object := range objects {
+		object.(Object)["apiVersion"] = get(review, "request", "desiredAPIVersion")
+	}
+	review["response"] = Object{
+		"uid": get(review, "request", "uid"), "result": Object{"status": "Success"}, "convertedObjects": objects,
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(review)
+}
+
+// isAmong reports whether a selection has a webhook that gets a request.
+func isAmong(s check.Webhooks, h *manifests.Webhook, request *admissionv1.AdmissionRequest) bool {
+	isConverted := h.IsConversion || request.RequestKind != nil && *request.RequestKind != request.Kind
+	return s == check.AllWebhooks || s == check.MutatingWebhooks && h.Mutating ||
+		s == check.ValidatingWebhooks && !h.Mutating && !h.IsConversion || s == check.OtherVersions && isConverted
+}

@@ -1,0 +1,91 @@
+package undertest
+
+import (
+	"cmp"
+	"maps"
+	"path"
+	"slices"
+
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+type operation = admissionregistrationv1.OperationType
+
+// selection says which requests a webhook is for.
+type selection struct{ *manifests.Webhook }
+
+// Matches reports whether the rules name a resource or a subresource, with one of the operations.
+func (s selection) Matches(r *check.Resource, subresource string, operations ...operation) bool {
+	resource := r.GroupVersion().WithResource(path.Join(r.Resource, subresource))
+	return s.MatchesResource(resource, operations...)
+}
+
+// Names reports whether the rules name a resource or one of its subresources.
+func (s selection) Names(r *check.Resource) bool {
+	isMatched := func(subresource string) bool { return s.Matches(r, subresource) }
+	return isMatched("") || slices.ContainsFunc(r.Subresources, isMatched)
+}
+
+// namespace returns the name that the selector asks for, or else check.Namespace.
+func (s selection) namespace() string {
+	name, _ := requiredLabels(s.NamespaceSelector)[corev1.LabelMetadataName].(string)
+	return cmp.Or(name, check.Namespace)
+}
+
+// labels returns the labels with which an object of a resource matches the selectors.
+func (s selection) labels(r *check.Resource) Object {
+	labels := requiredLabels(s.ObjectSelector)
+	if r.Resource == "namespaces" {
+		maps.Copy(labels, requiredLabels(s.NamespaceSelector))
+	}
+	return labels
+}
+
+// requiredLabels returns labels with which an object matches a selector.
+func requiredLabels(selector *metav1.LabelSelector) Object {
+	labels := Object{}
+	if selector == nil {
+		return labels
+	}
+	for key, value := range selector.MatchLabels {
+		labels[key] = value
+	}
+	for _, requirement := range selector.MatchExpressions {
+		if requirement.Operator == metav1.LabelSelectorOpIn || requirement.Operator == metav1.LabelSelectorOpExists {
+			labels[requirement.Key] = append(slices.Clone(requirement.Values), "true")[0]
+		}
+	}
+	return labels
+}
+
+// selections returns what each webhook selects now. The process may change that.
+func (w *Webhook) selections() (all []selection) {
+	for _, h := range w.Manifests.Webhooks {
+		all = append(all, selection{h})
+	}
+	return all
+}
+
+// Matches reports whether any rule names a resource or a subresource, with one of the operations.
+func (w *Webhook) Matches(r *check.Resource, subresource string, operations ...operation) bool {
+	return slices.ContainsFunc(w.selections(), func(s selection) bool { return s.Matches(r, subresource, operations...) })
+}
+
+// Names reports whether any rule names a resource or one of its subresources.
+func (w *Webhook) Names(r *check.Resource) bool {
+	return slices.ContainsFunc(w.selections(), func(s selection) bool { return s.Names(r) })
+}
+
+// NewNamespace returns a namespace that matches the selectors.
+func (w *Webhook) NewNamespace(name string) Object {
+	labels := Object{}
+	for _, s := range w.selections() {
+		maps.Copy(labels, requiredLabels(s.NamespaceSelector))
+	}
+	return newNamespace(name, labels)
+}
