@@ -42,7 +42,7 @@ cases:
 - name: one
 - name: two
 `)},
-	}, "fixtures")
+	}, "dir")
 	if err != nil {
 		t.Fatal(err)
 	}

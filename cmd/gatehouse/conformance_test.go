@@ -43,8 +43,6 @@ func TestConformanceUsage(t *testing.T) {
 		"missing baseline": {[]string{"--baseline", "/nonexistent"}, "open /nonexistent"},
 		"shard":            {[]string{"--shard", "3/2"}, `--shard: shard "3/2": want I/N`},
 		"procs":            {[]string{"--procs", "-1"}, "--procs is -1: want 1 or more"},
-		"procs and one port": {[]string{"--target", "kubeconfig", "--kubeconfig", kubeconfig, "--webhook-address",
-			"h:1", "--procs", "2"}, "want 1, because --webhook-address has ports"},
 		"no kubeconfig": {[]string{"--target", "kubeconfig", "--kubeconfig", "/nonexistent"},
 			"--target kubeconfig: stat /nonexistent"},
 		"no context": {[]string{"--target", "kubeconfig", "--kubeconfig", kubeconfig, "--context", "d"},

@@ -56,9 +56,8 @@ func (r reporter) run(cmd *cobra.Command, suite output.Suite) error {
 	report, err := flags.Files().Record(func(onStart func(reports.Report) error) (reports.Report, error) {
 		return suite(func(unfinished reports.Report) error {
 			setGrace(ctx, cmp.Or(r.grace, graceWhileRunning))
-			err := onStart(unfinished)
-			executionOf(ctx).hasReport.Store(err == nil)
-			return err
+			executionOf(ctx).hasReport.Store(true)
+			return onStart(unfinished)
 		})
 	})
 	if report == nil {

@@ -29,7 +29,7 @@ func checkHidden(t *testing.T, text string) {
 			t.Fatalf("the password is in %.500s", line)
 		}
 	}
-	if !strings.Contains(text, "[hidden]") {
+	if !strings.Contains(text, "[redacted]") {
 		t.Errorf("nothing is hidden in\n%.2000s", text)
 	}
 }
@@ -78,7 +78,7 @@ spec: {policyName: p, validationActions: [Deny], paramRef: {name: s, parameterNo
 	server.stop()
 	text := string(server.stdout.Contents())
 	checkHidden(t, text)
-	for _, want := range []string{"change: add /data/b [hidden]", `params.data.a != "x" is true`} {
+	for _, want := range []string{"change: add /data/b [redacted]", `params.data.a != "x" is true`} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing in\n%s", want, text)
 		}

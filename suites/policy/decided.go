@@ -9,20 +9,19 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 )
 
 // decided returns the decisions of the policies in a step of a case, with the positions of the expressions
 // that caused them.
-func decided(c *format.LoadedCase, at string, record decision.Record, hider secrets.Hider) []reports.Decided {
+func decided(c *format.LoadedCase, at string, record decision.Record) []reports.Decided {
 	var all []reports.Decided
 	for _, step := range record.Steps {
 		isInvalid := step.Plugin == reports.CRD && step.Outcome == decision.Denied
 		if !isInvalid && !runner.IsPolicy(step) {
 			continue
 		}
-		d := reports.Decided{Step: at, Policy: step.Configuration, Binding: step.Name, Reason: hider.Hide(step.Reason)}
+		d := reports.Decided{Step: at, Policy: step.Configuration, Binding: step.Name, Reason: step.Reason}
 		d.Ruling, d.Expressions = ruling(step)
 		if m := rules.Owner(c.Manifests, rules.Place{Kind: step.Plugin, Name: step.Configuration}); m != nil {
 			where := m.Position

@@ -197,7 +197,9 @@ func (r *run) resultOf(c *format.LoadedCase) reports.Case {
 }
 
 // runCase runs a case, and adds the decisions of policies to its result.
-func (r *run) runCase(ctx context.Context, s *installer.Installer, g *group, c *format.LoadedCase) (reports.Case, error) {
+func (r *run) runCase(
+	ctx context.Context, s *installer.Installer, g *group, c *format.LoadedCase,
+) (reports.Case, error) {
 	defer r.Sandbox.Begin("the case " + c.ID)()
 	var answered []reports.Step
 	s.Runner.OnAnswer = func(_ string, step reports.Step) { answered = append(answered, step) }
@@ -224,10 +226,10 @@ func (r *run) runCase(ctx context.Context, s *installer.Installer, g *group, c *
 	if !records {
 		return result, err
 	}
-	hider := runner.Hider(c)
+	redactor := runner.Redactor(c)
 	decisions := func(step reports.Step) (all []decision.Record) {
 		for _, record := range recorder.Decisions(step.AuditID) {
-			all = append(all, hider.Record(record))
+			all = append(all, redactor.Record(record))
 		}
 		return all
 	}
@@ -237,11 +239,11 @@ func (r *run) runCase(ctx context.Context, s *installer.Installer, g *group, c *
 			explanation := reports.Evidence{Title: c.ID + " " + step.Step, Text: explain(decisions(step))}
 			r.locked(func() { r.explanations[c.ID] = append(r.explanations[c.ID], explanation) })
 		}
-		for _, record := range recorder.Decisions(step.AuditID) {
+		for _, record := range decisions(step) {
 			r.count(c, record, isStep)
-			g.addErrors(c, record.Steps, hider)
+			g.addErrors(c, record.Steps)
 			if isStep {
-				result.Decided = append(result.Decided, decided(c, step.Step, record, hider)...)
+				result.Decided = append(result.Decided, decided(c, step.Step, record)...)
 			}
 		}
 	}

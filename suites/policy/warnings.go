@@ -13,9 +13,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
-	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/installer"
+	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 )
 
 // warning is a finding with its rule.
@@ -55,10 +54,9 @@ func (r *run) lint(ctx context.Context, s *installer.Installer, g *group) error 
 }
 
 // addErrors adds a warning for each expression that has failed in a case.
-func (g *group) addErrors(c *format.LoadedCase, steps []decision.Step, hider secrets.Hider) {
+func (g *group) addErrors(c *format.LoadedCase, steps []decision.Step) {
 	for _, step := range steps {
 		for _, f := range rules.Errors(step, path.Base(c.ID)) {
-			f.Message = hider.Hide(f.Message)
 			if owner := rules.Owner(c.Manifests, f.Place); owner != nil {
 				g.warnings = append(g.warnings, newWarning(f, owner))
 			}

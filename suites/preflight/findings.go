@@ -92,13 +92,13 @@ func (s *submission) addWebhooks(record decision.Record) {
 // begins a message, such as "its pods are".
 func (c *checker) evaluate(s *submission, rule, what string, a answer) bool {
 	original := a.record // for keys, which have no values
-	a.record = c.hider.Record(a.record)
+	a.record = c.redactor.Record(a.record)
 	if c.Explain && a.record.AuditID != "" {
 		s.decisions = append(s.decisions, a.record)
 	}
 	s.addWebhooks(a.record)
 	for _, warning := range a.warnings {
-		text := c.hider.Hide(warning) // a policy or a webhook may have written it
+		text := c.redactor.Text(warning) // a policy or a webhook may have written it
 		// The warning about a pod is the end of that about its template.
 		if !slices.ContainsFunc(s.findings, func(f finding) bool { return strings.HasSuffix(f.message, text) }) {
 			s.warn(ruleWarnings, sourceOf(warning, original), "%s", text)
@@ -134,12 +134,12 @@ type problem struct {
 }
 
 // problemsOf returns the problems in an error.
-func problemsOf(err error, hide func(metav1.Status) metav1.Status) (problems []problem) {
+func problemsOf(err error, redact func(metav1.Status) metav1.Status) (problems []problem) {
 	failure, isStatus := errors.AsType[*apierrors.StatusError](err)
 	if !isStatus {
-		return []problem{{message: hide(metav1.Status{Message: err.Error()}).Message}}
+		return []problem{{message: redact(metav1.Status{Message: err.Error()}).Message}}
 	}
-	status := hide(failure.ErrStatus)
+	status := redact(failure.ErrStatus)
 	if status.Reason != metav1.StatusReasonInvalid || status.Details == nil || len(status.Details.Causes) == 0 {
 		return []problem{{cause: string(status.Reason), message: status.Message}}
 	}
@@ -151,12 +151,12 @@ func problemsOf(err error, hide func(metav1.Status) metav1.Status) (problems []p
 
 // addRejection adds the finding for a request that the API server itself has rejected.
 func (c *checker) addRejection(s *submission, rule, what string, err error) {
-	hide := func(status metav1.Status) metav1.Status {
-		return c.hider.Status(status, secrets.Is(s.Unstructured.Object))
+	redact := func(status metav1.Status) metav1.Status {
+		return c.redactor.Status(status, secrets.Is(s.Unstructured.Object))
 	}
 	var causes, texts []string
 	verb := "rejected"
-	for _, p := range problemsOf(err, hide) {
+	for _, p := range problemsOf(err, redact) {
 		text := p.message
 		if p.isField {
 			verb, text = "invalid", strings.TrimPrefix(p.cause+": "+c.describeProblem(s, rule, p), "<nil>: ")

@@ -118,9 +118,9 @@ func (c *checker) ensureNamespace(ctx context.Context, o manifest.Object) {
 // messageOf returns the error for an object without the values of Secrets.
 func (c *checker) messageOf(o manifest.Object, err error) string {
 	if failure, isStatus := errors.AsType[*apierrors.StatusError](err); isStatus {
-		return c.hider.Status(failure.ErrStatus, secrets.Is(o.Object)).Message
+		return c.redactor.Status(failure.ErrStatus, secrets.Is(o.Object)).Message
 	}
-	return c.hider.Hide(err.Error())
+	return c.redactor.Text(err.Error())
 }
 
 func only(objects []manifest.Object, test func(manifest.Object) bool) []manifest.Object {

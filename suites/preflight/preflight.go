@@ -177,7 +177,7 @@ type checker struct {
 	withPods sets.Set[schema.GroupVersionKind]
 	// omissions are what was not checked, in addition to those of the submissions.
 	omissions []omission
-	hider     secrets.Hider
+	redactor     secrets.Redactor
 }
 
 func newChecker(j *job, p part) *checker {
@@ -203,7 +203,7 @@ func (c *checker) check(ctx context.Context) (err error) {
 			objects = append(objects, o.Object)
 		}
 	}
-	c.hider = secrets.NewHider(objects...)
+	c.redactor = secrets.NewRedactor(objects...)
 	if err := c.selectExisting(); err != nil {
 		return &reports.InputError{Err: err}
 	}

@@ -271,7 +271,7 @@ func TestObjects(t *testing.T) {
 			cluster: []string{strings.Replace(policy("p", "Deny", "secrets", "false"), "message: wrong",
 				"messageExpression: string(object.data.key)", 1)},
 			manifests: []string{object("v1 Secret", "s", "stringData: {key: very-secret-value}")},
-			want:      []string{"new:1  Secret default/s: ... failed: [hidden]...", "failed: ...; checked 1 of 1 object..."},
+			want:      []string{"new:1  Secret default/s: ... failed: [redacted]...", "failed: ...; checked 1 of 1 object..."},
 		},
 		"template": {
 			manifests: []string{"# Source: shop/templates/a.yaml\n" + object("v1 ConfigMap", "A/b", "")},
@@ -339,7 +339,7 @@ func TestSecrets(t *testing.T) {
 			cluster: []string{strings.Replace(policy("p", "Deny", "secrets", "false"), "message: wrong",
 				`messageExpression: "'got ' + string(object.data.password)"`, 1)},
 			manifests: []string{secret("zq7")}, secret: "zq7",
-			want: []string{"new:1  Secret default/s: ... failed: got [hidden]...", "failed: ..."},
+			want: []string{"new:1  Secret default/s: ... failed: got [redacted]...", "failed: ..."},
 		},
 		"a value that is also a name": {
 			manifests: []string{secret("postgres"),

@@ -50,7 +50,8 @@ func readAuditLog(ctx context.Context, dir, auditID string) ([]auditv1.Event, er
 			for line := range bytes.Lines(endOfFile(filepath.Join(dir, name), size)) {
 				var e auditv1.Event
 				// The first and the last line may be incomplete.
-				if bytes.Contains(line, []byte(auditID)) && json.Unmarshal(line, &e) == nil && string(e.AuditID) == auditID {
+				if bytes.Contains(line, []byte(auditID)) && json.Unmarshal(line, &e) == nil &&
+					string(e.AuditID) == auditID {
 					events = append(events, e)
 				}
 			}

@@ -13,7 +13,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 )
 
 // paramProbes returns the probes for resources that are params of policies. There is one for each
@@ -89,8 +88,7 @@ func (p *prober) paramProbe(kind policyKind, mapping *meta.RESTMapping) probe {
 				return err
 			}
 			paramRef := map[string]any{
-				"selector": map[string]any{
-					"matchLabels": map[string]any{runner.RunLabel: p.labels[runner.RunLabel], laneLabel: lane}},
+				"selector":                map[string]any{"matchLabels": map[string]any{laneLabel: p.sentinel(lane)}},
 				"parameterNotFoundAction": "Deny",
 			}
 			if namespace != "" {
@@ -150,7 +148,7 @@ func (p *prober) writeParam(
 	for {
 		gvk := mapping.GroupVersionKind
 		object := p.object(gvk.GroupVersion().String(), gvk.Kind, namespace, p.sentinel(lane), content)
-		setLabel(object, laneLabel, lane)
+		setLabel(object, laneLabel, p.sentinel(lane))
 		setLabel(object, roundLabel, token)
 		err := p.apply(ctx, mapping.Resource, object)
 		if !apierrors.IsInvalid(err) || content != nil {

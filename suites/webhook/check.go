@@ -112,10 +112,10 @@ func (j *job) launch(ctx context.Context) error {
 		return &reports.InputError{Err: err}
 	}
 	err := j.start(ctx)
-	if err == nil && j.webhook.StartError != nil {
-		err = j.webhook.StartError
+	if err == nil && j.webhook.Program.StartError != nil {
+		err = j.webhook.Program.StartError
 	}
-	return j.hide(err)
+	return j.redact(err)
 }
 
 func (j *job) stop() error {
@@ -154,17 +154,17 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	result.AddChecklist(&list)
 	driver.AddInvalid(result, j.webhook.Rejected...)
 	j.describe(result)
-	return j.hide(err)
+	return j.redact(err)
 }
 
 const endedEarly = "the run has ended early"
 
-// hide removes the values of Secrets from an error, which may have the output of the webhook.
-func (j *job) hide(err error) error {
+// redact removes the values of Secrets from an error, which may have the output of the webhook.
+func (j *job) redact(err error) error {
 	if _, isInvalid := errors.AsType[*manifest.InvalidError](err); err == nil || isInvalid {
 		return err
 	}
-	return hiddenError{err, j.webhook.Hide(err.Error())}
+	return redactedError{err, j.webhook.Redactor.Text(err.Error())}
 }
 
 // execute starts the servers, and runs the cases and the checks.
@@ -190,7 +190,7 @@ func (j *job) execute(ctx context.Context, result *reports.Result) (summaries []
 	if len(j.run.Checks) > 0 {
 		summaries, result.Statistics, err = j.webhook.Check(ctx, j.run)
 	}
-	if failed := j.webhook.StartError; err == nil && failed != nil && !hasFinding(summaries, "contract.process.starts") {
+	if failed := j.webhook.Program.StartError; err == nil && failed != nil && !hasFinding(summaries, "contract.process.starts") {
 		err = failed
 	}
 	return summaries, err
@@ -232,19 +232,19 @@ func (j *job) describe(result *reports.Result) {
 			Message: "Gatehouse has replaced a placeholder in caBundle; in a cluster, something else must",
 		})
 	}
-	if words := j.webhook.CommandLine; words != nil {
+	if words := j.webhook.Program.CommandLine; words != nil {
 		result.Explanations = slices.Insert(result.Explanations, 0, reports.Evidence{
-			Title: "the command", Text: j.webhook.Hide(output.CommandLine(words)),
+			Title: "the command", Text: j.webhook.Redactor.Text(output.CommandLine(words)),
 		})
 		workload := j.webhook.Manifests.ServerWorkload().Object
-		for _, omitted := range j.webhook.Container.Omitted {
+		for _, omitted := range j.webhook.Program.Container.Omitted {
 			item := objectItem(&workload)
 			note := reports.Finding{Key: omitted, Item: item, Position: item.Position, Message: omitted}
 			result.Add(omittedRule(), note)
 		}
 	}
-	if j.webhook.Requests > 0 {
-		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(j.webhook.Requests, "request"))
+	if j.webhook.Requests() > 0 {
+		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(j.webhook.Requests(), "request"))
 	}
 }
 
@@ -291,11 +291,11 @@ func (j *job) wouldFind(r reports.Result, key string) bool {
 	return isSelected && hasAllInputs && !slices.ContainsFunc(r.Gaps, isInGap)
 }
 
-// hiddenError is an error whose text does not contain the values of Secrets.
-type hiddenError struct {
+// redactedError is an error whose text does not contain the values of Secrets.
+type redactedError struct {
 	err  error
 	text string
 }
 
-func (e hiddenError) Error() string { return e.text }
-func (e hiddenError) Unwrap() error { return e.err }
+func (e redactedError) Error() string { return e.text }
+func (e redactedError) Unwrap() error { return e.err }

@@ -93,7 +93,7 @@ func (i *initializer) run(ctx context.Context, do func(*job) error) error {
 	}
 	err := j.launch(ctx)
 	if err == nil {
-		err = j.hide(do(j))
+		err = j.redact(do(j))
 	}
 	return errors.Join(cmp.Or(context.Cause(ctx), err), j.stop())
 }

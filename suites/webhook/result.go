@@ -55,8 +55,8 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 // noteRaces turns the findings that did not occur again into notes, if a controller may have caused them.
 // Otherwise, they are a gap.
 func (j *job) noteRaces(result *reports.Result, o *check.Summary) {
-	if len(o.Unconfirmed) == 0 || j.webhook.Proxy == nil ||
-		!slices.ContainsFunc(j.webhook.Proxy.Requests(), apiproxy.Request.IsWrite) {
+	if len(o.Unconfirmed) == 0 || j.webhook.Program.Proxy == nil ||
+		!slices.ContainsFunc(j.webhook.Program.Proxy.Requests(), apiproxy.Request.IsWrite) {
 		return
 	}
 	for _, f := range slices.DeleteFunc(o.Unconfirmed, check.Finding.IsCrash) {
@@ -71,7 +71,7 @@ func (j *job) noteRaces(result *reports.Result, o *check.Summary) {
 func (j *job) newFinding(f check.Finding) reports.Finding {
 	finding := reports.Finding{
 		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position, Message: f.Message, Change: f.Change,
-		Level: f.Level, Effect: f.Effect, Evidence: evidenceOf(f), Cause: f.Mistake(), Field: f.Field,
+		Level: f.Level, Effect: f.Effect, Evidence: j.evidenceOf(f), Cause: f.Mistake(), Field: f.Field,
 		Version: f.Version,
 	}
 	if f.IsCrash() || f.Operation == nil && f.Result != nil && f.Result.FailsInConversion() {
@@ -95,7 +95,7 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 	if isBypassed(f) {
 		finding.Effect = strings.ReplaceAll(f.Check.Effect, "{fail}", "bypass the webhook")
 	}
-	if server := j.webhook.Server; server != nil && server.IsGo && finding.Change == "" && f.Check.InGo != "" {
+	if server := j.webhook.Program.Endpoint; server != nil && server.IsGo && finding.Change == "" && f.Check.InGo != "" {
 		finding.Change = f.Check.Change + " " + f.Check.InGo
 	}
 	return finding
@@ -124,7 +124,7 @@ func isBypassed(f check.Finding) bool {
 }
 
 // evidenceOf returns the objects of a finding's request, the webhook's answer and its output.
-func evidenceOf(f check.Finding) (evidence []reports.Evidence) {
+func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 	r := f.Result
 	if r == nil {
 		return nil
@@ -138,9 +138,9 @@ func evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 	if o := f.Operation; o != nil {
 		var changes []string
 		for _, change := range o.Changes {
-			changes = append(changes, r.Conceal(change).String())
+			changes = append(changes, change.String())
 		}
-		if _, operations := readable(o.Call.Safe(o.Call.Body)); o.Index < len(operations) {
+		if _, operations := readable(o.Call.Evidence().Answer); o.Index < len(operations) {
 			add("the operation at fault", operations[o.Index])
 		}
 		add("it changes", strings.Join(changes, "\n"))
@@ -150,15 +150,15 @@ func evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 		title += " (" + f.Input.String() + ")"
 	}
 	if r.Title != "" {
-		add(title, cmp.Or(objects(r), "no object"))
+		add(title, cmp.Or(j.objects(r.Step), "no object"))
 	}
-	step := reports.Step{Request: r.Request, Code: r.Code, Answer: r.SafeMessage}
+	step := reports.Step{Request: r.Request, Code: r.Code, Answer: r.Message}
 	if c := decidingCall(f); c != nil {
-		answer := c.Safe(c.Body)
-		response, operations := readable(answer)
+		call := c.Evidence()
+		response, operations := readable(call.Answer)
 		add("answer", cmp.Or(response, c.Problem()))
 		add("patch", strings.Join(operations, "\n"))
-		step.Calls = []reports.Call{{Hook: c.Webhook.Name, Review: shorten(c.Safe(c.Review)), Answer: shorten(answer)}}
+		step.Calls = []reports.Call{{Hook: c.Webhook.Name, Review: shorten(call.Review), Answer: shorten(call.Answer)}}
 	}
 	add("output of the webhook", withOwnFrames(r.Output))
 	if step.Request != "" {
@@ -203,8 +203,8 @@ func decidingCall(f check.Finding) *check.Call {
 }
 
 // objects returns the objects of a request as YAML.
-func objects(r *check.Result) string {
-	step := r.WithoutSecrets()
+func (j *job) objects(step check.Step) string {
+	step.Body, step.Old = j.webhook.Redactor.Object(step.Body, step.Old), j.webhook.Redactor.Object(step.Old, nil)
 	var parts []string
 	add := func(comment string, object check.Object) {
 		if !edit.IsZero(object) || object["metadata"] != nil {

@@ -48,5 +48,5 @@ func (j *job) reviewOf(finding reports.Finding) string {
 	if deciding == nil {
 		return ""
 	}
-	return deciding.Safe(deciding.Review)
+	return deciding.Evidence().Review
 }

@@ -138,7 +138,9 @@ func (b *Baseline) Apply(r *reports.Result, wouldFind func(key string) bool) err
 	}
 	b.accept(r)
 	for _, e := range unused {
-		r.Add(reports.StaleRule(), reports.Finding{Key: e.Key, Position: e.position, Message: "no longer occurs: " + e.Key})
+		r.Add(reports.StaleRule(), reports.Finding{
+			Key: e.Key, Position: e.position, Message: "no longer occurs: " + e.Key,
+		})
 	}
 	return nil
 }
@@ -178,7 +180,9 @@ func (b *Baseline) accept(r *reports.Result) {
 		r.Gaps[i].Accepted = reasonFor(gap.Key)
 	}
 	for _, e := range expired {
-		r.Add(reports.ExpiredRule(), reports.Finding{Key: e.Key, Position: e.position, Message: "expired on " + e.Expires + ": " + e.Key})
+		r.Add(reports.ExpiredRule(), reports.Finding{
+			Key: e.Key, Position: e.position, Message: "expired on " + e.Expires + ": " + e.Key,
+		})
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 )
 
-const hidden = "[hidden]"
+const redacted = "[redacted]"
 
 // WithoutSecrets returns the record of a request for a Secret without the values of changes and
 // expressions. It returns other records unchanged.
@@ -23,7 +23,7 @@ func WithoutSecrets(r decision.Record) decision.Record {
 		for _, change := range step.Changes {
 			words := strings.SplitN(change, " ", 3) // the operation, the path and the value
 			if len(words) == 3 && !strings.HasPrefix(words[1], "/metadata/labels") && change != unknownChange {
-				change = words[0] + " " + words[1] + " " + hidden
+				change = words[0] + " " + words[1] + " " + redacted
 			}
 			r.Steps[i].Changes = append(r.Steps[i].Changes, change)
 		}
@@ -41,7 +41,7 @@ func WithoutValues(e decision.Evaluation) decision.Evaluation {
 		part := &e.Parts[i]
 		part.Filled = ""
 		if part.Value != "true" && part.Value != "false" {
-			part.Value = hidden
+			part.Value = redacted
 		}
 	}
 	return e

@@ -292,8 +292,8 @@ func checkAsserts(
 		if err != nil {
 			message = "cannot be evaluated: " + err.Error()
 		}
-		safe, _ := secrets.Omit(variables).(map[string]any)
-		failures = append(failures, reports.Failure{Path: at, Message: message, Actual: toYAML(compiled.Reads(safe))})
+		redacted, _ := secrets.Omit(variables).(map[string]any)
+		failures = append(failures, reports.Failure{Path: at, Message: message, Actual: toYAML(compiled.Reads(redacted))})
 	}
 	return failures, nil
 }

@@ -107,7 +107,7 @@ func runOnce(ctx context.Context, s *Runner, c *format.LoadedCase) (result repor
 		parts, lines = append(parts, failure.Step), append(lines, failure.Line)
 	}
 	result.Fixture = c.Excerpts(parts, lines)
-	r.omitSecrets(&result)
+	r.redact(&result)
 	return result, retryable
 }
 
@@ -134,7 +134,7 @@ func recoverAs(err *error) {
 	}
 }
 
-// run is the state of one running case. It is not safe for concurrent use.
+// run is the state of one running case. It is not redacted for concurrent use.
 type run struct {
 	runner   *Runner
 	c        *format.LoadedCase

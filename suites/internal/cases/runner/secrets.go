@@ -22,8 +22,8 @@ var valuePath = regexp.MustCompile(`\.(data|stringData|annotations|patch)\b`)
 // writtenPath matches the path of an expectation about texts that webhooks and policies write.
 var writtenPath = regexp.MustCompile(`(?i)warnings|audit`)
 
-// Hider returns what hides the Secrets that a case has.
-func Hider(c *format.LoadedCase) secrets.Hider { return secrets.NewHider(ObjectsOf(c)...) }
+// Redactor returns what redacts the Secrets that a case has.
+func Redactor(c *format.LoadedCase) secrets.Redactor { return secrets.NewRedactor(ObjectsOf(c)...) }
 
 // ObjectsOf returns the objects that a case creates or sends.
 func ObjectsOf(c *format.LoadedCase) (objects []map[string]any) {
@@ -44,50 +44,67 @@ func ObjectsOf(c *format.LoadedCase) (objects []map[string]any) {
 	return objects
 }
 
-// omitSecrets leaves the values of Secrets out of the transcript and the failures of a case. They may be
+// redact leaves the values of Secrets out of the transcript and the failures of a case. They may be
 // those of other users: a list can contain them, and a webhook can get reviews of other requests.
-func (r *run) omitSecrets(result *reports.Case) {
-	hider := Hider(r.c)
+func (r *run) redact(result *reports.Case) {
+	redactor := Redactor(r.c)
 	if slices.ContainsFunc(ObjectsOf(r.c), secrets.Is) { // the lines of the files have them
 		result.Fixture = nil
 	}
 	for i, step := range result.Transcript {
 		isSecret := r.secretParts.Has(step.Step)
-		safe := withoutSecrets(hider, step, isSecret)
-		result.Transcript[i] = safe
-		hasSecret := isSecret || !reflect.DeepEqual(safe, step)
+		redacted := withoutSecrets(redactor, step, isSecret)
+		result.Transcript[i] = redacted
+		hasSecret := isSecret || !reflect.DeepEqual(redacted, step)
 		for j, f := range result.Failures {
 			if f.Step == step.Step && hasSecret {
-				result.Failures[j] = failureWithoutSecrets(hider, f, step, safe)
+				result.Failures[j] = failureWithoutSecrets(redactor, f, step, redacted)
 			}
 		}
 	}
+	if r.runner.Tested != nil {
+		redactTexts(r.runner.Tested.Redactor(), result)
+	}
 }
 
-func withoutSecrets(hider secrets.Hider, step reports.Step, isSecret bool) reports.Step {
-	step.Body, step.Answer = hider.Body(step.Body, isSecret), hider.Body(step.Answer, isSecret)
-	step.Decision = hider.Hide(step.Decision)
-	step.Warnings, step.Calls = hider.HideEach(step.Warnings), slices.Clone(step.Calls)
+// redactTexts searches the answers and the failures for values, which a webhook can copy to any field.
+func redactTexts(redactor secrets.Redactor, result *reports.Case) {
+	for i := range result.Failures {
+		f := &result.Failures[i]
+		for _, text := range []*string{&f.Message, &f.Advice, &f.Expected, &f.Actual} {
+			*text = redactor.Text(*text)
+		}
+	}
+	for i := range result.Transcript {
+		step := &result.Transcript[i]
+		step.Answer, step.Warnings = redactor.Text(step.Answer), redactor.Texts(step.Warnings)
+	}
+}
+
+func withoutSecrets(redactor secrets.Redactor, step reports.Step, isSecret bool) reports.Step {
+	step.Body, step.Answer = redactor.Body(step.Body, isSecret), redactor.Body(step.Answer, isSecret)
+	step.Decision = redactor.Text(step.Decision)
+	step.Warnings, step.Calls = redactor.Texts(step.Warnings), slices.Clone(step.Calls)
 	for i, c := range step.Calls {
-		step.Calls[i].Review, step.Calls[i].Answer = hider.Body(c.Review, isSecret), hider.Body(c.Answer, isSecret)
+		step.Calls[i].Review, step.Calls[i].Answer = redactor.Body(c.Review, isSecret), redactor.Body(c.Answer, isSecret)
 	}
 	return step
 }
 
-// failureWithoutSecrets returns a failure of a step that has a Secret. safe is the step without values.
-func failureWithoutSecrets(hider secrets.Hider, f reports.Failure, step, safe reports.Step) reports.Failure {
-	problem, safeProblem := statusMessage(step), statusMessage(safe)
-	if problem != safeProblem {
-		f.Message = strings.ReplaceAll(f.Message, problem, safeProblem)
+// failureWithoutSecrets returns a failure of a step that has a Secret. redacted is the step without values.
+func failureWithoutSecrets(redactor secrets.Redactor, f reports.Failure, step, redacted reports.Step) reports.Failure {
+	problem, redactedProblem := statusMessage(step), statusMessage(redacted)
+	if problem != redactedProblem {
+		f.Message = strings.ReplaceAll(f.Message, problem, redactedProblem)
 	}
 	switch {
 	case valuePath.MatchString(f.Path):
 		f.Expected, f.Actual = "", ""
 		f.Message += " (the values of a Secret are not shown)"
-	case problem != safeProblem && f.Actual != "" && f.Path != "expect.code":
-		f.Actual = safeProblem
+	case problem != redactedProblem && f.Actual != "" && f.Path != "expect.code":
+		f.Actual = redactedProblem
 	case writtenPath.MatchString(f.Path):
-		f.Message, f.Actual = hider.Hide(f.Message), hider.Hide(f.Actual)
+		f.Message, f.Actual = redactor.Text(f.Message), redactor.Text(f.Actual)
 	}
 	return f
 }

@@ -14,14 +14,14 @@ func TestRunHidesSecrets(t *testing.T) {
 		t.Fatal(err)
 	}
 	result := Run(t.Context(), s, caseOf(t, "steps: [{http: {path: /secret}, expect: {object: {data: null}}}]"))
-	if got := fmt.Sprint(result); strings.Contains(got, "c2VzYW1l") || !strings.Contains(got, `"a":"hidden=="`) {
+	if got := fmt.Sprint(result); strings.Contains(got, "c2VzYW1l") || !strings.Contains(got, `"a":"redacted"`) {
 		t.Errorf("got %s", got)
 	}
 }
 
-func TestHiderKnowsPatches(t *testing.T) {
+func TestRedactorKnowsPatches(t *testing.T) {
 	c := caseOf(t, "steps: [{patch: {apiVersion: v1, kind: Secret, metadata: {name: a}}, merge: {stringData: {a: sesame}}}]")
-	if got := Hider(c).Hide("got sesame"); got != "got [hidden]" {
+	if got := Redactor(c).Text("got sesame"); got != "got [redacted]" {
 		t.Errorf("got %q", got)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
 // This file has what differs if the cases test a user's webhooks.
@@ -25,6 +26,8 @@ type Tested interface {
 	Send(context.Context, Request) (*client.Response, Answers)
 	// Undo takes back the writes of the case.
 	Undo(context.Context) error
+	// Redactor knows all Secrets that the webhooks can read, not only those of the case.
+	Redactor() secrets.Redactor
 }
 
 // Request is a request of a case.

@@ -20,6 +20,8 @@ import (
 type Change struct {
 	Path     Path
 	Old, New any
+	// Redact, if not nil, returns what String shows instead of a value.
+	Redact func(Path, any) any
 }
 
 // IsRemoval reports whether a field or a list item was removed.
@@ -27,6 +29,9 @@ func (c Change) IsRemoval() bool { return c.New == nil }
 
 // String describes the change, such as "spec.replicas changes from 1 to 2".
 func (c Change) String() string {
+	if c.Redact != nil {
+		c.Old, c.New = c.Redact(c.Path, c.Old), c.Redact(c.Path, c.New)
+	}
 	switch {
 	case c.Old == nil:
 		return fmt.Sprintf("%s is added: %s", c.Path, Brief(c.New))
@@ -43,9 +48,9 @@ func Diff(schema *Schema, from, to Object) []Change {
 	return diff(cmp.Or(schema, &Schema{}), nil, from, to)
 }
 
-// Changes is like Diff, but omits the changes in the fields of other changes.
-func Changes(schema *Schema, from, to Object, ignored []Change) []Change {
-	return slices.DeleteFunc(Diff(schema, from, to), func(c Change) bool {
+// Except omits the changes in the fields of other changes.
+func Except(changes, ignored []Change) []Change {
+	return slices.DeleteFunc(changes, func(c Change) bool {
 		return slices.ContainsFunc(ignored, func(other Change) bool { return c.Path.HasPrefix(other.Path) })
 	})
 }
@@ -64,13 +69,13 @@ func diff(schema *Schema, path Path, from, to any) []Change {
 	case wasList && isList:
 		pairs, isReordered := pair(schema, oldItems, newItems)
 		if isReordered && (schema.XListType == nil || *schema.XListType == "atomic") {
-			changes = []Change{{path, from, to}}
+			changes = []Change{{Path: path, Old: from, New: to}}
 		}
 		for i, item := range pairs {
 			changes = append(changes, diff(Items(schema), path.Child(Index(i)), item.Old, item.New)...)
 		}
 	case !isEquivalent(schema, from, to):
-		changes = []Change{{path, from, to}}
+		changes = []Change{{Path: path, Old: from, New: to}}
 	}
 	return changes
 }

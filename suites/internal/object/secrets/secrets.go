@@ -1,8 +1,8 @@
 // Package secrets keeps the values of Secrets out of reports.
 //
 // Where a text about a Secret is made, the values are left out: [Omit] does that for objects, [OmitAt]
-// for a field, and [Hider.Status] for an error of the API server. Only what a webhook or a policy has
-// written has no structure, so only there a [Hider] searches for values.
+// for a field, and [Redactor.Status] for an error of the API server. Only what a webhook or a policy has
+// written has no structure, so only there a [Redactor] searches for values.
 package secrets
 
 import (
@@ -14,7 +14,7 @@ import (
 )
 
 // Omitted replaces a value in an object. It is valid base64, so the object can still be sent.
-const Omitted = "hidden=="
+const Omitted = "redacted"
 
 // minAnnotation is the length from which an annotation of a Secret counts as a value. kubectl and other
 // programs keep copies of the object in annotations.

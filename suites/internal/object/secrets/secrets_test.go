@@ -34,7 +34,7 @@ func TestBody(t *testing.T) {
 			isSecret: true, keeps: "patch: Invalid value: not a string",
 		},
 	} {
-		got := Hider{}.Body(tt.body, tt.isSecret)
+		got := Redactor{}.Body(tt.body, tt.isSecret)
 		if regexp.MustCompile("c2VzYW1l|sesame|"+patch).MatchString(got) || !strings.Contains(got, tt.keeps) {
 			t.Errorf("%s: got %s, want no value, but %s", name, got, tt.keeps)
 		}
@@ -42,15 +42,15 @@ func TestBody(t *testing.T) {
 }
 
 func TestHide(t *testing.T) {
-	h := NewHider(map[string]any{"kind": "Secret", "data": map[string]any{"a": "cG9zdGdyZXM=", "b": "/w=="},
+	h := NewRedactor(map[string]any{"kind": "Secret", "data": map[string]any{"a": "cG9zdGdyZXM=", "b": "/w=="},
 		"stringData": map[string]any{"pin": int64(8374), "short": "no", "lines": "first \"line\"\nsecond line"}})
 	for text, want := range map[string]string{
-		"user postgres, cG9zdGdyZXM=":   "user [hidden], [hidden]",
-		"pin 8374, port 18374":          "pin [hidden], port 18374",
+		"user postgres, cG9zdGdyZXM=":   "user [redacted], [redacted]",
+		"pin 8374, port 18374":          "pin [redacted], port 18374",
 		"no way":                        "no way",
-		`"first \"line\"\nsecond line"`: `"[hidden]\n[hidden]"`,
+		`"first \"line\"\nsecond line"`: `"[redacted]\n[redacted]"`,
 	} {
-		if got := h.Hide(text); got != want {
+		if got := h.Text(text); got != want {
 			t.Errorf("%s: got %s, want %s", text, got, want)
 		}
 	}
@@ -64,8 +64,8 @@ func TestHide(t *testing.T) {
 
 func TestCopyInAnnotation(t *testing.T) {
 	const body = `{"kind":"Secret","metadata":{"annotations":{"copy":"sesame","other":"text"}},"stringData":{"a":"sesame"}}`
-	hider := NewHider(map[string]any{"kind": "Secret", "stringData": map[string]any{"a": "sesame"}})
-	if got := hider.Body(body, true); strings.Contains(got, "sesame") || !strings.Contains(got, `"other":"text"`) {
+	redactor := NewRedactor(map[string]any{"kind": "Secret", "stringData": map[string]any{"a": "sesame"}})
+	if got := redactor.Body(body, true); strings.Contains(got, "sesame") || !strings.Contains(got, `"other":"text"`) {
 		t.Errorf("got %s", got)
 	}
 }

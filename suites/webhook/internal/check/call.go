@@ -12,13 +12,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 )
 
-// Call is a call of a webhook.
+// Call is a call of a webhook. Its fields are for decisions. Its methods are for messages: they redact the values
+// of Secrets.
 type Call struct {
 	Webhook *manifests.Webhook
 	// Review is the body of the request, and Request is its content.
@@ -27,23 +29,29 @@ type Call struct {
 	deploy.Answer
 	// Response is the content of the answer. It is empty if the webhook has not answered with a review.
 	Response admissionv1.AdmissionResponse
-	// Hider knows the values of Secrets.
-	Hider secrets.Hider
+	// Redactor knows the values of Secrets.
+	Redactor secrets.Redactor
 }
 
-// Safe returns a review, an answer or a patch of the call without the values of Secrets.
-func (c *Call) Safe(body []byte) string {
-	safe := c.Hider.Body(string(body), c.Request != nil && c.Request.Kind.Kind == "Secret")
-	return c.Hider.Hide(safe) // an earlier webhook may have copied a value anywhere
+// Evidence returns the review and the answer.
+func (c *Call) Evidence() reports.Call {
+	redact := func(body []byte) string {
+		text := c.Redactor.Body(string(body), c.Request != nil && c.Request.Kind.Kind == "Secret")
+		return c.Redactor.Text(text) // an earlier webhook may have copied a value anywhere
+	}
+	return reports.Call{Hook: c.Webhook.Name, Review: redact(c.Review), Answer: redact(c.Body)}
 }
 
-// Status returns the status in the answer, which may be empty. Its message has no values of Secrets.
+// Warnings returns the warnings in the answer.
+func (c *Call) Warnings() []string { return c.Redactor.Texts(c.Response.Warnings) }
+
+// Status returns the status in the answer, which may be empty.
 func (c *Call) Status() metav1.Status {
 	if c.Response.Result == nil {
 		return metav1.Status{}
 	}
 	status := *c.Response.Result
-	status.Message = c.Hider.Hide(status.Message)
+	status.Message = c.Redactor.Text(status.Message)
 	return status
 }
 
@@ -53,7 +61,7 @@ func (c *Call) Problem() string {
 	case c.Err != nil:
 		return c.Err.Error()
 	case c.Code >= http.StatusMultipleChoices:
-		return fmt.Sprintf("the status is %d, not 200: %s", c.Code, edit.Brief(strings.TrimSpace(c.Safe(c.Body))))
+		return fmt.Sprintf("the status is %d, not 200: %s", c.Code, edit.Brief(strings.TrimSpace(c.Evidence().Answer)))
 	}
 	return ""
 }
@@ -83,17 +91,17 @@ func (c *Call) Changes() []edit.Change {
 	if err != nil {
 		return nil
 	}
-	return changesBetween(c.Request.Object.Raw, patched)
+	return c.changesBetween(c.Request.Object.Raw, patched)
 }
 
 // changesBetween compares two encoded objects. It ignores the empty objects that a webhook adds when it
 // encodes its own types.
-func changesBetween(before, after []byte) []edit.Change {
+func (c *Call) changesBetween(before, after []byte) []edit.Change {
 	var from, to Object
 	_ = utiljson.Unmarshal(before, &from) // the API server has encoded it
 	_ = utiljson.Unmarshal(after, &to)    // anything else has no fields
-	return slices.DeleteFunc(edit.Diff(nil, from, to), func(c edit.Change) bool {
-		return !hasValues(c.Old) && !hasValues(c.New)
+	return slices.DeleteFunc(c.Redactor.Diff(nil, from, to), func(change edit.Change) bool {
+		return !hasValues(change.Old) && !hasValues(change.New)
 	})
 }
 

@@ -220,6 +220,7 @@ type Pass struct {
 	Input
 
 	ctx           context.Context
+	redactor      secrets.Redactor
 	check, origin *Check
 	used          []*Result // by the check
 	*attempt
@@ -238,12 +239,12 @@ func (p *Pass) run() {
 // Context returns the context of the run.
 func (p *Pass) Context() context.Context { return p.ctx }
 
-// Diff returns the changes between two forms of an object, by its schema.
+// Diff returns the changes between two forms of an object, by its schema. Messages can show them.
 func (p *Pass) Diff(from, to Object) []edit.Change {
 	if from == nil || to == nil {
-		return edit.Diff(nil, from, to)
+		return p.redactor.Diff(nil, from, to)
 	}
-	return edit.Diff(p.SchemaOf(from), from, to)
+	return p.redactor.Diff(p.SchemaOf(from), from, to)
 }
 
 // report completes a finding, and adds it to the attempt.

@@ -35,7 +35,7 @@ func (r *Result) Operations() (all []Operation) {
 				o.Err = err
 				return append(all, o)
 			}
-			o.Changes = changesBetween(before, after)
+			o.Changes = c.changesBetween(before, after)
 			all, before = append(all, o), after
 		}
 	}

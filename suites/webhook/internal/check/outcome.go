@@ -26,11 +26,14 @@ const (
 
 type part struct {
 	state state
-	// tested is the name of a webhook or a sample, or "".
+	// tested is the name of a webhook or a sample, or wholeRule. It is empty until For or conclude sets it.
 	tested  string
 	why     reports.Gap
 	finding Finding
 }
+
+// wholeRule stands for what is tested if the requests of a check have reached no webhook.
+const wholeRule = "(the whole rule)"
 
 // Passed means that the results of some requests follow the rule. If none of them has reached a
 // webhook, the rule does not apply. A check that needs no request gives no results.
@@ -101,7 +104,7 @@ func (p *Pass) conclude(o Outcome) {
 		reached.Insert(r.reached()...)
 	}
 	if len(reached) == 0 {
-		reached.Insert("")
+		reached.Insert(wholeRule)
 	}
 	for _, part := range o.parts {
 		if part.state == failed {

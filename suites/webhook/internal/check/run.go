@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
@@ -25,6 +26,8 @@ type Options struct {
 	OmitsStatistics bool
 	// Progress, if not nil, gets the status of the run.
 	Progress func(string)
+	// Redactor knows the values of Secrets.
+	Redactor secrets.Redactor
 }
 
 // attempt holds what the checks find for one input.
@@ -114,7 +117,8 @@ func (r *run) newAttempt() *attempt {
 
 func (r *run) newPass(c *Check, in Input, a *attempt) *Pass {
 	return &Pass{
-		UnderTest: r.tested, Samples: r.Samples, Input: in, ctx: r.ctx, check: c, origin: c, attempt: a,
+		UnderTest: r.tested, Samples: r.Samples, Input: in, ctx: r.ctx, redactor: r.Redactor, check: c, origin: c,
+		attempt: a,
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
 
@@ -106,7 +105,7 @@ func Update(id, title string, old, updated Object) Step {
 }
 
 // Result is what happened to a step. If the step could not be made, Code is 0, and the request is
-// neither allowed nor denied.
+// neither allowed nor denied. Its texts have no values of Secrets, but its objects do.
 type Result struct {
 	Step
 	// Request is the request line.
@@ -116,7 +115,7 @@ type Result struct {
 	Object  Object
 	Message string
 	Causes  []metav1.StatusCause
-	// Warnings are those of the response, without the values of Secrets.
+	// Warnings are those of the response.
 	Warnings []string
 	// Sent and Mutated are the object before and after the mutating webhooks, with the defaults of
 	// the API server. They are nil if the request did not get that far.
@@ -138,9 +137,8 @@ type Result struct {
 	IsConflict bool
 	// Gap says why the step could not be made, if the user must know.
 	Gap reports.Gap
-	// SafeMessage is Message without the values of Secrets, which Hider knows.
-	SafeMessage string
-	Hider       secrets.Hider
+	// RawMessage is Message with the values of Secrets. Do not show it.
+	RawMessage string
 }
 
 // Defect is a special reason for which a call has no valid answer. It is zero for other reasons.
@@ -161,29 +159,6 @@ const (
 func (s Step) Named(id, title string) Step {
 	s.ID, s.Title = id, title
 	return s
-}
-
-// IsSecret reports whether the step is about a Secret.
-func (s Step) IsSecret() bool { return secrets.Is(s.Old) || secrets.Is(s.Body) }
-
-// WithoutSecrets returns the step without the values of Secrets.
-func (r *Result) WithoutSecrets() Step {
-	step := r.Step
-	step.Body, step.Old = secrets.OmitIn(step.Body, step.Old), secrets.OmitIn(step.Old, nil)
-	step.Body, step.Old = r.Hider.HideAnnotations(step.Body), r.Hider.HideAnnotations(step.Old)
-	return step
-}
-
-// Hide returns a text of a webhook without the values of Secrets.
-func (r *Result) Hide(text string) string { return r.Hider.Hide(text) }
-
-// Conceal returns a change that admission has made to the object without the values of Secrets.
-func (r *Result) Conceal(change edit.Change) edit.Change {
-	if r.IsSecret() {
-		change.Old, change.New = secrets.OmitAt(change.Path, change.Old), secrets.OmitAt(change.Path, change.New)
-	}
-	change.Old, change.New = r.Hider.HideIn(change.Old), r.Hider.HideIn(change.New)
-	return change
 }
 
 // Allowed reports whether admission has accepted the request.
@@ -207,7 +182,7 @@ func (r *Result) Reason() string {
 	if r.Denial != nil {
 		return r.Denial.Status().Message
 	}
-	message, _, _ := strings.Cut(r.SafeMessage, "\n") // a long diff may follow
+	message, _, _ := strings.Cut(r.Message, "\n") // a long diff may follow
 	return message
 }
 

@@ -20,6 +20,7 @@ type Summary struct {
 	Lack reports.Gap
 
 	tallies map[string]tally // by the names of the webhooks or samples
+	whole   tally            // of the inputs that belong to none of these
 }
 
 // tally counts inputs.
@@ -28,31 +29,39 @@ type tally struct {
 	why                 reports.Gap // for the first one that was not checked
 }
 
-func (s *Summary) add(p part) {
-	switch p.state {
-	case passed, failed:
-		s.addTally(p.tested, tally{checked: 1})
-	case notChecked:
-		s.addTally(p.tested, tally{notChecked: 1, why: p.why})
+func (t tally) with(p part) tally {
+	if p.state != notChecked {
+		t.checked++
+		return t
 	}
+	if t.notChecked == 0 {
+		t.why = p.why
+	}
+	t.notChecked++
+	return t
 }
 
-func (s *Summary) addTally(tested string, added tally) {
-	if s.tallies == nil {
-		s.tallies = map[string]tally{}
+// note says how many inputs were not checked. subject follows in the message.
+func (t tally) note(item reports.Item, key, subject string) reports.Finding {
+	count := fmt.Sprintf("%d of %d inputs were not checked", t.notChecked, t.notChecked+t.checked)
+	return reports.Finding{Key: key, Item: item, Message: count + subject + ": " + t.why.Reason, Change: t.why.Remedy}
+}
+
+func (s *Summary) add(p part) {
+	switch {
+	case p.state == notApplicable:
+	case p.tested == wholeRule:
+		s.whole = s.whole.with(p)
+	case s.tallies == nil:
+		s.tallies = map[string]tally{p.tested: tally{}.with(p)}
+	default:
+		s.tallies[p.tested] = s.tallies[p.tested].with(p)
 	}
-	sum := s.tallies[tested]
-	if sum.notChecked == 0 {
-		sum.why = added.why
-	}
-	sum.checked += added.checked
-	sum.notChecked += added.notChecked
-	s.tallies[tested] = sum
 }
 
 // IsChecked reports whether the rule has passed or failed for some input.
 func (s Summary) IsChecked() bool {
-	return len(s.testedWith(func(t tally) bool { return t.checked > 0 })) > 0
+	return s.whole.checked > 0 || len(s.testedWith(func(t tally) bool { return t.checked > 0 })) > 0
 }
 
 // testedWith returns the sorted names of some tallies.
@@ -70,16 +79,16 @@ func (s Summary) Gap() reports.Gap {
 		return s.Lack
 	}
 	names := s.testedWith(func(t tally) bool { return t.checked == 0 })
-	if len(names) > 1 || s.IsChecked() { // inputs without a name belong to the whole rule
-		names = slices.DeleteFunc(names, func(name string) bool { return name == "" })
-	}
 	if len(names) > 0 {
 		gap := s.tallies[names[0]].why
 		gap.Key = strings.Join(append([]string{cmp.Or(gap.Key, RuleItem(s.Check.ID).String())}, names...), " ")
-		if names[0] != "" {
-			names = slices.DeleteFunc(names, func(name string) bool { return s.tallies[name].why.Reason != gap.Reason })
-			gap.Reason = reports.Some(names, maxNames) + ": " + gap.Reason
-		}
+		names = slices.DeleteFunc(names, func(name string) bool { return s.tallies[name].why.Reason != gap.Reason })
+		gap.Reason = reports.Some(names, maxNames) + ": " + gap.Reason
+		return gap
+	}
+	if s.whole.notChecked > 0 && !s.IsChecked() {
+		gap := s.whole.why
+		gap.Key = cmp.Or(gap.Key, RuleItem(s.Check.ID).String())
 		return gap
 	}
 	isDoubtful := func(f Finding) bool { return !f.IsCrash() } // a crash is a warning even then
@@ -104,14 +113,10 @@ func (s Summary) List(list *reports.Checklist, result *reports.Result) {
 		list.Check(item)
 	}
 	for _, name := range s.testedWith(func(t tally) bool { return t.notChecked > 0 }) {
-		t := s.tallies[name]
-		message := fmt.Sprintf("%d of %d inputs were not checked", t.notChecked, t.notChecked+t.checked)
-		if name != "" {
-			message += " for " + name
-		}
-		result.Add(InputsRule(), reports.Finding{
-			Key: s.Check.ID + " " + name, Item: item, Message: message + ": " + t.why.Reason, Change: t.why.Remedy,
-		})
+		result.Add(InputsRule(), s.tallies[name].note(item, s.Check.ID+" "+name, " for "+name))
+	}
+	if s.whole.notChecked > 0 {
+		result.Add(InputsRule(), s.whole.note(item, s.Check.ID, ""))
 	}
 }
 
@@ -151,14 +156,13 @@ func (s Summary) stateOfRule() reports.TestState {
 
 func (s Summary) stateFor(tested string) reports.TestState {
 	own, isCounted := s.tallies[tested]
-	_, hasNoName := s.tallies[""]
 	isDoubtful := len(s.Unconfirmed) > 0 && s.Gap().Reason != ""
 	switch {
 	case s.Lack.Reason != "", isDoubtful, isCounted && own.checked == 0:
 		return reports.TestNotChecked
 	case isCounted:
 		return ""
-	case hasNoName && len(s.tallies) == 1: // the check has one outcome for all
+	case len(s.tallies) == 0: // the check has one outcome for all
 		return s.stateOfRule()
 	}
 	return reports.TestNotApplicable

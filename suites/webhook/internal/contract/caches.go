@@ -46,7 +46,7 @@ func inNewNamespace(p *pass, samples []*check.Sample) check.Outcome {
 		original = own
 		step := s.Creation()
 		step.Body = edit.With(s.Object, name, "metadata", "namespace")
-		step.Setup = append(slices.Clone(s.Setup), edit.With(p.webhook.Namespace(own), name, "metadata", "name"))
+		step.Setup = append(slices.Clone(s.Setup), edit.With(p.webhook.Sampler.Namespace(own), name, "metadata", "name"))
 		steps = append(steps, step)
 	}
 	return beforeEvents(p, "namespace", "its namespace", steps)
@@ -78,7 +78,7 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 	if len(steps) == 0 {
 		return check.NotApplicable("no allowed sample needs a new object")
 	}
-	waits, release := p.webhook.Waits, p.webhook.Proxy.HoldEvents()
+	waits, release := p.webhook.Waits, p.webhook.Program.Proxy.HoldEvents()
 	defer waits.Clock.AfterFunc(waits.Caches, release).Stop() // some webhooks wait for their informers
 	var early []*check.Result
 	for _, step := range steps {
@@ -100,7 +100,7 @@ func beforeEvents(p *pass, id, needed string, steps []check.Step) check.Outcome 
 			return check.Failedf(r, "the webhook denies the object, but allows it a moment later: %s", r.Reason())
 		case len(changes) > 0:
 			return check.Failedf(r, "the object lacks a change that the webhook makes a moment later: %s",
-				r.Conceal(changes[0]))
+				changes[0])
 		}
 		return check.Passed(r)
 	})

@@ -146,7 +146,7 @@ func withoutTypicalCall(p *pass) check.Outcome {
 func resend(p *pass, c *check.Call) (*check.Call, string) {
 	uid := uuid.NewUUID()
 	review := bytes.Replace(c.Review, []byte(c.Request.UID), []byte(uid), 1)
-	sent := p.webhook.Post(p.Context(), c, review)
+	sent := p.webhook.Registration.Post(p.Context(), c, review)
 	if problem := sent.Problem(); problem != "" || sent.Response.UID == uid || c.Response.UID != c.Request.UID {
 		return sent, problem
 	}
@@ -184,9 +184,9 @@ func failedCall(p *pass, typical *check.Result, c *check.Call, sent directStep, 
 	w := p.webhook
 	r := &check.Result{
 		Step: check.Step{ID: sent.id, Title: sent.title, Body: typical.Body}, Calls: []*check.Call{c},
-		Output: w.Hide(output),
+		Output: output,
 	}
-	w.Recover(p.Context())
+	w.Registration.Recover(p.Context())
 	return check.Failedf(r, "%s", message)
 }
 
@@ -201,7 +201,7 @@ func burst(p *pass, c *check.Call) *check.Call {
 func answersInTime(p *pass) check.Outcome {
 	return forEachWebhook(p, func(r *check.Result) check.Outcome {
 		slowest := burst(p, r.Calls[0])
-		if p.webhook.Recover(p.Context()) {
+		if p.webhook.Registration.Recover(p.Context()) {
 			return check.NotCheckedf("concurrent reviews end the process")
 		}
 		if slowest.Took <= slowest.Webhook.Timeout()/2 {
@@ -216,7 +216,7 @@ func answersInTime(p *pass) check.Outcome {
 func sameUnderLoad(p *pass) check.Outcome {
 	const reviews = 256
 	return forEachWebhook(p, func(r *check.Result) check.Outcome {
-		originals, output := withOtherNames(p, r), p.webhook.Server.Follow()
+		originals, output := withOtherNames(p, r), p.webhook.Program.Follow()
 		sent, problems := make([]*check.Call, reviews), make([]string, reviews)
 		concurrently(p, reviews, func(i int) { sent[i], problems[i] = resend(p, originals[i%len(originals)]) })
 
@@ -232,22 +232,16 @@ func sameUnderLoad(p *pass) check.Outcome {
 					varying.Insert(original) // the load is not the cause, and contract.consistent reports that
 					continue
 				}
-				problem = describeDifference(r, c, original)
+				problem = fmt.Sprintf("the answer is {allowed: %t, changes: %s}, but alone it is {allowed: %t, changes: %s}",
+					c.Response.Allowed, c.Changes(), original.Response.Allowed, original.Changes())
 			}
 			if problem != "" {
 				return failedCall(p, r, c, directStep{"concurrent", "concurrent reviews"},
-					"with 64 concurrent reviews, "+p.webhook.Hide(problem), output())
+					"with 64 concurrent reviews, "+problem, output())
 			}
 		}
 		return outcome
 	})
-}
-
-func describeDifference(r *check.Result, concurrent, alone *check.Call) string {
-	if r.IsSecret() {
-		return "the answer is not the same as alone"
-	}
-	return fmt.Sprintf("the answer is {%s}, but alone it is {%s}", decisionOf(concurrent), decisionOf(alone))
 }
 
 // withOtherNames returns a typical call, and those for the same object with other names. With them, a
@@ -275,7 +269,7 @@ func toleratesUnknownFields(p *pass) check.Outcome {
 		for _, before := range []string{`{"`, `"request":{"`, `"object":{"`} {
 			body = bytes.Replace(body, []byte(before), []byte(before+field+`":"a field of a later version","`), 1)
 		}
-		switch sent := p.webhook.Post(p.Context(), c, body); {
+		switch sent := p.webhook.Registration.Post(p.Context(), c, body); {
 		case sent.Problem() != "":
 			return failedCall(p, r, sent, step, sent.Problem(), "")
 		case c.Response.Allowed && !sent.Response.Allowed:
@@ -291,7 +285,7 @@ func acceptsLargeReviews(p *pass) check.Outcome {
 	return forServer(p, func(r *check.Result) check.Outcome {
 		c := r.Calls[0]
 		review := slices.Concat(c.Review[:1], bytes.Repeat([]byte(" "), 3<<20), c.Review[1:])
-		sent := p.webhook.Post(p.Context(), c, review)
+		sent := p.webhook.Registration.Post(p.Context(), c, review)
 		sent.Review = c.Review
 		if sent.Problem() != "" || c.Response.Allowed && !sent.Response.Allowed {
 			return failedCall(p, r, sent, directStep{"large", "review of 3 MiB"},

@@ -79,13 +79,13 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 
 func starts(p *pass) check.Outcome {
 	w := p.webhook
-	switch failed := w.StartError; {
+	switch failed := w.Program.StartError; {
 	case failed == nil:
 		return startsAgain(p)
 	case failed.Forbidden != "":
 		return check.Failed(check.Finding{
 			Cause: "start", Message: "the webhook does not start: " + forbidden(p, failed.Forbidden),
-			Result: &check.Result{Output: w.Hide(failed.Output)}, IsCertain: true,
+			Result: &check.Result{Output: failed.Output}, IsCertain: true,
 		})
 	}
 	return check.NotChecked(w.Lacks(check.NeedWebhook))
@@ -95,18 +95,18 @@ func starts(p *pass) check.Outcome {
 func startsAgain(p *pass) check.Outcome {
 	w := p.webhook
 	if w.Lacks(check.NeedProcess).Reason == "" {
-		_ = w.RestartAsInCluster(p.Context()) // see RestartError
+		_ = w.Registration.RestartAsInCluster(p.Context()) // see RestartError
 	}
-	failed, hasRun := errors.AsType[*deploy.StartError](w.RestartError())
+	failed, hasRun := errors.AsType[*deploy.StartError](w.Program.RestartError())
 	if !hasRun { // any other obstacle is a gap of the checks that need the process
 		return check.Passed()
 	}
 	f := check.Finding{
-		Result: &check.Result{Output: w.Hide(failed.Output)}, IsCertain: true,
+		Result: &check.Result{Output: failed.Output}, IsCertain: true,
 		Cause: "second-start", Message: "the webhook starts only once",
 		Change: "Let the process start with what an earlier one left, such as objects on the API server.",
 	}
-	if w.Restart(p.Context()) == nil {
+	if w.Registration.Restart(p.Context()) == nil {
 		f.Cause, f.IsCertain = "own-requests", false
 		f.Message = "after a crash, the webhook cannot start again, because it matches its own requests"
 		f.Change = "Serve the webhook before you send requests that it matches, or exclude these requests."
@@ -125,7 +125,7 @@ func forbidden(p *pass, request string) string {
 
 func hasPermissions(p *pass) check.Outcome {
 	typicalCalls(p)
-	requests := p.webhook.Proxy.Requests()
+	requests := p.webhook.Program.Proxy.Requests()
 	if len(requests) == 0 {
 		return check.NotApplicable("the webhook sends no requests")
 	}
@@ -142,11 +142,11 @@ func hasPermissions(p *pass) check.Outcome {
 func hasGoodCertificate(p *pass) check.Outcome {
 	w := p.webhook
 	return check.Each(w.Manifests.AllWebhooks(), func(h *manifests.Webhook) check.Outcome {
-		certificate := w.Client(h).Certificate
+		certificate := w.Registration.Client(h).Certificate
 		if certificate == nil {
 			return noCertificate()
 		}
-		if w.IsOwn(certificate) {
+		if w.Program.IsOwn(certificate) {
 			return check.NotApplicable("the server uses the certificate that Gatehouse has made")
 		}
 		problems := []string{lint.ValidityProblem(certificate, w.Waits.Clock.Now()), lint.StrengthProblem(certificate)}
@@ -166,20 +166,20 @@ func noCertificate() check.Outcome { return check.NotCheckedf("the server presen
 func reloadsCertificate(p *pass) check.Outcome {
 	w := p.webhook
 	h := w.Manifests.AllWebhooks()[0]
-	client := w.Client(h)
+	client := w.Registration.Client(h)
 	switch {
 	case len(w.Manifests.Certificates) == 0 && !h.InjectsCABundle():
 		return check.NotApplicable("nothing in the manifests renews the certificate")
 	case client.Certificate == nil:
 		return noCertificate()
-	case !w.IsOwn(client.Certificate):
+	case !w.Program.IsOwn(client.Certificate):
 		return check.NotApplicable("the process makes its own certificate")
 	}
-	if err := w.RotateCertificate(p.Context()); err != nil {
+	if err := w.Program.RotateCertificate(p.Context()); err != nil {
 		return check.NotCheckedf("replace the certificate: %v", err)
 	}
 	servesNew := func() bool {
-		served, err := w.Server.Certificate(p.Context(), client.TLS.ServerName)
+		served, err := w.Program.Endpoint.Certificate(p.Context(), client.TLS.ServerName)
 		return err == nil && !served.Equal(client.Certificate)
 	}
 	if w.Waits.Until(p.Context(), w.Waits.Rotation, servesNew) {
@@ -198,23 +198,24 @@ func shutsDownGracefully(p *pass) check.Outcome {
 		return withoutTypicalCall(p)
 	}
 	ctx, c := p.Context(), typical[0].Calls[0]
-	w.Client(c.Webhook).Close()
-	connection, err := (&tls.Dialer{Config: w.Client(c.Webhook).TLS}).DialContext(ctx, "tcp", w.Server.Address)
+	w.Registration.Client(c.Webhook).Close()
+	connection, err := (&tls.Dialer{Config: w.Registration.Client(c.Webhook).TLS}).DialContext(ctx, "tcp",
+		w.Program.Endpoint.Address)
 	if err != nil {
 		return check.NotCheckedf("connect to the webhook: %v", err)
 	}
 	half := len(c.Review) / 2
 	fmt.Fprintf(connection, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"+
-		"Connection: close\r\n\r\n%s", c.Webhook.Path(), w.Server.Address, len(c.Review), c.Review[:half])
+		"Connection: close\r\n\r\n%s", c.Webhook.Path(), w.Program.Endpoint.Address, len(c.Review), c.Review[:half])
 	w.Waits.Sleep(ctx, w.Waits.Reaction) // so that the server reads the first half
-	_ = w.Server.Terminate()             // if the process has ended, the review gets no answer
-	w.Waits.Until(ctx, w.Waits.Shutdown, func() bool { return !w.Server.IsListening(ctx) })
+	_ = w.Program.Endpoint.Terminate()   // if the process has ended, the review gets no answer
+	w.Waits.Until(ctx, w.Waits.Shutdown, func() bool { return !w.Program.Endpoint.IsListening(ctx) })
 	w.Waits.Sleep(ctx, w.Waits.Reaction) // a server that is not graceful closes its connections now
 	_ = connection.SetDeadline(time.Now().Add(w.Waits.Answer))
 	_, _ = connection.Write(c.Review[half:]) // the answer shows an error
 	answer, err := http.ReadResponse(bufio.NewReader(connection), nil)
 	_ = connection.Close()
-	_ = w.Restart(ctx) // the next check reports a process that does not start again
+	_ = w.Registration.Restart(ctx) // the next check reports a process that does not start again
 	if err != nil || answer.StatusCode != http.StatusOK {
 		const message = "after SIGTERM, the server does not answer a review in progress"
 		return check.Failed(check.Finding{Webhook: c.Webhook, Message: message})

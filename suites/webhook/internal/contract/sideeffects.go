@@ -65,11 +65,11 @@ func findWrites(p *pass, mode check.Mode, when string) check.Outcome {
 		}
 		writes := writesDuring(r)
 		for i := 0; i < repetitions && len(writes) > 0; i++ {
-			w.WaitUntilIdle(p.Context())
-			requests := w.Proxy.Follow()
+			w.Program.WaitUntilIdle(p.Context())
+			requests := w.Program.Proxy.Follow()
 			w.Waits.Sleep(p.Context(), w.Waits.Interval)
 			between := writesIn(requests())
-			release := w.Proxy.HoldEvents() // so that controllers do not react to the stored object
+			release := w.Program.Proxy.HoldEvents() // so that controllers do not react to the stored object
 			during := writesDuring(p.Repeat(step))
 			release()
 			maps.DeleteFunc(writes, func(kind, _ string) bool { return during[kind] == "" || between[kind] != "" })

@@ -63,7 +63,7 @@ func idempotent(p *check.Pass) check.Outcome {
 	case second.Allowed():
 		changes := changedAgain(p, first, second)
 		return check.Join(check.Passed(first), check.Each(changes, func(c edit.Change) check.Outcome {
-			f := finding(changesAgain+": "+second.Conceal(c).String(), c.Path)
+			f := finding(changesAgain+": "+c.String(), c.Path)
 			f.Field = fieldOf(c)
 			f.Cause = ownResult + " " + f.Field
 			return check.Failed(f)

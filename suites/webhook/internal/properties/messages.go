@@ -106,17 +106,17 @@ func denialProblems(r *check.Result, c *check.Call) []check.Finding {
 	return nil
 }
 
-func warningProblems(r *check.Result, c *check.Call) []check.Finding {
+func warningProblems(_ *check.Result, c *check.Call) []check.Finding {
 	var found []check.Finding
-	for _, warning := range c.Response.Warnings {
-		switch length := utf8.RuneCountInString(warning); {
+	for i, warning := range c.Warnings() {
+		switch length := utf8.RuneCountInString(c.Response.Warnings[i]); {
 		case length > 256:
 			found = append(found, problem("length", "a warning has %d characters: API servers may cut it at 256", length))
 		case strings.ContainsFunc(warning, unicode.IsControl):
 			found = append(found,
-				problem("control", "API servers drop the warning %q: it has control characters", r.Hide(warning)))
+				problem("control", "API servers drop the warning %q: it has control characters", warning))
 		case strings.HasPrefix(strings.ToLower(strings.TrimSpace(warning)), "warning:"):
-			found = append(found, problem("prefix", `the warning %q begins with "Warning:"`, r.Hide(warning)))
+			found = append(found, problem("prefix", `the warning %q begins with "Warning:"`, warning))
 		}
 	}
 	return found

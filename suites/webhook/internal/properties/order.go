@@ -127,10 +127,10 @@ func sameInAnyOrder(p *check.Pass, before, after *check.Result) check.Outcome {
 		}
 		varying = append(varying, p.Diff(first.Mutated, second.Mutated)...)
 	}
-	changes := edit.Changes(p.SchemaOf(before.Body), before.Mutated, after.Mutated, varying)
+	changes := edit.Except(p.Diff(before.Mutated, after.Mutated), varying)
 	if len(changes) > 0 {
 		return check.Failedf(after, "the result differs if another webhook is called after this one, not before: %s",
-			after.Conceal(changes[0]))
+			changes[0])
 	}
 	return check.Passed(after)
 }

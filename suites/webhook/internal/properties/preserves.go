@@ -126,7 +126,7 @@ func preservesValues(p *check.Pass, r *check.Result) check.Outcome {
 		isCompleted := isText && strings.Contains(fmt.Sprint(change.New), before) // such as an image without a tag
 		if change.New != nil && !isCompleted {
 			f := check.Finding{Result: r, Cause: fmt.Sprint(r.Body["kind"], " ", change.Path.Field()),
-				Message: "the patch replaces a value of the user: " + r.Conceal(change).String(),
+				Message: "the patch replaces a value of the user: " + change.String(),
 				Field:   change.Path.Field().String()}
 			outcome = check.Join(outcome, check.Failed(f))
 		}

@@ -116,7 +116,7 @@ func conversionProblem(r *check.Result) (kind, message string) {
 			return "no answer", problem
 		}
 		var review apiextensionsv1.ConversionReview
-		_ = json.Unmarshal([]byte(c.Safe(c.Body)), &review) // otherwise, the API server says what is wrong
+		_ = json.Unmarshal([]byte(c.Evidence().Answer), &review) // otherwise, the API server says what is wrong
 		if answer := review.Response; answer != nil && answer.Result.Status == metav1.StatusFailure {
 			return "failure", "the conversion fails: " + answer.Result.Message
 		}
@@ -157,7 +157,7 @@ func roundTrip(p *check.Pass) check.Outcome {
 func lossFinding(back *check.Result, change edit.Change, movedTo edit.Path, other *edit.Schema) check.Finding {
 	field := change.Path.Field().String()
 	f := check.Finding{Result: back, Cause: field, Field: field}
-	f.Message = fmt.Sprintf("in the %s, %s", back.Title, back.Conceal(change))
+	f.Message = fmt.Sprintf("in the %s, %s", back.Title, change)
 	switch {
 	case movedTo != nil:
 		f.Level, f.Cause = reports.LevelNote, field+" moved"
@@ -200,7 +200,8 @@ func differences(p *check.Pass, original, converted object) (lost []edit.Change,
 			leaves = []edit.Path{nil}
 		}
 		for _, path := range leaves {
-			c := edit.Change{Path: change.Path.Child(path...), Old: path.Get(change.Old), New: path.Get(change.New)}
+			c := change
+			c.Path, c.Old, c.New = change.Path.Child(path...), path.Get(change.Old), path.Get(change.New)
 			switch {
 			case edit.IsZero([]any{c.Old, c.New}), c.Old == "":
 			case c.Old != nil:

@@ -93,7 +93,7 @@ func admits(sources ...check.Source) check.Func {
 func failedCondition(p *check.Pass, r *check.Result) *manifests.Webhook {
 	for _, h := range p.Surroundings().Webhooks {
 		for _, condition := range h.MatchConditions {
-			if r.Rejected() && strings.Contains(r.Message, "'"+condition.Expression+"'") {
+			if r.Rejected() && strings.Contains(r.RawMessage, "'"+condition.Expression+"'") {
 				return h
 			}
 		}

@@ -91,7 +91,8 @@ func (t *Table) caseOf(r request, expect any) string {
 	c := casetext.Context{Namespace: object{"metadata": object{"name": check.Namespace}}, FileOf: t.fileOf}
 	known := sets.New("", check.Namespace)
 	for _, o := range append([]object{r.Old, r.Body}, r.Setup...) {
-		namespace := edit.Without(t.webhook.Namespace(namespaceOf(o)), "metadata", "labels", corev1.LabelMetadataName)
+		namespace := edit.Without(t.webhook.Sampler.Namespace(namespaceOf(o)), "metadata", "labels",
+			corev1.LabelMetadataName)
 		isPlain := edit.IsZero(edit.Without(namespace, "metadata", "name")["metadata"]) // tables add these themselves
 		if !known.Has(namespaceOf(o)) && !isPlain {
 			c.Setup = append(c.Setup, namespace)
@@ -99,7 +100,7 @@ func (t *Table) caseOf(r request, expect any) string {
 		known.Insert(namespaceOf(o))
 	}
 	for _, o := range r.Setup {
-		c.Setup = append(c.Setup, t.webhook.AsSample(o))
+		c.Setup = append(c.Setup, t.webhook.Sampler.AsSample(o))
 	}
 	return c.Case(r.name, r.Step, expect)
 }
@@ -208,7 +209,7 @@ func expectation(ctx context.Context, server *undertest.Webhook, r request, a, b
 		return "skipped"
 	}
 	isStable := func(path edit.Path, value any) bool {
-		shown := a.Conceal(edit.Change{Path: path, New: value}).New
+		shown := server.Redactor.Field(a.Object, path, value)
 		return reflect.DeepEqual([]any{shown, path.Get(a.Object), path.Get(b.Object)}, []any{value, value, value})
 	}
 	if r.Version != "" { // controllers write the metadata and the status

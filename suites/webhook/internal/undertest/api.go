@@ -16,10 +16,10 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
-	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
@@ -50,14 +50,17 @@ func namespaceOf(object Object) string {
 
 // api is a client of the API server.
 type api struct {
+	target target.Target
+	// err is the first error of the environment.
+	err       error
 	client    *client.Client
 	resources map[schema.GroupVersionKind]*check.Resource
 	schemas   client.Schemas
 }
 
-func newAPI(config *rest.Config) (*api, error) {
-	c, err := client.New(config)
-	return &api{client: c}, err
+func newAPI(t target.Target) (*api, error) {
+	c, err := client.New(t.RESTConfig())
+	return &api{target: t, client: c}, err
 }
 
 // discover reads which resources the API server serves.
@@ -239,4 +242,37 @@ func (a *api) Resources() []*check.Resource {
 func (a *api) Read(ctx context.Context, object Object) (Object, error) {
 	answer := a.prepare(ctx, http.MethodGet, objectPath(a.ResourceOf(object), object), nil)
 	return answer.Fields(), answer.Err()
+}
+
+// Object is a Kubernetes object as decoded JSON.
+type Object = check.Object
+
+// waitUntilInEffect waits until all that was installed affects new requests.
+func (a *api) waitUntilInEffect(ctx context.Context) error {
+	var resources []schema.GroupResource
+	for _, name := range []string{
+		"mutatingwebhookconfigurations.admissionregistration.k8s.io",
+		"validatingwebhookconfigurations.admissionregistration.k8s.io",
+		"validatingadmissionpolicybindings.admissionregistration.k8s.io",
+		"customresourcedefinitions.apiextensions.k8s.io", "clusterrolebindings.rbac.authorization.k8s.io", "namespaces",
+	} {
+		resources = append(resources, schema.ParseGroupResource(name))
+	}
+	return a.target.WaitUntilEffective(ctx, resources...)
+}
+
+// inNamespace returns an object with a namespace, if its kind needs one.
+func (a *api) inNamespace(object Object, fallback string) Object {
+	if !a.ResourceOf(object).IsNamespaced {
+		return edit.Without(object, "metadata", "namespace")
+	}
+	namespace, _ := get(object, "metadata", "namespace").(string)
+	return edit.With(object, cmp.Or(namespace, fallback), "metadata", "namespace")
+}
+
+func get(object Object, path ...string) any { return edit.Path(path).Get(object) }
+
+func nameOf(object Object) string {
+	name, _ := get(object, "metadata", "name").(string)
+	return name
 }

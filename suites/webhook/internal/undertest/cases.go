@@ -28,6 +28,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
@@ -65,24 +66,24 @@ func (c CaseResult) Last() *check.Result {
 
 // RunCase runs a case. If it fails and the webhook may have a cache, it runs again with more time for that.
 func (w *Webhook) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult {
-	if gap := w.lacksServer(); gap.Reason != "" {
+	if gap := w.Program.lacksServer(); gap.Reason != "" {
 		result := runner.Describe(c)
 		result.Outcome, result.Cause, result.Reason = reports.NotRun, reports.CauseInterrupted, gap.Reason
 		return CaseResult{Case: result}
 	}
-	w.arrange(ctx, check.Step{})
-	run := &caseRun{Webhook: w, pause: w.Waits.Reaction}
+	w.storage.arrange(ctx, check.Step{})
+	run := &caseRun{webhook: w, pause: w.Waits.Reaction}
 	result := run.run(ctx, c)
-	if result.Outcome == reports.Fail && w.Proxy.IsUsed() && !run.hasCrashed && mayNeedCaches(c, result) {
+	if result.Outcome == reports.Fail && w.Program.Proxy.IsUsed() && !run.hasCrashed && mayNeedCaches(c, result) {
 		first := result.Failures[:1]
-		result = (&caseRun{Webhook: w, pause: w.Waits.Caches}).run(ctx, c)
+		result = (&caseRun{webhook: w, pause: w.Waits.Caches}).run(ctx, c)
 		if result.Outcome == reports.Pass {
 			result.Retries = first
 		}
 	}
 	for _, r := range result.Requests {
-		w.Requests++
-		w.countCalls(r)
+		w.counts.requests++
+		w.counts.countCalls(r)
 	}
 	return result
 }
@@ -96,7 +97,7 @@ func mayNeedCaches(c *format.LoadedCase, failed CaseResult) bool {
 
 // caseRun is one run of a case. It implements runner.Tested.
 type caseRun struct {
-	*Webhook
+	webhook    *Webhook
 	pause      time.Duration // for the caches
 	result     CaseResult
 	hasCrashed bool
@@ -105,34 +106,29 @@ type caseRun struct {
 }
 
 func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) CaseResult {
-	c.runner.Tested = c
-	c.runner.OnLeftovers = func(_ string, paths []string) { c.result.Namespace = path.Base(paths[len(paths)-1]) }
+	c.webhook.runner.Tested = c
+	c.webhook.runner.OnLeftovers = func(_ string, paths []string) { c.result.Namespace = path.Base(paths[len(paths)-1]) }
 	c.result.ID = loaded.ID
-	c.result.Case = runner.Run(ctx, c.runner, loaded)
-	c.forwarder.locked(func() { c.forwarder.isOff = false })
-	for i := range c.result.Failures { // the runner knows only the Secrets of the case
-		f := &c.result.Failures[i]
-		f.Message, f.Advice = c.Hide(f.Message), c.Hide(f.Advice)
-		f.Expected, f.Actual = c.Hide(f.Expected), c.Hide(f.Actual)
-		if f.Path == "expect" {
+	c.result.Case = runner.Run(ctx, c.webhook.runner, loaded)
+	c.webhook.Registration.forwarder.turnOn()
+	for i := range c.result.Failures {
+		if f := &c.result.Failures[i]; f.Path == "expect" {
 			f.Actual = "" // the message already says why the request failed
 		}
-	}
-	for i := range c.result.Transcript {
-		step := &c.result.Transcript[i]
-		step.Answer, step.Warnings = c.Hide(step.Answer), c.hider.HideEach(step.Warnings)
 	}
 	return c.result
 }
 
-func (c *caseRun) WaitForCaches(ctx context.Context) { c.waitForCaches(ctx, c.pause) }
+func (c *caseRun) Redactor() secrets.Redactor { return c.webhook.Redactor }
+
+func (c *caseRun) WaitForCaches(ctx context.Context) { c.webhook.sender.waitForCaches(ctx, c.pause) }
 
 func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Response, runner.Answers) {
-	r := &check.Result{Hider: c.hider}
-	r.Body = Object{"kind": request.Resource.Kind} // for IsSecret
+	r := &check.Result{}
+	r.Body = Object{"kind": request.Resource.Kind} // errors about a Secret are redacted
 	if request.IsSetup {
 		r.Without = check.ValidatingWebhooks
-		if c.Names(&check.Resource{Served: request.Resource}) {
+		if c.webhook.Names(&check.Resource{Served: request.Resource}) {
 			c.WaitForCaches(ctx)
 		}
 	}
@@ -147,7 +143,7 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 	if isPod {
 		c.addToken(ctx, &request)
 	}
-	got := c.record(ctx, r, &request.Request)
+	got := c.webhook.sender.record(ctx, r, &request.Request)
 	if isPod && r.Object["kind"] == "Pod" { // so that a table can expect the same of a policy
 		r.Object = generate.WithoutToken(r.Object)
 		got.Object = r.Object
@@ -155,7 +151,7 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 	if request.Stores && got.Code == http.StatusCreated && get(r.Object, "metadata", "resourceVersion") != nil {
 		c.created = append(c.created, r.Object)
 	}
-	answers := c.answersTo(r, got.AuditID)
+	answers := c.webhook.answersTo(r, got.AuditID)
 	c.hasCrashed = c.hasCrashed || answers.Problem != ""
 	if !request.IsSetup {
 		c.result.Requests = append(c.result.Requests, r)
@@ -169,7 +165,7 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 
 // remember keeps the object at a path for Undo, and reports whether it exists.
 func (c *caseRun) remember(ctx context.Context, path string) bool {
-	original := c.prepare(ctx, http.MethodGet, path, nil)
+	original := c.webhook.api.prepare(ctx, http.MethodGet, path, nil)
 	if original.Succeeded() {
 		c.originals = append(c.originals, original.Fields())
 	}
@@ -186,7 +182,7 @@ func (c *caseRun) addToken(ctx context.Context, request *runner.Request) {
 		return
 	}
 	// These patches can replace a list or an item that has the token.
-	stored := c.prepare(ctx, http.MethodGet, request.Object, nil).Fields()
+	stored := c.webhook.api.prepare(ctx, http.MethodGet, request.Object, nil).Fields()
 	data, _ := json.Marshal(generate.WithoutToken(stored))
 	switch types.PatchType(request.ContentType) {
 	case types.MergePatchType:
@@ -207,38 +203,39 @@ func (c *caseRun) addToken(ctx context.Context, request *runner.Request) {
 
 // Undo leaves the webhooks turned off, so that they cannot keep the namespace of the case.
 func (c *caseRun) Undo(ctx context.Context) (err error) {
-	isUnknown := func(object Object) bool { return c.ResourceOf(object) == nil } // it ends with its CRD
+	isUnknown := func(object Object) bool { return c.webhook.api.ResourceOf(object) == nil } // it ends with its CRD
 	for _, object := range slices.Backward(slices.DeleteFunc(c.created, isUnknown)) {
-		if c.ResourceOf(object).Group == admissionregistrationv1.GroupName {
-			c.registrations.ofCases = append(c.registrations.ofCases, nameOf(object))
+		if c.webhook.api.ResourceOf(object).Group == admissionregistrationv1.GroupName {
+			c.webhook.Registration.history.ofCases = append(c.webhook.Registration.history.ofCases, nameOf(object))
 		}
-		if slices.ContainsFunc(c.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) { // it may undo them
-			c.send(ctx, userOfCases(), http.MethodDelete, objectPath(c.ResourceOf(object), object), deleteNow())
+		if slices.ContainsFunc(c.webhook.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) { // it may undo them
+			c.webhook.api.send(ctx, userOfCases(), http.MethodDelete,
+				objectPath(c.webhook.api.ResourceOf(object), object), deleteNow())
 		}
-		err = errors.Join(err, c.remove(ctx, object))
+		err = errors.Join(err, c.webhook.api.remove(ctx, object))
 	}
-	c.forwarder.locked(func() { c.forwarder.isOff = true })
+	c.webhook.Registration.forwarder.turnOff()
 	for _, original := range slices.Backward(slices.DeleteFunc(c.originals, isUnknown)) {
-		err = errors.Join(err, c.restore(ctx, check.AsWritten(original)))
+		err = errors.Join(err, c.webhook.api.restore(ctx, check.AsWritten(original)))
 	}
 	return err
 }
 
 // restore takes back the changes of an object, or its deletion.
-func (c *caseRun) restore(ctx context.Context, original Object) error {
-	resource := c.ResourceOf(original)
-	current, err := c.Read(ctx, original)
+func (a *api) restore(ctx context.Context, original Object) error {
+	resource := a.ResourceOf(original)
+	current, err := a.Read(ctx, original)
 	if err == nil && get(current, "metadata", "deletionTimestamp") == nil {
 		path, patch := objectPath(resource, original), edit.MergePatch(check.AsWritten(current), original)
-		err = c.prepare(ctx, http.MethodPatch, path, patch).Err()
+		err = a.prepare(ctx, http.MethodPatch, path, patch).Err()
 		if _, hasOtherStatus := patch["status"]; hasOtherStatus && resource.Has("status") {
-			err = errors.Join(err, c.prepare(ctx, http.MethodPatch, path+"/status", patch).Err())
+			err = errors.Join(err, a.prepare(ctx, http.MethodPatch, path+"/status", patch).Err())
 		}
 		if err == nil {
 			return nil
 		}
 	}
-	return errors.Join(c.remove(ctx, original), c.install(ctx, original)) // no update takes some changes back
+	return errors.Join(a.remove(ctx, original), a.install(ctx, original)) // no update takes some changes back
 }
 
 // answersTo describes the calls of a request.
@@ -288,7 +285,7 @@ func titleOf(h *manifests.Webhook) string {
 func describeCall(r *check.Result, c *check.Call) string {
 	var changes []string
 	for _, change := range c.Changes() {
-		changes = append(changes, r.Conceal(change).String())
+		changes = append(changes, change.String())
 	}
 	text := "allowed"
 	switch {
@@ -305,8 +302,8 @@ func describeCall(r *check.Result, c *check.Call) string {
 	case changes != nil:
 		text = "changed: " + strings.Join(changes, ", ")
 	}
-	for _, warning := range c.Response.Warnings {
-		text += "; warning: " + r.Hide(warning)
+	for _, warning := range c.Warnings() {
+		text += "; warning: " + warning
 	}
 	return strings.Join(strings.Fields(text), " ")
 }
@@ -314,14 +311,14 @@ func describeCall(r *check.Result, c *check.Call) string {
 // whySkipped returns a colon and the reason why the API server has not called the webhook with an index, or ""
 // if it does not record that.
 func (w *Webhook) whySkipped(index int, auditID string) string {
-	recorder, records := w.target.(runner.DecisionRecorder)
+	recorder, records := w.api.target.(runner.DecisionRecorder)
 	if !records {
 		return ""
 	}
 	for _, record := range recorder.Decisions(auditID) {
 		for _, step := range record.Steps {
 			if step.Configuration == ownPrefix+forwardedName(index) && step.Outcome == decision.Skipped {
-				return ": " + w.Hide(step.Reason)
+				return ": " + w.Redactor.Text(step.Reason)
 			}
 		}
 	}

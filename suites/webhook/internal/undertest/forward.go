@@ -33,10 +33,10 @@ type forwarder struct {
 	server   *deploy.Endpoint
 	mux      *http.ServeMux
 	caBundle []byte
+	redactor secrets.Redactor
 
 	mu      sync.Mutex
 	clients map[*manifests.Webhook]*deploy.Client
-	hider   secrets.Hider
 	// conversionCAs has the caBundle that was last written for each conversion webhook.
 	conversionCAs map[*manifests.Webhook][]byte
 	isOff         bool          // all requests are allowed without a call
@@ -44,8 +44,8 @@ type forwarder struct {
 	user          check.User    // of the current step
 }
 
-func newForwarder(authority *certs.Authority, hider secrets.Hider) (f *forwarder, err error) {
-	f = &forwarder{mux: http.NewServeMux(), caBundle: authority.PEM(), hider: hider}
+func newForwarder(authority *certs.Authority, redactor secrets.Redactor) (f *forwarder, err error) {
+	f = &forwarder{mux: http.NewServeMux(), caBundle: authority.PEM(), redactor: redactor}
 	f.conversionCAs = map[*manifests.Webhook][]byte{}
 	f.server, err = deploy.Serve(f.mux, authority, nil)
 	return f, err
@@ -89,6 +89,11 @@ func (f *forwarder) locked(do func()) {
 	defer f.mu.Unlock()
 	do()
 }
+
+// turnOff lets the forwarder allow all requests without a call, until turnOn is called.
+func (f *forwarder) turnOff() { f.locked(func() { f.isOff = true }) }
+
+func (f *forwarder) turnOn() { f.locked(func() { f.isOff = false }) }
 
 // update changes the result of a step, unless the step has ended.
 func (f *forwarder) update(step *check.Result, change func()) {
@@ -171,11 +176,11 @@ func answerLimit(h *manifests.Webhook) time.Duration {
 
 // call sends a body to a webhook under test.
 func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, path string, body []byte) *check.Call {
-	c := &check.Call{Webhook: h, Review: body, Answer: deploy.Answer{Err: errors.New("the webhook is not ready yet")}}
+	c := &check.Call{Webhook: h, Review: body, Redactor: f.redactor}
+	c.Err = errors.New("the webhook is not ready yet")
 	if client := f.client(h); client != nil {
 		c.Answer = client.Do(ctx, path, body, answerLimit(h))
 	}
-	f.locked(func() { c.Hider = f.hider })
 	var answer admissionv1.AdmissionReview
 	if utiljson.Unmarshal(c.Body, &answer) == nil && answer.Response != nil { // case-sensitive, as API servers
 		c.Response = *answer.Response

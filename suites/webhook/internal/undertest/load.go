@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
@@ -13,13 +14,13 @@ import (
 )
 
 // Load reads the manifests, the samples and the tables that Config names.
-func (w *Webhook) Load(sandbox *source.Sandbox, stdin io.Reader) error {
-	objects, err := sandbox.Read(stdin, w.Config.ResolveEach(w.Config.Manifests)...)
+func (o *Options) Load(sandbox *source.Sandbox, stdin io.Reader) error {
+	objects, err := sandbox.Read(stdin, o.Config.ResolveEach(o.Config.Manifests)...)
 	if err != nil {
 		return err
 	}
 	var written []manifest.Object
-	for _, path := range w.Config.ResolveEach(w.Config.Samples) {
+	for _, path := range o.Config.ResolveEach(o.Config.Samples) {
 		found, err := sandbox.Read(nil, path)
 		if err != nil {
 			return err
@@ -29,31 +30,33 @@ func (w *Webhook) Load(sandbox *source.Sandbox, stdin io.Reader) error {
 		}
 		written = append(written, found...)
 	}
-	if len(w.Config.Tests) > 0 {
-		w.Tables, err = tables.Load(tables.Options{Bind: true, Sandbox: sandbox}, w.Config.ResolveEach(w.Config.Tests)...)
+	if len(o.Config.Tests) > 0 {
+		o.Tables, err = tables.Load(tables.Options{Bind: true, Sandbox: sandbox}, o.Config.ResolveEach(o.Config.Tests)...)
 		if err != nil {
 			return err
 		}
 	}
 	others := slices.Clone(written)
-	for _, table := range w.Tables.Tables {
+	for _, table := range o.Tables.Tables {
 		for _, m := range table.Manifests {
 			others = append(others, *m)
 		}
 	}
-	for _, o := range others { // the process may need all CRDs when it starts
-		if o.IsCRD() && !hasID(objects, o.ID()) {
-			objects = append(objects, o)
+	for _, object := range others { // the process may need all CRDs when it starts
+		if object.IsCRD() && !hasID(objects, object.ID()) {
+			objects = append(objects, object)
 		}
 	}
-	for _, o := range written {
-		if !o.IsCRD() {
-			w.Written = append(w.Written, &check.Sample{Object: o.Object, Source: check.Admitted, Position: o.Position})
+	for _, object := range written {
+		if !object.IsCRD() {
+			o.Written = append(o.Written, &check.Sample{
+				Object: object.Object, Source: check.Admitted, Position: object.Position,
+			})
 		}
 	}
-	w.omitFromTables(objects)
-	if w.Manifests, err = manifests.New(objects); err == nil && w.Config.Run != nil {
-		w.Manifests.ServerPort = w.Config.Run.Port
+	o.omitFromTables(objects)
+	if o.Manifests, err = manifests.New(objects); err == nil && o.Config.Run != nil {
+		o.Manifests.ServerPort = o.Config.Run.Port
 	}
 	return err
 }
@@ -63,12 +66,23 @@ func hasID(objects []manifest.Object, id manifest.ID) bool {
 }
 
 // omitFromTables removes the manifests of tables that are installed anyway, and all policies and webhooks.
-func (w *Webhook) omitFromTables(installed []manifest.Object) {
+func (o *Options) omitFromTables(installed []manifest.Object) {
 	isOmitted := func(m *manifest.Object) bool { return m.IsAdmissionConfiguration() || hasID(installed, m.ID()) }
-	for _, table := range w.Tables.Tables {
+	for _, table := range o.Tables.Tables {
 		table.Manifests = slices.DeleteFunc(slices.Clone(table.Manifests), isOmitted)
 	}
-	for _, c := range w.Tables.Cases {
+	for _, c := range o.Tables.Cases {
 		c.Manifests = slices.DeleteFunc(slices.Clone(c.Manifests), isOmitted)
 	}
+}
+
+// objects returns all objects that the author has written.
+func (o *Options) objects() (objects []Object) {
+	for _, object := range o.Manifests.Installed {
+		objects = append(objects, object.Object)
+	}
+	for _, c := range o.Tables.Cases {
+		objects = append(objects, runner.ObjectsOf(c)...)
+	}
+	return append(objects, objectsOf(o.Written)...)
 }

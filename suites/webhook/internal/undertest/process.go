@@ -26,55 +26,55 @@ import (
 // This file starts the webhook's process as a kubelet would start its container.
 
 // startProcess starts the command, with what the workload in the manifests gives its container.
-func (w *Webhook) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
-	kubeconfig, err := w.Proxy.Kubeconfig()
+func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
+	kubeconfig, err := p.Proxy.Kubeconfig()
 	if err != nil {
 		return nil, err
 	}
 	command := deploy.Command{
-		Run: *w.Config.Run, ConfigDir: w.Config.Dir, Kubeconfig: kubeconfig, APIServer: w.Proxy.Address(),
-		Authority: w.authority, ServerNames: w.Manifests.ServerNames(),
+		Run: *p.options.Config.Run, ConfigDir: p.options.Config.Dir, Kubeconfig: kubeconfig, APIServer: p.Proxy.Address(),
+		Authority: p.authority, ServerNames: p.options.Manifests.ServerNames(),
 	}
-	account := w.Manifests.WebhookAccount()
-	source := pod.Source{Token: []byte(w.token), CA: w.authority.PEM()}
+	account := p.options.Manifests.WebhookAccount()
+	source := pod.Source{Token: []byte(p.token), CA: p.authority.PEM()}
 	source.Data = func(ctx context.Context, kind, name string) (map[string][]byte, bool) {
-		return w.dataOf(ctx, kind, account.Namespace, name)
+		return p.api.dataOf(ctx, kind, account.Namespace, name)
 	}
 	command.Container.Mounts = []pod.Mount{pod.AccountMount(account.Namespace, source)}
-	if workload := w.Manifests.ServerWorkload(); workload != nil && len(workload.Template.Spec.Containers) > 0 {
-		if err := w.readContainer(ctx, workload, source); err != nil {
+	if workload := p.options.Manifests.ServerWorkload(); workload != nil && len(workload.Template.Spec.Containers) > 0 {
+		if err := p.readContainer(ctx, workload, source); err != nil {
 			return nil, err
 		}
-		command.Container, command.OnStart = w.Container, func(words []string) { w.CommandLine = words }
+		command.Container, command.OnStart = p.Container, func(words []string) { p.CommandLine = words }
 	}
 	server, err := deploy.Start(ctx, command)
 	if _, hasRun := errors.AsType[*deploy.StartError](err); err != nil && !hasRun && ctx.Err() == nil {
-		return nil, &reports.InputError{Err: fmt.Errorf("%s: %w", cmp.Or(w.Config.Path, "run"), err)}
+		return nil, &reports.InputError{Err: fmt.Errorf("%s: %w", cmp.Or(p.options.Config.Path, "run"), err)}
 	}
 	return server, err
 }
 
 // readContainer creates the pod that stands for the process and the Secrets that it lacks, and sets Container.
-func (w *Webhook) readContainer(ctx context.Context, workload *manifests.Workload, source pod.Source) error {
-	own := w.createPod(ctx, workload)
-	index, ports := w.Manifests.ServerContainer(workload)
+func (p *Program) readContainer(ctx context.Context, workload *manifests.Workload, source pod.Source) error {
+	own := p.createPod(ctx, workload)
+	index, ports := p.options.Manifests.ServerContainer(workload)
 	container := &workload.Template.Spec.Containers[index]
 	own.Spec.Volumes = workload.Template.Spec.Volumes // without those that admission has added
 	for _, secret := range pod.Secrets(own, container) {
 		data, exists := source.Data(ctx, pod.Secret, secret.Name)
-		isLeftToProcess := w.Manifests.MayWriteSecrets() && (exists || secret.IsOptional)
+		isLeftToProcess := p.options.Manifests.MayWriteSecrets() && (exists || secret.IsOptional)
 		if len(data) == 0 && !isLeftToProcess {
-			w.ownSecrets = append(w.ownSecrets, secret)
+			p.ownSecrets = append(p.ownSecrets, secret)
 		}
 	}
-	if err := w.writeOwnSecrets(ctx); err != nil {
+	if err := p.writeOwnSecrets(ctx); err != nil {
 		return err
 	}
-	w.Container = *pod.Read(ctx, own, container, ports, source)
-	for _, secret := range w.ownSecrets {
+	p.Container = *pod.Read(ctx, own, container, ports, source)
+	for _, secret := range p.ownSecrets {
 		isRequested := func(c manifests.Certificate) bool { return c.SecretName == secret.Name }
-		if !slices.ContainsFunc(w.Manifests.Certificates, isRequested) {
-			w.Container.Omitted = append(w.Container.Omitted, "Gatehouse has put a certificate into the Secret "+
+		if !slices.ContainsFunc(p.options.Manifests.Certificates, isRequested) {
+			p.Container.Omitted = append(p.Container.Omitted, "Gatehouse has put a certificate into the Secret "+
 				secret.Name+"; the manifests do not fill it, so in a cluster something else must")
 		}
 	}
@@ -83,18 +83,18 @@ func (w *Webhook) readContainer(ctx context.Context, workload *manifests.Workloa
 
 // createPod creates a running pod of a workload, with its ReplicaSet if it has one. Some operators read these.
 // It returns the pod also if the API server rejects it, which another check reports.
-func (w *Webhook) createPod(ctx context.Context, workload *manifests.Workload) *corev1.Pod {
+func (p *Program) createPod(ctx context.Context, workload *manifests.Workload) *corev1.Pod {
 	own := &corev1.Pod{ObjectMeta: *workload.Template.ObjectMeta.DeepCopy(), Spec: *workload.Template.Spec.DeepCopy()}
 	own.Name, own.Namespace = workload.Name, workload.Namespace
-	own.Spec.NodeName, own.Spec.ServiceAccountName = "gatehouse", w.Manifests.WebhookAccount().Name
-	owner, err := w.Read(ctx, w.inNamespace(workload.Object.Object, workload.Namespace))
+	own.Spec.NodeName, own.Spec.ServiceAccountName = "gatehouse", p.options.Manifests.WebhookAccount().Name
+	owner, err := p.api.Read(ctx, p.api.inNamespace(workload.Object.Object, workload.Namespace))
 	if err == nil && workload.Kind == "Deployment" {
 		spec := Object{"selector": get(owner, "spec", "selector"), "template": get(owner, "spec", "template")}
 		metadata := Object{
 			"name": own.Name + "-5d8f7c9b6", "namespace": own.Namespace, "ownerReferences": referencesTo(owner),
 		}
 		replicaSet := Object{"apiVersion": "apps/v1", "kind": "ReplicaSet", "metadata": metadata, "spec": spec}
-		created := w.create(ctx, replicaSet)
+		created := p.api.create(ctx, replicaSet)
 		owner, err = created.Fields(), created.Err()
 	}
 	if err != nil || workload.Kind == "Pod" {
@@ -107,7 +107,7 @@ func (w *Webhook) createPod(ctx context.Context, workload *manifests.Workload) *
 		Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}},
 	}
 	object, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(own) // no error for an API type
-	own.UID = (&unstructured.Unstructured{Object: w.create(ctx, object).Fields()}).GetUID()
+	own.UID = (&unstructured.Unstructured{Object: p.api.create(ctx, object).Fields()}).GetUID()
 	return own
 }
 
@@ -118,9 +118,9 @@ func referencesTo(owner Object) []metav1.OwnerReference {
 }
 
 // dataOf returns the content of a ConfigMap or a Secret, and whether it exists.
-func (w *Webhook) dataOf(ctx context.Context, kind, namespace, name string) (map[string][]byte, bool) {
+func (a *api) dataOf(ctx context.Context, kind, namespace, name string) (map[string][]byte, bool) {
 	path := fmt.Sprintf("/api/v1/namespaces/%s/%ss/%s", namespace, strings.ToLower(kind), url.PathEscape(name))
-	answer, data := w.prepare(ctx, http.MethodGet, path, nil), map[string][]byte{}
+	answer, data := a.prepare(ctx, http.MethodGet, path, nil), map[string][]byte{}
 	for _, field := range []string{"data", "binaryData"} {
 		entries, _ := answer.Fields()[field].(Object)
 		for key, value := range entries {
@@ -135,17 +135,18 @@ func (w *Webhook) dataOf(ctx context.Context, kind, namespace, name string) (map
 }
 
 // writeOwnSecrets writes a new certificate into the Secrets that cert-manager or a Job would fill.
-func (w *Webhook) writeOwnSecrets(ctx context.Context) error {
-	files, err := deploy.CertificateFiles(w.authority, w.Manifests.ServerNames())
-	for _, own := range w.ownSecrets {
+func (p *Program) writeOwnSecrets(ctx context.Context) error {
+	files, err := deploy.CertificateFiles(p.authority, p.options.Manifests.ServerNames())
+	for _, own := range p.ownSecrets {
 		data := maps.Clone(files)
 		for _, key := range own.Keys {
 			data[key] = files[certificateFile(key)]
 		}
-		metadata := Object{"name": own.Name, "namespace": w.Manifests.WebhookAccount().Namespace}
+		metadata := Object{"name": own.Name, "namespace": p.options.Manifests.WebhookAccount().Namespace}
 		secret := Object{"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data}
-		err = errors.Join(err, w.install(ctx, secret))
-		err = errors.Join(err, w.prepare(ctx, http.MethodPatch, objectPath(w.ResourceOf(secret), secret), secret).Err())
+		err = errors.Join(err, p.api.install(ctx, secret))
+		err = errors.Join(err, p.api.prepare(ctx, http.MethodPatch, objectPath(p.api.ResourceOf(secret), secret),
+			secret).Err())
 	}
 	return err
 }
@@ -163,8 +164,8 @@ func certificateFile(key string) string {
 }
 
 // RotateCertificate replaces the files of the certificate that Gatehouse has made.
-func (w *Webhook) RotateCertificate(ctx context.Context) error {
-	return errors.Join(w.Server.RotateCertificate(), w.writeOwnSecrets(ctx))
+func (p *Program) RotateCertificate(ctx context.Context) error {
+	return errors.Join(p.Endpoint.RotateCertificate(), p.writeOwnSecrets(ctx))
 }
 
 // StartError says why a process has not become ready.
@@ -202,10 +203,10 @@ func indent(text string) string {
 }
 
 // explainStart adds the rejected requests and the likely cause to the error of a process.
-func (w *Webhook) explainStart(failed *deploy.StartError) *StartError {
+func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 	const maxRefused = 8
 	e := &StartError{StartError: failed}
-	for _, request := range w.Proxy.Requests() {
+	for _, request := range p.Proxy.Requests() {
 		text := fmt.Sprintf("%s: %d %s", request, request.Code, http.StatusText(request.Code))
 		if request.Code >= http.StatusBadRequest && !slices.Contains(e.Refused, text) {
 			e.Refused = append(e.Refused, text)
@@ -220,38 +221,38 @@ func (w *Webhook) explainStart(failed *deploy.StartError) *StartError {
 		}
 	}
 	e.Refused = e.Refused[max(len(e.Refused)-maxRefused, 0):]
-	if cause := w.causeInSetup(failed.Output); cause != "" {
+	if cause := p.causeInSetup(failed.Output); cause != "" {
 		e.Forbidden, e.Cause = "", cause
 	}
 	if e.Forbidden == "" {
-		e.Differences = w.differencesFromPod()
+		e.Differences = p.differencesFromPod()
 	}
 	return e
 }
 
-func (w *Webhook) differencesFromPod() []string {
-	differences := slices.Clone(w.Container.Omitted)
-	hasVolume := slices.ContainsFunc(w.Container.Mounts, func(m pod.Mount) bool { return m.Path != pod.AccountDir })
-	if hasVolume && !w.Config.Run.ContainerPaths { // not every program names a missing file
+func (p *Program) differencesFromPod() []string {
+	differences := slices.Clone(p.Container.Omitted)
+	hasVolume := slices.ContainsFunc(p.Container.Mounts, func(m pod.Mount) bool { return m.Path != pod.AccountDir })
+	if hasVolume && !p.options.Config.Run.ContainerPaths { // not every program names a missing file
 		differences = append(differences, "its volumes have other paths, unless you add --container-paths")
 	}
-	if w.Container.Preparer != "" {
-		differences = append(differences, "if the init container "+w.Container.Preparer+" would make the "+
+	if p.Container.Preparer != "" {
+		differences = append(differences, "if the init container "+p.Container.Preparer+" would make the "+
 			"certificate, use ${certDir}/tls.crt and ${certDir}/tls.key in a flag or in run.env")
 	}
 	return differences
 }
 
 // causeInSetup returns how the way in which Gatehouse runs a process has kept it from starting, or "".
-func (w *Webhook) causeInSetup(output string) string {
-	if w.Config.Run.ContainerPaths {
+func (p *Program) causeInSetup(output string) string {
+	if p.options.Config.Run.ContainerPaths {
 		return ""
 	}
 	const lastLines = 5 // earlier ones may be about what the program can do without
 	lines := strings.Split(strings.TrimSpace(output), "\n")
 	end := strings.Join(lines[max(len(lines)-lastLines, 0):], "\n")
 	signs := []string{pod.AccountDir, "in-cluster", "KUBERNETES_SERVICE_HOST"}
-	for _, m := range w.Container.Mounts {
+	for _, m := range p.Container.Mounts {
 		signs = append(signs, " "+m.Path, `"`+m.Path, "'"+m.Path)
 	}
 	if slices.ContainsFunc(signs, func(sign string) bool { return strings.Contains(end, sign) }) {

@@ -3,25 +3,15 @@ package undertest
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"net/http"
 	"path"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
-	"sync"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
-	"k8s.io/apimachinery/pkg/watch"
-	"k8s.io/client-go/dynamic"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -35,6 +25,8 @@ import (
 type counts struct {
 	calls, answers map[*manifests.Webhook]int
 	decisions      map[*manifests.Webhook]reports.Decisions
+	// requests is the number of steps that were made.
+	requests int
 	// ofChecks is the number of all calls, without those for cases.
 	ofChecks int
 	// resources has the calls of each webhook by resource, whose name may have a subresource.
@@ -43,8 +35,8 @@ type counts struct {
 	samples map[*check.Sample]int
 }
 
-func newCounts() counts {
-	return counts{
+func newCounts() *counts {
+	return &counts{
 		calls: map[*manifests.Webhook]int{}, answers: map[*manifests.Webhook]int{},
 		decisions: map[*manifests.Webhook]reports.Decisions{},
 		resources: map[*manifests.Webhook]map[schema.GroupResource]int{}, samples: map[*check.Sample]int{},
@@ -57,26 +49,26 @@ func (w *Webhook) Count(r *check.Result, in check.Input) {
 		w.counts.samples[cmp.Or(in.Sample.Workload, in.Sample)]++
 	}
 	w.counts.ofChecks += len(r.Calls)
-	w.countCalls(r)
+	w.counts.countCalls(r)
 }
 
-func (w *Webhook) countCalls(r *check.Result) {
+func (n *counts) countCalls(r *check.Result) {
 	for _, c := range r.Calls {
-		w.counts.calls[c.Webhook]++
+		n.calls[c.Webhook]++
 		if c != r.Broken && c.Problem() == "" {
-			w.counts.answers[c.Webhook]++
-			w.counts.addDecision(c, r)
+			n.answers[c.Webhook]++
+			n.addDecision(c, r)
 		}
-		if w.counts.resources[c.Webhook] == nil {
-			w.counts.resources[c.Webhook] = map[schema.GroupResource]int{}
+		if n.resources[c.Webhook] == nil {
+			n.resources[c.Webhook] = map[schema.GroupResource]int{}
 		}
 		name := path.Join(c.Request.Resource.Resource, c.Request.SubResource)
-		w.counts.resources[c.Webhook][schema.GroupResource{Group: c.Request.Resource.Group, Resource: name}]++
+		n.resources[c.Webhook][schema.GroupResource{Group: c.Request.Resource.Group, Resource: name}]++
 	}
 }
 
 // addDecision counts a valid answer.
-func (n counts) addDecision(c *check.Call, r *check.Result) {
+func (n *counts) addDecision(c *check.Call, r *check.Result) {
 	d := n.decisions[c.Webhook]
 	switch {
 	case c.Webhook.IsConversion && r.Code < http.StatusInternalServerError:
@@ -109,7 +101,7 @@ func (w *Webhook) Decisions() (all []reports.Decisions) {
 func (w *Webhook) Reached(h *manifests.Webhook) bool { return w.counts.calls[h] > 0 }
 
 // hasAnswered reports whether a webhook has given a valid answer.
-func (w *Webhook) hasAnswered(h *manifests.Webhook) bool { return w.counts.answers[h] > 0 }
+func (n *counts) hasAnswered(h *manifests.Webhook) bool { return n.answers[h] > 0 }
 
 // ListSamples puts the author's samples on a list, and checks those that have reached a webhook.
 func (w *Webhook) ListSamples(list *reports.Checklist) {
@@ -148,9 +140,9 @@ func (w *Webhook) SampleTests() (tests []reports.Test) {
 // decided a request. Unless only cases have run, it also lists the resources that their rules name. It
 // returns the resources that the API server does not serve.
 func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (unserved []reports.Item, err error) {
-	registered, err := w.registeredWebhooks(ctx)
+	registered, err := w.Registration.registeredWebhooks(ctx)
 	for _, h := range w.Manifests.AllWebhooks() {
-		item, id := check.WebhookItem(h), registration{h.Configuration, h.Name, h.Mutating}
+		item, id := check.WebhookItem(h), webhookID{h.Configuration, h.Name, h.Mutating}
 		rules := slices.Concat(h.Rules, registered[id])
 		delete(registered, id)
 		list.Add(item, reports.Gap{
@@ -171,7 +163,7 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 			continue
 		}
 		list.Check(item)
-		if d := w.counts.decisions[h]; d.Changed+d.Denied+d.Warned+d.Converted == 0 && w.hasAnswered(h) {
+		if d := w.counts.decisions[h]; d.Changed+d.Denied+d.Warned+d.Converted == 0 && w.counts.hasAnswered(h) {
 			list.Skip(item, reports.Gap{
 				Key: "undecided " + item.String(), Reason: "the webhook has never denied, changed, converted or warned",
 				Remedy: "Add a case in which it does (--tests). If it is only a stub, accept the gap in a baseline.",
@@ -181,7 +173,7 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 			unserved = append(unserved, w.listResources(list, h, rules)...)
 		}
 	}
-	for _, id := range slices.SortedFunc(maps.Keys(registered), registration.compare) {
+	for _, id := range slices.SortedFunc(maps.Keys(registered), webhookID.compare) {
 		late := &manifests.Webhook{Mutating: id.isMutating, Position: manifest.Position{File: w.Config.Path}}
 		late.Name = id.name
 		list.Skip(check.WebhookItem(late), reports.Gap{
@@ -209,7 +201,7 @@ func (w *Webhook) listResources(list *reports.Checklist, h *manifests.Webhook, r
 		switch {
 		case item.Requests > 0:
 			list.Check(item)
-		case strings.Contains(named.String(), "*") || w.serves(named):
+		case strings.Contains(named.String(), "*") || w.api.serves(named):
 			list.Add(item, reports.Gap{
 				Reason: "no request for the resource reaches the webhook",
 				Remedy: "Add a case or a sample of this kind that the webhook selects.",
@@ -238,115 +230,9 @@ func resourcesIn(rules []rule) (resources []schema.GroupResource) {
 }
 
 // serves reports whether the API server serves a resource, whose name may have a subresource.
-func (w *Webhook) serves(named schema.GroupResource) bool {
+func (a *api) serves(named schema.GroupResource) bool {
 	name, subresource, _ := strings.Cut(named.Resource, "/")
-	return slices.ContainsFunc(w.Resources(), func(r *check.Resource) bool {
+	return slices.ContainsFunc(a.Resources(), func(r *check.Resource) bool {
 		return r.Group == named.Group && r.Resource == name && (subresource == "" || r.Has(subresource))
 	})
-}
-
-// registration identifies a webhook on the API server.
-type registration struct {
-	configuration, name string
-	isMutating          bool
-}
-
-func (a registration) compare(b registration) int { return cmp.Compare(fmt.Sprint(a), fmt.Sprint(b)) }
-
-// registrations has all rules that webhooks on the API server have had, except those of the check.
-type registrations struct {
-	client dynamic.Interface
-	mu     sync.Mutex
-	rules  map[registration][]rule
-	// ofCases are the names of the configurations that cases have created.
-	ofCases []string
-}
-
-// count returns the number of webhooks and rules so far.
-func (r *registrations) count() (n int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, rules := range r.rules {
-		n += 1 + len(rules)
-	}
-	return n
-}
-
-func configurationResources() []schema.GroupVersionResource {
-	version := admissionregistrationv1.SchemeGroupVersion
-	return []schema.GroupVersionResource{
-		version.WithResource("mutatingwebhookconfigurations"), version.WithResource("validatingwebhookconfigurations"),
-	}
-}
-
-// watchRegistrations records the webhooks on the API server until Close is called. A process may remove a
-// configuration again.
-func (w *Webhook) watchRegistrations(ctx context.Context) error {
-	client, err := dynamic.NewForConfig(w.target.RESTConfig())
-	if err != nil {
-		return err
-	}
-	w.registrations = &registrations{client: client, rules: map[registration][]rule{}}
-	for _, resource := range configurationResources() {
-		watcher, err := client.Resource(resource).Watch(ctx, metav1.ListOptions{})
-		if err != nil {
-			return fmt.Errorf("watch %s: %w", resource.Resource, err)
-		}
-		var reading sync.WaitGroup
-		reading.Go(func() {
-			defer utilruntime.HandleCrash()
-			for event := range watcher.ResultChan() {
-				if event.Type != watch.Error {
-					_ = w.registrations.add(event.Object) // the list at the end has the same error
-				}
-			}
-		})
-		w.cleanups = append(w.cleanups, func() error {
-			watcher.Stop()
-			reading.Wait()
-			return nil
-		})
-	}
-	return nil
-}
-
-func (r *registrations) add(object runtime.Object) error {
-	var stored admissionregistrationv1.MutatingWebhookConfiguration
-	fields := object.(*unstructured.Unstructured).Object
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &stored); err != nil || isOwn(stored.Name) {
-		return err
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, h := range stored.Webhooks {
-		id := registration{stored.Name, h.Name, stored.Kind == "MutatingWebhookConfiguration"}
-		known := r.rules[id]
-		for _, added := range h.Rules {
-			if !slices.ContainsFunc(known, func(other rule) bool { return reflect.DeepEqual(added, other) }) {
-				known = append(known, added)
-			}
-		}
-		r.rules[id] = known
-	}
-	return nil
-}
-
-// registeredWebhooks returns the rules of all webhooks that the API server has had until now.
-func (w *Webhook) registeredWebhooks(ctx context.Context) (map[registration][]rule, error) {
-	r := w.registrations
-	if r == nil {
-		return nil, nil
-	}
-	var errs []error
-	for _, resource := range configurationResources() { // the watch may lag behind
-		list, err := r.client.Resource(resource).List(ctx, metav1.ListOptions{})
-		if err == nil {
-			err = list.EachListItem(r.add)
-		}
-		errs = append(errs, err)
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	maps.DeleteFunc(r.rules, func(id registration, _ []rule) bool { return slices.Contains(r.ofCases, id.configuration) })
-	return maps.Clone(r.rules), errors.Join(errs...)
 }

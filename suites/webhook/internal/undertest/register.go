@@ -19,8 +19,23 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 )
 
-// This file manages two sets of webhook configurations. Those of the manifests exist for the webhook's
-// process, which may change them, and get no request. Those of the check lead to the forwarder.
+// Registration lets the API server call a program through the forwarder. It manages two sets of webhook
+// configurations. Those of the manifests exist for the webhook's process, which may change them, and get no
+// request. Those of the check lead to the forwarder.
+type Registration struct {
+	// Unregistered says why the API server has rejected some webhooks, or is nil. A check reports that too.
+	Unregistered error
+
+	options   *Options
+	api       *api
+	program   *Program
+	forwarder *forwarder
+	history   *history
+
+	registered   []Object // the configurations of the check
+	isRegistered bool
+	isIsolated   bool // the API server skips all webhooks but those of the check
+}
 
 type (
 	entry     = admissionregistrationv1.MutatingWebhook // validating webhooks have a part of its fields
@@ -64,11 +79,11 @@ func accepted(h *manifests.Webhook) entry {
 }
 
 // installConfigurations creates the configurations of the manifests, turned off.
-func (w *Webhook) installConfigurations(ctx context.Context) {
-	for _, written := range w.Manifests.Configurations {
+func (r *Registration) installConfigurations(ctx context.Context) {
+	for _, written := range r.options.Manifests.Configurations {
 		isMutating := written.GetKind() == "MutatingWebhookConfiguration"
 		var entries []entry
-		for _, h := range w.Manifests.Webhooks {
+		for _, h := range r.options.Manifests.Webhooks {
 			if h.Configuration == written.GetName() && h.Mutating == isMutating {
 				entries = append(entries, accepted(h))
 				entries[len(entries)-1].MatchConditions = never()
@@ -76,32 +91,38 @@ func (w *Webhook) installConfigurations(ctx context.Context) {
 		}
 		configuration := newConfiguration(written.GetName(), isMutating, entries...)
 		configuration["metadata"] = written.Object["metadata"]
-		w.create(ctx, configuration) // a check reports configurations that the API server rejects
+		r.api.create(ctx, configuration) // a check reports configurations that the API server rejects
 	}
 }
 
+// activate registers the webhooks of the running program.
+func (r *Registration) activate(ctx context.Context) error {
+	return inOrder(ctx, r.waitForWebhooks, r.connect, r.register)
+}
+
 // waitForWebhooks waits until there is a webhook to check, and until the process has registered all of its own.
-func (w *Webhook) waitForWebhooks(ctx context.Context) error {
-	w.WaitUntilIdle(ctx)
-	limit := w.Waits.Quiet
-	if w.Config.Run != nil {
-		limit = w.Config.Run.ReadyTimeout()
+func (r *Registration) waitForWebhooks(ctx context.Context) error {
+	r.program.WaitUntilIdle(ctx)
+	limit := r.options.Waits.Quiet
+	if r.options.Config.Run != nil {
+		limit = r.options.Config.Run.ReadyTimeout()
 	}
-	known, changedAt := w.registrations.count(), w.Waits.Clock.Now()
+	known, changedAt := r.history.count(), r.options.Waits.Clock.Now()
 	var err error
 	isComplete := func() bool {
-		if _, err = w.adoptConfigurations(ctx); err != nil {
+		if _, err = r.adoptConfigurations(ctx); err != nil {
 			return true
 		}
-		if count := w.registrations.count(); count != known {
-			known, changedAt = count, w.Waits.Clock.Now()
+		if count := r.history.count(); count != known {
+			known, changedAt = count, r.options.Waits.Clock.Now()
 		}
 		isAdopted := func(h *manifests.Webhook) bool { return h.IsAdopted }
-		registersItself := slices.ContainsFunc(w.Manifests.Webhooks, isAdopted)
-		return len(w.Manifests.AllWebhooks()) > 0 && (!registersItself || w.Waits.Clock.Since(changedAt) > w.Waits.Quiet)
+		registersItself := slices.ContainsFunc(r.options.Manifests.Webhooks, isAdopted)
+		return len(r.options.Manifests.AllWebhooks()) > 0 &&
+			(!registersItself || r.options.Waits.Clock.Since(changedAt) > r.options.Waits.Quiet)
 	}
-	w.Waits.Until(ctx, limit, isComplete)
-	if err := cmp.Or(err, ctx.Err()); err != nil || len(w.Manifests.AllWebhooks()) > 0 {
+	r.options.Waits.Until(ctx, limit, isComplete)
+	if err := cmp.Or(err, ctx.Err()); err != nil || len(r.options.Manifests.AllWebhooks()) > 0 {
 		return err
 	}
 	return &reports.InputError{Err: fmt.Errorf("found no webhook in the manifests, and the process has registered none "+
@@ -110,29 +131,29 @@ func (w *Webhook) waitForWebhooks(ctx context.Context) error {
 
 // registerLate registers the webhooks that the process has added since the last call of register. It reports
 // whether there are any.
-func (w *Webhook) registerLate(ctx context.Context) (bool, error) {
-	registered, err := w.registeredWebhooks(ctx)
-	for _, h := range w.Manifests.Webhooks {
-		delete(registered, registration{h.Configuration, h.Name, h.Mutating})
+func (r *Registration) registerLate(ctx context.Context) (bool, error) {
+	registered, err := r.registeredWebhooks(ctx)
+	for _, h := range r.options.Manifests.Webhooks {
+		delete(registered, webhookID{h.Configuration, h.Name, h.Mutating})
 	}
-	if len(registered) == 0 || err != nil || w.restartError != nil {
+	if len(registered) == 0 || err != nil || r.program.restartError != nil {
 		return false, err
 	}
-	before := len(w.Manifests.Webhooks)
-	w.isRegistered = false
-	err = inOrder(ctx, w.waitForWebhooks, w.connect, w.register, w.rediscover, w.prepareSamples)
-	return len(w.Manifests.Webhooks) > before, err
+	before := len(r.options.Manifests.Webhooks)
+	r.isRegistered = false
+	err = errors.Join(r.activate(ctx), r.api.rediscover(ctx, r.options.Manifests.CRDs))
+	return len(r.options.Manifests.Webhooks) > before, err
 }
 
 // adoptConfigurations takes over what the webhook's process has written into configurations: paths,
 // rules of webhooks that had none, and new webhooks. It turns the configurations off again if the API server
 // would call them, and returns the caBundle of each webhook.
-func (w *Webhook) adoptConfigurations(ctx context.Context) (map[*manifests.Webhook][]byte, error) {
+func (r *Registration) adoptConfigurations(ctx context.Context) (map[*manifests.Webhook][]byte, error) {
 	caBundles := map[*manifests.Webhook][]byte{}
 	for _, isMutating := range []bool{true, false} {
 		empty := newConfiguration("", isMutating)
-		resource := w.ResourceOf(empty)
-		list := w.prepare(ctx, http.MethodGet, collectionPath(resource, empty), nil)
+		resource := r.api.ResourceOf(empty)
+		list := r.api.prepare(ctx, http.MethodGet, collectionPath(resource, empty), nil)
 		if list.Err() != nil {
 			return nil, fmt.Errorf("list %s: %w", resource.Resource, list.Err())
 		}
@@ -143,25 +164,25 @@ func (w *Webhook) adoptConfigurations(ctx context.Context) (map[*manifests.Webho
 				continue
 			}
 			object["apiVersion"], object["kind"] = empty["apiVersion"], empty["kind"]
-			if err := w.adopt(ctx, object, isMutating, caBundles); err != nil {
+			if err := r.adopt(ctx, object, isMutating, caBundles); err != nil {
 				return nil, err
 			}
 		}
 	}
 	var all []byte // a process with its own certificate uses it for conversions too
-	for _, h := range w.Manifests.AllWebhooks() {
+	for _, h := range r.options.Manifests.AllWebhooks() {
 		if h.IsConversion || !strings.Contains(string(caBundles[h]), "BEGIN CERTIFICATE") {
 			caBundles[h] = h.ClientConfig.CABundle
 		}
 		all = slices.Concat(all, []byte("\n"), caBundles[h])
 		if h.IsConversion {
-			caBundles[h] = slices.Concat(all, []byte("\n"), w.forwarder.writtenCA(h))
+			caBundles[h] = slices.Concat(all, []byte("\n"), r.forwarder.writtenCA(h))
 		}
 	}
 	return caBundles, nil
 }
 
-func (w *Webhook) adopt(
+func (r *Registration) adopt(
 	ctx context.Context, object Object, isMutating bool, caBundles map[*manifests.Webhook][]byte,
 ) error {
 	var stored admissionregistrationv1.MutatingWebhookConfiguration
@@ -169,8 +190,8 @@ func (w *Webhook) adopt(
 		return err
 	}
 	isInStored := func(h *manifests.Webhook) bool { return h.Configuration == stored.Name && h.Mutating == isMutating }
-	if !w.isRegistered {
-		if err := w.addUnknown(object, stored); err != nil {
+	if !r.isRegistered {
+		if err := r.addUnknown(object, stored); err != nil {
 			return err
 		}
 	}
@@ -178,12 +199,12 @@ func (w *Webhook) adopt(
 	for i, entry := range stored.Webhooks {
 		isOn = isOn || !reflect.DeepEqual(entry.MatchConditions, never())
 		stored.Webhooks[i].MatchConditions = never()
-		for _, h := range w.Manifests.Webhooks {
+		for _, h := range r.options.Manifests.Webhooks {
 			if !isInStored(h) || h.Name != entry.Name {
 				continue
 			}
 			caBundles[h] = entry.ClientConfig.CABundle
-			if w.isRegistered {
+			if r.isRegistered {
 				continue
 			}
 			h.ClientConfig = entry.ClientConfig
@@ -193,16 +214,17 @@ func (w *Webhook) adopt(
 			}
 		}
 	}
-	if !isOn || w.isIsolated {
+	if !isOn || r.isIsolated {
 		return nil
 	}
-	return w.prepare(ctx, http.MethodPatch, objectPath(w.ResourceOf(object), object), Object{"webhooks": stored.Webhooks}).Err()
+	return r.api.prepare(ctx, http.MethodPatch, objectPath(r.api.ResourceOf(object), object),
+		Object{"webhooks": stored.Webhooks}).Err()
 }
 
 // addUnknown adds the webhooks of a stored configuration that the manifests lack.
-func (w *Webhook) addUnknown(object Object, stored admissionregistrationv1.MutatingWebhookConfiguration) error {
+func (r *Registration) addUnknown(object Object, stored admissionregistrationv1.MutatingWebhookConfiguration) error {
 	written := manifest.Object{Unstructured: &unstructured.Unstructured{Object: object}}
-	written.File = w.Config.Path
+	written.File = r.options.Config.Path
 	parsed, err := manifests.New([]manifest.Object{written})
 	if err != nil {
 		return err
@@ -211,9 +233,9 @@ func (w *Webhook) addUnknown(object Object, stored admissionregistrationv1.Mutat
 		isSame := func(h *manifests.Webhook) bool {
 			return h.Configuration == stored.Name && h.Mutating == added.Mutating && h.Name == added.Name
 		}
-		if !slices.ContainsFunc(w.Manifests.Webhooks, isSame) {
+		if !slices.ContainsFunc(r.options.Manifests.Webhooks, isSame) {
 			added.IsAdopted = true
-			w.Manifests.AddWebhook(added)
+			r.options.Manifests.AddWebhook(added)
 		}
 	}
 	return nil
@@ -221,12 +243,13 @@ func (w *Webhook) addUnknown(object Object, stored admissionregistrationv1.Mutat
 
 // holdConversions lets the conversion webhooks of all CRDs lead to the forwarder, whatever is written there.
 // Some operators keep writing their own issuer into their CRDs.
-func (w *Webhook) holdConversions(ctx context.Context) error {
-	if len(w.Manifests.Conversions) == 0 {
+func (r *Registration) holdConversions(ctx context.Context) error {
+	if len(r.options.Manifests.Conversions) == 0 {
 		return nil
 	}
 	holder := entry{
-		Name: "conversions.gatehouse.example.com", ClientConfig: w.forwarder.redirectConversions(w.Manifests.Conversions),
+		Name:                    "conversions.gatehouse.example.com",
+		ClientConfig:            r.forwarder.redirectConversions(r.options.Manifests.Conversions),
 		AdmissionReviewVersions: []string{"v1"}, SideEffects: new(admissionregistrationv1.SideEffectClassNone),
 		Rules: []admissionregistrationv1.RuleWithOperations{{
 			Operations: []admissionregistrationv1.OperationType{"CREATE", "UPDATE"},
@@ -236,14 +259,14 @@ func (w *Webhook) holdConversions(ctx context.Context) error {
 			},
 		}},
 	}
-	created := w.create(ctx, newConfiguration(ownPrefix+"conversions", true, holder))
-	return errors.Join(created.Err(), w.waitUntilInEffect(ctx))
+	created := r.api.create(ctx, newConfiguration(ownPrefix+"conversions", true, holder))
+	return errors.Join(created.Err(), r.api.waitUntilInEffect(ctx))
 }
 
 // register creates the configurations of the check. The webhooks get failurePolicy Fail and the
 // longest timeout, so that no fault is hidden.
-func (w *Webhook) register(ctx context.Context) error {
-	w.isRegistered = true
+func (r *Registration) register(ctx context.Context) error {
+	r.isRegistered = true
 	create := func(name string, isMutating bool, webhook entry) error {
 		webhook.FailurePolicy, webhook.TimeoutSeconds = new(admissionregistrationv1.Fail), new(int32(30))
 		webhook.MatchConditions = append(webhook.MatchConditions, condition{
@@ -252,25 +275,25 @@ func (w *Webhook) register(ctx context.Context) error {
 				"!(has(request.name) && request.name.startsWith(%q))", setupUser().Username, probePrefix),
 		})
 		configuration := newConfiguration(ownPrefix+name, isMutating, webhook)
-		w.registered = append(w.registered, configuration)
-		return w.create(ctx, configuration).Err()
+		r.registered = append(r.registered, configuration)
+		return r.api.create(ctx, configuration).Err()
 	}
-	for _, earlier := range w.registered {
-		w.prepare(ctx, http.MethodDelete, objectPath(w.ResourceOf(earlier), earlier), nil)
+	for _, earlier := range r.registered {
+		r.api.prepare(ctx, http.MethodDelete, objectPath(r.api.ResourceOf(earlier), earlier), nil)
 	}
-	w.registered = nil
-	for i, h := range w.Manifests.Webhooks { // API servers sort configurations by name
-		if w.Config.Run != nil && w.Manifests.IsServedElsewhere(h) { // ListWebhooks says so
+	r.registered = nil
+	for i, h := range r.options.Manifests.Webhooks { // API servers sort configurations by name
+		if r.options.Config.Run != nil && r.options.Manifests.IsServedElsewhere(h) { // ListWebhooks says so
 			continue
 		}
 		webhook := accepted(h)
-		webhook.ClientConfig = w.forwarder.forward(h)
+		webhook.ClientConfig = r.forwarder.forward(h)
 		if err := create(forwardedName(i), h.Mutating, webhook); err != nil {
-			w.Unregistered = errors.Join(w.Unregistered, fmt.Errorf("%s: the webhook %s: %w", h.Position, h, err))
+			r.Unregistered = errors.Join(r.Unregistered, fmt.Errorf("%s: the webhook %s: %w", h.Position, h, err))
 		}
 	}
 	peer := entry{
-		Name: "peer.gatehouse.example.com", ClientConfig: w.forwarder.peer(false), AdmissionReviewVersions: []string{"v1"},
+		Name: "peer.gatehouse.example.com", ClientConfig: r.forwarder.peer(false), AdmissionReviewVersions: []string{"v1"},
 		SideEffects: new(admissionregistrationv1.SideEffectClassNone),
 		Rules: []admissionregistrationv1.RuleWithOperations{{
 			Operations: []admissionregistrationv1.OperationType{admissionregistrationv1.Create},
@@ -279,9 +302,9 @@ func (w *Webhook) register(ctx context.Context) error {
 		}},
 	}
 	err := create("a", true, peer)
-	peer.ClientConfig = w.forwarder.peer(true)
+	peer.ClientConfig = r.forwarder.peer(true)
 	peer.ReinvocationPolicy = new(admissionregistrationv1.IfNeededReinvocationPolicy)
-	w.forwarder.locked(func() { w.forwarder.isOff = true })
-	defer w.forwarder.locked(func() { w.forwarder.isOff = false })
-	return errors.Join(err, create("c", true, peer), w.waitUntilInEffect(ctx))
+	r.forwarder.turnOff()
+	defer r.forwarder.turnOn()
+	return errors.Join(err, create("c", true, peer), r.api.waitUntilInEffect(ctx))
 }

@@ -64,27 +64,27 @@ func requiredLabels(selector *metav1.LabelSelector) Object {
 }
 
 // selections returns what each webhook selects now. The process may change that.
-func (w *Webhook) selections() (all []selection) {
-	for _, h := range w.Manifests.Webhooks {
+func (o *Options) selections() (all []selection) {
+	for _, h := range o.Manifests.Webhooks {
 		all = append(all, selection{h})
 	}
 	return all
 }
 
 // Matches reports whether any rule names a resource or a subresource, with one of the operations.
-func (w *Webhook) Matches(r *check.Resource, subresource string, operations ...operation) bool {
-	return slices.ContainsFunc(w.selections(), func(s selection) bool { return s.Matches(r, subresource, operations...) })
+func (o *Options) Matches(r *check.Resource, subresource string, operations ...operation) bool {
+	return slices.ContainsFunc(o.selections(), func(s selection) bool { return s.Matches(r, subresource, operations...) })
 }
 
 // Names reports whether any rule names a resource or one of its subresources.
-func (w *Webhook) Names(r *check.Resource) bool {
-	return slices.ContainsFunc(w.selections(), func(s selection) bool { return s.Names(r) })
+func (o *Options) Names(r *check.Resource) bool {
+	return slices.ContainsFunc(o.selections(), func(s selection) bool { return s.Names(r) })
 }
 
 // NewNamespace returns a namespace that matches the selectors.
-func (w *Webhook) NewNamespace(name string) Object {
+func (o *Options) NewNamespace(name string) Object {
 	labels := Object{}
-	for _, s := range w.selections() {
+	for _, s := range o.selections() {
 		maps.Copy(labels, requiredLabels(s.NamespaceSelector))
 	}
 	return newNamespace(name, labels)

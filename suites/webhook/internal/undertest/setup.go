@@ -19,43 +19,43 @@ import (
 // This file turns the author's samples and cases into samples with their setups.
 
 // isNamed reports whether a webhook may get an object of this kind, or the pods of this workload.
-func (w *Webhook) isNamed(object Object) bool {
-	r, pods := w.ResourceOf(object), w.ResourceOf(Object{"apiVersion": "v1", "kind": "Pod"})
+func (s *Sampler) isNamed(object Object) bool {
+	r, pods := s.api.ResourceOf(object), s.api.ResourceOf(Object{"apiVersion": "v1", "kind": "Pod"})
 	if r == nil {
 		return false
 	}
-	return w.Names(r) || slices.ContainsFunc(w.Manifests.Conversions, r.IsConvertedBy) ||
-		workloads.Is(schema.GroupKind{Group: r.Group, Kind: r.Kind}) && w.Matches(pods, "", "CREATE")
+	return s.options.Names(r) || slices.ContainsFunc(s.options.Manifests.Conversions, r.IsConvertedBy) ||
+		workloads.Is(schema.GroupKind{Group: r.Group, Kind: r.Kind}) && s.options.Matches(pods, "", "CREATE")
 }
 
 // placeWritten gives the author's samples their namespaces. It returns those that are only setup.
-func (w *Webhook) placeWritten(ctx context.Context) (shared []Object, err error) {
+func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error) {
 	home := "" // of the first sample that names none
-	for _, s := range w.Written {
-		s.Source = ""
-		if !w.isNamed(s.Object) {
+	for _, sample := range s.options.Written {
+		sample.Source = ""
+		if !s.isNamed(sample.Object) {
 			continue
 		}
-		r := w.ResourceOf(s.Object)
-		if r.IsNamespaced && get(s.Object, "metadata", "namespace") == nil {
-			home = cmp.Or(home, w.namespaceFor(r))
+		r := s.api.ResourceOf(sample.Object)
+		if r.IsNamespaced && get(sample.Object, "metadata", "namespace") == nil {
+			home = cmp.Or(home, s.options.namespaceFor(r))
 		}
-		s.Source, s.Object = check.Admitted, w.inNamespace(s.Object, w.namespaceFor(r))
+		sample.Source, sample.Object = check.Admitted, s.api.inNamespace(sample.Object, s.options.namespaceFor(r))
 	}
-	for _, s := range w.Written {
-		if w.ResourceOf(s.Object) == nil {
-			return nil, unservedSample(s)
+	for _, sample := range s.options.Written {
+		if s.api.ResourceOf(sample.Object) == nil {
+			return nil, unservedSample(sample)
 		}
-		s.Object = w.inNamespace(s.Object, cmp.Or(home, check.Namespace))
-		if err := w.decode(ctx, s.Object); err != nil {
-			return nil, w.rejection(s.Object, s.Position, err)
+		sample.Object = s.api.inNamespace(sample.Object, cmp.Or(home, check.Namespace))
+		if err := s.api.decode(ctx, sample.Object); err != nil {
+			return nil, s.api.rejection(s.redactor, sample.Object, sample.Position, err)
 		}
-		w.installNamespace(ctx, s.Object, objectsOf(w.Written))
-		if s.Source != "" {
+		s.installNamespace(ctx, sample.Object, objectsOf(s.options.Written))
+		if sample.Source != "" {
 			continue
 		}
-		if shared, err = w.addToSetup(ctx, shared, s.Object); err != nil {
-			return nil, w.rejection(s.Object, s.Position, err)
+		if shared, err = s.addToSetup(ctx, shared, sample.Object); err != nil {
+			return nil, s.api.rejection(s.redactor, sample.Object, sample.Position, err)
 		}
 	}
 	return shared, nil
@@ -63,34 +63,34 @@ func (w *Webhook) placeWritten(ctx context.Context) (shared []Object, err error)
 
 // installNamespace creates the namespace of an object, unless it exists: as one of some objects has it, or
 // else with the labels that the selectors ask for.
-func (w *Webhook) installNamespace(ctx context.Context, object Object, known []Object) {
+func (s *Sampler) installNamespace(ctx context.Context, object Object, known []Object) {
 	name, _ := get(object, "metadata", "namespace").(string)
-	if name == "" || w.namespaces[name] != nil {
+	if name == "" || s.namespaces[name] != nil {
 		return
 	}
-	namespace := w.NewNamespace(name)
+	namespace := s.options.NewNamespace(name)
 	if i := slices.IndexFunc(known, isSameAs(namespace)); i >= 0 {
 		namespace = known[i]
 	}
-	w.namespaces[name] = namespace
-	_ = w.install(ctx, namespace) // the API server then rejects the object, and a check reports that
+	s.namespaces[name] = namespace
+	_ = s.api.install(ctx, namespace) // the API server then rejects the object, and a check reports that
 }
 
 // addToSetup creates an object. It adds it to a setup, from which steps can remove it, unless it contains
 // other objects or belongs to the manifests.
-func (w *Webhook) addToSetup(ctx context.Context, setup []Object, object Object) ([]Object, error) {
-	path := objectPath(w.ResourceOf(object), object)
-	isInside := func(s *check.Sample) bool { return get(s.Object, "metadata", "namespace") == nameOf(object) }
+func (s *Sampler) addToSetup(ctx context.Context, setup []Object, object Object) ([]Object, error) {
+	path := objectPath(s.api.ResourceOf(object), object)
+	isInside := func(sample *check.Sample) bool { return get(sample.Object, "metadata", "namespace") == nameOf(object) }
 	switch {
 	case nameOf(object) == "":
-		return setup, w.install(ctx, object)
-	case w.prepare(ctx, http.MethodGet, path, nil).Err() == nil: // users may add labels to objects of the manifests
-		return setup, w.prepare(ctx, http.MethodPatch, path, object).Err()
-	case object["kind"] == "Namespace" && slices.ContainsFunc(w.Written, isInside):
-		return setup, w.install(ctx, object)
+		return setup, s.api.install(ctx, object)
+	case s.api.prepare(ctx, http.MethodGet, path, nil).Err() == nil: // users may add labels to objects of the manifests
+		return setup, s.api.prepare(ctx, http.MethodPatch, path, object).Err()
+	case object["kind"] == "Namespace" && slices.ContainsFunc(s.options.Written, isInside):
+		return setup, s.api.install(ctx, object)
 	}
 	setup = append(slices.Clone(setup), object)
-	return setup, w.replaceSetup(ctx, setup)
+	return setup, s.storage.replaceSetup(ctx, setup)
 }
 
 // isSameAs returns a function that reports whether an object has the kind, the namespace and the name of another.
@@ -101,52 +101,52 @@ func isSameAs(a Object) func(Object) bool {
 }
 
 // AsSample returns an object of a setup as the author has written it.
-func (w *Webhook) AsSample(object Object) Object {
-	for _, s := range w.Written {
-		if isSameAs(object)(s.Object) && s.Object["apiVersion"] == object["apiVersion"] {
-			return s.Object
+func (s *Sampler) AsSample(object Object) Object {
+	for _, sample := range s.options.Written {
+		if isSameAs(object)(sample.Object) && sample.Object["apiVersion"] == object["apiVersion"] {
+			return sample.Object
 		}
 	}
 	return object
 }
 
 // seedsOf returns the samples of some cases that a webhook may get, with the setup of these cases.
-func (w *Webhook) seedsOf(ctx context.Context, set *samples.Group) (seeds []*check.Sample) {
+func (s *Sampler) seedsOf(ctx context.Context, set *samples.Group) (seeds []*check.Sample) {
 	place := func(object Object) Object {
-		object = w.inNamespace(object, nameOf(set.Namespace))
+		object = s.api.inNamespace(object, nameOf(set.Namespace))
 		plain := newNamespace(namespaceOf(object), nil)
-		w.installNamespace(ctx, object, slices.Concat(set.Objects, []Object{set.Namespace, plain}))
+		s.installNamespace(ctx, object, slices.Concat(set.Objects, []Object{set.Namespace, plain}))
 		return object
 	}
-	for _, s := range set.Samples {
-		if w.isNamed(s.Object) {
-			s.Object = place(s.Object)
-			seeds = append(seeds, s)
+	for _, sample := range set.Samples {
+		if s.isNamed(sample.Object) {
+			sample.Object = place(sample.Object)
+			seeds = append(seeds, sample)
 		}
 	}
 	var setup []Object
 	for _, object := range set.Objects {
 		switch {
-		case w.ResourceOf(object) == nil: // the case reports it
-		case w.Manifests.Has(object): // steps would remove it
+		case s.api.ResourceOf(object) == nil: // the case reports it
+		case s.options.Manifests.Has(object): // steps would remove it
 		case object["kind"] == "Namespace":
-			_ = w.install(ctx, object) // the case reports an error
+			_ = s.api.install(ctx, object) // the case reports an error
 		default:
-			setup = append(setup, w.mutated(ctx, place(object), setup))
+			setup = append(setup, s.mutated(ctx, place(object), setup))
 		}
 	}
-	for _, s := range seeds {
-		s.Setup = setup
+	for _, sample := range seeds {
+		sample.Setup = setup
 	}
 	return seeds
 }
 
 // mutated returns an object as it is stored if only the mutating webhooks get it.
-func (w *Webhook) mutated(ctx context.Context, object Object, setup []Object) Object {
-	if !w.Names(w.ResourceOf(object)) && nameOf(object) != "" {
+func (s *Sampler) mutated(ctx context.Context, object Object, setup []Object) Object {
+	if !s.options.Names(s.api.ResourceOf(object)) && nameOf(object) != "" {
 		return object
 	}
-	r := w.Send(ctx, check.Step{Body: object, Setup: setup, Mode: check.DryRun, Without: check.ValidatingWebhooks})
+	r := s.sender.Send(ctx, check.Step{Body: object, Setup: setup, Mode: check.DryRun, Without: check.ValidatingWebhooks})
 	if stored := r.Stored(); stored != nil {
 		return stored
 	}
@@ -155,38 +155,40 @@ func (w *Webhook) mutated(ctx context.Context, object Object, setup []Object) Ob
 
 // resolve adds to the setup of each sample the earlier samples without which it is not allowed. It returns
 // the result for each sample that is meant to be allowed.
-func (w *Webhook) resolve(ctx context.Context, all []*check.Sample) map[*check.Sample]*check.Result {
+func (s *Sampler) resolve(ctx context.Context, all []*check.Sample) map[*check.Sample]*check.Result {
 	results := map[*check.Sample]*check.Result{}
 	var earlier []Object
-	for _, s := range all {
-		if s.Source == check.Denied {
+	for _, sample := range all {
+		if sample.Source == check.Denied {
 			continue
 		}
-		earlier = slices.DeleteFunc(earlier, isSameAs(s.Object))
-		r := w.findSetup(ctx, s, earlier)
+		earlier = slices.DeleteFunc(earlier, isSameAs(sample.Object))
+		r := s.findSetup(ctx, sample, earlier)
 		if r.Allowed() && !r.IsConflict && r.Stored() != nil {
 			earlier = append(earlier, r.Stored())
 		}
-		s.Setup, results[s] = r.Setup, r
+		sample.Setup, results[sample] = r.Setup, r
 	}
 	return results
 }
 
 // findSetup creates a sample with its setup, then also with as few earlier samples as possible, and then alone. It
 // returns the first result that is allowed, or else the one with the most objects.
-func (w *Webhook) findSetup(ctx context.Context, s *check.Sample, earlier []Object) *check.Result {
+func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier []Object) *check.Result {
 	create := func(setup ...[]Object) *check.Result {
-		return w.Send(ctx, check.Step{Body: s.Object, User: s.User, Setup: slices.Concat(setup...), Mode: check.DryRun})
+		return s.sender.Send(ctx, check.Step{
+			Body: sample.Object, User: sample.User, Setup: slices.Concat(setup...), Mode: check.DryRun,
+		})
 	}
-	r := create(s.Setup)
+	r := create(sample.Setup)
 	if r.Allowed() || r.Defect != 0 {
 		return r
 	}
-	if complete := create(s.Setup, earlier); complete.Code != 0 {
+	if complete := create(sample.Setup, earlier); complete.Code != 0 {
 		r = complete
 	}
 	if !r.Allowed() {
-		if alone := create(); alone.Allowed() && !s.IsFromCase && w.staysAllowed(ctx, alone) {
+		if alone := create(); alone.Allowed() && !sample.IsFromCase && s.staysAllowed(ctx, alone) {
 			return alone
 		}
 		return r
@@ -194,21 +196,21 @@ func (w *Webhook) findSetup(ctx context.Context, s *check.Sample, earlier []Obje
 	smallest := r
 	for i := len(earlier) - 1; i >= 0 && len(earlier) > 1; i-- {
 		fewer := slices.Delete(slices.Clone(earlier), i, i+1)
-		if smaller := create(s.Setup, fewer); smaller.Allowed() {
+		if smaller := create(sample.Setup, fewer); smaller.Allowed() {
 			earlier, smallest = fewer, smaller
 		}
 	}
-	if smallest != r && w.staysAllowed(ctx, smallest) {
+	if smallest != r && s.staysAllowed(ctx, smallest) {
 		return smallest
 	}
 	return r
 }
 
 // staysAllowed reports whether a request is still allowed when the caches have lost the removed objects.
-func (w *Webhook) staysAllowed(ctx context.Context, r *check.Result) bool {
-	w.arrange(ctx, r.Step)
-	w.waitForCaches(ctx, w.Waits.Caches)
-	return w.Send(ctx, r.Step).Allowed()
+func (s *Sampler) staysAllowed(ctx context.Context, r *check.Result) bool {
+	s.storage.arrange(ctx, r.Step)
+	s.sender.waitForCaches(ctx, s.options.Waits.Caches)
+	return s.sender.Send(ctx, r.Step).Allowed()
 }
 
 // traits returns the fields of a created object, the webhooks that it has reached, and the fields that these
@@ -234,9 +236,9 @@ func unservedSample(s *check.Sample) error {
 
 // namespaceFor returns the namespace for a sample of a resource that names none. It is check.Namespace, unless the
 // webhooks for the resource select others by their names.
-func (w *Webhook) namespaceFor(r *check.Resource) string {
+func (o *Options) namespaceFor(r *check.Resource) string {
 	name := check.Namespace
-	for _, s := range w.selections() {
+	for _, s := range o.selections() {
 		if s.Names(r) && s.namespace() == check.Namespace {
 			return check.Namespace
 		} else if s.Names(r) && name == check.Namespace {
@@ -244,4 +246,20 @@ func (w *Webhook) namespaceFor(r *check.Resource) string {
 		}
 	}
 	return name
+}
+
+// Namespace returns the namespace with a name.
+func (s *Sampler) Namespace(name string) Object {
+	if known := s.namespaces[name]; known != nil {
+		return known
+	}
+	return newNamespace(name, nil)
+}
+
+// objectsOf returns the objects of samples.
+func objectsOf(samples []*check.Sample) (objects []Object) {
+	for _, s := range samples {
+		objects = append(objects, s.Object)
+	}
+	return objects
 }

@@ -18,10 +18,11 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// hidden replaces a value in a text.
-const hidden = "[hidden]"
+// mark replaces a value in a text.
+const mark = "[redacted]"
 
 // A text can contain a short value by chance. So values below minAnywhere bytes count only as whole
 // words, and those below minWord bytes not at all.
@@ -30,87 +31,87 @@ const minWord, minAnywhere = 3, 8
 // minBeginning is the length from which the beginning of a value counts too. Messages cut long values.
 const minBeginning = 64
 
-// Hider hides the values of some Secrets in what webhooks and policies write. The zero value knows none.
-type Hider struct {
+// Redactor redacts the values of some Secrets in what webhooks and policies write. The zero value knows none.
+type Redactor struct {
 	values []string // sorted
 }
 
-// NewHider returns a Hider for the Secrets anywhere in decoded JSON. It finds their values as text, in
+// NewRedactor returns a Redactor for the Secrets anywhere in decoded JSON. It finds their values as text, in
 // quotes and in base64.
-func NewHider[T any](objects ...T) Hider {
-	var h Hider
+func NewRedactor[T any](objects ...T) Redactor {
+	var r Redactor
 	add := func(path []string, value any) any {
-		h.add(path[0], value)
+		r.add(path[0], value)
 		return nil
 	}
 	for _, object := range objects {
 		eachSecret(object, false, func(secret map[string]any) any { return MapValues(nil, secret, add) })
 	}
-	slices.Sort(h.values)
-	h.values = slices.Compact(h.values)
-	return h
+	slices.Sort(r.values)
+	r.values = slices.Compact(r.values)
+	return r
 }
 
 // add adds a value below a field at the top of a Secret. A list or a mapping is a mistake, which an error
 // may quote.
-func (h *Hider) add(field string, value any) {
+func (r *Redactor) add(field string, value any) {
 	switch value := value.(type) {
 	case nil:
 	case []any:
 		for _, item := range value {
-			h.add(field, item)
+			r.add(field, item)
 		}
 	case map[string]any:
 		for key, inner := range value {
-			h.add(field, key)
-			h.add(field, inner)
+			r.add(field, key)
+			r.add(field, inner)
 		}
 	default:
 		text := fmt.Sprint(value)
-		h.addText(text)
+		r.addText(text)
 		if decoded, err := base64.StdEncoding.DecodeString(text); err == nil && field == "data" {
-			h.addText(string(decoded))
+			r.addText(string(decoded))
 		} else {
-			h.values = append(h.values, base64.StdEncoding.EncodeToString([]byte(text)))
+			r.values = append(r.values, base64.StdEncoding.EncodeToString([]byte(text)))
 		}
 	}
 }
 
 // addText adds each line of a text, because JSON and YAML change line breaks.
-func (h *Hider) addText(text string) {
+func (r *Redactor) addText(text string) {
 	for line := range strings.Lines(strings.ToValidUTF8(text, "\n")) {
 		line = strings.TrimSpace(line)
-		h.values = append(h.values, line)
+		r.values = append(r.values, line)
 		inJSON, _ := json.Marshal(line) // no error for a string
 		for _, quoted := range []string{string(inJSON), strconv.Quote(line)} {
 			if escaped := quoted[1 : len(quoted)-1]; escaped != line {
-				h.values = append(h.values, escaped)
+				r.values = append(r.values, escaped)
 			}
 		}
 	}
 }
 
-// Hide returns a text of a webhook or a policy without the values.
-func (h Hider) Hide(text string) string {
-	if h.values == nil {
+// Text returns a text of a webhook or a policy without the values.
+func (r Redactor) Text(text string) string {
+	if r.values == nil {
 		return text
 	}
-	var safe strings.Builder
+	var redacted strings.Builder
 	for start := 0; start < len(text); {
-		if end := h.endOfValue(text, start); end > start {
-			safe.WriteString(hidden)
+		if end := r.endOfValue(text, start); end > start {
+			redacted.WriteString(mark)
 			start = end
 		} else {
-			safe.WriteByte(text[start])
+			redacted.WriteByte(text[start])
 			start++
 		}
 	}
-	return safe.String()
+	return redacted.String()
 }
 
 // endOfValue returns the end of the longest value that begins at an offset of a text, or else that offset.
-func (h Hider) endOfValue(text string, start int) int {
-	end, candidates := start, h.values
+func (r Redactor) endOfValue(text string, start int) int {
+	end, candidates := start, r.values
 	for length := 1; start+length <= len(text); length++ {
 		candidates = withByteAt(candidates, length-1, text[start+length-1])
 		if len(candidates) == 0 {
@@ -138,64 +139,89 @@ func splitsWord(text string, offset int) bool {
 		syntax.IsWordChar(rune(text[offset-1])) && syntax.IsWordChar(rune(text[offset]))
 }
 
-// HideIn returns a copy of decoded JSON that a webhook or a policy has written, without the values.
-func (h Hider) HideIn(value any) any {
+// inValue returns a copy of decoded JSON that a webhook or a policy has written, without the values.
+func (r Redactor) inValue(value any) any {
 	switch value := value.(type) {
 	case string:
-		return h.Hide(value)
+		return r.Text(value)
 	case []any:
 		items := make([]any, len(value))
 		for i, item := range value {
-			items[i] = h.HideIn(item)
+			items[i] = r.inValue(item)
 		}
 		return items
 	case map[string]any:
 		fields := make(map[string]any, len(value))
 		for name, field := range value {
-			fields[name] = h.HideIn(field)
+			fields[name] = r.inValue(field)
 		}
 		return fields
 	}
 	return value
 }
 
-// HideAnnotations returns a copy of a Secret without the values that a webhook or a policy has copied to its
+// inAnnotations returns a copy of a Secret without the values that a webhook or a policy has copied to its
 // annotations. It returns other objects as they are.
-func (h Hider) HideAnnotations(object map[string]any) map[string]any {
+func (r Redactor) inAnnotations(object map[string]any) map[string]any {
 	metadata, _ := object["metadata"].(map[string]any)
 	if !Is(object) || metadata["annotations"] == nil {
 		return object
 	}
 	object, metadata = maps.Clone(object), maps.Clone(metadata)
-	object["metadata"], metadata["annotations"] = metadata, h.HideIn(metadata["annotations"])
+	object["metadata"], metadata["annotations"] = metadata, r.inValue(metadata["annotations"])
 	return object
+}
+
+// Object returns the body of a request about an object without values. The body may be a patch.
+func (r Redactor) Object(body, object map[string]any) map[string]any {
+	return r.inAnnotations(OmitIn(body, object))
+}
+
+// Field returns what admission has written to a path of an object, without values.
+func (r Redactor) Field(object map[string]any, path edit.Path, value any) any {
+	if Is(object) {
+		value = OmitAt(path, value)
+	}
+	return r.inValue(value)
+}
+
+// Diff is like edit.Diff, but the descriptions of the changes have no values of Secrets.
+func (r Redactor) Diff(schema *edit.Schema, from, to map[string]any) []edit.Change {
+	changes := edit.Diff(schema, from, to)
+	if from == nil {
+		from = to
+	}
+	for i := range changes {
+		changes[i].Redact = func(path edit.Path, value any) any { return r.Field(from, path, value) }
+	}
+	return changes
 }
 
 // Status returns the error of an API server without values. isSecret says whether the request is about a
 // Secret. The API server itself quotes only fields of the request, and says which. Any other message may
 // come from a webhook or a policy.
-func (h Hider) Status(status metav1.Status, isSecret bool) metav1.Status {
+func (r Redactor) Status(status metav1.Status, isSecret bool) metav1.Status {
 	status = *status.DeepCopy()
 	isValidation := false
 	for i, cause := range cmp.Or(status.Details, &metav1.StatusDetails{}).Causes {
-		safe := cause.Message
+		redacted := cause.Message
 		if cause.Type == "" {
-			safe = h.Hide(safe)
+			redacted = r.Text(redacted)
 		} else if isSecret {
-			safe = withoutValue(cause)
+			redacted = withoutValue(cause)
 		}
 		isValidation = isValidation || cause.Type != ""
-		status.Message = strings.ReplaceAll(status.Message, cause.Message, safe)
-		status.Details.Causes[i].Message = safe
+		status.Message = strings.ReplaceAll(status.Message, cause.Message, redacted)
+		status.Details.Causes[i].Message = redacted
 		key, isInData := strings.CutPrefix(strings.TrimSuffix(cause.Field, "]"), "data[")
 		if isSecret && isInData && mayHaveValue(key) {
-			const safeField = "data" + hidden
-			status.Message = strings.ReplaceAll(status.Message, cause.Field, safeField)
-			status.Details.Causes[i].Field = safeField
+			const redactedField = "data" + mark
+			status.Message = strings.ReplaceAll(status.Message, cause.Field, redactedField)
+			status.Details.Causes[i].Field = redactedField
 		}
 	}
 	if !isValidation {
-		status.Message = h.Hide(status.Message)
+		status.Message = r.Text(status.Message)
 	}
 	return status
 }
@@ -225,47 +251,47 @@ func withoutValue(cause metav1.StatusCause) string {
 
 // Body returns the body of a request, a response or a review without values. isSecret says whether the
 // request is about a Secret.
-func (h Hider) Body(body string, isSecret bool) string {
-	if body == "" || !isSecret && h.values == nil && !strings.Contains(body, `"Secret`) {
+func (r Redactor) Body(body string, isSecret bool) string {
+	if body == "" || !isSecret && r.values == nil && !strings.Contains(body, `"Secret`) {
 		return body
 	}
 	var value any
 	if utiljson.Unmarshal([]byte(body), &value) != nil {
-		return h.Hide(body)
+		return r.Text(body)
 	}
-	safe := eachSecret(Omit(value), false, func(secret map[string]any) any { return h.HideAnnotations(secret) })
+	redacted := eachSecret(Omit(value), false, func(secret map[string]any) any { return r.inAnnotations(secret) })
 	var status metav1.Status
-	switch fields, _ := safe.(map[string]any); {
+	switch fields, _ := redacted.(map[string]any); {
 	case fields["kind"] == "Status" && utiljson.Unmarshal([]byte(body), &status) == nil:
-		if safeStatus := h.Status(status, isSecret); !reflect.DeepEqual(safeStatus, status) {
-			safe = safeStatus
+		if redactedStatus := r.Status(status, isSecret); !reflect.DeepEqual(redactedStatus, status) {
+			redacted = redactedStatus
 		}
 	case fields["response"] != nil:
-		fields["response"] = h.response(fields["response"], isSecret)
+		fields["response"] = r.response(fields["response"], isSecret)
 	case isSecret && fields == nil:
-		safe = h.patch(safe, true)
+		redacted = r.patch(redacted, true)
 	case isSecret && fields["kind"] == nil:
-		safe = OmitAt(nil, safe)
+		redacted = OmitAt(nil, redacted)
 	}
-	if reflect.DeepEqual(safe, value) {
+	if reflect.DeepEqual(redacted, value) {
 		return body
 	}
-	data, _ := json.Marshal(safe) // no error for decoded JSON
+	data, _ := json.Marshal(redacted) // no error for decoded JSON
 	return string(data)
 }
 
 // response returns the response in an AdmissionReview without values.
-func (h Hider) response(response any, isSecret bool) any {
+func (r Redactor) response(response any, isSecret bool) any {
 	original, _ := response.(map[string]any)
-	fields, _ := h.HideIn(response).(map[string]any)
+	fields, _ := r.inValue(response).(map[string]any)
 	encoded, _ := original["patch"].(string)
 	if encoded == "" {
-		return h.HideIn(response)
+		return r.inValue(response)
 	}
 	var patch any
 	data, _ := base64.StdEncoding.DecodeString(encoded) // anything else is not JSON either
 	if utiljson.Unmarshal(data, &patch) == nil {
-		data, _ = json.Marshal(h.patch(patch, isSecret)) // no error for decoded JSON
+		data, _ = json.Marshal(r.patch(patch, isSecret)) // no error for decoded JSON
 		fields["patch"] = base64.StdEncoding.EncodeToString(data)
 	} else if isSecret {
 		fields["patch"] = Omitted
@@ -274,8 +300,8 @@ func (h Hider) response(response any, isSecret bool) any {
 }
 
 // patch returns a JSON patch without values.
-func (h Hider) patch(patch any, isSecret bool) any {
-	patch = h.HideIn(patch)
+func (r Redactor) patch(patch any, isSecret bool) any {
+	patch = r.inValue(patch)
 	operations, _ := patch.([]any)
 	for _, item := range operations {
 		operation, _ := item.(map[string]any)
@@ -287,28 +313,31 @@ func (h Hider) patch(patch any, isSecret bool) any {
 	return patch
 }
 
-// Record returns a decision without values. For a Secret, it has no changes and no evaluations, which show
-// parts of the object.
-func (h Hider) Record(record decision.Record) decision.Record {
+// Record returns a decision without values. For a Secret, it has no details of changes and of evaluations,
+// which show parts of the object.
+func (r Redactor) Record(record decision.Record) decision.Record {
 	isSecret := record.Request.Kind.Kind == "Secret"
-	record.Error, record.Steps = h.Hide(record.Error), slices.Clone(record.Steps)
+	record.Error, record.Steps = r.Text(record.Error), slices.Clone(record.Steps)
 	if isSecret { // the API server quotes only the object of the request
-		record.Failure = h.Hide(record.Failure)
+		record.Failure = r.Text(record.Failure)
 	}
 	for i, step := range record.Steps {
 		if step.Configuration == "" { // Kubernetes' own plugins read no values
 			continue
 		}
-		if isSecret {
-			step.Changes, step.Evaluations = nil, nil
+		if isSecret && len(step.Changes) > 0 {
+			step.Changes = []string{mark}
 		}
-		step.Reason = h.Hide(step.Reason)
-		step.Changes, step.Warnings = h.HideEach(step.Changes), h.HideEach(step.Warnings)
+		step.Reason = r.Text(step.Reason)
+		step.Changes, step.Warnings = r.Texts(step.Changes), r.Texts(step.Warnings)
 		step.Evaluations = slices.Clone(step.Evaluations)
 		for j, e := range step.Evaluations {
-			e.Error, e.Parts = h.Hide(e.Error), slices.Clone(e.Parts)
+			e.Error, e.Parts = r.Text(e.Error), slices.Clone(e.Parts)
+			if isSecret {
+				e.Parts = nil
+			}
 			for k, part := range e.Parts {
-				e.Parts[k].Filled, e.Parts[k].Value = h.Hide(part.Filled), h.Hide(part.Value)
+				e.Parts[k].Filled, e.Parts[k].Value = r.Text(part.Filled), r.Text(part.Value)
 			}
 			step.Evaluations[j] = e
 		}
@@ -317,11 +346,11 @@ func (h Hider) Record(record decision.Record) decision.Record {
 	return record
 }
 
-// HideEach is like Hide for several texts.
-func (h Hider) HideEach(texts []string) []string {
+// Texts is like Text for several texts.
+func (r Redactor) Texts(texts []string) []string {
 	texts = slices.Clone(texts)
 	for i, text := range texts {
-		texts[i] = h.Hide(text)
+		texts[i] = r.Text(text)
 	}
 	return texts
 }

@@ -1,0 +1,170 @@
+package undertest
+
+import (
+	"context"
+	"net/http"
+	"reflect"
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// Check is like check.Run, with the samples of the webhook.
+func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Summary, []string, error) {
+	sendsInputs := w.Program.Endpoint != nil && o.NeedsInputs()
+	summaries, statistics, err := w.checkOnce(ctx, o, sendsInputs)
+	if err == nil && sendsInputs {
+		var isLate bool
+		if isLate, err = w.Registration.registerLate(ctx); isLate && err == nil {
+			summaries, statistics, err = w.checkOnce(ctx, o, sendsInputs)
+		}
+	}
+	if !sendsInputs || slices.ContainsFunc(w.Manifests.AllWebhooks(), w.Reached) {
+		return summaries, statistics, err
+	}
+	for i, summary := range summaries {
+		if summary.Check.Needs < check.NeedServer && !summary.IsChecked() && summary.Lack.Reason == "" {
+			summaries[i].Lack = reports.Gap{
+				Key: "requests", Reason: "no request reaches a webhook", Remedy: correctFirst,
+			}
+		}
+	}
+	return summaries, statistics, err
+}
+
+func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bool) ([]check.Summary, []string, error) {
+	if w.Program.Endpoint != nil {
+		if err := w.Sampler.prepareSamples(ctx); err != nil {
+			return nil, nil, err
+		}
+	}
+	if sendsInputs {
+		w.chooseWrites(ctx)
+	}
+	o.Samples, o.Redactor, w.hasVaried = w.Sampler.samples, w.Redactor, o.Inputs > 0
+	summaries, statistics, err := check.Run(ctx, w, o)
+	for _, summary := range summaries {
+		for i, f := range summary.Findings {
+			if f.Result != nil && err == nil && f.Result.Request != "" {
+				summary.Findings[i].Result = w.withoutDefaults(ctx, *f.Result)
+			}
+		}
+	}
+	return summaries, statistics, err
+}
+
+// withoutDefaults returns a result whose objects lack what the API server would add to them.
+func (w *Webhook) withoutDefaults(ctx context.Context, r check.Result) *check.Result {
+	shown := &r.Old
+	if r.Verb == check.Create {
+		shown = &r.Body
+	}
+	if *shown == nil || w.api.ResourceOf(*shown) == nil || w.Program.restartError != nil {
+		return &r
+	}
+	w.storage.removeObject(ctx)
+	complete := func(object Object) Object {
+		path := collectionPath(w.api.ResourceOf(object), object) + "?dryRun=All"
+		return w.api.prepare(ctx, http.MethodPost, path, asInCluster(object)).Fields()
+	}
+	want, schema := complete(*shown), w.api.SchemaOf(*shown)
+	chosen := edit.Diff(schema, want, complete(*shown)) // such as the uid
+	chosen = append(chosen, edit.Change{Path: edit.Path{"metadata", "managedFields"}},
+		edit.Change{Path: edit.Path{"metadata", "creationTimestamp"}})
+	original := *shown
+	*shown = edit.Shrink(original, func(smaller Object, removed edit.Path) bool {
+		if want == nil || removed[0] == "status" && !edit.IsZero(removed.Get(original)) { // a creation ignores it
+			return false
+		}
+		got := complete(smaller)
+		return got != nil && len(edit.Except(edit.Diff(schema, want, got), chosen)) == 0
+	})
+	if r.Verb == check.Patch && r.Subresource != "scale" { // the patch must not seem to add the defaults
+		r.Body = edit.MergePatch(r.Old, edit.Between(original, edit.Merged(original, r.Body)).Apply(r.Old))
+	}
+	return &r
+}
+
+// chooseWrites decides whether steps are dry runs: only if no webhook declares side effects, and the
+// samples get the same result both ways.
+func (w *Webhook) chooseWrites(ctx context.Context) {
+	w.storage.needsRealWrites = slices.ContainsFunc(w.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) ||
+		slices.ContainsFunc(w.Sampler.samples, func(s *check.Sample) bool {
+			dry := w.sender.Send(ctx, s.Complete(check.Step{Body: s.Object, Mode: check.DryRun}))
+			if dry.Defect == check.Hangs {
+				return false
+			}
+			stored := w.sender.Send(ctx, s.Complete(check.Step{Body: s.Object, Mode: check.Real}))
+			return dry.Allowed() != stored.Allowed() || (dry.Patcher() == nil) != (stored.Patcher() == nil)
+		})
+}
+
+// Surroundings returns what checks know about the webhook.
+func (w *Webhook) Surroundings() check.Surroundings {
+	account := w.Manifests.WebhookAccount()
+	return check.Surroundings{
+		Webhooks:   w.Manifests.AllWebhooks(),
+		Controller: check.ServiceAccount(account.Namespace, account.Name), AddsFinalizer: w.addsFinalizer,
+	}
+}
+
+// addsFinalizer stores the old object of a step, and waits for a controller. It does so once for each kind.
+func (w *Webhook) addsFinalizer(ctx context.Context, step check.Step) bool {
+	kind := w.api.ResourceOf(step.Old).GroupResource()
+	hasNew := func() bool {
+		stored, err := w.api.Read(ctx, step.Old)
+		return err == nil && !reflect.DeepEqual(get(stored, "metadata", "finalizers"), get(w.storage.state.stored, "metadata", "finalizers"))
+	}
+	if _, isKnown := w.finalizes[kind]; !isKnown && w.Program.Proxy.IsUsed() && w.storage.arrange(ctx, step) {
+		w.finalizes[kind] = w.Waits.Until(ctx, w.Waits.Caches, hasNew)
+	}
+	return w.finalizes[kind]
+}
+
+const correctFirst = "Correct that first."
+
+// Lacks returns why a check cannot run. The gap has no reason if it can.
+func (w *Webhook) Lacks(need check.Need) reports.Gap {
+	switch {
+	case need == check.NeedManifests, need == check.NeedServer:
+		return reports.Gap{}
+	case w.Program.lacksServer().Reason != "":
+		return w.Program.lacksServer()
+	}
+	all := w.Manifests.Webhooks
+	if w.counts.ofChecks > 0 && slices.ContainsFunc(all, w.Reached) && !slices.ContainsFunc(all, w.counts.hasAnswered) {
+		return reports.Gap{Key: "answers", Reason: "the webhook gives no valid answer", Remedy: correctFirst}
+	}
+	if need == check.NeedProxy && w.Config.URL != "" || need == check.NeedProcess && w.Config.Run == nil {
+		return reports.Gap{
+			Key: "process", Reason: "Gatehouse has not started the webhook's process",
+			Remedy: "Set run in gatehouse.yaml.",
+		}
+	}
+	return reports.Gap{}
+}
+
+// ResourceOf implements check.UnderTest.
+func (w *Webhook) ResourceOf(object Object) *check.Resource { return w.api.ResourceOf(object) }
+
+// SchemaOf implements check.UnderTest.
+func (w *Webhook) SchemaOf(object Object) *edit.Schema { return w.api.SchemaOf(object) }
+
+// Send implements check.UnderTest.
+func (w *Webhook) Send(ctx context.Context, step check.Step) *check.Result {
+	return w.sender.Send(ctx, step)
+}
+
+// Err implements check.UnderTest.
+func (w *Webhook) Err() error { return w.api.err }
+
+// Validate returns the error of the API server for a manifest, as kubectl apply gets it, or nil.
+func (w *Webhook) Validate(ctx context.Context, object Object) error {
+	return w.api.Validate(ctx, object)
+}
+
+// Requests returns the number of steps that were made.
+func (w *Webhook) Requests() int { return w.counts.requests }

@@ -1,0 +1,111 @@
+package undertest
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+)
+
+// connect makes the clients of the webhooks. A process that makes its own certificate gets some
+// seconds to write the issuer into its configurations.
+func (r *Registration) connect(ctx context.Context) (err error) {
+	var clients map[*manifests.Webhook]*deploy.Client
+	r.options.Waits.Until(ctx, r.options.Waits.Issuer, func() (isTrusted bool) {
+		var caBundles map[*manifests.Webhook][]byte
+		if caBundles, err = r.adoptConfigurations(ctx); err != nil {
+			return true
+		}
+		clients, isTrusted = r.newClients(ctx, caBundles)
+		return isTrusted || r.options.Config.URL != ""
+	})
+	if err != nil {
+		return err
+	}
+	r.forwarder.connect(clients)
+	if r.program.Endpoint.RequiresClientCertificate(ctx) {
+		return errors.New("the webhook wants a client certificate, which API servers send only if their " +
+			"administrator has set that up: turn it off for the check, with a flag after the program or in run.env")
+	}
+	return nil
+}
+
+// newClients returns a client for each webhook, and whether all of them know the issuer of the server.
+func (r *Registration) newClients(
+	ctx context.Context, caBundles map[*manifests.Webhook][]byte,
+) (map[*manifests.Webhook]*deploy.Client, bool) {
+	clients, isTrusted := map[*manifests.Webhook]*deploy.Client{}, true
+	shared := map[[2]string]*deploy.Client{} // so that webhooks share connections
+	for _, h := range r.options.Manifests.AllWebhooks() {
+		identity := [2]string{h.ServerName(), string(caBundles[h])}
+		if shared[identity] == nil {
+			client := r.program.Endpoint.NewClient(ctx, h.ServerName(), caBundles[h])
+			// A webhook may register any name later.
+			if client.Certificate != nil && r.program.IsOwn(client.Certificate) {
+				client = r.program.Endpoint.NewClient(ctx, "localhost", nil)
+			}
+			shared[identity] = client
+		}
+		clients[h] = shared[identity]
+		if clients[h].Certificate != nil {
+			_, err := clients[h].Certificate.Verify(x509.VerifyOptions{Roots: clients[h].TLS.RootCAs})
+			isTrusted = isTrusted && !errors.As(err, new(x509.UnknownAuthorityError))
+		}
+	}
+	return clients, isTrusted
+}
+
+// Client returns the client with which the forwarder calls a webhook.
+func (r *Registration) Client(h *manifests.Webhook) *deploy.Client { return r.forwarder.client(h) }
+
+// Restart stops the webhook's process and starts it again. The API server does not call the webhook
+// in the meantime.
+func (r *Registration) Restart(ctx context.Context) error {
+	r.forwarder.turnOff()
+	defer r.forwarder.turnOn()
+	return r.RestartAsInCluster(ctx)
+}
+
+// RestartAsInCluster is like Restart, but the API server calls the webhook for the requests of the
+// starting process.
+func (r *Registration) RestartAsInCluster(ctx context.Context) error {
+	r.forwarder.disconnect()
+	if err := r.program.restart(ctx); err != nil {
+		return err
+	}
+	r.api.err = cmp.Or(r.api.err, r.connect(ctx))
+	return nil
+}
+
+// Recover starts the webhook's process again if it has ended, as Kubernetes does. It reports whether
+// the process had ended.
+func (r *Registration) Recover(ctx context.Context) bool {
+	hasEnded := r.program.Endpoint.HasEnded(ctx)
+	if hasEnded && r.program.mayRecover() {
+		_ = r.Restart(ctx) // later checks say that it has failed
+	}
+	return hasEnded
+}
+
+// stop ends the watches and the idle connections, for which the program would wait.
+func (r *Registration) stop() error {
+	if r.history != nil {
+		r.history.stop()
+	}
+	r.forwarder.disconnect()
+	return nil
+}
+
+// Post sends a body directly to a webhook. It is for what no API server would send. It is safe for
+// concurrent use.
+func (r *Registration) Post(ctx context.Context, to *check.Call, body []byte) *check.Call {
+	path := fmt.Sprintf("%s?timeout=%s", to.Webhook.Path(), to.Webhook.Timeout())
+	c := r.forwarder.call(ctx, to.Webhook, path, body)
+	c.Request = to.Request
+	return c
+}

@@ -1,0 +1,131 @@
+package undertest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"reflect"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
+)
+
+// storage gives the API server the objects that a step needs, and removes those of earlier steps.
+type storage struct {
+	api             *api
+	needsRealWrites bool
+	state           state
+	setUpAt         time.Time // when the setup has last got an object
+}
+
+// state is what steps have stored on the API server, besides the manifests.
+type state struct {
+	setup      []Object
+	object     Object // at most one, so that inputs do not affect each other
+	stored     Object // as the API server has answered
+	isDeleting bool
+	isChanged  bool // by a real request, so object is only good for its name
+	// gap says why a valid object could not be stored.
+	gap reports.Gap
+}
+
+// asInCluster returns an object as webhooks get it in a cluster.
+func asInCluster(object Object) Object {
+	if object["apiVersion"] == "v1" && object["kind"] == "Pod" {
+		return generate.WithToken(object)
+	}
+	return object
+}
+
+// hasSetup reports whether the API server has the setup of a step.
+func (s *storage) hasSetup(step check.Step) bool {
+	return slices.EqualFunc(step.Setup, s.state.setup, func(a, b Object) bool { return reflect.DeepEqual(a, b) })
+}
+
+// isArranged reports whether the API server has the state that a step needs.
+func (s *storage) isArranged(step check.Step) bool {
+	return s.hasSetup(step) && !s.state.isChanged && reflect.DeepEqual(step.Old, s.state.object) &&
+		step.IsDeleting == s.state.isDeleting
+}
+
+// arrange gives the API server the state that a step needs. It reports whether that is possible: the
+// API server may reject the objects.
+func (s *storage) arrange(ctx context.Context, step check.Step) bool {
+	if s.isArranged(step) {
+		return true
+	}
+	s.removeObject(ctx)
+	isArranged := s.hasSetup(step) || s.replaceSetup(ctx, step.Setup) == nil
+	if step.Old != nil && isArranged {
+		isArranged = s.store(ctx, step.Old, step.IsDeleting)
+	}
+	return isArranged && s.api.err == nil
+}
+
+// store stores the object of a step, and reports whether the API server has accepted it.
+func (s *storage) store(ctx context.Context, object Object, isDeleting bool) bool {
+	answer := s.api.create(ctx, asInCluster(object))
+	if answer.Status().Reason == metav1.StatusReasonAlreadyExists { // it belongs to the manifests or to a controller
+		s.state.gap = reports.Gap{
+			Key: "name", Reason: "a sample cannot be stored, because another object has its name",
+			Remedy: "Give the sample another name, or leave the other object out.",
+		}
+		return false
+	}
+	if answer.Code >= http.StatusInternalServerError {
+		s.state.gap = reports.Gap{
+			Key: "store", Reason: "the API server fails to store an object that a request needs",
+			Remedy: "Check the conversions of its kind.",
+		}
+	}
+	s.state.stored = answer.Fields()
+	if answer.Err() == nil && isDeleting {
+		answer = s.api.prepare(ctx, http.MethodDelete, objectPath(s.api.ResourceOf(object), object), deleteNow())
+	}
+	s.state.object, s.state.isDeleting, s.state.isChanged = object, isDeleting, answer.Err() != nil
+	return answer.Err() == nil
+}
+
+// removeObject removes the object that the last step has stored.
+func (s *storage) removeObject(ctx context.Context) {
+	if object := s.state.object; object != nil {
+		if s.needsRealWrites && !s.state.isDeleting { // the webhook may have to undo its side effects
+			s.api.send(ctx, userOfCases(), http.MethodDelete, objectPath(s.api.ResourceOf(object), object), deleteNow())
+		}
+		s.api.err = cmp.Or(s.api.err, s.api.remove(ctx, object))
+	}
+	s.state = state{setup: s.state.setup}
+}
+
+// replaceSetup replaces the objects to which samples may refer.
+func (s *storage) replaceSetup(ctx context.Context, setup []Object) error {
+	contains := func(list []Object, object Object) bool {
+		return slices.ContainsFunc(list, func(other Object) bool { return reflect.DeepEqual(object, other) })
+	}
+	for _, object := range slices.Backward(s.state.setup) {
+		if !contains(setup, object) {
+			s.api.err = cmp.Or(s.api.err, s.api.remove(ctx, object))
+		}
+	}
+	var errs []error
+	var installed []Object
+	for _, object := range setup {
+		var err error
+		if !contains(s.state.setup, object) {
+			err = s.api.install(ctx, object)
+			s.setUpAt = time.Now()
+		}
+		if err == nil {
+			installed = append(installed, object)
+		}
+		errs = append(errs, err)
+	}
+	s.state.setup = installed
+	return errors.Join(errs...)
+}
