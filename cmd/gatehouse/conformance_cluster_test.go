@@ -195,7 +195,44 @@ func TestRetryIsInAllReports(t *testing.T) {
 	for _, file := range reportFiles {
 		expectTexts(t, file, readFile(t, filepath.Join(got.out, file)), retry)
 	}
-	expectTexts(t, "junit.xml", got.junit, `<flakyFailure message="Post`)
+	expectTexts(t, "junit.xml", got.junit, `<flakyFailure message=`, "EOF")
+}
+
+// TestBrokenServer has servers that fail to create ConfigMaps: always, or while the policy of the case is bound.
+func TestBrokenServer(t *testing.T) {
+	t.Parallel()
+	const reset = 0
+	for name, test := range map[string]struct {
+		code     int
+		isAlways bool
+		want     int
+	}{
+		"a panic in admission":  {code: reset, want: exitNotConformant},
+		"an error in admission": {code: 500, want: exitNotConformant},
+		"a broken network":      {code: reset, isAlways: true, want: exitEnvironment},
+		"too many requests":     {code: 429, want: exitEnvironment},
+		"a bad gateway":         {code: 502, want: exitEnvironment},
+	} {
+		var isBound atomic.Bool
+		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			if strings.Contains(r.URL.Path, "policybindings") && (r.Method == "POST" || r.Method == "DELETE") {
+				isBound.Store(r.Method == "POST")
+			}
+			switch {
+			case !isCreateOfConfigMap(r), !isBound.Load() && !test.isAlways:
+				next.ServeHTTP(w, r)
+			case test.code == reset:
+				panic(http.ErrAbortHandler)
+			default:
+				w.WriteHeader(test.code)
+			}
+		})
+		got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", deniedCase)...)
+		isBlamed := strings.Contains(got.stdout, "succeeds without the case's configurations")
+		if got.status != test.want || isBlamed != (test.want == exitNotConformant) {
+			t.Errorf("%s: exit status %d, want %d:\n%s", name, got.status, test.want, got.stdout)
+		}
+	}
 }
 
 func TestNoRetryAfterMismatch(t *testing.T) {

@@ -67,8 +67,8 @@ func (r reporter) run(cmd *cobra.Command, suite output.Suite) error {
 	if err != nil && hasNothing && flags.Output == output.Text {
 		return err
 	}
-	if err != nil && report.ExitStatus == exitNotConformant && errors.Is(err, context.Cause(ctx)) {
-		err = nil // a failure comes before an interruption, which the report names
+	if err != nil && report.ExitStatus == exitNotConformant && err.Error() == report.Error {
+		err = nil // a failure comes before an error, which the report names
 	}
 	stdout := cmd.OutOrStdout()
 	printErr := flags.Print(unescaped(stdout), cmd.ErrOrStderr(), *report, textOptions(stdout))

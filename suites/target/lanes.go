@@ -8,6 +8,8 @@ import (
 	"time"
 
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 )
 
 const (
@@ -126,6 +128,9 @@ func (l *lanes) runRound(lane *lane) error {
 		lane.exists = false
 		err = l.probe.remove(ctx, lane.name)
 	}
+	if errors.Is(err, runner.ErrNoEffect) {
+		return fmt.Errorf("%w: it still ignores one of %s after %v", err, l.probe.name, effectTimeout)
+	}
 	if err != nil {
 		return fmt.Errorf("wait until changes of %s are in effect: %w", l.probe.name, err)
 	}
@@ -145,18 +150,24 @@ func (l *lanes) probeOnce(ctx context.Context, lane *lane) error {
 
 // pollUntil calls check until it returns true.
 func pollUntil(ctx context.Context, check func() (done bool, answer string)) error {
-	pause := probePause
-	for {
+	var last string
+	for pause := probePause; ; pause = min(2*pause, probePauseMax) {
+		start := time.Now()
 		done, answer := check()
-		if done {
+		switch {
+		case done:
 			return nil
+		case ctx.Err() == nil || time.Since(start) > effectTimeout/2: // not if the deadline has cut a prompt answer
+			last = answer
 		}
 		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%w; the last answer to the probe: %s", context.Cause(ctx), answer)
 		case <-time.After(pause):
+		case <-ctx.Done():
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) && isOld(last) {
+				return runner.ErrNoEffect
+			}
+			return fmt.Errorf("%w; the last answer to the probe: %s", context.Cause(ctx), last)
 		}
-		pause = min(2*pause, probePauseMax)
 	}
 }
 

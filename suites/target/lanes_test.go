@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 )
 
 // newLanes returns lanes for a probe that needs no server.
@@ -172,5 +175,18 @@ func TestLanesErrors(t *testing.T) {
 	l.prober.close()
 	if err := l.wait(t.Context()); !errors.Is(err, errStopped) && !errors.Is(err, context.Canceled) {
 		t.Errorf("a closed prober: %v", err)
+	}
+}
+
+func TestOnlyOldAnswersBlameTheServer(t *testing.T) {
+	for answer, want := range map[string]bool{admitted: true, markOf("round-1"): true, "too many requests": false} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), effectTimeout)
+			defer cancel()
+			err := pollUntil(ctx, func() (bool, string) { return false, answer })
+			if err == nil || errors.Is(err, runner.ErrNoEffect) != want {
+				t.Errorf("%s: got %v", answer, err)
+			}
+		})
 	}
 }

@@ -132,7 +132,7 @@ func (p *prober) sentinel(lane string) string { return p.name + "-" + lane }
 func (p *prober) dryRunLease(ctx context.Context, lane, round string) string {
 	err := p.createLease(ctx, lane, round)
 	if err == nil {
-		return "the request was admitted"
+		return admitted
 	}
 	// The error may be that of another policy that also rejects the request. Then the sentinel's
 	// error is among the causes.
@@ -143,6 +143,11 @@ func (p *prober) dryRunLease(ctx context.Context, lane, round string) string {
 	}
 	return err.Error()
 }
+
+const admitted = "the request was admitted"
+
+// isOld reports whether an answer of dryRunLease is that without the sentinel, or with an earlier token.
+func isOld(answer string) bool { return answer == admitted || strings.Contains(answer, markOf("")) }
 
 // createLease sends the request of dryRunLease.
 func (p *prober) createLease(ctx context.Context, lane, round string) error {

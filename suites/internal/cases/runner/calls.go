@@ -19,6 +19,8 @@ type call struct {
 	url     string
 	// protocol and serverName describe the connection of the call.
 	protocol, serverName string
+	// reviews are those of the step, up to this one.
+	reviews []any
 }
 
 func (c call) request() map[string]any {
@@ -61,7 +63,12 @@ type expectedCall struct {
 // checkCalls compares the webhook calls of a step with the expected groups of calls. Groups must
 // follow each other in order. The calls within a group may arrive in any order.
 func checkCalls(expected format.Calls, calls []call) ([]reports.Failure, error) {
-	groups := expand(expected)
+	var reviews []any
+	for i, c := range calls {
+		reviews = append(reviews, c.review)
+		calls[i].reviews = reviews
+	}
+	groups, calls := withPaths(expected), withoutEarlier(expected, calls)
 	var first []segment // the first possible split, whose differences are reported
 	var invalid error
 	matched := findSegments(groups, calls, func(segments []segment) bool {
@@ -102,8 +109,20 @@ func checkCalls(expected format.Calls, calls []call) ([]reports.Failure, error) 
 	}}, nil
 }
 
-// expand repeats each call that is expected several times.
-func expand(expected format.Calls) [][]expectedCall {
+// withoutEarlier removes the earlier calls of the servers of which only the last call is expected.
+func withoutEarlier(expected format.Calls, calls []call) (kept []call) {
+	for i, c := range calls {
+		isLastExpected := func(want format.Call) bool { return want.Last && want.Hook == c.webhook }
+		isCalledAgain := slices.ContainsFunc(calls[i+1:], func(later call) bool { return later.webhook == c.webhook })
+		if !isCalledAgain || !slices.ContainsFunc(slices.Concat(expected...), isLastExpected) {
+			kept = append(kept, c)
+		}
+	}
+	return kept
+}
+
+// withPaths adds its path to each expected call.
+func withPaths(expected format.Calls) [][]expectedCall {
 	groups := make([][]expectedCall, len(expected))
 	for i, group := range expected {
 		for j, c := range group {
@@ -209,7 +228,7 @@ func checkGroup(s segment, calls []call) ([]reports.Failure, error) {
 			if calls[s.start+j].webhook != want.Hook {
 				continue
 			}
-			found, err := checkCall(want, calls, s.start+j)
+			found, err := checkCall(want, calls[s.start+j])
 			if err != nil {
 				return nil, err
 			}
@@ -242,10 +261,9 @@ func isComplete(group []expectedCall, assigned []int, calls int) bool {
 	return calls == 0
 }
 
-// checkCall compares the call at index with an expected call. An error means that a condition is
+// checkCall compares a call with an expected one. An error means that a condition is
 // invalid.
-func checkCall(want expectedCall, calls []call, index int) ([]reports.Failure, error) {
-	got := calls[index]
+func checkCall(want expectedCall, got call) ([]reports.Failure, error) {
 	var failures []reports.Failure
 	if want.Request != nil {
 		expected, err := normalize(want.Request)
@@ -257,13 +275,9 @@ func checkCall(want expectedCall, calls []call, index int) ([]reports.Failure, e
 	if len(want.Assert) == 0 {
 		return failures, nil
 	}
-	reviews := make([]any, index+1)
-	for i := range reviews {
-		reviews[i] = calls[i].review
-	}
 	variables := map[string]any{
 		"review": got.review, "request": anyMap(got.request()), "headers": got.headers, "url": got.url,
-		"calls":    reviews,
+		"calls":    got.reviews,
 		"protocol": got.protocol, "serverName": got.serverName,
 		"object": got.request()["object"], "oldObject": got.request()["oldObject"], "options": got.request()["options"],
 	}
@@ -315,6 +329,9 @@ func callNames(groups [][]expectedCall) []any {
 			name := c.Hook
 			if c.Optional {
 				name += "?"
+			}
+			if c.Last {
+				name += " (last call)"
 			}
 			names = append(names, name)
 		}

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/scheme"
 
@@ -108,10 +107,7 @@ func RuleIn(cluster reports.ClusterInfo, message string) string {
 // the change or the warning that explains the failures, or "".
 func (r *run) reasonFromProbes(ctx context.Context, cluster reports.ClusterInfo) string {
 	const maxNames = 3
-	configurations := slices.DeleteFunc(r.left.all(), func(path string) bool {
-		return !strings.HasPrefix(path, "/apis/"+admissionregistrationv1.GroupName+"/")
-	})
-	if r.runner.Remove(ctx, configurations) != nil || r.runner.WaitForConfigurations(ctx) != nil {
+	if r.removeConfigurations(ctx) != nil {
 		return "" // the failure stays
 	}
 	for _, a := range r.creations {

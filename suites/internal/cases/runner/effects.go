@@ -129,7 +129,9 @@ func (e *pendingEffects) wait(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, effectTimeout)
 	defer cancel()
-	if err := e.runner.target.WaitUntilEffective(ctx, e.pending.UnsortedList()...); err != nil {
+	if err := e.runner.target.WaitUntilEffective(ctx, e.pending.UnsortedList()...); errors.Is(err, ErrNoEffect) {
+		return err
+	} else if err != nil {
 		return fmt.Errorf("%w: %w", errCannotWait, err)
 	}
 	e.pending = sets.New[schema.GroupResource]()

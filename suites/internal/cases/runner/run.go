@@ -22,7 +22,7 @@ import (
 
 // RunWithRetry is like [Run], but runs a case a second time if it ended in an error although the
 // server responds: a connection may have been lost. It never does so after a mismatch or a failed
-// cleanup. The result lists the first error in Retries.
+// cleanup. The result lists the first error in Retries. If the server is broken in both runs, the case fails.
 //
 // The error says why no other case can run either: it is a *DeadError, or the suite cannot find out when
 // changes take effect.
@@ -36,10 +36,17 @@ func RunWithRetry(ctx context.Context, s *Runner, c *format.LoadedCase) (_ repor
 	}
 	result, again := runOnce(ctx, s, c)
 	result.Retries = slices.Concat(first.Retries, first.Failures, result.Retries)
+	occursTwice := func(err error) bool { return errors.Is(retryable, err) && errors.Is(again, err) }
 	switch {
 	case result.Outcome != reports.Error || ctx.Err() != nil:
 		return result, nil
-	case errors.Is(retryable, errCannotWait) && errors.Is(again, errCannotWait):
+	case occursTwice(errCrashes):
+		result.Outcome, result.Retries, result.Failures[0].Cause = reports.Fail, nil, errCrashes.Error()
+		s.applyFaultAndLevel(c, &result)
+	case occursTwice(ErrNoEffect):
+		result.Outcome, result.Retries, result.Failures[0].Cause = reports.Fail, nil, ErrNoEffect.Error()
+		return result, again
+	case occursTwice(errCannotWait):
 		return result, cmp.Or(s.CheckAlive(ctx), again)
 	}
 	return result, s.CheckAlive(ctx)
@@ -68,6 +75,9 @@ func runOnce(ctx context.Context, s *Runner, c *format.LoadedCase) (result repor
 	if len(r.failures) > 0 || err != nil {
 		r.addDecisions()
 		cause, reason = r.whyPrevented(ctx, err)
+	}
+	if reason == "" {
+		err = r.blameServer(ctx, err)
 	}
 	err = r.explainError(ctx, err)
 	left := r.cleanUp(ctx, err)
@@ -154,6 +164,8 @@ type run struct {
 	wording    []reports.Failure // the differences that are only in wording
 	leftOut    []string
 	transcript []reports.Step
+	// crashed is the request of the last step if it has got an unexpected 500 or a reset.
+	crashed *action
 	// creations are the requests that have tried to create an object.
 	creations []*action
 	// secretParts are the parts whose requests are about Secrets.

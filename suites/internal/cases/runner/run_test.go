@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"regexp"
 	"slices"
@@ -246,6 +247,21 @@ steps:
 				t.Errorf("left over: %v", left)
 			}
 		})
+	}
+}
+
+func TestChangeWithoutEffectIsAFailure(t *testing.T) {
+	for waitErr, want := range map[error]reports.Outcome{ErrNoEffect: reports.Fail, io.EOF: reports.Error} {
+		_, apiTarget := newAPIServer(t)
+		apiTarget.waitErr = waitErr
+		s, err := New(apiTarget, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		result, fatal := RunWithRetry(t.Context(), s, caseOf(t, "steps: [{create: "+webhookConfiguration+"}]"))
+		if result.Outcome != want || fatal == nil {
+			t.Errorf("%v: got %s and %v, want %s and the end of the run", waitErr, result.Outcome, fatal, want)
+		}
 	}
 }
 

@@ -89,6 +89,9 @@ func (r *run) create(ctx context.Context, object format.Object, m *manifest.Obje
 		return r.failUnlessServed(err)
 	}
 	got, err := r.send(ctx, a)
+	if err == nil {
+		err = r.checkEnvironment(format.Expect{}, got)
+	}
 	if err != nil {
 		return err
 	}

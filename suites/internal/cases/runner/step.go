@@ -3,16 +3,13 @@ package runner
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
 	"strings"
 	"time"
 
-	"golang.org/x/net/http2"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -138,8 +135,7 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	}
 	got, err := r.send(ctx, a)
 	// API servers may abort a request whose own deadline passes while they write the answer.
-	isAborted := utilnet.IsProbableEOF(err) || errors.As(err, new(http2.StreamError))
-	if isAborted && strings.Contains(a.request.Line(), "timeout=") {
+	if isReset(err) && strings.Contains(a.request.Line(), "timeout=") {
 		r.retries = append(r.retries, r.failure(reports.Failure{Message: err.Error()}))
 		if _, _, err := r.drain(ctx, step.User); err != nil {
 			return nil, nil, err
@@ -147,11 +143,20 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 		r.transcript = r.transcript[:len(r.transcript)-1]
 		got, err = r.send(ctx, a)
 	}
+	r.crashed = nil
+	isInternal := got != nil && got.Code == http.StatusInternalServerError && r.isUnexpected(step.Expect, got)
+	if isInternal || got == nil && isReset(err) {
+		r.crashed = a
+	}
 	if err != nil && got != nil { // the write did not take effect, perhaps because it should have been rejected
 		failures, _ := checkAnswer(step.Expect, got, r.runner.Strictness) // err is the earlier error
 		return got, failures, fmt.Errorf("%w: %w", errUnchecked, err)
 	}
 	if err != nil {
+		return nil, nil, err
+	}
+	if err := r.checkEnvironment(step.Expect, got); err != nil && !step.Eventually {
+		r.crashed = nil
 		return nil, nil, err
 	}
 	calls, conversions, err := r.drain(ctx, step.User)
