@@ -47,11 +47,13 @@ const (
 	CauseVersion NotRunCause = "version"
 	// CauseTarget: the target lacks a capability that the case needs.
 	CauseTarget NotRunCause = "target"
-	// CauseClusterRule: a rule of the cluster's owner has denied or changed a request of the case, or would
-	// do that. Reason names the rule.
+	// CauseClusterRule: an addition of the cluster's owner has denied a request of the case or changed its
+	// object, or would do that. Reason names it.
 	CauseClusterRule NotRunCause = "cluster-rule"
 	// CauseKind: the target does not serve a built-in kind that the case needs.
 	CauseKind NotRunCause = "kind"
+	// CauseRoute: the case is about a URL or a Service, and the cluster cannot call the suite in this way.
+	CauseRoute NotRunCause = "route"
 	// CauseDeselected: the selection excludes the case.
 	CauseDeselected NotRunCause = "deselected"
 	// CauseManifest: the API server rejected a manifest that the case needs. A finding reports it.
@@ -63,11 +65,10 @@ const (
 // Values returns the closed list of causes.
 func (NotRunCause) Values() []string {
 	return []string{string(CauseVersion), string(CauseTarget), string(CauseClusterRule), string(CauseKind),
-		string(CauseDeselected), string(CauseManifest), string(CauseInterrupted)}
+		string(CauseRoute), string(CauseDeselected), string(CauseManifest), string(CauseInterrupted)}
 }
 
-// Case is the result of one case. The runner returns it, and the process of a shard streams it to
-// its parent process.
+// Case is the result of one case.
 type Case struct {
 	// ID is the id of the case: AREA/FILE/NAME.
 	ID string `json:"id"`
@@ -184,7 +185,9 @@ type Call struct {
 func (c Case) NotRunReason() string { return cmp.Or(c.Reason, string(c.Cause)) }
 
 // isPrevented reports whether the setup of the cluster has kept the case from giving an answer.
-func (c Case) isPrevented() bool { return c.Cause == CauseClusterRule || c.Cause == CauseKind }
+func (c Case) isPrevented() bool {
+	return c.Cause == CauseClusterRule || c.Cause == CauseKind || c.Cause == CauseRoute
+}
 
 // Item returns the case as an item.
 func (c Case) Item() Item {

@@ -207,12 +207,14 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 }
 
 // gapsOfCluster returns the gaps of the behaviors with a case that was prevented, by their ids. There is one
-// gap for the rules of the owner, and one for missing kinds.
+// gap for the rules of the owner, one for missing kinds, and one for the ways to the webhook servers.
 func gapsOfCluster(cases []Case) map[string]Gap {
 	const maxReasons = 5
 	gaps := map[string]Gap{}
 	for _, gap := range []Gap{
 		{Key: string(CauseKind), Remedy: "Enable these APIs, or accept the gap in a baseline."},
+		{Key: string(CauseRoute), Remedy: "With --enable-aggregator-routing, Services need a --webhook-address that " +
+			"is not loopback. If the cluster has only one way to webhooks, accept the gap in a baseline."},
 		{Key: string(CauseClusterRule), Remedy: "Exempt the objects and namespaces with the label gatehouse.dev/run " +
 			"from these rules, or add the labels that they need with --namespace-label."},
 	} {

@@ -250,9 +250,8 @@ type TargetInfo struct {
 
 // ClusterInfo describes the rules that the owner of a cluster has added.
 type ClusterInfo struct {
-	// Validating and Mutating are the names of the policies and the webhooks that existed before the run.
-	Validating []string `json:"validating,omitempty"`
-	Mutating   []string `json:"mutating,omitempty"`
+	// Mutating has the names of the mutating policies and webhooks that existed before the run.
+	Mutating []string `json:"mutating,omitempty"`
 	// NamespaceLabels are added to each namespace of the run, so that the rules allow the cases.
 	NamespaceLabels map[string]string `json:"namespaceLabels,omitempty"`
 	// PodDenial is the error for a plain pod in a namespace of the run. It is empty if the pod is admitted.

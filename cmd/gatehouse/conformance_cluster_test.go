@@ -52,19 +52,42 @@ func startCluster(t *testing.T, options fakeapi.Options, handle middleware) test
 	t.Cleanup(server.Stop)
 	kubeconfig := server.Kubeconfig()
 	if handle != nil {
-		address, err := url.Parse(server.RESTConfig().Host)
-		check(t, err)
-		next := httputil.NewSingleHostReverseProxy(address)
-		next.Transport, err = rest.TransportFor(server.RESTConfig())
-		check(t, err)
-		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { handle(w, r, next) }))
-		t.Cleanup(proxy.Close)
-		kubeconfig = fmt.Appendf(nil, `{clusters: [{name: c, cluster: {server: %q}}],
-contexts: [{name: staging, context: {cluster: c}}], current-context: staging}`, proxy.URL)
+		next := proxyTo(t, server.RESTConfig())
+		kubeconfig = kubeconfigOf(t, func(w http.ResponseWriter, r *http.Request) { handle(w, r, next) })
 	}
 	cluster := testCluster{Server: server, kubeconfig: filepath.Join(t.TempDir(), "kubeconfig")}
 	check(t, os.WriteFile(cluster.kubeconfig, kubeconfig, 0o600))
 	return cluster
+}
+
+func proxyTo(t *testing.T, config *rest.Config) http.Handler {
+	address, err := url.Parse(config.Host)
+	check(t, err)
+	proxy := httputil.NewSingleHostReverseProxy(address)
+	proxy.Transport, err = rest.TransportFor(config)
+	check(t, err)
+	return proxy
+}
+
+// kubeconfigOf serves a handler, and returns a kubeconfig for it.
+func kubeconfigOf(t *testing.T, handle http.HandlerFunc) []byte {
+	server := httptest.NewUnstartedServer(handle)
+	server.EnableHTTP2 = true
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	return fmt.Appendf(nil, `{clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}],
+contexts: [{name: staging, context: {cluster: c}}], current-context: staging}`, server.URL)
+}
+
+// expect runs cases with webhooks, and checks the verdict and the output.
+func (c testCluster) expect(t *testing.T, args string, verdict reports.Verdict, texts ...string) conformanceResult {
+	t.Helper()
+	got := runConformance(t, t.Context(), c.flags(strings.Fields("--yes --all --webhook-address=127.0.0.1 "+args)...)...)
+	if got.report.Verdict != verdict || verdict == reports.VerdictPartial && len(got.report.Gaps) != 1 {
+		t.Errorf("want %s, with at most one gap; got:\n%s%s", verdict, got.stderr, got.stdout)
+	}
+	expectTexts(t, "the output", got.stdout+got.stderr, texts...)
+	return got
 }
 
 // flags returns the flags for a run on the cluster, followed by more.
@@ -131,15 +154,19 @@ func TestOnlyConformanceUsesClusters(t *testing.T) {
 
 func TestClusterNeedsConsent(t *testing.T) {
 	t.Parallel()
-	cluster := startCluster(t, fakeapi.Options{}, func(_ http.ResponseWriter, r *http.Request, _ http.Handler) {
-		t.Errorf("got the request %s %s", r.Method, r.URL)
+	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if r.Method != http.MethodGet {
+			t.Errorf("got the request %s %s", r.Method, r.URL)
+		}
+		next.ServeHTTP(w, r)
 	})
-	args := cluster.flags("--focus", "^matching-selectors/cluster-scoped/")
+	args := cluster.flags("--focus", "^vap-params/several/")
 	status, output := runLine(t, append([]string{"conformance"}, args...)...)
 	if status != exitUsage {
 		t.Errorf("exit status %d, want %d", status, exitUsage)
 	}
-	expectTexts(t, "the output", output, "context: staging", "server: http://127.0.0.1:", "Namespace Node", "add --yes")
+	expectTexts(t, "the output", output, "context: staging", "server: https://127.0.0.1:", "about 5 namespaces",
+		"CustomResourceDefinition", "add --yes")
 }
 
 func TestMissingPermissions(t *testing.T) {
@@ -195,7 +222,7 @@ func TestRetryIsInAllReports(t *testing.T) {
 	for _, file := range reportFiles {
 		expectTexts(t, file, readFile(t, filepath.Join(got.out, file)), retry)
 	}
-	expectTexts(t, "junit.xml", got.junit, `<flakyFailure message=`, "EOF")
+	expectTexts(t, "junit.xml", got.junit, `<flakyFailure message=`, "stream error")
 }
 
 // TestBrokenServer has servers that fail to create ConfigMaps: always, or while the policy of the case is bound.
@@ -253,7 +280,7 @@ func TestNoRetryAfterMismatch(t *testing.T) {
 	if got.status != exitNotConformant || creates.Load() != 1 {
 		t.Errorf("exit status %d after %d attempts, want %d after one", got.status, creates.Load(), exitNotConformant)
 	}
-	expectTexts(t, "the output", got.stdout, "201", "EOF")
+	expectTexts(t, "the output", got.stdout, "201", "stream error")
 }
 
 func TestNoRetryAfterFailedCleanup(t *testing.T) {

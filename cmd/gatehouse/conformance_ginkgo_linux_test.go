@@ -124,6 +124,8 @@ func TestGinkgoOnCluster(t *testing.T) {
 
 	startMake(t, t.TempDir(), append(variables, "FLAGS=--yes")...).expect(t, reports.VerdictPartial)
 	startMake(t, t.TempDir(), append(variables, "FLAGS=--yes --strict")...).expect(t, reports.VerdictFailed)
+	startMake(t, t.TempDir(), append(variables, "FLAGS=--yes --webhook-address=127.0.0.1:19443-19444")...).
+		expect(t, reports.VerdictPassed, "2 procs")
 	expectClean(t, cluster)
 }
 

@@ -79,22 +79,35 @@ func loadRules(t *testing.T, config *rest.Config, text string) {
 	}
 }
 
-// startHardened starts the programs of envtest in a directory with a flag, and returns the kubeconfig when the rules
-// are in effect.
-func startHardened(t *testing.T, assets, flag, rules string) string {
-	t.Helper()
-	plane := &envtest.ControlPlane{
-		APIServer: &envtest.APIServer{Path: filepath.Join(assets, "kube-apiserver"), StartTimeout: time.Minute},
-		Etcd:      &envtest.Etcd{Path: filepath.Join(assets, "etcd")},
+func startEtcd(t *testing.T, assets string) *envtest.Etcd {
+	etcd := &envtest.Etcd{Path: filepath.Join(assets, "etcd")}
+	check(t, etcd.Start())
+	t.Cleanup(func() { check(t, etcd.Stop()) })
+	return etcd
+}
+
+// startAPIServer starts a server with flags of the form NAME=VALUE, and returns its administrator.
+func startAPIServer(t *testing.T, assets string, etcd *envtest.Etcd, flags string) *envtest.AuthenticatedUser {
+	server := &envtest.APIServer{
+		Path: filepath.Join(assets, "kube-apiserver"), EtcdURL: etcd.URL, StartTimeout: time.Minute,
 	}
-	flags := plane.APIServer.Configure().Set("advertise-address", "127.0.0.1").Set("endpoint-reconciler-type", "none")
-	if name, value, isSet := strings.Cut(flag, "="); isSet {
-		flags.Set(name, value)
+	for flag := range strings.FieldsSeq(flags + " advertise-address=127.0.0.1 endpoint-reconciler-type=none") {
+		name, value, _ := strings.Cut(flag, "=")
+		server.Configure().Set(name, value)
 	}
-	check(t, plane.Start())
-	t.Cleanup(func() { check(t, plane.Stop()) })
+	check(t, server.Start())
+	t.Cleanup(func() { check(t, server.Stop()) })
+	plane := envtest.ControlPlane{APIServer: server}
 	user, err := plane.AddUser(envtest.User{Name: "admin", Groups: []string{"system:masters"}}, nil)
 	check(t, err)
+	return user
+}
+
+// startHardened starts the programs of envtest in a directory with flags, and returns the kubeconfig when the rules
+// are in effect.
+func startHardened(t *testing.T, assets, flags, rules string) string {
+	t.Helper()
+	user := startAPIServer(t, assets, startEtcd(t, assets), flags)
 	text, err := user.KubeConfig()
 	check(t, err)
 	kubeconfig := writeFile(t, t.TempDir(), "kubeconfig", string(text))
@@ -143,8 +156,8 @@ func checkHardenedClusters(t *testing.T, assets string) {
 		},
 		"denied and changed objects": {
 			"", annotatingPolicy + ownerPolicy("secrets", "Deny", "false"),
-			"--focus owner-references/distinct$|subresources/status$|refused/add-below-what-is-missing$|" + deniedCase,
-			reports.VerdictPartial, "for 3 cases, one of the cluster's mutating rules (annotate) changes " +
+			"--focus owner-references/distinct$|subresources/status$|" + deniedCase,
+			reports.VerdictPartial, "for 2 cases, one of the cluster's mutating rules (annotate) changes " +
 				"metadata.annotations, the cluster's policy owner denies a request",
 		},
 		"no workloads": {
@@ -154,13 +167,7 @@ func checkHardenedClusters(t *testing.T, assets string) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			cluster := testCluster{kubeconfig: startHardened(t, assets, test.serverFlag, test.rules)}
-			args := strings.Fields("--yes --procs 2 --webhook-address 127.0.0.1 " + test.args)
-			got := runConformance(t, t.Context(), cluster.flags(args...)...)
-			if got.report.Verdict != test.verdict ||
-				test.verdict == reports.VerdictPartial && len(got.report.Gaps) != 1 {
-				t.Errorf("want %s, with at most one gap; got:\n%s%s", test.verdict, got.stderr, got.stdout)
-			}
-			expectTexts(t, "the output", got.stdout+got.stderr, test.want)
+			cluster.expect(t, "--procs 2 "+test.args, test.verdict, test.want)
 		})
 	}
 }
@@ -218,7 +225,7 @@ func TestDeniedLeases(t *testing.T) {
 
 func TestUnreachableWebhooks(t *testing.T) {
 	t.Parallel()
-	cluster := startCluster(t, fakeapi.Options{}, rewriting(`https://127.0.0.1:\d+`, "https://127.0.0.1:1"))
+	cluster := startCluster(t, fakeapi.Options{}, rewriting(`(https://127.0.0.1:|"port":)\d+`, "${1}1"))
 	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address=127.0.0.1", "--focus", webhookCase)...)
 	if left := cluster.leftovers(t); got.status != exitEnvironment || got.stdout != "" || len(left) > 0 {
 		t.Errorf("exit status %d with the objects %q and the output %q, want only an error", got.status, left,

@@ -6,12 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/rest"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
@@ -49,13 +53,21 @@ func (j *job) confirm(ctx context.Context) error {
 	kinds := sets.New("Namespace", "ClusterRole", "ClusterRoleBinding",
 		"MutatingWebhookConfiguration", "MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding",
 		"ValidatingWebhookConfiguration", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding")
+	namespaces := 0
 	for _, c := range j.selected {
-		kinds.Insert(c.ClusterKinds...)
+		isUnmet := func(n format.Need) bool { return n.Profile() != model.ProfileAPI }
+		if !slices.ContainsFunc(c.NeedsIn(model.ProfileAPI), isUnmet) {
+			kinds.Insert(c.ClusterKinds...)
+			namespaces++
+		}
 	}
-	fmt.Fprintf(out, "The run creates namespaces with test objects, and may create these cluster-scoped kinds:\n"+
+	fmt.Fprintf(out, "The run creates about %s with test objects, and may create these cluster-scoped kinds:\n"+
 		"  %s\nIt marks them with the label %s and deletes them again. Do not use a production cluster.\n"+
 		"If Pod Security restricts its own namespaces, it labels them as privileged.\n",
-		output.Escape(strings.Join(sets.List(kinds), "\n  ")), RunLabel)
+		reports.Count(namespaces, "namespace"), output.Escape(strings.Join(sets.List(kinds), "\n  ")), RunLabel)
+	if j.Progress != nil {
+		warnOfUnavailableAPIs(ctx, cluster.Config, out)
+	}
 	if err := j.Confirm("Run the cases on this cluster?"); err != nil || j.Progress == nil {
 		return err
 	}
@@ -68,7 +80,7 @@ func (j *job) confirm(ctx context.Context) error {
 const RunLabel = runner.RunLabel
 
 // Cleanup removes the objects that killed runs have left in an existing cluster. It lists them on out,
-// and deletes them unless confirm returns an error.
+// and deletes them unless confirm returns an error. If only stuck namespaces are left, that is an error.
 func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm func(question string) error) error {
 	cluster, err := openCluster(options, out)
 	if err != nil {
@@ -78,11 +90,17 @@ func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm
 	if apierrors.IsForbidden(listErr) {
 		listErr = fmt.Errorf("the cleanup needs the role cluster-admin: %w", listErr)
 	}
+	terminating, err := runner.TerminatingNamespaces(ctx, cluster.Config)
+	listErr = cmp.Or(listErr, err)
+	stuck := showTerminating(terminating, out)
+	if len(leftovers)+len(terminating) > 0 {
+		warnOfUnavailableAPIs(ctx, cluster.Config, out)
+	}
 	if len(leftovers) == 0 {
-		if listErr == nil {
+		if listErr == nil && len(terminating) == 0 {
 			fmt.Fprintln(out, "found no objects of earlier runs")
 		}
-		return listErr
+		return errors.Join(listErr, stuck) // otherwise, one of the objects may be the cause
 	}
 	for _, left := range leftovers {
 		fmt.Fprintf(out, "run %s: %s\n", left.Run, left.Path)
@@ -95,6 +113,29 @@ func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm
 	}
 	fmt.Fprintln(out, "deleted these objects; the cluster needs some seconds to remove the namespaces")
 	return nil
+}
+
+// showTerminating lists namespaces by the reason why they are stuck. It returns an error if any is.
+func showTerminating(byReason map[string][]string, out io.Writer) (err error) {
+	const maxNames = 10
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		names := fmt.Sprintf("%s (%s)", reports.Count(len(byReason[reason]), "namespace"),
+			reports.Some(byReason[reason], maxNames))
+		if reason == "" {
+			fmt.Fprintln(out, "the cluster is still deleting", names)
+			continue
+		}
+		fmt.Fprintf(out, "the cluster cannot delete %s: %s\n", names, output.Escape(reason))
+		err = errors.New("namespaces of earlier runs are stuck: the cluster deletes them when the cause is gone")
+	}
+	return err
+}
+
+func warnOfUnavailableAPIs(ctx context.Context, config *rest.Config, out io.Writer) {
+	if versions := runner.UnavailableAPIs(ctx, config); len(versions) > 0 {
+		fmt.Fprintf(out, "warning: the APIService of %s is unavailable, so the cluster cannot delete namespaces: "+
+			"they stay Terminating until you repair or delete it\n", output.Escape(strings.Join(versions, ", ")))
+	}
 }
 
 // showLeftovers says whether a cluster has objects of other runs.

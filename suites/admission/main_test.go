@@ -5,7 +5,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"net"
 	"os"
 	"strings"
 	"testing"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 )
 
 var (
@@ -83,8 +83,8 @@ func prepare(ctx context.Context) error {
 		return err
 	}
 	procs := j.procs()
-	if _, _, err := net.SplitHostPort(o.Target.WebhookAddress); err == nil { // only one process can use the ports
-		procs = 1
+	if ports := webhookserver.Ports(o.Target.WebhookAddress); ports > 0 { // each process needs one
+		procs = min(procs, ports)
 	}
 	fmt.Println(procs, j.Target.Context)
 	return j.begin(flags.Reports.Files())

@@ -71,6 +71,9 @@ func (s *servers) open(ctx context.Context, o Options, cases []*format.LoadedCas
 	for _, c := range cases {
 		s.runners[c] = r
 	}
+	if o.Target.Needs.Has(format.NeedHooks) {
+		return r.FindRoutes(ctx)
+	}
 	return nil
 }
 

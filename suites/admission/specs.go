@@ -6,15 +6,16 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/ginkgo/v2/types"
 	"github.com/onsi/gomega"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/matchers"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -93,9 +94,7 @@ func (s *suite) sharesServer() bool { return s.Target.Name != target.FakeAPI }
 
 // start opens the servers of the first process, and returns what the others need to join it.
 func (s *suite) start(ctx context.Context) []byte {
-	var err error
-	s.servers, err = s.openServers(ctx)
-	mustSucceed(err)
+	s.open(ctx)
 	shared, err := json.Marshal(s.servers.target.Share())
 	mustSucceed(err)
 	return shared
@@ -103,10 +102,16 @@ func (s *suite) start(ctx context.Context) []byte {
 
 // join opens the servers of the other processes.
 func (s *suite) join(ctx context.Context, shared []byte) {
-	if s.servers != nil {
-		return
+	if s.servers == nil {
+		mustSucceed(json.Unmarshal(shared, &s.Target.Shared))
+		s.open(ctx)
 	}
-	err := json.Unmarshal(shared, &s.Target.Shared)
+}
+
+// open opens the servers of this process, which has its own port for webhooks.
+func (s *suite) open(ctx context.Context) {
+	var err error
+	s.Target.WebhookAddress, err = webhookserver.WithPort(s.Target.WebhookAddress, ginkgo.GinkgoParallelProcess()-1)
 	mustSucceed(err)
 	s.servers, err = s.openServers(ctx)
 	mustSucceed(err)

@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/version"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
@@ -25,6 +28,7 @@ import (
 // clusterTarget is an existing cluster.
 type clusterTarget struct {
 	*prober
+	ofAllServers   *prober // see WaitOnAllServers
 	config         *rest.Config
 	info           reports.TargetInfo
 	can            sets.Set[format.Need]
@@ -99,7 +103,13 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 	if err != nil {
 		return nil, err
 	}
+	ofAllServers, err := newProber(withoutReuse(config), shared.Run, info)
+	if err != nil {
+		return nil, err
+	}
+	ofAllServers.confirmations = confirmationsOnAllServers
 	t := &clusterTarget{
+		ofAllServers:   ofAllServers,
 		prober:         prober,
 		config:         config,
 		info:           info,
@@ -111,6 +121,29 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 		return nil, errors.Join(err, t.Stop())
 	}
 	return t, nil
+}
+
+// confirmationsOnAllServers take two seconds, in which each API server reloads its policies twice.
+const confirmationsOnAllServers = int(2 * time.Second / confirmationPause)
+
+// WaitOnAllServers implements runner.Replicated.
+func (t *clusterTarget) WaitOnAllServers(ctx context.Context, resources ...schema.GroupResource) error {
+	return t.ofAllServers.WaitUntilEffective(ctx, resources...)
+}
+
+// withoutReuse returns a configuration with which each request has its own connection.
+func withoutReuse(config *rest.Config) *rest.Config {
+	config = runner.OnNewConnection(config)
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return closing{next} })
+	return config
+}
+
+type closing struct{ next http.RoundTripper }
+
+func (c closing) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.Close = true
+	return c.next.RoundTrip(r)
 }
 
 // findAbilities finds out what a cluster supports. It looks for objects that controllers create,
@@ -212,6 +245,7 @@ func (t *clusterTarget) Share() *Shared { return &Shared{Run: t.labels[runner.Ru
 // Stop deletes the objects of the run: the sentinels, and those of cases that could not clean up.
 func (t *clusterTarget) Stop() error {
 	t.prober.close()
+	t.ofAllServers.close()
 	if t.isShared {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -21,7 +22,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 )
 
 // This file tries what the cases need of an existing cluster, so that they do not blame the API server for
@@ -30,12 +30,9 @@ import (
 // The time that a cluster gets to react to a write, and that between two attempts.
 const setupTimeout, setupInterval = 30 * time.Second, 100 * time.Millisecond
 
-// tryOut tries a namespace, a Lease, a pod and the call of a webhook, and sets t.info.Cluster.
+// tryOut tries a namespace, a Lease and a pod, and sets t.info.Cluster.
 func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface, options Options) (err error) {
 	cluster := &t.info.Cluster
-	if cluster.Validating, err = t.ruleNames(ctx, validatingPolicies, validatingWebhooks); err != nil {
-		return err
-	}
 	if cluster.Mutating, err = t.ruleNames(ctx, mutatingPolicies, mutatingWebhooks); err != nil {
 		return err
 	}
@@ -47,7 +44,7 @@ func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface,
 			"require with --namespace-label KEY=VALUE, or exempt the label %s from them", err, runner.RunLabel)
 	}
 	const lane = "setup"
-	if err := t.createLease(ctx, lane, lane); runner.RuleIn(*cluster, fmt.Sprint(err)) != "" {
+	if err := t.createLease(ctx, lane, lane); namesRule(err) {
 		return fmt.Errorf("the cluster denies the Leases with which the suite waits for its configurations (%w): "+
 			"exempt the namespaces with the label %s from this rule", err, runner.RunLabel)
 	}
@@ -55,10 +52,21 @@ func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface,
 		return fmt.Errorf("try a pod: %w", err)
 	}
 	cluster.NamespaceLabels = t.namespaceLabels
-	if t.can.Has(format.NeedHooks) && options.Needs.Has(format.NeedHooks) {
-		return t.tryWebhook(ctx)
-	}
+	t.ofAllServers.namespaceLabels = t.namespaceLabels
 	return nil
+}
+
+// namesRule reports whether a webhook or a policy has caused an error.
+func namesRule(err error) bool {
+	_, name := runner.RuleIn(fmt.Sprint(err))
+	return name != ""
+}
+
+// smallResources returns those that the pods of cases have. Quotas and policies often require some.
+func smallResources() corev1.ResourceRequirements {
+	return corev1.ResourceRequirements{Limits: corev1.ResourceList{
+		corev1.ResourceCPU: resource.MustParse("100m"), corev1.ResourceMemory: resource.MustParse("64Mi"),
+	}}
 }
 
 // ruleNames returns the names of the policies and the webhooks that belong to no run.
@@ -108,7 +116,7 @@ func (t *clusterTarget) tryPods(ctx context.Context, client kubernetes.Interface
 	case err == nil && pod.Spec.Priority != nil:
 		t.can.Insert(format.NeedInTreePlugins)
 	case err == nil:
-	case isOfPodSecurity(err.Error()) || runner.RuleIn(t.info.Cluster, err.Error()) != "":
+	case isOfPodSecurity(err.Error()) || namesRule(err):
 		t.info.Cluster.PodDenial = err.Error()
 	case errors.As(err, new(*apierrors.StatusError)): // the cases show a missing kind, or a fault of the server
 	default:
@@ -126,7 +134,7 @@ func await(ctx context.Context, isTrue func(context.Context) bool) {
 
 // sendPod creates a pod in a dry run.
 func (t *clusterTarget) sendPod(ctx context.Context, client kubernetes.Interface, spec corev1.PodSpec) rest.Result {
-	spec.Containers = []corev1.Container{{Name: "none", Image: "none"}}
+	spec.Containers = []corev1.Container{{Name: "none", Image: "none", Resources: smallResources()}}
 	return client.CoreV1().RESTClient().Post().Namespace(t.name).Resource(pods.Resource).
 		Param("dryRun", metav1.DryRunAll).WarningHandler(rest.NoWarnings{}).
 		Body(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: "probe"}, Spec: spec}).Do(ctx)
@@ -158,47 +166,4 @@ func (t *clusterTarget) labelAsPrivileged(ctx context.Context) bool {
 		return false
 	}
 	return true
-}
-
-// tryWebhook returns an error if the API server says that it cannot call a webhook on this machine. A server that
-// ignores the webhook is left to the cases.
-func (t *clusterTarget) tryWebhook(ctx context.Context) (err error) {
-	const lane = "call"
-	pool, err := webhookserver.NewPool(t.webhookAddress)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, pool.Close()) }()
-	script := map[string]format.Webhook{lane: {}}
-	servers, err := pool.Open(t.name, script)
-	if err != nil {
-		return err
-	}
-	defer servers.Close()
-	if err := servers.Script(script); err != nil {
-		return err
-	}
-	address, webhook := servers.ClientConfigs()[lane], t.webhook(lane, lane)
-	webhook["clientConfig"] = map[string]any{"url": address.URL, "caBundle": address.CABundle}
-	delete(webhook, "matchConditions")
-	delete(webhook, "timeoutSeconds")
-	content := map[string]any{"webhooks": []any{webhook}}
-	err = t.write(ctx, validatingWebhooks, "ValidatingWebhookConfiguration", "", t.sentinel(lane), content)
-	if err != nil {
-		return err
-	}
-	var failure error
-	await(ctx, func(ctx context.Context) bool {
-		answer := t.createLease(ctx, lane, lane)
-		calls, _ := servers.Drain(ctx) // fails if the time is over
-		if len(calls) == 0 && isRejectedBy(fmt.Sprint(answer), lane) {
-			failure = answer
-		}
-		return len(calls) > 0 || failure != nil
-	})
-	if failure != nil {
-		return fmt.Errorf("the API server cannot reach %s (%w): change --webhook-address, or leave it out to run "+
-			"only the cases without webhooks", t.webhookAddress, failure)
-	}
-	return nil
 }

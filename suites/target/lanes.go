@@ -20,6 +20,8 @@ const (
 	// as the one before, up to probePauseMax.
 	probePause    = time.Millisecond
 	probePauseMax = 50 * time.Millisecond
+
+	confirmationPause = 125 * time.Millisecond
 )
 
 // lanes run the rounds of one probe. Each lane has its own sentinel and runs one round at a time.
@@ -145,7 +147,14 @@ func (l *lanes) probeOnce(ctx context.Context, lane *lane) error {
 	if err := l.probe.write(ctx, lane.name, token); err != nil {
 		return err
 	}
-	return pollUntil(ctx, func() (bool, string) { return l.probe.check(ctx, lane.name, token) })
+	return pollUntil(ctx, func() (bool, string) {
+		isEffective, answer := l.probe.check(ctx, lane.name, token)
+		for i := 0; i < l.prober.confirmations && isEffective; i++ {
+			time.Sleep(confirmationPause)
+			isEffective, answer = l.probe.check(ctx, lane.name, token)
+		}
+		return isEffective, answer
+	})
 }
 
 // pollUntil calls check until it returns true.

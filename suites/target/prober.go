@@ -43,7 +43,7 @@ import (
 //     sentinel after their writes. All callers that arrive later share the next round.
 //
 // If a load balancer distributes requests to several API servers, the result is valid only for the
-// server that answered.
+// server that answered, unless the prober has confirmations.
 
 const (
 	fieldManager = "gatehouse-settle"
@@ -61,6 +61,9 @@ type prober struct {
 	labels map[string]string // of all objects that the prober creates
 	// namespaceLabels are the further labels of its namespace. Set them before the first wait.
 	namespaceLabels labels.Set
+
+	// confirmations is the number of further answers in a row that must show a change.
+	confirmations int
 
 	hasMatchConditions bool // whether the server supports the match conditions of webhooks
 

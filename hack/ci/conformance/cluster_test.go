@@ -51,7 +51,8 @@ func TestSonobuoy(t *testing.T) {
 	if status != 1 {
 		t.Errorf("exit status %d, want 1\n%s", status, out)
 	}
-	if got, want := m.calls(t), "--target kubeconfig --yes --webhook-address 192.0.2.7"; !strings.Contains(got, want) {
+	if got, want := m.calls(t),
+		"--target kubeconfig --yes --webhook-address [192.0.2.7]:9443"; !strings.Contains(got, want) {
 		t.Errorf("gatehouse was called with %s, want %s", got, want)
 	}
 	m.must(t, "tar -xzf "+string(read(t, filepath.Join(results, "done"))))
@@ -105,7 +106,8 @@ func TestIndexedJob(t *testing.T) {
 				}
 			}
 			if got, want := m.calls(t),
-				"--target kubeconfig --yes --webhook-address 192.0.2.7 --shard 3/3"; !strings.Contains(got, want) {
+				"--target kubeconfig --yes --webhook-address [192.0.2.7]:9443 --shard 3/3"; !strings.Contains(got,
+				want) {
 				t.Errorf("gatehouse was called with %s, want %s", got, want)
 			}
 			status, out := m.run(t, absolute(t, "collect")+" out")

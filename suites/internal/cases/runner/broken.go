@@ -79,10 +79,12 @@ func (r *run) blameServer(ctx context.Context, err error) error {
 
 // removeConfigurations deletes the configurations of the case, and waits for the effect.
 func (r *run) removeConfigurations(ctx context.Context) error {
-	if err := r.runner.Remove(ctx, r.configurations()); err != nil {
+	if err := r.runner.Remove(ctx, r.configurations()); err != nil || len(r.configurations()) == 0 {
 		return err
 	}
-	return r.runner.WaitForConfigurations(ctx)
+	patient, stop := r.runner.withLongWaits()
+	defer stop()
+	return patient.WaitForConfigurations(ctx)
 }
 
 // configurations returns the paths of the webhook configurations, the policies and the bindings of the case.

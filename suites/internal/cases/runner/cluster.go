@@ -1,17 +1,18 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes/scheme"
 
@@ -20,8 +21,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// This file separates a wrong answer of an API server from one that the owner of a cluster has caused. Each reason
-// must explain the failure itself. Otherwise, a rule for all objects would hide each fault of the server.
+// This file separates a wrong answer of an API server from one that the owner of a cluster has caused. Evidence
+// must explain each mismatch: a denial, a change (cluster_changes.go) or a write (cluster_writes.go).
+// Otherwise, a rule for all objects would hide each fault of the server.
 
 // whyPrevented returns how the setup of an existing cluster has caused the failures or the error of a case. The
 // reason is empty if it has not. It may delete the policies and the webhook configurations of the case.
@@ -34,17 +36,24 @@ func (r *run) whyPrevented(ctx context.Context, err error) (reports.NotRunCause,
 		return reports.CauseKind, missing.Error()
 	}
 	cluster := r.runner.target.Info().Cluster
-	if rule := RuleIn(cluster, r.rejection(err)); rule != "" {
+	if rule := cmp.Or(r.runner.foreignRule(ctx, r.rejection(err)), r.foreignLimit(ctx, r.rejection(err))); rule != "" {
 		return reports.CauseClusterRule, rule + " denies a request"
 	}
 	hasOwnPolicy := slices.Contains(r.c.ClusterKinds, "MutatingAdmissionPolicy")
 	if len(cluster.Mutating) > 0 && !hasOwnPolicy && strings.Contains(r.rejection(err), unknownKind) {
 		return reports.CauseClusterRule, "one of the cluster's mutating policies lacks the schema of a kind"
 	}
-	if len(r.failures) == 0 || len(cluster.Mutating)+len(cluster.Validating) == 0 {
+	if r.last == nil || len(r.failures) == 0 || err != nil {
 		return "", ""
 	}
-	return reports.CauseClusterRule, r.reasonFromProbes(ctx, cluster)
+	failures, write := r.withoutForeignWrites(ctx, r.failures)
+	if len(failures) == 0 {
+		return reports.CauseClusterRule, write
+	}
+	if others, change := r.withoutForeignChanges(ctx); len(pathsOf(failures).Intersection(pathsOf(others))) == 0 {
+		return reports.CauseClusterRule, change
+	}
+	return "", ""
 }
 
 // unknownKind is a part of the error of a mutating policy that lacks the schema of a kind. The error
@@ -91,125 +100,94 @@ func (r *run) lastStep() reports.Step {
 	return reports.Step{}
 }
 
-// namedRule matches the way in which API servers name a policy or a webhook.
-var namedRule = regexp.MustCompile(`(?i)(policy|webhook) ['"]([^'"]+)['"]`)
+// ownDomain ends the names of the webhooks that belong to no case.
+const ownDomain = ".settle.gatehouse.dev"
 
-// RuleIn returns the rule of the cluster's owner that an error or a warning names, or "".
-func RuleIn(cluster reports.ClusterInfo, message string) string {
+// These match the ways in which API servers name who has rejected a request or warns about it. A Status has no
+// field for that.
+var (
+	namedRule = regexp.MustCompile(
+		`(?:admission|calling) (webhook) "([^"]+)"|([pP]olicy) ['"]([^'"]+)['"] (?:with binding|denied)`)
+	namedQuota   = regexp.MustCompile(`quota: ([a-z0-9.-]+)`)
+	ofLimitRange = regexp.MustCompile(`per (Container|Pod|PersistentVolumeClaim) is`)
+)
+
+// RuleIn returns the kind and the name of the webhook or the policy that an error or a warning names, or "".
+func RuleIn(message string) (kind, name string) {
 	match := namedRule.FindStringSubmatch(message)
-	if match == nil || !slices.Contains(cluster.Validating, match[2]) && !slices.Contains(cluster.Mutating, match[2]) {
+	if match == nil {
+		return "", ""
+	}
+	return strings.ToLower(match[1] + match[3]), match[2] + match[4]
+}
+
+// foreignRule describes the webhook or the policy that a message names. It returns "" if that belongs to the run.
+func (s *Runner) foreignRule(ctx context.Context, message string) string {
+	kind, name := RuleIn(message)
+	if _, isOwn := s.ownRules.Load(name); isOwn || name == "" || strings.HasSuffix(name, ownDomain) {
 		return ""
 	}
-	return fmt.Sprintf("the cluster's %s %s", strings.ToLower(match[1]), match[2])
+	served, _ := s.client.Discover(ctx, admissionregistrationv1.SchemeGroupVersion) // the cases need it too
+	// For the probes, and for the cases of other processes.
+	for _, resource := range served {
+		path := resource.Path("", "", "") + "?labelSelector=" + RunLabel + "=" + s.target.Labels()[RunLabel]
+		if slices.Contains(namesIn(s.list(ctx, path)...), name) {
+			return ""
+		}
+	}
+	return fmt.Sprintf("the cluster's %s %s", kind, name)
 }
 
-// reasonFromProbes creates the objects of the case again, in dry runs and without its configurations. It returns
-// the change or the warning that explains the failures, or "".
-func (r *run) reasonFromProbes(ctx context.Context, cluster reports.ClusterInfo) string {
-	const maxNames = 3
-	if r.removeConfigurations(ctx) != nil {
-		return "" // the failure stays
+// addOwnRules remembers the names in a configuration that a case has sent.
+func (s *Runner) addOwnRules(a *action, got *client.Response) {
+	if a.resource.Group == admissionregistrationv1.GroupName && a.request.Method != http.MethodGet {
+		for _, name := range namesIn(got.Object) {
+			s.ownRules.Store(name, true)
+		}
 	}
-	for _, a := range r.creations {
-		sent, got := r.probe(ctx, a)
-		if got == nil {
-			continue
+}
+
+// namesIn returns the names of objects and of their webhooks.
+func namesIn(objects ...any) (names []string) {
+	for _, object := range objects {
+		webhooks, _ := edit.Path{"webhooks"}.Get(object).([]any)
+		for _, named := range append([]any{edit.Path{"metadata"}.Get(object)}, webhooks...) {
+			names = append(names, fmt.Sprint(edit.Path{"name"}.Get(named)))
 		}
-		if warning := r.explainingWarning(got.Warnings); warning != "" {
-			return "the cluster warns also without the suite's configurations: " + r.withoutNames(warning)
-		}
-		changes := mutationsOf(sent, got)
-		for _, change := range changes {
-			if len(cluster.Mutating) > 0 && r.isExplainedBy(change) && !r.hasOtherValues(change, changes) {
-				return fmt.Sprintf("one of the cluster's mutating rules (%s) changes %s",
-					reports.Some(cluster.Mutating, maxNames), change.Path.Field())
+	}
+	return names
+}
+
+// list returns the items at a path, or none if that fails.
+func (s *Runner) list(ctx context.Context, path string) []any {
+	items, _ := s.client.Send(ctx, &client.Request{Method: http.MethodGet, Path: path}).Fields()["items"].([]any)
+	return items
+}
+
+// foreignLimit describes the quota or the LimitRange that has rejected a request. It returns "" if that
+// belongs to the case.
+func (r *run) foreignLimit(ctx context.Context, message string) string {
+	created := func(resource string) (names []string) {
+		for _, a := range r.creations {
+			if a.resource.Resource == resource {
+				names = append(names, a.name)
 			}
 		}
+		return names
 	}
-	return ""
-}
-
-// probe repeats a creation as a dry run, with another name if the object exists. got is nil if that fails.
-func (r *run) probe(ctx context.Context, a *action) (sent edit.Object, got *client.Response) {
-	decoded, _ := decodeJSON(a.request.Body) // we have encoded it
-	sent, _ = decoded.(edit.Object)
-	request := *a.request
-	request.Path, _, _ = strings.Cut(request.Path, "?")
-	request.Query = url.Values{"dryRun": {metav1.DryRunAll}}
-	got, err := r.runner.doWhenKindIsKnown(ctx, &request)
-	if err == nil && got.Code == http.StatusConflict {
-		sent = edit.With(sent, r.vars.Case+"-probe", "metadata", "name")
-		request.Body, _ = json.Marshal(sent) // no error for decoded JSON
-		got, err = r.runner.doWhenKindIsKnown(ctx, &request)
+	if match := namedQuota.FindStringSubmatch(message); match != nil &&
+		!slices.Contains(created("resourcequotas"), match[1]) {
+		return "the cluster's quota " + r.withoutNames(match[1])
 	}
-	if err != nil || !got.Succeeded() {
-		return nil, nil
+	if !ofLimitRange.MatchString(message) {
+		return ""
 	}
-	return sent, got
-}
-
-// explainingWarning returns one of the warnings that the failed step has got too, if only its warnings are wrong.
-func (r *run) explainingWarning(warnings []string) string {
-	isOther := func(f reports.Failure) bool { return !strings.HasPrefix(f.Path, "expect.warnings") }
-	for _, warning := range warnings {
-		if slices.Contains(r.lastStep().Warnings, warning) && !slices.ContainsFunc(r.failures, isOther) {
-			return warning
+	for _, name := range namesIn(r.runner.list(ctx, "/api/v1/namespaces/"+r.vars.Namespace+"/limitranges")...) {
+		if !slices.Contains(created("limitranges"), name) {
+			return "the cluster's LimitRange " + r.withoutNames(name)
 		}
 	}
 	return ""
-}
-
-// mutationsOf returns what admission has changed in a new object. Defaults do not count: the server sets them
-// earlier, so they are in managedFields.
-func mutationsOf(sent edit.Object, got *client.Response) []edit.Change {
-	result, _ := got.Object.(edit.Object)
-	managed := fmt.Sprint(edit.Path{"metadata", "managedFields"}.Get(result))
-	return slices.DeleteFunc(edit.Diff(nil, sent, result), func(c edit.Change) bool {
-		isDefault := c.Old == nil && strings.Contains(managed, "f:"+c.Path[len(c.Path)-1]+":")
-		isOfServer := c.Path[0] == "status" || c.Path[0] == "metadata" && len(c.Path) > 1 &&
-			!slices.Contains([]string{"labels", "annotations", "finalizers"}, c.Path[1])
-		return isDefault || isOfServer || c.New == nil
-	})
-}
-
-// isExplainedBy reports whether the failures follow from a change. Either each of them has found the new value in
-// the changed field, or one has found it after a patch below a field that only the change has added.
-func (r *run) isExplainedBy(change edit.Change) bool {
-	hasValue := func(f reports.Failure) bool { return hasLines(f.Actual, toYAML(change.New)) }
-	isUnexplained := func(f reports.Failure) bool {
-		return !hasValue(f) || !strings.Contains(f.Path+" "+f.Message, topField(change))
-	}
-	webhooks, _ := r.c.ResolveWebhooks(r.vars) // it has worked before
-	isPatched := strings.Contains(fmt.Sprint(webhooks, r.c.Created), change.Path.Pointer()+"/")
-	return !slices.ContainsFunc(r.failures, isUnexplained) || isPatched && slices.ContainsFunc(r.failures, hasValue)
-}
-
-// hasOtherValues reports whether a changed field, which the case expects to be absent, has more than
-// what all changes have put there.
-func (r *run) hasOtherValues(changed edit.Change, all []edit.Change) bool {
-	added := ""
-	for _, change := range all {
-		added += toYAML(edit.With(edit.Object{}, change.New, change.Path.Field()...)) + "\n"
-	}
-	return slices.ContainsFunc(r.failures, func(f reports.Failure) bool {
-		return f.Expected == "" && strings.HasSuffix(f.Path, topField(changed)) && !hasLines(added, f.Actual)
-	})
-}
-
-// topField returns the beginning of the path of a change, such as metadata.labels.
-func topField(change edit.Change) string {
-	field := change.Path.OutsideLists()
-	return field[:min(len(field), 2)].String()
-}
-
-// hasLines reports whether a text has each line of another one, with any indentation.
-func hasLines(text, part string) bool {
-	for line := range strings.Lines(part) {
-		if !strings.Contains(text, strings.TrimLeft(strings.TrimSpace(line), "- ")) {
-			return false
-		}
-	}
-	return true
 }
 
 // objectInMessage matches the part of an error that names the object of the request.
@@ -218,7 +196,7 @@ var objectInMessage = regexp.MustCompile(`\S+ "[^"]*" is (forbidden|invalid): `)
 // withoutNames returns a message in a form that is the same for all cases.
 func (r *run) withoutNames(message string) string {
 	for _, address := range r.vars.Webhooks {
-		message = strings.ReplaceAll(message, address.URL, "${webhook}")
+		message = strings.ReplaceAll(message, cmp.Or(address.URL, address.Path), "${webhook}")
 	}
 	return strings.ReplaceAll(objectInMessage.ReplaceAllString(message, ""), r.vars.Case, "${case}")
 }

@@ -49,6 +49,8 @@ type pendingEffects struct {
 	needs   []format.Need
 	params  sets.Set[schema.GroupResource]
 	pending sets.Set[schema.GroupResource]
+	// hasAny means that the case has made such a write.
+	hasAny bool
 	// missingKinds are the param kinds of policies that the server did not serve when the policy
 	// was written.
 	missingKinds sets.Set[schema.GroupVersionKind]
@@ -66,7 +68,8 @@ func (e *pendingEffects) add(ctx context.Context, a *action, got *client.Respons
 	resource := a.resource.GroupResource()
 	switch {
 	case resource == customResourceDefinitions:
-		if a.request.Method != http.MethodPost && a.request.Method != http.MethodDelete {
+		e.hasAny = true
+		if e.runner.waitsLong || a.request.Method != http.MethodPost && a.request.Method != http.MethodDelete {
 			e.pending.Insert(resource) // no wait for new CRDs: waitUntilServed checks them
 		}
 		return e.waitUntilServed(ctx, a, got)
@@ -127,9 +130,10 @@ func (e *pendingEffects) wait(ctx context.Context) error {
 	if e.pending.Len() == 0 {
 		return nil
 	}
+	e.hasAny = true
 	ctx, cancel := context.WithTimeout(ctx, effectTimeout)
 	defer cancel()
-	if err := e.runner.target.WaitUntilEffective(ctx, e.pending.UnsortedList()...); errors.Is(err, ErrNoEffect) {
+	if err := e.runner.waitUntilEffective(ctx, e.pending.UnsortedList()...); errors.Is(err, ErrNoEffect) {
 		return err
 	} else if err != nil {
 		return fmt.Errorf("%w: %w", errCannotWait, err)

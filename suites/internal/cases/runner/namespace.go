@@ -72,6 +72,9 @@ func (s *Runner) createNamespace(ctx context.Context, name string, settings form
 			return fmt.Errorf("wait for %s in the case's namespace: %w", path, err)
 		}
 	}
+	if s.waitsLong {
+		time.Sleep(time.Second) // the controllers of the owner may add more
+	}
 	return nil
 }
 

@@ -21,20 +21,25 @@ import (
 )
 
 // RunWithRetry is like [Run], but runs a case a second time if it ended in an error although the
-// server responds: a connection may have been lost. It never does so after a mismatch or a failed
-// cleanup. The result lists the first error in Retries. If the server is broken in both runs, the case fails.
+// server responds: a connection may have been lost. It never does so after a failed cleanup, and after a
+// mismatch only as confirmFailure does. The result lists the first error in Retries. If the server is
+// broken in both runs, the case fails.
 //
 // The error says why no other case can run either: it is a *DeadError, or the suite cannot find out when
 // changes take effect.
 func RunWithRetry(ctx context.Context, s *Runner, c *format.LoadedCase) (_ reports.Case, fatal error) {
 	first, retryable := runOnce(ctx, s, c)
+	if _, isReplicated := s.target.(Replicated); isReplicated && retryable == errMayLag &&
+		first.Outcome == reports.Fail {
+		return confirmFailure(ctx, s, c, first), nil
+	}
 	if first.Outcome != reports.Error {
 		return first, nil
 	}
 	if dead := s.CheckAlive(ctx); dead != nil || retryable == nil || ctx.Err() != nil {
 		return first, dead
 	}
-	result, again := runOnce(ctx, s, c)
+	result, again := runAgain(ctx, s, c)
 	result.Retries = slices.Concat(first.Retries, first.Failures, result.Retries)
 	occursTwice := func(err error) bool { return errors.Is(retryable, err) && errors.Is(again, err) }
 	switch {
@@ -83,6 +88,8 @@ func runOnce(ctx context.Context, s *Runner, c *format.LoadedCase) (result repor
 	left := r.cleanUp(ctx, err)
 	if len(r.failures) == 0 && left == nil && !errors.Is(err, errUnchecked) {
 		retryable = err
+	} else if err == nil && left == nil && (r.effects.hasAny || len(r.users.known) > 0) {
+		retryable = errMayLag
 	}
 	err = joinErrors(err, left)
 	result.Duration = time.Since(result.Start)
@@ -120,6 +127,9 @@ func runOnce(ctx context.Context, s *Runner, c *format.LoadedCase) (result repor
 	r.redact(&result)
 	return result, retryable
 }
+
+// errMayLag means that a case has failed after a write that API servers apply with a delay.
+var errMayLag = errors.New("a change may not have been in effect")
 
 // errUnchecked means that a step got a response, but ended before all expectations were checked. A
 // retry could hide a mismatch.
@@ -164,6 +174,10 @@ type run struct {
 	wording    []reports.Failure // the differences that are only in wording
 	leftOut    []string
 	transcript []reports.Step
+	// last is what the last step has seen, or nil.
+	last *observation
+	// writers has the field managers in the answers.
+	writers writers
 	// crashed is the request of the last step if it has got an unexpected 500 or a reset.
 	crashed *action
 	// creations are the requests that have tried to create an object.
@@ -212,7 +226,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 	if err := r.runner.createNamespace(ctx, r.vars.Namespace, settings); err != nil {
 		return err
 	}
-	if err := r.openWebhookServers(); err != nil {
+	if err := r.openWebhookServers(ctx); err != nil {
 		return err
 	}
 	if err := r.prepareUsers(ctx); err != nil {
@@ -232,7 +246,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 }
 
 // openWebhookServers starts the case's webhook servers.
-func (r *run) openWebhookServers() error {
+func (r *run) openWebhookServers(ctx context.Context) error {
 	r.part = "webhooks"
 	webhooks, err := r.c.ResolveWebhooks(r.vars)
 	if err != nil || len(webhooks) == 0 {
@@ -241,12 +255,20 @@ func (r *run) openWebhookServers() error {
 	if r.runner.webhooks == nil {
 		return errors.New("the API server cannot call webhook servers")
 	}
+	routes, err := r.runner.routesFor(ctx, r.c)
+	if err != nil {
+		return err
+	}
 	if r.webhooks, err = r.runner.webhooks.Open(r.vars.Case, webhooks); err != nil {
 		return err
 	}
 	for name, config := range r.webhooks.ClientConfigs() {
+		if routes.urlErr != nil {
+			config.URL = ""
+		}
 		r.vars.Webhooks[name] = format.WebhookAddress{
 			URL: config.URL, CABundle: config.CABundle, Host: config.Host, Port: config.Port, Path: config.Path,
+			Service: routes.service,
 		}
 	}
 	return r.webhooks.Script(webhooks)
@@ -323,8 +345,12 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	entry := &r.transcript[len(r.transcript)-1]
 	entry.Code, entry.Answer, entry.Warnings = got.Code, string(got.Body), got.Warnings
 	entry.AuditID, entry.Duration, entry.Decision = got.AuditID, got.Duration, r.answers.Explanation
-	isOfOwner := func(warning string) bool { return RuleIn(r.runner.target.Info().Cluster, warning) != "" }
-	got.Warnings = slices.DeleteFunc(slices.Clone(got.Warnings), isOfOwner)
+	if r.runner.target.IsExistingCluster() {
+		r.writers.add(a, got)
+		r.runner.addOwnRules(a, got)
+		isOfOwner := func(warning string) bool { return r.runner.foreignRule(ctx, warning) != "" }
+		got.Warnings = slices.DeleteFunc(slices.Clone(got.Warnings), isOfOwner)
+	}
 	if r.runner.OnAnswer != nil {
 		r.runner.OnAnswer(r.c.ID, *entry)
 	}

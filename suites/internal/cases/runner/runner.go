@@ -46,7 +46,13 @@ type Runner struct {
 	can      sets.Set[format.Need]
 	release  model.Release
 
-	hasChangedOthers atomic.Bool
+	// waitUntilEffective is that of the target, unless waitsLong is true; see withLongWaits.
+	waitUntilEffective func(context.Context, ...schema.GroupResource) error
+	waitsLong          bool
+
+	hasChangedOthers *atomic.Bool
+	confirmed        *atomic.Int32 // counts the failures of confirmFailure
+	ownRules         *sync.Map     // has the names of all webhooks, policies and bindings of cases
 
 	// defaultObjects returns the objects that the server's controllers create in every namespace.
 	defaultObjects func(context.Context) ([]string, error)
@@ -54,6 +60,8 @@ type Runner struct {
 	username func(context.Context) (string, error)
 	// params returns the value of ${paramVersion}. The first call creates the CRDs.
 	params func(context.Context) (schema.GroupVersion, error)
+	// routes returns the ways to the webhook servers. The first call creates their Services.
+	routes func(context.Context) (routes, error)
 }
 
 // New returns a Runner for a target. The webhook servers of the cases run in the pool; it is nil if
@@ -67,13 +75,18 @@ func New(t APIServer, pool *webhookserver.Pool) (*Runner, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Runner{target: t, webhooks: pool, client: c, can: t.Abilities().Clone(), release: release}
+	s := &Runner{
+		target: t, webhooks: pool, client: c, can: t.Abilities().Clone(), release: release,
+		waitUntilEffective: t.WaitUntilEffective,
+		hasChangedOthers:   &atomic.Bool{}, confirmed: &atomic.Int32{}, ownRules: &sync.Map{},
+	}
 	if pool == nil {
 		s.can.Delete(format.NeedHooks)
 	}
 	s.defaultObjects = cached(s.findDefaultObjects)
 	s.username = cached(s.findUsername)
 	s.params = cached(s.defineParams)
+	s.routes = cached(s.openRoutes)
 	return s, nil
 }
 
@@ -139,6 +152,9 @@ func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase) (reports.N
 	}
 	reason := s.missingNeeds(c.NeedsIn(s.target.Info().Profile()))
 	if reason == "" {
+		if routes, _ := s.routesFor(ctx, c); routes.whyUnfit(c) != "" { // the case reports an error
+			return reports.CauseRoute, routes.whyUnfit(c)
+		}
 		return s.missingResource(ctx, c.WorkloadResources)
 	}
 	// If a Kubernetes version does not serve these, no target of that version can run the case.

@@ -27,6 +27,7 @@ const (
 
 // step runs the step at index.
 func (r *run) step(ctx context.Context, index int) error {
+	r.last = nil
 	step, err := r.c.ResolveStep(index, r.vars)
 	if err != nil {
 		r.fail(reports.Failure{Message: err.Error()})
@@ -163,9 +164,12 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", errUnchecked, err)
 	}
+	r.last = &observation{
+		action: a, expect: step.Expect, got: *got, calls: lastAttempts(calls), conversions: conversions,
+	}
 	var found checks
 	found.add(r.checkResponse(step.Expect, got))
-	found.add(checkCalls(step.Expect.Calls, lastAttempts(calls)))
+	found.add(checkCalls(step.Expect.Calls, r.last.calls))
 	found.add(checkConversions(step.Expect.Conversions, conversions))
 	found.add(r.checkSkipped(step.Expect.Skipped, got.AuditID), nil)
 	found.add(r.checkStored(ctx, step.Expect.Stored, a, got))
@@ -220,6 +224,7 @@ func (r *run) checkStored(
 	if r.answers.Problem != "" {
 		return []reports.Failure{{Path: "expect.stored", Message: r.answers.Problem}}, nil
 	}
+	r.last.stored = *stored
 	return checkStoredObject(path, expected, stored)
 }
 

@@ -154,13 +154,61 @@ func (l *lister) blockedNamespaces(ctx context.Context) (sets.Set[string], error
 	}
 	blocked := sets.New[string]()
 	for _, namespace := range list.Items {
-		for _, condition := range namespace.Status.Conditions {
-			if condition.Type == corev1.NamespaceFinalizersRemaining && condition.Status == corev1.ConditionTrue {
-				blocked.Insert(namespace.Name)
-			}
+		if conditionOf(namespace, corev1.NamespaceFinalizersRemaining) != "" {
+			blocked.Insert(namespace.Name)
 		}
 	}
 	return blocked, nil
+}
+
+// TerminatingNamespaces returns the namespaces of runs that are being deleted, by the reason why that fails. The
+// reason is "" if no controller has reported one. It omits those that FindLeftovers returns.
+func TerminatingNamespaces(ctx context.Context, config *rest.Config) (map[string][]string, error) {
+	core, err := corev1client.NewForConfig(config)
+	if err != nil {
+		return nil, err
+	}
+	list, err := core.Namespaces().List(ctx, metav1.ListOptions{LabelSelector: RunLabel})
+	if err != nil {
+		return nil, fmt.Errorf("list namespaces: %w", err)
+	}
+	byReason := map[string][]string{}
+	for _, namespace := range list.Items {
+		reason := conditionOf(namespace, corev1.NamespaceDeletionDiscoveryFailure,
+			corev1.NamespaceDeletionContentFailure, corev1.NamespaceDeletionGVParsingFailure)
+		isBlocked := conditionOf(namespace, corev1.NamespaceFinalizersRemaining) != ""
+		if namespace.DeletionTimestamp != nil && (reason != "" || !isBlocked) {
+			byReason[reason] = append(byReason[reason], namespace.Name)
+		}
+	}
+	return byReason, nil
+}
+
+// conditionOf describes the first true condition with one of the types, or returns "".
+func conditionOf(namespace corev1.Namespace, types ...corev1.NamespaceConditionType) string {
+	for _, condition := range namespace.Status.Conditions {
+		if slices.Contains(types, condition.Type) && condition.Status == corev1.ConditionTrue {
+			return cmp.Or(condition.Message, string(condition.Type))
+		}
+	}
+	return ""
+}
+
+// UnavailableAPIs returns the API versions whose discovery fails. As long as there is one, the cluster
+// cannot finish the deletion of any namespace.
+func UnavailableAPIs(ctx context.Context, config *rest.Config) (versions []string) {
+	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
+	defer cancel()
+	discoverer, err := discovery.NewDiscoveryClientForConfig(config)
+	if err == nil {
+		_, err = discoverer.ServerPreferredResourcesWithContext(ctx)
+	}
+	failed, _ := discovery.GroupDiscoveryFailedErrorGroups(err) // the next request reports other errors
+	for version := range failed {
+		versions = append(versions, version.String())
+	}
+	slices.Sort(versions)
+	return versions
 }
 
 // withFinalizers returns the paths of the objects in a namespace that have finalizers.

@@ -89,7 +89,7 @@ func (u *users) bind(ctx context.Context, name string, rules []rbacv1.PolicyRule
 	}
 	ctx, cancel := context.WithTimeout(ctx, effectTimeout)
 	defer cancel()
-	if err := u.runner.target.WaitUntilEffective(ctx, roles.GroupResource(), bindings.GroupResource()); err != nil {
+	if err := u.runner.waitUntilEffective(ctx, roles.GroupResource(), bindings.GroupResource()); err != nil {
 		return fmt.Errorf("wait until its rights take effect: %w", err)
 	}
 	return nil

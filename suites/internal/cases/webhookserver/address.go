@@ -64,3 +64,25 @@ func (a address) open(listen func(hostPort string) error) error {
 	}
 	return fmt.Errorf("no free port for a webhook server: %w", errors.Join(errs...))
 }
+
+// Ports returns the number of ports in an address. It is 0 if any free port will do, or if the address is invalid.
+func Ports(text string) int {
+	if a, err := parseAddress(text); err == nil && a.hasPorts() {
+		return a.last - a.first + 1
+	}
+	return 0
+}
+
+// WithPort returns an address with only its port at an index. It returns one without ports as it is.
+func WithPort(text string, index int) (string, error) {
+	a, err := parseAddress(text)
+	if text == "" || err == nil && !a.hasPorts() {
+		return text, nil
+	}
+	if err == nil && a.first+index > a.last {
+		err = fmt.Errorf("address of webhook servers %q: want a port for each process, as HOST:FIRST-LAST", text)
+	}
+	return net.JoinHostPort(a.host, strconv.Itoa(a.first+index)), err
+}
+
+func (a address) hasPorts() bool { return a.first != 0 }

@@ -17,6 +17,8 @@ import (
 	"sync"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
@@ -29,10 +31,17 @@ import (
 // that reject connections, and servers that offer HTTP/2. The pool creates certificates for the
 // name that the client asks for, so an API server can call a server by its address or through a
 // Service.
+//
+// If the address has ports, the pool uses only the first one that is free. A case with one of these four
+// kinds then has that port alone.
 type Pool struct {
 	address        address
 	authority      *certs.Authority
 	otherAuthority *certs.Authority // the authority in the CA bundles of format.TLSUnknownCA
+
+	// port is held by each case while its servers are open, if the pool has only one port.
+	port       sync.RWMutex
+	hasOnePort bool
 
 	mu        sync.Mutex
 	listeners map[portKind]*listener
@@ -73,7 +82,7 @@ func NewPool(address string) (*Pool, error) {
 		return nil, err
 	}
 	return &Pool{
-		address: parsed, authority: ours, otherAuthority: other,
+		address: parsed, authority: ours, otherAuthority: other, hasOnePort: parsed.hasPorts(),
 		listeners: map[portKind]*listener{}, cases: map[string]*Servers{},
 	}, nil
 }
@@ -82,7 +91,16 @@ func NewPool(address string) (*Pool, error) {
 // servers respond with status 500 until Script is called. The id, such as a case's id, becomes part
 // of the URLs. They also have a random part, because the servers accept calls from everybody who knows
 // a URL.
-func (p *Pool) Open(id string, webhooks map[string]format.Webhook) (*Servers, error) {
+func (p *Pool) Open(id string, webhooks map[string]format.Webhook) (_ *Servers, err error) {
+	release, err := p.acquirePort(webhooks)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			release()
+		}
+	}()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
@@ -98,23 +116,69 @@ func (p *Pool) Open(id string, webhooks map[string]format.Webhook) (*Servers, er
 			return nil, fmt.Errorf("webhook %s: %w", name, err)
 		}
 	}
-	p.cases[s.segment] = s
+	p.cases[s.segment], s.releasePort = s, sync.OnceFunc(release)
 	return s, nil
 }
 
-// Addresses opens all ports of the pool, and returns their addresses as HOST:PORT.
-func (p *Pool) Addresses() ([]string, error) {
+// acquirePort waits until no other case needs the only port to be of another kind.
+func (p *Pool) acquirePort(webhooks map[string]format.Webhook) (release func(), _ error) {
+	kinds := sets.New[portKind]()
+	for _, webhook := range webhooks {
+		kinds.Insert(kindOf(webhook))
+	}
+	switch {
+	case !p.hasOnePort:
+		return func() {}, nil
+	case len(kinds) > 1:
+		return nil, errors.New("the servers differ in tls, refuse or http2, so they cannot share a port: " +
+			"leave the ports out of --webhook-address")
+	case kinds.Has(normalPort):
+		p.port.RLock()
+		return p.port.RUnlock, nil
+	}
+	p.port.Lock()
+	return p.port.Unlock, nil
+}
+
+func kindOf(webhook format.Webhook) portKind {
+	switch {
+	case webhook.Refuse:
+		return rejectingPort
+	case webhook.TLS == format.TLSWrongName || webhook.TLS == format.TLSExpired:
+		return portKind(webhook.TLS)
+	case webhook.HTTP2:
+		return http2Port
+	}
+	return normalPort
+}
+
+// Ports opens all ports of the pool, and returns their host and their numbers.
+func (p *Pool) Ports() (host string, ports []int, _ error) {
+	kinds := []portKind{normalPort, wrongNamePort, expiredPort, rejectingPort, http2Port}
+	if p.hasOnePort {
+		p.port.RLock()
+		defer p.port.RUnlock()
+		kinds = kinds[:1]
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var addresses []string
-	for _, kind := range []portKind{normalPort, wrongNamePort, expiredPort, rejectingPort, http2Port} {
+	for _, kind := range kinds {
 		opened, err := p.open(kind)
 		if err != nil {
-			return nil, err
+			return "", nil, err
 		}
-		addresses = append(addresses, net.JoinHostPort(p.address.host, strconv.Itoa(opened.port)))
+		ports = append(ports, opened.port)
 	}
-	return addresses, nil
+	return p.address.host, ports, nil
+}
+
+// Addresses is like Ports, but returns each as HOST:PORT.
+func (p *Pool) Addresses() (addresses []string, _ error) {
+	host, ports, err := p.Ports()
+	for _, port := range ports {
+		addresses = append(addresses, net.JoinHostPort(host, strconv.Itoa(port)))
+	}
+	return addresses, err
 }
 
 var invalidInSegment = regexp.MustCompile(`[^a-zA-Z0-9.]+`)
@@ -127,24 +191,16 @@ func pathSegment(id string) string {
 // clientConfig opens the port for a webhook server and returns how API servers reach it. The caller
 // holds the lock.
 func (p *Pool) clientConfig(segment, name string, webhook format.Webhook) (ClientConfig, error) {
-	bundle, kind := p.authority.PEM(), normalPort
+	bundle := p.authority.PEM()
 	switch webhook.TLS {
-	case "":
+	case "", format.TLSWrongName, format.TLSExpired:
 	case format.TLSUnknownCA:
 		bundle = p.otherAuthority.PEM()
-	case format.TLSWrongName, format.TLSExpired:
-		kind = portKind(webhook.TLS)
 	default:
 		return ClientConfig{}, fmt.Errorf("tls: %q is not supported: use %s, %s or %s",
 			webhook.TLS, format.TLSUnknownCA, format.TLSWrongName, format.TLSExpired)
 	}
-	if webhook.HTTP2 && kind == normalPort {
-		kind = http2Port
-	}
-	if webhook.Refuse {
-		kind = rejectingPort
-	}
-	opened, err := p.open(kind)
+	opened, err := p.open(kindOf(webhook))
 	if err != nil {
 		return ClientConfig{}, err
 	}
@@ -164,6 +220,11 @@ func (p *Pool) open(kind portKind) (*listener, error) {
 	if opened, found := p.listeners[kind]; found {
 		return opened, nil
 	}
+	if p.hasOnePort {
+		if err := p.vacatePort(); err != nil {
+			return nil, err
+		}
+	}
 	var opened *listener
 	err := p.address.open(func(hostPort string) (err error) {
 		if kind == rejectingPort {
@@ -178,6 +239,16 @@ func (p *Pool) open(kind portKind) (*listener, error) {
 	}
 	p.listeners[kind] = opened
 	return opened, nil
+}
+
+// vacatePort closes the only port, and lets the next listener use the same one.
+func (p *Pool) vacatePort() (err error) {
+	for _, other := range p.listeners {
+		p.address.first, p.address.last = other.port, other.port
+		err = other.close()
+	}
+	clear(p.listeners)
+	return err
 }
 
 func (p *Pool) listen(kind portKind, hostPort string) (*listener, error) {

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 )
 
@@ -90,23 +92,20 @@ func TestParseAddress(t *testing.T) {
 	}
 }
 
-// TestPorts checks that a pool uses only its own ports, tries the next port if one is in use, and
+// TestPorts checks that a pool uses one of its own ports for all kinds, tries the next port if one is in use, and
 // returns an error if all ports are in use.
 func TestPorts(t *testing.T) {
 	taken := openPool(t, "127.0.0.1")
 	first := open(t, taken, map[string]format.Webhook{"h": {}}).ClientConfigs()["h"].Port
 	pool := openPool(t, fmt.Sprintf("127.0.0.1:%d-%d", first, first+20))
-	configs := open(t, pool, map[string]format.Webhook{"h": {}, "expired": {TLS: format.TLSExpired},
-		"unknown": {TLS: format.TLSUnknownCA}, "refused": {Refuse: true}}).ClientConfigs()
-	ports := map[int][]string{}
-	for name, config := range configs {
-		if config.Port <= first || config.Port > first+20 {
-			t.Errorf("webhook %s: port %d, want one from %d to %d", name, config.Port, first+1, first+20)
-		}
-		ports[config.Port] = append(ports[config.Port], name)
+	ports := sets.New[int]()
+	for _, webhook := range []format.Webhook{{}, {TLS: format.TLSExpired}, {Refuse: true}, {HTTP2: true}, {}} {
+		servers := open(t, pool, map[string]format.Webhook{"h": webhook})
+		ports.Insert(servers.ClientConfigs()["h"].Port)
+		servers.Close()
 	}
-	if len(ports) != 3 {
-		t.Errorf("ports %v, want three: normal, expired certificate, and rejecting connections", ports)
+	if got := sets.List(ports); len(got) != 1 || got[0] <= first || got[0] > first+20 {
+		t.Errorf("got the ports %v, want one from %d to %d", got, first+1, first+20)
 	}
 	full := openPool(t, fmt.Sprintf("127.0.0.1:%d", first))
 	if _, err := full.Open("c", map[string]format.Webhook{"h": {}}); !errors.Is(err, syscall.EADDRINUSE) {

@@ -33,6 +33,9 @@ func reserve(hostPort string) (*listener, error) {
 		return nil, os.NewSyscallError("socket", err)
 	}
 	bound, err := func() (syscall.Sockaddr, error) {
+		if addr.Port != 0 { // connections of an earlier listener may linger
+			_ = syscall.SetsockoptInt(socket, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1) // Bind shows the effect
+		}
 		if err := syscall.Bind(socket, sockaddr); err != nil {
 			return nil, fmt.Errorf("bind %s: %w", hostPort, err)
 		}

@@ -31,6 +31,8 @@ type Servers struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 
+	releasePort func()
+
 	mu       sync.Mutex
 	byPath   map[string]*server // by the second segment of the URL path
 	calls    []*Call            // since the last Drain, in order of arrival
@@ -151,6 +153,7 @@ func (s *Servers) Drain(ctx context.Context) ([]Call, error) {
 func (s *Servers) Close() {
 	s.pool.forget(s)
 	s.cancel()
+	s.releasePort()
 }
 
 // serve responds to a call and records it. It reports whether a server at that path accepts calls.
