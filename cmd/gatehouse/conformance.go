@@ -1,9 +1,6 @@
 package main
 
 import (
-	"os"
-	"runtime/debug"
-
 	"github.com/spf13/cobra"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -58,9 +55,7 @@ If GITHUB_STEP_SUMMARY is set, report.md is appended to the file that it names.
 	flags := admission.NewFlags(command.Flags())
 	command.RunE = func(cmd *cobra.Command, _ []string) error {
 		surviveClosedOutput()
-		if os.Getenv("GOGC") == "" { // saves a fifth of the CPU time
-			defer debug.SetGCPercent(debug.SetGCPercent(gcPercentFast))
-		}
+		defer collectLessOften()()
 		options, err := flags.Options(cmd.Context(), cmd.InOrStdin(), progressOf(cmd))
 		if err != nil {
 			return err

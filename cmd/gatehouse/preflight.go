@@ -1,8 +1,6 @@
 package main
 
 import (
-	"os"
-	"runtime/debug"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -39,9 +37,7 @@ applied in Helm's order. A kustomization or a chart below a named directory is n
   gatehouse preflight --cluster cluster.yaml --from <(helm get manifest shop) new.yaml`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, paths []string) error {
-			if os.Getenv("GOGC") == "" {
-				defer debug.SetGCPercent(debug.SetGCPercent(gcPercentFast))
-			}
+			defer collectLessOften()()
 			ctx := cmd.Context()
 			err := checkPath(ctx, "--write", options.WriteDir)
 			if err != nil {

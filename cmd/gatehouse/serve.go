@@ -208,10 +208,7 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 		options.Audit.Log = log
 	}
 
-	isSetByUser := os.Getenv("GOGC") != ""
-	if !isSetByUser {
-		defer debug.SetGCPercent(debug.SetGCPercent(gcPercentFast))
-	}
+	defer collectLessOften()()
 	if options.Manifests, err = readManifests(ctx, flags.load); err != nil {
 		return err
 	}
@@ -224,7 +221,7 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 	}
 	setGrace(ctx, graceWhileRunning)
 	defer server.Stop()
-	if !isSetByUser {
+	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercentSmall)
 	}
 	path, remove, err := writeKubeconfig(flags.kubeconfigOut, server.Kubeconfig())
@@ -309,4 +306,13 @@ func writeKubeconfig(path string, content []byte) (written string, remove func()
 		return "", nil, fmt.Errorf("write the kubeconfig: %w", err)
 	}
 	return path, remove, nil
+}
+
+// collectLessOften trades memory for a fifth of the CPU time, unless the user has set GOGC.
+func collectLessOften() (restore func()) {
+	if os.Getenv("GOGC") != "" {
+		return func() {}
+	}
+	before := debug.SetGCPercent(gcPercentFast)
+	return func() { debug.SetGCPercent(before) }
 }

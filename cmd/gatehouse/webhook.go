@@ -107,6 +107,7 @@ func runWebhook(cmd *cobra.Command, flags webhookFlags) (err error) {
 	if flags.Inputs < 0 {
 		return usageError("--inputs: got %d, want 0 or more", flags.Inputs)
 	}
+	defer collectLessOften()()
 	flags.Inputs = cmp.Or(flags.Inputs, -1)
 	if flags.Sandbox, err = newSandbox(cmd.Context()); err != nil {
 		return err

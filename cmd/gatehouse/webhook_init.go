@@ -37,6 +37,7 @@ The command also writes the paths and the program to gatehouse.yaml. It replaces
 				return err
 			}
 			defer o.Sandbox.Close()
+			defer collectLessOften()()
 			setGrace(ctx, graceWhileRunning)
 			o.Program, o.Stdin, o.Progress = args, cmd.InOrStdin(), progressOf(cmd)
 			lines, err := webhook.Init(ctx, o)

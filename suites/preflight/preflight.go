@@ -177,7 +177,7 @@ type checker struct {
 	withPods sets.Set[schema.GroupVersionKind]
 	// omissions are what was not checked, in addition to those of the submissions.
 	omissions []omission
-	redactor     secrets.Redactor
+	redactor  secrets.Redactor
 }
 
 func newChecker(j *job, p part) *checker {

@@ -71,6 +71,9 @@ func shop(t *testing.T, delay time.Duration, files map[string]string) webhook.Op
 	o := project(t, nil, files)
 	o.Handler = func(config *rest.Config) (http.Handler, error) {
 		w := &shopWebhook{client: kubernetes.NewForConfigOrDie(config), delay: delay}
+		if delay > 0 {
+			w.knows(t.Context(), "shop", "") // as an informer lists at the start
+		}
 		mux := http.NewServeMux()
 		mux.Handle("/mutate", &admission.Webhook{Handler: admission.HandlerFunc(w.mutate)})
 		mux.Handle("/validate", &admission.Webhook{Handler: admission.HandlerFunc(w.validate)})
@@ -96,6 +99,9 @@ func (w *shopWebhook) mutate(ctx context.Context, r admission.Request) admission
 	if name := u.GetLabels()["secret"]; name != "" {
 		secret, _ := w.client.CoreV1().Secrets(r.Namespace).Get(ctx, name, metav1.GetOptions{})
 		annotations["password"] = string(secret.Data["password"])
+	}
+	if agent := u.GetLabels()["agent"]; agent != "" && w.knows(ctx, r.Namespace, agent) {
+		u.Object["data"] = map[string]any{"agent": agent} // the bug of an injector
 	}
 	u.SetAnnotations(annotations)
 	patched, _ := u.MarshalJSON()
@@ -128,11 +134,12 @@ func (w *shopWebhook) validate(ctx context.Context, r admission.Request) admissi
 }
 
 func (w *shopWebhook) knows(ctx context.Context, namespace, name string) bool {
-	shelf, err := w.client.CoreV1().ConfigMaps(namespace).Get(ctx, name, metav1.GetOptions{})
-	if err != nil {
+	shelves, err := w.client.CoreV1().ConfigMaps(namespace).List(ctx,
+		metav1.ListOptions{FieldSelector: "metadata.name=" + name})
+	if err != nil || len(shelves.Items) == 0 {
 		return false
 	}
-	createdAt, _ := time.Parse(time.RFC3339Nano, shelf.Annotations["time"])
+	createdAt, _ := time.Parse(time.RFC3339Nano, shelves.Items[0].Annotations["time"])
 	return time.Since(createdAt) >= w.delay
 }
 
@@ -174,19 +181,23 @@ func TestCases(t *testing.T) {
 		{"changes-manifest", "setup: [" + settings("lax") + "], create: blue.yaml", passes},
 		{"deletes-manifest", "delete: settings.yaml", passes},
 		{"has-manifest", "patch: settings.yaml, merge: {data: {a: b}}, expect: {object: {data: {mode: strict}}}", passes},
-		{"slow-cache", "setup: [" + configMap("top", "") + "], create: " + configMap("a", "shelf: top"), passes},
+		{"merge", "create: blue.yaml, merge: {data: {color: red}}, expect: denied", passes},
+		{"merge-update", "setup: [red.yaml], update: red.yaml, merge: {data: {color: null}}", passes},
 	}
-	table := "manifests: []\ncases:\n"
+	table := "cases:\n"
 	for _, c := range cases {
 		table += "- {name: " + c.name + ", " + c.fields + "}\n"
 	}
-	o := shop(t, 300*time.Millisecond, map[string]string{
+	o := shop(t, 0, map[string]string{
 		"gatehouse.yaml": "{manifests: [shop.yaml], tests: [test.yaml]}", "test.yaml": table,
 		"pod.yaml": pod, "gold.yaml": colored("gold"), "settings.yaml": settings("strict"),
 	})
 	o.Inputs = -1
 	report := check(t, o)
 	for i, c := range cases {
+		if id := report.Cases[i].ID; filepath.IsAbs(id) {
+			t.Errorf("the id %s has an absolute path", id)
+		}
 		got := report.Cases[i].Finding().Message + report.Cases[i].Reason
 		if slices.Contains(gapKeys(report), "gap "+report.Cases[i].Key()) {
 			got += isGap
@@ -200,11 +211,54 @@ func TestCases(t *testing.T) {
 	}
 }
 
+// TestCaseRunsOnce expects opposite results of one request, which the webhook denies until its cache has the setup.
+func TestCaseRunsOnce(t *testing.T) {
+	t.Parallel()
+	for setting, delay := range map[string]time.Duration{"": 700 * time.Millisecond,
+		"cacheWait: 2s": 1700 * time.Millisecond} {
+		o := shop(t, delay, map[string]string{
+			"gatehouse.yaml": "manifests: [shop.yaml]\ntests: [test.yaml]\n" + setting,
+			"shelf.yaml":     configMap("top", ""), "order.yaml": configMap("order", "shelf: top"),
+			"test.yaml": "{setup: [shelf.yaml], steps: [{create: order.yaml}], cases: [{name: a, expect: denied}, {name: b}]}",
+		})
+		o.Inputs = -1
+		if report := check(t, o); report.Cases[0].Outcome != reports.Fail || report.Cases[1].Outcome != reports.Pass {
+			t.Errorf("%q: want only the first case to fail:\n%s", setting, text(report))
+		}
+	}
+}
+
+func TestSampleIsTriedWithEarlierOnes(t *testing.T) {
+	t.Parallel()
+	o := shop(t, 0, map[string]string{
+		"gatehouse.yaml": "{manifests: [shop.yaml], samples: [samples.yaml]}",
+		"samples.yaml":   configMap("tracer", "") + "\n---\n" + configMap("web, labels: {agent: tracer}", "mine: a"),
+	})
+	o.Focus, o.Inputs = "contract.preserves$", 1
+	if got := keys(check(t, o), reports.LevelFailure); !strings.Contains(fmt.Sprint(got), "ConfigMap data.mine") {
+		t.Errorf("got the failures %q, want one for the lost data", got)
+	}
+}
+
+func TestDirectReviewsHaveTheirSetup(t *testing.T) {
+	t.Parallel()
+	o := shop(t, 0, map[string]string{
+		"gatehouse.yaml": "{manifests: [shop.yaml, pods.yaml], tests: [test.yaml]}",
+		"pods.yaml": strings.NewReplacer("{name: shop}", "{name: pods}", "configmaps, ", "", "name: validate", "name: pods").
+			Replace(fmt.Sprintf(shopConfiguration, "Validating", "validate")),
+		"test.yaml": "cases: [{name: a, setup: [" + configMap("top", "") + "], create: " + configMap("a", "shelf: top") + "}]",
+	})
+	o.Focus = "unknown-fields|large-objects"
+	if report := check(t, o); keys(report, reports.LevelWarning) != nil || len(report.Gaps) > 0 {
+		t.Errorf("want no warning and no gap:\n%s", text(report))
+	}
+}
+
 func TestFailedCaseIsExplainedAndRunsAgain(t *testing.T) {
 	t.Parallel()
 	o := shop(t, 0, map[string]string{
 		"gatehouse.yaml": "{manifests: [shop.yaml], tests: [test.yaml]}",
-		"test.yaml":      "{manifests: [], cases: [{create: red.yaml}, {create: blue.yaml, expect: denied}]}",
+		"test.yaml":      "{cases: [{create: red.yaml}, {create: blue.yaml, expect: denied}]}",
 	})
 	o.Focus = "test/red"
 	report := check(t, o)
@@ -233,7 +287,7 @@ func TestReferences(t *testing.T) {
 	for _, input := range []string{"samples: [blue.yaml, shelf.yaml, order.yaml]", "tests: [test.yaml]"} {
 		o := shop(t, 300*time.Millisecond, map[string]string{
 			"gatehouse.yaml": "{manifests: [shop.yaml], " + input + "}", "shelf.yaml": shelf, "order.yaml": order,
-			"test.yaml": "{manifests: [], cases: [{setup: [shelf.yaml], create: order.yaml}]}",
+			"test.yaml": "{cases: [{setup: [shelf.yaml], create: order.yaml}]}",
 		})
 		o.Focus = "samples.admitted|removable.references"
 		want := []string{"contract.removable.references validate.example.com ConfigMap finalize-without-setup"}
@@ -269,7 +323,7 @@ func TestInit(t *testing.T) {
 	table, _ := os.ReadFile(filepath.Join(o.Tests[0], "webhook.yaml"))
 	for part, isWanted := range map[string]bool{
 		"${namespace}": true, "denied: unknown shelf": true, "name-31-characters": true, "name-30-characters": true,
-		"correct-horse": false, "id:": false, "time:": false,
+		"create: ../samples/3.yaml\n  merge:": true, "correct-horse": false, "id:": false, "time:": false,
 	} {
 		if strings.Contains(string(table), part) != isWanted {
 			t.Errorf("%q: want %t in\n%s", part, isWanted, table)
@@ -278,6 +332,21 @@ func TestInit(t *testing.T) {
 	o.Inputs = -1
 	if report := check(t, o); report.Verdict != reports.VerdictPassed {
 		t.Errorf("the cases do not pass:\n%s\n%s", table, text(report))
+	}
+}
+
+func TestInitKeepsTheTableShort(t *testing.T) {
+	t.Parallel()
+	var samples []string
+	for i := range 32 {
+		samples = append(samples, configMap(fmt.Sprint("sample-", i), ""))
+	}
+	o := project(t, nil, map[string]string{"blue.yaml": strings.Join(samples, "\n---\n")})
+	o.Tests, o.Inputs = []string{filepath.Join(filepath.Dir(o.ConfigFile), "tables")}, 1
+	lines, err := webhook.Init(t.Context(), o)
+	table, _ := os.ReadFile(filepath.Join(o.Tests[0], "webhook.yaml"))
+	if strings.Count(string(table), "#sample-") != 30 || !strings.Contains(fmt.Sprint(lines), "left out 2 cases for ConfigMap") {
+		t.Errorf("got the error %v, %q and\n%s", err, lines, table)
 	}
 }
 
@@ -319,7 +388,7 @@ func TestSelectedTests(t *testing.T) {
 		fmt.Println("review of", c.Name)
 		needsShape(c)
 	}, map[string]string{
-		"test.yaml": "{manifests: [], cases: [{create: red.yaml, expect: denied}, {create: blue.yaml, expect: denied}]}",
+		"test.yaml": "{cases: [{create: red.yaml, expect: denied}, {create: blue.yaml, expect: denied}]}",
 	})
 	t.Chdir(filepath.Dir(o.ConfigFile))
 	o.ConfigFile, o.Focus = "gatehouse.yaml", "test/|contract.(answers|registration.names-unique)"

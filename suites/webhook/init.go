@@ -32,8 +32,8 @@ const (
 )
 
 // Init writes a table of what a webhook does now: a case for each sample, and for each distinct denial of a
-// variation the smallest request and the allowed request nearest to it. The cases expect only what is equal
-// in two runs, and have no values of Secrets.
+// variation that request and the allowed one nearest to it, up to 30 cases for a kind. The cases expect only what is
+// equal in two runs, and have no values of Secrets.
 //
 // The table is webhook.yaml in the first directory of Tests, by default test/admission. Init also writes the
 // options to ConfigFile, by default gatehouse.yaml. If that exists, Init reads it instead. It never replaces

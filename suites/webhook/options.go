@@ -126,6 +126,7 @@ func (j *job) read() error {
 		return err
 	}
 	j.webhook.Config, j.webhook.Waits.Rotation = file, cmp.Or(j.RotationWait, DefaultRotationWait)
+	j.webhook.Waits.Caches = file.CacheDuration()
 	j.webhook.Handler = j.Handler
 	stdin := bufio.NewReader(cmp.Or[io.Reader](j.Stdin, strings.NewReader("")))
 	if slices.Contains(file.Manifests, "-") {

@@ -112,6 +112,9 @@ func runOperator(ctx context.Context) error {
 	if log, err := os.OpenFile("starts", os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o600); err == nil {
 		fmt.Fprintln(log)
 	}
+	if starts, _ := os.ReadFile("starts"); *mode == "starts-once" && len(starts) > 1 {
+		return errors.New("the lock is taken")
+	}
 	config, err := clientcmd.BuildConfigFromFlags("", os.Getenv("KUBECONFIG"))
 	if *mode == "in-cluster" {
 		config, err = rest.InClusterConfig()
@@ -134,7 +137,7 @@ func runOperator(ctx context.Context) error {
 		}
 	})
 	decide := func(_ context.Context, r admission.Request) admission.Response {
-		if *mode == "crashes" && r.Name == "sky" || *mode == "always-crashes" {
+		if *mode == "crashes" && r.Name == "sky" || *mode == "always-crashes" || *mode == "starts-once" {
 			os.Exit(1)
 		}
 		if *mode == "needs-groups" && len(r.UserInfo.Groups) < 2 {
@@ -220,7 +223,7 @@ func TestProcessThatCrashesIsStartedFewTimes(t *testing.T) {
 	o.Inputs = webhook.DefaultInputs
 	report := check(t, o)
 	starts, _ := os.ReadFile(filepath.Join(filepath.Dir(o.ConfigFile), "starts"))
-	if strings.Count(text(report), "FAIL ") != 1 || len(starts) < 2 || len(starts) > 13 {
+	if strings.Count(text(report), "FAIL ") != 1 || len(starts) < 2 || len(starts) > 21 {
 		t.Errorf("got %d starts and\n%s", len(starts), text(report))
 	}
 }
@@ -242,7 +245,7 @@ func TestProcessThatAlwaysCrashes(t *testing.T) {
 	o := operatorProject(t, "usual", "always-crashes", "Validating", "Mutating", "[CREATE]", "['*']")
 	o.Focus, o.Tests = "", []string{filepath.Join(t.TempDir(), "test.yaml")}
 	table := []byte("cases:\n")
-	for i := range 5 {
+	for i := range 13 {
 		table = fmt.Appendf(table, "- {name: c%d, create: {apiVersion: v1, kind: ConfigMap, "+
 			"metadata: {name: a, namespace: tenant}}}\n", i)
 	}
@@ -254,6 +257,23 @@ func TestProcessThatAlwaysCrashes(t *testing.T) {
 	if !strings.Contains(got, "has ended more than") || strings.Contains(got, "did not occur again") ||
 		!strings.Contains(failures, "contract.samples.admitted") {
 		t.Errorf("want no more restarts, a failure for the sample and no doubt, got:\n%s", got)
+	}
+}
+
+func TestFailedRestartShowsItsOutput(t *testing.T) {
+	t.Parallel()
+	got := text(check(t, operatorProject(t, "usual", "starts-once")))
+	if !strings.Contains(got, "does not start again") || !strings.Contains(got, "the lock is taken") {
+		t.Errorf("got\n%s", got)
+	}
+}
+
+func TestCertificateFillsAnOptionalVolume(t *testing.T) {
+	t.Parallel()
+	o := operatorProject(t, "{secretName: certs}", "{secretName: certs, optional: true}",
+		"kind: Issuer,", "kind: Certificate, spec: {secretName: certs},")
+	if report := check(t, o); report.Verdict != reports.VerdictPassed {
+		t.Errorf("got\n%s", text(report))
 	}
 }
 

@@ -33,6 +33,9 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 		if f.Origin != f.Check { // only the other check makes the request
 			finding.Focus = "^(" + regexp.QuoteMeta(f.Check.ID) + "|" + regexp.QuoteMeta(f.Origin.ID) + ")$"
 		}
+		if f.NeedsWholeRun {
+			finding.Focus = ""
+		}
 		result.Add(f.Check.Documented(), finding)
 		if f.Check.Needs != check.NeedManifests { // there is no request to save
 			j.confirmed[result.Findings[len(result.Findings)-1].Key] = decidingCall(f)

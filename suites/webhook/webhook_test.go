@@ -51,7 +51,7 @@ func project(t testing.TB, bug func(corev1.ConfigMap), files map[string]string) 
 	dir := t.TempDir()
 	for _, all := range []map[string]string{{
 		"gatehouse.yaml": "manifests: [colors.yaml]\nsamples: [blue.yaml]\ntests: [test.yaml]",
-		"test.yaml":      "{manifests: [], cases: [{create: red.yaml, expect: {denied: not red}}]}",
+		"test.yaml":      "{cases: [{create: red.yaml, expect: {denied: not red}}]}",
 		"colors.yaml":    colors,
 		"blue.yaml":      "{apiVersion: v1, kind: ConfigMap, metadata: {name: sky, labels: {a: b}}, data: {color: blue, shape: round}}",
 		"red.yaml":       "{apiVersion: v1, kind: ConfigMap, metadata: {name: fire}, data: {color: red}}",

@@ -22,21 +22,13 @@ const renewBefore = 30 * 24 * time.Hour
 // minRSABits is the shortest RSA key that counts as strong.
 const minRSABits = 2048
 
-// certificates checks the certificates in caBundle fields and in Secrets that the webhook's server presents: those of
-// type kubernetes.io/tls, and others that its pods have in a volume.
+// certificates checks the certificates that the webhooks serve, and those in caBundle fields.
 func (c *checker) certificates() {
-	for _, secret := range c.set.Secrets {
-		if secret.Type != corev1.SecretTypeTLS && !(hasCertificate(secret) && c.isMounted(secret)) {
-			continue
-		}
-		data := secret.Data[corev1.TLSCertKey]
-		if text, ok := secret.StringData[corev1.TLSCertKey]; ok {
-			data = []byte(text)
-		}
-		c.servingCertificate(secret, data)
-	}
 	for _, h := range c.set.Webhooks {
 		c.webhook = h
+		for _, secret := range c.servedSecrets() {
+			c.servingCertificate(secret)
+		}
 		c.requestedCertificate()
 		if len(h.ClientConfig.CABundle) == 0 || c.injectsCABundle(h) { // an injected caBundle replaces this one
 			continue
@@ -49,26 +41,64 @@ func (c *checker) certificates() {
 	}
 }
 
-// hasCertificate reports whether a Secret has a certificate and its key under the usual names.
-func hasCertificate(secret manifests.Secret) bool {
-	has := func(key string) bool { return len(secret.Data[key]) > 0 || secret.StringData[key] != "" }
-	return has(corev1.TLSCertKey) && has(corev1.TLSPrivateKeyKey)
+// valueOf returns the value of a key in a Secret.
+func valueOf(secret manifests.Secret, key string) []byte {
+	if text, isText := secret.StringData[key]; isText {
+		return []byte(text)
+	}
+	return secret.Data[key]
 }
 
-// isMounted reports whether the pods of any webhook have a volume with a Secret.
-func (c *checker) isMounted(secret manifests.Secret) bool {
-	return slices.ContainsFunc(c.set.Webhooks, func(h *manifests.Webhook) bool { return c.mounts(h, secret) })
+// mountedSecrets returns the names of the Secrets that the container of the webhook mounts.
+func (c *checker) mountedSecrets() (names []string) {
+	for _, w := range c.set.WorkloadsOf(c.webhook.ClientConfig.Service) {
+		if len(w.Template.Spec.Containers) == 0 {
+			continue
+		}
+		index, _ := c.set.ServerContainer(&w)
+		for _, volume := range w.Template.Spec.Volumes {
+			isVolume := func(m corev1.VolumeMount) bool { return m.Name == volume.Name }
+			for _, source := range manifests.Projections(volume) {
+				if source.Secret != nil && slices.ContainsFunc(w.Template.Spec.Containers[index].VolumeMounts,
+					isVolume) {
+					names = append(names, source.Secret.Name)
+				}
+			}
+		}
+	}
+	return names
 }
 
-// mounts reports whether the pods of a webhook have a volume with a Secret.
-func (c *checker) mounts(h *manifests.Webhook, secret manifests.Secret) bool {
-	ref := h.ClientConfig.Service
-	return ref != nil && ref.Namespace == secret.Namespace && slices.ContainsFunc(c.set.WorkloadsOf(ref),
-		func(w manifests.Workload) bool {
-			return slices.ContainsFunc(w.Template.Spec.Volumes, func(v corev1.Volume) bool {
-				return v.Secret != nil && v.Secret.SecretName == secret.Name
-			})
+// servedSecrets returns the Secrets whose certificate the webhook may serve. A container can also mount one for its
+// metrics or for a database, so those for other names count only if nothing else can have the right one.
+func (c *checker) servedSecrets() (others []manifests.Secret) {
+	service, isFilledLater := c.webhook.ClientConfig.Service, false
+	if service == nil {
+		return nil
+	}
+	for _, name := range c.mountedSecrets() {
+		i := slices.IndexFunc(c.set.Secrets, func(s manifests.Secret) bool {
+			return s.Namespace == service.Namespace && s.Name == name
 		})
+		if i < 0 {
+			isFilledLater = true
+			continue
+		}
+		secret := c.set.Secrets[i]
+		isTLS, data := secret.Type == corev1.SecretTypeTLS, valueOf(secret, corev1.TLSCertKey)
+		switch certificate, err := parseFirst(data); {
+		case err == nil && certificate.VerifyHostname(c.webhook.ServerName()) == nil:
+			return []manifests.Secret{secret}
+		case len(data) == 0:
+			isFilledLater = isFilledLater || isTLS || len(secret.Data)+len(secret.StringData) == 0
+		case isTLS || len(valueOf(secret, corev1.TLSPrivateKeyKey)) > 0:
+			others = append(others, secret)
+		}
+	}
+	if isFilledLater {
+		return nil
+	}
+	return others
 }
 
 // isTrusted reports whether a caBundle verifies the first certificate in PEM data. It ignores when they are valid.
@@ -97,6 +127,13 @@ func (c *checker) requestedCertificate() {
 	}
 	i := slices.IndexFunc(c.set.Certificates, func(requested manifests.Certificate) bool { return requested.Name == name })
 	other := slices.IndexFunc(c.set.Certificates, isForServer)
+	if i >= 0 && c.set.Certificates[i].IsCA { // it signs the certificate of the server
+		i = slices.IndexFunc(c.set.Certificates, func(signed manifests.Certificate) bool { return !signed.IsCA })
+		if i < 0 || other >= 0 {
+			return
+		}
+		name = c.set.Certificates[i].Name
+	}
 	switch {
 	case strings.Count(name, "/") != 1:
 		c.report("certificate-names", "clientConfig.caBundle", "the annotation %s is %q, not NAMESPACE/CERTIFICATE, so "+
@@ -111,38 +148,35 @@ func (c *checker) requestedCertificate() {
 }
 
 // servingCertificate checks a certificate that the webhook's server presents.
-func (c *checker) servingCertificate(secret manifests.Secret, data []byte) {
-	report := func(format string, args ...any) {
+func (c *checker) servingCertificate(secret manifests.Secret) {
+	problem := c.servingProblem(valueOf(secret, corev1.TLSCertKey))
+	isReported := slices.ContainsFunc(c.findings, func(f Finding) bool { return f.Position == secret.Position })
+	if problem != "" && !isReported {
 		c.findings = append(c.findings, Finding{
 			Rule: prefix + "certificate-names", Position: secret.Position, Path: "data[tls.crt]",
-			Message: fmt.Sprintf("Secret %s/%s: ", secret.Namespace, secret.Name) + fmt.Sprintf(format, args...),
+			Message: fmt.Sprintf("Secret %s/%s: %s", secret.Namespace, secret.Name, problem),
 		})
 	}
+}
+
+// servingProblem returns why API servers reject a certificate in PEM format for the webhook, or "".
+func (c *checker) servingProblem(data []byte) string {
+	h := c.webhook
 	certificate, err := parseFirst(data)
 	if err != nil {
-		report("tls.crt does not contain a certificate: %v", err)
-		return
+		return "tls.crt does not contain a certificate: " + err.Error()
 	}
-	for _, h := range c.set.Webhooks {
-		ref := h.ClientConfig.Service
-		if ref == nil || ref.Namespace != secret.Namespace {
-			continue
-		}
-		if err := certificate.VerifyHostname(h.ServerName()); err != nil {
-			report("the certificate is not valid for %s, the name that API servers use: %v",
-				h.ServerName(), err)
-			break
-		}
-		if len(h.ClientConfig.CABundle) > 0 && !c.injectsCABundle(h) && c.mounts(h, secret) &&
-			!isTrusted(h.ClientConfig.CABundle, data, certificate) {
-			report("the caBundle of %s does not contain the issuer of the certificate, so that API servers "+
-				"reject it", h.Name)
-			break
-		}
+	if err := certificate.VerifyHostname(h.ServerName()); err != nil {
+		return fmt.Sprintf("the certificate is not valid for %s, the name that API servers use: %v", h.ServerName(), err)
+	}
+	if bundle := h.ClientConfig.CABundle; len(bundle) > 0 && !c.injectsCABundle(h) &&
+		!isTrusted(bundle, data, certificate) {
+		return "the caBundle of " + h.Name + " does not contain the issuer of the certificate, so that API servers reject it"
 	}
 	if problem := c.whyRejected(certificate); problem != "" {
-		report("the certificate %s", problem)
+		return "the certificate " + problem
 	}
+	return ""
 }
 
 // whyRejected returns why API servers reject a certificate now, whatever its names are, or "".

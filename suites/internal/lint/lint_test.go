@@ -111,7 +111,7 @@ metadata: {name: webhook, namespace: ns}
 spec:
   template:
     metadata: {labels: {app: webhook}}
-    spec: {volumes: [{name: certs, secret: {secretName: certs}}, {name: config, configMap: {name: config}}]}
+    spec: {containers: [{volumeMounts: [{name: certs}]}], volumes: [{name: certs, secret: {secretName: certs}}]}
 `
 
 // TestCheckOwnObjects tests which of the webhook's own objects its rules must not match.
@@ -360,18 +360,31 @@ func TestSystemNamespace(t *testing.T) {
 	}
 }
 
-// TestMountedSecret tests that the certificate in a Secret of another type is checked if the webhook's pods use it.
-func TestMountedSecret(t *testing.T) {
-	for volume, want := range map[string]bool{"secretName: certs": true, "secretName: others": false} {
-		const secret = "\n---\napiVersion: v1\nkind: Secret\nmetadata: {name: certs, namespace: ns}\n" +
-			"stringData: {tls.crt: none, tls.key: none}\n"
-		set := parse(t, strings.NewReplacer("RULE", anyRule, "FIELDS", "").Replace(base)+
-			strings.Replace(server, "secretName: certs", volume, 1)+secret)
-		got := slices.ContainsFunc(lint.Check(set, time.Now()), func(f lint.Finding) bool {
-			return f.Rule == "contract.registration.certificate-names"
-		})
-		if got != want {
-			t.Errorf("%s: reported %t, want %t", volume, got, want)
+// TestWhichCertificatesCount changes manifests whose webhook serves no valid certificate.
+func TestWhichCertificatesCount(t *testing.T) {
+	const secret = "{apiVersion: v1, kind: Secret, metadata: {name: certs, namespace: ns}, type: kubernetes.io/tls, " +
+		"stringData: {tls.crt: none, tls.key: none}}"
+	const signedByCA = `
+{apiVersion: cert-manager.io/v1, kind: Certificate, metadata: {name: webhook, namespace: ns}, spec: {isCA: true}}
+---
+{apiVersion: cert-manager.io/v1, kind: Certificate, metadata: {name: server, namespace: ns}, spec: {dnsNames: [%s]}}`
+	text := strings.NewReplacer("RULE", anyRule, "FIELDS", "").Replace(base) + server + "---\n" + secret
+	for name, test := range map[string]struct {
+		old, new   string
+		isReported bool
+	}{
+		"unchanged":               {"", "", true},
+		"of another type":         {"kubernetes.io/tls", "Opaque", true},
+		"in no volume":            {"secretName: certs", "secretName: others", false},
+		"not mounted":             {"[{name: certs}]", "[]", false},
+		"empty":                   {"none", `""`, false},
+		"signed by the CA":        {secret, fmt.Sprintf(signedByCA, "webhook.ns.svc"), false},
+		"signed for another name": {secret, fmt.Sprintf(signedByCA, "other.ns.svc"), true},
+	} {
+		findings := lint.Check(parse(t, strings.ReplaceAll(text, test.old, test.new)), time.Now())
+		isAboutNames := func(f lint.Finding) bool { return f.Rule == "contract.registration.certificate-names" }
+		if got := slices.ContainsFunc(findings, isAboutNames); got != test.isReported {
+			t.Errorf("%s: reported %t, want %t", name, got, test.isReported)
 		}
 	}
 }
@@ -421,7 +434,7 @@ func TestIssuer(t *testing.T) {
 // TestServerPort tests that a Service sends requests to the port on which the server always listens.
 func TestServerPort(t *testing.T) {
 	text := strings.NewReplacer("RULE", anyRule, "FIELDS", "").Replace(base) + server
-	withArgument := strings.Replace(text, "spec: {volumes", "spec: {containers: [{args: [--port=443]}], volumes", 1)
+	withArgument := strings.Replace(text, "volumeMounts", "args: [--port=443], volumeMounts", 1)
 	for name, test := range map[string]struct {
 		port int
 		text string

@@ -50,6 +50,9 @@ func (l *loader) addManifests(table *tableFile, cases []*format.LoadedCase) *Tab
 		manifests = l.named
 	default:
 		manifests = l.manifestsIn(filepath.Dir(table.path))
+		if l.options.OnlyListed {
+			manifests = slices.DeleteFunc(slices.Clone(manifests), func(m *manifest.Object) bool { return !m.IsCRD() })
+		}
 		if l.options.CRDs && !slices.ContainsFunc(manifests, (*manifest.Object).IsCRD) {
 			manifests = slices.Concat(l.neededManifests(l.manifests()), manifests)
 		}

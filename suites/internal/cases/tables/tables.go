@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -24,7 +25,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
-// Set holds the cases of tables, and the manifests that they test.
+// Loaded holds the cases of tables, and the manifests that they test.
 type Loaded struct {
 	// Cases are the cases of all tables, in the order of their files and lines. The id of a case is
 	// PATH/NAME, where PATH is the path of the file without its extension. Its area is the
@@ -66,6 +67,8 @@ type Options struct {
 	// CRDs means that the tables test custom resources. They use no policies and no webhook
 	// configurations, and of Manifests only the CustomResourceDefinitions.
 	CRDs bool
+	// OnlyListed means that a table does not use the manifests beside it, except for CRDs.
+	OnlyListed bool
 	// Sandbox reads all files. It may be nil.
 	Sandbox *source.Sandbox
 }
@@ -107,8 +110,9 @@ func Load(options Options, paths ...string) (*Loaded, error) {
 	cases := map[*tableFile][]*format.LoadedCase{}
 	load := func(table *tableFile) {
 		defer options.Sandbox.Begin(table.path)()
-		area := filepath.ToSlash(filepath.Dir(table.path))
-		id := strings.TrimSuffix(filepath.ToSlash(table.path), filepath.Ext(table.path))
+		name := withoutRoot(table.path, paths)
+		area := filepath.ToSlash(filepath.Dir(name))
+		id := strings.TrimSuffix(filepath.ToSlash(name), filepath.Ext(table.path))
 		cases[table] = l.dialect.Load(filepath.ToSlash(table.path), id, area, table.data)
 	}
 	for _, table := range tables {
@@ -148,6 +152,30 @@ func Load(options Options, paths ...string) (*Loaded, error) {
 		out.Manifests = slices.DeleteFunc(out.Manifests, func(m *manifest.Object) bool { return !used[m] })
 	}
 	return out, nil
+}
+
+// withoutRoot returns the path of a table as its ids have it, so that they are the same on each machine. An absolute
+// path begins at the working directory if it is inside of that, and else in the directory that has all roots.
+func withoutRoot(path string, roots []string) string {
+	if !filepath.IsAbs(path) {
+		return path
+	}
+	isInside := func(dir, path string) bool {
+		inside, err := filepath.Rel(dir, path)
+		return err == nil && filepath.IsLocal(inside)
+	}
+	base, err := os.Getwd()
+	if err != nil || !isInside(base, path) {
+		base = filepath.Dir(path)
+		for _, root := range roots {
+			for filepath.IsAbs(root) && !isInside(base, filepath.Dir(filepath.Clean(root))) &&
+				base != filepath.Dir(base) {
+				base = filepath.Dir(base)
+			}
+		}
+	}
+	inside, _ := filepath.Rel(base, path) // both are absolute
+	return inside
 }
 
 // ExpectsAdmission reports whether all steps of a case must be allowed, and none must be skipped. Such a case

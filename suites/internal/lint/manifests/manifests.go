@@ -27,7 +27,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
-// Set holds the objects of the manifests.
+// Installation holds the objects of the manifests.
 type Installation struct {
 	// All has each object.
 	All []manifest.Object
@@ -88,6 +88,8 @@ type Certificate struct {
 	DNSNames []string
 	// SecretName is the name of the Secret that gets the certificate.
 	SecretName string
+	// IsCA means that the certificate signs others.
+	IsCA bool
 }
 
 // Account is the namespace and the name of a service account.
@@ -186,10 +188,11 @@ func (s *Installation) add(o manifest.Object) error {
 	if gvk.GroupKind() == (schema.GroupKind{Group: "cert-manager.io", Kind: "Certificate"}) {
 		names, _, err := unstructured.NestedStringSlice(o.Object, "spec", "dnsNames")
 		secret, _, secretErr := unstructured.NestedString(o.Object, "spec", "secretName")
+		isCA, _, isCAErr := unstructured.NestedBool(o.Object, "spec", "isCA")
 		s.Certificates = append(s.Certificates, Certificate{
-			Name: s.namespaceOr(o.GetNamespace()) + "/" + o.GetName(), DNSNames: names, SecretName: secret,
+			Name: s.namespaceOr(o.GetNamespace()) + "/" + o.GetName(), DNSNames: names, SecretName: secret, IsCA: isCA,
 		})
-		if err := errors.Join(err, secretErr); err != nil {
+		if err := errors.Join(err, secretErr, isCAErr); err != nil {
 			return err
 		}
 	}

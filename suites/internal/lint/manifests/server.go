@@ -122,3 +122,23 @@ func PortNumber(container *corev1.Container, port intstr.IntOrString) int {
 	}
 	return port.IntValue()
 }
+
+// Projections returns the sources of a volume whose files come from the API server, or nil.
+func Projections(volume corev1.Volume) []corev1.VolumeProjection {
+	switch {
+	case volume.Projected != nil:
+		return volume.Projected.Sources
+	case volume.Secret != nil:
+		from := corev1.LocalObjectReference{Name: volume.Secret.SecretName}
+		return []corev1.VolumeProjection{{Secret: &corev1.SecretProjection{
+			LocalObjectReference: from, Items: volume.Secret.Items, Optional: volume.Secret.Optional,
+		}}}
+	case volume.ConfigMap != nil:
+		return []corev1.VolumeProjection{{ConfigMap: &corev1.ConfigMapProjection{
+			LocalObjectReference: volume.ConfigMap.LocalObjectReference, Items: volume.ConfigMap.Items,
+		}}}
+	case volume.DownwardAPI != nil:
+		return []corev1.VolumeProjection{{DownwardAPI: &corev1.DownwardAPIProjection{Items: volume.DownwardAPI.Items}}}
+	}
+	return nil
+}

@@ -30,6 +30,8 @@ const (
 	Append Op = "append"
 	// Prepend is like Append, but adds the item at the beginning.
 	Prepend Op = "prepend"
+	// Merge is like Set, but keeps the other fields of objects, also in the items of lists.
+	Merge Op = "merge"
 )
 
 // Edit is one change of an object.
@@ -56,7 +58,7 @@ func (e Edit) String() string {
 	switch e.Op {
 	case Remove:
 		return "without " + e.Path.String()
-	case Set:
+	case Set, Merge:
 		return fmt.Sprintf("with %s: %s", e.Path, Brief(e.Value))
 	default:
 		return fmt.Sprintf("with %s in %s", Brief(e.Value), e.Path)
@@ -93,6 +95,30 @@ func (e Edit) replace(old any) any {
 		return append(list, added)
 	case Prepend:
 		return append([]any{added}, list...)
+	case Merge:
+		return union(old, added)
+	}
+	return added
+}
+
+// union returns the fields and the items of two values. The second one has precedence. It may change both.
+func union(old, added any) any {
+	switch added := added.(type) {
+	case Object:
+		if fields, isObject := old.(Object); isObject {
+			for name, value := range added {
+				fields[name] = union(fields[name], value)
+			}
+			return fields
+		}
+	case []any:
+		items, _ := old.([]any)
+		if len(added) == 0 && items != nil {
+			return items
+		}
+		for i := range min(len(items), len(added)) {
+			added[i] = union(items[i], added[i])
+		}
 	}
 	return added
 }

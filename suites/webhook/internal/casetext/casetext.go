@@ -2,6 +2,7 @@
 package casetext
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 
@@ -27,6 +28,8 @@ type Context struct {
 	Setup []object
 	// FileOf, if not nil, returns the text with which a table can name an object, or "".
 	FileOf func(object) string
+	// Base is an object that the created one resembles, or nil.
+	Base object
 }
 
 // Fields returns the fields namespace and setup, as far as they are needed.
@@ -99,7 +102,7 @@ func (c Context) Item(fields ...Field) string {
 func (c Context) request(step check.Step) (fields []Field) {
 	switch {
 	case step.Verb == check.Create:
-		fields = []Field{{"create", c.written(step.Body)}}
+		fields = c.creation(step.Body)
 	case step.Verb == check.Delete:
 		fields = []Field{{"delete", c.identity(step.Old)}}
 	case step.Verb == check.Patch && !step.IsDeleting:
@@ -117,6 +120,16 @@ func (c Context) request(step check.Step) (fields []Field) {
 	return fields
 }
 
+// creation returns the fields of a step that creates an object, as a change of a file if that is possible.
+func (c Context) creation(o object) []Field {
+	if file, hasFile := c.written(c.Base).(string); hasFile && c.FileOf(o) == "" {
+		if patch := edit.MergePatch(c.Base, o); reflect.DeepEqual(edit.Merged(c.Base, patch), o) { // o has no null
+			return []Field{{"create", file}, {"merge", patch}}
+		}
+	}
+	return []Field{{"create", c.written(o)}}
+}
+
 // identity returns the fields by which a step names an object.
 func (c Context) identity(o object) object {
 	metadata, _ := c.local(o)["metadata"].(object)
@@ -127,8 +140,13 @@ func (c Context) identity(o object) object {
 	return identity
 }
 
-// Format returns fields as YAML.
-func (c Context) Format(fields ...Field) string { return string(tree.EncodeShort(c.node(fields))) }
+// Format returns fields as YAML. It is empty without fields.
+func (c Context) Format(fields ...Field) string {
+	if len(fields) == 0 {
+		return ""
+	}
+	return string(tree.EncodeShort(c.node(fields)))
+}
 
 // node returns a mapping with the fields. The name of the namespace becomes a reference.
 func (c Context) node(fields []Field) *tree.Node {

@@ -83,15 +83,26 @@ func (c *Call) Panic() string {
 
 // Changes returns what the patch changes in the object of the review. It is empty if the patch does not apply.
 func (c *Call) Changes() []edit.Change {
-	patch, err := jsonpatch.DecodePatch(c.Response.Patch)
-	if err != nil || !c.Webhook.Mutating || !c.Response.Allowed {
+	if !c.Webhook.Mutating || c.Response.Patch == nil {
 		return nil
 	}
-	patched, err := patch.Apply(c.Request.Object.Raw)
-	if err != nil {
-		return nil
+	return c.changesBetween(c.Request.Object.Raw, c.applyPatch())
+}
+
+// Patched returns the object of the review after the patch. It is not redacted.
+func (c *Call) Patched() (patched Object) {
+	_ = utiljson.Unmarshal(c.applyPatch(), &patched) // a deletion has no object
+	return patched
+}
+
+// applyPatch returns the encoded object of the review, with the patch if that applies.
+func (c *Call) applyPatch() []byte {
+	if patch, err := jsonpatch.DecodePatch(c.Response.Patch); err == nil && c.Response.Allowed {
+		if patched, err := patch.Apply(c.Request.Object.Raw); err == nil {
+			return patched
+		}
 	}
-	return c.changesBetween(c.Request.Object.Raw, patched)
+	return c.Request.Object.Raw
 }
 
 // changesBetween compares two encoded objects. It ignores the empty objects that a webhook adds when it

@@ -144,6 +144,8 @@ type Input struct {
 	Edits  edit.Edits
 	// IsFromDenied means that the values of the edits come from a case that is denied.
 	IsFromDenied bool
+	// IsBatch means that the edits are independent. There may be hundreds.
+	IsBatch bool
 }
 
 // Object returns the edited sample.
@@ -154,6 +156,9 @@ func (in Input) IsEdited() bool { return len(in.Edits) > 0 }
 
 // String describes the input, without the values of a Secret.
 func (in Input) String() string {
+	if in.IsBatch {
+		return fmt.Sprintf("%s with %d more fields", in.Sample, len(in.Edits))
+	}
 	edits := slices.Clone(in.Edits)
 	for i, e := range edits {
 		if secrets.Is(in.Sample.Object) {
@@ -188,6 +193,8 @@ type Finding struct {
 	Path     string
 	// IsCertain means that the finding needs no confirmation, or that the fault prevents one.
 	IsCertain bool
+	// NeedsWholeRun means that any other check or case may have made the request.
+	NeedsWholeRun bool
 
 	// Check, Origin and Input are set by Run. Origin is the check that made the request.
 	Check, Origin *Check

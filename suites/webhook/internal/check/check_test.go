@@ -3,6 +3,7 @@ package check_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -26,10 +27,11 @@ type fake struct {
 	gap      reports.Gap // of each result
 	err      error
 	requests int
+	schema   edit.Schema
 }
 
 func (f *fake) ResourceOf(check.Object) *check.Resource { return &check.Resource{} }
-func (f *fake) SchemaOf(check.Object) *edit.Schema      { return &edit.Schema{} }
+func (f *fake) SchemaOf(check.Object) *edit.Schema      { return &f.schema }
 func (f *fake) Count(*check.Result, check.Input)        {}
 func (f *fake) Lacks(check.Need) reports.Gap            { return f.lacks }
 func (f *fake) Surroundings() check.Surroundings        { return check.Surroundings{} }
@@ -208,5 +210,49 @@ func TestErrorEndsTheRun(t *testing.T) {
 	summaries, _, err := check.Run(t.Context(), tested, o)
 	if !errors.Is(err, want) || len(summaries[0].Findings) > 0 || tested.requests != 1 {
 		t.Errorf("got %v, %d requests and the findings %+v", err, tested.requests, summaries[0].Findings)
+	}
+}
+
+// wide returns a webhook whose kind has the optional fields spec.f0 to spec.f299.
+func wide() *fake {
+	spec := edit.Schema{Type: "object", Properties: map[string]edit.Schema{}}
+	for i := range 300 {
+		spec.Properties[fmt.Sprint("f", i)] = edit.Schema{Type: "object"}
+	}
+	return &fake{schema: edit.Schema{Properties: map[string]edit.Schema{"spec": spec}}}
+}
+
+func has(o check.Object, field string) bool { return edit.Path{"spec", field}.Get(o) != nil }
+
+func TestBatchIsDivided(t *testing.T) {
+	tested := wide()
+	tested.denies = func(o check.Object) bool { return has(o, "f50") }
+	c := &check.Check{Scope: check.Inputs, IsKeyedByInput: true, Run: func(p *check.Pass) check.Outcome {
+		r := p.Created()
+		if r.Allowed() && (has(r.Body, "f98") || has(r.Body, "f200") && has(r.Body, "f77")) {
+			return check.Failedf(r, "it is wrong")
+		}
+		return check.Passed(r)
+	}}
+	var got []string
+	for _, f := range run(t, tested, check.Options{Checks: []*check.Check{c}, Inputs: 60}).Findings {
+		got = append(got, f.Input.Edits.Paths())
+	}
+	if want := []string{"spec.f200,spec.f77", "spec.f98"}; !slices.Equal(slices.Sorted(slices.Values(got)), want) {
+		t.Errorf("got findings for %q, want %q", got, want)
+	}
+}
+
+func TestSamplesShareAbsentFields(t *testing.T) {
+	withField := map[*check.Sample]bool{}
+	c := &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) check.Outcome {
+		if has(p.Object(), "f99") {
+			withField[p.Sample] = true
+		}
+		return check.Passed()
+	}}
+	o := check.Options{Checks: []*check.Check{c}, Samples: []*check.Sample{sample(), sample()}, Inputs: 30}
+	if _, _, err := check.Run(t.Context(), wide(), o); err != nil || len(withField) != 1 {
+		t.Errorf("got the error %v, and the field in %d samples, want 1", err, len(withField))
 	}
 }

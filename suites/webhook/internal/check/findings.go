@@ -72,6 +72,9 @@ func (r *run) shrinkFirst(findings []Finding) {
 
 // shrink drops the edits and the fields of an input that a finding does not need.
 func (r *run) shrink(f *Finding) {
+	if f.Input.IsBatch {
+		*f = r.narrow(*f)
+	}
 	s := &shrinker{run: r, finding: *f, smallest: f.Input, triesLeft: maxShrinks}
 	if f.Result.Defect == EndsProcess {
 		s.triesLeft = maxShrinksWithRestart
@@ -82,6 +85,27 @@ func (r *run) shrink(f *Finding) {
 		found.Key = f.Key
 		*f = *found
 	}
+}
+
+// narrow returns a finding with only those edits of its batch that it needs. It drops halves, then quarters and so on.
+func (r *run) narrow(f Finding) Finding {
+	const maxNeeded = 4 // more are a sign that the finding comes by chance
+	isSame := func(other Finding) bool {
+		return other.Check == f.Check && other.Cause == f.Cause && other.Webhook == f.Webhook
+	}
+	for size := len(f.Input.Edits); size > 1 && len(f.Input.Edits) <= maxNeeded*size; {
+		size = (size + 1) / 2
+		for end := len(f.Input.Edits); end > 0 && len(f.Input.Edits) > min(size, end); end -= size {
+			in := f.Input
+			in.Edits = slices.Delete(slices.Clone(in.Edits), max(end-size, 0), end)
+			found := r.rerun(f, in, rerunOptions{isShort: true})
+			if i := slices.IndexFunc(found, isSame); i >= 0 {
+				f = found[i]
+			}
+		}
+	}
+	f.Input.IsBatch = len(f.Input.Edits) > maxNeeded
+	return f
 }
 
 // canShrink reports whether a finding has an input, a reader, and requests that are fast enough.

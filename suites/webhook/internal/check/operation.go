@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"k8s.io/apimachinery/pkg/util/validation/field"
 	"regexp"
 	"slices"
 
@@ -79,7 +80,7 @@ func (f Finding) Blame(fields ...edit.Path) Finding {
 // InvalidFields returns the fields for which the API server has rejected the request.
 func (r *Result) InvalidFields() (fields []edit.Path) {
 	for _, cause := range r.Causes {
-		if cause.Field != "" {
+		if cause.Field != "" && cause.Field != (*field.Path)(nil).String() {
 			fields = append(fields, edit.ParseField(r.Mutated, cause.Field))
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
@@ -33,7 +34,9 @@ type Options struct {
 // attempt holds what the checks find for one input.
 type attempt struct {
 	findings []Finding
-	states   map[ruleFor]part
+	// causes are the edits of a batch to which findings were narrowed.
+	causes edit.Edits
+	states map[ruleFor]part
 	// results are those of this attempt by their steps, and ofSample those of the unedited sample.
 	results, ofSample map[string]*Result
 	// broken has the ids of the steps that crashed the webhook, and brokenForSample those that did
@@ -144,12 +147,13 @@ func (r *run) runInputs() {
 		return s.Source != Builtin && s.Source != FromSchema
 	}))
 	var inputs []Input
+	added := sets.New[string]()
 	for _, s := range r.Samples {
 		limit := r.Inputs
 		if s.Source != Admitted && generated > 1 {
 			limit = (limit + 1) / 2
 		}
-		inputs = append(inputs, r.newPass(nil, Input{Sample: s}, ofSample[s]).Variations(limit)...)
+		inputs = append(inputs, r.newPass(nil, Input{Sample: s}, ofSample[s]).variations(limit, added)...)
 	}
 	tried := coverage{fields: map[*Resource]sets.Set[string]{}}
 	for i, in := range inputs {
@@ -157,20 +161,35 @@ func (r *run) runInputs() {
 			return
 		}
 		r.progress(fmt.Sprintf("%d of %d inputs", i, len(inputs)))
-		a := r.newAttempt()
-		if base := ofSample[in.Sample]; base != nil {
-			a.ofSample, a.brokenForSample, a.hanging = base.results, base.broken, base.hanging.Clone()
+		if last := r.runVariation(checks, in, ofSample[in.Sample]); !r.OmitsStatistics {
+			tried.add(last)
 		}
+	}
+	r.statistics = tried.statistics(r.tested)
+}
+
+// maxFaultsInBatch is how often a batch runs again without the edits of its findings.
+const maxFaultsInBatch = 5
+
+// runVariation gives an edited input to the checks, and returns the last pass. A crash hides what the other fields of
+// a batch would show, so these run again.
+func (r *run) runVariation(checks []*Check, in Input, ofSample *attempt) *Pass {
+	for faults := 0; ; faults++ {
+		a, rest := r.newAttempt(), slices.Clone(in.Edits)
+		a.ofSample, a.brokenForSample, a.hanging = ofSample.results, ofSample.broken, ofSample.hanging.Clone()
 		for _, c := range checks {
 			if c.Scope == Inputs && len(a.broken) == 0 { // a crash is reported once
 				r.evaluate(c, in, a)
 			}
 		}
-		if !r.OmitsStatistics {
-			tried.add(r.newPass(nil, in, a))
+		for _, cause := range a.causes {
+			rest = slices.DeleteFunc(rest, func(e edit.Edit) bool { return e.Path.HasPrefix(cause.Path) })
 		}
+		if len(a.causes) == 0 || len(rest) == 0 || faults == maxFaultsInBatch {
+			return r.newPass(nil, in, a)
+		}
+		in.Edits = rest
 	}
-	r.statistics = tried.statistics(r.tested)
 }
 
 // evaluate runs a check, counts its outcome, and keeps the new findings that it can confirm.
@@ -185,15 +204,25 @@ func (r *run) evaluate(c *Check, in Input, a *attempt) {
 	for rule, part := range a.states {
 		r.summaries[rule.check].add(part)
 	}
+	for i, f := range a.findings {
+		if in.IsBatch && f.Check.IsKeyedByInput && !r.isSeen(f) {
+			a.findings[i] = r.narrow(f)
+			a.causes = append(a.causes, a.findings[i].Input.Edits...)
+		}
+	}
 	r.confirm(a.findings)
+}
+
+// isSeen reports whether a finding is confirmed. An edit is not the cause if the sample has the fault too.
+func (r *run) isSeen(f Finding) bool {
+	return r.seen.HasAny(f.Check.ID+" "+f.Key, f.Check.ID+" "+f.KeyFor(nil))
 }
 
 // confirm runs the checks of new findings again.
 func (r *run) confirm(findings []Finding) {
 	var repeated []Finding // the findings of further runs of the check
 	for _, f := range findings {
-		// An edit is not the cause if the sample has the fault too.
-		if r.seen.HasAny(f.Check.ID+" "+f.Key, f.Check.ID+" "+f.KeyFor(nil)) {
+		if r.isSeen(f) {
 			continue
 		}
 		isSame := func(other Finding) bool { return other.Check == f.Check && other.Key == f.Key }

@@ -7,9 +7,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
 // Namespace is the namespace of the samples that have none. It matches the selectors of what is under test.
@@ -84,46 +82,4 @@ func ServiceAccount(namespace, name string) *User {
 	account := workloads.Account(namespace, name)
 	account.Groups = append(account.Groups, ControllerGroup)
 	return account
-}
-
-// Variations returns at most limit inputs for the sample of the pass: those with the values of denied
-// samples, with values where admission adds something, and those of generate.Variations.
-func (p *Pass) Variations(limit int) []Input {
-	s := p.Sample
-	var inputs []Input
-	add := func(all []edit.Edits, isFromDenied bool) {
-		for _, edits := range all {
-			inputs = append(inputs, Input{s, edits, isFromDenied})
-		}
-	}
-	if !s.IsVaried() {
-		return nil
-	}
-	r, schema := p.ResourceOf(s.Object), p.SchemaOf(s.Object)
-	for _, other := range p.Samples {
-		if other.Source == Denied && p.ResourceOf(other.Object) == r {
-			add(generate.ValuesOf(s.Object, other.Object), true)
-		}
-	}
-	limit += min(len(inputs), limit) // they should not displace the others
-	if base := p.Base(); base.Allowed() && base.IsChanged() {
-		add(generate.InMutatedFields(schema, base.Sent, base.Mutated), false)
-	}
-	if r.IsNamespaced {
-		move := edit.Edit{Op: edit.Set, Path: edit.Path{"metadata", "namespace"}, Value: "default"}
-		add([]edit.Edits{{move}}, false)
-	}
-	add(generate.Variations(s.Object, schema), false)
-	seesStatus := r.HasConversionWebhook() || p.Matches(r, "status") ||
-		r.CRD != nil && p.Matches(r, "", "UPDATE", "DELETE")
-	seen := map[string]bool{fmt.Sprint(s.Object): true}
-	inputs = slices.DeleteFunc(inputs, func(in Input) bool {
-		if len(seen) > limit || in.Edits.Touch("status") && !seesStatus {
-			return true
-		}
-		text := fmt.Sprint(in.Object())
-		defer func() { seen[text] = true }()
-		return seen[text]
-	})
-	return inputs
 }

@@ -201,7 +201,8 @@ func (r *Result) IsChanged() bool { return r.Patcher() != nil }
 
 // Deciding returns the call that explains the result best, or nil if no webhook was called.
 func (r *Result) Deciding() *Call {
-	for _, c := range append([]*Call{r.Broken, r.Denial, r.Patcher()}, r.Calls...) {
+	reviews := slices.DeleteFunc(slices.Clone(r.Calls), func(c *Call) bool { return c.Webhook.IsConversion && r.Allowed() })
+	for _, c := range slices.Concat([]*Call{r.Broken, r.Denial, r.Patcher()}, reviews, r.Calls) {
 		if c != nil {
 			return c
 		}
@@ -274,9 +275,10 @@ func (p *Pass) sendObserved(step Step) *Result {
 }
 
 // isBrokenByInvalidObject reports whether a mutating webhook has failed for a request that fails anyway.
-// API servers call it before they validate the object.
+// API servers call it before they validate the object. If the process ends, other requests fail too.
 func (p *Pass) isBrokenByInvalidObject(r *Result) bool {
-	return r.Broken != nil && r.Broken.Webhook.Mutating && r.Verb != Post && !p.Control(r.Step, AllWebhooks).Allowed()
+	return r.Broken != nil && r.Broken.Webhook.Mutating && r.Verb != Post && r.Defect != EndsProcess &&
+		!p.Control(r.Step, AllWebhooks).Allowed()
 }
 
 // remember returns the earlier result of a step, or makes it.
@@ -315,6 +317,20 @@ func (p *Pass) Created() *Result { return p.Do(Creation(p.Input.Object())) }
 
 // Base returns the result of creating the sample of the input.
 func (p *Pass) Base() *Result { return p.Do(Creation(p.Sample.Object)) }
+
+// Editing returns the update that makes the edits of the input in its stored sample.
+func (p *Pass) Editing() Step {
+	old := p.Base().Stored()
+	if old == nil || p.Edits.Touch("metadata", "name") || p.Edits.Touch("metadata", "namespace") {
+		return Step{Verb: Patch}
+	}
+	step := Update("update", "UPDATE", old, p.Edits.Apply(old))
+	if p.Edits.Touch("status") && p.ResourceOf(old).Has("status") {
+		step = step.Named("update-status", "UPDATE of the status")
+		step.Subresource, step.User = "status", p.Surroundings().Controller
+	}
+	return step
+}
 
 // Stored returns the object that a CREATE stores. If a webhook denies it, Stored returns the
 // object as it is if it is older than the webhook. It returns nil for other results.

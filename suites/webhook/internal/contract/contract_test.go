@@ -62,7 +62,7 @@ type fault struct {
 func faults() []fault {
 	return slices.Concat(answerFaults(), validResultFaults(), idempotentFaults(), preservesFaults(), orderFaults(),
 		consistentFaults(), sideEffectFaults(), harmlessFaults(), removableFaults(), bypassFaults(), roundTripFaults(),
-		sampleFaults(), messageFaults(), referenceFaults(), directFaults(), processFaults())
+		sampleFaults(), messageFaults(), referenceFaults(), directFaults(), processFaults(), nearlyExcusedFaults())
 }
 
 // TestChecks runs each check alone, on a faulty webhook and on the fixed one.
@@ -71,7 +71,9 @@ func TestChecks(t *testing.T) {
 		t.Run(f.rule+" "+f.name, func(t *testing.T) {
 			t.Parallel()
 			found := f.run(t, false).Findings
-			hasOtherCause := func(other check.Finding) bool { return other.Mistake() != found[0].Mistake() }
+			hasOtherCause := func(other check.Finding) bool {
+				return other.Mistake() != found[0].Mistake() && other.Level != reports.LevelNote
+			}
 			if len(found) == 0 || slices.ContainsFunc(found, hasOtherCause) {
 				t.Fatalf("got the findings\n%swant one cause", describe(found))
 			}
@@ -106,6 +108,9 @@ func TestFindingsOccurAgain(t *testing.T) {
 				}
 				hasSameCause := func(a, b check.Finding) bool { return a.Mistake() == b.Mistake() }
 				for _, finding := range slices.CompactFunc(summary.Findings, hasSameCause) { // as they are shown
+					if finding.NeedsWholeRun {
+						continue
+					}
 					var again []check.Finding
 					for _, o := range f.runChecks(t, false, finding.Check.ID, finding.Origin.ID) {
 						again = append(again, o.Findings...)

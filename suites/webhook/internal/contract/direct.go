@@ -2,6 +2,7 @@ package contract
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -10,7 +11,6 @@ import (
 	"time"
 
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
-	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/uuid"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -38,8 +38,8 @@ func directChecks(w *undertest.Webhook) []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.preserves.unknown-fields", Level: reports.LevelWarning,
-			Statement: "The webhook ignores fields that it does not know, and keeps them in the object.",
-			Effect:    "After an upgrade of Kubernetes or of a CRD, requests {fail} or objects lose new fields.",
+			Statement: "The webhook ignores and keeps fields that it does not know, except in its own custom resources.",
+			Effect:    "After an upgrade of Kubernetes, requests {fail} or objects lose new fields.",
 			Change:    "Do not decode reviews strictly. Patch single fields, instead of encoding the whole object.",
 			Source:    "k8s.io/api admission/v1 AdmissionRequest",
 		},
@@ -103,13 +103,14 @@ func typicalCalls(p *pass) []*check.Result {
 	return results
 }
 
-// forEachWebhook evaluates the typical call of each webhook.
+// forEachWebhook evaluates the typical call of each webhook, while the objects exist that its request needs.
 func forEachWebhook(p *pass, evaluate func(typical *check.Result) check.Outcome) check.Outcome {
 	typical := typicalCalls(p)
 	return check.Each(p.webhook.Manifests.Webhooks, func(h *manifests.Webhook) check.Outcome {
 		i := slices.IndexFunc(typical, func(r *check.Result) bool { return r.Called(h) })
 		switch {
 		case i >= 0:
+			p.webhook.Settle(p.Context(), typical[i].Step)
 			return evaluate(typical[i]).For(check.WebhookItem(h).Name)
 		case p.webhook.Reached(h):
 			return withoutTypicalCall(p).For(check.WebhookItem(h).Name)
@@ -124,10 +125,12 @@ func forServer(p *pass, evaluate func(typical *check.Result) check.Outcome) chec
 	if len(typical) == 0 {
 		return withoutTypicalCall(p)
 	}
+	p.webhook.Settle(p.Context(), typical[0].Step)
 	first := evaluate(typical[0])
 	if first.HasFailed() || len(typical) == 1 {
 		return first
 	}
+	p.webhook.Settle(p.Context(), typical[1].Step)
 	return check.Join(first, evaluate(typical[1]))
 }
 
@@ -214,22 +217,26 @@ func answersInTime(p *pass) check.Outcome {
 }
 
 func sameUnderLoad(p *pass) check.Outcome {
-	const reviews = 256
+	const reviews, repetitions = 256, 5
 	return forEachWebhook(p, func(r *check.Result) check.Outcome {
 		originals, output := withOtherNames(p, r), p.webhook.Program.Follow()
 		sent, problems := make([]*check.Call, reviews), make([]string, reviews)
 		concurrently(p, reviews, func(i int) { sent[i], problems[i] = resend(p, originals[i%len(originals)]) })
 
-		outcome, varying := check.NotCheckedf("no concurrent review is answered in time"), sets.New[*check.Call]()
+		outcome := check.NotCheckedf("no concurrent review is answered in time")
+		alone := map[*check.Call][]*check.Call{}
 		for i, c := range sent {
 			if c == nil || c.Took > c.Webhook.Timeout() { // another check reports the time
 				continue
 			}
 			outcome = check.Passed()
 			original, problem := originals[i%len(originals)], problems[i]
-			if problem == "" && decisionOf(c) != decisionOf(original) && !varying.Has(original) {
-				if alone, _ := resend(p, original); decisionOf(alone) != decisionOf(original) {
-					varying.Insert(original) // the load is not the cause, and contract.consistent reports that
+			if problem == "" && decisionOf(c) != decisionOf(original) {
+				for len(alone[original]) < repetitions {
+					again, _ := resend(p, original)
+					alone[original] = append(alone[original], again)
+				}
+				if variesAlone(original, c, alone[original]) {
 					continue
 				}
 				problem = fmt.Sprintf("the answer is {allowed: %t, changes: %s}, but alone it is {allowed: %t, changes: %s}",
@@ -242,6 +249,22 @@ func sameUnderLoad(p *pass) check.Outcome {
 		}
 		return outcome
 	})
+}
+
+// variesAlone reports whether repetitions without load explain how an answer differs from the original one. A patch
+// with a time varies, but its other values must stay.
+func variesAlone(original, concurrent *check.Call, alone []*check.Call) bool {
+	var varying []edit.Change
+	for _, c := range alone {
+		if c.Response.Allowed != original.Response.Allowed { // contract.consistent reports that
+			return true
+		}
+		varying = append(varying, edit.Diff(nil, original.Patched(), c.Patched())...)
+	}
+	isReplacement := func(c edit.Change) bool { return c.Old != nil && c.New != nil } // keys may be random
+	others := edit.Except(edit.Diff(nil, original.Patched(), concurrent.Patched()), varying)
+	return concurrent.Response.Allowed == original.Response.Allowed &&
+		(len(others) == 0 || len(varying) > 0 && !slices.ContainsFunc(others, isReplacement))
 }
 
 // withOtherNames returns a typical call, and those for the same object with other names. With them, a
@@ -263,10 +286,16 @@ func withOtherNames(p *pass, typical *check.Result) []*check.Call {
 func toleratesUnknownFields(p *pass) check.Outcome {
 	const field = "gatehouseUnknown"
 	step := directStep{"unknown-fields", "review with unknown fields"}
+	isCustom := func(s *check.Sample) bool { return p.ResourceOf(s.Object).CRD != nil }
+	p.Samples = append(slices.DeleteFunc(slices.Clone(p.Samples), isCustom), p.Samples...) // built-in kinds show more
 	return forEachWebhook(p, func(r *check.Result) check.Outcome {
 		c := r.Calls[0]
-		body := c.Review
-		for _, before := range []string{`{"`, `"request":{"`, `"object":{"`} {
+		body, places := c.Review, []string{`{"`, `"request":{"`}
+		// Its own CRDs change together with the webhook.
+		if cmp.Or(p.ResourceOf(r.Old), p.ResourceOf(r.Body)).CRD == nil {
+			places = append(places, `"object":{"`)
+		}
+		for _, before := range places {
 			body = bytes.Replace(body, []byte(before), []byte(before+field+`":"a field of a later version","`), 1)
 		}
 		switch sent := p.webhook.Registration.Post(p.Context(), c, body); {

@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"bytes"
 	"sync"
 	"time"
 
@@ -30,10 +31,17 @@ func directFaults() []fault {
 			}},
 		{rule: "preserves.unknown-fields", name: "removes unknown fields",
 			key: "mutate.example.com unknown-fields", want: "a field that the webhook does not know",
+			replace: []string{widgets, widgets + ", " + pods}, admitted: widget + "\n---\n" + pod,
 			mutate: func(r *review) {
-				if r.get("gatehouseUnknown") != nil && !r.isFixed {
+				if r.get("gatehouseUnknown") != nil && (!r.isFixed || r.Kind.Kind == "Widget") {
 					r.object = edit.Without(r.object, "gatehouseUnknown")
 				}
+			}},
+		{rule: "preserves.unknown-fields", name: "decodes the review strictly, or only its own kind",
+			key: "validate.example.com unknown-fields", want: "unknown field",
+			validate: func(r *review) {
+				isInReview := bytes.Contains(r.body, []byte("gatehouseUnknown"))
+				r.denyIf(r.get("gatehouseUnknown") != nil || isInReview && !r.isFixed, "unknown field")
 			}},
 		{rule: "time.half-timeout", name: "handles one request at a time",
 			key: "validate.example.com concurrent", want: "more than half of the timeout of 1s",

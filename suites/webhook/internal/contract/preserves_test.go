@@ -1,8 +1,10 @@
 package contract
 
 import (
+	"fmt"
 	"strings"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
@@ -29,7 +31,7 @@ func preservesFaults() []fault {
 				}
 			}},
 		{rule: "preserves", name: "removes a value that another one contains",
-			key: "mutate.example.com Widget spec.size", want: "removes spec.size",
+			key: "mutate.example.com Widget spec.size", want: "removes spec.size", inputs: 1,
 			mutate: func(r *review) {
 				r.set("3", "metadata", "annotations", "revision")
 				if !r.isFixed {
@@ -46,12 +48,51 @@ func preservesFaults() []fault {
 					r.set(r.UserInfo.Username, "spec", "username")
 				}
 			}},
-		{rule: "preserves.values", name: "takes 0 for absent",
-			key: "mutate.example.com Widget spec.size", want: "spec.size changes from 0 to 3",
+		losesInPod("allowPrivilegeEscalation"), losesInPod("readOnlyRootFilesystem"), losesInPod("runAsGroup"),
+		{rule: "preserves", name: "omits a zero", level: reports.LevelNote,
+			key: "mutate.example.com Widget spec.size zero", want: "removes spec.size",
+			mutate: func(r *review) {
+				r.set("yes", "metadata", "labels", "seen")
+				if r.get("spec", "size") == int64(0) && !r.isFixed {
+					r.object = edit.Without(r.object, "spec", "size")
+				}
+			}},
+		{rule: "preserves", name: "removes a small number that it writes elsewhere", level: reports.LevelWarning,
+			key: "mutate.example.com Widget spec.size moved", want: "writes the same value", inputs: 1,
+			mutate: func(r *review) {
+				if r.set(int64(3), "spec", "replicas"); !r.isFixed {
+					r.object = edit.Without(r.object, "spec", "size")
+				}
+			}},
+		{rule: "preserves.values", name: "takes 0 for absent", level: reports.LevelWarning, replace: wideSchema(),
+			key: "mutate.example.com Widget spec.size zero", want: "spec.size changes from 0 to 3",
 			mutate: func(r *review) {
 				if size := r.get("spec", "size"); size == nil || size == int64(0) && !r.isFixed {
 					r.set(int64(3), "spec", "size")
 				}
 			}},
 	}
+}
+
+// losesInPod returns a webhook that loses a field of the security context, and sets others to true and false.
+func losesInPod(field string) fault {
+	const context = `securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, runAsGroup: 0}, `
+	return fault{rule: "preserves", name: "loses " + field, inputs: 1,
+		key: "mutate.example.com Pod spec.containers.securityContext." + field, want: "the patch removes",
+		replace: forPods, admitted: strings.Replace(pod, "image:", context+"image:", 1),
+		mutate: func(r *review) {
+			r.set(true, "spec", "shareProcessNamespace")
+			if r.set(false, "spec", "setHostnameAsFQDN"); !r.isFixed {
+				r.object = edit.Without(r.object, "spec", "containers", edit.Index(0), "securityContext", field)
+			}
+		}}
+}
+
+// wideSchema returns the replacement that gives widgets far more optional fields than a test has inputs.
+func wideSchema() []string {
+	var fields string
+	for i := range 110 {
+		fields += fmt.Sprintf("field%d: {type: string}\n              ", i)
+	}
+	return []string{"size: {", fields + "size: {"}
 }

@@ -16,6 +16,7 @@ func roundTripFaults() []fault {
 			convert: losing("spec", "color")},
 		{rule: "round-trip", name: "loses a field that no sample has",
 			key: "conversion.widgets.example.com v1-v2 spec.replicas", want: "spec.replicas is removed",
+			replace: wideSchema(),
 			convert: losing("spec", "replicas")},
 		{rule: "round-trip", name: "loses the status",
 			key: "conversion.widgets.example.com v1-v2 status.conditions.status", want: "status is removed",
@@ -24,15 +25,21 @@ func roundTripFaults() []fault {
 			key: "conversion.widgets.example.com v1-v2 status.conditions.status", want: "status is removed",
 			replace: []string{"*schema", onlySpec}, fix: []string{onlySpec, "*schema"},
 			convert: losing("status")},
-		{rule: "round-trip", name: "moves a value", level: reports.LevelNote,
-			key: "conversion.widgets.example.com v1-v2 spec.size moved", want: "spec.size moves to spec.lid.weight",
+		{rule: "round-trip", name: "takes 0 for absent", level: reports.LevelWarning,
+			key: "conversion.widgets.example.com v1-v2 spec.size zero", want: "spec.size changes from 0 to 3",
 			convert: func(r *review, widget object) object {
-				size := get(widget, "spec", "size")
-				if r.isFixed || size == nil || get(widget, "spec", "lid") != nil {
-					return widget
+				if get(widget, "spec", "size") == int64(0) && !r.isFixed {
+					return edit.With(widget, int64(3), "spec", "size")
 				}
-				return edit.With(edit.Without(widget, "spec", "size"), size, "spec", "lid", "weight")
+				return widget
 			}},
+		{rule: "round-trip", name: "moves a small number", level: reports.LevelWarning,
+			key: "conversion.widgets.example.com v1-v2 spec.size moved", want: "may have moved to spec.lid.weight",
+			convert: movingSize},
+		{rule: "round-trip", name: "moves a large number", level: reports.LevelNote,
+			admitted: strings.Replace(widget, "3", "31415", 1), inputs: 1,
+			key: "conversion.widgets.example.com v1-v2 spec.size moved", want: "spec.size moves to spec.lid.weight",
+			convert: movingSize},
 		{rule: "round-trip", name: "loses annotations",
 			key:     "conversion.widgets.example.com v1-v2 metadata.annotations",
 			want:    "metadata.annotations is removed",
@@ -86,4 +93,12 @@ func losing(path ...string) func(*review, object) object {
 		}
 		return edit.Without(widget, path...)
 	}
+}
+
+func movingSize(r *review, widget object) object {
+	size := get(widget, "spec", "size")
+	if r.isFixed || size == nil || get(widget, "spec", "lid") != nil {
+		return widget
+	}
+	return edit.With(edit.Without(widget, "spec", "size"), size, "spec", "lid", "weight")
 }

@@ -5,6 +5,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 func sideEffectFaults() []fault {
@@ -12,6 +14,31 @@ func sideEffectFaults() []fault {
 		{rule: "no-side-effects", name: "writes in dry runs",
 			key: "validate.example.com POST/configmaps", want: "POST /api/v1/namespaces/default/configmaps",
 			validate: func(r *review) { r.writeIf(!*r.DryRun || !r.isFixed) }},
+		{rule: "no-side-effects", name: "creates an object if it is missing",
+			key: "validate.example.com POST/configmaps", want: "during a dry run",
+			validate: func(r *review) {
+				ctx, client := r.http.Context(), r.client.CoreV1().ConfigMaps(r.Namespace)
+				if _, err := client.Get(ctx, "license", metav1.GetOptions{}); err != nil && (!*r.DryRun || !r.isFixed) {
+					license := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "license"}}
+					_, _ = client.Create(ctx, license, metav1.CreateOptions{})
+				}
+			}},
+		{rule: "no-side-effects", name: "adds a label if it is missing",
+			key: "validate.example.com PUT/namespaces", want: "during a dry run",
+			validate: func(r *review) {
+				ctx, client := r.http.Context(), r.client.CoreV1().Namespaces()
+				namespace, err := client.Get(ctx, r.Namespace, metav1.GetOptions{})
+				if err == nil && namespace.Labels["used"] == "" && (!*r.DryRun || !r.isFixed) {
+					namespace.Labels["used"] = "yes"
+					_, _ = client.Update(ctx, namespace, metav1.UpdateOptions{})
+				}
+			}},
+		{rule: "no-side-effects", name: "writes only in the first dry run of all", level: reports.LevelNote,
+			key: "validate.example.com POST/configmaps unconfirmed", want: "does not do so each time",
+			validate: func(r *review) {
+				_, hasWritten := r.shared.LoadOrStore("written", true)
+				r.writeIf(!hasWritten && !r.isFixed)
+			}},
 		{rule: "no-side-effects.declared", name: "writes with sideEffects None",
 			key: "validate.example.com POST/configmaps", want: "although sideEffects is None",
 			fix:      []string{"sideEffects: None", "sideEffects: NoneOnDryRun"},

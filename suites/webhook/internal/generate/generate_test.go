@@ -71,7 +71,6 @@ func TestVariations(t *testing.T) {
 	got := titles(Variations(custom(schema), schema))
 	for _, want := range []string{
 		"without spec.size", "with spec.size: 0", "with spec.size: 9", `with spec.image: "busybox"`, "with spec.tags: []",
-		`with spec.mode: "Slow"`, "with spec.lid: {}", `with spec.lid: {"weight":0}`,
 		`with status: {"conditions":[{"status":"True","type":"Reserved"}]}`,
 		`without metadata.name, with metadata.generateName: "gatehouse-"`,
 	} {
@@ -79,11 +78,32 @@ func TestVariations(t *testing.T) {
 			t.Errorf("no variation %s in\n%s", want, strings.Join(got, "\n"))
 		}
 	}
-	if slices.Index(got, "with spec.lid: {}") > slices.Index(got, `with spec.lid: {"weight":0}`) {
-		t.Error("the smaller variation does not come first")
-	}
 	if again := titles(Variations(custom(schema), schema)); !slices.Equal(got, again) {
 		t.Error("the variations are not deterministic")
+	}
+}
+
+func TestAdditions(t *testing.T) {
+	schema := parse[*Schema](t, widgetSchema)
+	var got []Object
+	for _, batch := range Additions(custom(schema), schema) {
+		var edits edit.Edits
+		for _, added := range batch {
+			edits = append(edits, added.Edit)
+		}
+		got = append(got, edits.Apply(Object{}))
+	}
+	want := parse[[]Object](t, `
+- spec: {lid: {}, mode: Fast}
+- status: {}
+- spec: {lid: {weight: 1}}
+- status: {conditions: [{}]}
+- spec: {lid: {weight: 0}, mode: Slow}
+- status: {conditions: [{status: "", type: ""}]}
+- status: {conditions: [{status: gatehouse1, type: gatehouse2}]}
+- spec: {lid: {weight: -1}}`)
+	if diff := cmp.Diff(fmt.Sprint(want), fmt.Sprint(got)); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 

@@ -22,7 +22,7 @@ type (
 )
 
 // Variations returns edits of an object, the most useful ones first: the entries of values.yaml, then
-// removals of fields and other values for them, and the fields of the schema that the object lacks.
+// removals of fields and other values for them. [Additions] has the fields that the object lacks.
 // The schema may be nil. API servers reject some of the results.
 func Variations(object Object, schema *Schema) []edit.Edits {
 	root, v := cmp.Or(schema, &Schema{}), &variator{}
@@ -120,13 +120,6 @@ func (v *variator) vary(fields Object, schema *Schema, path edit.Path) {
 			v.varyValue(fields[name], edit.Property(schema, name), path)
 		}
 	}
-	for _, name := range sortedKeys(schema.Properties) {
-		if path := path.Child(name); fields[name] == nil && isContent(path) {
-			for _, added := range additions(name, edit.Property(schema, name), addedLevels) {
-				v.add(len(path.Field())-1+added.cost, edit.Set, path, added.value)
-			}
-		}
-	}
 }
 
 // varyValue adds the variations of a value that the object has.
@@ -155,6 +148,9 @@ func (v *variator) varyValue(value any, schema *Schema, path edit.Path) {
 			v.varyValue(value[i], edit.Items(schema), path.Child(edit.Index(i)))
 		}
 	default:
+		if _, isInteger := value.(int64); isInteger { // programs often take 0 for an absent value
+			v.set(0, path, value, int64(0))
+		}
 		field := path.Field()
 		v.set(cost, path, value, scalars(field[len(field)-1], value, schema)...)
 	}
@@ -184,52 +180,6 @@ func scalars(name string, like any, schema *Schema) []any {
 		}
 	}
 	return values
-}
-
-// addedLevels is the number of levels of optional fields that an edit adds.
-const addedLevels = 2
-
-// addition is a value for an absent field.
-type addition struct {
-	value any
-	cost  int
-}
-
-// additions returns values for an absent field. Objects have only their required fields, or one more
-// in each of some levels.
-func additions(name string, schema *Schema, levels int) []addition {
-	var found []addition
-	switch least := valueOf(name, schema, 0).(type) {
-	case []any:
-		for _, item := range additions(name, edit.Items(schema), levels) {
-			found = append(found, addition{[]any{item.value}, item.cost})
-		}
-	case Object:
-		found = append(found, addition{least, 0})
-		if edit.IsMap(schema) {
-			found = append(found, addition{Object{Word: valueOf(name, edit.Property(schema, Word), 0)}, 0})
-		} else if len(schema.Properties) == 0 {
-			found = append(found, addition{Object{Word: Word}, 0})
-		}
-		for _, inner := range sortedKeys(schema.Properties) {
-			if least[inner] != nil || levels == 0 {
-				continue
-			}
-			for _, added := range additions(inner, edit.Property(schema, inner), levels-1) {
-				fields := maps.Clone(least)
-				fields[inner] = added.value
-				found = append(found, addition{fields, added.cost + 2})
-			}
-		}
-	default:
-		found = append(found, addition{least, 0})
-		for _, other := range scalars(name, least, schema) {
-			if other != least {
-				found = append(found, addition{other, 2 - min(len(schema.Enum), 2)})
-			}
-		}
-	}
-	return found
 }
 
 // comparedType matches the type of a condition in a validation rule.

@@ -86,7 +86,7 @@ func sendRequests(p *check.Pass) {
 		return p.Do(step).Broken == nil || !p.IsEdited() // one crash is enough for an edit
 	}
 	isUpdated := p.Matches(resource, "", "UPDATE")
-	if p.IsEdited() && (isUpdated || p.Edits.Touch("status")) && !do(Editing(p)) {
+	if p.IsEdited() && (isUpdated || p.Edits.Touch("status")) && !do(p.Editing()) {
 		return
 	}
 	old := stored(p)

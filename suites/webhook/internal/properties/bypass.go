@@ -100,7 +100,7 @@ func inLaterRequests(p *check.Pass) check.Outcome {
 	if !p.Do(check.Creation(updated).Named("create-updated", "CREATE of the updated object")).Denied() {
 		return check.NotApplicable("the value is right with the defaults of the stored sample")
 	}
-	if r := p.Do(Editing(p)); r.Allowed() && hasEdits(p, r.Object, updated) {
+	if r := p.Do(p.Editing()); r.Allowed() && hasEdits(p, r.Object, updated) {
 		return bypassed(p, r, "an update can make the same change later")
 	}
 	outcome := check.Passed(p.Created())

@@ -99,8 +99,15 @@ func harmlessStatus(p *check.Pass, old object) check.Outcome {
 	byController := p.Do(step)
 	step.User = nil
 	switch {
-	case !byController.Denied() || !p.Do(step).Denied(): // some users may not write the status
+	case !byController.Denied():
 		return check.Passed(byController)
+	case !p.Do(step).Denied():
+		return check.Failed(check.Finding{
+			Result: byController, Level: reports.LevelNote, Cause: "status-by-account",
+			Message: "an administrator may write the status, but the webhook's own service account may not: " +
+				byController.Reason(),
+			Change: "Nothing, if the controller of the kind has another account.",
+		})
 	case p.Sample.Source == check.FromSchema:
 		return check.NotChecked(reports.Gap{
 			Reason: "the status of a generated sample is denied", Remedy: "Add a sample of this kind.",

@@ -3,7 +3,9 @@ package properties
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	utiljson "k8s.io/apimachinery/pkg/util/json"
@@ -28,10 +30,11 @@ func preservesChecks() []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.preserves.values", Level: reports.LevelNote,
-			Statement: "A mutating webhook does not replace a value that the user has set.",
-			Effect:    "Objects get another value than the user has written.",
-			Change:    "Set a default only if the field is absent. Ignore this note if the webhook enforces the value.",
-			Source:    GoodPractices,
+			Statement: "A mutating webhook does not replace a value that the user has set. If that is 0 or false in a " +
+				"custom resource, a finding is a warning.",
+			Effect: "Objects get another value than the user has written.",
+			Change: "Set a default only if the field is absent. Ignore this if the webhook enforces the value.",
+			Source: GoodPractices,
 		},
 		InGo:  "If 0 or false are valid values, make the field a pointer.",
 		Scope: check.Inputs, Run: ifPatched(preservesValues),
@@ -54,8 +57,9 @@ func ifPatched(run func(p *check.Pass, created *check.Result) check.Outcome) che
 
 // overwritten returns the changes that the webhooks make to what the user has written.
 func overwritten(p *check.Pass, r *check.Result) []edit.Change {
+	dropsStatus := p.ResourceOf(r.Body).Has("status")
 	return slices.DeleteFunc(p.Diff(r.Sent, r.Mutated), func(change edit.Change) bool {
-		return change.Old == nil || change.Path.Get(r.Body) == nil || change.Path[0] == "status" ||
+		return change.Old == nil || change.Path.Get(r.Body) == nil || dropsStatus && change.Path[0] == "status" ||
 			recordsUser(r, change.Path)
 	})
 }
@@ -91,8 +95,8 @@ func scalarsIn(value any) (scalars []any) {
 	return append(scalars, value)
 }
 
-// isMoved reports whether the patch writes all values of a removed field to other places.
-func isMoved(p *check.Pass, r *check.Result, removed edit.Change) bool {
+// isWrittenElsewhere reports whether the patch writes all values of a removed field to other places.
+func isWrittenElsewhere(p *check.Pass, r *check.Result, removed edit.Change) bool {
 	var written []any
 	for _, change := range p.Diff(r.Sent, r.Mutated) {
 		written = append(written, scalarsIn(change.New)...)
@@ -100,36 +104,88 @@ func isMoved(p *check.Pass, r *check.Result, removed edit.Change) bool {
 	return !slices.ContainsFunc(scalarsIn(removed.Old), func(value any) bool { return !slices.Contains(written, value) })
 }
 
+// isDistinctive reports whether an equal value in another field shows a move. Booleans and small numbers are often
+// equal by chance, also as strings.
+func isDistinctive(scalar any) bool {
+	const maxSmall = 1024
+	text := fmt.Sprint(scalar)
+	if number, err := strconv.ParseFloat(text, 64); err == nil {
+		return math.Abs(number) > maxSmall
+	}
+	return !slices.Contains([]string{"", "true", "false"}, text)
+}
+
+// isExplicitZero reports whether a value is 0 or false, which programs often take for an absent one.
+func isExplicitZero(value any) bool { return value == false || value == int64(0) }
+
+// isRemoved reports whether a patch has removed a value, even if the API server has then set its default.
+func isRemoved(r *check.Result, change edit.Change) bool {
+	removes := func(c edit.Change) bool { return c.IsRemoval() && change.Path.HasPrefix(c.Path) }
+	return change.IsRemoval() ||
+		slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return slices.ContainsFunc(c.Changes(), removes) })
+}
+
+// ofZero returns a finding about a lost zero value in a custom resource. Only the code of its controller says whether
+// an absent field means the same.
+func ofZero(f check.Finding, change edit.Change) check.Finding {
+	f.Level, f.Cause = reports.LevelNote, f.Cause+" zero"
+	f.Change = "Nothing, if an absent field means the same. Otherwise, keep the value: in Go, make the field a pointer."
+	if !change.IsRemoval() && isExplicitZero(change.Old) {
+		f.Level = reports.LevelWarning
+		f.Effect = "Users cannot set the field to 0 or false."
+		f.Change = "Distinguish an absent field from its zero value: in Go, make the field a pointer."
+	}
+	return f
+}
+
 func preservesFields(p *check.Pass, r *check.Result) check.Outcome {
 	outcome := check.Passed(r)
 	for _, change := range overwritten(p, r) {
-		if change.New != nil || edit.IsZero(change.Old) {
-			continue
+		if isRemoved(r, change) && len(scalarsIn(change.Old)) > 0 {
+			outcome = check.Join(outcome, check.Failed(removalFinding(p, r, change).Blame(change.Path)))
 		}
-		f := check.Finding{Result: r, Cause: fmt.Sprint(r.Body["kind"], " ", change.Path.Field()),
-			Message: fmt.Sprintf("the patch removes %s, which the user has set", change.Path)}
-		f.Field = change.Path.Field().String()
-		if isMoved(p, r, change) {
-			f.Level, f.Cause = reports.LevelNote, f.Cause+" moved"
-			f.Message += ", but writes the same value to another field"
-			f.Change = "Nothing, if the webhook moves the field on purpose."
-		}
-		outcome = check.Join(outcome, check.Failed(f.Blame(change.Path)))
 	}
 	return outcome
+}
+
+func removalFinding(p *check.Pass, r *check.Result, change edit.Change) check.Finding {
+	f := fieldFinding(r, change, fmt.Sprintf("the patch removes %s, which the user has set", change.Path))
+	if !change.IsRemoval() {
+		f.Message += ", so that " + change.String()
+	}
+	isCustom, isElsewhere := p.ResourceOf(r.Body).CRD != nil, isWrittenElsewhere(p, r, change)
+	switch {
+	case edit.IsZero(change.Old) && (isCustom || change.Path[0] == "metadata" && p.IsEdited()):
+		return ofZero(f, change)
+	case isElsewhere && slices.ContainsFunc(scalarsIn(change.Old), isDistinctive):
+		f.Level = reports.LevelNote
+	case isElsewhere && isCustom:
+		f.Level = reports.LevelWarning
+	default:
+		return f
+	}
+	f.Cause += " moved"
+	f.Message += ", but writes the same value to another field"
+	f.Change = "Nothing, if the webhook moves the field on purpose."
+	return f
+}
+
+func fieldFinding(r *check.Result, change edit.Change, message string) check.Finding {
+	field := change.Path.Field().String()
+	return check.Finding{Result: r, Cause: fmt.Sprint(r.Body["kind"], " ", field), Field: field, Message: message}
 }
 
 func preservesValues(p *check.Pass, r *check.Result) check.Outcome {
 	outcome := check.Passed(r)
 	for _, change := range overwritten(p, r) {
-		before, isText := change.Old.(string)
-		isCompleted := isText && strings.Contains(fmt.Sprint(change.New), before) // such as an image without a tag
-		if change.New != nil && !isCompleted {
-			f := check.Finding{Result: r, Cause: fmt.Sprint(r.Body["kind"], " ", change.Path.Field()),
-				Message: "the patch replaces a value of the user: " + change.String(),
-				Field:   change.Path.Field().String()}
-			outcome = check.Join(outcome, check.Failed(f))
+		if isRemoved(r, change) {
+			continue
 		}
+		f := fieldFinding(r, change, "the patch replaces a value of the user: "+change.String())
+		if isExplicitZero(change.Old) && p.ResourceOf(r.Body).CRD != nil {
+			f = ofZero(f, change)
+		}
+		outcome = check.Join(outcome, check.Failed(f))
 	}
 	return outcome
 }

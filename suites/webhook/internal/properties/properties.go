@@ -91,24 +91,10 @@ func stored(p *check.Pass) object {
 	created := p.Created()
 	// The code 400 often means that the webhook cannot decode the object. Then its informers cannot either.
 	if p.IsEdited() && created.Denial != nil && created.Denial.Status().Code == 400 ||
-		p.Edits.Touch("status") && !p.Do(Editing(p)).Allowed() {
+		p.Edits.Touch("status") && !p.Do(p.Editing()).Allowed() {
 		return nil
 	}
 	return created.Stored()
-}
-
-// Editing returns the update that makes the edits of the input in its stored sample.
-func Editing(p *check.Pass) check.Step {
-	old := p.Base().Stored()
-	if old == nil || p.Edits.Touch("metadata", "name") || p.Edits.Touch("metadata", "namespace") {
-		return check.Step{Verb: check.Patch}
-	}
-	step := check.Update("update", "UPDATE", old, p.Edits.Apply(old))
-	if p.Edits.Touch("status") && p.ResourceOf(old).Has("status") {
-		step = step.Named("update-status", "UPDATE of the status")
-		step.Subresource, step.User = "status", p.Surroundings().Controller
-	}
-	return step
 }
 
 // Annotating returns the update that adds an annotation to a stored object.

@@ -23,8 +23,8 @@ func roundTripChecks() []*check.Check {
 		Rule: reports.Rule{
 			ID: "contract.round-trip", Level: reports.LevelFailure,
 			Statement: "Converting an object to each served version and back gives the same object, with its status " +
-				"and its metadata. A value that has moved is a note, and a field of the status that the other " +
-				"version lacks is a warning.",
+				"and its metadata. A value that has moved or a zero that is absent is a note. A warning is a value that " +
+				"may have moved, a zero that has changed, or a field of the status that the other version lacks.",
 			Effect: "Objects lose data when a user or a controller writes them in another version.",
 			Change: "Convert every field, also those of the status. Keep a field that the other version lacks in an " +
 				"annotation, and restore it on the way back.",
@@ -56,7 +56,7 @@ func InOtherVersions(p *check.Pass, evaluate func(*check.Result) check.Outcome) 
 		return r.Allowed() || r.FailsInConversion() && p.Control(r.Step, check.OtherVersions).Allowed()
 	}
 	created, name := p.Created(), check.WebhookItem(converterOf(p)).Name
-	if !isValid(created) || p.Edits.Touch("status") && !isValid(p.Do(Editing(p))) {
+	if !isValid(created) || p.Edits.Touch("status") && !isValid(p.Do(p.Editing())) {
 		return notAllowed(p).For(name)
 	}
 	original := p.Input.Object()
@@ -159,11 +159,17 @@ func lossFinding(back *check.Result, change edit.Change, movedTo edit.Path, othe
 	f := check.Finding{Result: back, Cause: field, Field: field}
 	f.Message = fmt.Sprintf("in the %s, %s", back.Title, change)
 	switch {
+	case edit.IsZero(change.Old) && change.Path[0] != "metadata":
+		return ofZero(f, change)
 	case movedTo != nil:
 		f.Level, f.Cause = reports.LevelNote, field+" moved"
 		f.Message = fmt.Sprintf("in the %s, %s moves to %s", back.Title, change.Path, movedTo)
 		f.Effect = "A client that has written the field does not find it again."
 		f.Change = "Nothing, if the webhook moves it on purpose."
+		if !isDistinctive(change.Old) {
+			f.Level = reports.LevelWarning
+			f.Message = fmt.Sprintf("in the %s, %s; it may have moved to %s", back.Title, change, movedTo)
+		}
 	case change.Path[0] == "status" && !edit.HasField(other, change.Path):
 		f.Level = reports.LevelWarning
 		f.Effect = "A client that writes the status in the other version removes the field, until a controller " +
@@ -181,8 +187,7 @@ func (a *additions) take(removal edit.Change, lost []edit.Change) edit.Path {
 	nameOf := func(c edit.Change) string { return c.Path.Field()[len(c.Path.Field())-1] }
 	for i, added := range *a {
 		isOrigin := func(c edit.Change) bool { return nameOf(c) == nameOf(added) && reflect.DeepEqual(c.Old, added.New) }
-		_, isFlag := added.New.(bool) // two of them are often equal by chance
-		isRenamed := !isFlag && reflect.DeepEqual(removal.Old, added.New) && !slices.ContainsFunc(lost, isOrigin)
+		isRenamed := reflect.DeepEqual(removal.Old, added.New) && !slices.ContainsFunc(lost, isOrigin)
 		if removal.IsRemoval() && (isOrigin(removal) || isRenamed) {
 			*a = slices.Delete(*a, i, i+1)
 			return added.Path
@@ -203,7 +208,7 @@ func differences(p *check.Pass, original, converted object) (lost []edit.Change,
 			c := change
 			c.Path, c.Old, c.New = change.Path.Child(path...), path.Get(change.Old), path.Get(change.New)
 			switch {
-			case edit.IsZero([]any{c.Old, c.New}), c.Old == "":
+			case len(scalarsIn(c.Old)) == 0 && edit.IsZero(c.New): // an empty list or object
 			case c.Old != nil:
 				lost = append(lost, c)
 			case !isMetadata:

@@ -1,6 +1,7 @@
 package properties
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"slices"
@@ -26,7 +27,7 @@ func validResultChecks() []*check.Check {
 		Requests: sendRequests, Observe: validResult,
 	}, {
 		Rule: reports.Rule{
-			ID: "contract.valid-result.containers", Level: reports.LevelWarning,
+			ID: "contract.valid-result.containers", Level: reports.LevelNote,
 			Statement: "Containers that a webhook adds or changes can start, have resources, and leave their node alone.",
 			Effect:    "Pods that the webhook has changed are rejected by quotas, do not start, or harm their node.",
 			Change: "Set requests and limits in the containers that the webhook adds. Set runAsNonRoot: false in " +
@@ -46,19 +47,19 @@ func validResultChecks() []*check.Check {
 	}}
 }
 
-// validResult evaluates a patch, unless it fills an edited field with zero values. Then the object
-// may be of no use anyway.
 func validResult(p *check.Pass, r *check.Result) check.Outcome {
-	if r.Patcher() != nil && fillsZeros(p, r) {
-		return check.NotApplicable("the patch adds zero values")
-	}
 	if !reachesMutating(r) || r.ID == ownResult {
 		return notChanged()
 	}
-	if isMadeInvalid(p, r) {
-		return check.Failed(madeInvalid(r))
+	if !isMadeInvalid(p, r) {
+		return check.Passed(r)
 	}
-	return check.Passed(r)
+	f := madeInvalid(r)
+	if hasOnlyInvalidZeros(p, r) {
+		f.Level, f.Cause = reports.LevelNote, cmp.Or(f.Cause, r.ID)+" zeros"
+		f.Change = "Omit empty fields from the patch. If they must be set, make them required in the schema."
+	}
+	return check.Failed(f)
 }
 
 func madeInvalid(r *check.Result) check.Finding {
@@ -79,11 +80,22 @@ func isMadeInvalid(p *check.Pass, r *check.Result) bool {
 	return !p.IsEdited() || !p.Control(r.Step, check.MutatingWebhooks).Denied() // or the request would fail anyway
 }
 
-func fillsZeros(p *check.Pass, r *check.Result) bool {
-	return slices.ContainsFunc(p.Diff(r.Sent, r.Mutated), func(change edit.Change) bool {
-		return r.Mutated != nil && change.Old == nil && hasZero(change.New) &&
-			slices.ContainsFunc(p.Edits, func(e edit.Edit) bool { return change.Path.HasPrefix(e.Path) })
-	})
+// hasOnlyInvalidZeros reports whether an object is invalid only where the patch fills an edited field with zero
+// values. Then the object may have been of no use anyway.
+func hasOnlyInvalidZeros(p *check.Pass, r *check.Result) bool {
+	invalid := r.InvalidFields()
+	if r.Mutated == nil || len(invalid) == 0 {
+		return false
+	}
+	for _, c := range p.Diff(r.Sent, r.Mutated) {
+		isEdited := slices.ContainsFunc(p.Edits, func(e edit.Edit) bool { return c.Path.HasPrefix(e.Path) })
+		if c.Old == nil && hasZero(c.New) && isEdited {
+			invalid = slices.DeleteFunc(invalid, func(field edit.Path) bool {
+				return field.HasPrefix(c.Path) || c.Path.HasPrefix(field)
+			})
+		}
+	}
+	return len(invalid) == 0
 }
 
 func hasZero(value any) bool {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -28,7 +30,9 @@ type request struct {
 	check.Step
 	name string
 	// sample is the author's sample that the request is for, or nil.
-	sample   object
+	sample object
+	// base is the object of which the request has a variation, or nil.
+	base     object
 	isDenied bool // in the search
 }
 
@@ -36,7 +40,10 @@ type request struct {
 type searcher struct {
 	ctx      context.Context
 	webhook  *undertest.Webhook
+	table    *Table
 	requests []request
+	// cases and omitted are the numbers of cases for each kind.
+	cases, omitted map[string]int
 	// denials has the smallest input for each distinct denial, and order has their keys.
 	denials map[string]denial
 	order   []string
@@ -51,7 +58,10 @@ type denial struct {
 // Search returns a table for a running webhook, with at most some variations of each sample. dir is the
 // directory of the table.
 func Search(ctx context.Context, w *undertest.Webhook, dir string, o check.Options) (*Table, error) {
-	s := &searcher{ctx: ctx, webhook: w, denials: map[string]denial{}}
+	s := &searcher{
+		ctx: ctx, webhook: w, table: &Table{dir: dir, webhook: w},
+		cases: map[string]int{}, omitted: map[string]int{}, denials: map[string]denial{},
+	}
 	o.Checks, o.OmitsStatistics = []*check.Check{{Scope: check.Inputs, Run: s.visit}}, true
 	if _, _, err := w.Check(ctx, o); err != nil {
 		return nil, err
@@ -59,7 +69,12 @@ func Search(ctx context.Context, w *undertest.Webhook, dir string, o check.Optio
 	for _, key := range s.order {
 		s.addDenial(s.denials[key])
 	}
-	return newTable(w, dir, s.requests), cmp.Or(ctx.Err(), w.Err())
+	s.table.setRequests(s.requests)
+	for _, kind := range slices.Sorted(maps.Keys(s.omitted)) {
+		s.table.Remarks = append(s.table.Remarks, fmt.Sprintf("left out %s for %s, to keep the table short",
+			reports.Count(s.omitted[kind], "case"), kind))
+	}
+	return s.table, cmp.Or(ctx.Err(), w.Err())
 }
 
 // visit adds the requests for a sample, or remembers a variation that is denied.
@@ -67,12 +82,12 @@ func (s *searcher) visit(p *check.Pass) check.Outcome {
 	switch {
 	case !p.IsEdited():
 		s.addSample(p)
-	case !p.Base().Allowed() || p.Edits.Touch("status"):
+	case !p.Base().Allowed(), p.Edits.Touch("status"), p.IsBatch:
 	case p.Edits.Touch("metadata", "namespace") && len(p.Sample.Setup) > 0: // the setup stays behind
 	case p.Created().Denied():
 		s.remember(p.Created(), denial{Input: p.Input})
 	case p.Matches(p.ResourceOf(p.Sample.Object), "", "UPDATE"):
-		s.remember(p.Do(properties.Editing(p)), denial{Input: p.Input, isUpdate: true})
+		s.remember(p.Do(p.Editing()), denial{Input: p.Input, isUpdate: true})
 	}
 	return check.Passed()
 }
@@ -111,9 +126,25 @@ func (s *searcher) addSample(p *check.Pass) {
 
 // add adds a request, unless the table has it.
 func (s *searcher) add(added request) {
-	if !slices.ContainsFunc(s.requests, func(r request) bool { return reflect.DeepEqual(r.Step, added.Step) }) {
-		s.requests = append(s.requests, added)
+	if slices.ContainsFunc(s.requests, func(r request) bool { return reflect.DeepEqual(r.Step, added.Step) }) {
+		return
 	}
+	if kind := fmt.Sprint(cmp.Or(added.Old["kind"], added.Body["kind"])); s.hasRoom(kind, 1) {
+		s.requests = append(s.requests, added)
+		s.cases[kind]++
+	}
+}
+
+// maxCases is the largest number of cases for a kind. People must read each of them.
+const maxCases = 30
+
+// hasRoom reports whether a kind can have some more cases. If not, it counts them as omitted.
+func (s *searcher) hasRoom(kind string, cases int) bool {
+	if s.cases[kind]+cases > maxCases {
+		s.omitted[kind] += cases
+		return false
+	}
+	return true
 }
 
 func (s *searcher) remember(r *check.Result, d denial) {
@@ -147,8 +178,11 @@ func denialKey(r *check.Result) string {
 	return r.Denial.Webhook.Name + " " + particulars.ReplaceAllString(words, "")
 }
 
-// addDenial adds the smallest request with a denial, and the allowed request nearest to it.
+// addDenial adds a request with a denial, and the allowed request nearest to it.
 func (s *searcher) addDenial(d denial) {
+	if !s.hasRoom(fmt.Sprint(d.Sample.Object["kind"]), 2) {
+		return
+	}
 	stepFor := func(base, o object) check.Step {
 		if d.isUpdate {
 			return d.Sample.Complete(check.Update("", "", base, o))
@@ -172,15 +206,20 @@ func (s *searcher) addDenial(d denial) {
 		}
 		return 0
 	}
-	base := edit.Shrink(d.Sample.Object, func(smaller object, removed edit.Path) bool {
-		return !d.Edits.Touch(removed...) && sideOf(smaller, d.Edits.Apply(smaller)) == edit.Outside &&
-			sideOf(smaller, smaller) == edit.Inside
-	})
+	base := d.Sample.Object
+	if s.table.fileOf(base) == "" { // the table must have the whole object
+		base = edit.Shrink(base, func(smaller object, removed edit.Path) bool {
+			return !d.Edits.Touch(removed...) && sideOf(smaller, d.Edits.Apply(smaller)) == edit.Outside &&
+				sideOf(smaller, smaller) == edit.Inside
+		})
+	}
 	allowed, denied := edit.Approach(base, d.Edits.Apply(base), func(o object) edit.Side { return sideOf(base, o) })
 	prefix := fmt.Sprint(base["kind"], " ")
 	if d.isUpdate {
 		prefix = "update " + prefix
 	}
-	s.add(request{Step: stepFor(base, denied), name: prefix + casetext.Distinction(denied, allowed), isDenied: true})
-	s.add(request{Step: stepFor(base, allowed), name: prefix + casetext.Distinction(allowed, denied)})
+	s.add(request{
+		Step: stepFor(base, denied), name: prefix + casetext.Distinction(denied, allowed), base: base, isDenied: true,
+	})
+	s.add(request{Step: stepFor(base, allowed), name: prefix + casetext.Distinction(allowed, denied), base: base})
 }

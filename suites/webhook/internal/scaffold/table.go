@@ -37,8 +37,8 @@ type Table struct {
 	requests []request
 }
 
-func newTable(w *undertest.Webhook, dir string, requests []request) *Table {
-	t := &Table{dir: dir, webhook: w}
+// setRequests names the requests, and leaves out those that a table must not have.
+func (t *Table) setRequests(requests []request) {
 	var names casetext.List
 	for _, r := range requests {
 		r.name = names.NewName(r.name)
@@ -49,7 +49,6 @@ func newTable(w *undertest.Webhook, dir string, requests []request) *Table {
 			t.requests = append(t.requests, r)
 		}
 	}
-	return t
 }
 
 func (t *Table) wouldCopySecret(o object) bool {
@@ -81,14 +80,13 @@ func namespaceOf(o object) string { return format.Object(o).Unstructured().GetNa
 func (t *Table) header() string {
 	namespace := t.webhook.NewNamespace(check.Namespace)
 	shared := casetext.Context{Namespace: edit.Without(namespace, "metadata", "labels", corev1.LabelMetadataName)}
-	fields := append([]casetext.Field{{Name: "manifests", Value: []any{}}}, shared.Fields()...)
 	return "# What the webhook did when gatehouse webhook init ran. Correct each case in which that is wrong.\n" +
-		shared.Format(fields...) + "cases:\n"
+		shared.Format(shared.Fields()...) + "cases:\n"
 }
 
 // caseOf returns the text of a case.
 func (t *Table) caseOf(r request, expect any) string {
-	c := casetext.Context{Namespace: object{"metadata": object{"name": check.Namespace}}, FileOf: t.fileOf}
+	c := casetext.Context{Namespace: object{"metadata": object{"name": check.Namespace}}, FileOf: t.fileOf, Base: r.base}
 	known := sets.New("", check.Namespace)
 	for _, o := range append([]object{r.Old, r.Body}, r.Setup...) {
 		namespace := edit.Without(t.webhook.Sampler.Namespace(namespaceOf(o)), "metadata", "labels",

@@ -56,11 +56,13 @@ type api struct {
 	client    *client.Client
 	resources map[schema.GroupVersionKind]*check.Resource
 	schemas   client.Schemas
+	writes    *writeTimes
 }
 
 func newAPI(t target.Target) (*api, error) {
-	c, err := client.New(t.RESTConfig())
-	return &api{target: t, client: c}, err
+	writes := &writeTimes{}
+	c, err := client.New(writes.record(t.RESTConfig()))
+	return &api{target: t, client: c, writes: writes}, err
 }
 
 // discover reads which resources the API server serves.

@@ -11,7 +11,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	jsonpatch "github.com/evanphx/json-patch/v5"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
@@ -37,10 +36,13 @@ import (
 // This file runs the author's cases.
 
 // unobserved is a target whose administrator no webhook sees. The runner prepares and cleans up with it.
-type unobserved struct{ target.Target }
+type unobserved struct {
+	target.Target
+	writes *writeTimes
+}
 
 func (t unobserved) RESTConfig() *rest.Config {
-	config := rest.CopyConfig(t.Target.RESTConfig())
+	config := t.writes.record(t.Target.RESTConfig())
 	config.Impersonate = rest.ImpersonationConfig{UserName: setupUser().Username, Groups: setupUser().Groups}
 	return config
 }
@@ -64,7 +66,7 @@ func (c CaseResult) Last() *check.Result {
 	return c.Requests[len(c.Requests)-1]
 }
 
-// RunCase runs a case. If it fails and the webhook may have a cache, it runs again with more time for that.
+// RunCase runs a case. It does so once: with a second timing, opposite expectations could both pass.
 func (w *Webhook) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult {
 	if gap := w.Program.lacksServer(); gap.Reason != "" {
 		result := runner.Describe(c)
@@ -72,15 +74,7 @@ func (w *Webhook) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult 
 		return CaseResult{Case: result}
 	}
 	w.storage.arrange(ctx, check.Step{})
-	run := &caseRun{webhook: w, pause: w.Waits.Reaction}
-	result := run.run(ctx, c)
-	if result.Outcome == reports.Fail && w.Program.Proxy.IsUsed() && !run.hasCrashed && mayNeedCaches(c, result) {
-		first := result.Failures[:1]
-		result = (&caseRun{webhook: w, pause: w.Waits.Caches}).run(ctx, c)
-		if result.Outcome == reports.Pass {
-			result.Retries = first
-		}
-	}
+	result := (&caseRun{webhook: w}).run(ctx, c)
 	for _, r := range result.Requests {
 		w.counts.requests++
 		w.counts.countCalls(r)
@@ -88,19 +82,10 @@ func (w *Webhook) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult 
 	return result
 }
 
-// mayNeedCaches reports whether a failed case may depend on a new object: on its namespace, its setup or
-// an earlier step.
-func mayNeedCaches(c *format.LoadedCase, failed CaseResult) bool {
-	namespace, _ := c.ResolveNamespace(format.Vars{Case: "case", Namespace: "case"}) // it has worked in the run
-	return failed.Last().Denied() || len(failed.Transcript) > 1 || len(namespace.Labels)+len(namespace.Annotations) > 0
-}
-
 // caseRun is one run of a case. It implements runner.Tested.
 type caseRun struct {
-	webhook    *Webhook
-	pause      time.Duration // for the caches
-	result     CaseResult
-	hasCrashed bool
+	webhook *Webhook
+	result  CaseResult
 	// created are the objects of the case, and originals are other objects before the case has written them.
 	created, originals []Object
 }
@@ -121,14 +106,15 @@ func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) CaseResult
 
 func (c *caseRun) Redactor() secrets.Redactor { return c.webhook.Redactor }
 
-func (c *caseRun) WaitForCaches(ctx context.Context) { c.webhook.sender.waitForCaches(ctx, c.pause) }
+func (c *caseRun) WaitForCaches(ctx context.Context) { c.webhook.Program.waitForCaches(ctx) }
 
 func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Response, runner.Answers) {
 	r := &check.Result{}
 	r.Body = Object{"kind": request.Resource.Kind} // errors about a Secret are redacted
 	if request.IsSetup {
 		r.Without = check.ValidatingWebhooks
-		if c.webhook.Names(&check.Resource{Served: request.Resource}) {
+		mutates := func(s selection) bool { return s.Mutating && s.Names(&check.Resource{Served: request.Resource}) }
+		if slices.ContainsFunc(c.webhook.selections(), mutates) {
 			c.WaitForCaches(ctx)
 		}
 	}
@@ -152,7 +138,6 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 		c.created = append(c.created, r.Object)
 	}
 	answers := c.webhook.answersTo(r, got.AuditID)
-	c.hasCrashed = c.hasCrashed || answers.Problem != ""
 	if !request.IsSetup {
 		c.result.Requests = append(c.result.Requests, r)
 	}

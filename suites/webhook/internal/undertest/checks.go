@@ -48,16 +48,21 @@ func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bo
 	summaries, statistics, err := check.Run(ctx, w, o)
 	for _, summary := range summaries {
 		for i, f := range summary.Findings {
-			if f.Result != nil && err == nil && f.Result.Request != "" {
-				summary.Findings[i].Result = w.withoutDefaults(ctx, *f.Result)
+			if f.Result != nil && err == nil && f.Result.Request != "" && !f.Input.IsBatch {
+				summary.Findings[i].Result = w.withoutDefaults(ctx, *f.Result, f.Input)
 			}
 		}
 	}
 	return summaries, statistics, err
 }
 
-// withoutDefaults returns a result whose objects lack what the API server would add to them.
-func (w *Webhook) withoutDefaults(ctx context.Context, r check.Result) *check.Result {
+// withoutDefaults returns a result whose objects lack what the API server would add to them. Each field costs a
+// request, so those of the input stay.
+func (w *Webhook) withoutDefaults(ctx context.Context, r check.Result, in check.Input) *check.Result {
+	var written Object
+	if in.Sample != nil {
+		written = in.Object()
+	}
 	shown := &r.Old
 	if r.Verb == check.Create {
 		shown = &r.Body
@@ -76,7 +81,8 @@ func (w *Webhook) withoutDefaults(ctx context.Context, r check.Result) *check.Re
 		edit.Change{Path: edit.Path{"metadata", "creationTimestamp"}})
 	original := *shown
 	*shown = edit.Shrink(original, func(smaller Object, removed edit.Path) bool {
-		if want == nil || removed[0] == "status" && !edit.IsZero(removed.Get(original)) { // a creation ignores it
+		isStatus := removed[0] == "status" && !edit.IsZero(removed.Get(original)) // a creation ignores it
+		if want == nil || isStatus || removed.Get(written) != nil {
 			return false
 		}
 		got := complete(smaller)
@@ -157,6 +163,9 @@ func (w *Webhook) SchemaOf(object Object) *edit.Schema { return w.api.SchemaOf(o
 func (w *Webhook) Send(ctx context.Context, step check.Step) *check.Result {
 	return w.sender.Send(ctx, step)
 }
+
+// Settle gives the API server the state that a step needs, and waits until the caches of the webhook can have it.
+func (w *Webhook) Settle(ctx context.Context, step check.Step) { w.sender.settle(ctx, step) }
 
 // Err implements check.UnderTest.
 func (w *Webhook) Err() error { return w.api.err }

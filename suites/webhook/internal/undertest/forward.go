@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	admissionv1 "k8s.io/api/admission/v1"
@@ -34,6 +35,7 @@ type forwarder struct {
 	mux      *http.ServeMux
 	caBundle []byte
 	redactor secrets.Redactor
+	calls    atomic.Int64 // of admission webhooks, in progress
 
 	mu      sync.Mutex
 	clients map[*manifests.Webhook]*deploy.Client
@@ -176,6 +178,10 @@ func answerLimit(h *manifests.Webhook) time.Duration {
 
 // call sends a body to a webhook under test.
 func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, path string, body []byte) *check.Call {
+	if !h.IsConversion {
+		f.calls.Add(1)
+		defer f.calls.Add(-1)
+	}
 	c := &check.Call{Webhook: h, Review: body, Redactor: f.redactor}
 	c.Err = errors.New("the webhook is not ready yet")
 	if client := f.client(h); client != nil {
@@ -187,6 +193,9 @@ func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, path string,
 	}
 	return c
 }
+
+// isCalling reports whether an admission webhook is working on a review.
+func (f *forwarder) isCalling() bool { return f.calls.Load() > 0 }
 
 func (f *forwarder) client(h *manifests.Webhook) *deploy.Client {
 	f.mu.Lock()

@@ -31,7 +31,8 @@ func (o *Options) Load(sandbox *source.Sandbox, stdin io.Reader) error {
 		written = append(written, found...)
 	}
 	if len(o.Config.Tests) > 0 {
-		o.Tables, err = tables.Load(tables.Options{Bind: true, Sandbox: sandbox}, o.Config.ResolveEach(o.Config.Tests)...)
+		options := tables.Options{Bind: true, OnlyListed: true, Sandbox: sandbox}
+		o.Tables, err = tables.Load(options, o.Config.ResolveEach(o.Config.Tests)...)
 		if err != nil {
 			return err
 		}

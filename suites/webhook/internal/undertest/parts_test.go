@@ -70,6 +70,7 @@ webhooks:
   admissionReviewVersions: [v1]`))
 	must(t, err)
 	p := &Program{api: startAPI(t), options: &Options{Config: &config.File{}, Waits: DefaultWaits()}}
+	p.Effects = newEffects(p, func() bool { return false })
 	p.redactor = secrets.NewRedactor(Object{"kind": "Secret", "stringData": Object{"password": password}})
 	p.options.Handler = func(*rest.Config) (http.Handler, error) { return http.HandlerFunc(byName), nil }
 	p.options.Manifests, err = manifests.New(objects)

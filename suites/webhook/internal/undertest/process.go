@@ -60,10 +60,14 @@ func (p *Program) readContainer(ctx context.Context, workload *manifests.Workloa
 	index, ports := p.options.Manifests.ServerContainer(workload)
 	container := &workload.Template.Spec.Containers[index]
 	own.Spec.Volumes = workload.Template.Spec.Volumes // without those that admission has added
+	isRequested := func(secret pod.MountedSecret) bool {
+		fills := func(c manifests.Certificate) bool { return c.SecretName == secret.Name }
+		return slices.ContainsFunc(p.options.Manifests.Certificates, fills)
+	}
 	for _, secret := range pod.Secrets(own, container) {
 		data, exists := source.Data(ctx, pod.Secret, secret.Name)
 		isLeftToProcess := p.options.Manifests.MayWriteSecrets() && (exists || secret.IsOptional)
-		if len(data) == 0 && !isLeftToProcess {
+		if len(data) == 0 && !isLeftToProcess || len(data[corev1.TLSCertKey]) == 0 && isRequested(secret) {
 			p.ownSecrets = append(p.ownSecrets, secret)
 		}
 	}
@@ -72,8 +76,7 @@ func (p *Program) readContainer(ctx context.Context, workload *manifests.Workloa
 	}
 	p.Container = *pod.Read(ctx, own, container, ports, source)
 	for _, secret := range p.ownSecrets {
-		isRequested := func(c manifests.Certificate) bool { return c.SecretName == secret.Name }
-		if !slices.ContainsFunc(p.options.Manifests.Certificates, isRequested) {
+		if !isRequested(secret) {
 			p.Container.Omitted = append(p.Container.Omitted, "Gatehouse has put a certificate into the Secret "+
 				secret.Name+"; the manifests do not fill it, so in a cluster something else must")
 		}

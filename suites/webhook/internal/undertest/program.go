@@ -25,6 +25,8 @@ type Program struct {
 	Endpoint *deploy.Endpoint
 	// Proxy is between the webhook and the API server.
 	Proxy *apiproxy.Proxy
+	// Effects knows what the program has written.
+	Effects *Effects
 	// StartError says why the process has not become ready, or is nil.
 	StartError *StartError
 	// Container is the one that the process stands for, and CommandLine has the words that have started it. Both
@@ -78,7 +80,12 @@ func (p *Program) startProxy(ctx context.Context) error {
 	}
 	p.token, _ = get(answer.Fields(), "status", "token").(string)
 	p.Proxy, err = apiproxy.Start(p.api.target.RESTConfig(), p.token, certificate, p.authority.PEM())
-	return err
+	if err != nil {
+		return err
+	}
+	p.Proxy.OnWrite = func(r apiproxy.Request) { p.Effects.beforeWrite(context.WithoutCancel(ctx), r) }
+	p.Proxy.OnCreated = p.Effects.afterCreation
+	return nil
 }
 
 // startServer starts the webhook's server, or connects to it if it is already running.
@@ -163,7 +170,7 @@ func (p *Program) restart(ctx context.Context) error {
 func (p *Program) RestartError() error { return p.restartError }
 
 // maxRecoveries is how often a process that has ended is started again.
-const maxRecoveries = 12
+const maxRecoveries = 20
 
 var errEndsOften = fmt.Errorf("the webhook's process has ended more than %d times", maxRecoveries)
 
@@ -184,7 +191,8 @@ func (p *Program) lacksServer() reports.Gap {
 	case errors.Is(p.restartError, errEndsOften):
 		return reports.Gap{Key: "restart", Reason: errEndsOften.Error(), Remedy: "Correct the crashes first."}
 	case p.restartError != nil:
-		return reports.Gap{Key: "restart", Reason: "the webhook does not start again", Remedy: correctFirst}
+		reason := "the webhook does not start again: " + p.restartError.Error()
+		return reports.Gap{Key: "restart", Reason: reason, Remedy: correctFirst}
 	}
 	return reports.Gap{}
 }

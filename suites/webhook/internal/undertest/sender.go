@@ -75,13 +75,6 @@ func (s *sender) mayLackSetup(step check.Step) bool {
 		time.Since(s.storage.setUpAt) < s.waits.Caches
 }
 
-// waitForCaches waits some time, unless the webhook reads nothing from the API server.
-func (s *sender) waitForCaches(ctx context.Context, d time.Duration) {
-	if s.program.Proxy.IsUsed() {
-		s.waits.Sleep(ctx, d)
-	}
-}
-
 func (s *sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
 	r := &check.Result{Step: step}
 	switch {
@@ -102,10 +95,16 @@ func (s *sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
 func (s *sender) arrangeFor(ctx context.Context, step check.Step) bool {
 	waits := !s.storage.hasSetup(step) || step.AwaitsInformers && !s.storage.isArranged(step)
 	isArranged := s.storage.arrange(ctx, step)
-	if waits {
-		s.waitForCaches(ctx, s.waits.Reaction)
+	if waits && s.program.Proxy.IsUsed() {
+		s.waits.Sleep(ctx, s.waits.Reaction)
 	}
 	return isArranged
+}
+
+// settle gives the API server the state that a step needs, and waits until the caches of the webhook can have it.
+func (s *sender) settle(ctx context.Context, step check.Step) {
+	s.storage.arrange(ctx, step)
+	s.program.waitForCaches(ctx)
 }
 
 // record sends a request, and fills in its result.
@@ -125,6 +124,7 @@ func (s *sender) record(ctx context.Context, r *check.Result, request *client.Re
 		r.Problem, r.Defect = "the webhook's process ends", check.EndsProcess
 	}
 	r.Output = output()
+	s.program.Effects.inspect(r)
 	return answer
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -153,7 +154,7 @@ func (s *Sampler) mutated(ctx context.Context, object Object, setup []Object) Ob
 	return object
 }
 
-// resolve adds to the setup of each sample the earlier samples without which it is not allowed. It returns
+// resolve adds to the setup of each sample the earlier samples that it needs. It returns
 // the result for each sample that is meant to be allowed.
 func (s *Sampler) resolve(ctx context.Context, all []*check.Sample) map[*check.Sample]*check.Result {
 	results := map[*check.Sample]*check.Result{}
@@ -172,45 +173,57 @@ func (s *Sampler) resolve(ctx context.Context, all []*check.Sample) map[*check.S
 	return results
 }
 
-// findSetup creates a sample with its setup, then also with as few earlier samples as possible, and then alone. It
-// returns the first result that is allowed, or else the one with the most objects.
+// findSetup creates a sample with its setup, and also with the earlier samples, as after kubectl apply. It keeps as few
+// of these as it needs to be allowed and changed in the same fields. If neither is allowed, it tries the sample alone.
 func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier []Object) *check.Result {
-	create := func(setup ...[]Object) *check.Result {
-		return s.sender.Send(ctx, check.Step{
-			Body: sample.Object, User: sample.User, Setup: slices.Concat(setup...), Mode: check.DryRun,
-		})
+	with := func(setup ...[]Object) check.Step {
+		return check.Step{Body: sample.Object, User: sample.User, Setup: slices.Concat(setup...), Mode: check.DryRun}
 	}
-	r := create(sample.Setup)
-	if r.Allowed() || r.Defect != 0 {
+	r := s.sender.Send(ctx, with(sample.Setup))
+	isMutating := func(c *check.Call) bool { return c.Webhook.Mutating }
+	mayGainChanges := len(earlier) > 0 && !sample.IsFromCase && slices.ContainsFunc(r.Calls, isMutating) &&
+		s.sender.program.Proxy.IsUsed()
+	if r.Defect != 0 || r.Allowed() && !mayGainChanges {
 		return r
 	}
-	if complete := create(sample.Setup, earlier); complete.Code != 0 {
-		r = complete
+	if r.Allowed() { // the caches may have had the setup of the previous sample
+		r = s.sendSettled(ctx, r.Step)
 	}
-	if !r.Allowed() {
-		if alone := create(); alone.Allowed() && !sample.IsFromCase && s.staysAllowed(ctx, alone) {
-			return alone
+	complete := s.sendSettled(ctx, with(sample.Setup, earlier))
+	isEnough := func(r *check.Result) bool { return r.Allowed() && sets.New(traits(r)...).HasAll(traits(complete)...) }
+	switch {
+	case r.Allowed() && (complete.Broken != nil || complete.Rejected()): // checks report that
+		return complete
+	case isEnough(r), r.Allowed() && !complete.Allowed():
+		return r
+	case !complete.Allowed():
+		if !sample.IsFromCase {
+			if alone := s.sendSettled(ctx, with()); alone.Allowed() {
+				return alone
+			}
 		}
-		return r
+		if complete.Code == 0 {
+			return r
+		}
+		return complete
 	}
-	smallest := r
+	smallest := complete
 	for i := len(earlier) - 1; i >= 0 && len(earlier) > 1; i-- {
 		fewer := slices.Delete(slices.Clone(earlier), i, i+1)
-		if smaller := create(sample.Setup, fewer); smaller.Allowed() {
+		if smaller := s.sender.Send(ctx, with(sample.Setup, fewer)); isEnough(smaller) {
 			earlier, smallest = fewer, smaller
 		}
 	}
-	if smallest != r && s.staysAllowed(ctx, smallest) {
+	if smallest != complete && isEnough(s.sendSettled(ctx, smallest.Step)) {
 		return smallest
 	}
-	return r
+	return complete
 }
 
-// staysAllowed reports whether a request is still allowed when the caches have lost the removed objects.
-func (s *Sampler) staysAllowed(ctx context.Context, r *check.Result) bool {
-	s.storage.arrange(ctx, r.Step)
-	s.sender.waitForCaches(ctx, s.options.Waits.Caches)
-	return s.sender.Send(ctx, r.Step).Allowed()
+// sendSettled makes a step when the caches of the webhook can have its setup, and have lost other objects.
+func (s *Sampler) sendSettled(ctx context.Context, step check.Step) *check.Result {
+	s.sender.settle(ctx, step)
+	return s.sender.Send(ctx, step)
 }
 
 // traits returns the fields of a created object, the webhooks that it has reached, and the fields that these

@@ -2,6 +2,7 @@ package undertest
 
 import (
 	"context"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"time"
 
 	"k8s.io/utils/clock"
@@ -41,7 +42,7 @@ func DefaultWaits() Waits {
 		Quiet:    1500 * time.Millisecond,
 		Issuer:   5 * time.Second,
 		Rotation: DefaultRotation,
-		Caches:   time.Second,
+		Caches:   config.MinCacheWait,
 		Shutdown: time.Second,
 		Answer:   30 * time.Second,
 	}

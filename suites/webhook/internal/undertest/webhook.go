@@ -138,10 +138,10 @@ func (w *Webhook) open(ctx context.Context, options target.Options) error {
 		return err
 	}
 	w.Target, w.cleanups = opened.Info(), append(w.cleanups, opened.Stop)
-	if w.runner, err = runner.New(unobserved{opened}, scripted); err != nil {
+	if w.api, err = newAPI(opened); err != nil {
 		return err
 	}
-	w.api, err = newAPI(opened)
+	w.runner, err = runner.New(unobserved{opened, w.api.writes}, scripted)
 	w.assemble(authority, forwarder)
 	return err
 }
@@ -150,6 +150,7 @@ func (w *Webhook) open(ctx context.Context, options target.Options) error {
 func (w *Webhook) assemble(authority *certs.Authority, forwarder *forwarder) {
 	w.storage = &storage{api: w.api}
 	w.Program = &Program{options: &w.Options, redactor: w.Redactor, api: w.api, authority: authority}
+	w.Program.Effects = newEffects(w.Program, forwarder.isCalling)
 	w.Registration = &Registration{
 		options: &w.Options, api: w.api, program: w.Program, forwarder: forwarder,
 		isIsolated: w.Target.Name == target.FakeAPI,

@@ -29,6 +29,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/version"
 	"k8s.io/apiserver/pkg/endpoints/request"
+	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
@@ -50,6 +51,11 @@ type Request struct {
 	LacksPermission bool
 }
 
+// NewRequest describes an HTTP request. It may replace the body by one with the same content.
+func NewRequest(r *http.Request) *Request {
+	return &Request{ReceivedAt: time.Now(), Method: r.Method, Path: r.URL.Path, DryRun: isDryRun(r)}
+}
+
 // String returns the method and the path.
 func (r Request) String() string { return r.Method + " " + r.Path }
 
@@ -68,10 +74,22 @@ var resolver = request.RequestInfoFactory{
 	APIPrefixes: sets.NewString("api", "apis"), GrouplessAPIPrefixes: sets.NewString("api"),
 }
 
+// Info returns the parts of the path. It does not know the query, so most watches have the verb list.
+func (r Request) Info() *request.RequestInfo {
+	info, _ := resolver.NewRequestInfo(&http.Request{Method: r.Method, URL: &url.URL{Path: r.Path}})
+	return info // after an error, it has no resource
+}
+
+// GroupResource returns the resource of the request. It is empty for discovery and other paths.
+func (r Request) GroupResource() schema.GroupResource {
+	info := r.Info()
+	return schema.GroupResource{Group: info.APIGroup, Resource: info.Resource}
+}
+
 // Resource returns the method and the resource of the request, without the names of objects.
 func (r Request) Resource() string {
-	info, err := resolver.NewRequestInfo(&http.Request{Method: r.Method, URL: &url.URL{Path: r.Path}})
-	if err != nil {
+	info := r.Info()
+	if info.Resource == "" {
 		return r.String()
 	}
 	return path.Join(r.Method, info.APIGroup, info.Resource, info.Subresource)
@@ -82,11 +100,11 @@ func (r Request) Resource() string {
 // returns "" for other requests, and if the output of the program does not name the group or end with the error of
 // client-go for them: programs may also ask for what they can do without.
 func (r Request) Unserved(output string) string {
-	info, err := resolver.NewRequestInfo(&http.Request{Method: r.Method, URL: &url.URL{Path: r.Path}})
-	if err != nil || r.Code != http.StatusNotFound {
+	info := r.Info()
+	if r.Code != http.StatusNotFound {
 		return ""
 	}
-	group, resource := info.APIGroup, schema.GroupResource{Group: info.APIGroup, Resource: info.Resource}.String()
+	group, resource := info.APIGroup, r.GroupResource().String()
 	if version, found := strings.CutPrefix(r.Path, "/apis/"); found && strings.Count(version, "/") == 1 {
 		group, resource = version, version
 	} else if info.Resource == "" || info.Name != "" {
@@ -108,6 +126,10 @@ const (
 
 // Proxy is a running proxy.
 type Proxy struct {
+	// OnWrite, if not nil, is called before a write is passed on. OnCreated, if not nil, gets the path of each new
+	// object before the webhook does. Set them before the first request.
+	OnWrite   func(Request)
+	OnCreated func(path string)
 	address   string
 	caBundle  []byte // PEM
 	token     string
@@ -116,6 +138,7 @@ type Proxy struct {
 	transport *http.Transport
 
 	writes sync.Map // has a *sync.RWMutex for each resource; see HoldWrites
+	listed sync.Map // has the schema.GroupResource of each list and watch
 
 	mu       sync.Mutex
 	requests []*Request
@@ -151,7 +174,7 @@ func Start(config *rest.Config, token string, certificate tls.Certificate, caBun
 			r.Out.Host = base.Host
 		},
 		Transport:      p.transport,
-		ModifyResponse: markVersion,
+		ModifyResponse: func(r *http.Response) error { return errors.Join(markVersion(r), p.reportCreated(r)) },
 		FlushInterval:  -1, // send the events of watches at once
 		ErrorLog:       quiet,
 	}
@@ -187,6 +210,39 @@ func replaceBody(answer *http.Response, value any) error {
 	answer.Body, answer.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	answer.Header.Set("Content-Length", strconv.Itoa(len(body)))
 	return err
+}
+
+// reportCreated calls OnCreated if an answer has a new object. Only the answer has a generated name.
+func (p *Proxy) reportCreated(answer *http.Response) error {
+	if p.OnCreated == nil || answer.StatusCode != http.StatusCreated {
+		return nil
+	}
+	sent := NewRequest(answer.Request)
+	if !sent.IsWrite() || sent.Info().Name != "" {
+		return nil
+	}
+	body, err := io.ReadAll(answer.Body)
+	if err := errors.Join(err, answer.Body.Close()); err != nil {
+		return err
+	}
+	answer.Body = io.NopCloser(bytes.NewReader(body))
+	if name := nameIn(body); name != "" {
+		p.OnCreated(sent.Path + "/" + name)
+	}
+	return nil
+}
+
+// nameIn returns the name of an object in JSON or protobuf, or "".
+func nameIn(body []byte) string {
+	var partial metav1.PartialObjectMetadata
+	if json.Unmarshal(body, &partial) == nil {
+		return partial.Name
+	}
+	decoded, _, _ := scheme.Codecs.UniversalDeserializer().Decode(body, nil, nil) // nil after an error
+	if object, isKnown := decoded.(metav1.Object); isKnown {
+		return object.GetName()
+	}
+	return ""
 }
 
 // HoldEvents holds back the events of the current watches until release is called, as if the network was slow. It does
@@ -233,17 +289,24 @@ func (p *Proxy) authenticate(next http.Handler) http.Handler {
 // record returns a handler that records each request and its status code.
 func (p *Proxy) record(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		received := &Request{ReceivedAt: time.Now(), Method: r.Method, Path: r.URL.Path, DryRun: isDryRun(r)}
+		received := NewRequest(r)
 		p.mu.Lock()
 		p.size += requestSize + len(r.Method) + len(r.RequestURI)
 		if p.size <= maxRecorded {
 			p.requests = append(p.requests, received)
 		}
 		p.mu.Unlock()
-		if info, err := resolver.NewRequestInfo(r); err == nil && received.IsWrite() {
+		info := received.Info()
+		if info.Verb == "list" || info.Verb == "watch" {
+			p.listed.Store(received.GroupResource(), nil)
+		}
+		if received.IsWrite() {
 			lock := p.lockOf(info.Resource)
 			lock.RLock()
 			defer lock.RUnlock()
+			if p.OnWrite != nil {
+				p.OnWrite(*received)
+			}
 		}
 		isWatch, _ := strconv.ParseBool(r.URL.Query().Get("watch"))
 		next.ServeHTTP(&responseWriter{ResponseWriter: w, record: func(code int) {
@@ -276,7 +339,7 @@ func (p *Proxy) lockOf(resource string) *sync.RWMutex {
 
 // isDryRun reports whether a request is a dry run. Clients send this in the URL, or in the DeleteOptions of a deletion.
 func isDryRun(r *http.Request) bool {
-	if r.URL.Query().Has("dryRun") || r.Method != http.MethodDelete {
+	if r.URL.Query().Has("dryRun") || r.Method != http.MethodDelete || r.Body == nil {
 		return r.URL.Query().Has("dryRun")
 	}
 	return bytes.Contains(bodyOf(r), []byte(metav1.DryRunAll)) // only this field has such a value, in JSON and protobuf
@@ -317,6 +380,12 @@ func (p *Proxy) IsUsed() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.requests) > 0
+}
+
+// HasListed reports whether the webhook has listed or watched a resource, so that it may have a cache of it.
+func (p *Proxy) HasListed(resource schema.GroupResource) bool {
+	_, isListed := p.listed.Load(resource)
+	return isListed
 }
 
 // Follow returns a function that returns the requests after this call.

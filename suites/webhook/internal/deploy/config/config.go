@@ -24,6 +24,9 @@ type File struct {
 	// Samples are files and directories with objects that the webhook must allow. A sample may need
 	// earlier ones. Objects of a kind that no rule names are only created for the others.
 	Samples []string `json:"samples,omitempty"`
+	// CacheWait is how long a request of a case waits after a write of a kind that the webhook watches or lists,
+	// such as 3s. The default and the minimum is 1s.
+	CacheWait string `json:"cacheWait,omitempty"`
 	// Target is the API server to use: fakeapi (the default) or envtest.
 	Target TargetName `json:"target,omitempty"`
 

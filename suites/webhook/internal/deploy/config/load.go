@@ -69,6 +69,11 @@ type checker struct {
 func (c *checker) check() {
 	c.server()
 	c.paths()
+	if n := c.root.Get("cacheWait"); n != nil {
+		if d, err := time.ParseDuration(c.file.CacheWait); err != nil || d < MinCacheWait {
+			c.problems.Addf(n, "cacheWait: got %q, want a duration of at least %s", c.file.CacheWait, MinCacheWait)
+		}
+	}
 }
 
 func (c *checker) server() {
@@ -209,4 +214,13 @@ func (r Run) ReadyTimeout() time.Duration {
 		return d
 	}
 	return 30 * time.Second
+}
+
+// MinCacheWait is the default and the minimum of File.CacheWait.
+const MinCacheWait = time.Second
+
+// CacheDuration returns CacheWait as a duration, or its default.
+func (f *File) CacheDuration() time.Duration {
+	d, _ := time.ParseDuration(f.CacheWait) // Load has checked it
+	return max(d, MinCacheWait)
 }

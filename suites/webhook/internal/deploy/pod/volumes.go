@@ -9,6 +9,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 )
 
 // AccountDir is the directory with the token of the service account.
@@ -35,7 +37,7 @@ func (r *reader) readMounts() {
 		}
 		volume := r.pod.Spec.Volumes[i]
 		added := Mount{Path: path.Clean("/" + mount.MountPath), SubPath: mount.SubPath}
-		if sources := projections(volume); sources != nil {
+		if sources := manifests.Projections(volume); sources != nil {
 			added.Files = func(ctx context.Context) Files { return r.project(ctx, sources) }
 		} else if volume.EmptyDir == nil {
 			r.omit("the volume %s is an empty directory", volume.Name)
@@ -59,26 +61,6 @@ func AccountMount(namespace string, source Source) Mount {
 	return Mount{Path: AccountDir, Files: func(context.Context) Files {
 		return Files{"token": source.Token, "ca.crt": source.CA, "namespace": []byte(namespace)}
 	}}
-}
-
-// projections returns the sources of a volume whose files come from the API server, or nil.
-func projections(volume corev1.Volume) []corev1.VolumeProjection {
-	switch {
-	case volume.Projected != nil:
-		return volume.Projected.Sources
-	case volume.Secret != nil:
-		from := corev1.LocalObjectReference{Name: volume.Secret.SecretName}
-		return []corev1.VolumeProjection{{Secret: &corev1.SecretProjection{
-			LocalObjectReference: from, Items: volume.Secret.Items, Optional: volume.Secret.Optional,
-		}}}
-	case volume.ConfigMap != nil:
-		return []corev1.VolumeProjection{{ConfigMap: &corev1.ConfigMapProjection{
-			LocalObjectReference: volume.ConfigMap.LocalObjectReference, Items: volume.ConfigMap.Items,
-		}}}
-	case volume.DownwardAPI != nil:
-		return []corev1.VolumeProjection{{DownwardAPI: &corev1.DownwardAPIProjection{Items: volume.DownwardAPI.Items}}}
-	}
-	return nil
 }
 
 // project returns the files of some sources.
@@ -135,7 +117,7 @@ func Secrets(p *corev1.Pod, container *corev1.Container) (all []MountedSecret) {
 	}
 	for _, mount := range container.VolumeMounts {
 		for _, volume := range p.Spec.Volumes {
-			for _, source := range projections(volume) {
+			for _, source := range manifests.Projections(volume) {
 				if volume.Name == mount.Name && source.Secret != nil {
 					all = append(all, mountedSecret(source.Secret, mount, words))
 				}

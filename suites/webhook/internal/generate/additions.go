@@ -1,0 +1,138 @@
+package generate
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+// Addition gives one value to a field that an object lacks. Its edit also adds the objects around the field, with
+// their required fields.
+type Addition struct {
+	edit.Edit
+	// Field is the path of the field.
+	Field edit.Path
+	// Key is the same for this field and value in all objects with the schema.
+	Key string
+}
+
+// The level of an absent field is the number of absent objects around it.
+const (
+	maxLevel = 4
+	// maxVariedLevel is the last level in which fields get more than one value.
+	maxVariedLevel = 2
+)
+
+// Additions returns values for the fields of a schema that an object lacks, in batches that can be applied at once. A
+// batch has the first values of one level, where objects are empty, or one more value for each field. The status has
+// its own batches. The most useful ones come first.
+func Additions(object Object, schema *Schema) (batches [][]Addition) {
+	a := &adder{batches: map[int][]Addition{}}
+	a.visit(object, cmp.Or(schema, &Schema{}), nil)
+	for _, rank := range slices.Sorted(maps.Keys(a.batches)) {
+		var content, status []Addition
+		for _, added := range a.batches[rank] {
+			if added.Field[0] == "status" {
+				status = append(status, added)
+			} else {
+				content = append(content, added)
+			}
+		}
+		batches = append(batches, content, status)
+	}
+	return slices.DeleteFunc(batches, func(batch []Addition) bool { return batch == nil })
+}
+
+// adder collects additions.
+type adder struct {
+	batches map[int][]Addition // by their rank
+	words   int
+}
+
+// absence is the place of an absent field.
+type absence struct {
+	field edit.Path
+	level int
+	// with returns the edit that gives the field a value.
+	with func(value any) edit.Edit
+}
+
+// visit adds what a value lacks. Of a list, it visits the first item.
+func (a *adder) visit(value any, schema *Schema, path edit.Path) {
+	switch value := value.(type) {
+	case []any:
+		if len(value) > 0 {
+			a.visit(value[0], edit.Items(schema), path.Child(edit.Index(0)))
+		}
+	case Object:
+		for _, name := range sortedKeys(schema.Properties) {
+			if path := path.Child(name); value[name] == nil && isContent(path) {
+				with := func(value any) edit.Edit { return edit.Edit{Op: edit.Merge, Path: path, Value: value} }
+				a.fill(name, edit.Property(schema, name), absence{field: path, with: with})
+			}
+		}
+		for _, name := range sortedKeys(value) {
+			if isContent(path.Child(name)) {
+				a.visit(value[name], edit.Property(schema, name), path.Child(name))
+			}
+		}
+	}
+}
+
+// fill adds the values for an absent field, and for the fields inside of it.
+func (a *adder) fill(name string, schema *Schema, at absence) {
+	switch least := valueOf(name, schema, 0).(type) {
+	case []any:
+		with := func(item any) edit.Edit { return at.with([]any{item}) }
+		a.fill(name, edit.Items(schema), absence{at.field.Child(edit.Index(0)), at.level, with})
+	case Object:
+		a.add(at, least)
+		a.fillInside(name, least, schema, at)
+	default:
+		var others []any
+		if at.level <= maxVariedLevel {
+			others = slices.DeleteFunc(slices.Clone(scalars(name, least, schema)), func(v any) bool { return v == least })
+		}
+		if least == Word && schema.Pattern == "" && len(schema.Enum) == 0 { // or a lost value seems to have moved
+			a.words++
+			least = fmt.Sprint(Word, a.words)
+		}
+		a.add(at, append([]any{least}, others...)...)
+	}
+}
+
+// fillInside adds the values for the optional fields of an absent object, or for one entry of a map.
+func (a *adder) fillInside(name string, least Object, schema *Schema, at absence) {
+	inside := func(key string) absence {
+		with := func(value any) edit.Edit { return at.with(edit.With(least, value, key)) }
+		return absence{at.field.Child(key), at.level + 1, with}
+	}
+	switch {
+	case at.level == maxLevel:
+	case edit.IsMap(schema):
+		a.fill(name, edit.Property(schema, Word), inside(Word))
+	case len(schema.Properties) == 0:
+		a.add(inside(Word), Word)
+	default:
+		for _, key := range sortedKeys(schema.Properties) {
+			switch least[key].(type) {
+			case nil, Object, []any:
+				a.fill(key, edit.Property(schema, key), inside(key))
+			}
+		}
+	}
+}
+
+// add puts the values of a field into their batches. Deeper levels take turns with further values.
+func (a *adder) add(at absence, values ...any) {
+	for i, value := range values {
+		rank := 2*i + 1
+		if i == 0 {
+			rank = 2 * at.level
+		}
+		a.batches[rank] = append(a.batches[rank], Addition{at.with(value), at.field, fmt.Sprint(at.field, " ", i)})
+	}
+}
