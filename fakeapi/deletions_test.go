@@ -59,3 +59,21 @@ func TestBrokenConverterKeepsNamespaces(t *testing.T) {
 		s.get(namespace, "^404")
 	})
 }
+
+func TestNamespaceEndsWhenItsObjectsAreNoLongerServed(t *testing.T) {
+	t.Parallel()
+	inBubble(t, fakeapi.Options{}, func(s script) {
+		const crd, namespace = crdsPath + "/as.example.com", "/api/v1/namespaces/yard"
+		s.must("POST "+crdsPath, strings.Replace(crdOf("as", "kind: A", ""), "Cluster", "Namespaced", 1))
+		s.must("POST /api/v1/namespaces", "metadata: {name: yard}")
+		s.must("POST /apis/example.com/v1/namespaces/yard/as",
+			"{apiVersion: example.com/v1, kind: A, metadata: {name: a, finalizers: [example.com/a]}}")
+		s.must("DELETE "+namespace, "")
+		s.must("DELETE "+crd, "")
+		time.Sleep(time.Minute)
+		s.get(namespace, "Terminating")
+		s.must("PATCH "+crd, "metadata: {finalizers: []}")
+		synctest.Wait()
+		s.get(namespace, "^404")
+	})
+}

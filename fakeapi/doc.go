@@ -71,4 +71,8 @@
 //
 // [Server.Restart] closes all connections and keeps the objects. With
 // [Storage.Dir], a server in a later process also has them.
+//
+// # Global settings
+//
+// The import limits the size of JSON patches for the whole process. Package manifest says why.
 package fakeapi

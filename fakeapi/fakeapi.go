@@ -276,8 +276,8 @@ func (s *Server) Decisions(auditID string) []decision.Record { return s.decision
 
 // DecisionsOn returns the admission decisions on the requests for an object, the oldest first, as far as
 // Options.History keeps them. kind is a kind without its group, such as "Pod". namespace is "" for a
-// cluster-scoped object. name is "" for a request that creates an object with generateName. Package
-// matchers has Gomega matchers for the result.
+// cluster-scoped object. With generateName, name is the generated one, or "" if the request was rejected before it
+// had one. Package matchers has Gomega matchers for the result.
 func (s *Server) DecisionsOn(kind, namespace, name string) []decision.Record {
 	return slices.DeleteFunc(s.decisions.All(), func(r decision.Record) bool {
 		hasNamespace := r.Request.Namespace == namespace || kind == "Namespace" // its requests have its own name

@@ -97,7 +97,8 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 	resolver := services.Resolver{Addresses: s.options.ServiceAddresses, Dial: s.options.dialWebhook}
 	resolver.OnlyAddresses = s.options.Admission.OnlyServiceAddresses
 	registryOptions := registry.Options{
-		Store: s.store, RuntimeConfig: s.options.API.RuntimeConfig,
+		OnlyAPIServer: s.options.API.WithoutControllerManager,
+		Store:         s.store, RuntimeConfig: s.options.API.RuntimeConfig,
 		V1beta1Configurations: s.options.API.V1beta1Configurations, LegacyWorkloads: s.options.API.LegacyWorkloads,
 		Services: resolver, Tokens: s.accountTokens,
 		ServiceRanges: s.options.API.ServiceClusterIPRanges,
@@ -134,6 +135,8 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		TypeConverter:    sources.TypeConverter,
 		Metrics:          counts,
 		TraceExpressions: s.options.Admission.TraceExpressions || s.options.Explain != nil,
+
+		ReverseMutatingPolicies: s.options.Admission.ReverseMutatingPolicies,
 	}
 	chain := admission.New(chainOptions)
 	handlers, err := s.accountTokens.OpenIDHandlers(s.listener.Address())

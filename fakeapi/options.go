@@ -21,7 +21,8 @@ type Options struct {
 	// namespace default, if its kind is namespaced. An object that every server starts with, such as
 	// the namespace default, is patched. But if Storage.Dir or Storage.URL has the objects of an earlier server,
 	// these stay as they are. Start returns an error if the server rejects an object, or if an object has
-	// unknown fields.
+	// unknown fields. As with kubectl, each object gets a new uid, so the garbage collector deletes one whose
+	// ownerReferences have an old uid.
 	Objects []runtime.Object
 
 	// Load names files and directories in YAML or JSON. Their objects are created in the same way as
@@ -69,8 +70,7 @@ type Options struct {
 
 	// Logger receives messages about errors inside the server. The zero Logger discards them. The
 	// Kubernetes libraries that the server uses also write a few messages to klog, which has settings
-	// for the whole process. In a test, this package sets a logger for klog that drops them, and prints all
-	// others to standard error. klog.SetLogger and klog.ClearLogger replace it.
+	// for the whole process. This package leaves them alone: to drop the messages, call klog.SetLogger in TestMain.
 	Logger logr.Logger
 
 	// The other options are needed less often. Their types describe them.

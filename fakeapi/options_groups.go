@@ -90,6 +90,10 @@ type Admission struct {
 	// and ResourceQuota.
 	ConfigFile string
 
+	// ReverseMutatingPolicies runs the mutating policies, their bindings and their params in descending order of their
+	// names. A kube-apiserver has no fixed order, so a test should pass with both.
+	ReverseMutatingPolicies bool
+
 	// TraceExpressions records the values of all parts of policy expressions in Server.Decisions.
 	// Without it, only false validations and failed expressions have these values. With it, the server
 	// evaluates each expression twice. Options.Explain also sets TraceExpressions.

@@ -3,8 +3,10 @@ package fakeapi_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -85,5 +87,49 @@ spec: {size: 2}
 	want := []string{"from-file map[color:blue size:2]", "from-options map[color:blue size:1]"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestEachAPICanBeOff(t *testing.T) {
+	t.Parallel()
+	_, lists, err := clientFor(t, start(t, fakeapi.Options{}).RESTConfig()).ServerGroupsAndResources()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, list := range lists {
+		version, _ := schema.ParseGroupVersion(list.GroupVersion)
+		apis := []string{version.Group + "/" + version.Version}
+		for _, resource := range list.APIResources {
+			if !strings.Contains(resource.Name, "/") {
+				apis = append(apis, apis[0]+"/"+resource.Name)
+			}
+		}
+		for _, api := range apis {
+			server := start(t, fakeapi.Options{API: fakeapi.API{RuntimeConfig: map[string]string{api: "false"}}})
+			if _, _, err := clientFor(t, server.RESTConfig()).ServerGroupsAndResources(); err != nil {
+				t.Errorf("without %s: %v", api, err)
+			}
+			server.Stop()
+		}
+	}
+}
+
+func TestRolesWithoutControllerManager(t *testing.T) {
+	t.Parallel()
+	s := script{t, start(t, fakeapi.Options{API: fakeapi.API{WithoutControllerManager: true}})}
+	s.get("/apis/rbac.authorization.k8s.io/v1/clusterroles/admin", `"rules":null`)
+}
+
+func TestDecisionsOnAGeneratedName(t *testing.T) {
+	t.Parallel()
+	server := start(t, fakeapi.Options{})
+	unnamed := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{GenerateName: "a-"}}
+	client := clientFor(t, server.RESTConfig()).CoreV1()
+	created, _ := client.ConfigMaps("default").Create(t.Context(), unnamed, metav1.CreateOptions{})
+	_, _ = client.ConfigMaps("missing").Create(t.Context(), unnamed, metav1.CreateOptions{})
+	for namespace, name := range map[string]string{"default": created.Name, "missing": ""} {
+		if got := server.DecisionsOn("ConfigMap", namespace, name); len(got) != 1 {
+			t.Errorf("got %d decisions on %s/%s, want 1", len(got), namespace, name)
+		}
 	}
 }

@@ -9,7 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
+	admissionv1 "k8s.io/api/admission/v1"
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -192,6 +194,33 @@ func TestResourceQuota(t *testing.T) {
 	if used := quota.Status.Used["count/configmaps"]; created.Load() != limit || used.Value() != limit {
 		t.Errorf("%d objects were created and %s counted, want %d", created.Load(), &used, limit)
 	}
+}
+
+func TestSlowQuotaDelaysNoOtherNamespace(t *testing.T) {
+	t.Parallel()
+	const delay = 3 * time.Second
+	slow := func() *admissionv1.AdmissionResponse {
+		time.Sleep(delay)
+		return &admissionv1.AdmissionResponse{Allowed: true}
+	}
+	withWebhook(t, slow, func(s script, clientConfig string) {
+		namespaces := []string{"/api/v1/namespaces/default", "/api/v1/namespaces/kube-public"}
+		for _, namespace := range namespaces {
+			s.must("POST "+namespace+"/resourcequotas", "{metadata: {name: a}, spec: {hard: {secrets: 1}}}")
+			s.must("PATCH "+namespace+"/resourcequotas/a/status", "status: {hard: {secrets: 1}, used: {secrets: 0}}")
+		}
+		s.must("POST "+webhooksPath, `{metadata: {name: a}, webhooks: [{name: a.example.com, sideEffects: None,
+  admissionReviewVersions: [v1], clientConfig: `+clientConfig+`,
+  rules: [{apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [resourcequotas/status]}]}]}`)
+		var creating sync.WaitGroup
+		start := time.Now() // on the clock of the bubble
+		for _, namespace := range namespaces {
+			creating.Go(func() { s.must("POST "+namespace+"/secrets", "metadata: {name: a}") })
+		}
+		if creating.Wait(); time.Since(start) != delay {
+			t.Errorf("the requests took %s, want %s", time.Since(start), delay)
+		}
+	})
 }
 
 // TestDeleteClaim checks that the finalizer of the plugin StorageObjectInUseProtection keeps a deleted

@@ -181,7 +181,7 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 		} else if c.Cause != CauseVersion {
 			applicable.Insert(c.ID)
 		}
-		if c.Cause == CauseVersion || c.Cause == CauseTarget || c.isPrevented() {
+		if c.Cause == CauseTarget || c.isPrevented() {
 			r.Add(notRunRule(), Finding{Key: c.ID, Item: c.Item(), Position: c.Item().Position, Message: c.NotRunReason()})
 		}
 	}

@@ -60,8 +60,10 @@ func (t TargetInfo) Excuses(f model.Fault) bool {
 
 // lacks reports whether the server is the fake one, and is known to be better than its release.
 func (t TargetInfo) lacks(f model.Fault) bool {
-	return f.NotInFakeAPI && strings.HasSuffix(t.Version, "+gatehouse")
+	return f.NotInFakeAPI && t.isFake()
 }
+
+func (t TargetInfo) isFake() bool { return strings.HasSuffix(t.Version, "+gatehouse") }
 
 func faultsOf(listed *model.BehaviorList, target TargetInfo, cases []Case) (faults []Fault) {
 	for _, f := range listed.Faults {
@@ -81,7 +83,8 @@ func faultsOf(listed *model.BehaviorList, target TargetInfo, cases []Case) (faul
 }
 
 // addFaults adds a warning for each fault that a case has shown. Unless the run is a selection, it adds a
-// note for each one that follows from the version.
+// note for each one that follows from the version. The fake server has its faults from Kubernetes' code, and its users
+// cannot choose another release, so these are notes too.
 func (r *Result) addFaults() {
 	release, _ := r.Target.Release() // without it, no fault is present
 	for _, fault := range r.Conformance.Faults {
@@ -96,6 +99,9 @@ func (r *Result) addFaults() {
 			shown := c.Finding()
 			f.Focus, f.Case = shown.Focus, c.ID
 			f.Evidence = []Evidence{{Title: "issue", Text: fault.Issue}, {Title: "case " + c.ID, Text: shown.Message}}
+			if r.Target.isFake() {
+				f.Level, f.Message = LevelNote, "known fault of Kubernetes, "+fix+": "+fault.Symptom
+			}
 			r.Add(FaultRule(fault.Fault), f)
 		} else if !r.Selection.Partial() {
 			f.Level = LevelNote

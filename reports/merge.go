@@ -1,6 +1,7 @@
 package reports
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -16,15 +17,22 @@ type NamedReport struct {
 // Merge combines the reports of the shards of one run into the report that a run without shards
 // would have given. It returns an error if the reports do not belong to the same run, because their
 // target, list of behaviors or selection differ, or if a shard or the result of a case occurs
-// twice. It returns a single report unchanged.
+// twice. If shards are missing, the report has that as its error. It returns the report of a whole run unchanged.
 func Merge(parts ...NamedReport) (Report, error) {
-	switch len(parts) {
-	case 0:
+	switch {
+	case len(parts) == 0:
 		return Report{}, errors.New("no reports to merge")
-	case 1:
+	case len(parts) == 1 && (parts[0].Report.Selection.Shard == "" || parts[0].Report.Conformance == nil):
 		return parts[0].Report, nil
 	}
+	parts = slices.Clone(parts)
+	for i, p := range parts {
+		if p.Report.Error == p.Report.Selection.missingShards() { // the other parts may have them
+			parts[i].Report.Error = ""
+		}
+	}
 	merged := parts[0].Report.Result
+	merged.Findings, merged.Rules = slices.Clone(merged.Findings), slices.Clone(merged.Rules)
 	for _, p := range parts[1:] {
 		if err := sameRun(parts[0], p); err != nil {
 			return Report{}, fmt.Errorf("%s and %s cannot be merged: %w", parts[0].Name, p.Name, err)
@@ -38,6 +46,7 @@ func Merge(parts ...NamedReport) (Report, error) {
 	if merged.Cases, err = mergeCases(parts); err != nil {
 		return Report{}, err
 	}
+	merged.Error = cmp.Or(merged.Error, merged.Selection.missingShards())
 	merged.redoConformance()
 	return New(merged), nil
 }

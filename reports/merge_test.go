@@ -77,8 +77,11 @@ func TestMergeSomeShards(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if two.Verdict != reports.VerdictPassed || two.Selection.Shard != "1/3,3/3" {
-		t.Errorf("got %s of shards %s", two.Verdict, two.Selection.Shard)
+	if two.ExitStatus != 3 || two.Error != "no report for 1 of 3 shards: 2" || two.Selection.Shard != "1/3,3/3" {
+		t.Errorf("got %s", two.Summary)
+	}
+	if one, err := reports.Merge(shard(run, 1, 3)); one.Error != "no report for 2 of 3 shards: 2 to 3" {
+		t.Errorf("got the error %v and %s", err, one.Summary)
 	}
 	all, err := reports.Merge(reports.NamedReport{"two", two}, shard(run, 2, 3))
 	if err != nil {

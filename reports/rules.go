@@ -45,7 +45,7 @@ func stepsRule() Rule {
 func notRunRule() Rule {
 	return Rule{
 		ID: "case.not-run", Level: LevelNote, Source: tablesSource,
-		Statement: "The API server can run all conformance cases.",
+		Statement: "The API server can run all conformance cases for its version.",
 		Effect:    "A required behavior for which no case has run is a gap.",
 	}
 }

@@ -84,6 +84,25 @@ func (s Selection) shards() ([]Shard, error) {
 	return shards, nil
 }
 
+// missingShards says which shards the selection lacks. It returns "" for a run without shards.
+func (s Selection) missingShards() string {
+	shards, err := s.shards()
+	if err != nil || len(shards) == shards[0].Count {
+		return ""
+	}
+	var ranges []string
+	first, count := 1, shards[0].Count
+	for _, present := range append(shards, Shard{Index: count + 1}) { // they are sorted
+		if last := present.Index - 1; last == first {
+			ranges = append(ranges, fmt.Sprint(first))
+		} else if last > first {
+			ranges = append(ranges, fmt.Sprint(first, " to ", last))
+		}
+		first = present.Index + 1
+	}
+	return fmt.Sprintf("no report for %d of %d shards: %s", count-len(shards), count, strings.Join(ranges, ", "))
+}
+
 // joinShards returns the value of Selection.Shard for a merged report, or "" if the shards are
 // complete. The shards must be distinct and have the same Count.
 func joinShards(shards []Shard) string {

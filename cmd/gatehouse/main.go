@@ -75,6 +75,9 @@ func main() {
 	}
 	// The log messages of the Kubernetes libraries are meant for operators of a cluster.
 	klog.SetLogger(logr.Discard())
+	if len(os.Args) > 1 && os.Args[1] == "serve" {
+		klog.SetLogger(errorLogger(escaping{os.Stderr}))
+	}
 	ctx, worker := limit.Join(ctx)
 	os.Exit(run(context.WithValue(ctx, workerKey{}, worker), os.Args[1:], os.Stdout, os.Stderr))
 }
@@ -181,8 +184,17 @@ suite for API servers, and checks for manifests, webhooks and admission policies
 	root.Version = version.String()
 	root.SetVersionTemplate("{{.Version}}")
 	root.SetFlagErrorFunc(flagError)
-	root.AddCommand(serveCommand(), conformanceCommand(), webhookCommand(),
-		policyCommand(), crdCommand(), behaviorsCommand(), reportCommand(), assetsCommand(),
-		preflightCommand(), versionCommand())
+	addGroup(root, "Main Commands:", conformanceCommand(), webhookCommand(), serveCommand())
+	addGroup(root, "Commands for Policies and Manifests:", policyCommand(), crdCommand(), preflightCommand())
+	root.AddCommand(behaviorsCommand(), reportCommand(), assetsCommand(), versionCommand())
 	return root
+}
+
+// addGroup adds commands that the help lists under a title.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, command := range commands {
+		command.GroupID = title
+		root.AddCommand(command)
+	}
 }

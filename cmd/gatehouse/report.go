@@ -26,8 +26,8 @@ func reportCommand() *cobra.Command {
 		Use:   "report --from FILE [FILE...]",
 		Short: "Convert, merge and compare the reports of runs",
 		Long: `Reads the report.json of a run, prints its summary, and writes it in other formats. The reports
-of the shards of a run are merged into one report. Reports of several targets or versions are shown side by
-side; only --html and --markdown can contain several runs.
+of the shards of a run are merged into one report; a missing shard is an error. Reports of several targets or
+versions are shown side by side; only --html and --markdown can contain several runs.
 
 Exit status: that of the run, or the worst of several runs: 0, 1 or 3. 2 means an invalid flag or report.`,
 		Example: `  gatehouse report --from out/report.json --junit junit.xml --junit-flavor testgrid

@@ -17,8 +17,10 @@ import (
 	"sync"
 
 	"al.essio.dev/pkg/shellescape"
+	"github.com/go-logr/logr"
 	"github.com/spf13/cobra"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
+	"k8s.io/klog/v2/textlogger"
 	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
@@ -81,7 +83,7 @@ is removed when the server stops.`,
 			if flags.kubeconfigOut == "" {
 				flags.kubeconfigOut = os.Getenv("KUBECONFIG_OUT")
 			}
-			return serve(cmd.Context(), flags, cmd.OutOrStdout())
+			return serve(cmd.Context(), flags, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
 	set := command.Flags()
@@ -131,7 +133,7 @@ const (
 )
 
 // serve runs a server until ctx is done.
-func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) {
+func serve(ctx context.Context, flags serveFlags, stdout, stderr io.Writer) (err error) {
 	if flags.port < 0 || flags.port > 65535 {
 		return usageError("--port is %d: want 0 to 65535", flags.port)
 	}
@@ -139,6 +141,7 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 		return usageError("--bind-address is %q: want an IP address", flags.bindAddress)
 	}
 	options := fakeapi.Options{
+		Logger:           errorLogger(stderr),
 		GarbageCollector: flags.collectsGarbage,
 		Serving:          fakeapi.Serving{Address: net.JoinHostPort(flags.bindAddress, strconv.Itoa(flags.port))},
 		Storage:          fakeapi.Storage{Dir: flags.data},
@@ -239,6 +242,11 @@ func serve(ctx context.Context, flags serveFlags, stdout io.Writer) (err error) 
 	fmt.Fprintf(stdout, "export KUBECONFIG=%s\n", shellescape.Quote(path))
 	<-ctx.Done()
 	return nil
+}
+
+// errorLogger returns a logger that prints only errors, among them panics with their stacks.
+func errorLogger(w io.Writer) logr.Logger {
+	return textlogger.NewLogger(textlogger.NewConfig(textlogger.Output(w), textlogger.Verbosity(-1)))
 }
 
 // auditFile stops the server if a write fails, so that no events are lost without a message.

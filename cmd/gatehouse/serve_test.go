@@ -122,6 +122,15 @@ func TestServe(t *testing.T) {
 	}
 }
 
+func TestServePrintsErrors(t *testing.T) {
+	t.Parallel()
+	server, _ := startServeProcess(t, []string{"serve", "--kubeconfig-out", filepath.Join(t.TempDir(), "kubeconfig")})
+	secrets := clientOf(t, server.kubeconfig(t)).CoreV1().Secrets("default")
+	stale := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "a", ResourceVersion: "1"}}
+	_, _ = secrets.Create(t.Context(), stale, metav1.CreateOptions{}) // also a kube-apiserver answers 500
+	gomega.NewWithT(t).Eventually(server.stderr, time.Minute).Should(gbytes.Say(`^E.*resourceVersion should not be set`))
+}
+
 func TestServeSkipsUnreachableWebhooks(t *testing.T) {
 	dir := t.TempDir()
 	chart := writeFile(t, dir, "chart.yaml", `

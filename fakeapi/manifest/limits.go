@@ -22,8 +22,7 @@ const (
 // ValueSize is the number of bytes that a decoded value counts in addition to its text.
 const ValueSize = 128
 
-// Each copy operation of a JSON patch can double an object. The library has one limit for the whole
-// process, and reads it without a lock. This is the value of a kube-apiserver.
+// Each copy operation of a JSON patch can double an object; see the package comment.
 func init() { jsonpatch.AccumulatedCopySizeLimit = 3 << 20 }
 
 // TooLargeError means that an input exceeds a limit. Its value is the limit in bytes.

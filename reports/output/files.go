@@ -8,6 +8,7 @@
 package output
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -33,6 +34,8 @@ type Format struct {
 	// IsForPeople means that a file can show several runs side by side. The others hold one.
 	IsForPeople bool
 
+	// mark is a text that each file of Gatehouse in this format has.
+	mark  string
 	write func(io.Writer, Options, ...reports.Report) error
 }
 
@@ -50,23 +53,24 @@ const reportFile = "report.json"
 // Formats returns all formats.
 func Formats() []Format {
 	return []Format{{
-		Name: "junit", File: "junit.xml", Description: "JUnit XML",
+		Name: "junit", File: "junit.xml", Description: "JUnit XML", mark: `<testsuites name="gatehouse"`,
 		write: func(w io.Writer, o Options, all ...reports.Report) error {
 			return junit.Write(w, all[0], junit.Options{Flavor: junit.Flavor(o.JUnitFlavor), Bundles: o.Bundles})
 		},
 	}, {
-		Name: "sarif", File: "results.sarif", Description: "SARIF for code scanning",
+		Name: "sarif", File: "results.sarif", Description: "SARIF for code scanning", mark: `"id": "gatehouse/`,
 		write: func(w io.Writer, _ Options, all ...reports.Report) error {
 			return sarif.Write(w, all[0], sarif.Options{Directory: directoryInRepository()})
 		},
 	}, {
-		Name: "json", File: reportFile, Description: "JSON",
+		Name: "json", File: reportFile, Description: "JSON", mark: "\",\n  \"exitStatus\": ",
 		write: func(w io.Writer, _ Options, all ...reports.Report) error { return reports.WriteJSON(w, all[0]) },
 	}, {
-		Name: "html", File: "report.html", Description: "an HTML page", IsForPeople: true,
+		Name: "html", File: "report.html", Description: "an HTML page", IsForPeople: true, mark: "<title>Gatehouse: ",
 		write: func(w io.Writer, _ Options, all ...reports.Report) error { return html.Write(w, all...) },
 	}, {
 		Name: "markdown", File: "report.md", Description: "a summary in Markdown", IsForPeople: true,
+		mark:  "## gatehouse ",
 		write: func(w io.Writer, _ Options, all ...reports.Report) error { return markdown.Write(w, all...) },
 	}}
 }
@@ -140,16 +144,25 @@ func checkWritable(dir string) error {
 }
 
 // Remove removes the report files from a directory, so that they are not taken for the result of a run
-// that has not started.
+// that has not started. It leaves files with the same names that Gatehouse has not written.
 func Remove(dir string) error {
 	var errs []error
 	for _, format := range Formats() {
 		path := filepath.Join(dir, format.File)
-		if info, err := os.Lstat(path); err == nil && !info.IsDir() {
+		if hasMark(path, format.mark) {
 			errs = append(errs, os.Remove(path))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// hasMark reports whether a regular file has a text near its beginning.
+func hasMark(path, mark string) bool {
+	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	data, _ := manifest.ReadFile(path) // a file that cannot be read stays
+	return bytes.Contains(data[:min(len(data), 1024)], []byte(mark))
 }
 
 // Read reads a report.json, or the one in a directory. Its error is a *reports.InputError.

@@ -62,3 +62,21 @@ func fileText(t *testing.T, path string) string {
 	}
 	return string(data)
 }
+
+func TestRemoveKeepsOtherFiles(t *testing.T) {
+	dir := t.TempDir()
+	for _, flavor := range JUnitFlavors() {
+		err := Files{Dir: dir, Options: Options{JUnitFlavor: flavor}}.Write(reports.New(reports.Result{Name: "webhook"}))
+		err = errors.Join(err, Remove(dir))
+		if left, _ := os.ReadDir(dir); err != nil || len(left) > 0 {
+			t.Errorf("%s: got the error %v, and %v are left", flavor, err, left)
+		}
+	}
+	for _, format := range Formats() {
+		path := filepath.Join(dir, format.File)
+		if err := errors.Join(os.WriteFile(path, []byte("my notes on gatehouse"), 0o600), Remove(dir),
+			os.Remove(path)); err != nil {
+			t.Error(err)
+		}
+	}
+}

@@ -230,6 +230,9 @@ func (r *run) listRules(result *reports.Result, list *reports.Checklist) {
 	for _, g := range r.groups {
 		maps.Copy(linted, g.linted)
 	}
+	if slices.ContainsFunc(r.groups, func(g *group) bool { return len(g.unordered) > 0 }) {
+		result.Tests = append(result.Tests, reports.Test{Rule: orderRule().ID})
+	}
 	for _, m := range r.tested() {
 		add := func(rule reports.Rule, hasRun bool, err error) {
 			item := reports.Item{Kind: reports.KindRule, Name: rule.ID}

@@ -59,6 +59,8 @@ type group struct {
 	rejected []*manifest.InvalidError
 	// linted has the error of rules.Linter for each manifest that it has checked.
 	linted map[*manifest.Object]error
+	// unordered are the cases that have passed with several mutations in one request.
+	unordered []*format.LoadedCase
 }
 
 // manifests returns the policies and the CRDs.
@@ -158,7 +160,7 @@ func (r *run) runGroup(ctx context.Context, s *installer.Installer, g *group) er
 	if err := r.install(ctx, s, g); err != nil {
 		return err
 	}
-	return r.lint(ctx, s, g)
+	return errors.Join(r.lint(ctx, s, g), r.runInReverse(ctx, g))
 }
 
 // install installs the manifests of a group, unless the server has them.
@@ -233,6 +235,7 @@ func (r *run) runCase(
 		}
 		return all
 	}
+	isUnordered := false
 	for _, step := range answered {
 		isStep := strings.HasPrefix(step.Step, "steps[")
 		if isStep && r.Explain && result.Outcome == reports.Pass {
@@ -244,8 +247,12 @@ func (r *run) runCase(
 			g.addErrors(c, record.Steps)
 			if isStep {
 				result.Decided = append(result.Decided, decided(c, step.Step, record)...)
+				isUnordered = isUnordered || hasSeveralMutations(record)
 			}
 		}
+	}
+	if result.Outcome == reports.Pass && isUnordered {
+		g.unordered = append(g.unordered, c)
 	}
 	if result.Outcome == reports.Pass && !r.CRDs {
 		g.noteUnapplied(c, result)

@@ -243,3 +243,52 @@ func TestSkipped(t *testing.T) {
 		}
 	}
 }
+
+func TestOrderOfMutatingPolicies(t *testing.T) {
+	t.Parallel()
+	setting := func(name, tier string) string {
+		return strings.Replace(mutating, "name: p", "name: "+name, 1) + forConfigMaps + "  mutations: [{patchType: " +
+			`ApplyConfiguration, applyConfiguration: {expression: "Object{data: {'tier': '` + tier + `'}}"}}]` + "\n"
+	}
+	const ifAbsent = "  matchConditions: [{name: absent, expression: '!has(object.data)'}]\n"
+	for name, test := range map[string]struct {
+		first, second string
+		warns         bool
+	}{
+		"the last one wins":  {setting("a", "bronze"), setting("b", "gold"), true},
+		"the first one wins": {setting("a", "gold") + ifAbsent, setting("b", "bronze") + ifAbsent, true},
+		"a default":          {setting("a", "bronze") + ifAbsent, setting("b", "gold"), false},
+	} {
+		report := run(t, policy.Options{Paths: []string{writeFiles(t, map[string]string{
+			"manifest.yaml": test.first + "---\n" + test.second,
+			"test.yaml":     "{bind: true, cases: [{name: a, create: " + configMap("") + ", expect: {object: {data: {tier: gold}}}}]}",
+		})}})
+		if strings.Contains(text(report), "WARN policy.order") != test.warns || report.ExitStatus != 0 {
+			t.Errorf("%s: got\n%s", name, text(report))
+		}
+	}
+}
+
+func TestPodsAreAsInACluster(t *testing.T) {
+	t.Parallel()
+	report := run(t, policy.Options{Paths: []string{writeFiles(t, map[string]string{
+		"manifest.yaml": validating + forPods + `  validations:
+  - {expression: "object.spec.serviceAccountName != 'default'", message: default account}
+  - {expression: "object.spec.?volumes.orValue([]).exists(v, has(v.projected))", message: no token}`,
+		"pod.yaml": strings.Replace(pod("name: a", "image: a"), "spec: {", "spec: {serviceAccountName: web, ", 1),
+		"test.yaml": `bind: true
+cases:
+- {name: default, create: pod.yaml, merge: {spec: {serviceAccountName: null}}, expect: {denied: default account}}
+- {name: token, create: pod.yaml, expect: {object: {spec: {volumes: null}}, stored: {spec: {volumes: null}}}}
+- {name: update, setup: [pod.yaml], update: pod.yaml, subresource: status, expect: skipped}
+- {name: patch, setup: [pod.yaml], patch: pod.yaml, merge: {spec: {containers: [{name: a, image: b}]}}}
+- {name: apply, setup: [pod.yaml], patch: pod.yaml, apply: {apiVersion: v1, kind: Pod, metadata: {labels: {a: b}}}}
+- name: account-without-token
+  setup: [{apiVersion: v1, kind: ServiceAccount, metadata: {name: web}, automountServiceAccountToken: false}]
+  create: pod.yaml
+  expect: {denied: no token}`,
+	})}})
+	if report.Verdict != reports.VerdictPassed {
+		t.Errorf("got\n%s", text(report))
+	}
+}

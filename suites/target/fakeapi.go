@@ -52,10 +52,13 @@ func openFakeAPI(ctx context.Context, options Options) (Target, error) {
 		}
 	}
 	serverOptions := fakeapi.Options{
-		Storage:   fakeapi.Storage{Raw: true},
-		Admission: fakeapi.Admission{TraceExpressions: true, ConfigFile: admissionConfig},
-		Audit:     fakeapi.Audit{Policy: auditPolicy()},
-		Logger:    logger,
+		Storage: fakeapi.Storage{Raw: true},
+		Admission: fakeapi.Admission{
+			TraceExpressions: true, ConfigFile: admissionConfig,
+			ReverseMutatingPolicies: options.ReverseMutatingPolicies,
+		},
+		Audit:  fakeapi.Audit{Policy: auditPolicy()},
+		Logger: logger,
 		API: fakeapi.API{
 			LegacyWorkloads:       t.removedVersions,
 			V1beta1Configurations: t.removedVersions,

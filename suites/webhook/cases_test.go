@@ -15,6 +15,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -83,8 +84,9 @@ func shop(t *testing.T, delay time.Duration, files map[string]string) webhook.Op
 }
 
 type shopWebhook struct {
-	client *kubernetes.Clientset
-	delay  time.Duration
+	client  *kubernetes.Clientset
+	delay   time.Duration
+	denials atomic.Int32
 }
 
 func (w *shopWebhook) mutate(ctx context.Context, r admission.Request) admission.Response {
@@ -125,6 +127,8 @@ func (w *shopWebhook) validate(ctx context.Context, r admission.Request) admissi
 		return admission.Allowed("").WithWarnings("nearly red")
 	case r.Operation == "DELETE" && old.Data["color"] == "gold", r.SubResource != "":
 		return admission.Denied("protected")
+	case strings.Contains(now.Name, "."): // the order of a map
+		return admission.Denied(map[bool]string{true: "rare order", false: "usual order"}[w.denials.Add(1)%8 == 0])
 	case len(now.Name) > 30:
 		return admission.Denied("the name is too long")
 	case now.Data["shelf"] != "" && !w.knows(ctx, r.Namespace, now.Data["shelf"]):
@@ -324,6 +328,7 @@ func TestInit(t *testing.T) {
 	for part, isWanted := range map[string]bool{
 		"${namespace}": true, "denied: unknown shelf": true, "name-31-characters": true, "name-30-characters": true,
 		"create: ../samples/3.yaml\n  merge:": true, "correct-horse": false, "id:": false, "time:": false,
+		"usual order": false,
 	} {
 		if strings.Contains(string(table), part) != isWanted {
 			t.Errorf("%q: want %t in\n%s", part, isWanted, table)

@@ -76,6 +76,8 @@ type Options struct {
 	// It evaluates each expression twice. By default, records have these values only for
 	// validations that are false and for errors.
 	TraceExpressions bool
+	// ReverseMutatingPolicies runs them in descending order of their names.
+	ReverseMutatingPolicies bool
 	// Metrics counts what the chain does. By default, nobody can read the counts.
 	Metrics *metrics.Metrics
 }
@@ -126,6 +128,7 @@ func New(options Options) *Chain {
 		Authorizer:    options.Authorizer,
 		TypeConverter: options.TypeConverter,
 		TraceAll:      options.TraceExpressions,
+		Reverse:       options.ReverseMutatingPolicies,
 	}
 	options.Services.Objects = options.Objects
 	c := &Chain{metrics: options.Metrics, recordsAll: options.RecordAllDenials}

@@ -175,9 +175,8 @@ func (b *Builtin) tasksFor(ctx context.Context, object runtime.Object, event wat
 	tasks := b.cleanupsFor(ctx, object, deleted)
 	switch object := object.(type) {
 	case *apiextensions.CustomResourceDefinition:
-		isOther := func(t task) bool { return t.controller != names.NamespaceController }
-		waiting := slices.DeleteFunc(b.retries(), isOther) // a namespace may wait for its conversion webhook
-		return slices.Concat(tasks, b.crdTasks(object), waiting)
+		// A namespace may wait for the conversion webhook, or for objects that are no longer served.
+		return slices.Concat(tasks, b.crdTasks(object), b.namespaceTasks(ctx))
 	case *admissionregistration.ValidatingAdmissionPolicy:
 		if !deleted && object.Generation > object.Status.ObservedGeneration {
 			return append(b.retries(),

@@ -82,8 +82,11 @@ func collectorConfig(admin *rest.Config, connection http.RoundTripper) *rest.Con
 	who := accountOf(account)
 	return &rest.Config{
 		Host: admin.Host, BearerToken: admin.BearerToken, Transport: connection, QPS: -1,
-		UserAgent:     managerAgent + "/" + account,
-		Impersonate:   rest.ImpersonationConfig{UserName: who.Name, UID: who.UID, Groups: who.Groups, Extra: who.Extra},
+		WarningHandlerWithContext: rest.NoWarnings{}, // it watches deprecated kinds too
+		UserAgent:                 managerAgent + "/" + account,
+		Impersonate: rest.ImpersonationConfig{
+			UserName: who.Name, UID: who.UID, Groups: who.Groups, Extra: who.Extra,
+		},
 		ContentConfig: rest.ContentConfig{ContentType: runtime.ContentTypeProtobuf},
 	}
 }

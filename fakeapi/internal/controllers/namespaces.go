@@ -15,6 +15,7 @@ import (
 	"k8s.io/apiserver/pkg/authentication/user"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/metadata"
+	"k8s.io/kubernetes/cmd/kube-controller-manager/names"
 	"k8s.io/kubernetes/pkg/controller/namespace/deletion"
 	"k8s.io/utils/ptr"
 
@@ -65,6 +66,17 @@ func (b *Builtin) deleteNamespace(ctx context.Context, t task) error {
 		err = errors.New("the namespace still has its finalizer")
 	}
 	return errors.Join(err, b.removeDeletedPods(ctx, t.name))
+}
+
+// namespaceTasks returns the tasks of all terminating namespaces.
+func (b *Builtin) namespaceTasks(ctx context.Context) (tasks []task) {
+	namespaces, _ := list[corev1.Namespace](ctx, b, "") // there are none if they are not served
+	for _, namespace := range namespaces {
+		if namespace.DeletionTimestamp != nil {
+			tasks = append(tasks, task{controller: names.NamespaceController, name: namespace.Name})
+		}
+	}
+	return tasks
 }
 
 // isStuck reports whether a terminating namespace has the finalizer of the controller.

@@ -34,7 +34,8 @@ type quotas struct {
 	evaluators quota.Registry
 	stored     corev1listers.ResourceQuotaLister
 	client     kubernetes.Interface
-	mu         sync.Mutex // held while the status of quotas changes
+	// charging has a channel for each namespace whose quotas are being changed. It is closed afterwards.
+	charging sync.Map
 }
 
 var _ admission.ValidationInterface = (*quotas)(nil)
@@ -83,10 +84,24 @@ func (q *quotas) Validate(_ context.Context, a admission.Attributes, _ admission
 	if err != nil || len(stored) == 0 && len(q.config.LimitedResources) == 0 {
 		return err
 	}
-	q.mu.Lock()
-	defer q.mu.Unlock()
+	defer q.lock(a.GetNamespace())()
 	charged := sets.New[string]()
 	return retry.RetryOnConflict(retry.DefaultRetry, func() error { return q.charge(a, evaluator, charged) })
+}
+
+// lock waits until no other request changes the quotas of a namespace. That can take as long as a webhook does.
+func (q *quotas) lock(namespace string) (unlock func()) {
+	done := make(chan struct{})
+	for {
+		other, isBusy := q.charging.LoadOrStore(namespace, done)
+		if !isBusy {
+			return func() {
+				q.charging.Delete(namespace)
+				close(done)
+			}
+		}
+		<-other.(chan struct{})
+	}
 }
 
 func (q *quotas) list(namespace string) ([]*corev1.ResourceQuota, error) {

@@ -22,6 +22,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/uuid"
 	flowcontrolbootstrap "k8s.io/apiserver/pkg/apis/flowcontrol/bootstrap"
 	"k8s.io/apiserver/pkg/storage"
+	"k8s.io/kubernetes/pkg/apis/rbac"
 	schedulingv1 "k8s.io/kubernetes/pkg/apis/scheduling/v1"
 	"k8s.io/kubernetes/plugin/pkg/auth/authorizer/rbac/bootstrappolicy"
 	netutils "k8s.io/utils/net"
@@ -95,6 +96,9 @@ var updatedAtStart = []string{"configmaps", "endpoints", "endpointslices", "serv
 // bootstrap stores an object without validation or admission. If the object exists, it reconciles it.
 func (r *Registry) bootstrap(ctx context.Context, object internalObject) error {
 	wanted := object.DeepCopyObject()
+	if role, isRole := wanted.(*rbac.ClusterRole); isRole && role.AggregationRule != nil && r.options.OnlyAPIServer {
+		role.Rules = nil
+	}
 	metadata := accessor(wanted)
 	metadata.SetUID(uuid.NewUUID())
 	metadata.SetCreationTimestamp(metav1.Now().Rfc3339Copy())

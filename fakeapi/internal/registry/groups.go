@@ -277,7 +277,9 @@ func (r *Registry) roleStorages() (storages, error) {
 	if err != nil {
 		return nil, err
 	}
-	built["v1"]["clusterroles"] = followedRoles{built["v1"]["clusterroles"].(*clusterrolestorage.Storage), r}
+	if roles, isServed := built["v1"]["clusterroles"].(*clusterrolestorage.Storage); isServed {
+		built["v1"]["clusterroles"] = followedRoles{roles, r}
+	}
 	return built, nil
 }
 

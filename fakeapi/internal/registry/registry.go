@@ -29,6 +29,8 @@ import (
 
 // Options configure a Registry.
 type Options struct {
+	// OnlyAPIServer leaves the aggregated ClusterRoles empty, which kube-controller-manager fills.
+	OnlyAPIServer bool
 	// Store holds the objects. Its Written function must call Changed.
 	Store *store.Store
 	// RuntimeConfig enables or disables versions and resources, as the flag --runtime-config of a

@@ -8,21 +8,38 @@ permissions:
   contents: read
   checks: write
 jobs:
+  build:
+    runs-on: ubuntu-latest
+    steps:
+    - uses: actions/checkout@v4
+      with:
+        repository: gatehouse-dev/gatehouse
+    - uses: actions/setup-go@v5 # keeps the compiled packages for the next run
+      with:
+        go-version-file: go.mod
+    - name: Build
+      run: hack/go build -o bin/gatehouse ./cmd/gatehouse
+    - uses: actions/upload-artifact@v4
+      with:
+        name: gatehouse
+        path: bin/gatehouse
   shard:
     runs-on: ubuntu-latest
+    needs: [build]
     strategy:
       fail-fast: false
       matrix:
         shard: [1, 2, 3]
     steps:
-    - uses: actions/checkout@v4
+    - uses: actions/setup-go@v5 # for setup-envtest
       with:
-        repository: gatehouse-dev/gatehouse
-    - uses: actions/setup-go@v5
+        go-version: stable
+        cache: false
+    - uses: actions/download-artifact@v4
       with:
-        go-version-file: go.mod
-    - name: Build
-      run: go build -o bin/gatehouse ./cmd/gatehouse
+        name: gatehouse
+        path: bin
+    - run: chmod +x bin/gatehouse
     - name: Run
       env:
         SHARD: ${{ matrix.shard }}
@@ -40,14 +57,11 @@ jobs:
     needs: [shard]
     if: always()
     steps:
-    - uses: actions/checkout@v4
+    - uses: actions/download-artifact@v4
       with:
-        repository: gatehouse-dev/gatehouse
-    - uses: actions/setup-go@v5
-      with:
-        go-version-file: go.mod
-    - name: Build
-      run: go build -o bin/gatehouse ./cmd/gatehouse
+        name: gatehouse
+        path: bin
+    - run: chmod +x bin/gatehouse
     - uses: actions/download-artifact@v4
       with:
         pattern: shard-*

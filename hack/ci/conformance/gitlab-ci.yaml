@@ -1,12 +1,23 @@
 # .gitlab-ci.yml: runs three shards on a real kube-apiserver and merges their reports. The test report has links to the
 # files of failed cases.
-stages: [conformance, report]
+stages: [build, conformance, report]
 
 default:
   image: golang:1.26
-  before_script:
-  - git clone --depth 1 https://github.com/gatehouse-dev/gatehouse.git /tmp/gatehouse
-  - go -C /tmp/gatehouse build -o "$CI_PROJECT_DIR/bin/gatehouse" ./cmd/gatehouse
+
+build:
+  stage: build
+  variables:
+    GOCACHE: $CI_PROJECT_DIR/.cache/go-build
+    GOMODCACHE: $CI_PROJECT_DIR/.cache/go-mod
+  cache:
+    key: gatehouse
+    paths: [.cache]
+  script:
+  - git clone --depth 1 https://github.com/gatehouse-dev/gatehouse.git .gatehouse
+  - .gatehouse/hack/go -C .gatehouse build -o "$CI_PROJECT_DIR/bin/gatehouse" ./cmd/gatehouse
+  artifacts:
+    paths: [bin]
 
 conformance:
   stage: conformance

@@ -61,13 +61,14 @@ exec "$REAL" conformance --builtin "$TABLES" --procs 1 "$@"
 `,
 	"go": `#!/bin/sh
 case "$*" in
+"env GOFLAGS") ;;
 *"build -o "*) while [ "$1" != -o ]; do shift; done; mkdir -p "$(dirname "$2")"; cp "$PROGRAMS/gatehouse" "$2" ;;
 "run sigs.k8s.io/controller-runtime/tools/setup-envtest@"*" --print path") echo /envtest/assets ;;
 *) echo "go $*: unexpected arguments" >&2; exit 1 ;;
 esac
 `,
 	"git": `#!/bin/sh
-[ "$1 $2 $3" = "clone --depth 1" ]
+[ "$1 $2 $3" = "clone --depth 1" ] && ln -s . "$5"
 `,
 	"kubectl": `#!/bin/sh
 [ "$1 $2" = "--namespace gatehouse" ] || exit 1
@@ -142,6 +143,9 @@ func newMachine(t *testing.T, tables string, env ...string) *machine {
 		}
 	}
 	m := &machine{dir: t.TempDir()}
+	if err := os.Symlink(filepath.Join(real, "../../hack"), filepath.Join(m.dir, "hack")); err != nil {
+		t.Fatal(err)
+	}
 	m.env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "PROGRAMS="+bin, "REAL="+real, "TABLES="+tables,
 		"CALLS="+filepath.Join(bin, "calls"))
 	m.env = append(m.env, env...)

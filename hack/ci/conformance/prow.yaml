@@ -21,7 +21,7 @@ periodics:
       command: [bash, -ec]
       args:
       - |
-        go build -o bin/gatehouse ./cmd/gatehouse
+        hack/go build -o bin/gatehouse ./cmd/gatehouse
         KUBEBUILDER_ASSETS=$(go run sigs.k8s.io/controller-runtime/tools/setup-envtest@release-0.25 use 1.37.x --print path)
         export KUBEBUILDER_ASSETS
         bin/gatehouse conformance --target envtest --out "$ARTIFACTS" --junit-flavor testgrid

@@ -38,16 +38,16 @@ type (
 	}
 	gitLabFile struct {
 		Stages  []string
-		Default struct {
-			Image        string
-			BeforeScript []string `yaml:"before_script"`
-		}
-		Conformance, Report gitLabJob
+		Default struct{ Image string }
+
+		Build, Conformance, Report gitLabJob
 	}
 	gitLabJob struct {
 		Stage     string
 		When      string
 		Parallel  int
+		Variables map[string]string
+		Cache     map[string]any
 		Script    []string
 		Artifacts struct {
 			When    string
@@ -76,7 +76,7 @@ func TestGitHubActions(t *testing.T) {
 	var workflow gitHubWorkflow
 	decode(t, "github-actions.yaml", &workflow)
 	m := newMachine(t, tables(t, "a", "b", "c", "d", "e"))
-	for _, name := range []string{"shard", "report"} {
+	for _, name := range []string{"build", "shard", "report"} {
 		job := workflow.Jobs[name]
 		for _, shard := range append(job.Strategy.Matrix["shard"], 0)[:max(len(job.Strategy.Matrix["shard"]), 1)] {
 			for _, step := range job.Steps {
@@ -111,15 +111,14 @@ func TestGitHubActions(t *testing.T) {
 func TestGitLabCI(t *testing.T) {
 	var file gitLabFile
 	decode(t, "gitlab-ci.yaml", &file)
-	for _, job := range []gitLabJob{file.Conformance, file.Report} {
+	for _, job := range []gitLabJob{file.Build, file.Conformance, file.Report} {
 		if !slices.Contains(file.Stages, job.Stage) {
 			t.Errorf("unknown stage %s", job.Stage)
 		}
 	}
 	m := newMachine(t, tables(t, "a", "b", "wrong", "d", "e"))
-	script := func(job gitLabJob) string {
-		return strings.Join(slices.Concat(file.Default.BeforeScript, job.Script), "\n")
-	}
+	script := func(job gitLabJob) string { return strings.Join(job.Script, "\n") }
+	m.must(t, script(file.Build), "CI_PROJECT_DIR="+m.dir)
 	for i := range file.Conformance.Parallel {
 		status, out := m.run(t, script(file.Conformance), "CI_PROJECT_DIR="+m.dir,
 			fmt.Sprintf("CI_NODE_INDEX=%d", i+1), fmt.Sprintf("CI_NODE_TOTAL=%d", file.Conformance.Parallel))

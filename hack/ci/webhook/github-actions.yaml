@@ -8,11 +8,11 @@ jobs:
     runs-on: ubuntu-latest
     steps:
     - uses: actions/checkout@v4
-    - uses: actions/setup-go@v5
-      with: {go-version-file: go.mod}
     - uses: actions/checkout@v4
       with: {repository: gatehouse-dev/gatehouse, path: .gatehouse}
-    - run: go build -C .gatehouse -o bin/gatehouse ./cmd/gatehouse
+    - uses: actions/setup-go@v5 # keeps the compiled packages of both modules for the next run
+      with: {go-version-file: .gatehouse/go.mod, cache-dependency-path: "**/go.sum"}
+    - run: .gatehouse/hack/go -C .gatehouse build -o bin/gatehouse ./cmd/gatehouse
     - run: go build -o bin/manager ./cmd
     - run: .gatehouse/bin/gatehouse webhook --config gatehouse.yaml --out out
     - uses: github/codeql-action/upload-sarif@v4

@@ -1,8 +1,15 @@
 webhook-contract:
   image: golang:1.26
+  variables:
+    GOCACHE: $CI_PROJECT_DIR/.cache/go-build
+    GOMODCACHE: $CI_PROJECT_DIR/.cache/go-mod
+  cache:
+    key: gatehouse
+    paths: [.cache]
+    when: always
   script:
   - git clone --depth 1 https://github.com/gatehouse-dev/gatehouse .gatehouse
-  - go build -C .gatehouse -o bin/gatehouse ./cmd/gatehouse
+  - .gatehouse/hack/go -C .gatehouse build -o bin/gatehouse ./cmd/gatehouse
   - go build -o bin/manager ./cmd
   - .gatehouse/bin/gatehouse webhook --config gatehouse.yaml --out out
   artifacts:

@@ -1,13 +1,13 @@
 package driver
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"maps"
+	"regexp"
 	"slices"
 	"time"
 
@@ -47,6 +47,9 @@ func (e baselineEntry) hasExpired(now time.Time) bool {
 	return err == nil && !now.Before(day.AddDate(0, 0, 1))
 }
 
+// onlyComments matches what is left of a baseline when its last entry is removed.
+var onlyComments = regexp.MustCompile(`^(\s|---|#.*)*$`)
+
 // ReadBaseline reads a baseline. It returns nil if the path is empty. If isWritten is true, Apply
 // replaces the file, which may be absent. The error has a line for each problem, with its position.
 func ReadBaseline(path string, isWritten bool) (*Baseline, error) {
@@ -64,7 +67,7 @@ func ReadBaseline(path string, isWritten bool) (*Baseline, error) {
 		return nil, fmt.Errorf("read the baseline: %w: --write-baseline writes it", err)
 	case err != nil && !isAbsent:
 		return nil, fmt.Errorf("read the baseline: %w", err)
-	case len(bytes.TrimSpace(data)) == 0:
+	case onlyComments.Match(data):
 		return b, nil
 	}
 	return b, b.parse(data)

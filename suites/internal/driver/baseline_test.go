@@ -75,6 +75,14 @@ func TestBaselineAccepts(t *testing.T) {
 	}
 }
 
+func TestBaselineWithoutEntries(t *testing.T) {
+	for _, text := range []string{"", "[]", "# none\n\n  # - key: a", "---\r\n# none\r\n"} {
+		if _, err := driver.ReadBaseline(writeBaseline(t, text), false); err != nil {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
 func TestBaselineIsWritten(t *testing.T) {
 	const before = "[{key: rule failure, reason: 'see: #7', expires: 2030-01-01}, {key: gone}, {key: untried}]"
 	path := writeBaseline(t, before)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -76,6 +77,9 @@ func (m *Mutating) Admit(
 	}
 	// Match all policies before the first one mutates the object.
 	considered := candidates(ctx, MutatingPlugin, &m.options, policies, a, o, run.objects)
+	if m.options.Reverse {
+		slices.Reverse(considered)
+	}
 	for i := range considered {
 		if considered[i].err != nil {
 			run.handleConfigurationError(&considered[i])

@@ -34,6 +34,8 @@ type Options struct {
 	// twice. By default, steps have these values only for validations that are false and for
 	// errors.
 	TraceAll bool
+	// Reverse applies mutating policies, their bindings and their params in descending order.
+	Reverse bool
 }
 
 // policy is a policy of either kind with its bindings. P is the type of its compiled expressions.

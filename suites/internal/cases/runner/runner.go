@@ -37,6 +37,9 @@ type Runner struct {
 	// KeepNamespaces leaves the namespace of each case on the server, with the objects in it. To delete
 	// a namespace costs a server more than most cases do.
 	KeepNamespaces bool
+	// AddsTokens sends pods as the admission plugin ServiceAccount leaves them. Expectations do not see the volume of
+	// the token.
+	AddsTokens bool
 	// Tested, if not nil, gets the requests of the cases, which then must run one after the other.
 	Tested Tested
 

@@ -58,8 +58,8 @@ type Answers struct {
 	Explanation string
 }
 
-// exchange sends a request, if necessary through the webhooks under test.
-func (r *run) exchange(ctx context.Context, a *action) (*client.Response, error) {
+// deliver sends a request, if necessary through the webhooks under test.
+func (r *run) deliver(ctx context.Context, a *action) (*client.Response, error) {
 	if r.runner.Tested == nil {
 		return r.runner.doWhenKindIsKnown(ctx, a.request)
 	}

@@ -7,7 +7,8 @@ steps:
     metadata: {name: web}
     spec: {containers: [{name: web, image: registry.example.com/web}], volumes: "${volumes}"}
 cases:
-- {name: no-volumes, set: {volumes: "${absent}"}}
+- {name: only-the-token, set: {volumes: "${absent}"}}
+- {name: no-volumes, set: {volumes: "${absent}"}, merge: {spec: {automountServiceAccountToken: false}}, expect: skipped}
 - {name: another-volume, set: {volumes: [{name: cache, emptyDir: {}}]}}
 - name: host-path
   set:

@@ -66,6 +66,7 @@ func (s *Installer) Install(ctx context.Context, manifests []*manifest.Object) (
 	if err != nil {
 		return err
 	}
+	s.Runner.AddsTokens = true
 	var shared []*manifest.Object
 	for _, m := range manifests {
 		if s.installs(m) {

@@ -7,8 +7,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
 // Changes returns the field object of an expectation: what admission has changed from one object to
@@ -85,5 +85,5 @@ func counterpart(before []any, index int, item object) any {
 func IsDefault(ctx context.Context, server check.UnderTest, o object, path edit.Path) bool {
 	step := check.Step{Body: edit.Without(o, path...), Mode: check.DryRun, Without: check.AllWebhooks}
 	r := server.Send(ctx, step)
-	return r.Allowed() && reflect.DeepEqual(path.Get(generate.WithoutToken(r.Object)), path.Get(o))
+	return r.Allowed() && reflect.DeepEqual(path.Get(workloads.WithoutToken(r.Object)), path.Get(o))
 }

@@ -127,18 +127,3 @@ func TestValuesOf(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
-
-func TestWithToken(t *testing.T) {
-	pod := WithToken(parse[Object](t, `{spec: {containers: [{name: a}]}}`))
-	if (edit.Path{"spec", "containers", edit.Index(0), "volumeMounts", edit.Index(0), "name"}).Get(pod) !=
-		(edit.Path{"spec", "volumes", edit.Index(0), "name"}).Get(pod) ||
-		pod["spec"].(Object)["volumes"] == nil {
-		t.Errorf("the pod has no token: %v", pod)
-	}
-	if diff := cmp.Diff(pod, WithToken(pod)); diff != "" {
-		t.Errorf("a second call changes the pod:\n%s", diff)
-	}
-	if pod := WithToken(parse[Object](t, `{spec: {automountServiceAccountToken: false}}`)); pod["spec"].(Object)["volumes"] != nil {
-		t.Errorf("a pod that wants no token has one: %v", pod)
-	}
-}

@@ -3,6 +3,7 @@
 package scaffold
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -34,6 +35,9 @@ type request struct {
 	// base is the object of which the request has a variation, or nil.
 	base     object
 	isDenied bool // in the search
+	// varying are the fields that differ between the answers to equal reviews.
+	varying        []edit.Change
+	hasVaryingText bool // in a denial
 }
 
 // searcher finds the requests of a table.
@@ -130,8 +134,26 @@ func (s *searcher) add(added request) {
 		return
 	}
 	if kind := fmt.Sprint(cmp.Or(added.Old["kind"], added.Body["kind"])); s.hasRoom(kind, 1) {
+		s.findVariance(&added)
 		s.requests = append(s.requests, added)
 		s.cases[kind]++
+	}
+}
+
+// findVariance repeats the review that decides a request. Two runs of a case are too few to see the order of a small
+// map in Go, which is the same seven times out of eight.
+func (s *searcher) findVariance(r *request) {
+	const repetitions = 40
+	step := r.Step
+	step.Mode = check.DryRun
+	result := s.webhook.Send(s.ctx, step)
+	first := cmp.Or(result.Denial, result.Patcher())
+	for i := 0; i < repetitions && first != nil && result.Broken == nil; i++ {
+		again := s.webhook.Registration.Post(s.ctx, first, first.Review)
+		r.hasVaryingText = r.hasVaryingText || again.Status().Message != first.Status().Message
+		if !bytes.Equal(again.Response.Patch, first.Response.Patch) {
+			r.varying = append(r.varying, edit.Diff(nil, first.Patched(), again.Patched())...)
+		}
 	}
 }
 

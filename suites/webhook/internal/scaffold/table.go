@@ -18,10 +18,10 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
@@ -89,13 +89,21 @@ func (t *Table) caseOf(r request, expect any) string {
 	c := casetext.Context{Namespace: object{"metadata": object{"name": check.Namespace}}, FileOf: t.fileOf, Base: r.base}
 	known := sets.New("", check.Namespace)
 	for _, o := range append([]object{r.Old, r.Body}, r.Setup...) {
-		namespace := edit.Without(t.webhook.Sampler.Namespace(namespaceOf(o)), "metadata", "labels",
-			corev1.LabelMetadataName)
-		isPlain := edit.IsZero(edit.Without(namespace, "metadata", "name")["metadata"]) // tables add these themselves
-		if !known.Has(namespaceOf(o)) && !isPlain {
-			c.Setup = append(c.Setup, namespace)
+		if o["kind"] == "Namespace" {
+			known.Insert(format.Object(o).Unstructured().GetName())
 		}
-		known.Insert(namespaceOf(o))
+	}
+	for _, o := range append([]object{r.Old, r.Body}, r.Setup...) {
+		for _, path := range edit.Leaves(o) { // any field can refer to a namespace
+			name, _ := path.Get(o).(string)
+			namespace := edit.Without(t.webhook.Sampler.Namespace(name), "metadata", "labels", corev1.LabelMetadataName)
+			// Tables add these themselves.
+			isPlain := edit.IsZero(edit.Without(namespace, "metadata", "name")["metadata"])
+			if !known.Has(name) && !isPlain {
+				c.Setup = append(c.Setup, namespace)
+			}
+			known.Insert(name)
+		}
 	}
 	for _, o := range r.Setup {
 		c.Setup = append(c.Setup, t.webhook.Sampler.AsSample(o))
@@ -177,7 +185,7 @@ func answerOf(c undertest.CaseResult) answer {
 	}
 	names := strings.NewReplacer(c.Namespace, check.Namespace)
 	for _, o := range []*object{&a.Sent, &a.Mutated, &a.Object} {
-		data, _ := json.Marshal(generate.WithoutToken(*o)) // no error for decoded JSON
+		data, _ := json.Marshal(workloads.WithoutToken(*o)) // no error for decoded JSON
 		*o = nil
 		_ = utiljson.Unmarshal([]byte(names.Replace(string(data))), o)
 	}
@@ -197,7 +205,7 @@ func answerOf(c undertest.CaseResult) answer {
 // expectation returns the field expect of a case, with what two answers agree on.
 func expectation(ctx context.Context, server *undertest.Webhook, r request, a, b answer) any {
 	switch {
-	case a.Denied() && a.reason == b.reason && a.reason != "":
+	case a.Denied() && a.reason == b.reason && a.reason != "" && !r.hasVaryingText:
 		return object{"denied": a.reason}
 	case a.Denied() && a.Code >= http.StatusInternalServerError:
 		return object{"error": object{"code": a.Code}}
@@ -207,6 +215,9 @@ func expectation(ctx context.Context, server *undertest.Webhook, r request, a, b
 		return "skipped"
 	}
 	isStable := func(path edit.Path, value any) bool {
+		if slices.ContainsFunc(r.varying, func(c edit.Change) bool { return path.HasPrefix(c.Path) }) {
+			return false
+		}
 		shown := server.Redactor.Field(a.Object, path, value)
 		return reflect.DeepEqual([]any{shown, path.Get(a.Object), path.Get(b.Object)}, []any{value, value, value})
 	}

@@ -3,21 +3,16 @@ package undertest
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"path"
-	"reflect"
 	"slices"
 	"strings"
 
-	jsonpatch "github.com/evanphx/json-patch/v5"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
@@ -30,7 +25,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
 // This file runs the author's cases.
@@ -91,7 +85,7 @@ type caseRun struct {
 }
 
 func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) CaseResult {
-	c.webhook.runner.Tested = c
+	c.webhook.runner.Tested, c.webhook.runner.AddsTokens = c, true
 	c.webhook.runner.OnLeftovers = func(_ string, paths []string) { c.result.Namespace = path.Base(paths[len(paths)-1]) }
 	c.result.ID = loaded.ID
 	c.result.Case = runner.Run(ctx, c.webhook.runner, loaded)
@@ -125,15 +119,7 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 		request.ContentType = string(types.MergePatchType)
 	}
 	request.User = cmp.Or(request.User, new(userOfCases()))
-	isPod := request.Resource.GroupResource() == corev1.Resource("pods")
-	if isPod {
-		c.addToken(ctx, &request)
-	}
 	got := c.webhook.sender.record(ctx, r, &request.Request)
-	if isPod && r.Object["kind"] == "Pod" { // so that a table can expect the same of a policy
-		r.Object = generate.WithoutToken(r.Object)
-		got.Object = r.Object
-	}
 	if request.Stores && got.Code == http.StatusCreated && get(r.Object, "metadata", "resourceVersion") != nil {
 		c.created = append(c.created, r.Object)
 	}
@@ -155,35 +141,6 @@ func (c *caseRun) remember(ctx context.Context, path string) bool {
 		c.originals = append(c.originals, original.Fields())
 	}
 	return original.Succeeded()
-}
-
-// addToken changes a request for a pod, so that the pod has a token as in a cluster.
-func (c *caseRun) addToken(ctx context.Context, request *runner.Request) {
-	var pod Object
-	if request.Method != http.MethodPatch {
-		if utiljson.Unmarshal(request.Body, &pod) == nil {
-			request.Body, _ = json.Marshal(asInCluster(pod)) // no error for decoded JSON
-		}
-		return
-	}
-	// These patches can replace a list or an item that has the token.
-	stored := c.webhook.api.prepare(ctx, http.MethodGet, request.Object, nil).Fields()
-	data, _ := json.Marshal(generate.WithoutToken(stored))
-	switch types.PatchType(request.ContentType) {
-	case types.MergePatchType:
-		data, _ = jsonpatch.MergePatch(data, request.Body)
-	case types.JSONPatchType:
-		patch, _ := jsonpatch.DecodePatch(request.Body)
-		data, _ = patch.Apply(data)
-	default:
-		return
-	}
-	hasToken := !reflect.DeepEqual(stored, generate.WithoutToken(stored))
-	if hasToken && utiljson.Unmarshal(data, &pod) == nil { // otherwise, the API server reports the error
-		restored := edit.Between(generate.WithoutToken(stored), stored).Apply(pod)
-		request.Body, _ = json.Marshal(edit.MergePatch(stored, restored))
-		request.ContentType = string(types.MergePatchType)
-	}
 }
 
 // Undo leaves the webhooks turned off, so that they cannot keep the namespace of the case.

@@ -12,8 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 )
 
 // storage gives the API server the objects that a step needs, and removes those of earlier steps.
@@ -38,7 +38,7 @@ type state struct {
 // asInCluster returns an object as webhooks get it in a cluster.
 func asInCluster(object Object) Object {
 	if object["apiVersion"] == "v1" && object["kind"] == "Pod" {
-		return generate.WithToken(object)
+		return workloads.WithToken(object, nil)
 	}
 	return object
 }

@@ -1,0 +1,77 @@
+package runner
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"reflect"
+	"strings"
+
+	jsonpatch "gopkg.in/evanphx/json-patch.v4"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+)
+
+// exchange sends a request of the case. See Runner.AddsTokens for pods.
+func (r *run) exchange(ctx context.Context, a *action) (*client.Response, error) {
+	if !r.runner.AddsTokens || a.resource.GroupResource() != corev1.Resource("pods") {
+		return r.deliver(ctx, a)
+	}
+	inCluster := *a
+	inCluster.request = r.withToken(ctx, *a.request, a.objectPath(nil))
+	got, err := r.deliver(ctx, &inCluster)
+	if err == nil && got.Fields() != nil {
+		got.Object = workloads.WithoutToken(got.Fields())
+	}
+	return got, err
+}
+
+// withToken returns a request after which the pod at a path has its token. If the request is invalid, the API server
+// says so.
+func (r *run) withToken(ctx context.Context, request client.Request, path string) *client.Request {
+	read := func(path string) edit.Object {
+		return r.runner.client.Send(ctx, &client.Request{Method: http.MethodGet, Path: path}).Fields()
+	}
+	var pod edit.Object
+	switch patchType := types.PatchType(request.ContentType); {
+	case patchType == types.MergePatchType, patchType == types.JSONPatchType:
+		keepToken(&request, read(path))
+	case patchType == types.StrategicMergePatchType: // it keeps the other items of lists
+	case utiljson.Unmarshal(request.Body, &pod) == nil && pod["kind"] == "Pod":
+		account := workloads.AccountOf(pod)
+		if request.Method == http.MethodPatch && account == workloads.AccountOf(nil) { // an apply may have only a part
+			account = workloads.AccountOf(read(path))
+			pod = edit.With(pod, account, "spec", "serviceAccountName")
+		}
+		const namespaces = "/api/v1/namespaces/"
+		namespace, _, _ := strings.Cut(strings.TrimPrefix(request.Path, namespaces), "/")
+		settings := read(namespaces + namespace + "/serviceaccounts/" + account)
+		request.Body, _ = json.Marshal(workloads.WithToken(pod, settings)) // no error for decoded JSON
+	}
+	return &request
+}
+
+// keepToken changes a patch, which can replace a list or an item that has the token of a stored pod.
+func keepToken(request *client.Request, stored edit.Object) {
+	written := workloads.WithoutToken(stored)
+	if reflect.DeepEqual(stored, written) {
+		return
+	}
+	data, _ := json.Marshal(written)
+	if types.PatchType(request.ContentType) == types.MergePatchType {
+		data, _ = jsonpatch.MergePatch(data, request.Body)
+	} else {
+		patch, _ := jsonpatch.DecodePatch(request.Body)
+		data, _ = patch.Apply(data)
+	}
+	var patched edit.Object
+	if utiljson.Unmarshal(data, &patched) == nil {
+		request.Body, _ = json.Marshal(edit.MergePatch(stored, edit.Between(written, stored).Apply(patched)))
+		request.ContentType = string(types.MergePatchType)
+	}
+}

@@ -1,0 +1,88 @@
+package workloads
+
+import (
+	"cmp"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	api "k8s.io/kubernetes/pkg/apis/core/v1"
+	"k8s.io/kubernetes/plugin/pkg/admission/serviceaccount"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+// This file does the work of the admission plugin ServiceAccount. API servers for tests run without it, because it
+// rejects a pod whose account does not exist.
+
+const tokenVolume = serviceaccount.ServiceAccountVolumeName + "-x7k2p"
+
+// AccountOf returns the name of the service account of a pod.
+func AccountOf(pod edit.Object) string {
+	name, _ := edit.Path{"spec", "serviceAccountName"}.Get(pod).(string)
+	deprecated, _ := edit.Path{"spec", "serviceAccount"}.Get(pod).(string)
+	return cmp.Or(name, deprecated, serviceaccount.DefaultServiceAccountName)
+}
+
+// WithToken returns a pod as webhooks and policies get it in a cluster: with the name and the pull secrets of its
+// service account, and with a volume for its token. account is nil for one without settings.
+func WithToken(pod, account edit.Object) edit.Object {
+	spec, _ := pod["spec"].(edit.Object)
+	if spec == nil || (edit.Path{"metadata", "annotations", corev1.MirrorPodAnnotationKey}).Get(pod) != nil {
+		return pod
+	}
+	edits := edit.Edits{{Op: edit.Set, Path: edit.Path{"serviceAccountName"}, Value: AccountOf(pod)}}
+	if secrets := account["imagePullSecrets"]; secrets != nil && edit.IsZero(spec["imagePullSecrets"]) {
+		edits = append(edits, edit.Edit{Op: edit.Set, Path: edit.Path{"imagePullSecrets"}, Value: secrets})
+	}
+	const automount = "automountServiceAccountToken"
+	if cmp.Or(spec[automount], account[automount]) != false {
+		edits = append(edits, mountToken(spec)...)
+	}
+	return edits.Inside("spec").Apply(pod)
+}
+
+// mountToken returns the edits that give the token to each container in the spec of a pod.
+func mountToken(spec edit.Object) (edits edit.Edits) {
+	const path = serviceaccount.DefaultAPITokenMountPath
+	has := func(list any, field, value string) bool {
+		items, _ := list.([]any)
+		return slices.ContainsFunc(items, func(item any) bool { return edit.Path{field}.Get(item) == value })
+	}
+	for _, field := range []string{"initContainers", "containers"} {
+		containers, _ := spec[field].([]any)
+		for i, container := range containers {
+			if !has(edit.Path{"volumeMounts"}.Get(container), "mountPath", path) {
+				edits = append(edits, edit.Edit{
+					Op: edit.Append, Path: edit.Path{field, edit.Index(i), "volumeMounts"},
+					Value: edit.Object{"name": tokenVolume, "mountPath": path, "readOnly": true},
+				})
+			}
+		}
+	}
+	if edits == nil || has(spec["volumes"], "name", tokenVolume) {
+		return edits
+	}
+	var source corev1.ProjectedVolumeSource // these conversions cannot fail
+	_ = api.Convert_core_ProjectedVolumeSource_To_v1_ProjectedVolumeSource(serviceaccount.TokenVolumeSource(),
+		&source, nil)
+	projected, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(&source)
+	volume := edit.Object{"name": tokenVolume, "projected": projected}
+	return append(edits, edit.Edit{Op: edit.Append, Path: edit.Path{"volumes"}, Value: volume})
+}
+
+// WithoutToken returns an object without the volume of WithToken and its mounts.
+func WithoutToken(object edit.Object) edit.Object {
+	for _, path := range slices.Backward(edit.Leaves(object)) {
+		item := path[:len(path)-1]
+		isItem := len(item) > 0 && edit.IsIndex(item[len(item)-1])
+		if !isItem || path[len(item)] != "name" || path.Get(object) != tokenVolume {
+			continue
+		}
+		object = edit.Without(object, item...)
+		if list := item[:len(item)-1]; edit.IsZero(list.Get(object)) {
+			object = edit.Without(object, list...)
+		}
+	}
+	return object
+}

@@ -1,0 +1,59 @@
+package policy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+)
+
+func orderRule() reports.Rule {
+	return reports.Rule{
+		ID: "policy.order", Level: reports.LevelWarning, Source: readme,
+		Statement: "A case also passes if the mutating policies, their bindings and their params run in the reverse order.",
+		Effect:    "kube-apiserver does not sort them, so the result in a cluster changes from time to time.",
+		Change: "Put mutations that need an order into one policy, or set a default only if the field is absent. If " +
+			"the order does not matter to you, expect less in the case.",
+	}
+}
+
+// hasSeveralMutations reports whether the order of mutating policies can matter for a request. One whose match
+// conditions are false counts too, because they see the changes of the others.
+func hasSeveralMutations(record decision.Record) bool {
+	count := 0
+	for _, step := range record.Steps {
+		if runner.IsPolicy(step) && step.Phase == decision.Mutating && step.Round == 0 && len(step.Evaluations) > 0 {
+			count++
+		}
+	}
+	return count > 1
+}
+
+// runInReverse runs the unordered cases of a group on a server with the other order, and warns about those that fail.
+func (r *run) runInReverse(ctx context.Context, g *group) (err error) {
+	s := r.newInstaller()
+	s.Options.ReverseMutatingPolicies = true
+	defer func() { err = errors.Join(err, s.Stop()) }()
+	for _, c := range g.unordered {
+		if err := r.install(ctx, s, g); err != nil {
+			return err
+		}
+		end := r.Sandbox.Begin("the case " + c.ID)
+		result, err := s.Run(ctx, c)
+		end()
+		if err != nil || ctx.Err() != nil {
+			return err
+		}
+		if result.Outcome != reports.Pass {
+			g.warnings = append(g.warnings, warning{rule: orderRule(), fault: c.ID, Finding: reports.Finding{
+				Key: c.ID, Item: result.Item(), Position: c.Position,
+				Message: "the case fails if the mutating policies run in the reverse order: " +
+					cmp.Or(result.Finding().Message, result.Reason),
+			}})
+		}
+	}
+	return nil
+}
