@@ -78,6 +78,17 @@ func TestHelp(t *testing.T) {
 	walk(rootCommand())
 }
 
+func TestHelpBeginsWithMainCommands(t *testing.T) {
+	t.Parallel()
+	help := rootCommand().UsageString()
+	_, commands, _ := strings.Cut(help, "Commands:\n")
+	first, _, _ := strings.Cut(commands, "\n\n")
+	expectTexts(t, "the first group", first, "  conformance ", "  webhook ", "  serve ")
+	if strings.Count(first, "\n") != 2 {
+		t.Errorf("the first group has other commands:\n%s", help)
+	}
+}
+
 func TestWriteVersion(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -113,6 +113,18 @@ func TestGinkgoFlags(t *testing.T) {
 	}
 }
 
+// TestGinkgoWithoutMake runs the command in README.md.
+func TestGinkgoWithoutMake(t *testing.T) {
+	readme, err := os.ReadFile("../../README.md")
+	check(t, err)
+	command := exec.Command("sh", "-c", string(regexp.MustCompile(`hack/go tool ginkgo .*`).Find(readme)))
+	command.Dir = "../.."
+	printed, err := command.CombinedOutput()
+	if err != nil || !regexp.MustCompile(`Ran [1-9]\d* of \d+ Specs`).Match(printed) {
+		t.Errorf("got the error %v, want specs that pass:\n%s", err, printed)
+	}
+}
+
 func TestGinkgoOnCluster(t *testing.T) {
 	cluster := startCluster(t, fakeapi.Options{}, nil)
 	variables := []string{"TARGET=kubeconfig", "KUBECONFIG=" + cluster.kubeconfig, "PROCS=2", "FOCUS=^warnings/"}

@@ -118,6 +118,15 @@ func TestConformance(t *testing.T) {
 	expectTexts(t, "the output", got.stdout, "reports: "+got.out)
 }
 
+func TestKnownFaultOfFakeAPIIsANote(t *testing.T) {
+	t.Parallel()
+	got := runConformance(t, t.Context(), "--strict", "--focus", "^map-mutation/two-versions/")
+	if got.status != 0 {
+		t.Errorf("got the exit status %d, want 0:\n%s", got.status, got.stdout)
+	}
+	expectTexts(t, "the output", got.stdout, "known-fault", "lost-mutation")
+}
+
 func TestConformanceWithFailure(t *testing.T) {
 	t.Parallel()
 	got := runCases(t, t.Context(), "- {name: right, set: {want: \"y\"}}\n- {name: wrong, set: {want: z}}\n")

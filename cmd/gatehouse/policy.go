@@ -64,7 +64,8 @@ Each case runs alone, with the manifests of its table: those that the table list
 those of --policies, otherwise the manifests in the table's directory. An object of --policies also replaces a
 listed one with the same name.
 
-The command warns about expressions that end in an error, and about unknown fields and resources.
+The command warns about expressions that end in an error, about unknown fields and resources, and about cases
+that pass in only one order of the mutating policies.
 
 --policies also reads rendered charts and exported objects, such as the policies that Kyverno and Gatekeeper
 generate. It ignores objects that the policies do not need.

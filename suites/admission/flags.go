@@ -48,7 +48,8 @@ func NewFlags(set *pflag.FlagSet) *Flags {
 		"also run the cases in this `DIR`, which has its own list of behaviors; may be repeated")
 	set.StringVar(&o.Builtin, "builtin", "",
 		"read the built-in cases from this `DIR`, such as fixtures/ in a checkout, instead of the binary")
-	set.BoolVar(&o.Exact, "exact", false, "also fail cases in which only the wording of a message differs")
+	set.BoolVar(&o.Exact, "exact", false,
+		"also require the wording, the optional behaviors and the known faults of kube-apiserver")
 	set.IntVar(&o.Procs, "procs", 0,
 		"the number of cases that run at the same time; 0 chooses a number for the target and the machine")
 	return f

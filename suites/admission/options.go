@@ -21,7 +21,7 @@ type Options struct {
 	Builtin string
 	// Fixtures are directories with more cases, each with its own list of behaviors.
 	Fixtures []string
-	// Exact makes a case fail also if only the wording of a message differs.
+	// Exact also requires the wording, the optional behaviors and the known faults of kube-apiserver.
 	Exact bool
 
 	// Selection selects the cases to run.

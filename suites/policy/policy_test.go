@@ -29,7 +29,7 @@ func run(t *testing.T, o policy.Options) reports.Report {
 	return report
 }
 
-// runCases runs the cases in a directory, without generated requests.
+// runCases runs the cases in a directory.
 func runCases(t *testing.T, dir string) reports.Report {
 	t.Helper()
 	return run(t, policy.Options{Paths: []string{dir}})

@@ -166,7 +166,7 @@ func checkDetails(
 		}
 		failures = subset("expect.error.details", expected, actual)
 	}
-	causes, err := checkCauses(want, details.Causes, s)
+	causes, err := checkCauses(want, append([]metav1.StatusCause{}, details.Causes...), s) // show [], not null
 	return append(failures, causes...), err
 }
 

@@ -57,7 +57,7 @@ func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bo
 }
 
 // withoutDefaults returns a result whose objects lack what the API server would add to them. Each field costs a
-// request, so those of the input stay.
+// request, so those of the input stay unless they are empty.
 func (w *Webhook) withoutDefaults(ctx context.Context, r check.Result, in check.Input) *check.Result {
 	var written Object
 	if in.Sample != nil {
@@ -82,7 +82,7 @@ func (w *Webhook) withoutDefaults(ctx context.Context, r check.Result, in check.
 	original := *shown
 	*shown = edit.Shrink(original, func(smaller Object, removed edit.Path) bool {
 		isStatus := removed[0] == "status" && !edit.IsZero(removed.Get(original)) // a creation ignores it
-		if want == nil || isStatus || removed.Get(written) != nil {
+		if want == nil || isStatus || !edit.IsZero(removed.Get(written)) {
 			return false
 		}
 		got := complete(smaller)
