@@ -101,10 +101,8 @@ func findBundles(dir string) ([]string, error) {
 		if err != nil || !entry.IsDir() {
 			return err
 		}
-		for _, part := range []string{layout.BundleReadme, transcriptFile} {
-			if _, err := os.Stat(filepath.Join(name, part)); err != nil {
-				return nil
-			}
+		if !hasMark(filepath.Join(name, layout.BundleReadme), "^`gatehouse .*` found this on") {
+			return nil
 		}
 		found = append(found, name)
 		return fs.SkipDir

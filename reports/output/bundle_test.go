@@ -74,12 +74,13 @@ func TestRemoveBundles(t *testing.T) {
 		t.Errorf("no directory: %v", err)
 	}
 	saveAll(t, root)
-	mine := filepath.Join(root, "matching-rules", transcriptFile)
-	if err := errors.Join(os.WriteFile(mine, nil, 0o644), RemoveBundles(root)); err != nil {
+	mine := []string{"matching-rules/README.md", "matching-rules/" + transcriptFile}
+	write := func(name string) error { return os.WriteFile(filepath.Join(root, name), nil, 0o644) }
+	if err := errors.Join(write(mine[0]), write(mine[1]), RemoveBundles(root)); err != nil {
 		t.Fatal(err)
 	}
-	if got, _ := fs.Glob(os.DirFS(root), "*/*"); !slices.Equal(got, []string{"matching-rules/" + transcriptFile}) {
-		t.Errorf("there is %q, want only the file that is not in a bundle", got)
+	if got, _ := fs.Glob(os.DirFS(root), "*/*"); !slices.Equal(got, mine) {
+		t.Errorf("there is %q, want only the files that are not in a bundle", got)
 	}
 }
 

@@ -8,12 +8,12 @@
 package output
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -34,7 +34,7 @@ type Format struct {
 	// IsForPeople means that a file can show several runs side by side. The others hold one.
 	IsForPeople bool
 
-	// mark is a text that each file of Gatehouse in this format has.
+	// mark is a regular expression that matches each file of Gatehouse in this format.
 	mark  string
 	write func(io.Writer, Options, ...reports.Report) error
 }
@@ -70,7 +70,7 @@ func Formats() []Format {
 		write: func(w io.Writer, _ Options, all ...reports.Report) error { return html.Write(w, all...) },
 	}, {
 		Name: "markdown", File: "report.md", Description: "a summary in Markdown", IsForPeople: true,
-		mark:  "## gatehouse ",
+		mark:  `^## gatehouse .*\n\n\S+ \*\*`,
 		write: func(w io.Writer, _ Options, all ...reports.Report) error { return markdown.Write(w, all...) },
 	}}
 }
@@ -156,13 +156,13 @@ func Remove(dir string) error {
 	return errors.Join(errs...)
 }
 
-// hasMark reports whether a regular file has a text near its beginning.
+// hasMark reports whether a regular file matches a regular expression near its beginning.
 func hasMark(path, mark string) bool {
 	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {
 		return false
 	}
 	data, _ := manifest.ReadFile(path) // a file that cannot be read stays
-	return bytes.Contains(data[:min(len(data), 1024)], []byte(mark))
+	return regexp.MustCompile(mark).Match(data[:min(len(data), 1024)])
 }
 
 // Read reads a report.json, or the one in a directory. Its error is a *reports.InputError.

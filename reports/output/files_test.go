@@ -74,7 +74,7 @@ func TestRemoveKeepsOtherFiles(t *testing.T) {
 	}
 	for _, format := range Formats() {
 		path := filepath.Join(dir, format.File)
-		if err := errors.Join(os.WriteFile(path, []byte("my notes on gatehouse"), 0o600), Remove(dir),
+		if err := errors.Join(os.WriteFile(path, []byte("## gatehouse notes\n\nmine"), 0o600), Remove(dir),
 			os.Remove(path)); err != nil {
 			t.Error(err)
 		}

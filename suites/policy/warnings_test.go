@@ -283,6 +283,14 @@ cases:
 - {name: update, setup: [pod.yaml], update: pod.yaml, subresource: status, expect: skipped}
 - {name: patch, setup: [pod.yaml], patch: pod.yaml, merge: {spec: {containers: [{name: a, image: b}]}}}
 - {name: apply, setup: [pod.yaml], patch: pod.yaml, apply: {apiVersion: v1, kind: Pod, metadata: {labels: {a: b}}}}
+- name: immutable
+  setup: [pod.yaml]
+  patch: pod.yaml
+  merge: {spec: {volumes: [{name: a}]}}
+  expect: {error: {code: 422}}
+- name: later-account
+  setup: [pod.yaml, {apiVersion: v1, kind: ServiceAccount, metadata: {name: web}, imagePullSecrets: [{name: a}]}]
+  update: pod.yaml
 - name: account-without-token
   setup: [{apiVersion: v1, kind: ServiceAccount, metadata: {name: web}, automountServiceAccountToken: false}]
   create: pod.yaml

@@ -116,6 +116,8 @@ func (w *shopWebhook) validate(ctx context.Context, r admission.Request) admissi
 	switch {
 	case now.Data["color"] == "black":
 		panic("too dark")
+	case now.Data["rival"] != "" && w.knows(ctx, r.Namespace, now.Data["rival"]):
+		panic("not unique")
 	case now.Data["color"] == "red" && r.UserInfo.Username != "painter":
 		return admission.Denied("not red")
 	case now.Data["color"] == "gray":
@@ -241,6 +243,19 @@ func TestSampleIsTriedWithEarlierOnes(t *testing.T) {
 	o.Focus, o.Inputs = "contract.preserves$", 1
 	if got := keys(check(t, o), reports.LevelFailure); !strings.Contains(fmt.Sprint(got), "ConfigMap data.mine") {
 		t.Errorf("got the failures %q, want one for the lost data", got)
+	}
+}
+
+func TestValidatorGetsEarlierSamples(t *testing.T) {
+	t.Parallel()
+	o := shop(t, 0, map[string]string{
+		"gatehouse.yaml": "{manifests: [validator.yaml], samples: [samples.yaml]}",
+		"validator.yaml": strings.Replace(shopManifests, "[configmaps, ", "[", 1),
+		"samples.yaml":   configMap("first", "") + "\n---\n" + configMap("second", "rival: first"),
+	})
+	o.Focus, o.Inputs = "contract.answers$", 1
+	if got := text(check(t, o)); !strings.Contains(got, "not unique") {
+		t.Errorf("want a failure for the panic:\n%s", got)
 	}
 }
 

@@ -95,10 +95,15 @@ func (c *checker) servedSecrets() (others []manifests.Secret) {
 			others = append(others, secret)
 		}
 	}
-	if isFilledLater {
-		return nil
+	if !isFilledLater {
+		return others
 	}
-	return others
+	return slices.DeleteFunc(others, func(secret manifests.Secret) bool { // unless the caBundle was made for it
+		data := valueOf(secret, corev1.TLSCertKey)
+		certificate, err := parseFirst(data)
+		return err != nil || certificate.DNSNames == nil ||
+			!isTrusted(c.webhook.ClientConfig.CABundle, data, certificate)
+	})
 }
 
 // isTrusted reports whether a caBundle verifies the first certificate in PEM data. It ignores when they are valid.
@@ -127,8 +132,14 @@ func (c *checker) requestedCertificate() {
 	}
 	i := slices.IndexFunc(c.set.Certificates, func(requested manifests.Certificate) bool { return requested.Name == name })
 	other := slices.IndexFunc(c.set.Certificates, isForServer)
-	if i >= 0 && c.set.Certificates[i].IsCA { // it signs the certificate of the server
-		i = slices.IndexFunc(c.set.Certificates, func(signed manifests.Certificate) bool { return !signed.IsCA })
+	if i >= 0 && c.set.Certificates[i].IsCA && !isForServer(c.set.Certificates[i]) { // it signs that of the server
+		if other >= 0 && c.set.IsSelfSigned(c.set.Certificates[other]) {
+			c.report("certificate-names", "clientConfig.caBundle", "the annotation %s names the CA %s, but the "+
+				"Certificate of the Service, %s, is self-signed", annotation, name, c.set.Certificates[other].Name)
+		}
+		i = slices.IndexFunc(c.set.Certificates, func(served manifests.Certificate) bool {
+			return !served.IsCA || served.DNSNames != nil && slices.Contains(c.mountedSecrets(), served.SecretName)
+		})
 		if i < 0 || other >= 0 {
 			return
 		}

@@ -367,7 +367,12 @@ func TestWhichCertificatesCount(t *testing.T) {
 	const signedByCA = `
 {apiVersion: cert-manager.io/v1, kind: Certificate, metadata: {name: webhook, namespace: ns}, spec: {isCA: true}}
 ---
-{apiVersion: cert-manager.io/v1, kind: Certificate, metadata: {name: server, namespace: ns}, spec: {dnsNames: [%s]}}`
+{apiVersion: cert-manager.io/v1, kind: Issuer, metadata: {name: self, namespace: ns}, spec: {selfSigned: {}}}
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata: {name: server, namespace: ns}
+spec: {secretName: certs, dnsNames: [%s], %s}`
 	text := strings.NewReplacer("RULE", anyRule, "FIELDS", "").Replace(base) + server + "---\n" + secret
 	for name, test := range map[string]struct {
 		old, new   string
@@ -378,8 +383,10 @@ func TestWhichCertificatesCount(t *testing.T) {
 		"in no volume":            {"secretName: certs", "secretName: others", false},
 		"not mounted":             {"[{name: certs}]", "[]", false},
 		"empty":                   {"none", `""`, false},
-		"signed by the CA":        {secret, fmt.Sprintf(signedByCA, "webhook.ns.svc"), false},
-		"signed for another name": {secret, fmt.Sprintf(signedByCA, "other.ns.svc"), true},
+		"signed by the CA":        {secret, fmt.Sprintf(signedByCA, "webhook.ns.svc", "issuerRef: {name: ca}"), false},
+		"signed for another name": {secret, fmt.Sprintf(signedByCA, "other.ns.svc", ""), true},
+		"not signed by the CA":    {secret, fmt.Sprintf(signedByCA, "webhook.ns.svc", "issuerRef: {name: self}"), true},
+		"a CA for another name":   {secret, fmt.Sprintf(signedByCA, "other.ns.svc", "isCA: true"), true},
 	} {
 		findings := lint.Check(parse(t, strings.ReplaceAll(text, test.old, test.new)), time.Now())
 		isAboutNames := func(f lint.Finding) bool { return f.Rule == "contract.registration.certificate-names" }
@@ -427,6 +434,15 @@ func TestIssuer(t *testing.T) {
 		})
 		if got != test.want {
 			t.Errorf("caBundle %s: reported %t, want %t", name, got, test.want)
+		}
+
+		// Beside an absent Secret, a certificate for another name counts only if the caBundle is for it.
+		renamed := strings.NewReplacer("namespace: ns", "namespace: other",
+			"[{name: certs}]", "[{name: certs}, {name: b}]",
+			"volumes: [", "volumes: [{name: b, secret: {secretName: absent}}, ").Replace(text + server + secret)
+		got = strings.Contains(fmt.Sprint(lint.Check(parse(t, renamed), time.Now())), "not valid for webhook.other.svc")
+		if got == test.want {
+			t.Errorf("caBundle %s, with another name: reported %t", name, got)
 		}
 	}
 }

@@ -45,14 +45,10 @@ func WithToken(pod, account edit.Object) edit.Object {
 // mountToken returns the edits that give the token to each container in the spec of a pod.
 func mountToken(spec edit.Object) (edits edit.Edits) {
 	const path = serviceaccount.DefaultAPITokenMountPath
-	has := func(list any, field, value string) bool {
-		items, _ := list.([]any)
-		return slices.ContainsFunc(items, func(item any) bool { return edit.Path{field}.Get(item) == value })
-	}
 	for _, field := range []string{"initContainers", "containers"} {
 		containers, _ := spec[field].([]any)
 		for i, container := range containers {
-			if !has(edit.Path{"volumeMounts"}.Get(container), "mountPath", path) {
+			if indexOf(edit.Path{"volumeMounts"}.Get(container), "mountPath", path) < 0 {
 				edits = append(edits, edit.Edit{
 					Op: edit.Append, Path: edit.Path{field, edit.Index(i), "volumeMounts"},
 					Value: edit.Object{"name": tokenVolume, "mountPath": path, "readOnly": true},
@@ -60,7 +56,7 @@ func mountToken(spec edit.Object) (edits edit.Edits) {
 			}
 		}
 	}
-	if edits == nil || has(spec["volumes"], "name", tokenVolume) {
+	if edits == nil || indexOf(spec["volumes"], "name", tokenVolume) >= 0 {
 		return edits
 	}
 	var source corev1.ProjectedVolumeSource // these conversions cannot fail
@@ -69,6 +65,45 @@ func mountToken(spec edit.Object) (edits edit.Edits) {
 	projected, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(&source)
 	volume := edit.Object{"name": tokenVolume, "projected": projected}
 	return append(edits, edit.Edit{Op: edit.Append, Path: edit.Path{"volumes"}, Value: volume})
+}
+
+// indexOf returns the index of the first item of a list that has a value in a field, or -1.
+func indexOf(list any, field, value string) int {
+	items, _ := list.([]any)
+	return slices.IndexFunc(items, func(item any) bool { return edit.Path{field}.Get(item) == value })
+}
+
+// WithTokenOf returns the update of a stored pod with what WithToken has added to that pod. These fields are
+// immutable, so the token keeps its place in each list.
+func WithTokenOf(pod, stored edit.Object) edit.Object {
+	spec, _ := pod["spec"].(edit.Object)
+	if spec == nil {
+		return pod
+	}
+	storedSpec, _ := stored["spec"].(edit.Object)
+	for _, field := range []string{"serviceAccountName", "imagePullSecrets"} {
+		if spec[field] == nil && storedSpec[field] != nil {
+			spec = edit.With(spec, storedSpec[field], field)
+		}
+	}
+	copyToken := func(from, to edit.Path) {
+		storedItems, _ := from.Get(storedSpec).([]any)
+		items, _ := to.Get(spec).([]any)
+		if i := indexOf(storedItems, "name", tokenVolume); i >= 0 && indexOf(items, "name", tokenVolume) < 0 {
+			spec = edit.With(spec, slices.Insert(slices.Clone(items), min(i, len(items)), storedItems[i]), to...)
+		}
+	}
+	copyToken(edit.Path{"volumes"}, edit.Path{"volumes"})
+	for _, field := range []string{"initContainers", "containers"} {
+		containers, _ := spec[field].([]any)
+		for i, container := range containers {
+			name, _ := edit.Path{"name"}.Get(container).(string)
+			if j := indexOf(storedSpec[field], "name", name); j >= 0 {
+				copyToken(edit.Path{field, edit.Index(j), "volumeMounts"}, edit.Path{field, edit.Index(i), "volumeMounts"})
+			}
+		}
+	}
+	return edit.With(pod, spec, "spec")
 }
 
 // WithoutToken returns an object without the volume of WithToken and its mounts.

@@ -33,6 +33,13 @@ func TestWithToken(t *testing.T) {
 				if diff := cmp.Diff(withPlugin("pods", pod)["spec"], got["spec"]); diff != "" {
 					t.Errorf("%q, %q, %q (-plugin +got):\n%s", settings, container, field, diff)
 				}
+				mutated := edit.Edits{
+					{Op: edit.Append, Path: edit.Path{"spec", "containers"}, Value: edit.Object{"name": "sidecar"}},
+					{Op: edit.Append, Path: edit.Path{"spec", "volumes"}, Value: edit.Object{"name": "last"}},
+				}.Apply(got)
+				if diff := cmp.Diff(mutated, WithTokenOf(WithoutToken(mutated), mutated)); diff != "" {
+					t.Errorf("%q, %q, %q (-stored +update):\n%s", settings, container, field, diff)
+				}
 			}
 		}
 	}

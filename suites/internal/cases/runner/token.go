@@ -37,20 +37,22 @@ func (r *run) withToken(ctx context.Context, request client.Request, path string
 	read := func(path string) edit.Object {
 		return r.runner.client.Send(ctx, &client.Request{Method: http.MethodGet, Path: path}).Fields()
 	}
-	var pod edit.Object
+	var pod, stored edit.Object
+	if request.Method == http.MethodPut || request.Method == http.MethodPatch {
+		stored = read(path)
+	}
 	switch patchType := types.PatchType(request.ContentType); {
 	case patchType == types.MergePatchType, patchType == types.JSONPatchType:
-		keepToken(&request, read(path))
+		keepToken(&request, stored)
 	case patchType == types.StrategicMergePatchType: // it keeps the other items of lists
 	case utiljson.Unmarshal(request.Body, &pod) == nil && pod["kind"] == "Pod":
-		account := workloads.AccountOf(pod)
-		if request.Method == http.MethodPatch && account == workloads.AccountOf(nil) { // an apply may have only a part
-			account = workloads.AccountOf(read(path))
-			pod = edit.With(pod, account, "spec", "serviceAccountName")
+		if stored != nil {
+			request.Body, _ = json.Marshal(workloads.WithTokenOf(pod, stored))
+			break
 		}
 		const namespaces = "/api/v1/namespaces/"
 		namespace, _, _ := strings.Cut(strings.TrimPrefix(request.Path, namespaces), "/")
-		settings := read(namespaces + namespace + "/serviceaccounts/" + account)
+		settings := read(namespaces + namespace + "/serviceaccounts/" + workloads.AccountOf(pod))
 		request.Body, _ = json.Marshal(workloads.WithToken(pod, settings)) // no error for decoded JSON
 	}
 	return &request
@@ -71,7 +73,7 @@ func keepToken(request *client.Request, stored edit.Object) {
 	}
 	var patched edit.Object
 	if utiljson.Unmarshal(data, &patched) == nil {
-		request.Body, _ = json.Marshal(edit.MergePatch(stored, edit.Between(written, stored).Apply(patched)))
+		request.Body, _ = json.Marshal(edit.MergePatch(stored, workloads.WithTokenOf(patched, stored)))
 		request.ContentType = string(types.MergePatchType)
 	}
 }

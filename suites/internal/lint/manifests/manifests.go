@@ -90,6 +90,18 @@ type Certificate struct {
 	SecretName string
 	// IsCA means that the certificate signs others.
 	IsCA bool
+	// issuer is spec.issuerRef.
+	issuer map[string]string
+}
+
+// IsSelfSigned reports whether the manifests have the issuer of a certificate, and that issuer has no CA.
+func (s *Installation) IsSelfSigned(c Certificate) bool {
+	return slices.ContainsFunc(s.Installed, func(o manifest.Object) bool {
+		_, signsItself, _ := unstructured.NestedFieldNoCopy(o.Object, "spec", "selfSigned")
+		isInScope := o.GetKind() == "ClusterIssuer" || strings.HasPrefix(c.Name, s.namespaceOr(o.GetNamespace())+"/")
+		return signsItself && isInScope && o.GetKind() == cmp.Or(c.issuer["kind"], "Issuer") &&
+			o.GetName() == c.issuer["name"]
+	})
 }
 
 // Account is the namespace and the name of a service account.
@@ -189,8 +201,10 @@ func (s *Installation) add(o manifest.Object) error {
 		names, _, err := unstructured.NestedStringSlice(o.Object, "spec", "dnsNames")
 		secret, _, secretErr := unstructured.NestedString(o.Object, "spec", "secretName")
 		isCA, _, isCAErr := unstructured.NestedBool(o.Object, "spec", "isCA")
+		issuer, _, _ := unstructured.NestedNullCoercingStringMap(o.Object, "spec", "issuerRef")
 		s.Certificates = append(s.Certificates, Certificate{
 			Name: s.namespaceOr(o.GetNamespace()) + "/" + o.GetName(), DNSNames: names, SecretName: secret, IsCA: isCA,
+			issuer: issuer,
 		})
 		if err := errors.Join(err, secretErr, isCAErr); err != nil {
 			return err

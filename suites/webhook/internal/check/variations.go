@@ -103,7 +103,15 @@ func (b *batcher) inputs(limit int) (inputs []Input) {
 			}
 		}
 	}
-	alone := slices.Concat(b.refused, b.undecided, b.accepted)
+	var structs, values []generate.Addition // code for one struct often expects another, which a batch has too
+	for _, added := range b.accepted {
+		if added.IsObject {
+			structs = append(structs, added)
+		} else {
+			values = append(values, added)
+		}
+	}
+	alone := slices.Concat(b.refused, b.undecided, structs, values)
 	alone = alone[:min(len(alone), limit-len(inputs))]
 	for _, added := range alone {
 		inputs = append(inputs, b.input(added))

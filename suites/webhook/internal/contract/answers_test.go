@@ -25,6 +25,12 @@ func answerFaults() []fault {
 					r.response.Result.Code = http.StatusInternalServerError
 				}
 			}},
+		{rule: "answers", name: "expects a field beside an optional object", replace: wideSchema(),
+			key: "validate.example.com create example.com/v1 Widget small spec.lid", want: "ends without an answer",
+			validate: func(r *review) {
+				lid, hasLid := r.get("spec", "lid").(object)
+				r.crashIf(hasLid && len(lid) == 0 && r.get("spec", "replicas") == nil)
+			}},
 		{rule: "answers", name: "reads the object of a deletion",
 			key: "validate.example.com delete example.com/v1 Widget small", want: "ends without an answer",
 			validate: func(r *review) { r.crashIf(r.object == nil) }},

@@ -33,6 +33,22 @@ func sideEffectFaults() []fault {
 					_, _ = client.Update(ctx, namespace, metav1.UpdateOptions{})
 				}
 			}},
+		{rule: "no-side-effects", name: "adds a key to an object that it has written at its start",
+			key: "validate.example.com PUT/configmaps", want: "during a dry run",
+			serve: func(s *server) {
+				ctx, client := context.Background(), s.client.CoreV1().ConfigMaps("default")
+				registry := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "leases"}}
+				_, _ = client.Create(ctx, registry, metav1.CreateOptions{})
+				_, _ = client.Update(ctx, registry, metav1.UpdateOptions{})
+			},
+			validate: func(r *review) {
+				ctx, client := r.http.Context(), r.client.CoreV1().ConfigMaps("default")
+				registry, err := client.Get(ctx, "leases", metav1.GetOptions{})
+				if err == nil && registry.Data == nil && (!*r.DryRun || !r.isFixed) {
+					registry.Data = map[string]string{"used": "yes"}
+					_, _ = client.Update(ctx, registry, metav1.UpdateOptions{})
+				}
+			}},
 		{rule: "no-side-effects", name: "writes only in the first dry run of all", level: reports.LevelNote,
 			key: "validate.example.com POST/configmaps unconfirmed", want: "does not do so each time",
 			validate: func(r *review) {

@@ -17,6 +17,8 @@ type Addition struct {
 	Field edit.Path
 	// Key is the same for this field and value in all objects with the schema.
 	Key string
+	// IsObject means that the value is a struct or a map.
+	IsObject bool
 }
 
 // The level of an absent field is the number of absent objects around it.
@@ -133,6 +135,8 @@ func (a *adder) add(at absence, values ...any) {
 		if i == 0 {
 			rank = 2 * at.level
 		}
-		a.batches[rank] = append(a.batches[rank], Addition{at.with(value), at.field, fmt.Sprint(at.field, " ", i)})
+		added := Addition{Edit: at.with(value), Field: at.field, Key: fmt.Sprint(at.field, " ", i)}
+		_, added.IsObject = value.(Object)
+		a.batches[rank] = append(a.batches[rank], added)
 	}
 }

@@ -27,6 +27,8 @@ type Effects struct {
 	changes map[string]change
 	// suspects has the first dry run with each kind of write.
 	suspects map[writeKind]Suspect
+	// hasReviewed is false until the first review. A write at the start does not show that the program repeats it.
+	hasReviewed bool
 	// These objects and kinds of writes have been seen between reviews.
 	routinePaths sets.Set[string]
 	routineKinds sets.Set[writeKind]
@@ -65,13 +67,13 @@ func newEffects(program *Program, isReviewing func() bool) *Effects {
 func (e *Effects) beforeWrite(ctx context.Context, write apiproxy.Request) {
 	isPrompted, info := e.isReviewing(), write.Info()
 	e.mu.Lock()
-	if !isPrompted {
+	if !isPrompted && e.hasReviewed {
 		e.routineKinds.Insert(kindOf(write))
 		e.routinePaths.Insert(write.Path)
 	}
 	isRoutine := e.routinePaths.Has(write.Path)
 	e.mu.Unlock()
-	if isRoutine || info.Name == "" || info.Subresource != "" {
+	if !isPrompted || isRoutine || info.Name == "" || info.Subresource != "" {
 		return
 	}
 	before := e.program.api.prepare(ctx, http.MethodGet, write.Path, nil)
@@ -88,7 +90,9 @@ func (e *Effects) afterCreation(path string) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.routinePaths.Insert(path)
+	if e.hasReviewed {
+		e.routinePaths.Insert(path)
+	}
 }
 
 // add keeps a change, unless there is an earlier one of the same object.
@@ -105,11 +109,12 @@ func isSameObject(a, b Object) bool { return get(a, "metadata", "uid") == get(b,
 // inspect keeps a request if it is the first dry run with some kind of write.
 func (e *Effects) inspect(r *check.Result) {
 	isDryRun := func(c *check.Call) bool { return c.Request != nil && c.Request.DryRun != nil && *c.Request.DryRun }
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.hasReviewed = e.hasReviewed || len(r.Calls) > 0
 	if !slices.ContainsFunc(r.Calls, isDryRun) {
 		return
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
 	for _, write := range r.APIRequests {
 		if write.IsWrite() && e.suspects[kindOf(write)].Result == nil {
 			e.suspects[kindOf(write)] = Suspect{r, write}

@@ -180,10 +180,8 @@ func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier [
 		return check.Step{Body: sample.Object, User: sample.User, Setup: slices.Concat(setup...), Mode: check.DryRun}
 	}
 	r := s.sender.Send(ctx, with(sample.Setup))
-	isMutating := func(c *check.Call) bool { return c.Webhook.Mutating }
-	mayGainChanges := len(earlier) > 0 && !sample.IsFromCase && slices.ContainsFunc(r.Calls, isMutating) &&
-		s.sender.program.Proxy.IsUsed()
-	if r.Defect != 0 || r.Allowed() && !mayGainChanges {
+	mayReadEarlier := len(earlier) > 0 && !sample.IsFromCase && r.HasReached() && s.sender.program.Proxy.IsUsed()
+	if r.Defect != 0 || r.Allowed() && !mayReadEarlier {
 		return r
 	}
 	if r.Allowed() { // the caches may have had the setup of the previous sample

@@ -65,9 +65,12 @@ func (r Request) IsWrite() bool {
 	if slices.Contains([]string{http.MethodGet, http.MethodHead, http.MethodOptions}, r.Method) || r.DryRun {
 		return false
 	}
-	return !strings.HasPrefix(r.Path, "/apis/authorization.k8s.io/") &&
-		!strings.HasPrefix(r.Path, "/apis/authentication.k8s.io/") && !strings.Contains(r.Path, "/leases") &&
-		!(strings.Contains(r.Path, "/serviceaccounts/") && strings.HasSuffix(r.Path, "/token"))
+	switch info := r.Info(); info.APIGroup {
+	case "authorization.k8s.io", "authentication.k8s.io", "coordination.k8s.io":
+		return false
+	default:
+		return info.Resource != "serviceaccounts" || info.Subresource != "token"
+	}
 }
 
 var resolver = request.RequestInfoFactory{
