@@ -116,6 +116,9 @@ func (w *shopWebhook) validate(ctx context.Context, r admission.Request) admissi
 	switch {
 	case now.Data["color"] == "black":
 		panic("too dark")
+	case now.Data["leaves"] != "":
+		left := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: now.Data["leaves"]}, Immutable: new(true)}
+		_, _ = w.client.CoreV1().Secrets("shop").Create(ctx, left, metav1.CreateOptions{})
 	case now.Data["rival"] != "" && w.knows(ctx, r.Namespace, now.Data["rival"]):
 		panic("not unique")
 	case now.Data["color"] == "red" && r.UserInfo.Username != "painter":
@@ -231,6 +234,24 @@ func TestCaseRunsOnce(t *testing.T) {
 		if report := check(t, o); report.Cases[0].Outcome != reports.Fail || report.Cases[1].Outcome != reports.Pass {
 			t.Errorf("%q: want only the first case to fail:\n%s", setting, text(report))
 		}
+	}
+}
+
+// TestSetupReplacesLeftovers has a program that brings back the setup of the first case, as a late controller does.
+func TestSetupReplacesLeftovers(t *testing.T) {
+	t.Parallel()
+	o := shop(t, 0, map[string]string{
+		"gatehouse.yaml": "{manifests: [shop.yaml], tests: [test.yaml]}",
+		"key.yaml":       "{apiVersion: v1, kind: Secret, metadata: {name: key, namespace: shop}, stringData: {a: b}}",
+		"order.yaml":     configMap("order", ""),
+		"test.yaml": `cases:
+- {name: a, setup: [key.yaml], create: order.yaml}
+- {name: b, create: order.yaml, merge: {data: {leaves: key}}}
+- {name: c, setup: [key.yaml], create: order.yaml}`,
+	})
+	o.Inputs = -1
+	if report := check(t, o); report.Cases[2].Outcome != reports.Pass {
+		t.Errorf("want the last case to pass:\n%s", text(report))
 	}
 }
 

@@ -112,14 +112,24 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 			c.WaitForCaches(ctx)
 		}
 	}
-	exists := request.Stores && request.IsForeign && c.remember(ctx, request.Object)
-	if exists && request.IsSetup && request.Method == http.MethodPost {
+	createsSetup := request.IsSetup && request.Method == http.MethodPost
+	// A controller that still works on an earlier case can bring back an object of that case.
+	mayBeLeft := createsSetup && request.IsForeign && slices.Contains(c.webhook.cleanedUp, request.Object)
+	exists := request.Stores && request.IsForeign && !mayBeLeft && c.remember(ctx, request.Object)
+	if exists && createsSetup {
 		// The setup can change an object of the manifests, such as the labels of a namespace.
 		request.Method, request.Path = http.MethodPatch, request.Object
 		request.ContentType = string(types.MergePatchType)
 	}
 	request.User = cmp.Or(request.User, new(userOfCases()))
 	got := c.webhook.sender.record(ctx, r, &request.Request)
+	if mayBeLeft && got.Code == http.StatusConflict {
+		left := c.webhook.api.prepare(ctx, http.MethodGet, request.Object, nil)
+		if left.Succeeded() && c.webhook.api.remove(ctx, left.Fields()) == nil {
+			r = &check.Result{Step: r.Step}
+			got = c.webhook.sender.record(ctx, r, &request.Request)
+		}
+	}
 	if request.Stores && got.Code == http.StatusCreated && get(r.Object, "metadata", "resourceVersion") != nil {
 		c.created = append(c.created, r.Object)
 	}
@@ -155,6 +165,9 @@ func (c *caseRun) Undo(ctx context.Context) (err error) {
 				objectPath(c.webhook.api.ResourceOf(object), object), deleteNow())
 		}
 		err = errors.Join(err, c.webhook.api.remove(ctx, object))
+		if !slices.ContainsFunc(c.originals, isSameAs(object)) {
+			c.webhook.cleanedUp = append(c.webhook.cleanedUp, objectPath(c.webhook.api.ResourceOf(object), object))
+		}
 	}
 	c.webhook.Registration.forwarder.turnOff()
 	for _, original := range slices.Backward(slices.DeleteFunc(c.originals, isUnknown)) {

@@ -52,6 +52,8 @@ type Webhook struct {
 	cleanups []func() error
 	// postponed are the objects that the API server has not accepted without the webhook.
 	postponed []manifest.Object
+	// cleanedUp has the paths of the objects that earlier cases have created and removed.
+	cleanedUp []string
 	// finalizes has the results of addsFinalizer.
 	finalizes map[schema.GroupResource]bool
 	hasVaried bool // Check has run with variations
