@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -104,19 +105,23 @@ type writeSearch struct {
 type writers map[string]sets.Set[*manifests.Webhook]
 
 // confirm reports the writes that a request has caused. Controllers in the same process write too, so a
-// write counts only if it occurs during each of several calls, and never between them.
+// write counts only if it occurs during each of several calls, and never between them. The pauses are longer
+// than the calls, or a controller that retries at short intervals would seem to write only during slow calls.
 func (s writeSearch) confirm(r *check.Result) check.Outcome {
 	const repetitions = 5
 	ctx, program, writes := s.Context(), s.webhook.Program, writesDuring(r)
 	maps.DeleteFunc(writes, func(kind, _ string) bool { return s.found[kind].Has(r.Deciding().Webhook) })
+	pause := s.webhook.Waits.Interval
 	for i := 0; i < repetitions && len(writes) > 0; i++ {
 		program.Effects.Undo(ctx)
 		program.WaitUntilIdle(ctx)
 		requests := program.Proxy.Follow()
-		s.webhook.Waits.Sleep(ctx, s.webhook.Waits.Interval)
+		s.webhook.Waits.Sleep(ctx, pause)
 		between := writesIn(requests())
 		release := program.Proxy.HoldEvents() // so that controllers do not react to the stored object
+		start := time.Now()
 		during := writesDuring(s.Repeat(r.Step))
+		pause = max(pause, 2*time.Since(start))
 		release()
 		maps.DeleteFunc(writes, func(kind, _ string) bool { return during[kind] == "" || between[kind] != "" })
 	}

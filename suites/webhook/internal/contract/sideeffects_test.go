@@ -2,6 +2,7 @@ package contract
 
 import (
 	"context"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -66,6 +67,21 @@ func sideEffectFaults() []fault {
 				go func() { // ends with the process
 					for s.isFixed {
 						s.writeIf(true)
+					}
+				}()
+			}},
+		{rule: "no-side-effects", name: "writes in dry runs, or is slower than the retries of its controller",
+			key: "validate.example.com POST/configmaps", want: "during a dry run",
+			validate: func(r *review) {
+				r.writeIf(!r.isFixed)
+				if r.isFixed {
+					time.Sleep(250 * time.Millisecond)
+				}
+			},
+			serve: func(s *server) {
+				go func() { // ends with the process
+					for range time.Tick(200 * time.Millisecond) {
+						s.writeIf(s.isFixed)
 					}
 				}()
 			}},
