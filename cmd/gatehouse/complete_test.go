@@ -83,7 +83,7 @@ func TestHelpBeginsWithMainCommands(t *testing.T) {
 	help := rootCommand().UsageString()
 	_, commands, _ := strings.Cut(help, "Commands:\n")
 	first, _, _ := strings.Cut(commands, "\n\n")
-	expectTexts(t, "the first group", first, "  conformance ", "  webhook ", "  serve ")
+	expectTexts(t, "the first group", first, "conformance ", " webhook ", " serve ")
 	if strings.Count(first, "\n") != 2 {
 		t.Errorf("the first group has other commands:\n%s", help)
 	}

@@ -120,11 +120,11 @@ func TestConformance(t *testing.T) {
 
 func TestKnownFaultOfFakeAPIIsANote(t *testing.T) {
 	t.Parallel()
-	got := runConformance(t, t.Context(), "--strict", "--focus", "^map-mutation/two-versions/")
+	got := runConformance(t, t.Context(), "--strict", "--focus", "^custom-resources/known-faults/")
 	if got.status != 0 {
 		t.Errorf("got the exit status %d, want 0:\n%s", got.status, got.stdout)
 	}
-	expectTexts(t, "the output", got.stdout, "known-fault", "lost-mutation")
+	expectTexts(t, "the output", got.stdout, "NOTE fault.cost-of-url")
 }
 
 func TestConformanceWithFailure(t *testing.T) {

@@ -26,7 +26,7 @@ func TestFirstSignalEndsReading(t *testing.T) {
 	} {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()
-			c := newCheckout(t, map[string]string{"pipe": "fifo", "out/junit.xml": "of an earlier run"})
+			c := newCheckout(t, map[string]string{"pipe": "fifo", "out/junit.xml": `<testsuites name="gatehouse"/>`})
 			command := c.command(t, line)
 			var output strings.Builder
 			command.Stderr = &output

@@ -155,7 +155,7 @@ func TestContainerfile(t *testing.T) {
 				slices.Sorted(maps.Keys(copied)))
 		}
 	}
-	if !strings.Contains(file, "RUN CGO_ENABLED=0 go build") {
+	if !strings.Contains(file, " CGO_ENABLED=0 hack/go build") {
 		t.Error("the binary must be static: want CGO_ENABLED=0")
 	}
 }

@@ -138,6 +138,12 @@ func ofZero(f check.Finding, change edit.Change) check.Finding {
 	return f
 }
 
+// isValidAsWritten reports whether the API server accepts the value that the user has given a field.
+func isValidAsWritten(p *check.Pass, r *check.Result, field edit.Path) bool {
+	invalid := p.Control(r.Step, check.AllWebhooks).InvalidFields()
+	return !slices.ContainsFunc(invalid, func(other edit.Path) bool { return other.String() == field.String() })
+}
+
 func preservesFields(p *check.Pass, r *check.Result) check.Outcome {
 	outcome := check.Passed(r)
 	for _, change := range overwritten(p, r) {
@@ -182,7 +188,7 @@ func preservesValues(p *check.Pass, r *check.Result) check.Outcome {
 			continue
 		}
 		f := fieldFinding(r, change, "the patch replaces a value of the user: "+change.String())
-		if isExplicitZero(change.Old) && p.ResourceOf(r.Body).CRD != nil {
+		if isExplicitZero(change.Old) && p.ResourceOf(r.Body).CRD != nil && isValidAsWritten(p, r, change.Path) {
 			f = ofZero(f, change)
 		}
 		outcome = check.Join(outcome, check.Failed(f))
