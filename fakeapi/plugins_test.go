@@ -217,7 +217,8 @@ func TestSlowQuotaDelaysNoOtherNamespace(t *testing.T) {
 		for _, namespace := range namespaces {
 			creating.Go(func() { s.must("POST "+namespace+"/secrets", "metadata: {name: a}") })
 		}
-		if creating.Wait(); time.Since(start) != delay {
+		creating.Wait()
+		if time.Since(start) != delay {
 			t.Errorf("the requests took %s, want %s", time.Since(start), delay)
 		}
 	})

@@ -70,7 +70,7 @@ func (b *Builtin) deleteNamespace(ctx context.Context, t task) error {
 
 // namespaceTasks returns the tasks of all terminating namespaces.
 func (b *Builtin) namespaceTasks(ctx context.Context) (tasks []task) {
-	namespaces, _ := list[corev1.Namespace](ctx, b, "") // there are none if they are not served
+	namespaces, _ := list[corev1.Namespace](ctx, b, "") // the list is empty if namespaces are not served
 	for _, namespace := range namespaces {
 		if namespace.DeletionTimestamp != nil {
 			tasks = append(tasks, task{controller: names.NamespaceController, name: namespace.Name})

@@ -130,7 +130,7 @@ func (b *batcher) input(additions ...generate.Addition) Input {
 	return in
 }
 
-// allowedPart returns additions of a batch that are allowed together. It divides what is not allowed, and leaves most
+// allowedPart returns additions of a batch that are allowed together. It divides rejected parts, and leaves most
 // of the probes for later batches.
 func (b *batcher) allowedPart(batch []generate.Addition) (allowed []generate.Addition) {
 	const minProbes = 3

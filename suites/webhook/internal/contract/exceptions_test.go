@@ -44,7 +44,8 @@ func nearlyExcusedFaults() []fault {
 			key: "mutate.example.com Widget spec.size", want: "removes spec.size",
 			replace: []string{"color: {", "username: {"}, admitted: strings.Replace(widget, "color", "username", 1),
 			mutate: func(r *review) {
-				if r.set(r.UserInfo.Username, "spec", "username"); !r.isFixed {
+				r.set(r.UserInfo.Username, "spec", "username")
+				if !r.isFixed {
 					r.object = edit.Without(r.object, "spec", "size")
 				}
 			}},
@@ -95,7 +96,8 @@ func nearlyExcusedFaults() []fault {
 			denied: strings.Replace(widget, "green", "red", 1),
 			validate: func(r *review) {
 				isRed := r.get("spec", "color") == "red" && !(r.isDeleting() && r.isFixed)
-				if r.denyIf(isRed || r.get("spec", "size") == int64(-1), "not red"); !r.response.Allowed {
+				r.denyIf(isRed || r.get("spec", "size") == int64(-1), "not red")
+				if !r.response.Allowed {
 					r.response.Result.Code = http.StatusBadRequest
 				}
 			}},

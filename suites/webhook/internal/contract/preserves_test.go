@@ -60,7 +60,8 @@ func preservesFaults() []fault {
 		{rule: "preserves", name: "removes a small number that it writes elsewhere", level: reports.LevelWarning,
 			key: "mutate.example.com Widget spec.size moved", want: "writes the same value", inputs: 1,
 			mutate: func(r *review) {
-				if r.set(int64(3), "spec", "replicas"); !r.isFixed {
+				r.set(int64(3), "spec", "replicas")
+				if !r.isFixed {
 					r.object = edit.Without(r.object, "spec", "size")
 				}
 			}},
@@ -82,7 +83,8 @@ func losesInPod(field string) fault {
 		replace: forPods, admitted: strings.Replace(pod, "image:", context+"image:", 1),
 		mutate: func(r *review) {
 			r.set(true, "spec", "shareProcessNamespace")
-			if r.set(false, "spec", "setHostnameAsFQDN"); !r.isFixed {
+			r.set(false, "spec", "setHostnameAsFQDN")
+			if !r.isFixed {
 				r.object = edit.Without(r.object, "spec", "containers", edit.Index(0), "securityContext", field)
 			}
 		}}
