@@ -119,6 +119,7 @@ func (s *Server) build(ctx context.Context, first bool) (*instance, func(context
 		Enable: s.options.Admission.EnablePlugins, Disable: s.options.Admission.DisablePlugins,
 		ConfigFile: s.options.Admission.ConfigFile, Objects: sources, Configurations: sources,
 		Client: client, Authorizer: authorizer, Metrics: counts,
+		AssumeServiceAccounts: s.options.Admission.AssumeServiceAccounts,
 	})
 	if err != nil {
 		return nil, nil, fmt.Errorf("options: %w", err)

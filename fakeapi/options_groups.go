@@ -81,6 +81,10 @@ type Admission struct {
 	// disables it for the same reason.
 	EnablePlugins []string
 
+	// AssumeServiceAccounts enables the plugin ServiceAccount, and makes it treat an account that does
+	// not exist as one without settings. Pods then get their tokens as in a cluster.
+	AssumeServiceAccounts bool
+
 	// DisablePlugins names default admission plugins that should not run, as the flag
 	// --disable-admission-plugins of kube-apiserver does.
 	DisablePlugins []string

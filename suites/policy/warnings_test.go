@@ -300,3 +300,24 @@ cases:
 		t.Errorf("got\n%s", text(report))
 	}
 }
+
+// The plugin ServiceAccount runs again after a mutation.
+func TestSidecarGetsTheToken(t *testing.T) {
+	t.Parallel()
+	report := run(t, policy.Options{Paths: []string{writeFiles(t, map[string]string{
+		"inject.yaml": mutating + forPods + `  mutations:
+  - patchType: ApplyConfiguration
+    applyConfiguration:
+      expression: "Object{spec: Object.spec{containers: [Object.spec.containers{name: 'side', image: 's'}]}}"`,
+		"check.yaml": validating + forPods +
+			`  validations: [{expression: "object.spec.containers.all(c, has(c.volumeMounts))"}]`,
+		"pod.yaml": pod("name: a", "image: a"),
+		"test.yaml": `bind: true
+cases:
+- {name: token, create: pod.yaml, expect: {object: {spec: {containers: [{volumeMounts: null}, {volumeMounts: null}]}}}}
+- {name: no-token, create: pod.yaml, merge: {spec: {automountServiceAccountToken: false}}, expect: denied}`,
+	})}})
+	if report.Verdict != reports.VerdictPassed {
+		t.Errorf("got\n%s", text(report))
+	}
+}

@@ -55,6 +55,7 @@ func openFakeAPI(ctx context.Context, options Options) (Target, error) {
 		Storage: fakeapi.Storage{Raw: true},
 		Admission: fakeapi.Admission{
 			TraceExpressions: true, ConfigFile: admissionConfig,
+			AssumeServiceAccounts:   options.AssumeServiceAccounts,
 			ReverseMutatingPolicies: options.ReverseMutatingPolicies,
 		},
 		Audit:  fakeapi.Audit{Policy: auditPolicy()},

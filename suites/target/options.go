@@ -34,8 +34,9 @@ type Options struct {
 	Needs sets.Set[format.Need]
 	// NoHistory makes FakeAPI faster: it keeps no audit events and no decisions. Cases need both.
 	NoHistory bool
-	// ReverseMutatingPolicies is that option of fakeapi.Admission. Other targets ignore it.
-	ReverseMutatingPolicies bool
+	// AssumeServiceAccounts and ReverseMutatingPolicies are those options of fakeapi.Admission. Other
+	// targets ignore them.
+	AssumeServiceAccounts, ReverseMutatingPolicies bool
 	// Isolated keeps FakeAPI and Envtest from connecting to addresses in manifests, except to those in
 	// Reachable, which have the form HOST:PORT. FakeAPI matches other admission webhooks and skips them.
 	// On Envtest, their calls fail.

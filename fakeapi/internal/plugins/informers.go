@@ -4,8 +4,10 @@ import (
 	"context"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -97,4 +99,18 @@ func (i indexer) GetByKey(key string) (any, bool, error) {
 		return nil, false, nil
 	}
 	return object, err == nil, err
+}
+
+// assumedAccounts has the stored objects, and an empty service account for each other name.
+type assumedAccounts struct{ lookup.Objects }
+
+// Object implements lookup.Objects.
+func (a assumedAccounts) Object(
+	ctx context.Context, kind schema.GroupVersionKind, namespace, name string,
+) (runtime.Object, error) {
+	object, err := a.Objects.Object(ctx, kind, namespace, name)
+	if apierrors.IsNotFound(err) && kind == corev1.SchemeGroupVersion.WithKind("ServiceAccount") {
+		return &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}, nil
+	}
+	return object, err
 }

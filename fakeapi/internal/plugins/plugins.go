@@ -36,6 +36,8 @@ import (
 type Options struct {
 	// Enable and Disable change the plugins that run by default.
 	Enable, Disable []string
+	// AssumeServiceAccounts enables ServiceAccount, and lets it find every account.
+	AssumeServiceAccounts bool
 	// ConfigFile is the path of an AdmissionConfiguration, or empty.
 	ConfigFile string
 	// Objects finds stored objects.
@@ -54,6 +56,10 @@ type Options struct {
 // configurations and policies: those that are stored and those in files.
 func New(options Options) ([]chain.Plugin, *Configurations, error) {
 	configurations := &Configurations{Configurations: options.Configurations}
+	if options.AssumeServiceAccounts {
+		options.Enable = append(slices.Clone(options.Enable), serviceaccount.PluginName)
+		options.Objects = assumedAccounts{options.Objects}
+	}
 	names, err := enabled(options.Enable, options.Disable)
 	if err != nil {
 		return nil, nil, err

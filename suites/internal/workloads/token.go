@@ -12,8 +12,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// This file does the work of the admission plugin ServiceAccount. API servers for tests run without it, because it
-// rejects a pod whose account does not exist.
+// This file does the work of the admission plugin ServiceAccount. Most API servers for tests run without it, because
+// it rejects a pod whose account does not exist.
 
 const tokenVolume = serviceaccount.ServiceAccountVolumeName + "-x7k2p"
 

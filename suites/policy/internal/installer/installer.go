@@ -111,6 +111,7 @@ func (s *Installer) Validate(ctx context.Context, m *manifest.Object) error {
 func (s *Installer) open(ctx context.Context) (err error) {
 	options := s.Options
 	options.Isolated = true
+	options.AssumeServiceAccounts = true // the runner cannot give a token to a container that a policy adds
 	if options.Needs.Has(format.NeedHooks) {
 		if s.webhooks, err = webhookserver.NewPool("127.0.0.1"); err != nil {
 			return err
