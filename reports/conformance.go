@@ -6,9 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/version"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
 // Conformance has the verdicts on the behaviors of an API server. They follow from the cases.

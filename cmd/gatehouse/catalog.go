@@ -8,7 +8,6 @@ import (
 	"text/tabwriter"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
-
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 	"github.com/gatehouse-dev/gatehouse/suites/preflight"

@@ -15,10 +15,10 @@ import (
 	"strings"
 
 	"al.essio.dev/pkg/shellescape"
-	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
 // Read returns the objects in files, directories and kustomizations; see [Sandbox.Collect] with

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
-
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 

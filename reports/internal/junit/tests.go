@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
-
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/layout"
 )

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
-
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 

@@ -56,11 +56,11 @@ func (c *checker) mountedSecrets() (names []string) {
 			continue
 		}
 		index, _ := c.set.ServerContainer(&w)
+		mounts := w.Template.Spec.Containers[index].VolumeMounts
 		for _, volume := range w.Template.Spec.Volumes {
 			isVolume := func(m corev1.VolumeMount) bool { return m.Name == volume.Name }
 			for _, source := range manifests.Projections(volume) {
-				if source.Secret != nil && slices.ContainsFunc(w.Template.Spec.Containers[index].VolumeMounts,
-					isVolume) {
+				if source.Secret != nil && slices.ContainsFunc(mounts, isVolume) {
 					names = append(names, source.Secret.Name)
 				}
 			}

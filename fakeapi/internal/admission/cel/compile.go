@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"github.com/google/cel-go/cel"
-
 	celconfig "k8s.io/apiserver/pkg/apis/cel"
 	apiservercel "k8s.io/apiserver/pkg/cel"
 	"k8s.io/apiserver/pkg/cel/environment"

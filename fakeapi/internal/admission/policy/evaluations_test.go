@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-
 	"k8s.io/apiserver/pkg/admission"
 	"sigs.k8s.io/yaml"
 

@@ -7,7 +7,6 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apiserver/pkg/admission"
-
 	defaults "k8s.io/kubernetes/pkg/apis/admissionregistration/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/google/cel-go/common/types/ref"
-
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/cel"

@@ -12,7 +12,6 @@ import (
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/client-go/applyconfigurations"
 	"k8s.io/client-go/kubernetes/scheme"
-
 	defaults "k8s.io/kubernetes/pkg/apis/admissionregistration/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"

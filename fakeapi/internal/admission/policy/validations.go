@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/google/cel-go/common/types"
-
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	celconfig "k8s.io/apiserver/pkg/apis/cel"

@@ -80,8 +80,8 @@ type batcher struct {
 	probesLeft int
 	// crashes are the inputs that got no valid answer. They count whatever the limit is.
 	crashes []Input
-	// refused are the additions that no batch can have. For the undecided ones, no probe was left.
-	refused, undecided, accepted []generate.Addition
+	// rejected are the additions that no batch can have. For the undecided ones, no probe was left.
+	rejected, undecided, accepted []generate.Addition
 }
 
 // inputs returns the allowed batches, and then single fields, because one field can hide the fault of another.
@@ -111,7 +111,7 @@ func (b *batcher) inputs(limit int) (inputs []Input) {
 			values = append(values, added)
 		}
 	}
-	alone := slices.Concat(b.refused, b.undecided, structs, values)
+	alone := slices.Concat(b.rejected, b.undecided, structs, values)
 	alone = alone[:min(len(alone), limit-len(inputs))]
 	for _, added := range alone {
 		inputs = append(inputs, b.input(added))
@@ -148,7 +148,7 @@ func (b *batcher) allowedPart(batch []generate.Addition) (allowed []generate.Add
 		case r.Broken != nil, r.FailsInConversion(): // the finding divides it
 			b.crashes = append(b.crashes, b.input(slices.Concat(allowed, part)...))
 		case len(part) == 1:
-			b.refused = append(b.refused, part...)
+			b.rejected = append(b.rejected, part...)
 		default:
 			parts = append(parts, divide(part, r)...)
 		}

@@ -21,7 +21,8 @@ func answerFaults() []fault {
 		{rule: "answers", name: "reads an optional field in an optional object",
 			key: "validate.example.com create example.com/v1 Widget small spec.lid", want: "the webhook panics",
 			validate: func(r *review) {
-				if r.denyIf(r.get("spec", "lid") != nil && r.get("spec", "lid", "weight") == nil, "panic: nil pointer [recovered]"); !r.response.Allowed && !r.isFixed {
+				r.denyIf(r.get("spec", "lid") != nil && r.get("spec", "lid", "weight") == nil, "panic: nil pointer [recovered]")
+				if !r.response.Allowed && !r.isFixed {
 					r.response.Result.Code = http.StatusInternalServerError
 				}
 			}},

@@ -370,7 +370,8 @@ func (f fault) handler(s *server) http.Handler {
 			if r.response.Patch != nil {
 				r.response.PatchType = new(admissionv1.PatchTypeJSONPatch)
 			}
-			if w.Header().Set("Content-Type", "application/json"); r.answer != nil {
+			w.Header().Set("Content-Type", "application/json")
+			if r.answer != nil {
 				r.answer(w)
 				return
 			}

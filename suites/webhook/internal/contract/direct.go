@@ -110,7 +110,7 @@ func forEachWebhook(p *pass, evaluate func(typical *check.Result) check.Outcome)
 		i := slices.IndexFunc(typical, func(r *check.Result) bool { return r.Called(h) })
 		switch {
 		case i >= 0:
-			p.webhook.Settle(p.Context(), typical[i].Step)
+			p.webhook.Prepare(p.Context(), typical[i].Step)
 			return evaluate(typical[i]).For(check.WebhookItem(h).Name)
 		case p.webhook.Reached(h):
 			return withoutTypicalCall(p).For(check.WebhookItem(h).Name)
@@ -125,12 +125,12 @@ func forServer(p *pass, evaluate func(typical *check.Result) check.Outcome) chec
 	if len(typical) == 0 {
 		return withoutTypicalCall(p)
 	}
-	p.webhook.Settle(p.Context(), typical[0].Step)
+	p.webhook.Prepare(p.Context(), typical[0].Step)
 	first := evaluate(typical[0])
 	if first.HasFailed() || len(typical) == 1 {
 		return first
 	}
-	p.webhook.Settle(p.Context(), typical[1].Step)
+	p.webhook.Prepare(p.Context(), typical[1].Step)
 	return check.Join(first, evaluate(typical[1]))
 }
 

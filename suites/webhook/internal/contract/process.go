@@ -198,7 +198,7 @@ func shutsDownGracefully(p *pass) check.Outcome {
 		return withoutTypicalCall(p)
 	}
 	ctx, c := p.Context(), typical[0].Calls[0]
-	w.Settle(ctx, typical[0].Step)
+	w.Prepare(ctx, typical[0].Step)
 	w.Registration.Client(c.Webhook).Close()
 	connection, err := (&tls.Dialer{Config: w.Registration.Client(c.Webhook).TLS}).DialContext(ctx, "tcp",
 		w.Program.Endpoint.Address)

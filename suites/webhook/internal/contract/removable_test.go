@@ -28,7 +28,8 @@ func removableFaults() []fault {
 			key:  "validate.example.com delete example.com/v1 Widget small",
 			want: "answers the deletion with an error",
 			validate: func(r *review) {
-				if r.denyIf(r.Operation == "DELETE", "it is protected"); r.Operation == "DELETE" && !r.isFixed {
+				r.denyIf(r.Operation == "DELETE", "it is protected")
+				if r.Operation == "DELETE" && !r.isFixed {
 					r.response.Result.Code = http.StatusInternalServerError
 				}
 			}},

@@ -86,7 +86,7 @@ func dryRunsWriteNothing(p *pass) check.Outcome {
 		isOfCase := s.Old == nil && p.ResourceOf(s.Body) == nil // it has no step
 		if !isOfCase && search.found[s.Write.Resource()] == nil {
 			effects.Undo(p.Context())
-			p.webhook.Settle(p.Context(), s.Step) // a controller shows its own writes now
+			p.webhook.Prepare(p.Context(), s.Step) // a controller shows its own writes now
 			outcome = check.Join(outcome, search.confirm(p.Repeat(s.Step)))
 		}
 	}

@@ -164,8 +164,8 @@ func (w *Webhook) Send(ctx context.Context, step check.Step) *check.Result {
 	return w.sender.Send(ctx, step)
 }
 
-// Settle gives the API server the state that a step needs, and waits until the caches of the webhook can have it.
-func (w *Webhook) Settle(ctx context.Context, step check.Step) { w.sender.settle(ctx, step) }
+// Prepare gives the API server the state that a step needs, and waits until the caches of the webhook can have it.
+func (w *Webhook) Prepare(ctx context.Context, step check.Step) { w.sender.prepare(ctx, step) }
 
 // Err implements check.UnderTest.
 func (w *Webhook) Err() error { return w.api.err }

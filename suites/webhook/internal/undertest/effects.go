@@ -16,7 +16,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 )
 
-// Effects knows what a program writes during reviews, and can take it back. Controllers in the same process write
+// Effects knows what a program writes during reviews, and can undo it. Controllers in the same process write
 // at any time, so it leaves out what is also written between reviews. It is safe for concurrent use.
 type Effects struct {
 	program     *Program
@@ -34,7 +34,7 @@ type Effects struct {
 	routineKinds sets.Set[writeKind]
 }
 
-// change is a write that can be taken back.
+// change is a write that can be undone.
 type change struct {
 	before     Object // nil if the object is new
 	isDeletion bool
@@ -135,7 +135,7 @@ func (e *Effects) Suspects() (suspects []Suspect) {
 	return suspects
 }
 
-// Undo takes back the writes during reviews, so that a webhook which writes only what is missing writes again.
+// Undo reverts the writes during reviews, so that a webhook which writes only what is missing writes again.
 // Some of them may be those of a controller after all, so redo brings them back.
 func (e *Effects) Undo(ctx context.Context) (redo func()) {
 	e.mu.Lock()
@@ -165,7 +165,7 @@ func (e *Effects) Undo(ctx context.Context) (redo func()) {
 }
 
 // put gives the objects at some paths other contents, or removes them for nil. It ignores errors: a write that is
-// not taken back does not recur, which is a note.
+// not undone does not recur, which is a note.
 func (e *Effects) put(ctx context.Context, objects map[string]Object) {
 	api, lastWrite := e.program.api, e.program.lastCachedWrite()
 	for _, path := range slices.Sorted(maps.Keys(objects)) {

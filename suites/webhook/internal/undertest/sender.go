@@ -101,8 +101,8 @@ func (s *sender) arrangeFor(ctx context.Context, step check.Step) bool {
 	return isArranged
 }
 
-// settle gives the API server the state that a step needs, and waits until the caches of the webhook can have it.
-func (s *sender) settle(ctx context.Context, step check.Step) {
+// prepare gives the API server the state that a step needs, and waits until the caches of the webhook can have it.
+func (s *sender) prepare(ctx context.Context, step check.Step) {
 	s.storage.arrange(ctx, step)
 	s.program.waitForCaches(ctx)
 }

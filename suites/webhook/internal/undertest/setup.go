@@ -185,9 +185,9 @@ func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier [
 		return r
 	}
 	if r.Allowed() { // the caches may have had the setup of the previous sample
-		r = s.sendSettled(ctx, r.Step)
+		r = s.sendPrepared(ctx, r.Step)
 	}
-	complete := s.sendSettled(ctx, with(sample.Setup, earlier))
+	complete := s.sendPrepared(ctx, with(sample.Setup, earlier))
 	isEnough := func(r *check.Result) bool { return r.Allowed() && sets.New(traits(r)...).HasAll(traits(complete)...) }
 	switch {
 	case r.Allowed() && (complete.Broken != nil || complete.Rejected()): // checks report that
@@ -196,7 +196,7 @@ func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier [
 		return r
 	case !complete.Allowed():
 		if !sample.IsFromCase {
-			if alone := s.sendSettled(ctx, with()); alone.Allowed() {
+			if alone := s.sendPrepared(ctx, with()); alone.Allowed() {
 				return alone
 			}
 		}
@@ -212,15 +212,15 @@ func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier [
 			earlier, smallest = fewer, smaller
 		}
 	}
-	if smallest != complete && isEnough(s.sendSettled(ctx, smallest.Step)) {
+	if smallest != complete && isEnough(s.sendPrepared(ctx, smallest.Step)) {
 		return smallest
 	}
 	return complete
 }
 
-// sendSettled makes a step when the caches of the webhook can have its setup, and have lost other objects.
-func (s *Sampler) sendSettled(ctx context.Context, step check.Step) *check.Result {
-	s.sender.settle(ctx, step)
+// sendPrepared makes a step when the caches of the webhook can have its setup, and have lost other objects.
+func (s *Sampler) sendPrepared(ctx context.Context, step check.Step) *check.Result {
+	s.sender.prepare(ctx, step)
 	return s.sender.Send(ctx, step)
 }
 

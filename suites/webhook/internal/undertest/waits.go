@@ -2,10 +2,11 @@ package undertest
 
 import (
 	"context"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"time"
 
 	"k8s.io/utils/clock"
+
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 )
 
 // Waits has the times for which a run waits for a webhook. They are guesses, so a finding that
