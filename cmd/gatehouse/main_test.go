@@ -27,7 +27,7 @@ func TestRun(t *testing.T) {
 		stdout string
 		stderr string
 	}{
-		"nothing":         {nil, 0, "Main Commands:", ""},
+		"nothing":         {[]string{}, 0, "Main Commands:", ""},
 		"help":            {[]string{"serve", "--help"}, 0, "--kubeconfig-out FILE", ""},
 		"version flag":    {[]string{"--version"}, 0, "gatehouse  ", ""},
 		"unknown command": {[]string{"serf"}, exitUsage, "", `gatehouse: unknown command "serf" for "gatehouse"`},

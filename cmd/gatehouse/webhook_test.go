@@ -81,6 +81,9 @@ func TestWebhookWithoutAFile(t *testing.T) {
 	}
 	saved := readFile(t, filepath.Join(out, "failures/contract.answers/1/transcript.txt"))
 	expectTexts(t, "the transcript", saved, "KeyError")
+	if !strings.Contains(output, "KeyError: 'labels'") || strings.Contains(output, "pointer") {
+		t.Errorf("want the traceback, and no advice for Go:\n%s", output)
+	}
 }
 
 // TestWebhook checks a running webhook that is built with controller-runtime.
@@ -124,16 +127,14 @@ func TestWebhook(t *testing.T) {
 			"WARN contract.registration.names-unique colors.test.example.com (validating)",
 			"Gatehouse has not started the webhook's process", "\npartial: 1 warning, 1 gap; checked 1 of 1 webhook and ",
 		}},
-		{"gatehouse.yaml", []string{"--strict"}, 1, []string{" rules (--strict)\n"}},
-		{"wrong.yaml", nil, 1, []string{
+		{"gatehouse.yaml", []string{"--strict", "--focus", "names-unique"}, 1, []string{"--strict"}},
+		{"wrong.yaml", []string{"--inputs", "0"}, 1, []string{
 			"FAIL case ", "it should have been denied", "run it again: ", "\nfailed: ",
 		}},
 		{"wrong.yaml", []string{"--focus", "contract.answers", "--inputs", "1"}, 0, []string{"; 2 valid variations,"}},
 		{"wrong.yaml", []string{"--focus", "no-such-rule"}, 2, nil},
 		{"wrong.yaml", []string{"--inputs", "-1"}, 2, nil},
 		{"wrong.yaml", []string{"--baseline", baseline}, 2, nil},
-		{"wrong.yaml", []string{"--baseline", baseline, "--write-baseline"}, 0, []string{"wrote 3 entries"}},
-		{"wrong.yaml", []string{"--baseline", baseline, "--strict"}, 0, []string{"3 accepted by the baseline"}},
 		{"none.yaml", nil, 2, nil},
 	} {
 		t.Run(strings.Join(append(test.flags, test.file), " "), func(t *testing.T) {

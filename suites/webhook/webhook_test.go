@@ -494,14 +494,3 @@ func TestInterruptedCheckPassesNothing(t *testing.T) {
 		t.Errorf("got the error %v and\n%s", err, text(report))
 	}
 }
-
-func TestWebhookInPython(t *testing.T) {
-	t.Parallel()
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Skip("the example needs python3")
-	}
-	got := text(check(t, webhook.Options{ConfigFile: "example/gatehouse.yaml", Focus: "contract.answers", Inputs: 40}))
-	if !strings.Contains(got, "KeyError: 'labels'") || strings.Contains(got, "pointer") {
-		t.Errorf("want the traceback, and no advice for Go:\n%s", got)
-	}
-}
