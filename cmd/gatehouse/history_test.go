@@ -74,6 +74,9 @@ func TestHistory(t *testing.T) {
 			dir := t.TempDir()
 			check(t, os.CopyFS(dir, os.DirFS(tt.example)))
 			line, file := strings.ReplaceAll(tt.line, "DIR", dir), filepath.Join(dir, tt.file)
+			if tt.line == webhook { // the example has a bug on purpose
+				writeFile(t, dir, tt.file, strings.Replace(readFile(t, file), `["labels"]`, `.get("labels", {})`, 1))
+			}
 			before, failed := junitTests(t, line)
 			if len(failed) > 0 {
 				t.Errorf("these tests of the correct example fail: %q", failed)

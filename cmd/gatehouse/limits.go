@@ -20,12 +20,15 @@ import (
 // started. Without the key, as in tests, the command line is not that of the process, and runs without limits.
 type workerKey struct{}
 
-// confinement runs a command that is safe for the files of strangers: with a Sandbox, and within limits.
+// confinement runs a command with a Sandbox, and within limits.
 type confinement struct {
 	command *cobra.Command
 	cpuTime time.Duration
 	memory  resource.QuantityValue
-	// reporter and unit make the reports of a run that is stopped.
+	// startsProgram means that the command runs a program of the user. That does not count, and a run that
+	// exceeds a limit gets time to stop it and to report what it has found.
+	startsProgram bool
+	// reporter and unit make the reports of a run that is killed. reporter is nil if the command writes none.
 	reporter *reporter
 	unit     reports.ItemKind
 }
@@ -36,6 +39,11 @@ func (c *confinement) addFlags(command *cobra.Command) {
 	set.DurationVar(&c.cpuTime, "max-cpu-time", 15*time.Minute,
 		"on Linux, stop a run that needs more CPU time than this `DURATION`")
 	set.Var(&c.memory, "max-memory", "on Linux, stop a run that needs more memory than this `QUANTITY`")
+	if c.startsProgram {
+		for _, name := range []string{"max-cpu-time", "max-memory"} {
+			set.Lookup(name).Usage += "; the programs that it starts do not count"
+		}
+	}
 }
 
 // run calls work, if possible in a worker. paths are the files and directories on the command line.
@@ -65,7 +73,11 @@ func (c *confinement) run(ctx context.Context, paths []string, work func(*source
 func (c *confinement) supervise(ctx context.Context) error {
 	setGrace(ctx, 2*graceWhileRunning) // the worker has its own
 	start := time.Now()
-	status, err := limit.Run(ctx, limit.Limits{CPUTime: c.cpuTime, Memory: c.memory.Value()})
+	options := limit.Options{Limits: limit.Limits{CPUTime: c.cpuTime, Memory: c.memory.Value()}, Explain: c.explain}
+	if c.startsProgram {
+		options.OnlyWorker, options.Grace = true, 2*graceWhileRunning
+	}
+	status, err := limit.Run(ctx, options)
 	if err == nil {
 		executionOf(ctx).hasReport.Store(true) // the worker has written or removed them
 		return exitWith(status)
@@ -77,9 +89,17 @@ func (c *confinement) supervise(ctx context.Context) error {
 	if isTerminal(c.command.ErrOrStderr()) {
 		c.command.PrintErrln() // ends the line with the progress
 	}
-	args := c.command.Flags().Args()
-	subject := strings.Join(args, ", ")
-	err = fmt.Errorf("%s: %w", strings.ReplaceAll(cmp.Or(stopped.Work, subject), "\n", " "), c.explain(stopped))
+	if stopped.Stacks != "" {
+		err = internalError(stopped.Error(), stopped.Stacks)
+	}
+	subject := strings.Join(c.command.Flags().Args(), ", ")
+	if c.startsProgram { // its arguments are no paths
+		subject = "webhooks"
+	}
+	err = fmt.Errorf("%s: %w", strings.ReplaceAll(cmp.Or(stopped.Work, subject), "\n", " "), err)
+	if c.reporter == nil {
+		return err
+	}
 	report := reports.New(reports.Result{
 		Name: strings.TrimPrefix(c.command.CommandPath(), "gatehouse "), Subject: subject, Unit: c.unit,
 		Start: start, End: time.Now(), Error: err.Error(),
@@ -89,15 +109,10 @@ func (c *confinement) supervise(ctx context.Context) error {
 	})
 }
 
-// explain adds to the cause of a stop what the user can do.
-func (c *confinement) explain(stopped *limit.StopError) error {
-	switch {
-	case errors.Is(stopped, limit.ErrCPUTime):
-		return fmt.Errorf("%w (--max-cpu-time %v)", stopped, c.cpuTime)
-	case errors.Is(stopped, limit.ErrMemory):
-		return fmt.Errorf("%w (--max-memory %v)", stopped, &c.memory)
-	case stopped.Stacks != "":
-		return internalError(stopped.Error(), stopped.Stacks)
+// explain adds the flag to the error for a limit.
+func (c *confinement) explain(exceeded error) error {
+	if errors.Is(exceeded, limit.ErrCPUTime) {
+		return fmt.Errorf("%w (--max-cpu-time %v)", exceeded, c.cpuTime)
 	}
-	return stopped
+	return fmt.Errorf("%w (--max-memory %v)", exceeded, &c.memory)
 }

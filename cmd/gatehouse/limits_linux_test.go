@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -91,4 +92,23 @@ func TestSmallFilesEnd(t *testing.T) {
 	c.expect(t, "preflight --explain doubling.yaml"+limit, exitNotConformant)
 	c.expect(t, "preflight --out out broken.yaml"+limit, exitNotConformant, "20000 failures")
 	c.expect(t, "preflight d"+limit, exitEnvironment, "deeper than the limit of 64 levels")
+}
+
+// TestLimitsOfWebhookRuns has a webhook whose program needs more memory than the limit.
+func TestLimitsOfWebhookRuns(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skip("the example needs python3")
+	}
+	c := newCheckout(t, map[string]string{"large.py": "ballast = b'a' * 900_000_000\nimport webhook"})
+	check(t, os.CopyFS(c.dir, os.DirFS("../../suites/webhook/example")))
+	const flags = " --manifests manifests.yaml --samples large.yaml "
+	c.expect(t, "webhook --max-memory 800Mi --inputs 0"+flags+"-- python3 large.py", 0)
+
+	const exceeded = "the run has exceeded its limit of CPU time (--max-cpu-time 200ms)"
+	c.expect(t, "webhook init --max-cpu-time 200ms"+flags+"-- python3 webhook.py", exitEnvironment, exceeded)
+	c.expect(t, "webhook --max-cpu-time 200ms --out out"+flags+"-- python3 webhook.py", exitEnvironment, exceeded)
+	expectTexts(t, "junit.xml", readFile(t, filepath.Join(c.dir, "out/junit.xml")), exceeded, "</testsuites>")
+	c.expect(t, "webhook --max-memory 20Mi --out out"+flags+"-- python3 webhook.py", exitEnvironment, "--max-memory 20Mi")
+	expectTexts(t, "junit.xml", readFile(t, filepath.Join(c.dir, "out/junit.xml")), "limit of memory", "</testsuites>")
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
@@ -20,6 +21,7 @@ type webhookFlags struct {
 
 func webhookCommand() *cobra.Command {
 	var flags webhookFlags
+	confined := confinement{startsProgram: true, reporter: &flags.reporter, unit: reports.KindWebhook}
 	command := &cobra.Command{
 		Use:   "webhook [-- PROGRAM [ARGUMENT...]]",
 		Short: "Check an admission webhook",
@@ -58,7 +60,10 @@ gatehouse behaviors contract. lists the rules.
 			if len(args) > 0 && !cmd.Flags().Changed("config") {
 				flags.ConfigFile = ""
 			}
-			return runWebhook(cmd, flags)
+			return confined.run(cmd.Context(), nil, func(sandbox *source.Sandbox) error {
+				flags.Sandbox = sandbox
+				return runWebhook(cmd, flags)
+			})
 		},
 	}
 	addWebhookFlags(command, &flags.Options)
@@ -68,6 +73,7 @@ gatehouse behaviors contract. lists the rules.
 		"how long the webhook may take to serve a renewed certificate")
 	flags.addFlags(command, "the cases and the rules whose ids match this regular `EXPRESSION`")
 	setCompletion(command, "focus", cobra.FixedCompletions(idsOf(webhook.Rules()), cobra.ShellCompDirectiveNoFileComp))
+	confined.addFlags(command)
 	command.AddCommand(webhookInitCommand())
 	return command
 }
@@ -103,16 +109,12 @@ func addWebhookFlags(command *cobra.Command, flags *webhook.Options) {
 }
 
 // runWebhook checks the webhook and writes the reports. Its error has the exit status.
-func runWebhook(cmd *cobra.Command, flags webhookFlags) (err error) {
+func runWebhook(cmd *cobra.Command, flags webhookFlags) error {
 	if flags.Inputs < 0 {
 		return usageError("--inputs: got %d, want 0 or more", flags.Inputs)
 	}
 	defer collectLessOften()()
 	flags.Inputs = cmp.Or(flags.Inputs, -1)
-	if flags.Sandbox, err = newSandbox(cmd.Context()); err != nil {
-		return err
-	}
-	defer flags.Sandbox.Close()
 	flags.Stdin, flags.Focus = cmd.InOrStdin(), flags.shared.Focus
 	flags.Reporting = flags.reporting(cmd, nil, "explain")
 	if len(flags.Program) > 0 {

@@ -8,11 +8,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
 func webhookInitCommand() *cobra.Command {
 	var o webhook.Options
+	confined := confinement{startsProgram: true}
 	command := &cobra.Command{
 		Use:   "init [-- PROGRAM [ARGUMENT...]]",
 		Short: "Write gatehouse.yaml and a first table",
@@ -24,37 +26,40 @@ The command also writes the paths and the program to gatehouse.yaml. It replaces
 		Example: `  gatehouse webhook init --manifests config/default --samples config/samples -- bin/manager
   gatehouse webhook`,
 		Args: onlyProgram,
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			ctx := cmd.Context()
-			if o.Inputs < 1 {
-				return usageError("--inputs: got %d, want a positive number", o.Inputs)
-			}
-			err = cmp.Or(checkPath(ctx, "--config", o.ConfigFile), checkPath(ctx, "--tests", o.Tests[0]))
-			if err != nil {
-				return err
-			}
-			if o.Sandbox, err = newSandbox(ctx); err != nil {
-				return err
-			}
-			defer o.Sandbox.Close()
-			defer collectLessOften()()
-			setGrace(ctx, graceWhileRunning)
-			o.Program, o.Stdin, o.Progress = args, cmd.InOrStdin(), progressOf(cmd)
-			lines, err := webhook.Init(ctx, o)
-			for _, line := range lines {
-				fmt.Fprintln(cmd.OutOrStdout(), output.Escape(line))
-			}
-			if err == nil {
-				fmt.Fprintln(cmd.OutOrStdout(), "next: read the cases, add your own, and run", lineAfterInit(cmd))
-			}
-			return err
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return confined.run(cmd.Context(), nil, func(sandbox *source.Sandbox) error {
+				o.Program, o.Sandbox = args, sandbox
+				return runWebhookInit(cmd, o)
+			})
 		},
 	}
+	confined.addFlags(command)
 	addWebhookFlags(command, &o)
 	o.Tests = []string{"test/admission"}
 	command.Flags().Lookup("config").Usage = "the configuration `FILE` to write; if it exists, it is read"
 	command.Flags().Lookup("tests").Usage = "the `DIR` for the table; default: test/admission"
 	return command
+}
+
+func runWebhookInit(cmd *cobra.Command, o webhook.Options) error {
+	ctx := cmd.Context()
+	if o.Inputs < 1 {
+		return usageError("--inputs: got %d, want a positive number", o.Inputs)
+	}
+	if err := cmp.Or(checkPath(ctx, "--config", o.ConfigFile), checkPath(ctx, "--tests", o.Tests[0])); err != nil {
+		return err
+	}
+	defer collectLessOften()()
+	setGrace(ctx, graceWhileRunning)
+	o.Stdin, o.Progress = cmd.InOrStdin(), progressOf(cmd)
+	lines, err := webhook.Init(ctx, o)
+	for _, line := range lines {
+		fmt.Fprintln(cmd.OutOrStdout(), output.Escape(line))
+	}
+	if err == nil {
+		fmt.Fprintln(cmd.OutOrStdout(), "next: read the cases, add your own, and run", lineAfterInit(cmd))
+	}
+	return err
 }
 
 // lineAfterInit returns the command line of a run, with the flags that gatehouse.yaml cannot have.

@@ -11,6 +11,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
 )
 
 // This file puts the author's cases into the result.
@@ -23,7 +24,7 @@ func (j *job) runCase(ctx context.Context, c *format.LoadedCase) reports.Case {
 	}
 	result = j.webhook.RunCase(ctx, c)
 	if last, n := result.Last(), len(result.Transcript); n > 0 && last.Broken != nil && last.Output != "" {
-		output := shorten(strings.TrimRight(withOwnFrames(last.Output), "\n"))
+		output := shorten(strings.TrimRight(traces.WithOwnFrames(last.Output), "\n"))
 		result.Transcript[n-1].Decision += strings.ReplaceAll("\n"+output, "\n", "\n  ")
 	}
 	j.results[c.ID] = result

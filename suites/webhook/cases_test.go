@@ -432,7 +432,7 @@ func TestSelectedTests(t *testing.T) {
 		"test.yaml": "{cases: [{create: red.yaml, expect: denied}, {create: blue.yaml, expect: denied}]}",
 	})
 	t.Chdir(filepath.Dir(o.ConfigFile))
-	o.ConfigFile, o.Focus = "gatehouse.yaml", "test/|contract.(answers|registration.names-unique)"
+	o.ConfigFile, o.Focus = "gatehouse.yaml", "test/|contract.(answers$|registration.names-unique)"
 	switch os.Getenv("RUN_WITH") {
 	case "Specs":
 		webhook.Specs(o)

@@ -29,7 +29,7 @@ func Rules() []reports.Rule {
 	for _, c := range checks() {
 		rules = append(rules, c.Documented())
 	}
-	return append(rules, omittedRule(), placeholderRule(), raceRule(), check.InputsRule())
+	return append(rules, omittedRule(), placeholderRule(), raceRule(), check.InputsRule(), check.CallsRule())
 }
 
 func omittedRule() reports.Rule {
@@ -51,7 +51,7 @@ func placeholderRule() reports.Rule {
 func raceRule() reports.Rule {
 	return reports.Rule{
 		ID: "webhook.unconfirmed", Level: reports.LevelNote, Source: "suites/webhook/README.md",
-		Statement: "A finding occurs again, although the webhook's process changes objects at the same time.",
+		Statement: "A finding occurs again, although the webhook's process changes its object at the same time.",
 		Change:    "Nothing, if a controller in the process has caused it.",
 	}
 }
@@ -144,12 +144,17 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 			summary = summaries[i]
 		}
 		j.addFindings(result, summary)
-		j.noteRaces(result, &summary)
+		noteRaces(result, summary)
 		if i < 0 || err != nil {
 			summary.Lack = reports.Gap{Key: "run", Reason: endedEarly, Remedy: "Correct that first."}
 		}
 		summary.List(&list, result)
 		result.Tests = append(result.Tests, j.testsOf(summary)...)
+	}
+	if len(summaries) > len(j.run.Checks) {
+		calls := summaries[len(j.run.Checks)]
+		j.addFindings(result, calls)
+		result.Tests = append(result.Tests, j.testsOf(calls)...)
 	}
 	result.AddChecklist(&list)
 	driver.AddInvalid(result, j.webhook.Rejected...)
@@ -187,9 +192,7 @@ func (j *job) execute(ctx context.Context, result *reports.Result) (summaries []
 		j.run.Progress(fmt.Sprintf("%d of %d cases", i, len(j.cases)))
 		j.runCase(ctx, c)
 	}
-	if len(j.run.Checks) > 0 {
-		summaries, result.Statistics, err = j.webhook.Check(ctx, j.run)
-	}
+	summaries, result.Statistics, err = j.webhook.Check(ctx, j.run)
 	if failed := j.webhook.Program.StartError; err == nil && failed != nil && !hasFinding(summaries, "contract.process.starts") {
 		err = failed
 	}

@@ -6,20 +6,23 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
-	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
 )
 
 // This file turns the summaries of the checks into findings and items.
@@ -27,8 +30,14 @@ import (
 // addFindings adds the confirmed findings of a check, and a warning for each webhook with a crash that did
 // not occur again.
 func (j *job) addFindings(result *reports.Result, o check.Summary) {
+	shown := sets.New[string]()
 	for _, f := range o.Findings {
+		// A batch can have a finding for each of thousands of fields. The first one shows the large object.
 		finding := j.newFinding(f)
+		if !f.Input.IsBatch || !shown.Has(finding.Cause) {
+			finding.Evidence = j.evidenceOf(f)
+		}
+		shown.Insert(finding.Cause)
 		finding.Focus = f.Check.ID
 		if f.Origin != f.Check { // only the other check makes the request
 			finding.Focus = "^(" + regexp.QuoteMeta(f.Check.ID) + "|" + regexp.QuoteMeta(f.Origin.ID) + ")$"
@@ -48,37 +57,30 @@ func (j *job) addFindings(result *reports.Result, o check.Summary) {
 		}
 		crashed.Insert(f.Result.Broken.Webhook)
 		finding := j.newFinding(f)
-		finding.Level, finding.Cause = reports.LevelWarning, ""
+		finding.Level, finding.Cause, finding.Evidence = reports.LevelWarning, "", j.evidenceOf(f)
 		finding.Key = f.Result.Broken.Webhook.Name + " unconfirmed" // the next time, it is another request
 		finding.Message += " (this did not occur again for the same request)"
 		result.Add(f.Check.Documented(), finding)
 	}
 }
 
-// noteRaces turns the findings that did not occur again into notes, if a controller may have caused them.
-// Otherwise, they are a gap.
-func (j *job) noteRaces(result *reports.Result, o *check.Summary) {
-	if len(o.Unconfirmed) == 0 || j.webhook.Program.Proxy == nil ||
-		!slices.ContainsFunc(j.webhook.Program.Proxy.Requests(), apiproxy.Request.IsWrite) {
-		return
-	}
-	for _, f := range slices.DeleteFunc(o.Unconfirmed, check.Finding.IsCrash) {
+// noteRaces adds a note for each finding that did not occur again after a controller had changed its object.
+func noteRaces(result *reports.Result, o check.Summary) {
+	for _, f := range o.Races {
 		result.Add(raceRule(), reports.Finding{
 			Key: f.Check.ID + " " + f.Key, Item: check.RuleItem(f.Check.ID),
-			Message: "it did not occur again: " + f.Message,
+			Message: "it did not occur again after the process had changed the object: " + f.Message,
 		})
 	}
-	o.Unconfirmed = nil
 }
 
 func (j *job) newFinding(f check.Finding) reports.Finding {
 	finding := reports.Finding{
 		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position, Message: f.Message, Change: f.Change,
-		Level: f.Level, Effect: f.Effect, Evidence: j.evidenceOf(f), Cause: f.Mistake(), Field: f.Field,
-		Version: f.Version,
+		Level: f.Level, Effect: f.Effect, Cause: f.Mistake(), Field: f.Field, Version: f.Version,
 	}
 	if f.IsCrash() || f.Operation == nil && f.Result != nil && f.Result.FailsInConversion() {
-		finding.Cause += " " + placeOfCrash(f.Result.Output)
+		finding.Cause += " " + traces.PlaceOfCrash(f.Result.Output)
 	}
 	if o := f.Operation; o != nil && f.Level != reports.LevelNote {
 		finding.Change = cmp.Or(adviceFor(*o), f.Change)
@@ -163,11 +165,26 @@ func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 		add("patch", strings.Join(operations, "\n"))
 		step.Calls = []reports.Call{{Hook: c.Webhook.Name, Review: shorten(call.Review), Answer: shorten(call.Answer)}}
 	}
-	add("output of the webhook", withOwnFrames(r.Output))
+	if f.ShowsCase {
+		add("if the denial is deliberate, add this case", j.caseFor(r.Step))
+	}
+	add("output of the webhook", traces.WithOwnFrames(r.Output))
 	if step.Request != "" {
 		evidence = append(evidence, reports.Evidence{Step: &step})
 	}
 	return evidence
+}
+
+// caseFor returns a case that expects the denial of a step.
+func (j *job) caseFor(step check.Step) string {
+	name := format.Object(step.Old).Unstructured().GetNamespace()
+	namespace := edit.Without(j.webhook.Sampler.Namespace(name), "metadata", "labels", corev1.LabelMetadataName)
+	context := casetext.Context{Namespace: namespace, Resource: j.webhook.ResourceOf(step.Old).Resource}
+	for _, object := range step.Setup {
+		context.Setup = append(context.Setup, j.webhook.Redactor.Object(object, nil))
+	}
+	step.Old, step.User = j.webhook.Redactor.Object(workloads.WithoutToken(step.Old), nil), nil
+	return context.Case(step.ID+"-is-denied", step, "denied")
 }
 
 // readable returns the response in an AdmissionReview and the operations of its patch, or else the whole answer.

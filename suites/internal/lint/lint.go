@@ -63,8 +63,8 @@ type checker struct {
 	dead sets.Set[ruleEntry]
 }
 
-// report adds a finding about a field of the current webhook.
-func (c *checker) report(rule, field, format string, args ...any) {
+// report adds a finding about a field of the current webhook, and returns it.
+func (c *checker) report(rule, field, format string, args ...any) *Finding {
 	path := c.webhook.Field()
 	if field != "" {
 		path += "." + field
@@ -73,4 +73,5 @@ func (c *checker) report(rule, field, format string, args ...any) {
 		Rule: prefix + rule, Webhook: c.webhook, Position: c.webhook.Position, Path: path,
 		Message: fmt.Sprintf(format, args...),
 	})
+	return &c.findings[len(c.findings)-1]
 }

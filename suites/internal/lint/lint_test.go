@@ -161,7 +161,7 @@ spec: {podSelector: {matchLabels: {app: webhook}}, ingress: [{ports: [{port: ALL
 	const knob = "apiVersion: knobs.example.com/v1\nkind: Knob\nmetadata: {name: default, namespace: ns, annotations: {NOTE: a}}"
 	for _, test := range []struct{ name, port, object, want string }{
 		{"a Service that also selects another program", "9443", strings.Replace(other, "IMAGE", "other", 1),
-			"some requests fail: the Service ns/webhook also selects the pods of Deployment other"},
+			"some requests may fail: the Service ns/webhook also selects the pods of Deployment other"},
 		{"a Service that also selects another program, which lacks the named port", "https",
 			strings.Replace(other, "IMAGE", "other", 1), ""},
 		{"a Service that also selects the same program", "9443", strings.Replace(other, "IMAGE", "webhook", 1), ""},
@@ -426,6 +426,25 @@ func TestEachRule(t *testing.T) {
 		mistake := mistakes[strings.TrimPrefix(c.ID, "contract.registration.")]
 		if got := broken(strings.Replace(correct, mistake[0], mistake[1], 1)); !slices.Equal(got, []string{c.ID}) {
 			t.Errorf("the mistake for %s breaks %v", c.ID, got)
+		}
+	}
+}
+
+// TestUnlistedPort tests that only a named port must be in the list of a container.
+func TestUnlistedPort(t *testing.T) {
+	const workload = `
+---
+{apiVersion: v1, kind: Service, metadata: {name: webhook, namespace: ns}, spec: {selector: {app: a}, ports: [{port: 443, targetPort: PORT}]}}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: webhook, namespace: ns}
+spec: {template: {metadata: {labels: {app: a}}, spec: {containers: [{name: c, ports: [{name: webhook-server, containerPort: 443}]}]}}}
+`
+	for port, want := range map[string]reports.Level{"9443": reports.LevelNote, "https": ""} {
+		text := strings.NewReplacer("RULE", anyRule, "FIELDS", "", "PORT", port).Replace(base + workload)
+		if got := lint.Check(parse(t, text), time.Now()); len(got) != 1 || got[0].Level != want {
+			t.Errorf("%s: got %v, want one finding with the level %q", port, got, want)
 		}
 	}
 }

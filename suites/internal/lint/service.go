@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 )
 
@@ -115,14 +116,19 @@ func (c *checker) pods(service *corev1.Service, port intstr.IntOrString) {
 		case numberOf(port, workload) != 0:
 			c.networkPolicies(workload, numberOf(port, workload))
 		case own != 0 && port.Type == intstr.Int: // containers need not list the port
-		case server < 0 && (port.Type == intstr.String || isElsewhere):
+		case server < 0 && port.Type == intstr.String:
 			c.report("service-reachable", "clientConfig.service",
 				"the Service %s/%s sends requests to the port %s, which no container of %s %s has", ref.Namespace,
 				ref.Name, port.String(), workload.Kind, workload.Name)
+		case server < 0 && isElsewhere:
+			c.report("service-reachable", "clientConfig.service",
+				"the Service %s/%s sends requests to the port %s, but %s %s lists another port for the webhook; that "+
+					"works if the program listens on the first one",
+				ref.Namespace, ref.Name, port.String(), workload.Kind, workload.Name).Level = reports.LevelNote
 		case server >= 0 && port.Type == intstr.Int && imagesOf(workload) != imagesOf(selected[server]):
 			c.report("service-reachable", "clientConfig.service",
-				"some requests fail: the Service %s/%s also selects the pods of %s %s, which have no port %s",
-				ref.Namespace, ref.Name, workload.Kind, workload.Name, port.String())
+				"some requests may fail: the Service %s/%s also selects the pods of %s %s, which list no port %s",
+				ref.Namespace, ref.Name, workload.Kind, workload.Name, port.String()).Level = reports.LevelWarning
 		}
 	}
 }

@@ -22,6 +22,18 @@ type Limits struct {
 	Memory int64
 }
 
+// Options say how a worker is limited.
+type Options struct {
+	Limits
+	// OnlyWorker means that the descendants of the worker do not count.
+	OnlyWorker bool
+	// Grace, if not 0, is the time that a worker gets to end by itself after it has exceeded a limit. Its context
+	// is done then. It is killed earlier if its memory grows by another quarter.
+	Grace time.Duration
+	// Explain returns the error that users see for ErrCPUTime or ErrMemory.
+	Explain func(error) error
+}
+
 // The causes of a StopError that are limits.
 var (
 	ErrCPUTime = errors.New("the run has exceeded its limit of CPU time")
@@ -30,7 +42,7 @@ var (
 
 // StopError means that a worker has not ended by itself.
 type StopError struct {
-	// Cause is ErrCPUTime, ErrMemory, or describes a crash.
+	// Cause is a result of Options.Explain, or describes a crash.
 	Cause error
 	// Work is the last argument of Worker.SetWork.
 	Work string

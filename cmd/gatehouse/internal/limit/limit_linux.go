@@ -25,7 +25,7 @@ const variable = "GATEHOUSE_WORKER"
 // Run runs the command line of this process again, with its standard streams and its other inherited files, and
 // returns the exit status. It returns a *StopError if the worker exceeds a limit or crashes. When ctx is done,
 // the context of the worker is done too.
-func Run(ctx context.Context, limits Limits) (status int, err error) {
+func Run(ctx context.Context, o Options) (status int, err error) {
 	descriptor, err := unix.MemfdCreate("work", unix.MFD_CLOEXEC)
 	if err != nil {
 		return 0, fmt.Errorf("create a file for the worker: %w", err)
@@ -44,13 +44,13 @@ func Run(ctx context.Context, limits Limits) (status int, err error) {
 		return 0, fmt.Errorf("measure the run: %w", err)
 	}
 	var runtimeOutput strings.Builder
-	worker, err := start(limits, &runtimeOutput, os.Stderr, interruptions, work)
+	worker, err := start(o.Limits, &runtimeOutput, os.Stderr, interruptions, work)
 	if err != nil {
 		return 0, fmt.Errorf("start the worker: %w", err)
 	}
 	stop := context.AfterFunc(ctx, func() { fmt.Fprintln(interrupt, context.Cause(ctx)) })
 	defer stop()
-	exceeded := family.supervise(worker, limits)
+	exceeded := family.supervise(worker, o, func(cause error) { fmt.Fprintln(interrupt, cause) })
 
 	stopped := &StopError{Work: readWork(work)}
 	ending, output := worker.ProcessState.Sys().(syscall.WaitStatus), runtimeOutput.String()
@@ -60,7 +60,7 @@ func Run(ctx context.Context, limits Limits) (status int, err error) {
 	case ending.Signaled():
 		stopped.Cause = cmp.Or(exceeded, context.Cause(ctx), fmt.Errorf("the run was ended (%v)", worker.ProcessState))
 	case outOfMemory.MatchString(output):
-		stopped.Cause = ErrMemory
+		stopped.Cause = o.Explain(ErrMemory)
 	case strings.Contains(output, "\ngoroutine "):
 		stopped.Cause, stopped.Stacks = errors.New("the run has crashed"), output
 	default:

@@ -8,7 +8,7 @@ import (
 )
 
 // Run returns errors.ErrUnsupported.
-func Run(context.Context, Limits) (status int, err error) { return 0, errors.ErrUnsupported }
+func Run(context.Context, Options) (status int, err error) { return 0, errors.ErrUnsupported }
 
 // Join returns a nil Worker.
 func Join(ctx context.Context) (context.Context, *Worker) { return ctx, nil }

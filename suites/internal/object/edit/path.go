@@ -160,3 +160,29 @@ func ParseField(object any, field string) (path Path) {
 	}
 	return path
 }
+
+// Leaves returns the paths of the values that contain no others, if a value is at p. That may be p itself.
+func (p Path) Leaves(value any) (paths []Path) {
+	for _, below := range Leaves(value) {
+		paths = append(paths, p.Child(below...))
+	}
+	if paths == nil {
+		return []Path{p}
+	}
+	return paths
+}
+
+// InAllItems returns the paths that differ from p only in their indexes, for all items that a value has.
+func (p Path) InAllItems(value any) (paths []Path) {
+	list := p.OutsideLists()
+	if len(list) == len(p) {
+		return []Path{p}
+	}
+	items, _ := list.Get(value).([]any)
+	for i, item := range items {
+		for _, inner := range p[len(list)+1:].InAllItems(item) {
+			paths = append(paths, list.Child(Index(i)).Child(inner...))
+		}
+	}
+	return paths
+}

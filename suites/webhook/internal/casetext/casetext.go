@@ -30,6 +30,8 @@ type Context struct {
 	FileOf func(object) string
 	// Base is an object that the created one resembles, or nil.
 	Base object
+	// Resource is the resource of a request whose body has another kind, such as pods for an Eviction.
+	Resource string
 }
 
 // Fields returns the fields namespace and setup, as far as they are needed.
@@ -107,6 +109,10 @@ func (c Context) request(step check.Step) (fields []Field) {
 		fields = []Field{{"delete", c.identity(step.Old)}}
 	case step.Verb == check.Patch && !step.IsDeleting:
 		fields = []Field{{"patch", c.identity(step.Old)}, {"merge", step.Body}}
+	case step.Verb == check.Post && step.Body != nil:
+		fields = []Field{{"create", step.Body}, {"resource", c.Resource}}
+	case step.Verb == check.Put:
+		fields = []Field{{"update", step.Body}}
 	default:
 		return nil
 	}

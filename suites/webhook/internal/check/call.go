@@ -31,6 +31,14 @@ type Call struct {
 	Response admissionv1.AdmissionResponse
 	// Redactor knows the values of Secrets.
 	Redactor secrets.Redactor
+	// Crash describes the panic or the exception that a framework has turned into a denial, or is "".
+	Crash string
+	// HasTrace means that the program prints the trace of an exception or a panic for this review.
+	HasTrace bool
+	// Dropped are the fields that the patch sets, although the kind does not have them.
+	Dropped []edit.Path
+
+	changes []edit.Change // nil until they are needed
 }
 
 // Evidence returns the review and the answer.
@@ -68,25 +76,40 @@ func (c *Call) Problem() string {
 
 // Denies reports whether the answer is a deliberate denial.
 func (c *Call) Denies() bool {
-	return !c.Webhook.IsConversion && c.Problem() == "" && c.Panic() == "" && !c.Response.Allowed
+	return !c.Webhook.IsConversion && c.Problem() == "" && c.Crash == "" && !c.Response.Allowed
 }
 
-// Panic returns the text of a panic from which a framework has recovered, or "".
-func (c *Call) Panic() string {
-	status := c.Status()
-	text, found := strings.CutPrefix(status.Message, "panic: ")
-	if found && status.Code >= http.StatusInternalServerError {
-		return text
-	}
-	return ""
+// HasServerError reports whether the answer is a denial with a code of 500 or more.
+func (c *Call) HasServerError() bool {
+	return c.Denies() && c.Status().Code >= http.StatusInternalServerError
 }
 
-// Changes returns what the patch changes in the object of the review. It is empty if the patch does not apply.
+// IsBadRequest reports whether the answer is a denial with the code 400, which libraries use if they cannot
+// decode an object. API servers also give this code to a denial that has none.
+func (c *Call) IsBadRequest() bool { return c.Denies() && c.Status().Code == http.StatusBadRequest }
+
+// Changes returns what the patch changes in the object of the review, except in the fields that the API server
+// drops. It is empty if the patch does not apply. The caller must not change the list.
 func (c *Call) Changes() []edit.Change {
 	if !c.Webhook.Mutating || c.Response.Patch == nil {
 		return nil
 	}
-	return c.changesBetween(c.Request.Object.Raw, c.applyPatch())
+	if c.changes == nil {
+		c.changes = append([]edit.Change{}, c.changesBetween(c.object(), c.Patched())...)
+	}
+	if len(c.Dropped) == 0 {
+		return c.changes
+	}
+	isKept := func(field edit.Path) bool { return !slices.ContainsFunc(c.Dropped, field.HasPrefix) }
+	return slices.DeleteFunc(slices.Clone(c.changes), func(change edit.Change) bool {
+		return !slices.ContainsFunc(change.Path.Leaves(change.New), isKept)
+	})
+}
+
+// object returns the object of the review.
+func (c *Call) object() (object Object) {
+	_ = utiljson.Unmarshal(c.Request.Object.Raw, &object) // a deletion has no object
+	return object
 }
 
 // Patched returns the object of the review after the patch. It is not redacted.
@@ -105,12 +128,9 @@ func (c *Call) applyPatch() []byte {
 	return c.Request.Object.Raw
 }
 
-// changesBetween compares two encoded objects. It ignores the empty objects that a webhook adds when it
+// changesBetween compares two objects. It ignores the empty objects that a webhook adds when it
 // encodes its own types.
-func (c *Call) changesBetween(before, after []byte) []edit.Change {
-	var from, to Object
-	_ = utiljson.Unmarshal(before, &from) // the API server has encoded it
-	_ = utiljson.Unmarshal(after, &to)    // anything else has no fields
+func (c *Call) changesBetween(from, to Object) []edit.Change {
 	return slices.DeleteFunc(c.Redactor.Diff(nil, from, to), func(change edit.Change) bool {
 		return !hasValues(change.Old) && !hasValues(change.New)
 	})

@@ -17,6 +17,7 @@ import (
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -41,6 +42,9 @@ type UnderTest interface {
 	Surroundings() Surroundings
 	// Send makes a step. After an error of the environment, it does nothing.
 	Send(context.Context, Step) *Result
+	// TakeRecord returns the results of all requests since its last call for which MayBeWrong is true. It
+	// leaves out those for which a case has failed.
+	TakeRecord() []*Result
 	// Count records that a check has evaluated the result of a step for an input.
 	Count(*Result, Input)
 	// Lacks returns why a check cannot run. The gap has no reason if it can.
@@ -57,6 +61,11 @@ type Surroundings struct {
 	Controller *User
 	// AddsFinalizer reports whether that process puts a finalizer on an object that a step stores.
 	AddsFinalizer func(context.Context, Step) bool
+	// Managers returns the field managers with which that process has written.
+	Managers func() sets.Set[string]
+	// IsExpectedDenial reports whether a case expects that a request like a step is denied: a deletion of the
+	// same kind, or a request for the same subresource.
+	IsExpectedDenial func(Step) bool
 }
 
 // Check is one rule for webhooks, with its documentation and its code.
@@ -79,6 +88,9 @@ type Check struct {
 	// checks, and of those that Requests makes.
 	Observe  func(*Pass, *Result) Outcome
 	Requests func(*Pass)
+
+	// isReplay means that the check repeats a request which no check has observed.
+	isReplay bool
 }
 
 // Func is the code of a check.
@@ -195,6 +207,8 @@ type Finding struct {
 	IsCertain bool
 	// NeedsWholeRun means that any other check or case may have made the request.
 	NeedsWholeRun bool
+	// ShowsCase means that a case can expect the denial in Result, so that it is no finding.
+	ShowsCase bool
 
 	// Check, Origin and Input are set by Run. Origin is the check that made the request.
 	Check, Origin *Check
@@ -203,20 +217,23 @@ type Finding struct {
 	Key string
 }
 
-// Mistake returns what is the same for the findings that people should see as one. A wrong operation or a
-// crash can break several rules.
+// Mistake returns what is the same for the findings that people should see as one. A wrong operation, a
+// crash or a denial can break several rules.
 func (f Finding) Mistake() string {
 	if f.Operation != nil && cmp.Or(f.Level, f.Check.Level) != reports.LevelNote {
 		return f.Operation.cause()
 	}
-	if f.IsCrash() && cmp.Or(f.Level, f.Check.Level) == reports.LevelFailure {
+	if f.IsCrash() && f.Result.Defect != Untrusted && cmp.Or(f.Level, f.Check.Level) == reports.LevelFailure {
 		return fmt.Sprint(f.Result.Broken.Webhook, " crash ", f.Result.Defect, f.Result.Broken.Code)
+	}
+	if f.ShowsCase {
+		return fmt.Sprint(f.Webhook, " denies ", f.Result.ID)
 	}
 	return fmt.Sprint(f.Check.ID, " ", f.Level, " ", f.Fault)
 }
 
 // IsCrash reports whether the finding is about a request without a valid answer.
-func (f Finding) IsCrash() bool { return f.Result != nil && f.Result.Broken != nil }
+func (f Finding) IsCrash() bool { return f.Result != nil && f.Result.HasCrashed() }
 
 // Pass is one run of a check.
 type Pass struct {
@@ -257,6 +274,7 @@ func (p *Pass) Diff(from, to Object) []edit.Change {
 // report completes a finding, and adds it to the attempt.
 func (p *Pass) report(f Finding) {
 	f.Check, f.Origin, f.Input = p.check, p.origin, p.Input
+	f.NeedsWholeRun = f.NeedsWholeRun || p.origin.isReplay
 	f.Message = strings.TrimSuffix(f.Message, ": ") // the message of a webhook can be empty
 	if r := f.Result; r != nil {
 		f.Cause, f.Fault = cmp.Or(f.Cause, r.ID), cmp.Or(f.Fault, r.ID)

@@ -10,7 +10,9 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	admissionv1 "k8s.io/api/admission/v1"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
@@ -28,14 +30,18 @@ type fake struct {
 	err      error
 	requests int
 	schema   edit.Schema
+	old      func() string // returns the old object of a review
 }
 
 func (f *fake) ResourceOf(check.Object) *check.Resource { return &check.Resource{} }
 func (f *fake) SchemaOf(check.Object) *edit.Schema      { return &f.schema }
 func (f *fake) Count(*check.Result, check.Input)        {}
 func (f *fake) Lacks(check.Need) reports.Gap            { return f.lacks }
-func (f *fake) Surroundings() check.Surroundings        { return check.Surroundings{} }
-func (f *fake) Err() error                              { return f.err }
+func (f *fake) Surroundings() check.Surroundings {
+	return check.Surroundings{Managers: func() sets.Set[string] { return sets.New("controller") }}
+}
+func (f *fake) TakeRecord() []*check.Result { return nil }
+func (f *fake) Err() error                  { return f.err }
 
 func (f *fake) Matches(*check.Resource, string, ...admissionregistrationv1.OperationType) bool {
 	return true
@@ -44,7 +50,10 @@ func (f *fake) Matches(*check.Resource, string, ...admissionregistrationv1.Opera
 func (f *fake) Send(_ context.Context, step check.Step) *check.Result {
 	f.requests++
 	r := &check.Result{Step: step, Code: http.StatusCreated, Gap: f.gap}
-	r.Calls = []*check.Call{{Webhook: webhook}}
+	r.Calls = []*check.Call{{Webhook: webhook, Request: &admissionv1.AdmissionRequest{}}}
+	if f.old != nil {
+		r.Calls[0].Request.OldObject.Raw = []byte(f.old())
+	}
 	if f.denies != nil && f.denies(step.Body) {
 		r.Code, r.Denial = http.StatusForbidden, r.Calls[0]
 	}
@@ -254,5 +263,40 @@ func TestSamplesShareAbsentFields(t *testing.T) {
 	o := check.Options{Checks: []*check.Check{c}, Samples: []*check.Sample{sample(), sample()}, Inputs: 30}
 	if _, _, err := check.Run(t.Context(), wide(), o); err != nil || len(withField) != 1 {
 		t.Errorf("got the error %v, and the field in %d samples, want 1", err, len(withField))
+	}
+}
+
+// TestOnlyAControllerExplainsARace has a finding that does not occur again, and reviews that differ.
+func TestOnlyAControllerExplainsARace(t *testing.T) {
+	const object = `{"metadata": {"managedFields": [{"manager": %q, "fieldsV1": {"f:status": {"f:phase": {}}}}]}, ` +
+		`"spec": {"size": %d}, "status": {"phase": %d}}`
+	for name, test := range map[string]struct {
+		old       func(request int) string
+		wantRaces int
+	}{
+		"in its field":         {func(n int) string { return fmt.Sprintf(object, "controller", 0, n) }, 1},
+		"in another field":     {func(n int) string { return fmt.Sprintf(object, "controller", n, 0) }, 0},
+		"in a field of a user": {func(n int) string { return fmt.Sprintf(object, "kubectl", 0, n) }, 0},
+		"not at all":           {func(int) string { return fmt.Sprintf(object, "controller", 0, 0) }, 0},
+	} {
+		tested := &fake{}
+		tested.denies = func(check.Object) bool { return tested.requests == 1 }
+		tested.old = func() string { return test.old(tested.requests) }
+		got := run(t, tested, check.Options{Checks: []*check.Check{allows()}})
+		if isGap := got.Gap().Reason != ""; len(got.Races) != test.wantRaces || isGap != (test.wantRaces == 0) {
+			t.Errorf("%s: got %d races and the gap %q", name, len(got.Races), got.Gap().Reason)
+		}
+	}
+}
+
+func TestNoteDoesNotHideAnUnconfirmedFinding(t *testing.T) {
+	tested := &fake{}
+	tested.denies = func(check.Object) bool { return tested.requests == 1 }
+	c := allows()
+	c.Run = func(p *check.Pass) check.Outcome {
+		return check.Join(allows().Run(p), check.Failed(check.Finding{Cause: "always", Level: reports.LevelNote}))
+	}
+	if got := run(t, tested, check.Options{Checks: []*check.Check{c}}); got.Gap().Reason == "" {
+		t.Errorf("got %+v, want a gap", got)
 	}
 }

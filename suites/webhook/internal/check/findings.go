@@ -27,12 +27,13 @@ func withoutNested(findings []Finding) []Finding {
 		}
 		return rank(a, isRemoval) - rank(b, isRemoval)
 	}) {
+		a := pathOf(f)
 		hasSameCause := func(g Finding) bool {
-			a, b := pathOf(f), pathOf(g)
-			isSame := g.Webhook == f.Webhook && g.Mistake() == f.Mistake() && g.Cause == f.Cause
-			return isSame && len(a) > 0 && len(b) > 0 && (a.HasPrefix(b) || b.HasPrefix(a))
+			b := pathOf(g)
+			isNested := len(b) > 0 && (a.HasPrefix(b) || b.HasPrefix(a))
+			return isNested && g.Webhook == f.Webhook && g.Cause == f.Cause && g.Mistake() == f.Mistake()
 		}
-		if !slices.ContainsFunc(groups, hasSameCause) {
+		if len(a) == 0 || !slices.ContainsFunc(groups, hasSameCause) {
 			groups = append(groups, f)
 		}
 	}
@@ -98,7 +99,7 @@ func (r *run) narrow(f Finding) Finding {
 		for end := len(f.Input.Edits); end > 0 && len(f.Input.Edits) > min(size, end); end -= size {
 			in := f.Input
 			in.Edits = slices.Delete(slices.Clone(in.Edits), max(end-size, 0), end)
-			found := r.rerun(f, in, rerunOptions{isShort: true})
+			found := r.rerun(f, in, rerunOptions{isShort: true}).findings
 			if i := slices.IndexFunc(found, isSame); i >= 0 {
 				f = found[i]
 			}
@@ -110,7 +111,7 @@ func (r *run) narrow(f Finding) Finding {
 
 // canShrink reports whether a finding has an input, a reader, and requests that are fast enough.
 func (r *run) canShrink(f Finding) bool {
-	if f.Origin.Scope != Inputs || f.Result == nil {
+	if f.Origin.Scope != Inputs || f.Result == nil || f.ShowsCase { // that needs a request for each variation
 		return false
 	}
 	if r.IsKnown != nil && r.IsKnown(f) {
@@ -141,7 +142,7 @@ func (s *shrinker) dropFields() {
 	edit.Shrink(s.smallest.Sample.Object, func(smaller Object, removed edit.Path) bool {
 		in := s.smallest
 		in.Sample = new(*in.Sample)
-		in.Sample.Object = smaller
+		in.Sample.Object, in.Sample.isShrunk = smaller, true
 		return !in.Edits.Touch(removed...) && s.try(in)
 	})
 }
@@ -166,7 +167,7 @@ func (s *shrinker) try(in Input) bool {
 // find returns the finding as it occurs for an input, or nil.
 func (s *shrinker) find(in Input, o rerunOptions) *Finding {
 	f := s.finding
-	for _, other := range s.rerun(f, in, o) {
+	for _, other := range s.rerun(f, in, o).findings {
 		if other.Check == f.Check && other.Cause == f.Cause && other.isLike(f) {
 			return &other
 		}

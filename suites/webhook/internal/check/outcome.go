@@ -78,7 +78,7 @@ func Join(outcomes ...Outcome) (joined Outcome) {
 // Each joins the outcomes for some values.
 func Each[T any](values []T, evaluate func(T) Outcome) (joined Outcome) {
 	for _, value := range values {
-		joined = Join(joined, evaluate(value))
+		joined.parts = append(joined.parts, evaluate(value).parts...)
 	}
 	return joined
 }
@@ -137,7 +137,7 @@ type ruleFor struct {
 // Unanswered means that a rule is not checked, if a request was not made or has no valid answer.
 func Unanswered(r *Result) Outcome {
 	switch {
-	case r.Broken != nil:
+	case r.HasCrashed():
 		return NotChecked(noAnswer()).For(WebhookItem(r.Broken.Webhook).Name)
 	case r.Gap.Reason != "":
 		return NotChecked(r.Gap)

@@ -39,6 +39,8 @@ type attempt struct {
 	states map[ruleFor]part
 	// results are those of this attempt by their steps, and ofSample those of the unedited sample.
 	results, ofSample map[string]*Result
+	// latest has the last observed result for each id of a step.
+	latest map[string]*Result
 	// broken has the ids of the steps that crashed the webhook, and brokenForSample those that did
 	// so for the unedited sample.
 	broken, brokenForSample sets.Set[string]
@@ -63,11 +65,12 @@ type run struct {
 	tested     UnderTest
 	summaries  map[*Check]*Summary
 	seen       sets.Set[string] // the ids and the keys of confirmed findings
+	account    account
 	statistics []string
 }
 
-// Run runs checks. It returns their summaries in the same order, and statistics on what was tried. If the
-// environment fails or ctx is done, it also returns an error, and only the findings are valid.
+// Run runs checks. It returns their summaries in the same order, followed by one for CallsRule, and statistics on
+// what was tried. If the environment fails or ctx is done, it also returns an error, and only the findings are valid.
 func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string, error) {
 	r := &run{Options: o, ctx: ctx, tested: tested, summaries: map[*Check]*Summary{}, seen: sets.New[string]()}
 	for _, c := range o.Checks {
@@ -84,17 +87,22 @@ func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string,
 	runOnce(true)
 	r.runInputs()
 	runOnce(false)
-	var summaries []Summary
 	for _, c := range o.Checks {
 		summary := r.summaries[c]
 		summary.Findings = withoutNested(summary.Findings)
 		r.shrinkFirst(summary.Findings)
+	}
+	calls := r.closeAccount()
+	var summaries []Summary
+	for _, c := range o.Checks {
+		summary := r.summaries[c]
+		summary.Unconfirmed = slices.DeleteFunc(summary.Unconfirmed, r.isSeen)
 		if lack := tested.Lacks(c.Needs); lack.Reason != "" && (c.Scope != Once || !summary.IsChecked()) {
 			summary.Lack = lack
 		}
 		summaries = append(summaries, *summary)
 	}
-	return summaries, r.statistics, r.err()
+	return append(summaries, calls), r.statistics, r.err()
 }
 
 func (r *run) err() error { return cmp.Or(context.Cause(r.ctx), r.tested.Err()) }
@@ -112,7 +120,7 @@ func (r *run) progress(text string) {
 
 func (r *run) newAttempt() *attempt {
 	return &attempt{
-		states: map[ruleFor]part{}, results: map[string]*Result{},
+		states: map[ruleFor]part{}, results: map[string]*Result{}, latest: map[string]*Result{},
 		broken: sets.New[string](), hanging: sets.New[Verb](),
 		observers: slices.DeleteFunc(slices.Clone(r.Checks), func(c *Check) bool { return c.Observe == nil }),
 	}
@@ -154,6 +162,7 @@ func (r *run) runInputs() {
 			limit = (limit + 1) / 2
 		}
 		inputs = append(inputs, r.newPass(nil, Input{Sample: s}, ofSample[s]).variations(limit, added)...)
+		r.readRecord()
 	}
 	tried := coverage{fields: map[*Resource]sets.Set[string]{}}
 	for i, in := range inputs {
@@ -204,6 +213,12 @@ func (r *run) evaluate(c *Check, in Input, a *attempt) {
 	for rule, part := range a.states {
 		r.summaries[rule.check].add(part)
 	}
+	r.keepFindings(in, a)
+	r.readRecord()
+}
+
+// keepFindings narrows the findings of an attempt to their edits, and confirms them.
+func (r *run) keepFindings(in Input, a *attempt) {
 	for i, f := range a.findings {
 		if in.IsBatch && f.Check.IsKeyedByInput && !r.isSeen(f) {
 			a.findings[i] = r.narrow(f)
@@ -221,6 +236,7 @@ func (r *run) isSeen(f Finding) bool {
 // confirm runs the checks of new findings again.
 func (r *run) confirm(findings []Finding) {
 	var repeated []Finding // the findings of further runs of the check
+	var last *attempt      // of these runs
 	for _, f := range findings {
 		if r.isSeen(f) {
 			continue
@@ -231,7 +247,8 @@ func (r *run) confirm(findings []Finding) {
 		}
 		for i := 0; i < maxConfirmations && !slices.ContainsFunc(repeated, isSame) && r.err() == nil; i++ {
 			how := rerunOptions{awaitsInformers: true, isShort: i == 0}
-			repeated = append(repeated, r.rerun(f, f.Input, how)...)
+			last = r.rerun(f, f.Input, how)
+			repeated = append(repeated, last.findings...)
 		}
 		if r.err() != nil {
 			return
@@ -240,12 +257,15 @@ func (r *run) confirm(findings []Finding) {
 			repeated = append(repeated, f)
 		}
 		summary, i := r.summaries[f.Check], slices.IndexFunc(repeated, isSame)
-		if i < 0 {
+		switch {
+		case i >= 0:
+			summary.Findings = append(summary.Findings, repeated[i])
+			r.seen.Insert(f.Check.ID + " " + f.Key)
+		case f.Result != nil && r.isRace(f, last.latest[f.Result.ID]):
+			summary.Races = append(summary.Races, f)
+		default:
 			summary.Unconfirmed = append(summary.Unconfirmed, f)
-			continue
 		}
-		summary.Findings = append(summary.Findings, repeated[i])
-		r.seen.Insert(f.Check.ID + " " + f.Key)
 	}
 }
 
@@ -259,14 +279,14 @@ type rerunOptions struct {
 }
 
 // rerun runs the check that has led to a finding again, with an input.
-func (r *run) rerun(f Finding, in Input, o rerunOptions) []Finding {
+func (r *run) rerun(f Finding, in Input, o rerunOptions) *attempt {
 	a := r.newAttempt()
 	a.awaitsInformers = o.awaitsInformers
 	if o.isShort && f.Check.Observe != nil && f.Result != nil && in.Sample != nil {
 		a.onlyStep = f.Result.ID
 	}
 	r.newPass(f.Origin, in, a).run()
-	return a.findings
+	return a
 }
 
 // coverage counts what the variations have tried.
@@ -279,7 +299,7 @@ func (c *coverage) add(p *Pass) {
 	switch created := p.Created(); {
 	case created.Code == 0 || len(p.broken) > 0:
 		c.crashed++
-	case !created.Rejected():
+	case !created.Rejected() && !created.IsExcused():
 		c.valid++
 		r := p.ResourceOf(created.Body)
 		c.fields[r] = c.fields[r].Union(sets.New(generate.Fields(p.SchemaOf(created.Body), created.Body)...))

@@ -27,6 +27,9 @@ type Sample struct {
 	Setup []Object
 	// Workload is the sample whose controller creates a WorkloadPod.
 	Workload *Sample
+
+	// isShrunk means that the object lacks fields that its source has.
+	isShrunk bool
 }
 
 // Source says where a sample comes from.
@@ -64,6 +67,11 @@ func (s *Sample) Complete(step Step) Step {
 // IsVaried reports whether the sample is meant to be allowed, and gets variations.
 func (s *Sample) IsVaried() bool {
 	return slices.Contains([]Source{Admitted, WorkloadPod, Builtin, FromSchema}, s.Source)
+}
+
+// mayBeInvalid reports whether nobody has said that API servers accept the sample.
+func (s *Sample) mayBeInvalid() bool {
+	return s.isShrunk || slices.Contains([]Source{Denied, FromSchema, Similar}, s.Source)
 }
 
 // Item returns the item for a sample.

@@ -1,8 +1,6 @@
 package check
 
 import (
-	"cmp"
-	"encoding/json"
 	"slices"
 	"strings"
 
@@ -39,6 +37,8 @@ type Step struct {
 	User *User
 	// Version is the one in which Get reads Old.
 	Version string
+	// IsDirect means that Get sends Old to the conversion webhook, because no API server stores it.
+	IsDirect bool
 	// Mode says whether the request is a dry run.
 	Mode Mode
 	// Before and After are the changes of other mutating webhooks, which API servers call before and
@@ -108,6 +108,8 @@ func Update(id, title string, old, updated Object) Step {
 // neither allowed nor denied. Its texts have no values of Secrets, but its objects do.
 type Result struct {
 	Step
+	// Input is what the step is made of. It has no sample if that is not known.
+	Input Input
 	// Request is the request line.
 	Request string
 	// Code is the status code of the API server. Object is its response, or Message its error.
@@ -128,6 +130,10 @@ type Result struct {
 	Broken  *Call
 	Problem string
 	Defect  Defect
+	// Assessment is empty until it is known; see [Pass.Assess].
+	Assessment Assessment
+
+	operations []Operation // nil until they are needed
 	// Output is what the webhook's process wrote during the request.
 	Output string
 	// APIRequests are the requests that the webhook's process made during the request.
@@ -196,6 +202,17 @@ func (r *Result) Patcher() *Call {
 	return nil
 }
 
+// Changer returns the first webhook that has changed a field, or else the last one that has patched the object.
+func (r *Result) Changer(field edit.Path) *manifests.Webhook {
+	overlaps := func(c edit.Change) bool { return field.HasPrefix(c.Path) || c.Path.HasPrefix(field) }
+	for _, c := range r.Calls {
+		if slices.ContainsFunc(c.Changes(), overlaps) {
+			return c.Webhook
+		}
+	}
+	return r.Patcher().Webhook
+}
+
 // IsChanged reports whether a webhook has changed the object.
 func (r *Result) IsChanged() bool { return r.Patcher() != nil }
 
@@ -210,6 +227,14 @@ func (r *Result) Deciding() *Call {
 	return nil
 }
 
+// IsConvertedForPatch reports whether a mutating webhook has changed the object in another version than that of the
+// request. Then the object also has the changes of two conversions.
+func (r *Result) IsConvertedForPatch() bool {
+	return slices.ContainsFunc(r.Calls, func(c *Call) bool {
+		return c.Response.Patch != nil && c.Request.RequestKind != nil && *c.Request.RequestKind != c.Request.Kind
+	})
+}
+
 // HasReached reports whether a webhook has got the request.
 func (r *Result) HasReached() bool { return len(r.Calls) > 0 }
 
@@ -222,121 +247,21 @@ func (r *Result) reached() (names []string) {
 }
 
 // Called reports whether the request has reached a webhook.
-func (r *Result) Called(h *manifests.Webhook) bool {
-	return slices.ContainsFunc(r.Calls, func(c *Call) bool { return c.Webhook == h })
-}
+func (r *Result) Called(h *manifests.Webhook) bool { return r.callOf(h) != nil }
 
-// Do makes a step, or returns its result if this input has needed it before.
-func (p *Pass) Do(step Step) *Result { return p.use(p.remember(step, p.sendObserved)) }
-
-// Repeat makes a step, also if it was made before.
-func (p *Pass) Repeat(step Step) *Result { return p.use(p.sendObserved(step)) }
-
-// use records that the outcome of the check depends on a result.
-func (p *Pass) use(r *Result) *Result {
-	p.used = append(p.used, r)
-	return r
-}
-
-// send makes a step as the user of the sample.
-func (p *Pass) send(step Step) *Result {
-	if p.Sample != nil {
-		step = p.Sample.Complete(step)
+// callOf returns the first call of a webhook, or nil.
+func (r *Result) callOf(h *manifests.Webhook) *Call {
+	if i := slices.IndexFunc(r.Calls, func(c *Call) bool { return c.Webhook == h }); i >= 0 {
+		return r.Calls[i]
 	}
-	step.AwaitsInformers = p.awaitsInformers
-	return p.Send(p.ctx, step)
-}
-
-// sendObserved makes a step, and shows its result to the checks that observe all requests.
-func (p *Pass) sendObserved(step Step) *Result {
-	if p.omits(step) {
-		return &Result{Step: step, Gap: noAnswer()}
-	}
-	r := p.send(step)
-	if p.isBrokenByInvalidObject(r) {
-		r.Broken, r.Defect, r.Calls = nil, 0, nil
-	}
-	if !r.HasReached() {
-		return r
-	}
-	p.Count(r, p.Input)
-	if r.Broken != nil {
-		p.broken.Insert(step.ID)
-	}
-	if r.Defect == Hangs { // so that a run does not wait for each step
-		p.hanging.Insert(step.Verb)
-	}
-	for _, c := range p.observers {
-		observer := *p
-		observer.check, observer.used = c, []*Result{r}
-		observer.conclude(c.Observe(&observer, r))
-	}
-	return r
-}
-
-// isBrokenByInvalidObject reports whether a mutating webhook has failed for a request that fails anyway.
-// API servers call it before they validate the object. If the process ends, other requests fail too.
-func (p *Pass) isBrokenByInvalidObject(r *Result) bool {
-	return r.Broken != nil && r.Broken.Webhook.Mutating && r.Verb != Post && r.Defect != EndsProcess &&
-		!p.Control(r.Step, AllWebhooks).Allowed()
-}
-
-// remember returns the earlier result of a step, or makes it.
-func (a *attempt) remember(step Step, send func(Step) *Result) *Result {
-	key, _ := json.Marshal(step) // no error for plain data
-	r := cmp.Or(a.ofSample[string(key)], a.results[string(key)])
-	if r == nil {
-		r = send(step)
-		a.results[string(key)] = r
-	}
-	return r
-}
-
-// DoUnobserved makes a step whose result no other check sees.
-func (p *Pass) DoUnobserved(step Step) *Result { return p.Send(p.ctx, step) }
-
-// Convert stores an object and reads it in another version of its kind. The Object of the result has no
-// metadata that the API server sets. Its Code is 0 if the API server rejects the object itself.
-func (p *Pass) Convert(object Object, version string) *Result {
-	step := Step{ID: "get-" + version, Title: "GET in version " + version, Verb: Get, Old: object, Version: version}
-	return p.use(p.remember(step, func(step Step) *Result {
-		r := p.send(step)
-		p.Count(r, p.Input)
-		return r
-	}))
-}
-
-// Control makes a step without some webhooks, to find out whether they are the reason for its result.
-func (p *Pass) Control(step Step, without Webhooks) *Result {
-	step.Without, step.Mode = without, DryRun
-	return p.remember(step, p.send)
-}
-
-// Created returns the result of creating the input.
-func (p *Pass) Created() *Result { return p.Do(Creation(p.Input.Object())) }
-
-// Base returns the result of creating the sample of the input.
-func (p *Pass) Base() *Result { return p.Do(Creation(p.Sample.Object)) }
-
-// Editing returns the update that makes the edits of the input in its stored sample.
-func (p *Pass) Editing() Step {
-	old := p.Base().Stored()
-	if old == nil || p.Edits.Touch("metadata", "name") || p.Edits.Touch("metadata", "namespace") {
-		return Step{Verb: Patch}
-	}
-	step := Update("update", "UPDATE", old, p.Edits.Apply(old))
-	if p.Edits.Touch("status") && p.ResourceOf(old).Has("status") {
-		step = step.Named("update-status", "UPDATE of the status")
-		step.Subresource, step.User = "status", p.Surroundings().Controller
-	}
-	return step
+	return nil
 }
 
 // Stored returns the object that a CREATE stores. If a webhook denies it, Stored returns the
-// object as it is if it is older than the webhook. It returns nil for other results.
+// object as it is if it is older than that webhook. It returns nil for other results.
 func (r *Result) Stored() Object {
 	object := r.Body
-	if r.Allowed() {
+	if r.Allowed() || r.Denied() && !r.Denial.Webhook.Mutating && r.Mutated != nil {
 		object = r.Mutated
 	} else if !r.Denied() {
 		return nil

@@ -14,8 +14,9 @@ import (
 // Summary has the outcomes of a check for all inputs.
 type Summary struct {
 	Check *Check
-	// Findings are confirmed, and Unconfirmed did not occur again.
-	Findings, Unconfirmed []Finding
+	// Findings are confirmed, and Unconfirmed did not occur again. Races did not either, but a controller in the
+	// webhook's process has changed their objects.
+	Findings, Unconfirmed, Races []Finding
 	// Lack says why the check could not run to its end. It has no reason if it could.
 	Lack reports.Gap
 
@@ -92,7 +93,7 @@ func (s Summary) Gap() reports.Gap {
 		return gap
 	}
 	isDoubtful := func(f Finding) bool { return !f.IsCrash() } // a crash is a warning even then
-	if i := slices.IndexFunc(s.Unconfirmed, isDoubtful); i >= 0 && len(s.Findings) == 0 {
+	if i := slices.IndexFunc(s.Unconfirmed, isDoubtful); i >= 0 {
 		return reports.Gap{
 			Reason: "a finding did not occur again: " + s.Unconfirmed[i].Message,
 			Remedy: "Run the check again. If the gap stays, find out why equal requests get different answers.",

@@ -157,18 +157,15 @@ func (b *batcher) allowedPart(batch []generate.Addition) (allowed []generate.Add
 	return allowed
 }
 
-// probe writes the sample with some additions. No check sees the result.
+// probe writes the sample with some additions. If a webhook fails for an invalid object, it returns the control,
+// which says what is invalid.
 func (b *batcher) probe(additions ...generate.Addition) *Result {
 	b.probesLeft--
 	p := *b.Pass
 	p.Input = b.input(additions...)
-	step := Creation(p.Object())
-	if p.Edits.Touch("status") {
-		step = p.Editing()
-	}
-	r := p.send(step)
-	if p.isBrokenByInvalidObject(r) {
-		return p.Control(step, AllWebhooks)
+	r := p.send(p.write())
+	if r.Broken != nil && p.Assess(r) == InvalidInput {
+		return p.rejectedControl(r)
 	}
 	return r
 }

@@ -79,6 +79,10 @@ func answerFaults() []fault {
 					os.Exit(1)
 				}
 			}},
+		{rule: "answers", name: "takes an int-or-string for an integer",
+			key: "validate.example.com create example.com/v1 Widget small spec.size", want: "ends without an answer",
+			replace:  []string{"size: {type: integer}", "size: {x-kubernetes-int-or-string: true}"},
+			validate: func(r *review) { r.crashIf(r.get("spec", "size") == "25%") }},
 	}
 }
 

@@ -48,6 +48,20 @@ func bypassFaults() []fault {
 			key: "validate.example.com Widget create", want: "not called for CREATE",
 			replace: []string{"CREATE, UPDATE", "UPDATE"}, fix: []string{"[UPDATE", "[CREATE, UPDATE"},
 			validate: func(r *review) { r.denyIf(r.get("spec", "size") == int64(-1), "the size is negative") }},
+		{rule: "no-bypass", name: "checks only the first container",
+			key:  "validate.example.com create-with-second-container v1 Pod web spec.containers",
+			want: "in a second container", admitted: pod, denied: latest,
+			replace: allOfPods, validate: func(r *review) { r.denyLatest("containers", edit.Index(1)) }},
+		{rule: "no-bypass", name: "checks only the last container",
+			key:  "validate.example.com create-with-first-container v1 Pod web spec.containers",
+			want: "the first of two containers", admitted: pod, denied: latest, replace: allOfPods,
+			validate: func(r *review) {
+				if r.get("spec", "containers", edit.Index(1)) == nil {
+					r.denyLatest("none")
+				} else {
+					r.denyLatest("containers", edit.Index(0))
+				}
+			}},
 	}
 }
 
@@ -62,11 +76,11 @@ func TestInjectorNeedsNoUpdates(t *testing.T) {
 	}
 }
 
-// denyLatest denies the tag latest. It ignores a list of containers, unless the webhook is fixed.
-func (r *review) denyLatest(ignored string) {
+// denyLatest denies the tag latest. It ignores a field of the spec, unless the webhook is fixed.
+func (r *review) denyLatest(ignored ...string) {
 	spec := r.get("spec").(object)
 	if !r.isFixed {
-		spec = edit.Without(spec, ignored)
+		spec = edit.Without(spec, ignored...)
 	}
 	r.denyIf(strings.Contains(fmt.Sprint(spec), ":latest"), "name a version")
 }

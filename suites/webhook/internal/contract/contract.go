@@ -19,7 +19,7 @@ import (
 func Checks(w *undertest.Webhook) []*check.Check {
 	return slices.Concat(
 		properties.All(),
-		check.Only(check.Conversion, listCheck(w)),
+		check.Only(check.Conversion, listCheck(w)), check.Only(check.Process, storageCheck(w)),
 		[]*check.Check{cacheCheck(w)}, sideEffectChecks(w), directChecks(w),
 		check.Only(check.Process, processChecks(w)...),
 		manifestChecks(w))

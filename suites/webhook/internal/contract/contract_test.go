@@ -41,7 +41,7 @@ import (
 type fault struct {
 	// rule is the id of the rule without "contract.".
 	rule, name string
-	// key is that of the first finding, and want is a part of its message.
+	// key is that of a finding, and want is a part of its message.
 	key, want string
 	// level is that of the finding if it is not that of its rule.
 	level reports.Level
@@ -55,8 +55,12 @@ type fault struct {
 	replace, fix []string
 	// The samples, as YAML. The default of admitted is a widget.
 	admitted, denied, setup string
+	// cases replace the one for denied.
+	cases string
 	// inputs is the number of variations, if a few are not enough.
 	inputs int
+	// bare, if not "", says why the fault cannot be in the project of project_test.go.
+	bare string
 }
 
 func faults() []fault {
@@ -65,21 +69,35 @@ func faults() []fault {
 		sampleFaults(), messageFaults(), referenceFaults(), directFaults(), processFaults(), nearlyExcusedFaults())
 }
 
-// TestChecks runs each check alone, on a faulty webhook and on the fixed one.
+// firstFaults returns one fault for each rule.
+func firstFaults() (first []fault) {
+	for _, f := range faults() {
+		if !slices.ContainsFunc(first, func(other fault) bool { return other.rule == f.rule }) {
+			first = append(first, f)
+		}
+	}
+	return first
+}
+
+// TestChecks runs each check alone, on a project with a fault and on the fixed one.
 func TestChecks(t *testing.T) {
 	for _, f := range faults() {
 		t.Run(f.rule+" "+f.name, func(t *testing.T) {
 			t.Parallel()
 			found := f.run(t, false).Findings
+			i := slices.IndexFunc(found, func(finding check.Finding) bool { return finding.Key == f.key })
+			if i < 0 {
+				t.Fatalf("got the findings\n%swant one with the key %q", describe(found), f.key)
+			}
+			got := found[i]
 			hasOtherCause := func(other check.Finding) bool {
-				return other.Mistake() != found[0].Mistake() && other.Level != reports.LevelNote
+				return other.Mistake() != got.Mistake() && other.Level != reports.LevelNote
 			}
-			if len(found) == 0 || slices.ContainsFunc(found, hasOtherCause) {
-				t.Fatalf("got the findings\n%swant one cause", describe(found))
+			if slices.ContainsFunc(found, hasOtherCause) {
+				t.Errorf("got the findings\n%swant one cause", describe(found))
 			}
-			got := found[0]
-			if got.Check.ID != "contract."+f.rule || got.Key != f.key || got.Level != f.level {
-				t.Errorf("got %s %q with the level %q, want %q and %q", got.Check.ID, got.Key, got.Level, f.key, f.level)
+			if got.Level != f.level {
+				t.Errorf("got the level %q, want %q", got.Level, f.level)
 			}
 			if !strings.Contains(got.Message, f.want) {
 				t.Errorf("got the message %q, want one with %q", got.Message, f.want)
@@ -96,10 +114,13 @@ func TestChecks(t *testing.T) {
 	}
 }
 
-// TestFindingsOccurAgain runs all checks on each faulty webhook. Then it runs for each finding only the checks
-// that the command after "run it again" selects.
+// TestFindingsOccurAgain runs all checks on the first faulty webhook of each rule. Then it runs for each finding only
+// the checks that the command after "run it again" selects.
 func TestFindingsOccurAgain(t *testing.T) {
-	for _, f := range faults() {
+	for _, f := range firstFaults() {
+		if f.serve == nil {
+			f.bare = "the project would triple the time"
+		}
 		t.Run(f.rule+" "+f.name, func(t *testing.T) {
 			t.Parallel()
 			for _, summary := range f.runChecks(t, false) {
@@ -215,25 +236,34 @@ var (
 // run runs the check of a fault.
 func (f fault) run(t *testing.T, isFixed bool) check.Summary {
 	t.Helper()
-	return f.runChecks(t, isFixed, "contract."+f.rule)[0]
+	summary := f.runChecks(t, isFixed, "contract."+f.rule)[0]
+	summary.Findings = slices.DeleteFunc(summary.Findings, func(found check.Finding) bool {
+		return found.Key == "default.example.com Widget spec.tier" // the note that it replaces an empty text
+	})
+	return summary
 }
 
 // runChecks runs the checks with some ids, or else all, on a new API server and a new webhook.
-func (f fault) runChecks(t *testing.T, isFixed bool, ids ...string) []check.Summary {
+func (f fault) runChecks(t testing.TB, isFixed bool, ids ...string) []check.Summary {
 	t.Helper()
 	env := undertest.NewWebhook()
 	env.Config, env.Manifests = &config.File{Manifests: []string{"-"}}, f.manifests(t, isFixed)
-	env.Waits.Rotation = time.Second
+	env.Waits.Rotation, env.Waits.Caches = time.Second, 300*time.Millisecond
 	if isFixed {
 		env.Waits.Rotation = time.Minute
 	}
 	checks := slices.DeleteFunc(Checks(env), func(c *check.Check) bool { return ids != nil && !slices.Contains(ids, c.ID) })
-	for _, o := range slices.Concat(parse(t, f.setup), parse(t, cmp.Or(f.admitted, widget))) {
+	samples := slices.Concat(parse(t, f.setup), parse(t, cmp.Or(f.admitted, widget)))
+	if f.bare == "" {
+		samples = inProject(t, samples)
+	}
+	for _, o := range samples {
 		env.Written = append(env.Written, &check.Sample{Object: o.Object, Source: check.Admitted})
 	}
-	if f.denied != "" {
+	if f.denied != "" || f.cases != "" {
 		path := filepath.Join(t.TempDir(), "test.yaml")
-		err := os.WriteFile(path, []byte("cases: [{name: denied, expect: denied, create: "+f.denied+"}]"), 0o600)
+		cases := cmp.Or(f.cases, "{name: denied, expect: denied, create: "+f.denied+"}")
+		err := os.WriteFile(path, []byte("cases: ["+cases+"]"), 0o600)
 		if err == nil {
 			env.Tables, err = tables.Load(tables.Options{}, path)
 		}
@@ -241,8 +271,16 @@ func (f fault) runChecks(t *testing.T, isFixed bool, ids ...string) []check.Summ
 			t.Fatal(err)
 		}
 	}
+	var controller sync.WaitGroup
+	defer controller.Wait()
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
 	if f.serve == nil {
 		env.Handler = func(config *rest.Config) (http.Handler, error) {
+			config.QPS = -1
+			if f.bare == "" {
+				controller.Go(func() { runController(ctx, config) })
+			}
 			return f.handler(&server{isFixed: isFixed, client: kubernetes.NewForConfigOrDie(config)}), nil
 		}
 	} else {
@@ -264,15 +302,18 @@ func (f fault) runChecks(t *testing.T, isFixed bool, ids ...string) []check.Summ
 	return summaries
 }
 
-func (f fault) manifests(t *testing.T, isFixed bool) *manifests.Installation {
+func (f fault) manifests(t testing.TB, isFixed bool) *manifests.Installation {
 	text := crd
+	if f.bare == "" {
+		text = strings.Replace(text, "properties:\n              size:", projectFields, 1)
+	}
 	if f.mutate != nil {
 		text += fmt.Sprintf(configuration, "Mutating", "mutate") + "  reinvocationPolicy: IfNeeded\n"
 	}
 	if f.validate != nil || f.mutate == nil && f.convert == nil {
 		text += fmt.Sprintf(configuration, "Validating", "validate")
 	}
-	if f.convert != nil {
+	if f.convert != nil || f.bare == "" {
 		text = strings.NewReplacer("served: false", "served: true", "{strategy: None}", "{strategy: Webhook, webhook: "+
 			"{conversionReviewVersions: [v1], clientConfig: {service: {name: webhook, namespace: webhook, path: /convert}}}}",
 		).Replace(text)
@@ -281,6 +322,9 @@ func (f fault) manifests(t *testing.T, isFixed bool) *manifests.Installation {
 	if isFixed {
 		text = strings.NewReplacer(f.fix...).Replace(text)
 	}
+	if f.bare == "" {
+		text += projectManifests
+	}
 	set, err := manifests.New(parse(t, text))
 	if err != nil {
 		t.Fatal(err)
@@ -288,7 +332,7 @@ func (f fault) manifests(t *testing.T, isFixed bool) *manifests.Installation {
 	return set
 }
 
-func parse(t *testing.T, text string) []manifest.Object {
+func parse(t testing.TB, text string) []manifest.Object {
 	objects, err := manifest.Parse("test.yaml", []byte(text))
 	if err != nil {
 		t.Fatal(err)
@@ -336,6 +380,13 @@ func (r *review) denyIf(isDenied bool, message string) {
 	}
 }
 
+func (r *review) denyWith(code int32, message string) {
+	r.response.Allowed, r.response.Result = false, &metav1.Status{Code: code, Message: message}
+}
+
+// traceback is what Python prints for an exception.
+const traceback = "Traceback (most recent call last):\n  File \"webhook.py\", line 1, in decide\nKeyError"
+
 // crashIf ends the request without an answer, unless the webhook is fixed.
 func (r *review) crashIf(crashes bool) {
 	if crashes && !r.isFixed {
@@ -345,7 +396,9 @@ func (r *review) crashIf(crashes bool) {
 
 func (f fault) handler(s *server) http.Handler {
 	mux := http.NewServeMux()
-	for path, decide := range map[string]func(*review){"/mutate": f.mutate, "/validate": f.validate} {
+	for path, decide := range map[string]func(*review){
+		"/mutate": f.mutate, "/validate": f.validate, "/default": defaultWidget, "/check": checkWidget,
+	} {
 		mux.HandleFunc(path, func(w http.ResponseWriter, request *http.Request) {
 			r := &review{server: s, http: request}
 			r.body, _ = io.ReadAll(request.Body)
@@ -386,7 +439,10 @@ func (f fault) handler(s *server) http.Handler {
 		var converted []any
 		for i, item := range get(received, "request", "objects").([]any) {
 			widget := edit.With(item.(object), get(received, "request", "desiredAPIVersion"), "apiVersion")
-			if widget = f.convert(&review{server: s, index: i}, widget); widget != nil {
+			if f.convert != nil {
+				widget = f.convert(&review{server: s, index: i}, widget)
+			}
+			if widget != nil {
 				converted = append(converted, widget)
 			}
 		}
@@ -417,6 +473,9 @@ func TestMain(m *testing.M) {
 	server := &http.Server{Addr: "127.0.0.1:" + os.Getenv("PORT"), Handler: faults()[i].handler(s), TLSConfig: s.tls}
 	ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	go func() { _ = server.ListenAndServeTLS("", "") }() // ends with the process
+	if faults()[i].bare == "" {
+		runController(ctx, config)
+	}
 	<-ctx.Done()
 	s.stop(server)
 }

@@ -119,21 +119,6 @@ func forEachWebhook(p *pass, evaluate func(typical *check.Result) check.Outcome)
 	})
 }
 
-// forServer evaluates the typical calls of at most two webhooks, because all of them share their server.
-func forServer(p *pass, evaluate func(typical *check.Result) check.Outcome) check.Outcome {
-	typical := typicalCalls(p)
-	if len(typical) == 0 {
-		return withoutTypicalCall(p)
-	}
-	p.webhook.Prepare(p.Context(), typical[0].Step)
-	first := evaluate(typical[0])
-	if first.HasFailed() || len(typical) == 1 {
-		return first
-	}
-	p.webhook.Prepare(p.Context(), typical[1].Step)
-	return check.Join(first, evaluate(typical[1]))
-}
-
 func withoutTypicalCall(p *pass) check.Outcome {
 	if len(p.webhook.Manifests.Webhooks) == 0 {
 		return check.NotApplicable("there are only conversion webhooks")
@@ -193,19 +178,31 @@ func failedCall(p *pass, typical *check.Result, c *check.Call, sent directStep, 
 	return check.Failedf(r, "%s", message)
 }
 
-// burst sends the review of a call 64 times at once, and returns the slowest call.
-func burst(p *pass, c *check.Call) *check.Call {
-	calls := make([]*check.Call, 64)
-	concurrently(p, len(calls), func(i int) { calls[i], _ = resend(p, c) })
-	calls = append(slices.DeleteFunc(calls, func(c *check.Call) bool { return c == nil }), c)
-	return slices.MaxFunc(calls, func(a, b *check.Call) int { return int(a.Took - b.Took) })
+// burst sends the review of a call 64 times at once. It returns the slowest call, and the problem of a call that
+// has failed in time, or "".
+func burst(p *pass, c *check.Call) (slowest *check.Call, problem string) {
+	calls, problems := make([]*check.Call, 64), make([]string, 64)
+	concurrently(p, len(calls), func(i int) { calls[i], problems[i] = resend(p, c) })
+	slowest = c
+	for i, sent := range calls {
+		if sent != nil && sent.Took > slowest.Took {
+			slowest = sent
+		}
+		if sent != nil && sent.Took <= c.Webhook.Timeout() {
+			problem = cmp.Or(problem, problems[i])
+		}
+	}
+	return slowest, problem
 }
 
 func answersInTime(p *pass) check.Outcome {
 	return forEachWebhook(p, func(r *check.Result) check.Outcome {
-		slowest := burst(p, r.Calls[0])
+		slowest, problem := burst(p, r.Calls[0])
 		if p.webhook.Registration.Recover(p.Context()) {
 			return check.NotCheckedf("concurrent reviews end the process")
+		}
+		if problem != "" {
+			return check.NotCheckedf("a concurrent review gets no valid answer: %s", problem)
 		}
 		if slowest.Took <= slowest.Webhook.Timeout()/2 {
 			return check.Passed()
@@ -236,6 +233,10 @@ func sameUnderLoad(p *pass) check.Outcome {
 					again, _ := resend(p, original)
 					alone[original] = append(alone[original], again)
 				}
+				differs := func(again *check.Call) bool { return again.Response.Allowed != original.Response.Allowed }
+				if slices.ContainsFunc(alone[original], differs) {
+					return check.NotCheckedf("equal reviews get different decisions, also without load")
+				}
 				if variesAlone(original, c, alone[original]) {
 					continue
 				}
@@ -256,9 +257,6 @@ func sameUnderLoad(p *pass) check.Outcome {
 func variesAlone(original, concurrent *check.Call, alone []*check.Call) bool {
 	var varying []edit.Change
 	for _, c := range alone {
-		if c.Response.Allowed != original.Response.Allowed { // contract.consistent reports that
-			return true
-		}
 		varying = append(varying, edit.Diff(nil, original.Patched(), c.Patched())...)
 	}
 	isReplacement := func(c edit.Change) bool { return c.Old != nil && c.New != nil } // keys may be random
@@ -311,7 +309,7 @@ func toleratesUnknownFields(p *pass) check.Outcome {
 }
 
 func acceptsLargeReviews(p *pass) check.Outcome {
-	return forServer(p, func(r *check.Result) check.Outcome {
+	return forEachWebhook(p, func(r *check.Result) check.Outcome {
 		c := r.Calls[0]
 		review := slices.Concat(c.Review[:1], bytes.Repeat([]byte(" "), 3<<20), c.Review[1:])
 		sent := p.webhook.Registration.Post(p.Context(), c, review)

@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"net/http"
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -32,6 +33,14 @@ func harmlessFaults() []fault {
 					r.denyIf(r.get("spec", "replicas") != nil && r.Operation == "UPDATE" && !r.isFixed, "set only one of size and replicas")
 					r.set(r.get("spec", "size"), "spec", "replicas")
 					r.object = edit.Without(r.object, "spec", "size")
+				}
+			}},
+		{rule: "harmless-update", name: "cannot decode a Binding, or denies it on purpose",
+			key: "validate.example.com binding v1 Pod web", want: "each request for binding with the code 400",
+			replace: []string{widgets, strings.Replace(pods, "[pods]", "[pods, pods/binding]", 1)}, admitted: pod,
+			validate: func(r *review) {
+				if r.Kind.Kind != "Pod" {
+					r.denyWith(map[bool]int32{false: http.StatusBadRequest, true: http.StatusForbidden}[r.isFixed], "no pod")
 				}
 			}},
 	}

@@ -13,14 +13,14 @@ import (
 func idempotentFaults() []fault {
 	return []fault{
 		{rule: "idempotent", name: "adds a port each time",
-			key: "mutate.example.com create-result spec.ports example.com/v1 Widget small", want: "spec.ports[1] is added",
+			key: "mutate.example.com create-result spec.ports example.com/v1 Widget small", want: `is added: {"name":"admin"}`,
 			mutate: func(r *review) {
 				if ports, _ := r.get("spec", "ports").([]any); len(ports) == 0 || !r.isFixed {
 					r.set(append(ports, object{"name": "admin"}), "spec", "ports")
 				}
 			}},
 		{rule: "idempotent", name: "adds a prefix each time, or sets the time",
-			key: "mutate.example.com create-result spec.color example.com/v1 Widget small", want: "to \"dark-dark-green\"",
+			key: "mutate.example.com create-result spec.color example.com/v1 Widget small", want: `to "dark-dark-`,
 			mutate: func(r *review) {
 				r.set(time.Now().Format(time.RFC3339Nano), "metadata", "annotations", "seen")
 				if color, _ := r.get("spec", "color").(string); !strings.HasPrefix(color, "dark-") || !r.isFixed {
@@ -75,6 +75,7 @@ func idempotentFaults() []fault {
 			}},
 		{rule: "idempotent", name: "denies its own label",
 			key: "mutate.example.com create-result example.com/v1 Widget small", want: "the label is reserved",
+			replace: []string{"IfNeeded", "Never"}, // or the sample is denied after the defaulter
 			mutate: func(r *review) {
 				r.denyIf(r.get("metadata", "labels", "seen") != nil && !r.isFixed, "the label is reserved")
 				r.set("yes", "metadata", "labels", "seen")

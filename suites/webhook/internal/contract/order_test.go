@@ -7,7 +7,7 @@ import (
 func orderFaults() []fault {
 	return []fault{
 		{rule: "order", name: "denies changes after its own",
-			key: "mutate.example.com create-before-peer", want: "called again after another webhook",
+			key: "mutate.example.com create-after-peer", want: "called again after another webhook",
 			mutate: func(r *review) {
 				labels, _ := r.get("metadata", "labels").(object)
 				r.denyIf(labels["seen"] != nil && len(labels) > 1 && !r.isFixed, "somebody has changed the object")

@@ -72,6 +72,18 @@ func preservesFaults() []fault {
 					r.set(int64(3), "spec", "size")
 				}
 			}},
+		{rule: "preserves", name: "renames a key in two maps", level: reports.LevelWarning, inputs: 1,
+			key: "mutate.example.com Pod spec.containers.resources.limits[example.com/old] moved", want: "the same value",
+			replace: forPods, admitted: strings.Replace(pod, "image:", "resources: {limits: {example.com/old: 1}, requests: {example.com/old: 1}}, image:", 1),
+			mutate: func(r *review) {
+				for _, part := range []string{"limits", "requests"} {
+					path := edit.Path{"spec", "containers", edit.Index(0), "resources", part}
+					r.set("1", path.Child("example.com/new")...)
+					if !r.isFixed {
+						r.object = edit.Without(r.object, path.Child("example.com/old")...)
+					}
+				}
+			}},
 	}
 }
 

@@ -26,7 +26,7 @@ func processFaults() []fault {
 			key: "GET/nodes", want: "is not allowed to GET /api/v1/nodes",
 			replace: noPermissions, fix: permissions, validate: func(r *review) { _ = r.listNodes() }},
 		{rule: "endpoint.tls", name: "has a certificate for another name",
-			key: "validate.example.com certificate", want: "certificate is valid for",
+			key: "default.example.com certificate", want: "certificate is valid for",
 			serve: func(s *server) { s.ownCertificate("other.webhook.svc", 365) }},
 		{rule: "endpoint.certificate", name: "has a certificate that expires next week",
 			key: "", want: "expires on",
@@ -39,7 +39,7 @@ func processFaults() []fault {
 				}
 			}},
 		{rule: "availability.graceful-shutdown", name: "ends at once",
-			key: "validate.example.com", want: "a review in progress",
+			key: "check.example.com", want: "a review in progress",
 			serve: func(s *server) {
 				if !s.isFixed {
 					s.stop = func(*http.Server) {}
@@ -75,7 +75,7 @@ func (s *server) createLock() error {
 	return err
 }
 
-// ownCertificate serves a new certificate, and writes its issuer into the webhook configuration. The
+// ownCertificate serves a new certificate, and writes its issuer into the webhook configurations. The
 // certificate of the fixed webhook is correct.
 func (s *server) ownCertificate(name string, days int) {
 	if s.isFixed {
@@ -89,7 +89,11 @@ func (s *server) ownCertificate(name string, days int) {
 	must(err)
 	s.tls = &tls.Config{Certificates: []tls.Certificate{certificate}}
 	patch, _ := json.Marshal([]object{{"op": "add", "path": "/webhooks/0/clientConfig/caBundle", "value": authority.PEM()}})
-	_, err = s.client.AdmissionregistrationV1().ValidatingWebhookConfigurations().Patch(context.Background(), "test",
-		types.JSONPatchType, patch, metav1.PatchOptions{})
-	must(err)
+	for _, path := range []string{
+		"validatingwebhookconfigurations/test", "validatingwebhookconfigurations/widgets",
+		"mutatingwebhookconfigurations/widgets",
+	} {
+		request := s.client.AdmissionregistrationV1().RESTClient().Patch(types.JSONPatchType).Suffix(path).Body(patch)
+		must(request.Do(context.Background()).Error())
+	}
 }

@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -54,10 +55,12 @@ func roundTripFaults() []fault {
 		{rule: "round-trip.answers", name: "fails for an allowed value, or only for invalid objects",
 			key:     "conversion.widgets.example.com get-v2 example.com/v1 Widget small spec.size",
 			want:    "0 objects, expected 1",
-			replace: []string{"apiVersions: [v1]", "apiVersions: [v2]"}, mutate: func(*review) {},
+			replace: []string{"apiVersions: [v1]", "apiVersions: [v2]", "replicas: {type: integer", "replicas: {type: integer, minimum: 0"},
+			mutate:  func(*review) {},
 			convert: func(r *review, widget object) object {
-				if get(widget, "spec", "color") == "" || get(widget, "spec", "size") == int64(-1) && !r.isFixed &&
-					get(widget, "spec", "color") == "green" {
+				if get(widget, "spec", "replicas") == int64(-1) ||
+					get(widget, "spec", "size") == int64(-1) && !r.isFixed &&
+						get(widget, "spec", "color") == "green" {
 					return nil
 				}
 				return widget
@@ -82,6 +85,32 @@ func roundTripFaults() []fault {
 				}
 				return widget
 			}},
+		{rule: "round-trip", name: "loses a required field",
+			key: "conversion.widgets.example.com v1-v2 spec.class", want: "spec.class is removed",
+			convert: losing("spec", "class")},
+		{rule: "round-trip", name: "does not fill a required field of the other version, or only for an absent value",
+			key: "conversion.widgets.example.com v1-v2 spec.color", want: "spec.color is removed",
+			replace: []string{"*schema", strings.Replace(onlySpec, "{type: object, x-", "{type: object, required: [paint], x-", 1)},
+			inputs:  10,
+			convert: func(r *review, widget object) object {
+				from, to := "color", "paint"
+				if widget["apiVersion"] == "example.com/v1" {
+					from, to = to, from
+				}
+				if value := get(widget, "spec", from); value != nil && r.isFixed {
+					widget = edit.With(widget, value, "spec", to)
+				}
+				return edit.Without(widget, "spec", from)
+			}},
+		{rule: "round-trip.storage", name: "has no conversion for a field of the second version",
+			key: "widgets.example.com v2 spec.paint", want: "spec.paint is lost", bare: "the project has a conversion",
+			replace: slices.Concat(twoVersions, []string{"*schema", onlySpec}), fix: []string{"color: {", "paint: {"},
+			admitted: "{apiVersion: example.com/v2, kind: Widget, metadata: {name: small}, spec: {paint: green}}"},
+		{rule: "round-trip", name: "loses a field on the way to the version of a defaulter",
+			key: "conversion.widgets.example.com v1-v2 spec.color", want: "spec.color is removed",
+			replace: []string{"apiVersions: [v1]", "apiVersions: [v2]"}, inputs: 1,
+			mutate:  func(r *review) { r.set("yes", "metadata", "labels", "seen") },
+			convert: losing("spec", "color")},
 	}
 }
 

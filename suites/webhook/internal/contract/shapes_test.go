@@ -135,6 +135,7 @@ func TestShapes(t *testing.T) {
 					rule = shape.Rule("CREATE")
 				}
 				f.admitted, f.replace = shape.Sample, append(f.replace, widgets, rule)
+				f.bare = "the project has none of these kinds"
 				if faulty := f.run(t, false); !slices.ContainsFunc(faulty.Findings, isProblem) {
 					t.Errorf("the fault is not found: %s", faulty.Gap().Reason)
 				}

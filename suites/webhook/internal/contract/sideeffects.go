@@ -21,7 +21,7 @@ func sideEffectChecks(w *undertest.Webhook) []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.no-side-effects", Level: reports.LevelFailure,
-			Statement: "The webhook writes nothing during a dry run.",
+			Statement: "The webhook writes nothing during a dry run. A write that follows each dry run is a warning.",
 			Effect:    "The cluster changes during a dry run, such as kubectl diff.",
 			Change:    "Do not write anything if request.dryRun is true.",
 			Source:    source,
@@ -79,8 +79,10 @@ func dryRunsWriteNothing(p *pass) check.Outcome {
 	steps, effects := writeSteps(p, check.DryRun), p.webhook.Program.Effects
 	defer effects.Undo(p.Context())()
 	search := writeSearch{pass: p, when: "during a dry run", found: writers{}}
+	requests := p.webhook.Program.Proxy.Follow()
 	outcome := check.Each(steps, func(step check.Step) check.Outcome { return search.confirm(p.Repeat(step)) })
 
+	outcome = check.Join(outcome, search.afterAnswers(steps, requests))
 	search.needsWholeRun = true
 	for _, s := range effects.Suspects() {
 		isOfCase := s.Old == nil && p.ResourceOf(s.Body) == nil // it has no step
@@ -110,7 +112,9 @@ type writers map[string]sets.Set[*manifests.Webhook]
 func (s writeSearch) confirm(r *check.Result) check.Outcome {
 	const repetitions = 5
 	ctx, program, writes := s.Context(), s.webhook.Program, writesDuring(r)
-	maps.DeleteFunc(writes, func(kind, _ string) bool { return s.found[kind].Has(r.Deciding().Webhook) })
+	maps.DeleteFunc(writes, func(kind, _ string) bool {
+		return slices.ContainsFunc(s.found[kind].UnsortedList(), r.Called)
+	})
 	pause := s.webhook.Waits.Interval
 	for i := 0; i < repetitions && len(writes) > 0; i++ {
 		program.Effects.Undo(ctx)
@@ -126,12 +130,87 @@ func (s writeSearch) confirm(r *check.Result) check.Outcome {
 		maps.DeleteFunc(writes, func(kind, _ string) bool { return during[kind] == "" || between[kind] != "" })
 	}
 	return check.Join(check.Passed(r), check.Each(slices.Sorted(maps.Keys(writes)), func(kind string) check.Outcome {
-		s.found[kind] = s.found[kind].Union(sets.New(r.Deciding().Webhook))
+		writer := s.writerOf(r, kind, 0)
+		s.found[kind] = s.found[kind].Union(sets.New(writer))
 		return check.Failed(check.Finding{
-			Result: r, Cause: kind, Fault: kind, IsCertain: true, NeedsWholeRun: s.needsWholeRun,
+			Result: r, Webhook: writer, Cause: kind, Fault: kind, IsCertain: true, NeedsWholeRun: s.needsWholeRun,
 			Message: "the webhook writes to the API server " + s.when + ": " + writes[kind],
 		})
 	}))
+}
+
+// afterAnswers looks for writes that the webhook makes in the background, in one step for each verb and set of
+// webhooks. requests returns those of the process since the steps were made.
+func (s writeSearch) afterAnswers(steps []check.Step, requests func() []apiproxy.Request) check.Outcome {
+	s.webhook.Waits.Sleep(s.Context(), s.webhook.Waits.Idle)
+	if len(writesIn(requests())) == 0 {
+		return check.Join()
+	}
+	tried := sets.New[string]()
+	return check.Each(steps, func(step check.Step) check.Outcome {
+		r, reached := s.Do(step), sets.New[string]()
+		for _, c := range r.Calls {
+			reached.Insert(c.Webhook.String())
+		}
+		group := fmt.Sprint(step.Verb, r.Allowed(), sets.List(reached))
+		if !r.HasReached() || tried.Has(group) {
+			return check.Join()
+		}
+		tried.Insert(group)
+		return s.confirmLater(r)
+	})
+}
+
+// confirmLater reports the writes that follow each repetition of a request, and occur in no pause between them. The
+// pauses differ, or a controller with a fixed period could stay in step.
+func (s writeSearch) confirmLater(r *check.Result) check.Outcome {
+	const repetitions = 4
+	window := s.webhook.Waits.Idle
+	var writes map[string]string
+	for i := 0; i == 0 || i < repetitions && len(writes) > 0; i++ {
+		after := s.writesAfter(func() { s.Repeat(r.Step) }, window)
+		if i == 0 {
+			writes = after
+		}
+		maps.DeleteFunc(writes, func(kind, _ string) bool { return after[kind] == "" || s.found[kind] != nil })
+		if len(writes) > 0 {
+			between := s.writesAfter(func() {}, window*time.Duration(1+i%2))
+			maps.DeleteFunc(writes, func(kind, _ string) bool { return between[kind] != "" })
+		}
+	}
+	return check.Each(slices.Sorted(maps.Keys(writes)), func(kind string) check.Outcome {
+		writer := s.writerOf(r, kind, window)
+		s.found[kind] = sets.New(writer)
+		return check.Failed(check.Finding{
+			Result: r, Webhook: writer, Cause: kind + " later", Fault: kind,
+			Level: reports.LevelWarning, IsCertain: true,
+			Message: "the process writes to the API server shortly after each dry run: " + writes[kind],
+		})
+	})
+}
+
+// writesAfter returns the writes of the process during a function, and for some time after it.
+func (s writeSearch) writesAfter(do func(), d time.Duration) map[string]string {
+	requests := s.webhook.Program.Proxy.Follow()
+	do()
+	s.webhook.Waits.Sleep(s.Context(), d)
+	return writesIn(requests())
+}
+
+// writerOf returns the webhook that makes a kind of write for a request, at most some time after its answer. It
+// sends the reviews one by one.
+func (s writeSearch) writerOf(r *check.Result, kind string, delay time.Duration) *manifests.Webhook {
+	reviews := slices.DeleteFunc(slices.Clone(r.Calls), func(c *check.Call) bool { return c.Webhook.IsConversion })
+	for i, c := range reviews {
+		if i == len(reviews)-1 {
+			return c.Webhook
+		}
+		s.webhook.Program.Effects.Undo(s.Context())
+		if s.writesAfter(func() { resend(s.pass, c) }, delay)[kind] != "" {
+			return c.Webhook
+		}
+	}
+	return r.Deciding().Webhook
 }
 
 // noteUnconfirmed returns a note for a write during a dry run, unless it is reported.

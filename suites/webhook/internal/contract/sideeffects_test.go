@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
 )
 
 func sideEffectFaults() []fault {
@@ -51,7 +52,7 @@ func sideEffectFaults() []fault {
 				}
 			}},
 		{rule: "no-side-effects", name: "writes only in the first dry run of all", level: reports.LevelNote,
-			key: "validate.example.com POST/configmaps unconfirmed", want: "does not do so each time",
+			key: "check.example.com POST/configmaps unconfirmed", want: "does not do so each time",
 			validate: func(r *review) {
 				_, hasWritten := r.shared.LoadOrStore("written", true)
 				r.writeIf(!hasWritten && !r.isFixed)
@@ -81,6 +82,17 @@ func sideEffectFaults() []fault {
 			serve: func(s *server) {
 				go func() { // ends with the process
 					for range time.Tick(200 * time.Millisecond) {
+						s.writeIf(s.isFixed)
+					}
+				}()
+			}},
+		{rule: "no-side-effects", name: "writes after its answer, or has a controller with a period",
+			key: "validate.example.com POST/configmaps later", want: "shortly after each dry run",
+			level:    reports.LevelWarning,
+			validate: func(r *review) { time.AfterFunc(100*time.Millisecond, func() { r.writeIf(!r.isFixed) }) },
+			serve: func(s *server) {
+				go func() { // ends with the process
+					for range time.Tick(2 * undertest.DefaultWaits().Idle) {
 						s.writeIf(s.isFixed)
 					}
 				}()

@@ -1,5 +1,10 @@
 package contract
 
+import (
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
 func validResultFaults() []fault {
 	return []fault{
 		{rule: "valid-result", name: "adds a field to a missing parent",
@@ -33,6 +38,41 @@ func validResultFaults() []fault {
 			mutate: func(r *review) {
 				if r.Name != "" || !r.isFixed {
 					r.set("of "+r.Name, "metadata", "annotations", "name")
+				}
+			}},
+		{rule: "valid-result", name: "fills an empty object with a zero", level: reports.LevelWarning,
+			key: "mutate.example.com create zeros example.com/v1 Widget small spec.lid", want: "spec.lid.weight",
+			replace: []string{"{weight: {type: integer}}", "{weight: {type: integer, minimum: 1}}"},
+			mutate: func(r *review) {
+				if r.Operation == "CREATE" && r.get("spec", "lid") != nil && r.get("spec", "lid", "weight") == nil {
+					r.set(map[bool]int64{false: 0, true: 1}[r.isFixed], "spec", "lid", "weight")
+				}
+			}},
+		{rule: "valid-result.defaults", name: "computes a default from an absent field",
+			key: "mutate.example.com create example.com/v1 Widget small -spec.size", want: "replicas must not be 0",
+			mutate: func(r *review) {
+				if r.get("spec", "replicas") == nil && r.get("spec", "color") != nil || r.get("spec", "shelf") != nil {
+					size, _ := r.get("spec", "size").(int64)
+					r.set(max(size, map[bool]int64{true: 1}[r.isFixed]), "spec", "replicas")
+				}
+			},
+			validate: func(r *review) { r.denyIf(r.get("spec", "replicas") == int64(0), "replicas must not be 0") }},
+		{rule: "valid-result.fields", name: "misspells a field of a pod",
+			key: "mutate.example.com Pod spec.containers.workDir", want: "does not have this field",
+			replace: forPods, admitted: pod,
+			mutate: func(r *review) {
+				field := "workDir"
+				if r.isFixed {
+					field = "workingDir"
+				}
+				r.set("/work", "spec", "containers", edit.Index(0), field)
+			}},
+		{rule: "valid-result.fields", name: "sets a field that the CRD lacks",
+			key: "mutate.example.com Widget spec.owner", want: "does not have this field",
+			mutate: func(r *review) {
+				r.set("shop", "metadata", "labels", "owner")
+				if !r.isFixed {
+					r.set("shop", "spec", "owner")
 				}
 			}},
 	}

@@ -161,6 +161,9 @@ func scalars(name string, like any, schema *Schema) []any {
 	if listed := alternatives(schema); len(listed) > 0 {
 		return listed
 	}
+	if schema.XIntOrString && schema.Pattern == "" { // programs often decode only one of the two types
+		return []any{int64(0), int64(-1), int64(1), "25%", Word}
+	}
 	switch like.(type) {
 	case bool:
 		return []any{true, false}

@@ -42,12 +42,23 @@ func answerChecks() []*check.Check {
 		},
 		InGo:  "Compare a pointer with nil before you read it.",
 		Scope: check.Inputs, IsKeyedByInput: true, Requests: sendRequests, Observe: answers,
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.answers.exceptions", Level: reports.LevelWarning,
+			Statement: "The webhook hides no exception when it allows a request, or denies one for an absent field.",
+			Effect:    "Objects pass without a check or a change, or users are denied for a mistake of the webhook.",
+			Change: "Correct the line in the trace: optional fields may be absent. If the exception is how " +
+				"the webhook denies a request, add a case that names the message.",
+			Source: Reference + "#response",
+		},
+		Only: check.Mutating | check.Validating, Scope: check.Inputs, IsKeyedByInput: true,
+		Requests: sendRequests, Observe: hidesNoException,
 	}}
 }
 
 func isTrusted(_ *check.Pass, r *check.Result) check.Outcome {
 	if r.Defect == check.Untrusted {
-		return check.Failed(check.Finding{Result: r, Cause: "certificate", Message: r.Problem})
+		return check.Failed(check.Finding{Result: r, Cause: "certificate", Fault: "certificate", Message: r.Problem})
 	}
 	return check.Passed(r)
 }
@@ -73,6 +84,22 @@ func answers(_ *check.Pass, r *check.Result) check.Outcome {
 	return check.Passed(r)
 }
 
+func hidesNoException(p *check.Pass, r *check.Result) check.Outcome {
+	if r.Broken != nil || r.Rejected() {
+		return check.NotApplicable("the request fails anyway")
+	}
+	return check.Join(check.Passed(r), check.Each(r.Calls, func(c *check.Call) check.Outcome {
+		isUnexpected := r.Allowed() || c.Denies() && p.OnlyOmits() && p.Sample != nil && p.Sample.IsVaried()
+		if !c.HasTrace || !isUnexpected {
+			return check.Join()
+		}
+		return check.Failed(check.Finding{
+			Result: r, Webhook: c.Webhook, Fault: c.Webhook.Name, IsCertain: true,
+			Message: "the webhook answers, but prints the trace of an exception for the request",
+		})
+	}))
+}
+
 // sendRequests makes the requests that users and controllers make for an object. It reports nothing
 // itself: checks observe the results.
 func sendRequests(p *check.Pass) {
@@ -83,14 +110,14 @@ func sendRequests(p *check.Pass) {
 	}
 	resource := p.ResourceOf(p.Sample.Object)
 	do := func(step check.Step) bool {
-		return p.Do(step).Broken == nil || !p.IsEdited() // one crash is enough for an edit
+		return !p.Do(step).HasCrashed() || !p.IsEdited() // one crash is enough for an edit
 	}
 	isUpdated := p.Matches(resource, "", "UPDATE")
 	if p.IsEdited() && (isUpdated || p.Edits.Touch("status")) && !do(p.Editing()) {
 		return
 	}
 	old := stored(p)
-	if created.Broken != nil {
+	if created.HasCrashed() {
 		old = p.Sample.Object
 	}
 	if old == nil {

@@ -14,13 +14,13 @@ func bypassChecks() []*check.Check {
 	const (
 		source = "k8s.io/api admissionregistration/v1 Rule.resources"
 		change = "Add the missing operation, version or subresource to the rules, and deny there what you deny in a " +
-			"CREATE. Check init containers and ephemeral containers too. The object of a request for scale is a Scale."
+			"CREATE. Check all containers, also init and ephemeral ones. The object of a request for scale is a Scale."
 	)
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.no-bypass", Level: reports.LevelFailure,
 			Statement: "The values that a case expects to be denied cannot be reached by an update, a subresource, " +
-				"another kind of container or another version.",
+				"another container or another version.",
 			Effect: "Users can bypass the webhook: they can make the same change in another way.",
 			Change: change, Source: source,
 		},
@@ -200,8 +200,9 @@ func inOtherVersions(p *check.Pass) check.Outcome {
 	})
 }
 
-// inOtherContainers tries the image or security context of a container of a denied pod in an init
-// container and in an ephemeral container, and its denied resources in a resize. spec is the path of the pod's spec.
+// inOtherContainers tries the image or security context of a container of a denied pod beside an allowed
+// container, in an init container and in an ephemeral container, and its denied resources in a resize. spec is the
+// path of the pod's spec.
 func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) check.Outcome {
 	first, isPod := spec.Child("containers", edit.Index(0)), len(spec) == 1
 	own := first.Get(p.Sample.Object)
@@ -217,11 +218,6 @@ func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) ch
 		maps.DeleteFunc(container, func(_ string, value any) bool { return value == nil })
 		return container
 	}
-	adding := func(list string, container object) *check.Result {
-		edits := edit.Edits{{Op: edit.Append, Path: spec.Child(list), Value: container}}
-		step := check.Creation(edits.Apply(p.Sample.Object))
-		return p.Do(step.Named("create-with-"+list, "CREATE with one more of "+list))
-	}
 	replacing := func(names ...string) object {
 		pod := p.Sample.Object
 		for _, name := range names {
@@ -236,9 +232,7 @@ func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) ch
 	var outcomes []check.Outcome
 	if isReason("image", "securityContext") {
 		container := with("image", "securityContext")
-		if r := adding("initContainers", container); r.Allowed() {
-			outcomes = append(outcomes, bypassed(p, r, "allows it in an init container"))
-		}
+		outcomes = append(outcomes, inFurtherContainer(p, spec, container))
 		if isPod {
 			debug := debugging(old, edit.Without(container, "resources"))
 			outcomes = append(outcomes, bySubresource(p, debug, "kubectl debug can add such a container later"))
@@ -250,4 +244,25 @@ func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) ch
 		outcomes = append(outcomes, bySubresource(p, resize, "a resize can make the same change later"))
 	}
 	return check.Join(outcomes...)
+}
+
+// inFurtherContainer adds a denied container to the allowed sample, in each place. spec is the path of the pod's spec.
+func inFurtherContainer(p *check.Pass, spec edit.Path, container object) check.Outcome {
+	type place struct {
+		op              edit.Op
+		list, id, title string
+	}
+	places := []place{
+		{edit.Append, "containers", "second-container", "a second container"},
+		{edit.Prepend, "containers", "first-container", "the first of two containers"},
+		{edit.Append, "initContainers", "initContainers", "an init container"},
+	}
+	return check.Each(places, func(at place) check.Outcome {
+		edits := edit.Edits{{Op: at.op, Path: spec.Child(at.list), Value: container}}
+		r := p.Do(check.Creation(edits.Apply(p.Sample.Object)).Named("create-with-"+at.id, "CREATE with "+at.title))
+		if r.Allowed() {
+			return bypassed(p, r, "allows it in "+at.title)
+		}
+		return check.Passed(r)
+	})
 }

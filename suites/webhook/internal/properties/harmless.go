@@ -2,6 +2,7 @@ package properties
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -14,7 +15,8 @@ func harmlessChecks() []*check.Check {
 		Rule: reports.Rule{
 			ID: "contract.harmless-update", Level: reports.LevelFailure,
 			Statement: "If an object is allowed, so are a new annotation, a status, the same number of " +
-				"replicas, and applying the object again.",
+				"replicas, and applying the object again. The webhook can decode the requests of the scheduler and of " +
+				"controllers for its subresources.",
 			Effect: "Users and controllers cannot update an object that the webhook has allowed.",
 			Change: "In an UPDATE, deny only what has changed. Compare values, not their texts or addresses. Allow a " +
 				"manifest that is applied again: it has the old values of the fields that the webhook changed.",
@@ -64,9 +66,11 @@ func allowsIfValid(p *check.Pass, update *check.Result, problem string) check.Ou
 
 func harmlessUpdate(p *check.Pass) check.Outcome {
 	resource := p.ResourceOf(p.Sample.Object)
+	subresources := slices.DeleteFunc(neededSubresources(), func(name string) bool {
+		return !resource.Has(name) || !p.Matches(resource, name)
+	})
 	switch {
-	case !p.Matches(resource, "", "UPDATE") && !p.Matches(resource, "status", "UPDATE") &&
-		!p.Matches(resource, "scale", "UPDATE"):
+	case !p.Matches(resource, "", "UPDATE") && len(subresources) == 0:
 		return notMatched("UPDATE")
 	case p.Edits.Touch("status"):
 		return check.NotApplicable("a new object has no status")
@@ -74,15 +78,40 @@ func harmlessUpdate(p *check.Pass) check.Outcome {
 		return notAllowed(p)
 	}
 	old := p.Created().Stored()
-	return check.Join(harmlessStatus(p, old), harmlessScale(p, old), harmlessChange(p, old))
+	return check.Join(
+		check.Each(subresources, func(name string) check.Outcome { return harmlessSubresource(p, old, name) }),
+		harmlessChange(p, old))
+}
+
+// neededSubresources returns the subresources that the scheduler, the kubelet or a controller writes.
+func neededSubresources() []string {
+	return []string{"status", "scale", "binding", "eviction", "finalize", "token", "approval"}
+}
+
+func harmlessSubresource(p *check.Pass, old object, name string) check.Outcome {
+	if p.IsEdited() {
+		return notMatched("a subresource of a sample")
+	}
+	request := func(old object) check.Step {
+		step, _ := subresourceStep(p, old, name)
+		return step
+	}
+	r, undecoded := p.Do(request(old)), cannotDecode(p, request)
+	switch {
+	case undecoded.HasFailed():
+		return undecoded
+	case r.Denied() && r.Denial.IsBadRequest() && p.Surroundings().IsExpectedDenial(r.Step):
+		return check.Passed(r)
+	case name == "status":
+		return harmlessStatus(p, old)
+	case name == "scale":
+		return harmlessScale(p, old)
+	}
+	return check.Passed(r)
 }
 
 func harmlessScale(p *check.Pass, old object) check.Outcome {
-	resource := p.ResourceOf(old)
-	path := replicasPath(resource)
-	if p.IsEdited() || path == nil || !p.Matches(resource, "scale", "UPDATE") {
-		return notMatched("the scale of a sample")
-	}
+	path := replicasPath(p.ResourceOf(old))
 	replicas := cmp.Or(path.Get(old), path.Get(p.Created().Object))
 	if replicas == nil {
 		return check.NotApplicable("the sample has no number of replicas")
@@ -91,10 +120,6 @@ func harmlessScale(p *check.Pass, old object) check.Outcome {
 }
 
 func harmlessStatus(p *check.Pass, old object) check.Outcome {
-	resource := p.ResourceOf(old)
-	if p.IsEdited() || !resource.Has("status") || !p.Matches(resource, "status", "UPDATE") {
-		return notMatched("the status of a sample")
-	}
 	step := writingStatus(p, old)
 	byController := p.Do(step)
 	step.User = nil

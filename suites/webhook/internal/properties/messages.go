@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 	"unicode"
@@ -98,7 +97,7 @@ func denialProblems(r *check.Result, c *check.Call) []check.Finding {
 		return []check.Finding{
 			problem("message", `the denial has no message: users see only "denied the request without explanation"`),
 		}
-	case status.Code >= http.StatusInternalServerError:
+	case c.HasServerError():
 		return []check.Finding{
 			problem("code", "the webhook denies the request with code %d: %s", status.Code, status.Message),
 		}

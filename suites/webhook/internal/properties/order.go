@@ -52,11 +52,20 @@ func inBothOrders(compare func(p *check.Pass, before, after *check.Result) check
 		last := check.Creation(created.Body).Named("create-before-peer", "CREATE before another webhook")
 		first.Before, last.After = peerEdits(p, created), peerEdits(p, created)
 		before := p.Do(first)
+		if before.Denied() && isReinvocation(before, before.Denial) { // a later webhook has changed the object too
+			return compare(p, before, before)
+		}
 		if !before.Allowed() {
 			return check.NotApplicable("the changes of the other webhook are not allowed")
 		}
 		return compare(p, before, p.Do(last))
 	}
+}
+
+// isReinvocation reports whether a call is not the first one of its webhook for a request.
+func isReinvocation(r *check.Result, c *check.Call) bool {
+	earlier := r.Calls[:slices.Index(r.Calls, c)]
+	return slices.ContainsFunc(earlier, func(other *check.Call) bool { return other.Webhook == c.Webhook })
 }
 
 // peerEdits returns the changes of another webhook.

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -95,13 +98,59 @@ func scalarsIn(value any) (scalars []any) {
 	return append(scalars, value)
 }
 
-// isWrittenElsewhere reports whether the patch writes all values of a removed field to other places.
-func isWrittenElsewhere(p *check.Pass, r *check.Result, removed edit.Change) bool {
-	var written []any
-	for _, change := range p.Diff(r.Sent, r.Mutated) {
-		written = append(written, scalarsIn(change.New)...)
+// patchEffect is what the patches for a request have written and removed.
+type patchEffect struct {
+	*check.Result
+	schema *edit.Schema
+	// changes lead from the sent object to the mutated one, and written has their new values.
+	changes []edit.Change
+	written sets.Set[any]
+	// removed has the pointers of the fields that a patch has removed, even if they have a default afterward.
+	removed sets.Set[string]
+	// replaced has the old values in the changes of the patches themselves, whatever their versions are.
+	replaced sets.Set[any]
+}
+
+func effectOf(p *check.Pass, r *check.Result) patchEffect {
+	e := patchEffect{
+		Result: r, schema: p.SchemaOf(r.Body), changes: p.Diff(r.Sent, r.Mutated),
+		written: sets.New[any](), removed: sets.New[string](), replaced: sets.New[any](),
 	}
-	return !slices.ContainsFunc(scalarsIn(removed.Old), func(value any) bool { return !slices.Contains(written, value) })
+	for _, change := range e.changes {
+		e.written.Insert(scalarsIn(change.New)...)
+	}
+	for _, c := range r.Calls {
+		for _, change := range c.Changes() {
+			e.replaced.Insert(scalarsIn(change.Old)...)
+			if change.IsRemoval() {
+				e.removed.Insert(change.Path.Pointer())
+			}
+		}
+	}
+	return e
+}
+
+// isRemoved reports whether a patch has removed a value, even if the API server has then set its default.
+func (e patchEffect) isRemoved(change edit.Change) bool {
+	for length := range len(change.Path) {
+		if e.removed.Has(change.Path[:length+1].Pointer()) {
+			return true
+		}
+	}
+	return change.IsRemoval()
+}
+
+// isWrittenElsewhere reports whether the patch writes all values of a removed field to other places.
+func (e patchEffect) isWrittenElsewhere(removed edit.Change) bool {
+	return e.written.HasAll(scalarsIn(removed.Old)...)
+}
+
+// isRenamed reports whether the patch adds a removed entry of a map under a new key. A struct is no map.
+func (e patchEffect) isRenamed(removed edit.Change) bool {
+	parent := removed.Path[:len(removed.Path)-1]
+	return edit.IsMap(edit.SchemaAt(e.schema, parent)) && slices.ContainsFunc(e.changes, func(c edit.Change) bool {
+		return c.Old == nil && slices.Equal(c.Path[:len(c.Path)-1], parent) && reflect.DeepEqual(c.New, removed.Old)
+	})
 }
 
 // isDistinctive reports whether an equal value in another field shows a move. Booleans and small numbers are often
@@ -118,13 +167,6 @@ func isDistinctive(scalar any) bool {
 // isExplicitZero reports whether a value is 0 or false, which programs often take for an absent one.
 func isExplicitZero(value any) bool { return value == false || value == int64(0) }
 
-// isRemoved reports whether a patch has removed a value, even if the API server has then set its default.
-func isRemoved(r *check.Result, change edit.Change) bool {
-	removes := func(c edit.Change) bool { return c.IsRemoval() && change.Path.HasPrefix(c.Path) }
-	return change.IsRemoval() ||
-		slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return slices.ContainsFunc(c.Changes(), removes) })
-}
-
 // ofZero returns a finding about a lost zero value in a custom resource. Only the code of its controller says whether
 // an absent field means the same.
 func ofZero(f check.Finding, change edit.Change) check.Finding {
@@ -138,33 +180,34 @@ func ofZero(f check.Finding, change edit.Change) check.Finding {
 	return f
 }
 
-// isValidAsWritten reports whether the API server accepts the value that the user has given a field.
-func isValidAsWritten(p *check.Pass, r *check.Result, field edit.Path) bool {
-	invalid := p.Control(r.Step, check.AllWebhooks).InvalidFields()
-	return !slices.ContainsFunc(invalid, func(other edit.Path) bool { return other.String() == field.String() })
-}
-
 func preservesFields(p *check.Pass, r *check.Result) check.Outcome {
-	outcome := check.Passed(r)
-	for _, change := range overwritten(p, r) {
-		if isRemoved(r, change) && len(scalarsIn(change.Old)) > 0 {
-			outcome = check.Join(outcome, check.Failed(removalFinding(p, r, change).Blame(change.Path)))
+	effect := effectOf(p, r)
+	isConverted := r.IsConvertedForPatch() && p.ResourceOf(r.Body).HasConversionWebhook()
+	return check.Join(check.Passed(r), check.Each(overwritten(p, r), func(change edit.Change) check.Outcome {
+		if !effect.isRemoved(change) || len(scalarsIn(change.Old)) == 0 {
+			return check.Join()
 		}
-	}
-	return outcome
+		if isConverted && !effect.replaced.HasAll(scalarsIn(change.Old)...) {
+			return check.NotApplicable("a conversion has lost the value, which contract.round-trip reports")
+		}
+		return check.Failed(removalFinding(p, effect, change))
+	}))
 }
 
-func removalFinding(p *check.Pass, r *check.Result, change edit.Change) check.Finding {
-	f := fieldFinding(r, change, fmt.Sprintf("the patch removes %s, which the user has set", change.Path))
+func removalFinding(p *check.Pass, e patchEffect, change edit.Change) check.Finding {
+	f := fieldFinding(e.Result, change, fmt.Sprintf("the patch removes %s, which the user has set", change.Path))
+	f = f.Blame(change.Path)
 	if !change.IsRemoval() {
 		f.Message += ", so that " + change.String()
 	}
-	isCustom, isElsewhere := p.ResourceOf(r.Body).CRD != nil, isWrittenElsewhere(p, r, change)
+	isCustom, isElsewhere := p.ResourceOf(e.Body).CRD != nil, e.isWrittenElsewhere(change)
 	switch {
 	case edit.IsZero(change.Old) && (isCustom || change.Path[0] == "metadata" && p.IsEdited()):
 		return ofZero(f, change)
 	case isElsewhere && slices.ContainsFunc(scalarsIn(change.Old), isDistinctive):
 		f.Level = reports.LevelNote
+	case isElsewhere && e.isRenamed(change):
+		f.Level, f.Operation, f.Fault = reports.LevelWarning, nil, "renamed" // one warning for all keys
 	case isElsewhere && isCustom:
 		f.Level = reports.LevelWarning
 	default:
@@ -182,16 +225,19 @@ func fieldFinding(r *check.Result, change edit.Change, message string) check.Fin
 }
 
 func preservesValues(p *check.Pass, r *check.Result) check.Outcome {
-	outcome := check.Passed(r)
-	for _, change := range overwritten(p, r) {
-		if isRemoved(r, change) {
-			continue
+	effect := effectOf(p, r)
+	invalidAsWritten := sync.OnceValue(func() []edit.Path { return p.Control(r.Step, check.AllWebhooks).InvalidFields() })
+	return check.Join(check.Passed(r), check.Each(overwritten(p, r), func(change edit.Change) check.Outcome {
+		if effect.isRemoved(change) {
+			return check.Join()
 		}
 		f := fieldFinding(r, change, "the patch replaces a value of the user: "+change.String())
-		if isExplicitZero(change.Old) && p.ResourceOf(r.Body).CRD != nil && isValidAsWritten(p, r, change.Path) {
+		f.Webhook = r.Changer(change.Path)
+		isChanged := func(field edit.Path) bool { return slices.Equal(field, change.Path) }
+		isCustomZero := isExplicitZero(change.Old) && p.ResourceOf(r.Body).CRD != nil
+		if isCustomZero && !slices.ContainsFunc(invalidAsWritten(), isChanged) {
 			f = ofZero(f, change)
 		}
-		outcome = check.Join(outcome, check.Failed(f))
-	}
-	return outcome
+		return check.Failed(f)
+	}))
 }

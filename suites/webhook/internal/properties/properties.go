@@ -11,6 +11,7 @@
 package properties
 
 import (
+	"fmt"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -39,6 +40,7 @@ func All() []*check.Check {
 const (
 	GoodPractices = "https://kubernetes.io/docs/concepts/cluster-administration/admission-webhooks-good-practices/"
 	Reference     = "https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/"
+	Versioning    = "https://kubernetes.io/docs/tasks/extend-kubernetes/custom-resources/custom-resource-definition-versioning/"
 )
 
 type object = check.Object
@@ -56,7 +58,7 @@ func notAllowed(p *check.Pass) check.Outcome {
 
 // sampleNotAllowed returns the outcome of a rule that needs the sample of the input to be allowed.
 func sampleNotAllowed(p *check.Pass) check.Outcome {
-	if p.Base().Broken != nil {
+	if p.Base().HasCrashed() {
 		return check.Unanswered(p.Base())
 	}
 	if !p.Sample.IsVaried() {
@@ -82,6 +84,46 @@ func allows(r *check.Result, problem string) check.Outcome {
 	return check.Passed(r)
 }
 
+// deniesEach reports whether a request for a stored object is denied in some way for the input, for the other samples
+// of its kind, and for its variations.
+func deniesEach(p *check.Pass, request func(old object) check.Step, isSuchDenial func(*check.Result) bool) bool {
+	const variations = 50
+	old := p.Created().Stored()
+	if !isSuchDenial(p.Do(request(old))) {
+		return false
+	}
+	differs := func(step check.Step) bool {
+		r := p.Do(step)
+		return (r.Allowed() || r.Denied()) && r.HasReached() && !isSuchDenial(r)
+	}
+	for _, s := range p.Samples {
+		isAlike := s != p.Sample && s.Source != check.Denied && p.ResourceOf(s.Object) == p.ResourceOf(old)
+		if isAlike && differs(s.Complete(request(p.Do(s.Creation()).Stored()))) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(p.Variations(variations), func(in check.Input) bool {
+		return differs(request(in.Edits.Apply(old)))
+	})
+}
+
+// cannotDecode fails if a webhook denies each request of some sort with the code 400, and no case expects that.
+func cannotDecode(p *check.Pass, request func(old object) check.Step) check.Outcome {
+	isBadRequest := func(r *check.Result) bool { return r.Denied() && r.Denial.IsBadRequest() }
+	step := request(p.Created().Stored())
+	if !p.Sample.IsVaried() || p.Surroundings().IsExpectedDenial(step) || !deniesEach(p, request, isBadRequest) {
+		return check.Join()
+	}
+	r := p.Do(step)
+	return check.Failed(check.Finding{
+		Result: r, ShowsCase: true,
+		Message: fmt.Sprintf("the webhook denies each %s with the code 400, so it probably cannot decode it: %s",
+			r.Title, r.Reason()),
+		Change: "Decode the object by request.kind, which can differ for a subresource. For DELETE, read " +
+			"request.oldObject, because request.object is null. Or remove these requests from the rules.",
+	})
+}
+
 func garbageCollector() *check.User {
 	return check.ServiceAccount("kube-system", "generic-garbage-collector")
 }
@@ -90,7 +132,7 @@ func garbageCollector() *check.User {
 func stored(p *check.Pass) object {
 	created := p.Created()
 	// The code 400 often means that the webhook cannot decode the object. Then its informers cannot either.
-	if p.IsEdited() && created.Denial != nil && created.Denial.Status().Code == 400 ||
+	if p.IsEdited() && created.Denied() && created.Denial.IsBadRequest() ||
 		p.Edits.Touch("status") && !p.Do(p.Editing()).Allowed() {
 		return nil
 	}

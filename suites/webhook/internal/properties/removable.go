@@ -2,9 +2,7 @@ package properties
 
 import (
 	"fmt"
-	"net/http"
 	"reflect"
-	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -125,8 +123,11 @@ func deletable(p *check.Pass, old object) check.Outcome {
 		return notMatched("DELETE")
 	}
 	byUser := p.Do(Deleting(old))
-	if byUser.Denial != nil && byUser.Denial.Status().Code >= http.StatusInternalServerError {
+	if byUser.Denied() && byUser.Denial.HasServerError() {
 		return allows(byUser, "the webhook answers the deletion with an error")
+	}
+	if !p.IsEdited() && byUser.Denied() {
+		return check.Join(check.Passed(byUser), cannotDecode(p, Deleting))
 	}
 	// The webhook may protect an object, but then its owner must not be the reason.
 	if p.IsEdited() && !p.Edits.Touch("metadata", "ownerReferences") || !p.Do(Deleting(p.Base().Stored())).Allowed() {
@@ -266,7 +267,6 @@ func deletableIfOlder(p *check.Pass) check.Outcome {
 }
 
 func someAreDeletable(p *check.Pass) check.Outcome {
-	const tries = 50
 	resource := p.ResourceOf(p.Sample.Object)
 	if !p.Matches(resource, "", "DELETE") {
 		return notMatched("DELETE")
@@ -274,21 +274,17 @@ func someAreDeletable(p *check.Pass) check.Outcome {
 	if !p.Created().Allowed() {
 		return notAllowed(p)
 	}
-	old := p.Created().Stored()
-	r := p.Do(Deleting(old))
-	if !r.Denied() {
-		return check.Passed(r)
-	}
-	inputs := p.Variations(tries)
-	isDeletable := func(in check.Input) bool { return p.Do(Deleting(in.Edits.Apply(old))).Allowed() }
+	r := p.Do(Deleting(p.Created().Stored()))
 	switch {
-	case len(inputs) == 0:
+	case r.Denied() && !p.Sample.IsVaried():
 		return check.NotApplicable("this kind of sample is not varied")
-	case slices.ContainsFunc(inputs, isDeletable):
+	case !deniesEach(p, Deleting, (*check.Result).Denied):
 		return check.Passed(r)
 	}
-	return check.Failed(check.Finding{Result: r, Cause: resource.Kind,
-		Message: "the webhook denies the deletion of this object and of all its variations: " + r.Reason()})
+	return check.Failed(check.Finding{
+		Result: r, Cause: resource.Kind, ShowsCase: cannotDecode(p, Deleting).HasFailed(),
+		Message: "the webhook denies the deletion of this object and of all its variations: " + r.Reason(),
+	})
 }
 
 func hasFinalizers(r *check.Result) bool {

@@ -18,7 +18,6 @@ import (
 )
 
 func roundTripChecks() []*check.Check {
-	const source = "https://kubernetes.io/docs/tasks/extend-kubernetes/custom-resources/custom-resource-definition-versioning/"
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.round-trip", Level: reports.LevelFailure,
@@ -28,7 +27,7 @@ func roundTripChecks() []*check.Check {
 			Effect: "Objects lose data when a user or a controller writes them in another version.",
 			Change: "Convert every field, also those of the status. Keep a field that the other version lacks in an " +
 				"annotation, and restore it on the way back.",
-			Source: source,
+			Source: Versioning,
 		},
 		Scope: check.Inputs, Run: roundTrip,
 	}, {
@@ -38,7 +37,7 @@ func roundTripChecks() []*check.Check {
 			Effect:    "One such object makes all requests fail that list the resource in another version.",
 			Change: "Optional fields may be absent. Keep the name and the uid of the object. If a value cannot be " +
 				"converted, deny it in admission or in the schema.",
-			Source: source,
+			Source: Versioning,
 		},
 		Scope: check.Inputs, IsKeyedByInput: true,
 		Run: converts,
@@ -62,6 +61,13 @@ func InOtherVersions(p *check.Pass, evaluate func(*check.Result) check.Outcome) 
 	original := p.Input.Object()
 	if created.Allowed() {
 		original = created.Stored()
+	}
+	if created.Allowed() && created.IsConvertedForPatch() { // the values that are lost by then count too
+		for _, change := range p.Diff(created.Sent, original) {
+			if change.IsRemoval() && !edit.IsIndex(change.Path[len(change.Path)-1]) {
+				original = edit.With(original, change.Old, change.Path...)
+			}
+		}
 	}
 	var outcome check.Outcome
 	for _, version := range resource.Versions() {
@@ -129,26 +135,68 @@ func roundTrip(p *check.Pass) check.Outcome {
 		if !there.Allowed() {
 			return withoutConversion(there)
 		}
-		from, to := p.ResourceOf(there.Old).Version, there.Version
-		back := *p.Convert(there.Object, from)
-		if back.Code == 0 && !p.IsEdited() {
-			return check.NotChecked(reports.Gap{
-				Reason: "the API server rejects the sample after its conversion to " + to,
-				Remedy: "Add a sample that is valid in all versions.",
-			})
+		back := p.Convert(there.Object, p.ResourceOf(there.Old).Version)
+		switch {
+		case back.Code == 0:
+			return invalidRoundTrip(p, there, back)
+		case !back.Allowed():
+			return withoutConversion(back)
 		}
-		if !back.Allowed() {
-			return withoutConversion(&back)
-		}
-		back.Old = there.Old
-		back.Step = back.Named("round-trip-"+to, fmt.Sprintf("conversion from %s to %s and back", from, to))
 		lost, added := differences(p, there.Old, back.Object)
-		return check.Join(check.Passed(there, &back), check.Each(lost, func(change edit.Change) check.Outcome {
-			f := lossFinding(&back, change, added.take(change, lost), p.SchemaOf(there.Object))
-			f.Webhook, f.Version, f.Fault = converterOf(p), to, fmt.Sprint(converterOf(p).Name, " ", change.IsRemoval())
-			f.Cause = fmt.Sprint(min(from, to), "-", max(from, to), " ", f.Cause)
-			return check.Failed(f)
-		}))
+		return check.Join(check.Passed(there, back), losses(p, there, *back, lost, added))
+	})
+}
+
+// invalidRoundTrip evaluates a conversion whose result the API server does not store. API servers do not validate
+// what a conversion returns, so users read such objects.
+func invalidRoundTrip(p *check.Pass, there, rejected *check.Result) check.Outcome {
+	var lost []edit.Change
+	for _, field := range rejected.InvalidFields() {
+		if old := field.Get(there.Old); !edit.IsZero(old) && edit.IsZero(field.Get(there.Object)) {
+			lost = append(lost, edit.Change{Path: field, Old: old})
+		}
+	}
+	if lost != nil { // the way back may fail without these fields
+		return losses(p, there, *there, lost, nil)
+	}
+	back := p.ConvertDirectly(there.Object, p.ResourceOf(there.Old).Version)
+	var outcome check.Outcome
+	if back.Allowed() {
+		schema := p.SchemaOf(there.Old)
+		lost, added := differences(p, there.Old, back.Object)
+		lost = slices.DeleteFunc(lost, func(c edit.Change) bool { return getsDefault(schema, c) })
+		outcome = check.Join(check.Passed(back), losses(p, there, *back, lost, added))
+	}
+	if outcome.HasFailed() || back.Allowed() && p.IsEdited() {
+		return outcome
+	}
+	return check.NotChecked(reports.Gap{
+		Reason: "the API server rejects the object after its conversion to " + there.Version,
+		Remedy: "Add a sample that is valid in all versions.",
+	})
+}
+
+// getsDefault reports whether the API server may restore a removed value, because the schema has a default for it
+// or for an object around it.
+func getsDefault(schema *edit.Schema, c edit.Change) bool {
+	for length := range len(c.Path) {
+		if c.IsRemoval() && edit.SchemaAt(schema, c.Path[:length+1]).Default != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// losses returns a finding for each value that a round trip has lost. last is its last conversion.
+func losses(p *check.Pass, there *check.Result, last check.Result, lost []edit.Change, added additions) check.Outcome {
+	from, to := p.ResourceOf(there.Old).Version, there.Version
+	last.Old = there.Old
+	last.Step = last.Named("round-trip-"+to, fmt.Sprintf("conversion from %s to %s and back", from, to))
+	return check.Each(lost, func(change edit.Change) check.Outcome {
+		f := lossFinding(&last, change, added.take(change, lost), p.SchemaOf(there.Object))
+		f.Webhook, f.Version, f.Fault = converterOf(p), to, fmt.Sprint(converterOf(p).Name, " ", change.IsRemoval())
+		f.Cause = fmt.Sprint(min(from, to), "-", max(from, to), " ", f.Cause)
+		return check.Failed(f)
 	})
 }
 

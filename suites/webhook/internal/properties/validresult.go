@@ -2,12 +2,14 @@ package properties
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
-	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -16,8 +18,9 @@ func validResultChecks() []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.valid-result", Level: reports.LevelFailure,
-			Statement: "If an object is valid, it is still valid after the patch of a mutating webhook.",
-			Effect:    "Valid requests fail, because the webhook's patch does not apply or makes the object invalid.",
+			Statement: "If an object is valid, it is still valid after the patch of a mutating webhook. A finding is " +
+				"a warning if the patch only fills an empty object with zero values.",
+			Effect: "Valid requests fail, because the webhook's patch does not apply or makes the object invalid.",
 			Change: "Add a parent such as /metadata/annotations before you add its fields. Use only values that " +
 				"the kind allows: shorten a name before you use it in a label, and do not change immutable fields, " +
 				"such as the containers of a pod, in an UPDATE.",
@@ -25,6 +28,26 @@ func validResultChecks() []*check.Check {
 		},
 		Scope: check.Inputs, IsKeyedByInput: true,
 		Requests: sendRequests, Observe: validResult,
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.valid-result.defaults", Level: reports.LevelWarning,
+			Statement: "The validating webhooks allow the defaults of the mutating webhooks.",
+			Effect:    "Users who omit an optional field are denied for a value that they have not written.",
+			Change: "Use a default that the validation allows. If one default depends on another, set that one " +
+				"first. If users must set the field, make it required in the schema.",
+			Source: GoodPractices,
+		},
+		Scope: check.Inputs, IsKeyedByInput: true, Run: allowsDefaults,
+	}, {
+		Rule: reports.Rule{
+			ID: "contract.valid-result.fields", Level: reports.LevelWarning,
+			Statement: "A patch sets only fields that the kind has.",
+			Effect:    "The change has no effect, because API servers drop unknown fields without an error.",
+			Change: "Correct the path or the name of the field: the spec of a pod in a workload is at " +
+				"/spec/template/spec. If the field is new, add it to the schema in the CRD.",
+			Source: "k8s.io/api admission/v1 AdmissionResponse.patch",
+		},
+		Scope: check.Inputs, Requests: sendRequests, Observe: noUnknownFields,
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.valid-result.containers", Level: reports.LevelNote,
@@ -56,7 +79,7 @@ func validResult(p *check.Pass, r *check.Result) check.Outcome {
 	}
 	f := madeInvalid(r)
 	if hasOnlyInvalidZeros(p, r) {
-		f.Level, f.Cause = reports.LevelNote, cmp.Or(f.Cause, r.ID)+" zeros"
+		f.Level, f.Cause = reports.LevelWarning, cmp.Or(f.Cause, r.ID)+" zeros"
 		f.Change = "Omit empty fields from the patch. If they must be set, make them required in the schema."
 	}
 	return check.Failed(f)
@@ -69,15 +92,75 @@ func madeInvalid(r *check.Result) check.Finding {
 
 // isMadeInvalid reports whether the API server rejects a request only because admission has changed its object.
 func isMadeInvalid(p *check.Pass, r *check.Result) bool {
-	switch {
-	case !r.IsChanged(), !r.Rejected(), r.Code == http.StatusConflict:
+	if !r.IsChanged() || !r.Rejected() || p.Assess(r) != check.Wrong {
 		return false
-	case !p.Control(r.Step, check.AllWebhooks).Allowed():
-		return false
-	case r.FailsInConversion():
-		return p.Control(r.Step, check.MutatingWebhooks).Allowed()
 	}
-	return !p.IsEdited() || !p.Control(r.Step, check.MutatingWebhooks).Denied() // or the request would fail anyway
+	return !r.FailsInConversion() || p.Control(r.Step, check.MutatingWebhooks).Allowed()
+}
+
+// noUnknownFields reports the fields of a patch that the API server drops.
+func noUnknownFields(_ *check.Pass, r *check.Result) check.Outcome {
+	if !reachesMutating(r) {
+		return notChanged()
+	}
+	return check.Join(check.Passed(r), check.Each(r.Calls, func(c *check.Call) check.Outcome {
+		return check.Each(c.Dropped, func(path edit.Path) check.Outcome {
+			kind, field := c.Request.Kind.Kind, path.Field().String()
+			return check.Failed(check.Finding{
+				Result: r, Webhook: c.Webhook, Cause: kind + " " + field, Field: field, Fault: c.Webhook.Name,
+				Message: fmt.Sprintf("the patch sets %s, but the kind %s does not have this field", path, kind),
+			})
+		})
+	}))
+}
+
+// allowsDefaults reports an object that only lacks a field of its sample, and is denied for a default.
+func allowsDefaults(p *check.Pass) check.Outcome {
+	if !p.IsEdited() || !p.OnlyOmits() || !p.Base().Allowed() {
+		return check.NotApplicable("the variation does not omit a field of an allowed sample")
+	}
+	r := p.Created()
+	switch {
+	case !r.IsChanged():
+		return notChanged()
+	case !r.Denied() || r.Denial.Webhook.Mutating:
+		return check.Passed(r)
+	case !p.Restores(r) && !p.Control(p.WithDefaults(r.Step), check.MutatingWebhooks).Allowed():
+		return check.NotApplicable("the validating webhook needs the field")
+	case conflictsWithUser(p):
+		return check.Passed(r)
+	}
+	return check.Failed(check.Finding{
+		Result: r, Webhook: defaulterOf(p.Base(), r), Fault: p.Edits.Paths(),
+		Message: fmt.Sprintf("%s denies the object with its defaults: %s", r.Denial.Webhook.Name, r.Reason()),
+	})
+}
+
+// defaulterOf returns the first webhook that changes a variation in another way than its sample.
+func defaulterOf(sample, variation *check.Result) *manifests.Webhook {
+	for _, c := range variation.Calls {
+		for _, change := range c.Changes() {
+			if !reflect.DeepEqual(change.New, change.Path.Get(sample.Mutated)) {
+				return c.Webhook
+			}
+		}
+	}
+	return variation.Patcher().Webhook
+}
+
+// conflictsWithUser reports whether the input is allowed if it also omits a field beside the edited one. Then the
+// default is right, but does not fit that value.
+func conflictsWithUser(p *check.Pass) bool {
+	omitted, input := p.Edits[0].Path, p.Input.Object()
+	parent := omitted[:len(omitted)-1]
+	siblings, _ := parent.Get(input).(object)
+	return slices.ContainsFunc(slices.Sorted(maps.Keys(siblings)), func(name string) bool {
+		if len(parent) == 0 && slices.Contains([]string{"apiVersion", "kind", "metadata"}, name) {
+			return false
+		}
+		step := p.Sample.Complete(check.Creation(edit.Without(input, parent.Child(name)...)))
+		return p.Control(step, 0).Allowed()
+	})
 }
 
 // hasOnlyInvalidZeros reports whether an object is invalid only where the patch fills an edited field with zero
@@ -175,7 +258,10 @@ func generatedName(p *check.Pass, created *check.Result) check.Outcome {
 		text, _ := change.Old.(string)
 		isCopied := strings.Contains(text, name) && change.Path.Get(withName.Sent) != text
 		if isCopied && change.New == strings.ReplaceAll(text, name, "") {
-			return check.Failedf(r, "the webhook copies metadata.name to %s, but the name is still empty", change.Path)
+			return check.Failed(check.Finding{
+				Result: r, Webhook: withName.Changer(change.Path),
+				Message: fmt.Sprintf("the webhook copies metadata.name to %s, but the name is still empty", change.Path),
+			})
 		}
 	}
 	return check.Passed(r)

@@ -38,6 +38,8 @@ type request struct {
 	// varying are the fields that differ between the answers to equal reviews.
 	varying        []edit.Change
 	hasVaryingText bool // in a denial
+	// problem says why one of these reviews has got no valid answer, or is "".
+	problem string
 }
 
 // searcher finds the requests of a table.
@@ -67,11 +69,14 @@ func Search(ctx context.Context, w *undertest.Webhook, dir string, o check.Optio
 		cases: map[string]int{}, omitted: map[string]int{}, denials: map[string]denial{},
 	}
 	o.Checks, o.OmitsStatistics = []*check.Check{{Scope: check.Inputs, Run: s.visit}}, true
-	if _, _, err := w.Check(ctx, o); err != nil {
+	if err := s.run(o); err != nil {
 		return nil, err
 	}
 	for _, key := range s.order {
 		s.addDenial(s.denials[key])
+	}
+	if err := s.run(check.Options{}); err != nil { // for the answers to these requests
+		return nil, err
 	}
 	s.table.setRequests(s.requests)
 	for _, kind := range slices.Sorted(maps.Keys(s.omitted)) {
@@ -79,6 +84,26 @@ func Search(ctx context.Context, w *undertest.Webhook, dir string, o check.Optio
 			reports.Count(s.omitted[kind], "case"), kind))
 	}
 	return s.table, cmp.Or(ctx.Err(), w.Err())
+}
+
+// run runs checks, and adds a remark for each webhook that has given a wrong answer.
+func (s *searcher) run(o check.Options) error {
+	summaries, _, err := s.webhook.Check(s.ctx, o)
+	if err != nil {
+		return err
+	}
+	for _, f := range summaries[len(o.Checks)].Findings {
+		if f.Result.IsExcused() {
+			continue
+		}
+		request := f.Result.Title
+		if f.Input.Sample != nil {
+			request += " (" + f.Input.String() + ")"
+		}
+		s.table.Remarks = append(s.table.Remarks,
+			fmt.Sprintf("the webhook %s fails for %s: %s", f.Webhook, request, f.Result.Failure()))
+	}
+	return nil
 }
 
 // visit adds the requests for a sample, or remembers a variation that is denied.
@@ -123,7 +148,7 @@ func (s *searcher) addSample(p *check.Pass) {
 			s.add(request{Step: step, name: name + " in " + version, sample: written})
 		}
 	}
-	if p.Matches(resource, "", "DELETE") && p.Do(properties.Deleting(sample.Object)).HasReached() {
+	if p.Matches(resource, "", "DELETE") && p.Do(properties.Deleting(created.Stored())).HasReached() {
 		s.add(request{Step: sample.Complete(properties.Deleting(sample.Object)), name: "delete " + name})
 	}
 }
@@ -150,6 +175,7 @@ func (s *searcher) findVariance(r *request) {
 	first := cmp.Or(result.Denial, result.Patcher())
 	for i := 0; i < repetitions && first != nil && result.Broken == nil; i++ {
 		again := s.webhook.Registration.Post(s.ctx, first, first.Review)
+		r.problem = cmp.Or(r.problem, again.Problem())
 		r.hasVaryingText = r.hasVaryingText || again.Status().Message != first.Status().Message
 		if !bytes.Equal(again.Response.Patch, first.Response.Patch) {
 			r.varying = append(r.varying, edit.Diff(nil, first.Patched(), again.Patched())...)

@@ -141,8 +141,11 @@ func (t *Table) Text(ctx context.Context, server *undertest.Webhook, first, seco
 	for i, r := range t.requests {
 		a, b := answerOf(first[i]), answerOf(second[i])
 		switch {
-		case a.problem != "" || b.problem != "":
-			remark(r, "is left out: "+cmp.Or(a.problem, b.problem))
+		case cmp.Or(a.problem, b.problem, r.problem) != "":
+			remark(r, "is left out: "+cmp.Or(a.problem, b.problem, r.problem))
+			continue
+		case r.Verb == check.Delete && a.Denied() && a.Denial.IsBadRequest():
+			remark(r, "is left out, because the webhook probably cannot decode it (code 400): "+a.Reason())
 			continue
 		case a.Denied() != b.Denied() || a.HasReached() != b.HasReached():
 			remark(r, "is left out, because two runs have decided it differently")

@@ -72,6 +72,10 @@ func (w *Webhook) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult 
 	for _, r := range result.Requests {
 		w.counts.requests++
 		w.counts.countCalls(r)
+		if result.Outcome == reports.Pass && (r.Broken != nil || r.FailsInConversion()) {
+			r.Assessment = check.ExpectedByCase
+			w.Registration.forwarder.record.add(r)
+		}
 	}
 	return result
 }
@@ -122,12 +126,12 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 		request.ContentType = string(types.MergePatchType)
 	}
 	request.User = cmp.Or(request.User, new(userOfCases()))
-	got := c.webhook.sender.record(ctx, r, &request.Request)
+	got := c.webhook.sender.exchangeForCase(ctx, r, &request.Request)
 	if mayBeLeft && got.Code == http.StatusConflict {
 		left := c.webhook.api.prepare(ctx, http.MethodGet, request.Object, nil)
 		if left.Succeeded() && c.webhook.api.remove(ctx, left.Fields()) == nil {
 			r = &check.Result{Step: r.Step}
-			got = c.webhook.sender.record(ctx, r, &request.Request)
+			got = c.webhook.sender.exchangeForCase(ctx, r, &request.Request)
 		}
 	}
 	if request.Stores && got.Code == http.StatusCreated && get(r.Object, "metadata", "resourceVersion") != nil {
@@ -161,8 +165,7 @@ func (c *caseRun) Undo(ctx context.Context) (err error) {
 			c.webhook.Registration.history.ofCases = append(c.webhook.Registration.history.ofCases, nameOf(object))
 		}
 		if slices.ContainsFunc(c.webhook.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) { // it may undo them
-			c.webhook.api.send(ctx, userOfCases(), http.MethodDelete,
-				objectPath(c.webhook.api.ResourceOf(object), object), deleteNow())
+			c.webhook.sender.deleteAsUser(ctx, object)
 		}
 		err = errors.Join(err, c.webhook.api.remove(ctx, object))
 		if !slices.ContainsFunc(c.originals, isSameAs(object)) {
@@ -246,8 +249,8 @@ func describeCall(r *check.Result, c *check.Call) string {
 	switch {
 	case c == r.Broken:
 		text = "failed: " + r.Problem
-	case c.Problem() != "" || c.Panic() != "":
-		text = "failed: " + cmp.Or(c.Problem(), c.Panic())
+	case c.Problem() != "" || c.Crash != "":
+		text = "failed: " + cmp.Or(c.Problem(), c.Crash)
 	case c.Webhook.IsConversion && r.FailsInConversion():
 		text = "failed"
 	case c.Webhook.IsConversion:

@@ -36,7 +36,7 @@ func (w *Webhook) Check(ctx context.Context, o check.Options) ([]check.Summary, 
 }
 
 func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bool) ([]check.Summary, []string, error) {
-	if w.Program.Endpoint != nil {
+	if w.Program.Endpoint != nil && len(o.Checks) > 0 {
 		if err := w.Sampler.prepareSamples(ctx); err != nil {
 			return nil, nil, err
 		}
@@ -46,11 +46,16 @@ func (w *Webhook) checkOnce(ctx context.Context, o check.Options, sendsInputs bo
 	}
 	o.Samples, o.Redactor, w.hasVaried = w.Sampler.samples, w.Redactor, o.Inputs > 0
 	summaries, statistics, err := check.Run(ctx, w, o)
+	shown := map[*check.Result]*check.Result{} // many findings can have the same request
 	for _, summary := range summaries {
 		for i, f := range summary.Findings {
-			if f.Result != nil && err == nil && f.Result.Request != "" && !f.Input.IsBatch {
-				summary.Findings[i].Result = w.withoutDefaults(ctx, *f.Result, f.Input)
+			if f.Result == nil || err != nil || f.Result.Request == "" || f.Input.IsBatch || f.Result.IsExcused() {
+				continue
 			}
+			if shown[f.Result] == nil {
+				shown[f.Result] = w.withoutDefaults(ctx, *f.Result, f.Input)
+			}
+			summary.Findings[i].Result = shown[f.Result]
 		}
 	}
 	return summaries, statistics, err
@@ -62,6 +67,8 @@ func (w *Webhook) withoutDefaults(ctx context.Context, r check.Result, in check.
 	var written Object
 	if in.Sample != nil {
 		written = in.Object()
+	} else if r.Verb == check.Get {
+		written = r.Old
 	}
 	shown := &r.Old
 	if r.Verb == check.Create {
@@ -99,13 +106,18 @@ func (w *Webhook) withoutDefaults(ctx context.Context, r check.Result, in check.
 func (w *Webhook) chooseWrites(ctx context.Context) {
 	w.storage.needsRealWrites = slices.ContainsFunc(w.Manifests.Webhooks, (*manifests.Webhook).HasSideEffects) ||
 		slices.ContainsFunc(w.Sampler.samples, func(s *check.Sample) bool {
-			dry := w.sender.Send(ctx, s.Complete(check.Step{Body: s.Object, Mode: check.DryRun}))
+			dry := w.sender.Send(ctx, inMode(s.Creation(), check.DryRun))
 			if dry.Defect == check.Hangs {
 				return false
 			}
-			stored := w.sender.Send(ctx, s.Complete(check.Step{Body: s.Object, Mode: check.Real}))
+			stored := w.sender.Send(ctx, inMode(s.Creation(), check.Real))
 			return dry.Allowed() != stored.Allowed() || (dry.Patcher() == nil) != (stored.Patcher() == nil)
 		})
+}
+
+func inMode(step check.Step, mode check.Mode) check.Step {
+	step.Mode = mode
+	return step
 }
 
 // Surroundings returns what checks know about the webhook.
@@ -114,6 +126,7 @@ func (w *Webhook) Surroundings() check.Surroundings {
 	return check.Surroundings{
 		Webhooks:   w.Manifests.AllWebhooks(),
 		Controller: check.ServiceAccount(account.Namespace, account.Name), AddsFinalizer: w.addsFinalizer,
+		Managers: w.Program.managers, IsExpectedDenial: w.sender.expected.has,
 	}
 }
 
@@ -162,6 +175,14 @@ func (w *Webhook) SchemaOf(object Object) *edit.Schema { return w.api.SchemaOf(o
 // Send implements check.UnderTest.
 func (w *Webhook) Send(ctx context.Context, step check.Step) *check.Result {
 	return w.sender.Send(ctx, step)
+}
+
+// TakeRecord implements check.UnderTest.
+func (w *Webhook) TakeRecord() []*check.Result {
+	if w.Registration.forwarder == nil { // only the manifests are checked
+		return nil
+	}
+	return w.Registration.forwarder.record.take()
 }
 
 // Prepare gives the API server the state that a step needs, and waits until the caches of the webhook can have it.

@@ -36,6 +36,7 @@ type forwarder struct {
 	caBundle []byte
 	redactor secrets.Redactor
 	calls    atomic.Int64 // of admission webhooks, in progress
+	record   record
 
 	mu      sync.Mutex
 	clients map[*manifests.Webhook]*deploy.Client
@@ -80,8 +81,8 @@ func (f *forwarder) handle(
 	return admissionregistrationv1.WebhookClientConfig{URL: &url, CABundle: f.caBundle}
 }
 
-// record adds the calls for the requests of a user to a result, until stop is called.
-func (f *forwarder) record(r *check.Result, user check.User) (stop func()) {
+// collect adds the calls for the requests of a user to a result, until stop is called.
+func (f *forwarder) collect(r *check.Result, user check.User) (stop func()) {
 	f.locked(func() { f.result, f.user = r, user })
 	return func() { f.locked(func() { f.result = nil }) }
 }
@@ -124,6 +125,9 @@ func (f *forwarder) forward(h *manifests.Webhook) admissionregistrationv1.Webhoo
 		c := f.call(r.Context(), h, fmt.Sprintf("%s?timeout=%s", h.Path(), h.Timeout()), body)
 		c.Request = review.Request
 		f.update(step, func() { step.Calls = append(step.Calls, c) })
+		if step == nil {
+			f.recordOwn(c)
+		}
 		switch {
 		case c.Problem() != "" && step == nil && !h.FailsClosed():
 			allow(w, review, nil)
@@ -135,6 +139,18 @@ func (f *forwarder) forward(h *manifests.Webhook) admissionregistrationv1.Webhoo
 			_, _ = w.Write(c.Body) // the API server may be gone
 		}
 	})
+}
+
+// recordOwn records a call that belongs to no step, if the webhook has answered it with an error. Calls without an
+// answer are normal while the process starts or ends.
+func (f *forwarder) recordOwn(c *check.Call) {
+	r := &check.Result{Calls: []*check.Call{c}, Broken: c, Problem: c.Problem(), Assessment: check.OwnRequest}
+	if message := c.Status().Message; c.HasServerError() && strings.HasPrefix(message, panicPrefix) {
+		r.Problem = message
+	}
+	if c.Err == nil && r.Problem != "" {
+		f.record.add(r)
+	}
 }
 
 // redirectConversions returns where API servers reach a mutating webhook for CRDs. It gives their conversion

@@ -9,6 +9,8 @@ import (
 	"net"
 	"net/http"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -146,6 +148,17 @@ func (p *Program) WaitUntilIdle(ctx context.Context) {
 		p.options.Waits.Sleep(ctx, p.options.Waits.Interval)
 		return len(requests()) == 0
 	})
+}
+
+// managers returns the field managers of the writes of the program.
+func (p *Program) managers() sets.Set[string] {
+	managers := sets.New[string]()
+	for _, request := range p.Proxy.Requests() {
+		if request.IsWrite() {
+			managers.Insert(request.Manager)
+		}
+	}
+	return managers
 }
 
 // IsOwn reports whether Gatehouse has made a certificate.

@@ -101,8 +101,8 @@ func (s *Sampler) moveDeniedSamples(ctx context.Context) {
 			continue
 		}
 		moved := edit.With(sample.Object, s.options.Manifests.Namespace, "metadata", "namespace")
-		if s.sender.Send(ctx, check.Step{Body: sample.Object, Setup: sample.Setup, Mode: check.DryRun}).Denied() &&
-			s.sender.Send(ctx, check.Step{Body: moved, Setup: sample.Setup, Mode: check.DryRun}).Allowed() {
+		if s.sender.Send(ctx, inMode(sample.Creation(), check.DryRun)).Denied() &&
+			s.sender.Send(ctx, inMode(sample.Complete(check.Creation(moved)), check.DryRun)).Allowed() {
 			sample.Object = moved
 		}
 	}

@@ -3,16 +3,18 @@ package undertest
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
-	"errors"
-	"fmt"
+	"encoding/json"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"time"
 
+	admissionv1 "k8s.io/api/admission/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/util/uuid"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -31,6 +33,7 @@ type sender struct {
 	counts       *counts
 
 	crashes    crashes
+	expected   expectedDenials
 	reconnects int
 }
 
@@ -54,7 +57,11 @@ func (s *sender) repeatWithNewIssuer(ctx context.Context, r *check.Result) *chec
 	}
 	s.reconnects++
 	s.api.err = cmp.Or(s.api.err, s.registration.connect(ctx))
-	return s.sendOnce(ctx, r.Step)
+	second := s.sendOnce(ctx, r.Step)
+	if !slices.ContainsFunc(second.Calls, isUntrusted) && second.HasReached() {
+		r.Assessment = check.NewIssuer
+	}
+	return second
 }
 
 // repeatWhileCachesFill makes a denied step again as long as the webhook may not have seen its setup.
@@ -81,10 +88,12 @@ func (s *sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
 	case s.program.restartError != nil && step.Without != check.AllWebhooks:
 		r.Gap = s.program.lacksServer()
 	case !s.canSend(step):
+	case step.IsDirect:
+		return s.convertDirectly(ctx, step)
 	case step.Verb == check.Get:
 		return s.convert(ctx, step)
 	case s.arrangeFor(ctx, step):
-		s.makeRequest(r, func(request *client.Request) *client.Response { return s.record(ctx, r, request) })
+		s.makeRequest(r, func(request *client.Request) *client.Response { return s.exchange(ctx, r, request) })
 	default:
 		r.Gap = s.storage.state.gap
 	}
@@ -107,15 +116,24 @@ func (s *sender) prepare(ctx context.Context, step check.Step) {
 	s.program.waitForCaches(ctx)
 }
 
-// record sends a request, and fills in its result.
-func (s *sender) record(ctx context.Context, r *check.Result, request *client.Request) *client.Response {
+// exchange sends a request, fills in its result, and adds that to the record.
+func (s *sender) exchange(ctx context.Context, r *check.Result, request *client.Request) *client.Response {
+	defer s.registration.forwarder.record.add(r)
+	return s.exchangeForCase(ctx, r, request)
+}
+
+// exchangeForCase is like exchange, but leaves the result to a case, which fails for a wrong answer.
+func (s *sender) exchangeForCase(ctx context.Context, r *check.Result, request *client.Request) *client.Response {
 	output, requests := s.program.Follow(), s.program.Proxy.Follow()
-	stop := s.registration.forwarder.record(r, *request.User)
+	stop := s.registration.forwarder.collect(r, *request.User)
 	answer := s.api.client.Send(ctx, request)
 	stop()
 	r.APIRequests = requests()
+	sortValidating(r.Calls)
 	s.fill(r, request.Line(), answer)
+	s.findCrashes(ctx, r, output)
 	s.classify(r)
+	s.findDropped(r)
 	hasNoAnswer := slices.ContainsFunc(r.Calls, func(c *check.Call) bool { return c.Err != nil })
 	if r.AwaitsInformers && !r.Allowed() {
 		s.waits.Sleep(ctx, s.waits.Reaction)
@@ -124,52 +142,12 @@ func (s *sender) record(ctx context.Context, r *check.Result, request *client.Re
 		r.Problem, r.Defect = "the webhook's process ends", check.EndsProcess
 	}
 	r.Output = output()
+	if r.Defect == check.EndsProcess {
+		r.Broken = s.findCulprit(ctx, r)
+	}
 	s.program.Effects.inspect(r)
 	return answer
 }
-
-// classify finds the call that ended the request. It lets the API server decide which answers are
-// valid: its error names the webhook.
-func (s *sender) classify(r *check.Result) {
-	for _, c := range slices.Backward(r.Calls) {
-		if c.Webhook.IsConversion {
-			continue
-		}
-		name := fmt.Sprintf("webhook %q", c.Webhook.Name)
-		problem := c.Problem()
-		switch {
-		case problem != "":
-		case c.Panic() != "":
-			problem = "the webhook panics: " + c.Panic()
-		case strings.Contains(r.RawMessage, name+" denied the request"):
-			if !c.Response.Allowed {
-				r.Denial = c
-			}
-		case strings.Contains(r.RawMessage, name):
-			_, reason, _ := strings.Cut(strings.ReplaceAll(r.Message, string(c.Request.UID), "UID"), name)
-			problem = "the API server rejects the answer: " + strings.TrimLeft(reason, ": ")
-		}
-		if problem != "" {
-			r.Denial, r.Broken, r.Problem = nil, c, problem
-			r.Defect = s.defectOf(c)
-			return
-		}
-	}
-}
-
-func (s *sender) defectOf(broken *check.Call) check.Defect {
-	switch {
-	case isUntrusted(broken):
-		return check.Untrusted
-	case broken.Code == http.StatusNotFound && !s.counts.hasAnswered(broken.Webhook):
-		return check.NotServed
-	case broken.Took >= answerLimit(broken.Webhook):
-		return check.Hangs
-	}
-	return 0
-}
-
-func isUntrusted(c *check.Call) bool { return errors.As(c.Err, new(*tls.CertificateVerificationError)) }
 
 // convert stores the old object of a step, and reads it in another version.
 func (s *sender) convert(ctx context.Context, step check.Step) *check.Result {
@@ -185,22 +163,60 @@ func (s *sender) convert(ctx context.Context, step check.Step) *check.Result {
 	defer s.storage.removeObject(ctx)
 	defer s.program.Proxy.HoldWrites(from.Resource)() // so that controllers do not change the object
 	send := func(method, path string, body any) *client.Response {
-		return s.record(ctx, r, newRequest(setupUser(), method, path, body))
+		return s.exchange(ctx, r, newRequest(setupUser(), method, path, body))
 	}
 	written := send(http.MethodPost, collectionPath(from, object), object) // a conversion can already fail here
-	if written.Err() == nil && from.Has("status") && !edit.IsZero(object["status"]) {
+	if written.Err() == nil && from.Has("status") && object["status"] != nil {
 		written = send(http.MethodPatch, objectPath(from, object)+"/status", Object{"status": object["status"]})
 	}
 	if written.Status().Reason == metav1.StatusReasonAlreadyExists {
 		s.storage.state.object = nil // it belongs to somebody else
 	}
 	if written.Code/100 == 4 {
-		return &check.Result{Step: r.Step, Calls: r.Calls}
+		return &check.Result{Step: r.Step, Calls: r.Calls, Causes: r.Causes, Message: r.Message}
 	}
 	if written.Err() == nil && send(http.MethodGet, objectPath(to, object), nil).Err() == nil {
 		r.Object = check.AsWritten(r.Object)
 	}
 	return r
+}
+
+// convertDirectly sends the old object of a step to its conversion webhook.
+func (s *sender) convertDirectly(ctx context.Context, step check.Step) *check.Result {
+	resource, all := s.api.ResourceOf(step.Old), s.program.options.Manifests.Conversions
+	h := all[slices.IndexFunc(all, resource.IsConvertedBy)]
+	request := Object{
+		"uid": uuid.NewUUID(), "desiredAPIVersion": resource.Group + "/" + step.Version, "objects": []any{step.Old},
+	}
+	version := apiextensionsv1.GroupName + "/" + resource.CRD.Spec.Conversion.Webhook.ConversionReviewVersions[0]
+	// Plain data can always be encoded.
+	review, _ := json.Marshal(Object{"apiVersion": version, "kind": "ConversionReview", "request": request})
+	c := s.registration.Post(ctx, &check.Call{Webhook: h, Request: &admissionv1.AdmissionRequest{}}, review)
+
+	var answer Object
+	_ = utiljson.Unmarshal(c.Body, &answer) // another answer has no object
+	r := &check.Result{Step: step, Calls: []*check.Call{c}}
+	r.Object, _ = get(answer, "response", "convertedObjects", edit.Index(0)).(Object)
+	if c.Problem() == "" && r.Object != nil {
+		r.Code = http.StatusOK
+		return r
+	}
+	r.Broken, r.Problem, r.Assessment = c, cmp.Or(c.Problem(), "the conversion fails"), check.InvalidInput
+	if c.Err != nil && s.registration.Recover(ctx) {
+		r.Problem = "the webhook's process ends"
+	}
+	s.registration.forwarder.record.add(r)
+	return r
+}
+
+// deleteAsUser deletes an object with a request that webhooks get, so that they can undo their side effects.
+func (s *sender) deleteAsUser(ctx context.Context, object Object) {
+	r := &check.Result{Step: check.Step{
+		ID: "delete-real", Title: "DELETE that is no dry run", Verb: check.Delete, Mode: check.Real,
+		Old: check.AsWritten(object), Setup: s.storage.state.setup,
+	}}
+	path := objectPath(s.api.ResourceOf(object), object)
+	s.exchange(ctx, r, newRequest(userOfCases(), http.MethodDelete, path, deleteNow()))
 }
 
 // makeRequest sends the request of a step with a function, and notes what it has stored. The API server must

@@ -147,8 +147,9 @@ func (s *Sampler) mutated(ctx context.Context, object Object, setup []Object) Ob
 	if !s.options.Names(s.api.ResourceOf(object)) && nameOf(object) != "" {
 		return object
 	}
-	r := s.sender.Send(ctx, check.Step{Body: object, Setup: setup, Mode: check.DryRun, Without: check.ValidatingWebhooks})
-	if stored := r.Stored(); stored != nil {
+	step := check.Creation(object).Named("create-setup", "CREATE of an object in the setup of a case")
+	step.Setup, step.Mode, step.Without = setup, check.DryRun, check.ValidatingWebhooks
+	if stored := s.sender.Send(ctx, step).Stored(); stored != nil {
 		return stored
 	}
 	return object
@@ -177,7 +178,10 @@ func (s *Sampler) resolve(ctx context.Context, all []*check.Sample) map[*check.S
 // of these as it needs to be allowed and changed in the same fields. If neither is allowed, it tries the sample alone.
 func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier []Object) *check.Result {
 	with := func(setup ...[]Object) check.Step {
-		return check.Step{Body: sample.Object, User: sample.User, Setup: slices.Concat(setup...), Mode: check.DryRun}
+		step := sample.Creation().Named("create-with-other-samples", "CREATE while only some other samples exist")
+		// The list must not be nil, which stands for the sample's setup.
+		step.Setup, step.Mode = append([]Object{}, slices.Concat(setup...)...), check.DryRun
+		return step
 	}
 	r := s.sender.Send(ctx, with(sample.Setup))
 	mayReadEarlier := len(earlier) > 0 && !sample.IsFromCase && r.HasReached() && s.sender.program.Proxy.IsUsed()
@@ -195,7 +199,7 @@ func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier [
 	case isEnough(r), r.Allowed() && !complete.Allowed():
 		return r
 	case !complete.Allowed():
-		if !sample.IsFromCase {
+		if !sample.IsFromCase && !complete.MayBeWrong() { // a crash does not show that samples exclude each other
 			if alone := s.sendPrepared(ctx, with()); alone.Allowed() {
 				return alone
 			}

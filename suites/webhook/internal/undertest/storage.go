@@ -18,7 +18,9 @@ import (
 
 // storage gives the API server the objects that a step needs, and removes those of earlier steps.
 type storage struct {
-	api             *api
+	api *api
+	// deleteAsUser deletes an object with a request that webhooks get.
+	deleteAsUser    func(context.Context, Object)
 	needsRealWrites bool
 	state           state
 	setUpAt         time.Time // when the setup has last got an object
@@ -96,7 +98,7 @@ func (s *storage) store(ctx context.Context, object Object, isDeleting bool) boo
 func (s *storage) removeObject(ctx context.Context) {
 	if object := s.state.object; object != nil {
 		if s.needsRealWrites && !s.state.isDeleting { // the webhook may have to undo its side effects
-			s.api.send(ctx, userOfCases(), http.MethodDelete, objectPath(s.api.ResourceOf(object), object), deleteNow())
+			s.deleteAsUser(ctx, object)
 		}
 		s.api.err = cmp.Or(s.api.err, s.api.remove(ctx, object))
 	}

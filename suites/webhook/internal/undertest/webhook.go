@@ -160,7 +160,9 @@ func (w *Webhook) assemble(authority *certs.Authority, forwarder *forwarder) {
 	w.sender = &sender{
 		waits: w.Waits, redactor: w.Redactor, api: w.api, storage: w.storage, program: w.Program,
 		registration: w.Registration, counts: w.counts, crashes: newCrashes(),
+		expected: newExpectedDenials(w.Tables.Cases),
 	}
+	w.storage.deleteAsUser = w.sender.deleteAsUser
 	w.Sampler = &Sampler{
 		options: &w.Options, redactor: w.Redactor, api: w.api, storage: w.storage, sender: w.sender,
 		namespaces: map[string]Object{},

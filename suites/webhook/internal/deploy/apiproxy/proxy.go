@@ -4,6 +4,7 @@ package apiproxy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/subtle"
 	"crypto/tls"
@@ -45,6 +46,8 @@ type Request struct {
 	Method, Path string
 	// DryRun is true for a dry run, which writes nothing.
 	DryRun bool
+	// Manager is the name under which API servers list the fields that the request writes.
+	Manager string
 	// Code is the status code of the answer, or 0 before the answer.
 	Code int
 	// LacksPermission is true if authorization has rejected the request. Admission uses the same code.
@@ -53,7 +56,11 @@ type Request struct {
 
 // NewRequest describes an HTTP request. It may replace the body by one with the same content.
 func NewRequest(r *http.Request) *Request {
-	return &Request{ReceivedAt: time.Now(), Method: r.Method, Path: r.URL.Path, DryRun: isDryRun(r)}
+	program, _, _ := strings.Cut(r.UserAgent(), "/")
+	return &Request{
+		ReceivedAt: time.Now(), Method: r.Method, Path: r.URL.Path, DryRun: isDryRun(r),
+		Manager: cmp.Or(r.URL.Query().Get("fieldManager"), program),
+	}
 }
 
 // String returns the method and the path.
@@ -294,7 +301,7 @@ func (p *Proxy) record(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		received := NewRequest(r)
 		p.mu.Lock()
-		p.size += requestSize + len(r.Method) + len(r.RequestURI)
+		p.size += requestSize + len(r.Method) + len(r.RequestURI) + len(r.UserAgent())
 		if p.size <= maxRecorded {
 			p.requests = append(p.requests, received)
 		}

@@ -1,4 +1,5 @@
-package webhook
+// Package traces reads the stack traces in the output of a webhook.
+package traces
 
 import (
 	"fmt"
@@ -17,9 +18,9 @@ var frame = regexp.MustCompile(`(?m)^[^\t\n][^\n]*\n\t\S+\.(go|s):\d+[^\n]*\n?|`
 var libraryFrame = regexp.MustCompile(`@v\d|/vendor/|(\t|/src/)(runtime|net/http|reflect|sync|internal)/|` +
 	`/(site|dist)-packages/|/lib/python\d|node:|/node_modules/|at (java|jdk|sun|org\.(apache|springframework))\.`)
 
-// withOwnFrames returns the output of a webhook whose stack traces have only the frames of its own code. It
+// WithOwnFrames returns the output of a webhook whose stack traces have only the frames of its own code. It
 // returns the output as it is if there are no such frames.
-func withOwnFrames(output string) string {
+func WithOwnFrames(output string) string {
 	// Structured logs have a stack trace in one line.
 	text := strings.ReplaceAll(output, `\n\t`, "\n\t")
 	if text != output {
@@ -54,9 +55,9 @@ func withOwnFrames(output string) string {
 // lineInFrame matches the file and the line in a frame.
 var lineInFrame = regexp.MustCompile(`\w+\.\w+(:|", line )\d+`)
 
-// placeOfCrash returns the innermost line of the webhook's own code in its output, or "".
-func placeOfCrash(output string) string {
-	frames := slices.DeleteFunc(frame.FindAllString(withOwnFrames(output), -1), libraryFrame.MatchString)
+// PlaceOfCrash returns the innermost line of the webhook's own code in its output, or "".
+func PlaceOfCrash(output string) string {
+	frames := slices.DeleteFunc(frame.FindAllString(WithOwnFrames(output), -1), libraryFrame.MatchString)
 	if len(frames) == 0 {
 		return ""
 	}
@@ -64,4 +65,21 @@ func placeOfCrash(output string) string {
 		return lineInFrame.FindString(last)
 	}
 	return lineInFrame.FindString(frames[0])
+}
+
+// goPanic matches what only the trace of a panic has. Loggers also print the stack of a plain error.
+var goPanic = regexp.MustCompile(`(?m)^(panic\(|runtime\.gopanic\b|panic: )|http2?: panic serving `)
+
+// exception matches the trace of an exception or a panic in other languages.
+var exception = regexp.MustCompile(`(?m)Traceback \(most recent call last\):` + // Python
+	`|^\s+at .*(\.\w+:(line )?\d+(:\d+)?\)?|\(Unknown Source\))\s*$` + // Java, Node.js and .NET
+	`|\.rb:\d+:in |^thread '.*panicked at |^Stack trace:\s+#0 `) // Ruby, Rust and PHP
+
+// loggedStack matches the field in which a structured logger says from where it was called.
+var loggedStack = regexp.MustCompile(`\bstacktrace"?[:=] ?"(\\.|[^"\\])*"`)
+
+// HasCrash reports whether some output has the trace of an exception or a panic.
+func HasCrash(output string) bool {
+	inLines := strings.NewReplacer(`\n`, "\n", `\t`, "\t", `"`, "\n").Replace // structured logs have it in a string
+	return goPanic.MatchString(inLines(output)) || exception.MatchString(inLines(loggedStack.ReplaceAllString(output, "")))
 }

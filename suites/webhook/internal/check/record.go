@@ -1,0 +1,164 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+)
+
+// This file accounts for each request that may have a wrong answer, whoever has made it: a check, a control, the
+// search for a setup, or the shrinking of a finding. It ends as a finding, or is counted with its excuse.
+
+// CallsRule returns the rule for the wrong answers that no check reports.
+func CallsRule() reports.Rule {
+	return reports.Rule{
+		ID: "webhook.calls", Level: reports.LevelNote, Source: "suites/webhook/README.md",
+		Statement: "Each call of a webhook gets a valid answer, also for an invalid request. A call that fails " +
+			"without an excuse, and that no selected rule reports, is a warning.",
+		Change: "Check the object before you use its fields, and deny it with a message if it is invalid.",
+	}
+}
+
+// failure is a way in which a webhook has failed.
+type failure struct {
+	webhook *manifests.Webhook
+	// isCrash is false for a patch or a conversion that the API server has rejected.
+	isCrash bool
+	defect  Defect
+	code    int
+}
+
+func failureOf(r *Result) failure {
+	switch {
+	case r.Broken != nil:
+		return failure{webhook: r.Broken.Webhook, isCrash: true, defect: r.Defect, code: r.Broken.Code}
+	case r.FailsInConversion():
+		return failure{webhook: r.Calls[len(r.Calls)-1].Webhook}
+	}
+	return failure{webhook: r.Patcher().Webhook}
+}
+
+// account has what is needed of the record at the end of a run.
+type account struct {
+	// wrong has the first results with each failure, and excused the calls with each excuse.
+	wrong   []*Result
+	excused []*excusedCalls
+}
+
+// excusedCalls are the calls of a webhook that have the same excuse as the first one.
+type excusedCalls struct {
+	first *Result
+	count int
+}
+
+// maxWrong is the number of results that are kept for each failure.
+const maxWrong = 5
+
+func (a *account) add(r *Result) {
+	switch {
+	case r.IsExcused():
+		i := slices.IndexFunc(a.excused, func(e *excusedCalls) bool {
+			return e.first.Assessment == r.Assessment && failureOf(e.first).webhook == failureOf(r).webhook
+		})
+		if i < 0 {
+			a.excused = append(a.excused, &excusedCalls{first: r, count: 1})
+		} else {
+			a.excused[i].count++
+		}
+	case r.Assessment == Wrong:
+		differs := func(other *Result) bool { return failureOf(other) != failureOf(r) }
+		if alike := slices.DeleteFunc(slices.Clone(a.wrong), differs); len(alike) < maxWrong {
+			a.wrong = append(a.wrong, r)
+		}
+	}
+}
+
+// readRecord assesses the new results in the record, and then those of its own control requests.
+func (r *run) readRecord() {
+	p := r.newPass(nil, Input{}, r.newAttempt())
+	for results := r.tested.TakeRecord(); len(results) > 0 && r.err() == nil; results = r.tested.TakeRecord() {
+		for _, result := range results {
+			if result.Input.Sample == nil {
+				result.Input = p.inputOf(result.Step)
+			}
+			p.Assess(result)
+			r.account.add(result)
+		}
+	}
+}
+
+// closeAccount gives the wrong answers that no finding explains to the checks that observe all requests. It
+// returns findings of CallsRule for the rest.
+func (r *run) closeAccount() Summary {
+	rest := Summary{Check: &Check{Rule: CallsRule(), Only: Process}, whole: tally{checked: 1}}
+	r.readRecord()
+	for i := 0; i < len(r.account.wrong) && r.err() == nil; i++ { // a confirmation can add to the list
+		wrong := r.account.wrong[i]
+		if !r.hasFinding(failureOf(wrong), func(s *Summary) []Finding { return s.Findings }) {
+			r.replay(wrong)
+			r.readRecord()
+		}
+	}
+	reported := sets.New[*manifests.Webhook]()
+	for _, wrong := range r.account.wrong {
+		failed := failureOf(wrong)
+		all := func(s *Summary) []Finding { return slices.Concat(s.Findings, s.Unconfirmed, s.Races) }
+		if !r.hasFinding(failed, all) && !reported.Has(failed.webhook) {
+			reported.Insert(failed.webhook)
+			f := callFinding(rest.Check, wrong, "a call fails, but no selected rule reports it: "+wrong.Failure())
+			f.Level = reports.LevelWarning
+			f.Change = "Run all rules. If the warning stays, the call fails only now and then."
+			rest.Findings = append(rest.Findings, f)
+		}
+	}
+	for _, e := range r.account.excused {
+		message := fmt.Sprintf("%s failed, but %s; the first one: %s",
+			reports.Count(e.count, "call"), e.first.Assessment.excuse(), e.first.Failure())
+		rest.Findings = append(rest.Findings, callFinding(rest.Check, e.first, message))
+	}
+	return rest
+}
+
+// hasFinding reports whether some findings of the checks show a failure.
+func (r *run) hasFinding(failed failure, findingsOf func(*Summary) []Finding) bool {
+	shows := func(f Finding) bool { return f.Result != nil && f.Result.MayBeWrong() && failureOf(f.Result) == failed }
+	return slices.ContainsFunc(r.Checks, func(c *Check) bool {
+		return slices.ContainsFunc(findingsOf(r.summaries[c]), shows)
+	})
+}
+
+// replay shows a result to the checks that observe all requests. To confirm their findings, it makes the step again.
+func (r *run) replay(wrong *Result) {
+	origin := &Check{isReplay: true, Run: func(p *Pass) Outcome {
+		if wrong.Input.IsBatch && wrong.Verb == Create { // so that it can be narrowed
+			p.Created()
+		} else {
+			p.Repeat(wrong.Step)
+		}
+		return Join()
+	}}
+	p := r.newPass(origin, wrong.Input, r.newAttempt())
+	p.observe(wrong)
+	p.findings = slices.DeleteFunc(p.findings, func(f Finding) bool { // an earlier replay has found it
+		return slices.ContainsFunc(r.summaries[f.Check].Unconfirmed, func(other Finding) bool {
+			return other.Key == f.Key
+		})
+	})
+	r.keepFindings(wrong.Input, p.attempt)
+}
+
+func callFinding(c *Check, r *Result, message string) Finding {
+	h := failureOf(r).webhook
+	return Finding{
+		Check: c, Origin: c, Input: r.Input, Result: r, Webhook: h, Message: message, NeedsWholeRun: true,
+		Key: h.Name + " " + string(r.Assessment), Fault: h.Name + " " + string(r.Assessment),
+	}
+}
+
+// Failure returns what is wrong with the answer, if MayBeWrong is true.
+func (r *Result) Failure() string { return cmp.Or(r.Problem, r.Reason()) }

@@ -1,0 +1,150 @@
+package check
+
+import (
+	"cmp"
+	"encoding/json"
+	"reflect"
+)
+
+// This file has the ways in which a check makes requests.
+
+// Do makes a step, or returns its result if this input has needed it before.
+func (p *Pass) Do(step Step) *Result { return p.use(p.remember(step, p.sendObserved)) }
+
+// Repeat makes a step, also if it was made before.
+func (p *Pass) Repeat(step Step) *Result { return p.use(p.sendObserved(step)) }
+
+// use records that the outcome of the check depends on a result.
+func (p *Pass) use(r *Result) *Result {
+	p.used = append(p.used, r)
+	return r
+}
+
+// send makes a step as the user of the sample.
+func (p *Pass) send(step Step) *Result {
+	if p.Sample != nil {
+		step = p.Sample.Complete(step)
+	}
+	step.AwaitsInformers = p.awaitsInformers
+	r := p.Send(p.ctx, step)
+	r.Input = p.inputOf(step)
+	return r
+}
+
+// inputOf returns what a step is made of.
+func (p *Pass) inputOf(step Step) Input {
+	candidates := p.Samples
+	if p.Sample != nil {
+		candidates = []*Sample{p.Sample}
+	}
+	for _, s := range candidates {
+		if step.Verb == Create && reflect.DeepEqual(step.Body, s.Object) {
+			return Input{Sample: s}
+		}
+	}
+	return p.Input
+}
+
+// sendObserved makes a step, and shows its result to the checks that observe all requests.
+func (p *Pass) sendObserved(step Step) *Result {
+	if p.omits(step) {
+		return &Result{Step: step, Gap: noAnswer()}
+	}
+	r := p.send(step)
+	p.latest[step.ID] = r
+	if !r.HasReached() || r.Broken != nil && p.Assess(r) != Wrong {
+		return r
+	}
+	p.Count(r, p.Input)
+	if r.Broken != nil {
+		p.broken.Insert(step.ID)
+	}
+	if r.Defect == Hangs { // so that a run does not wait for each step
+		p.hanging.Insert(step.Verb)
+	}
+	p.observe(r)
+	return r
+}
+
+// observe shows a result to the checks that observe all requests.
+func (p *Pass) observe(r *Result) {
+	for _, c := range p.observers {
+		observer := *p
+		observer.check, observer.used = c, []*Result{r}
+		observer.conclude(c.Observe(&observer, r))
+	}
+}
+
+// remember returns the earlier result of a step, or makes it.
+func (a *attempt) remember(step Step, send func(Step) *Result) *Result {
+	key, _ := json.Marshal(step) // no error for plain data
+	r := cmp.Or(a.ofSample[string(key)], a.results[string(key)])
+	if r == nil {
+		r = send(step)
+		a.results[string(key)] = r
+	}
+	return r
+}
+
+// DoUnobserved makes a step whose result no other check sees, unless it has a wrong answer.
+func (p *Pass) DoUnobserved(step Step) *Result { return p.Send(p.ctx, step) }
+
+// Convert stores an object and reads it in another version of its kind. The Object of the result has no
+// metadata that the API server sets. Its Code is 0 if the API server rejects the object itself.
+func (p *Pass) Convert(object Object, version string) *Result {
+	return p.convert(reading(object, version))
+}
+
+// ConvertDirectly is like Convert for an object that the API server rejects. The result lacks the defaults of the
+// schema, and may have unknown fields. Its Code is 0 if the conversion fails.
+func (p *Pass) ConvertDirectly(object Object, version string) *Result {
+	step := reading(object, version)
+	step.IsDirect = true
+	return p.convert(step)
+}
+
+func reading(object Object, version string) Step {
+	return Step{ID: "get-" + version, Title: "GET in version " + version, Verb: Get, Old: object, Version: version}
+}
+
+func (p *Pass) convert(step Step) *Result {
+	return p.use(p.remember(step, func(step Step) *Result {
+		r := p.send(step)
+		p.Count(r, p.Input)
+		return r
+	}))
+}
+
+// Control makes a step without some webhooks, to find out whether they are the reason for its result.
+func (p *Pass) Control(step Step, without Webhooks) *Result {
+	step.Without, step.Mode = without, DryRun
+	return p.remember(step, p.send)
+}
+
+// Created returns the result of creating the input.
+func (p *Pass) Created() *Result { return p.Do(Creation(p.Input.Object())) }
+
+// Base returns the result of creating the sample of the input.
+func (p *Pass) Base() *Result { return p.Do(Creation(p.Sample.Object)) }
+
+// Editing returns the update that makes the edits of the input in its stored sample.
+func (p *Pass) Editing() Step {
+	old := p.Base().Stored()
+	if old == nil || p.Edits.Touch("metadata", "name") || p.Edits.Touch("metadata", "namespace") {
+		return Step{Verb: Patch}
+	}
+	step := Update("update", "UPDATE", old, p.Edits.Apply(old))
+	if p.Edits.Touch("status") && p.ResourceOf(old).Has("status") {
+		step = step.Named("update-status", "UPDATE of the status")
+		step.Subresource, step.User = "status", p.Surroundings().Controller
+	}
+	return step
+}
+
+// write returns the request that gives an object the edits of the input. A new object has no status.
+func (p *Pass) write() Step {
+	if p.Edits.Touch("status") {
+		return p.Editing()
+	}
+	return Creation(p.Object())
+}

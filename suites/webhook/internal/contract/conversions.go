@@ -1,0 +1,99 @@
+package contract
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	utiljson "k8s.io/apimachinery/pkg/util/json"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
+)
+
+func listCheck(w *undertest.Webhook) *check.Check {
+	return &check.Check{
+		Rule: reports.Rule{
+			ID: "contract.round-trip.lists", Level: reports.LevelWarning,
+			Statement: "The conversion webhook converts a review with several objects.",
+			Effect:    "Lists fail on an API server that converts several objects at once, as it may.",
+			Change:    "Convert each item of request.objects, and keep their order.",
+			Source:    properties.Versioning,
+		},
+		Scope: check.Samples, Run: on(w, convertsLists),
+	}
+}
+
+// convertsLists sends a review with two objects directly, because today's API servers send them one by one.
+func convertsLists(p *pass) check.Outcome {
+	return properties.InOtherVersions(p.Pass, func(r *check.Result) check.Outcome {
+		if !r.Allowed() || len(r.Calls) == 0 {
+			return check.NotCheckedf("the sample is not converted")
+		}
+		var review, answer object
+		_ = utiljson.Unmarshal(r.Calls[0].Review, &review) // the API server has encoded it
+		first, _ := get(review, "request", "objects", edit.Index(0)).(object)
+		both := []any{first, edit.With(first, "second", "metadata", "name")}
+		body, _ := json.Marshal(edit.With(review, both, "request", "objects")) // no error for decoded JSON
+		sent := p.webhook.Registration.Post(p.Context(), r.Calls[0], body)
+		_ = utiljson.Unmarshal(sent.Body, &answer) // another answer has no second object
+		if get(answer, "response", "convertedObjects", edit.Index(1), "metadata", "name") == "second" {
+			return check.Passed()
+		}
+		step := directStep{"two-objects", "review with two objects"}
+		return failedCall(p, r, sent, step, "the answer lacks the second of two objects", "")
+	})
+}
+
+func storageCheck(w *undertest.Webhook) *check.Check {
+	return &check.Check{
+		Rule: reports.Rule{
+			ID: "contract.round-trip.storage", Level: reports.LevelWarning,
+			Statement: "If a CRD has no conversion webhook, its storage version has the fields of each sample.",
+			Effect:    "Objects that users write in this version lose values when they are stored.",
+			Change: "Set spec.conversion in the CRD. In a kubebuilder project, turn on the patch for it in " +
+				"config/crd/kustomization.yaml.",
+			Source: properties.Versioning,
+		},
+		Run: on(w, survivesStorage),
+	}
+}
+
+// survivesStorage stores each object that the author has written, also if no webhook gets it, and reads it again.
+func survivesStorage(p *pass) check.Outcome {
+	samples := slices.Clone(p.webhook.Written)
+	for _, s := range p.Samples {
+		if s.IsFromCase && s.Source != check.Denied {
+			samples = append(samples, s)
+		}
+	}
+	return check.Each(samples, func(s *check.Sample) check.Outcome {
+		resource := p.ResourceOf(s.Object)
+		if resource.CRD == nil || resource.HasConversionWebhook() || resource.DefinedVersion().Storage {
+			return check.NotApplicable("the sample needs no conversion, or gets one")
+		}
+		admitted := s.Object
+		if s.Source != "" { // it may need its defaults
+			admitted = p.Do(s.Creation()).Stored()
+		}
+		read := p.Convert(admitted, resource.Version)
+		if !read.Allowed() {
+			return check.NotApplicable("the API server does not store the sample")
+		}
+		lost := slices.DeleteFunc(p.Diff(admitted, read.Object), func(c edit.Change) bool {
+			return !c.IsRemoval() || edit.IsZero(c.Old) || c.Path[0] == "metadata" || c.Path[0] == "status"
+		})
+		return check.Join(check.Passed(), check.Each(lost, func(c edit.Change) check.Outcome {
+			field := c.Path.Field().String()
+			name := resource.CRD.Name
+			return check.Failed(check.Finding{
+				Result: read, Position: s.Position, Field: field, Version: resource.Version,
+				Cause: fmt.Sprint(name, " ", resource.Version, " ", field), Fault: name,
+				Message: fmt.Sprintf("the CRD %s has no conversion, so %s is lost when %s is stored", name, c.Path, s),
+			})
+		}))
+	})
+}

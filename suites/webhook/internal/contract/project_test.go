@@ -1,0 +1,169 @@
+package contract
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"slices"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// This file has the ordinary project into which the tests put each fault. The checks have exceptions for what real
+// operators do, and these do not apply to a webhook that has nothing but its fault.
+//
+// A defaulter fills in a required field and omits zero values. A validator relies on another default, and reads the
+// shelf to which a widget refers. A controller writes each widget. Widgets have two versions.
+
+const (
+	shelf = `{apiVersion: example.com/v1, kind: Shelf, metadata: {name: top}}`
+
+	// projectFields go into the schema of a widget's spec.
+	projectFields = `required: [class]
+            properties:
+              class: {type: string, enum: [plain, fancy]}
+              tier: {type: string}
+              shelf: {type: string}
+              isFragile: {type: boolean}
+              size:`
+
+	// projectManifests have the other kind, and the webhooks, which API servers call after those with the fault.
+	projectManifests = `---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: shelves.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {plural: shelves, kind: Shelf}
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: widgets}
+rules: [{apiGroups: [example.com], resources: ["*"], verbs: ["*"]}]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: widgets}
+roleRef: {kind: ClusterRole, name: widgets}
+subjects: [{kind: ServiceAccount, name: default, namespace: webhook}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata: {name: widgets, annotations: {cert-manager.io/inject-ca-from: webhook/webhook}}
+webhooks:
+- name: default.example.com
+  clientConfig: {service: {name: webhook, namespace: webhook, path: /default}}
+  rules: [{operations: [CREATE, UPDATE], apiGroups: [example.com], apiVersions: [v1], resources: [widgets]}]
+  sideEffects: None
+  admissionReviewVersions: [v1]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: widgets, annotations: {cert-manager.io/inject-ca-from: webhook/webhook}}
+webhooks:
+- name: check.example.com
+  clientConfig: {service: {name: webhook, namespace: webhook, path: /check}}
+  rules: [{operations: [CREATE, UPDATE], apiGroups: [example.com], apiVersions: [v1], resources: [widgets, shelves]}]
+  sideEffects: None
+  admissionReviewVersions: [v1]
+`
+)
+
+// defaultWidget is the defaulter. Its type has pointers for the integers.
+func defaultWidget(r *review) {
+	spec, _ := r.get("spec").(object)
+	for name, value := range spec {
+		if value == "" || value == false {
+			r.object = edit.Without(r.object, "spec", name)
+		}
+	}
+	for name, value := range map[string]string{"class": "plain", "tier": "basic"} {
+		if r.get("spec", name) == nil {
+			r.set(value, "spec", name)
+		}
+	}
+}
+
+// checkWidget is the validator. It checks only the fields that have changed.
+func checkWidget(r *review) {
+	changed := func(name string) bool { return r.old == nil || r.get("spec", name) != get(r.old, "spec", name) }
+	if r.Kind.Kind != "Widget" || r.isDeleting() {
+		return
+	}
+	r.denyIf(changed("tier") && !slices.Contains([]any{"basic", "premium"}, r.get("spec", "tier")), "unknown tier")
+	if name, _ := r.get("spec", "shelf").(string); name != "" && changed("shelf") {
+		path := "/apis/example.com/v1/namespaces/" + r.Namespace + "/shelves/" + url.PathEscape(name)
+		r.denyIf(r.client.RESTClient().Get().AbsPath(path).Do(r.http.Context()).Error() != nil, "unknown shelf")
+	}
+}
+
+// runController writes an annotation into each widget, until ctx is done.
+func runController(ctx context.Context, config *rest.Config) {
+	client := dynamic.NewForConfigOrDie(config).Resource(schema.GroupVersionResource{
+		Group: "example.com", Version: "v1", Resource: "widgets",
+	})
+	watchOnce := func(ctx context.Context) {
+		watcher, err := client.Watch(ctx, metav1.ListOptions{})
+		if err != nil {
+			return
+		}
+		defer watcher.Stop()
+		for event := range watcher.ResultChan() {
+			if event.Type == watch.Added {
+				u, patch := event.Object.(*unstructured.Unstructured), `{"metadata": {"annotations": {"reconciled": "yes"}}}`
+				_, _ = client.Namespace(u.GetNamespace()).Patch(ctx, u.GetName(), types.MergePatchType, []byte(patch),
+					metav1.PatchOptions{}) // the widget may be gone
+			}
+		}
+	}
+	wait.UntilWithContext(ctx, watchOnce, 100*time.Millisecond)
+}
+
+// inProject returns the samples of a fault in the project: a shelf comes first, and each widget refers to it.
+func inProject(t testing.TB, samples []manifest.Object) []manifest.Object {
+	isWidget := func(o manifest.Object) bool { return o.GetKind() == "Widget" }
+	if !slices.ContainsFunc(samples, isWidget) {
+		samples = append(samples, parse(t, widget)...)
+	}
+	for _, sample := range samples {
+		if isWidget(sample) {
+			sample.Object = edit.With(sample.Object, "top", "spec", "shelf")
+		}
+	}
+	return append(parse(t, shelf), samples...)
+}
+
+func TestProjectWithoutAFault(t *testing.T) {
+	t.Parallel()
+	correct := fault{name: "none", inputs: 100}
+	for _, summary := range correct.runChecks(t, false) {
+		if problems := withoutNotes(slices.Concat(summary.Findings, summary.Unconfirmed)); len(problems) > 0 {
+			t.Errorf("%s: %s", summary.Check.ID, describe(problems))
+		}
+		if gap := summary.Gap(); gap.Reason != "" && summary.Check.Needs != check.NeedProcess {
+			t.Errorf("%s: %s", summary.Check.ID, gap.Reason)
+		}
+	}
+}
+
+func withoutNotes(findings []check.Finding) []check.Finding {
+	return slices.DeleteFunc(slices.Clone(findings), func(f check.Finding) bool {
+		return cmp.Or(f.Level, f.Check.Level) == reports.LevelNote
+	})
+}

@@ -1,0 +1,49 @@
+package traces
+
+import "testing"
+
+func TestWithOwnFrames(t *testing.T) {
+	const (
+		library = "net/http.(*conn).serve()\n\t/usr/local/go/src/net/http/server.go:1 +0x1\n"
+		own     = "main.decide()\n\t/src/shop/main.go:12 +0x1\n"
+	)
+	for output, want := range map[string]string{
+		"panic\n" + library + library + own + library: "panic\n\t... 2 frames of libraries\n" + own +
+			"\t... 1 frame of libraries\n\n",
+		"panic\n" + library: "panic\n" + library,
+		`{"stack":"panic\nmain.decide()\n\t/src/shop/main.go:12"}`: "{\"stack\":\"panic\nmain.decide()\n" +
+			"\t/src/shop/main.go:12\"}\n",
+		"Error\n    at parse (node:internal/url:1:1)\n    at decide (/app/hook.js:3:1)\n": "Error\n" +
+			"\t... 1 frame of libraries\n    at decide (/app/hook.js:3:1)\n\n",
+	} {
+		if got := WithOwnFrames(output); got != want {
+			t.Errorf("got\n%q\nwant\n%q", got, want)
+		}
+	}
+}
+
+func TestHasCrash(t *testing.T) {
+	const goFrame = "main.decide()\n\t/src/shop/main.go:12 +0x1\n"
+	for output, want := range map[string]bool{
+		"Traceback (most recent call last):\n  File \"a.py\", line 1\nKeyError: 'labels'": true,
+		`{"exc_info": "Traceback (most recent call last):\n  File \"a.py\", line 1"}`:     true,
+		"java.lang.NullPointerException\n\tat shop.Hook.decide(Hook.java:12)\n":           true,
+		`{"stack":"TypeError: a is undefined\n    at decide (/src/hook.js:12:3)"}`:        true,
+		"System.NullReferenceException\n   at Shop.Decide() in /src/Hook.cs:line 12\n":    true,
+		"thread 'main' panicked at src/main.rs:12:3:":                                     true,
+		"hook.rb:12:in `decide': undefined method":                                        true,
+		"goroutine 7 [running]:\npanic({0x1, 0x2})\n\t/go/panic.go:1\n" + goFrame:         true,
+		`{"stacktrace":"main.recover\n\t/src/a.go:1\nruntime.gopanic\n\t/go/panic.go:1"}`: true,
+
+		`{"level":"error","stacktrace":"main.decide\n\t/src/shop/main.go:12"}`:        false,
+		`{"level":"error","stacktrace":"Error\n    at decide (/src/hook.js:12:3)"}`:   false,
+		"ERROR\tthe database is down\n" + goFrame:                                     false,
+		"goroutine 7 [running]:\nruntime/debug.Stack()\n\t/go/stack.go:1\n" + goFrame: false,
+		"[ERROR] Handler 'validate' failed permanently: the size is negative":         false,
+		"denied\n  at 12:30:00": false,
+	} {
+		if got := HasCrash(output); got != want {
+			t.Errorf("got %t for %q", got, output)
+		}
+	}
+}

@@ -1,0 +1,236 @@
+package undertest
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+
+	"k8s.io/utils/ptr"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
+)
+
+// This file finds out which calls of a request are denials and which are crashes, and keeps the record of them.
+
+// record has the results that may have a wrong answer, until the checks account for them. It is safe for
+// concurrent use.
+type record struct {
+	mu      sync.Mutex
+	results []*check.Result
+}
+
+func (d *record) add(r *check.Result) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	const maxOwn = 1000 // nobody takes the results if the user makes the requests, as after webhook.Start
+	if r.MayBeWrong() && (r.Assessment != check.OwnRequest || len(d.results) < maxOwn) {
+		d.results = append(d.results, r)
+	}
+}
+
+func (d *record) take() []*check.Result {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	results := d.results
+	d.results = nil
+	return results
+}
+
+// sortValidating sorts the calls of the validating webhooks among themselves. API servers make them at the same
+// time, and keys must not depend on which one ends first.
+func sortValidating(calls []*check.Call) {
+	isOther := func(c *check.Call) bool { return c.Webhook.Mutating || c.Webhook.IsConversion }
+	sorted := slices.DeleteFunc(slices.Clone(calls), isOther)
+	slices.SortStableFunc(sorted, func(a, b *check.Call) int { return cmp.Compare(a.Webhook.Name, b.Webhook.Name) })
+	for i, c := range calls {
+		if !isOther(c) {
+			calls[i], sorted = sorted[0], sorted[1:]
+		}
+	}
+}
+
+// classify finds the call that ended the request. It lets the API server decide which answers are
+// valid: its error names the webhook.
+func (s *sender) classify(r *check.Result) {
+	for _, c := range slices.Backward(r.Calls) {
+		if c.Webhook.IsConversion {
+			continue
+		}
+		name := fmt.Sprintf("webhook %q", c.Webhook.Name)
+		problem := c.Problem()
+		switch {
+		case problem != "":
+		case c.Crash != "":
+			problem = c.Crash
+		case strings.Contains(r.RawMessage, name+" denied the request"):
+			if !c.Response.Allowed {
+				r.Denial = c
+			}
+		case strings.Contains(r.RawMessage, name):
+			_, reason, _ := strings.Cut(strings.ReplaceAll(r.Message, string(c.Request.UID), "UID"), name)
+			problem = "the API server rejects the answer: " + strings.TrimLeft(reason, ": ")
+		}
+		if problem != "" {
+			r.Denial, r.Broken, r.Problem = nil, c, problem
+			r.Defect = s.defectOf(c)
+			return
+		}
+	}
+}
+
+func (s *sender) defectOf(broken *check.Call) check.Defect {
+	switch {
+	case isUntrusted(broken):
+		return check.Untrusted
+	case broken.Code == http.StatusNotFound && !s.counts.hasAnswered(broken.Webhook):
+		return check.NotServed
+	case broken.Took >= answerLimit(broken.Webhook):
+		return check.Hangs
+	}
+	return 0
+}
+
+func isUntrusted(c *check.Call) bool { return errors.As(c.Err, new(*tls.CertificateVerificationError)) }
+
+// findCulprit returns the call that has ended the process. Other validating webhooks get no answer either if they
+// are called at the same time, so it sends their reviews one by one.
+func (s *sender) findCulprit(ctx context.Context, r *check.Result) *check.Call {
+	unanswered := slices.DeleteFunc(slices.Clone(r.Calls), func(c *check.Call) bool { return c.Err == nil })
+	for _, c := range unanswered {
+		if c != r.Broken && s.registration.Post(ctx, c, c.Review).Err != nil && s.registration.Recover(ctx) {
+			return c
+		}
+	}
+	return r.Broken
+}
+
+// panicPrefix begins the message with which controller-runtime answers after a panic.
+const panicPrefix = "panic: "
+
+// findCrashes sets Crash and HasTrace in the calls of a request. output returns what the program has printed since.
+func (s *sender) findCrashes(ctx context.Context, r *check.Result, output func() string) {
+	for _, c := range r.Calls {
+		s.expected.notice(c)
+		if c.Webhook.IsConversion || c.Problem() != "" || s.expected.asksFor(c) {
+			continue
+		}
+		message := c.Status().Message
+		if text, isPanic := strings.CutPrefix(message, panicPrefix); isPanic && c.HasServerError() {
+			c.Crash = "the webhook panics: " + text
+			continue
+		}
+		// It is worth a wait for the output only if the answer itself is suspicious.
+		isSeen := traces.HasCrash(output()) || c.HasServerError() && s.printsTrace(ctx, output)
+		c.HasTrace = isSeen && s.printsTraceAlone(ctx, c) && s.printsTraceAlone(ctx, c)
+		if c.HasTrace && c.HasServerError() {
+			c.Crash = "the webhook answers with an exception: " + message
+		}
+	}
+}
+
+// printsTrace reports whether the output has the trace of an exception or a panic. It may come after the answer.
+func (s *sender) printsTrace(ctx context.Context, output func() string) bool {
+	if !s.program.isProcess() {
+		return false
+	}
+	return s.waits.Until(ctx, s.waits.Interval, func() bool { return traces.HasCrash(output()) })
+}
+
+// printsTraceAlone sends a review again, because another webhook or a controller may have printed the trace.
+func (s *sender) printsTraceAlone(ctx context.Context, c *check.Call) bool {
+	s.waits.Sleep(ctx, s.waits.Interval) // for the rest of the earlier trace
+	output := s.program.Follow()
+	second := s.registration.Post(ctx, c, c.Review)
+	return second.Status().Code == c.Status().Code && s.printsTrace(ctx, output)
+}
+
+// findDropped sets Dropped in the calls of a request. Schemas do not say everywhere which fields exist, so a field must
+// also be absent in what the API server has made of the object.
+func (s *sender) findDropped(r *check.Result) {
+	result := r.Object
+	if result == nil {
+		result = r.Mutated
+	}
+	for _, c := range r.Calls {
+		if result == nil || len(c.Changes()) == 0 {
+			continue
+		}
+		kind := c.Request.Kind
+		shape := s.api.SchemaOf(Object{"apiVersion": path.Join(kind.Group, kind.Version), "kind": kind.Kind})
+		for _, change := range c.Changes() {
+			for _, field := range change.Path.Leaves(change.New) {
+				isSet := !edit.IsZero(field[len(change.Path):].Get(change.New))
+				if isSet && field.Get(result) == nil && !s.hasField(shape, field) {
+					c.Dropped = append(c.Dropped, field)
+				}
+			}
+		}
+	}
+}
+
+// hasField is like edit.HasField, but knows the metadata, which the schemas in CRDs leave out.
+func (s *sender) hasField(shape *edit.Schema, field edit.Path) bool {
+	if field[0] == "metadata" {
+		shape = s.api.SchemaOf(Object{"apiVersion": "v1", "kind": "ConfigMap"})
+	}
+	return edit.HasField(shape, field)
+}
+
+// expectedDenials are the steps of cases that expect a denial.
+type expectedDenials struct {
+	steps []format.Step
+	// texts are those that may belong to a denial with a code of 500 or more.
+	texts []string
+}
+
+func newExpectedDenials(cases []*format.LoadedCase) (e expectedDenials) {
+	for _, c := range cases {
+		for _, step := range c.KnownSteps() {
+			if step.Expect.Denied != nil || step.Expect.Error != nil {
+				e.steps = append(e.steps, step)
+			}
+			if text := ptr.Deref(step.Expect.Denied, ""); text != "" {
+				e.texts = append(e.texts, text)
+			}
+		}
+	}
+	return e
+}
+
+// notice forgets the texts of a denial that is no server error. A word such as "size" also occurs in exceptions.
+func (e *expectedDenials) notice(c *check.Call) {
+	if c.Denies() && !c.HasServerError() {
+		e.texts = slices.DeleteFunc(e.texts, func(text string) bool { return strings.Contains(c.Status().Message, text) })
+	}
+}
+
+// asksFor reports whether a case asks for the text of a denial. For a panic, it must name that.
+func (e *expectedDenials) asksFor(c *check.Call) bool {
+	message := c.Status().Message
+	isPanic := strings.HasPrefix(message, panicPrefix)
+	return slices.ContainsFunc(e.texts, func(text string) bool {
+		return strings.Contains(message, text) && isPanic == strings.HasPrefix(text, panicPrefix)
+	})
+}
+
+// has reports whether a case expects the denial of a deletion of the same kind as a step, or of the same subresource.
+func (e *expectedDenials) has(step check.Step) bool {
+	return slices.ContainsFunc(e.steps, func(other format.Step) bool {
+		if step.Subresource == "" {
+			return other.Delete["kind"] == step.Old["kind"]
+		}
+		kind := cmp.Or(other.Create["kind"], other.Update["kind"], other.Patch["kind"])
+		isSameKind := kind != nil && (kind == step.Old["kind"] || kind == step.Body["kind"])
+		return isSameKind && other.Subresource == step.Subresource
+	})
+}
