@@ -78,7 +78,7 @@ NOT_TESTED := /hack/compare /hack/generate/kubectl /hack/release
 PACKAGES    = $(GO) list ./... | grep -v $(NOT_TESTED:%=-e %$$)
 
 # These tests build modules of their own, run all cases or all checks, or fill the memory: see test-slow.
-SLOW := ^(TestDocuments|TestModule|TestGinkgo.*|TestPublishedModule|TestAllObjectsHaveTheLabel|TestOtherWordingIsConformant|TestFindingsOccurAgain|TestNoInputIsIgnored|TestShapes|TestMemory.*)$$
+SLOW := ^(TestDocuments|TestModule|TestGinkgo.*|TestPublishedModule|TestWholeSuiteBehindOwner|TestOtherWordingIsConformant|TestFindingsOccurAgain|TestNoInputIsIgnored|TestShapes|TestMemory.*)$$
 TEST  = $(GO) test -short -timeout 20m $(TESTFLAGS)
 
 .PHONY: test

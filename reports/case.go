@@ -23,7 +23,7 @@ const (
 	KnownFault Outcome = "known-fault"
 	// Optional: the case has failed, but a server need not have its behaviors.
 	Optional Outcome = "optional"
-	// NotRun: the case was not run; Reason says why.
+	// NotRun: the case was not run, or its runs say nothing certain; Cause and Reason say why.
 	NotRun Outcome = "not-run"
 	// Error: the suite or the environment failed, so the case says nothing about the behavior.
 	Error Outcome = "error"
@@ -47,9 +47,14 @@ const (
 	CauseVersion NotRunCause = "version"
 	// CauseTarget: the target lacks a capability that the case needs.
 	CauseTarget NotRunCause = "target"
-	// CauseClusterRule: an addition of the cluster's owner has denied a request of the case or changed its
-	// object, or would do that. Reason names it.
+	// CauseClusterRule: a rule of the cluster's owner has denied a request of the case or warned about it, or
+	// would do that. Reason names it.
 	CauseClusterRule NotRunCause = "cluster-rule"
+	// CauseUnstable: the server has given a wrong answer, and then passed the case. Reason, Failures and
+	// Transcript have the wrong answer.
+	CauseUnstable NotRunCause = "unstable"
+	// CauseShortWaits is like CauseUnstable, but only the later runs have waited for all API servers.
+	CauseShortWaits NotRunCause = "short-waits"
 	// CauseKind: the target does not serve a built-in kind that the case needs.
 	CauseKind NotRunCause = "kind"
 	// CauseRoute: the case is about a URL or a Service, and the cluster cannot call the suite in this way.
@@ -64,8 +69,9 @@ const (
 
 // Values returns the closed list of causes.
 func (NotRunCause) Values() []string {
-	return []string{string(CauseVersion), string(CauseTarget), string(CauseClusterRule), string(CauseKind),
-		string(CauseRoute), string(CauseDeselected), string(CauseManifest), string(CauseInterrupted)}
+	return []string{string(CauseVersion), string(CauseTarget), string(CauseClusterRule), string(CauseUnstable),
+		string(CauseShortWaits), string(CauseKind), string(CauseRoute),
+		string(CauseDeselected), string(CauseManifest), string(CauseInterrupted)}
 }
 
 // Case is the result of one case.
@@ -96,7 +102,7 @@ type Case struct {
 	// Fixture holds the lines of the fixture that contain the case and its failures. It is set for
 	// cases that did not pass.
 	Fixture []model.Excerpt `json:"fixture,omitempty"`
-	// Retries are the errors, such as lost connections, after which the case or one of its requests
+	// Retries are the requests without an answer, after which the case or the request
 	// was run again. The other fields describe the last attempt.
 	Retries []Failure `json:"retries,omitempty"`
 	// Wording lists where the server's texts differ from the fixture only in wording, which
@@ -184,9 +190,12 @@ type Call struct {
 // NotRunReason returns the reason why the case was not run, or the cause if there is no reason.
 func (c Case) NotRunReason() string { return cmp.Or(c.Reason, string(c.Cause)) }
 
-// isPrevented reports whether the setup of the cluster has kept the case from giving an answer.
-func (c Case) isPrevented() bool {
-	return c.Cause == CauseClusterRule || c.Cause == CauseKind || c.Cause == CauseRoute
+// IsUnstable reports whether the case has passed after a wrong answer.
+func (c Case) IsUnstable() bool { return c.Cause == CauseUnstable || c.Cause == CauseShortWaits }
+
+// isExcused reports whether the case is a gap of its own: it might have failed.
+func (c Case) isExcused() bool {
+	return slices.ContainsFunc(excuses(), func(e excuse) bool { return e.cause == c.Cause })
 }
 
 // Item returns the case as an item.
@@ -196,6 +205,15 @@ func (c Case) Item() Item {
 
 // Key returns the key that the case has in a baseline if it fails.
 func (c Case) Key() string { return caseRule().ID + " " + c.ID }
+
+// Keys returns all keys that the case can have in a baseline: as a failure, and as a gap.
+func (c Case) Keys() []string {
+	keys := []string{c.Key()}
+	for _, e := range excuses() {
+		keys = append(keys, e.keyOf(c))
+	}
+	return keys
+}
 
 // Finding returns a finding with the first failure of the case, or with its error.
 func (c Case) Finding() Finding {
@@ -230,11 +248,14 @@ func (r *Result) AddCases(cases []Case) {
 		if c.Outcome == Optional {
 			note(optionalRule(), 0, c.Finding().Message)
 		}
+		if c.IsUnstable() {
+			r.Add(unstableRule(), c.Finding())
+		}
 		for _, f := range slices.Compact(slices.Clone(c.Wording)) {
 			note(wordingRule(), f.Line, fmt.Sprintf("got %s, want %s", f.Actual, f.Expected))
 		}
 		for _, f := range c.Retries {
-			note(retryRule(), f.Line, "it was retried after an error: "+f.Message)
+			note(retryRule(), f.Line, "it was retried after a request without an answer: "+f.Message)
 		}
 		if len(c.LeftOut) > 0 {
 			note(stepsRule(), 0, "left out: "+strings.Join(c.LeftOut, "; "))

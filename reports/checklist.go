@@ -164,9 +164,13 @@ func (r Result) Tallies() []Tally {
 	for _, item := range r.Checked {
 		count(item).Checked++
 	}
+	isCounted := map[Item]bool{} // an item can have several gaps
 	for _, gap := range r.Gaps {
 		for _, item := range gap.Items {
-			count(item)
+			if !isCounted[item] {
+				isCounted[item] = true
+				count(item)
+			}
 		}
 	}
 	return tallies

@@ -156,7 +156,7 @@ const (
 	HasKnownFault BehaviorVerdict = "known-fault"
 	// IsOptional: a case failed, but a server need not have the behavior.
 	IsOptional BehaviorVerdict = "optional"
-	// NotChecked: no case passed or failed, or the setup of the cluster has prevented one.
+	// NotChecked: no case passed or failed, or one is unstable or was prevented by the cluster.
 	NotChecked BehaviorVerdict = "not-checked"
 	// NotApplicable: the target is not expected to have the behavior, because of its version or its profile.
 	NotApplicable BehaviorVerdict = "not-applicable"
@@ -175,19 +175,21 @@ func (BehaviorVerdict) Values() []string {
 func (r *Result) AddConformance(listed *model.BehaviorList) {
 	r.Error = cmp.Or(r.Error, contradiction(listed, r.Cases))
 	r.Conformance = newConformance(listed, r.Target, r.Cases)
-	deselected, applicable := sets.New[string](), sets.New[string]()
+	deselected, applicable, excused := sets.New[string](), sets.New[string](), sets.New[string]()
 	for _, c := range r.Cases {
+		if c.isExcused() {
+			excused.Insert(c.ID)
+		}
 		if c.Cause == CauseDeselected {
 			deselected.Insert(c.ID)
 		} else if c.Cause != CauseVersion {
 			applicable.Insert(c.ID)
 		}
-		if c.Cause == CauseTarget || c.isPrevented() {
+		if c.Cause == CauseTarget || c.isExcused() && !c.IsUnstable() {
 			r.Add(notRunRule(), Finding{Key: c.ID, Item: c.Item(), Position: c.Item().Position, Message: c.NotRunReason()})
 		}
 	}
 	var list Checklist
-	prevented := gapsOfCluster(r.Cases)
 	for _, b := range r.Conformance.Behaviors {
 		item := Item{Kind: KindBehavior, Name: b.ID}
 		isLeftOut := r.Selection.Partial() && !applicable.HasAny(b.Cases...)
@@ -195,44 +197,79 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 		switch {
 		case b.Verdict != NotChecked && b.Verdict != NotApplicable:
 			list.Check(item)
-		case b.Verdict == NotChecked && prevented[b.ID].Key != "":
-			list.Add(item, prevented[b.ID])
+		case excused.HasAny(b.Cases...): // see addExcusedCases
 		case b.Verdict == NotApplicable || isLeftOut || mayBeInOtherShard:
 		default:
 			list.Add(item, Gap{Reason: b.Reason})
 		}
 	}
 	r.AddChecklist(&list)
+	r.addExcusedCases()
 	r.addFaults()
 	r.noteNewerServer(listed)
 }
 
-// gapsOfCluster returns the gaps of the behaviors with a case that was prevented, by their ids. There is one
-// gap for the rules of the owner, one for missing kinds, and one for the ways to the webhook servers.
-func gapsOfCluster(cases []Case) map[string]Gap {
-	const maxReasons = 5
-	gaps := map[string]Gap{}
-	for _, gap := range []Gap{
-		{Key: string(CauseKind), Remedy: "Enable these APIs, or accept the gap in a baseline."},
-		{Key: string(CauseRoute), Remedy: "With --enable-aggregator-routing, Services need a --webhook-address that " +
+// excuse is a cause for which a case is a gap, even if other cases cover its behaviors.
+type excuse struct {
+	cause          NotRunCause
+	reason, remedy string
+}
+
+func excuses() []excuse {
+	return []excuse{
+		{cause: CauseKind, remedy: "Enable these APIs, or accept the gap in a baseline."},
+		{cause: CauseRoute, remedy: "With --enable-aggregator-routing, Services need a --webhook-address that " +
 			"is not loopback. If the cluster has only one way to webhooks, accept the gap in a baseline."},
-		{Key: string(CauseClusterRule), Remedy: "Exempt the objects and namespaces with the label gatehouse.dev/run " +
+		{cause: CauseClusterRule, remedy: "Exempt the objects and namespaces with the label gatehouse.dev/run " +
 			"from these rules, or add the labels that they need with --namespace-label."},
-	} {
-		reasons, behaviors, count := sets.New[string](), sets.New[string](), 0
-		for _, c := range cases {
-			if string(c.Cause) == gap.Key {
-				reasons.Insert(c.Reason)
-				behaviors.Insert(c.Behaviors...)
-				count++
-			}
-		}
-		gap.Reason = fmt.Sprintf("for %s, %s", Count(count, KindCase), Some(sets.List(reasons), maxReasons))
-		for id := range behaviors {
-			gaps[id] = gap
+		{
+			cause: CauseUnstable, reason: "the server is unstable: it gave a wrong answer, and then passed: ",
+			remedy: "Look for the cause in the log of the API server. With --out, failures/ has the requests.",
+		},
+		{
+			cause: CauseShortWaits, reason: "the server is unstable: it passed only with long waits, after: ",
+			remedy: "If the cluster has several API servers, add --long-waits. If not, the server is sometimes wrong.",
+		},
+	}
+}
+
+// keyOf returns the key of a case's gap. Each case has its own, so that a baseline accepts no later excuse.
+func (e excuse) keyOf(c Case) string { return newKey(GapRule(), string(e.cause)+" "+c.ID) }
+
+// addExcusedCases adds a gap for each excused case. Those with the same cause have the same reason, so that people
+// see one gap.
+func (r *Result) addExcusedCases() {
+	const maxReasons = 3
+	notChecked := sets.New[string]()
+	for _, b := range r.Conformance.Behaviors {
+		if b.Verdict == NotChecked {
+			notChecked.Insert(b.ID)
 		}
 	}
-	return gaps
+	for _, e := range excuses() {
+		cases := slices.DeleteFunc(slices.Clone(r.Cases), func(c Case) bool { return c.Cause != e.cause })
+		reasons := sets.New[string]()
+		for _, c := range cases {
+			if c.IsUnstable() {
+				reasons.Insert(c.ID + " (" + c.Reason + ")")
+			} else {
+				reasons.Insert(c.Reason)
+			}
+		}
+		reason := fmt.Sprintf("for %s, %s%s", Count(len(cases), KindCase), e.reason, Some(sets.List(reasons), maxReasons))
+		for _, c := range cases {
+			gap := Gap{Key: e.keyOf(c), Reason: reason, Remedy: e.remedy}
+			for _, id := range c.Behaviors {
+				if notChecked.Has(id) {
+					gap.Items = append(gap.Items, Item{Kind: KindBehavior, Name: id})
+				}
+			}
+			if len(gap.Items) == 0 { // other cases have failed
+				gap.Items = []Item{c.Item()}
+			}
+			r.Gaps = append(r.Gaps, gap)
+		}
+	}
 }
 
 // noteNewerServer adds a note if no behavior is confirmed on the server's minor version or a later one.
@@ -396,8 +433,8 @@ func behaviorVerdict(covering []Case) (BehaviorVerdict, string) {
 		return NotChecked, "it has no case"
 	case count.Fail > 0:
 		return Failed, ""
-	case slices.ContainsFunc(covering, Case.isPrevented): // it might have failed
-		return NotChecked, covering[slices.IndexFunc(covering, Case.isPrevented)].Reason
+	case slices.ContainsFunc(covering, Case.isExcused): // it might have failed
+		return NotChecked, covering[slices.IndexFunc(covering, Case.isExcused)].Reason
 	case count.KnownFault > 0:
 		return HasKnownFault, reasons[KnownFault]
 	case count.Optional > 0:

@@ -3,7 +3,7 @@ package reports
 // Rules returns the rules that all commands share.
 func Rules() []Rule {
 	return []Rule{
-		caseRule(), wordingRule(), retryRule(), stepsRule(), notRunRule(), optionalRule(), newerRule(),
+		caseRule(), wordingRule(), retryRule(), unstableRule(), stepsRule(), notRunRule(), optionalRule(), newerRule(),
 		GapRule(), ValidRule(), UniqueKeysRule(), UnusedRule(), ExpiredRule(), StaleRule(),
 	}
 }
@@ -31,7 +31,15 @@ func wordingRule() Rule {
 func retryRule() Rule {
 	return Rule{
 		ID: "case.retried", Level: LevelNote, Source: reportsSource,
-		Statement: "A case runs without an error of the environment, such as a lost connection.",
+		Statement: "Each request of a case gets an answer: no closed connection, and no 429, 502, 503 or 504.",
+	}
+}
+
+func unstableRule() Rule {
+	return Rule{
+		ID: "case.unstable", Level: LevelNote, Source: reportsSource,
+		Statement: "A case has the same result in each run.",
+		Effect:    "A case that passes after a wrong answer is a gap. This note has the wrong answer.",
 	}
 }
 

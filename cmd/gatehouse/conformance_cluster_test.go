@@ -83,7 +83,8 @@ contexts: [{name: staging, context: {cluster: c}}], current-context: staging}`, 
 func (c testCluster) expect(t *testing.T, args string, verdict reports.Verdict, texts ...string) conformanceResult {
 	t.Helper()
 	got := runConformance(t, t.Context(), c.flags(strings.Fields("--yes --all --webhook-address=127.0.0.1 "+args)...)...)
-	if got.report.Verdict != verdict || verdict == reports.VerdictPartial && len(got.report.Gaps) != 1 {
+	gaps := strings.Count(got.stdout, "NOT CHECKED")
+	if got.report.Verdict != verdict || verdict == reports.VerdictPartial && gaps != 1 {
 		t.Errorf("want %s, with at most one gap; got:\n%s%s", verdict, got.stderr, got.stdout)
 	}
 	expectTexts(t, "the output", got.stdout+got.stderr, texts...)
@@ -137,6 +138,9 @@ func expectTexts(t *testing.T, name, got string, want ...string) {
 
 // deniedCase creates a ConfigMap that a policy denies, and then checks that it is not stored.
 const deniedCase = "^vap-evaluation/outcome/one-false$"
+
+// validCase sends no request for a ConfigMap.
+const validCase = "^webhook-config-defaulting/generation/first-validating-webhook$"
 
 func TestOnlyConformanceUsesClusters(t *testing.T) {
 	t.Parallel()
@@ -209,20 +213,21 @@ func TestRetryIsInAllReports(t *testing.T) {
 	var isDropped atomic.Bool
 	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if isCreateOfConfigMap(r) && !isDropped.Swap(true) {
-			panic(http.ErrAbortHandler)
+			http.Error(w, "try later", http.StatusTooManyRequests)
+			return
 		}
 		next.ServeHTTP(w, r)
 	})
-	got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", deniedCase)...)
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--strict", "--focus", deniedCase)...)
 	if got.status != 0 {
 		t.Errorf("exit status %d, want 0: %s", got.status, got.stdout)
 	}
-	const retry = "it was retried after an error"
+	const retry = "it was retried after"
 	expectTexts(t, "the output", got.stdout, retry)
 	for _, file := range reportFiles {
 		expectTexts(t, file, readFile(t, filepath.Join(got.out, file)), retry)
 	}
-	expectTexts(t, "junit.xml", got.junit, `<flakyFailure message=`, "stream error")
+	expectTexts(t, "junit.xml", got.junit, `<flakyFailure message=`, "try later")
 }
 
 // TestBrokenServer has servers that fail to create ConfigMaps: always, or while the policy of the case is bound.
@@ -256,7 +261,7 @@ func TestBrokenServer(t *testing.T) {
 		})
 		got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", deniedCase)...)
 		isBlamed := strings.Contains(got.stdout, "succeeds without the case's configurations")
-		if got.status != test.want || isBlamed != (test.want == exitNotConformant) {
+		if got.status != test.want || isBlamed != (test.want == exitNotConformant && test.code == reset) {
 			t.Errorf("%s: exit status %d, want %d:\n%s", name, got.status, test.want, got.stdout)
 		}
 	}
@@ -372,9 +377,10 @@ func TestCleanupOfBlockedNamespace(t *testing.T) {
 	g.Expect(list.Items).To(gomega.ConsistOf(gomega.HaveField("Namespace", "theirs")))
 }
 
-// TestAllObjectsHaveTheLabel runs the suite on a cluster. The label of the run must break no case,
-// and each stored object must have it, or be in a namespace that has it.
-func TestAllObjectsHaveTheLabel(t *testing.T) {
+// TestWholeSuiteBehindOwner runs the suite on a cluster whose owner adds a label, an annotation, a warning and
+// a sidecar. Neither these nor the label of the run may cost a case. Each stored object must have the label of
+// the run, or be in a namespace that has it.
+func TestWholeSuiteBehindOwner(t *testing.T) {
 	t.Parallel()
 	// Cases about cost limits time out on a slow machine.
 	t.Run("without controllers", func(t *testing.T) { checkLabelsOfRun(t, `!/\.cost/`) })
@@ -407,6 +413,7 @@ func checkLabelsOfRun(t *testing.T, filter string, objects ...runtime.Object) {
 				switch {
 				case o.UID == "" || strings.Contains(event.RequestURI, "dryRun") || labeled.Has(o.Namespace):
 				case o.Name == "kube-root-ca.crt": // see rootCA
+				case slices.Contains([]string{"annotate", "label", "sidecar", "warn"}, o.Name): // of the owner
 				case o.Kind == "IPAddress", o.Kind == "APIService": // the server creates and deletes them
 				case o.Labels[admission.RunLabel] == "":
 					unlabeled.Insert(o.Kind + " " + o.Name)
@@ -416,9 +423,12 @@ func checkLabelsOfRun(t *testing.T, filter string, objects ...runtime.Object) {
 			}),
 		},
 	}, nil)
+	loadRules(t, cluster.RESTConfig(),
+		annotatingPolicy()+labelingPolicy()+sidecarPolicy()+warningWebhook(t, "please name the team"))
 	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address", "127.0.0.1", "--labels", filter)...)
-	if got.status != 0 {
-		t.Errorf("exit status %d, want 0:\n%s", got.status, got.stdout)
+	isLost := func(c reports.Case) bool { return c.Cause == reports.CauseClusterRule || c.IsUnstable() }
+	if got.status != 0 || slices.ContainsFunc(got.report.Cases, isLost) {
+		t.Errorf("exit status %d, want 0 and no excuse:\n%s", got.status, got.stdout)
 	}
 	if left := cluster.leftovers(t); len(left) > 0 {
 		t.Errorf("the run did not delete %v", left)

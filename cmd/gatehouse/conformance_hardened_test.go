@@ -2,9 +2,13 @@ package main
 
 import (
 	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"encoding/pem"
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -12,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	admissionv1 "k8s.io/api/admission/v1"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
@@ -47,23 +52,69 @@ spec: {policyName: owner, validationActions: [%s]}
 `, resource, expression, action)
 }
 
-const annotatingPolicy = `---
+// mutatingPolicy returns a policy of the cluster's owner that applies a configuration, with its binding.
+func mutatingPolicy(name, operations, resource, configuration string) string {
+	return fmt.Sprintf(`---
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicy
-metadata: {name: annotate}
+metadata: {name: %[1]s}
 spec:
   reinvocationPolicy: Never
   failurePolicy: Ignore
-  matchConstraints: {resourceRules: [{operations: [CREATE, UPDATE], apiGroups: ["*"], apiVersions: ["*"], resources: ["*"]}]}
-  mutations:
-  - patchType: ApplyConfiguration
-    applyConfiguration: {expression: 'Object{metadata: Object.metadata{annotations: {"example.com/team": "shop"}}}'}
+  matchConstraints: {resourceRules: [{operations: [%s], apiGroups: ["*"], apiVersions: ["*"], resources: [%q]}]}
+  mutations: [{patchType: ApplyConfiguration, applyConfiguration: {expression: %q}}]
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingAdmissionPolicyBinding
-metadata: {name: annotate}
-spec: {policyName: annotate}
-`
+metadata: {name: %[1]s}
+spec: {policyName: %[1]s}
+`, name, operations, resource, configuration)
+}
+
+func annotatingPolicy() string {
+	return mutatingPolicy("annotate", "CREATE, UPDATE", "*",
+		`Object{metadata: Object.metadata{annotations: {"example.org/team": "shop"}}}`)
+}
+
+func labelingPolicy() string {
+	return mutatingPolicy("label", "CREATE", "*",
+		`Object{metadata: Object.metadata{labels: {"example.org/cost-center": "7"}}}`)
+}
+
+func sidecarPolicy() string {
+	return mutatingPolicy("sidecar", "CREATE", "pods",
+		`Object{spec: Object.spec{containers: [Object.spec.containers{name: "mesh", image: "mesh"}]}}`)
+}
+
+// warningWebhook starts a webhook of the cluster's owner that warns about each write, and returns its configuration.
+func warningWebhook(t *testing.T, warning string) string {
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var review admissionv1.AdmissionReview
+		if json.NewDecoder(r.Body).Decode(&review) != nil {
+			return // the API server has given up
+		}
+		review.Response = &admissionv1.AdmissionResponse{
+			UID: review.Request.UID, Allowed: true, Warnings: []string{warning},
+		}
+		review.Request = nil
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(review)
+	}))
+	t.Cleanup(server.Close)
+	bundle := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	return fmt.Sprintf(`---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: warn}
+webhooks:
+- name: warn.example.org
+  clientConfig: {url: %q, caBundle: %s}
+  rules: [{operations: [CREATE, UPDATE], apiGroups: ["*"], apiVersions: ["*"], resources: ["*"]}]
+  sideEffects: None
+  failurePolicy: Ignore
+  admissionReviewVersions: [v1]
+`, server.URL, base64.StdEncoding.EncodeToString(bundle))
+}
 
 func loadRules(t *testing.T, config *rest.Config, text string) {
 	t.Helper()
@@ -155,10 +206,9 @@ func checkHardenedClusters(t *testing.T, assets string) {
 			"--focus " + podCases + "|" + deniedCase, reports.VerdictPartial, "for 2 cases, the cluster denies pods",
 		},
 		"denied and changed objects": {
-			"", annotatingPolicy + ownerPolicy("secrets", "Deny", "false"),
+			"", annotatingPolicy() + ownerPolicy("secrets", "Deny", "false"),
 			"--focus owner-references/distinct$|subresources/status$|" + deniedCase,
-			reports.VerdictPartial, "for 2 cases, one of the cluster's mutating rules (annotate) changes " +
-				"metadata.annotations, the cluster's policy owner denies a request",
+			reports.VerdictPartial, "for 1 case, the cluster's policy owner denies a request",
 		},
 		"no workloads": {
 			"runtime-config=apps/v1=false,batch/v1=false", "", "--focus subresources/deployment-status$|" + deniedCase,
@@ -187,7 +237,7 @@ func rewriting(pattern, replacement string) middleware {
 func TestRulesOfOwnerHideNoFault(t *testing.T) {
 	t.Parallel()
 	cluster := startCluster(t, fakeapi.Options{}, rewriting(`"resources":\["configmaps"`, `"resources":["others"`))
-	loadRules(t, cluster.RESTConfig(), annotatingPolicy+ownerPolicy("*", "Warn", "false"))
+	loadRules(t, cluster.RESTConfig(), annotatingPolicy()+ownerPolicy("*", "Warn", "false"))
 	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address", "127.0.0.1", "--focus",
 		deniedCase+"|owner-references/distinct$|^map-mutation/patches/operations$")...)
 	if got.status != exitNotConformant || got.report.Conformance.Total.CaseCounts.Fail != 3 {
@@ -204,7 +254,7 @@ func TestFaultsLikeRulesOfOwner(t *testing.T) {
 			`op: 'add', path: '/kind', value: 'ConfigMap'`),
 	} {
 		cluster := startCluster(t, fakeapi.Options{}, fault)
-		loadRules(t, cluster.RESTConfig(), annotatingPolicy)
+		loadRules(t, cluster.RESTConfig(), annotatingPolicy())
 		got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address", "127.0.0.1", "--focus", focus)...)
 		if got.status != exitNotConformant || strings.Contains(got.stderr, "objects of other runs") {
 			t.Errorf("%s: exit status %d, want only a failure:\n%s%s", focus, got.status, got.stderr, got.stdout)

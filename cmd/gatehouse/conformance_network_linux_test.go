@@ -106,7 +106,8 @@ func TestTwoServersOnEnvtest(t *testing.T) {
 			servers[count.Add(1)%2].ServeHTTP(w, r)
 		})
 		cluster := testCluster{kubeconfig: writeFile(t, t.TempDir(), "kubeconfig", string(kubeconfig))}
-		cluster.expect(t, "--focus ^vap-matching/(versions|bindings)/|^vap-params/several/", reports.VerdictPassed)
+		cluster.expect(t, "--long-waits --focus ^vap-matching/(versions|bindings)/|^vap-params/several/",
+			reports.VerdictPassed)
 	})
 }
 

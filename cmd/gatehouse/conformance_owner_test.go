@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -45,33 +44,40 @@ func TestCasesRunWithoutAudit(t *testing.T) {
 // TestLaggingServer has a server that ignores the policy of a case in some of its runs.
 func TestLaggingServer(t *testing.T) {
 	t.Parallel()
-	for want, wrongRuns := range map[reports.Verdict][]int{reports.VerdictPassed: {1},
-		reports.VerdictNotConformant: {1, 4}} {
-		t.Run(string(want), func(t *testing.T) {
+	for name, test := range map[string]struct {
+		wrongRuns   []int
+		flags       string
+		verdict     reports.Verdict
+		connections int
+	}{
+		"once":            {[]int{1}, "", reports.VerdictPartial, 4},
+		"once, if strict": {[]int{1}, "--strict", reports.VerdictFailed, 4},
+		"twice":           {[]int{1, 4}, "", reports.VerdictNotConformant, 4},
+		"with long waits": {[]int{1}, "--long-waits", reports.VerdictNotConformant, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var mu sync.Mutex
-			var ofSteps, ofProbes []string // the connections
+			var connections []string
 			cluster := startCluster(t, fakeapi.Options{},
 				func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 					mu.Lock()
 					if isCreateOfConfigMap(r) {
-						ofSteps = append(ofSteps, r.RemoteAddr)
-					} else if strings.HasSuffix(r.URL.Path, "/leases") && ofSteps == nil {
-						ofProbes = append(ofProbes, r.RemoteAddr)
+						connections = append(connections, r.RemoteAddr)
 					}
-					isWrong := isCreateOfConfigMap(r) && slices.Contains(wrongRuns, len(ofSteps))
+					isWrong := isCreateOfConfigMap(r) && slices.Contains(test.wrongRuns, len(connections))
 					mu.Unlock()
 					if !isWrong {
 						next.ServeHTTP(w, r)
 					}
 				})
-			got := cluster.expect(t, "--focus "+deniedCase, want)
-			if sets.New(ofSteps...).Len() != 4 || !sets.New(ofProbes...).Equal(sets.New(ofSteps[0])) {
-				t.Errorf("the runs use %q and the first probes %q, want four connections and the first", ofSteps,
-					ofProbes)
+			got := cluster.expect(t, test.flags+" --focus "+deniedCase+"|"+validCase, test.verdict)
+			if sets.New(connections...).Len() != test.connections {
+				t.Errorf("the runs use %q, want %d connections", connections, test.connections)
 			}
-			if strings.Contains(got.junit, "it then passed 3 times") != (want == reports.VerdictPassed) {
-				t.Errorf("JUnit is wrong about the retry:\n%s", got.junit)
+			if test.verdict != reports.VerdictNotConformant {
+				expectTexts(t, "the output", got.stdout, "only with long waits", "add --long-waits", "succeeded with code 200")
+				expectTexts(t, "junit.xml", got.junit, "<flakyFailure", "succeeded with code 200")
 			}
 		})
 	}
@@ -102,58 +108,45 @@ func after(resource string, writes ...[3]string) middleware {
 	}
 }
 
-// TestAdditionsOfOwner runs two cases with each addition. The second also has a mismatch that the addition does
-// not explain.
+// TestAdditionsOfOwner runs a case that tolerates neither a limit nor a sidecar.
 func TestAdditionsOfOwner(t *testing.T) {
 	t.Parallel()
-	const (
-		pod = `
+	const table = `
+title: t
+behaviors: [demo.read]
+steps:
 - create: {apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: c, image: c}]}}
-  expect: {object: {spec: {containers: [{name: c, resources: {limits: null}, imagePullPolicy: "${want}"}]}}}`
-		configuration = `
-- create:
-    apiVersion: admissionregistration.k8s.io/v1
-    kind: ValidatingWebhookConfiguration
-    metadata: {name: "${case}", labels: {pull: Always}}
-    webhooks: [{name: a.example.com, clientConfig: {url: "https://127.0.0.1:1"}, objectSelector: "${thisCase}",
-      sideEffects: None, admissionReviewVersions: [v1]}]
-- get: {apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {name: "${case}"}}
-  expect: {object: {metadata: {generation: 1, labels: {pull: "${want}"}}, webhooks: [{timeoutSeconds: 10}]}}`
-	)
-	sidecar := regexp.MustCompile(`'Object.*'`).ReplaceAllString(annotatingPolicy,
-		`'Object{spec: Object.spec{containers: [Object.spec.containers{name: "m-" + object.metadata.name, image: "m"}]}}'`)
-	limitRange := func(limit string) middleware {
-		body := `{"metadata": {"name": "owner"}, "spec": {"limits": [` + limit + `]}}`
-		return after("/namespaces", [3]string{"POST", "/limitranges", body})
-	}
-	for reason, test := range map[string]struct {
-		steps, rules string
-		addition     middleware
+  expect: {object: {spec: {containers: [{name: c}]}}}
+cases: [{name: a}]`
+	for text, test := range map[string]struct {
+		rules    string
+		addition middleware
+		verdict  reports.Verdict
 	}{
-		"changes spec.containers": {
-			steps: pod, rules: strings.Replace(sidecar, `resources: ["*"]`, "resources: [pods]", 1),
-		},
-		"changes spec.containers.resources.limits": {
-			steps: pod, addition: limitRange(`{"type": "Container", "default": {"cpu": "1"}}`),
-		},
-		"LimitRange owner denies": {steps: pod, addition: limitRange(`{"type": "Pod", "min": {"cpu": "1"}}`)},
-		"quota owner denies": {steps: pod, addition: after("/namespaces",
+		"mutating rules (sidecar)": {rules: sidecarPolicy(), verdict: reports.VerdictNotConformant},
+		"LimitRange owner denies": {verdict: reports.VerdictError, addition: after("/namespaces", // nothing is checked
+			[3]string{"POST", "/limitranges",
+				`{"metadata": {"name": "owner"}, "spec": {"limits": [{"type": "Pod", "min": {"cpu": "1"}}]}}`})},
+		"quota owner denies": {verdict: reports.VerdictError, addition: after("/namespaces",
 			[3]string{"POST", "/resourcequotas", `{"metadata": {"name": "owner"}, "spec": {"hard": {"pods": "0"}}}`},
 			[3]string{"PATCH", "/resourcequotas/owner/status",
 				`[{"op": "add", "path": "/status", "value": {"hard": {"pods": "0"}, "used": {"pods": "0"}}}]`})},
-		"field manager addon": {steps: configuration, addition: after("/validatingwebhookconfigurations",
-			[3]string{"PATCH", "", `[{"op": "add", "path": "/webhooks/0/timeoutSeconds", "value": 5}]`})},
 	} {
-		t.Run(reason, func(t *testing.T) {
+		t.Run(text, func(t *testing.T) {
 			t.Parallel()
 			cluster, dir := startCluster(t, fakeapi.Options{}, test.addition), writeFixtures(t, "")
 			loadRules(t, cluster.RESTConfig(), test.rules)
-			writeFile(t, dir, "demo-objects/read.yaml", "title: t\nbehaviors: [demo.read]\nsteps:"+test.steps+
-				"\ncases: [{name: right, set: {want: Always}}, {name: wrong, set: {want: null}}]")
-			cluster.expect(t, "--focus right --builtin "+dir, reports.VerdictError, reason) // nothing is checked
-			if !strings.HasSuffix(reason, "denies") {
-				cluster.expect(t, "--focus wrong --builtin "+dir, reports.VerdictNotConformant)
-			}
+			writeFile(t, dir, "demo-objects/read.yaml", table)
+			cluster.expect(t, "--builtin "+dir, test.verdict, text)
 		})
 	}
+}
+
+// TestControllerOfOwner has a controller that edits each new webhook.
+func TestControllerOfOwner(t *testing.T) {
+	t.Parallel()
+	cluster := startCluster(t, fakeapi.Options{}, after("webhookconfigurations",
+		[3]string{"PATCH", "", `[{"op": "add", "path": "/webhooks/0/timeoutSeconds", "value": 5}]`}))
+	cluster.expect(t, "--focus ^webhook-config-defaulting/generation/|^object-metadata/configurations/resource",
+		reports.VerdictPassed)
 }

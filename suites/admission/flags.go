@@ -50,6 +50,8 @@ func NewFlags(set *pflag.FlagSet) *Flags {
 		"read the built-in cases from this `DIR`, such as fixtures/ in a checkout, instead of the binary")
 	set.BoolVar(&o.Exact, "exact", false,
 		"also require the wording, the optional behaviors and the known faults of kube-apiserver")
+	set.BoolVar(&o.LongWaits, "long-waits", false,
+		"for a cluster with several API servers: wait seconds after each change, until all of them have it")
 	set.IntVar(&o.Procs, "procs", 0,
 		"the number of cases that run at the same time; 0 chooses a number for the target and the machine")
 	return f

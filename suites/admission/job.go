@@ -38,6 +38,9 @@ func (j *job) read() error {
 	if j.Procs < 0 {
 		return fmt.Errorf("--procs is %d: want 1 or more, or 0 to choose a number automatically", j.Procs)
 	}
+	if j.LongWaits && j.Target.Name != target.Kubeconfig {
+		return fmt.Errorf("--long-waits is for --target kubeconfig: %s has only one API server", j.Target.Name)
+	}
 	selector, selectorErr := newSelector(j.Selection)
 	_, baselineErr := driver.ReadBaseline(j.Baseline, j.WriteBaseline)
 	err := cmp.Or(j.Target.Check(), selectorErr, baselineErr)
@@ -101,18 +104,19 @@ func (j *job) report(ctx context.Context, run func(context.Context) outcome) (re
 
 // wouldFind reports whether the run would have found a key of the baseline.
 func (j *job) wouldFind(r reports.Result, key string) bool {
-	i := slices.IndexFunc(r.Cases, func(c reports.Case) bool { return c.Key() == key })
+	i := slices.IndexFunc(r.Cases, func(c reports.Case) bool { return slices.Contains(c.Keys(), key) })
 	if i >= 0 {
 		return r.Cases[i].Outcome == reports.Pass
 	}
 	return !j.Selection.Partial()
 }
 
-// save writes a bundle for each case that has failed or ended in an error, unless the baseline accepts it.
+// save writes a bundle for each case that has failed, is unstable or ended in an error, unless
+// the baseline accepts it.
 func (j *job) save(result *reports.Result) error {
 	var errs []error
 	for i, c := range result.Cases {
-		if j.Failures == "" || c.Outcome != reports.Fail && c.Outcome != reports.Error {
+		if j.Failures == "" || c.Outcome != reports.Fail && c.Outcome != reports.Error && !c.IsUnstable() {
 			continue
 		}
 		c.Saved = reports.Saved{Root: j.Failures, Name: output.BundleName(c.ID)}

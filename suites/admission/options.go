@@ -23,6 +23,9 @@ type Options struct {
 	Fixtures []string
 	// Exact also requires the wording, the optional behaviors and the known faults of kube-apiserver.
 	Exact bool
+	// LongWaits is for an existing cluster with several API servers: each case waits seconds for its changes to
+	// take effect on all of them. A mismatch is then a failure at once.
+	LongWaits bool
 
 	// Selection selects the cases to run.
 	Selection reports.Selection

@@ -14,7 +14,6 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
 )
 
@@ -55,7 +54,7 @@ func (j *job) run(ctx context.Context) outcome {
 		mu.Lock()
 		shown.Started(c.ID)
 		mu.Unlock()
-		result, fatal := runner.RunWithRetry(ctx, s.runners[c], c)
+		result, fatal := s.runCase(ctx, c)
 		mu.Lock()
 		defer mu.Unlock()
 		o.results[c.ID] = result

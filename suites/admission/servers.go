@@ -3,11 +3,15 @@ package admission
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
@@ -19,7 +23,7 @@ import (
 func groupByServer(name string, cases []*format.LoadedCase) [][]*format.LoadedCase {
 	var current, old []*format.LoadedCase
 	for _, c := range cases {
-		if name == target.FakeAPI && sets.New(format.RemovedVersions()...).HasAny(c.Needs...) {
+		if name == target.FakeAPI && needsRemovedVersion(c) {
 			old = append(old, c)
 		} else {
 			current = append(current, c)
@@ -40,6 +44,10 @@ type servers struct {
 	target  target.Target
 	runners map[*format.LoadedCase]*runner.Runner
 	stops   []func() error
+
+	conditions conditions
+	// confirmed counts the cases that have failed in two runs.
+	confirmed atomic.Int32
 }
 
 // openServers starts the servers for the selected cases, or connects to them. The caller must call close.
@@ -59,6 +67,12 @@ func (s *servers) open(ctx context.Context, o Options, cases []*format.LoadedCas
 		return err
 	}
 	s.stops = append(s.stops, s.target.Stop)
+	s.conditions = conditions{
+		target: s.target.Info(), isExact: o.Exact, isCluster: s.target.IsExistingCluster(), hasLongWaits: o.LongWaits,
+	}
+	if err := checkVersion(s.target.Info(), cases); err != nil {
+		return err
+	}
 	r, stop, err := runner.Connect(s.target)
 	if err != nil {
 		return err
@@ -77,6 +91,24 @@ func (s *servers) open(ctx context.Context, o Options, cases []*format.LoadedCas
 	return nil
 }
 
+// checkVersion returns an error if a server is older than the cases. Those about removed API versions can be
+// selected, to compare them with a real server of that time.
+func checkVersion(server reports.TargetInfo, cases []*format.LoadedCase) error {
+	release, err := server.Release()
+	if err != nil {
+		return fmt.Errorf("the target's version %q: %w", server.VersionText(), err)
+	}
+	isCurrent := func(c *format.LoadedCase) bool { return !needsRemovedVersion(c) }
+	if release.Emulated.LessThan(version.MustParse(format.OldestVersion)) && slices.ContainsFunc(cases, isCurrent) {
+		return fmt.Errorf("the API server has version %s, but the suite is written for Kubernetes %s and later",
+			server.VersionText(), format.OldestVersion)
+	}
+	return nil
+}
+
+func needsRemovedVersion(c *format.LoadedCase) bool {
+	return sets.New(format.RemovedVersions()...).HasAny(c.Needs...)
+}
 func (s *servers) close() (err error) {
 	for _, stop := range slices.Backward(s.stops) {
 		err = errors.Join(err, stop())

@@ -14,7 +14,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/matchers"
@@ -76,7 +75,7 @@ func (s *suite) addTables() {
 
 // runCase is the body of each spec.
 func (s *suite) runCase(ctx context.Context, c *format.LoadedCase) {
-	result, fatal := runner.RunWithRetry(ctx, s.servers.runners[c], c)
+	result, fatal := s.servers.runCase(ctx, c)
 	addToReport(result)
 	switch {
 	case fatal != nil:

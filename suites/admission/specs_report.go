@@ -58,7 +58,8 @@ func (s *suite) conclude(all ginkgo.Report) {
 	}
 }
 
-// resultsIn returns the results of the cases by id. If Ginkgo has repeated a spec, a failure stands.
+// resultsIn returns the results of the cases by id. If Ginkgo has repeated a spec, a later pass takes
+// nothing back.
 func resultsIn(all ginkgo.Report) map[string]reports.Case {
 	results := map[string]reports.Case{}
 	for _, spec := range all.SpecReports {
@@ -68,7 +69,8 @@ func resultsIn(all ginkgo.Report) map[string]reports.Case {
 			}
 			var result reports.Case
 			mustSucceed(json.Unmarshal([]byte(entry.StringRepresentation()), &result))
-			if results[result.ID].Outcome != reports.Fail {
+			earlier, isRepeated := results[result.ID]
+			if !isRepeated || earlier.Outcome == reports.Pass || result.Outcome == reports.Fail {
 				results[result.ID] = result
 			}
 		}

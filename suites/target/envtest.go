@@ -376,7 +376,7 @@ func (t *envtestTarget) Stop() error {
 
 // unthrottled turns off client-go's rate limit.
 func unthrottled(config *rest.Config) *rest.Config {
-	config.QPS = -1
+	config.QPS, config.WarningHandler = -1, rest.NoWarnings{} // only cases look at warnings
 	return config
 }
 

@@ -87,7 +87,7 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 	}
 	if parsed.LessThan(oldestServer) {
 		return nil, fmt.Errorf("%s has version %s: the suite needs version %s or later",
-			config.Host, served.GitVersion, oldestServer)
+			config.Host, served.GitVersion, format.OldestVersion)
 	}
 	if err := checkPermissions(ctx, client); err != nil {
 		return nil, err

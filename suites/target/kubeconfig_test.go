@@ -86,7 +86,7 @@ contexts: [{name: x, context: {cluster: c, user: u}}], current-context: x}`, old
 		{"an unknown context", Options{Name: Kubeconfig, Kubeconfig: kubeconfig, Context: "y"},
 			[]string{"target kubeconfig", `context "y" does not exist`}},
 		{"an old server", Options{Name: Kubeconfig, Kubeconfig: kubeconfig},
-			[]string{old.URL, "v1.20.4-gke.100: the suite needs version 1.21 or later"}},
+			[]string{old.URL, "v1.20.4-gke.100: the suite needs version 1.30 or later"}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			opened, err := Open(t.Context(), test.options)

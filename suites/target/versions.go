@@ -9,7 +9,8 @@ import (
 
 // The Kubernetes versions in which something changed that the targets use.
 var (
-	// oldestServer is the oldest version of an existing cluster: the last with v1beta1 configurations.
+	// oldestServer is the oldest version of an existing cluster: the last with v1beta1 configurations. Only their
+	// cases run on it; all others need format.OldestVersion.
 	oldestServer = version.MajorMinor(1, 21)
 	// watchTerminationSince added the flag --shutdown-watch-termination-grace-period.
 	watchTerminationSince = version.MajorMinor(1, 27)

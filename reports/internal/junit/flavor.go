@@ -54,14 +54,26 @@ const (
 	propertySlowest    = "slowest-request-seconds"
 )
 
+// flakyFailures returns the problems after which a case has passed.
+func flakyFailures(r reports.Case) (problems []problemElement) {
+	if r.IsUnstable() {
+		return []problemElement{*newProblem("unstable", r.Reason, layout.Details(r, nil))}
+	}
+	if r.Outcome != reports.Pass {
+		return nil
+	}
+	for _, retry := range r.Retries {
+		message := layout.Line(retry.Message)
+		problems = append(problems,
+			problemElement{Message: layout.Cut(message, messageLimit), Type: "environment", Text: escaped(message)})
+	}
+	return problems
+}
+
 // addFlavor adds the details of the selected flavor to a case.
 func (j *writer) addFlavor(c *caseElement, r reports.Case) {
-	if flavor := j.options.Flavor; r.Outcome == reports.Pass && flavor != GitLab && flavor != TestGrid {
-		for _, retry := range r.Retries {
-			message := layout.Line(retry.Message)
-			c.Flaky = append(c.Flaky,
-				problemElement{Message: layout.Cut(message, messageLimit), Type: "environment", Text: escaped(message)})
-		}
+	if flavor := j.options.Flavor; flavor != GitLab && flavor != TestGrid {
+		c.Flaky = flakyFailures(r)
 	}
 	j.addPlace(c, model.Position{File: r.File, Line: r.Line}, reports.Saved{})
 	switch j.options.Flavor {

@@ -351,6 +351,9 @@ func (j *writer) newCase(r reports.Case) caseElement {
 		c.Skipped = newProblem(string(r.Outcome), r.Reason, layout.Details(r, nil))
 	case reports.NotRun:
 		c.Skipped = newProblem("not-run", "not run: "+r.NotRunReason(), nil)
+		if r.IsUnstable() {
+			c.Skipped = newProblem("unstable", "it passed after a wrong answer: "+r.Reason, nil)
+		}
 	}
 	j.addFlavor(&c, r)
 	return c

@@ -21,6 +21,11 @@ type GapGroup struct {
 func GapGroups(gaps []reports.Gap) []GapGroup {
 	var groups []GapGroup
 	index := map[[3]string]int{}
+	type member struct {
+		group int
+		item  reports.Item
+	}
+	isInGroup := map[member]bool{}
 	for _, gap := range gaps {
 		id := [...]string{Line(gap.Reason), Line(gap.Remedy), Line(gap.Accepted)}
 		if _, isKnown := index[id]; !isKnown {
@@ -28,7 +33,13 @@ func GapGroups(gaps []reports.Gap) []GapGroup {
 			groups = append(groups, GapGroup{Reason: id[0], Remedy: id[1], Accepted: id[2]})
 		}
 		g := &groups[index[id]]
-		g.Items, g.Keys = append(g.Items, gap.Items...), append(g.Keys, Line(gap.Key))
+		g.Keys = append(g.Keys, Line(gap.Key))
+		for _, item := range gap.Items {
+			if member := (member{index[id], item}); !isInGroup[member] {
+				isInGroup[member] = true
+				g.Items = append(g.Items, item)
+			}
+		}
 	}
 	return groups
 }

@@ -142,7 +142,7 @@ func (c *Client) Post(ctx context.Context, path string, object any) (*Response, 
 		return nil, err
 	}
 	if !a.Succeeded() {
-		return nil, fmt.Errorf("POST %s: code %d: %s", path, a.Code, a.Problem())
+		return nil, fmt.Errorf("POST %s: %w", path, a.CodeErr())
 	}
 	return a, nil
 }

@@ -123,7 +123,7 @@ func (c *Client) Discover(ctx context.Context, gv schema.GroupVersion) ([]Resour
 		return nil, nil
 	}
 	if a.Code != http.StatusOK {
-		return nil, fmt.Errorf("discovery of %s: code %d: %s", gv, a.Code, a.Problem())
+		return nil, fmt.Errorf("discovery of %s: %w", gv, a.CodeErr())
 	}
 	list := metav1.APIResourceList{}
 	if err := json.Unmarshal(a.Body, &list); err != nil {

@@ -70,6 +70,12 @@ func (a *Response) Err() error {
 	return &apierrors.StatusError{ErrStatus: a.Status()}
 }
 
+// CodeErr returns an *apierrors.StatusError for an unexpected response. Its text begins with the code.
+func (a *Response) CodeErr() error {
+	message := fmt.Sprintf("code %d: %s", a.Code, a.Problem())
+	return &apierrors.StatusError{ErrStatus: metav1.Status{Code: int32(a.Code), Message: message}}
+}
+
 // Status returns the error of the server, or the zero value. The body may be JSON or protobuf.
 func (a *Response) Status() (status metav1.Status) {
 	if a.Code < http.StatusBadRequest {

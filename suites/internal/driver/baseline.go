@@ -131,7 +131,7 @@ func (b *Baseline) Apply(r *reports.Result, wouldFind func(key string) bool) err
 		}
 	}
 	if b.isWritten && !isComplete {
-		r.Statistics = append(r.Statistics, "did not write "+b.path)
+		r.Statistics = append(r.Statistics, "did not write "+b.path+": the run has no complete answer")
 	} else if b.isWritten {
 		if err := b.write(occurring, unused); err != nil {
 			return err

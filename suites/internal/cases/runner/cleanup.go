@@ -157,7 +157,7 @@ func finalizeNamespace(ctx context.Context, c *client.Client, path string) error
 		Method: http.MethodPut, Path: path + "/finalize", ContentType: runtime.ContentTypeJSON, Body: body,
 	})
 	if err == nil && !a.Succeeded() && a.Code != http.StatusNotFound {
-		err = fmt.Errorf("code %d: %s", a.Code, a.Problem())
+		err = a.CodeErr()
 	}
 	return err
 }
@@ -184,7 +184,7 @@ func remove(ctx context.Context, c *client.Client, path string, deadline time.Ti
 		case a.Succeeded() || a.Code == http.StatusNotFound:
 			return true, nil
 		}
-		rejection = fmt.Errorf("%s: code %d: %s", action, a.Code, a.Problem())
+		rejection = fmt.Errorf("%s: %w", action, a.CodeErr())
 		if time.Now().After(deadline) {
 			return false, rejection
 		}

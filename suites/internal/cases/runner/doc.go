@@ -4,7 +4,10 @@
 // on a test framework. It uses the server only through its REST API and the target.Target
 // interface.
 //
-// Start reading at Run. The comparisons are plain functions: checkAnswer compares a response with
-// an Expect, checkCalls compares webhook calls with the expected sequence, and subset compares an
-// object with the expected fields.
+// The runner runs a case once, and returns what it has seen. Retries and excuses are decisions of the
+// conformance suite.
+//
+// Start reading at Observe. The comparisons are plain functions: checkAnswer compares a response
+// with an Expect, checkCalls compares webhook calls with the expected sequence, and subset compares
+// an object with the expected fields.
 package runner

@@ -136,13 +136,18 @@ func (e *pendingEffects) wait(ctx context.Context) error {
 	if err := e.runner.waitUntilEffective(ctx, e.pending.UnsortedList()...); errors.Is(err, ErrNoEffect) {
 		return err
 	} else if err != nil {
-		return fmt.Errorf("%w: %w", errCannotWait, err)
+		return fmt.Errorf("%w: %w", ErrCannotWait, err)
 	}
 	e.pending = sets.New[schema.GroupResource]()
 	return nil
 }
 
-var errCannotWait = errors.New("the suite cannot find out when changes take effect")
+var (
+	// ErrNoEffect means that a probe has got the old answer until its deadline.
+	ErrNoEffect = errors.New("the API server does not put a change into effect")
+	// ErrCannotWait means that a probe has failed for another reason.
+	ErrCannotWait = errors.New("the suite cannot find out when changes take effect")
+)
 
 // WaitForConfigurations waits until all earlier changes of webhook configurations and policies are
 // in effect. A deleted policy still applies for up to a second.

@@ -28,7 +28,7 @@ func (s *Runner) readMetrics(ctx context.Context, metrics []format.Metric) ([]fl
 		return nil, err
 	}
 	if !got.Succeeded() {
-		return nil, fmt.Errorf("GET /metrics: code %d: %s", got.Code, got.Problem())
+		return nil, fmt.Errorf("GET /metrics: %w", got.CodeErr())
 	}
 	return sumSamples(got.Body, metrics)
 }

@@ -45,7 +45,7 @@ func (s *Runner) define(ctx context.Context, version schema.GroupVersion, crd *u
 		return err
 	}
 	if !got.Succeeded() && got.Code != http.StatusConflict {
-		return fmt.Errorf("code %d: %s", got.Code, got.Problem())
+		return got.CodeErr()
 	}
 	plural, _, _ := unstructured.NestedString(crd.Object, "spec", "names", "plural")
 	path := crds.Path("", crd.GetName(), "")

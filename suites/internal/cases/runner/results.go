@@ -50,21 +50,3 @@ func AllResults(cases, selected []*format.LoadedCase, results map[string]reports
 func InFocus(focus *regexp.Regexp, c *format.LoadedCase) bool {
 	return focus.MatchString(c.ID) || focus.MatchString(c.Title)
 }
-
-// applyFaultAndLevel changes the outcome of a case that has a known fault, or that is optional. An exact
-// run requires what behaviors.yaml says about the server, also its faults.
-func (s *Runner) applyFaultAndLevel(c *format.LoadedCase, result *reports.Case) {
-	info, isExact := s.target.Info(), s.Strictness == format.Exact
-	switch {
-	case result.Outcome == reports.Fail && c.Fault != nil && info.Excuses(*c.Fault):
-		result.Outcome, result.Reason = reports.KnownFault, "known fault "+c.Fault.ID
-	case result.Outcome == reports.Fail && c.IsOptional() && !isExact:
-		result.Outcome, result.Reason = reports.Optional, "the behavior is optional"
-	case result.Outcome == reports.Pass && c.Fault != nil && info.Affects(*c.Fault) && isExact:
-		result.Outcome = reports.Fail
-		result.Failures = []reports.Failure{{
-			Message: "the case passes, but behaviors.yaml says that this server has the known fault " + c.Fault.ID,
-			Advice:  "correct behaviors.yaml, or run the suite without --exact",
-		}}
-	}
-}

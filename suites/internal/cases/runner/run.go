@@ -8,11 +8,13 @@ import (
 	"net/http"
 	"runtime/debug"
 	"slices"
+	"sync"
 	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -20,93 +22,67 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
-// RunWithRetry is like [Run], but runs a case a second time if it ended in an error although the
-// server responds: a connection may have been lost. It never does so after a failed cleanup, and after a
-// mismatch only as confirmFailure does. The result lists the first error in Retries. If the server is
-// broken in both runs, the case fails.
-//
-// The error says why no other case can run either: it is a *DeadError, or the suite cannot find out when
-// changes take effect.
-func RunWithRetry(ctx context.Context, s *Runner, c *format.LoadedCase) (_ reports.Case, fatal error) {
-	first, retryable := runOnce(ctx, s, c)
-	if _, isReplicated := s.target.(Replicated); isReplicated && retryable == errMayLag &&
-		first.Outcome == reports.Fail {
-		return confirmFailure(ctx, s, c, first), nil
-	}
-	if first.Outcome != reports.Error {
-		return first, nil
-	}
-	if dead := s.CheckAlive(ctx); dead != nil || retryable == nil || ctx.Err() != nil {
-		return first, dead
-	}
-	result, again := runAgain(ctx, s, c)
-	result.Retries = slices.Concat(first.Retries, first.Failures, result.Retries)
-	occursTwice := func(err error) bool { return errors.Is(retryable, err) && errors.Is(again, err) }
-	switch {
-	case result.Outcome != reports.Error || ctx.Err() != nil:
-		return result, nil
-	case occursTwice(errCrashes):
-		result.Outcome, result.Retries, result.Failures[0].Cause = reports.Fail, nil, errCrashes.Error()
-		s.applyFaultAndLevel(c, &result)
-	case occursTwice(ErrNoEffect):
-		result.Outcome, result.Retries, result.Failures[0].Cause = reports.Fail, nil, ErrNoEffect.Error()
-		return result, again
-	case occursTwice(errCannotWait):
-		return result, cmp.Or(s.CheckAlive(ctx), again)
-	}
-	return result, s.CheckAlive(ctx)
-}
-
 // Run runs one case on the server and deletes its objects, even if the case failed or ctx was
 // canceled. The outcome is reports.Error if the suite or the environment failed. If the case found
 // a fault before that, the outcome is reports.Fail, and the last failure is the error.
 func Run(ctx context.Context, s *Runner, c *format.LoadedCase) reports.Case {
-	result, _ := runOnce(ctx, s, c)
-	return result
+	return Observe(ctx, s, c).Case
 }
 
-// runOnce implements Run. It also returns the error in which the case ended, if it allows a retry.
-func runOnce(ctx context.Context, s *Runner, c *format.LoadedCase) (result reports.Case, retryable error) {
-	defer s.applyFaultAndLevel(c, &result)
-	result = Describe(c)
-	result.Start = time.Now()
-	cause, reason := s.whyNotRun(ctx, c)
-	if reason != "" {
-		result.Outcome, result.Cause, result.Reason = reports.NotRun, cause, reason
-		return result, nil
+// Observe is like Run, but also returns how the case has ended, and the evidence on the cause.
+func Observe(ctx context.Context, s *Runner, c *format.LoadedCase) Observation {
+	o := Observation{Case: Describe(c), Ending: Skipped}
+	o.Start, o.Outcome = time.Now(), reports.NotRun
+	o.Cause, o.Reason = s.whyNotRun(ctx, c)
+	if o.Reason != "" {
+		return o
 	}
 	r := newRun(s, c)
 	err := r.execute(ctx)
+	rejection := r.rejection(err)
 	if len(r.failures) > 0 || err != nil {
 		r.addDecisions()
-		cause, reason = r.whyPrevented(ctx, err)
-	}
-	if reason == "" {
-		err = r.blameServer(ctx, err)
+		o.Owner, o.Control = r.findOwner(ctx, err), r.controlAbortion(ctx, err)
 	}
 	err = r.explainError(ctx, err)
 	left := r.cleanUp(ctx, err)
-	if len(r.failures) == 0 && left == nil && !errors.Is(err, errUnchecked) {
-		retryable = err
-	} else if err == nil && left == nil && (r.effects.hasAny || len(r.users.known) > 0) {
-		retryable = errMayLag
+	if left != nil {
+		o.Owner = "" // no rule explains that
 	}
-	err = joinErrors(err, left)
-	result.Duration = time.Since(result.Start)
-	result.LeftOut, result.Retries, result.Wording = r.leftOut, r.retries, r.wording
-	switch {
-	case reason != "" && left == nil:
-		result.Outcome, result.Cause, result.Reason = reports.NotRun, cause, reason
-		return result, nil
-	case len(r.failures) > 0:
-		result.Outcome = reports.Fail
-	case err != nil:
+	o.Err = joinErrors(err, left)
+	o.IsLast = left != nil || errors.Is(err, errUnchecked) || err != nil && len(r.failures) > 0
+	o.HasWaited = r.effects.hasAny || len(r.users.known) > 0
+	o.Duration = time.Since(o.Start)
+	o.LeftOut, o.Retries, o.Wording = r.leftOut, r.retries, r.wording
+	if missing := r.missingBuiltInKind(err); missing != nil && left == nil {
+		o.Cause, o.Reason = reports.CauseKind, missing.Error()
+		return o
+	}
+	o.Outcome, o.Ending = reports.Pass, r.ending(o.Err)
+	if o.Ending != Passed {
+		r.addProblems(&o.Case, o.Err, rejection)
+	}
+	return o
+}
+
+// missingBuiltInKind returns the error if it means that an existing cluster does not serve a built-in kind.
+func (r *run) missingBuiltInKind(err error) error {
+	missing, isMissing := errors.AsType[*client.NotServedError](err)
+	if !isMissing || len(r.failures) > 0 || !r.runner.target.IsExistingCluster() || errors.Is(err, ErrCannotWait) {
+		return nil
+	}
+	if scheme.Scheme.IsGroupRegistered(missing.Group) || missing.Group == customResourceDefinitions.Group {
+		return missing
+	}
+	return nil
+}
+
+// addProblems adds the failures and the error of a case to its result, with their requests and lines.
+func (r *run) addProblems(result *reports.Case, err error, rejection string) {
+	result.Outcome, result.Transcript, result.Failures = reports.Fail, r.transcript, r.failures
+	if len(r.failures) == 0 {
 		result.Outcome = reports.Error
-	default:
-		result.Outcome = reports.Pass
-		return result, nil
 	}
-	result.Transcript, result.Failures = r.transcript, r.failures
 	if err != nil {
 		failure := r.failure(reports.Failure{Message: err.Error()})
 		if crash, isCrash := errors.AsType[*panicError](err); isCrash {
@@ -116,20 +92,17 @@ func runOnce(ctx context.Context, s *Runner, c *format.LoadedCase) (result repor
 			failure.Actual = dead.Log
 		}
 		result.Failures = append(result.Failures, failure)
+		rejection = cmp.Or(rejection, r.rejection(err))
 	}
-	r.setCause(&result.Failures[0], err)
+	r.setCause(&result.Failures[0], rejection)
 	var parts []string
 	var lines []int
 	for _, failure := range result.Failures {
 		parts, lines = append(parts, failure.Step), append(lines, failure.Line)
 	}
-	result.Fixture = c.Excerpts(parts, lines)
-	r.redact(&result)
-	return result, retryable
+	result.Fixture = r.c.Excerpts(parts, lines)
+	r.redact(result)
 }
-
-// errMayLag means that a case has failed after a write that API servers apply with a delay.
-var errMayLag = errors.New("a change may not have been in effect")
 
 // errUnchecked means that a step got a response, but ended before all expectations were checked. A
 // retry could hide a mismatch.
@@ -154,7 +127,7 @@ func recoverAs(err *error) {
 	}
 }
 
-// run is the state of one running case. It is not redacted for concurrent use.
+// run is the state of one running case. It is not safe for concurrent use.
 type run struct {
 	runner   *Runner
 	c        *format.LoadedCase
@@ -174,16 +147,22 @@ type run struct {
 	wording    []reports.Failure // the differences that are only in wording
 	leftOut    []string
 	transcript []reports.Step
-	// last is what the last step has seen, or nil.
-	last *observation
-	// writers has the field managers in the answers.
-	writers writers
-	// crashed is the request of the last step if it has got an unexpected 500 or a reset.
-	crashed *action
+	// last is the request of the running step or of the setup, or nil.
+	last *lastRequest
+	// vocabulary returns the texts of the case.
+	vocabulary func() vocabulary
 	// creations are the requests that have tried to create an object.
 	creations []*action
 	// secretParts are the parts whose requests are about Secrets.
 	secretParts sets.Set[string]
+}
+
+// lastRequest is a request with its expectations.
+type lastRequest struct {
+	action *action
+	expect format.Expect
+	// got is what the expectations have seen of the response. It is nil if there is none.
+	got *client.Response
 }
 
 func newRun(s *Runner, c *format.LoadedCase) *run {
@@ -193,7 +172,7 @@ func newRun(s *Runner, c *format.LoadedCase) *run {
 			s.OnLeftovers(c.ID, all)
 		}
 	}}
-	return &run{
+	r := &run{
 		runner: s, c: c, left: left, effects: newPendingEffects(s, c.Needs), part: "namespace",
 		users: &users{runner: s, caseName: name, left: left}, staticFiles: sets.New[string](),
 		secretParts: sets.New[string](),
@@ -202,6 +181,8 @@ func newRun(s *Runner, c *format.LoadedCase) *run {
 			Webhooks: map[string]format.WebhookAddress{}, Steps: map[string]map[string]any{},
 		},
 	}
+	r.vocabulary = sync.OnceValue(func() vocabulary { return newVocabulary(c, r.vars) })
+	return r
 }
 
 // execute runs the case until a step does not meet its expectations. It adds the differences to
@@ -311,8 +292,16 @@ func (r *run) failUnlessServed(err error) error {
 // waitForEffects waits until all writes are in effect, and discards the webhook calls that the wait
 // caused.
 func (r *run) waitForEffects(ctx context.Context) error {
-	if err := r.effects.wait(ctx); err != nil || r.webhooks == nil {
+	if err := r.effects.wait(ctx); err != nil {
 		return err
+	}
+	return r.discardCalls(ctx)
+}
+
+// discardCalls forgets the webhook calls since the last drain.
+func (r *run) discardCalls(ctx context.Context) error {
+	if r.webhooks == nil {
+		return nil
 	}
 	_, err := r.webhooks.Drain(ctx)
 	return err
@@ -346,10 +335,7 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	entry.Code, entry.Answer, entry.Warnings = got.Code, string(got.Body), got.Warnings
 	entry.AuditID, entry.Duration, entry.Decision = got.AuditID, got.Duration, r.answers.Explanation
 	if r.runner.target.IsExistingCluster() {
-		r.writers.add(a, got)
 		r.runner.addOwnRules(a, got)
-		isOfOwner := func(warning string) bool { return r.runner.foreignRule(ctx, warning) != "" }
-		got.Warnings = slices.DeleteFunc(slices.Clone(got.Warnings), isOfOwner)
 	}
 	if r.runner.OnAnswer != nil {
 		r.runner.OnAnswer(r.c.ID, *entry)
@@ -387,7 +373,7 @@ func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversion
 		if err != nil {
 			return nil, nil, fmt.Errorf("webhook server %s: the review: %w", c.Webhook, err)
 		}
-		decoded, _ := review.(map[string]any)
+		decoded, _ := r.withoutForeignKeys(review).(map[string]any)
 		switch isForeign, err := r.runner.isFromController(ctx, decoded, sender); {
 		case err != nil:
 			return nil, nil, fmt.Errorf("find the suite's user name: %w", err)

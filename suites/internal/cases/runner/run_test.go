@@ -3,7 +3,6 @@ package runner
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"regexp"
@@ -55,12 +54,17 @@ steps:
 		"an answer that is aborted at the deadline of the request": {
 			file: `
 steps:
-- http: {method: POST, path: "/api/v1/namespaces/${namespace}/configmaps?timeout=2s", headers: {Content-Type: application/json}, body: ` + configMap + `}
+- http: {method: POST, path: "/api/v1/namespaces/${namespace}/configmaps?timeout=1ns", headers: {Content-Type: application/json}, body: ` + configMap + `}
   expect: {code: 201}
 - delete: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}
 `,
 			prepare: abortFirstCreate,
 			outcome: reports.Pass,
+		},
+		"an answer that is aborted before the deadline of the request": {
+			file:    `steps: [{http: {method: POST, path: "/api/v1/namespaces/${namespace}/configmaps?timeout=1h"}}]`,
+			prepare: abortFirstCreate,
+			outcome: reports.Error, at: []string{"steps[0]  2"}, message: "EOF", steps: []string{"steps[0]"},
 		},
 		"a step that is not as expected ends the case": {
 			file: `
@@ -250,21 +254,6 @@ steps:
 	}
 }
 
-func TestChangeWithoutEffectIsAFailure(t *testing.T) {
-	for waitErr, want := range map[error]reports.Outcome{ErrNoEffect: reports.Fail, io.EOF: reports.Error} {
-		_, apiTarget := newAPIServer(t)
-		apiTarget.waitErr = waitErr
-		s, err := New(apiTarget, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		result, fatal := RunWithRetry(t.Context(), s, caseOf(t, "steps: [{create: "+webhookConfiguration+"}]"))
-		if result.Outcome != want || fatal == nil {
-			t.Errorf("%v: got %s and %v, want %s and the end of the run", waitErr, result.Outcome, fatal, want)
-		}
-	}
-}
-
 func TestPanicIsAnErrorOfTheCase(t *testing.T) {
 	_, apiTarget := newAPIServer(t)
 	s, err := New(apiTarget, nil)
@@ -273,10 +262,25 @@ func TestPanicIsAnErrorOfTheCase(t *testing.T) {
 	}
 	s.OnAnswer = func(string, reports.Step) { panic("a bug") }
 	c := caseOf(t, "steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]")
-	result, fatal := RunWithRetry(t.Context(), s, c)
-	checkResult(t, result, reports.Error, []string{"steps[0]  2"}, "please report it: a bug")
-	if fatal != nil || len(result.Retries) > 0 {
-		t.Errorf("got %v and the retries %v, want that only this case ends", fatal, result.Retries)
+	got := Observe(t.Context(), s, c)
+	checkResult(t, got.Case, reports.Error, []string{"steps[0]  2"}, "please report it: a bug")
+	if !got.IsLast {
+		t.Error("the case may run again, which could hide a mismatch")
+	}
+}
+
+func TestErrorsOfWaits(t *testing.T) {
+	for waitErr, want := range map[error]error{ErrNoEffect: ErrNoEffect, io.EOF: ErrCannotWait} {
+		_, apiTarget := newAPIServer(t)
+		apiTarget.waitErr = waitErr
+		s, err := New(apiTarget, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := Observe(t.Context(), s, caseOf(t, "steps: [{create: "+webhookConfiguration+"}]"))
+		if !errors.Is(got.Err, want) {
+			t.Errorf("%v: got %v, want %v", waitErr, got.Err, want)
+		}
 	}
 }
 
@@ -310,20 +314,6 @@ func checkResult(t *testing.T, result reports.Case, outcome reports.Outcome, at 
 	}
 	if !strings.Contains(got, message) {
 		t.Errorf("message %q, want it to contain %q", got, message)
-	}
-}
-
-func TestRunWithRetry(t *testing.T) {
-	server, apiTarget := newAPIServer(t)
-	abortFirstCreate(server, apiTarget)
-	s, err := New(apiTarget, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	result, _ := RunWithRetry(t.Context(), s, caseOf(t, "steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]"))
-	checkResult(t, result, reports.Pass, nil, "")
-	if len(result.Retries) != 1 || !strings.Contains(result.Retries[0].Message, "EOF") {
-		t.Errorf("retries %+v, want one for the aborted request", result.Retries)
 	}
 }
 
@@ -446,46 +436,6 @@ func TestEveryNeedHasDescription(t *testing.T) {
 		if abilities[need] == "" {
 			t.Errorf("%s has no description", need)
 		}
-	}
-}
-
-func TestKnownFaults(t *testing.T) {
-	const create = "fault: bug\nsteps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}, expect: %s}]"
-	passing, failing := fmt.Sprintf(create, "{code: 201}"), fmt.Sprintf(create, "{code: 200}")
-	for _, test := range []struct {
-		name, version, text string
-		strictness          format.Strictness
-		want                reports.Outcome
-	}{
-		{"the release has it", "v1.34.3", failing, format.Contract, reports.KnownFault},
-		{"the release has the fix", "v1.35.0", failing, format.Contract, reports.Fail},
-		{"the vendor has fixed it", "v1.34.3-eks-1", passing, format.Contract, reports.Pass},
-		{"an exact run holds it", "v1.34.3", passing, format.Exact, reports.Fail},
-	} {
-		_, apiTarget := newAPIServer(t)
-		apiTarget.version = test.version
-		s, err := New(apiTarget, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.Strictness = test.strictness
-		if got := Run(t.Context(), s, caseOf(t, test.text)); got.Outcome != test.want {
-			t.Errorf("%s: got %s, want %s", test.name, got.Outcome, test.want)
-		}
-	}
-}
-
-func TestRunEndsIfItCannotWait(t *testing.T) {
-	_, apiTarget := newAPIServer(t)
-	apiTarget.waitErr = errors.New("too slow")
-	s, err := New(apiTarget, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := caseOf(t, `serial: true
-steps: [{create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}}]`)
-	if _, fatal := RunWithRetry(t.Context(), s, c); !errors.Is(fatal, apiTarget.waitErr) {
-		t.Errorf("got %v, want the reason why no case can run", fatal)
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
@@ -49,13 +48,12 @@ type Runner struct {
 	can      sets.Set[format.Need]
 	release  model.Release
 
-	// waitUntilEffective is that of the target, unless waitsLong is true; see withLongWaits.
+	// waitUntilEffective is that of the target, unless waitsLong is true; see WithLongWaits.
 	waitUntilEffective func(context.Context, ...schema.GroupResource) error
 	waitsLong          bool
 
 	hasChangedOthers *atomic.Bool
-	confirmed        *atomic.Int32 // counts the failures of confirmFailure
-	ownRules         *sync.Map     // has the names of all webhooks, policies and bindings of cases
+	ownRules         *sync.Map // has the names of all webhooks, policies and bindings of cases
 
 	// defaultObjects returns the objects that the server's controllers create in every namespace.
 	defaultObjects func(context.Context) ([]string, error)
@@ -81,7 +79,7 @@ func New(t APIServer, pool *webhookserver.Pool) (*Runner, error) {
 	s := &Runner{
 		target: t, webhooks: pool, client: c, can: t.Abilities().Clone(), release: release,
 		waitUntilEffective: t.WaitUntilEffective,
-		hasChangedOthers:   &atomic.Bool{}, confirmed: &atomic.Int32{}, ownRules: &sync.Map{},
+		hasChangedOthers:   &atomic.Bool{}, ownRules: &sync.Map{},
 	}
 	if pool == nil {
 		s.can.Delete(format.NeedHooks)
@@ -129,7 +127,7 @@ func (e *DeadError) Unwrap() error { return e.Err }
 func (s *Runner) CheckAlive(ctx context.Context) error {
 	a, err := s.client.Do(ctx, &client.Request{Method: http.MethodGet, Path: "/version"})
 	if err == nil && a.Code != http.StatusOK {
-		err = fmt.Errorf("GET /version: code %d: %s", a.Code, a.Problem())
+		err = fmt.Errorf("GET /version: %w", a.CodeErr())
 	}
 	if err == nil || ctx.Err() != nil {
 		return nil
@@ -144,13 +142,8 @@ func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase) (reports.N
 		return reports.CauseVersion, fmt.Sprintf("the case applies to %s, but the target is %s", versions,
 			s.target.Info().VersionText())
 	}
-	// behaviors.yaml does not say what such a server should do, so the behaviors are not checked.
-	if c.Since == nil && !c.LikeKubectl && s.release.Emulated.LessThan(version.MustParse(format.OldestVersion)) {
-		return reports.CauseTarget, fmt.Sprintf("the case is written for Kubernetes %s and later, but the target is %s",
-			format.OldestVersion, s.target.Info().VersionText())
-	}
 	denial := s.target.Info().Cluster.PodDenial
-	if denial != "" && slices.Contains(c.WorkloadResources, corev1.Resource("pods")) {
+	if denial != "" && !c.IsExternal && slices.Contains(c.WorkloadResources, corev1.Resource("pods")) {
 		return reports.CauseClusterRule, "the cluster denies pods: " + denial
 	}
 	reason := s.missingNeeds(c.NeedsIn(s.target.Info().Profile()))

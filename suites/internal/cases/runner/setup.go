@@ -80,6 +80,7 @@ func Rejection(m *manifest.Object, f reports.Failure) *manifest.InvalidError {
 // create creates an object of the setup, which must succeed. For manifests, unknown fields are
 // errors, as with kubectl.
 func (r *run) create(ctx context.Context, object format.Object, m *manifest.Object) error {
+	r.last = nil
 	step := format.Step{Create: object}
 	if m != nil {
 		step.Options = format.Object{"fieldValidation": metav1.FieldValidationStrict}
@@ -89,6 +90,7 @@ func (r *run) create(ctx context.Context, object format.Object, m *manifest.Obje
 		return r.failUnlessServed(err)
 	}
 	got, err := r.send(ctx, a)
+	r.last = &lastRequest{action: a, got: got}
 	if err == nil {
 		err = r.checkEnvironment(format.Expect{}, got)
 	}

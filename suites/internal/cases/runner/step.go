@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -134,9 +135,11 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	if err != nil {
 		return nil, nil, err
 	}
+	r.last = &lastRequest{action: a, expect: step.Expect}
+	start := time.Now()
 	got, err := r.send(ctx, a)
 	// API servers may abort a request whose own deadline passes while they write the answer.
-	if isReset(err) && strings.Contains(a.request.Line(), "timeout=") {
+	if isAborted(err) && isOverdue(a.request, time.Since(start)) {
 		r.retries = append(r.retries, r.failure(reports.Failure{Message: err.Error()}))
 		if _, _, err := r.drain(ctx, step.User); err != nil {
 			return nil, nil, err
@@ -144,11 +147,7 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 		r.transcript = r.transcript[:len(r.transcript)-1]
 		got, err = r.send(ctx, a)
 	}
-	r.crashed = nil
-	isInternal := got != nil && got.Code == http.StatusInternalServerError && r.isUnexpected(step.Expect, got)
-	if isInternal || got == nil && isReset(err) {
-		r.crashed = a
-	}
+	r.last.got = got
 	if err != nil && got != nil { // the write did not take effect, perhaps because it should have been rejected
 		failures, _ := checkAnswer(step.Expect, got, r.runner.Strictness) // err is the earlier error
 		return got, failures, fmt.Errorf("%w: %w", errUnchecked, err)
@@ -157,25 +156,31 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 		return nil, nil, err
 	}
 	if err := r.checkEnvironment(step.Expect, got); err != nil && !step.Eventually {
-		r.crashed = nil
 		return nil, nil, err
 	}
 	calls, conversions, err := r.drain(ctx, step.User)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", errUnchecked, err)
 	}
-	r.last = &observation{
-		action: a, expect: step.Expect, got: *got, calls: lastAttempts(calls), conversions: conversions,
-	}
+	got = r.withoutAdditions(ctx, step.Expect, got)
+	r.last.got = got
 	var found checks
 	found.add(r.checkResponse(step.Expect, got))
-	found.add(checkCalls(step.Expect.Calls, r.last.calls))
+	found.add(checkCalls(step.Expect.Calls, lastAttempts(calls)))
 	found.add(checkConversions(step.Expect.Conversions, conversions))
 	found.add(r.checkSkipped(step.Expect.Skipped, got.AuditID), nil)
 	found.add(r.checkStored(ctx, step.Expect.Stored, a, got))
 	found.add(r.checkAudit(ctx, step.Expect, got.AuditID))
 	found.add(r.runner.checkMetrics(ctx, step.Expect.Metrics, metrics))
 	return got, found.failures, found.err
+}
+
+// isOverdue reports whether a request has taken longer than its own parameter timeout allows.
+func isOverdue(request *client.Request, took time.Duration) bool {
+	_, query, _ := strings.Cut(request.Line(), "?")
+	options, _ := url.ParseQuery(query) // the server has ignored the rest too
+	timeout, err := time.ParseDuration(options.Get("timeout"))
+	return err == nil && took >= timeout
 }
 
 // retry repeats a step until it meets its expectations or the time is over. The transcript keeps
@@ -224,7 +229,7 @@ func (r *run) checkStored(
 	if r.answers.Problem != "" {
 		return []reports.Failure{{Path: "expect.stored", Message: r.answers.Problem}}, nil
 	}
-	r.last.stored = *stored
+	stored.Object = r.withoutForeignKeys(stored.Object)
 	return checkStoredObject(path, expected, stored)
 }
 
@@ -232,7 +237,7 @@ func checkStoredObject(path string, expected any, stored *client.Response) ([]re
 	const at = "expect.stored"
 	switch {
 	case stored.Code != http.StatusOK && stored.Code != http.StatusNotFound:
-		return nil, fmt.Errorf("GET %s: code %d: %s", path, stored.Code, stored.Problem())
+		return nil, fmt.Errorf("GET %s: %w", path, stored.CodeErr())
 	case expected == false && stored.Code == http.StatusOK:
 		return []reports.Failure{{Path: at, Message: "the object should not be stored", Actual: textOf(stored)}}, nil
 	case expected == false:

@@ -1,0 +1,173 @@
+package admission
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+)
+
+// ended returns a run that has ended at a place, such as steps[1] expect.code.
+func ended(ending runner.Ending, place string) runner.Observation {
+	step, path, _ := strings.Cut(place, " ")
+	o := runner.Observation{Ending: ending, HasWaited: true}
+	o.Outcome, o.Failures = reports.Fail, []reports.Failure{{Step: step, Path: path, Message: string(ending)}}
+	if ending == runner.Reset || ending == runner.NoAnswer || ending == runner.OtherError {
+		o.Outcome, o.Err = reports.Error, errors.New(string(ending))
+	}
+	return o
+}
+
+func with(o runner.Observation, change func(*runner.Observation)) runner.Observation {
+	change(&o)
+	return o
+}
+
+// TestDecide has a row for each excuse, and below it the nearest real bugs.
+func TestDecide(t *testing.T) {
+	type runs = []runner.Observation
+	var (
+		pass      = runner.Observation{Case: reports.Case{Outcome: reports.Pass}, Ending: runner.Passed}
+		mismatch  = ended(runner.Mismatch, "steps[1] expect.error")
+		internal  = ended(runner.InternalError, "steps[1] expect")
+		call      = ended(runner.CallFailure, "steps[1] expect")
+		reset     = ended(runner.Reset, "steps[1]")
+		noAnswer  = ended(runner.NoAnswer, "steps[1]")
+		other     = ended(runner.OtherError, "namespace")
+		ofOwner   = with(mismatch, func(o *runner.Observation) { o.Owner = "a policy" })
+		unchecked = with(mismatch, func(o *runner.Observation) { o.IsLast, o.Err = true, reset.Err })
+		noWait    = with(mismatch, func(o *runner.Observation) { o.HasWaited = false })
+		panicking = with(noAnswer, func(o *runner.Observation) { o.Control = runner.ControlSucceeded })
+		ofNetwork = with(reset, func(o *runner.Observation) { o.Control = runner.ControlFailed })
+		noEffect  = with(other, func(o *runner.Observation) { o.Err = runner.ErrNoEffect })
+		twice     = with(mismatch, func(o *runner.Observation) {
+			o.Failures = append(o.Failures, reports.Failure{Step: "steps[1]", Path: "expect.stored"})
+		})
+
+		own     = conditions{target: reports.TargetInfo{Version: "v1.34.3"}}
+		exact   = conditions{target: own.target, isExact: true}
+		fixed   = conditions{target: reports.TargetInfo{Version: "v1.35.0"}}
+		cluster = conditions{target: own.target, isCluster: true}
+		patient = conditions{target: own.target, isCluster: true, hasLongWaits: true}
+		broken  = conditions{target: own.target, isCluster: true, confirmed: maxConfirmed}
+
+		fault    = &model.Fault{ID: "bug", Fixed: []string{"1.35.0"}, AbsentOn: []string{"1.35.0"}}
+		plain    = &format.LoadedCase{}
+		faulty   = &format.LoadedCase{Fault: fault, FaultAt: []string{"steps[1].expect.error"}}
+		crashing = &format.LoadedCase{Fault: fault, FaultAt: []string{"steps[1]"}}
+		optional = optionalCase(t)
+	)
+	for _, tt := range []struct {
+		name  string
+		c     *format.LoadedCase
+		known conditions
+		runs  runs
+		want  string
+	}{
+		{"no answer, then a pass", plain, own, runs{noAnswer, pass}, "pass with a note"},
+		{"  no answer twice", plain, own, runs{noAnswer, noAnswer}, "error with a note"},
+		{"  but only with the configurations", plain, own, runs{panicking, panicking}, "fail"},
+		{"  then a mismatch", plain, own, runs{noAnswer, mismatch}, "fail with a note"},
+
+		{"a 500, then passes", plain, own, runs{internal, pass, pass, pass}, "not-run unstable"},
+		{"a failed call, then passes", plain, own, runs{call, pass, pass, pass}, "not-run unstable"},
+		{"a reset, then passes", plain, own, runs{reset, pass, pass, pass}, "not-run unstable"},
+		{"another error, then passes", plain, own, runs{other, pass, pass, pass}, "not-run unstable"},
+		{"no effect, then passes", plain, own, runs{noEffect, pass, pass, pass}, "not-run unstable"},
+		{"  a 500 again", plain, own, runs{internal, pass, pass, internal}, "fail"},
+		{"a 500, no answer, then passes", plain, own, runs{internal, noAnswer, pass, pass, pass}, "not-run unstable"},
+		{"  a 500, then never an answer", plain, own, runs{internal, noAnswer, noAnswer}, "fail"},
+		{"  a reset again", plain, own, runs{reset, pass, reset}, "fail"},
+		{"  also without the configurations", plain, own, runs{ofNetwork, ofNetwork}, "error"},
+		{"  no effect again", plain, own, runs{noEffect, noEffect}, "fail"},
+
+		{"a mismatch on a cluster, then passes", plain, cluster, runs{mismatch, pass, pass, pass}, "not-run short-waits"},
+		{"the same, with nothing to wait for", plain, cluster, runs{noWait, pass, pass, pass}, "not-run unstable"},
+		{"  a mismatch again", plain, cluster, runs{mismatch, pass, pass, mismatch}, "fail"},
+		{"  on our own server", plain, own, runs{mismatch}, "fail"},
+		{"  with long waits", plain, patient, runs{mismatch}, "fail"},
+		{"  after many failures", plain, broken, runs{mismatch}, "fail"},
+		{"  with an error after it", plain, cluster, runs{unchecked}, "fail"},
+
+		{"a rule of the owner", plain, cluster, runs{ofOwner}, "not-run cluster-rule"},
+		{"  only in the second run", plain, cluster, runs{mismatch, ofOwner}, "fail"},
+
+		{"a known fault", faulty, own, runs{mismatch}, "known-fault"},
+		{"a known fault that crashes", crashing, own, runs{reset, reset}, "known-fault"},
+		{"a known fault that the vendor has fixed", faulty, own, runs{pass}, "pass"},
+		{"  in an exact run", faulty, exact, runs{pass}, "fail"},
+		{"  in a release with the fix", faulty, fixed, runs{mismatch}, "fail"},
+		{"  in the setup", faulty, own, runs{ended(runner.Mismatch, "setup[0]")}, "fail"},
+		{"  in another step", faulty, own, runs{ended(runner.Mismatch, "steps[0] expect.error")}, "fail"},
+		{"  in another expectation", faulty, own, runs{ended(runner.Mismatch, "steps[1] expect.calls")}, "fail"},
+		{"  and also in another one", faulty, own, runs{twice}, "fail"},
+		{"  before the request", crashing, own, runs{ended(runner.Mismatch, "steps[1]")}, "fail"},
+		{"  a crash instead", faulty, own, runs{reset, reset}, "fail"},
+
+		{"an optional behavior", optional, own, runs{mismatch}, "optional"},
+		{"an optional behavior and a failed call", optional, own, runs{call}, "optional"},
+		{"  in an exact run", optional, exact, runs{mismatch}, "fail"},
+		{"  a 500", optional, own, runs{internal, internal}, "fail"},
+		{"  a reset after the mismatch", optional, own, runs{unchecked}, "fail"},
+		{"  a reset", optional, own, runs{reset, reset}, "fail"},
+		{"  a 500, then the mismatch", optional, own, runs{internal, mismatch, mismatch, mismatch}, "not-run unstable"},
+	} {
+		for n := 1; n < len(tt.runs); n++ {
+			if result, isFinal := decide(tt.c, tt.runs[:n], tt.known); isFinal {
+				t.Errorf("%s: got %s after %d runs, want another run", tt.name, result.Outcome, n)
+			}
+		}
+		result, isFinal := decide(tt.c, tt.runs, tt.known)
+		got := strings.TrimSpace(fmt.Sprint(result.Outcome, " ", result.Cause))
+		if len(result.Retries) > 0 {
+			got += " with a note"
+		}
+		if !isFinal || got != tt.want {
+			t.Errorf("%s: got %q (final: %t), want %q", tt.name, got, isFinal, tt.want)
+		}
+		if result.IsUnstable() && result.Failures[0] != tt.runs[0].Failures[0] {
+			t.Errorf("%s: the evidence is %v, want the first answer", tt.name, result.Failures[0])
+		}
+	}
+}
+
+func optionalCase(t *testing.T) *format.LoadedCase {
+	set, err := format.Builtin()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range set.Cases {
+		if c.IsOptional() {
+			return c
+		}
+	}
+	t.Fatal("no case is optional")
+	return nil
+}
+
+func TestCheckVersion(t *testing.T) {
+	set, err := format.Builtin()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for server, isAccepted := range map[string]bool{"v1.21.0": false, "v1.29.14": false, "v1.30.0": true} {
+		if err := checkVersion(reports.TargetInfo{Version: server}, set.Cases); (err == nil) != isAccepted {
+			t.Errorf("%s: got the error %v", server, err)
+		}
+	}
+	for server, need := range map[string]format.Need{
+		"v1.21.2": format.NeedV1beta1Configurations, "v1.17.5": format.NeedLegacyWorkloads,
+	} {
+		isOther := func(c *format.LoadedCase) bool { return !slices.Contains(c.Needs, need) }
+		selected := slices.DeleteFunc(slices.Clone(set.Cases), isOther)
+		if err := checkVersion(reports.TargetInfo{Version: server}, selected); err != nil {
+			t.Errorf("the cases with the need %s: %v", need, err)
+		}
+	}
+}

@@ -1,0 +1,188 @@
+package runner
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	admissionv1 "k8s.io/api/admission/v1"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+)
+
+// The owners of clusters add labels, annotations and warnings to all requests. There, a built-in case asserts only
+// those that the case itself can cause. This file removes the others from what its expectations see. The transcript
+// keeps them.
+
+// vocabulary has the texts of a fixture, a line for each, as asWords returns them.
+type vocabulary string
+
+func newVocabulary(c *format.LoadedCase, vars format.Vars) vocabulary {
+	var lines []string
+	for _, text := range slices.AppendSeq(c.Texts(), maps.Keys(vars.CaseLabels())) {
+		lines = append(lines, asWords(text))
+	}
+	return vocabulary(strings.Join(lines, "\n"))
+}
+
+// has reports whether the words of a text occur in the fixture, in this order.
+func (v vocabulary) has(text string) bool { return strings.Contains(string(v), asWords(text)) }
+
+// betweenWords also matches the slash of a key in a JSON pointer.
+var betweenWords = regexp.MustCompile(`(~1|[^\pL\pN])+`)
+
+// asWords returns the words of a text, with a space before and after each one.
+func asWords(text string) string { return betweenWords.ReplaceAllString(" "+text+" ", " ") }
+
+// withoutAdditions returns what the case asserts of a response.
+func (r *run) withoutAdditions(ctx context.Context, expect format.Expect, got *client.Response) *client.Response {
+	if !r.isAmongOthers() {
+		return got
+	}
+	got = withoutWarnings(got, func(warning string) bool { return r.isWarningOfOwner(ctx, expect, warning) })
+	got.Object = r.withoutForeignKeys(got.Object)
+	return got
+}
+
+// withoutForeignKeys returns a value without the labels and annotations whose keys do not occur in the case.
+func (r *run) withoutForeignKeys(value any) any {
+	if !r.isAmongOthers() {
+		return value
+	}
+	switch value := value.(type) {
+	case []any:
+		items := make([]any, len(value))
+		for i, item := range value {
+			items[i] = r.withoutForeignKeys(item)
+		}
+		return items
+	case edit.Object:
+		fields := maps.Clone(value)
+		for name, field := range value {
+			fields[name] = r.withoutForeignKeys(field)
+		}
+		if metadata, hasMetadata := fields["metadata"].(edit.Object); hasMetadata {
+			r.deleteForeignKeys(metadata, "labels")
+			r.deleteForeignKeys(metadata, "annotations")
+		}
+		return fields
+	}
+	return value
+}
+
+func (r *run) deleteForeignKeys(metadata edit.Object, field string) {
+	entries, _ := metadata[field].(edit.Object)
+	if len(entries) == 0 {
+		return
+	}
+	maps.DeleteFunc(entries, func(key string, _ any) bool {
+		return !r.vocabulary().has(strings.ReplaceAll(key, r.vars.Case, "${case}"))
+	})
+	if len(entries) == 0 {
+		delete(metadata, field)
+	}
+}
+
+// isWarningOfOwner reports whether a rule of the owner can have caused a warning, and the case cannot.
+func (r *run) isWarningOfOwner(ctx context.Context, expect format.Expect, warning string) bool {
+	if r.mayCause(expect, warning) {
+		return false
+	}
+	if _, name := RuleIn(warning); name != "" {
+		return r.runner.listedRule(ctx, warning) != ""
+	}
+	return len(r.runner.listNames(ctx, "webhookconfigurations", "!"+RunLabel)) > 0
+}
+
+// aboutField matches the warnings of API servers about a field, which begin with its path or have it in quotes.
+// It captures the name of the field.
+var aboutField = regexp.MustCompile(`^(?:\S*\.|\w+ field "(?:[^"]*\.)?)(\w+)`)
+
+// mayCause reports whether a warning may be about a request of the case, or come from its webhooks or policies.
+func (r *run) mayCause(expect format.Expect, warning string) bool {
+	for _, pattern := range expect.Warnings {
+		if failures, _ := checkWarnings([]string{pattern}, []string{warning}, format.Exact); len(failures) == 0 {
+			return true
+		}
+	}
+	if expect.Warned != "" && strings.Contains(warning, expect.Warned) || r.vocabulary().has(warning) {
+		return true
+	}
+	if field := aboutField.FindStringSubmatch(warning); field != nil && r.vocabulary().has(field[1]) {
+		return true
+	}
+	names, messages := r.namesAndMessages()
+	words := asWords(strings.ReplaceAll(warning, r.vars.Namespace, "")) // its name begins like those of the rules
+	return slices.ContainsFunc(names, func(name string) bool { return strings.Contains(words, asWords(name)) }) ||
+		slices.ContainsFunc(append(messages, r.warningsOfWebhooks()...), func(own string) bool {
+			return isVersionOf(warning, own)
+		})
+}
+
+// namesAndMessages returns the names in the configurations of the case, and the messages of its validations.
+func (r *run) namesAndMessages() (names, messages []string) {
+	for _, a := range r.creations {
+		if a.resource.Group != admissionregistrationv1.GroupName {
+			continue
+		}
+		object := edit.Object(a.object)
+		names = append(names, namesIn(object)...)
+		validations, _ := edit.Path{"spec", "validations"}.Get(object).([]any)
+		for _, validation := range validations {
+			if message, hasMessage := (edit.Path{"message"}).Get(validation).(string); hasMessage {
+				messages = append(messages, message)
+			}
+		}
+	}
+	return names, messages
+}
+
+// warningsOfWebhooks returns the warnings with which the webhooks of the case have answered so far.
+func (r *run) warningsOfWebhooks() (warnings []string) {
+	for _, step := range r.transcript {
+		for _, call := range step.Calls {
+			var review admissionv1.AdmissionReview
+			if json.Unmarshal([]byte(call.Answer), &review) == nil && review.Response != nil {
+				warnings = append(warnings, review.Response.Warnings...)
+			}
+		}
+	}
+	return warnings
+}
+
+// isVersionOf reports whether a warning is a part of an original, or the original with a prefix or a suffix.
+func isVersionOf(warning, original string) bool {
+	warning, original = asWords(warning), asWords(original)
+	if strings.Contains(original, strings.TrimSpace(warning)) {
+		return true
+	}
+	return original != " " && (strings.HasPrefix(warning, original) || strings.HasSuffix(warning, original))
+}
+
+// withoutWarnings returns a copy of a response without some warnings and their headers.
+func withoutWarnings(got *client.Response, isRemoved func(warning string) bool) *client.Response {
+	rest := *got
+	rest.Warnings = slices.DeleteFunc(slices.Clone(got.Warnings), isRemoved)
+	if len(rest.Warnings) == len(got.Warnings) {
+		return &rest
+	}
+	headers, _ := got.Headers["warning"].([]any)
+	headers = slices.DeleteFunc(slices.Clone(headers), func(header any) bool {
+		text, _ := header.(string)
+		parsed, _ := utilnet.ParseWarningHeaders([]string{text}) // an invalid header stays
+		return len(parsed) == 1 && !slices.Contains(rest.Warnings, parsed[0].Text)
+	})
+	rest.Headers = maps.Clone(got.Headers)
+	rest.Headers["warning"] = headers
+	if len(headers) == 0 {
+		delete(rest.Headers, "warning")
+	}
+	return &rest
+}

@@ -1,0 +1,172 @@
+package runner
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+
+	"golang.org/x/net/http2"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+)
+
+// Observation is what one run of a case has seen. The runner excuses nothing.
+type Observation struct {
+	// Case has the outcome Pass, Fail, Error or NotRun.
+	reports.Case
+	Ending Ending
+	// Err is the error in which the run has ended, or nil.
+	Err error
+	// IsLast means that the case must not run again: its objects are still there, or another run could hide
+	// a mismatch.
+	IsLast bool
+	// HasWaited means that the case has made a write that API servers apply with a delay.
+	HasWaited bool
+
+	// Owner describes the rule of the cluster's owner that is proven to have caused the ending, or is "".
+	Owner string
+	// Control says what has happened to an aborted request without the configurations of the case.
+	Control Control
+}
+
+// Ending says how a run of a case has ended.
+type Ending string
+
+const (
+	// Passed means that all expectations have held.
+	Passed Ending = "passed"
+	// Skipped means that the server lacks something that the case needs.
+	Skipped Ending = "skipped"
+	// Mismatch means that an expectation has not held.
+	Mismatch Ending = "mismatch"
+	// CallFailure is a Mismatch with an unexpected 500 that names a webhook or a policy.
+	CallFailure Ending = "call failure"
+	// InternalError is a Mismatch with any other unexpected 500.
+	InternalError Ending = "internal error"
+	// Reset means that the server has reset the stream of a request, as it does after a panic.
+	Reset Ending = "reset"
+	// NoAnswer means a closed connection, a timeout, or the code 429, 502, 503 or 504.
+	NoAnswer Ending = "no answer"
+	// OtherError means any other error of the server, the environment or the suite.
+	OtherError Ending = "other error"
+)
+
+// Control is the result of a request that was sent again without the configurations of its case.
+type Control int
+
+// The results of a control request.
+const (
+	ControlNotSent Control = iota
+	ControlSucceeded
+	ControlFailed
+)
+
+// ending returns how a case has ended that has run. err is the error of its steps or of its cleanup.
+func (r *run) ending(err error) Ending {
+	switch {
+	case len(r.failures) > 0:
+		return r.kindOfMismatch()
+	case err == nil:
+		return Passed
+	case errors.As(err, new(http2.StreamError)):
+		return Reset
+	case isClosed(err), errors.As(err, new(net.Error)), isUnavailable(codeOf(err)):
+		return NoAnswer
+	}
+	return OtherError
+}
+
+func (r *run) kindOfMismatch() Ending {
+	last := r.last
+	if last == nil || last.got == nil || last.got.Code != http.StatusInternalServerError ||
+		!isUnexpected(last.expect, last.got) {
+		return Mismatch
+	}
+	if _, name := RuleIn(last.got.Problem()); name != "" {
+		return CallFailure
+	}
+	return InternalError
+}
+
+func isClosed(err error) bool { return utilnet.IsProbableEOF(err) || utilnet.IsConnectionReset(err) }
+
+// isAborted reports whether the server has ended a request without an answer.
+func isAborted(err error) bool { return isClosed(err) || errors.As(err, new(http2.StreamError)) }
+
+// isUnavailable reports whether a code is that of a server that is overloaded, or of a proxy that fails.
+func isUnavailable(code int) bool {
+	return slices.Contains([]int{
+		http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout,
+	}, code)
+}
+
+// codeOf returns the HTTP status code in an error, or 0.
+func codeOf(err error) int {
+	if status, hasCode := errors.AsType[*apierrors.StatusError](err); hasCode {
+		return int(status.ErrStatus.Code)
+	}
+	return 0
+}
+
+// checkEnvironment returns an error if the answer to a request of a fixture says nothing about admission: the
+// server is unavailable, or cannot reach a webhook server.
+func (r *run) checkEnvironment(expect format.Expect, got *client.Response) error {
+	if got.Succeeded() || r.c.LikeKubectl || r.mayShowFault() || denial.MatchString(got.Problem()) {
+		return nil
+	}
+	isUnreachable := isUnexpected(expect, got) && r.namesOpenPort(got.Problem())
+	if isUnreachable || isUnavailable(got.Code) && !isAskedFor(expect, got) {
+		return fmt.Errorf("the request failed with %w", got.CodeErr())
+	}
+	return nil
+}
+
+// isAskedFor reports whether a step expects a response that otherwise means that the server is unavailable. An
+// expectation without a code matches almost any error, so that alone is not enough.
+func isAskedFor(expect format.Expect, got *client.Response) bool {
+	if expect.Error == nil || expect.Error.Code != 0 {
+		return !isUnexpected(expect, got)
+	}
+	differences, _ := checkError(expect.Error, got, format.Exact) // the step reports an invalid expectation
+	isOfServer := got.Code == http.StatusServiceUnavailable && got.Field("kind") == "Status"
+	return len(differences) == 0 || isOfServer
+}
+
+// mayShowFault reports whether the running step may show a known fault of the server, which can have any code.
+func (r *run) mayShowFault() bool {
+	isInStep := func(place string) bool { return strings.HasPrefix(place, r.part) }
+	return slices.ContainsFunc(r.c.FaultAt, isInStep) && r.runner.target.Info().Excuses(*r.c.Fault)
+}
+
+// isUnexpected reports whether a request has failed in another way than it should.
+func isUnexpected(expect format.Expect, got *client.Response) bool {
+	switch {
+	case got.Succeeded():
+		return false
+	case expect.Denied != nil:
+		return !denial.MatchString(got.Problem())
+	case expect.Error != nil:
+		return cmp.Or(expect.Error.Code, got.Code) != got.Code
+	}
+	return true
+}
+
+// namesOpenPort reports whether an error is that of a connection to a webhook server that listens.
+func (r *run) namesOpenPort(message string) bool {
+	webhooks, _ := r.c.ResolveWebhooks(r.vars) // they are open
+	for name, address := range r.vars.Webhooks {
+		dial := "dial tcp " + net.JoinHostPort(address.Host, fmt.Sprint(address.Port)) + ":"
+		if !webhooks[name].Refuse && strings.Contains(message, dial) {
+			return true
+		}
+	}
+	return false
+}
