@@ -13,11 +13,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 )
 
-// This file has all retries and excuses of the suite. A wrong answer that a run has seen ends as a failure,
-// a warning or a gap. Only an optional behavior, or a known fault of fakeapi, ends as a note.
+// This file decides when a case runs again, and what excuses it. A wrong answer that a run has seen ends as
+// a failure, a warning or a gap. Only an optional behavior, or a known fault of fakeapi, ends as a note.
 
 const (
-	// passesAfterFailure is how often a case must pass after a wrong answer to be merely unstable.
+	// passesAfterFailure is how often a case must pass after a wrong answer to count as unstable, not as failed.
 	passesAfterFailure = 3
 	// maxConfirmed is the number of repeated failures after which a server is known to be broken.
 	maxConfirmed = 100
@@ -29,7 +29,7 @@ type conditions struct {
 	isExact bool
 	// isCluster means that the server is an existing cluster, which may have several API servers.
 	isCluster bool
-	// hasLongWaits means that already the first run of a case waits for all of them.
+	// hasLongWaits means that each run of a case waits for all API servers, also the first one.
 	hasLongWaits bool
 	// confirmed counts the cases that have failed in two runs.
 	confirmed int
@@ -196,7 +196,7 @@ func unstable(wrong runner.Observation, known conditions) reports.Case {
 	return result
 }
 
-// withAdvice says what else than the server may have caused a failure.
+// withAdvice adds advice to a failure that the cluster's rules or short waits may have caused.
 func withAdvice(c *format.LoadedCase, result reports.Case, known conditions) reports.Case {
 	if result.Outcome != reports.Fail || result.Failures[0].Advice != "" {
 		return result

@@ -11,6 +11,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // ended returns a run that has ended at a place, such as steps[1] expect.code.
@@ -169,5 +170,12 @@ func TestCheckVersion(t *testing.T) {
 		if err := checkVersion(reports.TargetInfo{Version: server}, selected); err != nil {
 			t.Errorf("the cases with the need %s: %v", need, err)
 		}
+	}
+}
+
+func TestLongWaitsNeedACluster(t *testing.T) {
+	_, err := newJob(Options{Target: target.Options{Name: target.FakeAPI}, LongWaits: true})
+	if !errors.As(err, new(*reports.InputError)) || !strings.Contains(err.Error(), "--target kubeconfig") {
+		t.Errorf("got %v, want an input error that names the right target", err)
 	}
 }

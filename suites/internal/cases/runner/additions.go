@@ -17,9 +17,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
-// The owners of clusters add labels, annotations and warnings to all requests. There, a built-in case asserts only
-// those that the case itself can cause. This file removes the others from what its expectations see. The transcript
-// keeps them.
+// The owner of a cluster may add labels, annotations and warnings to each request. On an existing cluster, a built-in
+// case therefore asserts only those that it can cause itself. This file removes the others before the comparison.
+// The transcript keeps them.
 
 // vocabulary has the texts of a fixture, a line for each, as asWords returns them.
 type vocabulary string

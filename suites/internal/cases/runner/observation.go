@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"syscall"
 
 	"golang.org/x/net/http2"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -53,9 +54,9 @@ const (
 	InternalError Ending = "internal error"
 	// Reset means that the server has reset the stream of a request, as it does after a panic.
 	Reset Ending = "reset"
-	// NoAnswer means a closed connection, a timeout, or the code 429, 502, 503 or 504.
+	// NoAnswer means a closed or refused connection, or the code 429, 502, 503 or 504.
 	NoAnswer Ending = "no answer"
-	// OtherError means any other error of the server, the environment or the suite.
+	// OtherError means any other error, such as a request that hangs or a response that is not HTTP.
 	OtherError Ending = "other error"
 )
 
@@ -69,7 +70,7 @@ const (
 	ControlFailed
 )
 
-// ending returns how a case has ended that has run. err is the error of its steps or of its cleanup.
+// ending returns how the run has ended. err is the error of its steps or of its cleanup.
 func (r *run) ending(err error) Ending {
 	switch {
 	case len(r.failures) > 0:
@@ -78,7 +79,7 @@ func (r *run) ending(err error) Ending {
 		return Passed
 	case errors.As(err, new(http2.StreamError)):
 		return Reset
-	case isClosed(err), errors.As(err, new(net.Error)), isUnavailable(codeOf(err)):
+	case isClosed(err), utilnet.IsConnectionRefused(err), isUnavailable(codeOf(err)):
 		return NoAnswer
 	}
 	return OtherError
@@ -96,7 +97,10 @@ func (r *run) kindOfMismatch() Ending {
 	return InternalError
 }
 
-func isClosed(err error) bool { return utilnet.IsProbableEOF(err) || utilnet.IsConnectionReset(err) }
+func isClosed(err error) bool {
+	return utilnet.IsProbableEOF(err) || utilnet.IsConnectionReset(err) || utilnet.IsHTTP2ConnectionLost(err) ||
+		errors.Is(err, syscall.EPIPE)
+}
 
 // isAborted reports whether the server has ended a request without an answer.
 func isAborted(err error) bool { return isClosed(err) || errors.As(err, new(http2.StreamError)) }

@@ -161,7 +161,7 @@ type run struct {
 type lastRequest struct {
 	action *action
 	expect format.Expect
-	// got is what the expectations have seen of the response. It is nil if there is none.
+	// got is the response without the additions of the cluster's owner, or nil if the server has not answered.
 	got *client.Response
 }
 

@@ -1,0 +1,34 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"syscall"
+	"testing"
+
+	"golang.org/x/net/http2"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+)
+
+// TestEndingOfErrors checks which errors count as no answer, because only these can end as a note.
+func TestEndingOfErrors(t *testing.T) {
+	ofRequest := func(err error) error { return &url.Error{Op: "Post", URL: "https://127.0.0.1", Err: err} }
+	ofCode := func(code int) error { return (&client.Response{Code: code}).CodeErr() }
+	for err, want := range map[error]Ending{
+		ofRequest(io.EOF):                                NoAnswer,
+		ofRequest(syscall.ECONNREFUSED):                  NoAnswer,
+		ofCode(http.StatusTooManyRequests):               NoAnswer,
+		ofRequest(http2.StreamError{}):                   Reset,
+		ofRequest(context.DeadlineExceeded):              OtherError,
+		ofRequest(errors.New("malformed HTTP response")): OtherError,
+		ofCode(http.StatusInternalServerError):           OtherError,
+	} {
+		if got := new(run).ending(err); got != want {
+			t.Errorf("%v: got %s, want %s", err, got, want)
+		}
+	}
+}
