@@ -84,6 +84,10 @@ type Case struct {
 	Area string `json:"area"`
 	// Behaviors are the ids of the behaviors that the case covers.
 	Behaviors []string `json:"behaviors,omitempty"`
+	// Mechanisms are the parts of admission that the case needs.
+	Mechanisms []model.Mechanism `json:"mechanisms,omitempty"`
+	// Missing are those of them that the server lacks. If there is one, the case has failed without a request.
+	Missing []model.Mechanism `json:"missing,omitempty"`
 	// Fault is the id of the known fault that the case shows, if the server has it.
 	Fault string `json:"fault,omitempty"`
 	// File is the fixture's path, relative to the repository or to the directory given with --fixtures.
@@ -140,7 +144,7 @@ type Failure struct {
 	Actual string `json:"actual,omitempty"`
 	// Advice says how to fix the failure, if that is known.
 	Advice string `json:"advice,omitempty"`
-	// Cause is the error that the case has not expected, without the names of its objects. It may be empty.
+	// Cause is the same in the failures of different cases that show the same mistake. It may be empty.
 	Cause string `json:"cause,omitempty"`
 }
 

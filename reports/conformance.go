@@ -20,6 +20,8 @@ type Conformance struct {
 	Total Counts `json:"total"`
 	// Areas are the areas, in the order of behaviors.yaml, with their counts.
 	Areas []Area `json:"areas"`
+	// Mechanisms are those of the selected cases, with their counts. A case can need several, or none.
+	Mechanisms []MechanismCounts `json:"mechanisms,omitempty"`
 	// Levels counts the behaviors by kind and level.
 	Levels []LevelCounts `json:"levels"`
 	// Behaviors are the behaviors, in the order of behaviors.yaml, with their verdicts.
@@ -206,6 +208,7 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 	r.AddChecklist(&list)
 	r.addExcusedCases()
 	r.addFaults()
+	r.warnOfPlainProbes()
 	r.noteNewerServer(listed)
 }
 
@@ -264,7 +267,7 @@ func (r *Result) addExcusedCases() {
 					gap.Items = append(gap.Items, Item{Kind: KindBehavior, Name: id})
 				}
 			}
-			if len(gap.Items) == 0 { // other cases have failed
+			if len(gap.Items) == 0 { // other cases have decided
 				gap.Items = []Item{c.Item()}
 			}
 			r.Gaps = append(r.Gaps, gap)
@@ -293,9 +296,8 @@ func (r *Result) redoConformance() {
 		accepted[f.Key] = cmp.Or(accepted[f.Key], f.Accepted)
 	}
 	r.Checked, r.Gaps = nil, nil
-	isOfConformance := func(rule string) bool {
-		return rule == notRunRule().ID || rule == newerRule().ID || strings.HasPrefix(rule, faultPrefix)
-	}
+	added := sets.New(notRunRule().ID, newerRule().ID, probeRule().ID)
+	isOfConformance := func(rule string) bool { return added.Has(rule) || strings.HasPrefix(rule, faultPrefix) }
 	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool { return isOfConformance(f.Rule) })
 	r.Rules = slices.DeleteFunc(r.Rules, func(rule Rule) bool { return isOfConformance(rule.ID) })
 	for i, c := range r.Cases {
@@ -342,7 +344,7 @@ func contradiction(listed *model.BehaviorList, cases []Case) string {
 func newConformance(source *model.BehaviorList, target TargetInfo, cases []Case) *Conformance {
 	l := &Conformance{
 		Profile: target.Profile(), Areas: []Area{}, Behaviors: behaviorsOf(source, target, cases),
-		Faults: faultsOf(source, target, cases),
+		Faults: faultsOf(source, target, cases), Mechanisms: mechanismsOf(source, target, cases),
 	}
 	index := map[string]int{}
 	countsOf := func(area model.Area) *Counts {
@@ -428,13 +430,15 @@ func behaviorVerdict(covering []Case) (BehaviorVerdict, string) {
 			notRun = &covering[i]
 		}
 	}
+	// A server cannot be wrong about a kind that it does not have. The case is still a gap.
+	mightHaveFailed := func(c Case) bool { return c.isExcused() && c.Cause != CauseKind }
 	switch {
 	case len(covering) == 0:
 		return NotChecked, "it has no case"
 	case count.Fail > 0:
 		return Failed, ""
-	case slices.ContainsFunc(covering, Case.isExcused): // it might have failed
-		return NotChecked, covering[slices.IndexFunc(covering, Case.isExcused)].Reason
+	case slices.ContainsFunc(covering, mightHaveFailed):
+		return NotChecked, covering[slices.IndexFunc(covering, mightHaveFailed)].Reason
 	case count.KnownFault > 0:
 		return HasKnownFault, reasons[KnownFault]
 	case count.Optional > 0:

@@ -32,8 +32,8 @@ type TextOptions struct {
 	Color bool
 	// All shows all findings with all their evidence, and what has passed.
 	All bool
-	// OmitsCases leaves out the cases that have failed or ended in an error, because their tests show them.
-	OmitsCases bool
+	// OmitsSteps leaves out the steps of failed cases, because their tests have shown them.
+	OmitsSteps bool
 	// Out is the directory with the report files, which is named before the verdict. It may be empty.
 	Out string
 }

@@ -119,6 +119,7 @@ func (r *Result) Include(other Result) {
 	r.Gaps = slices.Concat(r.Gaps, other.Gaps)
 	r.Cases = slices.Concat(r.Cases, other.Cases)
 	r.Tests = slices.Concat(r.Tests, other.Tests)
+	r.Target.Probes = mergeProbes(r.Target.Probes, other.Target.Probes)
 	r.Rules = slices.Clone(r.Rules)
 	for _, rule := range other.Rules {
 		r.addRule(rule)
@@ -246,6 +247,9 @@ type TargetInfo struct {
 	Flags []string `json:"flags,omitempty"`
 	// Cluster is what the suite has found in an existing cluster before the first case.
 	Cluster ClusterInfo `json:"cluster,omitzero"`
+	// Probes say, by mechanism, whether it has an effect. The suite tries those of the selected cases, unless the
+	// target is fakeapi.
+	Probes map[model.Mechanism]Probe `json:"probes,omitempty"`
 }
 
 // ClusterInfo describes the rules that the owner of a cluster has added.

@@ -4,7 +4,7 @@ package reports
 func Rules() []Rule {
 	return []Rule{
 		caseRule(), wordingRule(), retryRule(), unstableRule(), stepsRule(), notRunRule(), optionalRule(), newerRule(),
-		GapRule(), ValidRule(), UniqueKeysRule(), UnusedRule(), ExpiredRule(), StaleRule(),
+		probeRule(), GapRule(), ValidRule(), UniqueKeysRule(), UnusedRule(), ExpiredRule(), StaleRule(),
 	}
 }
 
@@ -72,6 +72,17 @@ func newerRule() Rule {
 		Statement: "The suite knows the Kubernetes version of the API server.",
 		Effect:    "New features are not checked, and a case can fail because of a deliberate change.",
 		Change:    "Use a newer release of Gatehouse, if there is one.",
+	}
+}
+
+func probeRule() Rule {
+	return Rule{
+		ID: "server.probe", Level: LevelWarning, Source: "suites/admission/README.md",
+		Statement: "A webhook or a policy whose match condition fails rejects the dry run of a Lease that it selects.",
+		Effect:    "The suite waits for configurations with a plainer probe, which creates ConfigMaps.",
+		Change: "Check these in the API server: admission for Leases and for dry runs, updates of " +
+			"configurations, the name of the webhook or the expression in errors, and objectSelector. Until " +
+			"selectors work, add --procs 1, or the cases disturb each other.",
 	}
 }
 

@@ -144,13 +144,7 @@ func (r Result) Fails(f Finding) bool {
 
 // Problem returns why the run gives no complete answer, or "".
 func (r Result) Problem() string {
-	var inError []string
-	for _, c := range r.Cases {
-		if c.Outcome == Error {
-			inError = append(inError, c.ID)
-		}
-	}
-	switch {
+	switch inError := r.CasesInError(); {
 	case r.Error != "":
 		return r.Error
 	case len(inError) > 0:
@@ -159,6 +153,16 @@ func (r Result) Problem() string {
 		return "nothing was checked"
 	}
 	return ""
+}
+
+// CasesInError returns the ids of the cases that have ended in an error.
+func (r Result) CasesInError() (ids []string) {
+	for _, c := range r.Cases {
+		if c.Outcome == Error {
+			ids = append(ids, c.ID)
+		}
+	}
+	return ids
 }
 
 // hasEvaluated reports whether an item that the run is about was checked, at least in part.
@@ -174,11 +178,13 @@ func summary(r Result, verdict Verdict) string {
 	if n != (openCounts{}) {
 		text += n.String() + "; "
 	}
-	text += "checked " + describeTallies(r.Tallies())
+	tallies := r.Tallies()
 	var remarks []string
 	if r.Conformance != nil {
+		tallies = tallies[:1] // only the cases in gaps are items
 		remarks = append(remarks, "profile "+string(r.Conformance.Profile))
 	}
+	text += "checked " + describeTallies(tallies)
 	if verdict == VerdictFailed && n.failures == 0 {
 		remarks = append(remarks, "--strict")
 	}

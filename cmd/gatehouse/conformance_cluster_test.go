@@ -247,7 +247,9 @@ func TestBrokenServer(t *testing.T) {
 	} {
 		var isBound atomic.Bool
 		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-			if strings.Contains(r.URL.Path, "policybindings") && (r.Method == "POST" || r.Method == "DELETE") {
+			isOfCase := strings.Contains(r.URL.Path, "policybindings") &&
+				strings.Contains(r.URL.Path+peekBody(t, r), "one-false")
+			if isOfCase && (r.Method == "POST" || r.Method == "DELETE") {
 				isBound.Store(r.Method == "POST")
 			}
 			switch {
@@ -260,7 +262,7 @@ func TestBrokenServer(t *testing.T) {
 			}
 		})
 		got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", deniedCase)...)
-		isBlamed := strings.Contains(got.stdout, "succeeds without the case's configurations")
+		isBlamed := strings.Contains(got.stdout, "answers without the case's configurations")
 		if got.status != test.want || isBlamed != (test.want == exitNotConformant && test.code == reset) {
 			t.Errorf("%s: exit status %d, want %d:\n%s", name, got.status, test.want, got.stdout)
 		}
@@ -292,7 +294,8 @@ func TestNoRetryAfterFailedCleanup(t *testing.T) {
 	t.Parallel()
 	var isDropped atomic.Bool
 	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		if r.Method == http.MethodDelete && strings.Contains(r.URL.Path, "policybindings/") && !isDropped.Swap(true) {
+		if r.Method == http.MethodDelete && strings.Contains(r.URL.Path, "policybindings/one-false") &&
+			!isDropped.Swap(true) {
 			panic(http.ErrAbortHandler)
 		}
 		next.ServeHTTP(w, r)

@@ -188,7 +188,7 @@ func TestHardenedClustersOnEnvtest(t *testing.T) {
 }
 
 func checkHardenedClusters(t *testing.T, assets string) {
-	const podCases = "operations/create-mutating$|in-tree-plugins/priority$"
+	const podCases = "operations/exec-mutating$|in-tree-plugins/priority$"
 	restricted := "admission-control-config-file=" + writeFile(t, t.TempDir(), "admission.yaml", restrictedPods)
 	needsLabel := ownerPolicy("namespaces", "Deny", "has(object.metadata.labels.owner)")
 	for name, test := range map[string]struct {
@@ -249,7 +249,7 @@ func TestRulesOfOwnerHideNoFault(t *testing.T) {
 func TestFaultsLikeRulesOfOwner(t *testing.T) {
 	t.Parallel()
 	for focus, fault := range map[string]middleware{
-		"operations/create-mutating$": rewriting(`"containers":`, `"lost":`),
+		"operations/exec-mutating$": rewriting(`"containers":`, `"lost":`),
 		"^map-mutation/patches/operations$": rewriting(`op: 'remove', path: '/metadata/annotations/note'`,
 			`op: 'add', path: '/kind', value: 'ConfigMap'`),
 	} {
@@ -266,11 +266,7 @@ func TestDeniedLeases(t *testing.T) {
 	t.Parallel()
 	cluster := startCluster(t, fakeapi.Options{}, nil)
 	loadRules(t, cluster.RESTConfig(), ownerPolicy("leases", "Deny", "false"))
-	got := runConformance(t, t.Context(), cluster.flags("--yes", "--focus", deniedCase)...)
-	if got.status != exitEnvironment {
-		t.Errorf("exit status %d, want %d", got.status, exitEnvironment)
-	}
-	expectTexts(t, "the error", got.stderr, "denies the Leases", "'owner'")
+	cluster.expect(t, "--focus "+deniedCase, reports.VerdictPassed, "WARN server.probe", "Lease", "'owner'")
 }
 
 func TestUnreachableWebhooks(t *testing.T) {

@@ -90,13 +90,13 @@ func prepare(ctx context.Context) error {
 	return j.begin(flags.Reports.Files())
 }
 
-// printVerdict prints the report of the last run, without the failures that Ginkgo has shown.
+// printVerdict prints the report of the last run, without the steps that Ginkgo has shown.
 func printVerdict() error {
 	named, err := output.Read(flags.Reports.Out)
 	if err != nil {
 		return err
 	}
 	text := reports.TerminalOptions(os.Stdout, os.Getenv)
-	text.OmitsCases = true
+	text.OmitsSteps = true
 	return flags.Reports.Print(os.Stdout, os.Stderr, named.Report, text)
 }

@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,15 +38,15 @@ type conditions struct {
 func (s *servers) runCase(ctx context.Context, c *format.LoadedCase) (_ reports.Case, fatal error) {
 	known := s.conditions
 	known.confirmed = int(s.confirmed.Load())
+	var runs []runner.Observation
 	observe := func(waitsLong bool) runner.Observation {
 		r, stop := s.runners[c], func() {}
 		if waitsLong {
 			r, stop = r.WithLongWaits()
 		}
 		defer stop()
-		return runner.Observe(ctx, r, c)
+		return runner.Observe(ctx, r, c, runs...)
 	}
-	var runs []runner.Observation
 	for {
 		last := observe(known.hasLongWaits || len(runs) > 0)
 		if last.Outcome == reports.Error {
@@ -61,9 +60,6 @@ func (s *servers) runCase(ctx context.Context, c *format.LoadedCase) (_ reports.
 		}
 		if result.Outcome == reports.Fail && len(runs) > 1 {
 			s.confirmed.Add(1)
-		}
-		if ctx.Err() == nil && (endTwiceIn(runs, runner.ErrNoEffect) || endTwiceIn(runs, runner.ErrCannotWait)) {
-			fatal = cmp.Or(fatal, last.Err)
 		}
 		return result, fatal
 	}
@@ -111,7 +107,7 @@ func excuse(c *format.LoadedCase, run runner.Observation, known conditions) repo
 	case run.Owner != "":
 		result.Outcome, result.Cause, result.Reason = reports.NotRun, reports.CauseClusterRule, run.Owner
 		result.Failures, result.Transcript, result.Fixture = nil, nil, nil
-	case run.Outcome != reports.Fail:
+	case run.Outcome != reports.Fail, len(run.Missing) > 0:
 	case showsFault(c, run) && known.target.Excuses(*c.Fault):
 		result.Outcome, result.Reason = reports.KnownFault, "known fault "+c.Fault.ID
 	case c.IsOptional() && !known.isExact && !isCrash:
@@ -155,7 +151,7 @@ func (known conditions) mayLag() bool { return known.isCluster && !known.hasLong
 // isBroken reports whether two runs have ended in an error that is the fault of the server, not of the network.
 func isBroken(runs []runner.Observation) bool {
 	isAbortedByServer := func(o runner.Observation) bool {
-		return o.Control == runner.ControlSucceeded || o.Ending == runner.Reset && o.Control != runner.ControlFailed
+		return o.Control == runner.ControlAnswered || o.Ending == runner.Reset && o.Control != runner.ControlFailed
 	}
 	last := len(runs) - 1
 	return last > 0 && isAbortedByServer(runs[last]) && slices.ContainsFunc(runs[:last], isAbortedByServer) ||
@@ -177,8 +173,8 @@ func asFailure(run runner.Observation) runner.Observation {
 	case errors.Is(run.Err, runner.ErrNoEffect):
 		first.Cause = runner.ErrNoEffect.Error()
 		return run
-	case run.Control == runner.ControlSucceeded:
-		first.Cause = "the API server aborts a request that succeeds without the case's configurations"
+	case run.Control == runner.ControlAnswered:
+		first.Cause = "the API server aborts a request that it answers without the case's configurations"
 	default:
 		first.Cause = "the API server resets the stream of a request again"
 	}
@@ -208,7 +204,7 @@ func withAdvice(c *format.LoadedCase, result reports.Case, known conditions) rep
 			"exempt the namespaces with the label %s from it", reports.Some(mutating, maxNames), RunLabel)
 	} else if known.mayLag() && known.confirmed >= maxConfirmed {
 		result.Failures[0].Advice = fmt.Sprintf("after %d failures, cases no longer run again with long waits: "+
-			"run it with --long-waits", maxConfirmed)
+			"if the cluster has several API servers, add --long-waits", maxConfirmed)
 	}
 	return result
 }

@@ -44,7 +44,7 @@ func TestDecide(t *testing.T) {
 		ofOwner   = with(mismatch, func(o *runner.Observation) { o.Owner = "a policy" })
 		unchecked = with(mismatch, func(o *runner.Observation) { o.IsLast, o.Err = true, reset.Err })
 		noWait    = with(mismatch, func(o *runner.Observation) { o.HasWaited = false })
-		panicking = with(noAnswer, func(o *runner.Observation) { o.Control = runner.ControlSucceeded })
+		panicking = with(noAnswer, func(o *runner.Observation) { o.Control = runner.ControlAnswered })
 		ofNetwork = with(reset, func(o *runner.Observation) { o.Control = runner.ControlFailed })
 		noEffect  = with(other, func(o *runner.Observation) { o.Err = runner.ErrNoEffect })
 		twice     = with(mismatch, func(o *runner.Observation) {

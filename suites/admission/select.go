@@ -89,10 +89,11 @@ var (
 	filterOperators   = "&|!(), \t"
 )
 
-// Labels returns all labels that the cases of a list of behaviors can have: levels, needs, "serial", and the ids
-// of areas and behaviors.
+// Labels returns all labels that the cases of a list of behaviors can have: mechanisms, levels, kinds, needs,
+// "serial", and the ids of areas and behaviors.
 func Labels(listed *model.BehaviorList) []string {
-	labels := slices.Concat(model.Level("").Values(), format.Need("").Values(), []string{serialLabel})
+	labels := slices.Concat(model.Mechanism("").Values(), model.Level("").Values(), model.Kind("").Values(),
+		format.Need("").Values(), []string{serialLabel})
 	for _, a := range listed.Areas {
 		labels = append(labels, a.ID)
 	}

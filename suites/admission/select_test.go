@@ -72,20 +72,24 @@ func TestSelector(t *testing.T) {
 }
 
 func TestLabels(t *testing.T) {
-	listed := &model.BehaviorList{Behaviors: []model.Behavior{{ID: "webhook.a", Level: model.Must},
-		{ID: "webhook.b", Level: model.Must}, {ID: "webhook.c", Level: model.May}}}
+	listed := &model.BehaviorList{Behaviors: []model.Behavior{
+		{ID: "webhook.a", Level: model.Must, Kind: model.Documented},
+		{ID: "webhook.b", Level: model.Must, Kind: model.Documented},
+		{ID: "webhook.c", Level: model.May, Kind: model.Observed},
+	}}
 	for name, test := range map[string]struct {
 		c    format.LoadedCase
 		want []string
 	}{
 		"behaviors and their levels, once": {
 			format.LoadedCase{Area: "rules", Behaviors: []string{"webhook.b", "webhook.a", "webhook.c"}},
-			[]string{"may", "must", "rules", "webhook.a", "webhook.b", "webhook.c"},
+			[]string{"documented", "may", "must", "observed", "rules", "webhook.a", "webhook.b", "webhook.c"},
 		},
-		"needs and serial": {
+		"mechanisms, needs and serial": {
 			format.LoadedCase{Area: "rules", Behaviors: []string{"webhook.c"},
-				Needs: []format.Need{format.NeedRawStore}, Serial: true},
-			[]string{"may", "raw-store", "rules", "serial", "webhook.c"},
+				Mechanisms: []model.Mechanism{model.MutatingPolicies},
+				Needs:      []format.Need{format.NeedRawStore}, Serial: true},
+			[]string{"may", "mutating-policies", "observed", "raw-store", "rules", "serial", "webhook.c"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -62,7 +63,7 @@ func (j *job) openServers(ctx context.Context) (*servers, error) {
 }
 
 func (s *servers) open(ctx context.Context, o Options, cases []*format.LoadedCase) (err error) {
-	o.Target.Needs = target.Needs(cases)
+	o.Target.Needs, o.Target.Mechanisms = target.Needs(cases), mechanismsOf(cases)
 	if s.target, err = target.Open(ctx, o.Target); err != nil {
 		return err
 	}
@@ -79,6 +80,7 @@ func (s *servers) open(ctx context.Context, o Options, cases []*format.LoadedCas
 	}
 	s.stops = append(s.stops, stop)
 	r.KeepNamespaces, r.Strictness = !s.target.IsExistingCluster(), format.Contract
+	r.Mechanisms = o.Target.Mechanisms
 	if o.Exact {
 		r.Strictness = format.Exact
 	}
@@ -89,6 +91,15 @@ func (s *servers) open(ctx context.Context, o Options, cases []*format.LoadedCas
 		return r.FindRoutes(ctx)
 	}
 	return nil
+}
+
+// mechanismsOf returns the mechanisms that some cases need.
+func mechanismsOf(cases []*format.LoadedCase) []model.Mechanism {
+	needed := sets.New[model.Mechanism]()
+	for _, c := range cases {
+		needed.Insert(c.Mechanisms...)
+	}
+	return sets.List(needed)
 }
 
 // checkVersion returns an error if a server is older than the cases. Those about removed API versions can be
@@ -109,6 +120,7 @@ func checkVersion(server reports.TargetInfo, cases []*format.LoadedCase) error {
 func needsRemovedVersion(c *format.LoadedCase) bool {
 	return sets.New(format.RemovedVersions()...).HasAny(c.Needs...)
 }
+
 func (s *servers) close() (err error) {
 	for _, stop := range slices.Backward(s.stops) {
 		err = errors.Join(err, stop())

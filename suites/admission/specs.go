@@ -137,15 +137,18 @@ func mustSucceed(err error) {
 	}
 }
 
-// labelsOf returns the labels of a case's spec: its area, its behaviors with their levels, its needs
-// and, if the case is serial, serialLabel.
+// labelsOf returns the labels of a case's spec: its area, its behaviors with their levels and kinds, its
+// mechanisms, its needs and, if the case is serial, serialLabel.
 func labelsOf(listed *model.BehaviorList, c *format.LoadedCase) []string {
 	labels := []string{c.Area}
 	for _, id := range c.Behaviors {
 		labels = append(labels, id)
 		if b, known := listed.Behavior(id); known {
-			labels = append(labels, string(b.Level))
+			labels = append(labels, string(b.Level), string(b.Kind))
 		}
+	}
+	for _, m := range c.Mechanisms {
+		labels = append(labels, string(m))
 	}
 	for _, need := range c.Needs {
 		labels = append(labels, string(need))

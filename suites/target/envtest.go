@@ -68,6 +68,10 @@ func openEnvtest(ctx context.Context, options Options) (Target, error) {
 	if err == nil {
 		err = t.connect()
 	}
+	if err == nil && options.Shared == nil {
+		err = t.tryMechanisms(ctx, options.Mechanisms)
+		t.shared.Info.Probes = t.found
+	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("target %s: %w", Envtest, err), t.Stop())
 	}

@@ -12,6 +12,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/version"
@@ -58,6 +59,7 @@ func LoadKubeconfig(options Options) (Cluster, error) {
 	if err != nil {
 		return Cluster{}, err
 	}
+	config.ContentType = runtime.ContentTypeJSON // not every server reads protobuf
 	file, err := loader.RawConfig()
 	return Cluster{Context: cmp.Or(options.Context, file.CurrentContext), Config: unthrottled(config)}, err
 }
@@ -99,6 +101,7 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 	info := describe(Kubeconfig, served)
 	info.Server = config.Host
 	shared := cmp.Or(options.Shared, &Shared{Run: runner.NewRunID()})
+	info.Probes = shared.Info.Probes
 	prober, err := newProber(config, shared.Run, info)
 	if err != nil {
 		return nil, err
@@ -240,7 +243,7 @@ func (t *clusterTarget) Explain(string) string { return "" }
 
 func (t *clusterTarget) Logs() string { return "" }
 
-func (t *clusterTarget) Share() *Shared { return &Shared{Run: t.labels[runner.RunLabel]} }
+func (t *clusterTarget) Share() *Shared { return &Shared{Run: t.labels[runner.RunLabel], Info: t.info} }
 
 // Stop deletes the objects of the run: the sentinels, and those of cases that could not clean up.
 func (t *clusterTarget) Stop() error {

@@ -30,7 +30,7 @@ import (
 // The time that a cluster gets to react to a write, and that between two attempts.
 const setupTimeout, setupInterval = 30 * time.Second, 100 * time.Millisecond
 
-// tryOut tries a namespace, a Lease and a pod, and sets t.info.Cluster.
+// tryOut tries a namespace, a pod and the mechanisms, and adds the results to t.info.
 func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface, options Options) (err error) {
 	cluster := &t.info.Cluster
 	if cluster.Mutating, err = t.ruleNames(ctx, mutatingPolicies, mutatingWebhooks); err != nil {
@@ -39,21 +39,23 @@ func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface,
 	if t.namespaceLabels, err = options.namespaceLabels(); err != nil {
 		return err
 	}
-	if err := t.createNamespace(ctx); err != nil {
+	if err := t.createNamespace(ctx); apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || namesRule(err) {
 		return fmt.Errorf("the cluster does not admit the namespaces of the run (%w): add the labels that its rules "+
 			"require with --namespace-label KEY=VALUE, or exempt the label %s from them", err, runner.RunLabel)
-	}
-	const lane = "setup"
-	if err := t.createLease(ctx, lane, lane); namesRule(err) {
-		return fmt.Errorf("the cluster denies the Leases with which the suite waits for its configurations (%w): "+
-			"exempt the namespaces with the label %s from this rule", err, runner.RunLabel)
+	} else if err != nil {
+		return fmt.Errorf("each case needs a namespace: %w", err)
 	}
 	if err := t.tryPods(ctx, client); err != nil {
 		return fmt.Errorf("try a pod: %w", err)
 	}
 	cluster.NamespaceLabels = t.namespaceLabels
 	t.ofAllServers.namespaceLabels = t.namespaceLabels
-	return nil
+	if t.isShared {
+		return nil
+	}
+	err = t.tryMechanisms(ctx, options.Mechanisms)
+	t.info.Probes, t.ofAllServers.found = t.found, t.found
+	return err
 }
 
 // namesRule reports whether a webhook or a policy has caused an error.
@@ -161,7 +163,7 @@ func (t *clusterTarget) labelAsPrivileged(ctx context.Context) bool {
 	other := t.namespace() // a rule may deny the label only in a new namespace
 	other.SetName(t.name + "-new")
 	_, err := t.client.Resource(namespaces).Create(ctx, other, dryRun)
-	if err != nil || t.apply(ctx, namespaces, t.namespace()) != nil {
+	if err != nil || t.store(ctx, namespaces, t.namespace()) != nil {
 		t.namespaceLabels = before
 		return false
 	}

@@ -22,6 +22,8 @@ const (
 	probePauseMax = 50 * time.Millisecond
 
 	confirmationPause = 125 * time.Millisecond
+	// unconfirmedPause replaces the rounds of a probe that does not work on a server.
+	unconfirmedPause = 2 * time.Second
 )
 
 // lanes run the rounds of one probe. Each lane has its own sentinel and runs one round at a time.
@@ -43,8 +45,11 @@ type lane struct {
 	next    *round // the next round; nil if no caller waits for it
 
 	// only the running round uses these fields
-	count  int  // rounds so far
-	exists bool // the sentinel exists on the server
+	count     int  // rounds so far
+	exists    bool // the sentinel exists on the server
+	hasWorked bool // a round has succeeded
+	// unsupported says why the lane only pauses, or is nil.
+	unsupported error
 }
 
 // round is one change of a sentinel and the wait until it is in effect.
@@ -108,15 +113,37 @@ func (l *lanes) run(lane *lane) {
 			return
 		}
 		l.mu.Unlock()
-		r.err = l.runRound(lane)
+		r.err = l.runOrPause(lane)
 		close(r.done)
 	}
 }
 
+// runOrPause runs a round. The probes for namespaces, roles, params and CRDs need features that an unfinished
+// server may lack. If such a probe has never worked, a pause replaces it, and the cases show what is wrong.
+func (l *lanes) runOrPause(lane *lane) error {
+	if lane.unsupported == nil {
+		err := l.runRound(l.prober.ctx, lane, effectTimeout)
+		if err == nil {
+			lane.hasWorked = true
+			return nil
+		}
+		isUnsupported := errors.Is(err, runner.ErrNoEffect) || errors.Is(err, errOtherAnswer) || isRejection(err)
+		if !isUnsupported || lane.hasWorked || l.probe.mechanism != "" {
+			return fmt.Errorf("wait until changes of %s are in effect: %w", l.probe.name, err)
+		}
+		lane.unsupported = fmt.Errorf("the probe for %s, which does not work (%v): %w", l.probe.name, err,
+			runner.ErrUnconfirmed)
+	}
+	time.Sleep(unconfirmedPause)
+	return lane.unsupported
+}
+
+// errOtherAnswer means that a probe has got neither the old nor the new answer until its deadline.
+var errOtherAnswer = errors.New("the probe has not got the expected answer")
+
 // runRound runs one round: it writes the sentinel and waits until it is in effect.
-func (l *lanes) runRound(lane *lane) error {
-	timeout := fmt.Errorf("the probe saw no effect within %v", effectTimeout)
-	ctx, cancel := context.WithTimeoutCause(l.prober.ctx, effectTimeout, timeout)
+func (l *lanes) runRound(ctx context.Context, lane *lane, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errOtherAnswer)
 	defer cancel()
 	err := l.prober.createNamespace(ctx)
 	if err == nil && l.probe.writeTwice && !lane.exists {
@@ -130,13 +157,10 @@ func (l *lanes) runRound(lane *lane) error {
 		lane.exists = false
 		err = l.probe.remove(ctx, lane.name)
 	}
-	if errors.Is(err, runner.ErrNoEffect) {
-		return fmt.Errorf("%w: it still ignores one of %s after %v", err, l.probe.name, effectTimeout)
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) && err != nil {
+		return fmt.Errorf("after %v, %w", timeout.Round(time.Second), err)
 	}
-	if err != nil {
-		return fmt.Errorf("wait until changes of %s are in effect: %w", l.probe.name, err)
-	}
-	return nil
+	return err
 }
 
 // probeOnce writes the sentinel with a new token and waits until that is in effect.
@@ -172,10 +196,11 @@ func pollUntil(ctx context.Context, check func() (done bool, answer string)) err
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
+			cause := context.Cause(ctx)
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) && isOld(last) {
-				return runner.ErrNoEffect
+				cause = runner.ErrNoEffect
 			}
-			return fmt.Errorf("%w; the last answer to the probe: %s", context.Cause(ctx), last)
+			return fmt.Errorf("%w; its last answer: %s", cause, last)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 )
 
@@ -186,6 +187,38 @@ func TestOnlyOldAnswersBlameTheServer(t *testing.T) {
 			err := pollUntil(ctx, func() (bool, string) { return false, answer })
 			if err == nil || errors.Is(err, runner.ErrNoEffect) != want {
 				t.Errorf("%s: got %v", answer, err)
+			}
+		})
+	}
+}
+
+// TestPauseReplacesOnlyAProbeThatNeverWorked has a probe that stops working after some rounds.
+func TestPauseReplacesOnlyAProbeThatNeverWorked(t *testing.T) {
+	for name, test := range map[string]struct {
+		mechanism model.Mechanism
+		working   int
+		want      error
+	}{
+		"never worked":   {want: runner.ErrUnconfirmed},
+		"has worked":     {working: 1, want: runner.ErrNoEffect},
+		"of a mechanism": {mechanism: model.MutatingWebhooks, want: runner.ErrNoEffect},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			rounds := 0
+			l := newLanes(t, probe{
+				mechanism: test.mechanism,
+				write:     func(context.Context, string, string) error { rounds++; return nil },
+				check: func(context.Context, string, string) (bool, string) {
+					return rounds <= test.working, admitted
+				},
+			})
+			var err error
+			for range 3 {
+				err = l.wait(t.Context())
+			}
+			isGivenUp := rounds < 3
+			if !errors.Is(err, test.want) || isGivenUp != (test.want == runner.ErrUnconfirmed) {
+				t.Errorf("%s: got %v after %d rounds, want %v", name, err, rounds, test.want)
 			}
 		})
 	}

@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
 // The names of the targets.
@@ -32,6 +33,9 @@ type Options struct {
 	// needed, such as kube-controller-manager. FakeAPI serves removed API versions only if they are
 	// needed.
 	Needs sets.Set[format.Need]
+	// Mechanisms are those that Envtest and Kubeconfig try before Open returns; see reports.TargetInfo.Probes.
+	// WaitUntilEffective does not wait for one that the server lacks.
+	Mechanisms []model.Mechanism
 	// NoHistory makes FakeAPI faster: it keeps no audit events and no decisions. Cases need both.
 	NoHistory bool
 	// AssumeServiceAccounts and ReverseMutatingPolicies are those options of fakeapi.Admission. Other

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	authorizationv1 "k8s.io/api/authorization/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/kubernetes"
@@ -47,7 +48,9 @@ func checkPermissions(ctx context.Context, client kubernetes.Interface) error {
 			var verbs []string
 			for _, verb := range p.verbs {
 				allowed, err := isAllowed(ctx, client, verb, resource)
-				if err != nil {
+				if apierrors.IsNotFound(err) { // the server has no reviews; a case shows each request that it forbids
+					return nil
+				} else if err != nil {
 					return fmt.Errorf("check the user's permissions: %w", err)
 				}
 				if !allowed {

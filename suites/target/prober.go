@@ -1,7 +1,9 @@
 package target
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -22,6 +24,7 @@ import (
 	"k8s.io/client-go/restmapper"
 	"k8s.io/client-go/util/retry"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 )
@@ -46,8 +49,7 @@ import (
 // server that answered, unless the prober has confirmations.
 
 const (
-	fieldManager = "gatehouse-settle"
-	// laneLabel holds the lane. A sentinel matches only requests of its own lane.
+	// laneLabel holds the name of a lane's sentinel. A sentinel matches only requests of its own lane.
 	laneLabel = "settle.gatehouse.dev/lane"
 	// roundLabel holds the token of the round.
 	roundLabel = "settle.gatehouse.dev/round"
@@ -61,6 +63,9 @@ type prober struct {
 	labels map[string]string // of all objects that the prober creates
 	// namespaceLabels are the further labels of its namespace. Set them before the first wait.
 	namespaceLabels labels.Set
+
+	// found has the results of tryMechanisms, which must not run at the same time as a wait.
+	found map[model.Mechanism]reports.Probe
 
 	// confirmations is the number of further answers in a row that must show a change.
 	confirmations int
@@ -101,6 +106,7 @@ func newProber(config *rest.Config, run string, server reports.TargetInfo) (*pro
 		// webhooks are called.
 		name:   "0-gatehouse-settle-" + utilrand.String(8),
 		labels: runner.RunLabels(run),
+		found:  server.Probes,
 		ctx:    ctx,
 		cancel: cancel,
 		lanes:  map[string]*lanes{},
@@ -116,10 +122,20 @@ func (p *prober) WaitUntilEffective(ctx context.Context, resources ...schema.Gro
 	if err != nil {
 		return fmt.Errorf("find the probes: %w", err)
 	}
-	for _, probe := range probes {
-		group.Go(func() error { return p.lanesFor(probe).wait(ctx) })
+	errs := make([]error, len(probes))
+	for i, probe := range probes {
+		group.Go(func() error {
+			errs[i] = p.lanesFor(probe).wait(ctx)
+			if errors.Is(errs[i], runner.ErrUnconfirmed) {
+				return nil // the other probes go on
+			}
+			return errs[i]
+		})
 	}
-	return group.Wait()
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	return cmp.Or(errs...)
 }
 
 // close stops all rounds. The sentinels stay. It may be called more than once.
@@ -145,7 +161,7 @@ func (p *prober) createNamespace(ctx context.Context) error {
 	if p.namespaceCreated {
 		return nil
 	}
-	if err := p.apply(ctx, namespaces, p.namespace()); err != nil {
+	if err := p.store(ctx, namespaces, p.namespace()); err != nil {
 		return err
 	}
 	p.namespaceCreated = true
@@ -156,21 +172,38 @@ func (p *prober) createNamespace(ctx context.Context) error {
 func (p *prober) write(
 	ctx context.Context, gvr schema.GroupVersionResource, kind, namespace, name string, content map[string]any,
 ) error {
-	return p.apply(ctx, gvr, p.object(gvr.GroupVersion().String(), kind, namespace, name, content))
+	return p.store(ctx, gvr, p.object(gvr.GroupVersion().String(), kind, namespace, name, content))
 }
 
-// apply creates or updates an object.
-func (p *prober) apply(ctx context.Context, gvr schema.GroupVersionResource, object *unstructured.Unstructured) error {
-	resource := p.client.Resource(gvr).Namespace(object.GetNamespace())
+// store creates an object, or updates it. It needs no kind of patch, which an unfinished server may lack.
+func (p *prober) store(ctx context.Context, gvr schema.GroupVersionResource, object *unstructured.Unstructured) error {
 	// A mutating policy of the cluster's owner is unavailable for some seconds if the kind is new.
-	patience := wait.Backoff{Duration: time.Second, Steps: 30}
-	err := retry.OnError(patience, apierrors.IsServiceUnavailable, func() error {
-		_, err := resource.Apply(ctx, object.GetName(), object,
-			metav1.ApplyOptions{FieldManager: fieldManager, Force: true})
-		return err
+	forNewKinds := wait.Backoff{Duration: time.Second, Steps: 30}
+	// Controllers write the status of policies and CRDs.
+	forConflicts := wait.Backoff{Duration: probePauseMax, Jitter: 1, Steps: 30}
+	return retry.OnError(forNewKinds, apierrors.IsServiceUnavailable, func() error {
+		return retry.RetryOnConflict(forConflicts, func() error { return p.storeOnce(ctx, gvr, object) })
 	})
+}
+
+// storeOnce is one attempt of store. An update keeps the metadata that others have added.
+func (p *prober) storeOnce(
+	ctx context.Context, gvr schema.GroupVersionResource, object *unstructured.Unstructured,
+) error {
+	resource := p.client.Resource(gvr).Namespace(object.GetNamespace())
+	verb := "get"
+	stored, err := resource.Get(ctx, object.GetName(), metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		verb = "create"
+		_, err = resource.Create(ctx, object, metav1.CreateOptions{})
+	} else if err == nil {
+		verb = "update"
+		stored.SetLabels(labels.Merge(stored.GetLabels(), object.GetLabels()))
+		stored.Object = merged(stored.Object, object.Object, map[string]any{"metadata": stored.Object["metadata"]})
+		_, err = resource.Update(ctx, stored, metav1.UpdateOptions{})
+	}
 	if err != nil {
-		return fmt.Errorf("write %s %s: %w", gvr.GroupResource(), object.GetName(), err)
+		return fmt.Errorf("%s %s %s: %w", verb, gvr.GroupResource(), object.GetName(), err)
 	}
 	return nil
 }

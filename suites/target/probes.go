@@ -19,12 +19,17 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 )
 
 // probe finds out when changes of one resource are in effect.
 type probe struct {
 	// name identifies the probe. It is the resource, for error messages.
 	name string
+	// mechanism is the one that the resource configures, or "".
+	mechanism model.Mechanism
 	// lanes is the number of rounds that can run at the same time; 0 means one.
 	lanes int
 	// writeTwice makes a lane's first round write the sentinel twice, so that every round ends with
@@ -43,6 +48,7 @@ type probe struct {
 var (
 	namespaces          = schema.GroupVersionResource{Version: "v1", Resource: "namespaces"}
 	leases              = schema.GroupVersionResource{Group: "coordination.k8s.io", Version: "v1", Resource: "leases"}
+	configMaps          = corev1.SchemeGroupVersion.WithResource("configmaps")
 	pods                = schema.GroupVersionResource{Version: "v1", Resource: "pods"}
 	priorityClasses     = schedulingv1.SchemeGroupVersion.WithResource("priorityclasses")
 	validatingWebhooks  = admissionregistrationv1.SchemeGroupVersion.WithResource("validatingwebhookconfigurations")
@@ -72,17 +78,13 @@ func (p *prober) probesOf(ctx context.Context, resources []schema.GroupResource)
 	}
 	var params []schema.GroupResource
 	for _, resource := range resources {
+		if m := model.MechanismOf(resource); m != "" {
+			add(p.probesOfMechanism(m)...)
+			continue
+		}
 		switch resource {
 		case namespaces.GroupResource():
 			add(p.namespaceProbe())
-		case validatingWebhooks.GroupResource():
-			add(p.webhookProbe(validatingWebhooks, "ValidatingWebhookConfiguration"))
-		case mutatingWebhooks.GroupResource():
-			add(p.webhookProbe(mutatingWebhooks, "MutatingWebhookConfiguration"))
-		case validatingPolicies.GroupResource(), validatingBindings.GroupResource():
-			add(p.policyProbe(validating))
-		case mutatingPolicies.GroupResource(), mutatingBindings.GroupResource():
-			add(p.policyProbe(mutating))
 		case clusterRoles.GroupResource(), clusterRoleBindings.GroupResource():
 			add(p.clusterRoleProbe())
 		case roles.GroupResource(), roleBindings.GroupResource():
@@ -130,7 +132,11 @@ func (p *prober) sentinel(lane string) string { return p.name + "-" + lane }
 // returns the server's answer. If the sentinel is in effect, its match condition fails, and the
 // error message names the annotation that the condition reads.
 func (p *prober) dryRunLease(ctx context.Context, lane, round string) string {
-	err := p.createLease(ctx, lane, round)
+	lease := p.object(leases.GroupVersion().String(), "Lease", p.name, p.name, nil)
+	setLabel(lease, laneLabel, p.sentinel(lane))
+	setLabel(lease, roundLabel, round)
+	lease.SetAnnotations(map[string]string{"settle.gatehouse.dev/none": ""})
+	_, err := p.client.Resource(leases).Namespace(p.name).Create(ctx, lease, dryRun)
 	if err == nil {
 		return admitted
 	}
@@ -149,16 +155,6 @@ const admitted = "the request was admitted"
 // isOld reports whether an answer of dryRunLease is that without the sentinel, or with an earlier token.
 func isOld(answer string) bool { return answer == admitted || strings.Contains(answer, markOf("")) }
 
-// createLease sends the request of dryRunLease.
-func (p *prober) createLease(ctx context.Context, lane, round string) error {
-	lease := p.object(leases.GroupVersion().String(), "Lease", p.name, p.name, nil)
-	setLabel(lease, laneLabel, lane)
-	setLabel(lease, roundLabel, round)
-	lease.SetAnnotations(map[string]string{"settle.gatehouse.dev/none": ""})
-	_, err := p.client.Resource(leases).Namespace(p.name).Create(ctx, lease, dryRun)
-	return err
-}
-
 // markOf returns a text that only a sentinel with this token has. It is in its names and in its expression,
 // because the words of an error differ between servers.
 func markOf(token string) string { return "settled-" + token }
@@ -171,19 +167,23 @@ func failingCondition(token string) []any {
 	}}
 }
 
-// matchLane makes a sentinel match only the Leases of dryRunLease for its lane. It adds rules,
-// under the given name, and two selectors.
-func (p *prober) matchLane(lane string, into map[string]any, rules string) map[string]any {
-	into[rules] = []any{map[string]any{
-		"apiGroups":   []any{leases.Group},
-		"apiVersions": []any{leases.Version},
-		"operations":  []any{"CREATE"},
-		"resources":   []any{leases.Resource},
-	}}
-	into["namespaceSelector"] = map[string]any{"matchLabels": map[string]any{corev1.LabelMetadataName: p.name}}
-	into["objectSelector"] = map[string]any{"matchLabels": map[string]any{laneLabel: lane}}
-	return into
+// matching returns the fields with which a sentinel matches only the new objects of its lane in a namespace: the
+// rules, under the given name, and two selectors.
+func (p *prober) matching(rules string, resource schema.GroupVersionResource, namespace, lane string) map[string]any {
+	return map[string]any{
+		rules: []any{map[string]any{
+			"apiGroups":   []any{resource.Group},
+			"apiVersions": []any{resource.Version},
+			"operations":  []any{"CREATE"},
+			"resources":   []any{resource.Resource},
+		}},
+		"namespaceSelector": map[string]any{"matchLabels": map[string]any{corev1.LabelMetadataName: namespace}},
+		"objectSelector":    map[string]any{"matchLabels": map[string]any{laneLabel: p.sentinel(lane)}},
+	}
 }
+
+// closedPort is a URL that an API server cannot call.
+const closedPort = "https://127.0.0.1:1/"
 
 // webhookSuffix follows the mark in the name of a sentinel's webhook.
 const webhookSuffix = ".settle.gatehouse.dev"
@@ -194,7 +194,7 @@ const webhookSuffix = ".settle.gatehouse.dev"
 func (p *prober) webhook(lane, token string) map[string]any {
 	webhook := map[string]any{
 		"name":                    markOf(token) + webhookSuffix,
-		"clientConfig":            map[string]any{"url": "https://127.0.0.1:1/"},
+		"clientConfig":            map[string]any{"url": closedPort},
 		"failurePolicy":           "Fail",
 		"sideEffects":             "None",
 		"timeoutSeconds":          int64(1),
@@ -203,7 +203,7 @@ func (p *prober) webhook(lane, token string) map[string]any {
 	if p.hasMatchConditions {
 		webhook["matchConditions"] = failingCondition(token)
 	}
-	return p.matchLane(lane, webhook, "rules")
+	return merged(webhook, p.matching("rules", leases, p.name, lane))
 }
 
 // isRejectedBy reports whether the answer comes from the webhook or policy with this token.
@@ -216,15 +216,23 @@ func (p *prober) checkToken(ctx context.Context, lane, token string) (bool, stri
 	return isRejectedBy(answer, token), answer
 }
 
+// writeWebhooks writes a lane's sentinel configuration. It is a validating one unless m is MutatingWebhooks.
+func (p *prober) writeWebhooks(ctx context.Context, m model.Mechanism, lane string, webhooks ...any) error {
+	resource, kind := validatingWebhooks, "ValidatingWebhookConfiguration"
+	if m == model.MutatingWebhooks {
+		resource, kind = mutatingWebhooks, "MutatingWebhookConfiguration"
+	}
+	return p.write(ctx, resource, kind, "", p.sentinel(lane), map[string]any{"webhooks": webhooks})
+}
+
 // webhookProbe waits for webhook configurations of one kind.
-func (p *prober) webhookProbe(resource schema.GroupVersionResource, kind string) probe {
+func (p *prober) webhookProbe(m model.Mechanism) probe {
 	return probe{
-		name:       resource.Resource,
+		name:       resourcesOf(m)[0].Resource,
+		mechanism:  m,
 		writeTwice: true,
 		write: func(ctx context.Context, lane, token string) error {
-			return p.write(ctx, resource, kind, "", p.sentinel(lane), map[string]any{
-				"webhooks": []any{p.webhook(lane, token)},
-			})
+			return p.writeWebhooks(ctx, m, lane, p.webhook(lane, token))
 		},
 		check: p.checkToken,
 	}
@@ -253,16 +261,14 @@ func (p *prober) namespaceProbe() probe {
 					}
 					webhooks = append(webhooks, webhook)
 				}
-				err := p.write(ctx, validatingWebhooks, "ValidatingWebhookConfiguration", "", p.sentinel(lane),
-					map[string]any{"webhooks": webhooks})
-				if err != nil {
+				if err := p.writeWebhooks(ctx, runner.BestWebhooks(p.found), lane, webhooks...); err != nil {
 					return err
 				}
 				written = true
 			}
 			namespace := p.namespace()
 			setLabel(namespace, roundLabel, parity(token))
-			return p.apply(ctx, namespaces, namespace)
+			return p.store(ctx, namespaces, namespace)
 		},
 		check: func(ctx context.Context, lane, token string) (bool, string) {
 			answer := p.dryRunLease(ctx, lane, token)
@@ -312,7 +318,7 @@ func (p *prober) writePolicy(
 	err := p.write(ctx, kind.policies, kind.policy, "", name, map[string]any{
 		"spec": merged(kind.spec, map[string]any{
 			"failurePolicy":    "Fail",
-			"matchConstraints": p.matchLane(lane, map[string]any{}, "resourceRules"),
+			"matchConstraints": p.matching("resourceRules", leases, p.name, lane),
 		}, spec),
 	})
 	if err != nil {
@@ -336,8 +342,9 @@ func merged(all ...map[string]any) map[string]any {
 // the token of the round, and the binding matches only requests with that token.
 func (p *prober) policyProbe(kind policyKind) probe {
 	return probe{
-		name:  kind.policies.Resource,
-		lanes: policyLanes,
+		name:      kind.policies.Resource,
+		mechanism: model.MechanismOf(kind.policies.GroupResource()),
+		lanes:     policyLanes,
 		write: func(ctx context.Context, lane, token string) error {
 			return p.writePolicy(ctx, kind, lane,
 				map[string]any{"matchConditions": failingCondition(token)},

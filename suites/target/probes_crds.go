@@ -4,46 +4,98 @@ import (
 	"context"
 	"strings"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
+
+// sentinelResource returns the custom resource of a lane's sentinel CRD.
+func (p *prober) sentinelResource(lane, version string) schema.GroupVersionResource {
+	return schema.GroupVersionResource{
+		Group: p.sentinel(lane) + ".settle.gatehouse.dev", Version: version, Resource: "sentinels",
+	}
+}
+
+// writeCRD writes a lane's sentinel CRD. It adds the group, the scope and the names to spec.
+func (p *prober) writeCRD(ctx context.Context, lane string, spec map[string]any) error {
+	resource := p.sentinelResource(lane, "").GroupResource()
+	spec = merged(spec, map[string]any{
+		"group": resource.Group,
+		"scope": "Cluster",
+		"names": map[string]any{
+			"plural": resource.Resource, "singular": "sentinel", "kind": "Sentinel", "listKind": "SentinelList",
+		},
+	})
+	return p.write(ctx, crds, "CustomResourceDefinition", "", resource.String(), map[string]any{"spec": spec})
+}
+
+// crdVersion returns a version of a sentinel CRD. The stored one is v1.
+func crdVersion(name string, openAPI map[string]any) map[string]any {
+	return map[string]any{
+		"name": name, "served": true, "storage": name == "v1", "schema": map[string]any{"openAPIV3Schema": openAPI},
+	}
+}
+
+// createCustomResource creates an empty object of a sentinel CRD.
+func (p *prober) createCustomResource(
+	ctx context.Context, resource schema.GroupVersionResource, options metav1.CreateOptions,
+) error {
+	object := p.object(resource.GroupVersion().String(), "Sentinel", "", "sentinel", nil)
+	_, err := p.client.Resource(resource).Create(ctx, object, options)
+	return err
+}
 
 // crdProbe waits for changes of CustomResourceDefinitions, such as versions, schemas and
 // conversions. The sentinel's schema requires a field named like the token.
 func (p *prober) crdProbe() probe {
-	sentinel := func(lane string) schema.GroupVersionResource {
-		group := p.sentinel(lane) + ".settle.gatehouse.dev"
-		return schema.GroupVersionResource{Group: group, Version: "v1", Resource: "sentinels"}
-	}
 	return probe{
 		name:       crds.Resource,
 		writeTwice: true,
 		write: func(ctx context.Context, lane, token string) error {
-			resource := sentinel(lane)
-			return p.write(ctx, crds, "CustomResourceDefinition", "", resource.GroupResource().String(),
-				map[string]any{"spec": map[string]any{
-					"group": resource.Group,
-					"scope": "Cluster",
-					"names": map[string]any{
-						"plural": resource.Resource, "singular": "sentinel", "kind": "Sentinel",
-						"listKind": "SentinelList",
-					},
-					"versions": []any{map[string]any{
-						"name": resource.Version, "served": true, "storage": true,
-						"schema": map[string]any{"openAPIV3Schema": map[string]any{
-							"type": "object", "required": []any{token},
-							"properties": map[string]any{token: map[string]any{"type": "string"}},
-						}},
-					}},
-				}})
+			return p.writeCRD(ctx, lane, map[string]any{"versions": []any{crdVersion("v1", map[string]any{
+				"type": "object", "required": []any{token},
+				"properties": map[string]any{token: map[string]any{"type": "string"}},
+			})}})
 		},
 		check: func(ctx context.Context, lane, token string) (bool, string) {
-			resource := sentinel(lane)
-			object := p.object(resource.GroupVersion().String(), "Sentinel", "", "sentinel", nil)
-			_, err := p.client.Resource(resource).Create(ctx, object, dryRun)
+			err := p.createCustomResource(ctx, p.sentinelResource(lane, "v1"), dryRun)
 			if err == nil {
 				return false, "the object was admitted"
 			}
 			return strings.Contains(err.Error(), token), err.Error()
 		},
 	}
+}
+
+// tryConversion finds out whether the server calls conversion webhooks. If the server does not serve the sentinel
+// CRD, it returns the zero value: the cases show why.
+func (p *prober) tryConversion(ctx context.Context) reports.Probe {
+	const lane = "conversion"
+	empty := map[string]any{"type": "object"}
+	err := p.writeCRD(ctx, lane, map[string]any{
+		"versions": []any{crdVersion("v1", empty), crdVersion("v2", empty)},
+		"conversion": map[string]any{"strategy": "Webhook", "webhook": map[string]any{
+			"clientConfig": map[string]any{"url": closedPort}, "conversionReviewVersions": []any{"v1"},
+		}},
+	})
+	if err != nil {
+		return reports.Probe{}
+	}
+	resource := p.sentinelResource(lane, "v2")
+	await(ctx, func(ctx context.Context) bool {
+		err = p.createCustomResource(ctx, resource, metav1.CreateOptions{})
+		return err == nil || isRejection(err) && !apierrors.IsNotFound(err)
+	})
+	// If this fails, the CRD is deleted at the end of the run.
+	_ = p.client.Resource(crds).Delete(ctx, resource.GroupResource().String(), metav1.DeleteOptions{})
+	switch {
+	case err == nil:
+		return reports.Probe{Effect: reports.EffectNone, Evidence: "the server has created a custom resource in a " +
+			"version that is not the stored one, although its conversion webhook cannot be reached"}
+	case apierrors.IsInternalError(err):
+		return reports.Probe{Effect: reports.EffectSeen}
+	}
+	return reports.Probe{}
 }

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 )
 
 // paramProbes returns the probes for resources that are params of policies. There is one for each
@@ -21,6 +22,9 @@ import (
 func (p *prober) paramProbes(ctx context.Context, resources []schema.GroupResource) ([]probe, error) {
 	var probes []probe
 	for _, kind := range []policyKind{validating, mutating} {
+		if p.found[model.MechanismOf(kind.policies.GroupResource())].IsMissing() {
+			continue
+		}
 		policies, err := p.client.Resource(kind.policies).List(ctx, metav1.ListOptions{})
 		if apierrors.IsNotFound(err) {
 			continue
@@ -150,7 +154,7 @@ func (p *prober) writeParam(
 		object := p.object(gvk.GroupVersion().String(), gvk.Kind, namespace, p.sentinel(lane), content)
 		setLabel(object, laneLabel, p.sentinel(lane))
 		setLabel(object, roundLabel, token)
-		err := p.apply(ctx, mapping.Resource, object)
+		err := p.store(ctx, mapping.Resource, object)
 		if !apierrors.IsInvalid(err) || content != nil {
 			return content, err
 		}

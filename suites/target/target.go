@@ -34,7 +34,7 @@ type Target interface {
 	// admissionregistration.k8s.io, namespaces, the roles and bindings of
 	// rbac.authorization.k8s.io, priority classes and CRDs. Objects of any
 	// other resource are treated as params of policies. It may cause calls of webhooks that match
-	// Leases in the suite's own namespace.
+	// Leases or ConfigMaps in the suite's own namespaces.
 	WaitUntilEffective(ctx context.Context, resources ...schema.GroupResource) error
 	// AuditEvents waits for the last audit event of the request with this Audit-ID and returns all
 	// its events, ordered by stage. The target must support format.NeedAudit.
@@ -64,13 +64,14 @@ type Target interface {
 
 // Shared describes the API server of a target for other processes. It can be encoded as JSON.
 type Shared struct {
-	// Run is the id of the run on an existing cluster. The other fields are for Envtest.
+	// Run is the id of the run on an existing cluster.
 	Run string
+	// Info describes the server. The other fields are for Envtest.
+	Info reports.TargetInfo
 	// Admin and Prober are the kubeconfigs of the cases and of the probes.
 	Admin, Prober []byte
 	// Dir has the audit log and the static manifests.
 	Dir       string
 	EtcdURL   string
-	Info      reports.TargetInfo
 	Abilities []format.Need
 }

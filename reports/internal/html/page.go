@@ -38,6 +38,7 @@ type (
 		Name, Verdict, Mark string // Mark is the CSS class of the verdict: good, soft or bad
 		Subject, Meaning    string
 		Summary             string
+		Mechanisms          []layout.MechanismLine
 		Statistics          []string
 		Suffix              string // names the run in headings, if the page has several
 		Facts               []fact
@@ -130,6 +131,7 @@ func newRun(r reports.Report, name string) runData {
 		Name: name, Verdict: layout.Line(string(r.Verdict)), Mark: layout.VerdictMark(r.Verdict),
 		Meaning: layout.Meaning(r.Verdict), Summary: layout.Line(r.Summary), Statistics: layout.Statistics(r),
 		Gaps: newGaps(r), Notes: newNotes(r), Checked: newChecked(r), Policies: newPolicies(r.Coverage),
+		Mechanisms: layout.MechanismLines(r),
 	}
 	if r.Conformance != nil { // its many cases have the same setup, so their times say something about the server
 		run.Slowest = slowest(r.Cases)

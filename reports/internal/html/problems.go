@@ -18,6 +18,8 @@ type (
 		// Others names the findings with the same cause. Links to their cases lead to OtherAnchors.
 		Others       string
 		OtherAnchors []string
+		// AllOthers is the whole list, if Others is shortened.
+		AllOthers string
 
 		Anchor, Run, Label, Mark, Heading string
 		Several                           bool // whether the page shows several runs
@@ -87,7 +89,11 @@ func problems(r reports.Report, name string, several bool) []problemData {
 		if e.Label == layout.Warning && !e.Fails {
 			p.Mark = "soft"
 		}
-		p.Others = e.Others(len(e.SameCause))
+		const maxNames = 10
+		p.Others = e.Others(maxNames)
+		if all := e.Others(len(e.SameCause)); all != p.Others {
+			p.AllOthers = all
+		}
 		for _, f := range e.SameCause {
 			if f.Case != "" {
 				p.OtherAnchors = append(p.OtherAnchors, anchor("case", name+" "+f.Case))

@@ -9,6 +9,7 @@ import (
 
 	"al.essio.dev/pkg/shellescape"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -21,13 +22,16 @@ type Entry struct {
 	// Fails says that the entry fails the run.
 	Fails bool
 	// Result is the case that shows the finding, or nil. Behaviors are those that it covers, each with
-	// its statement.
+	// its kind and its statement.
 	Result    *reports.Case
 	Behaviors []string
 	// Rerun is the command line that shows the finding again, or "".
 	Rerun string
 	// SameCause are the findings that ByCause has left out for this one.
 	SameCause []reports.Finding
+
+	// isDocumented says that the case covers a documented behavior.
+	isDocumented bool
 }
 
 // The labels of entries.
@@ -39,11 +43,12 @@ const (
 	Accepted = "ACCEPTED"
 )
 
-// Entries returns the entries of a report in the order of the labels. Those of a rule are together.
+// Entries returns the entries of a report in the order of the labels. Those of a rule are together. Among
+// the cases of the conformance suite, the causes with the most cases come first, and then documented behaviors.
 func Entries(r reports.Report) []Entry {
-	statements := map[string]string{}
+	behaviors := map[string]model.Behavior{}
 	for _, b := range ConformanceOf(r).Behaviors {
-		statements[b.ID] = b.Statement
+		behaviors[b.ID] = b.Behavior
 	}
 	cases := CasesByID(r)
 	var entries []Entry
@@ -52,10 +57,7 @@ func Entries(r reports.Report) []Entry {
 		f.Effect, f.Change = cmp.Or(f.Effect, rule.Effect), cmp.Or(f.Change, rule.Change)
 		e := Entry{Finding: f, Label: label, Fails: r.Fails(f), Rerun: rerunCommand(r.Command, f.Focus)}
 		if c, hasCase := cases[f.Case]; hasCase && f.Item.Kind == reports.KindCase {
-			e.Result = &c
-			for _, id := range c.Behaviors {
-				e.Behaviors = append(e.Behaviors, strings.TrimSuffix(id+": "+statements[id], ": "))
-			}
+			e.setCase(c, behaviors)
 		}
 		entries = append(entries, e)
 	}
@@ -71,10 +73,47 @@ func Entries(r reports.Report) []Entry {
 	for i, e := range slices.Backward(entries) {
 		first[e.Rule] = i
 	}
+	if r.Conformance != nil {
+		sortByUrgency(entries)
+	}
 	slices.SortStableFunc(entries, func(a, b Entry) int {
 		return cmp.Or(slices.Index(labels, a.Label)-slices.Index(labels, b.Label), first[a.Rule]-first[b.Rule])
 	})
 	return entries
+}
+
+func (e *Entry) setCase(c reports.Case, behaviors map[string]model.Behavior) {
+	e.Result = &c
+	for _, id := range c.Behaviors {
+		text := id
+		if b, isListed := behaviors[id]; isListed {
+			text = fmt.Sprintf("%s (%s): %s", id, b.Kind, b.Statement)
+		}
+		e.Behaviors = append(e.Behaviors, text)
+		e.isDocumented = e.isDocumented || behaviors[id].Kind == model.Documented
+	}
+}
+
+// sortByUrgency sorts entries by the number of those with the same cause, and then puts documented behaviors first.
+func sortByUrgency(entries []Entry) {
+	count := map[cause]int{}
+	for _, e := range entries {
+		if e.Cause != "" {
+			count[e.cause()]++
+		}
+	}
+	size := func(e Entry) int { return max(count[e.cause()], 1) }
+	slices.SortStableFunc(entries, func(a, b Entry) int {
+		switch {
+		case size(a) != size(b):
+			return size(b) - size(a)
+		case a.isDocumented == b.isDocumented:
+			return 0
+		case a.isDocumented:
+			return -1
+		}
+		return 1
+	})
 }
 
 func labelOf(f reports.Finding) string {
@@ -89,16 +128,22 @@ func labelOf(f reports.Finding) string {
 	return Failure
 }
 
-// ByCause returns only the first of the entries that have the same cause. A failure can stand for
-// a warning; other labels stay apart.
+// cause is equal for the entries that people see as one.
+type cause struct{ label, text string }
+
+// cause returns that of the entry. A failure can stand for a warning; other labels stay apart.
+func (e Entry) cause() cause {
+	if e.Label == Warning {
+		return cause{Failure, e.Cause}
+	}
+	return cause{e.Label, e.Cause}
+}
+
+// ByCause returns only the first of the entries that have the same cause.
 func ByCause(entries []Entry) (merged []Entry) {
-	type cause struct{ label, text string }
 	first := map[cause]int{}
 	for _, e := range entries {
-		c := cause{e.Label, e.Cause}
-		if e.Label == Warning {
-			c.label = Failure
-		}
+		c := e.cause()
 		if i, isKnown := first[c]; isKnown && e.Cause != "" {
 			merged[i].SameCause = append(merged[i].SameCause, e.Finding)
 			continue
@@ -199,6 +244,36 @@ func (e Entry) Proof(maxLines int) Text {
 		t = append(t, EvidenceText(evidence, maxLines)...)
 	}
 	return t
+}
+
+// Brief is like Proof without the evidence. For a case, it has the behaviors and the values of one failure.
+func (e Entry) Brief() (t Text) {
+	const maxValue = 160 // bytes
+	for _, behavior := range e.Behaviors {
+		t.Add(Plain, 0, "behavior %s", behavior)
+	}
+	t.Add(Wrong, 0, "%s", e.Located())
+	if values := e.Values(maxValue); values != "" {
+		t.Add(Faint, 2, "%s", values)
+	}
+	return t
+}
+
+// Values returns the actual and the expected value of a case's first failure in one line, each with at most limit
+// bytes. It returns "" if there is no such value.
+func (e Entry) Values(limit int) string {
+	if e.Result == nil || e.Label == Error || len(e.Result.Failures) == 0 {
+		return ""
+	}
+	var values []string
+	add := func(name, value string) {
+		if value != "" {
+			values = append(values, name+" "+Cut(Line(value), limit))
+		}
+	}
+	add("got", e.Result.Failures[0].Actual)
+	add("want", e.Result.Failures[0].Expected)
+	return strings.Join(values, ", ")
 }
 
 // Advice returns the effect, and what to change.

@@ -97,6 +97,29 @@ func Statistics(r reports.Report) (lines []string) {
 	return lines
 }
 
+// MechanismLine says how far a server has a mechanism.
+type MechanismLine struct {
+	// Name is also the label of its cases. Mark is that of an AreaCell.
+	Name, Text, Mark string
+}
+
+// MechanismLines returns a line for each mechanism of the selected cases.
+func MechanismLines(r reports.Report) (lines []MechanismLine) {
+	for _, m := range ConformanceOf(r).Mechanisms {
+		n := m.BehaviorCounts
+		text := fmt.Sprintf("%d of %s passed, %d failed", n.Passed, reports.Count(n.Applicable(), reports.KindBehavior),
+			n.Failed)
+		if m.Missing {
+			text = "no effect; " + text
+		} else if n.Applicable() == 0 {
+			text = "not applicable"
+		}
+		mark := NewAreaCell(m.Counts).Mark
+		lines = append(lines, MechanismLine{Name: Line(string(m.Mechanism)), Text: text, Mark: mark})
+	}
+	return lines
+}
+
 // Meaning says in one sentence what a verdict means for the reader.
 func Meaning(v reports.Verdict) string {
 	switch v {

@@ -31,8 +31,12 @@ func Write(w io.Writer, all ...reports.Report) error {
 	fmt.Fprintf(&head, "## %s\n\n", escape(layout.Heading(all)))
 	var findings, gaps, notes []string
 	for i, r := range all {
-		fmt.Fprintf(&head, "%s **%s**: %s\n- %s\n\n", mark(r), short(subjects[i]), short(r.Summary),
+		fmt.Fprintf(&head, "%s **%s**: %s\n- %s\n", mark(r), short(subjects[i]), short(r.Summary),
 			short(strings.Join(layout.Effort(r), "; ")))
+		for _, line := range layout.MechanismLines(r) {
+			fmt.Fprintf(&head, "- %s: %s\n", code(line.Name), line.Text)
+		}
+		head.WriteString("\n")
 		where := ""
 		if len(all) > 1 {
 			where = " on " + escape(names[i])

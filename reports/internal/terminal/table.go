@@ -90,7 +90,7 @@ func (p *writer) table(areas []reports.Area, total reports.Counts) {
 }
 
 // tableWidths returns the width of the first column and the space between columns. If the terminal
-// is narrow, it first reduces the space, then the width of the first column.
+// is narrow, it reduces the space. It never cuts a name, because many areas begin alike.
 func (p *writer) tableWidths(rows []reports.Area, columns []columnGroup) (first int, gap string) {
 	longest := len("area")
 	for _, a := range rows {
@@ -108,12 +108,11 @@ func (p *writer) tableWidths(rows []reports.Area, columns []columnGroup) (first 
 	if longest+titles+gaps*len(gap) > p.Width {
 		gap = " "
 	}
-	const least = 8
-	return min(longest, max(p.Width-titles-gaps*len(gap), least)), gap
+	return longest, gap
 }
 
 func (p *writer) row(a reports.Area, columns []columnGroup, first int, gap string) {
-	row := fmt.Sprintf("%-*s", first, layout.Cut(layout.Line(a.ID), first))
+	row := fmt.Sprintf("%-*s", first, layout.Line(a.ID))
 	for _, g := range columns {
 		row += gap
 		for _, c := range g.columns {

@@ -35,9 +35,7 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 		p.Lines(0, layout.EvidenceText(e, layout.AllLines))
 	}
 	var notes [][]layout.Entry
-	entries := slices.DeleteFunc(layout.Entries(r), func(e layout.Entry) bool {
-		return o.OmitsCases && e.Result != nil && (e.Label == layout.Failure || e.Label == layout.Error)
-	})
+	entries := layout.Entries(r)
 	if !p.All {
 		entries = layout.ByCause(entries)
 	}
@@ -61,6 +59,7 @@ func Write(w io.Writer, r reports.Report, o reports.TextOptions) error {
 		p.table(r.Conformance.Areas, r.Conformance.Total)
 		p.levels(r.Conformance.Levels)
 	}
+	p.mechanisms(layout.MechanismLines(r))
 	if p.All {
 		p.cases(r.Cases)
 		p.coverage(r.Coverage)
@@ -100,9 +99,13 @@ func (p *writer) findings(entries []layout.Entry) {
 	for i, e := range shown {
 		p.heading(e.Label, !isWarning, e.Heading())
 		if i >= proofs {
-			e.Evidence, e.Result, e.Focus = nil, nil, ""
+			e.Focus = ""
 		}
-		p.Lines(2, e.Proof(maxLines))
+		if i >= proofs || p.OmitsSteps && e.Result != nil {
+			p.Lines(2, e.Brief())
+		} else {
+			p.Lines(2, e.Proof(maxLines))
+		}
 		if others := e.Others(maxNames); others != "" {
 			p.Lines(2, layout.NewText(layout.Wrong, others))
 		}
@@ -209,6 +212,16 @@ func (p *writer) levels(all []reports.LevelCounts) {
 		}
 	}
 	p.Line("")
+}
+
+func (p *writer) mechanisms(lines []layout.MechanismLine) {
+	colors := map[string]string{"good": layout.SGRGreen, "bad": layout.SGRRed}
+	for _, line := range lines {
+		p.Line(fmt.Sprintf("%-*s  %s", len(model.ValidatingWebhooks), line.Name, p.Paint(colors[line.Mark], line.Text)))
+	}
+	if len(lines) > 0 {
+		p.Line("")
+	}
 }
 
 func (p *writer) verdict(r reports.Report) {

@@ -3,10 +3,12 @@ package terminal
 import (
 	"bytes"
 	"fmt"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/internal/samples"
 )
@@ -89,6 +91,9 @@ func TestTextManyFailures(t *testing.T) {
 	if got := strings.Count(out, "expected: 200"); got != maxProofs {
 		t.Errorf("%d cases at length, want %d", got, maxProofs)
 	}
+	if got := strings.Count(out, "got 500, want 200"); got != 500-maxProofs {
+		t.Errorf("%d of the other cases have their values, want all", got)
+	}
 	if got := strings.Count(out, "FAIL "); got != 500 {
 		t.Errorf("%d cases named, want 500", got)
 	}
@@ -133,5 +138,29 @@ func TestTextSelectedCases(t *testing.T) {
 	text := write(t, reports.New(run), reports.TextOptions{All: true})
 	if !strings.Contains(text, "owned") || strings.Contains(text, "no-owner") {
 		t.Errorf("want only the case owned:\n%s", text)
+	}
+}
+
+func TestTextIsAListOfWork(t *testing.T) {
+	listed := &model.BehaviorList{Behaviors: []model.Behavior{
+		{ID: "seen", Kind: model.Observed}, {ID: "promised", Kind: model.Documented},
+	}}
+	const area = "an-area-with-a-name-that-is-long"
+	var run reports.Result
+	for _, c := range []struct{ id, behavior, cause string }{
+		{"last", "seen", ""}, {"second", "promised", "rare"}, {"merged", "seen", "common"}, {"first", "promised", "common"},
+	} {
+		run.AddCases([]reports.Case{{
+			ID: c.id, Area: area, Behaviors: []string{c.behavior}, Outcome: reports.Fail,
+			Failures: []reports.Failure{{Cause: c.cause}},
+		}})
+	}
+	run.AddConformance(listed)
+	want := regexp.MustCompile(
+		`(?s)FAIL case first.*\(documented\).*2 times.*case second.*case last.*\(observed\).*` + area)
+	for _, options := range []reports.TextOptions{{Width: 40}, {OmitsSteps: true}} {
+		if got := write(t, reports.New(run), options); !want.MatchString(got) {
+			t.Errorf("with %+v, want a match for %s:\n%s", options, want, got)
+		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -131,7 +132,7 @@ func (b *Baseline) Apply(r *reports.Result, wouldFind func(key string) bool) err
 		}
 	}
 	if b.isWritten && !isComplete {
-		r.Statistics = append(r.Statistics, "did not write "+b.path+": the run has no complete answer")
+		r.Statistics = append(r.Statistics, "did not write "+b.path+": "+whyIncomplete(*r))
 	} else if b.isWritten {
 		if err := b.write(occurring, unused); err != nil {
 			return err
@@ -146,6 +147,18 @@ func (b *Baseline) Apply(r *reports.Result, wouldFind func(key string) bool) err
 		})
 	}
 	return nil
+}
+
+// whyIncomplete says why a run gives no baseline, and names the cases that have ended in an error.
+func whyIncomplete(r reports.Result) string {
+	const maxNames = 20
+	inError := r.CasesInError()
+	if r.Error != "" || len(inError) == 0 {
+		problem, _, _ := strings.Cut(r.Problem(), "\n")
+		return "the run has no complete answer (" + problem + ")"
+	}
+	return fmt.Sprintf("a baseline cannot accept errors, and %s ended in one (%s)",
+		reports.Count(len(inError), reports.KindCase), reports.Some(inError, maxNames))
 }
 
 // keysOf returns the keys of the failures, the warnings and the gaps.

@@ -40,8 +40,8 @@ left out: steps[3]: target cannot: audit
       <failure message="webhook.match.scope.namespaced: steps[1].expect.object.metadata.labels: label first is missing" type="case">webhook.match.scope.namespaced: steps[1].expect.object.metadata.labels: label first is missing
 fixtures/matching-rules/operations.yaml:24
 Rules select by operation: update
-behavior webhook.match.scope.namespaced: Something is so.
-behavior webhook.match.wildcard: Something is so.
+behavior webhook.match.scope.namespaced (documented): Something is so.
+behavior webhook.match.wildcard (observed): Something is so.
 steps[1].expect.object.metadata.labels: label first is missing
   fixtures/matching-rules/operations.yaml:31
   expected (-), actual (+):
@@ -92,7 +92,7 @@ steps[2] GET /healthz -&gt; no answer
       <skipped message="accepted: answers 500" type="accepted">accepted: answers 500
 fixtures/matching-rules/operations.yaml:50
 Rules select by operation: delete
-behavior webhook.match.operations.create: Something is so.
+behavior webhook.match.operations.create (documented): Something is so.
 steps[0].expect.code: code is 500
   expected: 200
   actual:   500
@@ -103,7 +103,7 @@ run it again: gatehouse conformance --target envtest --focus '^matching-rules/op
       <error message="webhook.order.by-name: setup[1]: connection refused" type="environment">webhook.order.by-name: setup[1]: connection refused
 fixtures/matching-rules/operations.yaml:60
 Rules select by operation: connect
-behavior webhook.order.by-name: Something is so.
+behavior webhook.order.by-name (observed): Something is so.
 setup[1]: connection refused
 run it again: gatehouse conformance --target envtest --focus '^matching-rules/operations/connect$'
 </error>

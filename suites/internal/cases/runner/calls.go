@@ -21,11 +21,25 @@ type call struct {
 	protocol, serverName string
 	// reviews are those of the step, up to this one.
 	reviews []any
+	// err says why the webhook server could not respond as configured, or is nil.
+	err error
 }
 
 func (c call) request() map[string]any {
 	request, _ := c.review["request"].(map[string]any)
 	return request
+}
+
+// checkReviews returns a failure for the first call that a webhook server could not answer. The answers in the
+// built-in cases work for the reviews of a real API server.
+func checkReviews(calls []call) []reports.Failure {
+	for _, c := range calls {
+		if c.err != nil {
+			message := fmt.Sprintf("the webhook %s has got a review that it cannot answer: %v", c.webhook, c.err)
+			return []reports.Failure{{Path: "expect.calls", Message: message}}
+		}
+	}
+	return nil
 }
 
 // lastAttempts removes the calls of attempts that the API server repeated. If the server started an

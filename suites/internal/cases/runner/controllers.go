@@ -7,6 +7,7 @@ import (
 
 	authenticationv1 "k8s.io/api/authentication/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/authentication/user"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -31,7 +32,9 @@ func (s *Runner) isFromController(ctx context.Context, review map[string]any, se
 // findUsername returns the name of the suite's own user, or "" if the server does not say it.
 func (s *Runner) findUsername(ctx context.Context) (string, error) {
 	reviews := client.Resource{GroupVersionResource: authenticationv1.SchemeGroupVersion.WithResource("selfsubjectreviews")}
-	got, err := s.client.Do(ctx, &client.Request{Method: http.MethodPost, Path: reviews.Path("", "", ""), Body: []byte("{}")})
+	got, err := s.client.Do(ctx, &client.Request{
+		Method: http.MethodPost, Path: reviews.Path("", "", ""), ContentType: runtime.ContentTypeJSON, Body: []byte("{}"),
+	})
 	if err != nil {
 		return "", err
 	}

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
@@ -51,6 +52,8 @@ type pendingEffects struct {
 	pending sets.Set[schema.GroupResource]
 	// hasAny means that the case has made such a write.
 	hasAny bool
+	// unconfirmed describes the waits that have ended in ErrUnconfirmed.
+	unconfirmed []string
 	// missingKinds are the param kinds of policies that the server did not serve when the policy
 	// was written.
 	missingKinds sets.Set[schema.GroupVersionKind]
@@ -131,20 +134,33 @@ func (e *pendingEffects) wait(ctx context.Context) error {
 		return nil
 	}
 	e.hasAny = true
-	ctx, cancel := context.WithTimeout(ctx, effectTimeout)
-	defer cancel()
-	if err := e.runner.waitUntilEffective(ctx, e.pending.UnsortedList()...); errors.Is(err, ErrNoEffect) {
+	if err := e.waitFor(ctx, e.pending.UnsortedList()...); err != nil {
 		return err
-	} else if err != nil {
-		return fmt.Errorf("%w: %w", ErrCannotWait, err)
 	}
 	e.pending = sets.New[schema.GroupResource]()
 	return nil
 }
 
+// waitFor waits until the writes of some resources are in effect.
+func (e *pendingEffects) waitFor(ctx context.Context, resources ...schema.GroupResource) error {
+	ctx, cancel := context.WithTimeout(ctx, effectTimeout)
+	defer cancel()
+	switch err := e.runner.waitUntilEffective(ctx, resources...); {
+	case errors.Is(err, ErrUnconfirmed):
+		e.unconfirmed = slices.Compact(append(e.unconfirmed, err.Error()))
+		return nil
+	case err == nil, errors.Is(err, ErrNoEffect):
+		return err
+	default:
+		return fmt.Errorf("%w: %w", ErrCannotWait, err)
+	}
+}
+
 var (
 	// ErrNoEffect means that a probe has got the old answer until its deadline.
 	ErrNoEffect = errors.New("the API server does not put a change into effect")
+	// ErrUnconfirmed means that a probe has never worked on this server, so that the target has only paused.
+	ErrUnconfirmed = errors.New("the suite has paused instead")
 	// ErrCannotWait means that a probe has failed for another reason.
 	ErrCannotWait = errors.New("the suite cannot find out when changes take effect")
 )
@@ -158,7 +174,9 @@ func (s *Runner) WaitForConfigurations(ctx context.Context) error {
 	}
 	effects := newPendingEffects(s, nil)
 	for _, r := range served {
-		effects.pending.Insert(r.GroupResource())
+		if slices.Contains(s.Mechanisms, model.MechanismOf(r.GroupResource())) {
+			effects.pending.Insert(r.GroupResource())
+		}
 	}
 	return effects.wait(ctx)
 }

@@ -97,8 +97,8 @@ func (r *run) controlAbortion(ctx context.Context, err error) Control {
 		return ControlNotSent
 	}
 	switch control, err := r.sendControl(ctx); {
-	case control != nil && control.Succeeded():
-		return ControlSucceeded
+	case control != nil && !isUnavailable(control.Code):
+		return ControlAnswered
 	case isAborted(err):
 		return ControlFailed
 	}
@@ -302,12 +302,4 @@ func (r *run) withoutNames(message string) string {
 		message = strings.ReplaceAll(message, cmp.Or(address.URL, address.Path), "${webhook}")
 	}
 	return strings.ReplaceAll(objectInMessage.ReplaceAllString(message, ""), r.vars.Case, "${case}")
-}
-
-// setCause sets the cause of a fixture that has ended in an error, or whose request was rejected unexpectedly.
-func (r *run) setCause(first *reports.Failure, rejection string) {
-	isUnexpected := first.Path == "" || first.Path == "expect"
-	if isUnexpected && first.Cause == "" && !r.c.LikeKubectl && !r.secretParts.Has(r.part) {
-		first.Cause = r.withoutNames(rejection)
-	}
 }

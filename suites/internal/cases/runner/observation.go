@@ -2,6 +2,7 @@ package runner
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -36,6 +37,9 @@ type Observation struct {
 	Owner string
 	// Control says what has happened to an aborted request without the configurations of the case.
 	Control Control
+
+	// unavailableAt is the last part of the run if the server itself has answered it with 503, or "".
+	unavailableAt string
 }
 
 // Ending says how a run of a case has ended.
@@ -48,9 +52,9 @@ const (
 	Skipped Ending = "skipped"
 	// Mismatch means that an expectation has not held.
 	Mismatch Ending = "mismatch"
-	// CallFailure is a Mismatch with an unexpected 500 that names a webhook or a policy.
+	// CallFailure is a Mismatch with an unexpected 500 or 503 that names a webhook or a policy.
 	CallFailure Ending = "call failure"
-	// InternalError is a Mismatch with any other unexpected 500.
+	// InternalError is a Mismatch with any other unexpected 500 or 503.
 	InternalError Ending = "internal error"
 	// Reset means that the server has reset the stream of a request, as it does after a panic.
 	Reset Ending = "reset"
@@ -66,7 +70,7 @@ type Control int
 // The results of a control request.
 const (
 	ControlNotSent Control = iota
-	ControlSucceeded
+	ControlAnswered
 	ControlFailed
 )
 
@@ -87,8 +91,10 @@ func (r *run) ending(err error) Ending {
 
 func (r *run) kindOfMismatch() Ending {
 	last := r.last
-	if last == nil || last.got == nil || last.got.Code != http.StatusInternalServerError ||
-		!isUnexpected(last.expect, last.got) {
+	if last == nil || last.got == nil || !isUnexpected(last.expect, last.got) {
+		return Mismatch
+	}
+	if last.got.Code != http.StatusInternalServerError && !is503OfServer(last.got) {
 		return Mismatch
 	}
 	if _, name := RuleIn(last.got.Problem()); name != "" {
@@ -122,15 +128,32 @@ func codeOf(err error) int {
 
 // checkEnvironment returns an error if the answer to a request of a fixture says nothing about admission: the
 // server is unavailable, or cannot reach a webhook server.
-func (r *run) checkEnvironment(expect format.Expect, got *client.Response) error {
+func (r *run) checkEnvironment(ctx context.Context, expect format.Expect, got *client.Response) error {
 	if got.Succeeded() || r.c.LikeKubectl || r.mayShowFault() || denial.MatchString(got.Problem()) {
 		return nil
 	}
 	isUnreachable := isUnexpected(expect, got) && r.namesOpenPort(got.Problem())
-	if isUnreachable || isUnavailable(got.Code) && !isAskedFor(expect, got) {
+	if isUnreachable || isUnavailable(got.Code) && !isAskedFor(expect, got) && !r.isRepeated503(ctx, got) {
 		return fmt.Errorf("the request failed with %w", got.CodeErr())
 	}
 	return nil
+}
+
+// is503OfServer reports whether a response is a 503 of the API server itself. A proxy sends no Status.
+func is503OfServer(got *client.Response) bool {
+	return got.Code == http.StatusServiceUnavailable && got.Field("kind") == "Status"
+}
+
+// isRepeated503 reports whether the server has answered the same request with 503 as in an earlier run, although
+// it answers other requests. A mutating policy that still lacks the schema of a new kind is only late.
+func (r *run) isRepeated503(ctx context.Context, got *client.Response) bool {
+	isSameRequest := func(o Observation) bool { return o.unavailableAt == r.part }
+	if !is503OfServer(got) || !slices.ContainsFunc(r.earlier, isSameRequest) ||
+		strings.Contains(got.Problem(), unknownKind) {
+		return false
+	}
+	answersOthers, _ := r.runner.exists(ctx, "/api/v1/namespaces/"+r.vars.Namespace) // false after an error
+	return answersOthers
 }
 
 // isAskedFor reports whether a step expects a response that otherwise means that the server is unavailable. An
@@ -140,8 +163,7 @@ func isAskedFor(expect format.Expect, got *client.Response) bool {
 		return !isUnexpected(expect, got)
 	}
 	differences, _ := checkError(expect.Error, got, format.Exact) // the step reports an invalid expectation
-	isOfServer := got.Code == http.StatusServiceUnavailable && got.Field("kind") == "Status"
-	return len(differences) == 0 || isOfServer
+	return len(differences) == 0 || is503OfServer(got)
 }
 
 // mayShowFault reports whether the running step may show a known fault of the server, which can have any code.

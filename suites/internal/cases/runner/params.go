@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 
-	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -36,8 +35,10 @@ func (s *Runner) define(ctx context.Context, version schema.GroupVersion, crd *u
 	if err != nil {
 		return err
 	}
-	crds := client.Resource{GroupVersionResource: customResourceDefinitions.WithVersion(
-		apiextensionsv1.SchemeGroupVersion.Version)}
+	crds, err := s.client.ResourceOf(ctx, crd.GroupVersionKind())
+	if err != nil {
+		return err
+	}
 	got, err := s.client.Do(ctx, &client.Request{
 		Method: http.MethodPost, Path: crds.Path("", "", ""), ContentType: runtime.ContentTypeJSON, Body: body,
 	})

@@ -14,6 +14,7 @@ import (
 func Describe(c *format.LoadedCase) reports.Case {
 	result := reports.Case{
 		ID: c.ID, Title: c.Title, Area: c.Area, Behaviors: c.Behaviors, File: c.Position.File, Line: c.Position.Line,
+		Mechanisms: c.Mechanisms,
 	}
 	if c.Fault != nil {
 		result.Fault = c.Fault.ID

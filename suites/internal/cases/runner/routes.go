@@ -5,22 +5,27 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 // This file finds the ways in which an API server can call the suite's webhook servers. Managed clusters
@@ -146,72 +151,129 @@ func (s *Runner) createEndpoints(ctx context.Context, namespace, host string, po
 	return err
 }
 
+// BestWebhooks returns the kind of webhooks that the suite uses for its own needs, or "" if the server lacks both.
+func BestWebhooks(probes map[model.Mechanism]reports.Probe) model.Mechanism {
+	const untried = ""
+	for _, effect := range []reports.Effect{reports.EffectSeen, reports.EffectPlain, untried} {
+		for _, m := range []model.Mechanism{model.ValidatingWebhooks, model.MutatingWebhooks} {
+			if probes[m].Effect == effect {
+				return m
+			}
+		}
+	}
+	return ""
+}
+
+// routeTest describes the webhooks and the requests that try the ways.
+type routeTest struct {
+	namespace string
+	// configuration is the kind of the webhooks. The fields that they use are the same in both kinds.
+	configuration schema.GroupVersionKind
+	// resource is that of the requests. It is the one that has shown that webhooks have an effect.
+	resource client.Resource
+}
+
+func newRouteTest(namespace string, probes map[model.Mechanism]reports.Probe) routeTest {
+	test := routeTest{
+		namespace:     namespace,
+		configuration: admissionregistrationv1.SchemeGroupVersion.WithKind("ValidatingWebhookConfiguration"),
+		resource:      client.Resource{IsNamespaced: true, Kind: "Lease"},
+	}
+	test.resource.GroupVersionResource = coordinationv1.SchemeGroupVersion.WithResource("leases")
+	if BestWebhooks(probes) == model.MutatingWebhooks {
+		test.configuration.Kind = "MutatingWebhookConfiguration"
+	}
+	if probes[BestWebhooks(probes)].Effect == reports.EffectPlain {
+		test.resource.Kind = "ConfigMap"
+		test.resource.GroupVersionResource = corev1.SchemeGroupVersion.WithResource("configmaps")
+	}
+	return test
+}
+
 // tryRoutes lets the API server call a webhook in each way that has no error yet, and sets the errors. A server
-// that ignores the webhook is left to the cases.
+// that lacks webhooks, or ignores these, is left to the cases.
 func (s *Runner) tryRoutes(ctx context.Context, namespace string, errs map[string]error) error {
+	probes := s.target.Info().Probes
+	test := newRouteTest(namespace, probes)
+	configurations, err := s.client.ResourceOf(ctx, test.configuration)
+	if BestWebhooks(probes) == "" || errors.As(err, new(*client.NotServedError)) {
+		return nil
+	} else if err != nil {
+		return err
+	}
 	script := map[string]format.Webhook{"hook": {}}
 	servers, err := s.webhooks.Open(namespace, script)
 	if err != nil {
 		return err
 	}
 	defer servers.Close()
-	ways := slices.DeleteFunc(slices.Sorted(maps.Keys(errs)), func(way string) bool { return errs[way] != nil })
+	ways := slices.DeleteFunc([]string{byURL, byEndpoints, byExternalName},
+		func(way string) bool { return errs[way] != nil })
 	configuration := admissionregistrationv1.ValidatingWebhookConfiguration{
 		ObjectMeta: metav1.ObjectMeta{Name: namespace, Labels: s.target.Labels()},
 	}
+	configuration.SetGroupVersionKind(test.configuration)
 	for _, way := range ways {
-		configuration.Webhooks = append(configuration.Webhooks, webhookFor(way, namespace, servers.ClientConfigs()["hook"]))
+		configuration.Webhooks = append(configuration.Webhooks, test.webhook(way, servers.ClientConfigs()["hook"]))
 	}
-	_, err = s.client.Post(ctx, "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations", configuration)
+	_, err = s.client.Post(ctx, configurations.Path("", "", ""), configuration)
 	if err := errors.Join(err, servers.Script(script)); err != nil {
 		return err
 	}
 	working := sets.New[string]()
 	_ = wait.PollUntilContextTimeout(ctx, eventuallyInterval, routeTimeout, true, func(context.Context) (bool, error) {
 		for _, way := range slices.DeleteFunc(slices.Clone(ways), working.Has) {
-			failure := s.call(ctx, way, namespace)
-			errs[way] = cmp.Or(failure, errs[way])
+			errs[way] = cmp.Or(test.call(ctx, s.client, way), errs[way])
 			if calls, _ := servers.Drain(ctx); len(calls) > 0 { // without calls if ctx is done
 				errs[way] = nil
 				working.Insert(way)
 			}
 		}
-		return working.Has(byURL) && len(working) > 1, nil
+		return working.Has(byURL) && len(working) > min(1, len(ways)-1), nil
 	})
 	if working.Has(byExternalName) && !working.Has(byEndpoints) {
 		errs[byEndpoints] = errors.New("no call has arrived")
 	}
-	return context.Cause(ctx)
+	// On a server that ignores selectors, the webhooks would get the requests of the cases.
+	return cmp.Or(context.Cause(ctx), s.Remove(ctx, []string{configurations.Path("", namespace, "")}))
 }
 
-// webhookFor returns the webhook that gets the requests of call.
-func webhookFor(way, namespace string, to webhookserver.ClientConfig) admissionregistrationv1.ValidatingWebhook {
+// webhook returns the webhook that gets the requests of call.
+func (t routeTest) webhook(way string, to webhookserver.ClientConfig) admissionregistrationv1.ValidatingWebhook {
 	config := admissionregistrationv1.WebhookClientConfig{URL: &to.URL, CABundle: to.CABundle}
 	if way != byURL {
 		config.URL, config.Service = nil, &admissionregistrationv1.ServiceReference{
-			Namespace: namespace, Name: way, Path: &to.Path, Port: new(int32(to.Port)),
+			Namespace: t.namespace, Name: way, Path: &to.Path, Port: new(int32(to.Port)),
 		}
 	}
 	return admissionregistrationv1.ValidatingWebhook{
 		Name: way + ownDomain, ClientConfig: config, TimeoutSeconds: new(int32(3)),
 		SideEffects: new(admissionregistrationv1.SideEffectClassNone), AdmissionReviewVersions: []string{"v1"},
-		ObjectSelector: &metav1.LabelSelector{MatchLabels: map[string]string{namespace: way}},
+		NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: t.namespace}},
+		ObjectSelector:    &metav1.LabelSelector{MatchLabels: map[string]string{t.namespace: way}},
 		Rules: []admissionregistrationv1.RuleWithOperations{{
 			Operations: []admissionregistrationv1.OperationType{admissionregistrationv1.Create},
 			Rule: admissionregistrationv1.Rule{
-				APIGroups: []string{"coordination.k8s.io"}, APIVersions: []string{"v1"}, Resources: []string{"leases"},
+				APIGroups: []string{t.resource.Group}, APIVersions: []string{t.resource.Version},
+				Resources: []string{t.resource.Resource},
 			},
 		}},
 	}
 }
 
-// call sends a dry run to the webhook of a way. It returns the error if the API server cannot call that.
-func (s *Runner) call(ctx context.Context, way, namespace string) error {
-	lease := metav1.PartialObjectMetadata{
-		ObjectMeta: metav1.ObjectMeta{Name: way, Labels: map[string]string{namespace: way}},
+// call sends a request that the webhook of a way matches. It returns the error if the API server cannot call that.
+func (t routeTest) call(ctx context.Context, c *client.Client, way string) error {
+	object := metav1.PartialObjectMetadata{
+		ObjectMeta: metav1.ObjectMeta{Name: uniqueName("probe"), Labels: map[string]string{t.namespace: way}},
 	}
-	_, err := s.client.Post(ctx, "/apis/coordination.k8s.io/v1/namespaces/"+namespace+"/leases?dryRun=All", lease)
-	if err == nil || !strings.Contains(err.Error(), way+ownDomain) {
+	object.SetGroupVersionKind(t.resource.GroupVersion().WithKind(t.resource.Kind))
+	_, err := c.Post(ctx, t.resource.Path(t.namespace, "", ""), object)
+	if err == nil {
+		return nil
+	}
+	_, rule := RuleIn(err.Error())
+	isNameless := rule == "" && codeOf(err) >= http.StatusInternalServerError
+	if !isNameless && !strings.Contains(err.Error(), way+ownDomain) {
 		return nil
 	}
 	parts := strings.Split(err.Error(), `": `) // the reason follows the name and the URL

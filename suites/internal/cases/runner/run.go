@@ -29,15 +29,22 @@ func Run(ctx context.Context, s *Runner, c *format.LoadedCase) reports.Case {
 	return Observe(ctx, s, c).Case
 }
 
-// Observe is like Run, but also returns how the case has ended, and the evidence on the cause.
-func Observe(ctx context.Context, s *Runner, c *format.LoadedCase) Observation {
+// Observe is like Run, but also returns how the case has ended, and the evidence on the cause. If the server
+// has answered a request with 503 in an earlier run of the case, the same answer is now compared like any other.
+func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, earlier ...Observation) Observation {
 	o := Observation{Case: Describe(c), Ending: Skipped}
 	o.Start, o.Outcome = time.Now(), reports.NotRun
 	o.Cause, o.Reason = s.whyNotRun(ctx, c)
 	if o.Reason != "" {
 		return o
 	}
+	o.Missing, o.Failures = s.missingMechanisms(c)
+	if len(o.Missing) > 0 {
+		o.Outcome, o.Ending, o.IsLast = reports.Fail, Mismatch, true
+		return o
+	}
 	r := newRun(s, c)
+	r.earlier = earlier
 	err := r.execute(ctx)
 	rejection := r.rejection(err)
 	if len(r.failures) > 0 || err != nil {
@@ -53,7 +60,10 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase) Observation {
 	o.IsLast = left != nil || errors.Is(err, errUnchecked) || err != nil && len(r.failures) > 0
 	o.HasWaited = r.effects.hasAny || len(r.users.known) > 0
 	o.Duration = time.Since(o.Start)
-	o.LeftOut, o.Retries, o.Wording = r.leftOut, r.retries, r.wording
+	o.LeftOut, o.Retries, o.Wording = append(r.leftOut, r.effects.unconfirmed...), r.retries, r.wording
+	if r.last != nil && r.last.got != nil && is503OfServer(r.last.got) {
+		o.unavailableAt = r.part
+	}
 	if missing := r.missingBuiltInKind(err); missing != nil && left == nil {
 		o.Cause, o.Reason = reports.CauseKind, missing.Error()
 		return o
@@ -94,7 +104,9 @@ func (r *run) addProblems(result *reports.Case, err error, rejection string) {
 		result.Failures = append(result.Failures, failure)
 		rejection = cmp.Or(rejection, r.rejection(err))
 	}
-	r.setCause(&result.Failures[0], rejection)
+	if first := &result.Failures[0]; first.Cause == "" {
+		first.Cause = r.causeOf(*first, rejection)
+	}
 	var parts []string
 	var lines []int
 	for _, failure := range result.Failures {
@@ -136,6 +148,8 @@ type run struct {
 	users    *users
 	effects  *pendingEffects
 	left     *leftovers
+	// earlier are the earlier runs of the case.
+	earlier []Observation
 	// staticFiles are the files that the case has changed, relative to the target's StaticDir.
 	staticFiles sets.Set[string]
 
@@ -172,9 +186,10 @@ func newRun(s *Runner, c *format.LoadedCase) *run {
 			s.OnLeftovers(c.ID, all)
 		}
 	}}
+	effects := newPendingEffects(s, c.Needs)
 	r := &run{
-		runner: s, c: c, left: left, effects: newPendingEffects(s, c.Needs), part: "namespace",
-		users: &users{runner: s, caseName: name, left: left}, staticFiles: sets.New[string](),
+		runner: s, c: c, left: left, effects: effects, part: "namespace",
+		users: &users{runner: s, caseName: name, left: left, effects: effects}, staticFiles: sets.New[string](),
 		secretParts: sets.New[string](),
 		vars: format.Vars{
 			Case: name, Namespace: left.namespace,
@@ -358,8 +373,8 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 }
 
 // drain adds the webhook calls since the last drain to the transcript. It returns admission calls
-// and conversion calls separately. If a webhook server could not respond as configured, that is an
-// error of the suite. It drops the calls for requests of controllers; sender is the step's user.
+// and conversion calls separately. If the webhook server of a user's table could not respond as configured, that
+// is an error. It drops the calls for requests of controllers; sender is the step's user.
 func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversions []call, err error) {
 	if r.webhooks == nil {
 		return nil, nil, nil
@@ -379,11 +394,11 @@ func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversion
 			return nil, nil, fmt.Errorf("find the suite's user name: %w", err)
 		case isForeign:
 			continue
-		case c.Err != nil:
+		case c.Err != nil && (r.c.IsExternal || r.c.LikeKubectl):
 			return nil, nil, fmt.Errorf("webhook server %s: %w", c.Webhook, c.Err)
 		}
 		received := call{webhook: c.Webhook, review: decoded, headers: client.LowerCase(c.Headers), url: c.URL,
-			protocol: c.Protocol, serverName: c.ServerName}
+			protocol: c.Protocol, serverName: c.ServerName, err: c.Err}
 		if c.Conversion {
 			conversions = append(conversions, received)
 		} else {

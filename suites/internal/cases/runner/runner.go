@@ -41,6 +41,8 @@ type Runner struct {
 	AddsTokens bool
 	// Tested, if not nil, gets the requests of the cases, which then must run one after the other.
 	Tested Tested
+	// Mechanisms are those that WaitForConfigurations waits for. New sets all.
+	Mechanisms []model.Mechanism
 
 	target   APIServer
 	webhooks *webhookserver.Pool
@@ -77,7 +79,8 @@ func New(t APIServer, pool *webhookserver.Pool) (*Runner, error) {
 		return nil, err
 	}
 	s := &Runner{
-		target: t, webhooks: pool, client: c, can: t.Abilities().Clone(), release: release,
+		Mechanisms: model.Mechanisms(),
+		target:     t, webhooks: pool, client: c, can: t.Abilities().Clone(), release: release,
 		waitUntilEffective: t.WaitUntilEffective,
 		hasChangedOthers:   &atomic.Bool{}, ownRules: &sync.Map{},
 	}
@@ -160,6 +163,23 @@ func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase) (reports.N
 		}
 	}
 	return reports.CauseTarget, reason
+}
+
+// missingMechanisms returns the mechanisms that a case needs and the server lacks, with a failure for each.
+func (s *Runner) missingMechanisms(c *format.LoadedCase) (missing []model.Mechanism, failures []reports.Failure) {
+	for _, m := range c.Mechanisms {
+		probe := s.target.Info().Probes[m]
+		if !probe.IsMissing() || probe.Effect == reports.EffectNone && !c.NeedsEffect {
+			continue
+		}
+		cause := fmt.Sprintf("the mechanism %s has no effect", m)
+		missing = append(missing, m)
+		failures = append(failures, reports.Failure{
+			Message: cause + ": " + probe.Evidence, Cause: cause,
+			Advice: fmt.Sprintf("implement or enable it, or leave out its cases with --labels '!%s'", m),
+		})
+	}
+	return missing, failures
 }
 
 // missingResource is like whyNotRun, for the first of the resources that the server does not serve.

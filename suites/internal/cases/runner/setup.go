@@ -92,7 +92,7 @@ func (r *run) create(ctx context.Context, object format.Object, m *manifest.Obje
 	got, err := r.send(ctx, a)
 	r.last = &lastRequest{action: a, got: got}
 	if err == nil {
-		err = r.checkEnvironment(format.Expect{}, got)
+		err = r.checkEnvironment(ctx, format.Expect{}, got)
 	}
 	if err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -155,7 +156,7 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := r.checkEnvironment(step.Expect, got); err != nil && !step.Eventually {
+	if err := r.checkEnvironment(ctx, step.Expect, got); err != nil && !step.Eventually {
 		return nil, nil, err
 	}
 	calls, conversions, err := r.drain(ctx, step.User)
@@ -165,6 +166,7 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	got = r.withoutAdditions(ctx, step.Expect, got)
 	r.last.got = got
 	var found checks
+	found.add(checkReviews(slices.Concat(calls, conversions)), nil)
 	found.add(r.checkResponse(step.Expect, got))
 	found.add(checkCalls(step.Expect.Calls, lastAttempts(calls)))
 	found.add(checkConversions(step.Expect.Conversions, conversions))

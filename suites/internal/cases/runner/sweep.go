@@ -10,13 +10,14 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/discovery"
+	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/kubernetes/scheme"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
-	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
@@ -55,12 +56,14 @@ func FindLeftovers(ctx context.Context, config *rest.Config, id string) ([]Lefto
 			break // the server does not answer
 		}
 		for _, o := range objects {
-			left := Leftover{Run: o.Labels[RunLabel], Path: r.Path(o.Namespace, o.Name, ""), name: o.Name,
-				isCRD: r.GroupResource() == customResourceDefinitions}
-			if left.isCRD {
-				crds.Insert(o.Name)
+			left := Leftover{
+				Run: o.GetLabels()[RunLabel], Path: r.Path(o.GetNamespace(), o.GetName(), ""), name: o.GetName(),
+				isCRD: r.GroupResource() == customResourceDefinitions,
 			}
-			isGoing := o.DeletionTimestamp != nil && isNamespace(left.Path) && !blocked.Has(o.Name)
+			if left.isCRD {
+				crds.Insert(left.name)
+			}
+			isGoing := o.GetDeletionTimestamp() != nil && isNamespace(left.Path) && !blocked.Has(left.name)
 			if (id == "" || left.Run == id) && !isGoing {
 				found = append(found, left)
 			}
@@ -102,9 +105,9 @@ func RemoveLeftovers(ctx context.Context, config *rest.Config, leftovers []Lefto
 	return errors.Join(append(errs, removeAll(ctx, c, paths))...)
 }
 
-// lister lists the metadata of objects.
+// lister lists objects.
 type lister struct {
-	client    metadata.Interface
+	client    dynamic.Interface
 	core      corev1client.CoreV1Interface
 	resources []client.Resource // those that can be listed and deleted, the built-in ones first
 }
@@ -112,7 +115,7 @@ type lister struct {
 func newLister(ctx context.Context, config *rest.Config) (*lister, error) {
 	config = rest.CopyConfig(config)
 	config.QPS, config.Timeout, config.WarningHandler = -1, client.Timeout, rest.NoWarnings{}
-	reader, err := metadata.NewForConfig(config)
+	reader, err := dynamic.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("create a client: %w", err)
 	}
@@ -223,8 +226,8 @@ func (l *lister) withFinalizers(ctx context.Context, namespace string) (paths []
 			break // the server does not answer
 		}
 		for _, o := range objects {
-			if len(o.Finalizers) > 0 {
-				paths = append(paths, r.Path(namespace, o.Name, ""))
+			if len(o.GetFinalizers()) > 0 {
+				paths = append(paths, r.Path(namespace, o.GetName(), ""))
 			}
 		}
 	}
@@ -234,7 +237,7 @@ func (l *lister) withFinalizers(ctx context.Context, namespace string) (paths []
 // list returns the objects that match a label selector. It ignores errors of resources that are not
 // built in, because a broken extension of the cluster must not stop the cleanup.
 func (l *lister) list(ctx context.Context, r client.Resource, namespace, selector string) (
-	[]metav1.PartialObjectMetadata, error) {
+	[]unstructured.Unstructured, error) {
 	list, err := l.client.Resource(r.GroupVersionResource).Namespace(namespace).
 		List(ctx, metav1.ListOptions{LabelSelector: selector})
 	switch {

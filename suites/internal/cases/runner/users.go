@@ -20,6 +20,7 @@ type users struct {
 	runner   *Runner
 	caseName string
 	left     *leftovers
+	effects  *pendingEffects
 	known    []format.User
 }
 
@@ -80,16 +81,17 @@ func (u *users) bind(ctx context.Context, name string, rules []rbacv1.PolicyRule
 	bindings := client.Resource{GroupVersionResource: version.WithResource("clusterrolebindings")}
 	for _, made := range []struct {
 		client.Resource
-		object any
-	}{{roles, role}, {bindings, binding}} {
+		object runtime.Object
+	}{{roles, &role}, {bindings, &binding}} {
+		if _, err := u.runner.client.ResourceOf(ctx, made.object.GetObjectKind().GroupVersionKind()); err != nil {
+			return err
+		}
 		u.left.addExpected(made.Path("", meta.Name, ""))
 		if _, err := u.runner.client.Post(ctx, made.Path("", "", ""), made.object); err != nil {
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, effectTimeout)
-	defer cancel()
-	if err := u.runner.waitUntilEffective(ctx, roles.GroupResource(), bindings.GroupResource()); err != nil {
+	if err := u.effects.waitFor(ctx, roles.GroupResource(), bindings.GroupResource()); err != nil {
 		return fmt.Errorf("wait until its rights take effect: %w", err)
 	}
 	return nil

@@ -1,0 +1,222 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// These tests run the suite on servers that lack a feature.
+
+const (
+	mutatingCase  = "^reinvocation/if-needed/never$"
+	withParamCase = "^vap-matching/both-kinds/rules-mutating$"
+)
+
+// peekBody returns the body of a request, and leaves it for the next handler.
+func peekBody(t *testing.T, r *http.Request) string {
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		t.Log("read a request:", err)
+	}
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	return string(body)
+}
+
+// rejecting answers some requests with a Status.
+func rejecting(code int, matches func(*http.Request) bool) middleware {
+	return func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if !matches(r) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(code)
+		fmt.Fprintf(w, `{"apiVersion": "v1", "kind": "Status", "status": "Failure", "code": %d, "message": "no"}`, code)
+	}
+}
+
+// runTogether runs subtests that mostly wait at the same time, whatever the flag -parallel says.
+func runTogether[T any](t *testing.T, tests map[string]T, run func(*testing.T, T)) {
+	var group sync.WaitGroup
+	for name, test := range tests {
+		group.Go(func() { t.Run(name, func(t *testing.T) { run(t, test) }) })
+	}
+	group.Wait()
+}
+
+func TestMechanismWithoutEffect(t *testing.T) {
+	t.Parallel()
+	type server struct {
+		missing model.Mechanism
+		plugins []string
+		handle  middleware
+	}
+	focus := strings.Join([]string{
+		webhookCase, mutatingCase, deniedCase, withParamCase, validCase, "^reinvocation/policies/",
+		"^match-policy-conversion/conversion-failure/", "^self-protection/policies/",
+	}, "|")
+	runTogether(t, map[string]server{
+		"validating webhooks": {missing: model.ValidatingWebhooks, plugins: []string{"ValidatingAdmissionWebhook"}},
+		"mutating webhooks":   {missing: model.MutatingWebhooks, plugins: []string{"MutatingAdmissionWebhook"}},
+		"validating policies": {missing: model.ValidatingPolicies, plugins: []string{"ValidatingAdmissionPolicy"}},
+		"mutating policies":   {missing: model.MutatingPolicies, plugins: []string{"MutatingAdmissionPolicy"}},
+		"conversion":          {missing: model.CRDConversion, handle: rewriting(`"conversion":`, `"ignored":`)},
+	}, func(t *testing.T, s server) {
+		cluster := startCluster(t, fakeapi.Options{Admission: fakeapi.Admission{DisablePlugins: s.plugins}}, s.handle)
+		baseline := filepath.Join(t.TempDir(), "baseline.yaml")
+		got := cluster.expect(t, "--write-baseline --baseline "+baseline+" --focus "+focus, reports.VerdictPassed,
+			string(s.missing)+" no effect;")
+		expectTexts(t, "the baseline", readFile(t, baseline), "- key: case ")
+		for _, file := range []string{"report.html", "report.md"} {
+			expectTexts(t, file, readFile(t, filepath.Join(got.out, file)), "no effect;")
+		}
+		for _, line := range got.report.Conformance.Mechanisms {
+			n := line.BehaviorCounts
+			if isMissing := line.Mechanism == s.missing; line.Missing != isMissing || (n.Passed < n.All()) != isMissing {
+				t.Errorf("got the line %+v", line)
+			}
+		}
+		if causes := causesIn(got.report); causes.Len() != 1 {
+			t.Errorf("got the causes %q, want one", sets.List(causes))
+		}
+		if c := got.report.Case(strings.Trim(validCase, "^$")); c.Outcome != reports.Pass {
+			t.Errorf("a case that only stores a configuration has the outcome %s", c.Outcome)
+		}
+		if left := cluster.leftovers(t); len(left) > 0 {
+			t.Errorf("the run did not delete %v", left)
+		}
+		cluster.expect(t, fmt.Sprintf("--strict --labels documented&&!%s --focus %s", s.missing, focus),
+			reports.VerdictPassed)
+	})
+}
+
+func causesIn(r reports.Report) sets.Set[string] {
+	causes := sets.New[string]()
+	for _, f := range r.Findings {
+		if f.Level == reports.LevelFailure {
+			causes.Insert(cmp.Or(f.Cause, f.Key))
+		}
+	}
+	return causes
+}
+
+func TestPlainProbe(t *testing.T) {
+	t.Parallel()
+	isUpdate := func(r *http.Request) bool {
+		return r.Method == http.MethodPut && strings.Contains(r.URL.Path, "admissionregistration")
+	}
+	runTogether(t, map[string]middleware{
+		"no admission for Leases": rewriting(`"leases"`, `"others"`),
+		"no dry runs":             rejecting(400, func(r *http.Request) bool { return r.URL.Query().Has("dryRun") }),
+		"no updates":              rejecting(405, isUpdate),
+		"no objectSelector":       rewriting(`"objectSelector"`, `"ignored"`),
+		"no names in errors":      rewriting(`settled-round-\d+`, "other"),
+	}, func(t *testing.T, handle middleware) {
+		cluster := startCluster(t, fakeapi.Options{}, handle)
+		got := cluster.expect(t, "--focus "+strings.Join([]string{webhookCase, deniedCase, "^reinvocation/policies/"}, "|"),
+			reports.VerdictPassed, "WARN server.probe", "/leases?dryRun=All")
+		for m, probe := range got.report.Target.Probes {
+			if probe.Effect != reports.EffectPlain {
+				t.Errorf("%s: got %+v, want the plain probe", m, probe)
+			}
+		}
+	})
+}
+
+func TestSuiteNeedsOnlyPlainRequests(t *testing.T) {
+	t.Parallel()
+	cluster := startCluster(t, fakeapi.Options{}, rejecting(404, func(r *http.Request) bool {
+		types := r.Header.Get("Content-Type") + r.Header.Get("Accept")
+		if strings.Contains(types, "apply") || strings.Contains(types, "protobuf") {
+			t.Errorf("got %s %s with the types %s", r.Method, r.URL, types)
+		}
+		return strings.HasSuffix(r.URL.Path, "reviews")
+	}))
+	cluster.expect(t, "--strict --focus "+mutatingCase+"|"+withParamCase, reports.VerdictPassed)
+}
+
+func TestNecessaryRequestIsNamed(t *testing.T) {
+	t.Parallel()
+	cluster := startCluster(t, fakeapi.Options{}, rejecting(405, func(r *http.Request) bool {
+		return r.Method == http.MethodPost && r.URL.Path == "/api/v1/namespaces"
+	}))
+	got := cluster.expect(t, "--focus "+mutatingCase, reports.VerdictError, "create namespaces")
+	if strings.Contains(got.stderr, "--namespace-label") {
+		t.Errorf("no label can help, but got: %s", got.stderr)
+	}
+}
+
+func TestKindsOfTheSetupAreAGap(t *testing.T) {
+	t.Parallel()
+	for group, focus := range map[string]string{
+		"apiextensions.k8s.io": withParamCase, "rbac.authorization.k8s.io": "^review-request/user",
+	} {
+		off := fakeapi.API{RuntimeConfig: map[string]string{group + "/v1": "false"}}
+		cluster := startCluster(t, fakeapi.Options{API: off}, nil)
+		cluster.expect(t, "--focus "+mutatingCase+"|"+focus, reports.VerdictPartial, group+"/v1", "is not served")
+	}
+}
+
+func TestStatus503(t *testing.T) {
+	t.Parallel()
+	var hasFailed atomic.Bool
+	once := func(r *http.Request) bool { return isCreateOfConfigMap(r) && !hasFailed.Swap(true) }
+	alsoReads := func(r *http.Request) bool {
+		return r.Method != http.MethodDelete && strings.Contains(r.URL.Path, "/namespaces/never-")
+	}
+	ofProxy := func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if isCreateOfConfigMap(r) {
+			http.Error(w, "no backend", http.StatusServiceUnavailable)
+			return
+		}
+		next.ServeHTTP(w, r)
+	}
+	for name, test := range map[string]struct {
+		handle middleware
+		want   reports.Verdict
+	}{
+		"in both runs":            {rejecting(503, isCreateOfConfigMap), reports.VerdictNotConformant},
+		"once":                    {rejecting(503, once), reports.VerdictPassed},
+		"also for other requests": {rejecting(503, alsoReads), reports.VerdictError},
+		"of a proxy":              {ofProxy, reports.VerdictError},
+	} {
+		t.Run(name, func(t *testing.T) {
+			startCluster(t, fakeapi.Options{}, test.handle).expect(t, "--focus "+mutatingCase, test.want)
+		})
+	}
+}
+
+func TestUnwrittenBaselineNamesCases(t *testing.T) {
+	t.Parallel()
+	cluster := startCluster(t, fakeapi.Options{}, rejecting(429, isCreateOfConfigMap))
+	cluster.expect(t, "--write-baseline --baseline "+filepath.Join(t.TempDir(), "b.yaml")+" --focus "+mutatingCase,
+		reports.VerdictError, "a baseline cannot accept errors, and 1 case ended in one (reinvocation/if-needed/never)")
+}
+
+// TestUnusableReviewIsAFailure has a server that loses the data that the answer of a webhook depends on.
+func TestUnusableReviewIsAFailure(t *testing.T) {
+	t.Parallel()
+	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if isCreateOfConfigMap(r) {
+			rewriting(`"data"`, `"ignored"`)(w, r, next)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+	cluster.expect(t, "--focus ^patching/denied/", reports.VerdictNotConformant,
+		"a review that it cannot answer")
+}

@@ -1,0 +1,84 @@
+package runner
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// This file finds out which cases show the same mistake of a server, so that reports can show them as one.
+
+var (
+	// inReview matches the path of an expectation about an AdmissionRequest. It captures the path in the
+	// request, and its first field.
+	inReview = regexp.MustCompile(`^expect\.calls[\[\]\d]+\.(request\.(\w+).*)`)
+	// uniqueID matches the numbers by which the errors of equal requests can differ, such as UIDs and ports.
+	uniqueID = regexp.MustCompile(`\b[0-9a-f]*[0-9][0-9a-f]*(-[0-9a-f]+)*\b|\b[a-f]{8}(-[0-9a-f]+){4}\b`)
+)
+
+// causeOf returns the value of Failure.Cause for the first failure of a fixture. rejection is the error of its
+// request, or "".
+func (r *run) causeOf(f reports.Failure, rejection string) string {
+	if r.c.LikeKubectl || r.secretParts.Has(r.part) {
+		return ""
+	}
+	if r.last == nil || r.last.got == nil || len(r.failures) == 0 {
+		return r.withoutNames(rejection)
+	}
+	got, field := r.last.got, inReview.FindStringSubmatch(f.Path)
+	isDenial := denial.MatchString(rejection) && !IsPolicyFailure(rejection)
+	switch {
+	case field != nil && f.Actual == "" && (field[1] == "request."+field[2] || !isObjectField(field[2])):
+		return "the review lacks " + field[1]
+	case field != nil && !isObjectField(field[2]):
+		return "the review has a wrong " + field[1]
+	case f.Path == "expect.warnings" && len(got.Warnings) == 0:
+		return fmt.Sprint("the response lacks the warnings of ", r.c.Mechanisms)
+	case f.Path == "expect.error.code" && r.kindOfMismatch() != InternalError, f.Path == "expect.error.reason":
+		return fmt.Sprintf("%s is %s, not %s, for %s", f.Path, f.Actual, f.Expected, rejecterOf(r.last))
+	case isUnexpected(r.last.expect, got) && !isDenial:
+		// The data of a Status is the same for most errors, so different messages keep them apart.
+		return fmt.Sprintf("%s gets %d: %s", r.last.action.shape(), got.Code,
+			uniqueID.ReplaceAllString(r.withoutNames(rejection), "N"))
+	}
+	// Many different mistakes lead to a missing call or to a wrong object.
+	return fmt.Sprintf("%s with code %d in %s", r.withoutNames(f.Path), got.Code, strings.Join(r.c.Behaviors, ", "))
+}
+
+// isObjectField reports whether a field of an AdmissionRequest holds an object, whose content depends on the case.
+func isObjectField(name string) bool { return name == "object" || name == "oldObject" }
+
+// rejecterOf returns the kind of rule that has rejected a request. If the error names none, it describes the request.
+func rejecterOf(last *lastRequest) string {
+	kind, _ := RuleIn(last.got.Problem())
+	return cmp.Or(kind, last.action.shape())
+}
+
+// shape describes a request without its names and its body, such as "PATCH deployments/scale dryRun".
+func (a *action) shape() string {
+	target, _, _ := strings.Cut(a.request.Path, "?")
+	if a.resource.Resource != "" {
+		subresource, isForObject := strings.CutPrefix(target, a.resource.Path(a.namespace, a.name, ""))
+		target = a.resource.Resource
+		if isForObject {
+			target += subresource
+		}
+	}
+	words := []string{a.request.Method, target}
+	if a.request.Method == http.MethodPatch {
+		words = append(words, a.request.ContentType)
+	}
+	if a.name == "" {
+		words = append(words, "without a name")
+	}
+	if a.request.User != nil {
+		words = append(words, "as another user")
+	}
+	return strings.Join(append(words, slices.Sorted(maps.Keys(a.request.Query))...), " ")
+}

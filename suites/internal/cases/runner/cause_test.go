@@ -1,0 +1,55 @@
+package runner
+
+import (
+	"testing"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+)
+
+func TestCauses(t *testing.T) {
+	type seen struct {
+		behavior, method string
+		code             int
+		message, path    string
+	}
+	causeOf := func(s seen) string {
+		request := &client.Request{Method: s.method, Path: "/api/v1/namespaces/" + s.behavior + "/configmaps/a"}
+		a := &action{request: request}
+		if err := a.readPath(); err != nil {
+			t.Fatal(err)
+		}
+		r := &run{
+			c: &format.LoadedCase{Behaviors: []string{s.behavior}}, failures: []reports.Failure{{Path: s.path}},
+			last: &lastRequest{action: a, got: &client.Response{Code: s.code}}, vars: format.Vars{Case: s.behavior},
+		}
+		return r.causeOf(r.failures[0], s.message)
+	}
+	const denied = `admission webhook "a" denied the request: no`
+	// Each row is one cause.
+	rows := [][]seen{
+		{
+			{"one", "PUT", 200, "", "expect.calls[0].request.options"},
+			{"two", "DELETE", 200, "", "expect.calls[1][2].request.options"},
+		},
+		{{"one", "PUT", 200, "", "expect.calls[0].request.userInfo"}},
+		{{"one", "PUT", 200, "", "expect.calls[0].request.object.data"}},
+		{{"two", "PUT", 200, "", "expect.calls[0].request.object.data"}},
+		{{"one", "PUT", 500, "error in request 17", "expect"}, {"two", "PUT", 500, "error in request a4f0", "expect"}},
+		{{"one", "DELETE", 500, "error in request 17", "expect"}},
+		{{"one", "PUT", 403, denied, "expect"}, {"one", "DELETE", 403, denied, "expect"}},
+		{{"two", "PUT", 403, denied, "expect"}},
+	}
+	all := sets.New[string]()
+	for _, row := range rows {
+		for _, other := range row {
+			if got, want := causeOf(other), causeOf(row[0]); got != want || all.Has(got) {
+				t.Errorf("%v has the cause %q; want %q, and only in this row", other, got, want)
+			}
+		}
+		all.Insert(causeOf(row[0]))
+	}
+}
