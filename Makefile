@@ -137,10 +137,11 @@ fuzz: ## Compare the admission chain with that of k8s.io/apiserver: N=100000 ran
 	  ./fakeapi/internal/admission/upstream
 
 .PHONY: compare
-compare: ## Run the tests that need a real API server, kubectl or Helm. Most compare fakeapi with kube-apiserver.
+compare: ## Run the tests that need a real API server, kubectl or Helm. Most compare fakeapi with kube-apiserver; SEED=1 draws their inputs.
+	KUBEBUILDER_ASSETS="$$(hack/envtest-assets/build)" $(GO) test -count=1 $(TESTFLAGS) ./hack/compare -seed $(or $(SEED),1)
 	KUBEBUILDER_ASSETS="$$(hack/envtest-assets/build)" $(GO) test -count=1 $(TESTFLAGS) \
-	  -run 'TestDocuments|TestRandomObjects|TestPreflight|UpToDate|TestKubectl|TestApplyReleases|Envtest' \
-	  ./hack/compare ./hack/generate/exchanges ./hack/generate/kubectl ./cmd/gatehouse ./fakeapi ./suites/policy ./suites/target
+	  -run 'TestDocuments|TestPreflight|UpToDate|TestKubectl|TestApplyReleases|Envtest' \
+	  ./hack/generate/exchanges ./hack/generate/kubectl ./cmd/gatehouse ./fakeapi ./suites/policy ./suites/target
 
 .PHONY: peers
 peers: build ## Run envtest suites of controller-runtime on a real kube-apiserver and on gatehouse. FOCUS=PACKAGE selects one.

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/kubernetes"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
 )
@@ -176,4 +177,21 @@ func TestSizeOfObjects(t *testing.T) {
 		t.Errorf("want an object without managedFields, got %.200s", got)
 	}
 	s.expect("PATCH /apis/example.com/v1/as/a1400", "b: "+strings.Repeat("x", 200<<10), "request is too large")
+}
+
+// TestPolicyOnCustomScale expects the answer of a kube-apiserver, which cannot apply a mutating policy here.
+func TestPolicyOnCustomScale(t *testing.T) {
+	t.Parallel()
+	api, err := fakeapi.Start(t.Context(), fakeapi.Options{Load: []string{"testdata/custom-scale.yaml"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer api.Stop()
+	err = kubernetes.NewForConfigOrDie(api.RESTConfig()).RESTClient().Patch(types.MergePatchType).
+		AbsPath("/apis/example.com/v1/things/probe/scale").Body([]byte(`{"spec": {"replicas": 3}}`)).
+		Do(t.Context()).Error()
+	const want = "request to convert CR to an invalid group/version: autoscaling/v1"
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want an error with %q", err, want)
+	}
 }

@@ -15,7 +15,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/cel/openapi/resolver"
-	"k8s.io/client-go/discovery"
 	"k8s.io/klog/v2"
 	"k8s.io/kube-openapi/pkg/validation/spec"
 	"sigs.k8s.io/yaml"
@@ -26,8 +25,9 @@ import (
 )
 
 var (
-	seed  = flag.Uint64("seed", 1, "seed of the random objects")
-	count = flag.Int("objects", 20, "number of random objects of each kind")
+	seed      = flag.Uint64("seed", 1, "seed of the random objects and scenarios")
+	scenarios = flag.Int("scenarios", 200, "number of random scenarios")
+	count     = flag.Int("objects", 20, "number of random objects of each kind")
 )
 
 // explained are the kinds whose status and managedFields may differ in accepted objects, and why.
@@ -41,10 +41,8 @@ var explained = map[string]string{
 // TestRandomObjects makes random changes to the objects in testdata/objects.yaml. It creates and
 // patches them in a kube-apiserver and in fakeapi, and compares the answers.
 func TestRandomObjects(t *testing.T) {
-	if os.Getenv(assets.Variable) == "" {
-		t.Skipf("%s is not set: set it to the directory that `make envtest-assets` prints", assets.Variable)
-	}
-	kubeAPIServer, fake := startServers(t)
+	reference, server := startServers(t)
+	kubeAPIServer, fake := newClient(t, reference.RESTConfig()), newClient(t, server.RESTConfig())
 	codes := map[int]int{}
 	compare := func(t *testing.T, r request, change []byte) (code int) {
 		t.Helper()
@@ -95,16 +93,18 @@ func TestRandomObjects(t *testing.T) {
 					t.Fatal(err)
 				}
 				if !update {
-					compare(t, request{http.MethodPost, at.Replace(pick(g, create)), after, true}, change)
+					path := at.Replace(pick(g, create))
+					compare(t, request{method: http.MethodPost, path: path, body: after, dryRun: true}, change)
 					continue
 				}
 				if n == *count/2 { // store the object to patch
-					code := compare(t, request{http.MethodPost, at.Replace(create[0]), before, false}, nil)
+					code := compare(t, request{method: http.MethodPost, path: at.Replace(create[0]), body: before}, nil)
 					if code != http.StatusCreated {
 						t.Fatalf("testdata/objects.yaml: the object is not valid: status code %d", code)
 					}
 				}
-				compare(t, request{http.MethodPatch, at.Replace(pick(g, patch)), change, true}, change)
+				path := at.Replace(pick(g, patch))
+				compare(t, request{method: http.MethodPatch, path: path, body: change, dryRun: true}, change)
 			}
 		})
 	}
@@ -114,9 +114,12 @@ func TestRandomObjects(t *testing.T) {
 	t.Logf("seed %d, number of answers by status code: %v", *seed, codes)
 }
 
-// startServers starts the servers and returns clients.
-func startServers(t *testing.T) (kubeAPIServer, fake *discovery.DiscoveryClient) {
+// startServers starts a kube-apiserver and fakeapi.
+func startServers(t *testing.T) (target.Target, *fakeapi.Server) {
 	t.Helper()
+	if os.Getenv(assets.Variable) == "" {
+		t.Skipf("%s is not set: set it to the directory that `make envtest-assets` prints", assets.Variable)
+	}
 	klog.SetLogger(logr.Discard()) // the libraries in fakeapi log some of the errors that they return
 	envtest, err := target.Open(t.Context(), target.Options{Name: target.Envtest})
 	if err != nil {
@@ -135,5 +138,5 @@ func startServers(t *testing.T) (kubeAPIServer, fake *discovery.DiscoveryClient)
 		t.Fatal(err)
 	}
 	t.Cleanup(server.Stop)
-	return newClient(t, envtest.RESTConfig()), newClient(t, server.RESTConfig())
+	return envtest, server
 }

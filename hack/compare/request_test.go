@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -93,11 +94,12 @@ func encode(t *testing.T, object map[string]any) []byte {
 	return data
 }
 
-// request creates or patches an object.
+// request is sent to both servers.
 type request struct {
 	method, path string
 	body         []byte
 	dryRun       bool
+	patchType    types.PatchType // the default is a merge patch
 }
 
 // answer is the answer to a request, without what differs between servers and between runs.
@@ -124,14 +126,21 @@ var masks = []struct {
 	{regexp.MustCompile(`eyJ[\w.-]+`), "TOKEN"},
 }
 
+func masked(data []byte) []byte {
+	for _, mask := range masks {
+		data = mask.pattern.ReplaceAll(data, []byte(mask.replacement))
+	}
+	return data
+}
+
 // send sends the request to a server.
 func (r request) send(t *testing.T, client discovery.DiscoveryInterface) (got answer) {
 	t.Helper()
 	contentType := runtime.ContentTypeJSON
 	if r.method == http.MethodPatch {
-		contentType = string(types.MergePatchType)
+		contentType = string(cmp.Or(r.patchType, types.MergePatchType))
 	}
-	sent := client.RESTClient().Verb(r.method).AbsPath(r.path).SetHeader("Content-Type", contentType).Body(r.body)
+	sent := client.RESTClient().Verb(r.method).RequestURI(r.path).SetHeader("Content-Type", contentType).Body(r.body)
 	if r.dryRun {
 		sent.Param("dryRun", metav1.DryRunAll)
 	}
@@ -141,9 +150,7 @@ func (r request) send(t *testing.T, client discovery.DiscoveryInterface) (got an
 		got.Warnings = append(got.Warnings, warning.Text)
 	}
 	data, err := result.Raw()
-	for _, mask := range masks {
-		data = mask.pattern.ReplaceAll(data, []byte(mask.replacement))
-	}
+	data = masked(data)
 	var into any = &got.Object
 	if err != nil {
 		into = &got.Status

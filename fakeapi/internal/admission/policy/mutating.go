@@ -18,7 +18,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/managedfields"
 	"k8s.io/apiserver/pkg/admission"
 	"k8s.io/apiserver/pkg/authorization/authorizer"
-	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 	"github.com/gatehouse-dev/gatehouse/fakeapi/internal/admission/cel"
@@ -281,30 +280,13 @@ func (r *mutatingRun) patch(
 // withOriginalType converts a mutated object to the Go type of the original, unless it is a custom
 // resource.
 //
-// The API server also converts the object to the version of the request immediately. This fails for
-// all built-in kinds, because it uses a scheme without conversions. A policy that receives an
-// object in another version than that of the request can therefore not mutate it, and the same is
-// true here.
+// As in the API server, that is a conversion to the version of the request. It fails if the policy
+// has received a built-in object in another version, and for the Scale of a custom resource.
 func (r *mutatingRun) withOriginalType(object runtime.Object, version *versions.Version) (runtime.Object, error) {
 	if _, custom := version.VersionedObject.Object().(*unstructured.Unstructured); custom {
 		return object, nil
 	}
-	if untyped, ok := object.(*unstructured.Unstructured); ok {
-		typed, err := r.interfaces.GetObjectCreater().New(version.VersionedKind)
-		if err != nil {
-			return nil, err
-		}
-		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(untyped.Object, typed); err != nil {
-			return nil, fmt.Errorf("unable to convert unstructured object to %v: %w", version.VersionedKind, err)
-		}
-		object = typed
-	}
-	if requested := version.GetKind().GroupVersion(); requested != version.VersionedKind.GroupVersion() {
-		if _, err := scheme.Scheme.ConvertToVersion(object, requested); err != nil {
-			return nil, err
-		}
-	}
-	return object, nil
+	return r.interfaces.GetObjectConvertor().ConvertToVersion(object, version.GetKind().GroupVersion())
 }
 
 // end copies the mutations to the request's object and requests a second round if there were any.
