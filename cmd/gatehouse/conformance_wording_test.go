@@ -28,17 +28,23 @@ var documentedPhrases = []string{
 	"failed expression", "Validation failed for", "is forbidden", "failed rule",
 }
 
-// rewording is a proxy that rewords errors and warnings: it writes the server's own words in capitals. It
-// keeps what clients have sent, what webhooks answer, and what is documented.
+// rewording is a proxy that rewords errors and warnings: it writes the server's own words in capitals, changes
+// their punctuation, and leaves out the details of failed calls. It keeps what clients have sent, what webhooks
+// answer, and what is documented.
 type rewording struct {
 	mu   sync.Mutex
-	kept map[string]map[string]bool // phrases by their first words
+	kept map[string]map[string]int // phrases by their first words, with the offsets of these
 }
 
 var (
 	word = regexp.MustCompile(`[\pL\d_]+`)
 	// datum matches what is not prose, such as a URL, a field path or a uid.
 	datum = regexp.MustCompile(`\S*([\d_/="]|\.\w)\S*`)
+	// documentedForm matches the punctuation that the documentation shows, with the words around it.
+	documentedForm = regexp.MustCompile(`admission webhook "[^"]*" denied the request:?|\S* is forbidden:|` +
+		`Policy '[^']*' (with binding '[^']*':?)?|(denied request|failed expression|failed rule):`)
+	// ofTransport matches what the HTTP client of Go says about a failed call.
+	ofTransport = regexp.MustCompile(`Post "https://.*`)
 	// separator splits a text at the string literals of CEL, at paths, and at the placeholders for names.
 	separator = regexp.MustCompile(`['"/\n]|CASE|NAMESPACE`)
 )
@@ -56,13 +62,15 @@ func (r *rewording) keep(value any) {
 			r.keep(item)
 		}
 	case string:
-		for _, part := range separator.Split(value, -1) {
+		for _, part := range append(separator.Split(value, -1), strings.Split(value, "\n")...) {
+			part = strings.TrimSpace(part)
 			if at := word.FindStringIndex(part); at != nil {
 				first := part[at[0]:at[1]]
 				if r.kept[first] == nil {
-					r.kept[first] = map[string]bool{}
+					r.kept[first] = map[string]int{}
 				}
-				r.kept[first][strings.TrimSpace(part[at[0]:])] = true
+				r.kept[first][part[at[0]:]] = 0
+				r.kept[first][part] = at[0]
 			}
 		}
 	}
@@ -81,19 +89,28 @@ func (r *rewording) keepJSON(data []byte) {
 func (r *rewording) reword(text string) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	keptUntil, out := 0, []byte(text)
-	for _, at := range word.FindAllStringIndex(text, -1) {
-		for phrase := range r.kept[text[at[0]:at[1]]] {
-			if strings.HasPrefix(text[at[0]:], phrase) {
-				keptUntil = max(keptUntil, at[0]+len(phrase))
-			}
-		}
-		if upper := strings.ToUpper(text[at[0]:at[1]]); at[0] >= keptUntil && len(upper) == at[1]-at[0] {
+	text = ofTransport.ReplaceAllString(text, "no answer")
+	out := []byte(text)
+	restore := func(start, end int) { copy(out[start:], text[start:end]) }
+	words := word.FindAllStringIndex(text, -1)
+	for _, at := range words {
+		if upper := strings.ToUpper(text[at[0]:at[1]]); len(upper) == at[1]-at[0] {
 			copy(out[at[0]:], upper)
 		}
 	}
 	for _, at := range datum.FindAllStringIndex(text, -1) {
-		copy(out[at[0]:], text[at[0]:at[1]])
+		restore(at[0], at[1])
+	}
+	out = []byte(strings.NewReplacer(": ", "; ", ", ", "; ", `"`, "`", "'", "`").Replace(string(out)))
+	for _, at := range documentedForm.FindAllStringIndex(text, -1) {
+		restore(at[0], at[1])
+	}
+	for _, at := range words {
+		for phrase, offset := range r.kept[text[at[0]:at[1]]] {
+			if start := at[0] - offset; start >= 0 && strings.HasPrefix(text[start:], phrase) {
+				restore(start, start+len(phrase))
+			}
+		}
 	}
 	return string(out)
 }
@@ -149,7 +166,7 @@ func (r *rewording) handle(w http.ResponseWriter, request *http.Request, next ht
 func TestOtherWordingIsConformant(t *testing.T) {
 	set, err := format.Builtin()
 	check(t, err)
-	proxy := &rewording{kept: map[string]map[string]bool{}}
+	proxy := &rewording{kept: map[string]map[string]int{}}
 	for _, phrase := range documentedPhrases {
 		proxy.keep(phrase)
 	}
