@@ -220,8 +220,8 @@ func checkSegments(segments []segment, calls []call) ([]reports.Failure, error) 
 }
 
 // checkGroup assigns the calls of a segment to the expected calls of its group so that all
-// expectations are met. If that is impossible, it assigns them in order and returns the
-// differences.
+// expectations are met. If that is impossible, it returns the differences from the most similar
+// calls.
 func checkGroup(s segment, calls []call) ([]reports.Failure, error) {
 	group := slices.Clone(s.group)
 	// Required calls come first, so that assign prefers them.
@@ -254,8 +254,20 @@ func checkGroup(s segment, calls []call) ([]reports.Failure, error) {
 	if isComplete(group, assigned, count) {
 		return nil, nil
 	}
+	isClosest := func(i, j int) bool {
+		for other := range count {
+			if sameName(i, other) && len(differences[i][other]) < len(differences[i][j]) {
+				return false
+			}
+		}
+		return sameName(i, j)
+	}
+	assigned = assign(len(group), count, isClosest)
+	if !isComplete(group, assigned, count) {
+		assigned = assign(len(group), count, sameName)
+	}
 	var failures []reports.Failure
-	for i, j := range assign(len(group), count, sameName) {
+	for i, j := range assigned {
 		if j >= 0 {
 			failures = append(failures, differences[i][j]...)
 		}

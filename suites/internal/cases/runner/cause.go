@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
@@ -33,7 +34,9 @@ func (r *run) causeOf(f reports.Failure, rejection string) string {
 	}
 	got, field := r.last.got, inReview.FindStringSubmatch(f.Path)
 	isDenial := denial.MatchString(rejection) && !IsPolicyFailure(rejection)
-	switch {
+	switch absent := absentField(f, r.last.calls); {
+	case absent != "":
+		return "the review lacks request." + absent
 	case field != nil && f.Actual == "" && (field[1] == "request."+field[2] || !isObjectField(field[2])):
 		return "the review lacks " + field[1]
 	case field != nil && !isObjectField(field[2]):
@@ -49,6 +52,24 @@ func (r *run) causeOf(f reports.Failure, rejection string) string {
 	}
 	// Many different mistakes lead to a missing call or to a wrong object.
 	return fmt.Sprintf("%s with code %d in %s", r.withoutNames(f.Path), got.Code, strings.Join(r.c.Behaviors, ", "))
+}
+
+// absentField returns a field that each AdmissionRequest has, but that a call lacks, if the failed expectation
+// or condition names it. Otherwise, it returns "".
+func absentField(f reports.Failure, calls []call) string {
+	if !strings.HasPrefix(f.Path, "expect.calls") {
+		return ""
+	}
+	named := strings.FieldsFunc(f.Path+" "+f.Message, func(r rune) bool { return !unicode.IsLetter(r) })
+	for _, name := range []string{
+		"uid", "kind", "resource", "requestKind", "requestResource", "operation", "userInfo", "dryRun", "options",
+	} {
+		isAbsent := func(c call) bool { return c.request()[name] == nil && c.request()["operation"] != "CONNECT" }
+		if slices.Contains(named, name) && slices.ContainsFunc(calls, isAbsent) {
+			return name
+		}
+	}
+	return ""
 }
 
 // isObjectField reports whether a field of an AdmissionRequest holds an object, whose content depends on the case.

@@ -53,3 +53,24 @@ func TestCauses(t *testing.T) {
 		all.Insert(causeOf(row[0]))
 	}
 }
+
+// TestReviewWithoutOptionsIsOneCause expects the field by a subset and by a condition, in calls of any order.
+func TestReviewWithoutOptionsIsOneCause(t *testing.T) {
+	received := func(name string) call {
+		request := map[string]any{"name": name, "dryRun": true, "options": nil}
+		return call{webhook: "hook", review: map[string]any{"request": request}}
+	}
+	bySubset := func(name string) format.Call {
+		return format.Call{Hook: "hook", Request: format.Object{"name": name, "options": map[string]any{}}}
+	}
+	byCondition := format.Call{Hook: "hook", Assert: []string{"request.dryRun && options.dryRun == ['All']"}}
+	calls := []call{received("a"), received("b")}
+	for _, group := range [][]format.Call{
+		{bySubset("a"), bySubset("b")}, {bySubset("b"), bySubset("a")}, {byCondition, byCondition},
+	} {
+		failures, err := checkCalls(format.Calls{group}, calls)
+		if err != nil || len(failures) == 0 || absentField(failures[0], calls) != "options" {
+			t.Errorf("got %v, %v; want a first failure about the options", failures, err)
+		}
+	}
+}

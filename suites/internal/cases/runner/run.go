@@ -177,6 +177,8 @@ type lastRequest struct {
 	expect format.Expect
 	// got is the response without the additions of the cluster's owner, or nil if the server has not answered.
 	got *client.Response
+	// calls are those of admission webhooks.
+	calls []call
 }
 
 func newRun(s *Runner, c *format.LoadedCase) *run {

@@ -164,7 +164,7 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 		return nil, nil, fmt.Errorf("%w: %w", errUnchecked, err)
 	}
 	got = r.withoutAdditions(ctx, step.Expect, got)
-	r.last.got = got
+	r.last.got, r.last.calls = got, calls
 	var found checks
 	found.add(checkReviews(slices.Concat(calls, conversions)), nil)
 	found.add(r.checkResponse(step.Expect, got))
