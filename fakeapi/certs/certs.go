@@ -109,7 +109,7 @@ func (a *Authority) Sign(template *x509.Certificate) (tls.Certificate, error) {
 	if complete.SerialNumber, err = rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127)); err != nil {
 		return fail(err)
 	}
-	complete.KeyUsage = x509.KeyUsageDigitalSignature
+	complete.KeyUsage |= x509.KeyUsageDigitalSignature
 	if complete.NotAfter.IsZero() {
 		now := time.Now()
 		complete.NotBefore, complete.NotAfter = now.Add(-validBefore), now.Add(validAfter)

@@ -2,8 +2,11 @@ package webhookserver
 
 import (
 	"cmp"
+	"crypto"
 	"crypto/rand"
 	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
 	"errors"
 	"fmt"
 	"io"
@@ -26,18 +29,16 @@ import (
 // Pool holds the listeners and certificates of the webhook servers of one process. Its methods are
 // safe for concurrent use.
 //
-// The servers share one port and differ in the paths of their URLs. Four kinds need a port of their
-// own: servers with an expired certificate, servers whose certificate has the wrong name, servers
-// that reject connections, and servers that offer HTTP/2. The pool creates certificates for the
-// name that the client asks for, so an API server can call a server by its address or through a
-// Service.
+// The servers share one port and differ in the paths of their URLs. Some kinds need a port of their
+// own: see portKind. The pool creates certificates for the name that the client asks for, so an API
+// server can call a server by its address or through a Service.
 //
-// If the address has ports, the pool uses only the first one that is free. A case with one of these four
+// If the address has ports, the pool uses only the first one that is free. A case with one of these
 // kinds then has that port alone.
 type Pool struct {
 	address        address
 	authority      *certs.Authority
-	otherAuthority *certs.Authority // the authority in the CA bundles of format.TLSUnknownCA
+	otherAuthority *certs.Authority // signs nothing; for format.TLSUnknownCA and format.TLSChain
 
 	// port is held by each case while its servers are open, if the pool has only one port.
 	port       sync.RWMutex
@@ -56,6 +57,7 @@ const (
 	normalPort    portKind = ""
 	wrongNamePort portKind = portKind(format.TLSWrongName)
 	expiredPort   portKind = portKind(format.TLSExpired)
+	chainPort     portKind = portKind(format.TLSChain)
 	rejectingPort portKind = "rejecting"
 	http2Port     portKind = "http2"
 )
@@ -144,7 +146,7 @@ func kindOf(webhook format.Webhook) portKind {
 	switch {
 	case webhook.Refuse:
 		return rejectingPort
-	case webhook.TLS == format.TLSWrongName || webhook.TLS == format.TLSExpired:
+	case webhook.TLS == format.TLSWrongName, webhook.TLS == format.TLSExpired, webhook.TLS == format.TLSChain:
 		return portKind(webhook.TLS)
 	case webhook.HTTP2:
 		return http2Port
@@ -154,7 +156,7 @@ func kindOf(webhook format.Webhook) portKind {
 
 // Ports opens all ports of the pool, and returns their host and their numbers.
 func (p *Pool) Ports() (host string, ports []int, _ error) {
-	kinds := []portKind{normalPort, wrongNamePort, expiredPort, rejectingPort, http2Port}
+	kinds := []portKind{normalPort, wrongNamePort, expiredPort, chainPort, rejectingPort, http2Port}
 	if p.hasOnePort {
 		p.port.RLock()
 		defer p.port.RUnlock()
@@ -196,9 +198,11 @@ func (p *Pool) clientConfig(segment, name string, webhook format.Webhook) (Clien
 	case "", format.TLSWrongName, format.TLSExpired:
 	case format.TLSUnknownCA:
 		bundle = p.otherAuthority.PEM()
+	case format.TLSChain:
+		bundle = slices.Concat(p.otherAuthority.PEM(), bundle, p.otherAuthority.PEM())
 	default:
-		return ClientConfig{}, fmt.Errorf("tls: %q is not supported: use %s, %s or %s",
-			webhook.TLS, format.TLSUnknownCA, format.TLSWrongName, format.TLSExpired)
+		return ClientConfig{}, fmt.Errorf("tls: %q is not supported: use %s, %s, %s or %s",
+			webhook.TLS, format.TLSUnknownCA, format.TLSWrongName, format.TLSExpired, format.TLSChain)
 	}
 	opened, err := p.open(kindOf(webhook))
 	if err != nil {
@@ -298,12 +302,32 @@ func (p *Pool) certificates(kind portKind) (func(*tls.ClientHelloInfo) (*tls.Cer
 		template := certs.ServerTemplate(p.address.host)
 		template.NotBefore, template.NotAfter = time.Now().AddDate(0, 0, -2), time.Now().AddDate(0, 0, -1)
 		return always(p.authority.Sign(template))
+	case chainPort:
+		return p.chain, nil
 	}
 	return func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 		// Clients send no server name if they use an IP address.
 		certificate, err := p.authority.Server(cmp.Or(hello.ServerName, p.address.host))
 		return &certificate, err
 	}, nil
+}
+
+// chain returns a certificate for a server, together with the intermediate one that signed it.
+func (p *Pool) chain(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	const name = "gatehouse-intermediate"
+	intermediate, err := p.authority.Sign(&x509.Certificate{
+		Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
+	})
+	if err != nil {
+		return nil, err
+	}
+	signer, err := certs.NewAuthorityWithKey(name, intermediate.PrivateKey.(crypto.Signer))
+	if err != nil {
+		return nil, err
+	}
+	chain, err := signer.Server(cmp.Or(hello.ServerName, p.address.host))
+	chain.Certificate = append(chain.Certificate, intermediate.Leaf.Raw)
+	return &chain, err
 }
 
 // serve passes a call to the server that its path names.

@@ -216,6 +216,7 @@ func TestFaults(t *testing.T) {
 			recordedCode: 200},
 		{name: "unknown authority", webhook: format.Webhook{TLS: format.TLSUnknownCA},
 			err: isError[x509.UnknownAuthorityError]},
+		{name: "chain", webhook: format.Webhook{TLS: format.TLSChain}, code: 200, calls: 1, recordedCode: 200},
 		{name: "wrong name", webhook: format.Webhook{TLS: format.TLSWrongName}, err: isError[x509.HostnameError]},
 		{
 			name: "expired", webhook: format.Webhook{TLS: format.TLSExpired},
