@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	"k8s.io/apiserver/pkg/authentication/user"
@@ -62,6 +63,8 @@ type Builtin struct {
 	mu sync.Mutex
 	// accepting has the names that are being written to the status of CRDs, by the name of the CRD.
 	accepting map[string]apiextensions.CustomResourceDefinitionNames
+	// terminating has the names of the terminating namespaces.
+	terminating sets.Set[string]
 }
 
 type builtinController struct {
@@ -84,7 +87,7 @@ type BuiltinOptions struct {
 func NewBuiltin(reg *registry.Registry, options BuiltinOptions) *Builtin {
 	b := &Builtin{
 		registry: reg, isObserved: options.IsObserved,
-		accepting: map[string]apiextensions.CustomResourceDefinitionNames{},
+		accepting: map[string]apiextensions.CustomResourceDefinitionNames{}, terminating: sets.New[string](),
 	}
 	b.controllers = map[string]builtinController{
 		crdStatus:        {sync: b.syncCRD},
@@ -176,7 +179,7 @@ func (b *Builtin) tasksFor(ctx context.Context, object runtime.Object, event wat
 	switch object := object.(type) {
 	case *apiextensions.CustomResourceDefinition:
 		// A namespace may wait for the conversion webhook, or for objects that are no longer served.
-		return slices.Concat(tasks, b.crdTasks(object), b.namespaceTasks(ctx))
+		return slices.Concat(tasks, b.crdTasks(object), b.namespaceTasks())
 	case *admissionregistration.ValidatingAdmissionPolicy:
 		if !deleted && object.Generation > object.Status.ObservedGeneration {
 			return append(b.retries(),
@@ -192,6 +195,7 @@ func (b *Builtin) tasksFor(ctx context.Context, object runtime.Object, event wat
 	case *rbac.ClusterRole:
 		return []task{{controller: names.ClusterRoleAggregationController}}
 	case *api.Namespace:
+		b.trackNamespace(ctx, object.Name)
 		if !deleted && object.DeletionTimestamp != nil {
 			return []task{{controller: names.NamespaceController, name: object.Name}}
 		}

@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apiserver/pkg/authentication/user"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/metadata"
@@ -68,13 +69,24 @@ func (b *Builtin) deleteNamespace(ctx context.Context, t task) error {
 	return errors.Join(err, b.removeDeletedPods(ctx, t.name))
 }
 
+// trackNamespace records whether a namespace is terminating. It reads the store, because changes can
+// arrive out of order.
+func (b *Builtin) trackNamespace(ctx context.Context, name string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if namespace, err := b.registry.Sources().Namespace(ctx, name); err == nil && namespace.DeletionTimestamp != nil {
+		b.terminating.Insert(name)
+	} else {
+		b.terminating.Delete(name)
+	}
+}
+
 // namespaceTasks returns the tasks of all terminating namespaces.
-func (b *Builtin) namespaceTasks(ctx context.Context) (tasks []task) {
-	namespaces, _ := list[corev1.Namespace](ctx, b, "") // the list is empty if namespaces are not served
-	for _, namespace := range namespaces {
-		if namespace.DeletionTimestamp != nil {
-			tasks = append(tasks, task{controller: names.NamespaceController, name: namespace.Name})
-		}
+func (b *Builtin) namespaceTasks() (tasks []task) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, name := range sets.List(b.terminating) {
+		tasks = append(tasks, task{controller: names.NamespaceController, name: name})
 	}
 	return tasks
 }
