@@ -1,12 +1,23 @@
 # `make` lists the targets.
 
 TARGET ?= fakeapi
-OUT    ?= out/$(TARGET)$(KUBERNETES:%=-%)
-FOCUS  ?=
-LABELS ?=
-PROCS  ?=
-FLAGS  ?=
-GINKGO_FLAGS ?=
+OUT    ?= out/$(if $(WEBHOOK),webhook-)$(TARGET)$(KUBERNETES:%=-%)
+
+# These arrive as they were typed. make would expand the $ of a regular expression.
+override FOCUS        := $(value FOCUS)
+override LABELS       := $(value LABELS)
+override FLAGS        := $(value FLAGS)
+override GINKGO_FLAGS := $(value GINKGO_FLAGS)
+
+# $(call quote,TEXT) is one word for the shell. $(call flag,NAME,VALUE) is a flag, or nothing without a value.
+quote = '$(subst ','\'',$(1))'
+flag  = $(if $(2),--$(1) $(call quote,$(2)))
+# $(call arguments,TEXT) splits a text at the spaces outside of quotes. No other character means something to the shell:
+# sed marks each part that has quotes or special characters, escapes the quotes in it, and turns the marks into quotes.
+arguments   = $(if $(1),$(shell printf '%s\n' $(call quote,$(1)) | sed -E $(call quote,$(QUOTE_PARTS))))
+QUOTE_PARTS = s/'([^']*)'|"([^"]*)"|([^ '"]*[^[:alnum:] '"=.,:\/_~-][^ '"]*)/<Q>\1\2\3<Q>/g; s/'/'\\''/g; s/<Q>/'/g
+# $(call reject,VARIABLES,REASON) stops make if one of the variables is set.
+reject = $(foreach name,$(1),$(if $($(name)),$(error $(name)=$($(name)) $(2))))
 
 # This is go with the settings that let all builds share their compiled packages.
 GO        := hack/go
@@ -36,20 +47,24 @@ install: build ## Copy bin/gatehouse to where go install would put it: GOBIN, or
 # The fixtures have the wording of the pinned kube-apiserver, and fakeapi must have it too.
 OTHER_SERVER = $(filter kubeconfig,$(TARGET))$(if $(filter envtest,$(TARGET)),$(KUBERNETES)$(KUBEBUILDER_ASSETS))
 WITH_ASSETS  = $(if $(filter envtest,$(TARGET)),assets=$$(hack/envtest-assets/build $(KUBERNETES)) &&)
-TARGET_FLAGS = --target $(TARGET) $(if $(filter envtest,$(TARGET)),--assets "$$assets", \
-  $(if $(KUBERNETES),$(error KUBERNETES=$(KUBERNETES) needs TARGET=envtest)))
+COMMON_FLAGS = --out=$(call quote,$(OUT)) --target $(TARGET) $(if $(filter envtest,$(TARGET)),--assets "$$assets") \
+  $(if $(KUBERNETES),--junit-prefix $(TARGET)-$(KUBERNETES)) $(call flag,focus,$(FOCUS))
 
 .PHONY: conformance
-conformance: $(if $(WEBHOOK),build) ## Run the conformance suite on TARGET, or check the webhook in WEBHOOK=DIR. Writes reports to OUT.
+conformance: ## Run the conformance suite on TARGET, or check the webhook in WEBHOOK=DIR. Writes reports to OUT.
+	$(if $(filter envtest,$(TARGET)),,$(call reject,KUBERNETES,needs TARGET=envtest))
+	$(if $(filter kubeconfig,$(TARGET))$(filter environment,$(origin KUBECONFIG)),,$(call reject,KUBECONFIG,needs TARGET=kubeconfig))
 ifdef WEBHOOK
-	@$(WITH_ASSETS) $(GATEHOUSE) webhook --config $(WEBHOOK)/gatehouse.yaml $(TARGET_FLAGS) --out $(OUT) $(FLAGS)
+	$(call reject,LABELS PROCS GINKGO_FLAGS,is for the conformance suite: it cannot be used with WEBHOOK)
+	@hack/build $(GATEHOUSE)
+	@$(WITH_ASSETS) exec $(GATEHOUSE) webhook --config $(call quote,$(WEBHOOK)/gatehouse.yaml) $(COMMON_FLAGS) $(call arguments,$(FLAGS))
 else
 	@# A build can fail or be interrupted. Then the reports of an earlier run must not stand for this one.
-	@! grep -qs '"name": "conformance"' '$(OUT)/report.json' || \
-	  (cd '$(OUT)' && rm -f junit.xml report.html report.json report.md results.sarif)
-	@$(WITH_ASSETS) exec hack/conformance '$(OUT)' $(GINKGO_FLAGS) -- $(TARGET_FLAGS) $(if $(OTHER_SERVER),,--exact) \
-	  $(if $(FOCUS),--focus '$(FOCUS)') $(if $(LABELS),--labels '$(LABELS)') $(if $(PROCS),--procs $(PROCS)) \
-	  $(if $(and $(filter kubeconfig,$(TARGET)),$(KUBECONFIG)),--kubeconfig '$(KUBECONFIG)') $(FLAGS)
+	@$(if $(filter %-dry-run %-dry-run=true,$(GINKGO_FLAGS)),,! grep -qs '"name": "conformance"' $(call quote,$(OUT)/report.json) || \
+	  (cd $(call quote,$(OUT)) && rm -f junit.xml report.html report.json report.md results.sarif))
+	@$(WITH_ASSETS) exec hack/conformance $(call arguments,$(GINKGO_FLAGS)) -- $(COMMON_FLAGS) $(if $(OTHER_SERVER),,--exact) \
+	  $(call flag,labels,$(LABELS)) $(call flag,procs,$(PROCS)) \
+	  $(if $(filter kubeconfig,$(TARGET)),$(call flag,kubeconfig,$(KUBECONFIG))) $(call arguments,$(FLAGS))
 endif
 
 OTHER_VERSIONS = $(shell grep '^1' hack/envtest-assets/versions | cut -d. -f1,2)
@@ -117,7 +132,7 @@ lint: ## Check gofmt, go vet and staticcheck.
 .PHONY: bench
 bench: build ## Compare the speed of gatehouse and a real kube-apiserver. FOCUS=REGEXP selects rows of the table.
 	@KUBEBUILDER_ASSETS="$$(hack/envtest-assets/build)" \
-	$(GO) run ./hack/bench $(if $(FOCUS),-focus '$(FOCUS)') $(FLAGS) $(GATEHOUSE)
+	$(GO) run ./hack/bench $(call flag,focus,$(FOCUS)) $(call arguments,$(FLAGS)) $(GATEHOUSE)
 
 .PHONY: generate
 generate: ## Update generated files: JSON Schemas, references, the picture in README.md, and responses of a real kube-apiserver.
@@ -129,7 +144,8 @@ envtest-assets: ## Download or build kube-apiserver, etcd, kubectl and kube-cont
 
 .PHONY: mutants
 mutants: ## Make SAMPLE=100 small changes to the admission chain, chosen by SEED=1 or FOCUS=REGEXP, and list those that no case detects.
-	$(GO) -C hack/tools run ./mutants -root "$(CURDIR)" -focus '$(FOCUS)' -sample $(or $(SAMPLE),100) -seed $(or $(SEED),1) $(FLAGS)
+	$(GO) -C hack/tools run ./mutants -root "$(CURDIR)" $(call flag,focus,$(FOCUS)) -sample $(or $(SAMPLE),100) -seed $(or $(SEED),1) \
+	  $(call arguments,$(FLAGS))
 
 .PHONY: fuzz
 fuzz: ## Compare the admission chain with that of k8s.io/apiserver: N=100000 random requests, starting with SEED=1.
@@ -145,7 +161,7 @@ compare: ## Run the tests that need a real API server, kubectl or Helm. Most com
 
 .PHONY: peers
 peers: build ## Run envtest suites of controller-runtime on a real kube-apiserver and on gatehouse. FOCUS=PACKAGE selects one.
-	hack/peers/run $(GATEHOUSE) $(FOCUS)
+	hack/peers/run $(GATEHOUSE) $(call arguments,$(FOCUS))
 
 .PHONY: readers
 readers: ## Check CI samples and JUnit files with actionlint, Prow, Sonobuoy and TestGrid.

@@ -2,15 +2,18 @@ package main
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
+	"math/rand/v2"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -87,8 +90,8 @@ func TestGinkgoAgreesWithCommand(t *testing.T) {
 				t.Errorf("JUnit (-command +Ginkgo):\n%s", diff)
 			}
 			expectTexts(t, "JUnit", strings.Join(wantTests, ""), "<testcase")
-			if n := strings.Count(got.stdout, "has the wrong value"); n != test.want.ExitStatus() {
-				t.Errorf("the failure is shown %d times:\n%s", n, got.stdout)
+			if n := strings.Count(got.stdout, "steps:"); n != test.want.ExitStatus() {
+				t.Errorf("the steps of the failure are shown %d times:\n%s", n, got.stdout)
 			}
 		})
 	}
@@ -117,12 +120,14 @@ func TestGinkgoFlags(t *testing.T) {
 func TestGinkgoWithoutMake(t *testing.T) {
 	readme, err := os.ReadFile("../../README.md")
 	check(t, err)
-	command := exec.Command("sh", "-c", string(regexp.MustCompile(`hack/go tool ginkgo .*`).Find(readme)))
+	line, dir := regexp.MustCompile(`hack/go tool ginkgo .*`).FindString(string(readme)), t.TempDir()
+	command := exec.Command("sh", "-c", strings.Replace(line, "$PWD", dir, 1))
 	command.Dir = "../.."
 	printed, err := command.CombinedOutput()
 	if err != nil || !regexp.MustCompile(`Ran [1-9]\d* of \d+ Specs`).Match(printed) {
 		t.Errorf("got the error %v, want specs that pass:\n%s", err, printed)
 	}
+	expectTexts(t, "junit.xml", readFile(t, filepath.Join(dir, "out/fakeapi/junit.xml")), `name="reinvocation/`)
 }
 
 func TestGinkgoOnCluster(t *testing.T) {
@@ -141,32 +146,159 @@ func TestGinkgoOnCluster(t *testing.T) {
 	expectClean(t, cluster)
 }
 
-func TestGinkgoLeavesNoOldVerdict(t *testing.T) {
-	for _, signal := range []syscall.Signal{syscall.SIGINT, syscall.SIGKILL} {
-		hasBegun, hasSignal := make(chan struct{}), make(chan struct{})
-		begin := sync.OnceFunc(func() { close(hasBegun) })
+// TestGinkgoEndsEarly sends a signal after some cases have passed.
+func TestGinkgoEndsEarly(t *testing.T) {
+	group := func(r *ginkgoRun) int { return -r.command.Process.Pid }
+	onlyMake := func(r *ginkgoRun) int { return r.command.Process.Pid }
+	with := func(argument string) func(*ginkgoRun) int {
+		return func(r *ginkgoRun) int { return r.processWith(t, argument) }
+	}
+	const interrupted, lost = "it was interrupted", "a Ginkgo process was killed"
+	for name, test := range map[string]struct {
+		signal syscall.Signal
+		pid    func(*ginkgoRun) int
+		want   string
+	}{
+		"Ctrl-C":                  {syscall.SIGINT, group, interrupted},
+		"SIGTERM to make":         {syscall.SIGTERM, onlyMake, interrupted},
+		"SIGTERM to all":          {syscall.SIGTERM, group, interrupted},
+		"the first process dies":  {syscall.SIGKILL, with("--ginkgo.parallel.process=1"), lost},
+		"the second process dies": {syscall.SIGKILL, with("--ginkgo.parallel.process=2"), lost},
+		"Ginkgo dies":             {syscall.SIGKILL, with("--succinct"), lost},
+		"all die":                 {syscall.SIGKILL, group, reports.NotEnded},
+	} {
+		var creates atomic.Int32
+		hasBegun := make(chan struct{})
 		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-			if isCreateOfConfigMap(r) {
-				begin()
-				<-hasSignal
+			if isCreateOfConfigMap(r) && creates.Add(1) == 5 {
+				close(hasBegun)
+			}
+			if isCreateOfConfigMap(r) && creates.Load() >= 5 {
+				peekBody(t, r)
+				select { // until the signal has arrived
+				case <-r.Context().Done():
+				case <-time.After(3 * time.Second):
+				}
 			}
 			next.ServeHTTP(w, r)
 		})
 		out := runCases(t, t.Context(), rightRow).out
-		r := startMake(t, out, "TARGET=kubeconfig", "KUBECONFIG="+cluster.kubeconfig, "PROCS=2", "FLAGS=--yes")
+		r := startMake(t, out, "TARGET=kubeconfig", "KUBECONFIG="+cluster.kubeconfig, "PROCS=2",
+			"FLAGS=--yes --builtin "+writeFixtures(t, rightRows(7)))
 		select {
 		case <-hasBegun:
 		case <-time.After(5 * time.Minute):
 			t.Error("no case has begun")
 		}
-		check(t, syscall.Kill(-r.command.Process.Pid, signal))
-		close(hasSignal)
+		check(t, syscall.Kill(test.pid(r), test.signal))
 		status := r.command.Wait()
-		if got, err := output.Read(out); status == nil || err != nil || got.Report.Verdict != reports.VerdictError {
-			t.Errorf("%s: got %q (%v) and the status %v:\n%s", signal, got.Report.Verdict, err, status, &r.printed)
+		got, err := output.Read(out)
+		check(t, err)
+		if status == nil || got.Report.Verdict != reports.VerdictError ||
+			!strings.Contains(got.Report.Error, test.want) {
+			t.Fatalf("%s: got %q and the status %v:\n%s", name, got.Report.Summary, status, &r.printed)
 		}
-		if signal == syscall.SIGINT {
+		if test.want != reports.NotEnded && got.Report.Conformance.Total.CaseCounts.Pass < 3 {
+			t.Errorf("%s: the results so far are lost:\n%s", name, &r.printed)
+		}
+		if strings.Contains(r.printed.String(), "goroutine") {
+			t.Errorf("%s: the output has stacks:\n%s", name, &r.printed)
+		}
+		if test.want == interrupted {
 			expectClean(t, cluster)
+		}
+	}
+}
+
+// processWith returns the id of the run's process that has an argument.
+func (r *ginkgoRun) processWith(t *testing.T, argument string) int {
+	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
+	check(t, err)
+	for _, file := range files {
+		line, _ := os.ReadFile(file) // the process may have ended
+		if bytes.Contains(line, []byte(r.out[len(os.TempDir()):])) && bytes.Contains(line, []byte(argument+"\x00")) {
+			pid, err := strconv.Atoi(filepath.Base(filepath.Dir(file)))
+			check(t, err)
+			return pid
+		}
+	}
+	t.Fatal("no process has the argument", argument)
+	return 0
+}
+
+func rightRows(count int) (rows string) {
+	for i := range count {
+		rows += strings.Replace(rightRow, "right", fmt.Sprint("right-", i), 1)
+	}
+	return rows
+}
+
+func TestGinkgoOutput(t *testing.T) {
+	builtin, out := "FLAGS=--builtin "+writeFixtures(t, wrongRow+rightRows(150)), t.TempDir()
+	got := startMake(t, out, builtin).expect(t, reports.VerdictNotConformant)
+	for _, want := range []string{
+		`• \d+ of 151\n`, `(?s)\[FAILED].*behavior \S+ \(\w+\): \w.*run it again: gatehouse conformance .*Summarizing`,
+		`Summarizing 1 Failure:\n.*\n.*read\.yaml:\d+\n`,
+	} {
+		if !regexp.MustCompile(want).MatchString(got.stdout) {
+			t.Errorf("want a match for %s:\n%s", want, got.stdout)
+		}
+	}
+
+	dry := startMake(t, out, builtin, "GINKGO_FLAGS=--dry-run")
+	check(t, dry.command.Wait())
+	expectTexts(t, "the dry run", dry.printed.String(), "demo-objects/read/right-149")
+	if strings.Contains(dry.printed.String(), "checked") || readFile(t, filepath.Join(out, "junit.xml")) != got.junit {
+		t.Errorf("the dry run has a verdict, or has changed the reports:\n%s", &dry.printed)
+	}
+	startMake(t, out, builtin, "GINKGO_FLAGS=-v", "FOCUS=right-1$|right-2$").
+		expect(t, reports.VerdictPassed, "demo-objects/read/right-2", "2 of 2 selected cases")
+}
+
+func TestGinkgoFlakeAttemptsHideNothing(t *testing.T) {
+	var hasFailed atomic.Bool
+	once := func(r *http.Request) bool { return isCreateOfConfigMap(r) && !hasFailed.Swap(true) }
+	cluster := startCluster(t, fakeapi.Options{}, rejecting(400, once))
+	startMake(t, t.TempDir(), "TARGET=kubeconfig", "KUBECONFIG="+cluster.kubeconfig, "GINKGO_FLAGS=--flake-attempts=2",
+		"FLAGS=--yes --long-waits --builtin "+writeFixtures(t, rightRow)).
+		expect(t, reports.VerdictNotConformant, "1 Flaked")
+}
+
+// TestMakeVariables runs the Makefile with scripts that print their arguments.
+func TestMakeVariables(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	writeFile(t, dir, "Makefile", readFile(t, "../../Makefile"))
+	echo := filepath.Join(dir, "echo")
+	check(t, exec.Command("sh", "-c", `echo '#!/bin/sh
+printf "[%s]" "$@"' >"$0" && chmod +x "$0"`, echo).Run())
+	for _, name := range []string{"hack/conformance", "hack/build", "hack/envtest-assets/build", "bin/gatehouse"} {
+		check(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o755))
+		check(t, os.Symlink(echo, filepath.Join(dir, name)))
+	}
+	tests := map[string][]string{
+		`[--skip][it's a][--labels=a && "b"][]`:           {`FLAGS=--skip "it's a" --labels='a && "b"' ''`},
+		"[--junit-prefix][envtest-1.34]":                  {"TARGET=envtest", "KUBERNETES=1.34"},
+		"[envtest-1.30][--focus][a$|b]":                   {"older-versions", "FOCUS=a$|b"},
+		"webhook-fakeapi][--target][fakeapi][--focus][a]": {"WEBHOOK=dir", "FOCUS=a"},
+		"LABELS=must is for the conformance suite":        {"WEBHOOK=dir", "LABELS=must"},
+		"KUBECONFIG=file needs TARGET=kubeconfig":         {"KUBECONFIG=file"},
+		"KUBERNETES=1.34 needs TARGET=envtest":            {"KUBERNETES=1.34"},
+	}
+	random := rand.New(rand.NewPCG(1, 1))
+	for range 30 {
+		word := []byte("a$$|()\\`;&*#<>{},%!?[]^")
+		random.Shuffle(len(word), func(i, j int) { word[i], word[j] = word[j], word[i] })
+		plain, quoted := string(word), string(word)+` '" a`
+		want := fmt.Sprintf("[%s][--][--out=out/fakeapi][--target][fakeapi][--focus][%s][--exact][--labels][%[2]s][%[1]s]",
+			plain, quoted)
+		tests[want] = []string{"GINKGO_FLAGS=" + plain, "FOCUS=" + quoted, "LABELS=" + quoted, "FLAGS=" + plain}
+	}
+	for want, args := range tests {
+		command := exec.Command("make", append(args, "conformance")...)
+		command.Dir, command.Env = dir, []string{"PATH=" + os.Getenv("PATH")}
+		if got, _ := command.CombinedOutput(); !strings.Contains(string(got), want) {
+			t.Errorf("make %q: got %s, want %s", args, got, want)
 		}
 	}
 }

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
@@ -255,4 +257,19 @@ func withoutTimes(r reports.Report) reports.Report {
 		r.Cases[i].Start, r.Cases[i].Duration = time.Time{}, 0
 	}
 	return r
+}
+
+func TestJUnitInDashboards(t *testing.T) {
+	t.Parallel()
+	cluster := startCluster(t, fakeapi.Options{}, nil)
+	identity := regexp.MustCompile(`<testsuite name="[^"]*"|classname="[^"]*"`)
+	for prefix, flags := range map[string][]string{
+		"fakeapi": nil, "kubeconfig": cluster.flags("--yes"), "staging-1.34": {"--junit-prefix=staging-1.34"},
+	} {
+		got := runCases(t, t.Context(), "- {name: wrong, set: {want: z}}\n", flags...)
+		expectTexts(t, "junit.xml", got.junit, `has the wrong value: got &#34;y&#34;, want z" type=`)
+		for _, name := range identity.FindAllString(got.junit, -1) {
+			expectTexts(t, "a name", name, prefix)
+		}
+	}
 }

@@ -51,7 +51,7 @@ Exit status: that of the run, or the worst of several runs: 0, 1 or 3. 2 means a
 		flags.paths[format.Name] = set.String(format.Name, "", "write "+format.Description+" to this `FILE`")
 		extensions[format.Name] = []string{strings.TrimPrefix(filepath.Ext(format.File), ".")}
 	}
-	output.AddFlavorFlag(command.Flags(), &flags.files.JUnitFlavor)
+	output.AddJUnitFlags(command.Flags(), &flags.files.JUnitFlavor, &flags.files.JUnitPrefix)
 	setCompletion(command, "junit-flavor", completeOneOf(output.JUnitFlavors()...))
 	set.StringVar(&flags.files.Bundles, "bundles", "",
 		"the `DIR` of the saved findings, relative to the GitLab project; junit.xml links to it")

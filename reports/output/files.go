@@ -43,6 +43,8 @@ type Format struct {
 type Options struct {
 	// JUnitFlavor is one of JUnitFlavors. The default is the first one.
 	JUnitFlavor string
+	// JUnitPrefix replaces the name of the target in the names of JUnit suites and classes.
+	JUnitPrefix string
 	// Bundles is the directory of the saved findings, relative to the GitLab project. A JUnit file
 	// for GitLab links to them.
 	Bundles string
@@ -55,7 +57,9 @@ func Formats() []Format {
 	return []Format{{
 		Name: "junit", File: "junit.xml", Description: "JUnit XML", mark: `<testsuites name="gatehouse"`,
 		write: func(w io.Writer, o Options, all ...reports.Report) error {
-			return junit.Write(w, all[0], junit.Options{Flavor: junit.Flavor(o.JUnitFlavor), Bundles: o.Bundles})
+			return junit.Write(w, all[0], junit.Options{
+				Flavor: junit.Flavor(o.JUnitFlavor), Prefix: o.JUnitPrefix, Bundles: o.Bundles,
+			})
 		},
 	}, {
 		Name: "sarif", File: "results.sarif", Description: "SARIF for code scanning", mark: `"id": "gatehouse/`,

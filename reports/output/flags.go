@@ -18,7 +18,8 @@ import (
 // Flags are the flags that all commands with a verdict share.
 type Flags struct {
 	Focus, Baseline            string
-	Out, Output, JUnitFlavor   string
+	Out, Output                string
+	JUnitFlavor, JUnitPrefix   string
 	All, Strict, WriteBaseline bool
 }
 
@@ -49,11 +50,13 @@ func (f *Flags) AddTo(set *pflag.FlagSet, focus string) {
 	set.BoolVar(&f.WriteBaseline, "write-baseline", false, "write all findings and gaps to the file of --baseline")
 	set.StringVar(&f.Out, "out", "", "write "+strings.Join(files, ", ")+" to this `DIR`")
 	set.StringVar(&f.Output, "output", Text, "the `FORMAT` of standard output: "+reports.JoinOr(Outputs()))
-	AddFlavorFlag(set, &f.JUnitFlavor)
+	AddJUnitFlags(set, &f.JUnitFlavor, &f.JUnitPrefix)
 }
 
-// AddFlavorFlag defines only --junit-flavor.
-func AddFlavorFlag(set *pflag.FlagSet, flavor *string) {
+// AddJUnitFlags defines only --junit-flavor and --junit-prefix.
+func AddJUnitFlags(set *pflag.FlagSet, flavor, prefix *string) {
+	set.StringVar(prefix, "junit-prefix", "",
+		"the `NAME` that keeps the tests in junit.xml apart from those of other runs; default: the target")
 	set.StringVar(flavor, "junit-flavor", JUnitFlavors()[0],
 		"the `FORMAT` of junit.xml: portable, or for gitlab, github or testgrid")
 }
@@ -89,7 +92,9 @@ func (f Flags) Failures() string {
 func (f Flags) Files() Files {
 	return Files{
 		Dir: f.Out, StepSummary: os.Getenv("GITHUB_STEP_SUMMARY"),
-		Options: Options{JUnitFlavor: f.JUnitFlavor, Bundles: filepath.ToSlash(inProject(f.Failures()))},
+		Options: Options{
+			JUnitFlavor: f.JUnitFlavor, JUnitPrefix: f.JUnitPrefix, Bundles: filepath.ToSlash(inProject(f.Failures())),
+		},
 	}
 }
 
@@ -122,7 +127,7 @@ func (f Flags) Print(stdout, stderr io.Writer, report reports.Report, text repor
 // RerunLine returns the words of a command and its flags, which show a finding again if --focus is added.
 // It omits the flags that only select and report, and the named ones.
 func RerunLine(command string, set *pflag.FlagSet, except ...string) []string {
-	except = append(except, "focus", "out", "output", "junit-flavor", "write-baseline")
+	except = append(except, "focus", "out", "output", "junit-flavor", "junit-prefix", "write-baseline")
 	words := strings.Fields(command)
 	set.Visit(func(f *pflag.Flag) {
 		if slices.Contains(except, f.Name) {

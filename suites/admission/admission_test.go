@@ -13,6 +13,7 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/admission/internal/launcher"
 )
 
 // TestAdmission is the conformance suite. It has the flags of gatehouse conformance, as in
@@ -32,7 +33,12 @@ func TestAdmission(t *testing.T) {
 		runtime.GOMAXPROCS(1) // more threads would only cost CPU time
 	}
 	o.Progress = nil // Ginkgo shows it
-	if err := Specs(o, flags.Reports.Files()); err != nil {
+	link, err := launcher.Dial()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer link.Close()
+	if err := specs(o, flags.Reports.Files(), link); err != nil {
 		t.Fatal(err)
 	}
 	ginkgo.RunSpecs(t, "Kubernetes admission")

@@ -1,19 +1,23 @@
 package admission
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/ginkgo/v2/types"
 	"github.com/onsi/gomega"
+	"github.com/onsi/gomega/gcustom"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/admission/internal/launcher"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
 	"github.com/gatehouse-dev/gatehouse/suites/matchers"
@@ -29,16 +33,21 @@ const serialLabel = "serial"
 //
 // Specs also adds the SynchronizedBeforeSuite and SynchronizedAfterSuite nodes, which start and stop the
 // API server. It returns a *reports.InputError for invalid options or fixtures, and the error of Confirm.
-func Specs(o Options, files output.Files) error {
+func Specs(o Options, files output.Files) error { return specs(o, files, nil) }
+
+// specs implements Specs. The link is nil unless make has started the suite.
+func specs(o Options, files output.Files, link *launcher.Link) error {
 	j, err := newJob(o)
 	if err != nil {
 		return err
 	}
-	if err := j.confirm(context.Background()); err != nil {
-		return err
+	if config, _ := ginkgo.GinkgoConfiguration(); !config.DryRun {
+		if err := j.confirm(context.Background()); err != nil {
+			return err
+		}
 	}
-	s := &suite{job: j, files: files, gomega: gomega.NewGomega(ginkgo.Fail)}
-	ginkgo.ReportBeforeSuite(func(ginkgo.Report) { mustSucceed(j.begin(files)) })
+	s := &suite{job: j, files: files, link: link}
+	ginkgo.ReportBeforeSuite(s.announce)
 	ginkgo.SynchronizedBeforeSuite(s.start, s.join)
 	s.addTables()
 	ginkgo.SynchronizedAfterSuite(s.leave, s.stop)
@@ -50,7 +59,7 @@ func Specs(o Options, files output.Files) error {
 type suite struct {
 	*job
 	files   output.Files
-	gomega  gomega.Gomega
+	link    *launcher.Link
 	servers *servers // nil until they have started
 }
 
@@ -75,9 +84,13 @@ func (s *suite) addTables() {
 
 // runCase is the body of each spec.
 func (s *suite) runCase(ctx context.Context, c *format.LoadedCase) {
+	ctx, release := s.link.Context(ctx)
+	defer release()
 	result, fatal := s.servers.runCase(ctx, c)
-	addToReport(result)
+	s.addToReport(result)
 	switch {
+	case errors.Is(context.Cause(ctx), launcher.ErrInterrupted):
+		ginkgo.AbortSuite(launcher.ErrInterrupted.Error())
 	case fatal != nil:
 		ginkgo.AbortSuite(output.Escape(fatal.Error()))
 	case result.Outcome == reports.NotRun, result.Outcome == reports.KnownFault, result.Outcome == reports.Optional:
@@ -85,7 +98,17 @@ func (s *suite) runCase(ctx context.Context, c *format.LoadedCase) {
 	case result.Outcome == reports.Fail && driver.Accepts(s.Reporting, result):
 		ginkgo.Skip("the baseline accepts the failure")
 	}
-	s.gomega.Expect(result).To(matchers.HavePassed())
+	havePassed := gcustom.MakeMatcher(matchers.HavePassed().Match).WithTemplate("{{call .Data .Actual}}", s.describe)
+	gomega.NewGomega(failAt(result.Finding().Position)).Expect(result).To(havePassed)
+}
+
+// failAt returns a handler that fails the spec at a line of a fixture. ginkgo.Fail always names a line of Go;
+// only the error of a cleanup can have another location.
+func failAt(position model.Position) func(string, ...int) {
+	return func(message string, _ ...int) {
+		location := types.CodeLocation{FileName: position.File, LineNumber: position.Line}
+		ginkgo.DeferCleanup(location, func() error { return errors.New("the case has not passed\n" + message) })
+	}
 }
 
 // sharesServer reports whether all processes use one API server.
@@ -94,6 +117,7 @@ func (s *suite) sharesServer() bool { return s.Target.Name != target.FakeAPI }
 // start opens the servers of the first process, and returns what the others need to join it.
 func (s *suite) start(ctx context.Context) []byte {
 	s.open(ctx)
+	mustSucceed(s.link.Send(launcher.Event{Target: new(s.servers.target.Info())}))
 	shared, err := json.Marshal(s.servers.target.Share())
 	mustSucceed(err)
 	return shared
@@ -109,11 +133,13 @@ func (s *suite) join(ctx context.Context, shared []byte) {
 
 // open opens the servers of this process, which has its own port for webhooks.
 func (s *suite) open(ctx context.Context) {
+	ctx, release := s.link.Context(ctx)
+	defer release()
 	var err error
 	s.Target.WebhookAddress, err = webhookserver.WithPort(s.Target.WebhookAddress, ginkgo.GinkgoParallelProcess()-1)
 	mustSucceed(err)
 	s.servers, err = s.openServers(ctx)
-	mustSucceed(err)
+	mustSucceed(cmp.Or(context.Cause(ctx), err))
 }
 
 // leave closes the servers of the other processes.

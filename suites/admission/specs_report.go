@@ -4,8 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/ginkgo/v2/types"
@@ -13,7 +15,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
+	"github.com/gatehouse-dev/gatehouse/suites/admission/internal/launcher"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
+	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // This file turns Ginkgo's report, which has the specs of all processes, into ours.
@@ -21,10 +25,35 @@ import (
 // resultEntry is the name of the entry in the report of a spec that has its reports.Case, as JSON.
 const resultEntry = "gatehouse result"
 
-func addToReport(result reports.Case) {
+func (s *suite) addToReport(result reports.Case) {
+	mustSucceed(s.link.Send(launcher.Event{Case: &result}))
 	data, err := json.Marshal(result)
 	mustSucceed(err)
 	ginkgo.AddReportEntry(resultEntry, string(data), ginkgo.ReportEntryVisibilityNever)
+}
+
+// describe explains a case that has not passed as the program does, with its behaviors and its command.
+func (j *job) describe(c reports.Case) string {
+	result := reports.Result{Command: j.Command, Conformance: &reports.Conformance{}}
+	for _, id := range c.Behaviors {
+		b, _ := j.set.BehaviorList.Behavior(id) // the loader has checked the ids
+		result.Conformance.Behaviors = append(result.Conformance.Behaviors, reports.Behavior{Behavior: b})
+	}
+	result.AddCases([]reports.Case{c})
+	return output.Findings(reports.New(result), func(reports.Finding) bool { return true })
+}
+
+// announce says that the run begins.
+func (s *suite) announce(all ginkgo.Report) {
+	if all.SuiteConfig.DryRun {
+		return
+	}
+	mustSucceed(s.begin(s.files))
+	mustSucceed(s.link.Send(launcher.Event{Plan: new(planOf(all))}))
+}
+
+func planOf(all ginkgo.Report) launcher.Plan {
+	return launcher.Plan{Specs: all.PreRunStats.SpecsThatWillRun, Filters: filtersOf(all)}
 }
 
 // begin writes reports that say that the run has not ended.
@@ -32,36 +61,56 @@ func (j *job) begin(files output.Files) error {
 	return files.Begin(reports.New(driver.Unfinished(j.driverOptions())))
 }
 
-// conclude writes the reports, and fails the suite if the verdict does and no spec has.
+// conclude fails the suite if the verdict does and no spec has. It writes the reports, unless a launcher does.
 func (s *suite) conclude(all ginkgo.Report) {
 	if all.SuiteConfig.DryRun {
 		return
 	}
-	o := outcome{start: all.StartTime, results: resultsIn(all), err: whyIncomplete(all)}
+	record := launcher.Record{Cases: resultsIn(all), Plan: planOf(all), End: &launcher.End{}}
+	if err := whyIncomplete(all); err != nil {
+		record.End.Error = err.Error()
+	}
 	if s.servers != nil {
-		o.target = s.servers.target.Info()
+		record.Target = s.servers.target.Info()
 	}
-	s.Selection.Ginkgo = filtersOf(all)
-	if s.Selection.Ginkgo != "" && o.err == nil {
-		s.selected = slices.DeleteFunc(s.selected, func(c *format.LoadedCase) bool { return o.results[c.ID].ID == "" })
+	mustSucceed(s.link.Send(launcher.Event{End: record.End}))
+	report, err := s.reportOn(record, all.StartTime)
+	mustSucceed(err)
+	if s.link == nil {
+		mustSucceed(s.files.Write(report))
 	}
-	if o.err == nil && len(o.results) < len(s.selected) {
-		o.err = errors.New("some specs have ended without the result of their case")
-	}
-	report, err := s.report(context.Background(), func(context.Context) outcome { return o })
-	if report.Verdict == "" { // otherwise, the report has the error
-		mustSucceed(err)
-	}
-	mustSucceed(s.files.Write(report))
 	if report.ExitStatus != 0 && all.SuiteSucceeded {
 		ginkgo.Fail(output.Escape(report.Summary))
 	}
 }
 
-// resultsIn returns the results of the cases by id. If Ginkgo has repeated a spec, a later pass takes
-// nothing back.
-func resultsIn(all ginkgo.Report) map[string]reports.Case {
-	results := map[string]reports.Case{}
+// reportOn returns the verdict on what Ginkgo's processes have done.
+func (j *job) reportOn(record launcher.Record, start time.Time) (reports.Report, error) {
+	o := outcome{start: start, target: record.Target, results: worstResults(record.Cases)}
+	j.Selection.Ginkgo = record.Plan.Filters
+	switch {
+	case record.End == nil && j.Target.Name == target.Kubeconfig:
+		o.err = fmt.Errorf("%w; gatehouse conformance cleanup removes its objects", errProcessLost)
+	case record.End == nil:
+		o.err = errProcessLost
+	case record.End.Error != "":
+		o.err = errors.New(record.End.Error)
+	case len(o.results) < len(j.selected) && j.Selection.Ginkgo == "":
+		o.err = errors.New("some specs have ended without the result of their case")
+	case j.Selection.Ginkgo != "":
+		j.selected = slices.DeleteFunc(j.selected, func(c *format.LoadedCase) bool { return o.results[c.ID].ID == "" })
+	}
+	report, err := j.report(context.Background(), func(context.Context) outcome { return o })
+	if report.Verdict == "" { // otherwise, the report has the error
+		return report, err
+	}
+	return report, nil
+}
+
+var errProcessLost = errors.New("a Ginkgo process was killed, or has crashed")
+
+// resultsIn returns the results of all attempts of all specs.
+func resultsIn(all ginkgo.Report) (results []reports.Case) {
 	for _, spec := range all.SpecReports {
 		for _, entry := range spec.ReportEntries {
 			if entry.Name != resultEntry {
@@ -69,10 +118,20 @@ func resultsIn(all ginkgo.Report) map[string]reports.Case {
 			}
 			var result reports.Case
 			mustSucceed(json.Unmarshal([]byte(entry.StringRepresentation()), &result))
-			earlier, isRepeated := results[result.ID]
-			if !isRepeated || earlier.Outcome == reports.Pass || result.Outcome == reports.Fail {
-				results[result.ID] = result
-			}
+			results = append(results, result)
+		}
+	}
+	return results
+}
+
+// worstResults returns the results of the cases by id. If Ginkgo has repeated a spec, a later pass takes
+// nothing back.
+func worstResults(all []reports.Case) map[string]reports.Case {
+	results := map[string]reports.Case{}
+	for _, result := range all {
+		earlier, isRepeated := results[result.ID]
+		if !isRepeated || earlier.Outcome == reports.Pass || result.Outcome == reports.Fail {
+			results[result.ID] = result
 		}
 	}
 	return results

@@ -16,8 +16,8 @@ import (
 type Flavor string
 
 const (
-	// Portable follows the common schema of Jenkins and xUnit. A case that passed after a retry
-	// has a flakyFailure, in this flavor and in GitHub.
+	// Portable is the only flavor that is valid by junit-10.xsd, the schema of Jenkins' xUnit plugin. A
+	// case that passed after a retry has a flakyFailure, in this flavor and in GitHub.
 	Portable Flavor = "portable"
 	// GitLab adds what GitLab's test report shows: the file of each case, and a link to the
 	// bundle of each failed case.
@@ -39,6 +39,8 @@ func (Flavor) Values() []string {
 type Options struct {
 	// Flavor is the variant of the file. The default is Portable.
 	Flavor Flavor
+	// Prefix is a part of the names of all suites and classes. The default is the name of the target.
+	Prefix string
 	// Bundles is the directory of the bundles of failed cases, relative to the
 	// GitLab project. If it is empty, the file contains no links to bundles.
 	Bundles string

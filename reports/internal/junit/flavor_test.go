@@ -67,7 +67,8 @@ func TestGitLabReader(t *testing.T) {
 				t.Error(faults)
 			}
 			for _, id := range []string{"create", "update", "exec", "delete", "connect"} {
-				got := cases["matching-rules_gatehouse.matching-rules.operations_matching-rules/operations/"+id]
+				const class = "envtest/matching-rules_gatehouse.envtest.matching-rules.operations"
+				got := cases[class+"_matching-rules/operations/"+id]
 				if got.file != "fixtures/matching-rules/operations.yaml" || got.attachment != tc.want[id] {
 					t.Errorf("%s: file %q, attachment %q; want %q", id, got.file, got.attachment, tc.want[id])
 				}
@@ -86,8 +87,9 @@ func TestGitHubReader(t *testing.T) {
 	}
 	const file = "fixtures/matching-rules/operations.yaml"
 	for id, want := range map[string]seen{
-		"create":  {status: "passed", line: 12},
-		"update":  {status: "failed", line: 31, text: "webhook.match.scope.namespaced: steps[1].expect.object.metadata.labels: label first is missing"},
+		"create": {status: "passed", line: 12},
+		"update": {status: "failed", line: 31, text: "steps[1].expect.object.metadata.labels: label first is missing: " +
+			`got second: "yes", want first: "yes" second: "yes"`},
 		"exec":    {status: "skipped", line: 40},
 		"delete":  {status: "skipped", line: 50},
 		"connect": {status: "failed", line: 60, text: "webhook.order.by-name: setup[1]: connection refused"},
@@ -106,19 +108,21 @@ func TestTestGridReader(t *testing.T) {
 	if len(faults) > 0 {
 		t.Error(faults)
 	}
-	update := cases["matching-rules.matching-rules/operations/update"]
+	update := cases["envtest/matching-rules.matching-rules/operations/update"]
 	about := map[string][]string{
 		"area": {"matching-rules"}, "behavior": {"webhook.match.scope.namespaced", "webhook.match.wildcard"},
 		"level":              {"must"},
-		"kubernetes-version": {"v1.37.3"}, "duration-seconds": {"0.010000"}, "slowest-request-seconds": {"0.001000"},
+		"kubernetes-version": {"v1.37.3"}, "duration-seconds": {"0.010"}, "slowest-request-seconds": {"0.001"},
 	}
 	if diff := cmp.Diff(about, update.properties); diff != "" {
 		t.Errorf("properties (-want +got):\n%s", diff)
 	}
 	for name, want := range map[string]map[string]float64{
-		"matching-rules.matching-rules/operations/update": {"duration-seconds": 0.01, "slowest-request-seconds": 0.001},
-		"matching-rules.matching-rules/operations/exec":   {}, // it was not run
-		"run.run": {"duration-seconds": 83, "case-p50-seconds": 0.01, "case-p90-seconds": 0.01,
+		"envtest/matching-rules.matching-rules/operations/update": {
+			"duration-seconds": 0.01, "slowest-request-seconds": 0.001,
+		},
+		"envtest/matching-rules.matching-rules/operations/exec": {}, // it was not run
+		"envtest/run.run": {"duration-seconds": 83, "case-p50-seconds": 0.01, "case-p90-seconds": 0.01,
 			"case-p99-seconds": 0.01, "case-p100-seconds": 0.01},
 	} {
 		if diff := cmp.Diff(want, cases[name].metrics); diff != "" {
@@ -145,9 +149,9 @@ func TestPercentiles(t *testing.T) {
 		want   string
 	}{
 		"none":      {of(), ""},
-		"one":       {of(7), "1.000000 0.007000 0.007000 0.007000 0.007000"},
-		"two":       {of(9, 7), "1.000000 0.007000 0.009000 0.009000 0.009000"},
-		"a hundred": {of(hundred...), "1.000000 0.050000 0.090000 0.099000 0.100000"},
+		"one":       {of(7), "1.000 0.007 0.007 0.007 0.007"},
+		"two":       {of(9, 7), "1.000 0.007 0.009 0.009 0.009"},
+		"a hundred": {of(hundred...), "1.000 0.050 0.090 0.099 0.100"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var values []string

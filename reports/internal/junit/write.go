@@ -85,9 +85,10 @@ const (
 )
 
 // Write writes the report as a JUnit XML file for Jenkins, GitLab, TestGrid and others. A test has the
-// same suite, class and name whatever its outcome is. Warnings, gaps and what the baseline accepts skip
-// their test, unless they fail the run. The first test is named run: it has an error if the run gives no
-// answer and no case says why. Flavors add details that only one reader knows.
+// same suite, class and name whatever its outcome is, and two targets share no test.
+// Warnings, gaps and what the baseline accepts skip their test, unless they fail the run. The first
+// test is named run: it has an error if the run gives no answer and no case says why. Flavors add
+// details that only one reader knows.
 func Write(w io.Writer, r reports.Report, o Options) error {
 	j := &writer{report: r, options: o, behaviors: map[string]model.Behavior{}, names: uniqueNames{}}
 	for _, b := range layout.ConformanceOf(r).Behaviors {
@@ -117,10 +118,17 @@ type writer struct {
 	names     uniqueNames
 }
 
+// prefix returns what keeps the tests of this run apart from those on other targets. It is in the names of both the
+// suite and the class, because some readers ignore one of them.
+func (j *writer) prefix() string {
+	return cmp.Or(layout.Line(j.options.Prefix), layout.Line(j.report.Target.Name), "unknown")
+}
+
 // newTest returns a test case that has passed.
 func (j *writer) newTest(class, name string) caseElement {
 	return caseElement{
-		ClassName: className(class), Name: j.names.unique(cmp.Or(layout.Line(name), "case")), Time: seconds(0),
+		ClassName: className(j.prefix(), class),
+		Name:      j.names.unique(cmp.Or(layout.Line(name), "case")), Time: seconds(0),
 	}
 }
 
@@ -211,7 +219,7 @@ func details(t *test) (text layout.Text) {
 func (j *writer) addEntry(c *caseElement, e layout.Entry, text layout.Text) {
 	message := e.OneLine()
 	if e.Result != nil { // the test case has its name
-		message = strings.TrimPrefix(strings.Join(e.Result.Behaviors[:min(1, len(e.Behaviors))], "")+": "+e.Message, ": ")
+		message = caseMessage(e)
 	}
 	switch {
 	case e.Label == layout.Error:
@@ -224,6 +232,24 @@ func (j *writer) addEntry(c *caseElement, e layout.Entry, text layout.Text) {
 		c.Skipped = newProblem("warning", "warning: "+message, text)
 	}
 	j.addPlace(c, cmp.Or(e.Position, model.Position{File: c.File, Line: c.Line}), e.Saved)
+}
+
+// caseMessage returns the message of a case's first failure with its values, and before it the first behavior if
+// there is room.
+func caseMessage(e layout.Entry) string {
+	const maxValue = 30 // bytes
+	message := layout.Line(e.Message)
+	if values := e.Values(maxValue); values != "" {
+		values = ": " + values
+		if e.Result.Failures[0].Expected != "" { // otherwise, the message says more than the value
+			message = layout.Cut(message, messageLimit-len(values))
+		}
+		message += values
+	}
+	if behaviors := e.Result.Behaviors; len(behaviors) > 0 && len(behaviors[0]+": "+message) <= messageLimit {
+		return behaviors[0] + ": " + message
+	}
+	return message
 }
 
 // coverageProperties returns the expression coverage: in total and for each expression.
@@ -292,7 +318,7 @@ func (j *writer) suite(id string, tests []caseElement, results []reports.Case) s
 		if start.IsZero() || !result.Start.IsZero() && result.Start.Before(start) {
 			start = result.Start
 		}
-		sum += max(result.Duration, 0)
+		sum += max(result.Duration, 0).Round(time.Millisecond)
 	}
 	var own []propertyElement
 	for _, area := range layout.ConformanceOf(r).Areas {
@@ -320,7 +346,7 @@ func (j *writer) newSuite(
 		{"target", cmp.Or(j.report.Target.Name, "unknown")}, {"kubernetes-version", j.report.Target.Version},
 	}
 	s := suiteElement{
-		Name:       name,
+		Name:       j.prefix() + "/" + name,
 		Tests:      len(cases),
 		Time:       seconds(sum),
 		Timestamp:  start.UTC().Format("2006-01-02T15:04:05"),
@@ -385,18 +411,20 @@ func escaped(s string) string { return xmlEscapes.Replace(s) }
 
 var xmlEscapes = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 
-// className returns a class name: "gatehouse" and the parts of a path or an id, separated by dots.
-func className(id string) string {
-	parts := strings.FieldsFunc(layout.Line(id),
-		func(r rune) bool { return r == '/' || r == '.' || r == ' ' })
+// className returns a class name: "gatehouse", the prefix and the parts of a path or an id, separated by dots.
+func className(prefix, id string) string {
+	isSeparator := func(r rune) bool { return r == '/' || r == '.' || r == ' ' }
+	parts := strings.FieldsFunc(layout.Line(id), isSeparator)
 	if len(parts) == 0 {
 		parts = []string{"cases"}
 	}
-	return classPrefix + "." + strings.Join(parts, ".")
+	return strings.Join(slices.Concat([]string{classPrefix}, strings.FieldsFunc(prefix, isSeparator), parts), ".")
 }
 
-// seconds formats a duration for JUnit.
-func seconds(d time.Duration) string { return strconv.FormatFloat(max(d, 0).Seconds(), 'f', 6, 64) }
+// seconds formats a duration for JUnit. The xUnit plugin of Jenkins rejects more than three decimals.
+func seconds(d time.Duration) string {
+	return strconv.FormatFloat(max(d, 0).Round(time.Millisecond).Seconds(), 'f', 3, 64)
+}
 
 // uniqueNames counts the uses of names. JUnit readers merge cases with the same name, and a
 // report with contradictory results can have two results with the same id.

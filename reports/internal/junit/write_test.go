@@ -103,7 +103,7 @@ func TestCounts(t *testing.T) {
 					}
 					whole[count] += got[count]
 				}
-				if want := fmt.Sprintf("%.6f", sum); suite.attrs["time"] != want {
+				if want := fmt.Sprintf("%.3f", sum); suite.attrs["time"] != want {
 					t.Errorf("suite %s: time is %s, want the sum %s", suite.attrs["name"], suite.attrs["time"], want)
 				}
 			}
@@ -127,7 +127,7 @@ func TestReaders(t *testing.T) {
 	const accepted reports.Outcome = "accepted by the baseline"
 	ids := map[string]reports.Outcome{"create": reports.Pass, "update": reports.Fail, "exec": reports.NotRun,
 		"delete": accepted, "connect": reports.Error}
-	class := "gatehouse.matching-rules.operations"
+	class := "gatehouse.envtest.matching-rules.operations"
 	for name, reader := range map[string]struct {
 		read   func(*node) (map[string]seen, []string)
 		key    func(suite, class, name string) string
@@ -159,12 +159,14 @@ func TestReaders(t *testing.T) {
 				t.Errorf("%d cases, want %d, the run and the gaps", len(cases), len(ids))
 			}
 			for id, outcome := range ids {
-				got, ok := cases[reader.key("matching-rules", class, "matching-rules/operations/"+id)]
+				got, ok := cases[reader.key("envtest/matching-rules", class, "matching-rules/operations/"+id)]
 				if !ok || got.status != reader.status[outcome] {
 					t.Errorf("%s (%s): got status %q, want %q", id, outcome, got.status, reader.status[outcome])
 				}
-				if (outcome == reports.Fail || outcome == reports.Error) && !strings.HasPrefix(got.text, "webhook.") {
-					t.Errorf("%s: the text %q does not begin with the behavior", id, got.text)
+				// The values of the failure leave no room for its behavior.
+				start := map[reports.Outcome]string{reports.Fail: "steps[1].expect", reports.Error: "webhook."}[outcome]
+				if !strings.HasPrefix(got.text, start) {
+					t.Errorf("%s: the text %q does not begin with %q", id, got.text, start)
 				}
 				if got.attachment != "" {
 					t.Errorf("%s: links the file %s", id, got.attachment)
@@ -173,7 +175,7 @@ func TestReaders(t *testing.T) {
 					t.Errorf("%s: took %f s", id, got.seconds)
 				}
 			}
-			if got := cases[reader.key("run", "gatehouse.run", "run")]; got.status != "passed" {
+			if got := cases[reader.key("envtest/run", "gatehouse.envtest.run", "run")]; got.status != "passed" {
 				t.Errorf("a failure counts twice: the run is %q", got.status)
 			}
 		})
@@ -258,7 +260,7 @@ func TestTimestamps(t *testing.T) {
 	for _, suite := range root.all("testsuite") {
 		want := map[string]string{"run": "2026-03-01T12:00:00", "rules": "2026-03-01T12:00:00",
 			"matching-rules":   "2026-03-01T12:00:05",
-			"invocation-order": "2026-03-01T12:00:00"}[suite.attrs["name"]]
+			"invocation-order": "2026-03-01T12:00:00"}[path.Base(suite.attrs["name"])]
 		if got := suite.attrs["timestamp"]; got != want {
 			t.Errorf("%s: got %s, want %s", suite.attrs["name"], got, want)
 		}
@@ -267,14 +269,14 @@ func TestTimestamps(t *testing.T) {
 
 func TestClassName(t *testing.T) {
 	for id, want := range map[string]string{
-		"matching-rules/operations/create": "gatehouse.matching-rules.operations",
-		"acme-pods/deep/er/x":              "gatehouse.acme-pods.deep.er",
-		"a/v1.30/x":                        "gatehouse.a.v1.30",
-		"x":                                "gatehouse.cases",
-		"":                                 "gatehouse.cases",
-		"../x y/z":                         "gatehouse.x.y",
+		"matching-rules/operations/create": "gatehouse.envtest.matching-rules.operations",
+		"acme-pods/deep/er/x":              "gatehouse.envtest.acme-pods.deep.er",
+		"a/v1.30/x":                        "gatehouse.envtest.a.v1.30",
+		"x":                                "gatehouse.envtest.cases",
+		"":                                 "gatehouse.envtest.cases",
+		"../x y/z":                         "gatehouse.envtest.x.y",
 	} {
-		if got := className(path.Dir(id)); got != want {
+		if got := className("envtest", path.Dir(id)); got != want {
 			t.Errorf("%q: got %q, want %q", id, got, want)
 		}
 	}

@@ -203,8 +203,8 @@ func (s xsd) value(simple *node, value, path string) []string {
 // TestXSDRejects checks that the validator in this file finds errors.
 func TestXSDRejects(t *testing.T) {
 	const (
-		head  = `<testsuites name="n" tests="1" failures="0" errors="0" time="0.000000">`
-		suite = `<testsuite name="n" tests="1" failures="0" errors="0" skipped="0" time="0.000000" timestamp="2026-03-01T12:00:00">`
+		head  = `<testsuites name="n" tests="1" failures="0" errors="0" time="0.000">`
+		suite = `<testsuite name="n" tests="1" failures="0" errors="0" skipped="0" time="0.000" timestamp="2026-03-01T12:00:00">`
 		props = `<properties><property name="a" value="b"/></properties>`
 		tail  = `</testsuite></testsuites>`
 	)
@@ -213,27 +213,27 @@ func TestXSDRejects(t *testing.T) {
 		document, want string
 	}{
 		"right": {head + suite + props +
-			`<testcase classname="a.b" name="c" time="0.100000"><skipped message="m" type="t">x</skipped></testcase>` +
+			`<testcase classname="a.b" name="c" time="0.100"><skipped message="m" type="t">x</skipped></testcase>` +
 			tail, ""},
 		"no suites": {head + `</testsuites>`, "0 testsuite, want at least 1"},
 		"an unknown element": {head + suite + props +
 			`<testcase classname="a.b" name="c" time="0.1"><flaky/></testcase>` + tail, "flaky is out of place"},
-		"a wrong order": {head + suite + `<testcase classname="a.b" name="c" time="0.100000"/>` + props + tail,
+		"a wrong order": {head + suite + `<testcase classname="a.b" name="c" time="0.100"/>` + props + tail,
 			"0 properties, want at least 1"},
 		"two failures": {head + suite + props +
-			`<testcase classname="a.b" name="c" time="0.100000"><failure message="m" type="t"/><failure message="m" type="t"/></testcase>` + tail, "2 failure, want at most 1"},
-		"a missing attribute": {head + suite + props + `<testcase classname="a.b" time="0.100000"/>` + tail,
+			`<testcase classname="a.b" name="c" time="0.100"><failure message="m" type="t"/><failure message="m" type="t"/></testcase>` + tail, "2 failure, want at most 1"},
+		"a missing attribute": {head + suite + props + `<testcase classname="a.b" time="0.100"/>` + tail,
 			"attribute name is missing"},
 		"an unknown one": {head + suite + props +
-			`<testcase classname="a.b" name="c" time="0.100000" status="run"/>` + tail, "attribute status is unknown"},
-		"a class with no dot": {head + suite + props + `<testcase classname="a" name="c" time="0.100000"/>` + tail,
+			`<testcase classname="a.b" name="c" time="0.100" status="run"/>` + tail, "attribute status is unknown"},
+		"a class with no dot": {head + suite + props + `<testcase classname="a" name="c" time="0.100"/>` + tail,
 			`"a" is against the pattern`},
 		"a long message": {head + suite + props +
-			`<testcase classname="a.b" name="c" time="0.100000"><error message="` + strings.Repeat("x", 140) +
+			`<testcase classname="a.b" name="c" time="0.100"><error message="` + strings.Repeat("x", 140) +
 			`" type="t"/></testcase>` + tail, "is against the maxLength 139"},
-		"an empty name": {head + suite + props + `<testcase classname="a.b" name="" time="0.100000"/>` + tail,
+		"an empty name": {head + suite + props + `<testcase classname="a.b" name="" time="0.100"/>` + tail,
 			`"" is against the minLength 1`},
-		"stray text": {head + suite + props + `hello<testcase classname="a.b" name="c" time="0.100000"/>` + tail,
+		"stray text": {head + suite + props + `hello<testcase classname="a.b" name="c" time="0.100"/>` + tail,
 			`must not hold the text "hello"`},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites name="gatehouse" tests="7" failures="1" errors="1" time="83.000000">
-  <testsuite name="run" tests="1" failures="0" errors="0" skipped="0" time="0.000000" timestamp="2026-03-01T12:00:00">
+<testsuites name="gatehouse" tests="7" failures="1" errors="1" time="83.000">
+  <testsuite name="envtest/run" tests="1" failures="0" errors="0" skipped="0" time="0.000" timestamp="2026-03-01T12:00:00">
     <properties>
       <property name="target" value="envtest"></property>
       <property name="kubernetes-version" value="v1.37.3"></property>
@@ -9,7 +9,7 @@
       <property name="gatehouse-version" value="v0.1.0"></property>
       <property name="server-flags" value="--audit-log-path=audit.log"></property>
     </properties>
-    <testcase classname="gatehouse.run" name="run" time="0.000000">
+    <testcase classname="gatehouse.envtest.run" name="run" time="0.000">
       <system-out>NOTE case.steps matching-rules/operations/create: left out: steps[3]: target cannot: audit
 NOTE case.not-run matching-rules/operations/exec: target cannot: nodes
 checked 3 behaviors in 83.0s on envtest v1.37.3
@@ -17,7 +17,7 @@ not conformant: 1 failure, 3 gaps, 1 accepted by the baseline; checked 3 of 6 be
 </system-out>
     </testcase>
   </testsuite>
-  <testsuite name="matching-rules" tests="5" failures="1" errors="1" skipped="2" time="0.040000" timestamp="2026-03-01T12:00:12">
+  <testsuite name="envtest/matching-rules" tests="5" failures="1" errors="1" skipped="2" time="0.040" timestamp="2026-03-01T12:00:12">
     <properties>
       <property name="target" value="envtest"></property>
       <property name="kubernetes-version" value="v1.37.3"></property>
@@ -29,15 +29,15 @@ not conformant: 1 failure, 3 gaps, 1 accepted by the baseline; checked 3 of 6 be
       <property name="behaviors-not-checked" value="0"></property>
       <property name="behaviors-not-applicable" value="1"></property>
     </properties>
-    <testcase classname="gatehouse.matching-rules.operations" name="matching-rules/operations/create" time="0.010000">
+    <testcase classname="gatehouse.envtest.matching-rules.operations" name="matching-rules/operations/create" time="0.010">
       <system-out>Rules select by operation: create
 behavior webhook.match.operations.create: Something is so.
 file: fixtures/matching-rules/operations.yaml:12
 left out: steps[3]: target cannot: audit
 </system-out>
     </testcase>
-    <testcase classname="gatehouse.matching-rules.operations" name="matching-rules/operations/update" time="0.010000">
-      <failure message="webhook.match.scope.namespaced: steps[1].expect.object.metadata.labels: label first is missing" type="case">webhook.match.scope.namespaced: steps[1].expect.object.metadata.labels: label first is missing
+    <testcase classname="gatehouse.envtest.matching-rules.operations" name="matching-rules/operations/update" time="0.010">
+      <failure message="steps[1].expect.object.metadata.labels: label first is missing: got second: &#34;yes&#34;, want first: &#34;yes&#34; second: &#34;yes&#34;" type="case">steps[1].expect.object.metadata.labels: label first is missing: got second: "yes", want first: "yes" second: "yes"
 fixtures/matching-rules/operations.yaml:24
 Rules select by operation: update
 behavior webhook.match.scope.namespaced (documented): Something is so.
@@ -84,11 +84,11 @@ steps[1] POST /api/v1/namespaces/x/configmaps -&gt; 403
 steps[2] GET /healthz -&gt; no answer
 </system-out>
     </testcase>
-    <testcase classname="gatehouse.matching-rules.operations" name="matching-rules/operations/exec" time="0.000000">
+    <testcase classname="gatehouse.envtest.matching-rules.operations" name="matching-rules/operations/exec" time="0.000">
       <skipped message="not run: target cannot: nodes" type="not-run">not run: target cannot: nodes
 </skipped>
     </testcase>
-    <testcase classname="gatehouse.matching-rules.operations" name="matching-rules/operations/delete" time="0.010000">
+    <testcase classname="gatehouse.envtest.matching-rules.operations" name="matching-rules/operations/delete" time="0.010">
       <skipped message="accepted: answers 500" type="accepted">accepted: answers 500
 fixtures/matching-rules/operations.yaml:50
 Rules select by operation: delete
@@ -99,7 +99,7 @@ steps[0].expect.code: code is 500
 run it again: gatehouse conformance --target envtest --focus '^matching-rules/operations/delete$'
 </skipped>
     </testcase>
-    <testcase classname="gatehouse.matching-rules.operations" name="matching-rules/operations/connect" time="0.010000">
+    <testcase classname="gatehouse.envtest.matching-rules.operations" name="matching-rules/operations/connect" time="0.010">
       <error message="webhook.order.by-name: setup[1]: connection refused" type="environment">webhook.order.by-name: setup[1]: connection refused
 fixtures/matching-rules/operations.yaml:60
 Rules select by operation: connect
@@ -109,12 +109,12 @@ run it again: gatehouse conformance --target envtest --focus '^matching-rules/op
 </error>
     </testcase>
   </testsuite>
-  <testsuite name="rules" tests="1" failures="0" errors="0" skipped="1" time="0.000000" timestamp="2026-03-01T12:00:00">
+  <testsuite name="envtest/rules" tests="1" failures="0" errors="0" skipped="1" time="0.000" timestamp="2026-03-01T12:00:00">
     <properties>
       <property name="target" value="envtest"></property>
       <property name="kubernetes-version" value="v1.37.3"></property>
     </properties>
-    <testcase classname="gatehouse.gap" name="gap" time="0.000000">
+    <testcase classname="gatehouse.envtest.gap" name="gap" time="0.000">
       <skipped message="not checked: a case ended in an error" type="gap">not checked: a case ended in an error
 NOT CHECKED behavior webhook.order.by-name
   a case ended in an error
