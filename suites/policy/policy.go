@@ -67,7 +67,7 @@ func Test(ctx context.Context, o Options) (reports.Report, error) {
 func Rules() []reports.Rule {
 	return []reports.Rule{
 		rules.TypesRule(), rules.ResourcesRule(), rules.ServedRule(), rules.ErrorRule(),
-		bindingRule(), orderRule(), notAppliedRule(), coverageRule(), minimumRule(),
+		bindingRule(), orderRule(), violationRule(), notAppliedRule(), coverageRule(), minimumRule(),
 	}
 }
 

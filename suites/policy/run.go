@@ -171,6 +171,11 @@ func (r *run) install(ctx context.Context, s *installer.Installer, g *group) (er
 	if g.rejected, err = manifest.Extract[*manifest.InvalidError](s.Install(ctx, g.manifests())); err != nil {
 		return err
 	}
+	if !r.CRDs {
+		s.Runner.CheckAllowed = func(ctx context.Context, step runner.Allowed) ([]reports.Failure, error) {
+			return g.checkAllowed(ctx, s.Target, step)
+		}
+	}
 	r.locked(func() { r.info, r.invalid = s.Target.Info(), append(r.invalid, g.rejected...) })
 	return nil
 }

@@ -105,6 +105,9 @@ func (w *shopWebhook) mutate(ctx context.Context, r admission.Request) admission
 	if agent := u.GetLabels()["agent"]; agent != "" && w.knows(ctx, r.Namespace, agent) {
 		u.Object["data"] = map[string]any{"agent": agent} // the bug of an injector
 	}
+	if name := u.GetLabels()["sidecar"]; name != "" {
+		u.Object["spec"].(map[string]any)["initContainers"] = []any{map[string]any{"name": name, "image": name}}
+	}
 	u.SetAnnotations(annotations)
 	patched, _ := u.MarshalJSON()
 	return admission.PatchResponseFromRaw(r.Object.Raw, patched)
@@ -162,6 +165,7 @@ func TestCases(t *testing.T) {
 	const passes, isGap = "", "gap"
 	colored := func(color string) string { return configMap("a", "color: "+color) }
 	settings := func(mode string) string { return configMap("settings, namespace: shop", "mode: "+mode) }
+	redInShop := configMap("a, namespace: shop", "color: red")
 	cases := []struct{ name, fields, want string }{
 		{"denied", "create: red.yaml, expect: {denied: not red}", passes},
 		{"other-message", "create: red.yaml, expect: {denied: example.com}", "does not contain this text"},
@@ -180,6 +184,9 @@ func TestCases(t *testing.T) {
 		{"user", "create: red.yaml, user: {name: painter}", passes},
 		{"dry-run", "create: blue.yaml, dryRun: true, expect: {stored: false}", passes},
 		{"skipped", "create: red.yaml, namespace: {labels: {shop: a}}, expect: skipped", passes},
+		{"named-namespace", "create: " + redInShop + ", namespace: {labels: {shop: a}}, expect: skipped", passes},
+		{"labels-are-gone", "create: " + redInShop + ", expect: denied", passes},
+		{"sidecar", "create: pod.yaml, merge: {metadata: {labels: {sidecar: proxy}}}", passes},
 		{"not-skipped", "create: blue.yaml, expect: {skipped: validate.example.com}", "validate.example.com is called"},
 		{"unreached", "create: red.yaml, namespace: {labels: {shop: a}}", isGap},
 		{"older", "setup: [red.yaml], patch: red.yaml, merge: {data: null}, expect: {object: {metadata: {annotations: {}}}}", passes},
@@ -214,6 +221,9 @@ func TestCases(t *testing.T) {
 		if !strings.Contains(got, c.want) || c.want == passes && got != "" {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
+	}
+	if report.Rule("webhook.token-mount").ID == "" {
+		t.Error("no note says that the sidecar has no token")
 	}
 	if got := keys(report, reports.LevelNote); !slices.Contains(got, "webhook.ca-bundle MutatingWebhookConfiguration shop") {
 		t.Errorf("no note in %q is about the placeholder", got)

@@ -29,7 +29,8 @@ func Rules() []reports.Rule {
 	for _, c := range checks() {
 		rules = append(rules, c.Documented())
 	}
-	return append(rules, omittedRule(), placeholderRule(), raceRule(), check.InputsRule(), check.CallsRule())
+	return append(rules, omittedRule(), tokenRule(), placeholderRule(), raceRule(),
+		check.InputsRule(), check.CallsRule())
 }
 
 func omittedRule() reports.Rule {
@@ -37,6 +38,14 @@ func omittedRule() reports.Rule {
 		ID: "webhook.pod", Level: reports.LevelNote, Source: "suites/webhook/README.md",
 		Statement: "The process has all that a kubelet would give its container.",
 		Change:    "If the webhook needs it, add it to the manifests, or set other flags and variables in gatehouse.yaml.",
+	}
+}
+
+func tokenRule() reports.Rule {
+	return reports.Rule{
+		ID: "webhook.token-mount", Level: reports.LevelNote, Source: "suites/webhook/README.md",
+		Statement: "The webhooks get each pod with the token mounts that it has in a cluster.",
+		Effect:    "In a cluster, validating and reinvoked webhooks see one more volume mount in an added container.",
 	}
 }
 
@@ -245,6 +254,11 @@ func (j *job) describe(result *reports.Result) {
 			note := reports.Finding{Key: omitted, Item: item, Position: item.Position, Message: omitted}
 			result.Add(omittedRule(), note)
 		}
+	}
+	if added := j.webhook.ContainersWithoutToken(); len(added) > 0 {
+		message := "unlike in a cluster, these added containers have got no token mount: " +
+			j.webhook.Redactor.Text(reports.Some(added, maxNames))
+		result.Add(tokenRule(), reports.Finding{Message: message})
 	}
 	if j.webhook.Requests() > 0 {
 		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(j.webhook.Requests(), "request"))

@@ -67,6 +67,23 @@ func mountToken(spec edit.Object) (edits edit.Edits) {
 	return append(edits, edit.Edit{Op: edit.Append, Path: edit.Path{"volumes"}, Value: volume})
 }
 
+// AddedWithoutToken returns the names of the containers that admission has added to a pod with a token, and that
+// lack its mount. In a cluster, the plugin runs again and gives it to them.
+func AddedWithoutToken(sent, mutated edit.Object) (names []string) {
+	spec, _ := mutated["spec"].(edit.Object)
+	if indexOf(spec["volumes"], "name", tokenVolume) < 0 {
+		return nil
+	}
+	for _, mount := range mountToken(spec) {
+		container := mount.Path[:len(mount.Path)-1]
+		name, _ := container.Child("name").Get(spec).(string)
+		if indexOf(edit.Path{"spec", container[0]}.Get(sent), "name", name) < 0 {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // indexOf returns the index of the first item of a list that has a value in a field, or -1.
 func indexOf(list any, field, value string) int {
 	items, _ := list.([]any)

@@ -21,7 +21,8 @@ import (
 // case therefore asserts only those that it can cause itself. This file removes the others before the comparison.
 // The transcript keeps them.
 
-// vocabulary has the texts of a fixture, a line for each, as asWords returns them.
+// vocabulary has all keys and values of a fixture, one in each line, as asWords returns them. A
+// label or an annotation whose key is not among them is the owner's.
 type vocabulary string
 
 func newVocabulary(c *format.LoadedCase, vars format.Vars) vocabulary {
@@ -41,7 +42,8 @@ var betweenWords = regexp.MustCompile(`(~1|[^\pL\pN])+`)
 // asWords returns the words of a text, with a space before and after each one.
 func asWords(text string) string { return betweenWords.ReplaceAllString(" "+text+" ", " ") }
 
-// withoutAdditions returns what the case asserts of a response.
+// withoutAdditions returns a response without the labels, annotations and warnings that the
+// cluster's owner has added.
 func (r *run) withoutAdditions(ctx context.Context, expect format.Expect, got *client.Response) *client.Response {
 	if !r.isAmongOthers() {
 		return got
@@ -90,7 +92,8 @@ func (r *run) deleteForeignKeys(metadata edit.Object, field string) {
 	}
 }
 
-// isWarningOfOwner reports whether a rule of the owner can have caused a warning, and the case cannot.
+// isWarningOfOwner reports whether a rule of the owner can have caused a warning. It is false for
+// each warning that the case itself can cause.
 func (r *run) isWarningOfOwner(ctx context.Context, expect format.Expect, warning string) bool {
 	if r.mayCause(expect, warning) {
 		return false
@@ -119,7 +122,8 @@ func (r *run) mayCause(expect format.Expect, warning string) bool {
 		return true
 	}
 	names, messages := r.namesAndMessages()
-	words := asWords(strings.ReplaceAll(warning, r.vars.Namespace, "")) // its name begins like those of the rules
+	// The name of the namespace contains that of the case, which its rules have too.
+	words := asWords(strings.ReplaceAll(warning, r.vars.Namespace, ""))
 	return slices.ContainsFunc(names, func(name string) bool { return strings.Contains(words, asWords(name)) }) ||
 		slices.ContainsFunc(append(messages, r.warningsOfWebhooks()...), func(own string) bool {
 			return isVersionOf(warning, own)

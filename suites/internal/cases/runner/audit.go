@@ -85,7 +85,7 @@ func checkAuditValues(
 	return failures, nil
 }
 
-// matchingKeys returns the annotation keys that match a key, in which * stands for a number. They
+// matchingKeys returns the annotation keys that match a pattern, in which * stands for a number. They
 // are sorted by these numbers.
 func matchingKeys(annotations map[string]string, key string) []string {
 	pattern := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(key), `\*`, `([0-9]+)`) + "$")

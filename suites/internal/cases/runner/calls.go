@@ -30,8 +30,8 @@ func (c call) request() map[string]any {
 	return request
 }
 
-// checkReviews returns a failure for the first call that a webhook server could not answer. The answers in the
-// built-in cases work for the reviews of a real API server.
+// checkReviews returns a failure for the first call that a webhook server could not answer. The
+// built-in cases can answer each review of a real API server, so this review is wrong.
 func checkReviews(calls []call) []reports.Failure {
 	for _, c := range calls {
 		if c.err != nil {
@@ -123,7 +123,7 @@ func checkCalls(expected format.Calls, calls []call) ([]reports.Failure, error) 
 	}}, nil
 }
 
-// withoutEarlier removes the earlier calls of the servers of which only the last call is expected.
+// withoutEarlier keeps only the last call of each webhook that is expected with last: true.
 func withoutEarlier(expected format.Calls, calls []call) (kept []call) {
 	for i, c := range calls {
 		isLastExpected := func(want format.Call) bool { return want.Last && want.Hook == c.webhook }

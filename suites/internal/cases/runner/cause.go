@@ -46,7 +46,7 @@ func (r *run) causeOf(f reports.Failure, rejection string) string {
 	case f.Path == "expect.error.code" && r.kindOfMismatch() != InternalError, f.Path == "expect.error.reason":
 		return fmt.Sprintf("%s is %s, not %s, for %s", f.Path, f.Actual, f.Expected, rejecterOf(r.last))
 	case isUnexpected(r.last.expect, got) && !isDenial:
-		// The data of a Status is the same for most errors, so different messages keep them apart.
+		// Most errors have the same code and reason, so errors with different messages stay apart too.
 		return fmt.Sprintf("%s gets %d: %s", r.last.action.shape(), got.Code,
 			uniqueID.ReplaceAllString(r.withoutNames(rejection), "N"))
 	}

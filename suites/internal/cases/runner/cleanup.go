@@ -34,7 +34,7 @@ type leftovers struct {
 
 // addExpected adds the object that a request will write, in case its response gets lost. It only
 // adds names that contain the name of the case, so that it is safe to delete them. The returned
-// function removes the object again.
+// function takes the path off the list again.
 func (l *leftovers) addExpected(path string) (forget func()) {
 	if path == "" || slices.Contains(l.paths, path) || !l.owns(path) {
 		return func() {}
@@ -98,7 +98,7 @@ func (s *Runner) Remove(ctx context.Context, paths []string) error {
 	return removeAll(ctx, s.client, paths)
 }
 
-// removeAll implements Remove. An object that cannot be deleted does not keep the others.
+// removeAll implements Remove. If it cannot delete an object, it goes on with the others.
 func removeAll(ctx context.Context, c *client.Client, paths []string) error {
 	deadline := time.Now().Add(cleanupTimeout)
 	var all error
@@ -116,7 +116,7 @@ func removeAll(ctx context.Context, c *client.Client, paths []string) error {
 
 // WaitUntilGone waits until the objects at these paths no longer exist. Namespaces and CRDs still exist
 // for some time after their deletion. If no controller finishes the deletion of namespaces, WaitUntilGone
-// does. Then objects in them that were not deleted stay.
+// does. Objects that are still in such a namespace then remain in the store.
 func (s *Runner) WaitUntilGone(ctx context.Context, paths []string) error {
 	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
 	defer cancel()

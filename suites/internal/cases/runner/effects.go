@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	// effectTimeout is how long it may take until configurations are in effect. A target gives up
-	// earlier, and says why.
+	// effectTimeout limits the wait for writes if a target hangs. Targets have a shorter limit,
+	// with a better error.
 	effectTimeout = 150 * time.Second
 	// establishTimeout is how long it may take until the server serves a new custom resource.
 	establishTimeout = 60 * time.Second
@@ -157,9 +157,10 @@ func (e *pendingEffects) waitFor(ctx context.Context, resources ...schema.GroupR
 }
 
 var (
-	// ErrNoEffect means that a probe has got the old answer until its deadline.
+	// ErrNoEffect means that the server has ignored a write until the deadline of the probe.
 	ErrNoEffect = errors.New("the API server does not put a change into effect")
-	// ErrUnconfirmed means that a probe has never worked on this server, so that the target has only paused.
+	// ErrUnconfirmed means that the target has waited for a fixed time, because its probe does not
+	// work on this server.
 	ErrUnconfirmed = errors.New("the suite has paused instead")
 	// ErrCannotWait means that a probe has failed for another reason.
 	ErrCannotWait = errors.New("the suite cannot find out when changes take effect")

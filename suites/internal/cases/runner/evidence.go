@@ -48,10 +48,12 @@ func (r *run) findOwner(ctx context.Context, err error) string {
 	return ""
 }
 
-// isAmongOthers reports whether the server has an owner, whose rules are not the subject of the case.
+// isAmongOthers reports whether a built-in case runs on an existing cluster, where the owner's
+// rules can disturb it.
 func (r *run) isAmongOthers() bool { return r.runner.target.IsExistingCluster() && !r.c.IsExternal }
 
-// mayBeDenialOfOwner reports whether a webhook or a policy that is not of this run can have caused a response.
+// mayBeDenialOfOwner reports whether a rule that the suite has not created can have caused a
+// response.
 func (r *run) mayBeDenialOfOwner(ctx context.Context, got *client.Response) bool {
 	if strings.Contains(got.Problem(), unknownKind) {
 		return len(r.runner.listNames(ctx, "mutatingadmissionpolicies", r.runner.ofOthers())) > 0
@@ -71,7 +73,7 @@ func (r *run) recurringDenial(ctx context.Context, denied *client.Response) stri
 
 // recurringWarning describes the warnings that the control request gets too, if they are all that is wrong.
 func (r *run) recurringWarning(ctx context.Context, last lastRequest) string {
-	before, _ := checkAnswer(last.expect, last.got, r.runner.Strictness) // the step has reported an error
+	before, _ := checkAnswer(last.expect, last.got, r.runner.Strictness) // the step has reported any error
 	if len(before) != len(r.failures) {
 		return ""
 	}
@@ -183,7 +185,7 @@ func (r *run) lastStep() reports.Step {
 	return reports.Step{}
 }
 
-// ownDomain ends the names of the webhooks that belong to no case.
+// ownDomain is the suffix in the names of the webhooks that the suite creates for its probes.
 const ownDomain = ".settle.gatehouse.dev"
 
 // These match the ways in which API servers name who has rejected a request or warns about it. A Status has no
@@ -234,7 +236,7 @@ func (s *Runner) ofOthers() string { return RunLabel + "!=" + s.target.Labels()[
 // listNames returns the names in the configurations that match a label selector, and whose resource ends in
 // a suffix.
 func (s *Runner) listNames(ctx context.Context, suffix, selector string) (names []string) {
-	served, _ := s.client.Discover(ctx, admissionregistrationv1.SchemeGroupVersion) // the cases need it too
+	served, _ := s.client.Discover(ctx, admissionregistrationv1.SchemeGroupVersion) // an error excuses no case
 	for _, resource := range served {
 		if strings.HasSuffix(resource.Resource, suffix) {
 			path := resource.Path("", "", "") + "?labelSelector=" + url.QueryEscape(selector)

@@ -17,7 +17,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 )
 
-// variablesOf returns a response as CEL variables, which references use too.
+// variablesOf returns a response as the variables of conditions and of ${steps.ID}.
 func variablesOf(a *client.Response) map[string]any {
 	warnings := make([]any, len(a.Warnings))
 	for i, w := range a.Warnings {

@@ -38,7 +38,7 @@ func (r *run) addLabels(a *action) error {
 	if err := json.Unmarshal(a.request.Body, &object.Object); err != nil {
 		return err
 	}
-	isNamed := object.GetName() != "" || object.GetGenerateName() != "" // reviews are not stored
+	isNamed := object.GetName() != "" || object.GetGenerateName() != "" // unlike a TokenReview
 	isOwn := a.request.Method == http.MethodPost || r.left.owns(a.objectPath(nil))
 	if !isNamed || !isOwn || a.resource.IsNamespaced && a.namespace == r.vars.Namespace {
 		return nil

@@ -38,7 +38,8 @@ func sumSamples(page []byte, metrics []format.Metric) ([]float64, error) {
 	var wanted bytes.Buffer // the page has thousands of other lines, which take long to parse
 	for line := range bytes.Lines(page) {
 		isNamed := func(m format.Metric) bool { return bytes.HasPrefix(line, []byte(m.Name)) }
-		if wanted.Len() == 0 || slices.ContainsFunc(metrics, isNamed) { // the first line shows a wrong format
+		// Always keep the first line, so that the parser rejects a response in another format.
+		if wanted.Len() == 0 || slices.ContainsFunc(metrics, isNamed) {
 			wanted.Write(line)
 		}
 	}

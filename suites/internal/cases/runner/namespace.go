@@ -1,10 +1,13 @@
 package runner
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -16,6 +19,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // namespaceTimeout is how long the server may take to create the default objects in a new
@@ -100,4 +104,71 @@ func (s *Runner) exists(ctx context.Context, path string) (bool, error) {
 		return false, err
 	}
 	return a.Code == http.StatusOK, nil
+}
+
+// labelNamespaces gives the labels and the annotations of a user's case to the other namespaces of its requests,
+// if they exist by now. After the setup, it does that only once for each, because a step may change them.
+func (r *run) labelNamespaces(ctx context.Context) error {
+	if !r.hasNamespaceSettings() {
+		return nil
+	}
+	for _, name := range r.c.OtherNamespaces(r.vars) {
+		path := "/api/v1/namespaces/" + url.PathEscape(name)
+		if r.isSetUp && r.undoLabels[path] != nil {
+			continue
+		}
+		before := r.runner.client.Send(ctx, &client.Request{Method: http.MethodGet, Path: path})
+		if before.Code == http.StatusNotFound {
+			continue
+		}
+		patch, _ := json.Marshal(map[string]any{"metadata": r.namespace}) // no error for strings
+		after := r.runner.client.Send(ctx, mergePatch(path, string(patch)))
+		if err := cmp.Or(before.Err(), after.Err()); err != nil {
+			return fmt.Errorf("give the labels of the case to the namespace %s: %w", name, err)
+		}
+		if r.undoLabels[path] == nil {
+			r.undoLabels[path] = mergePatch(path, undoPatch(r.namespace, before))
+		}
+		r.effects.pending.Insert(corev1.Resource("namespaces"))
+	}
+	return nil
+}
+
+// hasNamespaceSettings reports whether a user's case has labels or annotations for its namespace.
+func (r *run) hasNamespaceSettings() bool {
+	return r.c.LikeKubectl && len(r.namespace.Labels)+len(r.namespace.Annotations) > 0
+}
+
+// undoPatch returns the merge patch that gives the keys of the settings their values in a namespace.
+func undoPatch(settings format.Namespace, original *client.Response) string {
+	metadata := map[string]map[string]any{}
+	for field, values := range map[string]map[string]string{
+		"labels": settings.Labels, "annotations": settings.Annotations,
+	} {
+		metadata[field] = map[string]any{}
+		for key := range values {
+			metadata[field][key] = edit.Path{"metadata", field, key}.Get(original.Object)
+		}
+	}
+	patch, _ := json.Marshal(map[string]any{"metadata": metadata}) // no error for strings
+	return string(patch)
+}
+
+// restoreNamespaces takes back what labelNamespaces has done. Call it after the deletion of the case's policies,
+// which may deny that.
+func (r *run) restoreNamespaces(ctx context.Context) error {
+	if len(r.undoLabels) == 0 {
+		return nil
+	}
+	if len(r.configurations()) > 0 {
+		if err := r.runner.WaitForConfigurations(ctx); err != nil {
+			return err
+		}
+	}
+	for path, undo := range r.undoLabels {
+		if got := r.runner.client.Send(ctx, undo); !got.Succeeded() && got.Code != http.StatusNotFound {
+			return fmt.Errorf("restore the labels of %s: %w", path, got.Err())
+		}
+	}
+	return r.effects.waitFor(ctx, corev1.Resource("namespaces"))
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
-// Observation is what one run of a case has seen. The runner excuses nothing.
+// Observation is what one run of a case has seen. Each wrong answer in it is a failure.
 type Observation struct {
 	// Case has the outcome Pass, Fail, Error or NotRun.
 	reports.Case
@@ -58,7 +58,8 @@ const (
 	InternalError Ending = "internal error"
 	// Reset means that the server has reset the stream of a request, as it does after a panic.
 	Reset Ending = "reset"
-	// NoAnswer means a closed or refused connection, or the code 429, 502, 503 or 504.
+	// NoAnswer means a closed or refused connection, or the code 429, 502, 503 or 504. See
+	// isRepeated503 for the 503 that counts as an answer.
 	NoAnswer Ending = "no answer"
 	// OtherError means any other error, such as a request that hangs or a response that is not HTTP.
 	OtherError Ending = "other error"
@@ -126,8 +127,9 @@ func codeOf(err error) int {
 	return 0
 }
 
-// checkEnvironment returns an error if the answer to a request of a fixture says nothing about admission: the
-// server is unavailable, or cannot reach a webhook server.
+// checkEnvironment returns an error if a request of a fixture has failed because of the
+// environment: the server is unavailable, or cannot connect to a webhook server that listens. Other
+// failed calls of webhooks are answers.
 func (r *run) checkEnvironment(ctx context.Context, expect format.Expect, got *client.Response) error {
 	if got.Succeeded() || r.c.LikeKubectl || r.mayShowFault() || denial.MatchString(got.Problem()) {
 		return nil
@@ -157,7 +159,7 @@ func (r *run) isRepeated503(ctx context.Context, got *client.Response) bool {
 }
 
 // isAskedFor reports whether a step expects a response that otherwise means that the server is unavailable. An
-// expectation without a code matches almost any error, so that alone is not enough.
+// expectation without a code matches almost any error. It counts only if its exact wording matches too.
 func isAskedFor(expect format.Expect, got *client.Response) bool {
 	if expect.Error == nil || expect.Error.Code != 0 {
 		return !isUnexpected(expect, got)
@@ -187,7 +189,7 @@ func isUnexpected(expect format.Expect, got *client.Response) bool {
 
 // namesOpenPort reports whether an error is that of a connection to a webhook server that listens.
 func (r *run) namesOpenPort(message string) bool {
-	webhooks, _ := r.c.ResolveWebhooks(r.vars) // they are open
+	webhooks, _ := r.c.ResolveWebhooks(r.vars) // openWebhookServers has reported any error
 	for name, address := range r.vars.Webhooks {
 		dial := "dial tcp " + net.JoinHostPort(address.Host, fmt.Sprint(address.Port)) + ":"
 		if !webhooks[name].Refuse && strings.Contains(message, dial) {

@@ -19,7 +19,7 @@ var (
 	// reason.
 	denial = regexp.MustCompile(`(?s) denied (?:the )?request(?:: | without explanation)(.*)`)
 	// policyFailure matches the messages of policies that failed. API servers report them as
-	// denials too. A mutating policy can only fail.
+	// denials too. A mutating policy cannot deny, so each of its rejections is such a failure.
 	policyFailure = regexp.MustCompile(`(?s)^policy ['"][^'"]*['"] .*denied request: |denied request: ` +
 		`(expression '.*' resulted in error: |compilation error: |failed messageExpression: |failed to configure |` +
 		`validation failed due to running out of cost budget)`)
@@ -32,7 +32,7 @@ func IsPolicyFailure(message string) bool {
 	return policyFailure.MatchString(message) && !missingParam.MatchString(message)
 }
 
-// checkRejection checks the expectations denied and invalid: that the request was rejected for this
+// checkRejection checks expect.denied and expect.invalid: that the request was rejected for this
 // reason, with a message that contains the expected text.
 func checkRejection(expect format.Expect, a *client.Response) []reports.Failure {
 	path, text, outcome := "expect.denied", expect.Denied, "denied"
@@ -64,6 +64,9 @@ func checkRejection(expect format.Expect, a *client.Response) []reports.Failure 
 	case expect.Denied != nil && IsPolicyFailure(message):
 		failure.Message = "the policy failed instead of denying the request: " + message
 		failure.Advice = "correct the expression, for example for objects without an optional field"
+	case expect.Denied != nil && *text == "" && missingParam.MatchString(message):
+		failure.Message = "no validation has run, because the binding finds no param: " + message
+		failure.Advice = "add the param or correct its name; if it must be missing, expect {denied: no params found}"
 	case strings.Contains(message, *text) && !strings.Contains(withoutFailedRules(a), *text):
 		failure.Message = "the validation rule with this message could not be evaluated: " + message
 		failure.Advice = "correct the rule, for example with has() for optional fields"
@@ -94,7 +97,8 @@ func withoutFailedRules(a *client.Response) string {
 	return message
 }
 
-// checkSkipped checks that the policy with a name has not applied to a request, or none if the name is empty.
+// checkSkipped checks that the named policy has not applied to a request. With an empty name, no
+// policy may have applied. With nil, it checks nothing.
 func (r *run) checkSkipped(name *string, auditID string) []reports.Failure {
 	if name == nil {
 		return nil
@@ -127,7 +131,7 @@ func (r *run) checkSkipped(name *string, auditID string) []reports.Failure {
 	return nil
 }
 
-// IsPolicy reports whether a step of a decision is that of a policy.
+// IsPolicy reports whether an entry in fakeapi's record of a request is that of a policy.
 func IsPolicy(step decision.Step) bool {
 	return step.Configuration != "" && strings.HasSuffix(step.Plugin, "AdmissionPolicy")
 }

@@ -36,6 +36,6 @@ func (s *Runner) WithLongWaits() (_ *Runner, stop func()) {
 	}
 	other := *s
 	other.waitsLong, other.waitUntilEffective = true, cluster.WaitOnAllServers
-	other.client, _ = client.New(OnNewConnection(s.target.RESTConfig())) // New has accepted the configuration
+	other.client, _ = client.New(OnNewConnection(s.target.RESTConfig())) // it has worked for s.client
 	return &other, other.client.Close
 }

@@ -151,7 +151,8 @@ func (s *Runner) createEndpoints(ctx context.Context, namespace, host string, po
 	return err
 }
 
-// BestWebhooks returns the kind of webhooks that the suite uses for its own needs, or "" if the server lacks both.
+// BestWebhooks returns the kind of webhooks that works best for probes: validating or mutating
+// ones. It returns "" if neither has an effect.
 func BestWebhooks(probes map[model.Mechanism]reports.Probe) model.Mechanism {
 	const untried = ""
 	for _, effect := range []reports.Effect{reports.EffectSeen, reports.EffectPlain, untried} {
@@ -169,7 +170,7 @@ type routeTest struct {
 	namespace string
 	// configuration is the kind of the webhooks. The fields that they use are the same in both kinds.
 	configuration schema.GroupVersionKind
-	// resource is that of the requests. It is the one that has shown that webhooks have an effect.
+	// resource is what the requests create: Leases, or ConfigMaps if only the plain probe works.
 	resource client.Resource
 }
 
@@ -190,8 +191,8 @@ func newRouteTest(namespace string, probes map[model.Mechanism]reports.Probe) ro
 	return test
 }
 
-// tryRoutes lets the API server call a webhook in each way that has no error yet, and sets the errors. A server
-// that lacks webhooks, or ignores these, is left to the cases.
+// tryRoutes lets the API server call a webhook in each way that has no error yet, and sets the
+// errors. If the server does not even try a call, the way has no error, and the cases will fail.
 func (s *Runner) tryRoutes(ctx context.Context, namespace string, errs map[string]error) error {
 	probes := s.target.Info().Probes
 	test := newRouteTest(namespace, probes)
@@ -238,7 +239,7 @@ func (s *Runner) tryRoutes(ctx context.Context, namespace string, errs map[strin
 	return cmp.Or(context.Cause(ctx), s.Remove(ctx, []string{configurations.Path("", namespace, "")}))
 }
 
-// webhook returns the webhook that gets the requests of call.
+// webhook returns the webhook for a way.
 func (t routeTest) webhook(way string, to webhookserver.ClientConfig) admissionregistrationv1.ValidatingWebhook {
 	config := admissionregistrationv1.WebhookClientConfig{URL: &to.URL, CABundle: to.CABundle}
 	if way != byURL {
@@ -261,7 +262,8 @@ func (t routeTest) webhook(way string, to webhookserver.ClientConfig) admissionr
 	}
 }
 
-// call sends a request that the webhook of a way matches. It returns the error if the API server cannot call that.
+// call sends a request that the webhook of a way matches. It returns an error if the API server
+// cannot call the webhook.
 func (t routeTest) call(ctx context.Context, c *client.Client, way string) error {
 	object := metav1.PartialObjectMetadata{
 		ObjectMeta: metav1.ObjectMeta{Name: uniqueName("probe"), Labels: map[string]string{t.namespace: way}},

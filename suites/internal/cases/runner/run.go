@@ -29,8 +29,9 @@ func Run(ctx context.Context, s *Runner, c *format.LoadedCase) reports.Case {
 	return Observe(ctx, s, c).Case
 }
 
-// Observe is like Run, but also returns how the case has ended, and the evidence on the cause. If the server
-// has answered a request with 503 in an earlier run of the case, the same answer is now compared like any other.
+// Observe is like Run, but also returns how the case has ended, and the evidence on the cause.
+// earlier are the earlier runs of the case. An unexpected 503 is an error, but a failure if the
+// same request has got it before.
 func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, earlier ...Observation) Observation {
 	o := Observation{Case: Describe(c), Ending: Skipped}
 	o.Start, o.Outcome = time.Now(), reports.NotRun
@@ -148,6 +149,10 @@ type run struct {
 	users    *users
 	effects  *pendingEffects
 	left     *leftovers
+	// namespace has the labels and the annotations of the case's namespace.
+	namespace format.Namespace
+	// undoLabels has a patch for the path of each other namespace that has got them.
+	undoLabels map[string]*client.Request
 	// earlier are the earlier runs of the case.
 	earlier []Observation
 	// staticFiles are the files that the case has changed, relative to the target's StaticDir.
@@ -192,7 +197,7 @@ func newRun(s *Runner, c *format.LoadedCase) *run {
 	r := &run{
 		runner: s, c: c, left: left, effects: effects, part: "namespace",
 		users: &users{runner: s, caseName: name, left: left, effects: effects}, staticFiles: sets.New[string](),
-		secretParts: sets.New[string](),
+		secretParts: sets.New[string](), undoLabels: map[string]*client.Request{},
 		vars: format.Vars{
 			Case: name, Namespace: left.namespace,
 			Webhooks: map[string]format.WebhookAddress{}, Steps: map[string]map[string]any{},
@@ -211,17 +216,16 @@ func (r *run) execute(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	settings, err := r.c.ResolveNamespace(r.vars)
-	if err != nil {
+	if r.namespace, err = r.c.ResolveNamespace(r.vars); err != nil {
 		return err
 	}
-	if r.c.Serial && !r.c.LikeKubectl { // the runner of tables waits itself, only where it is needed
+	if r.c.Serial && !r.c.LikeKubectl { // for users' cases, the caller waits
 		if err := r.runner.WaitForConfigurations(ctx); err != nil {
 			return err
 		}
 	}
 	r.left.set(nil)
-	if err := r.runner.createNamespace(ctx, r.vars.Namespace, settings); err != nil {
+	if err := r.runner.createNamespace(ctx, r.vars.Namespace, r.namespace); err != nil {
 		return err
 	}
 	if err := r.openWebhookServers(ctx); err != nil {
@@ -288,8 +292,8 @@ func (r *run) prepareUsers(ctx context.Context) error {
 	return nil
 }
 
-// failUnlessServed makes the case fail if err means that the server does not serve a kind of admission, or any
-// kind in a user's table. It returns all other errors.
+// failUnlessServed makes the case fail if err means that a kind is not served, and the kind belongs
+// to admission or the case is a user's. It returns all other errors.
 func (r *run) failUnlessServed(err error) error {
 	missing, isMissing := errors.AsType[*client.NotServedError](err)
 	switch {
@@ -324,8 +328,8 @@ func (r *run) discardCalls(ctx context.Context) error {
 	return err
 }
 
-// send sends a request, and adds it to the transcript, to the leftovers and to the pending effects.
-// If it cannot add the effects, it returns the response with the error.
+// send sends a request, and adds it to the transcript. It records what a write has created, and
+// that the case must wait for it. If only that fails, it returns both the response and the error.
 func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	if err := r.addLabels(a); err != nil {
 		return nil, err
@@ -449,8 +453,8 @@ func joinErrors(a, b error) error {
 }
 
 // cleanUp deletes the case's objects, even if ctx was canceled. It closes the webhook servers last,
-// because configurations can be in effect until they are deleted. If the server is dead or
-// disposable, there is nothing to delete.
+// because configurations can be in effect until they are deleted. If the server is dead, there is
+// nothing to delete.
 func (r *run) cleanUp(ctx context.Context, failed error) (err error) {
 	defer recoverAs(&err)
 	if r.webhooks != nil {
@@ -467,7 +471,8 @@ func (r *run) cleanUp(ctx context.Context, failed error) (err error) {
 	if r.runner.KeepNamespaces {
 		paths = paths[:len(paths)-1]
 	}
-	return joinErrors(err, r.runner.Remove(context.WithoutCancel(ctx), paths))
+	err = joinErrors(err, r.runner.Remove(context.WithoutCancel(ctx), paths))
+	return joinErrors(err, r.restoreNamespaces(context.WithoutCancel(ctx)))
 }
 
 // fail adds failures of the running part.

@@ -31,13 +31,15 @@ type Runner struct {
 	// OnAnswer, if not nil, is called for every request of a case, with the case's id and the
 	// request and response as in transcripts. Set OnAnswer before the first case runs.
 	OnAnswer func(id string, step reports.Step)
+	// CheckAllowed, if not nil, returns further failures for a step that has succeeded as expected.
+	CheckAllowed func(context.Context, Allowed) ([]reports.Failure, error)
 	// Strictness says whether a difference in wording fails a case. Otherwise, the result notes it.
 	Strictness format.Strictness
 	// KeepNamespaces leaves the namespace of each case on the server, with the objects in it. To delete
 	// a namespace costs a server more than most cases do.
 	KeepNamespaces bool
-	// AddsTokens sends pods as the admission plugin ServiceAccount leaves them. Expectations do not see the volume of
-	// the token.
+	// AddsTokens adds the volume of a token to each pod, like the admission plugin ServiceAccount.
+	// Expectations do not see that volume.
 	AddsTokens bool
 	// Tested, if not nil, gets the requests of the cases, which then must run one after the other.
 	Tested Tested
@@ -65,6 +67,15 @@ type Runner struct {
 	params func(context.Context) (schema.GroupVersion, error)
 	// routes returns the ways to the webhook servers. The first call creates their Services.
 	routes func(context.Context) (routes, error)
+}
+
+// Allowed is a step whose request has succeeded.
+type Allowed struct {
+	Case *format.LoadedCase
+	// Index is that of the step in the case.
+	Index  int
+	Expect format.Expect
+	Got    *client.Response
 }
 
 // New returns a Runner for a target. The webhook servers of the cases run in the pool; it is nil if
@@ -151,7 +162,7 @@ func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase) (reports.N
 	}
 	reason := s.missingNeeds(c.NeedsIn(s.target.Info().Profile()))
 	if reason == "" {
-		if routes, _ := s.routesFor(ctx, c); routes.whyUnfit(c) != "" { // the case reports an error
+		if routes, _ := s.routesFor(ctx, c); routes.whyUnfit(c) != "" { // the case will report any error
 			return reports.CauseRoute, routes.whyUnfit(c)
 		}
 		return s.missingResource(ctx, c.WorkloadResources)

@@ -48,7 +48,7 @@ func ObjectsOf(c *format.LoadedCase) (objects []map[string]any) {
 // those of other users: a list can contain them, and a webhook can get reviews of other requests.
 func (r *run) redact(result *reports.Case) {
 	redactor := Redactor(r.c)
-	if slices.ContainsFunc(ObjectsOf(r.c), secrets.Is) { // the lines of the files have them
+	if slices.ContainsFunc(ObjectsOf(r.c), secrets.Is) { // the excerpt of the table would show the values
 		result.Fixture = nil
 	}
 	for i, step := range result.Transcript {

@@ -43,9 +43,18 @@ func (r *run) setUp(ctx context.Context) error {
 	for i, object := range objects {
 		entries = append(entries, entry{part: fmt.Sprintf("setup[%d]", i), object: object})
 	}
+	if err := r.labelNamespaces(ctx); err != nil {
+		return err
+	}
 	for _, e := range append(entries, configurations...) {
 		r.part = e.part
 		if err := r.create(ctx, e.object, e.manifest); err != nil || len(r.failures) > 0 {
+			return err
+		}
+		if e.object["kind"] != "Namespace" {
+			continue
+		}
+		if err := r.labelNamespaces(ctx); err != nil {
 			return err
 		}
 	}
@@ -112,7 +121,7 @@ func (r *run) create(ctx context.Context, object format.Object, m *manifest.Obje
 	return nil
 }
 
-// writeStatus gives a new object the status that it is written with, which its creation has ignored.
+// writeStatus writes the status that an object has in the table. API servers ignore it in a create.
 func (r *run) writeStatus(ctx context.Context, created *action, object format.Object) error {
 	if status, _ := object["status"].(map[string]any); len(status) == 0 || !created.resource.Has("status") {
 		return nil
@@ -156,7 +165,8 @@ func faultPosition(m *manifest.Object, got *client.Response) string {
 	if field == "" {
 		return ""
 	}
-	// Keys are not in quotes. If all versions of a custom resource have the same schema, the server
+	// The server writes map keys without quotes, but our paths need them.
+	// If all versions of a custom resource have the same schema, the server
 	// reports it as spec.validation.
 	field = keyInPath.ReplaceAllString(field, `["$1"]`)
 	field = strings.Replace(field, "spec.validation.", "spec.versions[0].schema.", 1)

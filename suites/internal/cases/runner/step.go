@@ -1,12 +1,14 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +21,7 @@ import (
 )
 
 const (
-	// eventuallyTimeout is how long steps with eventually are repeated.
+	// eventuallyTimeout is how long steps with eventually: true are repeated.
 	eventuallyTimeout = 30 * time.Second
 	// eventuallyInterval is the time between two attempts.
 	eventuallyInterval = 200 * time.Millisecond
@@ -53,6 +55,9 @@ func (r *run) step(ctx context.Context, index int) error {
 	if err := r.users.grant(ctx, step.User); err != nil {
 		return err
 	}
+	if err := cmp.Or(r.labelNamespaces(ctx), r.effects.wait(ctx)); err != nil {
+		return err
+	}
 	if r.runner.Tested != nil {
 		r.runner.Tested.WaitForCaches(ctx)
 	}
@@ -64,6 +69,10 @@ func (r *run) step(ctx context.Context, index int) error {
 	a, err := prepare(ctx, r.runner.client, step, r.vars.Namespace)
 	if err != nil {
 		return r.failUnlessServed(err)
+	}
+	if r.hasNamespaceSettings() && !a.resource.IsNamespaced {
+		r.leftOut = append(r.leftOut, fmt.Sprintf("%s: the field namespace, because %s are cluster-scoped", r.part,
+			a.resource.Resource))
 	}
 	a.noWait = step.NoWait
 	got, failures, err := r.attempt(ctx, step, a)
@@ -80,6 +89,13 @@ func (r *run) step(ctx context.Context, index int) error {
 		if err := r.noteWording(step.Expect, got); err != nil {
 			return err
 		}
+	}
+	if len(failures) == 0 && r.runner.CheckAllowed != nil && got.Succeeded() {
+		failures, err := r.runner.CheckAllowed(ctx, Allowed{Case: r.c, Index: index, Expect: step.Expect, Got: got})
+		if err != nil {
+			return fmt.Errorf("%w: %w", errUnchecked, err)
+		}
+		r.fail(failures...)
 	}
 	if step.ID != "" {
 		r.vars.Steps[step.ID] = variablesOf(got)
@@ -150,7 +166,7 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	}
 	r.last.got = got
 	if err != nil && got != nil { // the write did not take effect, perhaps because it should have been rejected
-		failures, _ := checkAnswer(step.Expect, got, r.runner.Strictness) // err is the earlier error
+		failures, _ := checkAnswer(step.Expect, got, r.runner.Strictness) // report err, not this error
 		return got, failures, fmt.Errorf("%w: %w", errUnchecked, err)
 	}
 	if err != nil {
@@ -162,6 +178,9 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	calls, conversions, err := r.drain(ctx, step.User)
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", errUnchecked, err)
+	}
+	if r.c.LikeKubectl && step.Connect != nil && step.Expect.Error == nil {
+		got = withoutConnectionError(got)
 	}
 	got = r.withoutAdditions(ctx, step.Expect, got)
 	r.last.got, r.last.calls = got, calls
@@ -177,10 +196,25 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	return got, found.failures, found.err
 }
 
+// nothingRuns matches the errors of a connect request that has passed admission, but finds no node and no running
+// container. Their codes and reasons are also those of denials.
+var nothingRuns = regexp.MustCompile(`^(pod \S+ does not have a host assigned$|no preferred addresses found;|` +
+	`address not allowed$|no endpoints available for service |error trying to reach service: )`)
+
+// withoutConnectionError returns a successful response for a connect request that only lacks a node or a container.
+func withoutConnectionError(got *client.Response) *client.Response {
+	if got.Succeeded() || !nothingRuns.MatchString(got.Problem()) {
+		return got
+	}
+	allowed := *got
+	allowed.Code, allowed.Object, allowed.Body = http.StatusOK, nil, nil
+	return &allowed
+}
+
 // isOverdue reports whether a request has taken longer than its own parameter timeout allows.
 func isOverdue(request *client.Request, took time.Duration) bool {
 	_, query, _ := strings.Cut(request.Line(), "?")
-	options, _ := url.ParseQuery(query) // the server has ignored the rest too
+	options, _ := url.ParseQuery(query) // the server also ignores malformed parameters
 	timeout, err := time.ParseDuration(options.Get("timeout"))
 	return err == nil && took >= timeout
 }

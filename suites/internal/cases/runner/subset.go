@@ -38,7 +38,7 @@ func subset(path string, expected, actual any) []reports.Failure {
 	}
 }
 
-// IsSubset reports whether an object has what the field object of an expectation says.
+// IsSubset reports whether actual has all expected fields, by the rules of expect.object.
 func IsSubset(expected, actual map[string]any) bool { return len(subset("", expected, actual)) == 0 }
 
 func subsetOfMap(path string, expected, actual map[string]any) []reports.Failure {

@@ -40,14 +40,14 @@ type Request struct {
 	Resource client.Resource
 	// Stores means that the request changes stored objects if it succeeds.
 	Stores bool
-	// Object is the path of its object, or "". IsForeign means that the case has not created that.
+	// Object is the path of its object, or "". IsForeign means that the case has not created the object.
 	Object    string
 	IsForeign bool
 }
 
 // Answers says what the webhooks under test have made of a request.
 type Answers struct {
-	// IsCalled has the names of all admission webhooks.
+	// IsCalled says for each admission webhook, by name, whether it has got the request.
 	IsCalled map[string]bool
 	// Denials and Warnings are those in the answers.
 	Denials  []metav1.Status
@@ -102,8 +102,8 @@ func (r *run) checkResponse(expect format.Expect, got *client.Response) ([]repor
 	return checkAnswer(expect, got, r.runner.Strictness)
 }
 
-// checkSkipped checks that the webhook with a name was not called. Any other name, such as that of a
-// policy, stands for all webhooks.
+// checkSkipped checks that the named webhook was not called. If no webhook has the name, for
+// example because it is that of a policy, none may have been called.
 func (a Answers) checkSkipped(name string) []reports.Failure {
 	_, isWebhook := a.IsCalled[name]
 	for _, other := range slices.Sorted(maps.Keys(a.IsCalled)) {

@@ -3,6 +3,7 @@ package runner
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"reflect"
 	"strings"
@@ -26,13 +27,18 @@ func (r *run) exchange(ctx context.Context, a *action) (*client.Response, error)
 	inCluster.request = r.withToken(ctx, *a.request, a.objectPath(nil))
 	got, err := r.deliver(ctx, &inCluster)
 	if err == nil && got.Fields() != nil {
+		names := workloads.AddedWithoutToken(a.object, got.Fields())
+		if len(names) > 0 && got.Code == http.StatusCreated && r.runner.Tested == nil { // or the webhook check notes it
+			r.leftOut = append(r.leftOut, fmt.Sprintf("%s: the token mount that a cluster gives to the added "+
+				"container %s", r.part, strings.Join(names, ", ")))
+		}
 		got.Object = workloads.WithoutToken(got.Fields())
 	}
 	return got, err
 }
 
-// withToken returns a request after which the pod at a path has its token. If the request is invalid, the API server
-// says so.
+// withToken adds the volume of the service account token to the pod in a request. path is that of
+// the pod. It returns an invalid request unchanged, so that the API server reports the mistake.
 func (r *run) withToken(ctx context.Context, request client.Request, path string) *client.Request {
 	read := func(path string) edit.Object {
 		return r.runner.client.Send(ctx, &client.Request{Method: http.MethodGet, Path: path}).Fields()
@@ -58,7 +64,8 @@ func (r *run) withToken(ctx context.Context, request client.Request, path string
 	return &request
 }
 
-// keepToken changes a patch, which can replace a list or an item that has the token of a stored pod.
+// keepToken rewrites a patch so that the stored pod keeps its token. The user's patch may replace a
+// whole list of volumes or mounts, and these are immutable.
 func keepToken(request *client.Request, stored edit.Object) {
 	written := workloads.WithoutToken(stored)
 	if reflect.DeepEqual(stored, written) {

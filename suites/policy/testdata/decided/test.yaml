@@ -8,8 +8,10 @@ cases:
 - {name: skipped-by-a-condition, set: {name: exempt}}
 - {name: allowed, set: {name: good}}
 - {name: denied, set: {name: bad, error: {message: bad}}}
-- {name: warned, set: {name: poor, quality: poor, labels: {bound: warn}}}
-- {name: audited, set: {name: poor, quality: poor, labels: {bound: audit}}}
+- {name: warned, set: {name: poor, quality: poor, labels: {bound: warn}}, expect: {warned: Validation failed}}
+- name: audited
+  set: {name: poor, quality: poor, labels: {bound: audit}}
+  expect: {auditAnnotations: {validation.policy.admission.k8s.io/validation_failure: .+}}
 - {name: failed, set: {name: none, quality: "${absent}", error: {message: "no such key: data"}}}
 - {name: changed, set: {name: c, labels: {change: "yes"}}}
 - {name: not-as-expected, set: {name: bad}}

@@ -10,6 +10,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
@@ -92,7 +93,26 @@ func groupOf(table *tables.Table, c *format.LoadedCase, namespace string) *Group
 			s.Objects = append(s.Objects, object)
 		}
 	}
+	if len(settings.Labels)+len(settings.Annotations) > 0 {
+		s.moveFrom(c.OtherNamespaces(vars))
+	}
 	return s
+}
+
+// moveFrom moves the objects in some namespaces to that of the group, which alone has the labels of its cases.
+func (s *Group) moveFrom(namespaces []string) {
+	moved := func(object check.Object) check.Object {
+		if !slices.Contains(namespaces, format.Object(object).Unstructured().GetNamespace()) {
+			return object
+		}
+		return edit.With(object, s.namespace(), "metadata", "namespace")
+	}
+	for i, object := range s.Objects {
+		s.Objects[i] = moved(object)
+	}
+	for _, sample := range s.Samples {
+		sample.Object = moved(sample.Object)
+	}
 }
 
 // add adds an object of a step. It gets another name if the setup of the table has it, so that a case can create it.

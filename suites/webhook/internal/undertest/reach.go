@@ -3,6 +3,7 @@ package undertest
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"maps"
 	"net/http"
 	"path"
@@ -10,12 +11,15 @@ import (
 	"slices"
 	"strings"
 
+	admissionv1 "k8s.io/api/admission/v1"
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
@@ -33,12 +37,14 @@ type counts struct {
 	resources map[*manifests.Webhook]map[schema.GroupResource]int
 	// samples has the requests for an unedited sample that have reached a webhook.
 	samples map[*check.Sample]int
+	// withoutToken has the names of the added containers that have got no token mount.
+	withoutToken sets.Set[string]
 }
 
 func newCounts() *counts {
 	return &counts{
 		calls: map[*manifests.Webhook]int{}, answers: map[*manifests.Webhook]int{},
-		decisions: map[*manifests.Webhook]reports.Decisions{},
+		decisions: map[*manifests.Webhook]reports.Decisions{}, withoutToken: sets.New[string](),
 		resources: map[*manifests.Webhook]map[schema.GroupResource]int{}, samples: map[*check.Sample]int{},
 	}
 }
@@ -53,6 +59,7 @@ func (w *Webhook) Count(r *check.Result, in check.Input) {
 }
 
 func (n *counts) countCalls(r *check.Result) {
+	n.withoutToken.Insert(addedWithoutToken(r)...)
 	for _, c := range r.Calls {
 		n.calls[c.Webhook]++
 		if c != r.Broken && c.Problem() == "" {
@@ -236,3 +243,22 @@ func (a *api) serves(named schema.GroupResource) bool {
 		return r.Group == named.Group && r.Resource == name && (subresource == "" || r.Has(subresource))
 	})
 }
+
+// addedWithoutToken returns the containers without a token mount that the webhooks have added to a new pod.
+func addedWithoutToken(r *check.Result) []string {
+	if len(r.Calls) == 0 {
+		return nil
+	}
+	first, last := r.Calls[0].Request, r.Calls[len(r.Calls)-1].Request
+	var sent, lastSeen Object
+	if first.Kind.Kind != "Pod" || first.Operation != admissionv1.Create ||
+		json.Unmarshal(first.Object.Raw, &sent) != nil || json.Unmarshal(last.Object.Raw, &lastSeen) != nil {
+		return nil
+	}
+	// A denied pod is only in the last call.
+	return append(workloads.AddedWithoutToken(sent, lastSeen), workloads.AddedWithoutToken(sent, r.Object)...)
+}
+
+// ContainersWithoutToken returns the names of the containers that a webhook has added to pods, and that have got no
+// mount for the token.
+func (w *Webhook) ContainersWithoutToken() []string { return sets.List(w.counts.withoutToken) }
