@@ -129,7 +129,7 @@ func kustomize(files *buildFiles, directory string) buildResponse {
 	switch {
 	case err == nil:
 		return built
-	case files.hasCharts:
+	case files.hasCharts || files.isAboutChartGenerator(err):
 		return buildResponse{Flags: "--enable-helm"}
 	case types.IsErrOnlyBuiltinPluginsAllowed(err):
 		return buildResponse{Flags: "--enable-alpha-plugins --enable-exec"}

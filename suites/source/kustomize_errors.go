@@ -88,12 +88,27 @@ func (f *buildFiles) explain(directory string, err error) (at manifest.Position,
 		describe(text), argument(directory))
 }
 
+// chartGenerator is the kind of the built-in plugin that starts Helm.
+const chartGenerator = "HelmChartInflationGenerator"
+
+// isAboutChartGenerator reports whether a build has read a chartGenerator, and its error names that
+// kind. The error has no type, and the file alone may be only data.
+func (f *buildFiles) isAboutChartGenerator(err error) bool {
+	return strings.Contains(err.Error(), chartGenerator) && slices.ContainsFunc(f.read, func(file string) bool {
+		data, _ := f.sandbox.ReadFile(file) // the build has read it
+		var content inspection
+		content.addText(string(data), 0)
+		return content.hasChartGenerator
+	})
+}
+
 // aboutSyntax matches the errors that a text can cause that is not YAML.
 var aboutSyntax = regexp.MustCompile(`\byaml: |unable to parse`)
 
 // inspection is what a file of a build contains, with its inline patches and generators.
 type inspection struct {
-	mayHaveSecret bool
+	mayHaveSecret     bool
+	hasChartGenerator bool
 	// mistake describes the first syntax error, which is at line.
 	mistake string
 	line    int
@@ -129,6 +144,7 @@ var inlineFields = []string{
 func (in *inspection) addNode(n *yaml.Node, field string, linesBefore int) {
 	n = cmp.Or(n.Alias, n)
 	in.mayHaveSecret = in.mayHaveSecret || pointsToSecret.MatchString(field+": "+n.Value)
+	in.hasChartGenerator = in.hasChartGenerator || field == "kind" && n.Value == chartGenerator
 	if isInline(n.Value) && slices.Contains(inlineFields, field) {
 		if n.Style != yaml.LiteralStyle { // its text begins in the same line
 			linesBefore--

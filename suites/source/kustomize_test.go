@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"testing/synctest"
 )
 
@@ -53,6 +54,41 @@ func TestBuildErrors(t *testing.T) {
 		_, err := Read(".")
 		if got := fmt.Sprint(err); !strings.Contains(got, want) || strings.Contains(got, value) {
 			t.Errorf("%s\ngot %s\nwant %q, and not the value", kustomization, got, want)
+		}
+	}
+}
+
+func TestGeneratorsThatNeedPrograms(t *testing.T) {
+	const chart = "{apiVersion: builtin, kind: HelmChartInflationGenerator, metadata: {name: a}, name: a}"
+	const helm, plugins = "build --enable-helm .", "--enable-exec ."
+	files := fstest.MapFS{
+		"chart.yaml":                {Data: []byte(chart)},
+		"base/kustomization.yaml":   {Data: []byte("generators: ['" + chart + "']")},
+		"config/kustomization.yaml": {Data: []byte("resources: [../chart.yaml]")},
+		"plugin/kustomization.yaml": {Data: []byte("transformers: ['{apiVersion: a/v1, kind: A, metadata: {name: a}}']")},
+	}
+	t.Chdir(t.TempDir())
+	if err := os.CopyFS(".", files); err != nil {
+		t.Fatal(err)
+	}
+	for kustomization, want := range map[string]string{
+		"generators: [chart.yaml]":      helm,
+		"generators: ['" + chart + "']": helm,
+		"generators: [config]":          helm,
+		"transformers: [chart.yaml]":    helm,
+		"resources: [base]":             helm,
+		"resources: [plugin]":           plugins,
+		// These are mistakes.
+		"generators: [chart.yaml, missing.yaml]":         "no such file",
+		"generators: [HelmChartInflationGenerator.yaml]": "no such file",
+	} {
+		if err := os.WriteFile("kustomization.yaml", []byte(kustomization), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		_, err := Read(".")
+		isSkipped := errors.As(err, new(*SkippedError))
+		if !strings.Contains(fmt.Sprint(err), want) || isSkipped != (want == helm || want == plugins) {
+			t.Errorf("%s\ngot %v\nwant %q", kustomization, err, want)
 		}
 	}
 }
