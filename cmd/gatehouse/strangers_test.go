@@ -3,9 +3,12 @@
 package main
 
 import (
+	"encoding/base64"
+	"encoding/pem"
 	"fmt"
 	"io/fs"
 	"net"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -394,6 +397,79 @@ func TestMistakesShowNoSecret(t *testing.T) {
 		if strings.Contains(readFiles(t, filepath.Join(c.dir, "out")), precious) {
 			t.Errorf("%s: a report has the value", line)
 		}
+	}
+}
+
+// TestMisplacedValuesAreRedacted has values of Secrets in other objects, and in the names of fields.
+func TestMisplacedValuesAreRedacted(t *testing.T) {
+	t.Parallel()
+	const (
+		value   = precious + "="
+		secret  = "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {a: " + value + "}}"
+		pod     = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: a, env: [{name: V}]}]}}"
+		invalid = `Invalid value: "[redacted]"`
+		unknown = `unknown field "[redacted]"`
+	)
+	server := httptest.NewTLSServer(nil)
+	t.Cleanup(server.Close)
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	webhook := "url: " + server.URL + "\nca: ca.crt\nmanifests: [webhook.yaml"
+	encoded := base64.StdEncoding.EncodeToString([]byte(value))
+	leak := regexp.MustCompile(precious + "|" + encoded)
+	podWith := func(name string) string { return strings.Replace(pod, "name: V", "name: "+name, 1) }
+	c := newCheckout(t, map[string]string{
+		"policy.yaml": plainPolicy, "test.yaml": plainTable, "webhook.yaml": colorsManifest, "secret.yaml": secret,
+		"copy/a.yaml": secret + "\n---\n" + pod,
+		"copy/kustomization.yaml": `resources: [a.yaml]
+replacements:
+- source: {kind: Secret, fieldPath: stringData.a}
+  targets: [{select: {kind: Pod}, fieldPaths: [spec.containers.0.env.0.name]}]`,
+		"pod.yaml": pod, "encoded.yaml": podWith(encoded + "="), "changed.yaml": podWith("V, value: " + value),
+		"config.yaml":       "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, data: {" + value + ": a}}",
+		"bad-policy.yaml":   strings.Replace(plainPolicy, "CREATE", value, 1),
+		"key.yaml":          "apiVersion: v1\nkind: Secret\nmetadata:\n  name: a\n  b:" + precious + ": x\nstrngData:\na:" + precious + ": x",
+		"copy-test.yaml":    "cases: [{name: a, setup: [secret.yaml], create: " + podWith(value) + "}]",
+		"key-test.yaml":     "cases: [{create: key.yaml}]",
+		"copy-webhook.yaml": webhook + ", secret.yaml, config.yaml]",
+		"ca.crt":            string(ca),
+		"key-webhook.yaml":  webhook + "]\nsamples: [key.yaml]",
+	})
+	for line, want := range map[string]string{
+		"preflight --explain copy":                                     invalid,
+		"preflight secret.yaml encoded.yaml":                           `"[redacted]="`,
+		"preflight secret.yaml config.yaml":                            invalid,
+		"preflight --explain --from pod.yaml secret.yaml changed.yaml": `is added: "[redacted]"`,
+		"preflight --explain key.yaml":                                 `unknown field "strngData"`,
+		"preflight --apply server-side key.yaml":                       "field not declared",
+		"policy test policy.yaml copy-test.yaml":                       invalid,
+		"policy test policy.yaml key-test.yaml":                        unknown,
+		"policy test bad-policy.yaml secret.yaml test.yaml":            `Unsupported value: "[redacted]"`,
+		"webhook --config copy-webhook.yaml":                           invalid,
+		"webhook --config key-webhook.yaml":                            unknown,
+	} {
+		out := t.TempDir()
+		flags := " --all --out " + out + " --write-baseline --baseline " + out + "/baseline.yaml"
+		output, _ := c.command(t, line+flags).CombinedOutput() // each has a mistake
+		expectTexts(t, line, string(output), want)
+		if found := leak.FindString(string(output) + readFiles(t, out)); found != "" {
+			t.Errorf("%s shows the value: %s", line, found)
+		}
+	}
+}
+
+func TestReferencesShowNoSecret(t *testing.T) {
+	t.Parallel()
+	const secret = "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {a: V}}"
+	for _, fields := range []string{
+		"create: " + secret,
+		"set: {unused: a}, create: " + secret,
+		"set: {a: V}, create: " + strings.Replace(secret, ": V", `: "${a}"`, 1),
+		"patch: secret.yaml, merge: {data: {a: V}}",
+		"patch: secret.yaml, json: [{op: add, path: /data/a, value: V}]",
+	} {
+		table := "cases: [{name: a, " + strings.Replace(fields, ": V", `: "a${`+precious+`}"`, 1) + "}]"
+		c := newCheckout(t, map[string]string{"policy.yaml": plainPolicy, "secret.yaml": secret, "test.yaml": table})
+		c.expect(t, "policy test .", exitUsage, "test.yaml:1:", "write $${")
 	}
 }
 

@@ -86,7 +86,7 @@ func manifestItem(m *manifest.Object) reports.Item {
 // report adds the cases, the findings and the checklist to a result. isComplete says whether the run has ended.
 func (r *run) report(result *reports.Result, isComplete bool) {
 	result.Target = r.info
-	driver.AddInvalid(result, r.invalid...)
+	driver.AddInvalid(result, r.redactedInvalid()...)
 	result.AddCases(runner.AllResults(r.set.Cases, casesOf(r.selected), r.results, result.Selection, "the run has ended early"))
 	for _, c := range result.Cases {
 		result.Explanations = append(result.Explanations, r.explanations[c.ID]...)

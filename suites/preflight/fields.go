@@ -197,7 +197,7 @@ func (c *checker) changesIn(s *submission, p problem) (changes []string) {
 		return nil
 	}
 	var others []string
-	for _, change := range edit.Diff(nil, old.Unstructured.Object, s.Unstructured.Object) {
+	for _, change := range c.redactor.Diff(nil, old.Unstructured.Object, s.Unstructured.Object) {
 		inside, isInside := strings.CutPrefix(change.Path.String()+".", p.cause)
 		if !isInside || !strings.ContainsAny(inside[:min(1, len(inside))], ".[") {
 			continue

@@ -110,7 +110,7 @@ func (c *checker) evaluate(s *submission, rule, what string, a answer) bool {
 	c.budgetOf(s.GetNamespace()).isStored = false // the server may have charged the denied object
 	denied := denials(a.record)
 	for i, step := range denied {
-		cause, description := c.culpritOf(step, s.GetNamespace())
+		cause, description := c.culpritOf(denials(original)[i], s.GetNamespace())
 		cause += " " + violatedParts(denials(original)[i])
 		s.deny(rule, cause, "%s denied by %s: %s", what, description, reasonOf(step))
 		if step.Plugin == "PodSecurity" { // its warning about the workload says the same

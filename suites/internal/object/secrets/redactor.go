@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"regexp"
 	"regexp/syntax"
 	"slices"
 	"sort"
@@ -31,7 +32,7 @@ const minWord, minAnywhere = 3, 8
 // minBeginning is the length from which the beginning of a value counts too. Messages cut long values.
 const minBeginning = 64
 
-// Redactor redacts the values of some Secrets in what webhooks and policies write. The zero value knows none.
+// Redactor redacts the values of some Secrets in texts. The zero value knows none.
 type Redactor struct {
 	values []string // sorted
 }
@@ -93,12 +94,33 @@ func (r *Redactor) addText(text string) {
 
 // Text returns a text of a webhook or a policy without the values.
 func (r Redactor) Text(text string) string {
+	return r.replace(text, func(string, int, int) bool { return false })
+}
+
+// ServerText returns a message of the API server without the values that were copied into the object,
+// such as by kustomize. A value that is a plain word stays in a longer name or in a sentence, because
+// a user "postgres" often has a volume "postgres-data".
+func (r Redactor) ServerText(text string) string { return r.replace(text, isWordInPhrase) }
+
+var (
+	plainWord       = regexp.MustCompile(`^[a-z]{1,15}$`)
+	phraseCharacter = regexp.MustCompile(`[-a-z. ]`)
+)
+
+// isWordInPhrase reports whether text[start:end] is a plain word in a longer name or in a sentence.
+func isWordInPhrase(text string, start, end int) bool {
+	before, after := text[max(0, start-1):start], text[end:min(end+1, len(text))]
+	return plainWord.MatchString(text[start:end]) && phraseCharacter.MatchString(before+after)
+}
+
+// replace returns a text with a mark for each value that is not there by chance.
+func (r Redactor) replace(text string, isByChance func(text string, start, end int) bool) string {
 	if r.values == nil {
 		return text
 	}
 	var redacted strings.Builder
 	for start := 0; start < len(text); {
-		if end := r.endOfValue(text, start); end > start {
+		if end := r.endOfValue(text, start); end > start && !isByChance(text, start, end) {
 			redacted.WriteString(mark)
 			start = end
 		} else {
@@ -208,13 +230,15 @@ func (r Redactor) Status(status metav1.Status, isSecret bool) metav1.Status {
 		if cause.Type == "" {
 			redacted = r.Text(redacted)
 		} else if isSecret {
-			redacted = withoutValue(cause)
+			redacted = r.ServerText(withoutValue(cause))
+		} else {
+			redacted = r.ServerText(redacted)
 		}
 		isValidation = isValidation || cause.Type != ""
 		status.Message = strings.ReplaceAll(status.Message, cause.Message, redacted)
 		status.Details.Causes[i].Message = redacted
 		key, isInData := strings.CutPrefix(strings.TrimSuffix(cause.Field, "]"), "data[")
-		if isSecret && isInData && mayHaveValue(key) {
+		if isInData && mayHaveValue(key) && (isSecret || r.Text(key) != key) {
 			const redactedField = "data" + mark
 			status.Message = strings.ReplaceAll(status.Message, cause.Field, redactedField)
 			status.Details.Causes[i].Field = redactedField
@@ -272,6 +296,8 @@ func (r Redactor) Body(body string, isSecret bool) string {
 		redacted = r.patch(redacted, true)
 	case isSecret && fields["kind"] == nil:
 		redacted = OmitAt(nil, redacted)
+	case !isSecret: // the object may have a copy of a value
+		redacted = r.inValue(redacted)
 	}
 	if reflect.DeepEqual(redacted, value) {
 		return body
@@ -318,11 +344,15 @@ func (r Redactor) patch(patch any, isSecret bool) any {
 func (r Redactor) Record(record decision.Record) decision.Record {
 	isSecret := record.Request.Kind.Kind == "Secret"
 	record.Error, record.Steps = r.Text(record.Error), slices.Clone(record.Steps)
-	if isSecret { // the API server quotes only the object of the request
+	if isSecret {
 		record.Failure = r.Text(record.Failure)
+	} else {
+		record.Failure = r.ServerText(record.Failure)
 	}
 	for i, step := range record.Steps {
-		if step.Configuration == "" { // Kubernetes' own plugins read no values
+		if step.Configuration == "" { // Kubernetes' own plugins quote only the object
+			record.Steps[i].Reason = r.ServerText(step.Reason)
+			record.Steps[i].Changes, record.Steps[i].Warnings = r.Texts(step.Changes), r.Texts(step.Warnings)
 			continue
 		}
 		if isSecret && len(step.Changes) > 0 {

@@ -1,8 +1,9 @@
 // Package secrets keeps the values of Secrets out of reports.
 //
 // Where a text about a Secret is made, the values are left out: [Omit] does that for objects, [OmitAt]
-// for a field, and [Redactor.Status] for an error of the API server. Only what a webhook or a policy has
-// written has no structure, so only there a [Redactor] searches for values.
+// for a field, and [Redactor.Status] for an error of the API server. In other texts, a [Redactor]
+// searches for the values: in what a webhook or a policy has written, and in messages about objects
+// that may have a copy of a value.
 package secrets
 
 import (
@@ -50,8 +51,8 @@ func MapValues(path []string, field any, replace func(path []string, value any) 
 	if fields, isObject := field.(map[string]any); isObject && fields != nil && !isBelowKey {
 		mapped := make(map[string]any, len(fields))
 		for name, value := range fields {
-			if len(path) == 1 && path[0] != "metadata" && mayHaveValue(name) {
-				name = fmt.Sprint(replace(path, name))
+			if len(path) <= 1 && mayHaveValue(name) { // a wrongly indented key is at the top, or in metadata
+				name = fmt.Sprint(replace(append(slices.Clip(path), name), name))
 			}
 			mapped[name] = MapValues(append(slices.Clip(path), name), value, replace)
 		}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
 )
 
 func TestBody(t *testing.T) {
@@ -59,6 +61,19 @@ func TestHide(t *testing.T) {
 	status := metav1.Status{Message: cause.Message, Details: &metav1.StatusDetails{Causes: []metav1.StatusCause{cause}}}
 	if got := h.Status(status, false).Message; got != cause.Message {
 		t.Errorf("the message about a pod is %s", got)
+	}
+}
+
+func TestCopyInRecord(t *testing.T) {
+	r := NewRedactor(map[string]any{"kind": "Secret", "stringData": map[string]any{"a": "postgres", "b": "Sesame12"}})
+	for text, want := range map[string]string{
+		`"postgres", "a:postgres@b"`:    `"[redacted]", "a:[redacted]@b"`,
+		`"postgres-data", "a-Sesame12"`: `"postgres-data", "a-[redacted]"`,
+	} {
+		got := r.Record(decision.Record{Failure: text, Steps: []decision.Step{{Plugin: "PodSecurity", Reason: text}}})
+		if got.Failure != want || got.Steps[0].Reason != want {
+			t.Errorf("got %s and %s, want %s", got.Failure, got.Steps[0].Reason, want)
+		}
 	}
 }
 
