@@ -299,7 +299,8 @@ func (c *checker) lintWebhooks() error {
 	for _, f := range lint.Check(set, time.Now()) {
 		s := configurations[f.Position]
 		s.findings = append(s.findings, finding{
-			rule: f.Rule, cause: f.Path, field: f.Path, level: reports.LevelWarning, message: f.Path + ": " + f.Message,
+			rule: f.Rule, cause: f.Path, field: f.Path, level: reports.LevelWarning,
+			message: f.Path + ": " + c.redactor.ServerText(f.Message),
 		})
 	}
 	return nil
