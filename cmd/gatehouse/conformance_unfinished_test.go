@@ -137,6 +137,15 @@ func TestPlainProbe(t *testing.T) {
 	})
 }
 
+func TestBriefErrorsDisableNoMechanism(t *testing.T) {
+	t.Parallel()
+	var writes atomic.Int32
+	cluster := startCluster(t, fakeapi.Options{}, rejecting(500, func(r *http.Request) bool {
+		return r.Method == http.MethodPost && strings.Contains(r.URL.Path, "mutatingwebhook") && writes.Add(1) <= 2
+	}))
+	cluster.expect(t, "--strict --focus "+mutatingCase, reports.VerdictPassed)
+}
+
 func TestSuiteNeedsOnlyPlainRequests(t *testing.T) {
 	t.Parallel()
 	cluster := startCluster(t, fakeapi.Options{}, rejecting(404, func(r *http.Request) bool {

@@ -16,6 +16,9 @@ const (
 	// effectTimeout is the maximum duration of one round. Policies take effect within some seconds
 	// even on a busy server.
 	effectTimeout = 60 * time.Second
+	// stalledTimeout replaces it after maxStalled rounds in a row have timed out, until one succeeds.
+	// Otherwise a server that has stopped reacting would keep the run going for many hours.
+	stalledTimeout, maxStalled = 10 * time.Second, 3
 	// probePause is the first pause between two checks of a sentinel. Each pause is twice as long
 	// as the one before, up to probePauseMax.
 	probePause    = time.Millisecond
@@ -48,8 +51,17 @@ type lane struct {
 	count     int  // rounds so far
 	exists    bool // the sentinel exists on the server
 	hasWorked bool // a round has succeeded
+	stalled   int  // rounds that have timed out since then
 	// unsupported says why the lane only pauses, or is nil.
 	unsupported error
+}
+
+// timeout returns the maximum duration of the next round.
+func (l *lane) timeout() time.Duration {
+	if l.stalled >= maxStalled {
+		return stalledTimeout
+	}
+	return effectTimeout
 }
 
 // round is one change of a sentinel and the wait until it is in effect.
@@ -122,12 +134,16 @@ func (l *lanes) run(lane *lane) {
 // server may lack. If such a probe has never worked, a pause replaces it, and the cases show what is wrong.
 func (l *lanes) runOrPause(lane *lane) error {
 	if lane.unsupported == nil {
-		err := l.runRound(l.prober.ctx, lane, effectTimeout)
+		err := l.runRound(l.prober.ctx, lane, lane.timeout())
 		if err == nil {
-			lane.hasWorked = true
+			lane.hasWorked, lane.stalled = true, 0
 			return nil
 		}
-		isUnsupported := errors.Is(err, runner.ErrNoEffect) || errors.Is(err, errOtherAnswer) || isRejection(err)
+		hasTimedOut := errors.Is(err, runner.ErrNoEffect) || errors.Is(err, errOtherAnswer)
+		if hasTimedOut {
+			lane.stalled++
+		}
+		isUnsupported := hasTimedOut || isRejection(err)
 		if !isUnsupported || lane.hasWorked || l.probe.mechanism != "" {
 			return fmt.Errorf("wait until changes of %s are in effect: %w", l.probe.name, err)
 		}

@@ -223,3 +223,22 @@ func TestPauseReplacesOnlyAProbeThatNeverWorked(t *testing.T) {
 		})
 	}
 }
+
+func TestStalledProbeWaitsLessUntilItWorks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		works := false
+		l := newLanes(t, probe{
+			mechanism: model.MutatingWebhooks,
+			write:     func(context.Context, string, string) error { return nil },
+			check:     func(context.Context, string, string) (bool, string) { return works, admitted },
+		})
+		const long, short = effectTimeout, stalledTimeout
+		for i, want := range []time.Duration{long, long, long, short, short, 0, long} {
+			works = want == 0
+			start := time.Now()
+			if err := l.wait(t.Context()); (err == nil) != works || time.Since(start) != want {
+				t.Errorf("round %d: got %v after %v, want an end after %v", i, err, time.Since(start), want)
+			}
+		}
+	})
+}

@@ -25,6 +25,10 @@ import (
 // firstTryTimeout is the time for the first round of the usual probe. A slower server gets another one.
 const firstTryTimeout = 5 * time.Second
 
+// maxErrorPause is the last pause before a sentinel is written again after a status of 500 or more. That may be
+// only a change of etcd's leader.
+const maxErrorPause = 8 * time.Second
+
 // resourcesOf returns the resources that configure a mechanism of admission.
 func resourcesOf(m model.Mechanism) []schema.GroupVersionResource {
 	return map[model.Mechanism][]schema.GroupVersionResource{
@@ -135,7 +139,15 @@ func (p *prober) tryUsualProbe(ctx context.Context, m model.Mechanism, timeout t
 
 // tryPlainProbe finds out whether a mechanism has any effect.
 func (p *prober) tryPlainProbe(ctx context.Context, m model.Mechanism) (reports.Probe, error) {
-	switch err := p.tryProbe(ctx, p.plainProbe(m), setupTimeout); {
+	err := p.tryProbe(ctx, p.plainProbe(m), setupTimeout)
+	for pause := time.Second; isServerError(err) && pause <= maxErrorPause; pause *= 2 {
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
+		err = p.tryProbe(ctx, p.plainProbe(m), setupTimeout)
+	}
+	switch {
 	case errors.Is(err, errNoPlainProbe):
 		return reports.Probe{}, err
 	case errors.Is(err, runner.ErrNoEffect):
@@ -166,6 +178,11 @@ func (p *prober) deleteSentinel(ctx context.Context, m model.Mechanism, lane str
 		}
 	}
 	return nil
+}
+
+func isServerError(err error) bool {
+	status, hasAnswered := errors.AsType[*apierrors.StatusError](err)
+	return hasAnswered && status.ErrStatus.Code >= http.StatusInternalServerError
 }
 
 // isRejection reports whether an error is an answer of the API server, and not one of the network, of a proxy
