@@ -154,7 +154,13 @@ func (r *run) runGroup(ctx context.Context, s *installer.Installer, g *group) er
 		}
 		r.progress()
 	}
-	if r.Target.Name != target.FakeAPI || len(g.rejected) > 0 {
+	if r.Target.Name != target.FakeAPI {
+		for _, table := range g.tables {
+			g.noteDroppedWarnings(table)
+		}
+		return nil
+	}
+	if len(g.rejected) > 0 {
 		return nil
 	}
 	if err := r.install(ctx, s, g); err != nil {

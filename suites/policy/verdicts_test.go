@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,6 +12,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/policy"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
+
+const staging = "{apiVersion: v1, kind: Namespace, metadata: {name: staging, labels: {env: test}}}"
 
 // verdictManifests have a policy for each kind of binding. The key of a ConfigMap selects the one that it violates.
 func verdictManifests() string {
@@ -31,11 +34,12 @@ spec: {policyName: %[1]s, validationActions: %[5]s}
 	return fmt.Sprintf(template, "warn", "configmaps", "!object.?data.warn.hasValue()", "", "[Warn]") +
 		fmt.Sprintf(template, "audit", "configmaps", "!object.?data.audit.hasValue()", "", "[Audit]") +
 		fmt.Sprintf(template, "both", "configmaps", "!object.?data.both.hasValue()", "", "[Warn, Audit]") +
+		fmt.Sprintf(template, "lines", "configmaps", `!object.?data.lines.hasValue() ||\n object.a`, "", "[Warn]") +
 		fmt.Sprintf(template, "env", "configmaps", "!has(namespaceObject.metadata.labels.env)", "", "[Deny]") +
 		fmt.Sprintf(template, "exec", "pods/exec", "request.userInfo.username != 'guest'", "", "[Deny]") +
 		fmt.Sprintf(template, "param", "serviceaccounts", "true", "paramKind: {apiVersion: v1, kind: Secret}",
 			"[Deny], paramRef: {name: missing, parameterNotFoundAction: Deny}") +
-		"---\n" + mutating + forPods + `  mutations:
+		"---\n" + staging + "\n---\n" + mutating + forPods + `  mutations:
   - patchType: ApplyConfiguration
     applyConfiguration: {expression: "Object{spec: Object.spec{containers: [Object.spec.containers{name: 'proxy', image: 'p'}]}}"}
 `
@@ -70,12 +74,16 @@ func checkVerdicts(t *testing.T, server string) {
 	cases := []struct{ fields, want string }{
 		{in("shop") + labeled + ", expect: allowed", fails},
 		{in("shop") + ", expect: allowed", passes},
+		{in("staging") + labeled + ", expect: denied", hasNote},
 		{in("default") + labeled + ", expect: denied", passes},
 		{in("default") + ", expect: allowed", passes},
 		{"create: {apiVersion: v1, kind: Namespace, metadata: {name: a}}" + labeled, hasNote},
 
 		{with("warn: a") + ", expect: allowed", fails},
 		{with("audit: a") + ", expect: {stored: true}", fails},
+		{with("warn: a") + `, expect: {assert: ["object.kind != 'warnings'"]}`, fails},
+		{with("warn: a") + `, expect: {assert: ["size(warnings) == 1"]}`, passes},
+		{with("lines: a") + ", expect: allowed", map[string]string{target.FakeAPI: fails}[server]},
 		{with("audit: a"), warns},
 		{with("both: a") + ", expect: {warned: violates both}", passes},
 		{with("both: a, warn: a") + ", expect: {warned: violates both}", warns},
@@ -101,6 +109,10 @@ func checkVerdicts(t *testing.T, server string) {
 	}
 	dir := writeFiles(t, map[string]string{"manifest.yaml": verdictManifests(), "test.yaml": table})
 	report := run(t, policy.Options{Paths: []string{dir}, Bind: true, Target: target.Options{Name: server}})
+	isAboutLines := func(f reports.Finding) bool { return strings.Contains(f.Message, "drops warnings") }
+	if got := slices.ContainsFunc(report.Findings, isAboutLines); got != (server == target.Envtest) {
+		t.Errorf("a note is about dropped warnings: %t", got)
+	}
 	for i, c := range cases {
 		result, got := report.Cases[i], ""
 		for _, f := range report.Findings {
@@ -125,7 +137,10 @@ func TestFieldsWithoutEffect(t *testing.T) {
 		"write expect: skipped":      create + ", expect: {calls: []}",
 		"may do everything":          create + ", user: {name: a, groups: ['system:masters'], allow: []}",
 		"they add up":                "steps: [{" + create + ", user: {name: a}}, {" + create + ", user: {name: a, allow: []}}]",
-		"raw sends no request":       "raw: " + configMap("") + ", expect: denied",
+		"would replace the value": "namespace: {labels: {env: production}}, " +
+			"setup: [{apiVersion: v1, kind: Namespace, metadata: {name: own, labels: {env: test}}}], " +
+			"create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: own}}",
+		"raw sends no request": "raw: " + configMap("") + ", expect: denied",
 	} {
 		table := "steps: [{create: " + configMap(`a: "${value}"`) + "}]\n" +
 			"cases: [{name: right, set: {value: a}}, {name: wrong, " + fields + "}]"

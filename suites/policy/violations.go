@@ -8,9 +8,16 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
+	"github.com/google/cel-go/common/ast"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/policy/internal/rules"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -40,6 +47,13 @@ var violationWarning = regexp.MustCompile(
 type violation struct {
 	Policy  string `json:"policy"`
 	Message string `json:"message"`
+	// isCut means that Message may be only the beginning.
+	isCut bool
+}
+
+func (v violation) isSame(other violation) bool {
+	isBeginning := func(a, b violation) bool { return a.isCut && strings.HasPrefix(b.Message, a.Message) }
+	return v.Policy == other.Policy && (v.Message == other.Message || isBeginning(v, other) || isBeginning(other, v))
 }
 
 // checkAllowed returns a failure if a step expects a good request, but has violated a policy under test. It only
@@ -47,9 +61,7 @@ type violation struct {
 func (g *group) checkAllowed(ctx context.Context, t target.Target, step runner.Allowed) ([]reports.Failure, error) {
 	c := step.Case
 	unexpected, expected, err := violationsOf(ctx, t, step)
-	i := slices.IndexFunc(unexpected, func(v violation) bool {
-		return rules.Owner(g.manifests(), rules.Place{Kind: "ValidatingAdmissionPolicy", Name: v.Policy}) != nil
-	})
+	i := slices.IndexFunc(unexpected, func(v violation) bool { return g.validatingPolicy(v.Policy) != nil })
 	if err != nil || i < 0 {
 		return nil, err
 	}
@@ -75,20 +87,77 @@ func violationsOf(
 	if len(expect.AuditAnnotations[violationsKey]) > 0 || inEvent != nil {
 		expected = slices.Clone(all)
 	}
-	readsWarnings := func(condition string) bool { return strings.Contains(condition, "warnings") }
 	checksAllWarnings := expect.Warnings != nil || slices.ContainsFunc(expect.Assert, readsWarnings)
 	for _, text := range step.Got.Warnings {
-		match := violationWarning.FindStringSubmatch(text)
-		if match == nil {
-			continue
-		}
-		v := violation{Policy: match[1], Message: match[2]}
-		all = append(all, v)
 		if checksAllWarnings || expect.Warned != "" && strings.Contains(text, expect.Warned) {
-			expected = append(expected, v)
+			expected = append(expected, warnedViolations(text)...)
 		}
 	}
-	return slices.DeleteFunc(all, func(v violation) bool { return slices.Contains(expected, v) }), expected, err
+	all = slices.Concat(all, warnedViolations(step.Got.Warnings...), recordedViolations(t, step.Got.AuditID))
+	isExpected := func(v violation) bool { return slices.ContainsFunc(expected, v.isSame) }
+	return slices.DeleteFunc(all, isExpected), expected, err
+}
+
+// readsWarnings reports whether a condition of assert uses the variable warnings.
+func readsWarnings(condition string) (found bool) {
+	ast.PreOrderVisit(rules.Parse(condition), ast.NewExprVisitor(func(e ast.Expr) {
+		found = found || e.AsIdent() == "warnings"
+	}))
+	return found
+}
+
+func warnedViolations(warnings ...string) (all []violation) {
+	const cutLength = 256 // of each warning, if all together are too long
+	for _, text := range warnings {
+		if match := violationWarning.FindStringSubmatch(text); match != nil {
+			isCut := utf8.RuneCountInString(text) == cutLength
+			all = append(all, violation{Policy: match[1], Message: match[2], isCut: isCut})
+		}
+	}
+	return all
+}
+
+// recordedViolations returns those that fakeapi has tried to warn about. An API server drops a warning with a
+// control character, such as the line break in an expression.
+func recordedViolations(t target.Target, auditID string) (all []violation) {
+	recorder, hasRecords := t.(runner.DecisionRecorder)
+	if !hasRecords {
+		return nil
+	}
+	for _, record := range recorder.Decisions(auditID) {
+		for _, step := range record.Steps {
+			all = append(all, warnedViolations(step.Warnings...)...)
+		}
+	}
+	return all
+}
+
+// noteDroppedWarnings adds a note for each policy whose violations only recordedViolations may find.
+func (g *group) noteDroppedWarnings(table *tables.Table) {
+	for _, binding := range table.Manifests {
+		name, _, _ := unstructured.NestedString(binding.Object, "spec", "policyName")
+		actions, _, _ := unstructured.NestedStringSlice(binding.Object, "spec", "validationActions")
+		policy := g.validatingPolicy(name)
+		if policy == nil || !slices.Equal(actions, []string{"Warn"}) {
+			continue
+		}
+		hasControlCharacter := func(path edit.Path) bool {
+			text, _ := path.Get(policy.Object).(string)
+			return path[0] == "spec" && strings.ContainsFunc(text, unicode.IsControl)
+		}
+		if slices.ContainsFunc(edit.Leaves(policy.Object), hasControlCharacter) {
+			g.warnings = append(g.warnings, warning{rule: violationRule(), fault: name, Finding: reports.Finding{
+				Level: reports.LevelNote, Key: name, Position: policy.Position,
+				Message: "cases can miss a violation of this policy, because kube-apiserver drops warnings with a " +
+					"line break: add the action Audit to its binding, or also run them on fakeapi",
+			}})
+		}
+	}
+}
+
+// validatingPolicy returns the policy under test with a name, or nil.
+func (g *group) validatingPolicy(name string) *manifest.Object {
+	return rules.Owner(g.manifests(), rules.Place{Kind: "ValidatingAdmissionPolicy", Name: name})
 }
 
 func auditedViolations(ctx context.Context, t target.Target, auditID string) (all []violation, _ error) {

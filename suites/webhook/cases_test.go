@@ -471,3 +471,24 @@ func TestSelectedTests(t *testing.T) {
 		}
 	}
 }
+
+// TestOneNamespaceWithTwoSetsOfLabels has the label shop, with which a namespace is exempt from the webhooks.
+func TestOneNamespaceWithTwoSetsOfLabels(t *testing.T) {
+	t.Parallel()
+	o := shop(t, 0, map[string]string{
+		"gatehouse.yaml": "{manifests: [shop.yaml], tests: [test.yaml]}",
+		"test.yaml": "steps: [{create: " + configMap("a, namespace: bank", "color: blue") + "}]\ncases:\n" +
+			"- {name: exempt, namespace: {labels: {shop: a}}, expect: skipped}\n" +
+			"- {name: selected, namespace: {labels: {env: test}}}",
+	})
+	o.Inputs = 1
+	report := check(t, o)
+	if report.Rule("webhook.namespace").ID == "" {
+		t.Error("no note says that the variations of the second case are in another namespace")
+	}
+	for _, c := range report.Cases {
+		if c.Outcome != reports.Pass {
+			t.Errorf("%s: got %s: %s %v", c.ID, c.Outcome, c.Reason, c.Failures)
+		}
+	}
+}

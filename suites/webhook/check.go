@@ -29,7 +29,7 @@ func Rules() []reports.Rule {
 	for _, c := range checks() {
 		rules = append(rules, c.Documented())
 	}
-	return append(rules, omittedRule(), tokenRule(), placeholderRule(), raceRule(),
+	return append(rules, omittedRule(), tokenRule(), movedRule(), placeholderRule(), raceRule(),
 		check.InputsRule(), check.CallsRule())
 }
 
@@ -46,6 +46,15 @@ func tokenRule() reports.Rule {
 		ID: "webhook.token-mount", Level: reports.LevelNote, Source: "suites/webhook/README.md",
 		Statement: "The webhooks get each pod with the token mounts that it has in a cluster.",
 		Effect:    "In a cluster, validating and reinvoked webhooks see one more volume mount in an added container.",
+	}
+}
+
+func movedRule() reports.Rule {
+	return reports.Rule{
+		ID: "webhook.namespace", Level: reports.LevelNote, Source: "suites/webhook/README.md",
+		Statement: "The variations of a case are sent to the namespace that its object names.",
+		Effect:    "The variations miss code that depends on both the name and the labels of the namespace.",
+		Change:    "Use one namespace for each set of labels.",
 	}
 }
 
@@ -259,6 +268,11 @@ func (j *job) describe(result *reports.Result) {
 		message := "unlike in a cluster, these added containers have got no token mount: " +
 			j.webhook.Redactor.Text(reports.Some(added, maxNames))
 		result.Add(tokenRule(), reports.Finding{Message: message})
+	}
+	if moved := j.webhook.Sampler.MovedNamespaces(); len(moved) > 0 {
+		message := fmt.Sprintf("other samples need %s with other labels, so the variations of some cases are in a "+
+			"namespace with another name", reports.Some(moved, maxNames))
+		result.Add(movedRule(), reports.Finding{Message: message})
 	}
 	if j.webhook.Requests() > 0 {
 		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(j.webhook.Requests(), "request"))

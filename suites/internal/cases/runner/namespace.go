@@ -126,6 +126,10 @@ func (r *run) labelNamespaces(ctx context.Context) error {
 		if err := cmp.Or(before.Err(), after.Err()); err != nil {
 			return fmt.Errorf("give the labels of the case to the namespace %s: %w", name, err)
 		}
+		for _, key := range r.namespace.Conflicts(before.Fields()) {
+			r.leftOut = append(r.leftOut, fmt.Sprintf("%s: the value of %s in the Namespace %s, which the field "+
+				"namespace replaces", r.part, key, name))
+		}
 		if r.undoLabels[path] == nil {
 			r.undoLabels[path] = mergePatch(path, undoPatch(r.namespace, before))
 		}

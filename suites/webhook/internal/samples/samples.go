@@ -21,26 +21,32 @@ type Group struct {
 	// Objects are all objects that exist besides the manifests of the webhook.
 	Objects []check.Object
 	Samples []*check.Sample
+	// Labeled are the namespaces that the samples name, and that need the labels and annotations of Namespace.
+	Labeled []string
+	// Moved are those that have other labels for other samples. Their objects are in Namespace instead.
+	Moved []string
 }
 
 // Groups returns the groups of the cases. It omits cases that create policies or CRDs themselves.
-func Groups(all []*tables.Table) []*Group {
+// The labels of the reserved namespaces must not change.
+func Groups(all []*tables.Table, reserved []string) []*Group {
+	named := settingsByName(all, reserved)
 	var groups []*Group
 	byContent := map[string]*Group{}
 	for _, table := range all {
 		for _, c := range table.Cases {
-			s := groupOf(table, c, check.Namespace)
+			s := groupOf(table, c, named, check.Namespace)
 			if s == nil {
 				continue
 			}
-			key, _ := json.Marshal([]any{s.Namespace, s.Objects}) // no error for decoded JSON
+			key, _ := json.Marshal([]any{s.Namespace, s.Objects, s.Labeled, s.Moved}) // no error for decoded JSON
 			group := byContent[string(key)]
 			if group == nil { // each group has its own namespace, because the labels differ
-				group = groupOf(table, c, fmt.Sprintf("%s-%d", check.Namespace, len(groups)+1))
+				group = groupOf(table, c, named, fmt.Sprintf("%s-%d", check.Namespace, len(groups)+1))
 				groups, byContent[string(key)] = append(groups, group), group
 				continue
 			}
-			for _, sample := range groupOf(table, c, group.namespace()).Samples {
+			for _, sample := range groupOf(table, c, named, group.namespace()).Samples {
 				if !slices.ContainsFunc(group.Samples, func(other *check.Sample) bool {
 					return reflect.DeepEqual(sample.Object, other.Object) && reflect.DeepEqual(sample.User, other.User)
 				}) {
@@ -52,10 +58,35 @@ func Groups(all []*tables.Table) []*Group {
 	return groups
 }
 
+// settingsByName chooses the labels and annotations of each namespace that cases name, which stay for all checks.
+// A namespace gets none if it is reserved or a case has none, and otherwise those of its first case.
+func settingsByName(all []*tables.Table, reserved []string) map[string]format.Namespace {
+	named := map[string]format.Namespace{}
+	for _, name := range reserved {
+		named[name] = format.Namespace{}
+	}
+	vars := format.Vars{Case: "sample", Namespace: check.Namespace}
+	for _, table := range all {
+		for _, c := range table.Cases {
+			settings, _ := c.ResolveNamespace(vars) // the case reports an error
+			for _, name := range c.OtherNamespaces(vars) {
+				if _, isKnown := named[name]; !isKnown || isEmpty(settings) {
+					named[name] = settings
+				}
+			}
+		}
+	}
+	return named
+}
+
+func isEmpty(settings format.Namespace) bool {
+	return len(settings.Labels)+len(settings.Annotations) == 0
+}
+
 func (s *Group) namespace() string { return format.Object(s.Namespace).Unstructured().GetName() }
 
 // groupOf returns the group of one case, or nil.
-func groupOf(table *tables.Table, c *format.LoadedCase, namespace string) *Group {
+func groupOf(table *tables.Table, c *format.LoadedCase, named map[string]format.Namespace, namespace string) *Group {
 	vars := format.Vars{Case: "sample", Namespace: namespace}
 	settings, err := c.ResolveNamespace(vars)
 	setup, setupErr := c.ResolveSetup(vars)
@@ -93,16 +124,23 @@ func groupOf(table *tables.Table, c *format.LoadedCase, namespace string) *Group
 			s.Objects = append(s.Objects, object)
 		}
 	}
-	if len(settings.Labels)+len(settings.Annotations) > 0 {
-		s.moveFrom(c.OtherNamespaces(vars))
+	for _, name := range c.OtherNamespaces(vars) {
+		switch {
+		case isEmpty(settings):
+		case reflect.DeepEqual(settings, named[name]):
+			s.Labeled = append(s.Labeled, name)
+		default:
+			s.moveFrom(name)
+		}
 	}
 	return s
 }
 
-// moveFrom moves the objects in some namespaces to that of the group, which alone has the labels of its cases.
-func (s *Group) moveFrom(namespaces []string) {
+// moveFrom moves the objects in a namespace to that of the group.
+func (s *Group) moveFrom(namespace string) {
+	s.Moved = append(s.Moved, namespace)
 	moved := func(object check.Object) check.Object {
-		if !slices.Contains(namespaces, format.Object(object).Unstructured().GetNamespace()) {
+		if format.Object(object).Unstructured().GetNamespace() != namespace {
 			return object
 		}
 		return edit.With(object, s.namespace(), "metadata", "namespace")

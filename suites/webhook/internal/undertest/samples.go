@@ -3,6 +3,7 @@ package undertest
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"reflect"
 	"slices"
@@ -31,7 +32,11 @@ type Sampler struct {
 
 	samples    []*check.Sample   // the author's and the generated ones
 	namespaces map[string]Object // of the samples, by name
+	moved      []string          // see MovedNamespaces
 }
+
+// MovedNamespaces returns the namespaces whose samples are in another one, which has the labels of their case.
+func (s *Sampler) MovedNamespaces() []string { return sets.List(sets.New(s.moved...)) }
 
 // prepareSamples collects the author's samples, those of the cases and generated ones. It creates the namespaces
 // and the permissions that they need.
@@ -48,7 +53,9 @@ func (s *Sampler) prepareSamples(ctx context.Context) error {
 		sample.Setup = shared
 	}
 	groups := [][]*check.Sample{written}
-	for _, set := range samples.Groups(s.options.Tables.Tables) {
+	reserved := slices.AppendSeq([]string{metav1.NamespaceSystem, s.options.Manifests.Namespace}, maps.Keys(s.namespaces))
+	for _, set := range samples.Groups(s.options.Tables.Tables, reserved) {
+		s.moved = append(s.moved, set.Moved...)
 		groups = append(groups, s.seedsOf(ctx, set))
 	}
 	s.samples = slices.Concat(groups...)

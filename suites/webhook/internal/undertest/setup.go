@@ -125,6 +125,9 @@ func (s *Sampler) seedsOf(ctx context.Context, set *samples.Group) (seeds []*che
 			seeds = append(seeds, sample)
 		}
 	}
+	for _, name := range set.Labeled {
+		s.labelNamespace(ctx, edit.With(set.Namespace, name, "metadata", "name"))
+	}
 	var setup []Object
 	for _, object := range set.Objects {
 		switch {
@@ -140,6 +143,18 @@ func (s *Sampler) seedsOf(ctx context.Context, set *samples.Group) (seeds []*che
 		sample.Setup = setup
 	}
 	return seeds
+}
+
+// labelNamespace adds the labels and the annotations of a Namespace to the stored one, if a sample is in it.
+func (s *Sampler) labelNamespace(ctx context.Context, labeled Object) {
+	name := nameOf(labeled)
+	answer := s.api.prepare(ctx, http.MethodPatch, objectPath(s.api.ResourceOf(labeled), labeled), labeled)
+	if answer.Err() != nil { // it has no sample, or the case reports the error
+		return
+	}
+	for _, path := range edit.Leaves(labeled) {
+		s.namespaces[name] = edit.With(s.Namespace(name), path.Get(labeled), path...)
+	}
 }
 
 // mutated returns an object as it is stored if only the mutating webhooks get it.
