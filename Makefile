@@ -88,18 +88,27 @@ versions: ## Run the suite on a real kube-apiserver of each version; write fixtu
 	done; exit $$failed
 	$(GO) run ./hack/generate/versions fixtures/VERSIONS.md $(VERSION_REPORTS)
 
-# The tests of these packages run in compare and in test-slow.
-NOT_TESTED := /hack/compare /hack/generate/kubectl /hack/release
-PACKAGES    = $(GO) list ./... | grep -v $(NOT_TESTED:%=-e %$$)
+# These packages have a real operator, upstream's admission chain, and the tools of this repository.
+SLOW_PACKAGES := /(fakeapi/internal/testproject|fakeapi/internal/admission/upstream|hack)(/|$$)
+# The tests of these packages run in compare.
+COMPARED_PACKAGES := /hack/(compare|generate/kubectl)$$
 
-# These tests build modules of their own, run all cases or all checks, or fill the memory: see test-slow.
-SLOW := ^(TestDocuments|TestModule|TestGinkgo.*|TestPublishedModule|TestWholeSuiteBehindOwner|TestOtherWordingIsConformant|TestFindingsOccurAgain|TestNoInputIsIgnored|TestShapes|TestMemory.*)$$
-TEST  = $(GO) test -short -timeout 20m $(TESTFLAGS)
+# These tests build modules of their own, or run all cases or all checks.
+SLOW_TESTS := TestDocuments TestModule TestGinkgo.* TestWholeSuiteBehindOwner TestOtherWordingIsConformant \
+  TestChecksWithMoreFaults TestFindingsOccurAgain TestNoInputIsIgnored TestShapes TestHistory
+# These send many inputs through the same code as the other tests of their packages.
+SLOW_TESTS += TestExamples TestInit.* TestMistakes TestNotes TestBaseline TestTooManyRequests Fuzz.*
+# These reach limits, kill processes, or fill the memory or a disk.
+SLOW_TESTS += TestLimitsOf.* TestSmallFilesEnd TestKilledServer TestCleanupAfterKill TestMemory.* TestDiskErrors TestServeWithFullDisk
+# These emulate other versions, or wait until probes give up.
+SLOW_TESTS += TestKubernetesVersion TestConformanceEmulation TestMechanismWithoutEffect TestPlainProbe
+SLOW := ($(shell echo '$(SLOW_TESTS)' | tr ' ' '|'))
+
+TEST = $(GO) test -short -timeout 20m -skip '^$(SLOW)$$' $(TESTFLAGS)
 
 .PHONY: test
-test: ## Run the tests that need no real API server.
-	$(TEST) -skip '$(SLOW)' $$($(PACKAGES))
-	$(GO) -C hack/tools test -vet=off $(TESTFLAGS) ./...
+test: ## Run the quick tests. They need no real API server.
+	@$(TEST) $$($(GO) list ./... | grep -vE '$(SLOW_PACKAGES)')
 
 # These packages start goroutines, or guard what goroutines share. The tests of fakeapi also run its other
 # internal packages concurrently, and those of suites/webhook run the checks.
@@ -107,17 +116,21 @@ CONCURRENT := fakeapi $(addprefix fakeapi/internal/,admission admission/webhook 
   $(addprefix suites/,admission policy target webhook) \
   $(addprefix suites/webhook/internal/,deploy deploy/apiproxy undertest) \
   $(addprefix suites/internal/,process cases/runner cases/webhookserver)
-# These tests send many inputs through the same goroutines as the others in their packages.
-MANY_INPUTS := ^(TestExamples|TestInit.*|TestMistakes|TestNotes|TestBaseline|TestTooManyRequests|Fuzz.*)$$
 
 .PHONY: test-race
 test-race: ## Run the tests of concurrent code with the race detector, which needs a C compiler.
-	CGO_ENABLED=1 $(TEST) -race -skip '$(SLOW)|$(MANY_INPUTS)' $(CONCURRENT:%=./%)
+	CGO_ENABLED=1 $(TEST) -race $(CONCURRENT:%=./%)
+
+# The other packages that have a slow test.
+WITH_SLOW_TESTS = $(sort $(dir $(shell grep -rlE --include '*_test.go' '^func $(SLOW)\>' ./cmd ./fakeapi ./fixtures ./reports ./suites)))
 
 .PHONY: test-slow
 test-slow: ## Run the slow tests that test leaves out. CI and release run them.
-	GOGC=100 $(GO) test -run '$(SLOW)' -timeout 40m $(TESTFLAGS) ./cmd/gatehouse ./fakeapi ./hack/release \
-	  ./suites/webhook/internal/contract
+	@failed=0; \
+	GOGC=100 $(GO) test -run '^$(SLOW)$$' -timeout 40m $(TESTFLAGS) $(WITH_SLOW_TESTS) || failed=1; \
+	$(GO) test -timeout 40m $(TESTFLAGS) $$($(GO) list ./... | grep -E '$(SLOW_PACKAGES)' | grep -vE '$(COMPARED_PACKAGES)') || failed=1; \
+	$(GO) -C hack/tools test -vet=off $(TESTFLAGS) ./... || failed=1; \
+	exit $$failed
 
 .PHONY: lint
 lint: ## Check gofmt, go vet and staticcheck.
