@@ -155,13 +155,16 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	r.last = &lastRequest{action: a, expect: step.Expect}
 	start := time.Now()
 	got, err := r.send(ctx, a)
-	// API servers may abort a request whose own deadline passes while they write the answer.
-	if isAborted(err) && isOverdue(a.request, time.Since(start)) {
+	// API servers may abort a request whose own deadline passes while they write the answer. A busy one
+	// does so several times in a row.
+	const maxResent = 4
+	for resent := 0; resent < maxResent && isAborted(err) && isOverdue(a.request, time.Since(start)); resent++ {
 		r.retries = append(r.retries, r.failure(reports.Failure{Message: err.Error()}))
 		if _, _, err := r.drain(ctx, step.User); err != nil {
 			return nil, nil, err
 		}
 		r.transcript = r.transcript[:len(r.transcript)-1]
+		start = time.Now()
 		got, err = r.send(ctx, a)
 	}
 	r.last.got = got
