@@ -1,31 +1,52 @@
-# Publishes a release when its tag is pushed. hack/release explains it.
+# Publishes a release when its tag is pushed. A run that is started by hand is a rehearsal: it builds
+# and tries everything, and publishes nothing. hack/release/README.md has the checklist.
 name: release
 on:
   push:
     tags: ["v*"]
+  workflow_dispatch:
 permissions:
   contents: write
   packages: write
+env:
+  IMAGE: ${{ vars.IMAGE }}
 jobs:
   release:
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 360 # six platforms compile Kubernetes
     steps:
     - uses: actions/checkout@v4
       with:
         fetch-depth: 0
+        persist-credentials: false
     - uses: actions/setup-go@v5
       with:
-        go-version-file: go.mod
-        cache-dependency-path: "**/go.sum"
-    - name: Log in to the registry of the image
+        go-version: "1.26" # go-version-file would select the oldest patch, without security fixes
+        check-latest: true
+        cache: false # the packages of six platforms would replace the caches of ci.yaml
+    - name: Free disk space for 15 GB of compiled packages
+      run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
+    # The default builder cannot build for two platforms. The Containerfile only copies files, so it
+    # needs no emulator.
+    - uses: docker/setup-buildx-action@v3
+    - name: Build and try
+      if: github.event_name == 'workflow_dispatch'
+      run: hack/release/run --rehearse
+    - name: Keep the files of the rehearsal
+      if: github.event_name == 'workflow_dispatch'
+      uses: actions/upload-artifact@v4
+      with:
+        name: rehearsal
+        retention-days: 3
+        path: |
+          out/release/*.tar.gz
+          out/release/*.zip
+    - name: Build, try and publish
+      if: github.event_name == 'push'
       env:
-        IMAGE: ${{ vars.IMAGE }}
-        TOKEN: ${{ secrets.GITHUB_TOKEN }}
-      run: docker login "${IMAGE%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
-    - name: Build and publish
-      env:
-        IMAGE: ${{ vars.IMAGE }}
         GITHUB_TOKEN: ${{ secrets.GITHUB_TOKEN }}
         PACKAGES_TOKEN: ${{ secrets.PACKAGES_TOKEN }}
-      run: hack/release/run --publish
+      run: |
+        : "${IMAGE:?set this variable of the repository: see hack/release/README.md}"
+        docker login "${IMAGE%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$GITHUB_TOKEN"
+        hack/release/run --publish

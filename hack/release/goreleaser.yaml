@@ -13,7 +13,11 @@ builds:
 archives:
 - name_template: "{{.ProjectName}}_{{.Os}}_{{.Arch}}" # without the version, so that the latest release has a fixed URL
   format_overrides: [{goos: windows, formats: [zip]}]
-  files: [LICENSE]
+  # With a fixed owner and time, each build of a commit has the same checksums.
+  builds_info: &fixed {owner: root, group: root, mtime: "{{.CommitDate}}"}
+  files:
+  - {src: LICENSE, info: *fixed}
+  - {src: out/licenses, dst: licenses, info: *fixed}
 checksum:
   name_template: checksums.txt
 sboms:
@@ -26,12 +30,19 @@ dockers_v2:
   images: ["{{.Env.IMAGE}}"]
   tags: ["{{.Tag}}", latest]
   platforms: [linux/amd64, linux/arm64]
+  extra_files: [out/licenses]
+  labels:
+    org.opencontainers.image.source: https://github.com/gatehouse-dev/gatehouse
+  hooks:
+    pre: # the image is the first upload, so a difference stops all uploads
+    - "{{if .IsSnapshot}}true{{else}}sha256sum --check out/tried-archives.txt{{end}}"
 brews: # a cask would need a signed program on macOS
 - repository: {owner: gatehouse-dev, name: homebrew-tap, token: "{{.Env.PACKAGES_TOKEN}}"}
   directory: Formula
   homepage: https://github.com/gatehouse-dev/gatehouse
   description: Test Kubernetes admission webhooks and policies without a cluster
   license: Apache-2.0
+  extra_install: prefix.install "licenses"
   test: system bin/"gatehouse", "version"
 krews:
 - repository: {owner: gatehouse-dev, name: krew-index, token: "{{.Env.PACKAGES_TOKEN}}"}
