@@ -24,6 +24,9 @@ const (
 	probePause    = time.Millisecond
 	probePauseMax = 50 * time.Millisecond
 
+	// rewriteDelay is the time after which a write of a sentinel may have been lost.
+	rewriteDelay = 2 * time.Second
+
 	confirmationPause = 125 * time.Millisecond
 	// unconfirmedPause replaces the rounds of a probe that does not work on a server.
 	unconfirmedPause = 2 * time.Second
@@ -187,11 +190,17 @@ func (l *lanes) probeOnce(ctx context.Context, lane *lane) error {
 	if err := l.probe.write(ctx, lane.name, token); err != nil {
 		return err
 	}
+	writtenAt := time.Now()
 	return pollUntil(ctx, func() (bool, string) {
 		isEffective, answer := l.probe.check(ctx, lane.name, token)
 		for i := 0; i < l.prober.confirmations && isEffective; i++ {
 			time.Sleep(confirmationPause)
 			isEffective, answer = l.probe.check(ctx, lane.name, token)
+		}
+		if !isEffective && l.probe.canBeLost && time.Since(writtenAt) > rewriteDelay {
+			// The token stays, so a slow server needs only the first write. If this one fails, the next one follows.
+			_ = l.probe.write(ctx, lane.name, token)
+			writtenAt = time.Now()
 		}
 		return isEffective, answer
 	})

@@ -242,3 +242,35 @@ func TestStalledProbeWaitsLessUntilItWorks(t *testing.T) {
 		}
 	})
 }
+
+// TestLostWriteIsRepeated has servers that ignore their first writes, and put the next into effect after a delay.
+func TestLostWriteIsRepeated(t *testing.T) {
+	for name, test := range map[string]struct {
+		lost  int
+		delay time.Duration
+		want  error
+	}{
+		"one is lost":  {lost: 1},
+		"slow server":  {delay: 10 * rewriteDelay},
+		"all are lost": {lost: 1000, want: runner.ErrNoEffect},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			writes := map[string][]time.Time{} // by token
+			l := newLanes(t, probe{
+				mechanism: model.MutatingWebhooks,
+				canBeLost: true,
+				write: func(_ context.Context, _, token string) error {
+					writes[token] = append(writes[token], time.Now())
+					return nil
+				},
+				check: func(_ context.Context, _, token string) (bool, string) {
+					times := writes[token]
+					return len(times) > test.lost && time.Since(times[test.lost]) >= test.delay, admitted
+				},
+			})
+			if err := l.wait(t.Context()); !errors.Is(err, test.want) {
+				t.Errorf("%s: got %v, want %v", name, err, test.want)
+			}
+		})
+	}
+}

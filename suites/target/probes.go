@@ -19,6 +19,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	utilrand "k8s.io/apimachinery/pkg/util/rand"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
@@ -35,6 +36,9 @@ type probe struct {
 	// writeTwice makes a lane's first round write the sentinel twice, so that every round ends with
 	// a change of an existing sentinel.
 	writeTwice bool
+	// canBeLost makes a round repeat a write that has had no effect within rewriteDelay. Each write must then
+	// change the sentinel, also with the same token.
+	canBeLost bool
 	// write sets the sentinel's token, and creates the sentinel if necessary.
 	write func(ctx context.Context, lane, token string) error
 	// check reports whether the sentinel is in effect with this token, and returns the server's
@@ -226,13 +230,20 @@ func (p *prober) writeWebhooks(ctx context.Context, m model.Mechanism, lane stri
 }
 
 // webhookProbe waits for webhook configurations of one kind.
+//
+// A busy kube-apiserver can lose an update of a configuration: one request lists the old object, the event of the
+// update clears the cache of compiled webhooks, and the request then fills it from its list. The old webhooks stay in
+// effect until the next update. See configurationsCache in k8s.io/apiserver/pkg/admission/configuration.
 func (p *prober) webhookProbe(m model.Mechanism) probe {
 	return probe{
 		name:       resourcesOf(m)[0].Resource,
 		mechanism:  m,
 		writeTwice: true,
+		canBeLost:  true,
 		write: func(ctx context.Context, lane, token string) error {
-			return p.writeWebhooks(ctx, m, lane, p.webhook(lane, token))
+			webhook := p.webhook(lane, token)
+			webhook["clientConfig"] = map[string]any{"url": closedPort + utilrand.String(8)}
+			return p.writeWebhooks(ctx, m, lane, webhook)
 		},
 		check: p.checkToken,
 	}
