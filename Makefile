@@ -97,7 +97,7 @@ COMPARED_PACKAGES := /hack/(compare|generate/kubectl)$$
 SLOW_TESTS := TestDocuments TestModule TestGinkgo.* TestWholeSuiteBehindOwner TestOtherWordingIsConformant \
   TestChecksWithMoreFaults TestFindingsOccurAgain TestNoInputIsIgnored TestShapes TestHistory
 # These send many inputs through the same code as the other tests of their packages.
-SLOW_TESTS += TestExamples TestInit.* TestMistakes TestNotes TestBaseline TestTooManyRequests Fuzz.*
+SLOW_TESTS += TestExamples TestInit.* TestMistakes TestBaseline TestTooManyRequests Fuzz.*
 # These reach limits, kill processes, or fill the memory or a disk.
 SLOW_TESTS += TestLimitsOf.* TestSmallFilesEnd TestKilledServer TestCleanupAfterKill TestMemory.* TestDiskErrors TestServeWithFullDisk
 # These emulate other versions, or wait until probes give up.
