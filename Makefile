@@ -101,7 +101,7 @@ SLOW_TESTS += TestExamples TestInit.* TestMistakes TestBaseline TestTooManyReque
 # These reach limits, kill processes, or fill the memory or a disk.
 SLOW_TESTS += TestLimitsOf.* TestSmallFilesEnd TestKilledServer TestCleanupAfterKill TestMemory.* TestDiskErrors TestServeWithFullDisk
 # These emulate other versions, or wait until probes give up.
-SLOW_TESTS += TestKubernetesVersion TestConformanceEmulation TestMechanismWithoutEffect TestPlainProbe
+SLOW_TESTS += TestKubernetesVersion TestConformanceEmulation TestMechanismWithoutEffect TestPlainProbe TestLostUpdates
 SLOW := ($(shell echo '$(SLOW_TESTS)' | tr ' ' '|'))
 
 TEST = $(GO) test -short -timeout 20m -skip '^$(SLOW)$$' $(TESTFLAGS)

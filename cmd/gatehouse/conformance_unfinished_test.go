@@ -229,3 +229,33 @@ func TestUnusableReviewIsAFailure(t *testing.T) {
 	cluster.expect(t, "--focus ^patching/denied/", reports.VerdictNotConformant,
 		"a review that it cannot answer")
 }
+
+// TestLostUpdates has servers that lose the first update of some webhook configurations. The probe repeats its own
+// write, but never that of a case.
+func TestLostUpdates(t *testing.T) {
+	t.Parallel()
+	type server struct {
+		prefix string // of the names of these configurations
+		want   reports.Verdict
+	}
+	runTogether(t, map[string]server{
+		"of the probe": {prefix: "0-gatehouse-settle-", want: reports.VerdictPassed},
+		"of all":       {want: reports.VerdictNotConformant},
+	}, func(t *testing.T, s server) {
+		var updated sync.Map // by path
+		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			isUpdate := r.Method == http.MethodPut || r.Method == http.MethodPatch
+			if isUpdate && strings.Contains(r.URL.Path, "webhookconfigurations/"+s.prefix) {
+				if _, isRepeated := updated.LoadOrStore(r.URL.Path, true); !isRepeated {
+					r.URL.RawQuery = "dryRun=All"
+				}
+			}
+			next.ServeHTTP(w, r)
+		})
+		got := cluster.expect(t, "--strict --labels serial --focus ^matching-rules/taking-effect/mutating$", s.want)
+		c := got.report.Case("matching-rules/taking-effect/mutating")
+		if (c.Outcome == reports.Fail) != (s.want == reports.VerdictNotConformant) {
+			t.Errorf("the case has the outcome %s", c.Outcome)
+		}
+	})
+}

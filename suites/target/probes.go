@@ -242,6 +242,7 @@ func (p *prober) webhookProbe(m model.Mechanism) probe {
 		canBeLost:  true,
 		write: func(ctx context.Context, lane, token string) error {
 			webhook := p.webhook(lane, token)
+			// An update that changes nothing causes no event.
 			webhook["clientConfig"] = map[string]any{"url": closedPort + utilrand.String(8)}
 			return p.writeWebhooks(ctx, m, lane, webhook)
 		},
