@@ -36,6 +36,7 @@ spec: {policyName: %[1]s, validationActions: %[5]s}
 		fmt.Sprintf(template, "both", "configmaps", "!object.?data.both.hasValue()", "", "[Warn, Audit]") +
 		fmt.Sprintf(template, "lines", "configmaps", `!object.?data.lines.hasValue() ||\n object.a`, "", "[Warn]") +
 		fmt.Sprintf(template, "env", "configmaps", "!has(namespaceObject.metadata.labels.env)", "", "[Deny]") +
+		fmt.Sprintf(template, "user", "limitranges", "request.userInfo.groups == ['system:authenticated']", "", "[Deny]") +
 		fmt.Sprintf(template, "exec", "pods/exec", "request.userInfo.username != 'guest'", "", "[Deny]") +
 		fmt.Sprintf(template, "param", "serviceaccounts", "true", "paramKind: {apiVersion: v1, kind: Secret}",
 			"[Deny], paramRef: {name: missing, parameterNotFoundAction: Deny}") +
@@ -74,6 +75,9 @@ func checkVerdicts(t *testing.T, server string) {
 	cases := []struct{ fields, want string }{
 		{in("shop") + labeled + ", expect: allowed", fails},
 		{in("shop") + ", expect: allowed", passes},
+		{"create: {apiVersion: v1, kind: LimitRange, metadata: {name: a}}, expect: allowed", passes},
+		{"get: {apiVersion: v1, kind: ServiceAccount, metadata: {name: default}}, expect: allowed", passes},
+		{"create: {apiVersion: v1, kind: ConfigMap, metadata: {name: kube-root-ca.crt}}, expect: allowed", passes},
 		{in("staging") + labeled + ", expect: denied", hasNote},
 		{in("default") + labeled + ", expect: denied", passes},
 		{in("default") + ", expect: allowed", passes},

@@ -3,7 +3,9 @@ package webhook_test
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -15,6 +17,7 @@ import (
 	"gomodules.xyz/jsonpatch/v2"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
@@ -176,5 +179,103 @@ func TestInitExpectsNoFault(t *testing.T) {
 		if !strings.Contains(strings.Join(lines, "\n"), want) {
 			t.Errorf("no line in %q has %q", lines, want)
 		}
+	}
+}
+
+// TestCaseSettlesABypass adds the case that a finding shows to the table, and then cases that differ from it.
+func TestCaseSettlesABypass(t *testing.T) {
+	t.Parallel()
+	onlyNew := func(_ context.Context, r admission.Request) admission.Response {
+		var pod corev1.Pod
+		_ = json.Unmarshal(r.Object.Raw, &pod) // the API server has encoded it
+		return admission.ValidationResponse(r.Operation != "CREATE" || pod.Spec.Containers[0].Image != "red", "not red")
+	}
+	const pod = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: %s}]}}"
+	run := func(cases string) (steps []string, shown string) {
+		o := answering(t, onlyNew, map[string]string{
+			"blue.yaml": fmt.Sprintf(pod, "blue"), "red.yaml": fmt.Sprintf(pod, "red"),
+			"test.yaml": "cases:\n- {name: is-red, create: red.yaml, expect: denied}\n" + cases,
+		}, "configmaps", "pods")
+		o.Focus, o.Inputs = "is-|no-bypass$", 1
+		for _, f := range check(t, o).Findings {
+			if f.Level == reports.LevelFailure {
+				steps = append(steps, append(strings.Fields(f.Key), f.Message)[2])
+			}
+			for _, e := range f.Evidence {
+				if strings.Contains(e.Title, "add this case") && !strings.Contains(shown, strings.Fields(e.Text)[2]) {
+					shown += e.Text + "\n"
+				}
+			}
+		}
+		return sets.List(sets.New(steps...)), shown
+	}
+	_, update := run("")
+	for name, other := range map[string]string{
+		"user":    update + "  user: {name: alice}\n",
+		"value":   strings.Replace(update, "image: red", "image: green", 1),
+		"outcome": strings.Replace(update, "expect: allowed", "expect: denied", 1),
+		"change": "- {name: is-approved, setup: [blue.yaml], patch: blue.yaml, " +
+			"strategic: {metadata: {labels: {approved: a}}, spec: {containers: [{name: a, image: red}]}}}",
+	} {
+		if steps, _ := run(other); !slices.Contains(steps, "update") {
+			t.Errorf("a case with another %s settles the finding:\n%s", name, other)
+		}
+	}
+	steps, others := run(update)
+	if want := "[create-with-initContainers create-with-second-container ephemeralcontainers]"; fmt.Sprint(steps) != want {
+		t.Fatalf("got findings for %q, want %s, with\n%s", steps, want, update)
+	}
+	if steps, _ := run(update + others); len(steps) > 0 {
+		t.Errorf("got findings for %q, with\n%s", steps, others)
+	}
+}
+
+func TestOperationAtFault(t *testing.T) {
+	t.Parallel()
+	var calls atomic.Int32
+	injects := func(_ context.Context, r admission.Request) admission.Response {
+		operations := []jsonpatch.Operation{
+			jsonpatch.NewOperation("remove", "/spec/dnsPolicy", nil), // the API server adds these again
+			jsonpatch.NewOperation("remove", "/spec/schedulerName", nil),
+			jsonpatch.NewOperation("add", "/spec/hostname", strings.ToLower(string(r.Operation))),
+		}
+		i := calls.Add(1) % 3
+		return admission.Patched("", slices.Concat(operations[i:], operations[:i])...)
+	}
+	o := answering(t, injects, map[string]string{"gatehouse.yaml": "manifests: [colors.yaml]"},
+		"Validating", "Mutating", "configmaps", "pods")
+	o.Focus, o.Inputs = "contract.valid-result", 3
+	got := text(check(t, o))
+	if strings.Count(got, "FAIL ") != 1 || !strings.Contains(got, `at fault: {"op":"add","path":"/spec/hostname"`) {
+		t.Errorf("want one failure for the hostname:\n%s", got)
+	}
+}
+
+// TestBaselineHoldsARace lets every fourth call crash, from another one on in each run.
+func TestBaselineHoldsARace(t *testing.T) {
+	t.Parallel()
+	baseline := filepath.Join(t.TempDir(), "baseline.yaml")
+	options := func(first int32, bugs ...func(corev1.ConfigMap)) webhook.Options {
+		var calls atomic.Int32
+		o := project(t, func(c corev1.ConfigMap) {
+			for _, bug := range bugs {
+				bug(c)
+			}
+			if n := calls.Add(1) - first; n >= 0 && n%4 == 0 {
+				panic("race")
+			}
+		}, map[string]string{"gatehouse.yaml": onlySamples, "colors.yaml": strings.Replace(colors, ", UPDATE", "", 1)})
+		o.Focus, o.Baseline = "contract.answers", baseline
+		return o
+	}
+	o := options(20, needsShape)
+	o.WriteBaseline = true
+	check(t, o)
+	if got := keys(check(t, options(23, needsShape)), reports.LevelFailure, reports.LevelWarning); got != nil {
+		t.Errorf("the baseline does not accept %q", got)
+	}
+	got := keys(check(t, options(21, needsShape, needsLabels)), reports.LevelFailure)
+	if len(got) != 1 || !strings.Contains(got[0], "labels") {
+		t.Errorf("got the failures %q, want one for the second field", got)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -17,62 +18,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver/progress"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
-	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/contract"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
 )
-
-// checks returns all checks. They have no webhook, so they cannot run.
-func checks() []*check.Check { return contract.Checks(nil) }
-
-// Rules returns the rules of the check.
-func Rules() []reports.Rule {
-	var rules []reports.Rule
-	for _, c := range checks() {
-		rules = append(rules, c.Documented())
-	}
-	return append(rules, omittedRule(), tokenRule(), movedRule(), placeholderRule(), raceRule(),
-		check.InputsRule(), check.CallsRule())
-}
-
-func omittedRule() reports.Rule {
-	return reports.Rule{
-		ID: "webhook.pod", Level: reports.LevelNote, Source: "suites/webhook/README.md",
-		Statement: "The process has all that a kubelet would give its container.",
-		Change:    "If the webhook needs it, add it to the manifests, or set other flags and variables in gatehouse.yaml.",
-	}
-}
-
-func tokenRule() reports.Rule {
-	return reports.Rule{
-		ID: "webhook.token-mount", Level: reports.LevelNote, Source: "suites/webhook/README.md",
-		Statement: "The webhooks get each pod with the token mounts that it has in a cluster.",
-		Effect:    "In a cluster, validating and reinvoked webhooks see one more volume mount in an added container.",
-	}
-}
-
-func movedRule() reports.Rule {
-	return reports.Rule{
-		ID: "webhook.namespace", Level: reports.LevelNote, Source: "suites/webhook/README.md",
-		Statement: "The variations of a case are sent to the namespace that its object names.",
-		Effect:    "The variations miss code that depends on both the name and the labels of the namespace.",
-		Change:    "Use one namespace for each set of labels.",
-	}
-}
-
-func placeholderRule() reports.Rule {
-	return reports.Rule{
-		ID: "webhook.ca-bundle", Level: reports.LevelNote, Source: "suites/webhook/README.md",
-		Statement: "No caBundle is a placeholder.",
-		Change:    "Nothing, if a script or a program replaces it in a cluster.",
-	}
-}
-
-func raceRule() reports.Rule {
-	return reports.Rule{
-		ID: "webhook.unconfirmed", Level: reports.LevelNote, Source: "suites/webhook/README.md",
-		Statement: "A finding occurs again, although the webhook's process changes its object at the same time.",
-		Change:    "Nothing, if a controller in the process has caused it.",
-	}
-}
 
 // Check runs the cases of a webhook, checks its rules, and returns the report. It returns an error if the
 // options or the files that they name are invalid (a *reports.InputError), if the environment fails, or if ctx
@@ -176,8 +123,45 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 	}
 	result.AddChecklist(&list)
 	driver.AddInvalid(result, j.webhook.Rejected...)
+	j.addSampleFindings(result)
+	j.addProgramFindings(result)
 	j.describe(result)
 	return j.redact(err)
+}
+
+// addSampleFindings adds the samples that are left out, and those that come too early.
+func (j *job) addSampleFindings(result *reports.Result) {
+	driver.AddInvalid(result, j.webhook.Unreadable...)
+	for _, s := range j.webhook.Written {
+		f := reports.Finding{Key: filepath.ToSlash(s.Position.File) + " " + s.String(), Item: s.Item(), Position: s.Position}
+		switch {
+		case s.Rejection != nil:
+			f.Message = s.Rejection.Error()
+			result.Add(reports.ValidRule(), f)
+		case s.EarlyRejection != "":
+			f.Message = "the sample is rejected until a later sample exists: " + s.EarlyRejection
+			result.Add(orderRule(), f)
+		}
+	}
+}
+
+// addProgramFindings adds what the program has done outside of reviews.
+func (j *job) addProgramFindings(result *reports.Result) {
+	if j.webhook.Program.HasExitedOnce {
+		message := "the program exited with status 0 before it was ready, so Gatehouse started it again"
+		result.Add(restartRule(), reports.Finding{Message: message})
+	}
+	test := reports.Test{Rule: tracesRule().ID}
+	if j.webhook.Requests() == 0 {
+		test.State = reports.TestNotApplicable
+	}
+	result.Tests = append(result.Tests, test)
+	if trace := j.webhook.BackgroundTrace(); trace != "" {
+		result.Add(tracesRule(), reports.Finding{
+			Message:  "the program prints the trace of a panic or an exception, also while it gets no review",
+			Evidence: []reports.Evidence{{Title: "output of the program", Text: strings.TrimSpace(traces.WithOwnFrames(trace))}},
+		})
+	}
 }
 
 const endedEarly = "the run has ended early"

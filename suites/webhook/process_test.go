@@ -19,6 +19,7 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
@@ -115,6 +116,12 @@ func runOperator(ctx context.Context) error {
 	if starts, _ := os.ReadFile("starts"); *mode == "starts-once" && len(starts) > 1 {
 		return errors.New("the lock is taken")
 	}
+	if starts, _ := os.ReadFile("starts"); *mode == "exits" || (*mode == "exits-once" && len(starts) == 1) {
+		os.Exit(0)
+	}
+	if *mode == "reconciler-panics" {
+		go wait.Forever(func() { fmt.Print("panic: nil map\nmain.reconcile()\n\t/src/controller.go:12\n") }, 5*time.Millisecond)
+	}
 	config, err := clientcmd.BuildConfigFromFlags("", os.Getenv("KUBECONFIG"))
 	if *mode == "in-cluster" {
 		config, err = rest.InClusterConfig()
@@ -140,8 +147,14 @@ func runOperator(ctx context.Context) error {
 		if *mode == "crashes" && r.Name == "sky" || *mode == "always-crashes" || *mode == "starts-once" {
 			os.Exit(1)
 		}
-		if *mode == "needs-groups" && len(r.UserInfo.Groups) < 2 {
+		if *mode == "fails-for-jane" && strings.HasPrefix(r.UserInfo.Username, "jane") {
 			os.Exit(1)
+		}
+		if *mode == "reconciler-panics" && r.Name != "sky" {
+			if strings.Contains(r.Name, ".") {
+				fmt.Print("panic: a dot\nmain.decide()\n\t/src/webhook.go:7\n")
+			}
+			return admission.Errored(http.StatusInternalServerError, errors.New("wrong name"))
 		}
 		return admission.Allowed("").WithWarnings("ConfigMaps are deprecated here")
 	}
@@ -203,6 +216,7 @@ func TestProcessThatDoesNotStartIsNoFailure(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, o := range map[string]webhook.Options{
+		"exited with status 0 at two starts":             operatorProject(t, "usual", "exits"),
 		"is not ready after 3s":                          neverReady,
 		"unless you add --container-paths":               operatorProject(t, "--key=/operator/certs/key.pem", "--key=key.pem"),
 		"GET /apis/example.com/v1/settings/default: 404": operatorProject(t, "{name: default}", "{name: other}"),
@@ -230,7 +244,7 @@ func TestProcessThatCrashesIsStartedFewTimes(t *testing.T) {
 
 func TestCrashForOneUserSaysNothingAboutOthers(t *testing.T) {
 	t.Parallel()
-	o := operatorProject(t, "usual", "needs-groups")
+	o := operatorProject(t, "usual", "fails-for-jane")
 	o.Focus = "contract.(answers|consistent|samples)"
 	report := check(t, o)
 	failures := keys(report, reports.LevelFailure)
@@ -274,6 +288,60 @@ func TestCertificateFillsAnOptionalVolume(t *testing.T) {
 		"kind: Issuer,", "kind: Certificate, spec: {secretName: certs},")
 	if report := check(t, o); report.Verdict != reports.VerdictPassed {
 		t.Errorf("got\n%s", text(report))
+	}
+}
+
+func TestFirstStart(t *testing.T) {
+	t.Parallel()
+	const (
+		account     = "{apiVersion: v1, kind: ServiceAccount,"
+		emptySecret = "{apiVersion: v1, kind: Secret, metadata: {name: certs}}\n---\n"
+		role        = `{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: own}, rules: [
+  {apiGroups: ["*"], resources: ["*"], verbs: [get]},
+  {apiGroups: [""], resources: [secrets], resourceNames: [other], verbs: [update]}]}` + "\n---\n"
+		testPod = `{apiVersion: v1, kind: Pod, spec: {containers: [{name: a, image: a}]},
+  metadata: {name: webhook-test, labels: {app: operator}, annotations: {helm.sh/hook: test}}}` + "\n---\n"
+		second = `
+- {name: second.example.com, clientConfig: {service: {name: operator, namespace: shop, port: 444}}, sideEffects: None,
+  admissionReviewVersions: [v1], rules: [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: ["*"]}]}`
+		stillEmpty = "no such file"
+	)
+	for name, test := range map[string]struct {
+		want         string
+		replacements []string
+	}{
+		"exits once":  {"NOTE webhook.restart", []string{"usual", "exits-once"}},
+		"a Helm test": {"passed:", []string{account, testPod + account}},
+		"a Secret for another account": {"has put a certificate into the Secret certs", []string{
+			account, emptySecret + role + account, "cluster-admin", "own",
+		}},
+		"a Secret for its own account": {stillEmpty, []string{account, emptySecret + account}},
+		"an optional Secret": {stillEmpty, []string{
+			account, role + account, "cluster-admin", "own", "{secretName: certs}", "{secretName: certs, optional: true}",
+		}},
+		"two servers": {"another container serves the webhook: operator/second", []string{
+			"      volumes:", "      - {name: second, image: a, ports: [{containerPort: 444}]}\n      volumes:",
+			"targetPort: https}", "targetPort: https, name: a}, {port: 444, name: b}", "webhooks:", "webhooks:" + second,
+		}},
+	} {
+		o := operatorProject(t, test.replacements...)
+		o.Focus, o.Inputs = "", -1
+		report, err := webhook.Check(t.Context(), o)
+		if got := fmt.Sprint(text(report), err); !strings.Contains(got, test.want) || report.ExitStatus == 1 {
+			t.Errorf("%s: want %q and no failure:\n%s", name, test.want, got)
+		}
+	}
+}
+
+func TestTraceOfAControllerIsNotThatOfACall(t *testing.T) {
+	t.Parallel()
+	o := operatorProject(t, "usual", "reconciler-panics")
+	o.Inputs = 6
+	report := check(t, o)
+	failures, warnings := keys(report, reports.LevelFailure), keys(report, reports.LevelWarning)
+	if len(failures) != 1 || !strings.Contains(text(report), "panic: a dot") || fmt.Sprint(warnings) != "[webhook.traces]" {
+		t.Errorf("got %q and %q, want a failure for the handler, and a warning for the controller:\n%s",
+			failures, warnings, text(report))
 	}
 }
 

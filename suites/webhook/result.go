@@ -166,7 +166,7 @@ func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 		step.Calls = []reports.Call{{Hook: c.Webhook.Name, Review: shorten(call.Review), Answer: shorten(call.Answer)}}
 	}
 	if f.ShowsCase {
-		add("if the denial is deliberate, add this case", j.caseFor(r.Step))
+		add("if that is deliberate, add this case", j.caseFor(f))
 	}
 	add("output of the webhook", traces.WithOwnFrames(r.Output))
 	if step.Request != "" {
@@ -175,16 +175,27 @@ func (j *job) evidenceOf(f check.Finding) (evidence []reports.Evidence) {
 	return evidence
 }
 
-// caseFor returns a case that expects the denial of a step.
-func (j *job) caseFor(step check.Step) string {
-	name := format.Object(step.Old).Unstructured().GetNamespace()
+// caseFor returns a case that expects the result of a finding.
+func (j *job) caseFor(f check.Finding) string {
+	step, object := f.Result.Step, f.Result.Old
+	if step.Verb == check.Create {
+		object = step.Body
+	}
+	name := format.Object(object).Unstructured().GetNamespace()
 	namespace := edit.Without(j.webhook.Sampler.Namespace(name), "metadata", "labels", corev1.LabelMetadataName)
-	context := casetext.Context{Namespace: namespace, Resource: j.webhook.ResourceOf(step.Old).Resource}
+	context := casetext.Context{Namespace: namespace, Resource: j.webhook.ResourceOf(object).Resource}
 	for _, object := range step.Setup {
 		context.Setup = append(context.Setup, j.webhook.Redactor.Object(object, nil))
 	}
-	step.Old, step.User = j.webhook.Redactor.Object(workloads.WithoutToken(step.Old), nil), nil
-	return context.Case(step.ID+"-is-denied", step, "denied")
+	step.Body = j.webhook.Redactor.Object(workloads.WithoutToken(step.Body), step.Old)
+	step.Old, step.User = j.webhook.Redactor.Object(workloads.WithoutToken(step.Old), nil), f.Input.Sample.User
+	expect := "allowed"
+	if f.Result.Denied() {
+		expect = "denied"
+	} else if !f.Result.HasReached() {
+		expect = "skipped"
+	}
+	return context.Case(new(casetext.List).NewName(step.ID+" "+f.Field+" is "+expect), step, expect)
 }
 
 // readable returns the response in an AdmissionReview and the operations of its patch, or else the whole answer.

@@ -80,7 +80,7 @@ func (c *checker) clientConfig() {
 // webhook's Service must be.
 func (c *checker) forgottenService(ref *admissionregistrationv1.ServiceReference) {
 	i := slices.IndexFunc(c.set.Workloads, func(w manifests.Workload) bool {
-		return w.Namespace == ref.Namespace && w.Kind != "Job"
+		return w.Namespace == ref.Namespace && w.CanServe()
 	})
 	if i >= 0 {
 		c.report("service-reachable", "clientConfig.service", "the manifests contain the %s %s, but not the Service %s/%s",
@@ -91,7 +91,7 @@ func (c *checker) forgottenService(ref *admissionregistrationv1.ServiceReference
 // pods checks whether a Service sends requests to a port of pods in the manifests.
 func (c *checker) pods(service *corev1.Service, port intstr.IntOrString) {
 	ref := c.webhook.ClientConfig.Service
-	isServer := func(w manifests.Workload) bool { return w.Namespace == ref.Namespace && w.Kind != "Job" }
+	isServer := func(w manifests.Workload) bool { return w.Namespace == ref.Namespace && w.CanServe() }
 	selected := c.set.WorkloadsOf(ref)
 	i := slices.IndexFunc(c.set.Workloads, isServer)
 	if i >= 0 && len(selected) == 0 && len(service.Spec.Selector) > 0 {
@@ -101,7 +101,6 @@ func (c *checker) pods(service *corev1.Service, port intstr.IntOrString) {
 			ref.Namespace, ref.Name, labels.Set(service.Spec.Selector), other.Kind, other.Name,
 			labels.Set(other.Template.Labels))
 	}
-	selected = slices.DeleteFunc(selected, func(w manifests.Workload) bool { return w.Kind == "Job" })
 	server := slices.IndexFunc(selected, func(w manifests.Workload) bool { return numberOf(port, w) != 0 })
 	for _, workload := range selected {
 		// Containers need not list the numbers of their ports.

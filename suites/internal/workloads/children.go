@@ -17,12 +17,15 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/kubernetes/pkg/api/legacyscheme"
 	"k8s.io/kubernetes/pkg/controller"
 	daemonutil "k8s.io/kubernetes/pkg/controller/daemon/util"
 	deploymentutil "k8s.io/kubernetes/pkg/controller/deployment/util"
 	"k8s.io/kubernetes/pkg/controller/history"
 	labelsutil "k8s.io/kubernetes/pkg/util/labels"
 	"k8s.io/utils/ptr"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // Object is an object of a built-in kind.
@@ -41,6 +44,14 @@ type Child struct {
 	Controller string
 	// Count is the number of such objects for each parent.
 	Count int
+}
+
+// Manifest returns the object as decoded JSON, without a status.
+func (c Child) Manifest() edit.Object {
+	kinds, _, _ := legacyscheme.Scheme.ObjectKinds(c.Object)                   // no error for an API type
+	object, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(c.Object) // likewise
+	object["apiVersion"], object["kind"] = kinds[0].ToAPIVersionAndKind()
+	return edit.Without(object, "status")
 }
 
 // Children returns what the controller of a workload creates, in order. The workload must be valid

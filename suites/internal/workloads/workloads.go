@@ -1,12 +1,10 @@
 // Package workloads knows the kinds that run pods: where their pod template is, and what the
 // controllers of kube-controller-manager create for them.
 //
-// [Template] reads a manifest. [Children] builds the objects of one controller, and [Pod] follows
-// them to the first pod.
+// [Template] reads a manifest, and [Children] builds the objects of one controller.
 package workloads
 
 import (
-	"context"
 	"errors"
 
 	"github.com/google/uuid"
@@ -22,6 +20,8 @@ import (
 	_ "k8s.io/kubernetes/pkg/apis/batch/install"
 	"k8s.io/kubernetes/pkg/apis/core"
 	_ "k8s.io/kubernetes/pkg/apis/core/install"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // TemplatePath returns the path of the pod template in a built-in kind, and whether it has one. The
@@ -65,29 +65,24 @@ func Template(workload *unstructured.Unstructured) (corev1.PodTemplateSpec, erro
 	return template, err
 }
 
-// Pod returns the first pod of a workload, and the service account in kube-system that creates it.
-// The workload must be the answer of an API server. Pod returns nil for a pod and for other kinds.
-func Pod(ctx context.Context, workload map[string]any) (pod *corev1.Pod, controller string, err error) {
-	manifest := unstructured.Unstructured{Object: workload}
-	kind := manifest.GroupVersionKind()
-	if path, _ := TemplatePath(kind.GroupKind()); len(path) == 0 {
-		return nil, "", nil
-	}
-	parent, err := legacyscheme.Scheme.New(kind)
+// Decode returns a workload in the form that Children needs.
+func Decode(workload edit.Object) (runtime.Object, error) {
+	typed, err := legacyscheme.Scheme.New((&unstructured.Unstructured{Object: workload}).GroupVersionKind())
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(workload, parent); err != nil {
-		return nil, "", err
+	return typed, runtime.DefaultUnstructuredConverter.FromUnstructured(workload, typed)
+}
+
+// DefaultObjects returns what controllers create in each namespace. ca verifies the API server.
+func DefaultObjects(namespace string, ca []byte) []edit.Object {
+	named := func(kind, name string) edit.Object {
+		metadata := edit.Object{"name": name, "namespace": namespace}
+		return edit.Object{"apiVersion": "v1", "kind": kind, "metadata": metadata}
 	}
-	for {
-		children := Children(ctx, parent)
-		last := children[len(children)-1] // revisions and claims come first
-		if pod, isPod := last.Object.(*corev1.Pod); isPod {
-			pod.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Pod"))
-			return pod, last.Controller, nil
-		}
-		parent = last.Object
+	return []edit.Object{
+		named("ServiceAccount", "default"),
+		edit.With(named("ConfigMap", "kube-root-ca.crt"), string(ca), "data", corev1.ServiceAccountRootCAKey),
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/kubernetes/pkg/api/legacyscheme"
 )
@@ -35,14 +36,16 @@ func TestPod(t *testing.T) {
 			"batch.kubernetes.io/job-completion-index"},
 		{"batch/v1 CronJob", "jobTemplate: {spec: {TEMPLATE}}", "job-controller", "app"},
 	} {
-		fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(parse(t, test.kind, test.spec))
-		if err != nil {
-			t.Fatal(err)
+		last := Child{Object: parse(t, test.kind, test.spec).(Object)}
+		for last.Resource.Resource != "pods" {
+			parent, err := Decode(last.Manifest())
+			if err != nil {
+				t.Fatal(err)
+			}
+			children := Children(t.Context(), parent)
+			last = children[len(children)-1]
 		}
-		pod, controller, err := Pod(t.Context(), fields)
-		if err != nil {
-			t.Fatal(err)
-		}
+		pod, controller := last.Object.(*corev1.Pod), last.Controller
 		if controller != test.controller || pod.Labels[test.label] == "" || pod.Namespace != "shop" {
 			t.Errorf("%s: got a pod of %s in %q with the labels %v, want one of %s with %s",
 				test.kind, controller, pod.Namespace, pod.Labels, test.controller, test.label)

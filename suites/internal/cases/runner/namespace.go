@@ -8,18 +8,22 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilrand "k8s.io/apimachinery/pkg/util/rand"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/version"
 	"k8s.io/apimachinery/pkg/util/wait"
 
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 )
 
 // namespaceTimeout is how long the server may take to create the default objects in a new
@@ -80,6 +84,72 @@ func (s *Runner) createNamespace(ctx context.Context, name string, settings form
 		time.Sleep(time.Second) // the controllers of the owner may add more
 	}
 	return nil
+}
+
+// addDefaultObjects gives namespaces of a user's case what controllers would create there, except the objects that
+// the case creates itself. It skips a namespace that does not exist.
+func (r *run) addDefaultObjects(ctx context.Context, namespaces ...string) error {
+	own := r.ownObjects()
+	for _, namespace := range namespaces {
+		for _, object := range workloads.DefaultObjects(namespace, r.runner.target.RESTConfig().CAData) {
+			if slices.Contains(own, r.idOf(object)) {
+				continue
+			}
+			a, err := prepare(ctx, r.runner.client, format.Step{Create: object}, namespace)
+			if err != nil {
+				return err
+			}
+			switch got := r.runner.client.Send(ctx, a.request); got.Code {
+			case 0:
+				return got.Err()
+			case http.StatusCreated:
+				r.left.add(a.objectPath(nil), object)
+			case http.StatusConflict, http.StatusNotFound:
+			default: // a policy would also deny it to the controller
+				r.leftOut = append(r.leftOut, fmt.Sprintf("%s: the default %s of a namespace: %s", r.part,
+					object["kind"], got.Problem()))
+			}
+		}
+	}
+	return nil
+}
+
+// usedNamespaces returns the namespaces of the case's objects and requests.
+func (r *run) usedNamespaces() []string {
+	names := sets.New(r.c.OtherNamespaces(r.vars)...).Insert(r.vars.Namespace)
+	for _, id := range r.ownObjects() {
+		names.Insert(id.Namespace)
+	}
+	return sets.List(names)
+}
+
+// ownObjects returns the objects that the case creates, as far as they are known by now.
+func (r *run) ownObjects() (ids []manifest.ID) {
+	objects, _ := r.c.ResolveSetup(r.vars) // setUp reports the error
+	for _, m := range r.c.Manifests {
+		objects = append(objects, m.Object)
+	}
+	for i := range r.c.Steps {
+		step, err := r.c.ResolveStep(i, r.vars)
+		if err != nil || step.Create == nil || step.Subresource != "" {
+			continue
+		}
+		if step.Namespace != nil {
+			step.Create = edit.With(step.Create, *step.Namespace, "metadata", "namespace")
+		}
+		objects = append(objects, step.Create)
+	}
+	for _, object := range objects {
+		ids = append(ids, r.idOf(object))
+	}
+	return ids
+}
+
+// idOf returns the id of an object. The default of its namespace is that of the case.
+func (r *run) idOf(object format.Object) manifest.ID {
+	id := (&manifest.Object{Unstructured: object.Unstructured()}).ID()
+	id.Namespace = cmp.Or(id.Namespace, r.vars.Namespace)
+	return id
 }
 
 // findDefaultObjects returns the objects that controllers create in every namespace, as paths below

@@ -372,6 +372,15 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	if got.Code == http.StatusCreated || len(finalizers(got.Object)) > 0 && r.left.owns(path) {
 		r.left.add(path, got.Object)
 	}
+	isUsersObject := r.c.LikeKubectl && got.Code == http.StatusCreated
+	if isUsersObject { // its namespace ends too late: the next case may need the same node port
+		r.left.addExpected(path)
+	}
+	if isUsersObject && isNamespace(path) {
+		if err := r.addDefaultObjects(ctx, got.Field("metadata", "name")); err != nil {
+			return got, err
+		}
+	}
 	if a.noWait {
 		return got, nil
 	}

@@ -41,6 +41,8 @@ type Runner struct {
 	// AddsTokens adds the volume of a token to each pod, like the admission plugin ServiceAccount.
 	// Expectations do not see that volume.
 	AddsTokens bool
+	// User, if not nil, sends the requests that name no user, in place of the administrator. See GrantAll.
+	User *client.User
 	// Tested, if not nil, gets the requests of the cases, which then must run one after the other.
 	Tested Tested
 	// Mechanisms are those that WaitForConfigurations waits for. New sets all.

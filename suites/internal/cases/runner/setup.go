@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,8 +44,10 @@ func (r *run) setUp(ctx context.Context) error {
 	for i, object := range objects {
 		entries = append(entries, entry{part: fmt.Sprintf("setup[%d]", i), object: object})
 	}
-	if err := r.labelNamespaces(ctx); err != nil {
-		return err
+	if r.c.LikeKubectl {
+		if err := cmp.Or(r.addDefaultObjects(ctx, r.usedNamespaces()...), r.labelNamespaces(ctx)); err != nil {
+			return err
+		}
 	}
 	for _, e := range append(entries, configurations...) {
 		r.part = e.part

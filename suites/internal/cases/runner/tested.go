@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -33,6 +34,8 @@ type Tested interface {
 // Request is a request of a case.
 type Request struct {
 	client.Request
+	// Case is the value of ${case}.
+	Case string
 	// Part is the part of the case, such as steps[1]. IsSetup means that it comes before the steps.
 	Part    string
 	IsSetup bool
@@ -60,11 +63,12 @@ type Answers struct {
 
 // deliver sends a request, if necessary through the webhooks under test.
 func (r *run) deliver(ctx context.Context, a *action) (*client.Response, error) {
+	a.request.User = cmp.Or(a.request.User, r.runner.User)
 	if r.runner.Tested == nil {
 		return r.runner.doWhenKindIsKnown(ctx, a.request)
 	}
 	request := Request{Request: *a.request, Part: r.part, IsSetup: !r.isSetUp, Resource: a.resource, Stores: a.writes}
-	request.Object = a.objectPath(nil)
+	request.Case, request.Object = r.vars.Case, a.objectPath(nil)
 	request.IsForeign = request.Object != "" && !r.left.owns(request.Object)
 	got, answers := r.runner.Tested.Send(ctx, request)
 	if got.Code == 0 {

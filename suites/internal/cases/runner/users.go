@@ -3,6 +3,7 @@ package runner
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"reflect"
 	"slices"
 
@@ -14,6 +15,20 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
+
+// GrantAll gives all permissions to a user or a group, for as long as the server runs. A server has one such subject.
+func (s *Runner) GrantAll(ctx context.Context, subject rbacv1.Subject) error {
+	bindings := client.Resource{GroupVersionResource: rbacv1.SchemeGroupVersion.WithResource("clusterrolebindings")}
+	_, err := s.client.Post(ctx, bindings.Path("", "", ""), rbacv1.ClusterRoleBinding{
+		ObjectMeta: metav1.ObjectMeta{Name: format.DefaultUser},
+		Subjects:   []rbacv1.Subject{subject},
+		RoleRef:    rbacv1.RoleRef{Kind: "ClusterRole", Name: "cluster-admin"},
+	})
+	if err != nil && codeOf(err) != http.StatusConflict {
+		return fmt.Errorf("give all permissions to %s: %w", subject.Name, err)
+	}
+	return s.waitUntilEffective(ctx, bindings.GroupResource())
+}
 
 // users grants the users of a case their rights.
 type users struct {

@@ -80,6 +80,13 @@ type Workload struct {
 	Template              corev1.PodTemplateSpec
 }
 
+// CanServe reports whether the pods of a workload keep running after the installation. Those of Jobs do not, nor do
+// the Pods that are hooks or tests of Helm.
+func (w Workload) CanServe() bool {
+	isHook := w.Kind == "Pod" && w.Object.GetAnnotations()["helm.sh/hook"] != ""
+	return !isHook && w.Kind != "Job" && w.Kind != "CronJob" && len(w.Template.Spec.Containers) > 0
+}
+
 // Certificate is a request for a certificate, which cert-manager makes.
 type Certificate struct {
 	// Name is NAMESPACE/NAME, as in the annotation cert-manager.io/inject-ca-from.
@@ -338,7 +345,7 @@ func (s *Installation) WebhookAccount() Account {
 	return Account{"default", "default"}
 }
 
-// WorkloadsOf returns the workloads whose pods the Service selects.
+// WorkloadsOf returns the workloads that can serve, and whose pods the Service selects.
 func (s *Installation) WorkloadsOf(ref *admissionregistrationv1.ServiceReference) []Workload {
 	var found []Workload
 	for _, service := range s.Services {
@@ -347,7 +354,8 @@ func (s *Installation) WorkloadsOf(ref *admissionregistrationv1.ServiceReference
 			continue
 		}
 		for _, workload := range s.Workloads {
-			if workload.Namespace == ref.Namespace && includes(workload.Template.Labels, service.Spec.Selector) {
+			isSelected := workload.Namespace == ref.Namespace && includes(workload.Template.Labels, service.Spec.Selector)
+			if isSelected && workload.CanServe() {
 				found = append(found, workload)
 			}
 		}

@@ -23,7 +23,7 @@ spec: {selector: {app: manager}, ports: [{port: 443}]}
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: manager, namespace: system}
-spec: {template: {metadata: {labels: {app: manager}}, spec: {serviceAccountName: manager, containers: []}}}
+spec: {template: {metadata: {labels: {app: manager}}, spec: {serviceAccountName: manager, containers: [{name: a}]}}}
 ---
 apiVersion: v1
 kind: ServiceAccount

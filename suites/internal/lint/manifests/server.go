@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/ptr"
 )
 
 // This file finds the workload, the container and the port that serve the webhooks.
@@ -22,24 +23,26 @@ func (s *Installation) ServerWorkload() *Workload {
 		w := &s.Workloads[i]
 		isServer := slices.ContainsFunc(s.AllWebhooks(), func(h *Webhook) bool { return s.leadsTo(h, w) }) ||
 			len(s.AllWebhooks()) == 0 && len(s.servicesOf(w)) > 0
-		if isServer && w.Kind != "Job" {
+		if isServer && w.CanServe() {
 			candidates = append(candidates, w)
 		}
 	}
 	if len(candidates) == 0 {
 		return nil
 	}
-	program := path.Base(s.Program)
-	hasProgram := func(c corev1.Container) bool {
-		return len(c.Command) > 0 && path.Base(c.Command[0]) == program || c.Name == program
-	}
 	i := slices.IndexFunc(candidates, func(w *Workload) bool {
-		return slices.ContainsFunc(w.Template.Spec.Containers, hasProgram)
+		return slices.ContainsFunc(w.Template.Spec.Containers, s.hasProgram)
 	})
 	if i < 0 {
 		i = slices.IndexFunc(candidates, func(w *Workload) bool { return isForWebhooks(w.Name) })
 	}
 	return candidates[max(i, 0)]
+}
+
+// hasProgram reports whether a container or its command has the name of Program.
+func (s *Installation) hasProgram(c corev1.Container) bool {
+	program := path.Base(s.Program)
+	return c.Name == program || (len(c.Command) > 0 && path.Base(c.Command[0]) == program)
 }
 
 func isForWebhooks(name string) bool {
@@ -51,10 +54,58 @@ func (s *Installation) leadsTo(h *Webhook, w *Workload) bool {
 	return h.ClientConfig.Service != nil && slices.Contains(s.servicesOf(w), s.Service(h.ClientConfig.Service))
 }
 
-// IsServedElsewhere reports whether another workload than ServerWorkload serves a webhook.
-func (s *Installation) IsServedElsewhere(h *Webhook) bool {
+// OtherServer returns the WORKLOAD/CONTAINER that serves a webhook, if that is not the ServerContainer of the
+// ServerWorkload. Otherwise, or if the manifests do not say it, it returns "".
+func (s *Installation) OtherServer(h *Webhook) string {
 	ref, w := h.ClientConfig.Service, s.ServerWorkload()
-	return ref != nil && w != nil && len(s.WorkloadsOf(ref)) > 0 && !s.leadsTo(h, w)
+	if ref == nil || w == nil || len(s.WorkloadsOf(ref)) == 0 {
+		return ""
+	}
+	own, _ := s.ServerContainer(w)
+	if !s.leadsTo(h, w) {
+		w = &s.WorkloadsOf(ref)[0]
+	} else if i := w.containerWith(s.targetPort(h)); i < 0 || i == own {
+		return ""
+	}
+	return w.Name + "/" + w.Template.Spec.Containers[w.containerFor(s.targetPort(h))].Name
+}
+
+// PortOf returns the port of the ServerContainer to which the Service of a webhook sends requests, or 0.
+func (s *Installation) PortOf(h *Webhook) int {
+	w := s.ServerWorkload()
+	if w == nil || !s.leadsTo(h, w) {
+		return 0
+	}
+	i, _ := s.ServerContainer(w)
+	return PortNumber(&w.Template.Spec.Containers[i], s.targetPort(h))
+}
+
+// targetPort returns the port of the pods behind a webhook, or 0. The manifests must have its Service.
+func (s *Installation) targetPort(h *Webhook) intstr.IntOrString {
+	ref := h.ClientConfig.Service
+	for _, port := range s.Service(ref).Spec.Ports {
+		if port.Port == ptr.Deref(ref.Port, 443) {
+			return cmp.Or(port.TargetPort, intstr.FromInt32(port.Port))
+		}
+	}
+	return intstr.IntOrString{}
+}
+
+// containerWith returns the index of the container that lists a port, or -1.
+func (w Workload) containerWith(port intstr.IntOrString) int {
+	return slices.IndexFunc(w.Template.Spec.Containers, func(c corev1.Container) bool {
+		isPort := func(p corev1.ContainerPort) bool { return int(p.ContainerPort) == PortNumber(&c, port) }
+		return slices.ContainsFunc(c.Ports, isPort)
+	})
+}
+
+// containerFor is like containerWith, but returns kubectl's default container if none lists the port.
+func (w Workload) containerFor(port intstr.IntOrString) int {
+	if i := w.containerWith(port); i >= 0 {
+		return i
+	}
+	name := w.Template.Annotations["kubectl.kubernetes.io/default-container"]
+	return max(slices.IndexFunc(w.Template.Spec.Containers, func(c corev1.Container) bool { return c.Name == name }), 0)
 }
 
 // servicesOf returns the Services that select the pods of a workload, which may be nil.
@@ -73,28 +124,23 @@ func (s *Installation) ServerContainer(w *Workload) (index int, ports []int) {
 		rank int
 	}
 	var targets []target
+	containers := w.Template.Spec.Containers
 	for _, service := range s.servicesOf(w) {
 		for _, port := range service.Spec.Ports {
 			isNamed := slices.ContainsFunc(s.AllWebhooks(), func(h *Webhook) bool {
 				ref := h.ClientConfig.Service
 				return ref != nil && s.Service(ref) == service && *cmp.Or(ref.Port, new(int32(443))) == port.Port
 			})
-			hints := []bool{isNamed, isForWebhooks(port.Name), isForWebhooks(service.Name), port.Port == 443, true}
 			inPod := cmp.Or(port.TargetPort, intstr.FromInt32(port.Port))
+			hints := []bool{
+				isNamed && s.hasProgram(containers[w.containerFor(inPod)]), isNamed,
+				isForWebhooks(port.Name), isForWebhooks(service.Name), port.Port == 443, true,
+			}
 			targets = append(targets, target{inPod, slices.Index(hints, true)})
 		}
 	}
 	slices.SortStableFunc(targets, func(a, b target) int { return a.rank - b.rank })
-	containers := w.Template.Spec.Containers
-	index = slices.IndexFunc(containers, func(c corev1.Container) bool {
-		return len(targets) > 0 && slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool {
-			return int(p.ContainerPort) == PortNumber(&c, targets[0].port)
-		})
-	})
-	if index < 0 {
-		name := w.Template.Annotations["kubectl.kubernetes.io/default-container"]
-		index = max(slices.IndexFunc(containers, func(c corev1.Container) bool { return c.Name == name }), 0)
-	}
+	index = w.containerFor(append(targets, target{})[0].port)
 	for _, t := range targets {
 		ports = append(ports, PortNumber(&containers[index], t.port))
 	}

@@ -129,7 +129,7 @@ func isEquivalent(schema *Schema, a, b any) bool {
 		return true
 	}
 	x, y := fmt.Sprint(a), fmt.Sprint(b)
-	if isQuantity(schema) {
+	if IsQuantity(schema) {
 		return parseAlike(x, y, resource.ParseQuantity, resource.Quantity.Equal)
 	}
 	_, wasText := a.(string)
@@ -141,9 +141,9 @@ func isEquivalent(schema *Schema, a, b any) bool {
 		parseAlike(x, y, func(s string) (time.Time, error) { return time.Parse(time.RFC3339, s) }, time.Time.Equal)
 }
 
-// isQuantity reports whether a schema is that of resource.Quantity. For a built-in kind, it allows strings and
+// IsQuantity reports whether a schema is that of resource.Quantity. For a built-in kind, it allows strings and
 // numbers. In a CRD, it has a pattern with the suffixes.
-func isQuantity(s *Schema) bool {
+func IsQuantity(s *Schema) bool {
 	isNumber := func(alternative Schema) bool { return alternative.Type == "number" }
 	return slices.ContainsFunc(s.OneOf, isNumber) || s.XIntOrString && strings.Contains(s.Pattern, "KMGTPE")
 }

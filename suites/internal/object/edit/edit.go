@@ -5,6 +5,7 @@
 package edit
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -246,4 +247,18 @@ func (edits Edits) Inside(path ...string) Edits {
 		edits[i].Path = Path(path).Child(edits[i].Path...)
 	}
 	return edits
+}
+
+// ReplaceTexts returns an object with replacements in all its strings. The new texts must need no escapes in JSON.
+func ReplaceTexts(object Object, newByOld map[string]string) Object {
+	if len(newByOld) == 0 {
+		return object
+	}
+	data, _ := json.Marshal(object) // no error for decoded JSON
+	for old, replacement := range newByOld {
+		data = bytes.ReplaceAll(data, []byte(old), []byte(replacement))
+	}
+	var replaced Object
+	_ = utiljson.Unmarshal(data, &replaced) // it is still JSON
+	return replaced
 }

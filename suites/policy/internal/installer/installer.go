@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
@@ -66,7 +67,10 @@ func (s *Installer) Install(ctx context.Context, manifests []*manifest.Object) (
 	if err != nil {
 		return err
 	}
-	s.Runner.AddsTokens = true
+	s.Runner.AddsTokens, s.Runner.User = true, &client.User{Username: format.DefaultUser}
+	if err := s.Runner.GrantAll(ctx, rbacv1.Subject{Kind: rbacv1.UserKind, Name: format.DefaultUser}); err != nil {
+		return err
+	}
 	var shared []*manifest.Object
 	for _, m := range manifests {
 		if s.installs(m) {

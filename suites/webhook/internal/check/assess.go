@@ -15,18 +15,21 @@ import (
 // Assessment says whether a webhook is at fault for a request that has failed.
 type Assessment string
 
-// The assessments. All but the first two excuse a wrong answer.
+// The assessments. All but the first three excuse a wrong answer.
 const (
 	// Correct means that the webhooks have given valid answers.
 	Correct Assessment = "correct"
 	// Wrong means a crash, or an answer or a patch that the API server rejects.
 	Wrong Assessment = "wrong"
+	// OwnRequest means that the webhook's process has made the request, so no check can repeat it.
+	OwnRequest Assessment = "own-request"
 
 	InvalidInput    Assessment = "invalid-input"
 	WithoutDefaults Assessment = "without-defaults"
 	ExpectedByCase  Assessment = "expected-by-case"
 	NewIssuer       Assessment = "new-issuer"
-	OwnRequest      Assessment = "own-request"
+	Disturbed       Assessment = "disturbed"
+	OutsideSteps    Assessment = "outside-steps"
 )
 
 // excuse returns why a wrong answer is no finding, or "".
@@ -36,7 +39,8 @@ func (a Assessment) excuse() string {
 		WithoutDefaults: "the check had skipped the mutating webhooks, and with them the call does not fail",
 		ExpectedByCase:  "a case expects the error",
 		NewIssuer:       "the process had replaced its certificate, and the call succeeds with its new caBundle",
-		OwnRequest:      "no step of the check has made the request",
+		Disturbed:       "a check disturbed the webhook at that time",
+		OutsideSteps:    "no step of the check has made the request",
 	}[a]
 }
 
@@ -66,6 +70,10 @@ func (p *Pass) assess(r *Result) Assessment {
 	switch {
 	case !r.MayBeWrong():
 		return Correct
+	case r.WithoutOperations != nil && r.Broken == nil: // this is not the webhook's patch
+		return Correct
+	case r.WithoutOperations != nil:
+		return Disturbed
 	case r.FailsInConversion():
 		return p.assessConversion(r)
 	case r.Broken == nil:
@@ -126,7 +134,9 @@ func (p *Pass) rejectedControl(r *Result) *Result {
 	switch {
 	case r.Verb == Post: // most of these fail without a node
 		return nil
-	case r.Verb == Create && !mayBeInvalid, p.Restores(r):
+	case r.Verb == Create && !mayBeInvalid:
+		return nil
+	case (r.Verb == Create || r.ID == editingID) && p.Restores(r): // other steps can have the values themselves
 		return nil
 	}
 	without := MutatingWebhooks

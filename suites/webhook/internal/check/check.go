@@ -57,6 +57,8 @@ type UnderTest interface {
 type Surroundings struct {
 	// Webhooks are all that are under test, also those for conversions.
 	Webhooks []*manifests.Webhook
+	// User makes the requests for the samples that name no user.
+	User *User
 	// Controller is the user of the controllers in the webhook's process.
 	Controller *User
 	// AddsFinalizer reports whether that process puts a finalizer on an object that a step stores.
@@ -66,6 +68,9 @@ type Surroundings struct {
 	// IsExpectedDenial reports whether a case expects that a request like a step is denied: a deletion of the
 	// same kind, or a request for the same subresource.
 	IsExpectedDenial func(Step) bool
+	// ExpectedLike returns the allowed requests of passing cases that have the user, the operation, the resource and
+	// the subresource of a creation or a patch. They have no Body.
+	ExpectedLike func(Step) []*Result
 }
 
 // Check is one rule for webhooks, with its documentation and its code.
@@ -207,7 +212,7 @@ type Finding struct {
 	IsCertain bool
 	// NeedsWholeRun means that any other check or case may have made the request.
 	NeedsWholeRun bool
-	// ShowsCase means that a case can expect the denial in Result, so that it is no finding.
+	// ShowsCase means that a case can expect Result, so that it is no finding.
 	ShowsCase bool
 
 	// Check, Origin and Input are set by Run. Origin is the check that made the request.
@@ -226,7 +231,7 @@ func (f Finding) Mistake() string {
 	if f.IsCrash() && f.Result.Defect != Untrusted && cmp.Or(f.Level, f.Check.Level) == reports.LevelFailure {
 		return fmt.Sprint(f.Result.Broken.Webhook, " crash ", f.Result.Defect, f.Result.Broken.Code)
 	}
-	if f.ShowsCase {
+	if f.ShowsCase && f.Result.Denied() {
 		return fmt.Sprint(f.Webhook, " denies ", f.Result.ID)
 	}
 	return fmt.Sprint(f.Check.ID, " ", f.Level, " ", f.Fault)

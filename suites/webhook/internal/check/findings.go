@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
 )
 
 // withoutNested omits the findings with the same mistake and cause as another one whose edit is in the same
@@ -111,7 +112,8 @@ func (r *run) narrow(f Finding) Finding {
 
 // canShrink reports whether a finding has an input, a reader, and requests that are fast enough.
 func (r *run) canShrink(f Finding) bool {
-	if f.Origin.Scope != Inputs || f.Result == nil || f.ShowsCase { // that needs a request for each variation
+	showsSample := f.ShowsCase && !f.Input.IsEdited() // a case with a smaller object may not settle the finding
+	if f.Origin.Scope != Inputs || f.Result == nil || showsSample {
 		return false
 	}
 	if r.IsKnown != nil && r.IsKnown(f) {
@@ -182,4 +184,13 @@ var numbers = regexp.MustCompile(`\d+`)
 func (f Finding) isLike(other Finding) bool {
 	return f.Webhook == other.Webhook &&
 		numbers.ReplaceAllString(f.Message, "") == numbers.ReplaceAllString(other.Message, "")
+}
+
+// isSameFailure is like isLike, but two crashes must also be in the same line, if both have a trace.
+func (f Finding) isSameFailure(other Finding) bool {
+	if !f.IsCrash() || !other.IsCrash() {
+		return f.isLike(other)
+	}
+	a, b := traces.PlaceOfCrash(f.Result.Output), traces.PlaceOfCrash(other.Result.Output)
+	return f.isLike(other) && (a == b || a == "" || b == "")
 }

@@ -5,11 +5,15 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"sort"
+	"strconv"
 	"strings"
 
 	jsonpatch "github.com/evanphx/json-patch/v5"
+	admissionv1 "k8s.io/api/admission/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -130,32 +134,110 @@ func (o Operation) cause() string {
 
 var indexInPointer = regexp.MustCompile(`/\d+\b`)
 
-// Blame returns a finding with the operation that has changed one of some fields of its
-// request. It prefers an operation that does not apply. Without a match, it takes one that has removed
-// something, which the fields may refer to.
-func (f Finding) Blame(fields ...edit.Path) Finding {
-	overlaps := func(c edit.Change) bool {
-		return slices.ContainsFunc(fields, func(p edit.Path) bool { return p.HasPrefix(c.Path) || c.Path.HasPrefix(p) })
+// target returns what is the same for the operations of a webhook on one field, also in other items of a list.
+func (o Operation) target() string {
+	return fmt.Sprint(WebhookItem(o.Call.Webhook).Name, " ", indexInPointer.ReplaceAllString(o.Pointer, "/-"))
+}
+
+// Without returns the call as if its patch lacked the operations with some targets.
+func (c *Call) Without(targets []string) *Call {
+	if len(targets) == 0 {
+		return c
 	}
-	addsField := func(o Operation) bool { // also with the value null, which is no change
-		return o.Verb == "add" && slices.ContainsFunc(fields, func(p edit.Path) bool {
-			return strings.HasPrefix(p.Pointer()+"/", o.Pointer+"/")
-		})
+	var answer admissionv1.AdmissionReview
+	patch, err := jsonpatch.DecodePatch(c.Response.Patch)
+	if err != nil || utiljson.Unmarshal(c.Body, &answer) != nil {
+		return c
 	}
+	patch = slices.DeleteFunc(patch, func(operation jsonpatch.Operation) bool {
+		pointer, _ := operation.Path() // without one, it does not apply
+		return slices.Contains(targets, Operation{Call: c, Pointer: pointer}.target())
+	})
+	shorter := *c
+	shorter.Response.Patch, _ = json.Marshal(patch) // no error for decoded JSON
+	answer.Response = &shorter.Response
+	shorter.Body, _ = json.Marshal(answer) // likewise
+	return &shorter
+}
+
+// Blame returns a finding with the operation that has changed a field of its request, if there is one.
+func (f Finding) Blame(field edit.Path) Finding {
+	overlaps := func(c edit.Change) bool { return field.HasPrefix(c.Path) || c.Path.HasPrefix(field) }
+	f = f.blaming(func(o Operation) bool { return slices.ContainsFunc(o.Changes, overlaps) })
+	if f.Operation != nil {
+		return f
+	}
+	return f.blaming(func(o Operation) bool { // the value null is no change
+		return len(f.Result.Operations()) == 1 || (o.Verb == "add" && strings.HasPrefix(field.Pointer()+"/", o.Pointer+"/"))
+	})
+}
+
+// blaming returns a finding with the first operation at fault, if there is one.
+func (f Finding) blaming(isAtFault func(Operation) bool) Finding {
 	operations := f.Result.Operations()
-	for _, isAtFault := range []func(Operation) bool{
-		func(o Operation) bool { return o.Err != nil },
-		func(o Operation) bool { return slices.ContainsFunc(o.Changes, overlaps) },
-		addsField,
-		func(o Operation) bool { return slices.ContainsFunc(o.Changes, edit.Change.IsRemoval) },
-		func(Operation) bool { return len(operations) == 1 },
-	} {
-		if i := slices.IndexFunc(operations, isAtFault); i >= 0 {
-			f.Operation, f.Webhook = &operations[i], operations[i].Call.Webhook
-			break
-		}
+	if i := slices.IndexFunc(operations, isAtFault); i >= 0 {
+		f.Operation, f.Webhook = &operations[i], operations[i].Call.Webhook
 	}
 	return f
+}
+
+// BlameRejection returns a finding with the operation for which the API server rejects its request, if it can show
+// one. It repeats the request with more and more of the operations, in a fixed order, until the rejection appears.
+func (p *Pass) BlameRejection(f Finding) Finding {
+	rejected := f.Result
+	if !rejected.patchesApply() {
+		return f.blaming(func(o Operation) bool { return o.Err != nil })
+	}
+	targets := rejected.targets()
+	withFirst := func(n int) *Result {
+		step := rejected.Step
+		step.WithoutOperations = targets[n:]
+		return p.Control(step, ValidatingWebhooks)
+	}
+	added := reasonsOf(rejected).Difference(reasonsOf(withFirst(0))).UnsortedList()
+	if len(added) == 0 || len(targets) == 0 {
+		return f
+	}
+	i := sort.Search(len(targets)-1, func(i int) bool { return reasonsOf(withFirst(i + 1)).HasAny(added...) })
+	isValidated := withFirst(i).Allowed() || len(withFirst(i).Causes) > 0
+	if !isValidated { // so the same reason may be hidden
+		return f
+	}
+	return f.blaming(func(o Operation) bool { return o.target() == targets[i] })
+}
+
+func (r *Result) patchesApply() bool {
+	return !slices.ContainsFunc(r.Operations(), func(o Operation) bool { return o.Err != nil })
+}
+
+// targets returns those of all operations, in the order of the calls. It sorts those of one call, because many
+// webhooks list their operations in a random order.
+func (r *Result) targets() (all []string) {
+	for _, c := range r.Calls {
+		own := sets.New[string]()
+		for _, o := range r.Operations() {
+			if o.Call == c {
+				own.Insert(o.target())
+			}
+		}
+		all = append(all, sets.List(own.Delete(all...))...)
+	}
+	return all
+}
+
+// reasonsOf returns why the API server has rejected a request, without values. It is empty for other results.
+func reasonsOf(r *Result) sets.Set[string] {
+	reasons := sets.New[string]()
+	if !r.Rejected() || !r.patchesApply() {
+		return reasons
+	}
+	for _, cause := range r.Causes {
+		reasons.Insert(fmt.Sprint(cause.Type, " ", cause.Field))
+	}
+	if len(reasons) == 0 {
+		reasons.Insert(strconv.Itoa(r.Code))
+	}
+	return reasons
 }
 
 // InvalidFields returns the fields for which the API server has rejected the request.

@@ -31,16 +31,22 @@ type failure struct {
 	isCrash bool
 	defect  Defect
 	code    int
+	// ownStep is the id of the step if the webhook's process has made the request.
+	ownStep string
+	// lacksSpec is true for the patch of an object without a spec, whose finding may be only a note.
+	lacksSpec bool
 }
 
 func failureOf(r *Result) failure {
 	switch {
+	case r.Assessment == OwnRequest:
+		return failure{webhook: r.Broken.Webhook, isCrash: true, ownStep: r.ID}
 	case r.Broken != nil:
 		return failure{webhook: r.Broken.Webhook, isCrash: true, defect: r.Defect, code: r.Broken.Code}
 	case r.FailsInConversion():
 		return failure{webhook: r.Calls[len(r.Calls)-1].Webhook}
 	}
-	return failure{webhook: r.Patcher().Webhook}
+	return failure{webhook: r.Patcher().Webhook, lacksSpec: r.Patcher().object()["spec"] == nil}
 }
 
 // account has what is needed of the record at the end of a run.
@@ -70,7 +76,7 @@ func (a *account) add(r *Result) {
 		} else {
 			a.excused[i].count++
 		}
-	case r.Assessment == Wrong:
+	case r.Assessment == Wrong, r.Assessment == OwnRequest:
 		differs := func(other *Result) bool { return failureOf(other) != failureOf(r) }
 		if alike := slices.DeleteFunc(slices.Clone(a.wrong), differs); len(alike) < maxWrong {
 			a.wrong = append(a.wrong, r)
@@ -99,20 +105,17 @@ func (r *run) closeAccount() Summary {
 	r.readRecord()
 	for i := 0; i < len(r.account.wrong) && r.err() == nil; i++ { // a confirmation can add to the list
 		wrong := r.account.wrong[i]
-		if !r.hasFinding(failureOf(wrong), func(s *Summary) []Finding { return s.Findings }) {
+		confirmed := func(s *Summary) []Finding { return s.Findings }
+		if wrong.Assessment == Wrong && !r.hasFinding(failureOf(wrong), confirmed) {
 			r.replay(wrong)
 			r.readRecord()
 		}
 	}
-	reported := sets.New[*manifests.Webhook]()
+	reported := sets.New[string]()
 	for _, wrong := range r.account.wrong {
-		failed := failureOf(wrong)
 		all := func(s *Summary) []Finding { return slices.Concat(s.Findings, s.Unconfirmed, s.Races) }
-		if !r.hasFinding(failed, all) && !reported.Has(failed.webhook) {
-			reported.Insert(failed.webhook)
-			f := callFinding(rest.Check, wrong, "a call fails, but no selected rule reports it: "+wrong.Failure())
-			f.Level = reports.LevelWarning
-			f.Change = "Run all rules. If the warning stays, the call fails only now and then."
+		if f := callWarning(rest.Check, wrong); !r.hasFinding(failureOf(wrong), all) && !reported.Has(f.Key) {
+			reported.Insert(f.Key)
 			rest.Findings = append(rest.Findings, f)
 		}
 	}
@@ -150,6 +153,16 @@ func (r *run) replay(wrong *Result) {
 		})
 	})
 	r.keepFindings(wrong.Input, p.attempt)
+}
+
+// callWarning returns the finding for a wrong answer that no check reports.
+func callWarning(c *Check, wrong *Result) Finding {
+	f := callFinding(c, wrong, "a call fails, but no selected rule reports it: "+wrong.Failure())
+	f.Level, f.Change = reports.LevelWarning, "Run all rules. If the warning stays, the call fails only now and then."
+	if wrong.Assessment == OwnRequest {
+		f.Message, f.Change = "the webhook crashes for a request of its own process: "+wrong.Failure(), ""
+	}
+	return f
 }
 
 func callFinding(c *Check, r *Result, message string) Finding {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"reflect"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // This file has the ways in which a check makes requests.
@@ -127,13 +129,24 @@ func (p *Pass) Created() *Result { return p.Do(Creation(p.Input.Object())) }
 // Base returns the result of creating the sample of the input.
 func (p *Pass) Base() *Result { return p.Do(Creation(p.Sample.Object)) }
 
+// ApplyTo returns the stored form of the sample with the edits of the input. The denied case of a pod replaces whole
+// lists, but an update must keep what admission has added to their items.
+func (in Input) ApplyTo(stored Object) Object {
+	if in.IsFromDenied && stored["kind"] == "Pod" {
+		return edit.Between(in.Sample.Object, in.Object()).Apply(stored)
+	}
+	return in.Edits.Apply(stored)
+}
+
+const editingID = "update"
+
 // Editing returns the update that makes the edits of the input in its stored sample.
 func (p *Pass) Editing() Step {
 	old := p.Base().Stored()
 	if old == nil || p.Edits.Touch("metadata", "name") || p.Edits.Touch("metadata", "namespace") {
 		return Step{Verb: Patch}
 	}
-	step := Update("update", "UPDATE", old, p.Edits.Apply(old))
+	step := Update(editingID, "UPDATE", old, p.ApplyTo(old))
 	if p.Edits.Touch("status") && p.ResourceOf(old).Has("status") {
 		step = step.Named("update-status", "UPDATE of the status")
 		step.Subresource, step.User = "status", p.Surroundings().Controller

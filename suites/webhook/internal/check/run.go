@@ -61,10 +61,12 @@ func (a *attempt) omits(step Step) bool {
 // run is the state of a call of Run.
 type run struct {
 	Options
-	ctx        context.Context
-	tested     UnderTest
-	summaries  map[*Check]*Summary
-	seen       sets.Set[string] // the ids and the keys of confirmed findings
+	ctx       context.Context
+	tested    UnderTest
+	summaries map[*Check]*Summary
+	seen      sets.Set[string] // the ids and the keys of confirmed findings
+	// ofSamples has what the unchanged samples have shown in repeated tries, by the id and the key without edits.
+	ofSamples  map[string][]Finding
 	account    account
 	statistics []string
 }
@@ -73,6 +75,7 @@ type run struct {
 // what was tried. If the environment fails or ctx is done, it also returns an error, and only the findings are valid.
 func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string, error) {
 	r := &run{Options: o, ctx: ctx, tested: tested, summaries: map[*Check]*Summary{}, seen: sets.New[string]()}
+	r.ofSamples = map[string][]Finding{}
 	for _, c := range o.Checks {
 		r.summaries[c] = &Summary{Check: c}
 	}
@@ -230,7 +233,12 @@ func (r *run) keepFindings(in Input, a *attempt) {
 
 // isSeen reports whether a finding is confirmed. An edit is not the cause if the sample has the fault too.
 func (r *run) isSeen(f Finding) bool {
-	return r.seen.HasAny(f.Check.ID+" "+f.Key, f.Check.ID+" "+f.KeyFor(nil))
+	if r.seen.Has(f.Check.ID + " " + f.Key) {
+		return true
+	}
+	unedited := f.Check.ID + " " + f.KeyFor(nil)
+	shown, isOccasional := r.ofSamples[unedited]
+	return r.seen.Has(unedited) && (!isOccasional || slices.ContainsFunc(shown, f.isSameFailure))
 }
 
 // confirm runs the checks of new findings again.
@@ -240,6 +248,10 @@ func (r *run) confirm(findings []Finding) {
 	for _, f := range findings {
 		if r.isSeen(f) {
 			continue
+		}
+		if unedited, needsNoEdit := r.findInSample(f); needsNoEdit {
+			f = unedited
+			repeated = append(repeated, f)
 		}
 		isSame := func(other Finding) bool { return other.Check == f.Check && other.Key == f.Key }
 		if f.IsCertain {
@@ -267,6 +279,42 @@ func (r *run) confirm(findings []Finding) {
 			summary.Unconfirmed = append(summary.Unconfirmed, f)
 		}
 	}
+}
+
+// triesOfSample is how often the request of a finding is made for the unchanged sample.
+const triesOfSample = 20
+
+// findInSample returns a finding about one request as the unchanged sample shows it, and whether it does. A race
+// shows for other variations in each run, so their edits must not be in its key.
+func (r *run) findInSample(f Finding) (Finding, bool) {
+	if !f.Check.IsKeyedByInput || !f.Input.IsEdited() || f.Origin.isReplay || f.Result == nil {
+		return f, false
+	}
+	key := f.Check.ID + " " + f.KeyFor(nil)
+	if _, isTried := r.ofSamples[key]; !isTried {
+		r.ofSamples[key] = r.trySample(f)
+	}
+	if i := slices.IndexFunc(r.ofSamples[key], f.isSameFailure); i >= 0 {
+		return r.ofSamples[key][i], true
+	}
+	return f, false
+}
+
+// trySample returns the findings of the unchanged sample that have the key of another finding, without its edits.
+func (r *run) trySample(f Finding) (found []Finding) {
+	repeated := f
+	if f.Check.Observe != nil && f.Result.ID == editingID { // checks make this step only for variations
+		repeated.Origin = &Check{Run: func(p *Pass) Outcome { return Passed(p.Do(p.Editing())) }}
+	}
+	for i := 0; i < triesOfSample && r.err() == nil && !slices.ContainsFunc(found, f.isSameFailure); i++ {
+		for _, other := range r.rerun(repeated, Input{Sample: f.Input.Sample}, rerunOptions{isShort: true}).findings {
+			if other.Check == f.Check && other.Key == f.KeyFor(nil) {
+				other.Origin = f.Origin
+				found = append(found, other)
+			}
+		}
+	}
+	return found
 }
 
 // maxConfirmations is how often a check runs again for a finding. Races do not show each time.

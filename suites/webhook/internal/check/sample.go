@@ -16,17 +16,23 @@ const Namespace = "gatehouse-check"
 // Sample is an object from which inputs are made.
 type Sample struct {
 	Object Object
+	// Name, if not "", replaces the name of the object in keys. That of a pod has a hash.
+	Name   string
 	Source Source
 	// Position is where the author has written the object. It is zero for a generated one.
 	Position tree.Position
 	// IsFromCase means that a case sends the object, and checks the answer.
 	IsFromCase bool
-	// User creates the object. The default is an administrator.
+	// User creates the object. The default is that of Surroundings.
 	User *User
 	// Setup are the objects that exist during the steps for the sample; see Step.
 	Setup []Object
 	// Workload is the sample whose controller creates a WorkloadPod.
 	Workload *Sample
+	// Rejection says why the API server does not accept the object, so that the run leaves it out.
+	Rejection error
+	// EarlyRejection says why the object was rejected until a later sample existed, or is "".
+	EarlyRejection string
 
 	// isShrunk means that the object lacks fields that its source has.
 	isShrunk bool
@@ -48,7 +54,7 @@ const (
 
 // String returns the version, the kind and the name of the sample.
 func (s *Sample) String() string {
-	name := cmp.Or(nameOf(s.Object), fmt.Sprint(get(s.Object, "metadata", "generateName"), "*"))
+	name := cmp.Or(s.Name, nameOf(s.Object), fmt.Sprint(get(s.Object, "metadata", "generateName"), "*"))
 	return fmt.Sprint(s.Object["apiVersion"], " ", s.Object["kind"], " ", name)
 }
 
@@ -84,6 +90,9 @@ const (
 	PlainUser       = "jane@example.com"
 	ControllerGroup = "gatehouse:controllers"
 )
+
+// Administrator returns a member of system:masters, which many webhooks exempt from their rules.
+func Administrator() *User { return &User{Username: "admin", Groups: []string{"system:masters"}} }
 
 // ServiceAccount returns the user of a service account, with access to the resources of the samples.
 func ServiceAccount(namespace, name string) *User {

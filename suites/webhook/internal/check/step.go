@@ -46,6 +46,8 @@ type Step struct {
 	Before, After edit.Edits
 	// Without names webhooks that allow the request without being asked.
 	Without Webhooks
+	// WithoutOperations are removed from the patches; see [Call.Without].
+	WithoutOperations []string
 	// AwaitsInformers lets the informers of a webhook and its output catch up.
 	AwaitsInformers bool `json:"-"`
 }

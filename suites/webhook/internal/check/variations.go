@@ -44,7 +44,7 @@ func (p *Pass) changes() (inputs []Input) {
 	if base := p.Base(); base.Allowed() && base.IsChanged() {
 		all = generate.InMutatedFields(schema, base.Sent, base.Mutated)
 	}
-	if p.ResourceOf(p.Sample.Object).IsNamespaced {
+	if p.ResourceOf(p.Sample.Object).IsNamespaced && p.Sample.Workload == nil { // its owners would stay behind
 		all = append(all, edit.Edits{{Op: edit.Set, Path: edit.Path{"metadata", "namespace"}, Value: "default"}})
 	}
 	for _, edits := range append(all, generate.Variations(p.Sample.Object, schema)...) {

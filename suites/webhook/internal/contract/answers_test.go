@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -11,6 +12,12 @@ import (
 
 func answerFaults() []fault {
 	return []fault{
+		{rule: "answers", name: "crashes for a large number, unless the user is an administrator",
+			key: "validate.example.com create example.com/v1 Widget small spec.size", want: "without an answer",
+			validate: func(r *review) {
+				size, _ := r.get("spec", "size").(int64)
+				r.crashIf(size > 10 && !slices.Contains(r.UserInfo.Groups, "system:masters"))
+			}},
 		{rule: "endpoint.path", name: "serves another path",
 			key: "validate.example.com path", want: "does not serve the path /validate-v1",
 			replace: []string{"path: /validate", "path: /validate-v1"}, fix: []string{"/validate-v1", "/validate"}},

@@ -24,7 +24,7 @@ func cacheCheck(w *undertest.Webhook) *check.Check {
 				"decide: informers see new objects with a delay.",
 			Source: properties.GoodPractices,
 		},
-		Needs: check.NeedProxy, Run: on(w, withNewReferences),
+		Needs: check.NeedProxy, Run: disturbing(w, withNewReferences),
 	}
 }
 

@@ -20,7 +20,7 @@ func Checks(w *undertest.Webhook) []*check.Check {
 	return slices.Concat(
 		properties.All(),
 		check.Only(check.Conversion, listCheck(w)), check.Only(check.Process, storageCheck(w)),
-		[]*check.Check{cacheCheck(w)}, sideEffectChecks(w), directChecks(w),
+		[]*check.Check{cacheCheck(w), ownRequestsCheck(w)}, sideEffectChecks(w), directChecks(w),
 		check.Only(check.Process, processChecks(w)...),
 		manifestChecks(w))
 }
@@ -34,6 +34,14 @@ type pass struct {
 // on binds a check to a webhook.
 func on(w *undertest.Webhook, run func(*pass) check.Outcome) check.Func {
 	return func(p *check.Pass) check.Outcome { return run(&pass{p, w}) }
+}
+
+// disturbing is like on, for a check during which the webhook's own requests may fail.
+func disturbing(w *undertest.Webhook, run func(*pass) check.Outcome) check.Func {
+	return on(w, func(p *pass) check.Outcome {
+		defer w.Registration.Disturb()()
+		return run(p)
+	})
 }
 
 type object = check.Object

@@ -66,7 +66,8 @@ type fault struct {
 func faults() []fault {
 	return slices.Concat(answerFaults(), validResultFaults(), idempotentFaults(), preservesFaults(), orderFaults(),
 		consistentFaults(), sideEffectFaults(), harmlessFaults(), removableFaults(), bypassFaults(), roundTripFaults(),
-		sampleFaults(), messageFaults(), referenceFaults(), directFaults(), processFaults(), nearlyExcusedFaults())
+		sampleFaults(), messageFaults(), referenceFaults(), directFaults(), processFaults(), ownRequestFaults(),
+		nearlyExcusedFaults())
 }
 
 // firstFaults returns one fault for each rule.

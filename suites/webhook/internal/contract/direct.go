@@ -34,7 +34,7 @@ func directChecks(w *undertest.Webhook) []*check.Check {
 			Source:    properties.GoodPractices,
 		},
 		InGo: "Run the webhook's tests with -race.",
-		Run:  on(w, sameUnderLoad),
+		Run:  disturbing(w, sameUnderLoad),
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.preserves.unknown-fields", Level: reports.LevelWarning,
@@ -53,7 +53,7 @@ func directChecks(w *undertest.Webhook) []*check.Check {
 			Source:    "k8s.io/api admissionregistration/v1 MutatingWebhook.timeoutSeconds",
 		},
 		InGo: "By default, client-go sends only 5 requests per second: set QPS and Burst.",
-		Run:  on(w, answersInTime),
+		Run:  disturbing(w, answersInTime),
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.endpoint.large-objects", Level: reports.LevelWarning,

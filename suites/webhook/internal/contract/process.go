@@ -54,7 +54,7 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 			Source:    caBundle,
 		},
 		InGo:  "Use tls.Config.GetCertificate.",
-		Needs: check.NeedProcess, Run: on(w, reloadsCertificate),
+		Needs: check.NeedProcess, Run: disturbing(w, reloadsCertificate),
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.availability.graceful-shutdown", Level: reports.LevelWarning,
@@ -64,7 +64,7 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 			Source:    properties.GoodPractices,
 		},
 		InGo:  "Use http.Server.Shutdown.",
-		Needs: check.NeedProcess, Run: on(w, shutsDownGracefully),
+		Needs: check.NeedProcess, Run: disturbing(w, shutsDownGracefully),
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.process.starts", Level: reports.LevelFailure,
@@ -141,7 +141,7 @@ func hasPermissions(p *pass) check.Outcome {
 
 func hasGoodCertificate(p *pass) check.Outcome {
 	w := p.webhook
-	return check.Each(w.Manifests.AllWebhooks(), func(h *manifests.Webhook) check.Outcome {
+	return check.Each(w.Served(), func(h *manifests.Webhook) check.Outcome {
 		certificate := w.Registration.Client(h).Certificate
 		if certificate == nil {
 			return noCertificate()
@@ -165,7 +165,7 @@ func noCertificate() check.Outcome { return check.NotCheckedf("the server presen
 
 func reloadsCertificate(p *pass) check.Outcome {
 	w := p.webhook
-	h := w.Manifests.AllWebhooks()[0]
+	h := w.Served()[0]
 	client := w.Registration.Client(h)
 	switch {
 	case len(w.Manifests.Certificates) == 0 && !h.InjectsCABundle():
@@ -199,15 +199,15 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	}
 	ctx, c := p.Context(), typical[0].Calls[0]
 	w.Prepare(ctx, typical[0].Step)
-	w.Registration.Client(c.Webhook).Close()
-	connection, err := (&tls.Dialer{Config: w.Registration.Client(c.Webhook).TLS}).DialContext(ctx, "tcp",
-		w.Program.Endpoint.Address)
+	client := w.Registration.Client(c.Webhook)
+	client.Close()
+	connection, err := (&tls.Dialer{Config: client.TLS}).DialContext(ctx, "tcp", client.Address)
 	if err != nil {
 		return check.NotCheckedf("connect to the webhook: %v", err)
 	}
 	half := len(c.Review) / 2
 	fmt.Fprintf(connection, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"+
-		"Connection: close\r\n\r\n%s", c.Webhook.Path(), w.Program.Endpoint.Address, len(c.Review), c.Review[:half])
+		"Connection: close\r\n\r\n%s", c.Webhook.Path(), client.Address, len(c.Review), c.Review[:half])
 	w.Waits.Sleep(ctx, w.Waits.Reaction) // so that the server reads the first half
 	_ = w.Program.Endpoint.Terminate()   // if the process has ended, the review gets no answer
 	w.Waits.Until(ctx, w.Waits.Shutdown, func() bool { return !w.Program.Endpoint.IsListening(ctx) })

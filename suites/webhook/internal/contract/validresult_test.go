@@ -1,6 +1,8 @@
 package contract
 
 import (
+	"testing"
+
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
@@ -75,5 +77,23 @@ func validResultFaults() []fault {
 					r.set("shop", "spec", "owner")
 				}
 			}},
+	}
+}
+
+func TestObjectWithoutASpec(t *testing.T) {
+	t.Parallel()
+	for required, want := range map[string]reports.Level{"[size]": reports.LevelNote, "[]": ""} {
+		f := fault{
+			rule: "valid-result", bare: "the project requires a field",
+			replace: []string{"properties:\n              size:", "required: " + required + "\n            properties:\n              size:"},
+			mutate: func(r *review) {
+				if r.get("spec") == nil {
+					r.set("large", "spec", "size")
+				}
+			},
+		}
+		if found := f.run(t, false).Findings; len(found) == 0 || found[0].Level != want {
+			t.Errorf("required: %s: want the level %q for\n%s", required, want, describe(found))
+		}
 	}
 }

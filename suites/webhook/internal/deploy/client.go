@@ -26,15 +26,16 @@ type Client struct {
 	Certificate *x509.Certificate
 	// TLS verifies the server.
 	TLS *tls.Config
+	// Address is the HOST:PORT of the server.
+	Address string
 
-	address   string
 	transport *http.Transport
 }
 
 // NewClient returns a client that requires a certificate for serverName, which caBundle or the roots
 // of the server verify. If only URLHost fits the certificate, the client requires that name.
 func (s *Endpoint) NewClient(ctx context.Context, serverName string, caBundle []byte) *Client {
-	c := &Client{address: s.Address, TLS: &tls.Config{RootCAs: s.RootsWith(caBundle), ServerName: serverName}}
+	c := &Client{Address: s.Address, TLS: &tls.Config{RootCAs: s.RootsWith(caBundle), ServerName: serverName}}
 	c.Certificate, _ = s.Certificate(ctx, serverName) // requests report the error
 	if c.Certificate != nil && c.Certificate.VerifyHostname(serverName) != nil && s.URLHost != "" {
 		if other, err := s.Certificate(ctx, s.URLHost); err == nil && other.VerifyHostname(s.URLHost) == nil {
@@ -103,7 +104,7 @@ type Answer struct {
 func (c *Client) Do(ctx context.Context, path string, body []byte, limit time.Duration) (answer Answer) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+c.address+path, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+c.Address+path, bytes.NewReader(body))
 	if err != nil {
 		return Answer{Err: err}
 	}

@@ -65,18 +65,19 @@ func start(ctx context.Context, command Command, grace time.Duration) (_ *Endpoi
 	if err := p.choosePorts(ctx); err != nil {
 		return nil, err
 	}
-	if err := p.writeFiles(ctx); err != nil {
-		return nil, err
+	err = p.launch(ctx)
+	hasExited := errors.Is(err, process.ErrSucceeded)
+	if hasExited { // programs do that after they have written their certificate
+		p.unmount()
+		err = p.launch(ctx)
 	}
-	if err := p.start(); err != nil {
-		return nil, err
-	}
-	if err := p.waitUntilReady(ctx); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	command.OnStart = nil
 	return &Endpoint{
-		Address: localAddress(p.port), Roots: command.Authority.Pool(), IsGo: p.isGo,
+		Address: localAddress(p.port), Roots: command.Authority.Pool(), IsGo: p.isGo, HasExitedOnce: hasExited,
+		addressOf: p.addressOf,
 		terminate: p.Terminate, follow: p.Follow, done: p.Done(), rotate: p.writeCertificate,
 		stop: sync.OnceValue(func() error {
 			p.Stop(grace)
@@ -98,6 +99,27 @@ type childProcess struct {
 	isGo    bool
 	port    int               // of the webhook's server
 	values  map[string]string // of the placeholders in config.Run
+}
+
+// launch writes the current files, starts the process, and waits until it is ready.
+func (p *childProcess) launch(ctx context.Context) error {
+	if err := p.writeFiles(ctx); err != nil {
+		return err
+	}
+	if err := p.start(); err != nil {
+		return err
+	}
+	return p.waitUntilReady(ctx)
+}
+
+// addressOf returns the address on this machine for a port in the manifests, or "". Only a port that Gatehouse has
+// chosen is certain to belong to the process.
+func (p *childProcess) addressOf(ctx context.Context, port int) string {
+	local := p.command.ports[port]
+	if local == 0 || local == p.port || !isListening(ctx, localAddress(local)) {
+		return ""
+	}
+	return localAddress(local)
 }
 
 // close kills the process with its descendants, and removes its files.

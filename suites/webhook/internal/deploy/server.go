@@ -5,6 +5,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -31,14 +32,27 @@ type Endpoint struct {
 	URLHost string
 	// IsGo is true if the server is known to be written in Go.
 	IsGo bool
+	// HasExitedOnce means that the program first exited with status 0, and became ready at its second start.
+	HasExitedOnce bool
 
 	// These functions are nil if the server does not support them.
+	addressOf func(ctx context.Context, port int) string
 	rotate    func() error
 	terminate func() error
 	stop      func() error
 	restart   func(ctx context.Context) (*Endpoint, error)
 	follow    func() func() string
 	done      <-chan struct{}
+}
+
+// AtPort returns the server on another port of the same container. It returns s if nothing listens there.
+func (s *Endpoint) AtPort(ctx context.Context, port int) *Endpoint {
+	if s.addressOf == nil {
+		return s
+	}
+	other := *s
+	other.Address = cmp.Or(s.addressOf(ctx, port), s.Address)
+	return &other
 }
 
 // RootsWith returns Roots and the certificates in caBundle. It returns nil, which means the system's

@@ -97,6 +97,11 @@ func (a *adder) fill(name string, schema *Schema, at absence) {
 		var others []any
 		if at.level <= maxVariedLevel {
 			others = slices.DeleteFunc(slices.Clone(scalars(name, least, schema)), func(v any) bool { return v == least })
+			for _, value := range everyday(least, schema) {
+				if value != least && !slices.Contains(others, value) {
+					others = append(others, value)
+				}
+			}
 		}
 		if least == Word && schema.Pattern == "" && len(schema.Enum) == 0 { // or a lost value seems to have moved
 			a.words++

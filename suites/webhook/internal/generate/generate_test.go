@@ -101,7 +101,8 @@ func TestAdditions(t *testing.T) {
 - spec: {lid: {weight: 0}, mode: Slow}
 - status: {conditions: [{status: "", type: ""}]}
 - status: {conditions: [{status: gatehouse1, type: gatehouse2}]}
-- spec: {lid: {weight: -1}}`)
+- spec: {lid: {weight: -1}}
+- spec: {lid: {weight: 100}}`)
 	if diff := cmp.Diff(fmt.Sprint(want), fmt.Sprint(got)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
@@ -125,5 +126,27 @@ func TestValuesOf(t *testing.T) {
 	want := []string{`with metadata.labels.d: "e"`, "without spec.c", `with metadata.labels.d: "e", without spec.c`}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestEverydayValues(t *testing.T) {
+	const quantity = "{oneOf: [{type: string}, {type: number}]}"
+	for _, test := range []struct {
+		value        any
+		schema, want string
+	}{
+		{int64(3), "{type: integer}", "[100]"},
+		{int64(8080), "{type: integer}", "[40400]"},
+		{0.5, "{type: number, maximum: 9}", "[9]"},
+		{"64Mi", quantity, "[6400Mi 4Gi 2G]"},
+		{"100m", quantity, "[10 4]"},
+		{int64(2), "{x-kubernetes-int-or-string: true, pattern: KMGTPE}", "[200 1500m]"},
+		{"1Gi", "{type: string}", "[100Gi 1536Mi 2G]"},
+		{"5m", "{type: string}", "[]"},
+		{int64(80), "{oneOf: [{type: integer}, {type: string}]}", "[100 25% gatehouse]"},
+	} {
+		if got := fmt.Sprint(everyday(test.value, new(parse[Schema](t, test.schema)))); got != test.want {
+			t.Errorf("%v in %s: got %s, want %s", test.value, test.schema, got, test.want)
+		}
 	}
 }

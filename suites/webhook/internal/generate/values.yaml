@@ -21,6 +21,7 @@ metadata:
 - [{op: set, path: [metadata, name], value: gatehouse-a-name-of-63-characters-which-is-the-limit-for-labels}]
 - [{op: set, path: [metadata, name], value: gatehouse-a-name-of-more-than-63-characters-which-is-too-long-for-the-value-of-a-label}]
 - [{op: set, path: [metadata, ownerReferences], value: [{apiVersion: example.com/v1, kind: TrainingJob, name: owner, uid: 123e4567-e89b-42d3-a456-426614174000, controller: true}]}]
+- [{op: remove, path: [metadata, ownerReferences]}]
 
 # Edits of the spec of a pod, also in templates.
 pod:

@@ -9,7 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
@@ -25,7 +27,7 @@ type (
 // removals of fields and other values for them. [Additions] has the fields that the object lacks.
 // The schema may be nil. API servers reject some of the results.
 func Variations(object Object, schema *Schema) []edit.Edits {
-	root, v := cmp.Or(schema, &Schema{}), &variator{}
+	root, v := cmp.Or(schema, &Schema{}), &variator{object: object}
 	for _, edits := range slices.Concat(table().Metadata, table().Kinds[fmt.Sprint(object["kind"])]) {
 		v.found = append(v.found, variation{edits: edits})
 	}
@@ -57,7 +59,8 @@ func podEdits(fields Object, path edit.Path) (all []edit.Edits) {
 
 // variator collects variations.
 type variator struct {
-	found []variation
+	object Object
+	found  []variation
 	// pod is the path of the last spec of a pod that was visited.
 	pod edit.Path
 }
@@ -151,9 +154,72 @@ func (v *variator) varyValue(value any, schema *Schema, path edit.Path) {
 		if _, isInteger := value.(int64); isInteger { // programs often take 0 for an absent value
 			v.set(0, path, value, int64(0))
 		}
+		for _, other := range everyday(value, schema) { // limits are among the most common validations
+			v.found = append(v.found, variation{v.withinLimit(path, other), min(cost, 1)})
+		}
 		field := path.Field()
 		v.set(cost, path, value, scalars(field[len(field)-1], value, schema)...)
 	}
+}
+
+// withinLimit returns the edits that set a field. If that is the request of a resource, its limit follows.
+func (v *variator) withinLimit(path edit.Path, value any) edit.Edits {
+	edits := edit.Edits{{Op: edit.Set, Path: path, Value: value}}
+	if n := len(path); n > 2 && path[n-2] == "requests" {
+		if limit := path[:n-2].Child("limits", path[n-1]); limit.Get(v.object) != nil {
+			edits = append(edits, edit.Edit{Op: edit.Set, Path: limit, Value: value})
+		}
+	}
+	return edits
+}
+
+// largeNumber is above the limits that most webhooks have.
+const largeNumber = 100
+
+// everyday returns what users often write in place of a value: a large number, a larger quantity and other units, and
+// both forms of an int-or-string.
+func everyday(like any, schema *Schema) []any {
+	text := fmt.Sprint(like)
+	quantity, err := resource.ParseQuantity(text)
+	number, isNumber := like.(int64)
+	_, isFraction := like.(float64)
+	isString := func(alternative Schema) bool { return alternative.Type == "string" }
+	switch {
+	case len(schema.Enum) > 0:
+		return nil
+	case err == nil && (edit.IsQuantity(schema) || quantity.Format == resource.BinarySI):
+		return otherQuantities(quantity)
+	case schema.XIntOrString || slices.ContainsFunc(schema.OneOf, isString):
+		return []any{int64(largeNumber), "25%", Word}
+	case !isNumber && !isFraction:
+		return nil
+	}
+	large := float64(largeNumber)
+	if number >= largeNumber {
+		large = min(5*float64(number), 1<<53)
+	}
+	return []any{int64(min(large, ptr.Deref(schema.Maximum, large)))}
+}
+
+// otherQuantities returns a much larger quantity, and some in other units. API servers keep these as they are written.
+func otherQuantities(q resource.Quantity) []any {
+	units := []string{"4", "1500m"}
+	if q.CmpInt64(1000) >= 0 { // it counts bytes
+		units = []string{"4Gi", "1536Mi", "2G"}
+	}
+	unitOf := func(text string) string { return strings.TrimLeft(text, "-.0123456789") }
+	own := unitOf(q.String())
+	if q.IsZero() {
+		q.Set(1)
+	}
+	q.Mul(largeNumber)
+	values := []any{q.String()}
+	for _, other := range units {
+		if unitOf(other) != own {
+			values = append(values, other)
+		}
+	}
+	return values
 }
 
 // scalars returns values of the same type as like for a field: the listed, zero and boundary values.
@@ -174,8 +240,8 @@ func scalars(name string, like any, schema *Schema) []any {
 		return slices.Concat(wellKnown(name), []any{"", stringOf(schema)})
 	}
 	values := []any{int64(0), int64(-1), int64(1)}
-	if strings.HasSuffix(strings.ToLower(name), "replicas") { // webhooks may require an odd number, or limit it
-		values = append(values, int64(2), int64(100))
+	if strings.HasSuffix(strings.ToLower(name), "replicas") { // webhooks may require an odd number
+		values = append(values, int64(2))
 	}
 	for _, bound := range []*float64{schema.Minimum, schema.Maximum} {
 		if bound != nil && *bound > 1 && *bound < 1<<53 {

@@ -152,7 +152,8 @@ func otherRequests(p *check.Pass, old object) []check.Step {
 	steps := []check.Step{
 		{ID: "create-real", Title: "CREATE that is no dry run", Body: p.Sample.Object, User: p.Sample.User,
 			Mode: check.Real},
-		byUser("create-by-user", "CREATE by a user without groups", &check.User{Username: check.PlainUser}),
+		byUser("create-by-user", "CREATE by a user with few permissions", &check.User{Username: check.PlainUser}),
+		byUser("create-by-administrator", "CREATE by a member of system:masters", check.Administrator()),
 		byUser("create-by-controller", "CREATE by a controller", check.ServiceAccount("kube-system", "replicaset-controller")),
 	}
 	if p.Matches(resource, "", "UPDATE") {

@@ -64,11 +64,18 @@ func findBypass(p *check.Pass) check.Outcome {
 	return inLaterRequests(p)
 }
 
-// bypassed returns the outcome for a request that has reached what is denied in the input.
-func bypassed(p *check.Pass, r *check.Result, how string) check.Outcome {
+// bypassed returns the outcome for a request that has reached what is denied in the input. A case can expect that;
+// isSame reports whether the request of a case has made the same change.
+func bypassed(p *check.Pass, r *check.Result, how string, isSame sameChange) check.Outcome {
 	denied := p.Created()
+	for _, expected := range p.Surroundings().ExpectedLike(r.Step) {
+		isExempt := r.Called(denied.Denial.Webhook) && !expected.Called(denied.Denial.Webhook)
+		if !isExempt && isSame(expected, r) {
+			return check.Passed(denied)
+		}
+	}
 	f := check.Finding{
-		Result: r, Webhook: denied.Denial.Webhook,
+		Result: r, Webhook: denied.Denial.Webhook, ShowsCase: true,
 		Message: "the webhook denies this in a new object, but " + how + ": " + denied.Reason(),
 	}
 	if version := p.ResourceOf(r.Body); version != nil && version != p.ResourceOf(denied.Body) {
@@ -84,10 +91,10 @@ func bypassed(p *check.Pass, r *check.Result, how string) check.Outcome {
 }
 
 // bySubresource tries to reach what is denied in the input by a request for a subresource.
-func bySubresource(p *check.Pass, step check.Step, how string) check.Outcome {
+func bySubresource(p *check.Pass, step check.Step, how string, isSame sameChange) check.Outcome {
 	r := p.Do(step)
 	if r.Allowed() && !r.IsChanged() {
-		return bypassed(p, r, how)
+		return bypassed(p, r, how, isSame)
 	}
 	return check.Passed(r)
 }
@@ -96,17 +103,21 @@ func bySubresource(p *check.Pass, step check.Step, how string) check.Outcome {
 // kind of container.
 func inLaterRequests(p *check.Pass) check.Outcome {
 	old, resource := p.Base().Stored(), p.ResourceOf(p.Sample.Object)
-	updated := p.Edits.Apply(old)
+	updated := p.ApplyTo(old)
 	if !p.Do(check.Creation(updated).Named("create-updated", "CREATE of the updated object")).Denied() {
 		return check.NotApplicable("the value is right with the defaults of the stored sample")
 	}
 	if r := p.Do(p.Editing()); r.Allowed() && hasEdits(p, r.Object, updated) {
-		return bypassed(p, r, "an update can make the same change later")
+		byUpdate := bypassed(p, r, "an update can make the same change later", sameUpdate(p, updated))
+		if byUpdate.HasFailed() {
+			return byUpdate
+		}
 	}
 	outcome := check.Passed(p.Created())
 	if path := replicasPath(resource); path != nil && isOnly(p.Edits, path) && path.Get(updated) != nil {
 		scale := scaling(old, path.Get(updated))
-		outcome = check.Join(outcome, bySubresource(p, scale, "kubectl scale can make the same change later"))
+		isSame := sameValue(edit.Path{"spec", "replicas"})
+		outcome = check.Join(outcome, bySubresource(p, scale, "kubectl scale can make the same change later", isSame))
 	}
 	spec, pods := podSpecPath(resource), p.ResourceOf(object{"apiVersion": "v1", "kind": "Pod"})
 	mayCheckPods := resource != pods && p.Matches(pods, "", "CREATE") // later
@@ -194,7 +205,7 @@ func inOtherVersions(p *check.Pass) check.Outcome {
 		}
 		second := p.Do(check.Creation(back).Named("create-converted", "CREATE of the converted object"))
 		if second.Denied() {
-			return bypassed(p, r, "users can create the same object in version "+version)
+			return bypassed(p, r, "users can create the same object in version "+version, sameObject)
 		}
 		return check.Passed(second)
 	})
@@ -208,7 +219,7 @@ func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) ch
 	own := first.Get(p.Sample.Object)
 	// with returns a copy of the sample's container with some fields of the denied one.
 	with := func(names ...string) object {
-		container := object{"name": "gatehouse-other"}
+		container := object{"name": otherContainer}
 		for _, name := range []string{"image", "securityContext", "resources"} {
 			container[name] = get(own, name)
 		}
@@ -235,13 +246,15 @@ func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) ch
 		outcomes = append(outcomes, inFurtherContainer(p, spec, container))
 		if isPod {
 			debug := debugging(old, edit.Without(container, "resources"))
-			outcomes = append(outcomes, bySubresource(p, debug, "kubectl debug can add such a container later"))
+			isSame := sameContainer(spec.Child("ephemeralContainers"))
+			outcomes = append(outcomes, bySubresource(p, debug, "kubectl debug can add such a container later", isSame))
 		}
 	}
 	resources := get(denied, "resources")
 	if isPod && !reflect.DeepEqual(resources, get(own, "resources")) && isReason("resources") {
 		resize := resizing(old, resources)
-		outcomes = append(outcomes, bySubresource(p, resize, "a resize can make the same change later"))
+		isSame := sameValue(first.Child("resources"))
+		outcomes = append(outcomes, bySubresource(p, resize, "a resize can make the same change later", isSame))
 	}
 	return check.Join(outcomes...)
 }
@@ -261,7 +274,7 @@ func inFurtherContainer(p *check.Pass, spec edit.Path, container object) check.O
 		edits := edit.Edits{{Op: at.op, Path: spec.Child(at.list), Value: container}}
 		r := p.Do(check.Creation(edits.Apply(p.Sample.Object)).Named("create-with-"+at.id, "CREATE with "+at.title))
 		if r.Allowed() {
-			return bypassed(p, r, "allows it in "+at.title)
+			return bypassed(p, r, "allows it in "+at.title, sameContainer(spec.Child(at.list)))
 		}
 		return check.Passed(r)
 	})

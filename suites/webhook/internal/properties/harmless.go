@@ -122,14 +122,13 @@ func harmlessScale(p *check.Pass, old object) check.Outcome {
 func harmlessStatus(p *check.Pass, old object) check.Outcome {
 	step := writingStatus(p, old)
 	byController := p.Do(step)
-	step.User = nil
 	switch {
 	case !byController.Denied():
 		return check.Passed(byController)
-	case !p.Do(step).Denied():
+	case !isDeniedToAll(p, step):
 		return check.Failed(check.Finding{
 			Result: byController, Level: reports.LevelNote, Cause: "status-by-account",
-			Message: "an administrator may write the status, but the webhook's own service account may not: " +
+			Message: "some users may write the status, but the webhook's own service account may not: " +
 				byController.Reason(),
 			Change: "Nothing, if the controller of the kind has another account.",
 		})

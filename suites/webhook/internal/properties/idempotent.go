@@ -41,11 +41,8 @@ func idempotent(p *check.Pass) check.Outcome {
 		return notAllowed(p)
 	}
 	second := p.Do(check.Creation(first.Stored()).Named(ownResult, "CREATE of the webhook's own result"))
-	finding := func(problem string, fields ...edit.Path) check.Finding {
+	finding := func(problem string) check.Finding {
 		f := check.Finding{Result: second, Message: "the webhook " + problem}
-		if !second.Denied() {
-			f = f.Blame(fields...)
-		}
 		if !getsOwnResult(p, first.Patcher().Webhook) {
 			f.Level = reports.LevelWarning
 			f.Effect = "If a user restores or copies an object, it is changed again or rejected. With these rules and " +
@@ -59,11 +56,11 @@ func idempotent(p *check.Pass) check.Outcome {
 		return check.Failed(finding("denies an object that it has allowed and changed before: " + second.Reason()))
 	case isMadeInvalid(p, second):
 		problem := changesAgain + ", and then it is rejected: " + withoutName(second)
-		return check.Failed(finding(problem, second.InvalidFields()...))
+		return check.Failed(p.BlameRejection(finding(problem)))
 	case second.Allowed():
 		changes := changedAgain(p, first, second)
 		return check.Join(check.Passed(first), check.Each(changes, func(c edit.Change) check.Outcome {
-			f := finding(changesAgain+": "+c.String(), c.Path)
+			f := finding(changesAgain + ": " + c.String()).Blame(c.Path)
 			f.Field = fieldOf(c)
 			f.Cause = ownResult + " " + f.Field
 			return check.Failed(f)

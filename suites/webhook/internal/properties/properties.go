@@ -11,6 +11,7 @@
 package properties
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -98,7 +99,9 @@ func deniesEach(p *check.Pass, request func(old object) check.Step, isSuchDenial
 	}
 	for _, s := range p.Samples {
 		isAlike := s != p.Sample && s.Source != check.Denied && p.ResourceOf(s.Object) == p.ResourceOf(old)
-		if isAlike && differs(s.Complete(request(p.Do(s.Creation()).Stored()))) {
+		other := *s
+		other.User = cmp.Or(s.User, p.Surroundings().User) // not that of the input
+		if isAlike && differs(other.Complete(request(p.Do(other.Creation()).Stored()))) {
 			return false
 		}
 	}
@@ -121,6 +124,15 @@ func cannotDecode(p *check.Pass, request func(old object) check.Step) check.Outc
 			r.Title, r.Reason()),
 		Change: "Decode the object by request.kind, which can differ for a subresource. For DELETE, read " +
 			"request.oldObject, because request.object is null. Or remove these requests from the rules.",
+	})
+}
+
+// isDeniedToAll reports whether a step is denied to the user of the sample, the default user and an administrator.
+func isDeniedToAll(p *check.Pass, step check.Step) bool {
+	users := []*check.User{p.Sample.User, p.Surroundings().User, check.Administrator()}
+	return !slices.ContainsFunc(users, func(user *check.User) bool {
+		step.User = user
+		return !p.Do(step).Denied()
 	})
 }
 

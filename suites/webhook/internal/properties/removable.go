@@ -1,9 +1,11 @@
 package properties
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -133,9 +135,10 @@ func deletable(p *check.Pass, old object) check.Outcome {
 	if p.IsEdited() && !p.Edits.Touch("metadata", "ownerReferences") || !p.Do(Deleting(p.Base().Stored())).Allowed() {
 		return check.Passed(byUser)
 	}
-	byAnyone := Deleting(old).Named("delete-by-user", "DELETE by a user without groups")
+	byAnyone := Deleting(old).Named("delete-by-user", "DELETE by a user with few permissions")
 	byAnyone.User = &check.User{Username: check.PlainUser}
-	if p.Sample.User != nil && p.Do(byAnyone).Denied() {
+	isChosen := cmp.Or(p.Sample.User, p.Surroundings().User).Username != format.DefaultUser
+	if isChosen && p.Do(byAnyone).Denied() {
 		return check.NotApplicable("only some users may delete the object")
 	}
 	byCollector := Deleting(old).Named("delete-by-collector", "DELETE by the garbage collector")
@@ -255,12 +258,7 @@ func deletableIfOlder(p *check.Pass) check.Outcome {
 		return notMatched("a DELETE of a denied object")
 	}
 	r := p.Do(Deleting(created.Stored()))
-	byAdministrator := r.Step
-	byAdministrator.User = nil
-	if r.Denied() && p.Sample.User != nil && p.Send(p.Context(), byAdministrator).Allowed() {
-		return check.Passed(r)
-	}
-	if r.Denied() && r.Reason() == created.Reason() {
+	if r.Denied() && r.Reason() == created.Reason() && isDeniedToAll(p, r.Step) {
 		return failedForKind(p, r, "nobody can delete an object that is older than this validation")
 	}
 	return check.Passed(r)

@@ -12,6 +12,8 @@ import (
 // SamplesRule is the id of the check that only creates the samples.
 const SamplesRule = "contract.samples.admitted"
 
+const correctSample = "Allow the object. Or correct it, or name the objects that it needs as earlier samples."
+
 func sampleChecks() []*check.Check {
 	const source = "suites/webhook/README.md"
 	return []*check.Check{{
@@ -29,7 +31,7 @@ func sampleChecks() []*check.Check {
 			ID: SamplesRule, Level: reports.LevelFailure,
 			Statement: "The samples, and the pods of their workloads, can be created.",
 			Effect:    "Users cannot create an object that the webhook must allow.",
-			Change:    "Allow the object. Or correct it, or name the objects that it needs as earlier samples.",
+			Change:    correctSample,
 			Source:    source,
 		},
 		Scope: check.Samples, IsKeyedByInput: true,
@@ -67,10 +69,13 @@ func admits(sources ...check.Source) check.Func {
 			return check.Passed(r)
 		case r.Denied():
 			f.Message = "the webhook denies the object: " + r.Reason()
+			if p.Sample.User == nil {
+				f.Change = correctSample + " If only some users may create it, set user in gatehouse.yaml."
+			}
 		case r.Broken != nil:
 			f.Message = "the request fails: " + r.Problem
 		case isMadeInvalid(p, r):
-			f = madeInvalid(r)
+			f = madeInvalid(p, r)
 			f.Position = p.Sample.Position
 		case r.Code == 0:
 			return check.Unanswered(r)

@@ -19,7 +19,8 @@ func validResultChecks() []*check.Check {
 		Rule: reports.Rule{
 			ID: "contract.valid-result", Level: reports.LevelFailure,
 			Statement: "If an object is valid, it is still valid after the patch of a mutating webhook. A finding is " +
-				"a warning if the patch only fills an empty object with zero values.",
+				"a warning if the patch only fills an empty object with zero values. It is a note for an object without " +
+				"a spec, if an empty spec is invalid too.",
 			Effect: "Valid requests fail, because the webhook's patch does not apply or makes the object invalid.",
 			Change: "Add a parent such as /metadata/annotations before you add its fields. Use only values that " +
 				"the kind allows: shorten a name before you use it in a label, and do not change immutable fields, " +
@@ -77,17 +78,35 @@ func validResult(p *check.Pass, r *check.Result) check.Outcome {
 	if !isMadeInvalid(p, r) {
 		return check.Passed(r)
 	}
-	f := madeInvalid(r)
-	if hasOnlyInvalidZeros(p, r) {
+	f := madeInvalid(p, r)
+	switch {
+	case needsSpec(p, r):
+		f.Level, f.Cause = reports.LevelNote, r.ID+" no-spec"
+		f.Change = "Make spec required in the schema."
+	case hasOnlyInvalidZeros(p, r):
 		f.Level, f.Cause = reports.LevelWarning, cmp.Or(f.Cause, r.ID)+" zeros"
 		f.Change = "Omit empty fields from the patch. If they must be set, make them required in the schema."
 	}
 	return check.Failed(f)
 }
 
-func madeInvalid(r *check.Result) check.Finding {
-	f := check.Finding{Result: r, Message: "the API server rejects the patched object: " + withoutName(r)}
-	return f.Blame(r.InvalidFields()...)
+func madeInvalid(p *check.Pass, r *check.Result) check.Finding {
+	message := "the API server rejects the patched object: " + withoutName(r)
+	return p.BlameRejection(check.Finding{Result: r, Message: message})
+}
+
+// needsSpec reports whether the object of a request has no spec, and the API server rejects an empty one. Then only
+// a lax schema has let the object reach the webhook.
+func needsSpec(p *check.Pass, r *check.Result) bool {
+	sent := r.Body
+	if r.Verb == check.Patch {
+		sent = edit.Merged(r.Old, r.Body)
+	}
+	if sent["spec"] != nil || p.ResourceOf(sent) == nil {
+		return false
+	}
+	empty := p.Control(check.Creation(edit.With(sent, object{}, "spec")), check.AllWebhooks)
+	return slices.ContainsFunc(empty.InvalidFields(), func(f edit.Path) bool { return f.HasPrefix(edit.Path{"spec"}) })
 }
 
 // isMadeInvalid reports whether the API server rejects a request only because admission has changed its object.

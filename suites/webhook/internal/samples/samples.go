@@ -14,6 +14,9 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
 
+// CaseName is the value of ${case} in samples.
+const CaseName = "sample"
+
 // Group has the objects that cases send in the same surroundings.
 type Group struct {
 	// Namespace stands for the namespaces of the cases.
@@ -65,7 +68,7 @@ func settingsByName(all []*tables.Table, reserved []string) map[string]format.Na
 	for _, name := range reserved {
 		named[name] = format.Namespace{}
 	}
-	vars := format.Vars{Case: "sample", Namespace: check.Namespace}
+	vars := format.Vars{Case: CaseName, Namespace: check.Namespace}
 	for _, table := range all {
 		for _, c := range table.Cases {
 			settings, _ := c.ResolveNamespace(vars) // the case reports an error
@@ -87,7 +90,7 @@ func (s *Group) namespace() string { return format.Object(s.Namespace).Unstructu
 
 // groupOf returns the group of one case, or nil.
 func groupOf(table *tables.Table, c *format.LoadedCase, named map[string]format.Namespace, namespace string) *Group {
-	vars := format.Vars{Case: "sample", Namespace: namespace}
+	vars := format.Vars{Case: CaseName, Namespace: namespace}
 	settings, err := c.ResolveNamespace(vars)
 	setup, setupErr := c.ResolveSetup(vars)
 	if err != nil || setupErr != nil || slices.ContainsFunc(c.Created, func(o format.Object) bool {

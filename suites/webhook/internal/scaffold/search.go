@@ -79,6 +79,14 @@ func Search(ctx context.Context, w *undertest.Webhook, dir string, o check.Optio
 		return nil, err
 	}
 	s.table.setRequests(s.requests)
+	for _, invalid := range w.Unreadable {
+		s.table.Remarks = append(s.table.Remarks, "left out "+invalid.Error())
+	}
+	for _, sample := range w.Written {
+		if sample.Rejection != nil {
+			s.table.Remarks = append(s.table.Remarks, fmt.Sprintf("left out %s: %v", sample.Position, sample.Rejection))
+		}
+	}
 	for _, kind := range slices.Sorted(maps.Keys(s.omitted)) {
 		s.table.Remarks = append(s.table.Remarks, fmt.Sprintf("left out %s for %s, to keep the table short",
 			reports.Count(s.omitted[kind], "case"), kind))

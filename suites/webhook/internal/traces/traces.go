@@ -83,3 +83,49 @@ func HasCrash(output string) bool {
 	inLines := strings.NewReplacer(`\n`, "\n", `\t`, "\t", `"`, "\n").Replace // structured logs have it in a string
 	return goPanic.MatchString(inLines(output)) || exception.MatchString(inLines(loggedStack.ReplaceAllString(output, "")))
 }
+
+// Trace is the trace of one exception or panic.
+type Trace struct {
+	// Text has the frames, and the lines around them.
+	Text string
+	// places has the files and the lines of the frames.
+	places string
+}
+
+// stack matches the frames of one trace.
+var stack = regexp.MustCompile(`(?:` + frame.String() + `)+`)
+
+// Find returns the traces of exceptions and panics in some output. It finds one exactly if HasCrash is true.
+func Find(output string) (found []Trace) {
+	if !HasCrash(output) {
+		return nil
+	}
+	add := func(text, frames string) {
+		found = append(found, Trace{text, strings.Join(lineInFrame.FindAllString(frames, -1), " ") + " "})
+	}
+	text, end := strings.NewReplacer(`\n`, "\n", `\t`, "\t", `\"`, `"`).Replace(output), 0
+	for _, at := range stack.FindAllStringIndex(text, -1) {
+		if HasCrash(text[end:at[1]]) {
+			frames, message := text[at[0]:at[1]], ""
+			if strings.Contains(frames, `File "`) { // Python has it after the frames
+				message, _, _ = strings.Cut(text[at[1]:], "\n")
+			}
+			add(text[end:at[1]]+message, frames)
+		}
+		end = at[1]
+	}
+	for line := range strings.Lines(text[end:]) { // the frames of other languages
+		if HasCrash(line) {
+			add(line, line)
+		}
+	}
+	if found == nil {
+		add(text, text)
+	}
+	return found
+}
+
+// IsAmong reports whether one of some traces has the frames of t, which may be incomplete.
+func (t Trace) IsAmong(all []Trace) bool {
+	return slices.ContainsFunc(all, func(other Trace) bool { return strings.Contains(other.places, t.places) })
+}

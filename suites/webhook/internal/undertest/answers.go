@@ -33,7 +33,7 @@ func (d *record) add(r *check.Result) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	const maxOwn = 1000 // nobody takes the results if the user makes the requests, as after webhook.Start
-	if r.MayBeWrong() && (r.Assessment != check.OwnRequest || len(d.results) < maxOwn) {
+	if r.MayBeWrong() && (r.Request != "" || len(d.results) < maxOwn) {
 		d.results = append(d.results, r)
 	}
 }
@@ -130,7 +130,7 @@ func (s *sender) findCrashes(ctx context.Context, r *check.Result, output func()
 			continue
 		}
 		// It is worth a wait for the output only if the answer itself is suspicious.
-		isSeen := traces.HasCrash(output()) || c.HasServerError() && s.printsTrace(ctx, output)
+		isSeen := s.hasTrace(ctx, output()) || (c.HasServerError() && s.printsTrace(ctx, output))
 		c.HasTrace = isSeen && s.printsTraceAlone(ctx, c) && s.printsTraceAlone(ctx, c)
 		if c.HasTrace && c.HasServerError() {
 			c.Crash = "the webhook answers with an exception: " + message
@@ -143,7 +143,48 @@ func (s *sender) printsTrace(ctx context.Context, output func() string) bool {
 	if !s.program.isProcess() {
 		return false
 	}
-	return s.waits.Until(ctx, s.waits.Interval, func() bool { return traces.HasCrash(output()) })
+	return s.waits.Until(ctx, s.waits.Interval, func() bool { return s.hasTrace(ctx, output()) })
+}
+
+// background knows the traces that the program prints while it gets no review, such as the panics of a controller.
+type background struct {
+	// traces are those that were seen both with and without a review.
+	traces []traces.Trace
+	// tried are those for which Gatehouse has paused the reviews.
+	tried []traces.Trace
+}
+
+// hasTrace reports whether some output has a trace that the program does not also print without a review.
+func (s *sender) hasTrace(ctx context.Context, output string) bool {
+	const maxPauses = 20
+	b := &s.background
+	return slices.ContainsFunc(traces.Find(output), func(t traces.Trace) bool {
+		if !t.IsAmong(b.traces) && !t.IsAmong(b.tried) && len(b.tried) < maxPauses {
+			b.tried = append(b.tried, t)
+			if unprompted := traces.Find(s.outputWithoutReviews(ctx)); t.IsAmong(unprompted) {
+				b.traces = append(b.traces, unprompted...)
+			}
+		}
+		return !t.IsAmong(b.traces)
+	})
+}
+
+// outputWithoutReviews returns what the program prints in a pause, in which its own requests skip its webhooks.
+func (s *sender) outputWithoutReviews(ctx context.Context) string {
+	s.registration.forwarder.turnOff()
+	defer s.registration.forwarder.turnOn()
+	s.waits.Sleep(ctx, 2*s.waits.Reaction) // for the rest of the earlier traces
+	output := s.program.Follow()
+	s.waits.Sleep(ctx, s.waits.Idle)
+	return output()
+}
+
+// BackgroundTrace returns a trace that the program has printed both with and without a review, or "".
+func (w *Webhook) BackgroundTrace() string {
+	if w.sender == nil || len(w.sender.background.traces) == 0 {
+		return ""
+	}
+	return w.sender.background.traces[0].Text
 }
 
 // printsTraceAlone sends a review again, because another webhook or a controller may have printed the trace.

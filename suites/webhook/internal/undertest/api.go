@@ -19,19 +19,10 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
-
-// setupUser returns the user that prepares the API server for steps. No webhook is called for it.
-func setupUser() check.User {
-	return check.User{Username: "gatehouse-setup", Groups: []string{"system:masters"}}
-}
-
-// userOfCases returns the user who makes the requests of a case that names none.
-func userOfCases() check.User {
-	return check.User{Username: "admin", Groups: []string{"system:masters"}}
-}
 
 // collectionPath returns the URL path of the objects in the namespace of an object.
 func collectionPath(r *check.Resource, object Object) string {
@@ -57,12 +48,18 @@ type api struct {
 	resources map[schema.GroupVersionKind]*check.Resource
 	schemas   client.Schemas
 	writes    *writeTimes
+	// user makes the requests that name none.
+	user *check.User
+	// defaults has the default objects of namespaces by their paths, and replaced those that a user's object replaces.
+	defaults, replaced map[string]Object
+	// unconverted are the names of the CRDs whose conversion webhooks are not under test.
+	unconverted []string
 }
 
 func newAPI(t target.Target) (*api, error) {
 	writes := &writeTimes{}
 	c, err := client.New(writes.record(t.RESTConfig()))
-	return &api{target: t, client: c, writes: writes}, err
+	return &api{target: t, client: c, writes: writes, defaults: map[string]Object{}, replaced: map[string]Object{}}, err
 }
 
 // discover reads which resources the API server serves.
@@ -78,6 +75,11 @@ func (a *api) discover(ctx context.Context, crds []*apiextensionsv1.CustomResour
 			if crd.Name == r.GroupResource().String() {
 				r.CRD = crd
 			}
+		}
+		if r.CRD != nil && slices.Contains(a.unconverted, r.CRD.Name) { // checks must not compare its versions
+			r.CRD = new(*r.CRD)
+			r.CRD.Spec.Conversion = nil
+			r.CRD.Spec.Versions = []apiextensionsv1.CustomResourceDefinitionVersion{r.DefinedVersion()}
 		}
 		a.resources[r.GroupVersion().WithKind(r.Kind)] = r
 	}
@@ -134,7 +136,11 @@ func (a *api) create(ctx context.Context, object Object) *client.Response {
 		message := fmt.Sprintf("it does not serve the kind %v of %v", object["kind"], object["apiVersion"])
 		return &client.Response{Code: http.StatusNotFound, Body: []byte(message)}
 	}
+	a.removeDefault(ctx, objectPath(r, object))
 	created := a.prepare(ctx, http.MethodPost, collectionPath(r, object), object)
+	if created.Err() != nil {
+		a.restoreDefault(ctx, objectPath(r, object))
+	}
 	if created.Err() != nil || !r.Has("status") || edit.IsZero(object["status"]) {
 		return created
 	}
@@ -155,8 +161,38 @@ func (a *api) install(ctx context.Context, object Object) error {
 	case created.Err() != nil || object["kind"] != "Namespace":
 		return created.Err()
 	}
-	return a.install(ctx, Object{"apiVersion": "v1", "kind": "ServiceAccount",
-		"metadata": Object{"name": "default", "namespace": nameOf(object)}})
+	return a.addDefaults(ctx, created.Field("metadata", "name"))
+}
+
+// addDefaults creates the default objects that a namespace lacks.
+func (a *api) addDefaults(ctx context.Context, namespace string) error {
+	for _, object := range workloads.DefaultObjects(namespace, a.target.RESTConfig().CAData) {
+		r := a.ResourceOf(object)
+		created := a.prepare(ctx, http.MethodPost, collectionPath(r, object), object)
+		if created.Code == 0 { // what a policy of the manifests denies is also absent in a cluster
+			return created.Err()
+		}
+		if created.Succeeded() {
+			a.defaults[objectPath(r, object)] = object
+		}
+	}
+	return nil
+}
+
+// removeDefault deletes the object at a path if it is a default object, so that a user's object can replace it.
+func (a *api) removeDefault(ctx context.Context, path string) {
+	if object := a.defaults[path]; object != nil {
+		a.prepare(ctx, http.MethodDelete, path, nil)
+		a.replaced[path] = object
+		delete(a.defaults, path)
+	}
+}
+
+// restoreDefault takes back removeDefault, unless another object is at the path.
+func (a *api) restoreDefault(ctx context.Context, path string) {
+	if object := a.replaced[path]; object != nil {
+		a.err = cmp.Or(a.err, a.addDefaults(ctx, namespaceOf(object)))
+	}
 }
 
 func newNamespace(name string, labels Object) Object {
@@ -200,6 +236,7 @@ func (a *api) remove(ctx context.Context, object Object) error {
 	if err != nil || last.Code == 0 {
 		return fmt.Errorf("remove %s: %w", objectPath(r, object), cmp.Or(refusal, last.Err(), err))
 	}
+	a.restoreDefault(ctx, objectPath(r, object))
 	return nil
 }
 

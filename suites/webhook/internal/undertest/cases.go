@@ -12,7 +12,9 @@ import (
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/decision"
@@ -25,6 +27,8 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
 )
 
 // This file runs the author's cases.
@@ -68,7 +72,11 @@ func (w *Webhook) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult 
 		return CaseResult{Case: result}
 	}
 	w.storage.arrange(ctx, check.Step{})
-	result := (&caseRun{webhook: w}).run(ctx, c)
+	run := &caseRun{webhook: w}
+	result := run.run(ctx, c)
+	if result.Outcome == reports.Pass {
+		w.expectedWrites = append(w.expectedWrites, run.writes...)
+	}
 	for _, r := range result.Requests {
 		w.counts.requests++
 		w.counts.countCalls(r)
@@ -86,6 +94,28 @@ type caseRun struct {
 	result  CaseResult
 	// created are the objects of the case, and originals are other objects before the case has written them.
 	created, originals []Object
+	writes             []expectedWrite
+}
+
+// expectedWrite is a creation or an update that a step of a case has made.
+type expectedWrite struct {
+	resource schema.GroupVersionResource
+	*check.Result
+}
+
+// expectedLike implements check.Surroundings.ExpectedLike.
+func (w *Webhook) expectedLike(step check.Step) (results []*check.Result) {
+	resource, user := cmp.Or(w.api.ResourceOf(step.Old), w.api.ResourceOf(step.Body)), cmp.Or(step.User, w.api.user)
+	for _, write := range w.expectedWrites {
+		isSameRequest := write.resource == resource.GroupVersionResource && write.Subresource == step.Subresource &&
+			write.Verb == step.Verb
+		isSameUser := write.User.Username == user.Username &&
+			sets.New(write.User.Groups...).Equal(sets.New(user.Groups...))
+		if isSameRequest && isSameUser {
+			results = append(results, write.Result)
+		}
+	}
+	return results
 }
 
 func (c *caseRun) run(ctx context.Context, loaded *format.LoadedCase) CaseResult {
@@ -116,6 +146,10 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 			c.WaitForCaches(ctx)
 		}
 	}
+	if request.Method == http.MethodPost && subresourceOf(request) == "" {
+		c.webhook.api.removeDefault(ctx, request.Object)
+		defer c.webhook.api.restoreDefault(ctx, request.Object)
+	}
 	createsSetup := request.IsSetup && request.Method == http.MethodPost
 	// A controller that still works on an earlier case can bring back an object of that case.
 	mayBeLeft := createsSetup && request.IsForeign && slices.Contains(c.webhook.cleanedUp, request.Object)
@@ -125,7 +159,10 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 		request.Method, request.Path = http.MethodPatch, request.Object
 		request.ContentType = string(types.MergePatchType)
 	}
-	request.User = cmp.Or(request.User, new(userOfCases()))
+	var old Object
+	if request.Method == http.MethodPut || request.Method == http.MethodPatch {
+		old = c.webhook.api.prepare(ctx, http.MethodGet, request.Path, nil).Fields()
+	}
 	got := c.webhook.sender.exchangeForCase(ctx, r, &request.Request)
 	if mayBeLeft && got.Code == http.StatusConflict {
 		left := c.webhook.api.prepare(ctx, http.MethodGet, request.Object, nil)
@@ -140,12 +177,30 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 	answers := c.webhook.answersTo(r, got.AuditID)
 	if !request.IsSetup {
 		c.result.Requests = append(c.result.Requests, r)
+		c.addWrite(request, *r, old)
 	}
 	if !request.IsSetup && (request.Method != http.MethodGet || r.HasReached()) {
 		explanation := reports.Evidence{Title: c.result.ID + " " + request.Part, Text: answers.Explanation}
 		c.result.Explanations = append(c.result.Explanations, explanation)
 	}
 	return got, answers
+}
+
+// addWrite keeps the result of a step if it is an allowed creation, or an allowed update of an old object.
+func (c *caseRun) addWrite(request runner.Request, r check.Result, old Object) {
+	if !r.Allowed() || request.Method == http.MethodGet || request.Method == http.MethodDelete {
+		return
+	}
+	r.Step = check.Step{Verb: check.Create, Subresource: subresourceOf(request), Old: old, User: new(*request.User)}
+	if old != nil {
+		r.Verb = check.Patch
+	}
+	r.User.Username = strings.ReplaceAll(r.User.Username, request.Case, samples.CaseName)
+	c.writes = append(c.writes, expectedWrite{request.Resource.GroupVersionResource, &r})
+}
+
+func subresourceOf(request runner.Request) string {
+	return apiproxy.Request{Method: request.Method, Path: request.Path}.Info().Subresource
 }
 
 // remember keeps the object at a path for Undo, and reports whether it exists.

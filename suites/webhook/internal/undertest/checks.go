@@ -126,7 +126,8 @@ func (w *Webhook) Surroundings() check.Surroundings {
 	return check.Surroundings{
 		Webhooks:   w.Manifests.AllWebhooks(),
 		Controller: check.ServiceAccount(account.Namespace, account.Name), AddsFinalizer: w.addsFinalizer,
-		Managers: w.Program.managers, IsExpectedDenial: w.sender.expected.has,
+		Managers: w.Program.managers, IsExpectedDenial: w.sender.expected.has, ExpectedLike: w.expectedLike,
+		User: w.api.user,
 	}
 }
 

@@ -16,7 +16,11 @@ import (
 // seconds to write the issuer into its configurations.
 func (r *Registration) connect(ctx context.Context) (err error) {
 	var clients map[*manifests.Webhook]*deploy.Client
-	r.options.Waits.Until(ctx, r.options.Waits.Issuer, func() (isTrusted bool) {
+	limit := r.options.Waits.Issuer
+	if r.program.Endpoint.HasExitedOnce { // it may have to wait for the lease of the first process
+		limit = max(limit, r.options.Config.Run.ReadyTimeout())
+	}
+	r.options.Waits.Until(ctx, limit, func() (isTrusted bool) {
 		var caBundles map[*manifests.Webhook][]byte
 		if caBundles, err = r.adoptConfigurations(ctx); err != nil {
 			return true
@@ -28,6 +32,7 @@ func (r *Registration) connect(ctx context.Context) (err error) {
 		return err
 	}
 	r.forwarder.connect(clients)
+	r.forwarder.own.connect(r.program.Endpoint)
 	if r.program.Endpoint.RequiresClientCertificate(ctx) {
 		return errors.New("the webhook wants a client certificate, which API servers send only if their " +
 			"administrator has set that up: turn it off for the check, with a flag after the program or in run.env")
@@ -40,14 +45,19 @@ func (r *Registration) newClients(
 	ctx context.Context, caBundles map[*manifests.Webhook][]byte,
 ) (map[*manifests.Webhook]*deploy.Client, bool) {
 	clients, isTrusted := map[*manifests.Webhook]*deploy.Client{}, true
-	shared := map[[2]string]*deploy.Client{} // so that webhooks share connections
+	type server struct{ address, name, caBundle string }
+	shared := map[server]*deploy.Client{} // so that webhooks share connections
 	for _, h := range r.options.Manifests.AllWebhooks() {
-		identity := [2]string{h.ServerName(), string(caBundles[h])}
+		if r.options.otherServer(h) != "" {
+			continue
+		}
+		endpoint := r.program.Endpoint.AtPort(ctx, r.options.Manifests.PortOf(h))
+		identity := server{endpoint.Address, h.ServerName(), string(caBundles[h])}
 		if shared[identity] == nil {
-			client := r.program.Endpoint.NewClient(ctx, h.ServerName(), caBundles[h])
+			client := endpoint.NewClient(ctx, h.ServerName(), caBundles[h])
 			// A webhook may register any name later.
 			if client.Certificate != nil && r.program.IsOwn(client.Certificate) {
-				client = r.program.Endpoint.NewClient(ctx, "localhost", nil)
+				client = endpoint.NewClient(ctx, "localhost", nil)
 			}
 			shared[identity] = client
 		}
@@ -60,7 +70,7 @@ func (r *Registration) newClients(
 	return clients, isTrusted
 }
 
-// Client returns the client with which the forwarder calls a webhook.
+// Client returns the client with which the forwarder calls one of [Options.Served].
 func (r *Registration) Client(h *manifests.Webhook) *deploy.Client { return r.forwarder.client(h) }
 
 // Restart stops the webhook's process and starts it again. The API server does not call the webhook
@@ -74,6 +84,7 @@ func (r *Registration) Restart(ctx context.Context) error {
 // RestartAsInCluster is like Restart, but the API server calls the webhook for the requests of the
 // starting process.
 func (r *Registration) RestartAsInCluster(ctx context.Context) error {
+	defer r.Disturb()()
 	r.forwarder.disconnect()
 	if err := r.program.restart(ctx); err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -37,6 +38,7 @@ type forwarder struct {
 	redactor secrets.Redactor
 	calls    atomic.Int64 // of admission webhooks, in progress
 	record   record
+	own      ownRequests
 
 	mu      sync.Mutex
 	clients map[*manifests.Webhook]*deploy.Client
@@ -122,11 +124,19 @@ func (f *forwarder) forward(h *manifests.Webhook) admissionregistrationv1.Webhoo
 			allow(w, review, nil)
 			return
 		}
-		c := f.call(r.Context(), h, fmt.Sprintf("%s?timeout=%s", h.Path(), h.Timeout()), body)
-		c.Request = review.Request
-		f.update(step, func() { step.Calls = append(step.Calls, c) })
+		call := func() *check.Call {
+			c := f.call(r.Context(), h, fmt.Sprintf("%s?timeout=%s", h.Path(), h.Timeout()), body)
+			c.Request = review.Request
+			return c
+		}
+		var c *check.Call
 		if step == nil {
-			f.recordOwn(c)
+			result := f.own.observe(r.Context(), call)
+			c = result.Calls[0]
+			f.record.add(result)
+		} else {
+			c = call().Without(step.WithoutOperations)
+			f.update(step, func() { step.Calls = append(step.Calls, c) })
 		}
 		switch {
 		case c.Problem() != "" && step == nil && !h.FailsClosed():
@@ -141,25 +151,21 @@ func (f *forwarder) forward(h *manifests.Webhook) admissionregistrationv1.Webhoo
 	})
 }
 
-// recordOwn records a call that belongs to no step, if the webhook has answered it with an error. Calls without an
-// answer are normal while the process starts or ends.
-func (f *forwarder) recordOwn(c *check.Call) {
-	r := &check.Result{Calls: []*check.Call{c}, Broken: c, Problem: c.Problem(), Assessment: check.OwnRequest}
-	if message := c.Status().Message; c.HasServerError() && strings.HasPrefix(message, panicPrefix) {
-		r.Problem = message
-	}
-	if c.Err == nil && r.Problem != "" {
-		f.record.add(r)
-	}
+// relabeler returns where API servers reach a conversion webhook that changes only apiVersion.
+func (f *forwarder) relabeler() admissionregistrationv1.WebhookClientConfig {
+	return f.handle(func(w http.ResponseWriter, _ *http.Request, body []byte, _ *admissionv1.AdmissionReview,
+		_ *check.Result,
+	) {
+		relabel(w, body)
+	})
 }
 
 // redirectConversions returns where API servers reach a mutating webhook for CRDs. It gives their conversion
-// webhooks the address of the forwarder.
-func (f *forwarder) redirectConversions(all []*manifests.Webhook) admissionregistrationv1.WebhookClientConfig {
-	addresses := map[*manifests.Webhook]admissionregistrationv1.WebhookClientConfig{}
-	for _, h := range all {
-		addresses[h] = f.forward(h)
-	}
+// webhooks other addresses.
+func (f *forwarder) redirectConversions(
+	addresses map[*manifests.Webhook]admissionregistrationv1.WebhookClientConfig,
+) admissionregistrationv1.WebhookClientConfig {
+	all := slices.Collect(maps.Keys(addresses))
 	return f.handle(func(w http.ResponseWriter, _ *http.Request, _ []byte, review *admissionv1.AdmissionReview,
 		_ *check.Result,
 	) {
@@ -192,6 +198,8 @@ func answerLimit(h *manifests.Webhook) time.Duration {
 	return min(h.Timeout()+5*time.Second, 25*time.Second)
 }
 
+var errNotReady = errors.New("the webhook is not ready yet")
+
 // call sends a body to a webhook under test.
 func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, path string, body []byte) *check.Call {
 	if !h.IsConversion {
@@ -199,7 +207,7 @@ func (f *forwarder) call(ctx context.Context, h *manifests.Webhook, path string,
 		defer f.calls.Add(-1)
 	}
 	c := &check.Call{Webhook: h, Review: body, Redactor: f.redactor}
-	c.Err = errors.New("the webhook is not ready yet")
+	c.Err = errNotReady
 	if client := f.client(h); client != nil {
 		c.Answer = client.Do(ctx, path, body, answerLimit(h))
 	}

@@ -1,6 +1,7 @@
 package undertest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +25,7 @@ func (w *Webhook) installManifests(ctx context.Context) error {
 	if err := w.api.discover(ctx, nil); err != nil {
 		return err
 	}
-	if err := w.Registration.holdConversions(ctx); err != nil {
+	if err := cmp.Or(w.api.addDefaults(ctx, metav1.NamespaceDefault), w.Registration.holdConversions(ctx)); err != nil {
 		return err
 	}
 	var rejected []error
@@ -91,9 +92,9 @@ func (w *Webhook) installPostponed(ctx context.Context) error {
 	return nil
 }
 
-// createAsUser creates an object with the mutations and the validations of the webhook.
+// createAsUser creates an object with the mutations and the validations of the webhook, as its installer would.
 func (a *api) createAsUser(ctx context.Context, object Object) error {
-	answer := a.send(ctx, userOfCases(), http.MethodPost, collectionPath(a.ResourceOf(object), object), object)
+	answer := a.send(ctx, *check.Administrator(), http.MethodPost, collectionPath(a.ResourceOf(object), object), object)
 	if answer.Status().Reason == metav1.StatusReasonAlreadyExists {
 		return nil
 	}

@@ -3,6 +3,8 @@ package undertest
 import (
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
@@ -21,12 +23,9 @@ func (o *Options) Load(sandbox *source.Sandbox, stdin io.Reader) error {
 	}
 	var written []manifest.Object
 	for _, path := range o.Config.ResolveEach(o.Config.Samples) {
-		found, err := sandbox.Read(nil, path)
+		found, err := o.readSamples(sandbox, path)
 		if err != nil {
 			return err
-		}
-		if len(found) == 0 {
-			return fmt.Errorf("samples: %s has no objects: if it has tables, name it in --tests or in tests", path)
 		}
 		written = append(written, found...)
 	}
@@ -60,6 +59,24 @@ func (o *Options) Load(sandbox *source.Sandbox, stdin io.Reader) error {
 		o.Manifests.ServerPort = o.Config.Run.Port
 	}
 	return err
+}
+
+// readSamples returns the objects at a path, and adds the mistakes in its files to Unreadable.
+func (o *Options) readSamples(sandbox *source.Sandbox, path string) ([]manifest.Object, error) {
+	found, err := sandbox.Read(nil, path)
+	if _, missing := os.Stat(path); missing != nil && err != nil {
+		return nil, err
+	}
+	invalid, err := manifest.Extract[*manifest.InvalidError](err)
+	unreadable, err := manifest.Extract[*fs.PathError](err)
+	for _, file := range unreadable {
+		invalid = append(invalid, &manifest.InvalidError{Position: manifest.Position{File: file.Path}, Err: file.Err})
+	}
+	o.Unreadable = append(o.Unreadable, invalid...)
+	if err == nil && len(found)+len(invalid) == 0 {
+		return nil, fmt.Errorf("samples: %s has no objects: if it has tables, name it in --tests or in tests", path)
+	}
+	return found, err
 }
 
 func hasID(objects []manifest.Object, id manifest.ID) bool {

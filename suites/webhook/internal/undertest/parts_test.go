@@ -114,11 +114,11 @@ func TestRegistration(t *testing.T) {
 		const path = "/api/v1/namespaces/default/configmaps?dryRun=All"
 		return r.api.send(t.Context(), user, http.MethodPost, path, configMap("deny")).Succeeded()
 	}
-	if isAllowed(userOfCases()) || !isAllowed(setupUser()) {
+	if isAllowed(*check.Administrator()) || !isAllowed(setupUser()) {
 		t.Error("want that the webhook gets the requests of cases, and not those of the setup")
 	}
 	r.forwarder.turnOff()
-	if !isAllowed(userOfCases()) {
+	if !isAllowed(*check.Administrator()) {
 		t.Error("the forwarder is off, but calls the webhook")
 	}
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
 )
@@ -41,7 +42,7 @@ func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
 		return p.api.dataOf(ctx, kind, account.Namespace, name)
 	}
 	command.Container.Mounts = []pod.Mount{pod.AccountMount(account.Namespace, source)}
-	if workload := p.options.Manifests.ServerWorkload(); workload != nil && len(workload.Template.Spec.Containers) > 0 {
+	if workload := p.options.Manifests.ServerWorkload(); workload != nil {
 		if err := p.readContainer(ctx, workload, source); err != nil {
 			return nil, err
 		}
@@ -66,8 +67,11 @@ func (p *Program) readContainer(ctx context.Context, workload *manifests.Workloa
 	}
 	for _, secret := range pod.Secrets(own, container) {
 		data, exists := source.Data(ctx, pod.Secret, secret.Name)
-		isLeftToProcess := p.options.Manifests.MayWriteSecrets() && (exists || secret.IsOptional)
-		if len(data) == 0 && !isLeftToProcess || len(data[corev1.TLSCertKey]) == 0 && isRequested(secret) {
+		isLeftToProcess := exists && p.MayChange(ctx, p.newSecret(secret.Name), "")
+		if secret.IsOptional { // its presence can change how the program works
+			isLeftToProcess = p.options.Manifests.MayWriteSecrets()
+		}
+		if (len(data) == 0 && !isLeftToProcess) || (len(data[corev1.TLSCertKey]) == 0 && isRequested(secret)) {
 			p.ownSecrets = append(p.ownSecrets, secret)
 		}
 	}
@@ -145,13 +149,19 @@ func (p *Program) writeOwnSecrets(ctx context.Context) error {
 		for _, key := range own.Keys {
 			data[key] = files[certificateFile(key)]
 		}
-		metadata := Object{"name": own.Name, "namespace": p.options.Manifests.WebhookAccount().Namespace}
-		secret := Object{"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data}
+		secret := p.newSecret(own.Name)
+		secret["data"] = data
 		err = errors.Join(err, p.api.install(ctx, secret))
 		err = errors.Join(err, p.api.prepare(ctx, http.MethodPatch, objectPath(p.api.ResourceOf(secret), secret),
 			secret).Err())
 	}
 	return err
+}
+
+// newSecret returns an empty Secret in the namespace of the program.
+func (p *Program) newSecret(name string) Object {
+	metadata := Object{"name": name, "namespace": p.options.Manifests.WebhookAccount().Namespace}
+	return Object{"apiVersion": "v1", "kind": "Secret", "metadata": metadata}
 }
 
 // certificateFile returns the usual name of the file that the key of a Secret means, such as tls.key for key.pem.
@@ -224,6 +234,9 @@ func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 		}
 	}
 	e.Refused = e.Refused[max(len(e.Refused)-maxRefused, 0):]
+	if errors.Is(failed, process.ErrSucceeded) && e.Cause == "" {
+		e.Cause = "it exited with status 0 at two starts, so it probably lacks the argument that makes it serve"
+	}
 	if cause := p.causeInSetup(failed.Output); cause != "" {
 		e.Forbidden, e.Cause = "", cause
 	}

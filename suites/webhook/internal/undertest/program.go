@@ -35,6 +35,8 @@ type Program struct {
 	// are empty if the manifests have no workload for the webhook.
 	Container   pod.Container
 	CommandLine []string
+	// HasExitedOnce is that of the first Endpoint.
+	HasExitedOnce bool
 
 	options   *Options
 	redactor  secrets.Redactor
@@ -63,10 +65,12 @@ func (p *Program) stop() (err error) {
 // startProxy starts the proxy, with the credentials of the webhook's service account. A webhook
 // without manifests may do everything.
 func (p *Program) startProxy(ctx context.Context) error {
-	account := p.options.Manifests.WebhookAccount()
-	object := Object{"apiVersion": "v1", "kind": "ServiceAccount",
-		"metadata": Object{"name": account.Name, "namespace": account.Namespace}}
-	err := p.api.install(ctx, object)
+	account, object := p.options.Manifests.WebhookAccount(), p.options.account()
+	err := p.api.install(ctx, newNamespace(account.Namespace, nil))
+	if _, notFound := p.api.Read(ctx, object); notFound != nil {
+		err = errors.Join(err, p.api.install(ctx, object))
+	}
+	delete(p.api.defaults, objectPath(p.api.ResourceOf(object), object)) // the token would end with the account
 	if len(p.options.Config.Manifests) == 0 {
 		subject := Object{"kind": "ServiceAccount", "name": account.Name, "namespace": account.Namespace}
 		err = errors.Join(err, p.api.install(ctx, newBinding("cluster-admin", subject)), p.api.waitUntilInEffect(ctx))
@@ -97,6 +101,7 @@ func (p *Program) startServer(ctx context.Context) (err error) {
 		p.StartError = p.explainStart(failed)
 		return nil
 	}
+	p.HasExitedOnce = err == nil && p.Endpoint.HasExitedOnce
 	return err
 }
 

@@ -117,11 +117,15 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 			continue
 		}
 		item := s.Item()
-		list.Add(item, reports.Gap{
+		gap := reports.Gap{
 			Key: item.String() + " " + filepath.ToSlash(s.Position.File), Reason: "no request for the sample reaches a webhook",
 			Remedy: "Check the rules, selectors and match conditions, and the namespace and the labels of the sample. " +
 				"If its namespace needs labels, add that to the samples.",
-		})
+		}
+		if lack := w.Lacks(check.NeedWebhook); lack.Reason != "" {
+			gap.Reason, gap.Remedy = lack.Reason, lack.Remedy
+		}
+		list.Add(item, gap)
 		item.Requests = w.counts.samples[s]
 		if item.Requests > 0 {
 			list.Check(item)
@@ -160,9 +164,10 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 		if lack := w.Lacks(check.NeedWebhook); lack.Reason != "" { // an earlier webhook may have ended all requests
 			list.Add(item, reports.Gap{Reason: lack.Reason, Remedy: lack.Remedy})
 		}
-		if w.Config.Run != nil && w.Manifests.IsServedElsewhere(h) {
+		if other := w.otherServer(h); other != "" {
 			list.Add(item, reports.Gap{
-				Reason: "another workload serves the webhook", Remedy: "Check it in another run, with the program of that one.",
+				Reason: "another container serves the webhook: " + other,
+				Remedy: "Check it in another run, with the program of that one.",
 			})
 		}
 		item.Requests = w.counts.calls[h]

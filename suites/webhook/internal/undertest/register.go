@@ -247,9 +247,18 @@ func (r *Registration) holdConversions(ctx context.Context) error {
 	if len(r.options.Manifests.Conversions) == 0 {
 		return nil
 	}
+	addresses := map[*manifests.Webhook]admissionregistrationv1.WebhookClientConfig{}
+	for _, h := range r.options.Manifests.Conversions {
+		if r.options.otherServer(h) == "" {
+			addresses[h] = r.forwarder.forward(h)
+			continue
+		}
+		addresses[h] = r.forwarder.relabeler()
+		r.api.unconverted = append(r.api.unconverted, h.Configuration)
+	}
 	holder := entry{
 		Name:                    "conversions.gatehouse.example.com",
-		ClientConfig:            r.forwarder.redirectConversions(r.options.Manifests.Conversions),
+		ClientConfig:            r.forwarder.redirectConversions(addresses),
 		AdmissionReviewVersions: []string{"v1"}, SideEffects: new(admissionregistrationv1.SideEffectClassNone),
 		Rules: []admissionregistrationv1.RuleWithOperations{{
 			Operations: []admissionregistrationv1.OperationType{"CREATE", "UPDATE"},
@@ -283,7 +292,7 @@ func (r *Registration) register(ctx context.Context) error {
 	}
 	r.registered = nil
 	for i, h := range r.options.Manifests.Webhooks { // API servers sort configurations by name
-		if r.options.Config.Run != nil && r.options.Manifests.IsServedElsewhere(h) { // ListWebhooks says so
+		if r.options.otherServer(h) != "" { // ListWebhooks says so
 			continue
 		}
 		webhook := accepted(h)

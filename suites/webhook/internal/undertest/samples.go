@@ -8,15 +8,11 @@ import (
 	"reflect"
 	"slices"
 
-	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
-	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/generate"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
@@ -69,16 +65,17 @@ func (s *Sampler) prepareSamples(ctx context.Context) error {
 			known = []Object{newNamespace(namespaceOf(sample.Object), nil)}
 		}
 		s.installNamespace(ctx, sample.Object, known)
-		sample.Setup = shared
-		if sample.Workload != nil {
-			sample.Setup = sample.Workload.Setup
+		if sample.Workload == nil {
+			sample.Setup = slices.Concat(shared, sample.Setup)
 		}
 		s.samples = append(s.samples, sample)
 	}
 	if err := s.authorizeUsers(ctx); err != nil {
 		return err
 	}
+	s.resolvePods(ctx, written)
 	s.moveDeniedSamples(ctx)
+	s.stopVaryingBarePods(ctx)
 	return nil
 }
 
@@ -172,64 +169,6 @@ func (s *Sampler) selectedForm(selection selection, plain *check.Sample) *check.
 	return &check.Sample{Object: object, Source: plain.Source}
 }
 
-// pods returns the pods that controllers create for the workloads in the manifests and in
-// the samples. It returns nil if no webhook is for pods.
-func (s *Sampler) pods(ctx context.Context, written []*check.Sample) []*check.Sample {
-	if !s.options.Matches(s.api.ResourceOf(Object{"apiVersion": "v1", "kind": "Pod"}), "",
-		admissionregistrationv1.Create) {
-		return nil
-	}
-	var pods []*check.Sample
-	for _, own := range s.options.Manifests.Workloads {
-		workload := edit.With(own.Object.Object, own.Namespace, "metadata", "namespace")
-		pod, _ := s.api.podOf(ctx, workload) // Rejected has the error
-		if own.Kind == "Pod" {
-			pod = &check.Sample{Object: edit.With(workload, own.Name+"-copy", "metadata", "name")}
-		}
-		if pod != nil {
-			pod.Source, pod.Position = check.OwnPod, own.Object.Position
-			pods = append(pods, pod)
-		}
-	}
-	for _, sample := range written {
-		if sample.Source != check.Admitted {
-			continue
-		}
-		if pod, _ := s.api.podOf(ctx, sample.Object); pod != nil { // a check reports a sample that is rejected
-			pod.Source, pod.Position, pod.Workload = check.WorkloadPod, sample.Position, sample
-			pod.IsFromCase = sample.IsFromCase
-			pods = append(pods, pod)
-		}
-	}
-	return pods
-}
-
-// podOf returns the first pod of a workload. It returns nil for other objects.
-func (a *api) podOf(ctx context.Context, workload Object) (*check.Sample, error) {
-	r := a.ResourceOf(workload)
-	if r == nil || r.Kind == "Pod" || !workloads.Is(schema.GroupKind{Group: r.Group, Kind: r.Kind}) {
-		return nil, nil
-	}
-	// The API server adds the defaults. The workload's own namespace may not exist yet, or have it already.
-	const namespace = metav1.NamespacePublic
-	answer := a.prepare(ctx, http.MethodPost, r.Path(namespace, "", "")+"?dryRun=All",
-		edit.With(check.AsWritten(workload), namespace, "metadata", "namespace"))
-	if answer.Err() != nil {
-		return nil, answer.Err()
-	}
-	pod, controller, err := workloads.Pod(ctx, answer.Fields())
-	if err != nil {
-		return nil, err
-	}
-	pod.Namespace = namespaceOf(workload)
-	pod.OwnerReferences = nil                                             // the owner does not exist
-	object, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(pod) // no error for this type
-	// The names of real pods have a hash, which changes with the template. Keys must not.
-	object = edit.Without(edit.Without(object, "status"), "metadata", "name")
-	object = edit.With(object, nameOf(workload)+"-", "metadata", "generateName")
-	return &check.Sample{Object: object, User: check.ServiceAccount(metav1.NamespaceSystem, controller)}, nil
-}
-
 // authorizeUsers lets the users of steps read and write the resources of the samples. It grants nothing
 // else, because webhooks may ask what a user can do.
 func (s *Sampler) authorizeUsers(ctx context.Context) error {
@@ -252,10 +191,12 @@ func (s *Sampler) authorizeUsers(ctx context.Context) error {
 	const role = "gatehouse-samples"
 	granted := Object{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole",
 		"metadata": Object{"name": role}, "rules": rules}
+	binding := newBinding(role, subjects...)
 	return errors.Join(
 		s.api.install(ctx, granted),
 		s.api.prepare(ctx, http.MethodPatch, objectPath(s.api.ResourceOf(granted), granted), granted).Err(),
-		s.api.install(ctx, newBinding(role, subjects...)),
+		s.api.install(ctx, binding),
+		s.api.prepare(ctx, http.MethodPatch, objectPath(s.api.ResourceOf(binding), binding), binding).Err(),
 		s.api.waitUntilInEffect(ctx))
 }
 

@@ -89,3 +89,16 @@ func (o *Options) NewNamespace(name string) Object {
 	}
 	return newNamespace(name, labels)
 }
+
+// otherServer returns the WORKLOAD/CONTAINER that serves a webhook in place of the program, or "".
+func (o *Options) otherServer(h *manifests.Webhook) string {
+	if o.Config.Run == nil {
+		return ""
+	}
+	return o.Manifests.OtherServer(h)
+}
+
+// Served returns the webhooks that the program serves.
+func (o *Options) Served() []*manifests.Webhook {
+	return slices.DeleteFunc(o.Manifests.AllWebhooks(), func(h *manifests.Webhook) bool { return o.otherServer(h) != "" })
+}

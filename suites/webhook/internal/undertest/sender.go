@@ -34,6 +34,7 @@ type sender struct {
 
 	crashes    crashes
 	expected   expectedDenials
+	background background
 	reconnects int
 }
 
@@ -93,7 +94,7 @@ func (s *sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
 	case step.Verb == check.Get:
 		return s.convert(ctx, step)
 	case s.arrangeFor(ctx, step):
-		s.makeRequest(r, func(request *client.Request) *client.Response { return s.exchange(ctx, r, request) })
+		s.makeRequest(ctx, r)
 	default:
 		r.Gap = s.storage.state.gap
 	}
@@ -213,15 +214,15 @@ func (s *sender) convertDirectly(ctx context.Context, step check.Step) *check.Re
 func (s *sender) deleteAsUser(ctx context.Context, object Object) {
 	r := &check.Result{Step: check.Step{
 		ID: "delete-real", Title: "DELETE that is no dry run", Verb: check.Delete, Mode: check.Real,
-		Old: check.AsWritten(object), Setup: s.storage.state.setup,
+		Old: check.AsWritten(object), Setup: s.storage.state.setup, User: s.storage.state.user,
 	}}
 	path := objectPath(s.api.ResourceOf(object), object)
-	s.exchange(ctx, r, newRequest(userOfCases(), http.MethodDelete, path, deleteNow()))
+	s.exchange(ctx, r, newRequest(*cmp.Or(r.User, s.api.user), http.MethodDelete, path, deleteNow()))
 }
 
-// makeRequest sends the request of a step with a function, and notes what it has stored. The API server must
+// makeRequest sends the request of a step, and notes what it has stored. The API server must
 // have the state that the step needs.
-func (s *sender) makeRequest(r *check.Result, send func(*client.Request) *client.Response) {
+func (s *sender) makeRequest(ctx context.Context, r *check.Result) {
 	step := r.Step
 	s.counts.requests++
 	object, body := step.Old, step.Body
@@ -234,6 +235,8 @@ func (s *sender) makeRequest(r *check.Result, send func(*client.Request) *client
 	query, _ := url.ParseQuery(options) // the checks write it
 	switch step.Verb {
 	case check.Create:
+		s.api.removeDefault(ctx, path)
+		defer s.api.restoreDefault(ctx, path)
 		path = collectionPath(resource, object)
 	case check.Patch:
 		method = http.MethodPatch
@@ -255,7 +258,11 @@ func (s *sender) makeRequest(r *check.Result, send func(*client.Request) *client
 		query.Set("dryRun", metav1.DryRunAll)
 	}
 	path = strings.TrimSuffix(strings.TrimSuffix(path+"/"+subresource, "/")+"?"+query.Encode(), "?")
-	answer := send(newRequest(*cmp.Or(step.User, new(userOfCases())), method, path, body))
+	answer := s.exchange(ctx, r, newRequest(*cmp.Or(step.User, s.api.user), method, path, s.storage.withRealUIDs(body)))
+	for _, object := range []*Object{&r.Sent, &r.Mutated, &r.Object} {
+		*object = s.storage.withWrittenUIDs(*object)
+	}
+	s.storage.state.user = step.User
 	r.IsConflict = step.Verb == check.Create && answer.Status().Reason == metav1.StatusReasonAlreadyExists
 	if !isDryRun {
 		s.storage.state.isChanged = true

@@ -3,6 +3,7 @@ package undertest
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -10,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/sets"
 
-	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
@@ -33,7 +34,7 @@ func (s *Sampler) isNamed(object Object) bool {
 func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error) {
 	home := "" // of the first sample that names none
 	for _, sample := range s.options.Written {
-		sample.Source = ""
+		sample.Source, sample.Rejection = "", nil
 		if !s.isNamed(sample.Object) {
 			continue
 		}
@@ -43,23 +44,59 @@ func (s *Sampler) placeWritten(ctx context.Context) (shared []Object, err error)
 		}
 		sample.Source, sample.Object = check.Admitted, s.api.inNamespace(sample.Object, s.options.namespaceFor(r))
 	}
+	var onlySetup []*check.Sample
 	for _, sample := range s.options.Written {
 		if s.api.ResourceOf(sample.Object) == nil {
-			return nil, unservedSample(sample)
+			s.reject(sample, fmt.Errorf("it does not serve the kind %v of %v: correct that, or add its "+
+				"CustomResourceDefinition to the manifests", sample.Object["kind"], sample.Object["apiVersion"]))
+			continue
 		}
 		sample.Object = s.api.inNamespace(sample.Object, cmp.Or(home, check.Namespace))
 		if err := s.api.decode(ctx, sample.Object); err != nil {
-			return nil, s.api.rejection(s.redactor, sample.Object, sample.Position, err)
-		}
-		s.installNamespace(ctx, sample.Object, objectsOf(s.options.Written))
-		if sample.Source != "" {
+			s.reject(sample, err)
 			continue
 		}
-		if shared, err = s.addToSetup(ctx, shared, sample.Object); err != nil {
-			return nil, s.api.rejection(s.redactor, sample.Object, sample.Position, err)
+		s.installNamespace(ctx, sample.Object, objectsOf(s.options.Written))
+		if sample.Source == "" {
+			onlySetup = append(onlySetup, sample)
 		}
 	}
-	return shared, nil
+	repeatWhileAnySucceeds(onlySetup, func(sample *check.Sample) bool {
+		extended, err := s.addToSetup(ctx, shared, sample.Object)
+		if err != nil {
+			s.reject(sample, err)
+			return false
+		}
+		if sample.Rejection != nil {
+			sample.EarlyRejection, sample.Rejection = sample.Rejection.Error(), nil
+		}
+		shared = extended
+		return true
+	})
+	return shared, s.api.err
+}
+
+// reject takes a sample out of the run, because the API server has not accepted it.
+func (s *Sampler) reject(sample *check.Sample, err error) {
+	err = s.api.rejection(s.redactor, sample.Object, sample.Position, err)
+	if invalid, isInvalid := errors.AsType[*manifest.InvalidError](err); isInvalid {
+		sample.Source, sample.Rejection = "", invalid.Err
+	} else {
+		s.api.err = cmp.Or(s.api.err, err)
+	}
+}
+
+// repeatWhileAnySucceeds tries each sample. It tries one again if others have succeeded since it failed.
+func repeatWhileAnySucceeds(samples []*check.Sample, try func(*check.Sample) bool) {
+	queue := slices.Clone(samples)
+	for failures := 0; failures < len(queue); queue = queue[1:] {
+		if try(queue[0]) {
+			failures = 0
+		} else {
+			failures++
+			queue = append(queue, queue[0])
+		}
+	}
 }
 
 // installNamespace creates the namespace of an object, unless it exists: as one of some objects has it, or
@@ -74,7 +111,8 @@ func (s *Sampler) installNamespace(ctx context.Context, object Object, known []O
 		namespace = known[i]
 	}
 	s.namespaces[name] = namespace
-	_ = s.api.install(ctx, namespace) // the API server then rejects the object, and a check reports that
+	_ = s.api.install(ctx, namespace)                           // the API server then rejects the object, and a check reports that
+	s.api.err = cmp.Or(s.api.err, s.api.addDefaults(ctx, name)) // the server or the program may have created it
 }
 
 // addToSetup creates an object. It adds it to a setup, from which steps can remove it, unless it contains
@@ -83,6 +121,7 @@ func (s *Sampler) addToSetup(ctx context.Context, setup []Object, object Object)
 	path := objectPath(s.api.ResourceOf(object), object)
 	isInside := func(sample *check.Sample) bool { return get(sample.Object, "metadata", "namespace") == nameOf(object) }
 	switch {
+	case s.api.defaults[path] != nil: // the object replaces it
 	case nameOf(object) == "":
 		return setup, s.api.install(ctx, object)
 	case s.api.prepare(ctx, http.MethodGet, path, nil).Err() == nil: // users may add labels to objects of the manifests
@@ -132,7 +171,7 @@ func (s *Sampler) seedsOf(ctx context.Context, set *samples.Group) (seeds []*che
 	for _, object := range set.Objects {
 		switch {
 		case s.api.ResourceOf(object) == nil: // the case reports it
-		case s.options.Manifests.Has(object): // steps would remove it
+		case s.options.Manifests.Has(object), isSameAs(s.options.account())(place(object)): // steps would remove it
 		case object["kind"] == "Namespace":
 			_ = s.api.install(ctx, object) // the case reports an error
 		default:
@@ -170,21 +209,30 @@ func (s *Sampler) mutated(ctx context.Context, object Object, setup []Object) Ob
 	return object
 }
 
-// resolve adds to the setup of each sample the earlier samples that it needs. It returns
+// resolve adds to the setup of each sample the other samples that it needs. It returns
 // the result for each sample that is meant to be allowed.
 func (s *Sampler) resolve(ctx context.Context, all []*check.Sample) map[*check.Sample]*check.Result {
 	results := map[*check.Sample]*check.Result{}
 	var earlier []Object
-	for _, sample := range all {
-		if sample.Source == check.Denied {
-			continue
+	wanted := slices.DeleteFunc(slices.Clone(all), func(s *check.Sample) bool { return s.Source == check.Denied })
+	repeatWhileAnySucceeds(wanted, func(sample *check.Sample) bool {
+		others := slices.DeleteFunc(slices.Clone(earlier), isSameAs(sample.Object))
+		first, r := results[sample], s.findSetup(ctx, sample, others)
+		if !r.Allowed() {
+			results[sample] = cmp.Or(first, r)
+			return sample.IsFromCase || r.MayBeWrong() // no order excuses a crash
 		}
-		earlier = slices.DeleteFunc(earlier, isSameAs(sample.Object))
-		r := s.findSetup(ctx, sample, earlier)
-		if r.Allowed() && !r.IsConflict && r.Stored() != nil {
-			earlier = append(earlier, r.Stored())
+		if first != nil {
+			sample.EarlyRejection = cmp.Or(first.Reason(), "the webhook denies the object")
 		}
-		sample.Setup, results[sample] = r.Setup, r
+		if !r.IsConflict && r.Stored() != nil {
+			earlier = append(others, r.Stored())
+		}
+		results[sample] = r
+		return true
+	})
+	for sample, r := range results {
+		sample.Setup = r.Setup
 	}
 	return results
 }
@@ -214,7 +262,8 @@ func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier [
 	case isEnough(r), r.Allowed() && !complete.Allowed():
 		return r
 	case !complete.Allowed():
-		if !sample.IsFromCase && !complete.MayBeWrong() { // a crash does not show that samples exclude each other
+		needsSetup := sample.IsFromCase || sample.Workload != nil
+		if !needsSetup && !complete.MayBeWrong() { // a crash does not show that samples exclude each other
 			if alone := s.sendPrepared(ctx, with()); alone.Allowed() {
 				return alone
 			}
@@ -257,11 +306,6 @@ func traits(r *check.Result) (all []string) {
 		}
 	}
 	return all
-}
-
-func unservedSample(s *check.Sample) error {
-	return &reports.InputError{Err: fmt.Errorf("%s: the API server does not serve the kind %v of %v: "+
-		"add its CustomResourceDefinition to the manifests", s.Position, s.Object["kind"], s.Object["apiVersion"])}
 }
 
 // namespaceFor returns the namespace for a sample of a resource that names none. It is check.Namespace, unless the

@@ -9,9 +9,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -24,13 +26,17 @@ type storage struct {
 	needsRealWrites bool
 	state           state
 	setUpAt         time.Time // when the setup has last got an object
+	// uids has the uid that the API server has chosen for each one that is written in the setup. Only requests have
+	// the real ones, so that the results of a step stay the same when its setup is created again.
+	uids map[string]string
 }
 
 // state is what steps have stored on the API server, besides the manifests.
 type state struct {
 	setup      []Object
-	object     Object // at most one, so that inputs do not affect each other
-	stored     Object // as the API server has answered
+	object     Object      // at most one, so that inputs do not affect each other
+	stored     Object      // as the API server has answered
+	user       *check.User // of the step, or nil
 	isDeleting bool
 	isChanged  bool // by a real request, so object is only good for its name
 	// gap says why a valid object could not be stored.
@@ -72,7 +78,7 @@ func (s *storage) arrange(ctx context.Context, step check.Step) bool {
 
 // store stores the object of a step, and reports whether the API server has accepted it.
 func (s *storage) store(ctx context.Context, object Object, isDeleting bool) bool {
-	answer := s.api.create(ctx, asInCluster(object))
+	answer := s.api.create(ctx, s.withRealUIDs(asInCluster(object)))
 	if answer.Status().Reason == metav1.StatusReasonAlreadyExists { // it belongs to the manifests or to a controller
 		s.state.gap = reports.Gap{
 			Key: "name", Reason: "a sample cannot be stored, because another object has its name",
@@ -112,6 +118,7 @@ func (s *storage) replaceSetup(ctx context.Context, setup []Object) error {
 	}
 	for _, object := range slices.Backward(s.state.setup) {
 		if !contains(setup, object) {
+			delete(s.uids, uidOf(object))
 			s.api.err = cmp.Or(s.api.err, s.api.remove(ctx, object))
 		}
 	}
@@ -120,7 +127,7 @@ func (s *storage) replaceSetup(ctx context.Context, setup []Object) error {
 	for _, object := range setup {
 		var err error
 		if !contains(s.state.setup, object) {
-			err = s.api.install(ctx, object)
+			err = s.install(ctx, object)
 			s.setUpAt = time.Now()
 		}
 		if err == nil {
@@ -130,4 +137,28 @@ func (s *storage) replaceSetup(ctx context.Context, setup []Object) error {
 	}
 	s.state.setup = installed
 	return errors.Join(errs...)
+}
+
+// install creates an object of the setup, and remembers its uid if others can refer to it.
+func (s *storage) install(ctx context.Context, object Object) error {
+	err := s.api.install(ctx, s.withRealUIDs(object))
+	if err != nil || uuid.Validate(uidOf(object)) != nil {
+		return err
+	}
+	if stored, err := s.api.Read(ctx, object); err == nil {
+		s.uids[uidOf(object)] = uidOf(stored)
+	}
+	return nil
+}
+
+// withRealUIDs returns an object that refers to the setup by the uids that the API server has chosen.
+func (s *storage) withRealUIDs(object Object) Object { return edit.ReplaceTexts(object, s.uids) }
+
+// withWrittenUIDs is the opposite of withRealUIDs.
+func (s *storage) withWrittenUIDs(object Object) Object {
+	written := map[string]string{}
+	for own, chosen := range s.uids {
+		written[chosen] = own
+	}
+	return edit.ReplaceTexts(object, written)
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apiserver/pkg/authentication/serviceaccount"
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
@@ -54,6 +55,8 @@ type Webhook struct {
 	postponed []manifest.Object
 	// cleanedUp has the paths of the objects that earlier cases have created and removed.
 	cleanedUp []string
+	// expectedWrites are the allowed writes of the cases that have passed.
+	expectedWrites []expectedWrite
 	// finalizes has the results of addsFinalizer.
 	finalizes map[schema.GroupResource]bool
 	hasVaried bool // Check has run with variations
@@ -65,6 +68,8 @@ type Options struct {
 	Manifests *manifests.Installation
 	// Written are the author's samples. Check removes the source of those that are only setup.
 	Written []*check.Sample
+	// Unreadable are the mistakes in the files of the samples.
+	Unreadable []*manifest.InvalidError
 	// Tables have the author's cases.
 	Tables *tables.Loaded
 	// Handler makes the webhook's handler if it runs in this process.
@@ -143,14 +148,20 @@ func (w *Webhook) open(ctx context.Context, options target.Options) error {
 	if w.api, err = newAPI(opened); err != nil {
 		return err
 	}
-	w.runner, err = runner.New(unobserved{opened, w.api.writes}, scripted)
 	w.assemble(authority, forwarder)
-	return err
+	if w.runner, err = runner.New(unobserved{opened, w.api.writes}, scripted); err != nil {
+		return err
+	}
+	user, subject := w.defaultUser()
+	w.api.user, w.runner.User = user, user
+	return w.runner.GrantAll(ctx, subject)
 }
 
 // assemble makes the parts of the webhook.
 func (w *Webhook) assemble(authority *certs.Authority, forwarder *forwarder) {
-	w.storage = &storage{api: w.api}
+	account := w.Manifests.WebhookAccount()
+	forwarder.own.username, forwarder.own.waits = serviceaccount.MakeUsername(account.Namespace, account.Name), w.Waits
+	w.storage = &storage{api: w.api, uids: map[string]string{}}
 	w.Program = &Program{options: &w.Options, redactor: w.Redactor, api: w.api, authority: authority}
 	w.Program.Effects = newEffects(w.Program, forwarder.isCalling)
 	w.Registration = &Registration{

@@ -2,6 +2,8 @@
 // how to reach or start its server, and its cases. Call [Load].
 package config
 
+import authenticationv1 "k8s.io/api/authentication/v1"
+
 // File is the content of gatehouse.yaml. Paths are relative to the directory of the file.
 type File struct {
 	// Manifests are the files and directories with the manifests that deploy the webhook: webhook
@@ -24,6 +26,9 @@ type File struct {
 	// Samples are files and directories with objects that the webhook must allow. A sample may need
 	// earlier ones. Objects of a kind that no rule names are only created for the others.
 	Samples []string `json:"samples,omitempty"`
+	// User sends the samples, the cases that name no user, and their variations. It has all permissions. The default
+	// is gatehouse-user, who is only in the group system:authenticated.
+	User *User `json:"user,omitempty"`
 	// CacheWait is how long a request of a case waits after a write of a kind that the webhook watches or lists,
 	// such as 3s. The default and the minimum is 1s.
 	CacheWait string `json:"cacheWait,omitempty"`
@@ -33,6 +38,18 @@ type File struct {
 	// Path is the path of the file, and Dir is its directory.
 	Path string `json:"-"`
 	Dir  string `json:"-"`
+}
+
+// User is what webhooks get as request.userInfo.
+type User struct {
+	// Name is the user name.
+	Name string `json:"name"`
+	// UID is the user's uid.
+	UID string `json:"uid,omitempty"`
+	// Groups are the user's groups. The API server adds system:authenticated.
+	Groups []string `json:"groups,omitempty"`
+	// Extra is the user's extra information.
+	Extra map[string]authenticationv1.ExtraValue `json:"extra,omitempty"`
 }
 
 // Run describes how Gatehouse starts the webhook's server. The arguments, the environment, the files, the

@@ -69,6 +69,9 @@ type checker struct {
 func (c *checker) check() {
 	c.server()
 	c.paths()
+	if user := c.file.User; user != nil && user.Name == "" {
+		c.problems.Addf(c.root.Get("user"), `user: the name is empty: use one such as "alice"`)
+	}
 	if n := c.root.Get("cacheWait"); n != nil {
 		if d, err := time.ParseDuration(c.file.CacheWait); err != nil || d < MinCacheWait {
 			c.problems.Addf(n, "cacheWait: got %q, want a duration of at least %s", c.file.CacheWait, MinCacheWait)

@@ -1,0 +1,215 @@
+package webhook_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+)
+
+// This file tests that requests are those of a cluster.
+
+// asking is like answering, for a webhook that may read and write everything.
+func asking(t *testing.T, decide func(context.Context, kubernetes.Interface, admission.Request) error,
+	files map[string]string, replacements ...string,
+) webhook.Options {
+	const binding = `
+---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRoleBinding, metadata: {name: colors},
+  roleRef: {kind: ClusterRole, name: cluster-admin}, subjects: [{kind: ServiceAccount, name: default, namespace: default}]}`
+	o := answering(t, nil, files, append(replacements, "[v1, v1beta1]", "[v1]"+binding)...)
+	o.Handler = func(config *rest.Config) (http.Handler, error) {
+		client := kubernetes.NewForConfigOrDie(config)
+		handle := func(ctx context.Context, r admission.Request) admission.Response {
+			if err := decide(ctx, client, r); err != nil {
+				return admission.Denied(err.Error())
+			}
+			return admission.Allowed("").WithWarnings("seen")
+		}
+		return &admission.Webhook{Handler: admission.HandlerFunc(handle)}, nil
+	}
+	return o
+}
+
+func wantPassed(t *testing.T, o webhook.Options) {
+	t.Helper()
+	o.Strict = true
+	if report := check(t, o); report.Verdict != reports.VerdictPassed {
+		t.Errorf("want a pass:\n%s", text(report))
+	}
+}
+
+func TestUserOfRequests(t *testing.T) {
+	t.Parallel()
+	const limited = "\n- {name: limited, create: blue.yaml, user: {name: bob, allow: []}, expect: {error: {code: 403}}}"
+	for setting, want := range map[string]string{
+		"":                                     "gatehouse-user [system:authenticated]",
+		"user: {name: alice, groups: [sales]}": "alice [sales system:authenticated]",
+		"user: {name: bob}":                    "bob [gatehouse:all-permissions system:authenticated]",
+	} {
+		onlyUser := func(_ context.Context, _ kubernetes.Interface, r admission.Request) error {
+			if got := fmt.Sprint(r.UserInfo.Username, " ", r.UserInfo.Groups); got != want {
+				return errors.New(got)
+			}
+			return nil
+		}
+		o := asking(t, onlyUser, map[string]string{
+			"gatehouse.yaml": "manifests: [colors.yaml]\nsamples: [blue.yaml]\ntests: [test.yaml]\n" + setting,
+			"test.yaml":      "cases:\n- {create: red.yaml, expect: allowed}" + limited,
+		})
+		o.Inputs = -1
+		wantPassed(t, o)
+	}
+}
+
+func TestDefaultObjectsOfNamespaces(t *testing.T) {
+	t.Parallel()
+	needsDefaults := func(ctx context.Context, c kubernetes.Interface, r admission.Request) error {
+		if r.Name == "kube-root-ca.crt" {
+			return nil
+		}
+		account, err := c.CoreV1().ServiceAccounts(r.Namespace).Get(ctx, "default", metav1.GetOptions{})
+		if err == nil && (account.Labels != nil) != (r.Name == "own") {
+			return fmt.Errorf("the account has the labels %v", account.Labels)
+		}
+		_, errOfCA := c.CoreV1().ConfigMaps(r.Namespace).Get(ctx, "kube-root-ca.crt", metav1.GetOptions{})
+		return errors.Join(err, errOfCA)
+	}
+	const own = "{apiVersion: v1, kind: ServiceAccount, metadata: {name: default, labels: {a: b}%s}}"
+	table := "cases:\n"
+	for i, in := range []string{"", ", namespace: shop", ", namespace: default"} {
+		table += fmt.Sprintf("- {name: create-%d, create: %s}\n", i, configMap("kube-root-ca.crt"+in, ""))
+		table += fmt.Sprintf("- {name: own-%d, setup: ["+own+"], create: %s}\n", i, in, configMap("own"+in, ""))
+		table += fmt.Sprintf("- {name: plain-%d, create: %s}\n", i, configMap("plain"+in, ""))
+	}
+	o := asking(t, needsDefaults, map[string]string{
+		"test.yaml": table,
+		"blue.yaml": fmt.Sprintf(own, "") + "\n---\n" + configMap("own", "") + "\n---\n" +
+			configMap("plain, namespace: kube-public", "") + "\n---\n" + configMap("kube-root-ca.crt", ""),
+	})
+	o.Focus, o.Inputs = "-[0-9]|samples|harmless", 1
+	wantPassed(t, o)
+}
+
+func TestOwnersOfAPodExist(t *testing.T) {
+	t.Parallel()
+	var mu sync.Mutex
+	chains := sets.New[string]()
+	readsOwners := func(ctx context.Context, c kubernetes.Interface, r admission.Request) error {
+		chain, raw := r.Kind.Kind, r.Object.Raw
+		for uid := types.UID(""); ; {
+			var object metav1.PartialObjectMetadata
+			if json.Unmarshal(raw, &object) != nil || (uid != "" && uid != object.UID) {
+				return errors.New("unknown owner of " + chain)
+			}
+			owner := metav1.GetControllerOf(&object)
+			if owner == nil {
+				break
+			}
+			chain, uid = chain+" "+owner.Kind, owner.UID
+			raw, _ = c.Discovery().RESTClient().Get().AbsPath("/apis", owner.APIVersion, "namespaces", r.Namespace,
+				strings.ToLower(owner.Kind)+"s", owner.Name).DoRaw(ctx) // a Status has another uid
+		}
+		if chain == "Pod" {
+			return errors.New("a pod needs an owner")
+		}
+		if chain == "Pod Job CronJob" { // it needs another sample
+			if _, err := c.AppsV1().Deployments(r.Namespace).Get(ctx, "a", metav1.GetOptions{}); err != nil {
+				return err
+			}
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		chains.Insert(chain)
+		return nil
+	}
+	const template = "template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: a}], restartPolicy: "
+	o := asking(t, readsOwners, map[string]string{"gatehouse.yaml": onlySamples, "blue.yaml": `
+{apiVersion: apps/v1, kind: Deployment, metadata: {name: a}, spec: {selector: {matchLabels: {a: b}}, ` + template + `Always}}}}
+---
+{apiVersion: batch/v1, kind: CronJob, metadata: {name: a}, spec: {schedule: "@daily", jobTemplate: {spec: {` + template + `Never}}}}}}`,
+	}, `[""]`, `["*"]`, "configmaps", "pods, deployments")
+	o.Focus, o.Inputs = "samples|harmless|consistent$", 3
+	wantPassed(t, o)
+	if !chains.HasAll("Deployment", "Pod ReplicaSet Deployment", "Pod Job CronJob") {
+		t.Errorf("the webhook has seen the owners %q", sets.List(chains))
+	}
+}
+
+func TestWrongSamplesDoNotEndTheRun(t *testing.T) {
+	t.Parallel()
+	needsBase := func(ctx context.Context, c kubernetes.Interface, r admission.Request) error {
+		_, err := c.CoreV1().ConfigMaps(r.Namespace).Get(ctx, "base", metav1.GetOptions{})
+		switch {
+		case r.Name == "base":
+			return nil
+		case r.Name == "crashing" && err != nil:
+			panic(err)
+		}
+		return err
+	}
+	o := asking(t, needsBase, map[string]string{
+		"gatehouse.yaml": "{manifests: [colors.yaml], samples: [samples]}",
+		"samples/1.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: stale}, colour: red}",
+		"samples/2.yaml": "{apiVersion: v0, kind: ConfigMap, metadata: {name: unserved}}",
+		"samples/3.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {",
+		"samples/4.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: IN_VALID}}",
+		"samples/5.yaml": configMap("crashing", ""),
+		"samples/6.yaml": configMap("early", ""),
+		"samples/7.yaml": configMap("base", ""),
+	})
+	o.Inputs = -1
+	report := check(t, o)
+	var got []string
+	for _, f := range report.Findings {
+		got = append(got, filepath.Base(f.Position.File)+" "+f.Rule)
+	}
+	slices.Sort(got)
+	want := []string{
+		"1.yaml input.valid", "2.yaml input.valid", "3.yaml input.valid", "4.yaml input.valid",
+		"5.yaml contract.samples.admitted", "6.yaml webhook.sample-order",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q:\n%s", got, want, text(report))
+	}
+	o.Samples = []string{"absent"}
+	if _, err := webhook.Check(t.Context(), o); !errors.As(err, new(*reports.InputError)) {
+		t.Errorf("got the error %v for a path that does not exist, want wrong input", err)
+	}
+}
+
+func TestCrashForAnotherObjectOfTheProcess(t *testing.T) {
+	t.Parallel()
+	writesLog := func(ctx context.Context, c kubernetes.Interface, r admission.Request) error {
+		if r.Name == "log" {
+			panic("no data")
+		}
+		log := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "log"}}
+		_, _ = c.CoreV1().ConfigMaps(r.Namespace).Create(ctx, log, metav1.CreateOptions{})
+		return nil
+	}
+	o := asking(t, writesLog, map[string]string{"gatehouse.yaml": onlySamples})
+	o.Focus = "contract.own-requests"
+	report := check(t, o)
+	if got := fmt.Sprint(keys(report, reports.LevelWarning)); got != "[webhook.calls colors.example.com own-request]" ||
+		report.ExitStatus != 0 {
+		t.Errorf("want one warning:\n%s", text(report))
+	}
+}

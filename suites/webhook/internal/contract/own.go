@@ -1,0 +1,55 @@
+package contract
+
+import (
+	"slices"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
+)
+
+func ownRequestsCheck(w *undertest.Webhook) *check.Check {
+	return &check.Check{
+		Rule: reports.Rule{
+			ID: "contract.own-requests", Level: reports.LevelFailure,
+			Statement: "The webhook answers when its own process updates an allowed sample, or the object of a case. " +
+				"A denial is a warning.",
+			Effect: "The controller cannot write the object, so it may never be reconciled.",
+			Change: "Allow what the controller writes, such as a finalizer, a default or the status. The old object " +
+				"may lack these fields.",
+			Source: properties.GoodPractices,
+		},
+		Only: check.Mutating | check.Validating, Needs: check.NeedProxy, Scope: check.Samples,
+		Run: on(w, answersOwnRequests),
+	}
+}
+
+func answersOwnRequests(p *pass) check.Outcome {
+	mayUpdate := func(subresource string) bool {
+		return p.Matches(p.ResourceOf(p.Sample.Object), subresource, "UPDATE") &&
+			p.webhook.Program.MayChange(p.Context(), p.Sample.Object, subresource)
+	}
+	switch {
+	case !slices.Contains([]check.Source{check.Admitted, check.Similar, check.WorkloadPod}, p.Sample.Source):
+		return check.NotApplicable("the object is not one that the user expects to be allowed")
+	case !slices.ContainsFunc([]string{"", "status"}, mayUpdate):
+		return check.NotApplicable("no update by the webhook's own account reaches a webhook")
+	case !p.Created().Allowed():
+		return check.NotApplicable("the object is not allowed")
+	}
+	step := p.Sample.Creation().Named("create-real", "CREATE that is no dry run")
+	step.Mode = check.Real
+	failed := p.webhook.Reconcile(p.Context(), func() *check.Result { return p.Repeat(step) })
+	return check.Join(check.Passed(), check.Each(failed, func(r *check.Result) check.Outcome {
+		if r.Denied() {
+			return check.Failed(check.Finding{
+				Result: r, Level: reports.LevelWarning, Cause: r.ID + " denied", IsCertain: true,
+				Message: "the webhook denies a write of its own process: " + r.Reason(),
+			})
+		}
+		return check.Failed(check.Finding{
+			Result: r, IsCertain: true, Message: "the webhook crashes for a request of its own process: " + r.Problem,
+		})
+	}))
+}
