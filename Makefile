@@ -95,7 +95,7 @@ COMPARED_PACKAGES := /hack/(compare|generate/kubectl)$$
 
 # These tests build modules of their own, or run all cases or all checks.
 SLOW_TESTS := TestDocuments TestModule TestGinkgo.* TestWholeSuiteBehindOwner TestOtherWordingIsConformant \
-  TestChecksWithMoreFaults TestFindingsOccurAgain TestNoInputIsIgnored TestShapes TestHistory
+  TestChecksWithMoreFaults TestFindingsOccurAgain TestNoInputIsIgnored TestShapes TestHistory TestImage
 # These send many inputs through the same code as the other tests of their packages.
 SLOW_TESTS += TestExamples TestInit.* TestMistakes TestBaseline TestTooManyRequests Fuzz.*
 # These reach limits, kill processes, or fill the memory or a disk.

@@ -36,18 +36,19 @@ Then it creates, updates and deletes the objects of the cases, your samples, gen
 them. It reports each rule of the Kubernetes documentation that the webhook breaks, with the smallest object that
 shows it, and saves its review for curl.
 
-Name the manifests and the program. It runs as its pod would: with the arguments, the variables, the volumes,
-the service account and the probes of the workload that the webhook's Service selects. Flags after the program
-replace those of the container.
+Name the manifests, and either --image or a local program. It runs as its pod would: with the arguments, the
+variables, the volumes, the service account and the probes of the workload that the webhook's Service selects.
+Flags after the program replace those of the container. An image gets no network, file or variable of this machine.
+Its engine is $GATEHOUSE_ENGINE, else docker, else podman.
 
-Without a program, the command reads gatehouse.yaml, which can also have the URL of a webhook that is already
+Without these, the command reads gatehouse.yaml, which can also have the URL of a webhook that is already
 running. gatehouse webhook init writes that file, and a first table.
 
 gatehouse behaviors contract. lists the rules.
 
 ` + exitStatuses,
 		Example: `  gatehouse webhook --manifests config/default --tests test/admission --container-paths -- bin/manager
-  helm template op chart/ -n op --include-crds | gatehouse webhook --manifests - -- bin/manager
+  helm template op chart/ -n op --include-crds | gatehouse webhook --manifests - --image --tests test.yaml
   gatehouse webhook --config gatehouse.yaml --out out
   gatehouse webhook --inputs 0 --explain
   gatehouse webhook --focus contract.answers --inputs 1000
@@ -57,7 +58,8 @@ gatehouse behaviors contract. lists the rules.
 			if len(args) > 0 {
 				flags.Program = args
 			}
-			if len(args) > 0 && !cmd.Flags().Changed("config") {
+			namesServer := len(args) > 0 || (flags.Image && flags.Manifests != nil)
+			if namesServer && !cmd.Flags().Changed("config") {
 				flags.ConfigFile = ""
 			}
 			return confined.run(cmd.Context(), nil, func(sandbox *source.Sandbox) error {
@@ -93,12 +95,14 @@ func onlyProgram(cmd *cobra.Command, args []string) error {
 func addWebhookFlags(command *cobra.Command, flags *webhook.Options) {
 	set := command.Flags()
 	set.StringVar(&flags.ConfigFile, "config", "gatehouse.yaml",
-		"the configuration `FILE`; with a program, only a file that you name is read")
+		"the configuration `FILE`; with a program, or --image and --manifests, only a file that you name is read")
 	set.StringArrayVar(&flags.Manifests, "manifests", nil,
 		"the webhook's manifests: a `FILE|DIR`, a kustomization, or - for standard input; may be repeated")
 	set.StringArrayVar(&flags.Tests, "tests", nil, "a `FILE|DIR` with tables of cases; may be repeated")
 	set.StringArrayVar(&flags.Samples, "samples", nil,
 		"a `FILE|DIR` with objects that the webhook must allow; may be repeated")
+	set.BoolVar(&flags.Image, "image", false, "run the image that the manifests name, with docker or podman")
+	set.StringVar(&flags.Workload, "workload", "", "the `NAME[/CONTAINER]` of the server, if the manifests have several")
 	set.BoolVar(&flags.ContainerPaths, "container-paths", false,
 		"run the program under bubblewrap, with the volumes and the token at their paths in the container")
 	addTargetFlags(command, &flags.Target, ", or url in gatehouse.yaml for a webhook that runs elsewhere",

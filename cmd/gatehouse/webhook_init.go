@@ -64,6 +64,7 @@ func runWebhookInit(cmd *cobra.Command, o webhook.Options) error {
 
 // lineAfterInit returns the command line of a run, with the flags that gatehouse.yaml cannot have.
 func lineAfterInit(cmd *cobra.Command) string {
-	words := output.RerunLine(cmd.CommandPath(), cmd.Flags(), "manifests", "tests", "samples", "container-paths", "target")
+	words := output.RerunLine(cmd.CommandPath(), cmd.Flags(),
+		"manifests", "tests", "samples", "image", "workload", "container-paths", "target")
 	return output.CommandLine(slices.DeleteFunc(words, func(word string) bool { return word == cmd.Name() }))
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -257,6 +258,12 @@ func (j *job) describe(result *reports.Result) {
 		message := fmt.Sprintf("other samples need %s with other labels, so the variations of some cases are in a "+
 			"namespace with another name", reports.Some(moved, maxNames))
 		result.Add(movedRule(), reports.Finding{Message: message})
+	}
+	if images := j.webhook.Program.Images; images != nil {
+		for _, name := range slices.Sorted(maps.Keys(images.ByName)) {
+			id := strings.TrimPrefix(images.ByName[name].ID, "sha256:") // only docker has the prefix
+			result.Statistics = append(result.Statistics, fmt.Sprintf("image %s with the id sha256:%s", name, id))
+		}
 	}
 	if j.webhook.Requests() > 0 {
 		result.Statistics = slices.Insert(result.Statistics, 0, reports.Count(j.webhook.Requests(), "request"))

@@ -164,13 +164,16 @@ func configText(o Options, dir string) string {
 		Target: config.TargetName(o.Target.Name),
 	}
 	if len(o.Program) > 0 {
-		file.Run = &config.Run{Command: slices.Clone(o.Program), ContainerPaths: o.ContainerPaths}
+		file.Run = &config.Run{Command: slices.Clone(o.Program), ContainerPaths: o.ContainerPaths, Workload: o.Workload}
 	}
 	if file.Run != nil && fromDir(".")[0] != "." {
 		file.Run.Dir = fromDir(".")[0]
 		if strings.Contains(o.Program[0], "/") {
 			file.Run.Command[0] = fromDir(o.Program[0])[0]
 		}
+	}
+	if o.Image {
+		file.Run = &config.Run{Image: true, Workload: o.Workload}
 	}
 	node, _ := tree.FromValue(file) // no error for plain data
 	return string(tree.EncodeShort(node))

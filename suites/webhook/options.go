@@ -19,6 +19,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -35,8 +36,8 @@ const (
 	DefaultRotationWait = undertest.DefaultRotation
 )
 
-// Options describe the webhook to check and how to check it. Set ConfigFile, or Manifests and either Program or
-// Handler.
+// Options describe the webhook to check and how to check it. Set ConfigFile, or Manifests and one of Image,
+// Program and Handler.
 type Options struct {
 	// ConfigFile is the path of a gatehouse.yaml. The next fields replace what it says.
 	ConfigFile string
@@ -46,6 +47,11 @@ type Options struct {
 	Tests []string
 	// Samples are files and directories with objects that the webhook must allow.
 	Samples []string
+	// Image runs the image that the manifests name, as run.image in gatehouse.yaml. The engine is the program in
+	// $GATEHOUSE_ENGINE, else docker if its daemon answers, else podman. The target must be fakeapi.
+	Image bool
+	// Workload is NAME or NAME/CONTAINER. It chooses among several servers, as run.workload.
+	Workload string
 	// Program is the command that stands for the program in the webhook's container, as run.command in
 	// gatehouse.yaml. ContainerPaths is run.containerPaths.
 	Program        []string
@@ -125,6 +131,13 @@ func (j *job) read() error {
 	if err := cmp.Or(target.CheckPrivate(j.Target.Name), j.Target.Check()); err != nil {
 		return err
 	}
+	if file.Run != nil && file.Run.Image && j.Target.Name != target.FakeAPI {
+		return fmt.Errorf("--image does not work with the target %s, which the image could use to reach this "+
+			"machine: use %s, or a local program", j.Target.Name, target.FakeAPI)
+	}
+	if j.Progress != nil {
+		j.webhook.Progress = func(line string) { fmt.Fprintln(j.Progress, output.Escape(line)) }
+	}
 	j.webhook.Config, j.webhook.Waits.Rotation = file, cmp.Or(j.RotationWait, DefaultRotationWait)
 	j.webhook.Waits.Caches = file.CacheDuration()
 	j.webhook.Handler = j.Handler
@@ -193,25 +206,41 @@ func (j *job) readConfig() (file *config.File, err error) {
 	if j.Samples != nil {
 		file.Samples = pathsFor(file, j.Samples...)
 	}
-	if len(j.Program) > 0 {
+	return file, j.setServer(file)
+}
+
+// setServer adds the options that say how the webhook runs to a configuration.
+func (j *job) setServer(file *config.File) error {
+	if j.Image && (len(j.Program) > 0 || j.Handler != nil) {
+		return errors.New("--image runs the program of the image: remove the other one, and use run.args in " +
+			"gatehouse.yaml for other arguments")
+	}
+	if j.Image || len(j.Program) > 0 {
 		file.Run, file.URL = cmp.Or(file.Run, &config.Run{}), ""
-		file.Run.Command = slices.Clone(j.Program)
-		if strings.Contains(j.Program[0], "/") && j.ConfigFile != "" {
-			file.Run.Command[0] = pathsFor(file, j.Program[0])[0]
-		}
+		file.Run.Image, file.Run.Command = j.Image, slices.Clone(j.Program)
+	}
+	if len(j.Program) > 0 && strings.Contains(j.Program[0], "/") && j.ConfigFile != "" {
+		file.Run.Command[0] = pathsFor(file, j.Program[0])[0]
 	}
 	switch {
 	case j.Handler != nil:
 		file.Run, file.URL = nil, ""
 	case file.Run != nil:
 		file.Run.ContainerPaths = file.Run.ContainerPaths || j.ContainerPaths
+		file.Run.Workload = cmp.Or(j.Workload, file.Run.Workload)
 	case j.ConfigFile == "":
-		return nil, errors.New("the program is missing: name it after --, or set either Program or Handler")
+		return errors.New("the program is missing: add --image, or name it after --; in Go, set Image, Program or Handler")
 	case file.URL == "":
-		return nil, fmt.Errorf(`%s: "url" or "run" is missing: set url if the webhook's server is already running, `+
-			"or run to start it", file.Path)
+		return fmt.Errorf(`%s: "url" or "run" is missing: set url if the webhook's server is already running, `+
+			"or run to start it, or add --image", file.Path)
 	}
-	return file, nil
+	switch run := file.Run; {
+	case run == nil && j.Workload != "":
+		return errors.New("--workload is only for a server that Gatehouse starts: add --image, or name a program")
+	case run != nil && run.Image && (run.Uses("${kubeconfig}") || run.Uses("${configDir}")):
+		return fmt.Errorf("%s: run: an image gets no file of this machine: remove ${kubeconfig} and ${configDir}", file.Path)
+	}
+	return nil
 }
 
 // pathsFor returns paths of the options in the form that a configuration must have.

@@ -29,6 +29,7 @@ func TestGitHubWorkflows(t *testing.T) {
 	for _, workflow := range []string{
 		filepath.Join(conformance, "github-actions.yaml"),
 		filepath.Join(webhook, "github-actions.yaml"),
+		filepath.Join(webhook, "github-actions-image.yaml"),
 		"../../../.github/workflows/ci.yaml",
 		"../../../.github/workflows/release.yaml",
 		"../../../.github/workflows/versions.yaml",

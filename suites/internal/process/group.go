@@ -28,12 +28,15 @@ type Group struct {
 }
 
 // NewGroup returns a group without processes. The name becomes part of the name of its directory.
-func NewGroup(name string) (*Group, error) {
+//
+// cleanup is a command for what the processes leave elsewhere, such as a container. It runs only if this process
+// ends without Close, and then several times.
+func NewGroup(name string, cleanup ...string) (*Group, error) {
 	dir, err := os.MkdirTemp("", "gatehouse-"+name+"-")
 	if err != nil {
 		return nil, fmt.Errorf("create a temporary directory: %w", err)
 	}
-	guard, err := startGuard(dir)
+	guard, err := startGuard(dir, cleanup)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start the guard of child processes: %w", err), os.RemoveAll(dir))
 	}

@@ -13,7 +13,7 @@ var terminateSignal = os.Kill
 // guard does not exist on this system, because it needs a Unix shell.
 type guard struct{}
 
-func startGuard(string) (*guard, error) { return nil, nil }
+func startGuard(string, []string) (*guard, error) { return nil, nil }
 
 func (*guard) adopt(*exec.Cmd) {}
 func (*guard) terminateAll()   {}

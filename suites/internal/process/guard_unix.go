@@ -11,6 +11,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -24,16 +26,27 @@ const terminateSignal = syscall.SIGTERM
 // process group that the commands join.
 type guard struct {
 	cmd    *exec.Cmd
-	pipe   io.Closer
+	pipe   io.WriteCloser
 	marker string // an environment variable, as NAME=VALUE, that only the group's processes have
 }
 
-// guardScript gets the group's directory as $1 and the marker as $2. It looks for the marker
-// several times, because a process can start another one before it is killed. The files NAME.pid
-// are those of Wrap.
+const markerPrefix = "GATEHOUSE_GROUP_"
+
+// guardScript gets the group's directory as $1, the marker as $2, and then the command for the
+// cleanup. It repeats that while processes run, which may still create something. It looks for the
+// marker several times, because a process can start another one before it is killed. The files
+// NAME.pid are those of Wrap.
 const guardScript = `trap '' HUP INT TERM TSTP TTIN TTOU
 echo ready
-read -r _
+cleanup() { shift 2; "$@" >/dev/null; }
+if ! read -r _ && [ $# -gt 2 ]; then
+  for pause in 1 1 2 4 8 16; do
+    cleanup "$@"
+    sleep $pause
+    grep -qsF "$2" /proc/[0-9]*/environ || break
+  done
+  cleanup "$@"
+fi
 for file in "$1"/*.pid; do [ -f "$file" ] && kill -9 "-$(cat "$file")"; done
 for _ in 1 2 3 4 5 6 7 8; do
   files=$(grep -lsF "$2" /proc/[0-9]*/environ)
@@ -44,10 +57,15 @@ rm -rf "$1"
 kill -9 0`
 
 // startGuard starts the guard of a group. It returns nil if the system has no shell.
-func startGuard(dir string) (*guard, error) {
-	g := &guard{marker: "GATEHOUSE_GROUP_" + rand.Text() + "=1"}
+func startGuard(dir string, cleanup []string) (*guard, error) {
+	g := &guard{marker: markerPrefix + rand.Text() + "=1"}
 	g.cmd = exec.Command("/bin/sh", "-c", guardScript, "gatehouse-guard", dir, g.marker)
-	g.cmd.Env = []string{"PATH=/usr/bin:/bin:" + os.Getenv("PATH")} // without the marker of an outer group
+	if len(cleanup) > 0 {
+		program := exec.Command(cleanup[0]).Path // the guard has another PATH
+		g.cmd.Args = slices.Concat(g.cmd.Args, []string{program}, cleanup[1:])
+	}
+	isOuterMarker := func(variable string) bool { return strings.HasPrefix(variable, markerPrefix) }
+	g.cmd.Env = append(slices.DeleteFunc(os.Environ(), isOuterMarker), "PATH=/usr/bin:/bin:"+os.Getenv("PATH"))
 	g.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	var err error
 	if g.pipe, err = g.cmd.StdinPipe(); err != nil {
@@ -82,6 +100,7 @@ func (g *guard) terminateAll() { _ = syscall.Kill(-g.cmd.Process.Pid, terminateS
 // ended.
 func (g *guard) killAll() {
 	group := -g.cmd.Process.Pid
+	_, _ = fmt.Fprintln(g.pipe) // no cleanup is needed
 	_ = g.pipe.Close()
 	_ = g.cmd.Process.Signal(syscall.SIGCONT) // in case a member has stopped the process group
 	_ = g.cmd.Wait()                          // fails, because the guard kills itself too

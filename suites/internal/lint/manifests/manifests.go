@@ -63,6 +63,10 @@ type Installation struct {
 	ServerPort int
 	// Program is the command that stands for a container. Its name helps to choose among workloads.
 	Program string
+
+	// chosen and chosenContainer are set by ChooseServer.
+	chosen          *Workload
+	chosenContainer string
 }
 
 // Secret is a Secret with the position of its manifest.

@@ -2,8 +2,11 @@ package manifests
 
 import (
 	"cmp"
+	"fmt"
+	"net/url"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -14,10 +17,63 @@ import (
 
 // This file finds the workload, the container and the port that serve the webhooks.
 
+// ChooseServer makes WORKLOAD or WORKLOAD/CONTAINER the server.
+func (s *Installation) ChooseServer(name string) error {
+	workload, container, _ := strings.Cut(name, "/")
+	var known []string
+	for i, w := range s.Workloads {
+		for _, c := range w.Template.Spec.Containers {
+			if !w.CanServe() {
+				continue
+			}
+			if w.Name == workload && (container == "" || container == c.Name) {
+				s.chosen, s.chosenContainer = &s.Workloads[i], container
+				return nil
+			}
+			known = append(known, w.Name+"/"+c.Name)
+		}
+	}
+	if known == nil {
+		return fmt.Errorf("got %q, but the manifests have no workload that keeps running: add it", name)
+	}
+	return fmt.Errorf("got %q, want one of %s", name, strings.Join(known, ", "))
+}
+
+// KeepServer keeps the server that is chosen now, whichever webhooks its process adds later.
+func (s *Installation) KeepServer() {
+	s.chosen = s.ServerWorkload()
+	if s.chosen != nil {
+		i, _ := s.ServerContainer(s.chosen)
+		s.chosenContainer = s.chosen.Template.Spec.Containers[i].Name
+	}
+}
+
+// LeadsToServer reports whether the address of a webhook is one of the ServerWorkload, which must exist: a Service
+// that selects it, the DNS name of such a Service, or a port of its container on the pod's own address.
+func (s *Installation) LeadsToServer(h *Webhook) bool {
+	w := s.ServerWorkload()
+	address, err := url.Parse(ptr.Deref(h.ClientConfig.URL, ""))
+	if h.ClientConfig.URL == nil || err != nil {
+		return s.leadsTo(h, w)
+	}
+	host := strings.TrimSuffix(strings.TrimSuffix(address.Hostname(), ".cluster.local"), ".svc")
+	if host == "localhost" || host == "127.0.0.1" {
+		_, ports := s.ServerContainer(w)
+		port, _ := strconv.Atoi(cmp.Or(address.Port(), "443")) // Parse has checked it
+		return port == s.ServerPort || slices.Contains(ports, port)
+	}
+	return slices.ContainsFunc(s.servicesOf(w), func(service *corev1.Service) bool {
+		return host == service.Name+"."+w.Namespace
+	})
+}
+
 // ServerWorkload returns the workload that the Services of the webhooks select, or nil. If the manifests have no
 // webhook, it returns one that a Service selects, because its process will register some. Among several, it
 // prefers that with the name of Program.
 func (s *Installation) ServerWorkload() *Workload {
+	if s.chosen != nil {
+		return s.chosen
+	}
 	var candidates []*Workload
 	for i := range s.Workloads {
 		w := &s.Workloads[i]
@@ -112,7 +168,7 @@ func (w Workload) containerFor(port intstr.IntOrString) int {
 func (s *Installation) servicesOf(w *Workload) []*corev1.Service {
 	return slices.DeleteFunc(slices.Clone(s.Services), func(service *corev1.Service) bool {
 		return w == nil || s.namespaceOr(service.Namespace) != w.Namespace || len(service.Spec.Selector) == 0 ||
-			!includes(w.Template.Labels, service.Spec.Selector)
+			!includes(w.Template.Labels, service.Spec.Selector) || service.Spec.Type == corev1.ServiceTypeExternalName
 	})
 }
 
@@ -141,6 +197,13 @@ func (s *Installation) ServerContainer(w *Workload) (index int, ports []int) {
 	}
 	slices.SortStableFunc(targets, func(a, b target) int { return a.rank - b.rank })
 	index = w.containerFor(append(targets, target{})[0].port)
+	if w == s.chosen && s.chosenContainer != "" {
+		index = slices.IndexFunc(containers, func(c corev1.Container) bool { return c.Name == s.chosenContainer })
+		targets = slices.DeleteFunc(targets, func(t target) bool {
+			listing := w.containerWith(t.port)
+			return listing >= 0 && listing != index
+		})
+	}
 	for _, t := range targets {
 		ports = append(ports, PortNumber(&containers[index], t.port))
 	}

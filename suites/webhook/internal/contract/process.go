@@ -2,9 +2,10 @@ package contract
 
 import (
 	"bufio"
-	"crypto/tls"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -165,6 +166,9 @@ func noCertificate() check.Outcome { return check.NotCheckedf("the server presen
 
 func reloadsCertificate(p *pass) check.Outcome {
 	w := p.webhook
+	if len(w.Served()) == 0 {
+		return check.NotApplicable("the program serves none of the webhooks") // each of them is a gap
+	}
 	h := w.Served()[0]
 	client := w.Registration.Client(h)
 	switch {
@@ -201,20 +205,21 @@ func shutsDownGracefully(p *pass) check.Outcome {
 	w.Prepare(ctx, typical[0].Step)
 	client := w.Registration.Client(c.Webhook)
 	client.Close()
-	connection, err := (&tls.Dialer{Config: client.TLS}).DialContext(ctx, "tcp", client.Address)
+	connection, err := client.Server.DialTLS(ctx, client.TLS)
 	if err != nil {
 		return check.NotCheckedf("connect to the webhook: %v", err)
 	}
+	defer context.AfterFunc(ctx, func() { _ = connection.Close() })()
+	_ = connection.SetDeadline(time.Now().Add(w.Waits.Answer))
 	half := len(c.Review) / 2
 	fmt.Fprintf(connection, "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n"+
-		"Connection: close\r\n\r\n%s", c.Webhook.Path(), client.Address, len(c.Review), c.Review[:half])
+		"Connection: close\r\n\r\n%s", c.Webhook.Path(), client.Server.Address, len(c.Review), c.Review[:half])
 	w.Waits.Sleep(ctx, w.Waits.Reaction) // so that the server reads the first half
 	_ = w.Program.Endpoint.Terminate()   // if the process has ended, the review gets no answer
 	w.Waits.Until(ctx, w.Waits.Shutdown, func() bool { return !w.Program.Endpoint.IsListening(ctx) })
-	w.Waits.Sleep(ctx, w.Waits.Reaction) // a server that is not graceful closes its connections now
-	_ = connection.SetDeadline(time.Now().Add(w.Waits.Answer))
+	w.Waits.Sleep(ctx, w.Waits.Reaction)     // a server that is not graceful closes its connections now
 	_, _ = connection.Write(c.Review[half:]) // the answer shows an error
-	answer, err := http.ReadResponse(bufio.NewReader(connection), nil)
+	answer, err := http.ReadResponse(bufio.NewReader(io.LimitReader(connection, http.DefaultMaxHeaderBytes)), nil)
 	_ = connection.Close()
 	_ = w.Registration.Restart(ctx) // the next check reports a process that does not start again
 	if err != nil || answer.StatusCode != http.StatusOK {

@@ -26,8 +26,8 @@ type Client struct {
 	Certificate *x509.Certificate
 	// TLS verifies the server.
 	TLS *tls.Config
-	// Address is the HOST:PORT of the server.
-	Address string
+	// Server gets the requests.
+	Server *Endpoint
 
 	transport *http.Transport
 }
@@ -35,42 +35,40 @@ type Client struct {
 // NewClient returns a client that requires a certificate for serverName, which caBundle or the roots
 // of the server verify. If only URLHost fits the certificate, the client requires that name.
 func (s *Endpoint) NewClient(ctx context.Context, serverName string, caBundle []byte) *Client {
-	c := &Client{Address: s.Address, TLS: &tls.Config{RootCAs: s.RootsWith(caBundle), ServerName: serverName}}
+	c := &Client{Server: s, TLS: &tls.Config{RootCAs: s.RootsWith(caBundle), ServerName: serverName}}
 	c.Certificate, _ = s.Certificate(ctx, serverName) // requests report the error
 	if c.Certificate != nil && c.Certificate.VerifyHostname(serverName) != nil && s.URLHost != "" {
 		if other, err := s.Certificate(ctx, s.URLHost); err == nil && other.VerifyHostname(s.URLHost) == nil {
 			c.Certificate, c.TLS.ServerName = other, s.URLHost
 		}
 	}
-	c.transport = &http.Transport{TLSClientConfig: c.TLS.Clone(), MaxIdleConnsPerHost: 128}
+	c.transport = &http.Transport{
+		DialContext: s.connect, TLSClientConfig: c.TLS.Clone(), MaxIdleConnsPerHost: 128,
+		TLSHandshakeTimeout: time.Minute, MaxResponseHeaderBytes: http.DefaultMaxHeaderBytes,
+	}
 	return c
 }
 
 // Certificate returns the certificate that the server presents for a name. It does not verify it.
 func (s *Endpoint) Certificate(ctx context.Context, serverName string) (*x509.Certificate, error) {
-	dialer := &tls.Dialer{
-		NetDialer: &net.Dialer{Timeout: 10 * time.Second},
-		Config:    &tls.Config{InsecureSkipVerify: true, ServerName: serverName},
-	}
-	connection, err := dialer.DialContext(ctx, "tcp", s.Address)
+	connection, err := s.DialTLS(ctx, &tls.Config{InsecureSkipVerify: true, ServerName: serverName})
 	if err != nil {
 		return nil, err
 	}
 	defer connection.Close()
-	return connection.(*tls.Conn).ConnectionState().PeerCertificates[0], nil
+	return connection.ConnectionState().PeerCertificates[0], nil
 }
 
 // RequiresClientCertificate reports whether the server asks for a certificate, and ends the connection
 // without one.
 func (s *Endpoint) RequiresClientCertificate(ctx context.Context) bool {
 	hasAsked := false
-	config := &tls.Config{InsecureSkipVerify: true}
+	config := &tls.Config{InsecureSkipVerify: true, ServerName: s.URLHost}
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		hasAsked = true
 		return &tls.Certificate{}, nil
 	}
-	dialer := &tls.Dialer{NetDialer: &net.Dialer{Timeout: 10 * time.Second}, Config: config}
-	connection, err := dialer.DialContext(ctx, "tcp", s.Address)
+	connection, err := s.DialTLS(ctx, config)
 	if err != nil {
 		return hasAsked
 	}
@@ -104,7 +102,7 @@ type Answer struct {
 func (c *Client) Do(ctx context.Context, path string, body []byte, limit time.Duration) (answer Answer) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+c.Address+path, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+c.Server.Address+path, bytes.NewReader(body))
 	if err != nil {
 		return Answer{Err: err}
 	}
@@ -136,5 +134,5 @@ func (c *Client) Do(ctx context.Context, path string, body []byte, limit time.Du
 // isConnectionError reports whether a connection was made and then broke.
 func isConnectionError(err error) bool {
 	operation, ok := errors.AsType[*net.OpError](err)
-	return ok && (operation.Op == "read" || operation.Op == "write")
+	return errors.Is(err, io.ErrClosedPipe) || (ok && (operation.Op == "read" || operation.Op == "write"))
 }

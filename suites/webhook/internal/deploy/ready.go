@@ -31,17 +31,18 @@ func (e *StartError) Error() string {
 func (e *StartError) Unwrap() error { return e.Err }
 
 // probes returns what must succeed before the process is ready: run.ready, or the probes of its container.
-func (p *childProcess) probes() (probes []corev1.Probe) {
-	if ready := p.command.Run.Ready; ready.Path != "" || ready.Port != 0 {
-		get := &corev1.HTTPGetAction{Path: ready.Path, Port: intstr.FromInt(p.port), Scheme: corev1.URISchemeHTTPS}
+func (c Command) probes() (probes []corev1.Probe) {
+	if ready := c.Run.Ready; ready.Path != "" || ready.Port != 0 {
+		port := intstr.FromInt(c.portFor(c.Container.Port))
+		get := &corev1.HTTPGetAction{Path: ready.Path, Port: port, Scheme: corev1.URISchemeHTTPS}
 		if ready.Port != 0 {
-			get.Port, get.Scheme = intstr.FromInt(p.localPort(ready.Port)), corev1.URISchemeHTTP
+			get.Port, get.Scheme = intstr.FromInt(c.portFor(ready.Port)), corev1.URISchemeHTTP
 		}
 		return []corev1.Probe{{ProbeHandler: corev1.ProbeHandler{HTTPGet: get}}}
 	}
-	for _, written := range p.command.Container.Probes {
+	for _, written := range c.Container.Probes {
 		probe := written.DeepCopy()
-		*portOf(probe) = intstr.FromInt(p.localPort(portOf(probe).IntValue()))
+		*portOf(probe) = intstr.FromInt(c.portFor(portOf(probe).IntValue()))
 		probes = append(probes, *probe)
 	}
 	return probes
@@ -55,19 +56,24 @@ func portOf(probe *corev1.Probe) *intstr.IntOrString {
 }
 
 // waitUntilReady waits until the probes have succeeded and the webhook's port is open.
-func (p *childProcess) waitUntilReady(ctx context.Context) error {
-	timeout, probes := p.command.Run.ReadyTimeout(), p.probes()
-	open := &corev1.TCPSocketAction{Port: intstr.FromInt(p.port)}
+func (s *Endpoint) waitUntilReady(ctx context.Context, c Command) error {
+	p, timeout, probes := s.program, c.Run.ReadyTimeout(), c.probes()
+	open := &corev1.TCPSocketAction{Port: intstr.FromInt(c.portFor(c.Container.Port))}
 	probes = append(probes, corev1.Probe{ProbeHandler: corev1.ProbeHandler{TCPSocket: open}})
+	inTime, cancel := context.WithTimeout(ctx, timeout+time.Second) // the manifests choose the timeout of a probe
+	defer cancel()
 	deadline := time.After(timeout)
 	for pause := 5 * time.Millisecond; len(probes) > 0; pause = min(2*pause, 100*time.Millisecond) {
-		err := runProbe(ctx, &probes[0])
+		err := s.runProbe(inTime, &probes[0])
 		if err == nil {
 			probes = probes[1:]
 			continue
 		}
 		select {
 		case <-p.Done():
+			if err := s.Err(); err != nil {
+				return err
+			}
 			err = fmt.Errorf("the webhook ended before it was ready (%w)", p.Exit())
 			return &StartError{Err: err, Output: p.Output(), HasEnded: true}
 		case <-deadline:
@@ -82,13 +88,13 @@ func (p *childProcess) waitUntilReady(ctx context.Context) error {
 }
 
 // runProbe returns nil if a probe succeeds now, by the rules of a kubelet.
-func runProbe(ctx context.Context, probe *corev1.Probe) error {
+func (s *Endpoint) runProbe(ctx context.Context, probe *corev1.Probe) error {
 	address := localAddress(portOf(probe).IntValue())
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(max(probe.TimeoutSeconds, 1))*time.Second)
 	defer cancel()
 	get := probe.HTTPGet
 	if get == nil {
-		connection, err := (&net.Dialer{}).DialContext(ctx, "tcp", address)
+		connection, err := s.connect(ctx, "tcp", address)
 		if err != nil {
 			return err
 		}
@@ -105,7 +111,9 @@ func runProbe(ctx context.Context, probe *corev1.Probe) error {
 		request.Header.Set(header.Name, header.Value)
 	}
 	request.Host = request.Header.Get("Host")
-	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}
+	transport := &http.Transport{
+		DialContext: s.connect, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true,
+	}
 	answer, err := transport.RoundTrip(request) // it follows no redirect
 	if err != nil {
 		return err

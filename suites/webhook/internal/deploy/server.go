@@ -1,11 +1,10 @@
-// Package deploy runs the server of the webhook under test. [Start] starts a command, [Serve] serves
+// Package deploy runs the server of the webhook under test. [Start] starts a command or an image, [Serve] serves
 // a handler in this process, and [Connect] uses a server that is already running. A [Client] sends
 // requests to it. The packages below read its configuration, its manifests and its pod, and
 // proxy its API calls.
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -19,11 +18,12 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container"
 )
 
 // Endpoint is the running server of the webhook under test.
 type Endpoint struct {
-	// Address is the address of the server, HOST:PORT.
+	// Address is the address of the server, HOST:PORT. It can be in a container, so connect with DialTLS.
 	Address string
 	// Roots verify the server's certificate. Nil means the system's authorities.
 	Roots *x509.CertPool
@@ -35,24 +35,49 @@ type Endpoint struct {
 	// HasExitedOnce means that the program first exited with status 0, and became ready at its second start.
 	HasExitedOnce bool
 
-	// These functions are nil if the server does not support them.
-	addressOf func(ctx context.Context, port int) string
-	rotate    func() error
-	terminate func() error
-	stop      func() error
-	restart   func(ctx context.Context) (*Endpoint, error)
-	follow    func() func() string
-	done      <-chan struct{}
+	// These are nil if the server does not support them.
+	program program
+	// ports has the ports that certainly belong to the program, by those in the manifests.
+	ports   map[int]int
+	dial    func(ctx context.Context, network, address string) (net.Conn, error)
+	rotate  func(context.Context) error
+	stop    func() error
+	restart func(ctx context.Context) (*Endpoint, error)
+	follow  func() func() string
 }
 
 // AtPort returns the server on another port of the same container. It returns s if nothing listens there.
 func (s *Endpoint) AtPort(ctx context.Context, port int) *Endpoint {
-	if s.addressOf == nil {
+	other := *s
+	other.Address = localAddress(s.ports[port])
+	if s.ports[port] == 0 || other.Address == s.Address || !other.IsListening(ctx) {
 		return s
 	}
-	other := *s
-	other.Address = cmp.Or(s.addressOf(ctx, port), s.Address)
 	return &other
+}
+
+// connect connects to an address where the server runs.
+func (s *Endpoint) connect(ctx context.Context, network, address string) (net.Conn, error) {
+	if s.dial == nil {
+		return (&net.Dialer{}).DialContext(ctx, network, address)
+	}
+	return s.dial(ctx, network, address)
+}
+
+// DialTLS connects to the server, and completes the handshake within ten seconds.
+func (s *Endpoint) DialTLS(ctx context.Context, config *tls.Config) (*tls.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	plain, err := s.connect(ctx, "tcp", s.Address)
+	if err != nil {
+		return nil, err
+	}
+	connection := tls.Client(plain, config)
+	if err := connection.HandshakeContext(ctx); err != nil {
+		_ = plain.Close() // a timeout has closed it
+		return nil, err
+	}
+	return connection, nil
 }
 
 // RootsWith returns Roots and the certificates in caBundle. It returns nil, which means the system's
@@ -72,19 +97,19 @@ func (s *Endpoint) RootsWith(caBundle []byte) *x509.CertPool {
 var ErrNotStarted = errors.New("the webhook's process was not started by Gatehouse")
 
 // RotateCertificate replaces the files of the certificate. The same authority signs the new one.
-func (s *Endpoint) RotateCertificate() error {
+func (s *Endpoint) RotateCertificate(ctx context.Context) error {
 	if s.rotate == nil {
 		return ErrNotStarted
 	}
-	return s.rotate()
+	return s.rotate(ctx)
 }
 
 // Terminate asks the process to end (SIGTERM). It does not wait for the end.
 func (s *Endpoint) Terminate() error {
-	if s.terminate == nil {
+	if s.program == nil {
 		return ErrNotStarted
 	}
-	return s.terminate()
+	return s.program.Terminate()
 }
 
 // Follow returns a function that returns the end of the server's output after this call, or "" if it
@@ -99,15 +124,27 @@ func (s *Endpoint) Follow() func() string {
 // HasEnded reports whether a process that Gatehouse started has ended. A process closes its port
 // first, so HasEnded waits for the end if the port is closed.
 func (s *Endpoint) HasEnded(ctx context.Context) bool {
-	if s.done == nil {
+	if s.program == nil {
 		return false
 	}
 	limit := 10 * time.Millisecond
 	if !s.IsListening(ctx) {
 		limit = 5 * time.Second
 	}
+	return s.endsWithin(limit)
+}
+
+// Err returns an error if Gatehouse has lost the container of the program. Then missing answers are not its fault.
+func (s *Endpoint) Err() error {
+	if s.program == nil || !errors.Is(s.program.Exit(), container.ErrLost) {
+		return nil
+	}
+	return fmt.Errorf("%w; check that the engine still runs, and that the program needs less than 2 GiB", s.program.Exit())
+}
+
+func (s *Endpoint) endsWithin(limit time.Duration) bool {
 	select {
-	case <-s.done:
+	case <-s.program.Done():
 		return true
 	case <-time.After(limit):
 		return false
@@ -115,7 +152,16 @@ func (s *Endpoint) HasEnded(ctx context.Context) bool {
 }
 
 // IsListening reports whether the server accepts connections.
-func (s *Endpoint) IsListening(ctx context.Context) bool { return isListening(ctx, s.Address) }
+func (s *Endpoint) IsListening(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	connection, err := s.connect(ctx, "tcp", s.Address)
+	if err != nil {
+		return false
+	}
+	_ = connection.Close()
+	return true
+}
 
 // Stop stops the server if Gatehouse started it. It may be called more than once.
 func (s *Endpoint) Stop() error {

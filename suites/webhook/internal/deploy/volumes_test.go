@@ -10,6 +10,7 @@ import (
 
 	"github.com/onsi/gomega"
 
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container/wire"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
 )
 
@@ -21,20 +22,19 @@ func TestVolumesAreUpdated(t *testing.T) {
 	root, g := t.TempDir(), gomega.NewWithT(t)
 	stop, err := mountVolumes(t.Context(), []pod.Mount{
 		{Path: "/all", Files: files}, {Path: "/one/file", SubPath: "a/b", Files: files}, {Path: "/empty"},
-	}, root)
+	}, (&localHost{root: root}).writeVolume)
 	g.Expect(err).NotTo(gomega.HaveOccurred())
 	defer stop()
-	old, _ := os.Readlink(filepath.Join(root, "all", dataLink))
+	old, _ := os.Readlink(filepath.Join(root, "all", "..data"))
 	content.Store("second")
 	g.Eventually(os.ReadFile, time.Minute).WithArguments(filepath.Join(root, "all/a/b")).
 		Should(gomega.BeEquivalentTo("second"))
 	g.Eventually(filepath.Join(root, "all", old), time.Minute).ShouldNot(gomega.BeADirectory())
 	g.Expect(os.ReadFile(filepath.Join(root, "one/file"))).To(gomega.BeEquivalentTo("first"))
-	g.Expect(filepath.Join(root, "empty")).To(gomega.BeADirectory())
 }
 
 func TestFilesStayInTheirVolume(t *testing.T) {
-	if err := writeVolume(t.TempDir(), pod.Files{"../../a": nil}); err == nil {
+	if err := (wire.Volume{Path: t.TempDir(), Files: pod.Files{"../../a": nil}}).Write(); err == nil {
 		t.Error("got no error")
 	}
 }

@@ -277,6 +277,16 @@ func (a *api) Resources() []*check.Resource {
 	return all
 }
 
+// list returns the objects at a path.
+func (a *api) list(ctx context.Context, path string) (objects []Object, _ error) {
+	answer := a.prepare(ctx, http.MethodGet, path, nil)
+	items, _ := answer.Fields()["items"].([]any)
+	for _, item := range items {
+		objects = append(objects, item.(Object))
+	}
+	return objects, answer.Err()
+}
+
 // Read returns the stored form of an object.
 func (a *api) Read(ctx context.Context, object Object) (Object, error) {
 	answer := a.prepare(ctx, http.MethodGet, objectPath(a.ResourceOf(object), object), nil)

@@ -28,6 +28,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/apiproxy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/samples"
 )
 
@@ -66,14 +67,20 @@ func (c CaseResult) Last() *check.Result {
 
 // RunCase runs a case. It does so once: with a second timing, opposite expectations could both pass.
 func (w *Webhook) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult {
-	if gap := w.Program.lacksServer(); gap.Reason != "" {
+	notRun := func(reason string) CaseResult {
 		result := runner.Describe(c)
-		result.Outcome, result.Cause, result.Reason = reports.NotRun, reports.CauseInterrupted, gap.Reason
+		result.Outcome, result.Cause, result.Reason = reports.NotRun, reports.CauseInterrupted, reason
 		return CaseResult{Case: result}
+	}
+	if gap := w.Program.lacksServer(); gap.Reason != "" {
+		return notRun(gap.Reason)
 	}
 	w.storage.arrange(ctx, check.Step{})
 	run := &caseRun{webhook: w}
 	result := run.run(ctx, c)
+	if errors.Is(w.api.err, container.ErrLost) {
+		return notRun(container.ErrLost.Error())
+	}
 	if result.Outcome == reports.Pass {
 		w.expectedWrites = append(w.expectedWrites, run.writes...)
 	}

@@ -48,7 +48,7 @@ func (r *Registration) newClients(
 	type server struct{ address, name, caBundle string }
 	shared := map[server]*deploy.Client{} // so that webhooks share connections
 	for _, h := range r.options.Manifests.AllWebhooks() {
-		if r.options.otherServer(h) != "" {
+		if !r.options.serves(h) {
 			continue
 		}
 		endpoint := r.program.Endpoint.AtPort(ctx, r.options.Manifests.PortOf(h))
@@ -97,7 +97,7 @@ func (r *Registration) RestartAsInCluster(ctx context.Context) error {
 // the process had ended.
 func (r *Registration) Recover(ctx context.Context) bool {
 	hasEnded := r.program.Endpoint.HasEnded(ctx)
-	if hasEnded && r.program.mayRecover() {
+	if hasEnded && r.api.err == nil && r.program.mayRecover() {
 		_ = r.Restart(ctx) // later checks say that it has failed
 	}
 	return hasEnded

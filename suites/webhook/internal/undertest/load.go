@@ -1,6 +1,7 @@
 package undertest
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -13,6 +14,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 )
 
 // Load reads the manifests, the samples and the tables that Config names.
@@ -55,10 +57,30 @@ func (o *Options) Load(sandbox *source.Sandbox, stdin io.Reader) error {
 		}
 	}
 	o.omitFromTables(objects)
-	if o.Manifests, err = manifests.New(objects); err == nil && o.Config.Run != nil {
-		o.Manifests.ServerPort = o.Config.Run.Port
+	o.Manifests, err = manifests.New(objects)
+	if err != nil || o.Config.Run == nil {
+		return err
 	}
-	return err
+	return o.chooseServer(o.Config.Run)
+}
+
+// chooseServer finds the container that the program stands for.
+func (o *Options) chooseServer(run *config.Run) error {
+	o.Manifests.ServerPort = run.Port
+	if !run.Image {
+		o.Manifests.Program = run.Command[0]
+	}
+	if run.Workload != "" {
+		if err := o.Manifests.ChooseServer(run.Workload); err != nil {
+			return fmt.Errorf("workload: %w", err)
+		}
+	}
+	o.Manifests.KeepServer()
+	if run.Image && o.Manifests.ServerWorkload() == nil {
+		return errors.New("image: the manifests have no workload that the Service of a webhook selects: add both to " +
+			"--manifests, or name the workload with --workload")
+	}
+	return nil
 }
 
 // readSamples returns the objects at a path, and adds the mistakes in its files to Unreadable.

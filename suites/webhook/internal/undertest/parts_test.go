@@ -37,6 +37,7 @@ func startAPI(t *testing.T) *api {
 	t.Cleanup(func() { must(t, server.Stop()) })
 	a, err := newAPI(server)
 	must(t, err)
+	a.user = check.Administrator()
 	must(t, a.discover(t.Context(), nil))
 	return a
 }

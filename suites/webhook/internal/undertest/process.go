@@ -48,11 +48,35 @@ func (p *Program) startProcess(ctx context.Context) (*deploy.Endpoint, error) {
 		}
 		command.Container, command.OnStart = p.Container, func(words []string) { p.CommandLine = words }
 	}
+	if command.Run.Image {
+		return p.startImage(ctx, command)
+	}
 	server, err := deploy.Start(ctx, command)
 	if _, hasRun := errors.AsType[*deploy.StartError](err); err != nil && !hasRun && ctx.Err() == nil {
 		return nil, &reports.InputError{Err: fmt.Errorf("%s: %w", cmp.Or(p.options.Config.Path, "run"), err)}
 	}
 	return server, err
+}
+
+// startImage pulls the images of the container, and starts it.
+func (p *Program) startImage(ctx context.Context, command deploy.Command) (_ *deploy.Endpoint, err error) {
+	server := p.options.Manifests.ServerWorkload()
+	if err := deploy.CheckForImage(p.Container, command.Run); err != nil {
+		return nil, &reports.InputError{Err: fmt.Errorf("%s: %w", server.Object.Position, err)}
+	}
+	if p.Images, err = deploy.FindImages(ctx, p.Container, p.options.Progress); err != nil {
+		return nil, err
+	}
+	for _, w := range p.options.Manifests.Workloads {
+		if w.Object != server.Object {
+			p.Container.Omitted = append(p.Container.Omitted, fmt.Sprintf("the %s %s does not run", w.Kind, w.Name))
+		}
+	}
+	if !p.Images.Engine.LimitsMemory || !p.Images.Engine.LimitsProcesses {
+		p.Container.Omitted = append(p.Container.Omitted, "this engine cannot limit the memory or the processes")
+	}
+	command.Images = p.Images
+	return deploy.Start(ctx, command)
 }
 
 // readContainer creates the pod that stands for the process and the Secrets that it lacks, and sets Container.
@@ -65,7 +89,14 @@ func (p *Program) readContainer(ctx context.Context, workload *manifests.Workloa
 		fills := func(c manifests.Certificate) bool { return c.SecretName == secret.Name }
 		return slices.ContainsFunc(p.options.Manifests.Certificates, fills)
 	}
-	for _, secret := range pod.Secrets(own, container) {
+	read, secrets := pod.Read, pod.Secrets(own, container)
+	if p.options.Config.Run.Image {
+		read = pod.ReadForImage
+		for _, first := range pod.Preparers(own, container) {
+			secrets = append(secrets, pod.Secrets(own, first)...)
+		}
+	}
+	for _, secret := range secrets {
 		data, exists := source.Data(ctx, pod.Secret, secret.Name)
 		isLeftToProcess := exists && p.MayChange(ctx, p.newSecret(secret.Name), "")
 		if secret.IsOptional { // its presence can change how the program works
@@ -78,7 +109,7 @@ func (p *Program) readContainer(ctx context.Context, workload *manifests.Workloa
 	if err := p.writeOwnSecrets(ctx); err != nil {
 		return err
 	}
-	p.Container = *pod.Read(ctx, own, container, ports, source)
+	p.Container = *read(ctx, own, container, ports, source)
 	for _, secret := range p.ownSecrets {
 		if !isRequested(secret) {
 			p.Container.Omitted = append(p.Container.Omitted, "Gatehouse has put a certificate into the Secret "+
@@ -178,7 +209,7 @@ func certificateFile(key string) string {
 
 // RotateCertificate replaces the files of the certificate that Gatehouse has made.
 func (p *Program) RotateCertificate(ctx context.Context) error {
-	return errors.Join(p.Endpoint.RotateCertificate(), p.writeOwnSecrets(ctx))
+	return errors.Join(p.Endpoint.RotateCertificate(ctx), p.writeOwnSecrets(ctx))
 }
 
 // StartError says why a process has not become ready.
@@ -248,6 +279,9 @@ func (p *Program) explainStart(failed *deploy.StartError) *StartError {
 
 func (p *Program) differencesFromPod() []string {
 	differences := slices.Clone(p.Container.Omitted)
+	if p.Images != nil {
+		return append(differences, "it reaches only the API server; if it needs more, turn that off in its manifests")
+	}
 	hasVolume := slices.ContainsFunc(p.Container.Mounts, func(m pod.Mount) bool { return m.Path != pod.AccountDir })
 	if hasVolume && !p.options.Config.Run.ContainerPaths { // not every program names a missing file
 		differences = append(differences, "its volumes have other paths, unless you add --container-paths")
@@ -261,7 +295,7 @@ func (p *Program) differencesFromPod() []string {
 
 // causeInSetup returns how the way in which Gatehouse runs a process has kept it from starting, or "".
 func (p *Program) causeInSetup(output string) string {
-	if p.options.Config.Run.ContainerPaths {
+	if p.options.Config.Run.ContainerPaths || p.Images != nil {
 		return ""
 	}
 	const lastLines = 5 // earlier ones may be about what the program can do without

@@ -35,6 +35,8 @@ type Program struct {
 	// are empty if the manifests have no workload for the webhook.
 	Container   pod.Container
 	CommandLine []string
+	// Images is nil for a local program.
+	Images *deploy.Images
 	// HasExitedOnce is that of the first Endpoint.
 	HasExitedOnce bool
 
@@ -179,7 +181,14 @@ func (p *Program) restart(ctx context.Context) error {
 	if !p.isProcess() {
 		return deploy.ErrNotStarted
 	}
+	if err := p.Endpoint.Err(); err != nil && p.restartError == nil {
+		p.restartError, p.api.err = err, err
+		return err
+	}
 	endpoint, err := p.Endpoint.Restart(ctx)
+	if p.Images != nil && !errors.As(err, new(*deploy.StartError)) { // the engine or an init container has failed
+		p.api.err = cmp.Or(p.api.err, err)
+	}
 	p.Endpoint, p.restartError = cmp.Or(endpoint, p.Endpoint), p.redactOutput(err)
 	return err
 }
@@ -209,7 +218,7 @@ func (p *Program) lacksServer() reports.Gap {
 	case errors.Is(p.restartError, errEndsOften):
 		return reports.Gap{Key: "restart", Reason: errEndsOften.Error(), Remedy: "Correct the crashes first."}
 	case p.restartError != nil:
-		reason := "the webhook does not start again: " + p.restartError.Error()
+		reason := "the webhook does not start again: " + p.redactor.Text(p.restartError.Error())
 		return reports.Gap{Key: "restart", Reason: reason, Remedy: correctFirst}
 	}
 	return reports.Gap{}

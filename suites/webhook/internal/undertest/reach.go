@@ -164,11 +164,8 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 		if lack := w.Lacks(check.NeedWebhook); lack.Reason != "" { // an earlier webhook may have ended all requests
 			list.Add(item, reports.Gap{Reason: lack.Reason, Remedy: lack.Remedy})
 		}
-		if other := w.otherServer(h); other != "" {
-			list.Add(item, reports.Gap{
-				Reason: "another container serves the webhook: " + other,
-				Remedy: "Check it in another run, with the program of that one.",
-			})
+		if !w.serves(h) {
+			list.Add(item, w.notServed(h))
 		}
 		item.Requests = w.counts.calls[h]
 		if item.Requests == 0 {
@@ -193,7 +190,27 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 			Remedy: "Add its configuration to the manifests.",
 		})
 	}
+	w.listLateConversions(ctx, list)
 	return unserved, err
+}
+
+// listLateConversions adds a gap for each conversion webhook that only the process has registered.
+func (w *Webhook) listLateConversions(ctx context.Context, list *reports.Checklist) {
+	if w.Program.Endpoint == nil {
+		return
+	}
+	crds, _ := w.api.list(ctx, "/apis/apiextensions.k8s.io/v1/customresourcedefinitions") // earlier lists report that
+	for _, crd := range crds {
+		versions, _ := get(crd, "spec", "versions").([]any)
+		isKnown := func(h *manifests.Webhook) bool { return h.Configuration == nameOf(crd) }
+		isConverted := len(versions) > 1 && get(crd, "spec", "conversion", "strategy") == "Webhook"
+		if isConverted && !slices.ContainsFunc(w.Manifests.Conversions, isKnown) {
+			list.Skip(check.WebhookItem(&manifests.Webhook{IsConversion: true, Configuration: nameOf(crd)}), reports.Gap{
+				Reason: "the process has registered the conversion webhook, and Gatehouse does not connect to it",
+				Remedy: "Add the CRD with its conversion to the manifests.",
+			})
+		}
+	}
 }
 
 // kindResource is the kind of the item for a resource in the rules of a webhook.

@@ -3,14 +3,17 @@ package undertest
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"reflect"
 	"slices"
 	"strings"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
@@ -97,7 +100,23 @@ func (r *Registration) installConfigurations(ctx context.Context) {
 
 // activate registers the webhooks of the running program.
 func (r *Registration) activate(ctx context.Context) error {
-	return inOrder(ctx, r.waitForWebhooks, r.connect, r.register)
+	return inOrder(ctx, r.waitForWebhooks, r.adoptServices, r.connect, r.register)
+}
+
+// adoptServices adds the Services of webhooks that the process has created itself.
+func (r *Registration) adoptServices(ctx context.Context) error {
+	for _, h := range r.options.Manifests.Webhooks {
+		ref := h.ClientConfig.Service
+		if ref == nil || r.options.Manifests.Service(ref) != nil {
+			continue
+		}
+		path := "/api/v1/namespaces/" + url.PathEscape(ref.Namespace) + "/services/" + url.PathEscape(ref.Name)
+		answer, service := r.api.prepare(ctx, http.MethodGet, path, nil), &corev1.Service{}
+		if answer.Succeeded() && json.Unmarshal(answer.Body, service) == nil {
+			r.options.Manifests.Services = append(r.options.Manifests.Services, service)
+		}
+	}
+	return nil
 }
 
 // waitForWebhooks waits until there is a webhook to check, and until the process has registered all of its own.
@@ -153,13 +172,11 @@ func (r *Registration) adoptConfigurations(ctx context.Context) (map[*manifests.
 	for _, isMutating := range []bool{true, false} {
 		empty := newConfiguration("", isMutating)
 		resource := r.api.ResourceOf(empty)
-		list := r.api.prepare(ctx, http.MethodGet, collectionPath(resource, empty), nil)
-		if list.Err() != nil {
-			return nil, fmt.Errorf("list %s: %w", resource.Resource, list.Err())
+		objects, err := r.api.list(ctx, collectionPath(resource, empty))
+		if err != nil {
+			return nil, fmt.Errorf("list %s: %w", resource.Resource, err)
 		}
-		items, _ := list.Fields()["items"].([]any)
-		for _, item := range items {
-			object := item.(Object)
+		for _, object := range objects {
 			if isOwn(nameOf(object)) {
 				continue
 			}
@@ -249,7 +266,7 @@ func (r *Registration) holdConversions(ctx context.Context) error {
 	}
 	addresses := map[*manifests.Webhook]admissionregistrationv1.WebhookClientConfig{}
 	for _, h := range r.options.Manifests.Conversions {
-		if r.options.otherServer(h) == "" {
+		if r.options.serves(h) {
 			addresses[h] = r.forwarder.forward(h)
 			continue
 		}
@@ -292,7 +309,7 @@ func (r *Registration) register(ctx context.Context) error {
 	}
 	r.registered = nil
 	for i, h := range r.options.Manifests.Webhooks { // API servers sort configurations by name
-		if r.options.otherServer(h) != "" { // ListWebhooks says so
+		if !r.options.serves(h) { // ListWebhooks says so
 			continue
 		}
 		webhook := accepted(h)

@@ -10,6 +10,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 )
@@ -90,15 +91,30 @@ func (o *Options) NewNamespace(name string) Object {
 	return newNamespace(name, labels)
 }
 
-// otherServer returns the WORKLOAD/CONTAINER that serves a webhook in place of the program, or "".
-func (o *Options) otherServer(h *manifests.Webhook) string {
+// notServed returns the gap for a webhook that does not lead to the program. It has no reason for the others.
+func (o *Options) notServed(h *manifests.Webhook) reports.Gap {
 	if o.Config.Run == nil {
-		return ""
+		return reports.Gap{}
 	}
-	return o.Manifests.OtherServer(h)
+	if other := o.Manifests.OtherServer(h); other != "" {
+		return reports.Gap{
+			Reason: "another container serves the webhook: " + other,
+			Remedy: "Check it in another run, with --workload " + other + ".",
+		}
+	}
+	if o.Config.Run.Image && !o.Manifests.LeadsToServer(h) {
+		return reports.Gap{
+			Reason: "the address of the webhook does not lead to the image, so Gatehouse does not connect to it",
+			Remedy: "Add the Service that selects its pods. If it runs elsewhere, check it with url in gatehouse.yaml.",
+		}
+	}
+	return reports.Gap{}
 }
+
+// serves reports whether a webhook leads to the program.
+func (o *Options) serves(h *manifests.Webhook) bool { return o.notServed(h).Reason == "" }
 
 // Served returns the webhooks that the program serves.
 func (o *Options) Served() []*manifests.Webhook {
-	return slices.DeleteFunc(o.Manifests.AllWebhooks(), func(h *manifests.Webhook) bool { return o.otherServer(h) != "" })
+	return slices.DeleteFunc(o.Manifests.AllWebhooks(), func(h *manifests.Webhook) bool { return !o.serves(h) })
 }

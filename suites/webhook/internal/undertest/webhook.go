@@ -74,13 +74,15 @@ type Options struct {
 	Tables *tables.Loaded
 	// Handler makes the webhook's handler if it runs in this process.
 	Handler func(*rest.Config) (http.Handler, error)
-	Waits   Waits
+	// Progress gets the lines that the engine prints while it pulls an image.
+	Progress func(line string)
+	Waits    Waits
 }
 
 // NewWebhook returns a webhook with the default waits. Set its other options before Start.
 func NewWebhook() *Webhook {
 	return &Webhook{
-		Options: Options{Tables: &tables.Loaded{}, Waits: DefaultWaits()},
+		Options: Options{Tables: &tables.Loaded{}, Progress: func(string) {}, Waits: DefaultWaits()},
 		Program: &Program{}, Registration: &Registration{}, Sampler: &Sampler{}, api: &api{},
 		counts: newCounts(), finalizes: map[schema.GroupResource]bool{},
 	}
@@ -90,9 +92,6 @@ func NewWebhook() *Webhook {
 // not become ready is no error; see Program.StartError. Call Close in any case.
 func (w *Webhook) Start(ctx context.Context, options target.Options) error {
 	w.Redactor = secrets.NewRedactor(w.objects()...)
-	if w.Config.Run != nil {
-		w.Manifests.Program = w.Config.Run.Command[0]
-	}
 	if err := w.open(ctx, options); err != nil {
 		return err
 	}

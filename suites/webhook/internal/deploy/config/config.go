@@ -58,12 +58,17 @@ type User struct {
 // and ca.crt, ${port} is the port on which to serve, ${kubeconfig} is a kubeconfig file for the API server
 // with the webhook's service account, and ${configDir} is the directory of gatehouse.yaml.
 type Run struct {
+	// Image runs the image that the manifests name, with docker or podman. Set either image or command. In an
+	// image, only the placeholders ${certDir} and ${port} exist.
+	Image bool `json:"image,omitempty"`
+	// Workload is NAME or NAME/CONTAINER. It chooses among several servers in the manifests.
+	Workload string `json:"workload,omitempty"`
 	// Command replaces the program of the container. Its flags replace those with the same names. It does
 	// not run in a shell.
-	Command []string `json:"command"`
+	Command []string `json:"command,omitempty"`
 	// Args replace all arguments of the container, also if the list is empty.
 	Args []string `json:"args,omitempty"`
-	// Env are further environment variables. The program also gets KUBECONFIG and the environment of
+	// Env are further environment variables. A local program also gets KUBECONFIG and the environment of
 	// Gatehouse.
 	Env map[string]string `json:"env,omitempty"`
 	// Dir is the working directory, which the webhook should not change. The default is the directory of

@@ -26,7 +26,7 @@ func Load(path string) (*File, error) {
 	data, err := manifest.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: write it with gatehouse webhook init, or name the manifests and the program: "+
-			"gatehouse webhook --manifests DIR -- PROGRAM", err)
+			"gatehouse webhook --manifests DIR -- PROGRAM, or --image in place of the program", err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the webhook's configuration: %w", err)
@@ -105,11 +105,19 @@ func (c *checker) server() {
 
 func (c *checker) run(n *tree.Node) {
 	run := c.file.Run
-	if len(run.Command) == 0 {
-		c.problems.Addf(n.Get("command"), "command: the list is empty: add the program and its arguments")
-		return
+	switch command := n.Get("command"); {
+	case run.Image:
+		for _, name := range []string{"command", "dir", "containerPaths"} {
+			if local := n.Get(name); local != nil {
+				c.problems.Addf(local, `%s: it is only for a local program, but "image" is set: remove one of them`, name)
+			}
+		}
+	case command == nil:
+		c.problems.Addf(n, `"command" is missing: add the program and its arguments, or set "image: true"`)
+	case len(run.Command) == 0:
+		c.problems.Addf(command, "command: the list is empty: add the program and its arguments")
 	}
-	for _, item := range slices.Concat(n.Get("command").Items, items(n.Get("args"))) {
+	for _, item := range slices.Concat(items(n.Get("command")), items(n.Get("args"))) {
 		c.placeholders(item)
 	}
 	if env := n.Get("env"); env != nil {
@@ -205,10 +213,10 @@ func (f *File) ResolveEach(paths []string) (resolved []string) {
 	return resolved
 }
 
-// UsesPort reports whether the command or a variable has the placeholder ${port}.
-func (r Run) UsesPort() bool {
+// Uses reports whether the command or a variable has a placeholder, such as ${port}.
+func (r Run) Uses(placeholder string) bool {
 	texts := slices.AppendSeq(slices.Concat(r.Command, r.Args), maps.Values(r.Env))
-	return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(text, "${port}") })
+	return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(text, placeholder) })
 }
 
 // ReadyTimeout returns Ready.Timeout as a duration, or its default.

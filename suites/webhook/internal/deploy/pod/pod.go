@@ -21,6 +21,10 @@ import (
 
 // Container is a container of a pod, with all references resolved.
 type Container struct {
+	Name string
+	// Image and Init are set only by ReadForImage. Init are the init containers that must run first.
+	Image Image
+	Init  []Container
 	// Command is the entry point, which is empty if the image has it. Args follow it.
 	Command, Args []string
 	// Env is in the order of the manifest.
@@ -65,28 +69,40 @@ type reader struct {
 	values    map[string]string // of the variables so far
 }
 
-// Read returns a container of a pod. ports are those to which Services send requests; the first one is that
-// of the webhook, or 0.
+// Read returns a container of a pod, for a local program. ports are those to which Services send requests; the first
+// one is that of the webhook, or 0.
 func Read(ctx context.Context, p *corev1.Pod, container *corev1.Container, ports []int, source Source) *Container {
-	r := &reader{Source: source, pod: p, container: container, out: &Container{}, values: map[string]string{}}
-	r.readEnv(ctx)
-	r.out.Command, r.out.Args = r.expandEach(container.Command), r.expandEach(container.Args)
+	r := read(ctx, p, container, ports, source)
 	if isShell(r.out.Command) {
 		r.out.Command, r.out.Args = nil, nil
 		r.omit("the container runs a shell script, so the command gets none of its arguments")
 	}
-	r.out.Port, r.out.Ports = append(ports, 0)[0], slices.Clone(ports)
+	if first := Preparers(p, container); len(first) > 0 {
+		r.out.Preparer = first[len(first)-1].Name
+	}
+	r.omitOtherContainers()
+	return r.out
+}
+
+func read(ctx context.Context, p *corev1.Pod, container *corev1.Container, ports []int, source Source) *reader {
+	r := &reader{Source: source, pod: p, container: container, values: map[string]string{}}
+	r.out = &Container{Name: container.Name, Port: append(ports, 0)[0], Ports: slices.Clone(ports)}
+	r.readEnv(ctx)
+	r.out.Command, r.out.Args = r.expandEach(container.Command), r.expandEach(container.Args)
 	for _, port := range container.Ports {
 		r.out.Ports = append(r.out.Ports, int(port.ContainerPort))
 	}
 	r.readProbes()
 	r.readMounts()
-	for _, other := range slices.Concat(p.Spec.InitContainers, p.Spec.Containers) {
-		if other.Name != container.Name {
+	return r
+}
+
+func (r *reader) omitOtherContainers() {
+	for _, other := range slices.Concat(r.pod.Spec.InitContainers, r.pod.Spec.Containers) {
+		if !slices.ContainsFunc(r.out.WithInit(), func(c Container) bool { return c.Name == other.Name }) {
 			r.omit("the container %s of the pod does not run", other.Name)
 		}
 	}
-	return r.out
 }
 
 func (r *reader) omit(format string, args ...any) {

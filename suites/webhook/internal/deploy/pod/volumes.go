@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"path"
@@ -8,9 +9,13 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
 // AccountDir is the directory with the token of the service account.
@@ -21,12 +26,16 @@ type Files = map[string][]byte
 
 // Mount is a volume in a container.
 type Mount struct {
+	// Volume is the name of the volume.
+	Volume string
 	// Path is where the container has it.
 	Path string
 	// SubPath is the file or the directory of the volume that is at Path, or "" for all of it.
 	SubPath string
 	// Files returns what the volume has now. It is nil for a directory that is empty at first.
 	Files func(context.Context) Files
+	// IsExecutable means that some of these files are programs.
+	IsExecutable bool
 }
 
 func (r *reader) readMounts() {
@@ -36,24 +45,54 @@ func (r *reader) readMounts() {
 			continue
 		}
 		volume := r.pod.Spec.Volumes[i]
-		added := Mount{Path: path.Clean("/" + mount.MountPath), SubPath: mount.SubPath}
+		added := Mount{
+			Volume: volume.Name, Path: path.Clean("/" + mount.MountPath), IsExecutable: hasPrograms(volume),
+			SubPath: cmp.Or(mount.SubPath, r.expandEach([]string{mount.SubPathExpr})[0]),
+		}
 		if sources := manifests.Projections(volume); sources != nil {
 			added.Files = func(ctx context.Context) Files { return r.project(ctx, sources) }
 		} else if volume.EmptyDir == nil {
 			r.omit("the volume %s is an empty directory", volume.Name)
 		}
 		r.out.Mounts = append(r.out.Mounts, added)
-		isSame := func(other corev1.VolumeMount) bool { return other.Name == mount.Name }
-		for _, first := range r.pod.Spec.InitContainers {
-			if added.Files == nil && slices.ContainsFunc(first.VolumeMounts, isSame) {
-				r.out.Preparer = first.Name
-			}
-		}
 	}
 	hasToken := slices.ContainsFunc(r.out.Mounts, func(m Mount) bool { return m.Path == AccountDir })
 	if wanted := r.pod.Spec.AutomountServiceAccountToken; !hasToken && (wanted == nil || *wanted) {
 		r.out.Mounts = append(r.out.Mounts, AccountMount(r.pod.Namespace, r.Source))
 	}
+}
+
+// hasPrograms reports whether a volume gives some file a mode that lets it run.
+func hasPrograms(volume corev1.Volume) bool {
+	fields, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(&volume) // no error for an API type
+	return slices.ContainsFunc(edit.Leaves(fields), func(field edit.Path) bool {
+		mode, _ := field.Get(fields).(int64)
+		return slices.Contains([]string{"mode", "defaultMode"}, field[len(field)-1]) && mode&0o111 != 0
+	})
+}
+
+// Preparers returns the init containers that can write files for a container, also by way of another one.
+func Preparers(p *corev1.Pod, container *corev1.Container) (preparers []*corev1.Container) {
+	needed := emptyVolumesOf(p, container)
+	for _, c := range slices.Backward(p.Spec.InitContainers) {
+		own, isSidecar := emptyVolumesOf(p, &c), ptr.Deref(c.RestartPolicy, "") == corev1.ContainerRestartPolicyAlways
+		if !isSidecar && len(own.Intersection(needed)) > 0 {
+			preparers, needed = slices.Insert(preparers, 0, &c), needed.Union(own)
+		}
+	}
+	return preparers
+}
+
+// emptyVolumesOf returns the names of the emptyDirs in a container.
+func emptyVolumesOf(p *corev1.Pod, container *corev1.Container) sets.Set[string] {
+	names := sets.New[string]()
+	for _, volume := range p.Spec.Volumes {
+		isMounted := func(m corev1.VolumeMount) bool { return m.Name == volume.Name }
+		if volume.EmptyDir != nil && slices.ContainsFunc(container.VolumeMounts, isMounted) {
+			names.Insert(volume.Name)
+		}
+	}
+	return names
 }
 
 // AccountMount returns the volume with the token of a service account in a namespace.

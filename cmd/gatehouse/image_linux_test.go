@@ -1,0 +1,187 @@
+package main
+
+import (
+	"crypto/rand"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/onsi/gomega"
+)
+
+// testImage is the image of testdata/image, in a real engine.
+type testImage struct{ engine, name string }
+
+func buildImage(t *testing.T) testImage {
+	image := testImage{os.Getenv("GATEHOUSE_ENGINE"), "localhost/guard:" + rand.Text()}
+	if image.engine == "" || testing.Short() {
+		t.Skip("this slow test needs GATEHOUSE_ENGINE=docker or podman")
+	}
+	dir := t.TempDir()
+	check(t, os.MkdirAll(dir+"/root/app", 0o755))
+	check(t, os.MkdirAll(dir+"/root/certs", 0o555)) // a volume must hide it
+	check(t, os.WriteFile(dir+"/root/app/rule.txt", []byte("password"), 0o644))
+	file := writeFile(t, dir, "Containerfile", readFile(t, "testdata/image/Containerfile"))
+	mustRun(t, "env", "CGO_ENABLED=0", "go", "build", "-o", dir+"/root/app/webhook", "./testdata/image")
+	mustRun(t, image.engine, "build", "--network=none", "--label=test="+image.name, "-f", file, "-t", image.name, dir)
+	t.Cleanup(func() { mustRun(t, image.engine, "rmi", image.name) })
+	return image
+}
+
+func mustRun(t *testing.T, words ...string) string {
+	t.Helper()
+	var stderr strings.Builder
+	cmd := exec.Command(words[0], words[1:]...)
+	cmd.Stderr = &stderr
+	output, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", words, err, &stderr)
+	}
+	return strings.TrimSpace(string(output))
+}
+
+// containers returns the ids of the image's containers.
+func (i testImage) containers(t *testing.T, flags ...string) string {
+	return mustRun(t, append([]string{i.engine, "ps", "--quiet", "--filter=label=test=" + i.name}, flags...)...)
+}
+
+// imageRun is a run of gatehouse webhook --image.
+type imageRun struct {
+	name, flags string
+	// files are the manifests, if not manifests.yaml. replace has pairs of old and new texts for them and the cases.
+	files, replace []string
+	status         int
+	want           []string
+}
+
+const imageCases = `cases:
+- {name: good, create: {apiVersion: v1, kind: ConfigMap, metadata: {name: a}, data: {size: "1"}}, expect: allowed}
+- name: bad
+  create: {apiVersion: v1, kind: ConfigMap, metadata: {name: b}, data: {password: x, token: x}}
+  expect: {denied: uid=65532 file=false port=false variable=false networks=0}
+`
+
+// inServer returns the replacement that adds fields to the container of the server.
+func inServer(fields ...string) []string {
+	return []string{"- name: server", strings.Join(append([]string{"- name: server"}, fields...), "\n        ")}
+}
+
+func withBugs(bugs string) []string { return inServer("env: [{name: BUGS, value: " + bugs + "}]") }
+
+func (i testImage) command(t *testing.T, r imageRun) *exec.Cmd {
+	if r.files == nil {
+		r.files = []string{"manifests.yaml"}
+	}
+	replace := strings.NewReplacer(append(r.replace, "localhost/guard:1", i.name)...).Replace
+	cmd, manifests := gatehouseProgram(t), ""
+	for _, file := range r.files {
+		manifests += "---\n" + replace(readFile(t, "testdata/image/"+file))
+	}
+	cmd.Dir, cmd.Stdin = t.TempDir(), strings.NewReader(manifests)
+	cmd.Env = append(os.Environ(), "TOKEN=canary", "no_proxy=canary")
+	writeFile(t, cmd.Dir, "test.yaml", replace(imageCases))
+	cmd.Args = append(cmd.Args, strings.Fields("webhook --manifests - --image --tests test.yaml --all --out out "+r.flags)...)
+	return cmd
+}
+
+func imageRuns(t *testing.T) []imageRun {
+	outside, host := listen(t), filepath.Dir(writeFile(t, t.TempDir(), "canary", ""))
+	const onlyCases = "--inputs 0"
+	return []imageRun{
+		{name: "correct", flags: "--strict --inputs 3", want: []string{"passed: checked 1 of 1 webhook", "sha256:"}},
+		{name: "bugs", flags: "--inputs 25 --rotation-wait 1s", replace: withBugs("exits writes stale abrupt"),
+			status: 1, want: []string{
+				"the webhook's process ends", "last words", "FAIL contract.no-side-effects",
+				"WARN contract.availability.cert-rotation", "WARN contract.availability.graceful-shutdown",
+			}},
+		{name: "permissions", flags: "--focus process.starts", replace: []string{"[list, ", "["},
+			status: 1, want: []string{"is not allowed to GET"}},
+		{name: "confined", flags: onlyCases, want: []string{"passed:", "without hostNetwork, hostPath, privileged"},
+			replace: append(
+				inServer("securityContext: {privileged: true, runAsUser: 0}",
+					"env: [{name: OUTSIDE, value: '"+outside+"'}, {name: DOCKER_HOST, value: a}, {name: CONTAINER_HOST, value: a}]"),
+				"uid=65532", "uid=0", "volumeMounts:", "volumeMounts:\n        - {name: host, mountPath: /host}",
+				"volumes:", "hostNetwork: true\n      volumes:\n      - {name: host, hostPath: {path: "+host+"}}")},
+		{name: "another address", flags: onlyCases, files: []string{"manifests.yaml", "second.yaml"},
+			replace: []string{"service: {name: second, namespace: guard, path: /token}", "url: 'https://" + outside + "'"},
+			want:    []string{"partial:", "does not lead to the image"}},
+		{name: "two workloads", flags: onlyCases + " --workload second", files: []string{"manifests.yaml", "second.yaml"},
+			want: []string{"partial:", "--workload guard/server", "the Deployment guard does not run"}},
+		{name: "init containers", flags: onlyCases, files: []string{"init.yaml"}, replace: []string{"65532", "1234"},
+			want: []string{"passed:", "mesh-init", "mesh-proxy"}},
+		{name: "failed init container", files: []string{"init.yaml"}, replace: []string{"copy, /given", "copy, /lost"},
+			status: 3, want: []string{"the init container prepare", "lost.txt: no such file"}},
+		{name: "absent image", replace: append(inServer("imagePullPolicy: Never"), "localhost/guard:1", "absent"),
+			status: 3, want: []string{"the image absent is absent"}},
+		{name: "failed pull", replace: []string{"localhost/guard:1", "127.0.0.1:1/absent"},
+			status: 3, want: []string{"pulling 127.0.0.1:1/absent:latest", "cannot pull the image"}},
+		{name: "absent program", replace: inServer("command: [/absent]"),
+			status: 3, want: []string{"cannot start its program"}},
+	}
+}
+
+func (r imageRun) expect(t *testing.T, cmd *exec.Cmd) {
+	output, _ := cmd.CombinedOutput() // the status follows
+	if got := cmd.ProcessState.ExitCode(); got != r.status {
+		t.Errorf("%s: got the exit status %d, want %d:\n%s", r.name, got, r.status, output)
+	}
+	expectTexts(t, r.name, strings.Join(strings.Fields(string(output)), " "), r.want...)
+}
+
+func TestImage(t *testing.T) {
+	t.Parallel()
+	image := buildImage(t)
+	for _, r := range imageRuns(t) {
+		t.Run(r.name, func(t *testing.T) {
+			r.expect(t, image.command(t, r))
+			if left := image.containers(t, "--all"); left != "" {
+				t.Errorf("the container %s is left", left)
+			}
+		})
+	}
+	t.Run("init", func(t *testing.T) {
+		first, second := image.command(t, imageRun{}), image.command(t, imageRun{})
+		first.Args = strings.Fields("gatehouse webhook init --manifests - --image --workload guard --inputs 1")
+		imageRun{want: []string{"wrote gatehouse.yaml"}}.expect(t, first)
+		second.Args, second.Dir = strings.Fields("gatehouse webhook --inputs 0"), first.Dir
+		imageRun{want: []string{image.name}}.expect(t, second)
+	})
+	for name, end := range map[string]func(*testing.T, *os.Process){
+		"Ctrl-C":          func(t *testing.T, p *os.Process) { check(t, p.Signal(os.Interrupt)) },
+		"SIGKILL":         func(t *testing.T, p *os.Process) { check(t, p.Kill()) },
+		"the engine ends": func(t *testing.T, _ *os.Process) { mustRun(t, image.engine, "kill", image.containers(t)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			g, cmd := gomega.NewWithT(t), image.command(t, imageRun{replace: withBugs("stays stale")})
+			check(t, cmd.Start())
+			g.Eventually(func() string { return image.containers(t) }, time.Minute).ShouldNot(gomega.BeEmpty())
+			time.Sleep(time.Second)
+			end(t, cmd.Process)
+			g.Expect(cmd.Wait()).To(gomega.MatchError(gomega.BeElementOf("exit status 3", "signal: killed")))
+			g.Eventually(func() string { return image.containers(t, "--all") }, time.Minute).Should(gomega.BeEmpty())
+		})
+	}
+}
+
+func TestImageWithoutAnEngine(t *testing.T) {
+	t.Parallel()
+	for _, r := range []imageRun{
+		{name: "no engine", status: 3, want: []string{"install docker or podman"}},
+		{name: "a file", replace: []string{"localhost/guard:1", "oci-archive:image.tar"},
+			status: 2, want: []string{"want a name in a registry"}},
+		{name: "a flag", replace: []string{"localhost/guard:1", "--privileged"},
+			status: 2, want: []string{"want a name in a registry"}},
+		{name: "options in a path", replace: []string{"/certs}", "'/certs:suid'}"},
+			status: 2, want: []string{"without colons"}},
+		{name: "unknown workload", flags: "--workload guard/other", status: 2, want: []string{"one of guard/server"}},
+		{name: "envtest", flags: "--target envtest", status: 2, want: []string{"does not work with the target"}},
+		{name: "also a program", flags: "-- true", status: 2, want: []string{"remove the other one"}},
+	} {
+		cmd := testImage{name: "guard"}.command(t, r)
+		cmd.Env = append(cmd.Env, "GATEHOUSE_ENGINE=/absent")
+		r.expect(t, cmd)
+	}
+}

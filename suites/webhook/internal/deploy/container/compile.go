@@ -1,0 +1,80 @@
+package container
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+)
+
+// agentFiles has the source of the agent. In a release, it also has the programs agent/linux-ARCH.
+//
+//go:embed agent wire
+var agentFiles embed.FS
+
+// agentFor returns the agent for a processor. Unless it is built in, agentFor compiles it once for this user.
+func (e *Engine) agentFor(ctx context.Context, arch string) ([]byte, error) {
+	if program, err := agentFiles.ReadFile("agent/linux-" + arch); err == nil {
+		return program, nil
+	}
+	cache, noCache := os.UserCacheDir()
+	cached := filepath.Join(cache, "gatehouse", "agent", agentVersion()+"-"+arch)
+	if program, err := os.ReadFile(cached); noCache == nil && err == nil {
+		return program, nil
+	}
+	e.progress("compiling the agent for containers; later runs reuse it")
+	program, err := compileAgent(ctx, arch)
+	if err != nil {
+		return nil, fmt.Errorf("compile the agent for containers: %w: install Go, or use a release of Gatehouse", err)
+	}
+	if noCache == nil {
+		keep(cached, program)
+	}
+	return program, nil
+}
+
+// agentVersion returns a hash of the source.
+func agentVersion() string {
+	hash := sha256.New()
+	names, _ := fs.Glob(agentFiles, "*/*.go") // the pattern is valid
+	for _, name := range names {
+		source, _ := agentFiles.ReadFile(name) // it exists
+		hash.Write(source)
+	}
+	return fmt.Sprintf("%.12x", hash.Sum(nil))
+}
+
+func compileAgent(ctx context.Context, arch string) ([]byte, error) {
+	dir, err := os.MkdirTemp("", "gatehouse-agent-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	module := fmt.Appendf(nil, "module %s\n\ngo 1.24.0\n", reflect.TypeFor[Engine]().PkgPath())
+	if err := errors.Join(os.CopyFS(dir, agentFiles), os.WriteFile(dir+"/go.mod", module, 0o600)); err != nil {
+		return nil, err
+	}
+	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", "program", "./agent")
+	build.Dir = dir
+	build.Env = append(build.Environ(), "GOOS=linux", "GOARCH="+arch, "CGO_ENABLED=0", "GOWORK=off", "GOFLAGS=-mod=mod")
+	if _, err := outputOf(build); err != nil {
+		return nil, err
+	}
+	return os.ReadFile(filepath.Join(dir, "program"))
+}
+
+// keep writes a file of the cache atomically. If that fails, the next run compiles the agent again.
+func keep(path string, content []byte) {
+	temporary := path + "." + rand.Text()
+	defer os.Remove(temporary)
+	if os.MkdirAll(filepath.Dir(path), 0o700) == nil && os.WriteFile(temporary, content, 0o600) == nil {
+		_ = os.Rename(temporary, path)
+	}
+}

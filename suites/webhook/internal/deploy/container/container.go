@@ -1,0 +1,252 @@
+package container
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container/wire"
+)
+
+const agentPath = "/.gatehouse-agent"
+
+// Options describe a container.
+type Options struct {
+	Image    *Image
+	Hostname string
+	// User is USER[:GROUP], or "" for that of the image. Groups are further groups.
+	User   string
+	Groups []int64
+	// Dirs and Files are the absolute paths of empty directories and files that the agent can write.
+	Dirs, Files []string
+	// WorkingDir is created if the image lacks it.
+	WorkingDir string
+	// APIServer is the only HOST:PORT on this machine that the container reaches, at wire.APIPort.
+	APIServer string
+}
+
+// Container is a running container with its agent. Its methods are safe for concurrent use, except Close.
+type Container struct {
+	engine *Engine
+	name   string
+	group  *process.Group
+	// client is the process of the engine that has the agent's input and output.
+	client *process.Process
+	pipes  []io.Closer
+	agent  *http.ClientConn
+
+	// lifetime is the context of all streams.
+	lifetime context.Context
+	end      context.CancelFunc
+	streams  sync.WaitGroup
+}
+
+// Start starts a container in which only the agent runs. It is removed by Close, or when this process is killed.
+func (e *Engine) Start(ctx context.Context, o Options) (_ *Container, err error) {
+	c := &Container{engine: e, name: "gatehouse-" + strings.ToLower(rand.Text())}
+	flags, err := e.flagsFor(o)
+	if err != nil {
+		return nil, err
+	}
+	if c.group, err = process.NewGroup("container", e.program, "rm", "--force", "--volumes", c.name); err != nil {
+		return nil, err
+	}
+	c.lifetime, c.end = context.WithCancel(context.WithoutCancel(ctx))
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, c.Close())
+		}
+	}()
+	if err := c.command(nil, slices.Concat([]string{"create", "--name=" + c.name}, flags)...); err != nil {
+		return nil, err
+	}
+	if err := c.command(archiveFor(o), "cp", "-", c.name+":/"); err != nil {
+		return nil, err
+	}
+	if err := c.attach(ctx); err != nil {
+		return nil, err
+	}
+	c.streams.Go(func() { c.offerAPI(o.APIServer) })
+	return c, nil
+}
+
+// CheckPath returns an error if a volume cannot be at a path. Engines would read a part of it as options.
+func CheckPath(path string) error {
+	if path == "/" || path == agentPath || strings.ContainsAny(path, ":,") {
+		return fmt.Errorf("mountPath: got %q, want a path below / without colons and commas", path)
+	}
+	return nil
+}
+
+// flagsFor returns the arguments with which the engine creates a container.
+func (e *Engine) flagsFor(o Options) ([]string, error) {
+	flags := []string{
+		"--label=dev.gatehouse.container=webhook", "--rm", "--interactive", "--entrypoint=" + agentPath, "--workdir=/",
+		"--network=none", "--log-driver=none", "--no-healthcheck", "--stop-signal=KILL", "--pull=never",
+		"--cap-drop=ALL", "--cap-add=NET_BIND_SERVICE", "--security-opt=no-new-privileges", "--ulimit=core=0",
+		"--sysctl=net.ipv4.ip_unprivileged_port_start=0",
+		"--hostname=" + o.Hostname, "--add-host=" + o.Hostname + ":127.0.0.1",
+	}
+	for _, scheme := range []string{"http", "https", "ftp", "all", "no"} { // engines copy these from this machine
+		flags = append(flags, "--env="+scheme+"_proxy=", "--env="+strings.ToUpper(scheme)+"_PROXY=")
+	}
+	if e.LimitsMemory {
+		flags = append(flags, "--memory=2g")
+	}
+	if e.LimitsProcesses {
+		flags = append(flags, "--pids-limit=2048")
+	}
+	if o.User != "" {
+		flags = append(flags, "--user="+o.User)
+	}
+	for _, group := range o.Groups {
+		flags = append(flags, fmt.Sprint("--group-add=", group))
+	}
+	options := ":exec,mode=1777,size=1g"
+	if e.isPodman { // a volume hides the files of the image
+		options += ",notmpcopyup"
+	}
+	for _, dir := range o.Dirs {
+		if err := CheckPath(dir); err != nil {
+			return nil, err
+		}
+		flags = append(flags, "--tmpfs="+dir+options)
+	}
+	return append(flags, o.Image.ID), nil
+}
+
+// archiveFor returns the files that a container needs before its start.
+func archiveFor(o Options) io.Reader {
+	var buffer bytes.Buffer
+	archive := tar.NewWriter(&buffer)
+	add := func(path string, mode int64, content []byte) { // the engine rejects an archive that has an error
+		_ = archive.WriteHeader(&tar.Header{Name: path[1:], Mode: mode, Size: int64(len(content))})
+		_, _ = archive.Write(content)
+	}
+	for _, dir := range o.Dirs { // runc gives a tmpfs the mode of the directory below it
+		add(dir+"/", 0o1777, nil)
+	}
+	for _, file := range o.Files {
+		add(file, 0o777, nil)
+	}
+	if o.WorkingDir != "" { // an entry for the directory itself would change its owner
+		add(path.Join("/", o.WorkingDir, ".gatehouse"), 0o444, nil)
+	}
+	add(agentPath, 0o555, o.Image.agent)
+	_ = archive.Close()
+	return &buffer
+}
+
+// command runs a command of the engine. An interruption does not end it: a daemon would go on, and could create
+// the container after its removal.
+func (c *Container) command(input io.Reader, args ...string) error {
+	cmd := exec.Command(c.engine.program, args...)
+	cmd.Stdin = input
+	p, err := c.group.Start(cmd)
+	if err != nil {
+		return err
+	}
+	if !endsWithin(p, commandTimeout) {
+		return fmt.Errorf("%s %s does not end within %s", c.engine.program, args[0], commandTimeout)
+	}
+	if !errors.Is(p.Exit(), process.ErrSucceeded) {
+		return fmt.Errorf("%s %s: %s (%v)", c.engine.program, args[0], strings.TrimSpace(p.Output()), p.Exit())
+	}
+	return nil
+}
+
+func endsWithin(p *process.Process, limit time.Duration) bool {
+	select {
+	case <-p.Done():
+		return true
+	case <-time.After(limit):
+		return false
+	}
+}
+
+// attach starts the container, and waits until its agent answers.
+func (c *Container) attach(ctx context.Context) error {
+	stdin, input, inputErr := os.Pipe()
+	output, stdout, outputErr := os.Pipe()
+	c.pipes = []io.Closer{input, output}
+	args := []string{"start", "--attach", "--interactive"}
+	if c.engine.isPodman { // it would look for these keys in the stream
+		args = append(args, "--detach-keys=")
+	}
+	cmd := exec.Command(c.engine.program, append(args, c.name)...)
+	cmd.Stdin, cmd.Stdout = stdin, stdout
+	err := errors.Join(inputErr, outputErr)
+	if err == nil {
+		c.client, err = c.group.Start(cmd)
+	}
+	if err := errors.Join(err, stdin.Close(), stdout.Close()); err != nil {
+		return err
+	}
+	transport := &http.Transport{
+		DisableCompression: true, MaxResponseHeaderBytes: maxMessage,
+		DialContext: func(context.Context, string, string) (net.Conn, error) { return wire.NewConn(output, input), nil },
+	}
+	transport.Protocols, transport.HTTP2 = wire.HTTP2()
+	transport.HTTP2.WriteByteTimeout, transport.HTTP2.SendPingTimeout = agentTimeout, agentTimeout
+	c.agent, err = transport.NewClientConn(ctx, "http", "agent:80")
+	if err == nil {
+		err = c.WriteEntries(ctx, nil)
+	}
+	if err != nil {
+		return c.lost(err)
+	}
+	return nil
+}
+
+// ErrLost means that the agent does not answer. That says nothing about the program.
+var ErrLost = errors.New("the container does not answer")
+
+// lost returns ErrLost with what the engine says about it.
+func (c *Container) lost(cause error) error {
+	endsWithin(c.client, 2*time.Second)
+	return fmt.Errorf("%w: %s", ErrLost, cmp.Or(strings.TrimSpace(c.client.Output()), cause.Error()))
+}
+
+// Close removes the container with all its processes and files.
+func (c *Container) Close() error {
+	c.end()
+	for _, pipe := range c.pipes {
+		_ = pipe.Close() // the connection may have closed it
+	}
+	if c.agent != nil {
+		_ = c.agent.Close() // it has ended with the pipes
+	}
+	if c.client != nil {
+		endsWithin(c.client, 2*time.Second)
+	}
+	err := c.remove()
+	c.streams.Wait()
+	return errors.Join(err, c.group.Close())
+}
+
+// remove removes the container. That fails if it does not exist, or while the engine removes it by itself.
+func (c *Container) remove() (err error) {
+	for range 20 {
+		err = c.command(nil, "rm", "--force", "--volumes", c.name)
+		if err == nil || c.command(nil, "container", "inspect", c.name) != nil {
+			return nil
+		}
+		time.Sleep(250 * time.Millisecond)
+	}
+	return fmt.Errorf("the container %s is left: %w", c.name, err)
+}

@@ -1,0 +1,232 @@
+package container
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container/wire"
+)
+
+// This file has the requests to the agent.
+
+// The limits for what comes from a container.
+const (
+	agentTimeout      = 30 * time.Second
+	maxMessage        = 4 << 10
+	maxEntries        = 100_000
+	maxAPIConnections = 1024
+	// MaxEntryBytes is the limit for the encoded files of an emptyDir.
+	MaxEntryBytes = 256 << 20
+)
+
+// open sends a request, and waits for the header of its answer until ctx is done. The body lasts until it is
+// closed, or the container is.
+func (c *Container) open(ctx context.Context, path string, body io.Reader) (*http.Response, error) {
+	streamCtx, cancel := context.WithCancel(c.lifetime)
+	defer context.AfterFunc(ctx, cancel)()
+	request, _ := http.NewRequestWithContext(streamCtx, http.MethodPost, "http://agent"+path, body) // the URL is valid
+	answer, err := c.agent.RoundTrip(request)
+	if err != nil {
+		cancel()
+		return nil, cmp.Or(ctx.Err(), err)
+	}
+	answer.Body = cancelingBody{answer.Body, cancel}
+	if answer.StatusCode != http.StatusOK {
+		defer answer.Body.Close()
+		defer context.AfterFunc(ctx, func() { _ = answer.Body.Close() })()
+		message, _ := io.ReadAll(io.LimitReader(answer.Body, maxMessage)) // it is an error anyway
+		return nil, errors.New(strings.TrimSpace(string(message)))
+	}
+	return answer, nil
+}
+
+// cancelingBody ends its request when it is closed.
+type cancelingBody struct {
+	io.ReadCloser
+	cancel context.CancelFunc
+}
+
+func (b cancelingBody) Close() error {
+	b.cancel()
+	return b.ReadCloser.Close()
+}
+
+// send is like open, for a value in JSON and with a limit of time.
+func (c *Container) send(ctx context.Context, path string, value any) (*http.Response, error) {
+	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
+	defer cancel()
+	body, _ := json.Marshal(value) // no error for plain data
+	return c.open(ctx, path, bytes.NewReader(body))
+}
+
+// call sends a request whose answer has no content.
+func (c *Container) call(ctx context.Context, path string, value any) error {
+	answer, err := c.send(ctx, path, value)
+	if err == nil {
+		_ = answer.Body.Close() // the header has said all
+	}
+	return err
+}
+
+// WriteVolume writes or replaces the files of a volume.
+func (c *Container) WriteVolume(ctx context.Context, v wire.Volume) error {
+	return c.call(ctx, wire.WriteVolume, v)
+}
+
+// WriteEntries writes entries with absolute paths.
+func (c *Container) WriteEntries(ctx context.Context, entries []wire.Entry) error {
+	return c.call(ctx, wire.WriteEntries, entries)
+}
+
+// ReadEntries returns what is at a path, relative to it. The entries must never be written on this machine.
+func (c *Container) ReadEntries(ctx context.Context, path string) (entries []wire.Entry, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
+	defer cancel()
+	answer, err := c.send(ctx, wire.ReadEntries, path)
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { _ = answer.Body.Close() })
+	decoder := json.NewDecoder(http.MaxBytesReader(nil, answer.Body, MaxEntryBytes))
+	for err == nil && len(entries) <= maxEntries {
+		var entry wire.Entry
+		if err = decoder.Decode(&entry); err == nil {
+			entries = append(entries, entry)
+		}
+	}
+	switch {
+	case err == io.EOF:
+		return entries, nil
+	case err == nil, errors.As(err, new(*http.MaxBytesError)):
+		return nil, fmt.Errorf("it has more than %d files, or %d MiB in base64", maxEntries, MaxEntryBytes>>20)
+	}
+	return nil, err
+}
+
+// Dial connects to the port of an address on the container's loopback address.
+func (c *Container) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
+	defer cancel()
+	_, port, _ := net.SplitHostPort(address) // without a port, the agent rejects the request
+	connection, err := c.tunnel(ctx, wire.Dial+url.PathEscape(port))
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
+	}
+	return connection, nil
+}
+
+// tunnel returns the connection that a request carries.
+func (c *Container) tunnel(ctx context.Context, path string) (net.Conn, error) {
+	body, writer := io.Pipe()
+	answer, err := c.open(ctx, path, body)
+	if err != nil {
+		return nil, errors.Join(err, writer.Close())
+	}
+	return wire.NewConn(answer.Body, tunnelWriter{writer, answer.Body}), nil
+}
+
+// tunnelWriter writes the body of a request.
+type tunnelWriter struct {
+	*io.PipeWriter
+	answer io.Closer
+}
+
+// Close gives the agent a moment to pass on the last bytes, and then ends the request.
+func (w tunnelWriter) Close() error {
+	time.AfterFunc(5*time.Second, func() { _ = w.answer.Close() })
+	return w.PipeWriter.Close()
+}
+
+// offerAPI connects each connection to wire.APIPort with an address, until the container ends.
+func (c *Container) offerAPI(address string) {
+	var connections errgroup.Group
+	connections.SetLimit(maxAPIConnections)
+	defer func() { _ = connections.Wait() }() // the program sees the errors
+	for {
+		inside, err := c.tunnel(c.lifetime, wire.Accept)
+		if err != nil {
+			return
+		}
+		connections.Go(func() error {
+			defer inside.Close()
+			outside, err := (&net.Dialer{}).DialContext(c.lifetime, "tcp", address)
+			if err != nil {
+				return err
+			}
+			defer context.AfterFunc(c.lifetime, func() { _, _ = inside.Close(), outside.Close() })()
+			c.streams.Go(func() {
+				_, _ = io.Copy(outside, inside)
+				_ = outside.Close()
+			})
+			_, err = io.Copy(inside, outside)
+			return err
+		})
+	}
+}
+
+// Process is a program in a container. Its methods are those of a process.Process.
+type Process struct {
+	// IsGo is true if the program is written in Go.
+	IsGo bool
+
+	container *Container
+	output    process.Tail
+	done      chan struct{}
+	exit      error // read it only after done is closed
+}
+
+// Run starts a program. An earlier one must have ended.
+func (c *Container) Run(ctx context.Context, program wire.Program) (*Process, error) {
+	answer, err := c.send(ctx, wire.Run, program)
+	if err != nil {
+		return nil, err
+	}
+	p := &Process{IsGo: answer.Header.Get(wire.HeaderGo) == "true", container: c, done: make(chan struct{})}
+	c.streams.Go(func() {
+		defer close(p.done)
+		defer answer.Body.Close()
+		if _, err := io.Copy(&p.output, answer.Body); err != nil {
+			p.exit = c.lost(err)
+		} else if exit := answer.Trailer.Get(wire.TrailerExit); exit != process.ErrSucceeded.Error() {
+			p.exit = errors.New(exit)
+		}
+	})
+	return p, nil
+}
+
+// Output returns the end of the output so far.
+func (p *Process) Output() string { return p.output.String() }
+
+// Follow returns a function that returns the end of the output after this call.
+func (p *Process) Follow() func() string { return p.output.Follow() }
+
+// Done returns a channel that is closed when the process has ended, and all its output is there.
+func (p *Process) Done() <-chan struct{} { return p.done }
+
+// Exit returns how the process has ended, or nil while it runs. It wraps ErrLost if that is not known.
+func (p *Process) Exit() error {
+	select {
+	case <-p.done:
+		return cmp.Or(p.exit, process.ErrSucceeded)
+	default:
+		return nil
+	}
+}
+
+// Terminate sends SIGTERM to the process. It does not wait for its end.
+func (p *Process) Terminate() error {
+	return p.container.call(p.container.lifetime, wire.Terminate, struct{}{})
+}

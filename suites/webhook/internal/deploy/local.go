@@ -1,0 +1,262 @@
+package deploy
+
+import (
+	"context"
+	"debug/buildinfo"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container/wire"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
+)
+
+// localHost runs a program on this machine.
+type localHost struct {
+	command Command
+	group   *process.Group // its directory contains the files that Gatehouse makes for the process
+	root    string         // has the volumes at their paths in the container
+	unmount func()
+	certDir string
+	workDir string
+	port    int               // of the webhook's server
+	values  map[string]string // of the placeholders in config.Run
+}
+
+func (h *localHost) prepare(ctx context.Context) (err error) {
+	if h.group, err = process.NewGroup("webhook"); err != nil {
+		return err
+	}
+	h.root = filepath.Join(h.group.Dir, "root")
+	if err := h.choosePorts(ctx); err != nil {
+		return err
+	}
+	return h.writeFiles(ctx)
+}
+
+func (h *localHost) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	return (&net.Dialer{}).DialContext(ctx, network, address)
+}
+
+func (h *localHost) close() error {
+	h.unmount()
+	if h.group == nil {
+		return nil
+	}
+	return h.group.Close()
+}
+
+// choosePorts replaces the ports that the arguments and the variables of the container name by free ones. The
+// program has the others compiled in.
+func (h *localHost) choosePorts(ctx context.Context) (err error) {
+	c, run, ports := h.command.Container, h.command.Run, h.command.ports
+	choose := func(port int) {
+		if ports[port] == 0 && err == nil {
+			ports[port], err = freePort(ctx)
+		}
+	}
+	if run.Uses("${port}") {
+		choose(c.Port)
+	}
+	for _, text := range h.containerTexts() {
+		pod.WithPorts(text.Name, text.Value, func(port int) int {
+			if slices.Contains(c.Ports, port) {
+				choose(port)
+			}
+			return port
+		})
+	}
+	h.port = h.command.portFor(c.Port)
+	if h.port == 0 && err == nil {
+		return errors.New("the manifests do not say on which port the webhook listens: add its Service and its " +
+			"workload, or a flag such as --port=${port} to the command, or set run.port")
+	}
+	needed := []int{h.port}
+	for _, probe := range h.command.probes() {
+		needed = append(needed, portOf(&probe).IntValue())
+	}
+	for _, port := range needed {
+		if (&Endpoint{Address: localAddress(port)}).IsListening(ctx) {
+			return fmt.Errorf("another program already listens on port %d: stop it, or use another port", port)
+		}
+	}
+	return err
+}
+
+// containerTexts returns the arguments and the values of variables that the process gets from its container.
+func (h *localHost) containerTexts() []pod.Variable {
+	run := h.command.Run
+	texts := h.containerArgs()
+	for _, variable := range h.command.Container.Env {
+		if _, isReplaced := run.Env[variable.Name]; !isReplaced {
+			texts = append(texts, variable)
+		}
+	}
+	return texts
+}
+
+// containerArgs returns the arguments that follow the command. The name of each is the flag before it, or "".
+func (h *localHost) containerArgs() (args []pod.Variable) {
+	run := h.command.Run
+	if run.Args != nil {
+		return nil
+	}
+	flag := ""
+	for _, word := range h.command.Container.CommandLine(run.Command)[len(run.Command):] {
+		args, flag = append(args, pod.Variable{Name: flag, Value: word}), ""
+		if strings.HasPrefix(word, "-") && !strings.Contains(word, "=") {
+			flag = word
+		}
+	}
+	return args
+}
+
+// local returns an argument or the value of a variable of the container with the ports and the paths on this machine.
+func (h *localHost) local(v pod.Variable) string {
+	text := pod.WithPorts(v.Name, v.Value, h.command.portFor)
+	if h.command.Run.ContainerPaths {
+		return text
+	}
+	return h.command.Container.WithRoot(text, h.root)
+}
+
+// tempDir is the directory for temporary files in a container. controller-runtime looks for its certificate in
+// defaultCertDir there.
+const (
+	tempDir        = "/tmp"
+	defaultCertDir = tempDir + "/k8s-webhook-server/serving-certs"
+)
+
+// writeFiles writes the empty volumes, the kubeconfig and the certificate.
+func (h *localHost) writeFiles(ctx context.Context) (err error) {
+	mounts := h.command.Container.Mounts
+	for _, m := range mounts {
+		if m.Files == nil {
+			err = errors.Join(err, os.MkdirAll(filepath.Join(h.root, m.Path), 0o755))
+		}
+	}
+	h.certDir = filepath.Join(h.root, defaultCertDir)
+	hasFiles := func(m pod.Mount) bool { return m.Files != nil && strings.HasPrefix(m.Path+"/", defaultCertDir+"/") }
+	if slices.ContainsFunc(mounts, hasFiles) {
+		h.certDir = filepath.Join(h.group.Dir, "certs")
+	}
+	kubeconfig := filepath.Join(h.group.Dir, "kubeconfig")
+	err = errors.Join(err, os.WriteFile(kubeconfig, h.command.Kubeconfig, 0o600), h.writeCertificate(ctx))
+	if err != nil {
+		return err
+	}
+	configDir, err := filepath.Abs(h.command.ConfigDir)
+	if err != nil {
+		return err
+	}
+	h.values = map[string]string{
+		"certDir": h.certDir, "port": strconv.Itoa(h.port), "kubeconfig": kubeconfig, "configDir": configDir,
+	}
+	h.workDir = h.resolve(config.Expand(h.command.Run.Dir, h.values))
+	if _, err := os.Stat(h.workDir); err != nil {
+		return fmt.Errorf("dir: %w", err)
+	}
+	return nil
+}
+
+func (h *localHost) writeVolume(_ context.Context, v wire.Volume) error {
+	v.Path = filepath.Join(h.root, v.Path)
+	return v.Write()
+}
+
+func (h *localHost) writeCertificate(context.Context) error {
+	files, err := CertificateFiles(h.command.Authority, h.command.ServerNames)
+	if err != nil {
+		return err
+	}
+	return wire.Volume{Path: h.certDir, Files: files}.Write()
+}
+
+// freePort returns a port that is free on the loopback address.
+func freePort(ctx context.Context) (int, error) {
+	var config net.ListenConfig
+	l, err := config.Listen(ctx, "tcp", "127.0.0.1:0")
+	if err != nil {
+		return 0, fmt.Errorf("find a free port: %w", err)
+	}
+	port := l.Addr().(*net.TCPAddr).Port
+	return port, l.Close()
+}
+
+// resolve returns the absolute form of a path that is relative to the directory of gatehouse.yaml.
+func (h *localHost) resolve(path string) string {
+	if filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(h.values["configDir"], path)
+}
+
+func (h *localHost) start(ctx context.Context) (_ program, isGo bool, err error) {
+	h.unmount()
+	if h.unmount, err = mountVolumes(ctx, h.command.Container.Mounts, h.writeVolume); err != nil {
+		return nil, false, fmt.Errorf("write the volumes: %w", err)
+	}
+	run := h.command.Run
+	var words []string
+	for _, word := range slices.Concat(run.Command, run.Args) {
+		words = append(words, config.Expand(word, h.values))
+	}
+	for _, word := range h.containerArgs() {
+		words = append(words, h.local(word))
+	}
+	if h.command.OnStart != nil {
+		h.command.OnStart(slices.Clone(words))
+	}
+	if strings.Contains(words[0], "/") {
+		words[0] = h.resolve(words[0])
+	}
+	program, err := exec.LookPath(words[0])
+	if err != nil {
+		return nil, false, fmt.Errorf("command: %w: use the path of a program, or the name of one in $PATH", err)
+	}
+	_, err = buildinfo.ReadFile(program) // also true for "go run"
+	isGo = err == nil
+	if run.ContainerPaths {
+		wrapper, err := bubblewrap(h.command.Container.Mounts, h.root, h.workDir)
+		if err != nil {
+			return nil, false, err
+		}
+		words = append(wrapper, words...)
+	}
+	cmd := exec.Command(words[0], words[1:]...)
+	cmd.Dir, cmd.Env = h.workDir, h.environment()
+	started, err := h.group.Start(cmd)
+	if err != nil {
+		return nil, false, fmt.Errorf("command: %w", err)
+	}
+	return started, isGo, nil
+}
+
+// environment returns the variables of the process. A later one replaces an earlier one.
+func (h *localHost) environment() []string {
+	env := append(os.Environ(), "TMPDIR="+filepath.Join(h.root, tempDir))
+	for _, variable := range h.command.Container.Env {
+		if variable.Name != "PATH" && variable.Name != "HOME" { // the program is not in its image
+			env = append(env, variable.Name+"="+h.local(variable))
+		}
+	}
+	// If the check runs in a pod, the in-cluster configuration must not lead the webhook to that cluster.
+	var host, port string
+	if h.command.Run.ContainerPaths {
+		host, port, _ = net.SplitHostPort(h.command.APIServer)
+	}
+	env = append(env, "KUBECONFIG="+h.values["kubeconfig"], "KUBERNETES_SERVICE_HOST="+host,
+		"KUBERNETES_SERVICE_PORT="+port)
+	for name, value := range h.command.Run.Env {
+		env = append(env, name+"="+config.Expand(value, h.values))
+	}
+	return env
+}

@@ -1,0 +1,113 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
+)
+
+// Command is a command that runs the webhook's server.
+type Command struct {
+	// Run is the run section of gatehouse.yaml.
+	Run config.Run
+	// ConfigDir is the directory of gatehouse.yaml. Relative paths in Run start there.
+	ConfigDir string
+	// Container is the one that the process stands for. For a local program, it may be the zero value.
+	Container pod.Container
+	// Images, if not nil, has the images of Container. Then the program runs from them.
+	Images *Images
+	// Kubeconfig is the content of the kubeconfig file for the webhook, and APIServer is the HOST:PORT in it.
+	Kubeconfig []byte
+	APIServer  string
+	// Authority signs the server's certificate for ServerNames.
+	Authority   *certs.Authority
+	ServerNames []string
+	// OnStart, if not nil, gets the command line before the first process starts.
+	OnStart func(words []string)
+
+	// ports has the ports that replace those in the manifests. A restart keeps them.
+	ports map[int]int
+}
+
+// portFor returns the port on which the program listens for one in the manifests.
+func (c Command) portFor(port int) int { return cmp.Or(c.ports[port], port) }
+
+// host is where a program runs: this machine, or a container.
+type host interface {
+	// prepare is called once, before start.
+	prepare(context.Context) error
+	// start writes the current files of the volumes, and starts the program.
+	start(context.Context) (_ program, isGo bool, _ error)
+	dial(ctx context.Context, network, address string) (net.Conn, error)
+	// writeCertificate writes a new certificate to ${certDir}.
+	writeCertificate(context.Context) error
+	// close kills the program with its descendants, and removes its files.
+	close() error
+}
+
+// program is a process; see process.Process.
+type program interface {
+	Done() <-chan struct{}
+	Exit() error
+	Output() string
+	Follow() func() string
+	Terminate() error
+}
+
+// Start starts the command and waits until the server is ready. The error for a process that has run is a
+// *StartError.
+func Start(ctx context.Context, command Command) (*Endpoint, error) {
+	command.ports = map[int]int{}
+	if command.Run.Port != 0 {
+		command.ports[command.Container.Port] = command.Run.Port
+	}
+	return start(ctx, command, 5*time.Second)
+}
+
+// start is like Start. The process has the time grace to end after SIGTERM before it is killed.
+func start(ctx context.Context, command Command, grace time.Duration) (*Endpoint, error) {
+	var h host = &localHost{command: command, unmount: func() {}}
+	if command.Images != nil {
+		h = &imageHost{command: command, unmount: func() {}, emptyDirs: emptyDirs{}}
+	}
+	if err := h.prepare(ctx); err != nil {
+		return nil, errors.Join(err, h.close())
+	}
+	command.OnStart = nil
+	s := &Endpoint{
+		Address: localAddress(command.portFor(command.Container.Port)), Roots: command.Authority.Pool(),
+		dial: h.dial, rotate: h.writeCertificate, ports: command.ports,
+		restart: func(ctx context.Context) (*Endpoint, error) { return start(ctx, command, 0) },
+	}
+	err := s.launch(ctx, h, command)
+	s.HasExitedOnce = errors.Is(err, process.ErrSucceeded)
+	if s.HasExitedOnce { // programs do that after they have written their certificate
+		err = s.launch(ctx, h, command)
+	}
+	if err != nil {
+		return nil, errors.Join(err, h.close())
+	}
+	s.follow = s.program.Follow
+	s.stop = sync.OnceValue(func() error {
+		_ = s.program.Terminate() // fails if it has ended
+		s.endsWithin(grace)
+		return h.close()
+	})
+	return s, nil
+}
+
+// launch starts the program, and waits until it is ready.
+func (s *Endpoint) launch(ctx context.Context, h host, command Command) (err error) {
+	if s.program, s.IsGo, err = h.start(ctx); err != nil {
+		return err
+	}
+	return s.waitUntilReady(ctx, command)
+}
