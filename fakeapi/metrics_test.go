@@ -32,6 +32,10 @@ func TestMetrics(t *testing.T) {
 		t.Fatal("the webhook did not reject the request")
 	}
 
+	const feature = `kubernetes_feature_enabled{name="InPlacePodVerticalScaling",stage=""} 1`
+	if !strings.Contains(metricsOf(t, server), feature) {
+		t.Errorf("the metrics lack %s", feature)
+	}
 	const checks = `apiserver_validating_admission_policy_check_total{enforcement_action="warn",`
 	for _, line := range []string{
 		checks + `error_type="invalid_error",policy="a",policy_binding="a"} 1`,

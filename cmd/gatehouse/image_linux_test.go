@@ -83,7 +83,7 @@ func (i testImage) command(t *testing.T, r imageRun) *exec.Cmd {
 	cmd.Dir, cmd.Stdin = t.TempDir(), strings.NewReader(manifests)
 	cmd.Env = append(os.Environ(), "TOKEN=canary", "no_proxy=canary")
 	writeFile(t, cmd.Dir, "test.yaml", replace(imageCases))
-	cmd.Args = append(cmd.Args, strings.Fields("webhook --manifests - --image --tests test.yaml --all --out out "+r.flags)...)
+	cmd.Args = strings.Fields("gatehouse webhook --manifests - --image --tests test.yaml --all --out out " + r.flags)
 	return cmd
 }
 

@@ -36,7 +36,8 @@ spec: {policyName: %[1]s, validationActions: %[5]s}
 		fmt.Sprintf(template, "both", "configmaps", "!object.?data.both.hasValue()", "", "[Warn, Audit]") +
 		fmt.Sprintf(template, "lines", "configmaps", `!object.?data.lines.hasValue() ||\n object.a`, "", "[Warn]") +
 		fmt.Sprintf(template, "env", "configmaps", "!has(namespaceObject.metadata.labels.env)", "", "[Deny]") +
-		fmt.Sprintf(template, "user", "limitranges", "request.userInfo.groups == ['system:authenticated']", "", "[Deny]") +
+		fmt.Sprintf(template, "user", "limitranges", "request.userInfo.groups == ['system:authenticated']",
+			"", "[Deny]") +
 		fmt.Sprintf(template, "exec", "pods/exec", "request.userInfo.username != 'guest'", "", "[Deny]") +
 		fmt.Sprintf(template, "param", "serviceaccounts", "true", "paramKind: {apiVersion: v1, kind: Secret}",
 			"[Deny], paramRef: {name: missing, parameterNotFoundAction: Deny}") +

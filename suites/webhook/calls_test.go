@@ -188,7 +188,8 @@ func TestCaseSettlesABypass(t *testing.T) {
 	onlyNew := func(_ context.Context, r admission.Request) admission.Response {
 		var pod corev1.Pod
 		_ = json.Unmarshal(r.Object.Raw, &pod) // the API server has encoded it
-		return admission.ValidationResponse(r.Operation != "CREATE" || pod.Spec.Containers[0].Image != "red", "not red")
+		isExempt := r.Operation != "CREATE" || pod.Name == "exempt"
+		return admission.ValidationResponse(isExempt || pod.Spec.Containers[0].Image != "red", "not red")
 	}
 	const pod = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {containers: [{name: a, image: %s}]}}"
 	run := func(cases string) (steps []string, shown string) {
@@ -213,6 +214,7 @@ func TestCaseSettlesABypass(t *testing.T) {
 	for name, other := range map[string]string{
 		"user":    update + "  user: {name: alice}\n",
 		"value":   strings.Replace(update, "image: red", "image: green", 1),
+		"object":  strings.ReplaceAll(update, "metadata: {name: a}", "metadata: {name: exempt}"),
 		"outcome": strings.Replace(update, "expect: allowed", "expect: denied", 1),
 		"change": "- {name: is-approved, setup: [blue.yaml], patch: blue.yaml, " +
 			"strategic: {metadata: {labels: {approved: a}}, spec: {containers: [{name: a, image: red}]}}}",
@@ -222,7 +224,8 @@ func TestCaseSettlesABypass(t *testing.T) {
 		}
 	}
 	steps, others := run(update)
-	if want := "[create-with-initContainers create-with-second-container ephemeralcontainers]"; fmt.Sprint(steps) != want {
+	const want = "[create-with-initContainers create-with-second-container ephemeralcontainers]"
+	if fmt.Sprint(steps) != want {
 		t.Fatalf("got findings for %q, want %s, with\n%s", steps, want, update)
 	}
 	if steps, _ := run(update + others); len(steps) > 0 {
@@ -271,10 +274,10 @@ func TestBaselineHoldsARace(t *testing.T) {
 	o := options(20, needsShape)
 	o.WriteBaseline = true
 	check(t, o)
-	if got := keys(check(t, options(23, needsShape)), reports.LevelFailure, reports.LevelWarning); got != nil {
+	if got := keys(check(t, options(3, needsShape)), reports.LevelFailure, reports.LevelWarning); got != nil {
 		t.Errorf("the baseline does not accept %q", got)
 	}
-	got := keys(check(t, options(21, needsShape, needsLabels)), reports.LevelFailure)
+	got := keys(check(t, options(4, needsShape, needsLabels)), reports.LevelFailure)
 	if len(got) != 1 || !strings.Contains(got[0], "labels") {
 		t.Errorf("got the failures %q, want one for the second field", got)
 	}

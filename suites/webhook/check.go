@@ -134,7 +134,8 @@ func (j *job) check(ctx context.Context, result *reports.Result) error {
 func (j *job) addSampleFindings(result *reports.Result) {
 	driver.AddInvalid(result, j.webhook.Unreadable...)
 	for _, s := range j.webhook.Written {
-		f := reports.Finding{Key: filepath.ToSlash(s.Position.File) + " " + s.String(), Item: s.Item(), Position: s.Position}
+		key := filepath.ToSlash(s.Position.File) + " " + s.String()
+		f := reports.Finding{Key: key, Item: s.Item(), Position: s.Position}
 		switch {
 		case s.Rejection != nil:
 			f.Message = s.Rejection.Error()
@@ -157,10 +158,10 @@ func (j *job) addProgramFindings(result *reports.Result) {
 		test.State = reports.TestNotApplicable
 	}
 	result.Tests = append(result.Tests, test)
-	if trace := j.webhook.BackgroundTrace(); trace != "" {
+	if trace := strings.TrimSpace(traces.WithOwnFrames(j.webhook.BackgroundTrace())); trace != "" {
 		result.Add(tracesRule(), reports.Finding{
 			Message:  "the program prints the trace of a panic or an exception, also while it gets no review",
-			Evidence: []reports.Evidence{{Title: "output of the program", Text: strings.TrimSpace(traces.WithOwnFrames(trace))}},
+			Evidence: []reports.Evidence{{Title: "output of the program", Text: trace}},
 		})
 	}
 }

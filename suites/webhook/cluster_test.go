@@ -160,6 +160,8 @@ func TestWrongSamplesDoNotEndTheRun(t *testing.T) {
 		switch {
 		case r.Name == "base":
 			return nil
+		case r.Name == "needs-secret":
+			_, err = c.CoreV1().Secrets(r.Namespace).Get(ctx, "last", metav1.GetOptions{})
 		case r.Name == "crashing" && err != nil:
 			panic(err)
 		}
@@ -174,6 +176,9 @@ func TestWrongSamplesDoNotEndTheRun(t *testing.T) {
 		"samples/5.yaml": configMap("crashing", ""),
 		"samples/6.yaml": configMap("early", ""),
 		"samples/7.yaml": configMap("base", ""),
+		"samples/8.yaml": configMap("needs-secret", "") + "\n---\n{apiVersion: v1, kind: Secret, metadata: {name: last}}",
+
+		"samples/kustomization.yaml": "resources: [absent.yaml]",
 	})
 	o.Inputs = -1
 	report := check(t, o)
@@ -184,7 +189,8 @@ func TestWrongSamplesDoNotEndTheRun(t *testing.T) {
 	slices.Sort(got)
 	want := []string{
 		"1.yaml input.valid", "2.yaml input.valid", "3.yaml input.valid", "4.yaml input.valid",
-		"5.yaml contract.samples.admitted", "6.yaml webhook.sample-order",
+		"5.yaml contract.samples.admitted", "6.yaml webhook.sample-order", "8.yaml webhook.sample-order",
+		"kustomization.yaml input.valid",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q:\n%s", got, want, text(report))

@@ -120,7 +120,8 @@ func runOperator(ctx context.Context) error {
 		os.Exit(0)
 	}
 	if *mode == "reconciler-panics" {
-		go wait.Forever(func() { fmt.Print("panic: nil map\nmain.reconcile()\n\t/src/controller.go:12\n") }, 5*time.Millisecond)
+		const trace = "panic: nil map\nmain.reconcile()\n\t/src/controller.go:12\n"
+		go wait.Forever(func() { fmt.Print(trace) }, 5*time.Millisecond)
 	}
 	config, err := clientcmd.BuildConfigFromFlags("", os.Getenv("KUBECONFIG"))
 	if *mode == "in-cluster" {

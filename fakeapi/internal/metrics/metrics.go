@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"k8s.io/apiserver/pkg/admission"
+	utilfeature "k8s.io/apiserver/pkg/util/feature"
 )
 
 // Type is the value of the label type. Kubernetes has two words for the validating phase.
@@ -132,7 +133,21 @@ func add[C prometheus.Collector](m *Metrics, collector C) C {
 func (m *Metrics) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(m.all...)
+	registry.MustRegister(features())
 	promhttp.HandlerFor(registry, promhttp.HandlerOpts{}).ServeHTTP(w, req)
+}
+
+// features returns the metric from which programs learn the feature gates of an API server.
+func features() prometheus.Collector {
+	options := prometheus.GaugeOpts{Name: "kubernetes_feature_enabled", Help: "Whether a feature is enabled."}
+	gauges, gates := prometheus.NewGaugeVec(options, []string{"name", "stage"}), utilfeature.DefaultFeatureGate.DeepCopy()
+	for name, spec := range gates.GetAll() {
+		gauge := gauges.WithLabelValues(string(name), string(spec.PreRelease))
+		if gates.Enabled(name) {
+			gauge.Set(1)
+		}
+	}
+	return gauges
 }
 
 // Phase counts a run of the mutating or the validating phase.

@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 	authenticationv1 "k8s.io/api/authentication/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -84,6 +85,14 @@ func DefaultObjects(namespace string, ca []byte) []edit.Object {
 		named("ServiceAccount", "default"),
 		edit.With(named("ConfigMap", "kube-root-ca.crt"), string(ca), "data", corev1.ServiceAccountRootCAKey),
 	}
+}
+
+// CreatorOf returns the controller that creates one of the DefaultObjects.
+func CreatorOf(object edit.Object) *authenticationv1.UserInfo {
+	if object["kind"] == "ServiceAccount" {
+		return Account(metav1.NamespaceSystem, "service-account-controller")
+	}
+	return Account(metav1.NamespaceSystem, "root-ca-cert-publisher")
 }
 
 // Account returns the user of a service account, such as that of a controller. Policies may read its uid and the id of

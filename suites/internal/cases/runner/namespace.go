@@ -99,13 +99,16 @@ func (r *run) addDefaultObjects(ctx context.Context, namespaces ...string) error
 			if err != nil {
 				return err
 			}
+			if r.runner.Tested == nil { // policies may exempt controllers
+				a.request.User = workloads.CreatorOf(object)
+			}
 			switch got := r.runner.client.Send(ctx, a.request); got.Code {
 			case 0:
 				return got.Err()
 			case http.StatusCreated:
 				r.left.add(a.objectPath(nil), object)
 			case http.StatusConflict, http.StatusNotFound:
-			default: // a policy would also deny it to the controller
+			default: // a policy denies it
 				r.leftOut = append(r.leftOut, fmt.Sprintf("%s: the default %s of a namespace: %s", r.part,
 					object["kind"], got.Problem()))
 			}

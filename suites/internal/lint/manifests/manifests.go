@@ -358,8 +358,8 @@ func (s *Installation) WorkloadsOf(ref *admissionregistrationv1.ServiceReference
 			continue
 		}
 		for _, workload := range s.Workloads {
-			isSelected := workload.Namespace == ref.Namespace && includes(workload.Template.Labels, service.Spec.Selector)
-			if isSelected && workload.CanServe() {
+			isSelected := includes(workload.Template.Labels, service.Spec.Selector)
+			if isSelected && workload.Namespace == ref.Namespace && workload.CanServe() {
 				found = append(found, workload)
 			}
 		}

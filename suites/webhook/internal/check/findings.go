@@ -186,11 +186,11 @@ func (f Finding) isLike(other Finding) bool {
 		numbers.ReplaceAllString(f.Message, "") == numbers.ReplaceAllString(other.Message, "")
 }
 
-// isSameFailure is like isLike, but two crashes must also be in the same line, if both have a trace.
+// isSameFailure is like isLike, but two crashes must not have different traces.
 func (f Finding) isSameFailure(other Finding) bool {
 	if !f.IsCrash() || !other.IsCrash() {
 		return f.isLike(other)
 	}
-	a, b := traces.PlaceOfCrash(f.Result.Output), traces.PlaceOfCrash(other.Result.Output)
-	return f.isLike(other) && (a == b || a == "" || b == "")
+	f.Message, other.Message = f.Result.Problem, other.Result.Problem // without the words of their checks
+	return f.isLike(other) && traces.MayBeSame(f.Result.Output, other.Result.Output)
 }

@@ -139,6 +139,12 @@ func (o Operation) target() string {
 	return fmt.Sprint(WebhookItem(o.Call.Webhook).Name, " ", indexInPointer.ReplaceAllString(o.Pointer, "/-"))
 }
 
+// changes reports whether the operation has changed a field, or one inside or around it.
+func (o Operation) changes(field edit.Path) bool {
+	overlaps := func(c edit.Change) bool { return field.HasPrefix(c.Path) || c.Path.HasPrefix(field) }
+	return slices.ContainsFunc(o.Changes, overlaps)
+}
+
 // Without returns the call as if its patch lacked the operations with some targets.
 func (c *Call) Without(targets []string) *Call {
 	if len(targets) == 0 {
@@ -162,8 +168,7 @@ func (c *Call) Without(targets []string) *Call {
 
 // Blame returns a finding with the operation that has changed a field of its request, if there is one.
 func (f Finding) Blame(field edit.Path) Finding {
-	overlaps := func(c edit.Change) bool { return field.HasPrefix(c.Path) || c.Path.HasPrefix(field) }
-	f = f.blaming(func(o Operation) bool { return slices.ContainsFunc(o.Changes, overlaps) })
+	f = f.blaming(func(o Operation) bool { return o.changes(field) })
 	if f.Operation != nil {
 		return f
 	}
@@ -203,7 +208,12 @@ func (p *Pass) BlameRejection(f Finding) Finding {
 	if !isValidated { // so the same reason may be hidden
 		return f
 	}
-	return f.blaming(func(o Operation) bool { return o.target() == targets[i] })
+	alike := slices.DeleteFunc(slices.Clone(rejected.Operations()), func(o Operation) bool {
+		return o.target() != targets[i]
+	})
+	return f.blaming(func(o Operation) bool { // among several items of a list, the error must name it
+		return o.target() == targets[i] && (len(alike) == 1 || slices.ContainsFunc(rejected.InvalidFields(), o.changes))
+	})
 }
 
 func (r *Result) patchesApply() bool {

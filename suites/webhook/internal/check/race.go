@@ -13,6 +13,105 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 )
 
+// This file has what differs for findings that do not occur each time.
+
+const (
+	// maxTries is how often a check runs to find out whether a finding comes by chance.
+	maxTries = 25
+	// steadyTries is the number of runs after which a finding that has occurred in each one counts as steady.
+	steadyTries = 12
+	// raceCause replaces the step in the key of a crash that comes by chance.
+	raceCause = "race"
+)
+
+// tries is what repeated runs of a check have shown for one step.
+type tries struct {
+	found    []Finding
+	isSteady bool
+}
+
+// withoutNeedlessEdits returns a finding as the unchanged sample shows it, if it does. A race shows for other
+// variations and steps in each run, so these must not be in its key.
+func (r *run) withoutNeedlessEdits(f Finding) Finding {
+	if !f.Check.IsKeyedByInput || f.Input.Sample == nil || f.Origin.isReplay || f.Result == nil || r.isSeen(f) {
+		return f
+	}
+	isPlainCrash := f.IsCrash() && f.Result.Defect == 0
+	if !f.Input.IsEdited() && !isPlainCrash {
+		return f
+	}
+	key := f.Check.ID + " " + f.KeyFor(nil)
+	if _, isTried := r.ofSamples[key]; !isTried {
+		r.ofSamples[key] = r.try(f, Input{Sample: f.Input.Sample})
+	}
+	ofSample := r.ofSamples[key]
+	i := slices.IndexFunc(ofSample.found, f.isSameFailure)
+	if i < 0 {
+		return f
+	}
+	unedited := ofSample.found[i]
+	unedited.IsCertain = true // it has occurred twice
+	if !isPlainCrash || ofSample.isSteady {
+		return unedited
+	}
+	if f.Input.IsEdited() && r.try(f, f.Input).isSteady { // it only looks like the race
+		return f
+	}
+	unedited.Cause = raceCause
+	unedited.Key = unedited.KeyFor(nil)
+	return unedited
+}
+
+// replaceCrash gives later checks an answer in place of a crash that came by chance. Otherwise, they would skip the
+// input and its variations.
+func (p *Pass) replaceCrash(crashed *Result) {
+	answered := crashed
+	for i := 0; i < maxTries && answered.Broken != nil; i++ {
+		answered = p.send(crashed.Step)
+	}
+	for key, r := range p.results {
+		if r == crashed && answered.Broken == nil {
+			p.results[key] = answered
+			p.broken.Delete(crashed.ID)
+		}
+	}
+}
+
+// try runs the check of a finding for an input, until it knows whether that occurs always, by chance or never.
+func (r *run) try(f Finding, in Input) (t tries) {
+	repeated := f
+	if f.Check.Observe != nil && f.Result.Verb == Patch && !in.IsEdited() {
+		repeated.Origin = &Check{Run: func(p *Pass) Outcome {
+			r.newPass(f.Origin, in, p.attempt).run()
+			if p.latest[f.Result.ID] == nil { // the check makes this update only for variations
+				p.Do(p.Editing().Named(f.Result.ID, "UPDATE without a change"))
+			}
+			return Join()
+		}}
+	}
+	isSameStep := func(other Finding) bool { return other.Check == f.Check && other.KeyFor(nil) == f.KeyFor(nil) }
+	for n := 1; n <= maxTries && r.err() == nil; n++ {
+		findings := r.rerun(repeated, in, rerunOptions{isShort: true}).findings
+		if i := slices.IndexFunc(findings, isSameStep); i >= 0 {
+			findings[i].Origin = f.Origin
+			t.found = append(t.found, findings[i])
+		}
+		t.isSteady = len(t.found) == n
+		if (t.isSteady && n == steadyTries) || (!t.isSteady && len(t.found) > 0) {
+			break
+		}
+	}
+	return t
+}
+
+// isKnownRace reports whether a crash that did not occur again is the same as one that comes by chance.
+func (r *run) isKnownRace(f Finding) bool {
+	isSame := func(race Finding) bool { return race.Cause == raceCause && f.IsCrash() && f.isSameFailure(race) }
+	return slices.ContainsFunc(r.Checks, func(c *Check) bool {
+		return slices.ContainsFunc(r.summaries[c].Findings, isSame)
+	})
+}
+
 // isRace reports whether a controller explains why a finding has not occurred again: the two reviews of its step
 // differ in a field that the webhook's process has written. second is the result of the repetition, or nil.
 func (r *run) isRace(f Finding, second *Result) bool {

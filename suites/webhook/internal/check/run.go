@@ -66,7 +66,7 @@ type run struct {
 	summaries map[*Check]*Summary
 	seen      sets.Set[string] // the ids and the keys of confirmed findings
 	// ofSamples has what the unchanged samples have shown in repeated tries, by the id and the key without edits.
-	ofSamples  map[string][]Finding
+	ofSamples  map[string]tries
 	account    account
 	statistics []string
 }
@@ -75,7 +75,7 @@ type run struct {
 // what was tried. If the environment fails or ctx is done, it also returns an error, and only the findings are valid.
 func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string, error) {
 	r := &run{Options: o, ctx: ctx, tested: tested, summaries: map[*Check]*Summary{}, seen: sets.New[string]()}
-	r.ofSamples = map[string][]Finding{}
+	r.ofSamples = map[string]tries{}
 	for _, c := range o.Checks {
 		r.summaries[c] = &Summary{Check: c}
 	}
@@ -99,7 +99,9 @@ func Run(ctx context.Context, tested UnderTest, o Options) ([]Summary, []string,
 	var summaries []Summary
 	for _, c := range o.Checks {
 		summary := r.summaries[c]
-		summary.Unconfirmed = slices.DeleteFunc(summary.Unconfirmed, r.isSeen)
+		summary.Unconfirmed = slices.DeleteFunc(summary.Unconfirmed, func(f Finding) bool {
+			return r.isSeen(f) || r.isKnownRace(f)
+		})
 		if lack := tested.Lacks(c.Needs); lack.Reason != "" && (c.Scope != Once || !summary.IsChecked()) {
 			summary.Lack = lack
 		}
@@ -227,6 +229,10 @@ func (r *run) keepFindings(in Input, a *attempt) {
 			a.findings[i] = r.narrow(f)
 			a.causes = append(a.causes, a.findings[i].Input.Edits...)
 		}
+		a.findings[i] = r.withoutNeedlessEdits(a.findings[i])
+		if a.findings[i].Cause == raceCause {
+			r.newPass(nil, in, a).replaceCrash(f.Result)
+		}
 	}
 	r.confirm(a.findings)
 }
@@ -237,8 +243,8 @@ func (r *run) isSeen(f Finding) bool {
 		return true
 	}
 	unedited := f.Check.ID + " " + f.KeyFor(nil)
-	shown, isOccasional := r.ofSamples[unedited]
-	return r.seen.Has(unedited) && (!isOccasional || slices.ContainsFunc(shown, f.isSameFailure))
+	t, isTried := r.ofSamples[unedited]
+	return r.seen.Has(unedited) && (!isTried || t.isSteady || slices.ContainsFunc(t.found, f.isSameFailure))
 }
 
 // confirm runs the checks of new findings again.
@@ -248,10 +254,6 @@ func (r *run) confirm(findings []Finding) {
 	for _, f := range findings {
 		if r.isSeen(f) {
 			continue
-		}
-		if unedited, needsNoEdit := r.findInSample(f); needsNoEdit {
-			f = unedited
-			repeated = append(repeated, f)
 		}
 		isSame := func(other Finding) bool { return other.Check == f.Check && other.Key == f.Key }
 		if f.IsCertain {
@@ -279,42 +281,6 @@ func (r *run) confirm(findings []Finding) {
 			summary.Unconfirmed = append(summary.Unconfirmed, f)
 		}
 	}
-}
-
-// triesOfSample is how often the request of a finding is made for the unchanged sample.
-const triesOfSample = 20
-
-// findInSample returns a finding about one request as the unchanged sample shows it, and whether it does. A race
-// shows for other variations in each run, so their edits must not be in its key.
-func (r *run) findInSample(f Finding) (Finding, bool) {
-	if !f.Check.IsKeyedByInput || !f.Input.IsEdited() || f.Origin.isReplay || f.Result == nil {
-		return f, false
-	}
-	key := f.Check.ID + " " + f.KeyFor(nil)
-	if _, isTried := r.ofSamples[key]; !isTried {
-		r.ofSamples[key] = r.trySample(f)
-	}
-	if i := slices.IndexFunc(r.ofSamples[key], f.isSameFailure); i >= 0 {
-		return r.ofSamples[key][i], true
-	}
-	return f, false
-}
-
-// trySample returns the findings of the unchanged sample that have the key of another finding, without its edits.
-func (r *run) trySample(f Finding) (found []Finding) {
-	repeated := f
-	if f.Check.Observe != nil && f.Result.ID == editingID { // checks make this step only for variations
-		repeated.Origin = &Check{Run: func(p *Pass) Outcome { return Passed(p.Do(p.Editing())) }}
-	}
-	for i := 0; i < triesOfSample && r.err() == nil && !slices.ContainsFunc(found, f.isSameFailure); i++ {
-		for _, other := range r.rerun(repeated, Input{Sample: f.Input.Sample}, rerunOptions{isShort: true}).findings {
-			if other.Check == f.Check && other.Key == f.KeyFor(nil) {
-				other.Origin = f.Origin
-				found = append(found, other)
-			}
-		}
-	}
-	return found
 }
 
 // maxConfirmations is how often a check runs again for a finding. Races do not show each time.

@@ -54,7 +54,8 @@ const (
 
 // String returns the version, the kind and the name of the sample.
 func (s *Sample) String() string {
-	name := cmp.Or(s.Name, nameOf(s.Object), fmt.Sprint(get(s.Object, "metadata", "generateName"), "*"))
+	prefix, _ := get(s.Object, "metadata", "generateName").(string)
+	name := cmp.Or(s.Name, nameOf(s.Object), prefix+"*")
 	return fmt.Sprint(s.Object["apiVersion"], " ", s.Object["kind"], " ", name)
 }
 

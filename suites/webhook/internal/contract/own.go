@@ -14,7 +14,7 @@ func ownRequestsCheck(w *undertest.Webhook) *check.Check {
 		Rule: reports.Rule{
 			ID: "contract.own-requests", Level: reports.LevelFailure,
 			Statement: "The webhook answers when its own process updates an allowed sample, or the object of a case. " +
-				"A denial is a warning.",
+				"A denial is a warning. The process keeps running while the object is stored.",
 			Effect: "The controller cannot write the object, so it may never be reconciled.",
 			Change: "Allow what the controller writes, such as a finalizer, a default or the status. The old object " +
 				"may lack these fields.",
@@ -30,17 +30,28 @@ func answersOwnRequests(p *pass) check.Outcome {
 		return p.Matches(p.ResourceOf(p.Sample.Object), subresource, "UPDATE") &&
 			p.webhook.Program.MayChange(p.Context(), p.Sample.Object, subresource)
 	}
+	isWatched := p.webhook.Config.Run != nil && p.Sample.IsVaried() &&
+		p.webhook.Program.Proxy.HasListed(p.ResourceOf(p.Sample.Object).GroupResource())
 	switch {
 	case !slices.Contains([]check.Source{check.Admitted, check.Similar, check.WorkloadPod}, p.Sample.Source):
 		return check.NotApplicable("the object is not one that the user expects to be allowed")
-	case !slices.ContainsFunc([]string{"", "status"}, mayUpdate):
+	case !isWatched && !slices.ContainsFunc([]string{"", "status"}, mayUpdate):
 		return check.NotApplicable("no update by the webhook's own account reaches a webhook")
 	case !p.Created().Allowed():
 		return check.NotApplicable("the object is not allowed")
 	}
 	step := p.Sample.Creation().Named("create-real", "CREATE that is no dry run")
 	step.Mode = check.Real
+	output := p.webhook.Program.Follow()
 	failed := p.webhook.Reconcile(p.Context(), func() *check.Result { return p.Repeat(step) })
+	if p.webhook.Registration.Recover(p.Context()) && len(failed) == 0 {
+		return check.Failed(check.Finding{
+			Result: &check.Result{Step: step, Output: output()}, Cause: "stored " + p.Sample.String(),
+			Position: p.Sample.Position, Message: "the webhook allows the object, but its process ends when that is stored",
+			Effect: "The process ends again after each restart, so the webhook answers no review.",
+			Change: "Correct the controller, or deny the object.",
+		})
+	}
 	return check.Join(check.Passed(), check.Each(failed, func(r *check.Result) check.Outcome {
 		if r.Denied() {
 			return check.Failed(check.Finding{

@@ -3,6 +3,7 @@ package contract
 import (
 	"fmt"
 	"strings"
+	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -109,4 +110,18 @@ func wideSchema() []string {
 		fields += fmt.Sprintf("field%d: {type: string}\n              ", i)
 	}
 	return []string{"size: {", fields + "size: {"}
+}
+
+func TestFieldOfADisabledFeatureMayBeLost(t *testing.T) {
+	t.Parallel()
+	f := fault{
+		rule: "preserves", replace: forPods, inputs: 1,
+		admitted: strings.Replace(pod, "spec: {", "spec: {hostname: a, evictionResponders: [{name: example.com/a}], ", 1),
+		mutate: func(r *review) {
+			r.object = edit.Without(edit.Without(r.object, "spec", "evictionResponders"), "spec", "hostname")
+		},
+	}
+	if found := withoutNotes(f.run(t, false).Findings); len(found) != 1 || !strings.Contains(found[0].Key, "hostname") {
+		t.Errorf("want a finding only for the hostname:\n%s", describe(found))
+	}
 }

@@ -102,7 +102,8 @@ type Answer struct {
 func (c *Client) Do(ctx context.Context, path string, body []byte, limit time.Duration) (answer Answer) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+c.Server.Address+path, bytes.NewReader(body))
+	url := "https://" + c.Server.Address + path
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
 	if err != nil {
 		return Answer{Err: err}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"reflect"
 	"regexp"
 	"slices"
@@ -181,7 +182,7 @@ const largeNumber = 100
 func everyday(like any, schema *Schema) []any {
 	text := fmt.Sprint(like)
 	quantity, err := resource.ParseQuantity(text)
-	number, isNumber := like.(int64)
+	_, isNumber := like.(int64)
 	_, isFraction := like.(float64)
 	isString := func(alternative Schema) bool { return alternative.Type == "string" }
 	switch {
@@ -194,11 +195,20 @@ func everyday(like any, schema *Schema) []any {
 	case !isNumber && !isFraction:
 		return nil
 	}
-	large := float64(largeNumber)
+	return []any{largerThan(quantity.AsApproximateFloat64(), schema)}
+}
+
+// largerThan returns a large number that a schema allows.
+func largerThan(number float64, schema *Schema) int64 {
+	large, limit := float64(largeNumber), ptr.Deref(schema.Maximum, 1<<53)
 	if number >= largeNumber {
-		large = min(5*float64(number), 1<<53)
+		large = 5 * number
 	}
-	return []any{int64(min(large, ptr.Deref(schema.Maximum, large)))}
+	if schema.ExclusiveMaximum {
+		limit = math.Ceil(limit) - 1
+	}
+	step := max(ptr.Deref(schema.MultipleOf, 1), 1)
+	return int64(step * min(math.Ceil(large/step), math.Floor(limit/step)))
 }
 
 // otherQuantities returns a much larger quantity, and some in other units. API servers keep these as they are written.

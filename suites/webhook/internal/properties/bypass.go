@@ -246,7 +246,7 @@ func inOtherContainers(p *check.Pass, old object, spec edit.Path, denied any) ch
 		outcomes = append(outcomes, inFurtherContainer(p, spec, container))
 		if isPod {
 			debug := debugging(old, edit.Without(container, "resources"))
-			isSame := sameContainer(spec.Child("ephemeralContainers"))
+			isSame := sameContainer(p, spec.Child("ephemeralContainers"))
 			outcomes = append(outcomes, bySubresource(p, debug, "kubectl debug can add such a container later", isSame))
 		}
 	}
@@ -274,7 +274,7 @@ func inFurtherContainer(p *check.Pass, spec edit.Path, container object) check.O
 		edits := edit.Edits{{Op: at.op, Path: spec.Child(at.list), Value: container}}
 		r := p.Do(check.Creation(edits.Apply(p.Sample.Object)).Named("create-with-"+at.id, "CREATE with "+at.title))
 		if r.Allowed() {
-			return bypassed(p, r, "allows it in "+at.title, sameContainer(spec.Child(at.list)))
+			return bypassed(p, r, "allows it in "+at.title, sameContainer(p, spec.Child(at.list)))
 		}
 		return check.Passed(r)
 	})

@@ -33,8 +33,18 @@ func sameUpdate(p *check.Pass, updated object) sameChange {
 			undo = append(undo, restoring(field, bypass.Old))
 		}
 		rest := check.Creation(undo.Apply(updated)).Named("create-rest", "CREATE without the change of a case")
-		return len(undo) > 0 && p.Do(rest).Allowed()
+		return len(undo) > 0 && p.Do(rest).Allowed() && isDeniedAsNew(p, expected.Object)
 	}
+}
+
+// isDeniedAsNew reports whether an object of a case cannot be created. Otherwise, the case shows only that this object
+// is exempt from the rule.
+func isDeniedAsNew(p *check.Pass, o object) bool {
+	o = check.AsWritten(o)
+	if namespace := get(p.Sample.Object, "metadata", "namespace"); namespace != nil {
+		o = edit.With(o, namespace, "metadata", "namespace")
+	}
+	return p.Do(check.Creation(o).Named("create-from-case", "CREATE of the object of a case")).Denied()
 }
 
 // restoring returns the edit that gives a field its value in an object.
@@ -79,7 +89,7 @@ const otherContainer = "gatehouse-other"
 
 // sameContainer compares the image and the security context of a container in a list. Among the main containers,
 // it also matters whether it is the first one.
-func sameContainer(list edit.Path) sameChange {
+func sameContainer(p *check.Pass, list edit.Path) sameChange {
 	return func(expected, bypass *check.Result) bool {
 		containers, _ := list.Get(bypass.Object).([]any)
 		candidates, _ := list.Get(expected.Object).([]any)
@@ -93,8 +103,11 @@ func sameContainer(list edit.Path) sameChange {
 			candidates = candidates[1:]
 		}
 		return slices.ContainsFunc(candidates, func(c any) bool {
+			pod := edit.Without(expected.Object, list...)
+			alone := edit.With(pod, []any{c}, list[:len(list)-1].Child("containers")...)
 			return get(c, "image") == get(containers[added], "image") &&
-				reflect.DeepEqual(get(c, "securityContext"), get(containers[added], "securityContext"))
+				reflect.DeepEqual(get(c, "securityContext"), get(containers[added], "securityContext")) &&
+				isDeniedAsNew(p, alone)
 		})
 	}
 }

@@ -190,8 +190,20 @@ func preservesFields(p *check.Pass, r *check.Result) check.Outcome {
 		if isConverted && !effect.replaced.HasAll(scalarsIn(change.Old)...) {
 			return check.NotApplicable("a conversion has lost the value, which contract.round-trip reports")
 		}
+		if isDroppedAnyway(p, r, change.Path) {
+			return check.NotApplicable("the API server drops the field, because its feature is turned off")
+		}
 		return check.Failed(removalFinding(p, effect, change))
 	}))
+}
+
+// isDroppedAnyway reports whether a built-in object also loses a field without the webhooks.
+func isDroppedAnyway(p *check.Pass, r *check.Result, field edit.Path) bool {
+	if p.ResourceOf(r.Body).CRD != nil {
+		return false
+	}
+	stored := p.Control(r.Step, check.AllWebhooks).Object
+	return stored != nil && field.Get(r.Sent) != nil && field.Get(stored) == nil
 }
 
 func removalFinding(p *check.Pass, e patchEffect, change edit.Change) check.Finding {

@@ -120,6 +120,9 @@ func groupOf(table *tables.Table, c *format.LoadedCase, named map[string]format.
 				changed = append(changed, object)
 				s.add(object, step, shared)
 			}
+			if isSameAs(object)(step.Patch) && step.Merge != nil && step.Subresource == "" && !step.Expect.Fails() {
+				s.add(edit.Merged(object, step.Merge), step, shared)
+			}
 		}
 	}
 	for _, object := range setup {

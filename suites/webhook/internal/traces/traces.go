@@ -129,3 +129,11 @@ func Find(output string) (found []Trace) {
 func (t Trace) IsAmong(all []Trace) bool {
 	return slices.ContainsFunc(all, func(other Trace) bool { return strings.Contains(other.places, t.places) })
 }
+
+// MayBeSame reports whether two outputs can be those of the same crash. Each may lack its trace, or a part of it.
+func MayBeSame(first, second string) bool {
+	a, b := Find(first), Find(second)
+	return len(a) == 0 || len(b) == 0 ||
+		slices.ContainsFunc(a, func(t Trace) bool { return t.IsAmong(b) }) ||
+		slices.ContainsFunc(b, func(t Trace) bool { return t.IsAmong(a) })
+}

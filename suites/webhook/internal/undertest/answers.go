@@ -163,6 +163,7 @@ func (s *sender) hasTrace(ctx context.Context, output string) bool {
 			b.tried = append(b.tried, t)
 			if unprompted := traces.Find(s.outputWithoutReviews(ctx)); t.IsAmong(unprompted) {
 				b.traces = append(b.traces, unprompted...)
+				s.registration.forwarder.own.background.Store(new(b.traces))
 			}
 		}
 		return !t.IsAmong(b.traces)

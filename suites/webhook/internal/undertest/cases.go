@@ -81,6 +81,13 @@ func (w *Webhook) RunCase(ctx context.Context, c *format.LoadedCase) CaseResult 
 	if errors.Is(w.api.err, container.ErrLost) {
 		return notRun(container.ErrLost.Error())
 	}
+	if other := run.otherWebhook; other != nil && result.Outcome == reports.Fail {
+		gap := w.notServed(other)
+		if !result.Last().HasReached() {
+			return notRun(fmt.Sprintf("the case is for %s, but %s", other, gap.Reason))
+		}
+		result.Failures[0].Advice = fmt.Sprintf("the request may also need %s, but %s", other, gap.Reason)
+	}
 	if result.Outcome == reports.Pass {
 		w.expectedWrites = append(w.expectedWrites, run.writes...)
 	}
@@ -102,6 +109,8 @@ type caseRun struct {
 	// created are the objects of the case, and originals are other objects before the case has written them.
 	created, originals []Object
 	writes             []expectedWrite
+	// otherWebhook names the resource of the last step, but is not under test. It may be nil.
+	otherWebhook *manifests.Webhook
 }
 
 // expectedWrite is a creation or an update that a step of a case has made.
@@ -185,6 +194,7 @@ func (c *caseRun) Send(ctx context.Context, request runner.Request) (*client.Res
 	if !request.IsSetup {
 		c.result.Requests = append(c.result.Requests, r)
 		c.addWrite(request, *r, old)
+		c.otherWebhook = c.webhook.otherWebhookFor(&check.Resource{Served: request.Resource})
 	}
 	if !request.IsSetup && (request.Method != http.MethodGet || r.HasReached()) {
 		explanation := reports.Evidence{Title: c.result.ID + " " + request.Part, Text: answers.Explanation}

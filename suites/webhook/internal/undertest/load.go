@@ -86,18 +86,28 @@ func (o *Options) chooseServer(run *config.Run) error {
 // readSamples returns the objects at a path, and adds the mistakes in its files to Unreadable.
 func (o *Options) readSamples(sandbox *source.Sandbox, path string) ([]manifest.Object, error) {
 	found, err := sandbox.Read(nil, path)
+	if err == nil && len(found) == 0 {
+		return nil, fmt.Errorf("samples: %s has no objects: if it has tables, name it in --tests or in tests", path)
+	}
 	if _, missing := os.Stat(path); missing != nil && err != nil {
 		return nil, err
 	}
 	invalid, err := manifest.Extract[*manifest.InvalidError](err)
+	if len(found) == 0 && len(invalid) > 0 && sandbox.HasKustomization(path) {
+		invalid[0].Err = fmt.Errorf("%w; the samples are now the files in its directory, as they are", invalid[0].Err)
+		o.Unreadable = append(o.Unreadable, invalid...)
+		var files []string
+		err = sandbox.Walk(path, func(string) bool { return false }, func(file string) { files = append(files, file) })
+		if err == nil {
+			found, err = sandbox.Read(nil, slices.DeleteFunc(files, source.IsKustomization)...)
+		}
+		invalid, err = manifest.Extract[*manifest.InvalidError](err)
+	}
 	unreadable, err := manifest.Extract[*fs.PathError](err)
 	for _, file := range unreadable {
 		invalid = append(invalid, &manifest.InvalidError{Position: manifest.Position{File: file.Path}, Err: file.Err})
 	}
 	o.Unreadable = append(o.Unreadable, invalid...)
-	if err == nil && len(found)+len(invalid) == 0 {
-		return nil, fmt.Errorf("samples: %s has no objects: if it has tables, name it in --tests or in tests", path)
-	}
 	return found, err
 }
 

@@ -15,9 +15,11 @@ import (
 
 	admissionv1 "k8s.io/api/admission/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/utils/ptr"
 
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/traces"
 )
 
 // ownRequests observes the calls that belong to no step. Controllers in the webhook's process cause most of them.
@@ -27,6 +29,8 @@ type ownRequests struct {
 	waits    Waits
 
 	endpoint atomic.Pointer[deploy.Endpoint]
+	// background has the traces that the program also prints without a review.
+	background atomic.Pointer[[]traces.Trace]
 	// disturbances counts the checks and the restarts that disturb the webhook now.
 	disturbances atomic.Int32
 
@@ -50,8 +54,11 @@ func (o *ownRequests) observe(ctx context.Context, call func() *check.Call) *che
 	case wasDisturbed || o.disturbances.Load() > 0:
 		r.Assessment = check.Disturbed
 	}
-	if c.HasServerError() && strings.HasPrefix(c.Status().Message, panicPrefix) {
-		r.Problem = c.Status().Message
+	if r.Assessment == check.OwnRequest && (r.Problem != "" || c.HasServerError()) {
+		o.waits.Sleep(ctx, o.waits.Interval) // the output may come after the answer
+	}
+	if c.HasServerError() && (strings.HasPrefix(c.Status().Message, panicPrefix) || o.hasNewTrace(output())) {
+		r.Problem = "the webhook answers with an exception: " + c.Status().Message
 	}
 	switch {
 	case r.Problem != "":
@@ -62,11 +69,15 @@ func (o *ownRequests) observe(ctx context.Context, call func() *check.Call) *che
 		return r
 	}
 	if r.Assessment == check.OwnRequest {
-		o.waits.Sleep(ctx, o.waits.Interval) // the output may come after the answer
 		r.Step, r.Output = ownStep(c.Request), c.Redactor.Text(output())
 		o.add(r)
 	}
 	return r
+}
+
+func (o *ownRequests) hasNewTrace(output string) bool {
+	known := ptr.Deref(o.background.Load(), nil)
+	return slices.ContainsFunc(traces.Find(output), func(t traces.Trace) bool { return !t.IsAmong(known) })
 }
 
 // hasConnected reports whether the review of a call has reached the program.
@@ -129,9 +140,6 @@ func (w *Webhook) Reconcile(ctx context.Context, create func() *check.Result) []
 	}
 	own.collectIn(nil)
 	failed := slices.Concat(before, slices.DeleteFunc(after, (*check.Result).Denied))
-	if len(failed) > 0 {
-		w.Registration.Recover(ctx)
-	}
 	return slices.DeleteFunc(failed, func(r *check.Result) bool {
 		var old Object
 		_ = utiljson.Unmarshal(r.Calls[0].Request.OldObject.Raw, &old) // a creation has none

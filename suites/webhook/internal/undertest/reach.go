@@ -127,7 +127,7 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 		}
 		list.Add(item, gap)
 		item.Requests = w.counts.samples[s]
-		if item.Requests > 0 {
+		if item.Requests > 0 || slices.Contains(w.Sampler.invalid, s) {
 			list.Check(item)
 		}
 	}

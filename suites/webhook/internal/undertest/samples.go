@@ -28,6 +28,7 @@ type Sampler struct {
 
 	samples    []*check.Sample   // the author's and the generated ones
 	namespaces map[string]Object // of the samples, by name
+	invalid    []*check.Sample   // a check reports that the API server rejects them
 	moved      []string          // see MovedNamespaces
 }
 

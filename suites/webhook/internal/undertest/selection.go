@@ -118,3 +118,13 @@ func (o *Options) serves(h *manifests.Webhook) bool { return o.notServed(h).Reas
 func (o *Options) Served() []*manifests.Webhook {
 	return slices.DeleteFunc(o.Manifests.AllWebhooks(), func(h *manifests.Webhook) bool { return !o.serves(h) })
 }
+
+// otherWebhookFor returns a webhook for a resource that the program does not serve, or nil.
+func (o *Options) otherWebhookFor(r *check.Resource) *manifests.Webhook {
+	for _, h := range o.Manifests.AllWebhooks() {
+		if (selection{h}.Names(r) || r.IsConvertedBy(h)) && !o.serves(h) {
+			return h
+		}
+	}
+	return nil
+}

@@ -111,7 +111,8 @@ func (s *Sampler) installNamespace(ctx context.Context, object Object, known []O
 		namespace = known[i]
 	}
 	s.namespaces[name] = namespace
-	_ = s.api.install(ctx, namespace)                           // the API server then rejects the object, and a check reports that
+	// After an error, the API server rejects the object, and a check reports that.
+	_ = s.api.install(ctx, namespace)
 	s.api.err = cmp.Or(s.api.err, s.api.addDefaults(ctx, name)) // the server or the program may have created it
 }
 
@@ -223,7 +224,7 @@ func (s *Sampler) resolve(ctx context.Context, all []*check.Sample) map[*check.S
 			return sample.IsFromCase || r.MayBeWrong() // no order excuses a crash
 		}
 		if first != nil {
-			sample.EarlyRejection = cmp.Or(first.Reason(), "the webhook denies the object")
+			sample.EarlyRejection = cmp.Or(first.Reason(), deniedWithoutMessage)
 		}
 		if !r.IsConflict && r.Stored() != nil {
 			earlier = append(others, r.Stored())
@@ -231,11 +232,35 @@ func (s *Sampler) resolve(ctx context.Context, all []*check.Sample) map[*check.S
 		results[sample] = r
 		return true
 	})
-	for sample, r := range results {
+	for _, sample := range wanted {
+		r := results[sample]
 		sample.Setup = r.Setup
+		if r.Rejected() && r.Code == http.StatusUnprocessableEntity {
+			s.invalid = append(s.invalid, sample)
+		}
+		if r.Allowed() && r.HasReached() && !sample.IsFromCase && sample.EarlyRejection == "" {
+			s.tryWithoutLaterSetup(ctx, sample)
+		}
 	}
 	return results
 }
+
+// tryWithoutLaterSetup sets EarlyRejection if a sample needs a later one that is only setup.
+func (s *Sampler) tryWithoutLaterSetup(ctx context.Context, sample *check.Sample) {
+	later := objectsOf(s.options.Written[slices.Index(s.options.Written, sample)+1:])
+	step := inMode(sample.Creation(), check.DryRun).Named("create-without-setup", "CREATE without the later samples")
+	step.Setup = slices.DeleteFunc(slices.Clone(sample.Setup), func(object Object) bool {
+		return slices.ContainsFunc(later, isSameAs(object))
+	})
+	if len(step.Setup) == len(sample.Setup) || !s.sender.program.Proxy.IsUsed() {
+		return
+	}
+	if r := s.sendPrepared(ctx, step); r.Denied() {
+		sample.EarlyRejection = cmp.Or(r.Reason(), deniedWithoutMessage)
+	}
+}
+
+const deniedWithoutMessage = "the webhook denies the object"
 
 // findSetup creates a sample with its setup, and also with the earlier samples, as after kubectl apply. It keeps as few
 // of these as it needs to be allowed and changed in the same fields. If neither is allowed, it tries the sample alone.

@@ -109,7 +109,7 @@ func (c *checker) run(n *tree.Node) {
 	case run.Image:
 		for _, name := range []string{"command", "dir", "containerPaths"} {
 			if local := n.Get(name); local != nil {
-				c.problems.Addf(local, `%s: it is only for a local program, but "image" is set: remove one of them`, name)
+				c.problems.Addf(local, `%s: it is only for a local program: remove it or "image"`, name)
 			}
 		}
 	case command == nil:

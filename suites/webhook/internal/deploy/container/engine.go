@@ -121,7 +121,8 @@ func (e *Engine) Image(ctx context.Context, name string, policy corev1.PullPolic
 	var found [1]Image
 	if err := e.query(ctx, &found, "image", "inspect", "--", name); err != nil {
 		if policy == corev1.PullNever {
-			return nil, fmt.Errorf("the image %s is absent, and imagePullPolicy is Never: build or load it: %w", name, err)
+			return nil, fmt.Errorf("the image %s is absent, and imagePullPolicy is Never: build or load it: %w",
+				name, err)
 		}
 		if err := e.pull(ctx, full); err != nil {
 			return nil, fmt.Errorf("cannot pull the image %s: check its name, log in with %q, or build it: %w",

@@ -75,6 +75,7 @@ func (r *reader) readImage() {
 	r.out.Image = image
 
 	isExtra := func(name corev1.Capability) bool { return name != "NET_BIND_SERVICE" }
+	isHostPath := func(v corev1.Volume) bool { return v.HostPath != nil }
 	settings := map[string]bool{
 		"privileged":             isTrue(security.Privileged),
 		"readOnlyRootFilesystem": isTrue(security.ReadOnlyRootFilesystem),
@@ -82,7 +83,7 @@ func (r *reader) readImage() {
 		"hostNetwork":            r.pod.Spec.HostNetwork,
 		"hostPID":                r.pod.Spec.HostPID,
 		"hostIPC":                r.pod.Spec.HostIPC,
-		"hostPath":               slices.ContainsFunc(r.pod.Spec.Volumes, func(v corev1.Volume) bool { return v.HostPath != nil }),
+		"hostPath":               slices.ContainsFunc(r.pod.Spec.Volumes, isHostPath),
 		"lifecycle":              c.Lifecycle != nil,
 	}
 	maps.DeleteFunc(settings, func(_ string, isSet bool) bool { return !isSet })

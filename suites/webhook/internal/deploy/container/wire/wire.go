@@ -56,7 +56,8 @@ func HTTP2() (*http.Protocols, *http.HTTP2Config) {
 	var protocols http.Protocols
 	protocols.SetUnencryptedHTTP2(true)
 	return &protocols, &http.HTTP2Config{
-		MaxConcurrentStreams: streams, MaxReceiveBufferPerStream: buffer, MaxReceiveBufferPerConnection: streams * buffer,
+		MaxConcurrentStreams:      streams,
+		MaxReceiveBufferPerStream: buffer, MaxReceiveBufferPerConnection: streams * buffer,
 	}
 }
 
