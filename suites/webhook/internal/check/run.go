@@ -239,7 +239,8 @@ func (r *run) keepFindings(in Input, a *attempt) {
 
 // isSeen reports whether a finding is confirmed. An edit is not the cause if the sample has the fault too.
 func (r *run) isSeen(f Finding) bool {
-	if r.seen.Has(f.Check.ID + " " + f.Key) {
+	repeatsSample := f.Input.Sample == nil && f.Cause == creationID // in a check that runs once
+	if r.seen.Has(f.Check.ID+" "+f.Key) || (repeatsSample && r.isKnownRace(f)) {
 		return true
 	}
 	unedited := f.Check.ID + " " + f.KeyFor(nil)
