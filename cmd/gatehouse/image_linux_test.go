@@ -99,7 +99,7 @@ func imageRuns(t *testing.T) []imageRun {
 			}},
 		{name: "permissions", flags: "--focus process.starts", replace: []string{"[list, ", "["},
 			status: 1, want: []string{"is not allowed to GET"}},
-		{name: "confined", flags: onlyCases, want: []string{"passed:", "without hostNetwork, hostPath, privileged"},
+		{name: "confined", flags: onlyCases, want: []string{"passed:", "server: hostNetwork, hostPath, privileged"},
 			replace: append(
 				inServer("securityContext: {privileged: true, runAsUser: 0}",
 					"env: [{name: OUTSIDE, value: '"+outside+"'}, {name: DOCKER_HOST, value: a}, {name: CONTAINER_HOST, value: a}]"),
@@ -149,6 +149,18 @@ func TestImage(t *testing.T) {
 		second.Args, second.Dir = strings.Fields("gatehouse webhook --inputs 0"), first.Dir
 		imageRun{want: []string{image.name}}.expect(t, second)
 	})
+	t.Run("an image that blocks podman", func(t *testing.T) {
+		if !strings.Contains(mustRun(t, image.engine, "--version"), "podman") {
+			t.Skip("no client can end the wait of a daemon")
+		}
+		cmd := image.blockEngine(t).command(t, imageRun{})
+		check(t, cmd.Start())
+		time.Sleep(5 * time.Second)
+		check(t, cmd.Process.Kill())
+		_ = cmd.Wait() // it was killed
+		gomega.NewWithT(t).Eventually(func() string { return image.containers(t, "--all") }, time.Minute).
+			Should(gomega.BeEmpty())
+	})
 	for name, end := range map[string]func(*testing.T, *os.Process){
 		"Ctrl-C":          func(t *testing.T, p *os.Process) { check(t, p.Signal(os.Interrupt)) },
 		"SIGKILL":         func(t *testing.T, p *os.Process) { check(t, p.Kill()) },
@@ -164,6 +176,16 @@ func TestImage(t *testing.T) {
 			g.Eventually(func() string { return image.containers(t, "--all") }, time.Minute).Should(gomega.BeEmpty())
 		})
 	}
+}
+
+// blockEngine returns an image whose /etc/passwd is a pipe, for which podman waits forever.
+func (i testImage) blockEngine(t *testing.T) testImage {
+	dir, blocking := t.TempDir(), testImage{i.engine, i.name + "-pipe"}
+	mustRun(t, "sh", "-c", `cd "$0" && mkdir etc && mkfifo etc/passwd && tar -cf pipe.tar etc && rm -r etc`, dir)
+	file := writeFile(t, dir, "Containerfile", "FROM "+i.name+"\nADD pipe.tar /")
+	mustRun(t, i.engine, "build", "--network=none", "-f", file, "-t", blocking.name, dir)
+	t.Cleanup(func() { mustRun(t, i.engine, "rmi", blocking.name) })
+	return blocking
 }
 
 func TestImageWithoutAnEngine(t *testing.T) {

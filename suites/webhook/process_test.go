@@ -29,6 +29,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/certs"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
 )
 
 // operator has the manifests of runOperator. As in many charts, its objects have no namespace.
@@ -332,6 +333,24 @@ func TestFirstStart(t *testing.T) {
 			t.Errorf("%s: want %q and no failure:\n%s", name, test.want, got)
 		}
 	}
+}
+
+func TestIssuerFromASecret(t *testing.T) {
+	t.Parallel()
+	issuer, err := certs.NewAuthority("operator")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := deploy.CertificateFiles(issuer, []string{"operator.shop.svc"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const configuration = "Configuration\nmetadata: {name: operator"
+	o := operatorProject(t, configuration, configuration+", annotations: {cert-manager.io/inject-ca-from-secret: shop/certs}",
+		"{apiVersion: cert-manager.io/v1, kind: Issuer, metadata: {name: operator}}",
+		fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: certs}, stringData: {cert.pem: %q, key.pem: %q, ca.crt: %q}}",
+			files["tls.crt"], files["tls.key"], files["ca.crt"]))
+	wantPassed(t, o)
 }
 
 func TestTraceOfAControllerIsNotThatOfACall(t *testing.T) {

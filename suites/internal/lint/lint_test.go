@@ -448,3 +448,19 @@ spec: {template: {metadata: {labels: {app: a}}, spec: {containers: [{name: c, po
 		}
 	}
 }
+
+func TestStatusOfOwnObjects(t *testing.T) {
+	const (
+		rule = `{operations: [UPDATE], apiGroups: [example.com], apiVersions: [v1], resources: ["*/*"]}`
+		role = "\n---\n{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: a}, " +
+			"rules: [{apiGroups: [example.com], resources: [issuers/status], verbs: [update]}]}"
+		issuer = "\n---\n{apiVersion: example.com/v1, kind: Issuer, metadata: {name: a}}"
+	)
+	for objects, want := range map[string]bool{role: false, role + issuer: true} {
+		text := strings.NewReplacer("RULE", rule, "FIELDS", "").Replace(base + objects)
+		blocks := func(f lint.Finding) bool { return f.Rule == "contract.registration.does-not-block-itself" }
+		if got := slices.ContainsFunc(lint.Check(parse(t, text), time.Now()), blocks); got != want {
+			t.Errorf("got %t, want %t for%s", got, want, objects)
+		}
+	}
+}

@@ -183,13 +183,17 @@ func (c *checker) namespaces() {
 }
 
 // ownStatus reports a webhook that fails closed and whose rules match the status that a controller in the manifests
-// writes, only because of a wildcard.
+// writes, only because of a wildcard. That can block the installation only if it has such an object itself.
 func (c *checker) ownStatus() {
 	if !c.webhook.FailsClosed() {
 		return
 	}
 	for i, rule := range c.webhook.Rules {
 		if !slices.Contains(rule.Resources, "*/*") || !includes(rule, admissionregistrationv1.Update) {
+			continue
+		}
+		isMatched := func(o manifest.Object) bool { return contains(rule.APIGroups, o.GroupVersionKind().Group) }
+		if !slices.ContainsFunc(c.set.Installed, isMatched) {
 			continue
 		}
 		for _, role := range c.set.Roles {

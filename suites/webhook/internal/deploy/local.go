@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 
+	utilrand "k8s.io/apimachinery/pkg/util/rand"
+
 	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container/wire"
@@ -180,15 +182,18 @@ func (h *localHost) writeCertificate(context.Context) error {
 	return wire.Volume{Path: h.certDir, Files: files}.Write()
 }
 
-// freePort returns a port that is free on the loopback address.
-func freePort(ctx context.Context) (int, error) {
-	var config net.ListenConfig
-	l, err := config.Listen(ctx, "tcp", "127.0.0.1:0")
-	if err != nil {
-		return 0, fmt.Errorf("find a free port: %w", err)
+// freePort returns a port that is free on the loopback address. It is below those that systems choose themselves,
+// so that no other connection gets it before the program listens.
+func freePort(ctx context.Context) (_ int, err error) {
+	const first, end = 12000, 30000
+	for range 100 {
+		var l net.Listener
+		port := utilrand.IntnRange(first, end)
+		if l, err = (&net.ListenConfig{}).Listen(ctx, "tcp", localAddress(port)); err == nil {
+			return port, l.Close()
+		}
 	}
-	port := l.Addr().(*net.TCPAddr).Port
-	return port, l.Close()
+	return 0, fmt.Errorf("find a free port: %w", err)
 }
 
 // resolve returns the absolute form of a path that is relative to the directory of gatehouse.yaml.

@@ -268,7 +268,7 @@ func (a *api) serves(named schema.GroupResource) bool {
 
 // addedWithoutToken returns the containers without a token mount that the webhooks have added to a new pod.
 func addedWithoutToken(r *check.Result) []string {
-	if len(r.Calls) == 0 {
+	if len(r.Calls) == 0 || len(r.Before)+len(r.After) > 0 { // the check adds containers too
 		return nil
 	}
 	first, last := r.Calls[0].Request, r.Calls[len(r.Calls)-1].Request

@@ -20,6 +20,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/pod"
 )
 
 // Registration lets the API server call a program through the forwarder. It manages two sets of webhook
@@ -164,6 +165,9 @@ func (r *Registration) registerLate(ctx context.Context) (bool, error) {
 	return len(r.options.Manifests.Webhooks) > before, err
 }
 
+// injectFromSecret is the annotation with which cert-manager copies the issuer in a Secret to caBundle.
+const injectFromSecret = "cert-manager.io/inject-ca-from-secret"
+
 // adoptConfigurations takes over what the webhook's process has written into configurations: paths,
 // rules of webhooks that had none, and new webhooks. It turns the configurations off again if the API server
 // would call them, and returns the caBundle of each webhook.
@@ -190,6 +194,10 @@ func (r *Registration) adoptConfigurations(ctx context.Context) (map[*manifests.
 	for _, h := range r.options.Manifests.AllWebhooks() {
 		if h.IsConversion || !strings.Contains(string(caBundles[h]), "BEGIN CERTIFICATE") {
 			caBundles[h] = h.ClientConfig.CABundle
+		}
+		if namespace, name, isInjected := strings.Cut(h.Annotations[injectFromSecret], "/"); isInjected {
+			data, _ := r.api.dataOf(ctx, pod.Secret, url.PathEscape(namespace), name)
+			caBundles[h] = slices.Concat(caBundles[h], []byte("\n"), data["ca.crt"])
 		}
 		all = slices.Concat(all, []byte("\n"), caBundles[h])
 		if h.IsConversion {

@@ -63,8 +63,8 @@ func NewRequest(r *http.Request) *Request {
 	}
 }
 
-// String returns the method and the path.
-func (r Request) String() string { return r.Method + " " + r.Path }
+// String returns the method and the path, or their first 1000 characters.
+func (r Request) String() string { return fmt.Sprintf("%.1000s", r.Method+" "+r.Path) }
 
 // IsWrite reports whether the request changes an object. It ignores access and token reviews and requests for tokens,
 // which change nothing, and leases, which leader election renews all the time.

@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -44,7 +45,9 @@ type Options struct {
 type Container struct {
 	engine *Engine
 	name   string
-	group  *process.Group
+	// keeper creates and removes the container. users has the other commands of the engine. They are killed first,
+	// because the files of an image can make them wait forever, with the container's lock.
+	keeper, users *process.Group
 	// client is the process of the engine that has the agent's input and output.
 	client *process.Process
 	pipes  []io.Closer
@@ -63,8 +66,11 @@ func (e *Engine) Start(ctx context.Context, o Options) (_ *Container, err error)
 	if err != nil {
 		return nil, err
 	}
-	if c.group, err = process.NewGroup("container", e.program, "rm", "--force", "--volumes", c.name); err != nil {
+	if c.keeper, err = process.NewGroup("container", e.program, "rm", "--force", "--volumes", c.name); err != nil {
 		return nil, err
+	}
+	if c.users, err = process.NewGroup("container"); err != nil {
+		return nil, errors.Join(err, c.keeper.Close())
 	}
 	c.lifetime, c.end = context.WithCancel(context.WithoutCancel(ctx))
 	defer func() {
@@ -72,10 +78,15 @@ func (e *Engine) Start(ctx context.Context, o Options) (_ *Container, err error)
 			err = errors.Join(err, c.Close())
 		}
 	}()
-	if err := c.command(nil, slices.Concat([]string{"create", "--name=" + c.name}, flags)...); err != nil {
+	if err := c.manage(slices.Concat([]string{"create", "--name=" + c.name}, flags)...); err != nil {
 		return nil, err
 	}
-	if err := c.command(archiveFor(o), "cp", "-", c.name+":/"); err != nil {
+	cp := exec.Command(e.program, "cp", "-", c.name+":/")
+	cp.Stdin = archiveFor(o)
+	if runtime.GOOS == "linux" { // podman leaves a copy there; on macOS, it finds its machine by this variable
+		cp.Env = append(os.Environ(), "TMPDIR="+c.users.Dir)
+	}
+	if err := runIn(ctx, c.users, cp); err != nil {
 		return nil, err
 	}
 	if err := c.attach(ctx); err != nil {
@@ -152,20 +163,28 @@ func archiveFor(o Options) io.Reader {
 	return &buffer
 }
 
-// command runs a command of the engine. An interruption does not end it: a daemon would go on, and could create
-// the container after its removal.
-func (c *Container) command(input io.Reader, args ...string) error {
-	cmd := exec.Command(c.engine.program, args...)
-	cmd.Stdin = input
-	p, err := c.group.Start(cmd)
+// manage runs a command of the engine that no interruption ends: a daemon would go on, and could create the
+// container after its removal.
+func (c *Container) manage(args ...string) error {
+	return runIn(context.WithoutCancel(c.lifetime), c.keeper, exec.Command(c.engine.program, args...))
+}
+
+// runIn runs a command of the engine in a group. After an error, it may run until the group is closed.
+func runIn(ctx context.Context, group *process.Group, cmd *exec.Cmd) error {
+	p, err := group.Start(cmd)
 	if err != nil {
 		return err
 	}
-	if !endsWithin(p, commandTimeout) {
-		return fmt.Errorf("%s %s does not end within %s", c.engine.program, args[0], commandTimeout)
+	name := strings.Join(cmd.Args[:2], " ")
+	select {
+	case <-p.Done():
+	case <-time.After(commandTimeout):
+		return fmt.Errorf("%s does not end within %s", name, commandTimeout)
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 	if !errors.Is(p.Exit(), process.ErrSucceeded) {
-		return fmt.Errorf("%s %s: %s (%v)", c.engine.program, args[0], strings.TrimSpace(p.Output()), p.Exit())
+		return fmt.Errorf("%s: %s (%v)", name, strings.TrimSpace(p.Output()), p.Exit())
 	}
 	return nil
 }
@@ -192,7 +211,7 @@ func (c *Container) attach(ctx context.Context) error {
 	cmd.Stdin, cmd.Stdout = stdin, stdout
 	err := errors.Join(inputErr, outputErr)
 	if err == nil {
-		c.client, err = c.group.Start(cmd)
+		c.client, err = c.users.Start(cmd)
 	}
 	if err := errors.Join(err, stdin.Close(), stdout.Close()); err != nil {
 		return err
@@ -234,16 +253,15 @@ func (c *Container) Close() error {
 	if c.client != nil {
 		endsWithin(c.client, 2*time.Second)
 	}
-	err := c.remove()
-	c.streams.Wait()
-	return errors.Join(err, c.group.Close())
+	defer c.streams.Wait()
+	return errors.Join(c.users.Close(), c.remove(), c.keeper.Close())
 }
 
 // remove removes the container. That fails if it does not exist, or while the engine removes it by itself.
 func (c *Container) remove() (err error) {
-	for range 20 {
-		err = c.command(nil, "rm", "--force", "--volumes", c.name)
-		if err == nil || c.command(nil, "container", "inspect", c.name) != nil {
+	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); {
+		err = c.manage("rm", "--force", "--volumes", c.name)
+		if err == nil || (time.Now().Before(end) && c.manage("container", "inspect", c.name) != nil) {
 			return nil
 		}
 		time.Sleep(250 * time.Millisecond)
