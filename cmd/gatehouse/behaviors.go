@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"cmp"
 	"fmt"
 	"io"
@@ -27,12 +28,13 @@ type behaviorsFlags struct {
 func behaviorsCommand() *cobra.Command {
 	var flags behaviorsFlags
 	command := &cobra.Command{
-		Use:   "behaviors [--area AREA] [--changed FROM..TO] [--faults RELEASE] [ID|WORD]",
+		Use:   "behaviors [--area AREA] [--changed FROM..TO] [--faults RELEASE] [ID|WORD...]",
 		Short: "List or explain the behaviors of admission, and the rules of all commands",
 		Long: `Lists the behaviors that the conformance suite checks, by area. With an ID,
 explains one behavior: what must be true, how strictly (must, should or may), where it is documented, and
-which cases cover it. With the beginning of an ID, lists the behaviors whose ids start with it. With a WORD,
-lists those whose id or statement has it.
+which cases cover it. With the beginning of an ID, lists the behaviors whose ids start with it. With WORDs,
+lists those that have each of them in their id, statement, sources or notes. A word can be a field of the API
+reference, or the anchor of a section on the website.
 
 The line of each area says how many of its behaviors are covered by cases.
 
@@ -44,19 +46,20 @@ those that begin (+).
 --faults lists the known faults of a release of Kubernetes. It needs no cluster, and so does not know what a
 vendor has fixed.`,
 		Example: `  gatehouse behaviors --area matching-rules
-  gatehouse behaviors dry-run
+  gatehouse behaviors sideEffects dry-run
+  gatehouse behaviors AuditAnnotation.valueExpression
   gatehouse behaviors webhook.rules.operation.
   gatehouse behaviors webhook.rules.operation.create
   gatehouse behaviors contract.idempotent
   gatehouse behaviors --changed 1.33..1.37
   gatehouse behaviors --faults 1.33.4`,
-		Args: cobra.MaximumNArgs(1),
+		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			set, err := format.LoadAll(flags.dirs...)
 			if err != nil {
 				return exitError{exitUsage, err}
 			}
-			return behaviors(set, flags, strings.Join(args, ""), cmd.OutOrStdout())
+			return behaviors(set, flags, strings.Join(args, " "), cmd.OutOrStdout())
 		},
 	}
 	command.Flags().StringVar(&flags.area, "area", "", "list only the behaviors of this `AREA`")
@@ -96,6 +99,9 @@ func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) 
 			return usageError("%w%s", err, tree.DidYouMean(id, idsOf(catalog(set.BehaviorList))))
 		}
 		selected = found
+		if len(rules) > 0 && strings.Contains(id, ".") { // it is the beginning of ids, and not a word
+			selected = slices.DeleteFunc(found, func(b model.Behavior) bool { return !strings.HasPrefix(b.ID, id) })
+		}
 	}
 	if area != "" {
 		if err := format.CheckArea(set.BehaviorList, area); err != nil {
@@ -113,9 +119,9 @@ func behaviors(set *format.Set, flags behaviorsFlags, id string, out io.Writer) 
 	return cmp.Or(listBehaviors(set, selected, area, out), listRules(rules, len(selected) > 0, out))
 }
 
-// listBehaviors writes one line for each behavior, under the heading of its area.
+// listBehaviors writes each behavior with its statement, under the heading of its area.
 func listBehaviors(set *format.Set, selected []model.Behavior, area string, out io.Writer) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := bufio.NewWriter(out)
 	heading := ""
 	for _, b := range selected {
 		if area != "" && b.Area != area {
@@ -131,7 +137,7 @@ func listBehaviors(set *format.Set, selected []model.Behavior, area string, out 
 			fmt.Fprintf(w, "%s: %s (%s)\n", a.ID, a.Description, covered)
 		}
 		cases := countCases(len(set.CasesCovering(b.ID)))
-		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", b.ID, b.Level, b.Kind, cases)
+		fmt.Fprintf(w, "  %s (%s, %s, %s)\n    %s\n", b.ID, b.Level, b.Kind, cases, b.Statement)
 	}
 	if area == "" && len(selected) == len(set.BehaviorList.Behaviors) {
 		fmt.Fprintf(w, "\ncovered in total: %s\n", coverage(set, func(model.Behavior) bool { return true }))

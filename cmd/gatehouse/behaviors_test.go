@@ -57,20 +57,31 @@ func TestBehaviors(t *testing.T) {
 		want           string
 	}{
 		{name: "all", want: `rules: Which requests match. (must 1 of 1, may 0 of 1)
-  hook.rules.create  must  documented  2 cases
-  hook.rules.update  may   observed    no case
+  hook.rules.create (must, documented, 2 cases)
+    A rule for CREATE matches a create.
+  hook.rules.update (may, observed, no case)
+    S.
 
 order: What comes first. (must 0 of 1)
-  hook.order  must  observed  no case
+  hook.order (must, observed, no case)
+    S.
 
 covered in total: must 1 of 2, may 0 of 1
 `},
 		{name: "area", area: "order", want: `order: What comes first. (must 0 of 1)
-  hook.order  must  observed  no case
+  hook.order (must, observed, no case)
+    S.
 `},
 		{name: "beginning of ids", id: "hook.rules.", want: `rules: Which requests match. (must 1 of 1, may 0 of 1)
-  hook.rules.create  must  documented  2 cases
-  hook.rules.update  may   observed    no case
+  hook.rules.create (must, documented, 2 cases)
+    A rule for CREATE matches a create.
+  hook.rules.update (may, observed, no case)
+    S.
+`},
+		{name: "a field and a word", id: "RuleWithOperations.operations server",
+			want: `rules: Which requests match. (must 1 of 1, may 0 of 1)
+  hook.rules.create (must, documented, 2 cases)
+    A rule for CREATE matches a create.
 `},
 		{name: "id", id: "hook.rules.create", want: `hook.rules.create
 

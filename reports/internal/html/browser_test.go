@@ -131,7 +131,11 @@ func TestInBrowser(t *testing.T) {
 				if id, _ := attribute(n, "id"); id == "shown" && textContent(n) != tc.says {
 					t.Errorf("the filter says %q, want %q", textContent(n), tc.says)
 				}
-				if _, hidden := attribute(n, "hidden"); n.Data == "form" && hidden {
+				_, hidden := attribute(n, "hidden")
+				if id, _ := attribute(n, "id"); id == "areas" && hidden != (tc.says != "") {
+					t.Error("want the table of areas only without a filter, so that the hits follow the filter")
+				}
+				if n.Data == "form" && hidden {
 					t.Error("the filter is hidden")
 				}
 			}

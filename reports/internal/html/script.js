@@ -45,12 +45,16 @@
       if (active) area.open = !area.hidden;
       else if (filtered) area.open = opened.get(area);
     }
+    // Nothing may stand between the filter and its hits.
+    for (const part of document.querySelectorAll("#details, #areas, #times")) part.hidden = active;
+    for (const part of document.querySelectorAll("#problems")) part.hidden = active && !counts.problem[0];
     filtered = active;
     document.getElementById("none").hidden = counts.behavior[0] + counts.problem[0] > 0;
     shown.textContent = active
       ? `${counts.behavior[0]} of ${counts.behavior[1]} behaviors` +
         (counts.problem[1] ? `, ${counts.problem[0]} of ${counts.problem[1]} findings` : "")
       : "";
+    if (active) form.scrollIntoView();
   }
 
   // fromURL sets the filter from the URL fragment. Any other fragment is the id of an element, which it opens.
@@ -62,6 +66,10 @@
       return;
     }
     const place = document.getElementById(decodeURIComponent(location.hash.slice(1)));
+    if (place?.closest("[hidden]")) {
+      for (const field of fields) field.value = "";
+      apply();
+    }
     if (place?.matches("details")) place.open = true;
     place?.scrollIntoView();
   }

@@ -88,6 +88,7 @@ func (r *reader) readImage() {
 	}
 	maps.DeleteFunc(settings, func(_ string, isSet bool) bool { return !isSet })
 	if len(settings) > 0 {
-		r.omit("Gatehouse ignores these settings of the container %s: %s", c.Name, strings.Join(slices.Sorted(maps.Keys(settings)), ", "))
+		r.omit("Gatehouse ignores these settings of the container %s: %s", c.Name,
+			strings.Join(slices.Sorted(maps.Keys(settings)), ", "))
 	}
 }
