@@ -1,6 +1,6 @@
 // Command inventory prints what an API server has that is built with the Kubernetes modules of go.mod:
-// kinds, fields, feature gates, admission plugins and CEL functions, one per line. hack/upgrade
-// compares the output for two versions.
+// kinds, fields, feature gates, admission plugins, CEL functions, and the sentences that document the
+// admission APIs, one per line. hack/upgrade compares the output for two versions.
 package main
 
 import (
@@ -13,10 +13,12 @@ import (
 	"k8s.io/kube-openapi/pkg/validation/spec"
 	"k8s.io/kubernetes/pkg/generated/openapi"
 	kubeoptions "k8s.io/kubernetes/pkg/kubeapiserver/options"
+
+	"github.com/gatehouse-dev/gatehouse/hack/internal/apireference"
 )
 
 func main() {
-	for _, item := range slices.Concat(fields(), features(), plugins(), functions()) {
+	for _, item := range slices.Concat(fields(), features(), plugins(), functions(), documentation()) {
 		fmt.Println(item)
 	}
 }
@@ -91,5 +93,17 @@ func functions() []string {
 		items = append(items, fmt.Sprintf("macro %s, %d arguments", macro.Function(), macro.ArgCount()))
 	}
 	slices.Sort(items)
+	return items
+}
+
+// documentation returns each sentence about a type or a field of the admission APIs.
+func documentation() []string {
+	var items []string
+	for _, entry := range apireference.Entries() {
+		text := strings.Join(strings.Fields(entry.Text), " ")
+		for sentence := range strings.SplitSeq(text, ". ") {
+			items = append(items, fmt.Sprintf("documentation %s %s: %s", entry.Package, entry.Name, sentence))
+		}
+	}
 	return items
 }

@@ -262,7 +262,8 @@ func TestSendRequest(t *testing.T) {
 	caBundle := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	options := newOptions(t, NewClients(services.Resolver{}, nil))
 
-	for path, want := range map[string]string{"": "/", "/": "/", "/a/b": "/a/b", "/a/": "/a", "//a/../b": "/b"} {
+	paths := map[string]string{"": "/", "/": "/", "/a/b": "/a/b", "/a/": "/a", "//a/../b": "/b", "/a%20b": "/a%20b"}
+	for path, want := range paths {
 		if _, _, err := options.send(t.Context(), webhookAt(server.URL+path, caBundle), testReview("v1"),
 			true); err != nil {
 			t.Fatal(err)

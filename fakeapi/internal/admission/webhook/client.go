@@ -210,7 +210,8 @@ func (c clientConfig) server() (server, error) {
 	if err != nil {
 		return server{}, fmt.Errorf("unparsable URL: %w", err)
 	}
-	s := server{host: u.Host, path: u.Path}
+	// The REST client escapes the path again, so %20 arrives as %2520, as it does from kube-apiserver.
+	s := server{host: u.Host, path: u.EscapedPath()}
 	if !isLoopback(u.Hostname()) {
 		s.protocols = http1
 	}

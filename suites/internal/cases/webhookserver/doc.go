@@ -46,7 +46,7 @@ type Call struct {
 	Review map[string]any
 	// Raw is the request body.
 	Raw []byte
-	// Headers are the request's headers, including Host.
+	// Headers are the request's headers, including Host and, as in HTTP/2, :method.
 	Headers http.Header
 	// URL is the URL that was called, with its query.
 	URL string

@@ -166,6 +166,7 @@ func (s *Servers) serve(w http.ResponseWriter, r *http.Request, path string) boo
 		ServerName: r.TLS.ServerName,
 	}
 	call.Headers.Set("Host", r.Host)
+	call.Headers.Set(":method", r.Method)
 	respond, number, found := s.begin(path, call)
 	if !found {
 		return false
