@@ -14,6 +14,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
@@ -64,6 +65,15 @@ func (j *job) openServers(ctx context.Context) (*servers, error) {
 
 func (s *servers) open(ctx context.Context, o Options, cases []*format.LoadedCase) (err error) {
 	o.Target.Needs, o.Target.Mechanisms = target.Needs(cases), mechanismsOf(cases)
+	pool, err := s.openPool(o.Target)
+	if err != nil {
+		return err
+	}
+	if o.Target.Needs.Has(format.NeedWebhookCredentials) && o.Target.Name != target.Kubeconfig {
+		if o.Target.CredentialsPort, err = pool.MutualPort(); err != nil {
+			return err
+		}
+	}
 	if s.target, err = target.Open(ctx, o.Target); err != nil {
 		return err
 	}
@@ -74,11 +84,10 @@ func (s *servers) open(ctx context.Context, o Options, cases []*format.LoadedCas
 	if err := checkVersion(s.target.Info(), cases); err != nil {
 		return err
 	}
-	r, stop, err := runner.Connect(s.target)
+	r, err := runner.New(s.target, pool)
 	if err != nil {
 		return err
 	}
-	s.stops = append(s.stops, stop)
 	r.KeepNamespaces, r.Strictness = !s.target.IsExistingCluster(), format.Contract
 	r.Mechanisms = o.Target.Mechanisms
 	if o.Exact {
@@ -91,6 +100,24 @@ func (s *servers) open(ctx context.Context, o Options, cases []*format.LoadedCas
 		return r.FindRoutes(ctx)
 	}
 	return nil
+}
+
+// openPool returns the pool for the webhook servers, or nil if the target cannot call them. It comes
+// before the target, because an API server reads the ports in its credentials when it starts.
+func (s *servers) openPool(o target.Options) (*webhookserver.Pool, error) {
+	address := "127.0.0.1"
+	if o.Name == target.Kubeconfig {
+		address = o.WebhookAddress
+	}
+	if address == "" {
+		return nil, nil
+	}
+	pool, err := webhookserver.NewPool(address)
+	if err != nil {
+		return nil, err
+	}
+	s.stops = append(s.stops, pool.Close)
+	return pool, nil
 }
 
 // mechanismsOf returns the mechanisms that some cases need.

@@ -132,13 +132,17 @@ func (t *envtestTarget) configure(options Options, release *version.Version) (ma
 		release = options.EmulatedVersion
 		flags["emulated-version"] = []string{release.String()}
 	}
-	if release.AtLeast(staticSince) {
-		config, err := writeStaticFiles(t.StaticDir(), release)
+	admission := admissionConfig{
+		Dir: t.StaticDir(), CredentialsPort: options.CredentialsPort,
+		HasManifests: release.AtLeast(staticSince), HasOrder: release.AtLeast(staticOrderSince),
+	}
+	if len(admission.abilities()) > 0 {
+		config, err := admission.write()
 		if err != nil {
 			return nil, err
 		}
 		flags["admission-control-config-file"] = []string{config}
-		t.shared.Abilities = append(t.shared.Abilities, format.NeedStaticConfigurations)
+		t.shared.Abilities = append(t.shared.Abilities, admission.abilities()...)
 	}
 	if options.Isolated {
 		if t.egress, err = startEgressProxy(t.processes.Dir, options.Reachable); err != nil {

@@ -30,8 +30,9 @@ type fakeTarget struct {
 	// removedVersions reports whether the server serves API versions that current Kubernetes versions have
 	// removed.
 	removedVersions bool
-	// staticFiles owns the directory of the webhook configurations and policies in files. It may be nil.
+	// staticFiles owns the directory of the AdmissionConfiguration and its files. It may be nil.
 	staticFiles *process.Group
+	admission   admissionConfig
 }
 
 func openFakeAPI(ctx context.Context, options Options) (Target, error) {
@@ -40,21 +41,24 @@ func openFakeAPI(ctx context.Context, options Options) (Target, error) {
 		funcr.Options{LogTimestamp: true})
 	// The server must outlive ctx, so that cases can clean up.
 	t := &fakeTarget{log: log, removedVersions: options.Needs.HasAny(format.RemovedVersions()...)}
-	admissionConfig := ""
-	if options.Needs.Has(format.NeedStaticConfigurations) &&
-		utilfeature.DefaultFeatureGate.Enabled(features.ManifestBasedAdmissionControlConfig) {
+	t.admission.CredentialsPort = options.CredentialsPort
+	t.admission.HasManifests = options.Needs.Has(format.NeedStaticConfigurations) &&
+		utilfeature.DefaultFeatureGate.Enabled(features.ManifestBasedAdmissionControlConfig)
+	configFile := ""
+	if len(t.admission.abilities()) > 0 {
 		var err error
 		if t.staticFiles, err = process.NewGroup("static"); err != nil {
 			return nil, fmt.Errorf("target %s: %w", FakeAPI, err)
 		}
-		if admissionConfig, err = writeStaticFiles(t.staticFiles.Dir, staticSince); err != nil {
+		t.admission.Dir = t.staticFiles.Dir
+		if configFile, err = t.admission.write(); err != nil {
 			return nil, errors.Join(fmt.Errorf("target %s: %w", FakeAPI, err), t.removeFiles())
 		}
 	}
 	serverOptions := fakeapi.Options{
 		Storage: fakeapi.Storage{Raw: true},
 		Admission: fakeapi.Admission{
-			TraceExpressions: true, ConfigFile: admissionConfig,
+			TraceExpressions: true, ConfigFile: configFile,
 			AssumeServiceAccounts:   options.AssumeServiceAccounts,
 			ReverseMutatingPolicies: options.ReverseMutatingPolicies,
 		},
@@ -101,10 +105,7 @@ func (t *fakeTarget) Abilities() sets.Set[format.Need] {
 	if t.removedVersions {
 		can.Insert(format.RemovedVersions()...)
 	}
-	if t.staticFiles != nil {
-		can.Insert(format.NeedStaticConfigurations)
-	}
-	return can
+	return can.Insert(t.admission.abilities()...)
 }
 
 func (t *fakeTarget) WebhookAddress() string { return "127.0.0.1" }
@@ -124,12 +125,7 @@ func (t *fakeTarget) StoreRaw(ctx context.Context, object []byte) error {
 	return t.server.StoreRaw(ctx, object)
 }
 
-func (t *fakeTarget) StaticDir() string {
-	if t.staticFiles == nil {
-		return ""
-	}
-	return t.staticFiles.Dir
-}
+func (t *fakeTarget) StaticDir() string { return t.admission.Dir }
 
 func (t *fakeTarget) Restart(ctx context.Context) error {
 	return t.server.Restart(context.WithoutCancel(ctx)) // the server must outlive ctx

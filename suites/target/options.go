@@ -46,6 +46,9 @@ type Options struct {
 	// On Envtest, their calls fail.
 	Isolated  bool
 	Reachable []string
+	// CredentialsPort is the port of the webhook servers for which FakeAPI and Envtest get credentials.
+	// If it is 0, they get none, and lack format.NeedWebhookCredentials.
+	CredentialsPort int
 
 	// Kubeconfig is the kubeconfig file of the cluster to test; empty means the file that kubectl
 	// would use.

@@ -1,26 +1,29 @@
-# The --admission-control-config-file for cases that need static-configurations. DIR is the directory of this file.
+# The template of the --admission-control-config-file for cases that need static-configurations or webhook-credentials.
 apiVersion: apiserver.config.k8s.io/v1
 kind: AdmissionConfiguration
 plugins:
-- name: MutatingAdmissionPolicy
-  configuration:
-    apiVersion: apiserver.config.k8s.io/v1
-    kind: MutatingAdmissionPolicyConfiguration
-    staticManifestsDir: DIR/mutating-policies
 - name: MutatingAdmissionWebhook
   configuration:
     apiVersion: apiserver.config.k8s.io/v1
     kind: WebhookAdmissionConfiguration
-    staticManifestsDir: DIR/mutating-webhooks
-    # The suite enables the next line for Kubernetes 1.38 and later.
-    # staticOrder: ByName
-- name: ValidatingAdmissionPolicy
-  configuration:
-    apiVersion: apiserver.config.k8s.io/v1
-    kind: ValidatingAdmissionPolicyConfiguration
-    staticManifestsDir: DIR/validating-policies
+    {{if .CredentialsPort}}kubeConfigFile: {{.Dir}}/mutating.kubeconfig{{end}}
+    {{if .HasManifests}}staticManifestsDir: {{.Dir}}/mutating-webhooks{{end}}
+    {{if .HasOrder}}staticOrder: ByName{{end}}
 - name: ValidatingAdmissionWebhook
   configuration:
     apiVersion: apiserver.config.k8s.io/v1
     kind: WebhookAdmissionConfiguration
-    staticManifestsDir: DIR/validating-webhooks
+    {{if .CredentialsPort}}kubeConfigFile: {{.Dir}}/validating.kubeconfig{{end}}
+    {{if .HasManifests}}staticManifestsDir: {{.Dir}}/validating-webhooks{{end}}
+{{if .HasManifests}}
+- name: MutatingAdmissionPolicy
+  configuration:
+    apiVersion: apiserver.config.k8s.io/v1
+    kind: MutatingAdmissionPolicyConfiguration
+    staticManifestsDir: {{.Dir}}/mutating-policies
+- name: ValidatingAdmissionPolicy
+  configuration:
+    apiVersion: apiserver.config.k8s.io/v1
+    kind: ValidatingAdmissionPolicyConfiguration
+    staticManifestsDir: {{.Dir}}/validating-policies
+{{end}}

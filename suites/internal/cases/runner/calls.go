@@ -17,8 +17,8 @@ type call struct {
 	review  map[string]any
 	headers map[string]any // lowercase names with lists of values
 	url     string
-	// protocol and serverName describe the connection of the call.
-	protocol, serverName string
+	// protocol, serverName and clientName describe the connection of the call.
+	protocol, serverName, clientName string
 	// reviews are those of the step, up to this one.
 	reviews []any
 	// err says why the webhook server could not respond as configured, or is nil.
@@ -304,7 +304,7 @@ func checkCall(want expectedCall, got call) ([]reports.Failure, error) {
 	variables := map[string]any{
 		"review": got.review, "request": anyMap(got.request()), "headers": got.headers, "url": got.url,
 		"calls":    got.reviews,
-		"protocol": got.protocol, "serverName": got.serverName,
+		"protocol": got.protocol, "serverName": got.serverName, "clientName": got.clientName,
 		"object": got.request()["object"], "oldObject": got.request()["oldObject"], "options": got.request()["options"],
 	}
 	failed, err := checkAsserts(want.path+".assert", format.InCall, want.Assert, variables)

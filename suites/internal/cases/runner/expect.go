@@ -71,6 +71,11 @@ func checkOutcome(expect format.Expect, a *client.Response, s format.Strictness)
 				Expected: toYAML(expect.Error),
 			}}, nil
 		}
+		if isPanic(a) {
+			return []reports.Failure{{
+				Path: "expect.error", Message: "the API server panicked: " + a.Problem(), Expected: toYAML(expect.Error),
+			}}, nil
+		}
 		return checkError(expect.Error, a, s)
 	}
 	if !a.Succeeded() {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -98,10 +99,20 @@ func (r *run) kindOfMismatch() Ending {
 	if last.got.Code != http.StatusInternalServerError && !is503OfServer(last.got) {
 		return Mismatch
 	}
-	if _, name := RuleIn(last.got.Problem()); name != "" {
+	if _, name := RuleIn(last.got.Problem()); name != "" && !isPanic(last.got) {
 		return CallFailure
 	}
 	return InternalError
+}
+
+// panicMessage matches the answers of an API server that has recovered from a panic. It does not
+// match the panic of a webhook, whose text follows the name of the webhook.
+var panicMessage = regexp.MustCompile(
+	`^(Internal error occurred: )*(This request caused apiserver to panic|(panic|runtime error|\S+ has panicked): )`)
+
+// isPanic reports whether a response says that the API server has panicked. No step can expect that.
+func isPanic(got *client.Response) bool {
+	return got.Code >= http.StatusInternalServerError && panicMessage.MatchString(got.Problem())
 }
 
 func isClosed(err error) bool {
@@ -179,6 +190,8 @@ func isUnexpected(expect format.Expect, got *client.Response) bool {
 	switch {
 	case got.Succeeded():
 		return false
+	case isPanic(got):
+		return true
 	case expect.Denied != nil:
 		return !denial.MatchString(got.Problem())
 	case expect.Error != nil:

@@ -413,7 +413,7 @@ func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversion
 			return nil, nil, fmt.Errorf("webhook server %s: %w", c.Webhook, c.Err)
 		}
 		received := call{webhook: c.Webhook, review: decoded, headers: client.LowerCase(c.Headers), url: c.URL,
-			protocol: c.Protocol, serverName: c.ServerName, err: c.Err}
+			protocol: c.Protocol, serverName: c.ServerName, clientName: c.ClientName, err: c.Err}
 		if c.Conversion {
 			conversions = append(conversions, received)
 		} else {

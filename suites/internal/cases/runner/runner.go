@@ -107,22 +107,6 @@ func New(t APIServer, pool *webhookserver.Pool) (*Runner, error) {
 	return s, nil
 }
 
-// Connect is like New, but starts the pool itself. The caller must call stop to close it.
-func Connect(t APIServer) (s *Runner, stop func() error, err error) {
-	var pool *webhookserver.Pool
-	stop = func() error { return nil }
-	if address := t.WebhookAddress(); address != "" {
-		if pool, err = webhookserver.NewPool(address); err != nil {
-			return nil, nil, err
-		}
-		stop = pool.Close
-	}
-	if s, err = New(t, pool); err != nil {
-		return nil, nil, errors.Join(err, stop())
-	}
-	return s, stop, nil
-}
-
 // HasChangedOthers reports whether a case has changed or deleted an object that it has not created.
 func (s *Runner) HasChangedOthers() bool { return s.hasChangedOthers.Load() }
 
@@ -217,6 +201,7 @@ var abilities = map[format.Need]string{
 	format.NeedRestart:               "restart its API server",
 	format.NeedInTreePlugins:         "run the default admission plugins, such as Priority",
 	format.NeedStaticConfigurations:  "read webhook configurations and policies from files",
+	format.NeedWebhookCredentials:    "send the suite's credentials to webhooks",
 	format.NeedDisposable:            "run a case that may harm it",
 	format.NeedLegacyWorkloads:       "serve workloads in apps/v1beta1, apps/v1beta2 and extensions/v1beta1",
 	format.NeedV1beta1Configurations: "serve webhook configurations in admissionregistration.k8s.io/v1beta1",

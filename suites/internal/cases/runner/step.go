@@ -75,6 +75,10 @@ func (r *run) step(ctx context.Context, index int) error {
 			a.resource.Resource))
 	}
 	a.noWait = step.NoWait
+	if r.webhooks != nil {
+		r.webhooks.SetWriter(r.writerFor(a))
+		defer r.webhooks.SetWriter(nil)
+	}
 	got, failures, err := r.attempt(ctx, step, a)
 	if step.Eventually {
 		got, failures, err = r.retry(ctx, step, a, got, failures, err)

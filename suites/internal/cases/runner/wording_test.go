@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
@@ -55,5 +56,32 @@ func TestWording(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestPanicIsNotWording(t *testing.T) {
+	withMessage := func(text string) string { return fmt.Sprintf(`{"kind": "Status", "message": %q}`, text) }
+	for _, test := range []struct {
+		body    string
+		isPanic bool
+	}{
+		{"This request caused apiserver to panic. Look in the logs for details.", true},
+		{withMessage("panic: nil pointer dereference"), true},
+		{withMessage("Internal error occurred: runtime error: index out of range"), true},
+		{withMessage("Internal error occurred: ValidatingAdmissionWebhook/a.example.com has panicked: nil"), true},
+		{withMessage(`admission webhook "a.example.com" denied the request: panic: nil [recovered]`), false},
+		{withMessage(`Internal error occurred: failed calling webhook "panic.example.com": EOF`), false},
+	} {
+		for _, want := range []format.ExpectError{{Code: 500}, {Code: 500, Message: "<<failed>>"}} {
+			last := &lastRequest{expect: format.Expect{Error: &want}, got: answered(t, 500, test.body)}
+			failures, err := checkAnswer(last.expect, last.got, format.Contract)
+			if err != nil || (len(failures) > 0) != test.isPanic {
+				t.Errorf("%s: got %v, %v; want it to fail: %t", test.body, failures, err, test.isPanic)
+			}
+			// An optional behavior would excuse another ending.
+			if ending := (&run{last: last}).kindOfMismatch(); (ending == InternalError) != test.isPanic {
+				t.Errorf("%s: got the ending %q", test.body, ending)
+			}
+		}
 	}
 }

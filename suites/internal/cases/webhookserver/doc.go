@@ -55,6 +55,8 @@ type Call struct {
 	// ServerName is the name that the caller expected in the certificate. It is empty if the caller
 	// used an IP address.
 	ServerName string
+	// ClientName is the common name in the caller's certificate, or empty if it has sent none.
+	ClientName string
 	// Answer is the response body; for a truncated response, only the part that was sent.
 	Answer []byte
 	// Code is the HTTP status code sent, or 0 if the server closed the connection without a

@@ -58,6 +58,7 @@ const (
 	wrongNamePort portKind = portKind(format.TLSWrongName)
 	expiredPort   portKind = portKind(format.TLSExpired)
 	chainPort     portKind = portKind(format.TLSChain)
+	mutualPort    portKind = portKind(format.TLSMutual)
 	rejectingPort portKind = "rejecting"
 	http2Port     portKind = "http2"
 )
@@ -146,7 +147,7 @@ func kindOf(webhook format.Webhook) portKind {
 	switch {
 	case webhook.Refuse:
 		return rejectingPort
-	case webhook.TLS == format.TLSWrongName, webhook.TLS == format.TLSExpired, webhook.TLS == format.TLSChain:
+	case webhook.TLS != "" && webhook.TLS != format.TLSUnknownCA:
 		return portKind(webhook.TLS)
 	case webhook.HTTP2:
 		return http2Port
@@ -154,7 +155,7 @@ func kindOf(webhook format.Webhook) portKind {
 	return normalPort
 }
 
-// Ports opens all ports of the pool, and returns their host and their numbers.
+// Ports opens all ports of the pool except MutualPort, and returns their host and their numbers.
 func (p *Pool) Ports() (host string, ports []int, _ error) {
 	kinds := []portKind{normalPort, wrongNamePort, expiredPort, chainPort, rejectingPort, http2Port}
 	if p.hasOnePort {
@@ -172,6 +173,17 @@ func (p *Pool) Ports() (host string, ports []int, _ error) {
 		ports = append(ports, opened.port)
 	}
 	return p.address.host, ports, nil
+}
+
+// MutualPort opens the port of the servers with format.TLSMutual, and returns its number.
+func (p *Pool) MutualPort() (int, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	opened, err := p.open(mutualPort)
+	if err != nil {
+		return 0, err
+	}
+	return opened.port, nil
 }
 
 // Addresses is like Ports, but returns each as HOST:PORT.
@@ -195,14 +207,14 @@ func pathSegment(id string) string {
 func (p *Pool) clientConfig(segment, name string, webhook format.Webhook) (ClientConfig, error) {
 	bundle := p.authority.PEM()
 	switch webhook.TLS {
-	case "", format.TLSWrongName, format.TLSExpired:
+	case "", format.TLSWrongName, format.TLSExpired, format.TLSMutual:
 	case format.TLSUnknownCA:
 		bundle = p.otherAuthority.PEM()
 	case format.TLSChain:
 		bundle = slices.Concat(p.otherAuthority.PEM(), bundle, p.otherAuthority.PEM())
 	default:
-		return ClientConfig{}, fmt.Errorf("tls: %q is not supported: use %s, %s, %s or %s",
-			webhook.TLS, format.TLSUnknownCA, format.TLSWrongName, format.TLSExpired, format.TLSChain)
+		return ClientConfig{}, fmt.Errorf("tls: %q is not supported: use %s, %s, %s, %s or %s",
+			webhook.TLS, format.TLSUnknownCA, format.TLSWrongName, format.TLSExpired, format.TLSChain, format.TLSMutual)
 	}
 	opened, err := p.open(kindOf(webhook))
 	if err != nil {
@@ -274,6 +286,9 @@ func (p *Pool) listen(kind portKind, hostPort string) (*listener, error) {
 		MaxHeaderBytes: 64 << 10,
 		ErrorLog:       log.New(io.Discard, "", 0), // failed handshakes are expected
 		TLSConfig:      &tls.Config{GetCertificate: certificate, NextProtos: protocols},
+	}
+	if kind == mutualPort {
+		server.TLSConfig.ClientAuth = tls.RequestClientCert
 	}
 	served := make(chan struct{})
 	go func() {

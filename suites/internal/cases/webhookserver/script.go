@@ -114,7 +114,7 @@ func (a scriptedAnswer) response(review map[string]any) (*response, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &response{code: 200, body: body, delay: a.delay, waitFor: a.WaitFor}
+	r := &response{code: 200, body: body, delay: a.delay, waitFor: a.WaitFor, storedPatch: a.Write}
 	h := a.HTTP
 	if h == nil {
 		return r, nil

@@ -40,7 +40,11 @@ type Servers struct {
 	nextCall chan struct{}      // closed when the next call arrives
 	active   int                // calls in progress
 	idle     chan struct{}      // closed when active falls to 0
+	writer   Writer             // nil unless answers may write
 }
+
+// Writer applies the merge patch in the field write of an answer to a stored object.
+type Writer func(ctx context.Context, patch format.Object) error
 
 // server is one webhook server.
 type server struct {
@@ -59,13 +63,14 @@ type responder interface {
 
 // response is an HTTP response.
 type response struct {
-	code     int
-	headers  map[string]string
-	body     []byte
-	delay    time.Duration
-	waitFor  []string // send the response after these servers have been called
-	truncate int64    // close the connection after this many bytes of the body; 0 means never
-	close    bool     // close the connection without a response
+	code        int
+	headers     map[string]string
+	body        []byte
+	storedPatch format.Object // for the Writer, before the response; nil means no write
+	delay       time.Duration
+	waitFor     []string // send the response after these servers have been called
+	truncate    int64    // close the connection after this many bytes of the body; 0 means never
+	close       bool     // close the connection without a response
 }
 
 func newServers(p *Pool, segment string) *Servers {
@@ -121,6 +126,24 @@ func (s *Servers) set(name string, respond responder) error {
 	return nil
 }
 
+// SetWriter sets the Writer for the following calls. While it is nil, an answer with write is an error.
+func (s *Servers) SetWriter(writer Writer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.writer = writer
+}
+
+// writeStored calls the Writer. It does not hold the lock meanwhile, because the write causes calls.
+func (s *Servers) writeStored(ctx context.Context, patch format.Object) error {
+	s.mu.Lock()
+	writer := s.writer
+	s.mu.Unlock()
+	if writer == nil {
+		return errors.New("write: the call is not for a step with an object in the case's namespace")
+	}
+	return writer(ctx, patch)
+}
+
 // Drain waits until no call is in progress and returns the calls since the last Drain, in order of their arrival.
 // It returns an error if the servers have rejected calls because the recorded ones were too large.
 func (s *Servers) Drain(ctx context.Context) ([]Call, error) {
@@ -166,6 +189,9 @@ func (s *Servers) serve(w http.ResponseWriter, r *http.Request, path string) boo
 		ServerName: r.TLS.ServerName,
 	}
 	call.Headers.Set("Host", r.Host)
+	if len(r.TLS.PeerCertificates) > 0 {
+		call.ClientName = r.TLS.PeerCertificates[0].Subject.CommonName
+	}
 	respond, number, found := s.begin(path, call)
 	if !found {
 		return false
@@ -188,6 +214,9 @@ func (s *Servers) serve(w http.ResponseWriter, r *http.Request, path string) boo
 		call.Review = nil
 	}
 	answer, err := respond.respond(ctx, call, number)
+	if err == nil && answer.storedPatch != nil {
+		err = s.writeStored(ctx, answer.storedPatch)
+	}
 	if err != nil {
 		if ctx.Err() != nil {
 			call.Abandoned = true

@@ -1,0 +1,45 @@
+package runner
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"sync/atomic"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+)
+
+// writerFor returns a function that patches the object of a step once, or nil if the step has no
+// object in the case's namespace. It takes nothing from a review, because everybody who knows the
+// URL of a webhook server can send one.
+func (r *run) writerFor(a *action) webhookserver.Writer {
+	path := a.objectPath(nil)
+	if path == "" || !a.resource.IsNamespaced || a.namespace != r.vars.Namespace {
+		return nil
+	}
+	var hasWritten atomic.Bool // sync.Once would block the calls that the write itself causes
+	return func(ctx context.Context, patch format.Object) error {
+		if hasWritten.Swap(true) {
+			return nil
+		}
+		body, err := json.Marshal(patch)
+		if err != nil {
+			return fmt.Errorf("write: %w", err)
+		}
+		got, err := r.runner.client.Do(ctx, &client.Request{
+			Method: http.MethodPatch, Path: path, ContentType: string(types.MergePatchType), Body: body,
+		})
+		if err != nil {
+			return fmt.Errorf("write: %w", err)
+		}
+		if !got.Succeeded() {
+			return fmt.Errorf("write: PATCH %s: %w", path, got.CodeErr())
+		}
+		return nil
+	}
+}
