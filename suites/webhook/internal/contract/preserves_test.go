@@ -125,3 +125,20 @@ func TestFieldOfADisabledFeatureMayBeLost(t *testing.T) {
 		t.Errorf("want a finding only for the hostname:\n%s", describe(found))
 	}
 }
+
+// TestDisabledFeatureAmongInvalidFields has a webhook with old types. It loses hostnameOverride, which makes inputs
+// valid that also have setHostnameAsFQDN.
+func TestDisabledFeatureAmongInvalidFields(t *testing.T) {
+	t.Parallel()
+	f := fault{
+		rule: "preserves", replace: forPods, inputs: 40, admitted: pod,
+		mutate: func(r *review) {
+			r.object = edit.Without(edit.Without(r.object, "spec", "evictionResponders"), "spec", "hostnameOverride")
+			r.object = edit.With(r.object, "true", "metadata", "labels", "injected")
+		},
+	}
+	found := withoutNotes(f.run(t, false).Findings)
+	if len(found) != 1 || !strings.Contains(found[0].Key, "hostnameOverride") {
+		t.Errorf("want a finding only for hostnameOverride:\n%s", describe(found))
+	}
+}

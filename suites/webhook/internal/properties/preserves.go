@@ -202,8 +202,13 @@ func isDroppedAnyway(p *check.Pass, r *check.Result, field edit.Path) bool {
 	if p.ResourceOf(r.Body).CRD != nil {
 		return false
 	}
-	stored := p.Control(r.Step, check.AllWebhooks).Object
-	return stored != nil && field.Get(r.Sent) != nil && field.Get(stored) == nil
+	sent, stored := r.Sent, p.Control(r.Step, check.AllWebhooks).Object
+	if stored == nil { // the other edits may be valid only after the patch
+		isOther := func(e edit.Edit) bool { return !e.Path.HasPrefix(field) && !field.HasPrefix(e.Path) }
+		sent = slices.DeleteFunc(slices.Clone(p.Edits), isOther).Apply(p.Sample.Object)
+		stored = p.Control(check.Creation(sent), check.AllWebhooks).Object
+	}
+	return stored != nil && field.Get(sent) != nil && field.Get(stored) == nil
 }
 
 func removalFinding(p *check.Pass, e patchEffect, change edit.Change) check.Finding {
