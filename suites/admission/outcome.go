@@ -54,10 +54,10 @@ func (s *servers) runCase(ctx context.Context, c *format.LoadedCase) (_ reports.
 		}
 		last.IsLast = last.IsLast || fatal != nil || ctx.Err() != nil
 		runs = append(runs, last)
-		result, isFinal := decide(c, runs, known)
-		if !isFinal {
+		if mustRunAgain(c, runs, known) {
 			continue
 		}
+		result := outcomeOf(c, runs, known)
 		if result.Outcome == reports.Fail && len(runs) > 1 {
 			s.confirmed.Add(1)
 		}
@@ -65,38 +65,79 @@ func (s *servers) runCase(ctx context.Context, c *format.LoadedCase) (_ reports.
 	}
 }
 
-// decide returns the outcome of a case from its runs so far. If that is not final, the case must run again.
-func decide(c *format.LoadedCase, runs []runner.Observation, known conditions) (result reports.Case, isFinal bool) {
-	last := runs[len(runs)-1]
-	result = excuse(c, last, known)
-	isRight := result.Outcome.IsExecuted() && result.Outcome != reports.Fail
-	// Runs without an answer do not count. Of the other earlier runs, the first was wrong and the rest were right.
-	earlier := slices.DeleteFunc(slices.Clone(runs[:len(runs)-1]), hasNoAnswer)
+// mustRunAgain reports whether the runs of a case do not show its outcome yet.
+func mustRunAgain(c *format.LoadedCase, runs []runner.Observation, known conditions) bool {
+	earlier, last := split(runs)
+	result := excuse(c, last, known)
 	wasWrong := len(earlier) > 0
-
 	switch {
-	case !wasWrong && result.Outcome == reports.Pass && known.requiresFault(c):
-		result.Outcome = reports.Fail
-		result.Failures = []reports.Failure{{
-			Message: "the case passes, but behaviors.yaml says that this server has the known fault " + c.Fault.ID,
-			Advice:  "correct behaviors.yaml, or run the suite without --exact",
-		}}
-	case !wasWrong && (isRight || result.Outcome == reports.NotRun):
-	case (!wasWrong || hasNoAnswer(last)) && mayRunAgain(runs, known):
-		return result, false
-	case wasWrong && isRight && len(earlier) < passesAfterFailure && !last.IsLast:
-		return result, false
-	case wasWrong && isRight:
-		return unstable(earlier[0], known), true
-	case isBroken(runs):
-		return excuse(c, asFailure(last), known), true
-	case wasWrong && result.Outcome != reports.Fail: // a later error or excuse takes nothing back
-		return withAdvice(c, earlier[0].Case, known), true
+	case last.IsLast:
+		return false
+	case isRight(result):
+		return wasWrong && len(earlier) < passesAfterFailure
+	case result.Outcome == reports.NotRun && !wasWrong:
+		return false
+	case hasNoAnswer(last): // a case gets one more run for that
+		return !slices.ContainsFunc(runs[:len(runs)-1], hasNoAnswer)
+	case wasWrong:
+		return false
+	case last.Ending == runner.Mismatch:
+		return known.mayLag() && known.confirmed < maxConfirmed
+	default: // a 500, a reset stream or another error
+		return true
 	}
-	if !wasWrong && len(runs) > 1 {
+}
+
+// outcomeOf returns the result of a case from all its runs. Each branch names what was seen.
+func outcomeOf(c *format.LoadedCase, runs []runner.Observation, known conditions) reports.Case {
+	earlier, last := split(runs)
+	result := excuse(c, last, known)
+	wasWrong := len(earlier) > 0
+	switch {
+	case !wasWrong && result.Outcome == reports.NotRun: // nothing that the server is to blame for
+		return withRetries(result, runs)
+	case wasWrong && isRight(result): // a wrong answer, and then only right ones
+		return unstable(earlier[0], known)
+	case isBroken(runs): // twice an error that the server has caused
+		return excuse(c, asFailure(last), known)
+	case wasWrong && result.Outcome == reports.Fail: // two wrong answers
+		return withAdvice(c, result, known)
+	case wasWrong: // a wrong answer, and then an error or an excuse, which takes nothing back
+		return withAdvice(c, earlier[0].Case, known)
+	case result.Outcome == reports.Pass && known.requiresFault(c): // no sign of a known fault
+		return withRetries(withoutFault(c, result), runs)
+	default: // at most one answer
+		return withRetries(withAdvice(c, result, known), runs)
+	}
+}
+
+// split returns the last run, and the earlier ones that got an answer. The first of these was wrong,
+// or the case would not have run again. The others were right.
+func split(runs []runner.Observation) (earlier []runner.Observation, last runner.Observation) {
+	return slices.DeleteFunc(slices.Clone(runs[:len(runs)-1]), hasNoAnswer), runs[len(runs)-1]
+}
+
+// isRight reports whether a run has passed, or has only a mismatch that a server may have.
+func isRight(result reports.Case) bool {
+	return result.Outcome.IsExecuted() && result.Outcome != reports.Fail
+}
+
+// withRetries adds the first run, which got no answer, to the result of the second one.
+func withRetries(result reports.Case, runs []runner.Observation) reports.Case {
+	if len(runs) > 1 {
 		result.Retries = slices.Concat(runs[0].Retries, runs[0].Failures, result.Retries)
 	}
-	return withAdvice(c, result, known), true
+	return result
+}
+
+// withoutFault fails a case that has passed although it must show its known fault.
+func withoutFault(c *format.LoadedCase, result reports.Case) reports.Case {
+	result.Outcome = reports.Fail
+	result.Failures = []reports.Failure{{
+		Message: "the case passes, but behaviors.yaml says that this server has the known fault " + c.Fault.ID,
+		Advice:  "correct behaviors.yaml, or run the suite without --exact",
+	}}
+	return result
 }
 
 // excuse returns the result of one run, with the outcome that its evidence allows.
@@ -127,19 +168,6 @@ func showsFault(c *format.LoadedCase, run runner.Observation) bool {
 
 func hasNoAnswer(run runner.Observation) bool { return run.Ending == runner.NoAnswer }
 
-// mayRunAgain reports whether a case gets another run after its first wrong answer, or after no answer.
-func mayRunAgain(runs []runner.Observation, known conditions) bool {
-	switch last := runs[len(runs)-1]; {
-	case last.IsLast:
-		return false
-	case hasNoAnswer(last):
-		return !slices.ContainsFunc(runs[:len(runs)-1], hasNoAnswer)
-	case last.Ending == runner.Mismatch:
-		return known.mayLag() && known.confirmed < maxConfirmed
-	}
-	return true
-}
-
 // requiresFault reports whether a case must show its known fault.
 func (known conditions) requiresFault(c *format.LoadedCase) bool {
 	return known.isExact && c.Fault != nil && known.target.Affects(*c.Fault)
@@ -151,18 +179,16 @@ func (known conditions) mayLag() bool { return known.isCluster && !known.hasLong
 // isBroken reports whether two runs have ended in an error that is the fault of the server, not of the network.
 func isBroken(runs []runner.Observation) bool {
 	isAbortedByServer := func(o runner.Observation) bool {
-		return o.Control == runner.ControlAnswered || o.Ending == runner.Reset && o.Control != runner.ControlFailed
+		return o.Control == runner.ControlAnswered || (o.Ending == runner.Reset && o.Control != runner.ControlFailed)
 	}
-	last := len(runs) - 1
-	return last > 0 && isAbortedByServer(runs[last]) && slices.ContainsFunc(runs[:last], isAbortedByServer) ||
-		endTwiceIn(runs, runner.ErrNoEffect)
+	hasNoEffect := func(o runner.Observation) bool { return errors.Is(o.Err, runner.ErrNoEffect) }
+	return recurs(runs, isAbortedByServer) || recurs(runs, hasNoEffect)
 }
 
-// endTwiceIn reports whether the last run and an earlier one have ended in an error.
-func endTwiceIn(runs []runner.Observation, err error) bool {
-	hasError := func(o runner.Observation) bool { return errors.Is(o.Err, err) }
+// recurs reports whether the last run and an earlier one have a property.
+func recurs(runs []runner.Observation, has func(runner.Observation) bool) bool {
 	last := len(runs) - 1
-	return hasError(runs[last]) && slices.ContainsFunc(runs[:last], hasError)
+	return has(runs[last]) && slices.ContainsFunc(runs[:last], has)
 }
 
 // asFailure turns the error of a broken server into a failure.
@@ -199,7 +225,7 @@ func withAdvice(c *format.LoadedCase, result reports.Case, known conditions) rep
 	}
 	const maxNames = 3
 	result.Failures = slices.Clone(result.Failures)
-	if mutating := known.target.Cluster.Mutating; len(mutating) > 0 && !c.IsExternal {
+	if mutating := known.target.Cluster.Mutating; len(mutating) > 0 && c.Origin == format.OriginBuiltin {
 		result.Failures[0].Advice = fmt.Sprintf("if one of the cluster's mutating rules (%s) has changed the object, "+
 			"exempt the namespaces with the label %s from it", reports.Some(mutating, maxNames), RunLabel)
 	} else if known.mayLag() && known.confirmed >= maxConfirmed {

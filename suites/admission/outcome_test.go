@@ -120,11 +120,11 @@ func TestDecide(t *testing.T) {
 		{"  a 500, then the mismatch", optional, own, runs{internal, mismatch, mismatch, mismatch}, "not-run unstable"},
 	} {
 		for n := 1; n < len(tt.runs); n++ {
-			if result, isFinal := decide(tt.c, tt.runs[:n], tt.known); isFinal {
-				t.Errorf("%s: got %s after %d runs, want another run", tt.name, result.Outcome, n)
+			if !mustRunAgain(tt.c, tt.runs[:n], tt.known) {
+				t.Errorf("%s: the case ends after %d runs, want another run", tt.name, n)
 			}
 		}
-		result, isFinal := decide(tt.c, tt.runs, tt.known)
+		result, isFinal := outcomeOf(tt.c, tt.runs, tt.known), !mustRunAgain(tt.c, tt.runs, tt.known)
 		got := strings.TrimSpace(fmt.Sprint(result.Outcome, " ", result.Cause))
 		if len(result.Retries) > 0 {
 			got += " with a note"

@@ -26,7 +26,7 @@ var (
 // causeOf returns the value of Failure.Cause for the first failure of a fixture. rejection is the error of its
 // request, or "".
 func (r *run) causeOf(f reports.Failure, rejection string) string {
-	if r.c.LikeKubectl || r.secretParts.Has(r.part) {
+	if r.isOfUserTable() || r.secretParts.Has(r.part) {
 		return ""
 	}
 	if r.last == nil || r.last.got == nil || len(r.failures) == 0 {

@@ -16,6 +16,7 @@ import (
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
@@ -50,7 +51,12 @@ func (r *run) findOwner(ctx context.Context, err error) string {
 
 // isAmongOthers reports whether a built-in case runs on an existing cluster, where the owner's
 // rules can disturb it.
-func (r *run) isAmongOthers() bool { return r.runner.target.IsExistingCluster() && !r.c.IsExternal }
+func (r *run) isAmongOthers() bool {
+	return r.runner.target.IsExistingCluster() && r.c.Origin == format.OriginBuiltin
+}
+
+// isOfUserTable reports whether the case tests a user's webhook, policy or CRD, and not the API server.
+func (r *run) isOfUserTable() bool { return r.c.Origin == format.OriginUserTable }
 
 // mayBeDenialOfOwner reports whether a rule that the suite has not created can have caused a
 // response.
@@ -95,7 +101,7 @@ func (r *run) recurringWarning(ctx context.Context, last lastRequest) string {
 
 // controlAbortion sends the control request if the server has aborted the last request of a fixture.
 func (r *run) controlAbortion(ctx context.Context, err error) Control {
-	if r.last == nil || r.last.got != nil || !isAborted(err) || r.c.LikeKubectl || len(r.configurations()) == 0 {
+	if r.last == nil || r.last.got != nil || !isAborted(err) || r.isOfUserTable() || len(r.configurations()) == 0 {
 		return ControlNotSent
 	}
 	switch control, err := r.sendControl(ctx); {

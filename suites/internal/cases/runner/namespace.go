@@ -213,7 +213,7 @@ func (r *run) labelNamespaces(ctx context.Context) error {
 
 // hasNamespaceSettings reports whether a user's case has labels or annotations for its namespace.
 func (r *run) hasNamespaceSettings() bool {
-	return r.c.LikeKubectl && len(r.namespace.Labels)+len(r.namespace.Annotations) > 0
+	return r.isOfUserTable() && len(r.namespace.Labels)+len(r.namespace.Annotations) > 0
 }
 
 // undoPatch returns the merge patch that gives the keys of the settings their values in a namespace.

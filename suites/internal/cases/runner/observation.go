@@ -142,7 +142,7 @@ func codeOf(err error) int {
 // environment: the server is unavailable, or cannot connect to a webhook server that listens. Other
 // failed calls of webhooks are answers.
 func (r *run) checkEnvironment(ctx context.Context, expect format.Expect, got *client.Response) error {
-	if got.Succeeded() || r.c.LikeKubectl || r.mayShowFault() || denial.MatchString(got.Problem()) {
+	if got.Succeeded() || r.isOfUserTable() || r.mayShowFault() || denial.MatchString(got.Problem()) {
 		return nil
 	}
 	isUnreachable := isUnexpected(expect, got) && r.namesOpenPort(got.Problem())

@@ -219,7 +219,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 	if r.namespace, err = r.c.ResolveNamespace(r.vars); err != nil {
 		return err
 	}
-	if r.c.Serial && !r.c.LikeKubectl { // for users' cases, the caller waits
+	if r.c.Serial && !r.isOfUserTable() { // for users' cases, the caller waits
 		if err := r.runner.WaitForConfigurations(ctx); err != nil {
 			return err
 		}
@@ -297,7 +297,7 @@ func (r *run) prepareUsers(ctx context.Context) error {
 func (r *run) failUnlessServed(err error) error {
 	missing, isMissing := errors.AsType[*client.NotServedError](err)
 	switch {
-	case isMissing && r.c.LikeKubectl:
+	case isMissing && r.isOfUserTable():
 		r.fail(reports.Failure{
 			Message: err.Error(),
 			Advice:  "correct the apiVersion or the kind, or add the CustomResourceDefinition to the manifests",
@@ -372,7 +372,7 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	if got.Code == http.StatusCreated || len(finalizers(got.Object)) > 0 && r.left.owns(path) {
 		r.left.add(path, got.Object)
 	}
-	isUsersObject := r.c.LikeKubectl && got.Code == http.StatusCreated
+	isUsersObject := r.isOfUserTable() && got.Code == http.StatusCreated
 	if isUsersObject { // its namespace ends too late: the next case may need the same node port
 		r.left.addExpected(path)
 	}
@@ -409,7 +409,7 @@ func (r *run) drain(ctx context.Context, sender *format.User) (calls, conversion
 			return nil, nil, fmt.Errorf("find the suite's user name: %w", err)
 		case isForeign:
 			continue
-		case c.Err != nil && (r.c.IsExternal || r.c.LikeKubectl):
+		case c.Err != nil && r.c.Origin != format.OriginBuiltin:
 			return nil, nil, fmt.Errorf("webhook server %s: %w", c.Webhook, c.Err)
 		}
 		received := call{webhook: c.Webhook, review: decoded, headers: client.LowerCase(c.Headers), url: c.URL,

@@ -143,7 +143,7 @@ func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase) (reports.N
 			s.target.Info().VersionText())
 	}
 	denial := s.target.Info().Cluster.PodDenial
-	if denial != "" && !c.IsExternal && slices.Contains(c.WorkloadResources, corev1.Resource("pods")) {
+	if denial != "" && c.Origin == format.OriginBuiltin && slices.Contains(c.WorkloadResources, corev1.Resource("pods")) {
 		return reports.CauseClusterRule, "the cluster denies pods: " + denial
 	}
 	reason := s.missingNeeds(c.NeedsIn(s.target.Info().Profile()))

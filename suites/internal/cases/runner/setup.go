@@ -44,7 +44,7 @@ func (r *run) setUp(ctx context.Context) error {
 	for i, object := range objects {
 		entries = append(entries, entry{part: fmt.Sprintf("setup[%d]", i), object: object})
 	}
-	if r.c.LikeKubectl {
+	if r.isOfUserTable() {
 		if err := cmp.Or(r.addDefaultObjects(ctx, r.usedNamespaces()...), r.labelNamespaces(ctx)); err != nil {
 			return err
 		}
@@ -69,7 +69,7 @@ func (r *run) setUp(ctx context.Context) error {
 // the paths of the objects, for Remove. The error has a *manifest.InvalidError for each manifest that
 // the API server rejects.
 func Install(ctx context.Context, s *Runner, manifests []*manifest.Object) (paths []string, _ error) {
-	r := newRun(s, &format.LoadedCase{LikeKubectl: true})
+	r := newRun(s, &format.LoadedCase{Origin: format.OriginUserTable})
 	var rejected []error
 	for _, m := range manifests {
 		r.part, r.failures = m.Position.String(), nil
@@ -118,7 +118,7 @@ func (r *run) create(ctx context.Context, object format.Object, m *manifest.Obje
 			r.fail(reports.Failure{Message: "the CRD is not served: " + reason})
 		}
 		return err
-	case r.c.LikeKubectl && (m == nil || !m.IsAdmissionConfiguration()):
+	case r.isOfUserTable() && (m == nil || !m.IsAdmissionConfiguration()):
 		return r.writeStatus(ctx, a, object)
 	}
 	return nil

@@ -61,7 +61,7 @@ func (r *run) step(ctx context.Context, index int) error {
 	if r.runner.Tested != nil {
 		r.runner.Tested.WaitForCaches(ctx)
 	}
-	if r.c.LikeKubectl {
+	if r.isOfUserTable() {
 		if err := r.adaptLikeKubectl(ctx, &step); err != nil {
 			return r.failUnlessServed(err)
 		}
@@ -186,7 +186,7 @@ func (r *run) attempt(ctx context.Context, step format.Step, a *action) (*client
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w: %w", errUnchecked, err)
 	}
-	if r.c.LikeKubectl && step.Connect != nil && step.Expect.Error == nil {
+	if r.isOfUserTable() && step.Connect != nil && step.Expect.Error == nil {
 		got = withoutConnectionError(got)
 	}
 	got = r.withoutAdditions(ctx, step.Expect, got)
