@@ -131,7 +131,7 @@ func TestFieldOfADisabledFeatureMayBeLost(t *testing.T) {
 func TestDisabledFeatureAmongInvalidFields(t *testing.T) {
 	t.Parallel()
 	f := fault{
-		rule: "preserves", replace: forPods, inputs: 40, admitted: pod,
+		rule: "preserves", replace: forPods, inputs: 200, admitted: pod,
 		mutate: func(r *review) {
 			r.object = edit.Without(edit.Without(r.object, "spec", "evictionResponders"), "spec", "hostnameOverride")
 			r.object = edit.With(r.object, "true", "metadata", "labels", "injected")
