@@ -55,6 +55,8 @@ const (
 	CauseUnstable NotRunCause = "unstable"
 	// CauseShortWaits is like CauseUnstable, but only the later runs have waited for all API servers.
 	CauseShortWaits NotRunCause = "short-waits"
+	// CauseUnconfirmed is like CauseUnstable, but the run lost the cluster before it could repeat the case.
+	CauseUnconfirmed NotRunCause = "unconfirmed"
 	// CauseKind: the target does not serve a built-in kind that the case needs.
 	CauseKind NotRunCause = "kind"
 	// CauseRoute: the case is about a URL or a Service, and the cluster cannot call the suite in this way.
@@ -70,7 +72,7 @@ const (
 // Values returns the closed list of causes.
 func (NotRunCause) Values() []string {
 	return []string{string(CauseVersion), string(CauseTarget), string(CauseClusterRule), string(CauseUnstable),
-		string(CauseShortWaits), string(CauseKind), string(CauseRoute),
+		string(CauseShortWaits), string(CauseUnconfirmed), string(CauseKind), string(CauseRoute),
 		string(CauseDeselected), string(CauseManifest), string(CauseInterrupted)}
 }
 
@@ -194,8 +196,10 @@ type Call struct {
 // NotRunReason returns the reason why the case was not run, or the cause if there is no reason.
 func (c Case) NotRunReason() string { return cmp.Or(c.Reason, string(c.Cause)) }
 
-// IsUnstable reports whether the case has passed after a wrong answer.
-func (c Case) IsUnstable() bool { return c.Cause == CauseUnstable || c.Cause == CauseShortWaits }
+// IsUnstable reports whether the case got a wrong answer that no later run has confirmed.
+func (c Case) IsUnstable() bool {
+	return c.Cause == CauseUnstable || c.Cause == CauseShortWaits || c.Cause == CauseUnconfirmed
+}
 
 // isExcused reports whether the case is a gap of its own: it might have failed.
 func (c Case) isExcused() bool {

@@ -233,6 +233,10 @@ func excuses() []excuse {
 			cause: CauseShortWaits, reason: "the server is unstable: it passed only with long waits, after: ",
 			remedy: "If the cluster has several API servers, add --long-waits. If not, the server is sometimes wrong.",
 		},
+		{
+			cause: CauseUnconfirmed, reason: "the run lost the cluster before it could confirm a wrong answer: ",
+			remedy: "Run these cases again.",
+		},
 	}
 }
 

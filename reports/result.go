@@ -260,6 +260,23 @@ type ClusterInfo struct {
 	NamespaceLabels map[string]string `json:"namespaceLabels,omitempty"`
 	// PodDenial is the error for a plain pod in a namespace of the run. It is empty if the pod is admitted.
 	PodDenial string `json:"podDenial,omitempty"`
+	// Undeletable has one object of each kind that the run may create, but not delete.
+	Undeletable []Undeletable `json:"undeletable,omitempty"`
+}
+
+// Undeletable is an object of a run whose deletion the cluster has denied.
+type Undeletable struct {
+	// Kind is that of the object, which is cluster-scoped.
+	Kind string `json:"kind"`
+	// Path is the object's path in the API.
+	Path string `json:"path"`
+	// Rule has denied the deletion, such as "policy keep-crds".
+	Rule string `json:"rule"`
+}
+
+// Reason says why the run creates no other object of the kind.
+func (u Undeletable) Reason() string {
+	return "the cluster's " + u.Rule + " denies the deletion of the kind " + u.Kind
 }
 
 // Release returns the versions of the server.

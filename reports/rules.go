@@ -4,13 +4,15 @@ package reports
 func Rules() []Rule {
 	return []Rule{
 		caseRule(), wordingRule(), retryRule(), unstableRule(), stepsRule(), notRunRule(), optionalRule(), newerRule(),
-		probeRule(), GapRule(), ValidRule(), UniqueKeysRule(), UnusedRule(), ExpiredRule(), StaleRule(),
+		probeRule(), outageRule(), resentRule(), lostUpdateRule(), undeletableRule(),
+		GapRule(), ValidRule(), UniqueKeysRule(), UnusedRule(), ExpiredRule(), StaleRule(),
 	}
 }
 
 const (
 	tablesSource  = "fixtures/README.md"
 	reportsSource = "reports/README.md"
+	suiteSource   = "suites/admission/README.md"
 )
 
 func caseRule() Rule {
@@ -39,7 +41,7 @@ func unstableRule() Rule {
 	return Rule{
 		ID: "case.unstable", Level: LevelNote, Source: reportsSource,
 		Statement: "A case has the same result in each run.",
-		Effect:    "A case that passes after a wrong answer is a gap. This note has the wrong answer.",
+		Effect:    "A wrong answer that no later run confirms is a gap. This note has the wrong answer.",
 	}
 }
 
@@ -77,12 +79,46 @@ func newerRule() Rule {
 
 func probeRule() Rule {
 	return Rule{
-		ID: "server.probe", Level: LevelWarning, Source: "suites/admission/README.md",
+		ID: "server.probe", Level: LevelWarning, Source: suiteSource,
 		Statement: "A webhook or a policy whose match condition fails rejects the dry run of a Lease that it selects.",
 		Effect:    "The suite waits for configurations with a plainer probe, which creates ConfigMaps.",
 		Change: "Check these in the API server: admission for Leases and for dry runs, updates of " +
 			"configurations, the name of the webhook or the expression in errors, and objectSelector. Until " +
 			"selectors work, add --procs 1, or the cases disturb each other.",
+	}
+}
+
+func outageRule() Rule {
+	return Rule{
+		ID: string(Outage), Level: LevelNote, Source: suiteSource,
+		Statement: "The cluster is ready during the whole run.",
+		Effect:    "Each process of the run waits up to a minute, and repeats the cases that were interrupted.",
+	}
+}
+
+func resentRule() Rule {
+	return Rule{
+		ID: string(Resent), Level: LevelNote, Source: suiteSource,
+		Statement: "The requests with which the suite prepares cases and cleans up work at the first attempt.",
+		Effect:    "The suite sends them again after a lost connection, a 429 or an unexpected 5xx.",
+	}
+}
+
+func lostUpdateRule() Rule {
+	return Rule{
+		ID: string(LostUpdate), Level: LevelNote, Source: suiteSource,
+		Statement: "An update of the suite's own webhook configuration takes effect within two seconds.",
+		Effect: "The server is slow, or has lost the update. kube-apiserver has such a race. It was seen only when " +
+			"several configurations changed at once, and the informer's resync repairs it within ten minutes.",
+	}
+}
+
+func undeletableRule() Rule {
+	return Rule{
+		ID: "server.undeletable", Level: LevelNote, Source: suiteSource,
+		Statement: "The cluster lets the run delete the cluster-scoped kinds that it creates.",
+		Effect:    "One object without any effect is left, and the cases that need its kind are a gap.",
+		Change:    "Exempt objects with the label gatehouse.dev/run, and then run gatehouse conformance cleanup.",
 	}
 }
 

@@ -292,10 +292,11 @@ func TestNoRetryAfterMismatch(t *testing.T) {
 
 func TestNoRetryAfterFailedCleanup(t *testing.T) {
 	t.Parallel()
-	var isDropped atomic.Bool
+	const attempts = 5 // of one request of the suite
+	var dropped atomic.Int32
 	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if r.Method == http.MethodDelete && strings.Contains(r.URL.Path, "policybindings/one-false") &&
-			!isDropped.Swap(true) {
+			dropped.Add(1) <= attempts {
 			panic(http.ErrAbortHandler)
 		}
 		next.ServeHTTP(w, r)
@@ -305,9 +306,7 @@ func TestNoRetryAfterFailedCleanup(t *testing.T) {
 		t.Errorf("exit status %d, want %d", got.status, exitEnvironment)
 	}
 	expectTexts(t, "the output", got.stdout, "was not deleted")
-	if left := cluster.leftovers(t); len(left) > 0 {
-		t.Errorf("the end of the run did not delete %v", left)
-	}
+	cluster.expectNoLeftovers(t)
 }
 
 // TestNoRetryAfterWriteWithoutEffect checks a wrong answer after which the wait for the write fails.
@@ -316,7 +315,7 @@ func TestNoRetryAfterWriteWithoutEffect(t *testing.T) {
 	var creates atomic.Int32
 	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/customresourcedefinitions") &&
-			creates.Add(1) == 1 {
+			strings.Contains(peekBody(t, r), "name-other") && creates.Add(1) == 1 {
 			w.WriteHeader(http.StatusCreated)
 			_, _ = io.WriteString(w, `{"kind": "CustomResourceDefinition", "spec": "invalid"}`)
 			return
@@ -433,9 +432,7 @@ func checkLabelsOfRun(t *testing.T, filter string, objects ...runtime.Object) {
 	if got.status != 0 || slices.ContainsFunc(got.report.Cases, isLost) {
 		t.Errorf("exit status %d, want 0 and no excuse:\n%s", got.status, got.stdout)
 	}
-	if left := cluster.leftovers(t); len(left) > 0 {
-		t.Errorf("the run did not delete %v", left)
-	}
+	cluster.expectNoLeftovers(t)
 	mu.Lock()
 	defer mu.Unlock()
 	if labeled.Len() < got.report.Conformance.Total.CaseCounts.Pass || unlabeled.Len() > 0 {

@@ -80,9 +80,7 @@ func startHeldRun(t *testing.T) (testCluster, *exec.Cmd) {
 // expectClean checks that the namespaces and roles of the runs are gone, not only being deleted.
 func expectClean(t *testing.T, cluster testCluster) {
 	t.Helper()
-	if left := cluster.leftovers(t); len(left) > 0 {
-		t.Errorf("these objects are left: %v", left)
-	}
+	cluster.expectNoLeftovers(t)
 	client := kubernetes.NewForConfigOrDie(cluster.RESTConfig())
 	gomega.NewWithT(t).Eventually(func() (string, error) {
 		namespaces, err1 := client.CoreV1().Namespaces().List(t.Context(), metav1.ListOptions{})

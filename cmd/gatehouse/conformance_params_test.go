@@ -30,9 +30,7 @@ func TestBuiltInParamsStayOffClusters(t *testing.T) {
 		t.Errorf("exit status %d and %+v, want 0 and one case that passes", got.status, counts)
 	}
 	expectTexts(t, "the output", got.stdout, "disposable: the target cannot run a case that may harm it")
-	if left := cluster.leftovers(t); len(left) > 0 {
-		t.Errorf("the run did not delete %v", left)
-	}
+	cluster.expectNoLeftovers(t)
 }
 
 // TestParamsOfTheOwnerOnEnvtest checks that a kube-apiserver still watches ConfigMaps for policies after a run.

@@ -96,9 +96,7 @@ func TestMechanismWithoutEffect(t *testing.T) {
 		if c := got.report.Case(strings.Trim(validCase, "^$")); c.Outcome != reports.Pass {
 			t.Errorf("a case that only stores a configuration has the outcome %s", c.Outcome)
 		}
-		if left := cluster.leftovers(t); len(left) > 0 {
-			t.Errorf("the run did not delete %v", left)
-		}
+		cluster.expectNoLeftovers(t)
 		cluster.expect(t, fmt.Sprintf("--strict --labels documented&&!%s --focus %s", s.missing, focus),
 			reports.VerdictPassed)
 	})
@@ -252,7 +250,8 @@ func TestLostUpdates(t *testing.T) {
 			}
 			next.ServeHTTP(w, r)
 		})
-		got := cluster.expect(t, "--strict --labels serial --focus ^matching-rules/taking-effect/mutating$", s.want)
+		got := cluster.expect(t, "--strict --labels serial --focus ^matching-rules/taking-effect/mutating$", s.want,
+			"server.lost-update")
 		c := got.report.Case("matching-rules/taking-effect/mutating")
 		if (c.Outcome == reports.Fail) != (s.want == reports.VerdictNotConformant) {
 			t.Errorf("the case has the outcome %s", c.Outcome)

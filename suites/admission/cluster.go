@@ -49,18 +49,7 @@ func (j *job) confirm(ctx context.Context) error {
 		return err
 	}
 	j.Target.Context = cluster.Context // even if the user changes the current context now
-	// The suite creates these kinds for all cases, for example to find out when changes take effect.
-	kinds := sets.New("Namespace", "ClusterRole", "ClusterRoleBinding",
-		"MutatingWebhookConfiguration", "MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding",
-		"ValidatingWebhookConfiguration", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding")
-	namespaces := 0
-	for _, c := range j.selected {
-		isUnmet := func(n format.Need) bool { return n.Profile() != model.ProfileAPI }
-		if !slices.ContainsFunc(c.NeedsIn(model.ProfileAPI), isUnmet) {
-			kinds.Insert(c.ClusterKinds...)
-			namespaces++
-		}
-	}
+	kinds, namespaces := clusterKindsOf(j.selected), len(forCluster(j.selected))
 	fmt.Fprintf(out, "The run creates about %s with test objects, and may create these cluster-scoped kinds:\n"+
 		"  %s\nIt marks them with the label %s and deletes them again. Do not use a production cluster.\n"+
 		"If Pod Security restricts its own namespaces, it labels them as privileged.\n",
@@ -75,6 +64,34 @@ func (j *job) confirm(ctx context.Context) error {
 	return nil
 }
 
+// forCluster returns the cases that can run on an existing cluster.
+func forCluster(cases []*format.LoadedCase) []*format.LoadedCase {
+	isUnmet := func(n format.Need) bool { return n.Profile() != model.ProfileAPI }
+	return slices.DeleteFunc(slices.Clone(cases), func(c *format.LoadedCase) bool {
+		return slices.ContainsFunc(c.NeedsIn(model.ProfileAPI), isUnmet)
+	})
+}
+
+// clusterKindsOf returns the cluster-scoped kinds that a run of some cases may create in an existing cluster.
+func clusterKindsOf(cases []*format.LoadedCase) sets.Set[string] {
+	// The suite creates these kinds for all cases, for example to find out when changes take effect.
+	kinds := sets.New("Namespace", "ClusterRole", "ClusterRoleBinding",
+		"MutatingWebhookConfiguration", "MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding",
+		"ValidatingWebhookConfiguration", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding")
+	for _, c := range forCluster(cases) {
+		kinds.Insert(c.ClusterKinds...)
+	}
+	return kinds
+}
+
+// describeIncident returns a line for the progress.
+func describeIncident(incident reports.Incident) string {
+	if incident.Kind == reports.Outage {
+		return "waiting up to a minute until the cluster is ready: " + incident.Detail
+	}
+	return "sending again: " + incident.Detail
+}
+
 // RunLabel is the label of the objects that a run creates in an existing cluster. Its value is the id
 // of the run.
 const RunLabel = runner.RunLabel
@@ -84,6 +101,15 @@ const RunLabel = runner.RunLabel
 func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm func(question string) error) error {
 	cluster, err := openCluster(options, out)
 	if err != nil {
+		return err
+	}
+	shown := progress.New(out)
+	announce := func(incident reports.Incident) { shown.Print(describeIncident(incident)) }
+	monitor, err := runner.NewClusterMonitor(ctx, cluster.Config, announce)
+	if err != nil {
+		return err
+	}
+	if cluster.Config, err = monitor.Wrap(cluster.Config); err != nil {
 		return err
 	}
 	leftovers, listErr := runner.FindLeftovers(ctx, cluster.Config, "")

@@ -74,9 +74,10 @@ func (j *job) driverOptions() driver.Options {
 
 // outcome is what a run has done.
 type outcome struct {
-	start   time.Time
-	target  reports.TargetInfo
-	results map[string]reports.Case // of the cases that have run, by id
+	start     time.Time
+	target    reports.TargetInfo
+	results   map[string]reports.Case // of the cases that have run, by id
+	incidents []reports.Incident
 	// err says why the run has ended early or has not cleaned up, or is nil.
 	err error
 }
@@ -97,6 +98,8 @@ func (j *job) report(ctx context.Context, run func(context.Context) outcome) (re
 		}
 		result.AddCases(runner.AllResults(j.set.Cases, j.selected, o.results, j.Selection, result.Error))
 		result.AddConformance(j.set.BehaviorList)
+		result.AddIncidents(o.incidents)
+		result.AddUndeletable()
 		return errors.Join(o.err, removeErr)
 	}
 	return driver.Run(ctx, j.driverOptions(), driver.Job{Run: add, WouldFind: j.wouldFind, Save: j.save})

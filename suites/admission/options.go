@@ -12,7 +12,7 @@ import (
 
 // Options select the API server and the cases.
 type Options struct {
-	// Target is the API server. The suite sets its Needs and its Mechanisms.
+	// Target is the API server. The suite sets its Needs, Mechanisms, ClusterKinds and OnIncident.
 	Target target.Options
 	// Confirm is called with a question before the suite changes an existing cluster, and returns an
 	// error to prevent that. It is required for such a target.

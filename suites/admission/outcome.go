@@ -49,7 +49,7 @@ func (s *servers) runCase(ctx context.Context, c *format.LoadedCase) (_ reports.
 	}
 	for {
 		last := observe(known.hasLongWaits || len(runs) > 0)
-		if last.Outcome == reports.Error {
+		if last.Outcome == reports.Error || last.IsCutOff {
 			fatal = s.runners[c].CheckAlive(ctx)
 		}
 		last.IsLast = last.IsLast || fatal != nil || ctx.Err() != nil
@@ -81,9 +81,9 @@ func mustRunAgain(c *format.LoadedCase, runs []runner.Observation, known conditi
 		return !slices.ContainsFunc(runs[:len(runs)-1], hasNoAnswer)
 	case wasWrong:
 		return false
-	case last.Ending == runner.Mismatch:
+	case last.Ending == runner.Mismatch && !last.HasSeenOutage:
 		return known.mayLag() && known.confirmed < maxConfirmed
-	default: // a 500, a reset stream or another error
+	default: // a 500, a reset stream, another error, or the answer of a server that was not ready
 		return true
 	}
 }
@@ -102,6 +102,10 @@ func outcomeOf(c *format.LoadedCase, runs []runner.Observation, known conditions
 		return excuse(c, asFailure(last), known)
 	case wasWrong && result.Outcome == reports.Fail: // two wrong answers
 		return withAdvice(c, result, known)
+	case wasWrong && last.IsCutOff: // a wrong answer, and the repetition has lost the cluster
+		return asGap(earlier[0], reports.CauseUnconfirmed)
+	case result.Outcome == reports.Fail && last.IsCutOff: // the same, before the repetition
+		return asGap(last, reports.CauseUnconfirmed)
 	case wasWrong: // a wrong answer, and then an error or an excuse, which takes nothing back
 		return withAdvice(c, earlier[0].Case, known)
 	case result.Outcome == reports.Pass && known.requiresFault(c): // no sign of a known fault
@@ -181,7 +185,7 @@ func isBroken(runs []runner.Observation) bool {
 	isAbortedByServer := func(o runner.Observation) bool {
 		return o.Control == runner.ControlAnswered || (o.Ending == runner.Reset && o.Control != runner.ControlFailed)
 	}
-	hasNoEffect := func(o runner.Observation) bool { return errors.Is(o.Err, runner.ErrNoEffect) }
+	hasNoEffect := func(o runner.Observation) bool { return errors.Is(o.Err, runner.ErrNoEffect) && !o.HasSeenOutage }
 	return recurs(runs, isAbortedByServer) || recurs(runs, hasNoEffect)
 }
 
@@ -208,13 +212,19 @@ func asFailure(run runner.Observation) runner.Observation {
 	return run
 }
 
-// unstable returns the result of a case that has passed after a wrong answer, which stays as its evidence.
+// unstable returns the result of a case that has passed after a wrong answer.
 func unstable(wrong runner.Observation, known conditions) reports.Case {
-	result := wrong.Case
-	result.Outcome, result.Cause, result.Reason = reports.NotRun, reports.CauseUnstable, wrong.Failures[0].String()
-	if known.mayLag() && wrong.HasWaited && (wrong.Ending == runner.Mismatch || wrong.Ending == runner.CallFailure) {
-		result.Cause = reports.CauseShortWaits
+	mayBeLate := wrong.Ending == runner.Mismatch || wrong.Ending == runner.CallFailure
+	if mayBeLate && known.mayLag() && wrong.HasWaited && !wrong.HasSeenOutage {
+		return asGap(wrong, reports.CauseShortWaits)
 	}
+	return asGap(wrong, reports.CauseUnstable)
+}
+
+// asGap returns a result whose evidence is a wrong answer.
+func asGap(wrong runner.Observation, cause reports.NotRunCause) reports.Case {
+	result := wrong.Case
+	result.Outcome, result.Cause, result.Reason = reports.NotRun, cause, wrong.Failures[0].String()
 	return result
 }
 

@@ -47,6 +47,8 @@ func TestDecide(t *testing.T) {
 		panicking = with(noAnswer, func(o *runner.Observation) { o.Control = runner.ControlAnswered })
 		ofNetwork = with(reset, func(o *runner.Observation) { o.Control = runner.ControlFailed })
 		noEffect  = with(other, func(o *runner.Observation) { o.Err = runner.ErrNoEffect })
+		starting  = with(mismatch, func(o *runner.Observation) { o.HasSeenOutage = true })
+		cutOff    = func(o *runner.Observation) { o.IsCutOff, o.IsLast = true, true }
 		twice     = with(mismatch, func(o *runner.Observation) {
 			o.Failures = append(o.Failures, reports.Failure{Step: "steps[1]", Path: "expect.stored"})
 		})
@@ -95,6 +97,14 @@ func TestDecide(t *testing.T) {
 		{"  with long waits", plain, patient, runs{mismatch}, "fail"},
 		{"  after many failures", plain, broken, runs{mismatch}, "fail"},
 		{"  with an error after it", plain, cluster, runs{unchecked}, "fail"},
+
+		{"a mismatch in an outage, then passes", plain, patient, runs{starting, pass, pass, pass}, "not-run unstable"},
+		{"  also after the outage", plain, patient, runs{starting, mismatch}, "fail"},
+
+		{"expired credentials", plain, cluster, runs{with(noAnswer, cutOff)}, "error"},
+		{"after a mismatch", plain, cluster, runs{with(mismatch, cutOff)}, "not-run unconfirmed"},
+		{"in its repetition", plain, cluster, runs{mismatch, with(noAnswer, cutOff)}, "not-run unconfirmed"},
+		{"  after the second mismatch", plain, cluster, runs{mismatch, with(mismatch, cutOff)}, "fail"},
 
 		{"a rule of the owner", plain, cluster, runs{ofOwner}, "not-run cluster-rule"},
 		{"  only in the second run", plain, cluster, runs{mismatch, ofOwner}, "fail"},

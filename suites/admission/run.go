@@ -37,7 +37,7 @@ func (j *job) run(ctx context.Context) outcome {
 	shown := progress.NewCases(j.Progress, len(j.selected))
 	defer shown.End()
 	shown.Print("starting " + j.Target.Name)
-	s, err := j.openServers(ctx)
+	s, err := j.openServers(ctx, shown.Print)
 	if err != nil {
 		o.err = err
 		return o
@@ -62,6 +62,7 @@ func (j *job) run(ctx context.Context) outcome {
 		return fatal
 	}
 	o.err = errors.Join(schedule(ctx, j.selected, j.procs(), runCase), s.close())
+	o.incidents = s.incidents
 	return o
 }
 

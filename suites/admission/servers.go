@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -50,13 +51,26 @@ type servers struct {
 	conditions conditions
 	// confirmed counts the cases that have failed in two runs.
 	confirmed atomic.Int32
+
+	mu sync.Mutex
+	// incidents are complete after close.
+	incidents []reports.Incident
 }
 
 // openServers starts the servers for the selected cases, or connects to them. The caller must call close.
-func (j *job) openServers(ctx context.Context) (*servers, error) {
-	s := &servers{runners: map[*format.LoadedCase]*runner.Runner{}}
+// announce gets a line when the run begins to wait for a cluster.
+func (j *job) openServers(ctx context.Context, announce func(string)) (*servers, error) {
+	s, o := &servers{runners: map[*format.LoadedCase]*runner.Runner{}}, j.Options
+	o.Target.OnIncident = func(incident reports.Incident) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.incidents = append(s.incidents, incident)
+		if incident.Kind == reports.Outage {
+			announce(describeIncident(incident))
+		}
+	}
 	for _, cases := range groupByServer(j.Target.Name, j.selected) {
-		if err := s.open(ctx, j.Options, cases); err != nil {
+		if err := s.open(ctx, o, cases); err != nil {
 			return nil, errors.Join(err, s.close())
 		}
 	}
@@ -65,6 +79,7 @@ func (j *job) openServers(ctx context.Context) (*servers, error) {
 
 func (s *servers) open(ctx context.Context, o Options, cases []*format.LoadedCase) (err error) {
 	o.Target.Needs, o.Target.Mechanisms = target.Needs(cases), mechanismsOf(cases)
+	o.Target.ClusterKinds = clusterKindsOf(cases)
 	pool, err := s.openPool(o.Target)
 	if err != nil {
 		return err

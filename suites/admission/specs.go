@@ -5,7 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
+	"os"
 	"slices"
 
 	"github.com/onsi/ginkgo/v2"
@@ -138,7 +140,7 @@ func (s *suite) open(ctx context.Context) {
 	var err error
 	s.Target.WebhookAddress, err = webhookserver.WithPort(s.Target.WebhookAddress, ginkgo.GinkgoParallelProcess()-1)
 	mustSucceed(err)
-	s.servers, err = s.openServers(ctx)
+	s.servers, err = s.openServers(ctx, s.print)
 	mustSucceed(cmp.Or(context.Cause(ctx), err))
 }
 
@@ -152,7 +154,19 @@ func (s *suite) leave() {
 // stop closes the servers. The first process calls it last, and thereby removes the objects of the run.
 func (s *suite) stop() {
 	if s.servers != nil {
-		mustSucceed(s.servers.close())
+		err := s.servers.close()
+		for _, incident := range s.servers.incidents {
+			addEntry(incidentEntry, incident)
+		}
+		mustSucceed(err)
+	}
+}
+
+// print shows a line at once. Ginkgo would keep it until the end of the spec.
+func (s *suite) print(line string) {
+	line = output.Escape(line)
+	if s.link == nil || s.link.Send(launcher.Event{Line: line}) != nil {
+		fmt.Fprintln(os.Stderr, line)
 	}
 }
 

@@ -22,14 +22,21 @@ import (
 
 // This file turns Ginkgo's report, which has the specs of all processes, into ours.
 
-// resultEntry is the name of the entry in the report of a spec that has its reports.Case, as JSON.
-const resultEntry = "gatehouse result"
+// The names of our entries in Ginkgo's report, whose values are JSON.
+const (
+	resultEntry   = "gatehouse result"   // a reports.Case
+	incidentEntry = "gatehouse incident" // a reports.Incident
+)
 
 func (s *suite) addToReport(result reports.Case) {
 	mustSucceed(s.link.Send(launcher.Event{Case: &result}))
-	data, err := json.Marshal(result)
+	addEntry(resultEntry, result)
+}
+
+func addEntry(name string, value any) {
+	data, err := json.Marshal(value)
 	mustSucceed(err)
-	ginkgo.AddReportEntry(resultEntry, string(data), ginkgo.ReportEntryVisibilityNever)
+	ginkgo.AddReportEntry(name, string(data), ginkgo.ReportEntryVisibilityNever)
 }
 
 // describe explains a case that has not passed as the program does, with its behaviors and its command.
@@ -66,7 +73,10 @@ func (s *suite) conclude(all ginkgo.Report) {
 	if all.SuiteConfig.DryRun {
 		return
 	}
-	record := launcher.Record{Cases: resultsIn(all), Plan: planOf(all), End: &launcher.End{}}
+	record := launcher.Record{
+		Cases: entriesIn[reports.Case](all, resultEntry), Plan: planOf(all),
+		End: &launcher.End{Incidents: entriesIn[reports.Incident](all, incidentEntry)},
+	}
 	if err := whyIncomplete(all); err != nil {
 		record.End.Error = err.Error()
 	}
@@ -88,6 +98,9 @@ func (s *suite) conclude(all ginkgo.Report) {
 func (j *job) reportOn(record launcher.Record, start time.Time) (reports.Report, error) {
 	o := outcome{start: start, target: record.Target, results: worstResults(record.Cases)}
 	j.Selection.Ginkgo = record.Plan.Filters
+	if record.End != nil {
+		o.incidents = record.End.Incidents
+	}
 	switch {
 	case record.End == nil && j.Target.Name == target.Kubeconfig:
 		o.err = fmt.Errorf("%w; gatehouse conformance cleanup removes its objects", errProcessLost)
@@ -109,19 +122,19 @@ func (j *job) reportOn(record launcher.Record, start time.Time) (reports.Report,
 
 var errProcessLost = errors.New("a Ginkgo process was killed, or has crashed")
 
-// resultsIn returns the results of all attempts of all specs.
-func resultsIn(all ginkgo.Report) (results []reports.Case) {
+// entriesIn returns the values of the entries with a name, from all attempts of all specs.
+func entriesIn[T any](all ginkgo.Report, name string) (values []T) {
 	for _, spec := range all.SpecReports {
 		for _, entry := range spec.ReportEntries {
-			if entry.Name != resultEntry {
+			if entry.Name != name {
 				continue
 			}
-			var result reports.Case
-			mustSucceed(json.Unmarshal([]byte(entry.StringRepresentation()), &result))
-			results = append(results, result)
+			var value T
+			mustSucceed(json.Unmarshal([]byte(entry.StringRepresentation()), &value))
+			values = append(values, value)
 		}
 	}
-	return results
+	return values
 }
 
 // worstResults returns the results of the cases by id. If Ginkgo has repeated a spec, a later pass takes

@@ -66,7 +66,7 @@ func openEnvtest(ctx context.Context, options Options) (Target, error) {
 		err = t.launch(ctx, options)
 	}
 	if err == nil {
-		err = t.connect()
+		err = t.connect(options)
 	}
 	if err == nil && options.Shared == nil {
 		err = t.tryMechanisms(ctx, options.Mechanisms)
@@ -238,7 +238,7 @@ func configOf(kubeconfig []byte) (*rest.Config, error) {
 }
 
 // connect creates the clients of the running server.
-func (t *envtestTarget) connect() (err error) {
+func (t *envtestTarget) connect(options Options) (err error) {
 	if t.admin, err = configOf(t.shared.Admin); err != nil {
 		return err
 	}
@@ -246,7 +246,11 @@ func (t *envtestTarget) connect() (err error) {
 	if err != nil {
 		return err
 	}
-	if t.prober, err = newProber(probing, runner.NewRunID(), t.shared.Info); err != nil {
+	monitor, err := runner.NewMonitor(probing, options.OnIncident)
+	if err != nil {
+		return err
+	}
+	if t.prober, err = newProber(probing, monitor, runner.NewRunID(), t.shared.Info); err != nil {
 		return err
 	}
 	client, err := discovery.NewDiscoveryClientForConfig(t.admin)

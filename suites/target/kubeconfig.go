@@ -31,6 +31,7 @@ type clusterTarget struct {
 	*prober
 	ofAllServers   *prober // see WaitOnAllServers
 	config         *rest.Config
+	resending      *rest.Config // for the suite's own requests
 	info           reports.TargetInfo
 	can            sets.Set[format.Need]
 	webhookAddress string
@@ -75,7 +76,15 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 		return nil, err
 	}
 	config := cluster.Config
-	client, err := kubernetes.NewForConfig(config)
+	monitor, err := runner.NewClusterMonitor(ctx, config, options.OnIncident)
+	if err != nil {
+		return nil, err
+	}
+	resending, err := monitor.Wrap(config)
+	if err != nil {
+		return nil, err
+	}
+	client, err := kubernetes.NewForConfig(resending)
 	if err != nil {
 		return nil, err
 	}
@@ -101,12 +110,12 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 	info := describe(Kubeconfig, served)
 	info.Server = config.Host
 	shared := cmp.Or(options.Shared, &Shared{Run: runner.NewRunID()})
-	info.Probes = shared.Info.Probes
-	prober, err := newProber(config, shared.Run, info)
+	info.Probes, info.Cluster.Undeletable = shared.Info.Probes, shared.Info.Cluster.Undeletable
+	prober, err := newProber(config, monitor, shared.Run, info)
 	if err != nil {
 		return nil, err
 	}
-	ofAllServers, err := newProber(withoutReuse(config), shared.Run, info)
+	ofAllServers, err := newProber(withoutReuse(config), monitor, shared.Run, info)
 	if err != nil {
 		return nil, err
 	}
@@ -115,6 +124,7 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 		ofAllServers:   ofAllServers,
 		prober:         prober,
 		config:         config,
+		resending:      resending,
 		info:           info,
 		can:            can,
 		webhookAddress: options.WebhookAddress,
@@ -252,5 +262,5 @@ func (t *clusterTarget) Stop() error {
 	if t.isShared {
 		return nil
 	}
-	return runner.RemoveRun(t.config, t.labels[runner.RunLabel])
+	return runner.RemoveRun(t.resending, t.labels[runner.RunLabel], t.info.Cluster.Undeletable)
 }

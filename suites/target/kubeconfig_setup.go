@@ -30,7 +30,7 @@ import (
 // The time that a cluster gets to react to a write, and that between two attempts.
 const setupTimeout, setupInterval = 30 * time.Second, 100 * time.Millisecond
 
-// tryOut tries a namespace, a pod and the mechanisms, and adds the results to t.info.
+// tryOut tries deletions, a namespace, a pod and the mechanisms, and adds the results to t.info.
 func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface, options Options) (err error) {
 	cluster := &t.info.Cluster
 	if cluster.Mutating, err = t.ruleNames(ctx, mutatingPolicies, mutatingWebhooks); err != nil {
@@ -39,6 +39,12 @@ func (t *clusterTarget) tryOut(ctx context.Context, client kubernetes.Interface,
 	if t.namespaceLabels, err = options.namespaceLabels(); err != nil {
 		return err
 	}
+	if !t.isShared {
+		if err := t.tryDeletions(ctx, options.ClusterKinds); err != nil {
+			return err
+		}
+	}
+	t.undeletable, t.ofAllServers.undeletable = cluster.Undeletable, cluster.Undeletable
 	if err := t.createNamespace(ctx); apierrors.IsForbidden(err) || apierrors.IsInvalid(err) || namesRule(err) {
 		return fmt.Errorf("the cluster does not admit the namespaces of the run (%w): add the labels that its rules "+
 			"require with --namespace-label KEY=VALUE, or exempt the label %s from them", err, runner.RunLabel)

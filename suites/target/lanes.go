@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 )
 
@@ -160,8 +162,20 @@ func (l *lanes) runOrPause(lane *lane) error {
 // errOtherAnswer means that a probe has got neither the old nor the new answer until its deadline.
 var errOtherAnswer = errors.New("the probe has not got the expected answer")
 
-// runRound runs one round: it writes the sentinel and waits until it is in effect.
-func (l *lanes) runRound(ctx context.Context, lane *lane, timeout time.Duration) error {
+// runRound runs one round. If that fails during an outage, it says nothing about the probe, and runs again.
+func (l *lanes) runRound(ctx context.Context, lane *lane, timeout time.Duration) (err error) {
+	for range 2 {
+		hasSeenOutage := l.prober.monitor.WatchOutages(ctx)
+		err = l.tryRound(ctx, lane, timeout)
+		if err == nil || !hasSeenOutage() {
+			return cmp.Or(l.prober.monitor.Err(), err)
+		}
+	}
+	return fmt.Errorf("two outages have interrupted the probe: %v", err) // not %w: the cause is unknown
+}
+
+// tryRound writes the sentinel and waits until it is in effect.
+func (l *lanes) tryRound(ctx context.Context, lane *lane, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errOtherAnswer)
 	defer cancel()
 	err := l.prober.createNamespace(ctx)
@@ -197,7 +211,11 @@ func (l *lanes) probeOnce(ctx context.Context, lane *lane) error {
 			time.Sleep(confirmationPause)
 			isEffective, answer = l.probe.check(ctx, lane.name, token)
 		}
+		if l.prober.monitor.Err() != nil { // runRound returns it
+			return true, answer
+		}
 		if !isEffective && l.probe.canBeLost && time.Since(writtenAt) > rewriteDelay {
+			l.prober.monitor.Report(reports.LostUpdate, l.probe.name)
 			// The token stays, so a slow server needs only the first write. If this one fails, the next one follows.
 			_ = l.probe.write(ctx, lane.name, token)
 			writtenAt = time.Now()

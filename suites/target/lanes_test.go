@@ -18,6 +18,7 @@ func newLanes(t *testing.T, p probe) *lanes {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	s := &prober{ctx: ctx, cancel: cancel, lanes: map[string]*lanes{}, namespaceCreated: true}
+	s.monitor = &runner.Monitor{}
 	t.Cleanup(s.close)
 	return s.lanesFor(p)
 }

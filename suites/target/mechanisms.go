@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	utilrand "k8s.io/apimachinery/pkg/util/rand"
@@ -25,10 +27,6 @@ import (
 // firstTryTimeout is the time for the first round of the usual probe. A slower server gets another one.
 const firstTryTimeout = 5 * time.Second
 
-// maxErrorPause is the last pause before a sentinel is written again after a status of 500 or more. That may be
-// only a change of etcd's leader.
-const maxErrorPause = 8 * time.Second
-
 // resourcesOf returns the resources that configure a mechanism of admission.
 func resourcesOf(m model.Mechanism) []schema.GroupVersionResource {
 	return map[model.Mechanism][]schema.GroupVersionResource{
@@ -42,7 +40,7 @@ func resourcesOf(m model.Mechanism) []schema.GroupVersionResource {
 // probesOfMechanism returns the probe that works for a mechanism, or none if the server lacks the mechanism.
 func (p *prober) probesOfMechanism(m model.Mechanism) []probe {
 	switch found := p.found[m]; {
-	case found.IsMissing():
+	case found.IsMissing(), p.isOffLimits(m):
 		return nil
 	case found.Effect == reports.EffectPlain:
 		return []probe{p.plainProbe(m)}
@@ -97,6 +95,9 @@ func (p *prober) tryMechanisms(ctx context.Context, mechanisms []model.Mechanism
 
 // tryMechanism tries the usual probe, and then the plain one.
 func (p *prober) tryMechanism(ctx context.Context, m model.Mechanism) (reports.Probe, error) {
+	if p.isOffLimits(m) {
+		return reports.Probe{}, nil
+	}
 	if m == model.CRDConversion {
 		return p.tryConversion(ctx), nil
 	}
@@ -140,13 +141,6 @@ func (p *prober) tryUsualProbe(ctx context.Context, m model.Mechanism, timeout t
 // tryPlainProbe finds out whether a mechanism has any effect.
 func (p *prober) tryPlainProbe(ctx context.Context, m model.Mechanism) (reports.Probe, error) {
 	err := p.tryProbe(ctx, p.plainProbe(m), setupTimeout)
-	for pause := time.Second; isServerError(err) && pause <= maxErrorPause; pause *= 2 {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-		}
-		err = p.tryProbe(ctx, p.plainProbe(m), setupTimeout)
-	}
 	switch {
 	case errors.Is(err, errNoPlainProbe):
 		return reports.Probe{}, err
@@ -180,9 +174,12 @@ func (p *prober) deleteSentinel(ctx context.Context, m model.Mechanism, lane str
 	return nil
 }
 
-func isServerError(err error) bool {
-	status, hasAnswered := errors.AsType[*apierrors.StatusError](err)
-	return hasAnswered && status.ErrStatus.Code >= http.StatusInternalServerError
+// isOffLimits reports whether the run must not configure a mechanism, because it could not undo that.
+func (p *prober) isOffLimits(m model.Mechanism) bool {
+	return slices.ContainsFunc(p.undeletable, func(object reports.Undeletable) bool {
+		resource, _ := meta.UnsafeGuessKindToResource(admissionregistrationv1.SchemeGroupVersion.WithKind(object.Kind))
+		return slices.Contains(resourcesOf(m), resource)
+	})
 }
 
 // isRejection reports whether an error is an answer of the API server, and not one of the network, of a proxy

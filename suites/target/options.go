@@ -16,6 +16,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/model"
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // The names of the targets.
@@ -36,6 +37,12 @@ type Options struct {
 	// Mechanisms are those that Envtest and Kubeconfig try before Open returns; see reports.TargetInfo.Probes.
 	// WaitUntilEffective does not wait for one that the server lacks.
 	Mechanisms []model.Mechanism
+	// ClusterKinds are the cluster-scoped kinds that the run may create. Kubeconfig tries to delete an object
+	// of each before Open returns; see reports.ClusterInfo.Undeletable.
+	ClusterKinds sets.Set[string]
+	// OnIncident, if not nil, lets Envtest and Kubeconfig send the suite's own requests again, and is called
+	// for each incident. It must be safe for concurrent use.
+	OnIncident func(reports.Incident)
 	// NoHistory makes FakeAPI faster: it keeps no audit events and no decisions. Cases need both.
 	NoHistory bool
 	// AssumeServiceAccounts and ReverseMutatingPolicies are those options of fakeapi.Admission. Other

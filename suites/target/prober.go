@@ -57,12 +57,15 @@ const (
 
 // prober waits until writes are in effect.
 type prober struct {
-	client dynamic.Interface
-	mapper *restmapper.DeferredDiscoveryRESTMapper
-	name   string            // the name of the namespace and the prefix of the sentinels' names; unique
-	labels map[string]string // of all objects that the prober creates
+	client  dynamic.Interface
+	monitor *runner.Monitor
+	mapper  *restmapper.DeferredDiscoveryRESTMapper
+	name    string            // the name of the namespace and the prefix of the sentinels' names; unique
+	labels  map[string]string // of all objects that the prober creates
 	// namespaceLabels are the further labels of its namespace. Set them before the first wait.
 	namespaceLabels labels.Set
+	// undeletable has the kinds that the prober must not create. Set it before the first wait.
+	undeletable []reports.Undeletable
 
 	// found has the results of tryMechanisms, which must not run at the same time as a wait.
 	found map[model.Mechanism]reports.Probe
@@ -84,10 +87,13 @@ type prober struct {
 }
 
 // newProber returns a prober whose objects belong to the run with this id.
-func newProber(config *rest.Config, run string, server reports.TargetInfo) (*prober, error) {
+func newProber(config *rest.Config, monitor *runner.Monitor, run string, server reports.TargetInfo) (*prober, error) {
 	release, err := server.Release()
 	if err != nil {
 		return nil, fmt.Errorf("parse the server's version: %w", err)
+	}
+	if config, err = monitor.Wrap(config); err != nil {
+		return nil, err
 	}
 	client, err := dynamic.NewForConfig(config)
 	if err != nil {
@@ -99,8 +105,9 @@ func newProber(config *rest.Config, run string, server reports.TargetInfo) (*pro
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	return &prober{
-		client: client,
-		mapper: restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(discoveryClient)),
+		client:  client,
+		monitor: monitor,
+		mapper:  restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(discoveryClient)),
 		// The server calls webhooks of different configurations in the order of their names. The
 		// name starts with a digit, so that a sentinel rejects the dry-run request before other
 		// webhooks are called.
@@ -114,6 +121,9 @@ func newProber(config *rest.Config, run string, server reports.TargetInfo) (*pro
 		hasMatchConditions: release.Emulated.AtLeast(matchConditionsSince),
 	}, nil
 }
+
+// Monitor implements runner.Monitored.
+func (p *prober) Monitor() *runner.Monitor { return p.monitor }
 
 // WaitUntilEffective implements Target.
 func (p *prober) WaitUntilEffective(ctx context.Context, resources ...schema.GroupResource) error {
@@ -177,11 +187,14 @@ func (p *prober) write(
 
 // store creates an object, or updates it. It needs no kind of patch, which an unfinished server may lack.
 func (p *prober) store(ctx context.Context, gvr schema.GroupVersionResource, object *unstructured.Unstructured) error {
+	if err := runner.CheckDeletable(p.undeletable, object.GetKind()); err != nil {
+		return err
+	}
 	// A mutating policy of the cluster's owner is unavailable for some seconds if the kind is new.
 	forNewKinds := wait.Backoff{Duration: time.Second, Steps: 30}
 	// Controllers write the status of policies and CRDs.
 	forConflicts := wait.Backoff{Duration: probePauseMax, Jitter: 1, Steps: 30}
-	return retry.OnError(forNewKinds, apierrors.IsServiceUnavailable, func() error {
+	return retry.OnError(forNewKinds, runner.IsUnknownKind, func() error {
 		return retry.RetryOnConflict(forConflicts, func() error { return p.storeOnce(ctx, gvr, object) })
 	})
 }

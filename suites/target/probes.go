@@ -140,7 +140,7 @@ func (p *prober) dryRunLease(ctx context.Context, lane, round string) string {
 	setLabel(lease, laneLabel, p.sentinel(lane))
 	setLabel(lease, roundLabel, round)
 	lease.SetAnnotations(map[string]string{"settle.gatehouse.dev/none": ""})
-	_, err := p.client.Resource(leases).Namespace(p.name).Create(ctx, lease, dryRun)
+	_, err := p.client.Resource(leases).Namespace(p.name).Create(runner.SendOnce(ctx), lease, dryRun)
 	if err == nil {
 		return admitted
 	}
@@ -232,8 +232,9 @@ func (p *prober) writeWebhooks(ctx context.Context, m model.Mechanism, lane stri
 // webhookProbe waits for webhook configurations of one kind.
 //
 // A busy kube-apiserver can lose an update of a configuration: one request lists the old object, the event of the
-// update clears the cache of compiled webhooks, and the request then fills it from its list. The old webhooks stay in
-// effect until the next update. See configurationsCache in k8s.io/apiserver/pkg/admission/configuration.
+// update clears the cache of compiled webhooks, and the request then fills it from its list. That was seen only
+// when several configurations changed at once, and the informer's resync repairs it within ten minutes. See
+// configurationsCache in k8s.io/apiserver/pkg/admission/configuration.
 func (p *prober) webhookProbe(m model.Mechanism) probe {
 	return probe{
 		name:       resourcesOf(m)[0].Resource,

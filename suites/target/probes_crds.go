@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 )
 
 // sentinelResource returns the custom resource of a lane's sentinel CRD.
@@ -43,7 +44,7 @@ func (p *prober) createCustomResource(
 	ctx context.Context, resource schema.GroupVersionResource, options metav1.CreateOptions,
 ) error {
 	object := p.object(resource.GroupVersion().String(), "Sentinel", "", "sentinel", nil)
-	_, err := p.client.Resource(resource).Create(ctx, object, options)
+	_, err := p.client.Resource(resource).Create(runner.SendOnce(ctx), object, options)
 	return err
 }
 

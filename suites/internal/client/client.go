@@ -110,7 +110,7 @@ func (c *Client) Do(ctx context.Context, r *Request) (*Response, error) {
 	}
 	defer response.Body.Close()
 	a := &Response{Code: response.StatusCode, AuditID: response.Header.Get(auditv1.HeaderAuditID),
-		Headers: LowerCase(response.Header)}
+		Headers: LowerCase(response.Header), RetryAfter: RetryAfter(response.Header)}
 	warnings, _ := utilnet.ParseWarningHeaders(response.Header.Values("Warning"))
 	for _, w := range warnings {
 		a.Warnings = append(a.Warnings, w.Text)

@@ -7,7 +7,7 @@ import (
 )
 
 func TestLargeResponse(t *testing.T) {
-	text := `"` + strings.Repeat("x", maxBody) + `"`
+	text := `"` + strings.Repeat("x", MaxBody) + `"`
 	for _, watch := range []bool{false, true} {
 		body := strings.NewReader(text)
 		if err := (&Response{Code: http.StatusOK}).read(body, watch); err != errTooLarge {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -25,6 +26,8 @@ type Response struct {
 	Warnings []string
 	AuditID  string
 	Duration time.Duration
+	// RetryAfter is the pause that the server asks for, or 0.
+	RetryAfter time.Duration
 
 	noAnswer error
 }
@@ -88,10 +91,10 @@ func (a *Response) Status() (status metav1.Status) {
 	return status
 }
 
-// maxBody is the size of the largest response in bytes.
-const maxBody = 64 << 20
+// MaxBody is the size of the largest response in bytes.
+const MaxBody = 64 << 20
 
-var errTooLarge = fmt.Errorf("it has more than %d MiB", maxBody>>20)
+var errTooLarge = fmt.Errorf("it has more than %d MiB", MaxBody>>20)
 
 // read reads the body of a response. An upgraded connection has no body.
 func (a *Response) read(body io.Reader, watch bool) error {
@@ -99,7 +102,7 @@ func (a *Response) read(body io.Reader, watch bool) error {
 		return nil
 	}
 	var err error
-	limited := &io.LimitedReader{R: body, N: maxBody + 1}
+	limited := &io.LimitedReader{R: body, N: MaxBody + 1}
 	if watch && a.Succeeded() {
 		a.Body, err = firstEvent(limited)
 	} else {
@@ -138,4 +141,15 @@ func LowerCase(header http.Header) map[string]any {
 		headers[strings.ToLower(name)] = list
 	}
 	return headers
+}
+
+// RetryAfter returns the pause that the header Retry-After asks for, but at most a minute.
+func RetryAfter(header http.Header) time.Duration {
+	value := header.Get("Retry-After")
+	seconds, _ := strconv.ParseUint(value, 10, 32) // 0 for other values
+	pause := time.Duration(seconds) * time.Second
+	if date, err := http.ParseTime(value); err == nil {
+		pause = max(time.Until(date), 0)
+	}
+	return min(pause, time.Minute)
 }

@@ -65,7 +65,7 @@ func Run(command *exec.Cmd, out *os.File, signals <-chan os.Signal) (Record, err
 
 	ctx, askToStop := context.WithCancel(context.Background())
 	defer askToStop()
-	var results collector
+	results := collector{out: out}
 	var readers sync.WaitGroup
 	readers.Go(func() { results.serve(ctx, listener) })
 	readers.Go(func() { show(out, reader, results.progress) })

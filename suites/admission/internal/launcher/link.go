@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"sync"
@@ -21,6 +22,8 @@ type Event struct {
 	Target *reports.TargetInfo
 	Case   *reports.Case
 	End    *End
+	// Line is for the user to read now.
+	Line string
 }
 
 // Plan says which specs Ginkgo is about to run.
@@ -34,6 +37,8 @@ type Plan struct {
 type End struct {
 	// Error says why the run is incomplete, or is "".
 	Error string
+	// Incidents are those of all processes.
+	Incidents []reports.Incident
 }
 
 // Link connects one of Ginkgo's processes to the launcher. The nil Link stands for a run without a launcher.
@@ -96,6 +101,8 @@ func (l *Link) Context(parent context.Context) (_ context.Context, release func(
 
 // collector is the launcher's end of all links.
 type collector struct {
+	out io.Writer
+
 	mu     sync.Mutex
 	record Record
 	done   int // the results since the last Plan
@@ -140,6 +147,8 @@ func (c *collector) add(e Event) {
 		c.done++
 	case e.End != nil:
 		c.record.End = e.End
+	case e.Line != "":
+		fmt.Fprintln(c.out, e.Line)
 	}
 }
 

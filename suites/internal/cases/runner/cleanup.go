@@ -165,7 +165,7 @@ func finalizeNamespace(ctx context.Context, c *client.Client, path string) error
 // remove deletes an object and its finalizers. Until the deadline, it retries while the server
 // rejects the deletion, since deleted webhooks and policies can stay in effect for a moment.
 func remove(ctx context.Context, c *client.Client, path string, deadline time.Time) error {
-	ctx, cancel := context.WithTimeout(ctx, max(time.Until(deadline), 0)+cleanupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, max(time.Until(deadline), 0)+maxOutage)
 	defer cancel()
 	deletion := &client.Request{Method: http.MethodDelete, Path: path, Query: url.Values{
 		"gracePeriodSeconds": {"0"}, "propagationPolicy": {"Background"},

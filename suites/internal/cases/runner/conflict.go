@@ -31,7 +31,7 @@ func (r *run) writerFor(a *action) webhookserver.Writer {
 		if err != nil {
 			return fmt.Errorf("write: %w", err)
 		}
-		got, err := r.runner.client.Do(ctx, &client.Request{
+		got, err := r.runner.client.Do(SendOnce(ctx), &client.Request{
 			Method: http.MethodPatch, Path: path, ContentType: string(types.MergePatchType), Body: body,
 		})
 		if err != nil {

@@ -234,7 +234,8 @@ func (e *pendingEffects) waitForResource(
 			return false, err
 		}
 		if listed {
-			isServed, err := e.runner.exists(ctx, client.Resource{GroupVersionResource: gvr}.Path("", "", ""))
+			path := client.Resource{GroupVersionResource: gvr}.Path("", "", "")
+			isServed, err := e.runner.exists(SendOnce(ctx), path) // a 429 is usual while its cache starts
 			if isServed || err != nil {
 				return isServed, err
 			}

@@ -29,6 +29,9 @@ import (
 // findOwner describes the rule of the cluster's owner that has caused the failures or the error of a case. It
 // returns "" if it finds no evidence. It may delete the configurations of the case.
 func (r *run) findOwner(ctx context.Context, err error) string {
+	if denied, isDenied := errors.AsType[*UndeletableError](err); isDenied && len(r.failures) == 0 {
+		return denied.Error()
+	}
 	if !r.isAmongOthers() || errors.Is(err, ErrCannotWait) {
 		return ""
 	}
@@ -155,12 +158,15 @@ func (r *run) configurations() []string {
 // does not name the policy.
 const unknownKind = "There can be a delay between when CustomResourceDefinitions are created"
 
+// IsUnknownKind reports whether an error is that of a mutating policy that lacks the schema of a new kind.
+func IsUnknownKind(err error) bool { return strings.Contains(err.Error(), unknownKind) }
+
 // doWhenKindIsKnown sends a request. It repeats it while a mutating policy of the cluster's owner may
 // lack the schema of a new kind, which kube-apiserver looks for every five seconds.
 func (s *Runner) doWhenKindIsKnown(ctx context.Context, request *client.Request) (*client.Response, error) {
 	deadline := time.Now().Add(eventuallyTimeout)
 	for {
-		got, err := s.client.Do(ctx, request)
+		got, err := s.client.Do(SendOnce(ctx), request)
 		isEarly := err == nil && got.Code == http.StatusServiceUnavailable &&
 			strings.Contains(got.Problem(), unknownKind)
 		if !isEarly || len(s.target.Info().Cluster.Mutating) == 0 || time.Now().After(deadline) {

@@ -22,7 +22,7 @@ func (s *Runner) readMetrics(ctx context.Context, metrics []format.Metric) ([]fl
 	if len(metrics) == 0 {
 		return nil, nil
 	}
-	got, err := s.client.Do(ctx, &client.Request{Method: http.MethodGet, Path: "/metrics",
+	got, err := s.client.Do(SendOnce(ctx), &client.Request{Method: http.MethodGet, Path: "/metrics",
 		Headers: map[string]string{"Accept": "text/plain"}})
 	if err != nil {
 		return nil, err

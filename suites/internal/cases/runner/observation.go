@@ -11,10 +11,12 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/net/http2"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
+	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -33,6 +35,10 @@ type Observation struct {
 	IsLast bool
 	// HasWaited means that the case has made a write that API servers apply with a delay.
 	HasWaited bool
+	// HasSeenOutage means that an existing cluster was not ready for a part of the run.
+	HasSeenOutage bool
+	// IsCutOff means that an existing cluster has stayed away, or no longer accepts the credentials.
+	IsCutOff bool
 
 	// Owner describes the rule of the cluster's owner that is proven to have caused the ending, or is "".
 	Owner string
@@ -59,8 +65,8 @@ const (
 	InternalError Ending = "internal error"
 	// Reset means that the server has reset the stream of a request, as it does after a panic.
 	Reset Ending = "reset"
-	// NoAnswer means a closed or refused connection, or the code 429, 502, 503 or 504. See
-	// isRepeated503 for the 503 that counts as an answer.
+	// NoAnswer means a closed or refused connection, an outage, expired credentials, or the code 429, 502,
+	// 503 or 504. See isRepeated503 for the 503 that counts as an answer.
 	NoAnswer Ending = "no answer"
 	// OtherError means any other error, such as a request that hangs or a response that is not HTTP.
 	OtherError Ending = "other error"
@@ -76,6 +82,95 @@ const (
 	ControlFailed
 )
 
+// Observe is like Run, but also returns how the case has ended, and the evidence on the cause.
+// earlier are the earlier runs of the case. An unexpected 503 is an error, but a failure if the
+// same request has got it before.
+func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, earlier ...Observation) Observation {
+	o := Observation{Case: Describe(c), Ending: Skipped}
+	o.Start, o.Outcome = time.Now(), reports.NotRun
+	o.Cause, o.Reason = s.whyNotRun(ctx, c)
+	if o.Reason != "" {
+		return o
+	}
+	o.Missing, o.Failures = s.missingMechanisms(c)
+	if len(o.Missing) > 0 {
+		o.Outcome, o.Ending, o.IsLast = reports.Fail, Mismatch, true
+		return o
+	}
+	r := newRun(s, c)
+	r.earlier, r.hasSeenOutage = earlier, s.monitor.WatchOutages(ctx)
+	err := r.execute(ctx)
+	rejection := r.rejection(err)
+	fatal := r.waitForServer(ctx, err)
+	if len(r.failures) > 0 || err != nil {
+		r.addDecisions()
+		o.Owner, o.Control = r.findOwner(ctx, err), r.controlAbortion(ctx, err)
+	}
+	err = explainError(ctx, err, fatal)
+	left := r.cleanUp(ctx, err)
+	if left != nil {
+		o.Owner = "" // no rule explains that
+	}
+	o.HasSeenOutage, o.IsCutOff = r.hasSeenOutage(), s.monitor.Err() != nil
+	if o.HasSeenOutage && len(r.failures) == 0 && !errors.Is(err, errOutage) {
+		err = joinErrors(err, errOutage) // even a pass does not count: the case may have caused the outage
+	}
+	o.Err = joinErrors(err, left)
+	isIncomplete := errors.Is(err, errUnchecked) || (err != nil && len(r.failures) > 0)
+	isExplained := o.HasSeenOutage || errors.Is(err, errRenewed)
+	o.IsLast = left != nil || (isIncomplete && !isExplained)
+	o.HasWaited = r.effects.hasAny || len(r.users.known) > 0
+	o.Duration = time.Since(o.Start)
+	o.LeftOut, o.Retries, o.Wording = append(r.leftOut, r.effects.unconfirmed...), r.retries, r.wording
+	if r.last != nil && r.last.got != nil && is503OfServer(r.last.got) {
+		o.unavailableAt = r.part
+	}
+	if missing := r.missingBuiltInKind(err); missing != nil && left == nil && !o.HasSeenOutage {
+		o.Cause, o.Reason = reports.CauseKind, missing.Error()
+		return o
+	}
+	o.Outcome, o.Ending = reports.Pass, r.ending(o.Err)
+	if o.Ending != Passed {
+		r.addProblems(&o.Case, o.Err, rejection)
+	}
+	return o
+}
+
+// missingBuiltInKind returns the error if it means that an existing cluster does not serve a built-in kind.
+func (r *run) missingBuiltInKind(err error) error {
+	missing, isMissing := errors.AsType[*client.NotServedError](err)
+	if !isMissing || len(r.failures) > 0 || !r.runner.target.IsExistingCluster() || errors.Is(err, ErrCannotWait) {
+		return nil
+	}
+	if scheme.Scheme.IsGroupRegistered(missing.Group) || missing.Group == customResourceDefinitions.Group {
+		return missing
+	}
+	return nil
+}
+
+// waitForServer gives the server time to recover from what has ended a run. Its error is that of CheckAlive.
+func (r *run) waitForServer(ctx context.Context, err error) error {
+	if err != nil && r.last != nil && r.last.got != nil {
+		sleep(ctx, r.last.got.RetryAfter)
+	}
+	mayBeOutage := len(r.failures) > 0 && r.runner.target.IsExistingCluster()
+	if err == nil && !mayBeOutage {
+		return nil
+	}
+	return r.runner.CheckAlive(ctx)
+}
+
+// explainError adds the reason to an error if the run was interrupted or has lost the server.
+func explainError(ctx context.Context, err, fatal error) error {
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return fmt.Errorf("interrupted (%w)", context.Cause(ctx))
+	case errors.Is(err, fatal):
+		return err
+	}
+	return joinErrors(err, fatal)
+}
+
 // ending returns how the run has ended. err is the error of its steps or of its cleanup.
 func (r *run) ending(err error) Ending {
 	switch {
@@ -83,6 +178,8 @@ func (r *run) ending(err error) Ending {
 		return r.kindOfMismatch()
 	case err == nil:
 		return Passed
+	case errors.Is(err, errOutage), errors.Is(err, errRenewed), errors.Is(err, errLoggedOut):
+		return NoAnswer
 	case errors.As(err, new(http2.StreamError)):
 		return Reset
 	case isClosed(err), utilnet.IsConnectionRefused(err), isUnavailable(codeOf(err)):
@@ -165,7 +262,7 @@ func (r *run) isRepeated503(ctx context.Context, got *client.Response) bool {
 		strings.Contains(got.Problem(), unknownKind) {
 		return false
 	}
-	answersOthers, _ := r.runner.exists(ctx, "/api/v1/namespaces/"+r.vars.Namespace) // false after an error
+	answersOthers, _ := r.runner.exists(SendOnce(ctx), "/api/v1/namespaces/"+r.vars.Namespace) // false after an error
 	return answersOthers
 }
 

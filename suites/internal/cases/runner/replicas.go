@@ -7,8 +7,6 @@ import (
 
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/rest"
-
-	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
 // This file is for clusters with several API servers, which put a change into effect at different times. Probes
@@ -36,6 +34,6 @@ func (s *Runner) WithLongWaits() (_ *Runner, stop func()) {
 	}
 	other := *s
 	other.waitsLong, other.waitUntilEffective = true, cluster.WaitOnAllServers
-	other.client, _ = client.New(OnNewConnection(s.target.RESTConfig())) // it has worked for s.client
+	other.client, _ = s.monitor.newClient(OnNewConnection(s.target.RESTConfig())) // it has worked for s.client
 	return &other, other.client.Close
 }

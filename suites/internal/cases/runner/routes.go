@@ -197,7 +197,8 @@ func (s *Runner) tryRoutes(ctx context.Context, namespace string, errs map[strin
 	probes := s.target.Info().Probes
 	test := newRouteTest(namespace, probes)
 	configurations, err := s.client.ResourceOf(ctx, test.configuration)
-	if BestWebhooks(probes) == "" || errors.As(err, new(*client.NotServedError)) {
+	if BestWebhooks(probes) == "" || s.checkDeletable(test.configuration.Kind) != nil ||
+		errors.As(err, new(*client.NotServedError)) {
 		return nil
 	} else if err != nil {
 		return err
@@ -269,7 +270,7 @@ func (t routeTest) call(ctx context.Context, c *client.Client, way string) error
 		ObjectMeta: metav1.ObjectMeta{Name: uniqueName("probe"), Labels: map[string]string{t.namespace: way}},
 	}
 	object.SetGroupVersionKind(t.resource.GroupVersion().WithKind(t.resource.Kind))
-	_, err := c.Post(ctx, t.resource.Path(t.namespace, "", ""), object)
+	_, err := c.Post(SendOnce(ctx), t.resource.Path(t.namespace, "", ""), object)
 	if err == nil {
 		return nil
 	}

@@ -9,12 +9,10 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
-	"time"
 
 	admissionregistrationv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/client-go/kubernetes/scheme"
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -27,65 +25,6 @@ import (
 // a fault before that, the outcome is reports.Fail, and the last failure is the error.
 func Run(ctx context.Context, s *Runner, c *format.LoadedCase) reports.Case {
 	return Observe(ctx, s, c).Case
-}
-
-// Observe is like Run, but also returns how the case has ended, and the evidence on the cause.
-// earlier are the earlier runs of the case. An unexpected 503 is an error, but a failure if the
-// same request has got it before.
-func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, earlier ...Observation) Observation {
-	o := Observation{Case: Describe(c), Ending: Skipped}
-	o.Start, o.Outcome = time.Now(), reports.NotRun
-	o.Cause, o.Reason = s.whyNotRun(ctx, c)
-	if o.Reason != "" {
-		return o
-	}
-	o.Missing, o.Failures = s.missingMechanisms(c)
-	if len(o.Missing) > 0 {
-		o.Outcome, o.Ending, o.IsLast = reports.Fail, Mismatch, true
-		return o
-	}
-	r := newRun(s, c)
-	r.earlier = earlier
-	err := r.execute(ctx)
-	rejection := r.rejection(err)
-	if len(r.failures) > 0 || err != nil {
-		r.addDecisions()
-		o.Owner, o.Control = r.findOwner(ctx, err), r.controlAbortion(ctx, err)
-	}
-	err = r.explainError(ctx, err)
-	left := r.cleanUp(ctx, err)
-	if left != nil {
-		o.Owner = "" // no rule explains that
-	}
-	o.Err = joinErrors(err, left)
-	o.IsLast = left != nil || errors.Is(err, errUnchecked) || err != nil && len(r.failures) > 0
-	o.HasWaited = r.effects.hasAny || len(r.users.known) > 0
-	o.Duration = time.Since(o.Start)
-	o.LeftOut, o.Retries, o.Wording = append(r.leftOut, r.effects.unconfirmed...), r.retries, r.wording
-	if r.last != nil && r.last.got != nil && is503OfServer(r.last.got) {
-		o.unavailableAt = r.part
-	}
-	if missing := r.missingBuiltInKind(err); missing != nil && left == nil {
-		o.Cause, o.Reason = reports.CauseKind, missing.Error()
-		return o
-	}
-	o.Outcome, o.Ending = reports.Pass, r.ending(o.Err)
-	if o.Ending != Passed {
-		r.addProblems(&o.Case, o.Err, rejection)
-	}
-	return o
-}
-
-// missingBuiltInKind returns the error if it means that an existing cluster does not serve a built-in kind.
-func (r *run) missingBuiltInKind(err error) error {
-	missing, isMissing := errors.AsType[*client.NotServedError](err)
-	if !isMissing || len(r.failures) > 0 || !r.runner.target.IsExistingCluster() || errors.Is(err, ErrCannotWait) {
-		return nil
-	}
-	if scheme.Scheme.IsGroupRegistered(missing.Group) || missing.Group == customResourceDefinitions.Group {
-		return missing
-	}
-	return nil
 }
 
 // addProblems adds the failures and the error of a case to its result, with their requests and lines.
@@ -155,6 +94,8 @@ type run struct {
 	undoLabels map[string]*client.Request
 	// earlier are the earlier runs of the case.
 	earlier []Observation
+	// hasSeenOutage reports whether an outage of the cluster has begun since the start of the run.
+	hasSeenOutage func() bool
 	// staticFiles are the files that the case has changed, relative to the target's StaticDir.
 	staticFiles sets.Set[string]
 
@@ -195,7 +136,7 @@ func newRun(s *Runner, c *format.LoadedCase) *run {
 	}}
 	effects := newPendingEffects(s, c.Needs)
 	r := &run{
-		runner: s, c: c, left: left, effects: effects, part: "namespace",
+		runner: s, c: c, left: left, effects: effects, part: "namespace", hasSeenOutage: func() bool { return false },
 		users: &users{runner: s, caseName: name, left: left, effects: effects}, staticFiles: sets.New[string](),
 		secretParts: sets.New[string](), undoLabels: map[string]*client.Request{},
 		vars: format.Vars{
@@ -331,6 +272,9 @@ func (r *run) discardCalls(ctx context.Context) error {
 // send sends a request, and adds it to the transcript. It records what a write has created, and
 // that the case must wait for it. If only that fails, it returns both the response and the error.
 func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
+	if r.hasSeenOutage() { // a server that starts gives wrong answers
+		return nil, errOutage
+	}
 	if err := r.addLabels(a); err != nil {
 		return nil, err
 	}
@@ -438,18 +382,6 @@ func (r *run) addDecisions() {
 	}
 }
 
-// explainError adds the reason to an error if the run was interrupted or the server stopped
-// responding.
-func (r *run) explainError(ctx context.Context, err error) error {
-	switch {
-	case err == nil:
-		return nil
-	case ctx.Err() != nil:
-		return fmt.Errorf("interrupted (%w)", context.Cause(ctx))
-	}
-	return joinErrors(err, r.runner.CheckAlive(ctx))
-}
-
 // joinErrors joins two errors, which may be nil, in one line.
 func joinErrors(a, b error) error {
 	switch {
@@ -462,14 +394,14 @@ func joinErrors(a, b error) error {
 }
 
 // cleanUp deletes the case's objects, even if ctx was canceled. It closes the webhook servers last,
-// because configurations can be in effect until they are deleted. If the server is dead, there is
-// nothing to delete.
+// because configurations can be in effect until they are deleted. If the run has lost the server, it
+// can delete nothing.
 func (r *run) cleanUp(ctx context.Context, failed error) (err error) {
 	defer recoverAs(&err)
 	if r.webhooks != nil {
 		defer r.webhooks.Close()
 	}
-	if errors.As(failed, new(*DeadError)) {
+	if errors.As(failed, new(*DeadError)) || errors.Is(failed, errLoggedOut) {
 		return nil
 	}
 	err = r.runner.removeStaticFiles(r.staticFiles)

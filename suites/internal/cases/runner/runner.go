@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -51,6 +50,7 @@ type Runner struct {
 	target   APIServer
 	webhooks *webhookserver.Pool
 	client   *client.Client
+	monitor  *Monitor
 	can      sets.Set[format.Need]
 	release  model.Release
 
@@ -87,13 +87,17 @@ func New(t APIServer, pool *webhookserver.Pool) (*Runner, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the target's version %q: %w", t.Info().VersionText(), err)
 	}
-	c, err := client.New(t.RESTConfig())
+	monitor, err := monitorOf(t)
+	if err != nil {
+		return nil, err
+	}
+	c, err := monitor.newClient(t.RESTConfig())
 	if err != nil {
 		return nil, err
 	}
 	s := &Runner{
 		Mechanisms: model.Mechanisms(),
-		target:     t, webhooks: pool, client: c, can: t.Abilities().Clone(), release: release,
+		target:     t, webhooks: pool, client: c, monitor: monitor, can: t.Abilities().Clone(), release: release,
 		waitUntilEffective: t.WaitUntilEffective,
 		hasChangedOthers:   &atomic.Bool{}, ownRules: &sync.Map{},
 	}
@@ -122,17 +126,33 @@ func (e *DeadError) Error() string { return "the API server no longer answers: "
 
 func (e *DeadError) Unwrap() error { return e.Err }
 
-// CheckAlive returns a *DeadError if the server no longer responds. It returns nil if ctx is done,
-// because then it cannot find out.
+// CheckAlive returns an error if no other case can run: a *DeadError, or that of expired credentials. It
+// gives an existing cluster a minute to come back. It returns nil if ctx ends before it finds out.
 func (s *Runner) CheckAlive(ctx context.Context) error {
-	a, err := s.client.Do(ctx, &client.Request{Method: http.MethodGet, Path: "/version"})
-	if err == nil && a.Code != http.StatusOK {
-		err = fmt.Errorf("GET /version: %w", a.CodeErr())
+	err := s.monitor.waitUntilReady(ctx)
+	if dead, isDead := errors.AsType[*DeadError](err); isDead {
+		return &DeadError{Err: dead.Err, Log: strings.TrimSpace(s.target.Logs())}
 	}
-	if err == nil || ctx.Err() != nil {
-		return nil
+	return err
+}
+
+// UndeletableError means that the run must not create an object, because it could not delete it.
+type UndeletableError struct{ reports.Undeletable }
+
+func (e *UndeletableError) Error() string { return e.Reason() }
+
+// CheckDeletable returns an *UndeletableError if one of the objects has one of the kinds.
+func CheckDeletable(objects []reports.Undeletable, kinds ...string) error {
+	for _, object := range objects {
+		if slices.Contains(kinds, object.Kind) {
+			return &UndeletableError{object}
+		}
 	}
-	return &DeadError{Err: err, Log: strings.TrimSpace(s.target.Logs())}
+	return nil
+}
+
+func (s *Runner) checkDeletable(kinds ...string) error {
+	return CheckDeletable(s.target.Info().Cluster.Undeletable, kinds...)
 }
 
 // whyNotRun returns the reason why the case cannot run on this server, as a cause and as text. Both
@@ -143,11 +163,15 @@ func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase) (reports.N
 			s.target.Info().VersionText())
 	}
 	denial := s.target.Info().Cluster.PodDenial
-	if denial != "" && c.Origin == format.OriginBuiltin && slices.Contains(c.WorkloadResources, corev1.Resource("pods")) {
+	usesPods := slices.Contains(c.WorkloadResources, corev1.Resource("pods"))
+	if denial != "" && usesPods && c.Origin == format.OriginBuiltin {
 		return reports.CauseClusterRule, "the cluster denies pods: " + denial
 	}
 	reason := s.missingNeeds(c.NeedsIn(s.target.Info().Profile()))
 	if reason == "" {
+		if err := s.checkDeletable(c.ClusterKinds...); err != nil {
+			return reports.CauseClusterRule, err.Error()
+		}
 		if routes, _ := s.routesFor(ctx, c); routes.whyUnfit(c) != "" { // the case will report any error
 			return reports.CauseRoute, routes.whyUnfit(c)
 		}

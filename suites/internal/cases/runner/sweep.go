@@ -20,6 +20,7 @@ import (
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
 
+	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
 )
 
@@ -238,6 +239,9 @@ func (l *lister) withFinalizers(ctx context.Context, namespace string) (paths []
 // built in, because a broken extension of the cluster must not stop the cleanup.
 func (l *lister) list(ctx context.Context, r client.Resource, namespace, selector string) (
 	[]unstructured.Unstructured, error) {
+	if !isBuiltIn(r) {
+		ctx = SendOnce(ctx)
+	}
 	list, err := l.client.Resource(r.GroupVersionResource).Namespace(namespace).
 		List(ctx, metav1.ListOptions{LabelSelector: selector})
 	switch {
@@ -250,9 +254,13 @@ func (l *lister) list(ctx context.Context, r client.Resource, namespace, selecto
 }
 
 // RemoveRun deletes what a run has left: its probes, and the objects of cases that could not clean up.
-func RemoveRun(config *rest.Config, id string) error {
+// It skips the objects whose deletion the cluster has already denied.
+func RemoveRun(config *rest.Config, id string, undeletable []reports.Undeletable) error {
 	ctx := context.Background() // each request has a timeout
 	leftovers, err := FindLeftovers(ctx, config, id)
+	for _, object := range undeletable {
+		leftovers = slices.DeleteFunc(leftovers, func(left Leftover) bool { return left.Path == object.Path })
+	}
 	if err := errors.Join(err, RemoveLeftovers(ctx, config, leftovers)); err != nil {
 		return fmt.Errorf("objects of the run may remain; gatehouse conformance cleanup removes them: %w", err)
 	}

@@ -92,6 +92,9 @@ func (u *users) bind(ctx context.Context, name string, rules []rbacv1.PolicyRule
 		Subjects: []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.UserKind, Name: name}},
 		RoleRef:  rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: meta.Name},
 	}
+	if err := u.runner.checkDeletable(role.Kind, binding.Kind); err != nil {
+		return err
+	}
 	roles := client.Resource{GroupVersionResource: version.WithResource("clusterroles")}
 	bindings := client.Resource{GroupVersionResource: version.WithResource("clusterrolebindings")}
 	for _, made := range []struct {

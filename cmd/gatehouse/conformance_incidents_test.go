@@ -1,0 +1,235 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/onsi/gomega"
+
+	"github.com/gatehouse-dev/gatehouse/fakeapi"
+	"github.com/gatehouse-dev/gatehouse/reports"
+)
+
+// These tests have clusters to which something happens during a run.
+
+// outage answers all requests in place of the server for some time, after each request that begins one.
+func outage(length time.Duration, answer http.HandlerFunc, begins func(*http.Request) bool) middleware {
+	var end atomic.Int64
+	return func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if time.Now().UnixNano() > end.Load() && begins(r) {
+			end.Store(time.Now().Add(length).UnixNano())
+		}
+		if time.Now().UnixNano() < end.Load() {
+			next = answer
+		}
+		next.ServeHTTP(w, r)
+	}
+}
+
+// nth matches only one of the matching requests, counted from 1.
+func nth(n int32, matches func(*http.Request) bool) func(*http.Request) bool {
+	var count atomic.Int32
+	return func(r *http.Request) bool { return matches(r) && count.Add(1) == n }
+}
+
+// requestFor matches the requests whose method and path match a regular expression.
+func requestFor(pattern string) func(*http.Request) bool {
+	expression := regexp.MustCompile(pattern)
+	return func(r *http.Request) bool { return expression.MatchString(r.Method + " " + r.URL.Path) }
+}
+
+func abort(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
+
+func unauthorized(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }
+
+func (c testCluster) expectNoLeftovers(t *testing.T) {
+	t.Helper()
+	if left := c.leftovers(t); len(left) > 0 {
+		t.Errorf("the run did not delete %v", left)
+	}
+}
+
+func TestOutages(t *testing.T) {
+	t.Parallel()
+	runTogether(t, map[string]string{
+		"in the tryout":  "PUT .*/validatingadmissionpolicies/",
+		"in a step":      "POST .*-ns/configmaps",
+		"in its check":   "GET .*-ns/configmaps/probe",
+		"in the cleanup": "DELETE .*/one-false",
+		"at the end":     "DELETE .*/namespaces/0-gatehouse",
+	}, func(t *testing.T, request string) {
+		cluster := startCluster(t, fakeapi.Options{}, outage(6*time.Second, abort, nth(1, requestFor(request))))
+		cluster.expect(t, "--strict --focus "+deniedCase, reports.VerdictPassed,
+			"waiting up to a minute", "the run waited 1 time")
+		cluster.expectNoLeftovers(t)
+	})
+}
+
+func TestCaseThatCausesOutages(t *testing.T) {
+	t.Parallel()
+	var deletions sync.Map
+	runTogether(t, map[string]func(*http.Request) bool{
+		"in a step": isCreateOfConfigMap,
+		"in the cleanup": func(r *http.Request) bool {
+			_, isRepeated := deletions.LoadOrStore(r.Method+r.URL.Path, true)
+			return !isRepeated && requestFor("DELETE .*bindings/one-false")(r)
+		},
+	}, func(t *testing.T, begins func(*http.Request) bool) {
+		cluster := startCluster(t, fakeapi.Options{}, outage(3*time.Second, abort, begins))
+		cluster.expect(t, "--focus "+deniedCase, reports.VerdictError, "was not ready")
+		cluster.expectNoLeftovers(t)
+	})
+}
+
+func TestRetryAfterIsHonored(t *testing.T) {
+	t.Parallel()
+	runTogether(t, map[string]string{
+		"step": "POST .*-ns/configmaps", "version": "GET /version", "cleanup": "DELETE .*/one-false",
+	}, func(t *testing.T, request string) {
+		var rejected atomic.Int32
+		throttle := func(w http.ResponseWriter, r *http.Request) {
+			if requestFor(request)(r) {
+				rejected.Add(1)
+			}
+			w.Header().Set("Retry-After", "4")
+			w.WriteHeader(http.StatusTooManyRequests)
+		}
+		busy := outage(4*time.Second, throttle, nth(1, requestFor(request)))
+		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			if r.URL.Path == "/readyz" { // kube-apiserver never throttles it
+				return
+			}
+			busy(w, r, next)
+		})
+		cluster.expect(t, "--strict --focus "+deniedCase, reports.VerdictPassed, "code 429")
+		if rejected.Load() != 1 {
+			t.Errorf("the request was rejected %d times, want once", rejected.Load())
+		}
+	})
+}
+
+// TestOwnRequestsAreResent fails a request of the suite, after it has taken effect.
+func TestOwnRequestsAreResent(t *testing.T) {
+	t.Parallel()
+	runTogether(t, map[string]func(*http.Request) bool{
+		"param":     nth(1, requestFor("POST .*/0-gatehouse-settle.*/params")),
+		"sentinel":  nth(1, requestFor("PUT .*/0-gatehouse-settle")),
+		"namespace": nth(3, requestFor("POST /api/v1/namespaces$")),
+		"cleanup":   nth(1, requestFor("DELETE .*/all-must-pass")),
+	}, func(t *testing.T, fails func(*http.Request) bool) {
+		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			if fails(r) {
+				defer w.WriteHeader(http.StatusInternalServerError)
+				w = httptest.NewRecorder()
+			}
+			next.ServeHTTP(w, r)
+		})
+		got := cluster.expect(t, "--strict --focus ^vap-params/several/all-must-pass$", reports.VerdictPassed,
+			"the suite sent 1 request of its own again")
+		gomega.NewWithT(t).Expect(got.stdout).NotTo(gomega.MatchRegexp(`case.retried|paused\s+instead`))
+		cluster.expectNoLeftovers(t)
+	})
+}
+
+func TestExpiredCredentials(t *testing.T) {
+	t.Parallel()
+	type run struct {
+		expires  func(*http.Request) bool
+		isBroken bool
+		verdict  reports.Verdict
+		text     string
+	}
+	const unconfirmed = "before it could confirm a wrong answer"
+	isCleanup := requestFor("DELETE .*bindings/one-false")
+	runTogether(t, map[string]run{
+		"in a probe":       {expires: requestFor("POST .*/leases"), verdict: reports.VerdictError},
+		"in a step":        {expires: isCreateOfConfigMap, verdict: reports.VerdictError},
+		"after a mismatch": {expires: isCleanup, isBroken: true, verdict: reports.VerdictError, text: unconfirmed},
+		"in its repetition": {
+			expires: nth(2, isCreateOfConfigMap), isBroken: true, verdict: reports.VerdictError, text: unconfirmed,
+		},
+		"after two mismatches": {expires: nth(2, isCleanup), isBroken: true, verdict: reports.VerdictNotConformant},
+	}, func(t *testing.T, test run) {
+		expiring := outage(time.Hour, unauthorized, test.expires)
+		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			if test.isBroken && isCreateOfConfigMap(r) {
+				next = http.NotFoundHandler()
+			}
+			expiring(w, r, next)
+		})
+		cluster.expect(t, "--focus "+deniedCase, test.verdict, "log in again", "conformance cleanup", test.text)
+	})
+}
+
+func TestOneUnauthorizedRequestFails(t *testing.T) {
+	t.Parallel()
+	cluster := startCluster(t, fakeapi.Options{}, rejecting(http.StatusUnauthorized, isCreateOfConfigMap))
+	cluster.expect(t, "--focus "+deniedCase, reports.VerdictNotConformant)
+}
+
+func TestPluginRenewsCredentials(t *testing.T) {
+	t.Parallel()
+	runTogether(t, map[string]string{
+		"in a step": "POST .*-ns/configmaps", "in the cleanup": "DELETE .*/one-false",
+	}, func(t *testing.T, request string) {
+		var expired atomic.Value
+		expires := nth(1, requestFor(request))
+		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			token := r.Header.Get("Authorization")
+			if expires(r) {
+				expired.Store(token)
+			}
+			if token == expired.Load() {
+				next = http.HandlerFunc(unauthorized)
+			}
+			r.Header.Del("Authorization")
+			next.ServeHTTP(w, r)
+		})
+		const version = "client.authentication.k8s.io/v1"
+		plugin := writeFile(t, t.TempDir(), "plugin",
+			`printf '{"apiVersion": "`+version+`", "kind": "ExecCredential", "status": {"token": "%s"}}' $$`)
+		user := fmt.Sprintf(`{cluster: c, user: u}}],
+users: [{name: u, user: {exec: {apiVersion: %s, command: sh, args: [%q], interactiveMode: Never}}`, version, plugin)
+		cluster.kubeconfig = writeFile(t, t.TempDir(), "kubeconfig",
+			strings.Replace(readFile(t, cluster.kubeconfig), "{cluster: c}", user, 1))
+		cluster.expect(t, "--strict --focus ^vap-evaluation/outcome/", reports.VerdictPassed, "are renewed")
+		cluster.expectNoLeftovers(t)
+	})
+}
+
+func TestUndeletableKinds(t *testing.T) {
+	t.Parallel()
+	focus := strings.Join([]string{
+		webhookCase, mutatingCase, withParamCase, "^conversion/reviews/write$", "^review-request/user",
+	}, "|")
+	runTogether(t, map[string]reports.Verdict{
+		"customresourcedefinitions":       reports.VerdictPartial,
+		"clusterrolebindings":             reports.VerdictPartial,
+		"validatingwebhookconfigurations": reports.VerdictPartial,
+		"namespaces":                      reports.VerdictError,
+	}, func(t *testing.T, verdict reports.Verdict) {
+		cluster := startCluster(t, fakeapi.Options{}, nil)
+		policy := ownerPolicy(path.Base(t.Name()), "Deny", "false")
+		loadRules(t, cluster.RESTConfig(), strings.Replace(policy, "CREATE", "DELETE", 1))
+		got := cluster.expect(t, "--focus "+focus, verdict, "the cluster's policy owner denies the deletion")
+		left := cluster.leftovers(t)
+		if len(left) != 1 || !strings.Contains(got.stdout+got.stderr, path.Base(left[0])) {
+			t.Errorf("the run has left %v, want one object that the report names:\n%s", left, got.stdout)
+		}
+	})
+}
+
+func TestRuleAgainstExecLeavesOtherOperations(t *testing.T) {
+	t.Parallel()
+	cluster := startCluster(t, fakeapi.Options{}, nil)
+	loadRules(t, cluster.RESTConfig(), strings.Replace(ownerPolicy("pods/exec", "Deny", "false"), "CREATE", "CONNECT", 1))
+	cluster.expect(t, "--strict --labels webhook.rules.operation.create", reports.VerdictPassed)
+}

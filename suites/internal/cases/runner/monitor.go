@@ -1,0 +1,214 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+	"k8s.io/client-go/rest"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+)
+
+const (
+	// maxOutage is how long a run waits until an existing cluster is ready again.
+	maxOutage = time.Minute
+	// readyInterval is the time between two requests for its state.
+	readyInterval = 250 * time.Millisecond
+)
+
+var (
+	// errOutage means that the cluster was not ready for some time while a case ran.
+	errOutage = errors.New("the API server was not ready for some time")
+	// errRenewed means that a request got 401, and that the run has valid credentials again.
+	errRenewed = errors.New("the credentials had expired, and are renewed")
+	// errLoggedOut means that the cluster rejects the credentials of the run.
+	errLoggedOut = errors.New("the cluster rejects the credentials of the run with 401: log in again, and " +
+		"run gatehouse conformance cleanup")
+)
+
+// Monitor helps a run to survive what happens to its API server. It sends the suite's own requests again
+// (see [Monitor.Wrap]). For an existing cluster, it also waits out an outage, and notices that the
+// credentials have expired. It is safe for concurrent use.
+type Monitor struct {
+	client     *client.Client
+	onIncident func(reports.Incident)
+	isCluster  bool
+	readyPath  string
+	maxOutage  time.Duration
+
+	// waiting is held by the one caller that asks the cluster whether it is ready.
+	waiting *semaphore.Weighted
+	// deadline ends the current wait. It is zero if the cluster was ready when it was last asked.
+	deadline time.Time
+
+	isDown  atomic.Bool
+	outages atomic.Int32
+	lost    atomic.Pointer[error]
+}
+
+// Monitored is implemented by targets that share a Monitor with the runner.
+type Monitored interface {
+	Monitor() *Monitor
+}
+
+// NewMonitor returns a Monitor for a server that the suite has started. If onIncident is nil, nobody
+// would learn of a repeated request, so the Monitor repeats none.
+func NewMonitor(config *rest.Config, onIncident func(reports.Incident)) (*Monitor, error) {
+	c, err := client.New(config)
+	if err != nil {
+		return nil, err
+	}
+	return &Monitor{client: c, onIncident: onIncident, readyPath: "/version"}, nil
+}
+
+// NewClusterMonitor is like NewMonitor, for an existing cluster. It returns an error at once if it cannot
+// connect to the cluster.
+func NewClusterMonitor(ctx context.Context, config *rest.Config, onIncident func(reports.Incident)) (*Monitor, error) {
+	m, err := NewMonitor(config, onIncident)
+	if err != nil {
+		return nil, err
+	}
+	m.isCluster, m.maxOutage, m.waiting = true, maxOutage, semaphore.NewWeighted(1)
+	switch got := m.get(ctx, "/readyz"); got.Code {
+	case 0:
+		return nil, fmt.Errorf("connect to %s: %w", config.Host, got.Err())
+	case http.StatusOK:
+		m.readyPath = "/readyz"
+	}
+	return m, nil
+}
+
+func monitorOf(t APIServer) (*Monitor, error) {
+	if monitored, isMonitored := t.(Monitored); isMonitored {
+		return monitored.Monitor(), nil
+	}
+	return NewMonitor(t.RESTConfig(), nil)
+}
+
+func (m *Monitor) newClient(config *rest.Config) (*client.Client, error) {
+	wrapped, err := m.Wrap(config)
+	if err != nil {
+		return nil, err
+	}
+	return client.New(wrapped)
+}
+
+func (m *Monitor) get(ctx context.Context, path string) *client.Response {
+	return m.client.Send(ctx, &client.Request{Method: http.MethodGet, Path: path})
+}
+
+// Report passes an incident on.
+func (m *Monitor) Report(kind reports.IncidentKind, detail string) {
+	if m.onIncident != nil {
+		m.onIncident(reports.Incident{Kind: kind, Detail: detail})
+	}
+}
+
+// Err returns why the run has lost an existing cluster for good, or nil.
+func (m *Monitor) Err() error {
+	if err := m.lost.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+func (m *Monitor) giveUp(err error) { m.lost.CompareAndSwap(nil, &err) }
+
+// WatchOutages waits for the end of an outage, if one is known. It returns a function that reports whether
+// another one has begun since then.
+func (m *Monitor) WatchOutages(ctx context.Context) (hasSeenOutage func() bool) {
+	before := m.outages.Load()
+	if m.isDown.Load() {
+		_ = m.waitUntilReady(ctx) // the next request gets the error too
+	}
+	return func() bool { return m.outages.Load() != before }
+}
+
+// waitUntilReady returns an error if the run cannot go on with the server. Only an existing cluster gets
+// time to come back. It returns nil if ctx ends before that is known.
+func (m *Monitor) waitUntilReady(ctx context.Context) error {
+	if !m.isCluster {
+		if got := m.get(ctx, m.readyPath); !got.Succeeded() && ctx.Err() == nil {
+			return &DeadError{Err: m.whyNotReady(got)}
+		}
+		return nil
+	}
+	if m.waiting.Acquire(ctx, 1) != nil {
+		return m.Err()
+	}
+	defer m.waiting.Release(1)
+	for m.Err() == nil {
+		got := m.get(ctx, m.readyPath)
+		if ctx.Err() != nil || m.updateState(got) {
+			break
+		}
+		sleep(ctx, min(max(readyInterval, got.RetryAfter), time.Until(m.deadline)))
+	}
+	return m.Err()
+}
+
+// updateState records an answer of readyPath, and reports whether the cluster is ready.
+func (m *Monitor) updateState(got *client.Response) (isReady bool) {
+	if m.deadline.IsZero() {
+		m.deadline = time.Now().Add(m.maxOutage)
+	}
+	isOverdue := !time.Now().Before(m.deadline)
+	// A server that starts does not know its tokens yet. Otherwise, checkCredentials explains a 401.
+	isStarting := m.isDown.Load() && !isOverdue
+	switch {
+	case got.Succeeded(), got.Code == http.StatusUnauthorized && !isStarting:
+		m.deadline = time.Time{}
+		m.isDown.Store(false)
+		return true
+	case isOverdue:
+		m.giveUp(&DeadError{Err: fmt.Errorf("after %v, %w", m.maxOutage, m.whyNotReady(got))})
+	case got.Code == http.StatusTooManyRequests: // it is only busy
+	case !m.isDown.Load():
+		m.isDown.Store(true)
+		m.outages.Add(1)
+		m.Report(reports.Outage, m.whyNotReady(got).Error())
+	}
+	return false
+}
+
+func (m *Monitor) whyNotReady(got *client.Response) error {
+	if got.Code == 0 {
+		return got.Err()
+	}
+	return fmt.Errorf("GET %s: code %d", m.readyPath, got.Code)
+}
+
+// checkCredentials sends control requests after a request with this Authorization header got 401. It
+// returns nil if the cluster accepts the header, so that the 401 is its answer to that one request.
+func (m *Monitor) checkCredentials(ctx context.Context, authorization string) error {
+	control := &client.Request{Method: http.MethodGet, Path: "/api"}
+	if authorization != "" {
+		control.Headers = map[string]string{"Authorization": authorization}
+	}
+	if m.client.Send(ctx, control).Code != http.StatusUnauthorized {
+		return m.Err()
+	}
+	if err := m.waitUntilReady(ctx); err != nil {
+		return err
+	}
+	// By now, client-go has asked a credential plugin for a new token.
+	if m.get(ctx, control.Path).Code == http.StatusUnauthorized {
+		m.giveUp(errLoggedOut)
+	}
+	return cmp.Or(m.Err(), errRenewed)
+}
+
+// sleep waits for some time, or until ctx is done.
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,38 @@
+package runner
+
+import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"k8s.io/client-go/rest"
+)
+
+func TestClusterStaysAway(t *testing.T) {
+	for _, ready := range []string{"/readyz", "/version"} {
+		var isDown atomic.Bool
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == ready && isDown.Load() {
+				w.WriteHeader(http.StatusInternalServerError)
+			} else if r.URL.Path != ready && r.URL.Path != "/version" {
+				http.NotFound(w, r)
+			}
+		}))
+		defer server.Close()
+		m, err := NewClusterMonitor(t.Context(), &rest.Config{Host: server.URL}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.maxOutage = time.Second
+		if err := m.waitUntilReady(t.Context()); err != nil {
+			t.Errorf("%s answers, but got: %v", ready, err)
+		}
+		isDown.Store(true)
+		if err := m.waitUntilReady(t.Context()); !errors.As(err, new(*DeadError)) || m.Err() != err {
+			t.Errorf("%s fails: got %v, want a *DeadError that stays", ready, err)
+		}
+	}
+}

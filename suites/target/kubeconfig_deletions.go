@@ -1,0 +1,70 @@
+package target
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"fmt"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
+	"sigs.k8s.io/yaml"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/client"
+)
+
+//go:embed inert.yaml
+var inertYAML string
+
+// inertObjects returns the objects of inert.yaml. Their names are unique if name is.
+func inertObjects(name string) (objects []*unstructured.Unstructured, _ error) {
+	if err := yaml.Unmarshal([]byte(strings.ReplaceAll(inertYAML, "NAME", name)), &objects); err != nil {
+		return nil, fmt.Errorf("inert.yaml: %w", err)
+	}
+	for _, object := range objects {
+		object.SetName(cmp.Or(object.GetName(), name))
+	}
+	return objects, nil
+}
+
+// tryDeletions creates and deletes an object of each kind. The run has no webhook or policy yet, so each
+// denial is the cluster's own. It returns an error if the run cannot delete namespaces.
+func (t *clusterTarget) tryDeletions(ctx context.Context, kinds sets.Set[string]) error {
+	name := "gatehouse-inert-" + t.labels[runner.RunLabel]
+	namespace := t.namespace()
+	namespace.SetName(name)
+	t.tryDeletion(ctx, namespace)
+	if err := runner.CheckDeletable(t.info.Cluster.Undeletable, namespace.GetKind()); err != nil {
+		return fmt.Errorf("each case needs a namespace, but %w: exempt the label %s from it, and remove the empty "+
+			"namespace %s with gatehouse conformance cleanup", err, runner.RunLabel, name)
+	}
+	objects, err := inertObjects(name)
+	for _, object := range objects {
+		if kinds.Has(object.GetKind()) {
+			object.SetLabels(t.labels)
+			t.tryDeletion(ctx, object)
+		}
+	}
+	return err
+}
+
+// tryDeletion adds an object to t.info if a webhook or a policy denies its deletion. The cases show why
+// a kind cannot be created, and the end of the run reports other errors of the deletion.
+func (t *clusterTarget) tryDeletion(ctx context.Context, object *unstructured.Unstructured) {
+	resource, _ := meta.UnsafeGuessKindToResource(object.GroupVersionKind())
+	if _, err := t.client.Resource(resource).Create(ctx, object, metav1.CreateOptions{}); err != nil {
+		return
+	}
+	err := t.client.Resource(resource).Delete(ctx, object.GetName(), metav1.DeleteOptions{})
+	if kind, name := runner.RuleIn(fmt.Sprint(err)); name != "" {
+		t.info.Cluster.Undeletable = append(t.info.Cluster.Undeletable, reports.Undeletable{
+			Kind: object.GetKind(), Rule: kind + " " + name,
+			Path: client.Resource{GroupVersionResource: resource}.Path("", object.GetName(), ""),
+		})
+	}
+}
