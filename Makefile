@@ -4,18 +4,12 @@ TARGET ?= fakeapi
 OUT    ?= out/$(if $(WEBHOOK),webhook-)$(TARGET)$(KUBERNETES:%=-%)
 
 # These arrive as they were typed. make would expand the $ of a regular expression.
-override FOCUS        := $(value FOCUS)
-override LABELS       := $(value LABELS)
-override FLAGS        := $(value FLAGS)
-override GINKGO_FLAGS := $(value GINKGO_FLAGS)
+override FOCUS  := $(value FOCUS)
+override LABELS := $(value LABELS)
 
 # $(call quote,TEXT) is one word for the shell. $(call flag,NAME,VALUE) is a flag, or nothing without a value.
 quote = '$(subst ','\'',$(1))'
 flag  = $(if $(2),--$(1) $(call quote,$(2)))
-# $(call arguments,TEXT) splits a text at the spaces outside of quotes. No other character means something to the shell:
-# sed marks each part that has quotes or special characters, escapes the quotes in it, and turns the marks into quotes.
-arguments   = $(if $(1),$(shell printf '%s\n' $(call quote,$(1)) | sed -E $(call quote,$(QUOTE_PARTS))))
-QUOTE_PARTS = s/'([^']*)'|"([^"]*)"|([^ '"]*[^[:alnum:] '"=.,:\/_~-][^ '"]*)/<Q>\1\2\3<Q>/g; s/'/'\\''/g; s/<Q>/'/g
 # $(call reject,VARIABLES,REASON) stops make if one of the variables is set.
 reject = $(foreach name,$(1),$(if $($(name)),$(error $(name)=$($(name)) $(2))))
 
@@ -51,20 +45,21 @@ COMMON_FLAGS = --out=$(call quote,$(OUT)) --target $(TARGET) $(if $(filter envte
   $(if $(KUBERNETES),--junit-prefix $(TARGET)-$(KUBERNETES)) $(call flag,focus,$(FOCUS))
 
 .PHONY: conformance
+# With the names of the flags that make adds, the reports can say how to run a case again with make.
+conformance: export GATEHOUSE_FLAGS_OF_MAKE = target assets config $(if $(OTHER_SERVER),,exact)
 conformance: ## Run the conformance suite on TARGET, or check the webhook in WEBHOOK=DIR. Writes reports to OUT.
 	$(if $(filter envtest,$(TARGET)),,$(call reject,KUBERNETES,needs TARGET=envtest))
 	$(if $(filter kubeconfig,$(TARGET))$(filter environment,$(origin KUBECONFIG)),,$(call reject,KUBECONFIG,needs TARGET=kubeconfig))
 ifdef WEBHOOK
 	$(call reject,LABELS PROCS GINKGO_FLAGS,is for the conformance suite: it cannot be used with WEBHOOK)
 	@hack/build $(GATEHOUSE)
-	@$(WITH_ASSETS) exec $(GATEHOUSE) webhook --config $(call quote,$(WEBHOOK)/gatehouse.yaml) $(COMMON_FLAGS) $(call arguments,$(FLAGS))
+	@$(WITH_ASSETS) exec $(GATEHOUSE) webhook --config $(call quote,$(WEBHOOK)/gatehouse.yaml) $(COMMON_FLAGS) $(FLAGS)
 else
 	@# A build can fail or be interrupted. Then the reports of an earlier run must not stand for this one.
 	@$(if $(filter %-dry-run %-dry-run=true,$(GINKGO_FLAGS)),,! grep -qs '"name": "conformance"' $(call quote,$(OUT)/report.json) || \
 	  (cd $(call quote,$(OUT)) && rm -f junit.xml report.html report.json report.md results.sarif))
-	@$(WITH_ASSETS) exec hack/conformance $(call arguments,$(GINKGO_FLAGS)) -- $(COMMON_FLAGS) $(if $(OTHER_SERVER),,--exact) \
-	  $(call flag,labels,$(LABELS)) $(call flag,procs,$(PROCS)) \
-	  $(if $(filter kubeconfig,$(TARGET)),$(call flag,kubeconfig,$(KUBECONFIG))) $(call arguments,$(FLAGS))
+	@$(WITH_ASSETS) exec hack/conformance $(GINKGO_FLAGS) -- $(COMMON_FLAGS) $(if $(OTHER_SERVER),,--exact) \
+	  $(call flag,labels,$(LABELS)) $(call flag,procs,$(PROCS)) $(FLAGS)
 endif
 
 OTHER_VERSIONS = $(shell grep '^1' hack/envtest-assets/versions | cut -d. -f1,2)
@@ -88,27 +83,14 @@ versions: ## Run the suite on a real kube-apiserver of each version; write fixtu
 	done; exit $$failed
 	$(GO) run ./hack/generate/versions fixtures/VERSIONS.md $(VERSION_REPORTS)
 
-# These packages have a real operator, upstream's admission chain, and the tools of this repository.
-SLOW_PACKAGES := /(fakeapi/internal/testproject|fakeapi/internal/admission/upstream|hack)(/|$$)
-# The tests of these packages run in compare.
-COMPARED_PACKAGES := /hack/(compare|generate/kubectl)$$
-
-# These tests build modules of their own, or run all cases or all checks.
-SLOW_TESTS := TestDocuments TestModule TestGinkgo.* TestWholeSuiteBehindOwner TestOtherWordingIsConformant \
-  TestChecksWithMoreFaults TestFindingsOccurAgain TestNoInputIsIgnored TestShapes TestHistory TestImage
-# These send many inputs through the same code as the other tests of their packages.
-SLOW_TESTS += TestExamples TestInit.* TestMistakes TestBaseline TestTooManyRequests Fuzz.*
-# These reach limits, kill processes, or fill the memory or a disk.
-SLOW_TESTS += TestLimitsOf.* TestSmallFilesEnd TestKilledServer TestCleanupAfterKill TestMemory.* TestDiskErrors TestServeWithFullDisk
-# These emulate other versions, or wait until probes give up.
-SLOW_TESTS += TestKubernetesVersion TestConformanceEmulation TestMechanismWithoutEffect TestPlainProbe TestLostUpdates
-SLOW := ($(shell echo '$(SLOW_TESTS)' | tr ' ' '|'))
-
-TEST = $(GO) test -short -timeout 20m -skip '^$(SLOW)$$' $(TESTFLAGS)
-
 .PHONY: test
-test: ## Run the quick tests. They need no real API server.
-	@$(TEST) $$($(GO) list ./... | grep -vE '$(SLOW_PACKAGES)')
+test: ## Run the quick tests. SLOW=1 adds the slow ones, and those that need a real kube-apiserver.
+ifdef SLOW
+	$(GO) -C hack/tools test -vet=off $(TESTFLAGS) ./...
+	assets=$$(hack/envtest-assets/build) && KUBEBUILDER_ASSETS=$$assets GOGC=100 $(GO) test -timeout 60m $(TESTFLAGS) ./...
+else
+	$(GO) test -short $(TESTFLAGS) ./...
+endif
 
 # These packages start goroutines, or guard what goroutines share. The tests of fakeapi also run its other
 # internal packages concurrently, and those of suites/webhook run the checks.
@@ -118,24 +100,15 @@ CONCURRENT := fakeapi $(addprefix fakeapi/internal/,admission admission/webhook 
   $(addprefix suites/internal/,process cases/runner cases/webhookserver)
 
 .PHONY: test-race
-test-race: ## Run the tests of concurrent code with the race detector, which needs a C compiler.
-	CGO_ENABLED=1 $(TEST) -race $(CONCURRENT:%=./%)
-
-# The other packages that have a slow test.
-WITH_SLOW_TESTS = $(sort $(dir $(shell grep -rlE --include '*_test.go' '^func $(SLOW)\>' ./cmd ./fakeapi ./fixtures ./reports ./suites)))
-
-.PHONY: test-slow
-test-slow: ## Run the slow tests that test leaves out. CI and release run them.
-	@failed=0; \
-	GOGC=100 $(GO) test -run '^$(SLOW)$$' -timeout 40m $(TESTFLAGS) $(WITH_SLOW_TESTS) || failed=1; \
-	$(GO) test -timeout 40m $(TESTFLAGS) $$($(GO) list ./... | grep -E '$(SLOW_PACKAGES)' | grep -vE '$(COMPARED_PACKAGES)') || failed=1; \
-	$(GO) -C hack/tools test -vet=off $(TESTFLAGS) ./... || failed=1; \
-	exit $$failed
+test-race: ## Run the quick tests of concurrent code with the race detector, which needs a C compiler.
+	CGO_ENABLED=1 $(GO) test -short -race -timeout 20m $(TESTFLAGS) $(CONCURRENT:%=./%)
 
 .PHONY: lint
-lint: ## Check gofmt, go vet and staticcheck.
+lint: ## Check gofmt, go.mod, go vet and staticcheck.
 	@unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')); \
 	  if [ -n "$$unformatted" ]; then echo "not gofmt-ed:"; echo "$$unformatted"; exit 1; fi
+	$(GO) mod tidy -diff
+	$(GO) -C hack/tools mod tidy -diff
 	$(GO) vet ./...
 	@# staticcheck calls go. Without the settings of hack/go, that would compile Kubernetes again.
 	$(GO) tool -modfile=hack/tools/go.mod staticcheck ./...
@@ -145,7 +118,7 @@ lint: ## Check gofmt, go vet and staticcheck.
 .PHONY: bench
 bench: build ## Compare the speed of gatehouse and a real kube-apiserver. FOCUS=REGEXP selects rows of the table.
 	@KUBEBUILDER_ASSETS="$$(hack/envtest-assets/build)" \
-	$(GO) run ./hack/bench $(call flag,focus,$(FOCUS)) $(call arguments,$(FLAGS)) $(GATEHOUSE)
+	$(GO) run ./hack/bench $(call flag,focus,$(FOCUS)) $(FLAGS) $(GATEHOUSE)
 
 .PHONY: generate
 generate: ## Update generated files: JSON Schemas, references, the picture in README.md, and responses of a real kube-apiserver.
@@ -158,7 +131,7 @@ envtest-assets: ## Download or build kube-apiserver, etcd, kubectl and kube-cont
 .PHONY: mutants
 mutants: ## Make SAMPLE=100 small changes to the admission chain, chosen by SEED=1 or FOCUS=REGEXP, and list those that no case detects.
 	$(GO) -C hack/tools run ./mutants -root "$(CURDIR)" $(call flag,focus,$(FOCUS)) -sample $(or $(SAMPLE),100) -seed $(or $(SEED),1) \
-	  $(call arguments,$(FLAGS))
+	  $(FLAGS)
 
 .PHONY: fuzz
 fuzz: ## Compare the admission chain with that of k8s.io/apiserver: N=100000 random requests, starting with SEED=1.
@@ -166,22 +139,21 @@ fuzz: ## Compare the admission chain with that of k8s.io/apiserver: N=100000 ran
 	  ./fakeapi/internal/admission/upstream
 
 .PHONY: compare
-compare: ## Run the tests that need a real API server, kubectl or Helm. Most compare fakeapi with kube-apiserver; SEED=1 draws their inputs.
-	KUBEBUILDER_ASSETS="$$(hack/envtest-assets/build)" $(GO) test -count=1 $(TESTFLAGS) ./hack/compare -seed $(or $(SEED),1)
-	KUBEBUILDER_ASSETS="$$(hack/envtest-assets/build)" $(GO) test -count=1 $(TESTFLAGS) \
-	  -run 'TestDocuments|TestPreflight|UpToDate|TestKubectl|TestApplyReleases|Envtest' \
-	  ./hack/generate/exchanges ./hack/generate/kubectl ./cmd/gatehouse ./fakeapi ./suites/policy ./suites/target
+compare: ## Compare fakeapi with a real kube-apiserver on random inputs, which SEED=1 draws.
+	assets=$$(hack/envtest-assets/build) && KUBEBUILDER_ASSETS=$$assets \
+	  $(GO) test -count=1 $(TESTFLAGS) ./hack/compare -seed $(or $(SEED),1)
 
 .PHONY: peers
 peers: build ## Run envtest suites of controller-runtime on a real kube-apiserver and on gatehouse. FOCUS=PACKAGE selects one.
-	hack/peers/run $(GATEHOUSE) $(call arguments,$(FOCUS))
+	hack/peers/run $(GATEHOUSE) $(FOCUS)
 
 .PHONY: readers
 readers: ## Check CI samples and JUnit files with actionlint, Prow, Sonobuoy and TestGrid.
 	$(GO) -C hack/ci/readers test ./...
 
 .PHONY: release
-release: test-slow ## Build the files of a release into out/release. VERSION=v0.1.0 also creates the tag. Publishes nothing.
+release: ## Build the files of a release into out/release. VERSION=v0.1.0 also creates the tag. Publishes nothing.
+	$(MAKE) test SLOW=1
 	hack/release/run $(VERSION)
 
 .PHONY: ci

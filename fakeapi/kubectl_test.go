@@ -15,11 +15,11 @@ import (
 //go:generate go run ../hack/generate/kubectl
 
 // findKubectl returns the path of kubectl. It skips the test in "make test", because starting
-// kubectl takes long: "make compare" runs the test.
+// kubectl takes long: "make test SLOW=1" runs the test.
 func findKubectl(t *testing.T) string {
 	t.Helper()
 	if os.Getenv(assets.Variable) == "" {
-		t.Skipf("%s is not set: `make compare` sets it", assets.Variable)
+		t.Skipf("%s is not set: `make test SLOW=1` sets it", assets.Variable)
 	}
 	path, err := exec.LookPath(filepath.Join(os.Getenv(assets.Variable), "kubectl"))
 	if err != nil {

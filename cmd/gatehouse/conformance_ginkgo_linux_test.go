@@ -132,7 +132,8 @@ func TestGinkgoWithoutMake(t *testing.T) {
 
 func TestGinkgoOnCluster(t *testing.T) {
 	cluster := startCluster(t, fakeapi.Options{}, nil)
-	variables := []string{"TARGET=kubeconfig", "KUBECONFIG=" + cluster.kubeconfig, "PROCS=2", "FOCUS=^warnings/"}
+	files := writeFile(t, t.TempDir(), "empty", "") + ":" + cluster.kubeconfig
+	variables := []string{"TARGET=kubeconfig", "KUBECONFIG=" + files, "PROCS=2", "FOCUS=^warnings/"}
 	unasked := startMake(t, t.TempDir(), variables...)
 	if unasked.command.Wait() == nil {
 		t.Error("the run needs no consent")
@@ -237,13 +238,17 @@ func TestGinkgoOutput(t *testing.T) {
 	builtin, out := "FLAGS=--builtin "+writeFixtures(t, wrongRow+rightRows(150)), t.TempDir()
 	got := startMake(t, out, builtin).expect(t, reports.VerdictNotConformant)
 	for _, want := range []string{
-		`• \d+ of 151\n`, `(?s)\[FAILED].*behavior \S+ \(\w+\): \w.*run it again: gatehouse conformance .*Summarizing`,
-		`Summarizing 1 Failure:\n.*\n.*read\.yaml:\d+\n`,
+		`• \d+ of 151\n`, `(?s)\[FAILED].*behavior \S+ \(\w+\): \w.*run it again: make conformance .*Summarizing`,
+		`\[FAILED\] \S*read\.yaml:\d+: `,
 	} {
 		if !regexp.MustCompile(want).MatchString(got.stdout) {
 			t.Errorf("want a match for %s:\n%s", want, got.stdout)
 		}
 	}
+
+	line := regexp.MustCompile(`run it again: (.*)`).FindStringSubmatch(got.stdout)[1]
+	again, _ := exec.Command("sh", "-c", "cd ../.. && "+line+" OUT="+t.TempDir()).CombinedOutput()
+	expectTexts(t, line, string(again), "0 Passed | 1 Failed")
 
 	dry := startMake(t, out, builtin, "GINKGO_FLAGS=--dry-run")
 	check(t, dry.command.Wait())
@@ -289,10 +294,9 @@ printf "[%s]" "$@"' >"$0" && chmod +x "$0"`, echo).Run())
 	for range 30 {
 		word := []byte("a$$|()\\`;&*#<>{},%!?[]^")
 		random.Shuffle(len(word), func(i, j int) { word[i], word[j] = word[j], word[i] })
-		plain, quoted := string(word), string(word)+` '" a`
-		want := fmt.Sprintf("[%s][--][--out=out/fakeapi][--target][fakeapi][--focus][%s][--exact][--labels][%[2]s][%[1]s]",
-			plain, quoted)
-		tests[want] = []string{"GINKGO_FLAGS=" + plain, "FOCUS=" + quoted, "LABELS=" + quoted, "FLAGS=" + plain}
+		typed := string(word) + ` '" a`
+		want := fmt.Sprintf("[a|b][--][--out=out/fakeapi][--target][fakeapi][--focus][%s][--exact][--labels][%[1]s]", typed)
+		tests[want] = []string{"GINKGO_FLAGS='a|b'", "FOCUS=" + typed, "LABELS=" + typed}
 	}
 	for want, args := range tests {
 		command := exec.Command("make", append(args, "conformance")...)

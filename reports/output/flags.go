@@ -75,6 +75,9 @@ func (f Flags) Check() error {
 
 // Reporting returns the options that all suites share. command is the result of RerunLine.
 func (f Flags) Reporting(command []string, progress io.Writer) reports.Reporting {
+	if os.Getenv(flagsOfMake) != "" {
+		command = makeLine(command[2:]) // after gatehouse conformance or gatehouse webhook
+	}
 	return reports.Reporting{
 		Strict: f.Strict, Baseline: f.Baseline, WriteBaseline: f.WriteBaseline, Command: command, Progress: progress,
 	}
@@ -128,6 +131,7 @@ func (f Flags) Print(stdout, stderr io.Writer, report reports.Report, text repor
 // It omits the flags that only select and report, and the named ones.
 func RerunLine(command string, set *pflag.FlagSet, except ...string) []string {
 	except = append(except, "focus", "out", "output", "junit-flavor", "junit-prefix", "write-baseline")
+	except = append(except, strings.Fields(os.Getenv(flagsOfMake))...)
 	words := strings.Fields(command)
 	set.Visit(func(f *pflag.Flag) {
 		if slices.Contains(except, f.Name) {
@@ -145,5 +149,24 @@ func RerunLine(command string, set *pflag.FlagSet, except ...string) []string {
 			words = append(words, "--"+f.Name+"="+value)
 		}
 	})
+	return words
+}
+
+// flagsOfMake is the environment variable in which make conformance names the flags that it adds.
+const flagsOfMake = "GATEHOUSE_FLAGS_OF_MAKE"
+
+// makeLine returns the words of the make command that has started this run, with the user's flags.
+func makeLine(flags []string) []string {
+	words := []string{"make", "conformance"}
+	add := func(variable, value string) {
+		if value != "" {
+			words = append(words, variable+"="+strings.ReplaceAll(value, "$", "$$"))
+		}
+	}
+	ofTarget := map[string][]string{"envtest": {"KUBERNETES", "KUBEBUILDER_ASSETS"}, "kubeconfig": {"KUBECONFIG"}}
+	for _, variable := range append([]string{"WEBHOOK", "TARGET"}, ofTarget[os.Getenv("TARGET")]...) {
+		add(variable, os.Getenv(variable)) // make exports the variables of its command line
+	}
+	add("FLAGS", CommandLine(flags))
 	return words
 }

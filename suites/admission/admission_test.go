@@ -38,7 +38,10 @@ func TestAdmission(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer link.Close()
-	if err := specs(o, flags.Reports.Files(), link); err != nil {
+	if link == nil { // or the launcher writes them
+		o.Reports = flags.Reports.Files()
+	}
+	if err := specs(o, link); err != nil {
 		t.Fatal(err)
 	}
 	ginkgo.RunSpecs(t, "Kubernetes admission")

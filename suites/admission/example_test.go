@@ -7,13 +7,11 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/admission"
-	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // This example runs one case on fakeapi.
 func Example() {
 	report, err := admission.Run(context.Background(), admission.Options{
-		Target:    target.Options{Name: target.FakeAPI},
 		Selection: reports.Selection{Focus: "^matching-rules/operations/create-validating$"},
 	})
 	if err != nil {

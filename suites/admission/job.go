@@ -27,6 +27,7 @@ type job struct {
 
 // newJob reads the files that the options name. The error is a *reports.InputError.
 func newJob(o Options) (*job, error) {
+	o.Target.Name = cmp.Or(o.Target.Name, target.FakeAPI)
 	j := &job{Options: o}
 	if err := j.read(); err != nil {
 		return nil, &reports.InputError{Err: err}
@@ -68,7 +69,7 @@ func (j *job) procs() int {
 func (j *job) driverOptions() driver.Options {
 	return driver.Options{
 		Name: "conformance", Subject: "Admission of " + j.Target.Name, Unit: reports.KindBehavior,
-		Selection: j.Selection, Reporting: j.Reporting, Target: j.Target.Name,
+		Selection: j.Selection, Reporting: j.Reporting, Target: j.Target.Name, Reports: j.Reports,
 	}
 }
 

@@ -7,12 +7,13 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 )
 
 // Options select the API server and the cases.
 type Options struct {
-	// Target is the API server. The suite sets its Needs, Mechanisms, ClusterKinds and OnIncident.
+	// Target is the API server, by default fakeapi. The suite sets its Needs, Mechanisms, ClusterKinds and OnIncident.
 	Target target.Options
 	// Confirm is called with a question before the suite changes an existing cluster, and returns an
 	// error to prevent that. It is required for such a target.
@@ -35,6 +36,8 @@ type Options struct {
 	// Failures is the directory that gets the requests of each failed case, or "".
 	Failures string
 
+	// Reports says where to write junit.xml and the other reports. The zero value writes none.
+	Reports output.Files
 	reports.Reporting
 }
 

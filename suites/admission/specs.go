@@ -31,14 +31,23 @@ const serialLabel = "serial"
 
 // Specs adds the conformance suite to a Ginkgo suite: a table for each fixture file, with an entry for
 // each selected case. The text of an entry is the case's id and title, and [Labels] lists the labels.
-// The suite writes its reports to files, and fails exactly if gatehouse conformance would.
+// The suite fails exactly if gatehouse conformance would. If Ginkgo's filters select only other specs, there
+// is no verdict. Invalid options or fixtures, and the error of Confirm, are a spec that fails.
 //
 // Specs also adds the SynchronizedBeforeSuite and SynchronizedAfterSuite nodes, which start and stop the
-// API server. It returns a *reports.InputError for invalid options or fixtures, and the error of Confirm.
-func Specs(o Options, files output.Files) error { return specs(o, files, nil) }
+// API server. A suite can have only one of each, so call Specs at the top level of a package of its own.
+// It returns true, as Describe does.
+func Specs(o Options) bool {
+	if err := specs(o, nil); err != nil {
+		driver.Describe("conformance", o.Reports, func() {
+			ginkgo.It("can start", func() { mustSucceed(err) })
+		})
+	}
+	return true
+}
 
 // specs implements Specs. The link is nil unless make has started the suite.
-func specs(o Options, files output.Files, link *launcher.Link) error {
+func specs(o Options, link *launcher.Link) error {
 	j, err := newJob(o)
 	if err != nil {
 		return err
@@ -48,7 +57,7 @@ func specs(o Options, files output.Files, link *launcher.Link) error {
 			return err
 		}
 	}
-	s := &suite{job: j, files: files, link: link}
+	s := &suite{job: j, link: link}
 	ginkgo.ReportBeforeSuite(s.announce)
 	ginkgo.SynchronizedBeforeSuite(s.start, s.join)
 	s.addTables()
@@ -60,7 +69,6 @@ func specs(o Options, files output.Files, link *launcher.Link) error {
 // suite is the state of one of Ginkgo's processes.
 type suite struct {
 	*job
-	files   output.Files
 	link    *launcher.Link
 	servers *servers // nil until they have started
 }
@@ -101,16 +109,8 @@ func (s *suite) runCase(ctx context.Context, c *format.LoadedCase) {
 		ginkgo.Skip("the baseline accepts the failure")
 	}
 	havePassed := gcustom.MakeMatcher(matchers.HavePassed().Match).WithTemplate("{{call .Data .Actual}}", s.describe)
-	gomega.NewGomega(failAt(result.Finding().Position)).Expect(result).To(havePassed)
-}
-
-// failAt returns a handler that fails the spec at a line of a fixture. ginkgo.Fail always names a line of Go;
-// only the error of a cleanup can have another location.
-func failAt(position model.Position) func(string, ...int) {
-	return func(message string, _ ...int) {
-		location := types.CodeLocation{FileName: position.File, LineNumber: position.Line}
-		ginkgo.DeferCleanup(location, func() error { return errors.New("the case has not passed\n" + message) })
-	}
+	line := output.Escape(result.Finding().Position.String())
+	gomega.NewGomega(ginkgo.Fail).Expect(result).To(havePassed, "%s: the case did not pass", line)
 }
 
 // sharesServer reports whether all processes use one API server.

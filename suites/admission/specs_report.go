@@ -55,7 +55,7 @@ func (s *suite) announce(all ginkgo.Report) {
 	if all.SuiteConfig.DryRun {
 		return
 	}
-	mustSucceed(s.begin(s.files))
+	mustSucceed(s.begin(s.Reports))
 	mustSucceed(s.link.Send(launcher.Event{Plan: new(planOf(all))}))
 }
 
@@ -68,7 +68,7 @@ func (j *job) begin(files output.Files) error {
 	return files.Begin(reports.New(driver.Unfinished(j.driverOptions())))
 }
 
-// conclude fails the suite if the verdict does and no spec has. It writes the reports, unless a launcher does.
+// conclude fails the suite if the verdict does and no spec has. It prints the verdict, unless a launcher does.
 func (s *suite) conclude(all ginkgo.Report) {
 	if all.SuiteConfig.DryRun {
 		return
@@ -80,16 +80,23 @@ func (s *suite) conclude(all ginkgo.Report) {
 	if err := whyIncomplete(all); err != nil {
 		record.End.Error = err.Error()
 	}
+	isSelection := 0 < record.Plan.Specs && record.Plan.Specs < all.PreRunStats.TotalSpecs
+	if isSelection && len(record.Cases) == 0 && record.End.Error == "" && s.link == nil { // of the user's own specs
+		driver.RemoveReports(s.Reports)
+		return
+	}
 	if s.servers != nil {
 		record.Target = s.servers.target.Info()
 	}
 	mustSucceed(s.link.Send(launcher.Event{End: record.End}))
 	report, err := s.reportOn(record, all.StartTime)
 	mustSucceed(err)
-	if s.link == nil {
-		mustSucceed(s.files.Write(report))
-	}
-	if report.ExitStatus != 0 && all.SuiteSucceeded {
+	switch {
+	case !all.SuiteSucceeded && report.ExitStatus != 0 && s.link == nil:
+		ginkgo.AddReportEntry("verdict", output.Escape(report.Summary))
+	case s.link == nil:
+		driver.AssertVerdict(report)
+	case report.ExitStatus != 0 && all.SuiteSucceeded:
 		ginkgo.Fail(output.Escape(report.Summary))
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/runner"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/tables"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/driver"
@@ -51,6 +52,8 @@ type Options struct {
 	// coverage and warnings.
 	Target target.Options
 
+	// Reports says where to write junit.xml and the other reports. The zero value writes none.
+	Reports output.Files
 	reports.Reporting
 }
 
@@ -140,7 +143,7 @@ func (j *job) driverOptions() driver.Options {
 	const maxNames = 2
 	return driver.Options{
 		Name: j.command() + " test", Subject: reports.Some(j.Paths, maxNames), Unit: reports.KindCase,
-		Selection: reports.Selection{Focus: j.Focus}, Reporting: j.Reporting, Target: j.Target.Name,
+		Selection: reports.Selection{Focus: j.Focus}, Reporting: j.Reporting, Target: j.Target.Name, Reports: j.Reports,
 	}
 }
 

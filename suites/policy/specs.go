@@ -2,7 +2,6 @@ package policy
 
 import (
 	"context"
-	"strings"
 
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/ginkgo/v2/types"
@@ -17,9 +16,10 @@ import (
 
 // Specs adds a container to a Ginkgo suite. It has a table for each table of the options, with an entry that
 // runs each case, and a last spec that fails exactly if gatehouse policy test would. That spec runs the cases
-// that a filter has left out, and shows the warnings and the gaps. Specs returns true, as Describe does.
+// that a filter has left out, and shows the warnings and the gaps. The suite also fails if it runs no spec at
+// all. Call Specs at the top level; it returns true, as Describe does.
 func Specs(o Options) bool {
-	return ginkgo.Describe("policies", ginkgo.Ordered, ginkgo.ContinueOnFailure, func() {
+	return driver.Describe("policies", o.Reports, func() {
 		j := newJob(o)
 		err := j.read(nil)
 		steps := driver.Job{Read: func(*driver.Baseline) error { return err }, WouldFind: j.wouldFind}
@@ -66,10 +66,5 @@ func assertVerdict(report reports.Report, err error) {
 	if err != nil {
 		ginkgo.Fail(output.Escape(err.Error()))
 	}
-	var text strings.Builder
-	_ = output.WriteText(&text, report, reports.TextOptions{}) // a Builder returns no errors
-	if report.ExitStatus != 0 {
-		ginkgo.Fail(text.String())
-	}
-	ginkgo.AddReportEntry("verdict", text.String())
+	driver.AssertVerdict(report)
 }

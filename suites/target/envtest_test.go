@@ -26,11 +26,11 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/target/assets"
 )
 
-// openForTest opens a real server. It skips the test in "make test": "make compare" runs the test.
+// openForTest opens a real server. It skips the test in "make test": "make test SLOW=1" runs the test.
 func openForTest(t *testing.T, needs ...format.Need) Target {
 	t.Helper()
 	if os.Getenv(assets.Variable) == "" {
-		t.Skipf("%s is not set: `make compare` sets it", assets.Variable)
+		t.Skipf("%s is not set: `make test SLOW=1` sets it", assets.Variable)
 	}
 	server, err := Open(t.Context(), Options{Name: Envtest, Needs: sets.New(needs...)})
 	if err != nil {

@@ -33,7 +33,7 @@ func (j *job) report(ctx context.Context) (reports.Report, error) {
 	options := driver.Options{
 		Name: Command, Subject: cmp.Or(j.ConfigFile, "webhooks"), Unit: j.unit(),
 		Selection: reports.Selection{Focus: j.Focus, OnlyCases: j.Inputs < 0}, Reporting: j.Reporting,
-		Target: cmp.Or(j.Target.Name, target.FakeAPI),
+		Target: cmp.Or(j.Target.Name, target.FakeAPI), Reports: j.Reports,
 	}
 	read := func(baseline *driver.Baseline) error {
 		j.run.IsKnown = func(f check.Finding) bool { return j.WriteBaseline || baseline.Has(f.Check.ID+" "+f.Key) }

@@ -85,6 +85,8 @@ type Options struct {
 	SaveFindings bool
 	Failures     string
 
+	// Reports says where to write junit.xml and the other reports. The zero value writes none.
+	Reports output.Files
 	reports.Reporting
 }
 

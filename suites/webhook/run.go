@@ -25,7 +25,7 @@ func Run(t *testing.T, o Options) reports.Report {
 	o.Progress = cmp.Or(o.Progress, t.Output())
 	s := &suite{job: newJob(o)}
 	defer s.close(t)
-	for _, test := range s.tests() {
+	for _, test := range s.tests(assertVerdict) {
 		t.Run(test.name, func(t *testing.T) { test.run(t.Context(), t) })
 	}
 	t.Log(output.Escape(s.result.Summary)) // go test hides the output of subtests that pass
@@ -34,13 +34,14 @@ func Run(t *testing.T, o Options) reports.Report {
 
 // Specs adds a container to a Ginkgo suite, with the specs that Run has as subtests. That of a case has
 // the label case, and that of a rule has the labels rule and failure, warning or note. A case runs in its
-// own spec. The whole check runs in the first spec for a rule or for the verdict. Specs returns true, as
-// Describe does.
+// own spec. The whole check runs in the first spec for a rule or for the verdict. The suite also fails if it
+// runs no spec at all. Call Specs at the top level; it returns true, as Describe does.
 func Specs(o Options) bool {
-	return ginkgo.Describe("webhook", ginkgo.Ordered, ginkgo.ContinueOnFailure, func() {
+	return driver.Describe("webhook", o.Reports, func() {
 		s := &suite{job: newJob(o)}
 		ginkgo.AfterAll(func() { s.close(ginkgo.GinkgoTB()) })
-		for _, test := range s.tests() {
+		assert := func(_ testing.TB, report reports.Report) { driver.AssertVerdict(report) }
+		for _, test := range s.tests(assert) {
 			text := strings.TrimSuffix(test.name+": "+test.title, ": ")
 			ginkgo.It(text, test.labels, func(ctx ginkgo.SpecContext) { test.run(ctx, ginkgo.GinkgoTB()) })
 		}
@@ -62,9 +63,13 @@ type test struct {
 	run         func(context.Context, testing.TB)
 }
 
-func (s *suite) tests() (all []test) {
+// tests returns all tests. The last one calls assert with the report, without the failures of the others.
+func (s *suite) tests(assert func(testing.TB, reports.Report)) (all []test) {
 	verdict := test{"verdict", "", ginkgo.Label(string(reports.LevelFailure)), func(ctx context.Context, t testing.TB) {
-		assertVerdict(t, s.finish(ctx, t))
+		report := s.finish(ctx, t)
+		failsOwnTest := func(f reports.Finding) bool { return report.Fails(f) && (isRule(f.Rule) || f.Case != "") }
+		report.Findings = slices.DeleteFunc(slices.Clone(report.Findings), failsOwnTest)
+		assert(t, report)
 	}}
 	if s.load() != nil {
 		verdict.labels = append(verdict.labels, "case", "rule") // so that no filter hides the error
@@ -136,14 +141,9 @@ func assertRule(t testing.TB, report reports.Report, id string) {
 
 // assertVerdict fails a test if the run fails.
 func assertVerdict(t testing.TB, report reports.Report) {
-	rest := report
-	hasOwnTest := func(f reports.Finding) bool { return isRule(f.Rule) || f.Case != "" }
-	rest.Findings = slices.DeleteFunc(slices.Clone(report.Findings), hasOwnTest)
-	var text strings.Builder
-	_ = output.WriteText(&text, rest, reports.TextOptions{}) // a Builder returns no errors
 	if report.ExitStatus != 0 {
-		t.Error(text.String())
+		t.Error(driver.Text(report))
 	} else {
-		t.Log(text.String())
+		t.Log(driver.Text(report))
 	}
 }

@@ -343,7 +343,11 @@ func excerpt(text string, maxLines int) string {
 
 func rerunCommand(command []string, focus string) string {
 	words := slices.Clone(command)
-	if focus != "" && len(words) > 0 {
+	switch {
+	case focus == "" || len(words) == 0:
+	case words[0] == "make":
+		words = append(words, "FOCUS="+focus)
+	default:
 		end := slices.Index(append(words, "--"), "--") // the words after it are those of another program
 		words = slices.Insert(words, end, "--focus", focus)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/reports/output"
 	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
@@ -26,6 +27,8 @@ type Options struct {
 	Selection     reports.Selection
 	// Target is the name of the API server.
 	Target string
+	// Reports says where Run writes the report: first as that of a run that has not ended.
+	Reports output.Files
 }
 
 // Job is what distinguishes the commands.
@@ -56,6 +59,9 @@ func Run(ctx context.Context, o Options, job Job) (reports.Report, error) {
 	if err != nil && !errors.Is(err, source.ErrBuildLimit) {
 		return reports.Report{}, &reports.InputError{Err: err}
 	}
+	if err := o.Reports.Begin(reports.New(result)); err != nil {
+		return reports.Report{}, err
+	}
 	if o.OnStart != nil {
 		if err := o.OnStart(reports.New(result)); err != nil {
 			return reports.Report{}, err
@@ -84,7 +90,13 @@ func Run(ctx context.Context, o Options, job Job) (reports.Report, error) {
 	if err != nil {
 		result.Error = err.Error()
 	}
-	return reports.New(result), err
+	report := reports.New(result)
+	if writeErr := o.Reports.Write(report); writeErr != nil {
+		err = errors.Join(err, writeErr)
+		result.Error = err.Error()
+		report = reports.New(result)
+	}
+	return report, err
 }
 
 // Unfinished returns the result of a run that starts now, and has not ended.

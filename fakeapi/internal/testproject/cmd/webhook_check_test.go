@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -76,6 +77,19 @@ func TestWebhookCheck(t *testing.T) {
 	} {
 		if !slices.ContainsFunc(report.Checked, func(item reports.Item) bool { return item.Name == "contract."+id }) {
 			t.Errorf("%s was not checked", id)
+		}
+	}
+}
+
+// TestMakeTarget runs the Ginkgo suite that the guide shows, with the project's Makefile.
+func TestMakeTarget(t *testing.T) {
+	out := t.TempDir()
+	if printed, err := exec.Command("make", "-C", "..", "test-webhook", "OUT="+out).CombinedOutput(); err != nil {
+		t.Fatalf("%v:\n%s", err, printed)
+	}
+	for file, want := range map[string]string{"ginkgo.xml": "cannot forward", "junit.xml": "relays/localhost"} {
+		if got, err := os.ReadFile(filepath.Join(out, file)); !strings.Contains(string(got), want) {
+			t.Errorf("%s has no test %q (%v):\n%s", file, want, err, got)
 		}
 	}
 }
