@@ -22,9 +22,9 @@
 //
 // # Controllers
 //
-// The server is no cluster. It does not schedule pods, or create the pods of a Deployment. A test that
-// needs the result of a controller writes it itself, for example the status of a Job. Objects are
-// deleted with their owners only if [Options.GarbageCollector] is set.
+// The server is not a cluster. It does not schedule pods, or create the pods of a Deployment. A
+// test that needs the result of a controller writes it itself, for example the status of a Job.
+// Objects are deleted with their owners only if [Options.GarbageCollector] is set.
 //
 // The server always does five things itself, because the API depends on them:
 //   - The objects in a deleted namespace are deleted, and then the namespace.
@@ -37,7 +37,7 @@
 //
 // As in a cluster, admission sees these writes, and those for the status of CRDs and the
 // IPAddresses of Services. A policy or webhook that matches too much can deny them. The last three
-// are done when the client gets its answer, unless they call a webhook.
+// tasks in the list finish before the client gets its answer, unless they call a webhook.
 //
 // DEVIATIONS.md, in the directory of this package, lists all differences from a kube-apiserver.
 //
@@ -74,5 +74,6 @@
 //
 // # Global settings
 //
-// The import limits the size of JSON patches for the whole process. Package manifest says why.
+// Importing this package limits the size of JSON patches for the whole process. Package manifest
+// says why.
 package fakeapi

@@ -221,8 +221,9 @@ type excuse struct {
 func excuses() []excuse {
 	return []excuse{
 		{cause: CauseKind, remedy: "Enable these APIs, or accept the gap in a baseline."},
-		{cause: CauseRoute, remedy: "With --enable-aggregator-routing, Services need a --webhook-address that " +
-			"is not loopback. If the cluster has only one way to webhooks, accept the gap in a baseline."},
+		{cause: CauseRoute, remedy: "With --enable-aggregator-routing, Services need a --webhook-address that is " +
+			"not loopback. If the cluster reaches webhooks only by URL or only through Services, accept the " +
+			"gap in a baseline."},
 		{cause: CauseClusterRule, remedy: "Exempt the objects and namespaces with the label gatehouse.dev/run " +
 			"from these rules, or add the labels that they need with --namespace-label."},
 		{

@@ -55,7 +55,7 @@ func WriteBelow(dir, name string, mode fs.FileMode, write func(io.Writer) error)
 // makeParents creates dir and the directories of a name in it. It replaces links below dir.
 func makeParents(dir, name string) error {
 	if !fs.ValidPath(name) || !filepath.IsLocal(filepath.FromSlash(name)) {
-		return fmt.Errorf("the name leads out of %s", dir)
+		return fmt.Errorf("the path is outside %s", dir)
 	}
 	parts := strings.Split(name, "/")
 	for _, part := range parts[:len(parts)-1] {

@@ -41,7 +41,7 @@ func unstableRule() Rule {
 	return Rule{
 		ID: "case.unstable", Level: LevelNote, Source: reportsSource,
 		Statement: "A case has the same result in each run.",
-		Effect:    "A wrong answer that no later run confirms is a gap. This note has the wrong answer.",
+		Effect:    "If a wrong answer does not occur again, the case is a gap. This note shows that answer.",
 	}
 }
 
@@ -56,14 +56,14 @@ func notRunRule() Rule {
 	return Rule{
 		ID: "case.not-run", Level: LevelNote, Source: tablesSource,
 		Statement: "The API server can run all conformance cases for its version.",
-		Effect:    "A required behavior for which no case has run is a gap.",
+		Effect:    "If no case ran for a required behavior, the report has a gap.",
 	}
 }
 
 func optionalRule() Rule {
 	return Rule{
 		ID: "case.optional", Level: LevelNote, Source: tablesSource,
-		Statement: "The API server also has the behaviors with the level may.",
+		Statement: "The API server also has the optional behaviors (level: may).",
 		Effect:    "Clients must not rely on these, so their cases fail only with --exact.",
 	}
 }
@@ -80,8 +80,9 @@ func newerRule() Rule {
 func probeRule() Rule {
 	return Rule{
 		ID: "server.probe", Level: LevelWarning, Source: suiteSource,
-		Statement: "A webhook or a policy whose match condition fails rejects the dry run of a Lease that it selects.",
-		Effect:    "The suite waits for configurations with a plainer probe, which creates ConfigMaps.",
+		Statement: "The suite can detect when a configuration is in effect. Its probe creates a Lease as a dry " +
+			"run, and expects a rejection from a webhook or policy whose match condition fails.",
+		Effect: "The suite waits for configurations with a simpler probe, which creates ConfigMaps.",
 		Change: "Check these in the API server: admission for Leases and for dry runs, updates of " +
 			"configurations, the name of the webhook or the expression in errors, and objectSelector. Until " +
 			"selectors work, add --procs 1, or the cases disturb each other.",
@@ -117,8 +118,9 @@ func undeletableRule() Rule {
 	return Rule{
 		ID: "server.undeletable", Level: LevelNote, Source: suiteSource,
 		Statement: "The cluster lets the run delete the cluster-scoped kinds that it creates.",
-		Effect:    "One object without any effect is left, and the cases that need its kind are a gap.",
-		Change:    "Exempt objects with the label gatehouse.dev/run, and then run gatehouse conformance cleanup.",
+		Effect: "One harmless object stays in the cluster. The cases that need its kind do not " +
+			"run, and are a gap.",
+		Change: "Exempt objects with the label gatehouse.dev/run, and then run gatehouse conformance cleanup.",
 	}
 }
 
@@ -126,7 +128,7 @@ func undeletableRule() Rule {
 func GapRule() Rule {
 	return Rule{
 		ID: "gap", Level: LevelWarning, Source: reportsSource,
-		Statement: "Everything that the command gets is checked.",
+		Statement: "The command checks all of its input.",
 		Effect:    "The verdict is partial, and with --strict the run fails.",
 		Change:    "Follow the advice of the gap, or accept it in a baseline.",
 	}
@@ -136,8 +138,9 @@ func GapRule() Rule {
 func ValidRule() Rule {
 	return Rule{
 		ID: "input.valid", Level: LevelFailure, Source: reportsSource,
-		Statement: "Each manifest and each kustomization can be read, and the API server accepts what it needs.",
-		Effect:    "It cannot be installed in a cluster.",
+		Statement: "Each manifest and each kustomization can be read, and the API server accepts the objects " +
+			"that the run must install.",
+		Effect: "It cannot be installed in a cluster.",
 	}
 }
 
@@ -154,7 +157,7 @@ func UniqueKeysRule() Rule {
 func UnusedRule() Rule {
 	return Rule{
 		ID: "input.unused", Level: LevelNote, Source: reportsSource,
-		Statement: "The command has a use for each file and each object that it reads.",
+		Statement: "The command uses each file and each object that it reads.",
 	}
 }
 

@@ -57,14 +57,14 @@ func TestUnknownNameIsNotOfOwner(t *testing.T) {
 func TestUnlistedRules(t *testing.T) {
 	t.Parallel()
 	for text, change := range map[string]func(*http.Request, *httptest.ResponseRecorder){
-		"denies a request also without": func(r *http.Request, answer *httptest.ResponseRecorder) {
+		"denies a request even without": func(r *http.Request, answer *httptest.ResponseRecorder) {
 			if isCreateOfConfigMap(r) {
 				answer.Code = http.StatusForbidden
 				answer.Body = bytes.NewBufferString(`{"kind": "Status", "apiVersion": "v1", "code": 403,
 					"message": "admission webhook \"static.example.org\" denied the request: no"}`)
 			}
 		},
-		"warns also without": func(_ *http.Request, answer *httptest.ResponseRecorder) {
+		"warns even without": func(_ *http.Request, answer *httptest.ResponseRecorder) {
 			answer.Header().Add("Warning", `299 - "please name the team"`)
 		},
 	} {

@@ -1,6 +1,6 @@
-// Command inventory prints what an API server has that is built with the Kubernetes modules of go.mod:
-// kinds, fields, feature gates, admission plugins, CEL functions, and the sentences that document the
-// admission APIs, one per line. hack/upgrade compares the output for two versions.
+// Command inventory prints the features of the Kubernetes version in go.mod: kinds, fields, feature
+// gates, admission plugins, CEL functions, and the sentences that document the admission APIs, one
+// per line. hack/upgrade compares the output for two versions.
 package main
 
 import (

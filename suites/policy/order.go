@@ -15,8 +15,8 @@ func orderRule() reports.Rule {
 		ID: "policy.order", Level: reports.LevelWarning, Source: readme,
 		Statement: "A case also passes if the mutating policies, their bindings and their params run in the reverse order.",
 		Effect:    "kube-apiserver does not sort them, so the result in a cluster changes from time to time.",
-		Change: "Put mutations that need an order into one policy, or set a default only if the field is absent. If " +
-			"the order does not matter to you, expect less in the case.",
+		Change: "Put mutations that need an order into one policy, or set a default only if the field is absent. " +
+			"If the order does not matter to you, do not expect the fields that depend on it.",
 	}
 }
 

@@ -33,7 +33,7 @@ func coverageRule() reports.Rule {
 func notAppliedRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.not-applied", Level: reports.LevelNote, Source: readme,
-		Statement: "A policy applies to the request of a case that expects it to be allowed.",
+		Statement: "If a case expects a request to be allowed, at least one policy applies to that request.",
 		Change:    "Correct the request, so that the policy applies to it. If it must not apply, write expect: skipped.",
 	}
 }
@@ -148,7 +148,7 @@ func (r *run) listTested(list *reports.Checklist) {
 			})
 		default:
 			list.Add(item, reports.Gap{
-				Reason: "it has not applied to the request of any case",
+				Reason: "it did not apply to the request of any case",
 				Remedy: "Add a case that it matches.",
 			})
 		}
@@ -176,7 +176,7 @@ func (r *run) listExpressions(list *reports.Checklist) {
 			list.Add(expressionItem(p, e), reports.Gap{
 				Key:    fmt.Sprint(reports.KindExpression, " ", p.Name, " ", e.Path),
 				Reason: "no case has made the validation false, or has let the mutation change an object",
-				Remedy: "Add a case that it rejects or changes. If there can be none, correct the expression.",
+				Remedy: "Add a case that it rejects or changes. If that is impossible, correct the expression.",
 			})
 			if e.False > 0 || x.IsMutation() && e.Values > 0 {
 				list.Check(expressionItem(p, e))

@@ -29,8 +29,9 @@ import (
 func violationRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.violation", Level: reports.LevelWarning, Source: readme,
-		Statement: "A case expects each violation that a binding only warns about or audits.",
-		Effect:    "With the action Deny, the request would be denied.",
+		Statement: "If a request violates a policy whose binding only warns or audits, the case " +
+			"expects that violation.",
+		Effect: "With the action Deny, the request would be denied.",
 		Change: "Correct the policy or the object. If the violation is intended, expect it with warned, warnings or " +
 			"auditAnnotations.",
 	}

@@ -52,7 +52,7 @@ func (s *submission) deny(rule, cause, format string, args ...any) {
 	f := finding{rule: rule, cause: cause, message: fmt.Sprintf(format, args...)}
 	if s.skippedMutation != "" {
 		f.message += " (the mutating webhook " + s.skippedMutation +
-			" was not called: if it prevents this, accept the finding in a baseline)"
+			" was not called: if its changes prevent this denial, accept the finding in a baseline)"
 	}
 	if s.isUnconverted { // the cause may be the old object, which the cluster has in another form
 		f.level = reports.LevelWarning

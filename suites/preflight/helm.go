@@ -151,7 +151,7 @@ func (c *checker) checkHelmCRD(s *submission) {
 		s.deny(ruleCRDs, "", "its CRD is new in crds/, which Helm does not install in an upgrade")
 		s.advise("Apply the CRD before the upgrade.")
 	default:
-		s.deny(ruleCRDs, "", "Helm needs its kind before it creates the CRD in %s",
+		s.deny(ruleCRDs, "", "Helm must know the kind of this object before it creates the CRD in %s",
 			source.Template(crds[0]))
 		s.advise("Move the CRD to crds/, or make the object a hook that runs after the installation.")
 	}

@@ -302,7 +302,8 @@ func TestMissingCRDs(t *testing.T) {
 		"a chart": {
 			cluster:   snapshot("apiVersions: [v1, helm.toolkit.fluxcd.io/v2]"),
 			manifests: append([]string{object("helm.toolkit.fluxcd.io/v2 HelmRelease", "widgets", "")}, manifests...),
-			want:      []string{"note: what operators make...HelmRelease", "gap kind HelmRelease...", gap[0], "partial: ...; checked 1 of 3 objects..."},
+			want: []string{"note: the objects that operators create...HelmRelease",
+				"gap kind HelmRelease...", gap[0], "partial: ...; checked 1 of 3 objects..."},
 		},
 		"a version that only the check serves": {
 			cluster:   snapshot("apiVersions: [v1, resource.k8s.io/v1beta1]"),
@@ -384,7 +385,8 @@ func TestPods(t *testing.T) {
 			manifests: []string{widget("w", ""), strings.ReplaceAll(definition("", ""), "color: {type: string}",
 				"template: {type: object, properties: {spec: {type: object, properties: {containers: {type: array, "+
 					"items: {type: object, properties: {name: {type: string}, image: {type: string}}}}}}}}")},
-			want: []string{"note: what operators make of these kinds is not checked: Widget", "passed: checked 2 of 2 objects"},
+			want: []string{"note: the objects that operators create for these kinds are not checked: Widget",
+				"passed: checked 2 of 2 objects"},
 		},
 		"missing references": {
 			manifests: []string{needy("a"), object("v1 Pod", "p", "spec: {serviceAccountName: x, containers: [{name: c, image: i}]}")},

@@ -63,7 +63,7 @@ func Rules() []reports.Rule {
 	}, {
 		ID: ruleRollingUpdate, Level: reports.LevelWarning,
 		Source:    docs + "concepts/workloads/controllers/deployment/#max-surge",
-		Statement: "The quotas have room for the additional pods of a rolling update.",
+		Statement: "The quotas allow the additional pods of a rolling update.",
 	}, {
 		ID: ruleUnique, Level: reports.LevelWarning, Source: docs + "concepts/overview/working-with-objects/names/",
 		Statement: "The manifests contain each object once.",
@@ -77,10 +77,12 @@ func Rules() []reports.Rule {
 		Change:    "Move the file, or give its directory a kustomization and name that directory.",
 	}, {
 		ID: ruleOperators, Level: reports.LevelNote, Source: "suites/preflight/README.md",
-		Statement: "No object stands for manifests or pods that only its operator knows.",
+		Statement: "The manifests have no custom resource from which an operator creates more objects. Gatehouse " +
+			"cannot check those objects.",
 	}, {
 		ID: ruleAssumptions, Level: reports.LevelNote, Source: "suites/preflight/README.md",
-		Statement: "The check has the version and the namespaces of the cluster, and applies all of the manifests.",
+		Statement: "The check uses the same Kubernetes version and namespaces as the cluster, and applies " +
+			"all of the manifests.",
 	}}
 }
 
@@ -114,7 +116,7 @@ func (j *job) report(result *reports.Result) {
 		result.Add(rules[ruleAssumptions], note)
 	}
 	if kinds := j.kindsOfOperators(); len(kinds) > 0 {
-		message := "what operators make of these kinds is not checked: " + strings.Join(kinds, ", ")
+		message := "the objects that operators create for these kinds are not checked: " + strings.Join(kinds, ", ")
 		result.Add(rules[ruleOperators], reports.Finding{Message: message})
 	}
 	result.Target.Version, result.Statistics = j.version, j.statistics()

@@ -1,5 +1,5 @@
-// Package source is the way to the user's files: paths, directories, kustomizations, and the output of
-// Helm. Start with [Read], or with [Sandbox] for files from strangers.
+// Package source reads the user's manifests from paths, directories, kustomizations, and the output
+// of Helm. Start with [Read], or with [Sandbox] for untrusted files.
 //
 // The API of this package may change.
 package source

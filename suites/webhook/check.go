@@ -160,7 +160,7 @@ func (j *job) addProgramFindings(result *reports.Result) {
 	result.Tests = append(result.Tests, test)
 	if trace := strings.TrimSpace(traces.WithOwnFrames(j.webhook.BackgroundTrace())); trace != "" {
 		result.Add(tracesRule(), reports.Finding{
-			Message:  "the program prints the trace of a panic or an exception, also while it gets no review",
+			Message:  "the program prints the trace of a panic or an exception, even when it receives no review",
 			Evidence: []reports.Evidence{{Title: "output of the program", Text: trace}},
 		})
 	}
@@ -236,7 +236,8 @@ func (j *job) describe(result *reports.Result) {
 	for _, o := range j.webhook.Manifests.Placeholders {
 		result.Add(placeholderRule(), reports.Finding{
 			Key: o.ID().String(), Item: objectItem(&o), Position: o.Position,
-			Message: "Gatehouse has replaced a placeholder in caBundle; in a cluster, something else must",
+			Message: "Gatehouse has replaced a placeholder in caBundle; in a cluster, another " +
+				"program must replace it",
 		})
 	}
 	if words := j.webhook.Program.CommandLine; words != nil {
@@ -251,7 +252,7 @@ func (j *job) describe(result *reports.Result) {
 		}
 	}
 	if added := j.webhook.ContainersWithoutToken(); len(added) > 0 {
-		message := "unlike in a cluster, these added containers have got no token mount: " +
+		message := "unlike in a cluster, these added containers got no token mount: " +
 			j.webhook.Redactor.Text(reports.Some(added, maxNames))
 		result.Add(tokenRule(), reports.Finding{Message: message})
 	}

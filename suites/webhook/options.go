@@ -238,7 +238,8 @@ func (j *job) setServer(file *config.File) error {
 	case run == nil && j.Workload != "":
 		return errors.New("--workload is only for a server that Gatehouse starts: add --image, or name a program")
 	case run != nil && run.Image && (run.Uses("${kubeconfig}") || run.Uses("${configDir}")):
-		return fmt.Errorf("%s: run: an image gets no file of this machine: remove ${kubeconfig} and ${configDir}",
+		return fmt.Errorf("%s: run: an image cannot read the files of this machine: remove "+
+			"${kubeconfig} and ${configDir}",
 			file.Path)
 	}
 	return nil

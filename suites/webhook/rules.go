@@ -23,7 +23,7 @@ func Rules() []reports.Rule {
 func omittedRule() reports.Rule {
 	return reports.Rule{
 		ID: "webhook.pod", Level: reports.LevelNote, Source: "suites/webhook/README.md",
-		Statement: "The process has all that a kubelet would give its container.",
+		Statement: "The webhook's process gets everything that a kubelet would give its container.",
 		Change:    "If the webhook needs it, add it to the manifests, or set other flags and variables in gatehouse.yaml.",
 	}
 }
@@ -39,8 +39,8 @@ func tokenRule() reports.Rule {
 func movedRule() reports.Rule {
 	return reports.Rule{
 		ID: "webhook.namespace", Level: reports.LevelNote, Source: "suites/webhook/README.md",
-		Statement: "The variations of a case are sent to the namespace that its object names.",
-		Effect:    "The variations miss code that depends on both the name and the labels of the namespace.",
+		Statement: "The variations (changed copies) of a case's object use the same namespace as that object.",
+		Effect:    "The variations do not test code that depends on both the name and the labels of the namespace.",
 		Change:    "Use one namespace for each set of labels.",
 	}
 }
@@ -56,8 +56,9 @@ func placeholderRule() reports.Rule {
 func raceRule() reports.Rule {
 	return reports.Rule{
 		ID: "webhook.unconfirmed", Level: reports.LevelNote, Source: "suites/webhook/README.md",
-		Statement: "A finding occurs again, although the webhook's process changes its object at the same time.",
-		Change:    "Nothing, if a controller in the process has caused it.",
+		Statement: "Gatehouse can reproduce each finding, even if the webhook's process changes the " +
+			"object during the check.",
+		Change: "Nothing, if a controller in the process has caused it.",
 	}
 }
 
@@ -66,7 +67,8 @@ func orderRule() reports.Rule {
 		ID: "webhook.sample-order", Level: reports.LevelWarning, Source: "suites/webhook/README.md",
 		Statement: "Each sample comes after the samples that it needs.",
 		Effect:    "The first kubectl apply of the samples fails.",
-		Change:    "Move the sample behind those that it refers to. The files of a directory are read by their names.",
+		Change: "Put the sample after the samples that it refers to. The files of a directory are read in the " +
+			"order of their names.",
 	}
 }
 
@@ -83,6 +85,7 @@ func tracesRule() reports.Rule {
 		ID: "webhook.traces", Level: reports.LevelWarning, Source: "suites/webhook/README.md",
 		Statement: "The other parts of the program, such as its controllers, do not crash for stored objects.",
 		Effect:    "Some objects may never be reconciled.",
-		Change:    "Correct the line in the trace. Optional fields may be absent, and objects can be older than the webhook.",
+		Change: "Fix the line that the stack trace names. Optional fields may be absent, and objects can be " +
+			"older than the webhook.",
 	}
 }

@@ -1,10 +1,11 @@
-// Command coverage writes fixtures/COVERAGE.md, which leads from the Kubernetes documentation to the
-// tables. It reads the sources of the behaviors, and documents.yaml.
+// Command coverage writes fixtures/COVERAGE.md, which maps the Kubernetes documentation to the
+// tables that cover it. It reads the sources of the behaviors, and documents.yaml.
 //
 // Usage: coverage FILE
 //
-// A field or a section without a behavior or a reason fails the test of this package. It does not
-// stop the command, so that hack/upgrade continues after Kubernetes adds a field.
+// Each API field and each section of the documentation needs a behavior, or a reason why it has no
+// behavior. Otherwise, the test of this package fails. The command still succeeds, so that
+// hack/upgrade continues after Kubernetes adds a field.
 package main
 
 import (

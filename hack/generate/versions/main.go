@@ -2,7 +2,7 @@
 //
 // Usage: versions FILE REPORT...
 //
-// The reports are of the same cases, and in the order of the versions of their servers.
+// All reports must cover the same cases. List them in the order of their server versions.
 package main
 
 import (

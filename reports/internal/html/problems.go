@@ -178,7 +178,7 @@ func (p *problemData) addCase(c reports.Case, behaviors []string, levels map[str
 }
 
 func (f *failureData) addDiff(d reports.Difference) {
-	if rows := sideBySide(layout.ValueLines(d.Values[0]), layout.ValueLines(d.Values[1])); len(rows) > 0 {
+	if rows := sideBySide(layout.ValueLines(d)); len(rows) > 0 {
 		f.Diffs = append(f.Diffs, diffData{[2]string{layout.Line(d.Names[0]), layout.Line(d.Names[1])}, rows})
 	}
 }

@@ -57,10 +57,11 @@ func cleanRune(r rune) rune {
 // one space.
 func Line(s string) string { return strings.Join(strings.Fields(Clean(s)), " ") }
 
+const ellipsis = "…"
+
 // Cut returns at most limit bytes of the text. If it removes something, the result ends in an
 // ellipsis.
 func Cut(s string, limit int) string {
-	const ellipsis = "…"
 	if len(s) <= limit {
 		return s
 	}

@@ -19,7 +19,7 @@ const (
 // Difference compares two values. If both have several lines, it shows a line-by-line diff.
 func Difference(d reports.Difference) Text {
 	var t Text
-	a, b := ValueLines(d.Values[0]), ValueLines(d.Values[1])
+	a, b := ValueLines(d)
 	first, second := Line(d.Names[0]), Line(d.Names[1])
 	if len(a) <= 1 && len(b) <= 1 {
 		width := max(len(first), len(second)) + len(": ")
@@ -62,13 +62,34 @@ func (t *Text) addValue(s Style, label string, lines []string) {
 	}
 }
 
-// ValueLines returns the cleaned lines of a value. It cuts off the end of very long values.
-func ValueLines(s string) []string {
+// ValueLines returns the cleaned lines of both values. It shortens very long values, but keeps their
+// first difference.
+func ValueLines(d reports.Difference) (a, b []string) {
+	a, b = cleanLines(d.Values[0]), cleanLines(d.Values[1])
+	common, shorter := 0, min(len(a), len(b))
+	for common < shorter && a[common] == b[common] {
+		common++
+	}
+	if common < shorter {
+		a[common], b[common] = reports.TrimCommonStart(a[common], b[common], diffLineLimit, ellipsis)
+	}
+	if common >= diffLimit && !slices.Equal(a, b) {
+		omitted := common - diffLimit/3
+		mark := fmt.Sprintf("... %d equal lines", omitted)
+		a, b = slices.Replace(a, 0, omitted, mark), slices.Replace(b, 0, omitted, mark)
+	}
+	return cutLines(a), cutLines(b)
+}
+
+func cleanLines(s string) []string {
 	s = strings.TrimRight(Clean(s), "\n")
 	if s == "" {
 		return nil
 	}
-	lines := strings.Split(s, "\n")
+	return strings.Split(s, "\n")
+}
+
+func cutLines(lines []string) []string {
 	if len(lines) > diffLimit {
 		lines = append(slices.Clip(lines[:diffLimit]), fmt.Sprintf("... %d more lines", len(lines)-diffLimit))
 	}

@@ -38,3 +38,32 @@ func TestDifferenceOfLongLines(t *testing.T) {
 func differenceOf(expected, actual string) Text {
 	return Difference(Expectation(reports.Failure{Expected: expected, Actual: actual}))
 }
+
+func TestShortenedDifferenceShowsFirstDifference(t *testing.T) {
+	for name, common := range map[string]string{
+		"a long line": strings.Repeat("x", 2*diffLineLimit),
+		"many lines":  strings.Repeat("x\n", 2*diffLimit),
+		"both":        strings.Repeat("x\n", 2*diffLimit) + strings.Repeat("x", 2*diffLineLimit),
+	} {
+		got := differenceOf(common+"OLD"+common, common+"NEW"+common).String()
+		if !strings.Contains(got, "OLD") || !strings.Contains(got, "NEW") {
+			t.Errorf("%s: want OLD and NEW in %.200q", name, got)
+		}
+	}
+}
+
+func TestShortenedValuesShowFirstDifference(t *testing.T) {
+	for name, tc := range map[string]struct{ actual, expected, want string }{
+		"short":    {"abcdefghijk1", "abcdefghijk2", "got abcdefghijk1, want abcdefghijk2"},
+		"equal":    {"abcdefghijklm", "abcdefghijklm", "got abcdefghi…, want abcdefghi…"},
+		"start":    {"a1cdefghijklm", "a2cdefghijklm", "got a1cdefghi…, want a2cdefghi…"},
+		"middle":   {"abcdefghij1klmnop", "abcdefghij2klmnop", "got …ghij1k…, want …ghij2k…"},
+		"a prefix": {"abcdefghijkl", "abcdefghijklm", "got …ijkl, want …ijklm"},
+		"UTF-8":    {"üüüüüüä", "üüüüüüö", "got …üä, want …üö"},
+	} {
+		e := Entry{Result: &reports.Case{Failures: []reports.Failure{{Actual: tc.actual, Expected: tc.expected}}}}
+		if got := e.Values(12); got != tc.want {
+			t.Errorf("%s: got %q, want %q", name, got, tc.want)
+		}
+	}
+}

@@ -268,11 +268,13 @@ func (e Entry) Values(limit int) string {
 	var values []string
 	add := func(name, value string) {
 		if value != "" {
-			values = append(values, name+" "+Cut(Line(value), limit))
+			values = append(values, name+" "+Cut(value, limit))
 		}
 	}
-	add("got", e.Result.Failures[0].Actual)
-	add("want", e.Result.Failures[0].Expected)
+	failure := e.Result.Failures[0]
+	got, want := reports.TrimCommonStart(Line(failure.Actual), Line(failure.Expected), limit, ellipsis)
+	add("got", got)
+	add("want", want)
 	return strings.Join(values, ", ")
 }
 

@@ -267,7 +267,7 @@ func PolicyRun() reports.Result {
 	list.AddCases(run.Cases)
 	list.Check(reports.Item{Kind: "policy", Name: "owner", Requests: 5})
 	list.Add(reports.Item{Kind: "policy", Name: "idle", Position: model.Position{File: "policies/idle.yaml", Line: 1}},
-		reports.Gap{Reason: "it has not applied to the request of any case", Remedy: "Add a case that it matches."})
+		reports.Gap{Reason: "it did not apply to the request of any case", Remedy: "Add a case that it matches."})
 	run.AddChecklist(&list)
 	run.Coverage = []reports.PolicyCoverage{
 		{Kind: "ValidatingAdmissionPolicy", Name: "owner", File: "policies/owner/policy.yaml", Line: 1,

@@ -50,8 +50,8 @@ func TestWrite(t *testing.T) {
 		"policies": {samples.PolicyRun(), Options{Directory: "charts"}, []string{
 			"error case charts/policies/owner/test.yaml:5: policies/owner/test/wrong: steps[0].expect.error: " +
 				"the request succeeded with code 201 / decided: allowed by owner",
-			"warning gap charts/policies/idle.yaml:1: Not checked: policy idle: it has not applied to the request of " +
-				"any case / change: Add a case that it matches.",
+			"warning gap charts/policies/idle.yaml:1: Not checked: policy idle: it did not apply to the request " +
+				"of any case / change: Add a case that it matches.",
 		}},
 		"webhook": {samples.WebhookRun(), Options{}, []string{
 			answers, answers,

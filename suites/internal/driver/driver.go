@@ -1,5 +1,5 @@
-// Package driver has the course that all commands take: read the input, say that the run has begun, run,
-// apply the baseline, save the findings, and give the verdict. Call [Run].
+// Package driver runs the steps that all commands share: read the input, record that the run
+// started, run the suite, apply the baseline, save the findings, and give the verdict. Call [Run].
 package driver
 
 import (

@@ -57,7 +57,7 @@ func Rules() []reports.Rule {
 		},
 		{
 			ID: prefix + "ca-bundle", Level: reports.LevelWarning,
-			Statement: "The configuration has a caBundle, or requests one.",
+			Statement: "The configuration has a caBundle, or an annotation that requests its injection.",
 			Effect:    "All requests that the webhook matches {fail}, unless another program sets caBundle.",
 			Change: "Set caBundle. Or let cert-manager set it, with the annotation cert-manager.io/inject-ca-from: " +
 				"NAMESPACE/CERTIFICATE.",
@@ -72,10 +72,11 @@ func Rules() []reports.Rule {
 		},
 		{
 			ID: prefix + "names-unique", Level: reports.LevelWarning,
-			Statement: "A configuration does not have the default name of a generator.",
+			Statement: "A configuration does not have the default name from a tool such as controller-gen.",
 			Effect:    "Another project with the same name replaces the configuration.",
-			Change:    "Begin the name with that of your project: with kustomize, set namePrefix and check its output.",
-			Source:    api + "MutatingWebhookConfiguration",
+			Change: "Use the name of your project as a prefix: with kustomize, set namePrefix " +
+				"and check its output.",
+			Source: api + "MutatingWebhookConfiguration",
 		},
 		{
 			ID: prefix + "connect-operation", Level: reports.LevelWarning,

@@ -150,8 +150,9 @@ func (c *checker) requestedCertificate() {
 		c.report("certificate-names", "clientConfig.caBundle", "the annotation %s is %q, not NAMESPACE/CERTIFICATE, so "+
 			"that cert-manager sets no caBundle", annotation, name)
 	case i < 0 && other >= 0:
-		c.report("certificate-names", "clientConfig.caBundle", "the annotation %s names the Certificate %s, which the "+
-			"manifests do not contain: that of the Service is %s", annotation, name, c.set.Certificates[other].Name)
+		c.report("certificate-names", "clientConfig.caBundle", "the annotation %s names the Certificate %s, "+
+			"which the manifests do not contain: the Certificate "+
+			"of the Service is %s", annotation, name, c.set.Certificates[other].Name)
 	case i >= 0 && !isForServer(c.set.Certificates[i]):
 		c.report("certificate-names", "clientConfig.service", "the dnsNames of the Certificate %s are %q, without %s, the "+
 			"name that API servers use", name, c.set.Certificates[i].DNSNames, server)

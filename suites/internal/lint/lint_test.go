@@ -83,7 +83,8 @@ spec: {dnsNames: [webhook.ns.svc], secretName: certs}
 `
 	text := strings.NewReplacer("FIELDS", "", "RULE", anyRule).Replace(base) + certificate
 	for annotation, want := range map[string]string{
-		"ns/webhook": "", "none": `is "none", not NAMESPACE/CERTIFICATE`, "ns/other": "that of the Service is ns/webhook",
+		"ns/webhook": "", "none": `is "none", not NAMESPACE/CERTIFICATE`,
+		"ns/other": "the Certificate of the Service is ns/webhook",
 	} {
 		got := ""
 		for _, f := range lint.Check(parse(t, strings.Replace(text, "ns/webhook", annotation, 1)), time.Now()) {

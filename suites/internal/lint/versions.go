@@ -26,8 +26,8 @@ func (c *checker) builtinVersions() {
 	for i, rule := range c.webhook.Rules {
 		for _, name := range rule.Resources {
 			if stable := stableVersions(rule.APIGroups, name); stable != nil && !slices.ContainsFunc(stable, isMatched) {
-				c.reportDead(i, name, "apiVersions", "matchPolicy is Exact, and rules[%d] matches no stable version of "+
-					"%s: by default, API servers serve no other", i, name)
+				c.reportDead(i, name, "apiVersions", "matchPolicy is Exact, and rules[%d] matches no stable "+
+					"version of %s: by default, API servers serve only stable versions", i, name)
 			}
 		}
 	}

@@ -4,8 +4,9 @@
 // or else in the temporary directory, and panics if both fail. In that case, this package selects
 // /dev/shm as the temporary directory, which is writable in containers.
 //
-// Go initializes packages in order of their paths, as far as their imports allow. So this package must
-// import nothing that envtest's does not.
+// This package must be initialized before envtest. Go initializes packages in the order of their
+// paths, but each one after its imports. So this package may import only packages that envtest also
+// imports.
 package tempdir
 
 import (

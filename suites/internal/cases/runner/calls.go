@@ -35,7 +35,7 @@ func (c call) request() map[string]any {
 func checkReviews(calls []call) []reports.Failure {
 	for _, c := range calls {
 		if c.err != nil {
-			message := fmt.Sprintf("the webhook %s has got a review that it cannot answer: %v", c.webhook, c.err)
+			message := fmt.Sprintf("the webhook %s received a review that it cannot answer: %v", c.webhook, c.err)
 			return []reports.Failure{{Path: "expect.calls", Message: message}}
 		}
 	}

@@ -9,7 +9,7 @@
 //
 // The comments use these words:
 //   - A part is a place in a case that sends requests, such as setup[0] or steps[1].
-//   - A rule is a webhook or a policy. The owner of an existing cluster has rules of their own.
+//   - A rule is a webhook or a policy. An existing cluster can have its own webhooks and policies.
 //   - A probe is a request with which the target finds out whether a write is in effect.
 //
 // Start reading at Observe. The comparisons are plain functions: checkAnswer compares a response

@@ -161,7 +161,7 @@ var (
 	ErrNoEffect = errors.New("the API server does not put a change into effect")
 	// ErrUnconfirmed means that the target has waited for a fixed time, because its probe does not
 	// work on this server.
-	ErrUnconfirmed = errors.New("the suite has paused instead")
+	ErrUnconfirmed = errors.New("the suite waited for a fixed time instead")
 	// ErrCannotWait means that a probe has failed for another reason.
 	ErrCannotWait = errors.New("the suite cannot find out when changes take effect")
 )

@@ -77,7 +77,7 @@ func (r *run) recurringDenial(ctx context.Context, denied *client.Response) stri
 	if err != nil || control == nil || control.Code != denied.Code || control.Problem() != denied.Problem() {
 		return ""
 	}
-	return "the cluster denies a request also without the suite's configurations: " + r.withoutNames(denied.Problem())
+	return "the cluster denies a request even without the suite's configurations: " + r.withoutNames(denied.Problem())
 }
 
 // recurringWarning describes the warnings that the control request gets too, if they are all that is wrong.
@@ -99,7 +99,7 @@ func (r *run) recurringWarning(ctx context.Context, last lastRequest) string {
 	if i < 0 || len(after) > 0 {
 		return ""
 	}
-	return "the cluster warns also without the suite's configurations: " + r.withoutNames(last.got.Warnings[i])
+	return "the cluster warns even without the suite's configurations: " + r.withoutNames(last.got.Warnings[i])
 }
 
 // controlAbortion sends the control request if the server has aborted the last request of a fixture.

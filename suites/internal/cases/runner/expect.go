@@ -131,7 +131,7 @@ func checkError(want *format.ExpectError, a *client.Response, s format.Strictnes
 			failure := difference("expect.error.message", "the message does not match the regular expression",
 				want.Message, status.Message)
 			if strings.Contains(status.Message, want.Message) {
-				failure.Advice = "the message contains the text itself: write " + regexp.QuoteMeta(want.Message)
+				failure.Advice = "to match this text literally, write " + regexp.QuoteMeta(want.Message)
 			}
 			failures = append(failures, failure)
 		}

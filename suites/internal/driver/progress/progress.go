@@ -1,5 +1,5 @@
-// Package progress shows how far a run is. All commands use a [Display]; [Cases] adds an estimate of
-// the time that is left.
+// Package progress shows the progress of a run. All commands use a [Display]; [Cases] adds an
+// estimate of the time that is left.
 package progress
 
 import (

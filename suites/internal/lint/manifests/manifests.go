@@ -1,6 +1,6 @@
-// Package manifests reads the manifests with which a webhook is deployed. A [Installation] holds them by
-// their purpose: the webhooks themselves, custom resources, and the objects that the webhook's
-// server needs.
+// Package manifests reads the manifests with which a webhook is deployed. An [Installation] groups
+// them by their purpose: the webhooks themselves, custom resources, and the objects that the
+// webhook's server needs.
 package manifests
 
 import (

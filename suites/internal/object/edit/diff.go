@@ -13,6 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apimachinery/pkg/util/sets"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // Change is a difference between two objects. Old is nil if a field or a list item was added, and
@@ -38,7 +40,8 @@ func (c Change) String() string {
 	case c.New == nil:
 		return fmt.Sprintf("%s is removed: %s", c.Path, Brief(c.Old))
 	}
-	return fmt.Sprintf("%s changes from %s to %s", c.Path, Brief(c.Old), Brief(c.New))
+	from, to := reports.TrimCommonStart(jsonText(c.Old), jsonText(c.New), briefLimit, ellipsis)
+	return fmt.Sprintf("%s changes from %s to %s", c.Path, shorten(from), shorten(to))
 }
 
 // Diff returns the changes from one object to another. By the schema, which may be nil, it ignores the order

@@ -66,14 +66,25 @@ func (e Edit) String() string {
 	}
 }
 
+// A shortened value has at most briefLimit characters, and an ellipsis in place of the omitted text.
+const (
+	briefLimit = 70
+	ellipsis   = "..."
+)
+
 // Brief returns a value as JSON. It shortens a long one.
-func Brief(value any) string {
-	const limit = 70
+func Brief(value any) string { return shorten(jsonText(value)) }
+
+func jsonText(value any) string {
 	data, _ := json.Marshal(value) // no error for decoded JSON
-	if text := []rune(string(data)); len(text) > limit {
-		return string(text[:limit-3]) + "..."
-	}
 	return string(data)
+}
+
+func shorten(text string) string {
+	if characters := []rune(text); len(characters) > briefLimit {
+		return string(characters[:briefLimit-len(ellipsis)]) + ellipsis
+	}
+	return text
 }
 
 // apply returns value with the edit at path. It may change value.

@@ -137,3 +137,13 @@ func TestPointer(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestShortenedChangeShowsFirstDifference(t *testing.T) {
+	for length := range 200 {
+		common := strings.Repeat("x", length)
+		got := Change{Old: common + "OLD" + common, New: common + "NEW" + common}.String()
+		if !strings.Contains(got, "OLD") || !strings.Contains(got, "NEW") || len(got) > 170 {
+			t.Fatalf("got %q, want a short text with OLD and NEW", got)
+		}
+	}
+}

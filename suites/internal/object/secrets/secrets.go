@@ -1,7 +1,7 @@
 // Package secrets keeps the values of Secrets out of reports.
 //
-// Where a text about a Secret is made, the values are left out: [Omit] does that for objects, [OmitAt]
-// for a field, and [Redactor.Status] for an error of the API server. In other texts, a [Redactor]
+// Code that describes a Secret must omit its values: [Omit] does that for objects, [OmitAt] for a
+// field, and [Redactor.Status] for an error of the API server. In other texts, a [Redactor]
 // searches for the values: in what a webhook or a policy has written, and in messages about objects
 // that may have a copy of a value.
 package secrets

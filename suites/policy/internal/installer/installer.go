@@ -1,4 +1,4 @@
-// Package installer gives an API server the policies and the CRDs of a table.
+// Package installer installs the policies and the CRDs of a table in an API server.
 package installer
 
 import (

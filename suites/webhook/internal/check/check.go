@@ -1,9 +1,9 @@
 // Package check runs checks of admission, and turns what they report into findings.
 //
-// A [Check] is code that knows no inputs, and an [Input] is data that knows no checks. [Run] gives each
-// input to each check in a [Pass], with which the check sends requests to what is [UnderTest]. The
-// check returns an [Outcome]. Run confirms each finding by running the check again, shrinks its input,
-// and returns a [Summary] for each check.
+// A [Check] tests one rule, and does not depend on a specific [Input]. [Run] calls each check
+// with each input. The check gets a [Pass], which it uses to send requests to the webhook
+// ([UnderTest]). The check returns an [Outcome]. Run confirms each finding by running the check
+// again, shrinks its input, and returns a [Summary] for each check.
 //
 // Start reading at Check and Step. The checks themselves are in package properties, and
 // package undertest has the webhook.

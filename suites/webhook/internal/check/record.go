@@ -18,8 +18,8 @@ import (
 func CallsRule() reports.Rule {
 	return reports.Rule{
 		ID: "webhook.calls", Level: reports.LevelNote, Source: "suites/webhook/README.md",
-		Statement: "Each call of a webhook gets a valid answer, also for an invalid request. A call that fails " +
-			"without an excuse, and that no selected rule reports, is a warning.",
+		Statement: "Each call of a webhook gets a valid answer, also for an invalid request. The finding is a " +
+			"warning if Gatehouse knows no harmless reason for a failed call, and no selected rule reports it.",
 		Change: "Check the object before you use its fields, and deny it with a message if it is invalid.",
 	}
 }

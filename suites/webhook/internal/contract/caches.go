@@ -18,8 +18,9 @@ func cacheCheck(w *undertest.Webhook) *check.Check {
 	return &check.Check{
 		Rule: reports.Rule{
 			ID: "contract.consistent.caches", Level: reports.LevelWarning,
-			Statement: "An object gets the same result if its namespace and the objects in its setup are new.",
-			Effect:    "If users create objects together, as kubectl apply and helm install do, some are denied or not changed.",
+			Statement: "An object gets the same result even if its namespace and the objects that it needs " +
+				"were just created.",
+			Effect: "If users create objects together, as kubectl apply and helm install do, some are denied or not changed.",
 			Change: "If the cache of the webhook does not have an object, read it from the API server before you " +
 				"decide: informers see new objects with a delay.",
 			Source: properties.GoodPractices,

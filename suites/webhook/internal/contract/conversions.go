@@ -19,9 +19,10 @@ func listCheck(w *undertest.Webhook) *check.Check {
 		Rule: reports.Rule{
 			ID: "contract.round-trip.lists", Level: reports.LevelWarning,
 			Statement: "The conversion webhook converts a review with several objects.",
-			Effect:    "Lists fail on an API server that converts several objects at once, as it may.",
-			Change:    "Convert each item of request.objects, and keep their order.",
-			Source:    properties.Versioning,
+			Effect: "List requests fail if the API server sends several objects in one review, " +
+				"which the API allows.",
+			Change: "Convert each item of request.objects, and keep their order.",
+			Source: properties.Versioning,
 		},
 		Scope: check.Samples, Run: on(w, convertsLists),
 	}
@@ -73,7 +74,7 @@ func survivesStorage(p *pass) check.Outcome {
 	return check.Each(samples, func(s *check.Sample) check.Outcome {
 		resource := p.ResourceOf(s.Object)
 		if resource.CRD == nil || resource.HasConversionWebhook() || resource.DefinedVersion().Storage {
-			return check.NotApplicable("the sample needs no conversion, or gets one")
+			return check.NotApplicable("the sample needs no conversion, or its CRD has a conversion webhook")
 		}
 		admitted := s.Object
 		if s.Source != "" { // it may need its defaults

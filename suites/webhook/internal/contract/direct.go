@@ -124,7 +124,7 @@ func withoutTypicalCall(p *pass) check.Outcome {
 		return check.NotApplicable("there are only conversion webhooks")
 	}
 	return check.NotChecked(reports.Gap{
-		Key: "reviews", Reason: "no request for a sample has got a valid answer",
+		Key: "reviews", Reason: "no request for a sample got a valid answer",
 		Remedy: "Add a sample that the webhook matches and allows.",
 	})
 }

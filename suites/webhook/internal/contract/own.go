@@ -13,8 +13,9 @@ func ownRequestsCheck(w *undertest.Webhook) *check.Check {
 	return &check.Check{
 		Rule: reports.Rule{
 			ID: "contract.own-requests", Level: reports.LevelFailure,
-			Statement: "The webhook answers when its own process updates an allowed sample, or the object of a case. " +
-				"A denial is a warning. The process keeps running while the object is stored.",
+			Statement: "The webhook answers when a controller in its own process updates an allowed sample or " +
+				"the object of a case. If it denies the update, the finding is a warning. The process does not " +
+				"exit while the object exists.",
 			Effect: "The controller cannot write the object, so it may never be reconciled.",
 			Change: "Allow what the controller writes, such as a finalizer, a default or the status. The old object " +
 				"may lack these fields.",
@@ -40,14 +41,15 @@ func answersOwnRequests(p *pass) check.Outcome {
 	case !p.Created().Allowed():
 		return check.NotApplicable("the object is not allowed")
 	}
-	step := p.Sample.Creation().Named("create-real", "CREATE that is no dry run")
+	step := p.Sample.Creation().Named("create-real", "CREATE that is not a dry run")
 	step.Mode = check.Real
 	output := p.webhook.Program.Follow()
 	failed := p.webhook.Reconcile(p.Context(), func() *check.Result { return p.Repeat(step) })
 	if p.webhook.Registration.Recover(p.Context()) && len(failed) == 0 {
 		return check.Failed(check.Finding{
 			Result: &check.Result{Step: step, Output: output()}, Cause: "stored " + p.Sample.String(),
-			Position: p.Sample.Position, Message: "the webhook allows the object, but its process ends when that is stored",
+			Position: p.Sample.Position, Message: "the webhook allows the object, but its process exits when " +
+				"the object is stored",
 			Effect: "The process ends again after each restart, so the webhook answers no review.",
 			Change: "Correct the controller, or deny the object.",
 		})

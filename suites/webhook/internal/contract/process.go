@@ -39,8 +39,9 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.endpoint.certificate", Level: reports.LevelWarning,
-			Statement: "The webhook's own certificate is strong, lasts 30 days, and has the name that API servers use.",
-			Effect:    "In a cluster or at a later time, API servers may reject the certificate. Then users' requests {fail}.",
+			Statement: "The webhook's own certificate is strong, is valid for at least 30 more days, and has the " +
+				"name that API servers use.",
+			Effect: "In a cluster or at a later time, API servers may reject the certificate. Then users' requests {fail}.",
 			Change: "Use a certificate for SERVICE.NAMESPACE.svc with an RSA key of at least 2048 bits or an ECDSA " +
 				"key on P-256, and automate its renewal.",
 			Source: caBundle,
@@ -51,8 +52,9 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 			ID: "contract.availability.cert-rotation", Level: reports.LevelWarning,
 			Statement: "If something in the manifests renews the certificate, the webhook serves the new one.",
 			Effect:    "After the certificate is renewed, users' requests may {fail} until someone restarts the webhook.",
-			Change:    "Read the certificate again when its files change. If the webhook does that later, use --rotation-wait.",
-			Source:    caBundle,
+			Change: "Read the certificate again when its files change. If the webhook needs more time for " +
+				"that, increase --rotation-wait.",
+			Source: caBundle,
 		},
 		InGo:  "Use tls.Config.GetCertificate.",
 		Needs: check.NeedProcess, Run: disturbing(w, reloadsCertificate),
@@ -69,10 +71,11 @@ func processChecks(w *undertest.Webhook) []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.process.starts", Level: reports.LevelFailure,
-			Statement: "The webhook starts with its own roles, and starts again while it is registered.",
-			Effect:    "All requests that the webhook matches {fail}, because it answers no review.",
-			Change:    grantPermission,
-			Source:    properties.GoodPractices,
+			Statement: "The webhook starts with the RBAC roles in its manifests, and can restart while its " +
+				"configuration is installed.",
+			Effect: "All requests that the webhook matches {fail}, because it answers no review.",
+			Change: grantPermission,
+			Source: properties.GoodPractices,
 		},
 		Needs: check.NeedServer, Run: on(w, starts),
 	}}
@@ -104,8 +107,8 @@ func startsAgain(p *pass) check.Outcome {
 	}
 	f := check.Finding{
 		Result: &check.Result{Output: failed.Output}, IsCertain: true,
-		Cause: "second-start", Message: "the webhook starts only once",
-		Change: "Let the process start with what an earlier one left, such as objects on the API server.",
+		Cause: "second-start", Message: "the webhook starts the first time, but cannot restart",
+		Change: "At startup, accept what an earlier process left behind, such as objects on the API server.",
 	}
 	if w.Registration.Restart(p.Context()) == nil {
 		f.Cause, f.IsCertain = "own-requests", false

@@ -46,7 +46,7 @@ func processFaults() []fault {
 				}
 			}},
 		{rule: "process.starts", name: "starts only once",
-			key: "second-start", want: "starts only once",
+			key: "second-start", want: "cannot restart",
 			serve: func(s *server) {
 				if err := s.createLock(); !s.isFixed {
 					must(err)

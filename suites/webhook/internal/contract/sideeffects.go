@@ -21,10 +21,11 @@ func sideEffectChecks(w *undertest.Webhook) []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.no-side-effects", Level: reports.LevelFailure,
-			Statement: "The webhook writes nothing during a dry run. A write that follows each dry run is a warning.",
-			Effect:    "The cluster changes during a dry run, such as kubectl diff.",
-			Change:    "Do not write anything if request.dryRun is true.",
-			Source:    source,
+			Statement: "The webhook writes nothing during a dry run. If its process writes shortly after each " +
+				"dry run, the finding is a warning.",
+			Effect: "The cluster changes during a dry run, such as kubectl diff.",
+			Change: "Do not write anything if request.dryRun is true.",
+			Source: source,
 		},
 		Needs: check.NeedProxy, Run: on(w, dryRunsWriteNothing),
 	}, {
@@ -224,7 +225,8 @@ func (s writeSearch) noteUnconfirmed(suspect undertest.Suspect) check.Outcome {
 		IsCertain: true, NeedsWholeRun: true,
 		Message: fmt.Sprintf("the process has sent %s during the dry run %s, but does not do so each time",
 			suspect.Write, suspect.Request),
-		Change: "Find out whether the webhook or a controller writes. The webhook must not if request.dryRun is true.",
+		Change: "Find out whether the webhook or a controller writes. The webhook must not write if " +
+			"request.dryRun is true.",
 	})
 }
 

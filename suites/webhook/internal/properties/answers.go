@@ -45,10 +45,11 @@ func answerChecks() []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.answers.exceptions", Level: reports.LevelWarning,
-			Statement: "The webhook hides no exception when it allows a request, or denies one for an absent field.",
-			Effect:    "Objects pass without a check or a change, or users are denied for a mistake of the webhook.",
-			Change: "Correct the line in the trace: optional fields may be absent. If the exception is how " +
-				"the webhook denies a request, add a case that names the message.",
+			Statement: "The webhook prints no stack trace when it allows a request, or when it denies an object " +
+				"that lacks a field.",
+			Effect: "Objects pass without a check or a change, or users are denied for a mistake of the webhook.",
+			Change: "Fix the line that the stack trace names: optional fields may be absent. If the webhook uses " +
+				"the exception to deny the request, add a case that expects the message.",
 			Source: Reference + "#response",
 		},
 		Only: check.Mutating | check.Validating, Scope: check.Inputs, IsKeyedByInput: true,
@@ -150,7 +151,7 @@ func otherRequests(p *check.Pass, old object) []check.Step {
 		return check.Step{ID: id, Title: title, Body: p.Sample.Object, User: user}
 	}
 	steps := []check.Step{
-		{ID: "create-real", Title: "CREATE that is no dry run", Body: p.Sample.Object, User: p.Sample.User,
+		{ID: "create-real", Title: "CREATE that is not a dry run", Body: p.Sample.Object, User: p.Sample.User,
 			Mode: check.Real},
 		byUser("create-by-user", "CREATE by a user with few permissions", &check.User{Username: check.PlainUser}),
 		byUser("create-by-administrator", "CREATE by a member of system:masters", check.Administrator()),

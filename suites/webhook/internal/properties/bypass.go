@@ -19,8 +19,8 @@ func bypassChecks() []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.no-bypass", Level: reports.LevelFailure,
-			Statement: "The values that a case expects to be denied cannot be reached by an update, a subresource, " +
-				"another container or another version.",
+			Statement: "If a case expects a value to be denied, users cannot set it through an update, a " +
+				"subresource, another container or another API version.",
 			Effect: "Users can bypass the webhook: they can make the same change in another way.",
 			Change: change, Source: source,
 		},
@@ -34,10 +34,11 @@ func bypassChecks() []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.no-bypass.generated", Level: reports.LevelWarning,
-			Statement: "A generated value that one kind of request denies cannot be reached by another.",
-			Effect:    "Users may be able to bypass the webhook: it denies a value only in some requests.",
-			Change:    change + " Ignore this warning if the value is wrong only for a new object.",
-			Source:    source,
+			Statement: "If the webhook denies a generated value in one type of request, users cannot set it " +
+				"with another type.",
+			Effect: "Users may be able to bypass the webhook: it denies a value only in some requests.",
+			Change: change + " Ignore this warning if the value is wrong only for a new object.",
+			Source: source,
 		},
 		Scope: check.Inputs,
 		Run: func(p *check.Pass) check.Outcome {
@@ -105,7 +106,7 @@ func inLaterRequests(p *check.Pass) check.Outcome {
 	old, resource := p.Base().Stored(), p.ResourceOf(p.Sample.Object)
 	updated := p.ApplyTo(old)
 	if !p.Do(check.Creation(updated).Named("create-updated", "CREATE of the updated object")).Denied() {
-		return check.NotApplicable("the value is right with the defaults of the stored sample")
+		return check.NotApplicable("the value is not denied with the defaults of the stored sample")
 	}
 	if r := p.Do(p.Editing()); r.Allowed() && hasEdits(p, r.Object, updated) {
 		byUpdate := bypassed(p, r, "an update can make the same change later", sameUpdate(p, updated))
@@ -192,7 +193,7 @@ func inOtherVersions(p *check.Pass) check.Outcome {
 	return check.Each(resource.Versions(), func(version string) check.Outcome {
 		converted := convert(p.Created(), version)
 		if converted == nil {
-			return check.NotApplicable("the denied object has no form in version " + version)
+			return check.NotApplicable("the denied object cannot be converted to version " + version)
 		}
 		r := p.Do(check.Creation(converted).Named("create-in-"+version, "CREATE in version "+version))
 		if !r.Allowed() {

@@ -11,8 +11,9 @@ func consistentChecks() []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.consistent", Level: reports.LevelFailure,
-			Statement: "A request gets the same decision as a dry run, when it is repeated, and in another version.",
-			Effect:    "The same object is sometimes allowed and sometimes denied.",
+			Statement: "The decision does not change if a request is a dry run, is repeated, or uses " +
+				"another API version.",
+			Effect: "The same object is sometimes allowed and sometimes denied.",
 			Change: "Decide only by the request and by stored data. Answer a dry run like the real request, and omit " +
 				"only the side effects. Validate all versions of a resource in the same way.",
 			Source: GoodPractices,
@@ -27,7 +28,7 @@ const repetitions = 5
 // dryAndReal creates the input as a dry run, and then for real.
 func dryAndReal(p *check.Pass) (dry, stored *check.Result) {
 	return p.Do(check.Step{ID: "create-dry-run", Title: "CREATE as a dry run", Body: p.Sample.Object, Mode: check.DryRun}),
-		p.Do(check.Step{ID: "create-real", Title: "CREATE that is no dry run", Body: p.Sample.Object,
+		p.Do(check.Step{ID: "create-real", Title: "CREATE that is not a dry run", Body: p.Sample.Object,
 			User: p.Sample.User, Mode: check.Real})
 }
 

@@ -14,12 +14,13 @@ func harmlessChecks() []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.harmless-update", Level: reports.LevelFailure,
-			Statement: "If an object is allowed, so are a new annotation, a status, the same number of " +
-				"replicas, and applying the object again. The webhook can decode the requests of the scheduler and of " +
-				"controllers for its subresources.",
+			Statement: "If the webhook allows an object, it also allows harmless updates: adding an annotation, " +
+				"writing the status, scaling to the same number of replicas, and applying the object again. It " +
+				"can decode the subresource requests that the scheduler and controllers send.",
 			Effect: "Users and controllers cannot update an object that the webhook has allowed.",
-			Change: "In an UPDATE, deny only what has changed. Compare values, not their texts or addresses. Allow a " +
-				"manifest that is applied again: it has the old values of the fields that the webhook changed.",
+			Change: "In an UPDATE, deny only what has changed. Compare values, not their formatting or pointers " +
+				"to them. Allow a manifest that is applied again: it has the old values of the fields that " +
+				"the webhook changed.",
 			Source: GoodPractices,
 		},
 		Scope: check.Inputs, IsKeyedByInput: true,

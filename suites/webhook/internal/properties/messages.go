@@ -44,10 +44,11 @@ func messageChecks() []*check.Check {
 		}),
 		newCheck(denialProblems, reports.Rule{
 			ID: "contract.messages.denials", Level: reports.LevelWarning,
-			Statement: "A denial has a message, and no code that means an error of the server.",
+			Statement: "A denial has a message, and its status code is not a server error (5xx).",
 			Effect:    "Users do not learn why their request is denied, or clients send it again and again.",
 			Change: "Explain in response.status.message why you deny the request and what would be correct. Omit " +
-				"response.status.code, or use one from 400 to 499. If the code is right, correct the error in the webhook.",
+				"response.status.code, or use one from 400 to 499. If the webhook really had an internal " +
+				"error, fix that error.",
 			Source: source + "status",
 		}),
 		newCheck(warningProblems, reports.Rule{

@@ -33,9 +33,9 @@ func preservesChecks() []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.preserves.values", Level: reports.LevelNote,
-			Statement: "A mutating webhook does not replace a value that the user has set. If that is 0 or false in a " +
-				"custom resource, a finding is a warning.",
-			Effect: "Objects get another value than the user has written.",
+			Statement: "A mutating webhook does not replace a value that the user has set. If it replaces 0 or " +
+				"false in a custom resource, the finding is a warning.",
+			Effect: "The stored value differs from the value that the user wrote.",
 			Change: "Set a default only if the field is absent. Ignore this if the webhook enforces the value.",
 			Source: GoodPractices,
 		},

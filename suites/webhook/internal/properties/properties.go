@@ -1,13 +1,13 @@
 // Package properties has the checks that only send requests through the API server: one file for each
 // property that admission must have, and the checks of a webhook's samples.
 //
-// With m for what admission makes of an object, the properties are: valid requests get valid answers;
-// m(x) is valid; m(m(x)) = m(x); m keeps what users have set; the order of webhooks does not matter;
-// equal requests get equal answers; an allowed object can be updated and
-// removed; a denied one cannot be reached in another way; and conversions lose nothing.
+// The properties are: valid requests get valid answers; a mutated object is valid; a second
+// mutation changes nothing; a mutation keeps what users have set; the order of webhooks does not
+// matter; equal requests get equal answers; an allowed object can be updated and removed; users
+// cannot bypass a denial; and conversions lose nothing.
 //
-// A check does not know its inputs. To find more faults, add a value to package generate.
-// The faulty webhooks that test the checks are in suites/webhook/internal/contract.
+// The checks do not depend on specific inputs. To find more faults, add a value to package
+// generate. The faulty webhooks that test the checks are in suites/webhook/internal/contract.
 package properties
 
 import (

@@ -16,10 +16,12 @@ func referenceChecks() []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.removable.references", Level: reports.LevelFailure,
-			Statement: "An object can be removed after the objects in its setup were deleted.",
-			Effect:    "Some objects can never be removed, nor can their namespaces, which delete objects in any order.",
-			Change:    allowRemovals,
-			Source:    "https://kubernetes.io/docs/concepts/overview/working-with-objects/finalizers/",
+			Statement: "An object can be removed after the objects that it needs (the setup of its " +
+				"case) were deleted.",
+			Effect: "Some objects can never be removed, nor can their namespaces: Kubernetes deletes the " +
+				"objects of a namespace in any order.",
+			Change: allowRemovals,
+			Source: "https://kubernetes.io/docs/concepts/overview/working-with-objects/finalizers/",
 		},
 		Run: withoutReferences,
 	}}

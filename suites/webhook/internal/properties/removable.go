@@ -28,8 +28,9 @@ func removableChecks() []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.removable.older", Level: reports.LevelNote,
-			Statement: "An object that is older than the webhook can be corrected and removed. A finding is a " +
-				"warning if the webhook's own process puts finalizers on the kind.",
+			Statement: "An object that was created before the webhook was installed can be corrected and " +
+				"removed. The finding is a warning if the webhook's own process adds finalizers to " +
+				"objects of this kind.",
 			Effect: "Objects that are older than a validation may be impossible to correct or to remove.",
 			Change: allowRemovals + " In other updates, validate the new object, and use the old one to see what changes.",
 			Source: source,

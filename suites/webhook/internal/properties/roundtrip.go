@@ -21,9 +21,10 @@ func roundTripChecks() []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.round-trip", Level: reports.LevelFailure,
-			Statement: "Converting an object to each served version and back gives the same object, with its status " +
-				"and its metadata. A value that has moved or a zero that is absent is a note. A warning is a value that " +
-				"may have moved, a zero that has changed, or a field of the status that the other version lacks.",
+			Statement: "Converting an object to each served version and back gives the same object, with its " +
+				"status and its metadata. The finding is a note if a value moves to another field, or if a zero " +
+				"value is dropped. It is a warning if a value may have moved, if a zero value changes, or if the " +
+				"other version lacks a status field.",
 			Effect: "Objects lose data when a user or a controller writes them in another version.",
 			Change: "Convert every field, also those of the status. Keep a field that the other version lacks in an " +
 				"annotation, and restore it on the way back.",
@@ -34,7 +35,7 @@ func roundTripChecks() []*check.Check {
 		Rule: reports.Rule{
 			ID: "contract.round-trip.answers", Level: reports.LevelFailure,
 			Statement: "The conversion webhook converts every object that admission allows.",
-			Effect:    "One such object makes all requests fail that list the resource in another version.",
+			Effect:    "If one object cannot be converted, listing the resource in another version fails.",
 			Change: "Optional fields may be absent. Keep the name and the uid of the object. If a value cannot be " +
 				"converted, deny it in admission or in the schema.",
 			Source: Versioning,

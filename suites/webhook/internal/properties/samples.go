@@ -12,7 +12,7 @@ import (
 // SamplesRule is the id of the check that only creates the samples.
 const SamplesRule = "contract.samples.admitted"
 
-const correctSample = "Allow the object. Or correct it, or name the objects that it needs as earlier samples."
+const correctSample = "Allow the object. Or correct it, or add the objects that it needs to the samples, before it."
 
 func sampleChecks() []*check.Check {
 	const source = "suites/webhook/README.md"

@@ -18,9 +18,9 @@ func validResultChecks() []*check.Check {
 	return []*check.Check{{
 		Rule: reports.Rule{
 			ID: "contract.valid-result", Level: reports.LevelFailure,
-			Statement: "If an object is valid, it is still valid after the patch of a mutating webhook. A finding is " +
-				"a warning if the patch only fills an empty object with zero values. It is a note for an object without " +
-				"a spec, if an empty spec is invalid too.",
+			Statement: "If an object is valid, it is still valid after the patch of a mutating webhook. A " +
+				"finding is a warning if the patch only fills an empty object with zero values. It is a note if " +
+				"the object has no spec and an empty spec is also invalid.",
 			Effect: "Valid requests fail, because the webhook's patch does not apply or makes the object invalid.",
 			Change: "Add a parent such as /metadata/annotations before you add its fields. Use only values that " +
 				"the kind allows: shorten a name before you use it in a label, and do not change immutable fields, " +
@@ -52,8 +52,9 @@ func validResultChecks() []*check.Check {
 	}, {
 		Rule: reports.Rule{
 			ID: "contract.valid-result.containers", Level: reports.LevelNote,
-			Statement: "Containers that a webhook adds or changes can start, have resources, and leave their node alone.",
-			Effect:    "Pods that the webhook has changed are rejected by quotas, do not start, or harm their node.",
+			Statement: "Containers that a webhook adds or changes can start, have resource requests or limits, " +
+				"and cannot change the network of their node.",
+			Effect: "Pods that the webhook has changed are rejected by quotas, do not start, or harm their node.",
 			Change: "Set requests and limits in the containers that the webhook adds. Set runAsNonRoot: false in " +
 				"those that must run as root. Leave pods with hostNetwork: true unchanged.",
 			Source: "https://kubernetes.io/docs/concepts/policy/resource-quotas/",

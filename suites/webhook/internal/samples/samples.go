@@ -1,4 +1,5 @@
-// Package samples finds the objects in the cases of tables, from which checks start.
+// Package samples extracts the objects from the cases of tables. The checks use them as sample
+// objects.
 package samples
 
 import (

@@ -1,5 +1,6 @@
-// Package scaffold writes the first table for a webhook. [Search] finds its requests, and [Table.Text] writes
-// what two runs of them agree on.
+// Package scaffold writes the first table for a webhook. [Search] finds its requests, and
+// [Table.Text] writes them as cases. A case expects only the results that were the same in two
+// runs.
 package scaffold
 
 import (

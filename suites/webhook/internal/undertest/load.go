@@ -94,7 +94,8 @@ func (o *Options) readSamples(sandbox *source.Sandbox, path string) ([]manifest.
 	}
 	invalid, err := manifest.Extract[*manifest.InvalidError](err)
 	if len(found) == 0 && len(invalid) > 0 && sandbox.HasKustomization(path) {
-		invalid[0].Err = fmt.Errorf("%w; the samples are now the files in its directory, as they are", invalid[0].Err)
+		invalid[0].Err = fmt.Errorf("%w; Gatehouse reads the samples from the files in its directory "+
+			"instead, without kustomize", invalid[0].Err)
 		o.Unreadable = append(o.Unreadable, invalid...)
 		var files []string
 		err = sandbox.Walk(path, func(string) bool { return false }, func(file string) { files = append(files, file) })

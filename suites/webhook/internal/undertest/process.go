@@ -113,7 +113,7 @@ func (p *Program) readContainer(ctx context.Context, workload *manifests.Workloa
 	for _, secret := range p.ownSecrets {
 		if !isRequested(secret) {
 			p.Container.Omitted = append(p.Container.Omitted, "Gatehouse has put a certificate into the Secret "+
-				secret.Name+"; the manifests do not fill it, so in a cluster something else must")
+				secret.Name+"; the manifests do not fill it, so in a cluster another program must fill it")
 		}
 	}
 	return nil
@@ -306,7 +306,7 @@ func (p *Program) causeInSetup(output string) string {
 		signs = append(signs, " "+m.Path, `"`+m.Path, "'"+m.Path)
 	}
 	if slices.ContainsFunc(signs, func(sign string) bool { return strings.Contains(end, sign) }) {
-		return "the program has a path of its container compiled in: add --container-paths"
+		return "the program has a hard-coded path from its container: add --container-paths"
 	}
 	return ""
 }

@@ -119,8 +119,8 @@ func (w *Webhook) ListSamples(list *reports.Checklist) {
 		item := s.Item()
 		gap := reports.Gap{
 			Key: item.String() + " " + filepath.ToSlash(s.Position.File), Reason: "no request for the sample reaches a webhook",
-			Remedy: "Check the rules, selectors and match conditions, and the namespace and the labels of the sample. " +
-				"If its namespace needs labels, add that to the samples.",
+			Remedy: "Check the rules, selectors and match conditions, and the namespace and the labels of the " +
+				"sample. If its namespace needs labels, add the Namespace to the samples.",
 		}
 		if lack := w.Lacks(check.NeedWebhook); lack.Reason != "" {
 			gap.Reason, gap.Remedy = lack.Reason, lack.Remedy
@@ -175,7 +175,8 @@ func (w *Webhook) ListWebhooks(ctx context.Context, list *reports.Checklist) (un
 		if d := w.counts.decisions[h]; d.Changed+d.Denied+d.Warned+d.Converted == 0 && w.counts.hasAnswered(h) {
 			list.Skip(item, reports.Gap{
 				Key: "undecided " + item.String(), Reason: "the webhook has never denied, changed, converted or warned",
-				Remedy: "Add a case in which it does (--tests). If it is only a stub, accept the gap in a baseline.",
+				Remedy: "Add a case in which it does one of these (--tests). If it is only a stub, accept the " +
+					"gap in a baseline.",
 			})
 		}
 		if w.hasVaried {

@@ -213,7 +213,7 @@ func (s *sender) convertDirectly(ctx context.Context, step check.Step) *check.Re
 // deleteAsUser deletes an object with a request that webhooks get, so that they can undo their side effects.
 func (s *sender) deleteAsUser(ctx context.Context, object Object) {
 	r := &check.Result{Step: check.Step{
-		ID: "delete-real", Title: "DELETE that is no dry run", Verb: check.Delete, Mode: check.Real,
+		ID: "delete-real", Title: "DELETE that is not a dry run", Verb: check.Delete, Mode: check.Real,
 		Old: check.AsWritten(object), Setup: s.storage.state.setup, User: s.storage.state.user,
 	}}
 	path := objectPath(s.api.ResourceOf(object), object)

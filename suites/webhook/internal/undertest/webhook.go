@@ -1,7 +1,8 @@
 // Package undertest runs a [Webhook] behind an API server, as a [check.UnderTest].
 //
-// A [Program] is the webhook's server. A [Registration] lets the API server call it through a forwarder. The
-// sender makes steps and records these calls, and a [Sampler] finds the samples.
+// A [Program] is the webhook's server. A [Registration] lets the API server call it through a
+// forwarder. The sender sends the requests of the checks and records the webhook calls, and a
+// [Sampler] finds the samples.
 package undertest
 
 import (

@@ -1,7 +1,8 @@
 // Package container runs programs from images, with the command line of docker or podman.
 //
-// A container has no network and no mount of this machine. An agent in it carries everything over standard input
-// and output. The image can take that agent over, so all that comes from it has a limit of size and of time.
+// A container has no network and mounts no files of the host. An agent in the container transfers
+// all data over standard input and output. A malicious image can control that agent, so all reads
+// from it have a size limit and a timeout.
 //
 // Call [FindEngine], [Engine.Image], [Engine.Start] and [Container.Run].
 package container

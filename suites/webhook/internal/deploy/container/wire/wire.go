@@ -1,5 +1,6 @@
-// Package wire has what Gatehouse and its agent in a container share. They speak HTTP/2 over the agent's standard
-// input and output, and Gatehouse is the client. The package imports only the standard library.
+// Package wire defines the protocol between Gatehouse and its agent in a container. They speak
+// HTTP/2 over the agent's standard input and output, and Gatehouse is the client. The package
+// imports only the standard library.
 package wire
 
 import (
