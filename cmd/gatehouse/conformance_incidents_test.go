@@ -89,6 +89,29 @@ func TestCaseThatCausesOutages(t *testing.T) {
 	})
 }
 
+// TestOutageBehindAProxy has an outage that only the probe for the case's policy can see.
+func TestOutageBehindAProxy(t *testing.T) {
+	t.Parallel()
+	var isBound atomic.Bool
+	begins := func(r *http.Request) bool {
+		if requestFor("POST .*policybindings")(r) && strings.Contains(peekBody(t, r), "one-false") {
+			isBound.Store(true)
+		}
+		return requestFor("POST .*/leases")(r) && isBound.Swap(false)
+	}
+	badGateway := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }
+	cluster := startCluster(t, fakeapi.Options{}, outage(3*time.Second, badGateway, begins))
+	cluster.expect(t, "--focus "+deniedCase, reports.VerdictError, "was not ready")
+}
+
+// TestLeaderChangeIsAGap fails a step, and also the request for its stored object.
+func TestLeaderChangeIsAGap(t *testing.T) {
+	t.Parallel()
+	step, read := nth(1, isCreateOfConfigMap), nth(1, requestFor("GET .*-ns/configmaps/probe"))
+	cluster := startCluster(t, fakeapi.Options{}, rejecting(500, func(r *http.Request) bool { return step(r) || read(r) }))
+	cluster.expect(t, "--procs 1 --focus "+deniedCase, reports.VerdictError, "is unstable", "nothing was checked")
+}
+
 func TestRetryAfterIsHonored(t *testing.T) {
 	t.Parallel()
 	runTogether(t, map[string]string{

@@ -106,6 +106,8 @@ func outcomeOf(c *format.LoadedCase, runs []runner.Observation, known conditions
 		return asGap(earlier[0], reports.CauseUnconfirmed)
 	case result.Outcome == reports.Fail && last.IsCutOff: // the same, before the repetition
 		return asGap(last, reports.CauseUnconfirmed)
+	case len(earlier) > 1 && hasNoAnswer(last): // a wrong answer, right ones, and then none
+		return unstable(earlier[0], known)
 	case wasWrong: // a wrong answer, and then an error or an excuse, which takes nothing back
 		return withAdvice(c, earlier[0].Case, known)
 	case result.Outcome == reports.Pass && known.requiresFault(c): // no sign of a known fault

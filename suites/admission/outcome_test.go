@@ -85,6 +85,7 @@ func TestDecide(t *testing.T) {
 		{"no effect, then passes", plain, own, runs{noEffect, pass, pass, pass}, "not-run unstable"},
 		{"  a 500 again", plain, own, runs{internal, pass, pass, internal}, "fail"},
 		{"a 500, no answer, then passes", plain, own, runs{internal, noAnswer, pass, pass, pass}, "not-run unstable"},
+		{"a 500, a pass, then no answer", plain, own, runs{internal, pass, noAnswer, noAnswer}, "not-run unstable"},
 		{"  a 500, then never an answer", plain, own, runs{internal, noAnswer, noAnswer}, "fail"},
 		{"  a reset again", plain, own, runs{reset, pass, reset}, "fail"},
 		{"  also without the configurations", plain, own, runs{ofNetwork, ofNetwork}, "error"},

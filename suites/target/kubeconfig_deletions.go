@@ -6,11 +6,15 @@ import (
 	_ "embed"
 	"fmt"
 	"strings"
+	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/yaml"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
@@ -56,11 +60,16 @@ func (t *clusterTarget) tryDeletions(ctx context.Context, kinds sets.Set[string]
 // tryDeletion adds an object to t.info if a webhook or a policy denies its deletion. The cases show why
 // a kind cannot be created, and the end of the run reports other errors of the deletion.
 func (t *clusterTarget) tryDeletion(ctx context.Context, object *unstructured.Unstructured) {
+	ctx, cancel := context.WithTimeout(ctx, client.Timeout)
+	defer cancel()
 	resource, _ := meta.UnsafeGuessKindToResource(object.GroupVersionKind())
 	if _, err := t.client.Resource(resource).Create(ctx, object, metav1.CreateOptions{}); err != nil {
 		return
 	}
-	err := t.client.Resource(resource).Delete(ctx, object.GetName(), metav1.DeleteOptions{})
+	isFailedCall := func(err error) bool { return namesRule(err) && apierrors.IsInternalError(err) }
+	err := retry.OnError(wait.Backoff{Duration: time.Second, Steps: 5}, isFailedCall, func() error {
+		return t.client.Resource(resource).Delete(ctx, object.GetName(), metav1.DeleteOptions{})
+	})
 	if kind, name := runner.RuleIn(fmt.Sprint(err)); name != "" {
 		t.info.Cluster.Undeletable = append(t.info.Cluster.Undeletable, reports.Undeletable{
 			Kind: object.GetKind(), Rule: kind + " " + name,

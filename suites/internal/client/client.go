@@ -10,9 +10,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
@@ -92,6 +94,16 @@ func (c *Client) Do(ctx context.Context, r *Request) (*Response, error) {
 	if len(r.Query) > 0 {
 		target += "?" + r.Query.Encode()
 	}
+	var writes atomic.Int32
+	var isAnswered atomic.Bool // later writes are those of a redirect or of a control request
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotFirstResponseByte: func() { isAnswered.Store(true) },
+		WroteHeaders: func() {
+			if !isAnswered.Load() {
+				writes.Add(1)
+			}
+		},
+	})
 	req, err := http.NewRequestWithContext(ctx, r.Method, target, bytes.NewReader(r.Body))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", r.Line(), err)
@@ -110,7 +122,7 @@ func (c *Client) Do(ctx context.Context, r *Request) (*Response, error) {
 	}
 	defer response.Body.Close()
 	a := &Response{Code: response.StatusCode, AuditID: response.Header.Get(auditv1.HeaderAuditID),
-		Headers: LowerCase(response.Header), RetryAfter: RetryAfter(response.Header)}
+		Headers: LowerCase(response.Header), RetryAfter: RetryAfter(response.Header), IsReplayed: writes.Load() > 1}
 	warnings, _ := utilnet.ParseWarningHeaders(response.Header.Values("Warning"))
 	for _, w := range warnings {
 		a.Warnings = append(a.Warnings, w.Text)

@@ -28,6 +28,8 @@ type Response struct {
 	Duration time.Duration
 	// RetryAfter is the pause that the server asks for, or 0.
 	RetryAfter time.Duration
+	// IsReplayed means that net/http has sent the request again, because the server closed the connection.
+	IsReplayed bool
 
 	noAnswer error
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -21,6 +22,8 @@ const (
 	maxOutage = time.Minute
 	// readyInterval is the time between two requests for its state.
 	readyInterval = 250 * time.Millisecond
+	// pluginFailure is in the error of client-go for a credential plugin, which has no type.
+	pluginFailure = "getting credentials: "
 )
 
 var (
@@ -29,7 +32,7 @@ var (
 	// errRenewed means that a request got 401, and that the run has valid credentials again.
 	errRenewed = errors.New("the credentials had expired, and are renewed")
 	// errLoggedOut means that the cluster rejects the credentials of the run.
-	errLoggedOut = errors.New("the cluster rejects the credentials of the run with 401: log in again, and " +
+	errLoggedOut = errors.New("the cluster does not accept the credentials of the run: log in again, and " +
 		"run gatehouse conformance cleanup")
 )
 
@@ -45,7 +48,7 @@ type Monitor struct {
 
 	// waiting is held by the one caller that asks the cluster whether it is ready.
 	waiting *semaphore.Weighted
-	// deadline ends the current wait. It is zero if the cluster was ready when it was last asked.
+	// deadline ends the current wait. All callers share that of an outage.
 	deadline time.Time
 
 	isDown  atomic.Bool
@@ -76,7 +79,12 @@ func NewClusterMonitor(ctx context.Context, config *rest.Config, onIncident func
 		return nil, err
 	}
 	m.isCluster, m.maxOutage, m.waiting = true, maxOutage, semaphore.NewWeighted(1)
-	switch got := m.get(ctx, "/readyz"); got.Code {
+	got := m.get(ctx, "/readyz")
+	if got.Code == http.StatusInternalServerError || isUnavailable(got.Code) {
+		sleep(ctx, max(got.RetryAfter, 2*time.Second))
+		got = m.get(ctx, "/readyz")
+	}
+	switch got.Code {
 	case 0:
 		return nil, fmt.Errorf("connect to %s: %w", config.Host, got.Err())
 	case http.StatusOK:
@@ -144,6 +152,9 @@ func (m *Monitor) waitUntilReady(ctx context.Context) error {
 		return m.Err()
 	}
 	defer m.waiting.Release(1)
+	if !m.isDown.Load() {
+		m.deadline = time.Now().Add(m.maxOutage)
+	}
 	for m.Err() == nil {
 		got := m.get(ctx, m.readyPath)
 		if ctx.Err() != nil || m.updateState(got) {
@@ -156,17 +167,15 @@ func (m *Monitor) waitUntilReady(ctx context.Context) error {
 
 // updateState records an answer of readyPath, and reports whether the cluster is ready.
 func (m *Monitor) updateState(got *client.Response) (isReady bool) {
-	if m.deadline.IsZero() {
-		m.deadline = time.Now().Add(m.maxOutage)
-	}
 	isOverdue := !time.Now().Before(m.deadline)
 	// A server that starts does not know its tokens yet. Otherwise, checkCredentials explains a 401.
 	isStarting := m.isDown.Load() && !isOverdue
 	switch {
 	case got.Succeeded(), got.Code == http.StatusUnauthorized && !isStarting:
-		m.deadline = time.Time{}
 		m.isDown.Store(false)
 		return true
+	case got.Code == 0 && strings.Contains(got.Err().Error(), pluginFailure):
+		m.giveUp(fmt.Errorf("%w (%v)", errLoggedOut, got.Err()))
 	case isOverdue:
 		m.giveUp(&DeadError{Err: fmt.Errorf("after %v, %w", m.maxOutage, m.whyNotReady(got))})
 	case got.Code == http.StatusTooManyRequests: // it is only busy

@@ -117,7 +117,7 @@ func Observe(ctx context.Context, s *Runner, c *format.LoadedCase, earlier ...Ob
 	}
 	o.Err = joinErrors(err, left)
 	isIncomplete := errors.Is(err, errUnchecked) || (err != nil && len(r.failures) > 0)
-	isExplained := o.HasSeenOutage || errors.Is(err, errRenewed)
+	isExplained := o.HasSeenOutage || errors.Is(err, errRenewed) || r.ending(err) == InternalError
 	o.IsLast = left != nil || (isIncomplete && !isExplained)
 	o.HasWaited = r.effects.hasAny || len(r.users.known) > 0
 	o.Duration = time.Since(o.Start)

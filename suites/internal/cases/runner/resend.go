@@ -79,13 +79,13 @@ func (s resender) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 }
 
-// send sends a request once, and lets the monitor find the cause of a lost connection or of a 401.
+// send sends a request once, and lets the monitor find the cause of a lost connection, a proxy's error or a 401.
 func (s resender) send(request *http.Request) (*http.Response, error) {
 	ctx, hasOwnCredentials := request.Context(), request.Header.Get("Authorization") != ""
 	response, err := s.next.RoundTrip(request.Clone(ctx)) // a credential plugin changes its headers
 	switch {
 	case !s.monitor.isCluster:
-	case err != nil:
+	case err != nil, response.StatusCode >= http.StatusBadGateway:
 		_ = s.monitor.waitUntilReady(ctx) // Monitor.Err keeps the error
 	case response.StatusCode == http.StatusUnauthorized && !hasOwnCredentials:
 		if err := s.monitor.checkCredentials(ctx, response.Request.Header.Get("Authorization")); err != nil {

@@ -305,7 +305,13 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	if r.runner.OnAnswer != nil {
 		r.runner.OnAnswer(r.c.ID, *entry)
 	}
-	forget()
+	if got.IsReplayed {
+		r.retries = append(r.retries, r.failure(reports.Failure{Message: "the server closed the connection"}))
+	}
+	mayBeStored := got.Code >= http.StatusInternalServerError && !r.left.inOwnNamespace(path)
+	if !mayBeStored {
+		forget()
+	}
 	if !a.writes || !got.Succeeded() {
 		return got, nil
 	}
