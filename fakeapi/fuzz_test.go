@@ -28,6 +28,9 @@ import (
 
 // FuzzRequest sends any request. The server must accept or reject it without an internal error.
 func FuzzRequest(f *testing.F) {
+	if testing.Short() {
+		f.Skip("slow: it sends many inputs")
+	}
 	const (
 		maps   = "/api/v1/namespaces/default/configmaps"
 		crds   = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
@@ -129,6 +132,9 @@ func encodedProtobuf(t testing.TB) []byte {
 // names the webhook or what is missing in the object. UID stands for the uid of the review, and METADATA for the
 // metadata of the object, which must not change.
 func FuzzConversion(f *testing.F) {
+	if testing.Short() {
+		f.Skip("slow: it sends many inputs")
+	}
 	const review = `{"apiVersion":"apiextensions.k8s.io/v1","kind":"ConversionReview","response":{"uid":"UID",`
 	f.Add(review + `"result":{"status":"Success"},"convertedObjects":[{"apiVersion":"example.com/v2","kind":"Thing","metadata":METADATA,"by":"x"}]}}`)
 	f.Add(review + `"result":{"status":"Failure","message":"no"}}}`)

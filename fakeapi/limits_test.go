@@ -48,6 +48,9 @@ func largeGadget(name string) string {
 }
 
 func TestMemoryOfOldVersions(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it reaches a limit of time, memory or disk space")
+	}
 	server := start(t, fakeapi.Options{History: -1})
 	const path = "/api/v1/namespaces/default/configmaps"
 	mustDo(t, server, "POST", path, fmt.Sprintf(`{"metadata":{"name":"a"},"data":{"a":%q}}`,
@@ -59,6 +62,9 @@ func TestMemoryOfOldVersions(t *testing.T) {
 
 // Decisions and audit events each have the object of the request.
 func TestMemoryOfRequestHistory(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it reaches a limit of time, memory or disk space")
+	}
 	server := start(t, fakeapi.Options{})
 	mustDo(t, server, "POST", crdsPath, openGadgetCRD, "application/json")
 	var auditID string
@@ -72,6 +78,9 @@ func TestMemoryOfRequestHistory(t *testing.T) {
 }
 
 func TestMemoryOfDeletedCRDs(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it reaches a limit of time, memory or disk space")
+	}
 	server := start(t, fakeapi.Options{History: -1})
 	checkHeapGrowth(t, 10, 8, func(i int) {
 		group := fmt.Sprintf("g%d.example.com", i)
@@ -90,6 +99,9 @@ func TestMemoryOfDeletedCRDs(t *testing.T) {
 
 // The server decodes an object again after its CRD has changed, and after a restart.
 func TestMemoryOfDecodedObjects(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it reaches a limit of time, memory or disk space")
+	}
 	server := start(t, fakeapi.Options{History: -1})
 	mustDo(t, server, "POST", crdsPath, openGadgetCRD, "application/json")
 	mustDo(t, server, "POST", gadgetsPath, largeGadget("a"), "application/json")

@@ -47,6 +47,7 @@ type middleware func(w http.ResponseWriter, r *http.Request, next http.Handler)
 // startCluster starts a server. If handle is not nil, its kubeconfig names a proxy that calls handle.
 func startCluster(t *testing.T, options fakeapi.Options, handle middleware) testCluster {
 	t.Helper()
+	skipIfShort(t, "it runs the suite on a cluster")
 	server, err := fakeapi.Start(t.Context(), options)
 	check(t, err)
 	t.Cleanup(server.Stop)
@@ -383,6 +384,7 @@ func TestCleanupOfBlockedNamespace(t *testing.T) {
 // a sidecar. Neither these nor the label of the run may cost a case. Each stored object must have the label of
 // the run, or be in a namespace that has it.
 func TestWholeSuiteBehindOwner(t *testing.T) {
+	skipIfShort(t, "it runs all cases")
 	t.Parallel()
 	// Cases about cost limits time out on a slow machine.
 	t.Run("without controllers", func(t *testing.T) { checkLabelsOfRun(t, `!/\.cost/`) })

@@ -66,6 +66,7 @@ const (
 )
 
 func TestGinkgoAgreesWithCommand(t *testing.T) {
+	skipIfShort(t, "it builds and runs the Ginkgo suite")
 	failing := "--builtin " + writeFixtures(t, rightRow+wrongRow)
 	baseline := writeFile(t, t.TempDir(), "b.yaml", "- key: case demo-objects/read/wrong\n")
 	passing := "--builtin " + writeFixtures(t, rightRow) + " --baseline " + baseline
@@ -98,6 +99,7 @@ func TestGinkgoAgreesWithCommand(t *testing.T) {
 }
 
 func TestGinkgoFlags(t *testing.T) {
+	skipIfShort(t, "it builds and runs the Ginkgo suite")
 	dir := t.TempDir()
 	const file = "--focus-file fixtures/matching-rules/operations.yaml"
 	startMake(t, dir, "GINKGO_FLAGS="+file+" --repeat=1 --junit-report=own.xml --output-dir="+dir).
@@ -118,6 +120,7 @@ func TestGinkgoFlags(t *testing.T) {
 
 // TestGinkgoWithoutMake runs the command in README.md.
 func TestGinkgoWithoutMake(t *testing.T) {
+	skipIfShort(t, "it builds and runs the Ginkgo suite")
 	readme, err := os.ReadFile("../../README.md")
 	check(t, err)
 	line, dir := regexp.MustCompile(`hack/go tool ginkgo .*`).FindString(string(readme)), t.TempDir()
@@ -131,6 +134,7 @@ func TestGinkgoWithoutMake(t *testing.T) {
 }
 
 func TestGinkgoOnCluster(t *testing.T) {
+	skipIfShort(t, "it builds and runs the Ginkgo suite")
 	cluster := startCluster(t, fakeapi.Options{}, nil)
 	files := writeFile(t, t.TempDir(), "empty", "") + ":" + cluster.kubeconfig
 	variables := []string{"TARGET=kubeconfig", "KUBECONFIG=" + files, "PROCS=2", "FOCUS=^warnings/"}
@@ -149,6 +153,7 @@ func TestGinkgoOnCluster(t *testing.T) {
 
 // TestGinkgoEndsEarly sends a signal after some cases have passed.
 func TestGinkgoEndsEarly(t *testing.T) {
+	skipIfShort(t, "it builds and runs the Ginkgo suite")
 	group := func(r *ginkgoRun) int { return -r.command.Process.Pid }
 	onlyMake := func(r *ginkgoRun) int { return r.command.Process.Pid }
 	with := func(argument string) func(*ginkgoRun) int {
@@ -235,6 +240,7 @@ func rightRows(count int) (rows string) {
 }
 
 func TestGinkgoOutput(t *testing.T) {
+	skipIfShort(t, "it builds and runs the Ginkgo suite")
 	builtin, out := "FLAGS=--builtin "+writeFixtures(t, wrongRow+rightRows(150)), t.TempDir()
 	got := startMake(t, out, builtin).expect(t, reports.VerdictNotConformant)
 	for _, want := range []string{
@@ -261,6 +267,7 @@ func TestGinkgoOutput(t *testing.T) {
 }
 
 func TestGinkgoFlakeAttemptsHideNothing(t *testing.T) {
+	skipIfShort(t, "it builds and runs the Ginkgo suite")
 	var hasFailed atomic.Bool
 	once := func(r *http.Request) bool { return isCreateOfConfigMap(r) && !hasFailed.Swap(true) }
 	cluster := startCluster(t, fakeapi.Options{}, rejecting(400, once))

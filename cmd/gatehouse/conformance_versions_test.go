@@ -69,6 +69,7 @@ func TestConformanceEmulationUsage(t *testing.T) {
 }
 
 func TestConformanceEmulation(t *testing.T) {
+	skipIfShort(t, "it starts a process for each version")
 	want := map[string]reports.Outcome{
 		"self-protection/virtual-resources/mutating":           reports.NotRun, // a feature of 1.37
 		"self-protection/virtual-resources/mutating-is-called": reports.Pass,

@@ -164,6 +164,7 @@ func (r *rewording) handle(w http.ResponseWriter, request *http.Request, next ht
 
 // TestOtherWordingIsConformant runs the whole suite on a cluster whose messages are worded differently.
 func TestOtherWordingIsConformant(t *testing.T) {
+	skipIfShort(t, "it runs all cases")
 	set, err := format.Builtin()
 	check(t, err)
 	proxy := &rewording{kept: map[string]map[string]int{}}

@@ -27,6 +27,7 @@ import (
 // TestKilledServer kills a server several times while clients write. After each start, the server
 // must have the result of every write that succeeded.
 func TestKilledServer(t *testing.T) {
+	skipIfShort(t, "it kills and restarts a server many times")
 	const kills, writers, writes = 3, 4, 100
 	directory := t.TempDir()
 	args := []string{"serve", "--data", filepath.Join(directory, "data"), "--kubeconfig-out",
@@ -75,6 +76,7 @@ func TestServeWithLockedDirectory(t *testing.T) {
 
 // TestServeWithFullDisk limits the size of files, so that writes fail at different times.
 func TestServeWithFullDisk(t *testing.T) {
+	skipIfShort(t, "it reaches a limit of time, memory or disk space")
 	directory := t.TempDir()
 	program := filepath.Join(directory, "gatehouse") // see TestMain
 	executable, err := os.Executable()

@@ -82,6 +82,7 @@ func gatehouseProgram(t *testing.T) *exec.Cmd {
 // TestDocuments runs the commands in the console blocks of all documents, and compares their output. Each
 // document has its own copy of the examples, and each block its own shell, in which go does not work.
 func TestDocuments(t *testing.T) {
+	skipIfShort(t, "it runs the commands of all documents")
 	bin := filepath.Dir(gatehouseProgram(t).Path)
 	check(t, os.WriteFile(filepath.Join(bin, "go"), []byte("#!/bin/sh\necho go is not installed; exit 127\n"), 0o700))
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH")+":"+cmp.Or(os.Getenv(assets.Variable), bin))

@@ -12,6 +12,7 @@ import (
 )
 
 func TestKubernetesVersion(t *testing.T) {
+	skipIfShort(t, "it starts a process for each version")
 	server := httptest.NewTLSServer(http.NotFoundHandler())
 	t.Cleanup(server.Close)
 	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})

@@ -42,6 +42,7 @@ func junitTests(t *testing.T, line string) (all, failed []string) {
 
 // TestHistory checks that the example of each command has the same tests in JUnit after it was broken.
 func TestHistory(t *testing.T) {
+	skipIfShort(t, "it makes many whole runs")
 	t.Parallel()
 	const (
 		suites  = repositoryRoot + "/suites/"

@@ -40,6 +40,7 @@ func doublingKustomizations() map[string]string {
 }
 
 func TestLimitsOfRuns(t *testing.T) {
+	skipIfShort(t, "it reaches a limit of time, memory or disk space")
 	t.Parallel()
 	const cpu, memory = ": the run has exceeded its limit of CPU time (--max-cpu-time 1s)",
 		": the run has exceeded its limit of memory (--max-memory "
@@ -82,6 +83,7 @@ func TestWorkerGetsOpenFiles(t *testing.T) {
 
 // TestSmallFilesEnd has inputs that have needed minutes or more. The limit is far above what they need now.
 func TestSmallFilesEnd(t *testing.T) {
+	skipIfShort(t, "it reaches a limit of time, memory or disk space")
 	t.Parallel()
 	c := newCheckout(t, map[string]string{
 		"doubling.yaml":                      doublingPolicy("size(variables.all) == 0") + "---\n" + plainObject,
@@ -96,6 +98,7 @@ func TestSmallFilesEnd(t *testing.T) {
 
 // TestLimitsOfWebhookRuns has a webhook whose program needs more memory than the limit.
 func TestLimitsOfWebhookRuns(t *testing.T) {
+	skipIfShort(t, "it reaches a limit of time, memory or disk space")
 	t.Parallel()
 	if _, err := exec.LookPath("python3"); err != nil {
 		t.Skip("the example needs python3")

@@ -16,6 +16,7 @@ import (
 
 // TestLimitsOfInputs checks that each reader of files rejects those that would fill the memory.
 func TestLimitsOfInputs(t *testing.T) {
+	skipIfShort(t, "it reaches a limit of time, memory or disk space")
 	t.Chdir(t.TempDir())
 	aliases := "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\na: &a " + strings.Repeat("x", 1<<20) + "\nb:\n" +
 		strings.Repeat("- *a\n", 33)
@@ -54,6 +55,7 @@ func TestLimitsOfInputs(t *testing.T) {
 
 // TestDiskErrors checks errors that happen while a command uses an input, such as run in gatehouse.yaml.
 func TestDiskErrors(t *testing.T) {
+	skipIfShort(t, "it reaches a limit of time, memory or disk space")
 	t.Parallel()
 	for err, want := range map[*fs.PathError]int{
 		{Op: "write", Err: syscall.ENOSPC}: exitEnvironment,

@@ -57,3 +57,10 @@ func TestRun(t *testing.T) {
 		})
 	}
 }
+
+func skipIfShort(t *testing.T, reason string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("slow: " + reason)
+	}
+}

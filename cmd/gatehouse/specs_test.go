@@ -59,6 +59,7 @@ func allowReview(w http.ResponseWriter, r *http.Request) {
 
 // TestOwnSuite starts a process for each suite, because Ginkgo runs only one in each.
 func TestOwnSuite(t *testing.T) {
+	skipIfShort(t, "it makes many whole runs")
 	if os.Getenv("SPECS") != "" {
 		runOwnSuite(t)
 		return

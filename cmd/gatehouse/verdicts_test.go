@@ -139,6 +139,7 @@ func (e example) account(t *testing.T, files, changed map[string]string) (lines 
 // TestNoInputIsIgnored breaks each file and each object in the example of each command, and adds objects that
 // nothing uses. Each such run must have a new finding or gap, or another count of what was checked.
 func TestNoInputIsIgnored(t *testing.T) {
+	skipIfShort(t, "it makes many whole runs")
 	t.Parallel()
 	for command, e := range examples() {
 		t.Run(command, func(t *testing.T) {

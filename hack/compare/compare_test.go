@@ -41,6 +41,9 @@ var explained = map[string]string{
 // TestRandomObjects makes random changes to the objects in testdata/objects.yaml. It creates and
 // patches them in a kube-apiserver and in fakeapi, and compares the answers.
 func TestRandomObjects(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it needs a real kube-apiserver")
+	}
 	reference, server := startServers(t)
 	kubeAPIServer, fake := newClient(t, reference.RESTConfig()), newClient(t, server.RESTConfig())
 	codes := map[int]int{}

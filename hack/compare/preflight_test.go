@@ -52,6 +52,9 @@ func (v verdicts) add(id manifest.ID, verdict, message string) {
 // TestPreflight applies manifests to a kube-apiserver with a kube-controller-manager. What happens must be
 // what preflight predicts, both from the files of the cluster and from a snapshot of it.
 func TestPreflight(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it needs a real kube-apiserver")
+	}
 	if os.Getenv(assets.Variable) == "" {
 		t.Skipf("%s is not set: set it to the directory that `make envtest-assets` prints", assets.Variable)
 	}

@@ -63,6 +63,9 @@ func (r *recorder) Handle(_ context.Context, request admission.Request) admissio
 
 // TestReviewsOfPods compares what a webhook gets from gatehouse webhook with what it gets in a cluster.
 func TestReviewsOfPods(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it needs a real kube-apiserver")
+	}
 	if os.Getenv(assets.Variable) == "" {
 		t.Skipf("%s is not set: set it to the directory that `make envtest-assets` prints", assets.Variable)
 	}

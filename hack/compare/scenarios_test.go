@@ -34,6 +34,9 @@ import (
 // TestRandomScenarios installs random webhooks and policies in a kube-apiserver and in fakeapi. It sends the same
 // requests to both, and compares the answers and the calls of the webhooks.
 func TestRandomScenarios(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it needs a real kube-apiserver")
+	}
 	reference, server := startServers(t)
 	kubeAPIServer, fake := newClient(t, reference.RESTConfig()), newClient(t, server.RESTConfig())
 	webhooks := startWebhooks(t)

@@ -76,6 +76,9 @@ func orderReleases() map[string]release {
 
 // TestPreflightWithTools applies releases with kubectl and Helm. Each must fail exactly if preflight says so.
 func TestPreflightWithTools(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it needs a real kube-apiserver")
+	}
 	if os.Getenv(assets.Variable) == "" {
 		t.Skipf("%s is not set: set it to the directory that `make envtest-assets` prints", assets.Variable)
 	}

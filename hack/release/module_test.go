@@ -12,6 +12,9 @@ import (
 
 // TestModule uses Gatehouse in a new module, with the commands that the guide of fakeapi shows.
 func TestModule(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it builds a module of its own")
+	}
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)

@@ -19,6 +19,9 @@ import (
 // fakeapi/internal/registry/staging.go. The test does not compile the packages again, because the other
 // module selects the same files and the same versions.
 func TestPublishedModule(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it builds a module of its own")
+	}
 	t.Parallel()
 	output, err := exec.CommandContext(t.Context(), "go", "env", "GOMODCACHE", "GOPROXY", "GONOSUMDB",
 		"GOFLAGS").Output()

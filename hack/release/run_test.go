@@ -31,6 +31,9 @@ git commit -m test
 
 // TestReleaseSteps checks that only --publish uploads files, and only after it has tried them.
 func TestReleaseSteps(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it builds a module of its own")
+	}
 	script, err := filepath.Abs("run")
 	if err != nil {
 		t.Fatal(err)

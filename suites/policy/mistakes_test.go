@@ -120,6 +120,9 @@ var mistakes = map[string]struct {
 
 // TestMistakes checks that each mistake gets its warnings, and that its correction gets none.
 func TestMistakes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it sends many inputs")
+	}
 	t.Parallel()
 	for name, tt := range mistakes {
 		t.Run(name, func(t *testing.T) {

@@ -64,6 +64,9 @@ func warningsOf(r reports.Report) []reports.Finding {
 
 // TestExamples checks that all examples pass without warnings, and that their cases cover every expression.
 func TestExamples(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it sends many inputs")
+	}
 	t.Parallel()
 	report := run(t, policy.Options{Paths: []string{"examples"}, CoverageMin: 100,
 		Reporting: reports.Reporting{Strict: true}})

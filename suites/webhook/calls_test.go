@@ -158,6 +158,7 @@ func TestCaseExpectsABadRequest(t *testing.T) {
 }
 
 func TestInitExpectsNoFault(t *testing.T) {
+	skipIfShort(t, "it sends many inputs")
 	t.Parallel()
 	faulty := func(_ context.Context, r admission.Request) admission.Response {
 		if r.Operation == "DELETE" {

@@ -359,6 +359,7 @@ func TestWebhookWithoutADecision(t *testing.T) {
 }
 
 func TestInit(t *testing.T) {
+	skipIfShort(t, "it sends many inputs")
 	t.Parallel()
 	o := shop(t, 0, map[string]string{
 		"gatehouse.yaml": "{manifests: [shop.yaml], samples: [samples]}",
@@ -387,6 +388,7 @@ func TestInit(t *testing.T) {
 }
 
 func TestInitKeepsTheTableShort(t *testing.T) {
+	skipIfShort(t, "it sends many inputs")
 	t.Parallel()
 	var samples []string
 	for i := range 32 {

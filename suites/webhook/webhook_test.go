@@ -494,3 +494,10 @@ func TestInterruptedCheckPassesNothing(t *testing.T) {
 		t.Errorf("got the error %v and\n%s", err, text(report))
 	}
 }
+
+func skipIfShort(t *testing.T, reason string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("slow: " + reason)
+	}
+}

@@ -27,6 +27,9 @@ type gitHubAction struct {
 // TestAction runs the steps of the action with a release from a local server, as a workflow for manifests, for
 // policies and for suites that use envtest.
 func TestAction(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it runs a sample with the built program")
+	}
 	var action gitHubAction
 	decode(t, "../action/action.yaml", &action)
 	m := newMachine(t, "")

@@ -41,6 +41,9 @@ func absolute(t *testing.T, name string) string {
 }
 
 func TestSonobuoy(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it runs a sample with the built program")
+	}
 	var plugin sonobuoyPlugin
 	if err := kyaml.UnmarshalStrict(read(t, "sonobuoy.yaml"), &plugin); err != nil {
 		t.Fatal(err)
@@ -63,6 +66,9 @@ func TestSonobuoy(t *testing.T) {
 }
 
 func TestIndexedJob(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it runs a sample with the built program")
+	}
 	codec := serializer.NewCodecFactory(scheme.Scheme, serializer.EnableStrict).UniversalDeserializer()
 	var job *batchv1.Job
 	for document := range bytes.SplitSeq(read(t, "indexed-job.yaml"), []byte("\n---\n")) {
@@ -135,6 +141,9 @@ func TestScriptsParse(t *testing.T) {
 // TestContainerfile checks that the files in the image exist, that the binary is static, and that
 // the image contains the scripts that the other samples run.
 func TestContainerfile(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it runs a sample with the built program")
+	}
 	file := string(read(t, "Containerfile"))
 	copied := map[string]bool{"gatehouse": true}
 	for _, line := range regexp.MustCompile(`(?m)^COPY (.*)$`).FindAllStringSubmatch(file, -1) {

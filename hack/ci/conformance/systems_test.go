@@ -73,6 +73,9 @@ type (
 )
 
 func TestGitHubActions(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it runs a sample with the built program")
+	}
 	var workflow gitHubWorkflow
 	decode(t, "github-actions.yaml", &workflow)
 	m := newMachine(t, tables(t, "a", "b", "c", "d", "e"))
@@ -109,6 +112,9 @@ func TestGitHubActions(t *testing.T) {
 }
 
 func TestGitLabCI(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it runs a sample with the built program")
+	}
 	var file gitLabFile
 	decode(t, "gitlab-ci.yaml", &file)
 	for _, job := range []gitLabJob{file.Build, file.Conformance, file.Report} {
@@ -141,6 +147,9 @@ func TestGitLabCI(t *testing.T) {
 }
 
 func TestJenkins(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it runs a sample with the built program")
+	}
 	pipeline := string(read(t, "Jenkinsfile"))
 	if strings.Count(pipeline, "{") != strings.Count(pipeline, "}") {
 		t.Error("Jenkinsfile: the braces do not match")
@@ -160,6 +169,9 @@ func TestJenkins(t *testing.T) {
 }
 
 func TestProw(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it runs a sample with the built program")
+	}
 	var config prowConfig
 	if err := kyaml.UnmarshalStrict(read(t, "prow.yaml"), &config); err != nil {
 		t.Fatal(err)

@@ -34,6 +34,9 @@ func TestMain(m *testing.M) {
 // environment variable REQUESTS is the number of requests, and SEED is the seed of the first cluster. By default,
 // half of the clusters are new in each run.
 func TestRandomRequests(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it sends many inputs")
+	}
 	if os.Getenv("REQUESTS") == "" && os.Getenv("SEED") == "" {
 		compare(t, 1, 50)
 		compare(t, time.Now().UnixMilli(), 50)

@@ -53,6 +53,9 @@ const testTimeout = 30 * time.Second
 // The manager runs as a program, with the permissions in config/rbac. The server starts with the
 // objects that `kubectl apply -k config/default` creates.
 func TestManager(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it runs the whole project")
+	}
 	certificates, caBundle := writeCertificate(t, "relay-webhook-service.relay-system.svc")
 	port := freePort(t)
 	const token = "manager"

@@ -43,6 +43,9 @@ spec: {host: db}
 // only warning is about the caBundle, which another program sets in a cluster. The conversion
 // webhook and the controller also run, and the check must not include their requests.
 func TestWebhookCheck(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it runs the whole project")
+	}
 	dir := t.TempDir()
 	for name, text := range checkFiles {
 		if name == "gatehouse.yaml" {
@@ -83,6 +86,9 @@ func TestWebhookCheck(t *testing.T) {
 
 // TestMakeTarget runs the Ginkgo suite that the guide shows, with the project's Makefile.
 func TestMakeTarget(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it runs the whole project")
+	}
 	out := t.TempDir()
 	if printed, err := exec.Command("make", "-C", "..", "test-webhook", "OUT="+out).CombinedOutput(); err != nil {
 		t.Fatalf("%v:\n%s", err, printed)

@@ -99,6 +99,7 @@ func TestChecks(t *testing.T) {
 }
 
 func TestChecksWithMoreFaults(t *testing.T) {
+	skipIfShort(t, "it makes many whole runs")
 	_, more := splitFaults()
 	testFaults(t, more)
 }
@@ -107,6 +108,9 @@ func TestChecksWithMoreFaults(t *testing.T) {
 func testFaults(t *testing.T, faults []fault) {
 	for _, f := range faults {
 		t.Run(f.rule+" "+f.name, func(t *testing.T) {
+			if !slices.Contains([]string{"answers", "idempotent", "preserves", "round-trip"}, f.rule) {
+				skipIfShort(t, "each fault needs two whole runs")
+			}
 			t.Parallel()
 			found := f.run(t, false).Findings
 			i := slices.IndexFunc(found, func(finding check.Finding) bool { return finding.Key == f.key })
@@ -141,6 +145,7 @@ func testFaults(t *testing.T, faults []fault) {
 // TestFindingsOccurAgain runs all checks on the first faulty webhook of each rule. Then it runs for each finding only
 // the checks that the command after "run it again" selects.
 func TestFindingsOccurAgain(t *testing.T) {
+	skipIfShort(t, "it makes many whole runs")
 	for _, f := range firstFaults() {
 		if f.serve == nil {
 			f.bare = "the project would triple the time"
@@ -514,5 +519,12 @@ func must(err error) {
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
+	}
+}
+
+func skipIfShort(t *testing.T, reason string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("slow: " + reason)
 	}
 }

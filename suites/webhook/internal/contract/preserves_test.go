@@ -129,6 +129,7 @@ func TestFieldOfADisabledFeatureMayBeLost(t *testing.T) {
 // TestDisabledFeatureAmongInvalidFields has a webhook with old types. It loses hostnameOverride, which makes inputs
 // valid that also have setHostnameAsFQDN.
 func TestDisabledFeatureAmongInvalidFields(t *testing.T) {
+	skipIfShort(t, "it sends many inputs")
 	t.Parallel()
 	f := fault{
 		rule: "preserves", replace: forPods, inputs: 200, admitted: pod,

@@ -125,6 +125,7 @@ func faultsFor(shape shape) []fault {
 
 // TestShapes checks that a fault is found with a sample of each shape, and that its correction passes.
 func TestShapes(t *testing.T) {
+	skipIfShort(t, "it makes many whole runs")
 	isProblem := func(f check.Finding) bool { return f.Level != reports.LevelNote }
 	for _, shape := range shapes() {
 		for _, f := range faultsFor(shape) {

@@ -226,6 +226,9 @@ func TestProxyRequiresToken(t *testing.T) {
 }
 
 func TestTooManyRequests(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it sends many inputs")
+	}
 	proxy := startProxy(t, func(http.ResponseWriter, *http.Request) {})
 	client := kubernetes.NewForConfigOrDie(proxy.RESTConfig()).CoreV1().Pods("default")
 	for range 130 {
