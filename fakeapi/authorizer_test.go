@@ -58,7 +58,7 @@ func TestAuthorizer(t *testing.T) {
 
 			_, err = client.CoreV1().ConfigMaps("default").Create(t.Context(),
 				&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "a"}}, metav1.CreateOptions{})
-			if tt.mayWrite && err != nil || !tt.mayWrite && !apierrors.IsForbidden(err) {
+			if (tt.mayWrite && err != nil) || (!tt.mayWrite && !apierrors.IsForbidden(err)) {
 				t.Errorf("a creation: %v", err)
 			}
 			review, err := client.AuthorizationV1().SelfSubjectAccessReviews().Create(t.Context(),

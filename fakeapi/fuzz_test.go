@@ -110,7 +110,7 @@ spec:
 		content, err := io.ReadAll(answer.Body)
 		// A kube-apiserver answers with 500 too if an apply configuration does not fit the schema.
 		isUnfit := bytes.Contains(content, []byte("failed to create typed patch object"))
-		if err != nil || answer.StatusCode == http.StatusInternalServerError && !isUnfit {
+		if err != nil || (answer.StatusCode == http.StatusInternalServerError && !isUnfit) {
 			t.Errorf("%d %s %v", answer.StatusCode, content, err)
 		}
 	})

@@ -14,9 +14,6 @@ import (
 // TestInitialObjects checks objects that every server starts with. The expected values are from
 // kube-apiserver v1.37.3.
 func TestInitialObjects(t *testing.T) {
-	if testing.Short() {
-		t.Skip("slow: it sends many inputs")
-	}
 	server := start(t, fakeapi.Options{})
 	for _, test := range []struct{ path, want string }{
 		{"/api/v1/namespaces/default/services/kubernetes", `

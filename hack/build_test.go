@@ -29,7 +29,8 @@ func TestBuild(t *testing.T) {
 			command := exec.CommandContext(t.Context(), "./build", filepath.Join(dir, "gatehouse"))
 			command.Env = append(os.Environ(), "PATH="+dir+string(filepath.ListSeparator)+os.Getenv("PATH"))
 			output, _ := command.CombinedOutput() // the status says it, too
-			if status := command.ProcessState.ExitCode(); status != test.status || test.want == nil && len(output) > 0 {
+			status := command.ProcessState.ExitCode()
+			if status != test.status || (test.want == nil && len(output) > 0) {
 				t.Errorf("exit status %d, want %d; the output:\n%s", status, test.status, output)
 			}
 			for _, text := range test.want {

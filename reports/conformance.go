@@ -187,7 +187,7 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 		} else if c.Cause != CauseVersion {
 			applicable.Insert(c.ID)
 		}
-		if c.Cause == CauseTarget || c.isExcused() && !c.IsUnstable() {
+		if c.Cause == CauseTarget || (c.isExcused() && !c.IsUnstable()) {
 			r.Add(notRunRule(), Finding{Key: c.ID, Item: c.Item(), Position: c.Item().Position, Message: c.NotRunReason()})
 		}
 	}

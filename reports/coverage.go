@@ -75,7 +75,7 @@ func (e ExpressionCoverage) Missing() string {
 		return "never changed an object"
 	case e.True+e.False+e.Values == 0:
 		return "never evaluated"
-	case !e.Boolean || e.True > 0 && e.False > 0:
+	case !e.Boolean || (e.True > 0 && e.False > 0):
 		return ""
 	case e.True > 0:
 		return "never false"

@@ -55,7 +55,7 @@ func (t TargetInfo) Excuses(f model.Fault) bool {
 	if err != nil || t.lacks(f) {
 		return false
 	}
-	return f.Excuses(release.Binary) || t.EmulatedVersion != "" && f.Excuses(release.Emulated)
+	return f.Excuses(release.Binary) || (t.EmulatedVersion != "" && f.Excuses(release.Emulated))
 }
 
 // lacks reports whether the server is the fake one, and is known to be better than its release.

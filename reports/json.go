@@ -176,8 +176,8 @@ func escapeForLogs(data []byte) []byte {
 	escaped := make([]byte, 0, len(data))
 	var previous rune
 	for _, r := range string(data) {
-		isControl := r != '\n' && unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)
-		if isControl || r == '#' && previous == '#' {
+		isControl := (r != '\n' && unicode.IsControl(r)) || unicode.Is(unicode.Bidi_Control, r)
+		if isControl || (r == '#' && previous == '#') {
 			escaped = fmt.Appendf(escaped, `\u%04x`, r)
 		} else {
 			escaped = utf8.AppendRune(escaped, r)

@@ -139,7 +139,7 @@ func countOpen(r Result) (n openCounts) {
 
 // Fails reports whether a finding fails the run.
 func (r Result) Fails(f Finding) bool {
-	return f.Accepted == "" && (f.Level == LevelFailure || f.Level == LevelWarning && r.Strict)
+	return f.Accepted == "" && (f.Level == LevelFailure || (f.Level == LevelWarning && r.Strict))
 }
 
 // Problem returns why the run gives no complete answer, or "".

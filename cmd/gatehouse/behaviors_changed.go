@@ -24,7 +24,7 @@ func parseUpgrade(text string, newest *utilversion.Version) (from, to *utilversi
 	switch {
 	case fromErr != nil || toErr != nil || !from.LessThan(to):
 		return nil, nil, usageError("--changed is %q: want an older and a newer version, such as 1.33..1.37", text)
-	case from.LessThan(utilversion.MustParse(oldest)) || newest != nil && to.GreaterThan(newest):
+	case from.LessThan(utilversion.MustParse(oldest)) || (newest != nil && to.GreaterThan(newest)):
 		return nil, nil, usageError("--changed is %q: want versions from %s to %s", text, oldest, newest)
 	}
 	return from, to, nil

@@ -85,7 +85,7 @@ func (c testCluster) expect(t *testing.T, args string, verdict reports.Verdict, 
 	t.Helper()
 	got := runConformance(t, t.Context(), c.flags(strings.Fields("--yes --all --webhook-address=127.0.0.1 "+args)...)...)
 	gaps := strings.Count(got.stdout, "NOT CHECKED")
-	if got.report.Verdict != verdict || verdict == reports.VerdictPartial && gaps != 1 {
+	if got.report.Verdict != verdict || (verdict == reports.VerdictPartial && gaps != 1) {
 		t.Errorf("want %s, with at most one gap; got:\n%s%s", verdict, got.stderr, got.stdout)
 	}
 	expectTexts(t, "the output", got.stdout+got.stderr, texts...)
@@ -482,7 +482,7 @@ func TestServerWithoutWorkloads(t *testing.T) {
 	options := fakeapi.Options{API: fakeapi.API{RuntimeConfig: map[string]string{"apps/v1": "false"}}}
 	cluster := startCluster(t, options, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		// Reject only the probes. Discovery still has pods and nodes, so the cleanup lists them.
-		if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/pods") || r.RequestURI == "/api/v1/nodes" {
+		if (r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/pods")) || r.RequestURI == "/api/v1/nodes" {
 			http.NotFound(w, r)
 			return
 		}

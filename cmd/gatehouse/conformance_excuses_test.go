@@ -135,7 +135,7 @@ func TestUnavailableServerIsOnlyANote(t *testing.T) {
 	for _, id := range []string{"map-mutation/one-of-several-params/fails-closed", "patching/patch-types/object"} {
 		var hasFailed atomic.Bool
 		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-			isOfStep := isCreateOfConfigMap(r) || r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/secrets")
+			isOfStep := isCreateOfConfigMap(r) || (r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/secrets"))
 			if isOfStep && !hasFailed.Swap(true) {
 				http.Error(w, "no backend", http.StatusServiceUnavailable)
 				return
@@ -238,8 +238,8 @@ func TestOneWrongAnswerNeverPasses(t *testing.T) {
 			t.Parallel()
 			var count, position atomic.Int32
 			handle := func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-				isOfStep := r.Method == http.MethodPatch && r.URL.RawQuery == "" ||
-					r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/configmaps")
+				isOfStep := (r.Method == http.MethodPatch && r.URL.RawQuery == "") ||
+					(r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/configmaps"))
 				if isOfStep && count.Add(1) == position.Load() {
 					wrong(w, r)
 					return

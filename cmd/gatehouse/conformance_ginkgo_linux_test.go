@@ -302,7 +302,8 @@ printf "[%s]" "$@"' >"$0" && chmod +x "$0"`, echo).Run())
 		word := []byte("a$$|()\\`;&*#<>{},%!?[]^")
 		random.Shuffle(len(word), func(i, j int) { word[i], word[j] = word[j], word[i] })
 		typed := string(word) + ` '" a`
-		want := fmt.Sprintf("[a|b][--][--out=out/fakeapi][--target][fakeapi][--focus][%s][--exact][--labels][%[1]s]", typed)
+		want := fmt.Sprintf("[a|b][--][--out=out/fakeapi][--target][fakeapi][--focus][%s][--exact][--labels][%[1]s]",
+			typed)
 		tests[want] = []string{"GINKGO_FLAGS='a|b'", "FOCUS=" + typed, "LABELS=" + typed}
 	}
 	for want, args := range tests {

@@ -161,7 +161,7 @@ func exitStatus(err error) int {
 func isDiskError(err error) bool {
 	var path *fs.PathError
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EROFS) ||
-		errors.As(err, &path) && path.Op == "mkdir" && errors.Is(path, fs.ErrPermission)
+		(errors.As(err, &path) && path.Op == "mkdir" && errors.Is(path, fs.ErrPermission))
 }
 
 func rootCommand() *cobra.Command {

@@ -79,7 +79,7 @@ func report(flags reportFlags, stdout io.Writer) error {
 	holdsOne := false
 	for _, format := range output.Formats() {
 		flags.files.Paths[format.Name] = *flags.paths[format.Name]
-		holdsOne = holdsOne || !format.IsForPeople && *flags.paths[format.Name] != ""
+		holdsOne = holdsOne || (!format.IsForPeople && *flags.paths[format.Name] != "")
 	}
 	if len(runs) > 1 && holdsOne {
 		return usageError("only --html and --markdown can contain several runs, but --from has %d: "+

@@ -11,7 +11,7 @@ import (
 // isForeign reports whether a document with some objects or an error is not meant for an API server.
 func (d *document) isForeign(objects []Object, err error) bool {
 	if err == nil {
-		return len(objects) == 0 || len(objects) == 1 && isConfigurationFile(objects[0])
+		return len(objects) == 0 || (len(objects) == 1 && isConfigurationFile(objects[0]))
 	}
 	content, _, err := d.decode()
 	if err != nil { // many tools have templates, or JSON with comments
@@ -45,5 +45,5 @@ func resemblesObject(content any) bool {
 		hasType = hasType || strings.EqualFold(name, "apiVersion") || strings.EqualFold(name, "kind")
 	}
 	kind, _ := fields["kind"].(string)
-	return isBuiltInKind(kind) || hasType && (fields["metadata"] != nil || fields["items"] != nil)
+	return isBuiltInKind(kind) || (hasType && (fields["metadata"] != nil || fields["items"] != nil))
 }

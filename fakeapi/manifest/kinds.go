@@ -104,7 +104,7 @@ func isMisspelled(group, builtIn string) bool {
 	})
 	right := strings.Split(cmp.Or(builtIn, "core"), ".")
 	isOther := func(word string) bool { return !slices.Contains(right, word) }
-	return differInTwoLetters(group, builtIn) || len(words) > 0 && !slices.ContainsFunc(words, isOther)
+	return differInTwoLetters(group, builtIn) || (len(words) > 0 && !slices.ContainsFunc(words, isOther))
 }
 
 // differInTwoLetters reports whether two names are equal except for at most two adjacent letters.

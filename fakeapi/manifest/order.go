@@ -95,11 +95,11 @@ func (p Params) Has(o Object) bool {
 		var ref admissionregistrationv1.ParamRef
 		fields, _ := field(binding, "spec", "paramRef").(map[string]any)
 		if runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &ref) != nil ||
-			ref.Namespace != "" && o.GetNamespace() != "" && ref.Namespace != o.GetNamespace() {
+			(ref.Namespace != "" && o.GetNamespace() != "" && ref.Namespace != o.GetNamespace()) {
 			return false
 		}
 		selector, err := metav1.LabelSelectorAsSelector(ref.Selector)
-		return ref.Name == o.GetName() || err == nil && selector.Matches(labels.Set(o.GetLabels()))
+		return ref.Name == o.GetName() || (err == nil && selector.Matches(labels.Set(o.GetLabels())))
 	})
 }
 

@@ -73,7 +73,7 @@ func (s *splitter) addYAML(text string) {
 		rest, isSeparator := strings.CutPrefix(line, "---")
 		rest = strings.TrimSpace(rest)
 		isValid := rest == "" || rest[0] == '#'
-		if !isSeparator || isValid && part.Len() == 0 {
+		if !isSeparator || (isValid && part.Len() == 0) {
 			part.WriteString(line)
 			continue
 		}

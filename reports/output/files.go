@@ -82,7 +82,7 @@ func Formats() []Format {
 
 // Write writes one report or, if the format is for people, several.
 func (f Format) Write(w io.Writer, o Options, all ...reports.Report) error {
-	if len(all) == 0 || len(all) > 1 && !f.IsForPeople {
+	if len(all) == 0 || (len(all) > 1 && !f.IsForPeople) {
 		return fmt.Errorf("%s can hold one report, not %d", f.Description, len(all))
 	}
 	return f.write(w, o, all...)

@@ -162,7 +162,7 @@ func whyIncomplete(all ginkgo.Report) error {
 	started := 0
 	for _, spec := range all.SpecReports {
 		isSpec := spec.LeafNodeType == types.NodeTypeIt
-		if spec.State.Is(types.SpecStateAborted|types.SpecStatePanicked) || !isSpec && spec.Failed() {
+		if spec.State.Is(types.SpecStateAborted|types.SpecStatePanicked) || (!isSpec && spec.Failed()) {
 			return errors.New(strings.TrimSpace(spec.Failure.Message + " " + spec.Failure.ForwardedPanic))
 		}
 		if isSpec && spec.NumAttempts > 0 {

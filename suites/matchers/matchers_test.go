@@ -68,7 +68,7 @@ func TestMatchers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var got string
 			NewGomega(func(message string, _ ...int) { got = message }).Expect(test.actual).To(test.matcher)
-			if !strings.Contains(got, test.failure) || got != "" && test.failure == "" {
+			if !strings.Contains(got, test.failure) || (got != "" && test.failure == "") {
 				t.Errorf("got the failure %q, want %q", got, test.failure)
 			}
 		})

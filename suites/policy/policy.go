@@ -170,6 +170,6 @@ func casesOf(all []*tables.Table) []*format.LoadedCase {
 // underTest returns the CRDs among the manifests, or else the policies.
 func underTest(manifests []*manifest.Object, testsCRDs bool) []*manifest.Object {
 	return slices.DeleteFunc(slices.Clone(manifests), func(m *manifest.Object) bool {
-		return !(testsCRDs && m.IsCRD() || !testsCRDs && m.IsPolicy())
+		return !((testsCRDs && m.IsCRD()) || (!testsCRDs && m.IsPolicy()))
 	})
 }

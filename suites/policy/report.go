@@ -170,7 +170,7 @@ func (r *run) listExpressions(list *reports.Checklist) {
 	for i, p := range r.coverage.Policies() {
 		for _, e := range p.Expressions {
 			x := rules.Place{Kind: p.Kind, Path: e.Path}
-			if r.applied[tested[i]] == 0 || !x.IsValidation() && !x.IsMutation() {
+			if r.applied[tested[i]] == 0 || (!x.IsValidation() && !x.IsMutation()) {
 				continue
 			}
 			list.Add(expressionItem(p, e), reports.Gap{
@@ -178,7 +178,7 @@ func (r *run) listExpressions(list *reports.Checklist) {
 				Reason: "no case has made the validation false, or has let the mutation change an object",
 				Remedy: "Add a case that it rejects or changes. If that is impossible, correct the expression.",
 			})
-			if e.False > 0 || x.IsMutation() && e.Values > 0 {
+			if e.False > 0 || (x.IsMutation() && e.Values > 0) {
 				list.Check(expressionItem(p, e))
 			}
 		}

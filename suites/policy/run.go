@@ -80,7 +80,7 @@ func newRun(j *job) *run {
 		applied: map[*manifest.Object]int{}, uncalled: sets.New[string](), explanations: map[string][]reports.Evidence{},
 	}
 	isSame := func(a, b *manifest.Object) bool {
-		return a == b || a.Position == b.Position && reflect.DeepEqual(a.Object, b.Object)
+		return a == b || (a.Position == b.Position && reflect.DeepEqual(a.Object, b.Object))
 	}
 	for _, table := range j.selected {
 		i := slices.IndexFunc(r.groups, func(g *group) bool {

@@ -90,7 +90,7 @@ func violationsOf(
 	}
 	checksAllWarnings := expect.Warnings != nil || slices.ContainsFunc(expect.Assert, readsWarnings)
 	for _, text := range step.Got.Warnings {
-		if checksAllWarnings || expect.Warned != "" && strings.Contains(text, expect.Warned) {
+		if checksAllWarnings || (expect.Warned != "" && strings.Contains(text, expect.Warned)) {
 			expected = append(expected, warnedViolations(text)...)
 		}
 	}

@@ -103,7 +103,7 @@ func withCauses(all []warning) (kept []warning) {
 			isAlike := other.expression == w.expression || other.place == w.place
 			return other.rule.ID == w.rule.ID && isAlike && other.fault == w.fault
 		})
-		if isRepeated || i >= 0 && isNote(w) && !isNote(kept[i]) {
+		if isRepeated || (i >= 0 && isNote(w) && !isNote(kept[i])) {
 			continue
 		}
 		w.Cause = fmt.Sprint(w.rule.ID, " ", w.Position, " ", w.Key)

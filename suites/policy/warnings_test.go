@@ -238,7 +238,7 @@ func TestSkipped(t *testing.T) {
 		table := "cases: [{name: a, create: " + entry + "}, {name: b, create: " + configMap("a: b") + "}]"
 		dir := writeFiles(t, map[string]string{"manifest.yaml": manifest, "test.yaml": "bind: true\n" + table})
 		got := text(runCases(t, dir))
-		if !strings.Contains(got, want) || strings.Contains(entry, "expect") && strings.Contains(got, "not-applied") {
+		if !strings.Contains(got, want) || (strings.Contains(entry, "expect") && strings.Contains(got, "not-applied")) {
 			t.Errorf("%s: want %q in:\n%s", entry, want, got)
 		}
 	}

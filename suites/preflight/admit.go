@@ -132,7 +132,7 @@ func (c *checker) inOrder() []manifest.Object {
 // methodOf returns how an object is applied.
 func (c *checker) methodOf(o manifest.Object) manifest.Method {
 	switch {
-	case c.Apply == ServerSide || c.Apply == "" && isFromHelm(o):
+	case c.Apply == ServerSide || (c.Apply == "" && isFromHelm(o)):
 		return manifest.ServerSide
 	case isFromHelm(o):
 		return manifest.ThreeWay
@@ -306,9 +306,9 @@ func (c *checker) evaluateVersion(s *submission) bool {
 		return isCRD && defined.Group == kind.Group
 	}
 	isOnlyOurs := served == nil && scheme.Scheme.Recognizes(kind) && len(c.snapshot.APIVersions) > 0
-	if served == nil && !isOnlyOurs || slices.Contains(served, s.GetAPIVersion()) ||
+	if (served == nil && !isOnlyOurs) || slices.Contains(served, s.GetAPIVersion()) ||
 		slices.ContainsFunc(slices.Concat(c.cluster, c.old, c.manifests), defines) ||
-		!c.snapshot.hasAllCRDs() && !scheme.Scheme.Recognizes(kind) {
+		(!c.snapshot.hasAllCRDs() && !scheme.Scheme.Recognizes(kind)) {
 		return false
 	}
 	s.state = answered

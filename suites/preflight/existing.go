@@ -94,7 +94,7 @@ func (c *checker) selectExisting() error {
 		return kinds.Has(strings.ToLower(kind.String()))
 	}
 	for i, o := range c.cluster {
-		if !isCRD(o) || !definesUsedKind(o) && !isOwn.has(o) {
+		if !isCRD(o) || (!definesUsedKind(o) && !isOwn.has(o)) {
 			continue
 		}
 		whole, err := o.WithSchemas()

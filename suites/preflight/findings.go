@@ -216,7 +216,7 @@ func violatedParts(step decision.Step) string {
 // denials returns the steps of admission that rejected a request.
 func denials(record decision.Record) []decision.Step {
 	return slices.DeleteFunc(slices.Clone(record.Steps), func(step decision.Step) bool {
-		return step.Outcome != decision.Denied && step.Outcome != decision.Failed ||
+		return (step.Outcome != decision.Denied && step.Outcome != decision.Failed) ||
 			step.Plugin == "CustomResourceDefinition" // the error of the request has each field
 	})
 }

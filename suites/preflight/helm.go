@@ -75,7 +75,7 @@ func (c *checker) compareForHelm(a, b manifest.Object) int {
 		return n
 	}
 	first, second := c.phaseOf(a), c.phaseOf(b)
-	if first != second || first != phaseBefore && first != phaseAfter {
+	if first != second || (first != phaseBefore && first != phaseAfter) {
 		return cmp.Compare(first, second)
 	}
 	return cmp.Or(cmp.Compare(weight(a), weight(b)), cmp.Compare(a.GetName(), b.GetName()))
@@ -87,7 +87,7 @@ func (c *checker) inHelmOrder(sorted []manifest.Object) []manifest.Object {
 	if !slices.ContainsFunc(sorted, func(o manifest.Object) bool { return isFromHelm(o) && o.IsReplaced }) {
 		return sorted
 	}
-	isFirst := func(o manifest.Object) bool { return o.HoldsObjects() || isShared(o) && !isFromHelm(o) }
+	isFirst := func(o manifest.Object) bool { return o.HoldsObjects() || (isShared(o) && !isFromHelm(o)) }
 	others := without(sorted, isFirst)
 	slices.SortStableFunc(others, c.compareForHelm)
 	for _, o := range only(others, isShared) {

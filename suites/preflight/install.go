@@ -65,7 +65,7 @@ func (c *checker) installExisting(ctx context.Context) error {
 		if from == oldManifest || isApplied.has(o) {
 			c.chargeChildren(ctx, s, s.typed, 1)
 		}
-		if isApplied.has(o) || from == oldManifest && o.IsReplaced {
+		if isApplied.has(o) || (from == oldManifest && o.IsReplaced) {
 			c.replaced[o.ID()] = s
 		}
 		if _, isQuota := s.typed.(*corev1.ResourceQuota); isQuota {
@@ -238,7 +238,7 @@ func (c *checker) storeExisting(ctx context.Context, o manifest.Object, from pro
 	stored, err := c.load(ctx, o, manifest.ThreeWay)
 	// No cluster has an invalid object of a built-in kind.
 	mayBeOlderThanSchema := from == oldManifest && c.isDefined[o.ID().GroupKind]
-	if apierrors.IsForbidden(err) || err != nil && mayBeOlderThanSchema {
+	if apierrors.IsForbidden(err) || (err != nil && mayBeOlderThanSchema) {
 		return c.storeUnchecked(ctx, o)
 	}
 	return stored, err

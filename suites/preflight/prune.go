@@ -57,7 +57,7 @@ func (c *checker) admitDeletion(ctx context.Context, s *submission) error {
 	defer c.begin(s.Object)()
 	_, a := c.asUser(func() (manifest.Result, error) { return c.loader.Delete(ctx, s.Object) })
 	isUnknown := errors.Is(a.err, manifest.ErrNoCRD) || errors.Is(a.err, manifest.ErrNotServed)
-	if isUnknown || apierrors.IsNotFound(a.err) && len(denials(a.record)) == 0 {
+	if isUnknown || (apierrors.IsNotFound(a.err) && len(denials(a.record)) == 0) {
 		s.gap = reports.Gap{Reason: "the old object could not be installed"}
 		return nil
 	}

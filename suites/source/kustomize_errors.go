@@ -144,7 +144,7 @@ var inlineFields = []string{
 func (in *inspection) addNode(n *yaml.Node, field string, linesBefore int) {
 	n = cmp.Or(n.Alias, n)
 	in.mayHaveSecret = in.mayHaveSecret || pointsToSecret.MatchString(field+": "+n.Value)
-	in.hasChartGenerator = in.hasChartGenerator || field == "kind" && n.Value == chartGenerator
+	in.hasChartGenerator = in.hasChartGenerator || (field == "kind" && n.Value == chartGenerator)
 	if isInline(n.Value) && slices.Contains(inlineFields, field) {
 		if n.Style != yaml.LiteralStyle { // its text begins in the same line
 			linesBefore--
@@ -169,8 +169,8 @@ func mayHoldValues(root *yaml.Node) bool {
 	isForConfigMap, hasData := false, false
 	for i := 1; i < len(root.Content); i += 2 {
 		key, value := root.Content[i-1].Value, root.Content[i].Value
-		isForConfigMap = isForConfigMap || key == "kind" && strings.HasPrefix(value, "ConfigMap")
+		isForConfigMap = isForConfigMap || (key == "kind" && strings.HasPrefix(value, "ConfigMap"))
 		hasData = hasData || key == "data" || key == "literals"
 	}
-	return root.Value != "" || hasData && !isForConfigMap
+	return root.Value != "" || (hasData && !isForConfigMap)
 }

@@ -49,7 +49,7 @@ func (w *walker) walk(dir string, isFirst bool) {
 		w.problems = append(w.problems, err)
 		return
 	}
-	if w.entered[resolved] || !isFirst && !w.enter(dir) {
+	if w.entered[resolved] || (!isFirst && !w.enter(dir)) {
 		return
 	}
 	w.entered[resolved] = true

@@ -352,7 +352,7 @@ func testWebhooks(t *testing.T, server Target, client kubernetes.Interface) {
 			_, err = client.CoreV1().ConfigMaps("default").Create(t.Context(), &corev1.ConfigMap{
 				ObjectMeta: metav1.ObjectMeta{Name: test.name, Labels: map[string]string{"case": test.name}},
 			}, metav1.CreateOptions{})
-			if (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
+			if (err == nil) != (test.want == "") || (err != nil && !strings.Contains(err.Error(), test.want)) {
 				t.Errorf("the server answers %v, want %q", err, test.want)
 			}
 			calls, err := servers.Drain(t.Context())

@@ -265,7 +265,7 @@ func (w *worker) round(ctx context.Context, round int) error {
 	} else if err != nil {
 		return err
 	}
-	if want = w.fill(want, round); !strings.Contains(got, want) || want == "" && got != "" {
+	if want = w.fill(want, round); !strings.Contains(got, want) || (want == "" && got != "") {
 		return fmt.Errorf("the server answers %q, want %q", got, want)
 	}
 	return nil

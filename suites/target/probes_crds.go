@@ -87,7 +87,7 @@ func (p *prober) tryConversion(ctx context.Context) reports.Probe {
 	resource := p.sentinelResource(lane, "v2")
 	await(ctx, func(ctx context.Context) bool {
 		err = p.createCustomResource(ctx, resource, metav1.CreateOptions{})
-		return err == nil || isRejection(err) && !apierrors.IsNotFound(err)
+		return err == nil || (isRejection(err) && !apierrors.IsNotFound(err))
 	})
 	// If this fails, the CRD is deleted at the end of the run.
 	_ = p.client.Resource(crds).Delete(ctx, resource.GroupResource().String(), metav1.DeleteOptions{})

@@ -218,7 +218,7 @@ func TestCases(t *testing.T) {
 		if slices.Contains(gapKeys(report), "gap "+report.Cases[i].Key()) {
 			got += isGap
 		}
-		if !strings.Contains(got, c.want) || c.want == passes && got != "" {
+		if !strings.Contains(got, c.want) || (c.want == passes && got != "") {
 			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
 		}
 	}
@@ -468,7 +468,7 @@ func TestSelectedTests(t *testing.T) {
 		command.Env = append(os.Environ(), "RUN_WITH="+test.function)
 		output, _ := command.CombinedOutput()
 		reviews := strings.Count(string(output), "review of ")
-		if !strings.Contains(string(output), test.want) || test.reviews > 0 && reviews != test.reviews {
+		if !strings.Contains(string(output), test.want) || (test.reviews > 0 && reviews != test.reviews) {
 			t.Errorf("%+v: got %d reviews and\n%s", test, reviews, output)
 		}
 	}

@@ -146,7 +146,7 @@ func runOperator(ctx context.Context) error {
 		}
 	})
 	decide := func(_ context.Context, r admission.Request) admission.Response {
-		if *mode == "crashes" && r.Name == "sky" || *mode == "always-crashes" || *mode == "starts-once" {
+		if (*mode == "crashes" && r.Name == "sky") || *mode == "always-crashes" || *mode == "starts-once" {
 			os.Exit(1)
 		}
 		if *mode == "fails-for-jane" && strings.HasPrefix(r.UserInfo.Username, "jane") {

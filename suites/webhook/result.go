@@ -79,7 +79,7 @@ func (j *job) newFinding(f check.Finding) reports.Finding {
 		Key: f.Key, Item: check.RuleItem(f.Check.ID), Position: f.Position, Message: f.Message, Change: f.Change,
 		Level: f.Level, Effect: f.Effect, Cause: f.Mistake(), Field: f.Field, Version: f.Version,
 	}
-	if f.IsCrash() || f.Operation == nil && f.Result != nil && f.Result.FailsInConversion() {
+	if f.IsCrash() || (f.Operation == nil && f.Result != nil && f.Result.FailsInConversion()) {
 		finding.Cause += " " + traces.PlaceOfCrash(f.Result.Output)
 	}
 	if o := f.Operation; o != nil && f.Level != reports.LevelNote {
@@ -125,7 +125,7 @@ func isBypassed(f check.Finding) bool {
 		return false
 	}
 	r := f.Result
-	return r == nil || r.Code < http.StatusBadRequest || r.Broken != nil && r.Broken.Response.Result == nil
+	return r == nil || r.Code < http.StatusBadRequest || (r.Broken != nil && r.Broken.Response.Result == nil)
 }
 
 // evidenceOf returns the objects of a finding's request, the webhook's answer and its output.

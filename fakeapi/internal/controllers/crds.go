@@ -223,7 +223,7 @@ func (b *Builtin) finalizeCRD(ctx context.Context, t task) error {
 	setCondition(d, apiextensions.Terminating, true, inProgress, "CustomResource deletion is in progress")
 	// Nothing is deleted unless admission allows this write.
 	if old := apiextensions.FindCRDCondition(stored, apiextensions.Terminating); old == nil ||
-		old.Reason != inProgress && old.Reason != failed {
+		(old.Reason != inProgress && old.Reason != failed) {
 		return b.updateCRD(ctx, stored, d)
 	}
 	switch {

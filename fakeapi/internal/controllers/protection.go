@@ -117,8 +117,8 @@ func (b *Builtin) protectClaim(ctx context.Context, t task) error {
 			isOwned := volume.Ephemeral != nil && ephemeral.VolumeClaimName(pod, &volume) == claim.Name &&
 				ephemeral.VolumeIsForPod(pod, claim) == nil
 			isShutDown := pod.DeletionTimestamp != nil && ptr.Deref(pod.DeletionGracePeriodSeconds, 1) == 0
-			isHeld = isHeld || pod.Spec.NodeName != "" && (isNamed || isOwned && !isShutDown)
-			isActive = isActive || (isNamed || isOwned) && !volumeutil.IsPodTerminated(pod, pod.Status)
+			isHeld = isHeld || (pod.Spec.NodeName != "" && (isNamed || (isOwned && !isShutDown)))
+			isActive = isActive || ((isNamed || isOwned) && !volumeutil.IsPodTerminated(pod, pod.Status))
 		}
 	}
 	claims := core.PersistentVolumeClaims(t.namespace)
@@ -182,7 +182,7 @@ func (b *Builtin) protectClass(ctx context.Context, t task) error {
 	}) || slices.ContainsFunc(claims, func(c *corev1.PersistentVolumeClaim) bool {
 		change := c.Status.ModifyVolumeStatus
 		return isClass(c.Spec.VolumeAttributesClassName) || isClass(c.Status.CurrentVolumeAttributesClassName) ||
-			change != nil && isClass(&change.TargetVolumeAttributesClassName)
+			(change != nil && isClass(&change.TargetVolumeAttributesClassName))
 	})
 	return protect(ctx, class, volumeutil.VACProtectionFinalizer, isUsed, client.VolumeAttributesClasses().Update)
 }

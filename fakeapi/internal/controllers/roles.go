@@ -43,7 +43,7 @@ func (b *Builtin) aggregateRoles(ctx context.Context, _ task) error {
 		applied, err := client.ClusterRoles().Apply(ctx, configuration,
 			metav1.ApplyOptions{FieldManager: account, Force: true})
 		failures = append(failures, err)
-		isWritten = isWritten || err == nil && applied.ResourceVersion != role.ResourceVersion
+		isWritten = isWritten || (err == nil && applied.ResourceVersion != role.ResourceVersion)
 	}
 	if isWritten {
 		return nil // a write starts another round, which also repeats the writes that failed

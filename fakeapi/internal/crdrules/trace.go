@@ -37,7 +37,7 @@ func (n node) find(path string) (node, bool) {
 	}
 	try := func(step string, next node) (node, bool) {
 		rest, ok := strings.CutPrefix(path, step)
-		if !ok || next.schema == nil || rest != "" && rest[0] != '.' && rest[0] != '[' {
+		if !ok || next.schema == nil || (rest != "" && rest[0] != '.' && rest[0] != '[') {
 			return node{}, false
 		}
 		return next.find(rest)

@@ -81,7 +81,7 @@ func (q *quotas) Validate(_ context.Context, a admission.Attributes, _ admission
 		return nil
 	}
 	stored, err := q.list(a.GetNamespace())
-	if err != nil || len(stored) == 0 && len(q.config.LimitedResources) == 0 {
+	if err != nil || (len(stored) == 0 && len(q.config.LimitedResources) == 0) {
 		return err
 	}
 	defer q.lock(a.GetNamespace())()

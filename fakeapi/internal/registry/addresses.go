@@ -102,7 +102,7 @@ func checkRanges(ranges []net.IPNet) error {
 		if ones, bits := network.Mask.Size(); bits-ones < 2 || bits-ones > 64 {
 			return fmt.Errorf("%s is too small or too large: want 2 to 64 bits for addresses", &network)
 		}
-		if i > 1 || i == 1 && familyOf(network.IP) == familyOf(ranges[0].IP) {
+		if i > 1 || (i == 1 && familyOf(network.IP) == familyOf(ranges[0].IP)) {
 			return fmt.Errorf("%s is one too many: want at most one for IPv4 and one for IPv6", &network)
 		}
 	}
@@ -195,7 +195,7 @@ func (c clusterIPs) ranges() ([]*ipallocator.Allocator, error) {
 	for _, object := range stored {
 		ranges := object.(*networking.ServiceCIDR)
 		ready := meta.FindStatusCondition(ranges.Status.Conditions, networkingv1.ServiceCIDRConditionReady)
-		if ranges.DeletionTimestamp != nil || ready != nil && ready.Status != metav1.ConditionTrue {
+		if ranges.DeletionTimestamp != nil || (ready != nil && ready.Status != metav1.ConditionTrue) {
 			continue
 		}
 		for _, text := range ranges.Spec.CIDRs {

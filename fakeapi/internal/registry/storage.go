@@ -95,8 +95,8 @@ type converted struct {
 // is.
 func (c *converted) GetList(ctx context.Context, key string, options storage.ListOptions, list runtime.Object) error {
 	p := options.Predicate
-	hasSelector := p.Label != nil && !p.Label.Empty() || p.Field != nil && !p.Field.Empty()
-	isPage := p.Limit > 0 && !hasSelector || p.Continue != ""
+	hasSelector := (p.Label != nil && !p.Label.Empty()) || (p.Field != nil && !p.Field.Empty())
+	isPage := (p.Limit > 0 && !hasSelector) || p.Continue != ""
 	if !isPage && options.ResourceVersionMatch != metav1.ResourceVersionMatchExact {
 		if err := c.checkReadable(ctx); err != nil {
 			return err

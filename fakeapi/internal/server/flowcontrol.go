@@ -41,7 +41,7 @@ func classify(
 			matchesRequest(rule, info)
 	}
 	for _, schema := range schemas {
-		if first != nil && first.Spec.MatchingPrecedence <= schema.Spec.MatchingPrecedence ||
+		if (first != nil && first.Spec.MatchingPrecedence <= schema.Spec.MatchingPrecedence) ||
 			!slices.ContainsFunc(schema.Spec.Rules, matches) {
 			continue
 		}
@@ -80,8 +80,8 @@ func matchesRequest(rule flowcontrolv1.PolicyRulesWithSubjects, info *request.Re
 	}
 	resource := strings.TrimSuffix(info.Resource+"/"+info.Subresource, "/")
 	return slices.ContainsFunc(rule.ResourceRules, func(r flowcontrolv1.ResourcePolicyRule) bool {
-		inScope := info.Namespace == "" && r.ClusterScope ||
-			info.Namespace != "" && includes(info.Namespace, r.Namespaces...)
+		inScope := (info.Namespace == "" && r.ClusterScope) ||
+			(info.Namespace != "" && includes(info.Namespace, r.Namespaces...))
 		return inScope && includes(info.Verb, r.Verbs...) && includes(info.APIGroup, r.APIGroups...) &&
 			includes(resource, r.Resources...)
 	})

@@ -87,7 +87,7 @@ var (
 
 // isLongRunning reports whether a request can run as long as the client wants.
 func isLongRunning(_ *http.Request, info *request.RequestInfo) bool {
-	return longRunningVerbs.Has(info.Verb) || info.IsResourceRequest && longRunningSubresources.Has(info.Subresource)
+	return longRunningVerbs.Has(info.Verb) || (info.IsResourceRequest && longRunningSubresources.Has(info.Subresource))
 }
 
 // finalWriteTimeout is the time that a long-running request gets to send the rest of its response

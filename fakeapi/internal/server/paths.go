@@ -90,7 +90,7 @@ func (r *Router) serveDiscovery(w http.ResponseWriter, req *http.Request) {
 
 func (r *Router) serveGroupVersion(w http.ResponseWriter, req *http.Request, gv schema.GroupVersion) {
 	builtin := r.registry.BuiltinVersions(gv.Group)
-	if !r.discovery.serves(gv) || len(builtin) > 0 && !slices.Contains(builtin, gv.Version) {
+	if !r.discovery.serves(gv) || (len(builtin) > 0 && !slices.Contains(builtin, gv.Version)) {
 		r.notFound(w, req, gv)
 		return
 	}

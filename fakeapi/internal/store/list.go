@@ -116,7 +116,7 @@ func (r *Resource) selectObjects(
 	objects, selected = make([]runtime.Object, 0, len(entries)), make([]*entry, 0, len(entries))
 	var corrupt []*storage.StorageError
 	for i, e := range entries {
-		if predicate.Limit > 0 && int64(len(objects)) == predicate.Limit || len(corrupt) == maxCorrupt {
+		if (predicate.Limit > 0 && int64(len(objects)) == predicate.Limit) || len(corrupt) == maxCorrupt {
 			break
 		}
 		// Decoding may take long if it needs a conversion webhook.

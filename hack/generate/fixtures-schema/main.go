@@ -113,7 +113,7 @@ func allowReferences(s *jsonschema.Schema) {
 func orReference(s *jsonschema.Schema) *jsonschema.Schema {
 	value := *s
 	value.Description = ""
-	if s.Type == "string" && s.Enum == nil || reflect.DeepEqual(value, jsonschema.Schema{}) {
+	if (s.Type == "string" && s.Enum == nil) || reflect.DeepEqual(value, jsonschema.Schema{}) {
 		return s
 	}
 	reference := &jsonschema.Schema{Ref: "#/$defs/reference"}

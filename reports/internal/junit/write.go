@@ -152,7 +152,7 @@ func (j *writer) runSuite(entries []layout.Entry) suiteElement {
 	text.Add(layout.Plain, 0, "%s\n%s", strings.Join(layout.Effort(r), "\n"), r.Summary)
 	c.SystemOut = systemOut(text)
 	isError := func(e layout.Entry) bool { return e.Label == layout.Error }
-	if problem := r.Problem(); r.Error != "" || problem != "" && !slices.ContainsFunc(entries, isError) {
+	if problem := r.Problem(); r.Error != "" || (problem != "" && !slices.ContainsFunc(entries, isError)) {
 		c.Error = newProblem("environment", problem, nil)
 	}
 	j.addFlavorToRun(&c)
@@ -315,7 +315,7 @@ func (j *writer) suite(id string, tests []caseElement, results []reports.Case) s
 	var sum time.Duration
 	var start time.Time
 	for _, result := range results {
-		if start.IsZero() || !result.Start.IsZero() && result.Start.Before(start) {
+		if start.IsZero() || (!result.Start.IsZero() && result.Start.Before(start)) {
 			start = result.Start
 		}
 		sum += max(result.Duration, 0).Round(time.Millisecond)

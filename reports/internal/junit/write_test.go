@@ -67,7 +67,7 @@ func TestDialect(t *testing.T) {
 				t.Error(fault)
 			}
 			for i, r := range string(data) {
-				if r < ' ' && r != '\n' && r != '\t' || 0x7f <= r && r < 0xa0 {
+				if (r < ' ' && r != '\n' && r != '\t') || (0x7f <= r && r < 0xa0) {
 					t.Errorf("control character %U at %d", r, i)
 				}
 			}
@@ -114,7 +114,7 @@ func TestCounts(t *testing.T) {
 			}
 			// The exit status and the dashboard must agree.
 			status := reports.New(run).ExitStatus
-			if (whole["failures"] > 0) != (status == 1) || status != 1 && (whole["errors"] > 0) != (status == 3) {
+			if (whole["failures"] > 0) != (status == 1) || (status != 1 && (whole["errors"] > 0) != (status == 3)) {
 				t.Errorf("the exit status is %d, but the counts are %v", status, whole)
 			}
 		})
@@ -313,7 +313,7 @@ func FuzzClean(f *testing.F) {
 			t.Errorf("%q: %q is not UTF-8", s, got)
 		}
 		for _, r := range got {
-			if r < ' ' && r != '\n' && r != '\t' || 0x7f <= r && r < 0xa0 {
+			if (r < ' ' && r != '\n' && r != '\t') || (0x7f <= r && r < 0xa0) {
 				t.Errorf("%q: %q holds %U", s, got, r)
 			}
 		}

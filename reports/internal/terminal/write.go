@@ -101,7 +101,7 @@ func (p *writer) findings(entries []layout.Entry) {
 		if i >= proofs {
 			e.Focus = ""
 		}
-		if i >= proofs || p.OmitsSteps && e.Result != nil {
+		if i >= proofs || (p.OmitsSteps && e.Result != nil) {
 			p.Lines(2, e.Brief())
 		} else {
 			p.Lines(2, e.Proof(maxLines))

@@ -151,7 +151,8 @@ func FuzzBaseline(f *testing.F) {
 		path := writeBaseline(t, fmt.Sprintf("- {key: rule failure, reason: %+q, expires: 2999-01-01}", reason))
 		apply(t, path, true, result())
 		report := apply(t, path, false, result())
-		if got := report.Findings[0].Accepted; report.Verdict != reports.VerdictPassed || reason != "" && got != reason {
+		got := report.Findings[0].Accepted
+		if report.Verdict != reports.VerdictPassed || (reason != "" && got != reason) {
 			t.Errorf("got %q with the reason %q, want passed with %q", report.Summary, got, reason)
 		}
 	})

@@ -138,7 +138,7 @@ func (c *checker) requestedCertificate() {
 				"Certificate of the Service, %s, is self-signed", annotation, name, c.set.Certificates[other].Name)
 		}
 		i = slices.IndexFunc(c.set.Certificates, func(served manifests.Certificate) bool {
-			return !served.IsCA || served.DNSNames != nil && slices.Contains(c.mountedSecrets(), served.SecretName)
+			return !served.IsCA || (served.DNSNames != nil && slices.Contains(c.mountedSecrets(), served.SecretName))
 		})
 		if i < 0 || other >= 0 {
 			return

@@ -136,8 +136,8 @@ func (c *checker) installation() {
 			return crd.Spec.Group == object.GroupVersionKind().Group && crd.Spec.Names.Kind == object.GetKind()
 		})
 		if i < 0 || isInstalledLater(object) || !manifests.Selects(c.webhook.ObjectSelector, object.GetLabels()) ||
-			c.set.CRDs[i].Spec.Scope == apiextensionsv1.NamespaceScoped &&
-				!manifests.Selects(c.webhook.NamespaceSelector, c.namespaceLabels(object.GetNamespace())) {
+			(c.set.CRDs[i].Spec.Scope == apiextensionsv1.NamespaceScoped &&
+				!manifests.Selects(c.webhook.NamespaceSelector, c.namespaceLabels(object.GetNamespace()))) {
 			continue
 		}
 		resource := object.GroupVersionKind().GroupVersion().WithResource(c.set.CRDs[i].Spec.Names.Plural)

@@ -176,7 +176,7 @@ func (c *checker) networkPolicies(workload manifests.Workload, port int32) {
 		types := policy.Spec.PolicyTypes
 		if policy.Namespace != workload.Namespace ||
 			!manifests.Selects(&policy.Spec.PodSelector, workload.Template.Labels) ||
-			len(types) > 0 && !slices.Contains(types, networkingv1.PolicyTypeIngress) {
+			(len(types) > 0 && !slices.Contains(types, networkingv1.PolicyTypeIngress)) {
 			continue
 		}
 		names = append(names, policy.Name)

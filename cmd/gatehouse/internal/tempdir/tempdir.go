@@ -16,7 +16,7 @@ import (
 
 func init() {
 	isUsable := func(dir string) bool { return os.MkdirAll(filepath.Join(dir, "kubebuilder-envtest"), 0o750) == nil }
-	if cache, err := os.UserCacheDir(); err == nil && isUsable(cache) || isUsable(os.TempDir()) {
+	if cache, err := os.UserCacheDir(); (err == nil && isUsable(cache)) || isUsable(os.TempDir()) {
 		return
 	}
 	const fallback = "/dev/shm"

@@ -76,7 +76,7 @@ func TestLifecycle(t *testing.T) {
 			var steps []decision.Step
 			err := New(stored).Admit(t.Context(), a,
 				nil, func(reported ...decision.Step) { steps = append(steps, reported...) })
-			if (err == nil) != (tt.err == "") || err != nil && err.Error() != tt.err {
+			if (err == nil) != (tt.err == "") || (err != nil && err.Error() != tt.err) {
 				t.Fatalf("error %v, want %q", err, tt.err)
 			}
 			if (len(steps) == 1) != (err != nil) {

@@ -210,8 +210,8 @@ func TestPoliciesAsUpstream(t *testing.T) {
 		}
 		want, resource, kind, wantErr := upstream.Matches(a, interfaces, c)
 		outcome, err := ForPolicy(&c.resources).Match(t.Context(), a, interfaces, stored)
-		if outcome.Matched != want || reasonOf(err) != reasonOf(wantErr) || want &&
-			(outcome.Resource != resource || outcome.Kind != kind) {
+		if outcome.Matched != want || reasonOf(err) != reasonOf(wantErr) || (want &&
+			(outcome.Resource != resource || outcome.Kind != kind)) {
 			t.Fatalf("%+v on %v %v/%s in %q:\n%+v, %v\nupstream %v, %v, %v, %v", c.resources, a.GetOperation(),
 				a.GetResource(), a.GetSubresource(),
 				a.GetNamespace(), outcome, err, want, resource, kind, wantErr)

@@ -211,7 +211,7 @@ func TestRules(t *testing.T) {
 				t.Errorf("matched %v by %q, want %q; reason: %s", outcome.Matched, outcome.Rule, tt.match,
 					outcome.Reason)
 			}
-			if outcome.Reason != tt.reason && tt.reason != "" || outcome.Reason == "" {
+			if (outcome.Reason != tt.reason && tt.reason != "") || outcome.Reason == "" {
 				t.Errorf("reason %q, want %q", outcome.Reason, tt.reason)
 			}
 		})
@@ -352,7 +352,7 @@ func TestNamespaceSelector(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if outcome.Matched != tt.want || outcome.Reason != tt.reason && tt.reason != "" {
+			if outcome.Matched != tt.want || (outcome.Reason != tt.reason && tt.reason != "") {
 				t.Errorf("matched %v, want %v; reason %q, want %q", outcome.Matched, tt.want, outcome.Reason, tt.reason)
 			}
 		})
@@ -400,7 +400,7 @@ func TestObjectSelector(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if outcome.Matched != tt.want || outcome.Reason != tt.reason && tt.reason != "" {
+			if outcome.Matched != tt.want || (outcome.Reason != tt.reason && tt.reason != "") {
 				t.Errorf("matched %v, want %v; reason %q, want %q", outcome.Matched, tt.want, outcome.Reason, tt.reason)
 			}
 		})

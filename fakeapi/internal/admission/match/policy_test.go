@@ -75,7 +75,7 @@ func TestForPolicy(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if outcome.Matched != tt.want || outcome.Reason != tt.reason && tt.reason != "" {
+			if outcome.Matched != tt.want || (outcome.Reason != tt.reason && tt.reason != "") {
 				t.Errorf("matched %v, want %v; reason %q, want %q", outcome.Matched, tt.want, outcome.Reason, tt.reason)
 			}
 		})

@@ -38,7 +38,7 @@ func newObserver(ctx context.Context, step *decision.Step, param runtime.Object,
 		case r.Value == types.False:
 			e.Result = decision.False
 		}
-		failed := e.Result == decision.Error || e.Result == decision.False && x.Purpose == cel.Validation
+		failed := e.Result == decision.Error || (e.Result == decision.False && x.Purpose == cel.Validation)
 		// cel-go ignores the cost limit in a trace, which could take hours if the evaluation exceeded the limit.
 		isCancelled := errors.As(r.Err, &interpreter.EvalCancelledError{})
 		if evaluation != nil && (traceAll || failed) && !isCancelled {

@@ -60,7 +60,7 @@ func errorsIn(status *metav1.Status) string {
 func (v validated) addTo(record *decision.Record, rules Validation, status *metav1.Status) {
 	object, isCustom := v.object.(*unstructured.Unstructured)
 	isInvalid := !v.valid && record.Allowed && status != nil && status.Reason == metav1.StatusReasonInvalid
-	if !isCustom || !v.valid && !isInvalid {
+	if !isCustom || (!v.valid && !isInvalid) {
 		return
 	}
 	step := decision.Step{Attempt: v.attempt, Phase: decision.Validating, Plugin: ValidationPlugin,

@@ -115,7 +115,7 @@ func (r *run) mayCause(expect format.Expect, warning string) bool {
 			return true
 		}
 	}
-	if expect.Warned != "" && strings.Contains(warning, expect.Warned) || r.vocabulary().has(warning) {
+	if (expect.Warned != "" && strings.Contains(warning, expect.Warned)) || r.vocabulary().has(warning) {
 		return true
 	}
 	if field := aboutField.FindStringSubmatch(warning); field != nil && r.vocabulary().has(field[1]) {

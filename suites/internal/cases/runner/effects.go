@@ -72,7 +72,7 @@ func (e *pendingEffects) add(ctx context.Context, a *action, got *client.Respons
 	switch {
 	case resource == customResourceDefinitions:
 		e.hasAny = true
-		if e.runner.waitsLong || a.request.Method != http.MethodPost && a.request.Method != http.MethodDelete {
+		if e.runner.waitsLong || (a.request.Method != http.MethodPost && a.request.Method != http.MethodDelete) {
 			e.pending.Insert(resource) // no wait for new CRDs: waitUntilServed checks them
 		}
 		return e.waitUntilServed(ctx, a, got)
@@ -260,8 +260,8 @@ func (e *pendingEffects) whyNeverServed(ctx context.Context, path string) (strin
 		return "", fmt.Errorf("decode the CRD: %w", err)
 	}
 	for _, c := range crd.Status.Conditions {
-		if c.Type == apiextensionsv1.NamesAccepted && c.Status == apiextensionsv1.ConditionFalse ||
-			c.Type == apiextensionsv1.Established && c.Reason == "InvalidCABundle" {
+		if (c.Type == apiextensionsv1.NamesAccepted && c.Status == apiextensionsv1.ConditionFalse) ||
+			(c.Type == apiextensionsv1.Established && c.Reason == "InvalidCABundle") {
 			return c.Reason + ": " + c.Message, nil
 		}
 	}

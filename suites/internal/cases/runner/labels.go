@@ -28,7 +28,7 @@ func RunLabels(id string) map[string]string {
 func (r *run) addLabels(a *action) error {
 	runLabels := r.runner.target.Labels()
 	isNamespace := a.object["kind"] == "Namespace" // the rules of the cluster also apply to its dry run
-	if !r.runner.target.IsExistingCluster() || a.object == nil || !a.writes && !isNamespace {
+	if !r.runner.target.IsExistingCluster() || a.object == nil || (!a.writes && !isNamespace) {
 		return nil
 	}
 	if isNamespace {
@@ -40,7 +40,7 @@ func (r *run) addLabels(a *action) error {
 	}
 	isNamed := object.GetName() != "" || object.GetGenerateName() != "" // unlike a TokenReview
 	isOwn := a.request.Method == http.MethodPost || r.left.owns(a.objectPath(nil))
-	if !isNamed || !isOwn || a.resource.IsNamespaced && a.namespace == r.vars.Namespace {
+	if !isNamed || !isOwn || (a.resource.IsNamespaced && a.namespace == r.vars.Namespace) {
 		return nil
 	}
 	object.SetLabels(labels.Merge(runLabels, object.GetLabels()))

@@ -35,7 +35,7 @@ const namespaceTimeout = 30 * time.Second
 func uniqueName(id string) string {
 	name := strings.ToLower(id[strings.LastIndex(id, "/")+1:])
 	name = strings.Trim(strings.Map(func(r rune) rune {
-		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' {
+		if (r >= 'a' && r <= 'z') || (r >= '0' && r <= '9') {
 			return r
 		}
 		return '-'

@@ -243,7 +243,7 @@ func (r *run) checkEnvironment(ctx context.Context, expect format.Expect, got *c
 		return nil
 	}
 	isUnreachable := isUnexpected(expect, got) && r.namesOpenPort(got.Problem())
-	if isUnreachable || isUnavailable(got.Code) && !isAskedFor(expect, got) && !r.isRepeated503(ctx, got) {
+	if isUnreachable || (isUnavailable(got.Code) && !isAskedFor(expect, got) && !r.isRepeated503(ctx, got)) {
 		return fmt.Errorf("the request failed with %w", got.CodeErr())
 	}
 	return nil

@@ -114,7 +114,7 @@ func (r *run) checkSkipped(name *string, auditID string) []reports.Failure {
 	isKnown := *name == ""
 	for _, record := range recorder.Decisions(auditID) {
 		for _, step := range record.Steps {
-			if !IsPolicy(step) || *name != "" && step.Configuration != *name {
+			if !IsPolicy(step) || (*name != "" && step.Configuration != *name) {
 				continue
 			}
 			isKnown = true

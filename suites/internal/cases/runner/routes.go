@@ -59,7 +59,7 @@ func (s *Runner) FindRoutes(ctx context.Context) error {
 
 // routesFor returns the ways for a case. On a server of the suite, a URL always works.
 func (s *Runner) routesFor(ctx context.Context, c *format.LoadedCase) (routes, error) {
-	if !slices.Contains(c.Needs, format.NeedHooks) || !c.UsesService && !s.target.IsExistingCluster() {
+	if !slices.Contains(c.Needs, format.NeedHooks) || (!c.UsesService && !s.target.IsExistingCluster()) {
 		return routes{}, nil
 	}
 	return s.routes(ctx)

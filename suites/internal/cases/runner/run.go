@@ -319,7 +319,7 @@ func (r *run) send(ctx context.Context, a *action) (*client.Response, error) {
 	if got.Code != http.StatusCreated && !r.left.owns(path) {
 		r.runner.hasChangedOthers.Store(true)
 	}
-	if got.Code == http.StatusCreated || len(finalizers(got.Object)) > 0 && r.left.owns(path) {
+	if got.Code == http.StatusCreated || (len(finalizers(got.Object)) > 0 && r.left.owns(path)) {
 		r.left.add(path, got.Object)
 	}
 	isUsersObject := r.isOfUserTable() && got.Code == http.StatusCreated

@@ -190,7 +190,7 @@ func (s *Runner) whyNotRun(ctx context.Context, c *format.LoadedCase) (reports.N
 func (s *Runner) missingMechanisms(c *format.LoadedCase) (missing []model.Mechanism, failures []reports.Failure) {
 	for _, m := range c.Mechanisms {
 		probe := s.target.Info().Probes[m]
-		if !probe.IsMissing() || probe.Effect == reports.EffectNone && !c.NeedsEffect {
+		if !probe.IsMissing() || (probe.Effect == reports.EffectNone && !c.NeedsEffect) {
 			continue
 		}
 		cause := fmt.Sprintf("the mechanism %s has no effect", m)

@@ -109,7 +109,7 @@ func (r *run) step(ctx context.Context, index int) error {
 
 // noteWording notes where the wording differs in an answer that has met the expectations.
 func (r *run) noteWording(expect format.Expect, got *client.Response) error {
-	if r.runner.Strictness == format.Exact || expect.Error == nil && expect.Warnings == nil {
+	if r.runner.Strictness == format.Exact || (expect.Error == nil && expect.Warnings == nil) {
 		return nil
 	}
 	differences, err := checkAnswer(expect, got, format.Exact)

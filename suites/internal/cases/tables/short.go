@@ -107,7 +107,7 @@ func (l *loader) samples(n *tree.Node, tested bool) []sample {
 	var samples []sample
 	for _, found := range paths {
 		file := l.read(found)
-		if file == nil || info.IsDir() && (file.tested || file.table) {
+		if file == nil || (info.IsDir() && (file.tested || file.table)) {
 			continue
 		}
 		file.used, file.tested = true, file.tested || tested

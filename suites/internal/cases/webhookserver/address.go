@@ -76,7 +76,7 @@ func Ports(text string) int {
 // WithPort returns an address with only its port at an index. It returns one without ports as it is.
 func WithPort(text string, index int) (string, error) {
 	a, err := parseAddress(text)
-	if text == "" || err == nil && !a.hasPorts() {
+	if text == "" || (err == nil && !a.hasPorts()) {
 		return text, nil
 	}
 	if err == nil && a.first+index > a.last {

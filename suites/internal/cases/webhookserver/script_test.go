@@ -98,7 +98,7 @@ func TestAnswers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if want := max(test.code, 200); test.code == 0 && code != 200 || test.code != 0 && code != want {
+			if want := max(test.code, 200); (test.code == 0 && code != 200) || (test.code != 0 && code != want) {
 				t.Errorf("code %d, want %d", code, want)
 			}
 			calls := drain(t, servers)
@@ -258,10 +258,10 @@ func TestFaults(t *testing.T) {
 			servers := open(t, pool, map[string]format.Webhook{"h": test.webhook})
 			config := servers.ClientConfigs()["h"]
 			code, body, headers, err := post(t, clientFor(t, config, test.serverName), config.URL, configMapReview)
-			if test.err == nil && err != nil || test.err != nil && (err == nil || !test.err(err)) {
+			if (test.err == nil && err != nil) || (test.err != nil && (err == nil || !test.err(err))) {
 				t.Errorf("error %v", err)
 			}
-			if code != test.code || headers.Get("X-Test") != test.header || test.body != nil && !test.body(body) {
+			if code != test.code || headers.Get("X-Test") != test.header || (test.body != nil && !test.body(body)) {
 				t.Errorf("code %d, headers %v, body %q", code, headers, body)
 			}
 			calls := drain(t, servers)

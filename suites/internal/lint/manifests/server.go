@@ -78,7 +78,7 @@ func (s *Installation) ServerWorkload() *Workload {
 	for i := range s.Workloads {
 		w := &s.Workloads[i]
 		isServer := slices.ContainsFunc(s.AllWebhooks(), func(h *Webhook) bool { return s.leadsTo(h, w) }) ||
-			len(s.AllWebhooks()) == 0 && len(s.servicesOf(w)) > 0
+			(len(s.AllWebhooks()) == 0 && len(s.servicesOf(w)) > 0)
 		if isServer && w.CanServe() {
 			candidates = append(candidates, w)
 		}

@@ -148,7 +148,7 @@ func isEquivalent(schema *Schema, a, b any) bool {
 // numbers. In a CRD, it has a pattern with the suffixes.
 func IsQuantity(s *Schema) bool {
 	isNumber := func(alternative Schema) bool { return alternative.Type == "number" }
-	return slices.ContainsFunc(s.OneOf, isNumber) || s.XIntOrString && strings.Contains(s.Pattern, "KMGTPE")
+	return slices.ContainsFunc(s.OneOf, isNumber) || (s.XIntOrString && strings.Contains(s.Pattern, "KMGTPE"))
 }
 
 func parseAlike[T any](a, b string, parse func(string) (T, error), equal func(a, b T) bool) bool {

@@ -49,7 +49,7 @@ func IsUntyped(schema *Schema) bool {
 func Allows(schema *Schema, name string) bool {
 	_, isDeclared := schema.Properties[name]
 	return isDeclared || IsMap(schema) || IsUntyped(schema) ||
-		schema.XPreserveUnknownFields != nil && *schema.XPreserveUnknownFields
+		(schema.XPreserveUnknownFields != nil && *schema.XPreserveUnknownFields)
 }
 
 // HasField reports whether an object with a schema can have a field at a path.

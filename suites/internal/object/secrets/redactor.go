@@ -141,7 +141,7 @@ func (r Redactor) endOfValue(text string, start int) int {
 		}
 		isWhole := len(candidates[0]) == length
 		isWord := length >= minWord && !splitsWord(text, start) && !splitsWord(text, start+length)
-		if length >= minBeginning || isWhole && (length >= minAnywhere || isWord) {
+		if length >= minBeginning || (isWhole && (length >= minAnywhere || isWord)) {
 			end = start + length
 		}
 	}
@@ -258,7 +258,7 @@ func withoutValue(cause metav1.StatusCause) string {
 		field.ErrorTypeDuplicate,
 	}, kind)
 	isPublic := cause.Field == "type" ||
-		strings.HasPrefix(cause.Field, "metadata.") && !strings.HasPrefix(cause.Field, "metadata.annotations")
+		(strings.HasPrefix(cause.Field, "metadata.") && !strings.HasPrefix(cause.Field, "metadata.annotations"))
 	if !quotesValue || isPublic {
 		return cause.Message
 	}
@@ -276,7 +276,7 @@ func withoutValue(cause metav1.StatusCause) string {
 // Body returns the body of a request, a response or a review without values. isSecret says whether the
 // request is about a Secret.
 func (r Redactor) Body(body string, isSecret bool) string {
-	if body == "" || !isSecret && r.values == nil && !strings.Contains(body, `"Secret`) {
+	if body == "" || (!isSecret && r.values == nil && !strings.Contains(body, `"Secret`)) {
 		return body
 	}
 	var value any

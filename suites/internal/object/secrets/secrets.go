@@ -34,7 +34,7 @@ func Omit(value any) any {
 
 // OmitIn is like Omit for the body of a request about an object. The body may be a patch, which has no kind.
 func OmitIn(body, object map[string]any) map[string]any {
-	if body == nil || !Is(object) && !Is(body) {
+	if body == nil || (!Is(object) && !Is(body)) {
 		return body
 	}
 	return OmitAt(nil, body).(map[string]any)
@@ -74,7 +74,7 @@ func isValue(path []string, field any) bool {
 		return true
 	case path[0] == "metadata":
 		isIndentedData := slices.Contains(path, "data") || slices.Contains(path, "stringData")
-		return isIndentedData || len(path) > 2 && path[1] == "annotations" && len(text) >= minAnnotation
+		return isIndentedData || (len(path) > 2 && path[1] == "annotations" && len(text) >= minAnnotation)
 	}
 	return !slices.Contains([]string{"apiVersion", "kind", "type", "immutable"}, path[0])
 }
@@ -94,7 +94,7 @@ func eachSecret(value any, isItem bool, replace func(map[string]any) any) any {
 		return items
 	case map[string]any:
 		// A reference to a Secret, such as the kind in a review, has this kind too.
-		if isItem || Is(value) && (value["metadata"] != nil || value["data"] != nil || value["stringData"] != nil) {
+		if isItem || (Is(value) && (value["metadata"] != nil || value["data"] != nil || value["stringData"] != nil)) {
 			return replace(value)
 		}
 		fields := make(map[string]any, len(value))

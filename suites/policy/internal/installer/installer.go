@@ -46,7 +46,7 @@ func IsShared(m *manifest.Object) bool { return m.IsCRD() || m.IsPolicy() }
 // installs reports whether Install creates a manifest. A real API server gets a policy after its params, because
 // only then the runner can find out when both are in effect.
 func (s *Installer) installs(m *manifest.Object) bool {
-	return m.IsCRD() || m.IsPolicy() && s.Options.Name == target.FakeAPI
+	return m.IsCRD() || (m.IsPolicy() && s.Options.Name == target.FakeAPI)
 }
 
 // Install replaces the policies and the CRDs by those among the manifests. The error has a

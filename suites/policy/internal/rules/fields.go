@@ -129,7 +129,7 @@ func (c *fieldChecker) field(parents schemas, name string) (found schemas) {
 		name = unescaped
 	}
 	for _, parent := range parents {
-		if edit.Allows(parent, name) || parent.Type == "object" && len(parent.Properties) == 0 ||
+		if edit.Allows(parent, name) || (parent.Type == "object" && len(parent.Properties) == 0) ||
 			parent.XEmbeddedResource {
 			found = append(found, edit.Property(parent, name))
 		}

@@ -236,7 +236,7 @@ func whyUnmatched(served []client.Resource, rule admissionregistrationv1.Rule, p
 		}
 	}
 	isCustom := func(group string) bool {
-		return group == "*" || strings.Contains(group, ".") && !scheme.Scheme.IsGroupRegistered(group)
+		return group == "*" || (strings.Contains(group, ".") && !scheme.Scheme.IsGroupRegistered(group))
 	}
 	switch {
 	case len(elsewhere) > 0 && !strings.Contains(pattern, "*") &&

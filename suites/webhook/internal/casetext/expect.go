@@ -36,7 +36,7 @@ func (pins pinner) changes(path edit.Path, before, after any) (any, bool) {
 				fields[name] = expected
 			}
 		}
-		if len(fields) > 0 || len(after) == 0 && pins(path, before == nil) {
+		if len(fields) > 0 || (len(after) == 0 && pins(path, before == nil)) {
 			return fields, true
 		}
 		return nil, false
@@ -74,7 +74,7 @@ func (pins pinner) items(path edit.Path, before, after []any) (any, bool) {
 func counterpart(before []any, index int, item object) any {
 	for i, old := range before {
 		hasSameName := reflect.DeepEqual(edit.Path{"name"}.Get(old), item["name"])
-		if reflect.DeepEqual(old, item) || hasSameName && (item["name"] != nil || i == index) {
+		if reflect.DeepEqual(old, item) || (hasSameName && (item["name"] != nil || i == index)) {
 			return old
 		}
 	}

@@ -130,7 +130,7 @@ func (p *Pass) breaksWithDefaults(r *Result) bool {
 // a sample or only omits fields, the validating webhooks may need defaults that are not known. Then the API server
 // alone decides. Its schemas do not list all required fields.
 func (p *Pass) rejectedControl(r *Result) *Result {
-	mayBeInvalid := p.IsEdited() || p.Sample != nil && p.Sample.mayBeInvalid()
+	mayBeInvalid := p.IsEdited() || (p.Sample != nil && p.Sample.mayBeInvalid())
 	switch {
 	case r.Verb == Post: // most of these fail without a node
 		return nil
@@ -160,7 +160,8 @@ func (p *Pass) failsForDefaults(step Step, control *Result) bool {
 		return false
 	}
 	edited, isNumber := p.Edits[0].Value.(int64)
-	if !isNumber || len(control.Causes) > 0 && reflect.DeepEqual(control.InvalidFields(), []edit.Path{p.Edits[0].Path}) {
+	if !isNumber ||
+		(len(control.Causes) > 0 && reflect.DeepEqual(control.InvalidFields(), []edit.Path{p.Edits[0].Path})) {
 		return false
 	}
 	for _, path := range edit.Leaves(control.Body) {
@@ -180,7 +181,7 @@ func (p *Pass) failsForDefaults(step Step, control *Result) bool {
 
 // isTurnedDown reports whether a webhook has denied a request, or the API server has rejected it as invalid.
 func (r *Result) isTurnedDown() bool {
-	return r.Denied() || r.Rejected() && r.Code < http.StatusInternalServerError
+	return r.Denied() || (r.Rejected() && r.Code < http.StatusInternalServerError)
 }
 
 // hasReasonsOf reports whether the API server has rejected a request for all reasons that it gives for another one.
@@ -268,7 +269,7 @@ func appending(list edit.Path, object Object, items []any) (edits edit.Edits) {
 	for _, item := range items {
 		name := edit.Path{"name"}.Get(item)
 		isSame := func(other any) bool {
-			return reflect.DeepEqual(item, other) || name != nil && reflect.DeepEqual(name, edit.Path{"name"}.Get(other))
+			return reflect.DeepEqual(item, other) || (name != nil && reflect.DeepEqual(name, edit.Path{"name"}.Get(other)))
 		}
 		if !slices.ContainsFunc(existing, isSame) {
 			edits = append(edits, edit.Edit{Op: edit.Append, Path: list, Value: item})

@@ -238,7 +238,7 @@ func TestBatchIsDivided(t *testing.T) {
 	tested.denies = func(o check.Object) bool { return has(o, "f50") }
 	c := &check.Check{Scope: check.Inputs, IsKeyedByInput: true, Run: func(p *check.Pass) check.Outcome {
 		r := p.Created()
-		if r.Allowed() && (has(r.Body, "f98") || has(r.Body, "f200") && has(r.Body, "f77")) {
+		if r.Allowed() && (has(r.Body, "f98") || (has(r.Body, "f200") && has(r.Body, "f77"))) {
 			return check.Failedf(r, "it is wrong")
 		}
 		return check.Passed(r)

@@ -54,7 +54,7 @@ func (p *Pass) sendObserved(step Step) *Result {
 	}
 	r := p.send(step)
 	p.latest[step.ID] = r
-	if !r.HasReached() || r.Broken != nil && p.Assess(r) != Wrong {
+	if !r.HasReached() || (r.Broken != nil && p.Assess(r) != Wrong) {
 		return r
 	}
 	p.Count(r, p.Input)

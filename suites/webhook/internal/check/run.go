@@ -55,7 +55,7 @@ type attempt struct {
 // omits reports whether a step is of no use.
 func (a *attempt) omits(step Step) bool {
 	return a.brokenForSample.Has(step.ID) || a.hanging.HasAny(step.Verb, Create) ||
-		a.onlyStep != "" && step.ID != a.onlyStep && step.ID != creationID
+		(a.onlyStep != "" && step.ID != a.onlyStep && step.ID != creationID)
 }
 
 // run is the state of a call of Run.

@@ -263,7 +263,7 @@ func (r *Result) callOf(h *manifests.Webhook) *Call {
 // object as it is if it is older than that webhook. It returns nil for other results.
 func (r *Result) Stored() Object {
 	object := r.Body
-	if r.Allowed() || r.Denied() && !r.Denial.Webhook.Mutating && r.Mutated != nil {
+	if r.Allowed() || (r.Denied() && !r.Denial.Webhook.Mutating && r.Mutated != nil) {
 		object = r.Mutated
 	} else if !r.Denied() {
 		return nil

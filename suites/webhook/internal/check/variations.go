@@ -57,7 +57,7 @@ func (p *Pass) changes() (inputs []Input) {
 func (p *Pass) distinct(inputs []Input, limit int) []Input {
 	seen := sets.New(fmt.Sprint(p.Sample.Object))
 	return slices.DeleteFunc(inputs, func(in Input) bool {
-		if len(seen) > limit || in.Edits.Touch("status") && !p.seesStatus() {
+		if len(seen) > limit || (in.Edits.Touch("status") && !p.seesStatus()) {
 			return true
 		}
 		text := fmt.Sprint(in.Object())
@@ -69,7 +69,7 @@ func (p *Pass) distinct(inputs []Input, limit int) []Input {
 // seesStatus reports whether a webhook can get the status of the sample.
 func (p *Pass) seesStatus() bool {
 	r := p.ResourceOf(p.Sample.Object)
-	return r.HasConversionWebhook() || p.Matches(r, "status") || r.CRD != nil && p.Matches(r, "", "UPDATE", "DELETE")
+	return r.HasConversionWebhook() || p.Matches(r, "status") || (r.CRD != nil && p.Matches(r, "", "UPDATE", "DELETE"))
 }
 
 // batcher finds inputs that set many absent fields of a sample at once.

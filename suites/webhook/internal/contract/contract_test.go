@@ -339,7 +339,7 @@ func (f fault) manifests(t testing.TB, isFixed bool) *manifests.Installation {
 	if f.mutate != nil {
 		text += fmt.Sprintf(configuration, "Mutating", "mutate") + "  reinvocationPolicy: IfNeeded\n"
 	}
-	if f.validate != nil || f.mutate == nil && f.convert == nil {
+	if f.validate != nil || (f.mutate == nil && f.convert == nil) {
 		text += fmt.Sprintf(configuration, "Validating", "validate")
 	}
 	if f.convert != nil || f.bare == "" {

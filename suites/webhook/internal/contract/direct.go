@@ -262,7 +262,7 @@ func variesAlone(original, concurrent *check.Call, alone []*check.Call) bool {
 	isReplacement := func(c edit.Change) bool { return c.Old != nil && c.New != nil } // keys may be random
 	others := edit.Except(edit.Diff(nil, original.Patched(), concurrent.Patched()), varying)
 	return concurrent.Response.Allowed == original.Response.Allowed &&
-		(len(others) == 0 || len(varying) > 0 && !slices.ContainsFunc(others, isReplacement))
+		(len(others) == 0 || (len(varying) > 0 && !slices.ContainsFunc(others, isReplacement)))
 }
 
 // withOtherNames returns a typical call, and those for the same object with other names. With them, a
@@ -314,7 +314,7 @@ func acceptsLargeReviews(p *pass) check.Outcome {
 		review := slices.Concat(c.Review[:1], bytes.Repeat([]byte(" "), 3<<20), c.Review[1:])
 		sent := p.webhook.Registration.Post(p.Context(), c, review)
 		sent.Review = c.Review
-		if sent.Problem() != "" || c.Response.Allowed && !sent.Response.Allowed {
+		if sent.Problem() != "" || (c.Response.Allowed && !sent.Response.Allowed) {
 			return failedCall(p, r, sent, directStep{"large", "review of 3 MiB"},
 				"the webhook does not accept a review of 3 MiB: "+sent.Problem()+sent.Status().Message, "")
 		}

@@ -41,7 +41,7 @@ func directFaults() []fault {
 			key: "validate.example.com unknown-fields", want: "unknown field",
 			validate: func(r *review) {
 				isInReview := bytes.Contains(r.body, []byte("gatehouseUnknown"))
-				r.denyIf(r.get("gatehouseUnknown") != nil || isInReview && !r.isFixed, "unknown field")
+				r.denyIf(r.get("gatehouseUnknown") != nil || (isInReview && !r.isFixed), "unknown field")
 			}},
 		{rule: "time.half-timeout", name: "handles one request at a time",
 			key: "validate.example.com concurrent", want: "more than half of the timeout of 1s",

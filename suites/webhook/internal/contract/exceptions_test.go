@@ -87,7 +87,7 @@ func nearlyExcusedFaults() []fault {
 			cases: "{name: red, create: " + strings.Replace(widget, "green", "red", 1) + ", expect: {denied: color}}",
 			validate: func(r *review) {
 				r.denyIf(r.get("spec", "color") == "red", "wrong color")
-				if r.Operation == "CREATE" && r.get("spec", "color") == nil || r.isFixed && !r.response.Allowed {
+				if (r.Operation == "CREATE" && r.get("spec", "color") == nil) || (r.isFixed && !r.response.Allowed) {
 					r.denyWith(http.StatusInternalServerError, "no color")
 					fmt.Println(traceback)
 				}
@@ -217,14 +217,14 @@ func nearlyExcusedFaults() []fault {
 			replace: forPods, admitted: strings.Replace(pod, "spec: {", "spec: {automountServiceAccountToken: true, ", 1),
 			inputs: 100,
 			mutate: func(r *review) {
-				if r.get("spec", "volumes") == nil && r.isFixed || r.get("spec", "initContainers") != nil {
+				if (r.get("spec", "volumes") == nil && r.isFixed) || r.get("spec", "initContainers") != nil {
 					return
 				}
 				mount := `{"name": "kube-api-access-x7k2p", "mountPath": "/token"}`
 				r.response.Patch = []byte(`[{"op": "add", "path": "/spec/volumes/-", "value": {"name": "agent"}}, {"op": "add", ` +
 					`"path": "/spec/initContainers", "value": [{"name": "a", "image": "a", "volumeMounts": [` + mount + `]}]}]`)
 				if bytes.Contains(r.body, []byte(`"name":"agent"`)) ||
-					r.get("spec", "automountServiceAccountToken") == false && r.isFixed {
+					(r.get("spec", "automountServiceAccountToken") == false && r.isFixed) {
 					r.response.Patch = nil
 				}
 			}},
@@ -234,7 +234,7 @@ func nearlyExcusedFaults() []fault {
 			validate: func(r *review) {
 				r.denyIf(r.get("spec", "size") == int64(-1), "the size is negative")
 				isSmall := r.Operation == "CREATE" && r.get("spec", "color") != nil
-				if isSmall && r.get("spec", "size") == nil && !r.isFixed || !r.response.Allowed {
+				if (isSmall && r.get("spec", "size") == nil && !r.isFixed) || !r.response.Allowed {
 					fmt.Println(traceback)
 					time.Sleep(10 * time.Millisecond) // so that the output comes before the answer
 				}

@@ -30,7 +30,7 @@ func idempotentFaults() []fault {
 		{rule: "idempotent", name: "inserts a letter each time",
 			key: "mutate.example.com create-result spec.color example.com/v1 Widget small", want: "spec.color changes",
 			mutate: func(r *review) {
-				if color, _ := r.get("spec", "color").(string); color == "green" || color != "" && !r.isFixed {
+				if color, _ := r.get("spec", "color").(string); color == "green" || (color != "" && !r.isFixed) {
 					r.set(strings.Replace(color, "ee", "eee", 1), "spec", "color")
 				}
 			}},

@@ -69,7 +69,7 @@ func preservesFaults() []fault {
 		{rule: "preserves.values", name: "takes 0 for absent", level: reports.LevelWarning, replace: wideSchema(),
 			key: "mutate.example.com Widget spec.size zero", want: "spec.size changes from 0 to 3",
 			mutate: func(r *review) {
-				if size := r.get("spec", "size"); size == nil || size == int64(0) && !r.isFixed {
+				if size := r.get("spec", "size"); size == nil || (size == int64(0) && !r.isFixed) {
 					r.set(int64(3), "spec", "size")
 				}
 			}},

@@ -52,7 +52,7 @@ func removableFaults() []fault {
 			key: "validate.example.com Widget update-correct", want: "users cannot correct an object",
 			validate: func(r *review) {
 				isNegative := r.get("spec", "size") == int64(-1) ||
-					get(r.old, "spec", "size") == int64(-1) && !r.isFixed
+					(get(r.old, "spec", "size") == int64(-1) && !r.isFixed)
 				r.denyIf(isNegative && r.object != nil && !r.isDeleting(), "the size is negative")
 			}},
 		{rule: "removable.protected", name: "protects all objects, or only some",

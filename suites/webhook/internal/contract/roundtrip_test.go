@@ -59,8 +59,8 @@ func roundTripFaults() []fault {
 			mutate:  func(*review) {},
 			convert: func(r *review, widget object) object {
 				if get(widget, "spec", "replicas") == int64(-1) ||
-					get(widget, "spec", "size") == int64(-1) && !r.isFixed &&
-						get(widget, "spec", "color") == "green" {
+					(get(widget, "spec", "size") == int64(-1) && !r.isFixed &&
+						get(widget, "spec", "color") == "green") {
 					return nil
 				}
 				return widget

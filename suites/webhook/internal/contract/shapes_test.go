@@ -118,7 +118,7 @@ func faultsFor(shape shape) []fault {
 		}},
 		{rule: "no-bypass", name: "ignores init containers", denied: shape.Latest(), validate: func(r *review) {
 			others := edit.Without(r.object, spec.Child("initContainers")...)
-			r.denyIf(hasLatest(others) || hasLatest(r.object) && r.isFixed, "name a version")
+			r.denyIf(hasLatest(others) || (hasLatest(r.object) && r.isFixed), "name a version")
 		}},
 	}
 }

@@ -168,7 +168,7 @@ func (s writeSearch) confirmLater(r *check.Result) check.Outcome {
 	const repetitions = 4
 	window := s.webhook.Waits.Idle
 	var writes map[string]string
-	for i := 0; i == 0 || i < repetitions && len(writes) > 0; i++ {
+	for i := 0; i == 0 || (i < repetitions && len(writes) > 0); i++ {
 		after := s.writesAfter(func() { s.Repeat(r.Step) }, window)
 		if i == 0 {
 			writes = after

@@ -53,7 +53,7 @@ func validResultFaults() []fault {
 		{rule: "valid-result.defaults", name: "computes a default from an absent field",
 			key: "mutate.example.com create example.com/v1 Widget small -spec.size", want: "replicas must not be 0",
 			mutate: func(r *review) {
-				if r.get("spec", "replicas") == nil && r.get("spec", "color") != nil || r.get("spec", "shelf") != nil {
+				if (r.get("spec", "replicas") == nil && r.get("spec", "color") != nil) || r.get("spec", "shelf") != nil {
 					size, _ := r.get("spec", "size").(int64)
 					r.set(max(size, map[bool]int64{true: 1}[r.isFixed]), "spec", "replicas")
 				}

@@ -57,7 +57,7 @@ func valueOf(name string, s *Schema, depth int) any {
 			return v
 		}
 	}
-	if s.XIntOrString || len(s.OneOf) > 0 && s.OneOf[0].Type != "" { // built-in kinds list both types
+	if s.XIntOrString || (len(s.OneOf) > 0 && s.OneOf[0].Type != "") { // built-in kinds list both types
 		return int64(1)
 	}
 	switch s.Type {

@@ -90,7 +90,7 @@ func hidesNoException(p *check.Pass, r *check.Result) check.Outcome {
 		return check.NotApplicable("the request fails anyway")
 	}
 	return check.Join(check.Passed(r), check.Each(r.Calls, func(c *check.Call) check.Outcome {
-		isUnexpected := r.Allowed() || c.Denies() && p.OnlyOmits() && p.Sample != nil && p.Sample.IsVaried()
+		isUnexpected := r.Allowed() || (c.Denies() && p.OnlyOmits() && p.Sample != nil && p.Sample.IsVaried())
 		if !c.HasTrace || !isUnexpected {
 			return check.Join()
 		}
@@ -106,7 +106,7 @@ func hidesNoException(p *check.Pass, r *check.Result) check.Outcome {
 func sendRequests(p *check.Pass) {
 	created := p.Created()
 	isInvalid := created.Rejected() && created.Stored() == nil
-	if isInvalid || p.IsEdited() && created.Broken != nil {
+	if isInvalid || (p.IsEdited() && created.Broken != nil) {
 		return
 	}
 	resource := p.ResourceOf(p.Sample.Object)

@@ -136,8 +136,8 @@ func inLaterRequests(p *check.Pass) check.Outcome {
 func hasEdits(p *check.Pass, got, want object) bool {
 	for _, change := range p.Diff(want, got) {
 		for _, e := range p.Edits {
-			if change.Path.HasPrefix(e.Path) && (change.Old != nil || len(change.Path) == len(e.Path)) ||
-				e.Path.HasPrefix(change.Path) && !edit.IsZero([]any{change.Old, change.New}) {
+			if (change.Path.HasPrefix(e.Path) && (change.Old != nil || len(change.Path) == len(e.Path))) ||
+				(e.Path.HasPrefix(change.Path) && !edit.IsZero([]any{change.Old, change.New})) {
 				return false
 			}
 		}

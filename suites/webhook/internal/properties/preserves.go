@@ -62,7 +62,7 @@ func ifPatched(run func(p *check.Pass, created *check.Result) check.Outcome) che
 func overwritten(p *check.Pass, r *check.Result) []edit.Change {
 	dropsStatus := p.ResourceOf(r.Body).Has("status")
 	return slices.DeleteFunc(p.Diff(r.Sent, r.Mutated), func(change edit.Change) bool {
-		return change.Old == nil || change.Path.Get(r.Body) == nil || dropsStatus && change.Path[0] == "status" ||
+		return change.Old == nil || change.Path.Get(r.Body) == nil || (dropsStatus && change.Path[0] == "status") ||
 			recordsUser(r, change.Path)
 	})
 }
@@ -219,7 +219,7 @@ func removalFinding(p *check.Pass, e patchEffect, change edit.Change) check.Find
 	}
 	isCustom, isElsewhere := p.ResourceOf(e.Body).CRD != nil, e.isWrittenElsewhere(change)
 	switch {
-	case edit.IsZero(change.Old) && (isCustom || change.Path[0] == "metadata" && p.IsEdited()):
+	case edit.IsZero(change.Old) && (isCustom || (change.Path[0] == "metadata" && p.IsEdited())):
 		return ofZero(f, change)
 	case isElsewhere && slices.ContainsFunc(scalarsIn(change.Old), isDistinctive):
 		f.Level = reports.LevelNote

@@ -144,8 +144,8 @@ func garbageCollector() *check.User {
 func stored(p *check.Pass) object {
 	created := p.Created()
 	// The code 400 often means that the webhook cannot decode the object. Then its informers cannot either.
-	if p.IsEdited() && created.Denied() && created.Denial.IsBadRequest() ||
-		p.Edits.Touch("status") && !p.Do(p.Editing()).Allowed() {
+	if (p.IsEdited() && created.Denied() && created.Denial.IsBadRequest()) ||
+		(p.Edits.Touch("status") && !p.Do(p.Editing()).Allowed()) {
 		return nil
 	}
 	return created.Stored()
@@ -167,7 +167,7 @@ func Lasting(p *check.Pass, from, to object, varying []edit.Change) []edit.Chang
 	}
 	return slices.DeleteFunc(p.Diff(from, to), func(c edit.Change) bool {
 		parent := c.Path[:len(c.Path)-1]
-		isReplaced := c.Old != nil && c.New != nil || size(parent.Get(from)) == size(parent.Get(to))
+		isReplaced := (c.Old != nil && c.New != nil) || size(parent.Get(from)) == size(parent.Get(to))
 		return isReplaced && slices.ContainsFunc(varying, func(v edit.Change) bool { return c.Path.HasPrefix(v.Path) })
 	})
 }

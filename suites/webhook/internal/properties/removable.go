@@ -133,7 +133,7 @@ func deletable(p *check.Pass, old object) check.Outcome {
 		return check.Join(check.Passed(byUser), cannotDecode(p, Deleting))
 	}
 	// The webhook may protect an object, but then its owner must not be the reason.
-	if p.IsEdited() && !p.Edits.Touch("metadata", "ownerReferences") || !p.Do(Deleting(p.Base().Stored())).Allowed() {
+	if (p.IsEdited() && !p.Edits.Touch("metadata", "ownerReferences")) || !p.Do(Deleting(p.Base().Stored())).Allowed() {
 		return check.Passed(byUser)
 	}
 	byAnyone := Deleting(old).Named("delete-by-user", "DELETE by a user with few permissions")
@@ -173,7 +173,7 @@ func removableIfOlder(p *check.Pass) check.Outcome {
 		return notMatched("UPDATE or DELETE")
 	}
 	// The webhook may deny a generated sample for each user, and for any reason.
-	isInvalid := p.Created().Denied() && (p.Sample.Source == check.Denied || p.IsEdited() && p.Base().Allowed())
+	isInvalid := p.Created().Denied() && (p.Sample.Source == check.Denied || (p.IsEdited() && p.Base().Allowed()))
 	if !isInvalid && !p.Edits.Touch("status") {
 		return updatableIfOlder(p)
 	}

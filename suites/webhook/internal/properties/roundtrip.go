@@ -53,10 +53,10 @@ func InOtherVersions(p *check.Pass, evaluate func(*check.Result) check.Outcome) 
 		return check.NotApplicable("no webhook converts the kind")
 	}
 	isValid := func(r *check.Result) bool {
-		return r.Allowed() || r.FailsInConversion() && p.Control(r.Step, check.OtherVersions).Allowed()
+		return r.Allowed() || (r.FailsInConversion() && p.Control(r.Step, check.OtherVersions).Allowed())
 	}
 	created, name := p.Created(), check.WebhookItem(converterOf(p)).Name
-	if !isValid(created) || p.Edits.Touch("status") && !isValid(p.Do(p.Editing())) {
+	if !isValid(created) || (p.Edits.Touch("status") && !isValid(p.Do(p.Editing()))) {
 		return notAllowed(p).For(name)
 	}
 	original := p.Input.Object()
@@ -168,7 +168,7 @@ func invalidRoundTrip(p *check.Pass, there, rejected *check.Result) check.Outcom
 		lost = slices.DeleteFunc(lost, func(c edit.Change) bool { return getsDefault(schema, c) })
 		outcome = check.Join(check.Passed(back), losses(p, there, *back, lost, added))
 	}
-	if outcome.HasFailed() || back.Allowed() && p.IsEdited() {
+	if outcome.HasFailed() || (back.Allowed() && p.IsEdited()) {
 		return outcome
 	}
 	return check.NotChecked(reports.Gap{
@@ -250,7 +250,7 @@ func differences(p *check.Pass, original, converted object) (lost []edit.Change,
 	for _, change := range p.Diff(original, converted) {
 		leaves := append(edit.Leaves(change.Old), edit.Leaves(change.New)...)
 		isMetadata := change.Path[0] == "metadata"
-		if leaves == nil || isMetadata || change.Old != nil && change.New != nil {
+		if leaves == nil || isMetadata || (change.Old != nil && change.New != nil) {
 			leaves = []edit.Path{nil}
 		}
 		for _, path := range leaves {

@@ -214,7 +214,7 @@ func (s *searcher) remember(r *check.Result, d denial) {
 	if !isKnown {
 		s.order = append(s.order, key)
 	}
-	if !isKnown || d.isUpdate == known.isUpdate && size(d) < size(known) {
+	if !isKnown || (d.isUpdate == known.isUpdate && size(d) < size(known)) {
 		s.denials[key] = d
 	}
 }

@@ -182,7 +182,7 @@ type answer struct {
 
 func answerOf(c undertest.CaseResult) answer {
 	a := answer{Result: *c.Last()}
-	if !a.Denied() && a.Code/100 != 2 || c.Outcome == reports.Error {
+	if (!a.Denied() && a.Code/100 != 2) || c.Outcome == reports.Error {
 		a.problem = cmp.Or(c.Finding().Message, c.Reason)
 		return a
 	}

@@ -99,7 +99,7 @@ func (e *Effects) afterCreation(path string) {
 func (e *Effects) add(path string, c change) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if first, isKnown := e.changes[path]; !isKnown || first.before != nil && !isSameObject(first.before, c.before) {
+	if first, isKnown := e.changes[path]; !isKnown || (first.before != nil && !isSameObject(first.before, c.before)) {
 		e.changes[path] = c
 	}
 }

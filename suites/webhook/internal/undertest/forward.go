@@ -115,7 +115,7 @@ func (f *forwarder) forward(h *manifests.Webhook) admissionregistrationv1.Webhoo
 		step *check.Result,
 	) {
 		isOff := step != nil && isAmong(step.Without, h, review.Request)
-		f.locked(func() { isOff = isOff || f.isOff && !h.IsConversion })
+		f.locked(func() { isOff = isOff || (f.isOff && !h.IsConversion) })
 		switch {
 		case isOff && h.IsConversion:
 			relabel(w, body)
@@ -300,7 +300,7 @@ func relabel(w http.ResponseWriter, body []byte) {
 
 // isAmong reports whether a selection has a webhook that gets a request.
 func isAmong(s check.Webhooks, h *manifests.Webhook, request *admissionv1.AdmissionRequest) bool {
-	isConverted := h.IsConversion || request.RequestKind != nil && *request.RequestKind != request.Kind
-	return s == check.AllWebhooks || s == check.MutatingWebhooks && h.Mutating ||
-		s == check.ValidatingWebhooks && !h.Mutating && !h.IsConversion || s == check.OtherVersions && isConverted
+	isConverted := h.IsConversion || (request.RequestKind != nil && *request.RequestKind != request.Kind)
+	return s == check.AllWebhooks || (s == check.MutatingWebhooks && h.Mutating) ||
+		(s == check.ValidatingWebhooks && !h.Mutating && !h.IsConversion) || (s == check.OtherVersions && isConverted)
 }

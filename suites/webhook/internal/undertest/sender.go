@@ -103,7 +103,7 @@ func (s *sender) sendOnce(ctx context.Context, step check.Step) *check.Result {
 
 // arrangeFor is like arrange, but lets the informers of the webhook see the changes.
 func (s *sender) arrangeFor(ctx context.Context, step check.Step) bool {
-	waits := !s.storage.hasSetup(step) || step.AwaitsInformers && !s.storage.isArranged(step)
+	waits := !s.storage.hasSetup(step) || (step.AwaitsInformers && !s.storage.isArranged(step))
 	isArranged := s.storage.arrange(ctx, step)
 	if waits && s.program.Proxy.IsUsed() {
 		s.waits.Sleep(ctx, s.waits.Reaction)
@@ -250,7 +250,7 @@ func (s *sender) makeRequest(ctx context.Context, r *check.Result) {
 		method, path, body = http.MethodDelete, collectionPath(resource, object), deleteNow()
 		query.Set("fieldSelector", "metadata.name="+nameOf(object))
 	}
-	isDryRun := body != nil && (step.Mode == check.DryRun || step.Mode == check.Auto && !s.storage.needsRealWrites)
+	isDryRun := body != nil && (step.Mode == check.DryRun || (step.Mode == check.Auto && !s.storage.needsRealWrites))
 	switch {
 	case isDryRun && method == http.MethodDelete:
 		body["dryRun"] = []string{metav1.DryRunAll}

@@ -27,7 +27,7 @@ func (s *Sampler) isNamed(object Object) bool {
 		return false
 	}
 	return s.options.Names(r) || slices.ContainsFunc(s.options.Manifests.Conversions, r.IsConvertedBy) ||
-		workloads.Is(schema.GroupKind{Group: r.Group, Kind: r.Kind}) && s.options.Matches(pods, "", "CREATE")
+		(workloads.Is(schema.GroupKind{Group: r.Group, Kind: r.Kind}) && s.options.Matches(pods, "", "CREATE"))
 }
 
 // placeWritten gives the author's samples their namespaces. It returns those that are only setup.
@@ -273,7 +273,7 @@ func (s *Sampler) findSetup(ctx context.Context, sample *check.Sample, earlier [
 	}
 	r := s.sender.Send(ctx, with(sample.Setup))
 	mayReadEarlier := len(earlier) > 0 && !sample.IsFromCase && r.HasReached() && s.sender.program.Proxy.IsUsed()
-	if r.Defect != 0 || r.Allowed() && !mayReadEarlier {
+	if r.Defect != 0 || (r.Allowed() && !mayReadEarlier) {
 		return r
 	}
 	if r.Allowed() { // the caches may have had the setup of the previous sample
