@@ -1,5 +1,5 @@
 """A validating webhook that limits the replicas of Deployments. It has one bug, which the check finds."""
-import http.server, json, os, ssl, traceback
+import http.server, json, os, socketserver, ssl, traceback
 
 
 def decide(deployment):
@@ -31,7 +31,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
         pass
 
 
-class Server(http.server.ThreadingHTTPServer):
+# The servers of http.server look up their own host name, which can be slow on macOS.
+class Server(socketserver.ThreadingTCPServer):
+    allow_reuse_address = daemon_threads = True
     request_queue_size = 128
 
 

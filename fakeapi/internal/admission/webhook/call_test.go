@@ -219,7 +219,7 @@ func TestSendTLS(t *testing.T) {
 			return other
 		}, "x509: certificate signed by unknown authority"},
 		{"no caBundle: the system's authorities", none, func([]byte) []byte { return nil },
-			"x509: certificate signed by unknown authority"},
+			"failed to verify certificate: x509: "}, // the rest depends on the system
 		{"no certificate in the caBundle", none, func([]byte) []byte { return []byte("nonsense") },
 			"could not get REST client: unable to load root certificates"},
 		{"another address", func(c *x509.Certificate) { c.IPAddresses = []net.IP{net.IPv4(10, 0, 0, 1)} }, nil,

@@ -1,5 +1,3 @@
-//go:build unix
-
 package webhookserver
 
 import (
@@ -9,7 +7,7 @@ import (
 	"syscall"
 )
 
-// reserve binds a TCP port without listening on it: the system rejects connections to the port, and
+// reserve binds a TCP port without listening on it: Linux rejects connections to the port, and
 // no other process can take it.
 func reserve(hostPort string) (*listener, error) {
 	addr, err := net.ResolveTCPAddr("tcp", hostPort)
