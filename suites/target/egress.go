@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/process"
 )
 
 // egressConfig makes a kube-apiserver send all its connections, except those to etcd, through a proxy.
@@ -28,16 +30,15 @@ type egressProxy struct {
 	running    sync.WaitGroup
 }
 
-// startEgressProxy starts a proxy whose socket and configuration are in a directory.
-func startEgressProxy(dir string, reachable []string) (*egressProxy, error) {
-	p := &egressProxy{configFile: filepath.Join(dir, "egress.yaml"), reachable: reachable}
-	socket := filepath.Join(dir, "egress")
-	if err := os.WriteFile(p.configFile, fmt.Appendf(nil, egressConfig, socket), 0o600); err != nil {
-		return nil, err
-	}
-	listener, err := net.Listen("unix", socket)
+// startEgressProxy starts a proxy whose socket and configuration belong to a group.
+func startEgressProxy(group *process.Group, reachable []string) (*egressProxy, error) {
+	p := &egressProxy{configFile: filepath.Join(group.Dir, "egress.yaml"), reachable: reachable}
+	listener, err := group.Listen("egress")
 	if err != nil {
 		return nil, fmt.Errorf("start the egress proxy: %w", err)
+	}
+	if err := os.WriteFile(p.configFile, fmt.Appendf(nil, egressConfig, listener.Addr()), 0o600); err != nil {
+		return nil, errors.Join(err, listener.Close())
 	}
 	p.server = &http.Server{Handler: p}
 	p.running.Go(func() { _ = p.server.Serve(listener) }) // returns after stop

@@ -145,7 +145,7 @@ func (t *envtestTarget) configure(options Options, release *version.Version) (ma
 		t.shared.Abilities = append(t.shared.Abilities, admission.abilities()...)
 	}
 	if options.Isolated {
-		if t.egress, err = startEgressProxy(t.processes.Dir, options.Reachable); err != nil {
+		if t.egress, err = startEgressProxy(t.processes, options.Reachable); err != nil {
 			return nil, err
 		}
 		flags["egress-selector-config-file"] = []string{t.egress.configFile}

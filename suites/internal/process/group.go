@@ -11,6 +11,7 @@ package process
 import (
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"sync"
@@ -24,6 +25,7 @@ type Group struct {
 
 	guard     *guard // nil if the system has no shell
 	processes []*Process
+	sockets   *Group // has a shorter Dir; nil until Listen needs it
 	closeOnce sync.Once
 }
 
@@ -32,7 +34,11 @@ type Group struct {
 // cleanup is a command for what the processes leave elsewhere, such as a container. It runs only if this process
 // ends without Close, and then several times.
 func NewGroup(name string, cleanup ...string) (*Group, error) {
-	dir, err := os.MkdirTemp("", "gatehouse-"+name+"-")
+	return newGroupIn(os.TempDir(), name, cleanup...)
+}
+
+func newGroupIn(parent, name string, cleanup ...string) (*Group, error) {
+	dir, err := os.MkdirTemp(parent, "gatehouse-"+name+"-")
 	if err != nil {
 		return nil, fmt.Errorf("create a temporary directory: %w", err)
 	}
@@ -41,6 +47,25 @@ func NewGroup(name string, cleanup ...string) (*Group, error) {
 		return nil, errors.Join(fmt.Errorf("start the guard of child processes: %w", err), os.RemoveAll(dir))
 	}
 	return &Group{Dir: dir, guard: guard}, nil
+}
+
+// maxSocketPath is the longest path of a Unix socket on macOS, in bytes. Linux allows 107.
+const maxSocketPath = 103
+
+// Listen listens on a Unix socket that only this user can reach. The socket is in Dir, or below /tmp
+// if that path would be too long. The caller must close the listener.
+func (g *Group) Listen(name string) (net.Listener, error) {
+	if path := filepath.Join(g.Dir, name); len(path) <= maxSocketPath {
+		return net.Listen("unix", path)
+	}
+	if g.sockets == nil {
+		sockets, err := newGroupIn("/tmp", "sockets")
+		if err != nil {
+			return nil, fmt.Errorf("the path %s is too long for a socket: set a shorter TMPDIR: %w", g.Dir, err)
+		}
+		g.sockets = sockets
+	}
+	return net.Listen("unix", filepath.Join(g.sockets.Dir, name))
 }
 
 // Close kills the processes of the group and their descendants, waits until they have ended, and
@@ -56,6 +81,9 @@ func (g *Group) Close() (err error) {
 		}
 		for _, p := range g.processes {
 			p.kill()
+		}
+		if g.sockets != nil {
+			err = errors.Join(err, g.sockets.Close())
 		}
 		err = errors.Join(err, os.RemoveAll(g.Dir))
 	})

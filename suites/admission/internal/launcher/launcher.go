@@ -11,10 +11,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"time"
@@ -47,7 +45,7 @@ func Run(command *exec.Cmd, out *os.File, signals <-chan os.Signal) (Record, err
 		return Record{}, err
 	}
 	defer group.Close()
-	listener, err := net.Listen("unix", filepath.Join(group.Dir, "link"))
+	listener, err := group.Listen("link")
 	if err != nil {
 		return Record{}, fmt.Errorf("listen for the results: %w", err)
 	}
