@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"go.yaml.in/yaml/v3"
 
@@ -52,7 +53,7 @@ shift
 for arg do
   shift
   case $skip$arg in
-  --target|--webhook-address) skip=next: ;;
+  --target|--assets|--webhook-address) skip=next: ;;
   next:*) skip= ;;
   *) set -- "$@" "$arg" ;;
   esac
@@ -150,6 +151,27 @@ func newMachine(t *testing.T, tables string, env ...string) *machine {
 		"CALLS="+filepath.Join(bin, "calls"))
 	m.env = append(m.env, env...)
 	return m
+}
+
+// addMakefile gives the machine the real Makefile. The scripts that would compile Kubernetes are
+// fake: the flags of the suite go to gatehouse conformance, which has the same ones.
+func (m *machine) addMakefile(t *testing.T) {
+	t.Helper()
+	if err := os.Remove(filepath.Join(m.dir, "hack")); err != nil {
+		t.Fatal(err)
+	}
+	script := func(text string) *fstest.MapFile {
+		return &fstest.MapFile{Data: []byte("#!/bin/sh\n" + text + "\n"), Mode: 0o755}
+	}
+	files := fstest.MapFS{
+		"Makefile":                  {Data: read(t, "../../../Makefile")},
+		"hack/conformance":          script(`[ "$1" = -- ] && shift && exec gatehouse conformance "$@"`),
+		"hack/envtest-assets/build": script("echo /envtest/assets"),
+	}
+	if err := os.CopyFS(m.dir, files); err != nil {
+		t.Fatal(err)
+	}
+	m.env = append(m.env, "MAKEFLAGS=") // of the make that runs this test
 }
 
 // run runs a script as CI systems do and returns its exit status and output.

@@ -24,14 +24,8 @@ type (
 		Jobs        map[string]gitHubJob
 	}
 	gitHubJob struct {
-		RunsOn   string `yaml:"runs-on"`
-		Needs    []string
-		If       string
-		Strategy struct {
-			FailFast *bool `yaml:"fail-fast"`
-			Matrix   map[string][]int
-		}
-		Steps []struct {
+		RunsOn string `yaml:"runs-on"`
+		Steps  []struct {
 			Name, Uses, Run, If string
 			With, Env           map[string]any
 		}
@@ -75,35 +69,20 @@ type (
 func TestGitHubActions(t *testing.T) {
 	var workflow gitHubWorkflow
 	decode(t, "github-actions.yaml", &workflow)
-	m := newMachine(t, tables(t, "a", "b", "c", "d", "e"))
-	for _, name := range []string{"build", "shard", "report"} {
-		job := workflow.Jobs[name]
-		for _, shard := range append(job.Strategy.Matrix["shard"], 0)[:max(len(job.Strategy.Matrix["shard"]), 1)] {
-			for _, step := range job.Steps {
-				if step.Run == "" {
-					continue
-				}
-				var env []string
-				for key, value := range step.Env {
-					if value != "${{ matrix.shard }}" {
-						t.Fatalf("%s: %s is %v", name, key, value)
-					}
-					env = append(env, fmt.Sprintf("%s=%d", key, shard))
-				}
-				m.must(t, step.Run, env...)
-			}
+	m := newMachine(t, tables(t, "a", "b"))
+	m.addMakefile(t)
+	for _, step := range workflow.Jobs["conformance"].Steps {
+		if step.Run != "" {
+			m.must(t, step.Run)
+		}
+		if path, isReader := step.With["report_paths"].(string); isReader {
+			read(t, filepath.Join(m.dir, path))
 		}
 	}
-	m.checkWhole(t, "out/report.json", 5, 0)
-	if got, want := m.calls(t),
-		"conformance --target envtest --shard 1/3 --out out/1\nconformance --target envtest --shard 2/3 --out out/2\nconformance --target envtest --shard 3/3 --out out/3\n"; got != want {
-		t.Errorf("gatehouse was called with\n%s, want\n%s", got, want)
-	}
-	for _, job := range workflow.Jobs {
-		for _, need := range job.Needs {
-			if _, there := workflow.Jobs[need]; !there {
-				t.Errorf("unknown job %s", need)
-			}
+	m.checkWhole(t, "out/report.json", 2, 0)
+	for _, want := range []string{"--target envtest", "--junit-flavor github"} {
+		if got := m.calls(t); !strings.Contains(got, want) {
+			t.Errorf("the suite got the arguments %s, want %s among them", got, want)
 		}
 	}
 }
@@ -170,6 +149,7 @@ func TestProw(t *testing.T) {
 			t.Errorf("%s: %+v", job.Name, job)
 		}
 		m := newMachine(t, tables(t, "a", "b"))
+		m.addMakefile(t)
 		m.must(t, c.Args[0], "ARTIFACTS="+filepath.Join(m.dir, "artifacts"))
 		m.checkWhole(t, "artifacts/report.json", 2, 0)
 		if junit := read(t, filepath.Join(m.dir, "artifacts", "junit.xml")); !bytes.Contains(junit,
