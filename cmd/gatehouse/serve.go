@@ -19,7 +19,9 @@ import (
 	"al.essio.dev/pkg/shellescape"
 	"github.com/go-logr/logr"
 	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/util/sets"
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
+	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/klog/v2/textlogger"
 	"sigs.k8s.io/yaml"
 
@@ -71,7 +73,7 @@ It is an API server, not a cluster: workloads get no pods.
 
 The kubeconfig contains an administrator's token, and only you can read the file. It is written to the path of
 --kubeconfig-out or of the environment variable KUBECONFIG_OUT. Without either, it is a temporary file, which
-is removed when the server stops.`,
+is removed when the server stops. If the file has other clusters, users or contexts, the server does not start.`,
 		Example: `  gatehouse serve --kubeconfig-out kubeconfig --load testdata/ --explain
   KUBECONFIG=kubeconfig kubectl create configmap demo
   gatehouse serve --data ~/.cache/demo --garbage-collector`,
@@ -139,6 +141,9 @@ func serve(ctx context.Context, flags serveFlags, stdout, stderr io.Writer) (err
 	}
 	if net.ParseIP(flags.bindAddress) == nil {
 		return usageError("--bind-address is %q: want an IP address", flags.bindAddress)
+	}
+	if err := checkReplaceable(flags.kubeconfigOut); err != nil {
+		return usageError("--kubeconfig-out: %w: name another file, or remove this one", err)
 	}
 	options := fakeapi.Options{
 		Logger:           errorLogger(stderr),
@@ -296,6 +301,28 @@ func readAuditPolicy(path string) (*auditv1.Policy, error) {
 		return nil, fmt.Errorf("%s: rules: want at least one", path)
 	}
 	return &policy, nil
+}
+
+// checkReplaceable returns an error if a file may have kubeconfig entries that no server of ours wrote.
+func checkReplaceable(path string) error {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return nil // writeKubeconfig reports a wrong path
+	}
+	data, err := manifest.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	config, err := clientcmd.Load(data)
+	if err != nil { // its text may have credentials
+		return fmt.Errorf("%s exists, and is not a valid kubeconfig", path)
+	}
+	const ownName, maxNames = "gatehouse", 3
+	others := sets.KeySet(config.Clusters).Union(sets.KeySet(config.AuthInfos)).Union(sets.KeySet(config.Contexts))
+	others.Delete(ownName)
+	if len(others) > 0 {
+		return fmt.Errorf("%s has entries that would be lost (%s)", path, reports.Some(sets.List(others), maxNames))
+	}
+	return nil
 }
 
 // writeKubeconfig writes the file atomically, readable only by its owner. If path is empty, it

@@ -80,7 +80,7 @@ func TestServe(t *testing.T) {
 	objects := writeFile(t, dir, "objects.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: loaded}\n---\n"+
 		"apiVersion: v1\nkind: Endpoints\nmetadata: {name: old}\n")
 	// An existing file must end up readable only by its owner.
-	if err := os.WriteFile(kubeconfig, []byte("old"), 0o644); err != nil { // readable by others on purpose
+	if err := os.WriteFile(kubeconfig, nil, 0o644); err != nil { // readable by others on purpose
 		t.Fatal(err)
 	}
 
@@ -273,6 +273,33 @@ func TestServeErrors(t *testing.T) {
 				t.Errorf("status %d, %q\nwant %d, %q", status, stderr.String(), test.status, test.says)
 			}
 		})
+	}
+}
+
+func TestServeKeepsOtherKubeconfigs(t *testing.T) {
+	for content, want := range map[string]string{
+		"clusters: [{name: gatehouse}, {name: production}]": "would be lost (production)",
+		"users: [{name: alice}]":                            "would be lost (alice)",
+		"contexts: [{name: staging}]":                       "would be lost (staging)",
+		"users: [{name: alice":                              "is not a valid kubeconfig",
+	} {
+		path := writeFile(t, t.TempDir(), "kubeconfig", content)
+		server := startServe(t, "--kubeconfig-out", path)
+		g := gomega.NewWithT(t)
+		g.Eventually(server.status, 30*time.Second).Should(gomega.Receive(gomega.Equal(exitUsage)), content)
+		g.Expect(server.stderr.Contents()).To(gomega.ContainSubstring(want))
+		g.Expect(os.ReadFile(path)).To(gomega.BeEquivalentTo(content))
+	}
+}
+
+func TestServeReplacesItsOwnKubeconfig(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "kubeconfig")
+	for range 2 {
+		server := startServe(t, "--kubeconfig-out", path)
+		if _, err := clientOf(t, server.kubeconfig(t)).Discovery().ServerVersion(); err != nil {
+			t.Error(err)
+		}
+		server.stop()
 	}
 }
 
