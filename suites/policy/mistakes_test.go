@@ -23,6 +23,22 @@ var mistakes = map[string]struct {
 		good: pod("name: a", "image: a"),
 		want: []string{"11 policy.types undefined field 'hostNetwrok'"},
 	},
+	"removed version": {
+		manifest: strings.Replace(validating, "/v1", "/<<v1beta1|||v1>>", 1) + forConfigMaps +
+			`  validations: [{expression: "object.metadata.name != 'b'"}]`,
+		good: configMap(""),
+		want: []string{"1 policy.served ValidatingAdmissionPolicy in admissionregistration.k8s.io/v1beta1"},
+	},
+	"removed version of a binding": {
+		manifest: validating + forConfigMaps + `  validations: [{expression: "object.metadata.name != 'b'"}]
+---
+apiVersion: admissionregistration.k8s.io/<<v1alpha1|||v1>>
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: p}
+spec: {policyName: p, validationActions: [Deny]}`,
+		good: configMap(""),
+		want: []string{"10 policy.served ValidatingAdmissionPolicyBinding in admissionregistration.k8s.io/v1alpha1"},
+	},
 	"wrong operand": {
 		manifest: validating + forConfigMaps + `  validations: [{expression: "!has(object.data) || object.data.a > <<1|||'1'>>"}]`,
 		good:     configMap(""),

@@ -249,9 +249,8 @@ func (r *run) listRules(result *reports.Result, list *reports.Checklist) {
 			result.Tests = append(result.Tests, test)
 		}
 		typesErr, isLinted := linted[m]
-		if m.IsCRD() {
-			add(rules.ServedRule(), isLinted, nil)
-		} else {
+		add(rules.ServedRule(), isLinted, nil)
+		if !m.IsCRD() {
 			add(rules.TypesRule(), isLinted, typesErr)
 			add(rules.ResourcesRule(), isLinted, nil)
 		}

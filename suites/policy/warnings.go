@@ -44,6 +44,9 @@ func (r *run) lint(ctx context.Context, s *installer.Installer, g *group) error 
 				continue
 			}
 			findings, err := linter.Lint(ctx, m)
+			if written, isChanged := r.set.WrittenKinds[m]; isChanged {
+				findings = append(findings, linter.LintVersion(m, written)...)
+			}
 			for _, f := range findings {
 				g.warnings = append(g.warnings, newWarning(f, m))
 			}

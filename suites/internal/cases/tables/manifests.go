@@ -220,7 +220,11 @@ func (l *loader) manifestsIn(dir string) []*manifest.Object {
 // manifestsOf returns objects in the form in which cases create them.
 func (l *loader) manifestsOf(objects []manifest.Object) (all []*manifest.Object) {
 	for _, o := range objects {
+		written := o.GroupVersionKind()
 		normalize(o.Object)
+		if written != o.GroupVersionKind() {
+			l.writtenKinds[&o] = written
+		}
 		o.Position = o.Locate()
 		all = append(all, &o)
 		l.repeated = append(l.repeated, o.RepeatedKeys()...)

@@ -18,6 +18,8 @@ import (
 	"strings"
 	"sync"
 
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
@@ -43,6 +45,8 @@ type Loaded struct {
 	Skipped []*source.SkippedError
 	// Repeated are the repeated keys in manifests.
 	Repeated []manifest.Repetition
+	// WrittenKinds has the kind and version in the file for each manifest that Load changed to v1.
+	WrittenKinds map[*manifest.Object]schema.GroupVersionKind
 }
 
 // Table is a file with cases, or a directory whose objects are cases.
@@ -106,7 +110,7 @@ func Load(options Options, paths ...string) (*Loaded, error) {
 		return nil, err
 	}
 	l.named = l.neededManifests(l.named)
-	out := &Loaded{}
+	out := &Loaded{WrittenKinds: l.writtenKinds}
 	cases := map[*tableFile][]*format.LoadedCase{}
 	load := func(table *tableFile) {
 		defer options.Sandbox.Begin(table.path)()
@@ -271,10 +275,13 @@ type loader struct {
 	repeated []manifest.Repetition
 	skipped  []*source.SkippedError
 	errs     []error // in manifests
+
+	writtenKinds map[*manifest.Object]schema.GroupVersionKind
 }
 
 func newLoader(options Options) *loader {
 	l := &loader{options: options, files: map[string]*tableFile{}}
+	l.writtenKinds = map[*manifest.Object]schema.GroupVersionKind{}
 	l.dialect = &format.Dialect{
 		FileFields: []string{"manifests", "bind"}, CaseFields: stepFields, Cases: l.expandCase, FullForm: l.fullForms,
 		Lines:    func(file string) []string { return l.files[filepath.FromSlash(file)].lines() },
@@ -407,10 +414,14 @@ func (l *loader) parse(path string, data []byte) (*tableFile, error) {
 	}
 	root, problems := tree.Parse(name, data)
 	has := func(field string) bool { return root.Get(field) != nil }
+	misnamed := fieldWithRequests(root)
 	switch {
 	case filepath.Base(path) == "report.json" && has("schemaVersion"): // that of an earlier run
 	case has("cases") && !has("kind"):
 		file.table = true
+	case !has("kind") && misnamed != nil:
+		return nil, fmt.Errorf("%s: %q has the requests of a table, but the file has no field \"cases\": "+
+			"use that name for the list of cases", misnamed.KeyNode.Pos, misnamed.Key)
 	case slices.ContainsFunc(configFields, has) && has("manifests"):
 	case root == nil && hasCases.Match(data) && content.Err != nil:
 		return nil, problems
@@ -424,4 +435,39 @@ func (l *loader) parse(path string, data []byte) (*tableFile, error) {
 		file.foreign = &content
 	}
 	return file, nil
+}
+
+// fieldWithRequests returns the first field of a document that lists cases or steps, or nil.
+func fieldWithRequests(root *tree.Node) *tree.Field {
+	if root == nil {
+		return nil
+	}
+	for _, field := range root.Fields {
+		if slices.ContainsFunc(field.Value.Items, hasRequest) {
+			return &field
+		}
+	}
+	return nil
+}
+
+// hasRequest reports whether an item of a list looks like a case or a step. The name of one field is
+// not enough: the tests of other tools also have expect, and the values of charts have create.
+func hasRequest(item *tree.Node) bool {
+	if steps := item.Get("steps"); steps != nil {
+		return slices.ContainsFunc(steps.Items, hasRequest)
+	}
+	for _, verb := range []string{"create", "update", "patch", "delete", "connect"} {
+		object := item.Get(verb)
+		if object == nil {
+			continue
+		}
+		file, _, _ := strings.Cut(object.Text, "#")
+		isManifest := object.Get("kind") != nil || manifest.HasExtension(file)
+		hasExpect := item.Get("expect") != nil
+		if verb == "create" { // it can name a directory, and often has no expectation
+			return isManifest || hasExpect
+		}
+		return isManifest && hasExpect
+	}
+	return false
 }

@@ -253,3 +253,33 @@ p/policy.yaml:3:1: the policy params has no binding, so it has no effect: add a 
 		}
 	}
 }
+
+func TestMisspelledCases(t *testing.T) {
+	for text, isTable := range map[string]bool{
+		"tests: [{create: pods, expect: allowed}]":                  true,
+		"Cases: [{create: a.yaml}]":                                 true,
+		"casse: [{steps: [{delete: {kind: Pod}, expect: denied}]}]": true,
+		"tests: [{create: a.yaml}]\nmanifests: [policy.yaml]":       true,
+		"steps: [{create: {kind: Pod}}]\nrows: [{name: a}]":         true,
+
+		"tests: [{object: {kind: Pod}, expect: deny}]":     false,
+		"tests: [{it: renders, set: {a: b}, asserts: []}]": false,
+		"tests: [{delete: /users/1, expect: 204}]":         false,
+		"accounts: [{name: a, create: true}]":              false,
+		"patches: [{patch: a.yaml}]":                       false,
+	} {
+		writeTree(t, map[string]string{"policy.yaml": policyManifest, "test.yaml": policyTable, "more.yaml": text})
+		_, err := Load(Options{}, ".")
+		if !isTable {
+			if err != nil {
+				t.Errorf("%s: %v", text, err)
+			}
+			continue
+		}
+		key, _, _ := strings.Cut(text, ":")
+		want := fmt.Sprintf("more.yaml:1:1: %q has the requests of a table", key)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", text, err, want)
+		}
+	}
+}

@@ -58,12 +58,12 @@ func ResourcesRule() reports.Rule {
 	}
 }
 
-// ServedRule returns the rule for a CRD.
+// ServedRule returns the rule for the caBundle of a CRD, and the version of a policy or a binding.
 func ServedRule() reports.Rule {
 	return reports.Rule{
 		ID: "policy.served", Level: reports.LevelWarning, Source: readme,
-		Statement: "API servers serve a CRD as it is written.",
-		Change:    "Omit caBundle if another program writes it.",
+		Statement: "API servers serve a policy, a binding or a CRD as it is written.",
+		Change:    "Use version v1 for a policy or a binding. In a CRD, omit caBundle if another program writes it.",
 	}
 }
 
@@ -118,6 +118,21 @@ func (l *Linter) Lint(ctx context.Context, m *manifest.Object) ([]Finding, error
 		return slices.Concat(l.checkFields(m), operators, l.checkResources(m)), err
 	}
 	return nil, nil
+}
+
+// LintVersion returns a finding if the API server does not serve a policy or a binding in the
+// version that its file has.
+func (l *Linter) LintVersion(m *manifest.Object, written schema.GroupVersionKind) []Finding {
+	isWritten := func(r client.Resource) bool { return r.GroupVersion().WithKind(r.Kind) == written }
+	if slices.ContainsFunc(l.served, isWritten) {
+		return nil
+	}
+	message := fmt.Sprintf("this version of Kubernetes does not serve %s in %s by default; the cases ran with v1",
+		written.Kind, written.GroupVersion())
+	finding := newFinding(ServedRule(), m, "apiVersion", written.Kind, message)
+	finding.Fault = written.Version // a policy and its binding have the same mistake
+	finding.Change = "Write apiVersion: " + m.GetAPIVersion() + "."
+	return []Finding{finding}
 }
 
 func newFinding(rule reports.Rule, m *manifest.Object, path, key, message string) Finding {
