@@ -91,6 +91,9 @@ spec: {size: 2}
 }
 
 func TestEachAPICanBeOff(t *testing.T) {
+	if testing.Short() {
+		t.Skip("slow: it starts a server for each API")
+	}
 	t.Parallel()
 	_, lists, err := clientFor(t, start(t, fakeapi.Options{}).RESTConfig()).ServerGroupsAndResources()
 	if err != nil {

@@ -27,6 +27,7 @@ func shellWords(t *testing.T, command string) []string {
 // TestRunAgain checks the command that each report gives for a failed case: it must run only that
 // case, in the same way.
 func TestRunAgain(t *testing.T) {
+	skipIfShort(t, "it makes many whole runs")
 	const rows = `
 - {name: right, set: {want: "y"}}
 - {name: wrong, set: {want: z}}

@@ -175,6 +175,7 @@ func startHardened(t *testing.T, assets, flags, rules string) string {
 }
 
 func TestHardenedClusters(t *testing.T) {
+	skipIfShort(t, "it makes many whole runs")
 	t.Parallel()
 	checkHardenedClusters(t, strings.TrimSpace(runCommand(t, "assets", t.TempDir())))
 }

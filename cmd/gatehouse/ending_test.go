@@ -65,6 +65,7 @@ func TestGraceEnds(t *testing.T) {
 }
 
 func TestWrongInputLeavesNoEarlierReport(t *testing.T) {
+	skipIfShort(t, "it makes many whole runs")
 	t.Parallel()
 	c := newCheckout(t, map[string]string{"a.yaml": plainObject, "out/notes.txt": "of the user"})
 	for _, line := range []string{

@@ -252,6 +252,7 @@ func checkWebhooksOfTables(t *testing.T, target string) {
 }
 
 func TestPathsStayInTheWorkTree(t *testing.T) {
+	skipIfShort(t, "it makes many whole runs")
 	t.Parallel()
 	const outside, inGit = "leads out of the Git work tree", "leads into a directory .git"
 	table := func(text string) map[string]string {
@@ -402,6 +403,7 @@ func TestMistakesShowNoSecret(t *testing.T) {
 
 // TestMisplacedValuesAreRedacted has values of Secrets in other objects, and in the names of fields.
 func TestMisplacedValuesAreRedacted(t *testing.T) {
+	skipIfShort(t, "it makes many whole runs")
 	t.Parallel()
 	const (
 		value   = precious + "="

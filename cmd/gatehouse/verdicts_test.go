@@ -162,6 +162,7 @@ func TestNoInputIsIgnored(t *testing.T) {
 
 // TestSharedFlags checks that the flags for reports mean the same for all commands.
 func TestSharedFlags(t *testing.T) {
+	skipIfShort(t, "it makes many whole runs")
 	t.Parallel()
 	c := newCheckout(t, map[string]string{
 		"webhook.yaml": colorsManifest, "gatehouse.yaml": "{manifests: [webhook.yaml], url: 'https://127.0.0.1:9'}", "pod.yaml": "kind: [",

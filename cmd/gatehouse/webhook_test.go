@@ -32,6 +32,7 @@ webhooks:
 
 // TestWebhookInit writes the files for the example of the guide, and runs them.
 func TestWebhookInit(t *testing.T) {
+	skipIfShort(t, "it makes many whole runs")
 	if _, err := exec.LookPath("python3"); err != nil {
 		t.Skip("the example needs python3")
 	}

@@ -42,6 +42,7 @@ const onlySamples = "{manifests: [colors.yaml], samples: [blue.yaml]}"
 
 // TestNoCrashIsLost lets the webhook crash once, in each call of a run in turn.
 func TestNoCrashIsLost(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	run := func(crashing int32) (reports.Report, int32) {
 		var calls atomic.Int32
@@ -126,6 +127,7 @@ func TestPatchWithoutAnEffectIsNoChange(t *testing.T) {
 
 // TestCaseExpectsABadRequest adds the case that a finding shows to the table.
 func TestCaseExpectsABadRequest(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	onlyObjects := func(_ context.Context, r admission.Request) admission.Response {
 		if r.Operation == "DELETE" || r.SubResource != "" {
@@ -185,6 +187,7 @@ func TestInitExpectsNoFault(t *testing.T) {
 
 // TestCaseSettlesABypass adds the case that a finding shows to the table, and then cases that differ from it.
 func TestCaseSettlesABypass(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	onlyNew := func(_ context.Context, r admission.Request) admission.Response {
 		var pod corev1.Pod
@@ -235,6 +238,7 @@ func TestCaseSettlesABypass(t *testing.T) {
 }
 
 func TestOperationAtFault(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	var calls atomic.Int32
 	injects := func(_ context.Context, r admission.Request) admission.Response {
@@ -257,6 +261,7 @@ func TestOperationAtFault(t *testing.T) {
 
 // TestBaselineHoldsARace lets every fourth call crash, from another one on in each run.
 func TestBaselineHoldsARace(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	baseline := filepath.Join(t.TempDir(), "baseline.yaml")
 	options := func(first int32, bugs ...func(corev1.ConfigMap)) webhook.Options {

@@ -232,6 +232,7 @@ func TestCases(t *testing.T) {
 
 // TestCaseRunsOnce expects opposite results of one request, which the webhook denies until its cache has the setup.
 func TestCaseRunsOnce(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	for setting, delay := range map[string]time.Duration{"": 700 * time.Millisecond,
 		"cacheWait: 2s": 1700 * time.Millisecond} {
@@ -278,6 +279,7 @@ func TestSampleIsTriedWithEarlierOnes(t *testing.T) {
 }
 
 func TestValidatorGetsEarlierSamples(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	o := shop(t, 0, map[string]string{
 		"gatehouse.yaml": "{manifests: [validator.yaml], samples: [samples.yaml]}",
@@ -291,6 +293,7 @@ func TestValidatorGetsEarlierSamples(t *testing.T) {
 }
 
 func TestDirectReviewsHaveTheirSetup(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	o := shop(t, 0, map[string]string{
 		"gatehouse.yaml": "{manifests: [shop.yaml, pods.yaml], tests: [test.yaml]}",
@@ -332,6 +335,7 @@ func TestFailedCaseIsExplainedAndRunsAgain(t *testing.T) {
 
 // TestReferences checks that samples and cases get the objects to which they refer, so that the one bug shows.
 func TestReferences(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	shelf, order := configMap("top", ""), configMap("order", "shelf: top")
 	for _, input := range []string{"samples: [blue.yaml, shelf.yaml, order.yaml]", "tests: [test.yaml]"} {
@@ -476,6 +480,7 @@ func TestSelectedTests(t *testing.T) {
 
 // TestOneNamespaceWithTwoSetsOfLabels has the label shop, with which a namespace is exempt from the webhooks.
 func TestOneNamespaceWithTwoSetsOfLabels(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	o := shop(t, 0, map[string]string{
 		"gatehouse.yaml": "{manifests: [shop.yaml], tests: [test.yaml]}",

@@ -80,6 +80,7 @@ func TestUserOfRequests(t *testing.T) {
 }
 
 func TestDefaultObjectsOfNamespaces(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	needsDefaults := func(ctx context.Context, c kubernetes.Interface, r admission.Request) error {
 		if r.Name == "kube-root-ca.crt" {
@@ -109,6 +110,7 @@ func TestDefaultObjectsOfNamespaces(t *testing.T) {
 }
 
 func TestOwnersOfAPodExist(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	var mu sync.Mutex
 	chains := sets.New[string]()

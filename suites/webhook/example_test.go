@@ -58,7 +58,8 @@ func ExampleSpecs() {
 
 	config, _ := ginkgo.GinkgoConfiguration()
 	config.LabelFilter = "case"
-	for _, spec := range ginkgo.PreviewSpecs("replicas", config).SpecReports.WithState(types.SpecStatePassed) {
+	specs := ginkgo.PreviewSpecs("replicas", config).SpecReports.WithLeafNodeType(types.NodeTypeIt)
+	for _, spec := range specs.WithState(types.SpecStatePassed) {
 		fmt.Println(spec.LeafNodeText)
 	}
 	// Output:

@@ -234,6 +234,7 @@ func TestProcessThatDoesNotStartIsNoFailure(t *testing.T) {
 }
 
 func TestProcessThatCrashesIsStartedFewTimes(t *testing.T) {
+	skipIfShort(t, "it starts a webhook many times")
 	t.Parallel()
 	o := operatorProject(t, "usual", "crashes")
 	o.Inputs = webhook.DefaultInputs
@@ -245,6 +246,7 @@ func TestProcessThatCrashesIsStartedFewTimes(t *testing.T) {
 }
 
 func TestCrashForOneUserSaysNothingAboutOthers(t *testing.T) {
+	skipIfShort(t, "it starts a webhook many times")
 	t.Parallel()
 	o := operatorProject(t, "usual", "fails-for-jane")
 	o.Focus = "contract.(answers|consistent|samples)"
@@ -257,6 +259,7 @@ func TestCrashForOneUserSaysNothingAboutOthers(t *testing.T) {
 
 // TestProcessThatAlwaysCrashes uses up the restarts before the findings are confirmed.
 func TestProcessThatAlwaysCrashes(t *testing.T) {
+	skipIfShort(t, "it starts a webhook many times")
 	t.Parallel()
 	o := operatorProject(t, "usual", "always-crashes", "Validating", "Mutating", "[CREATE]", "['*']")
 	o.Focus, o.Tests = "", []string{filepath.Join(t.TempDir(), "test.yaml")}
@@ -294,6 +297,7 @@ func TestCertificateFillsAnOptionalVolume(t *testing.T) {
 }
 
 func TestFirstStart(t *testing.T) {
+	skipIfShort(t, "it starts a webhook many times")
 	t.Parallel()
 	const (
 		account     = "{apiVersion: v1, kind: ServiceAccount,"

@@ -189,6 +189,7 @@ func TestFindingIsShrunkAndRunsAgain(t *testing.T) {
 }
 
 func TestSlowWebhookHasTheSameFindings(t *testing.T) {
+	skipIfShort(t, "it waits for a slow webhook")
 	t.Parallel()
 	var found [][]string
 	var notes [][]string
@@ -204,6 +205,7 @@ func TestSlowWebhookHasTheSameFindings(t *testing.T) {
 }
 
 func TestHangingWebhookFails(t *testing.T) {
+	skipIfShort(t, "it waits for a slow webhook")
 	t.Parallel()
 	o := project(t, nil, map[string]string{
 		"gatehouse.yaml": "{manifests: [colors.yaml], samples: [blue.yaml]}",
@@ -271,6 +273,7 @@ func TestCorrectWebhook(t *testing.T) {
 }
 
 func TestBaseline(t *testing.T) {
+	skipIfShort(t, "it sends many requests to a webhook")
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "baseline.yaml")
 	run := func(bug func(corev1.ConfigMap), inputs int, writes bool) reports.Report {

@@ -3,6 +3,7 @@ package samples
 import (
 	"bytes"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -121,6 +122,10 @@ cases:
 var real string
 
 func TestMain(m *testing.M) {
+	flag.Parse()
+	if testing.Short() { // no quick test needs the program
+		os.Exit(m.Run())
+	}
 	build := exec.Command("make", "build") // does nothing if the binary is up to date
 	build.Dir = "../../.."
 	if out, err := build.CombinedOutput(); err != nil {

@@ -22,6 +22,7 @@ import (
 	admissionv1 "k8s.io/api/admission/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
@@ -106,11 +107,13 @@ func TestChecksWithMoreFaults(t *testing.T) {
 
 // testFaults runs each check alone, on a project with a fault and on the fixed one.
 func testFaults(t *testing.T, faults []fault) {
+	quick := sets.New("answers", "idempotent", "preserves", "round-trip") // with the first fault of each
 	for _, f := range faults {
 		t.Run(f.rule+" "+f.name, func(t *testing.T) {
-			if !slices.Contains([]string{"answers", "idempotent", "preserves", "round-trip"}, f.rule) {
+			if !quick.Has(f.rule) {
 				skipIfShort(t, "each fault needs two whole runs")
 			}
+			quick.Delete(f.rule)
 			t.Parallel()
 			found := f.run(t, false).Findings
 			i := slices.IndexFunc(found, func(finding check.Finding) bool { return finding.Key == f.key })

@@ -150,6 +150,7 @@ func inProject(t testing.TB, samples []manifest.Object) []manifest.Object {
 }
 
 func TestProjectWithoutAFault(t *testing.T) {
+	skipIfShort(t, "it runs all checks")
 	t.Parallel()
 	correct := fault{name: "none", inputs: 100}
 	for _, summary := range correct.runChecks(t, false) {
