@@ -81,34 +81,10 @@ func firstFaults() (first []fault) {
 	return first
 }
 
-// splitFaults returns the first fault of each rule with the nearly excused ones, and all others.
-func splitFaults() (basic, more []fault) {
-	chosen := slices.Concat(firstFaults(), nearlyExcusedFaults())
-	for _, f := range faults() {
-		if slices.ContainsFunc(chosen, func(other fault) bool { return other.rule == f.rule && other.name == f.name }) {
-			basic = append(basic, f)
-		} else {
-			more = append(more, f)
-		}
-	}
-	return basic, more
-}
-
+// TestChecks runs each check alone, on a project with a fault and on the fixed one.
 func TestChecks(t *testing.T) {
-	basic, _ := splitFaults()
-	testFaults(t, basic)
-}
-
-func TestChecksWithMoreFaults(t *testing.T) {
-	skipIfShort(t, "it makes many whole runs")
-	_, more := splitFaults()
-	testFaults(t, more)
-}
-
-// testFaults runs each check alone, on a project with a fault and on the fixed one.
-func testFaults(t *testing.T, faults []fault) {
 	quick := sets.New("answers", "idempotent", "preserves", "round-trip") // with the first fault of each
-	for _, f := range faults {
+	for _, f := range faults() {
 		t.Run(f.rule+" "+f.name, func(t *testing.T) {
 			if !quick.Has(f.rule) {
 				skipIfShort(t, "each fault needs two whole runs")
