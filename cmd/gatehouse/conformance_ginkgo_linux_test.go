@@ -151,6 +151,14 @@ func TestGinkgoOnCluster(t *testing.T) {
 	expectClean(t, cluster)
 }
 
+func TestGinkgoReportsAnOutage(t *testing.T) {
+	cluster := startCluster(t, fakeapi.Options{}, outage(6*time.Second, abort, nth(3, isCreateOfConfigMap)))
+	startMake(t, t.TempDir(), "TARGET=kubeconfig", "KUBECONFIG="+cluster.kubeconfig, "PROCS=2",
+		"FLAGS=--yes --builtin "+writeFixtures(t, rightRows(7))).
+		expect(t, reports.VerdictConformant, "waiting up to a minute", "NOTE server.outage")
+	cluster.expectNoLeftovers(t)
+}
+
 // TestGinkgoEndsEarly sends a signal after some cases have passed.
 func TestGinkgoEndsEarly(t *testing.T) {
 	skipIfShort(t, "it builds and runs the Ginkgo suite")
