@@ -72,7 +72,8 @@ egressSelections: [{name: cluster, connection: {proxyProtocol: HTTPConnect, tran
 		flags := "enable-aggregator-routing=true egress-selector-config-file=" + egress
 		cluster := testCluster{kubeconfig: startHardened(t, assets, flags, "")}
 		const address = "--webhook-address=198.51.100.7:9443"
-		cluster.expect(t, address+" --focus ^reinvocation/passes/|^conversion/reviews/", reports.VerdictPassed)
+		const withoutURLs = " --focus ^reinvocation/passes/|^conversion/reviews/ --skip ^conversion/reviews/url$"
+		cluster.expect(t, address+withoutURLs, reports.VerdictPassed)
 		cluster.expect(t, address+aboutRoutes, reports.VerdictPartial, "cannot call the suite at a URL")
 	})
 }
