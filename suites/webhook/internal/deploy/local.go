@@ -86,8 +86,8 @@ func (h *localHost) choosePorts(ctx context.Context) (err error) {
 		needed = append(needed, portOf(&probe).IntValue())
 	}
 	for _, port := range needed {
-		if (&Endpoint{Address: localAddress(port)}).IsListening(ctx) {
-			return fmt.Errorf("another program already listens on port %d: stop it, or use another port", port)
+		if err := checkNobodyListens(ctx, port); err != nil {
+			return err
 		}
 	}
 	return err
@@ -187,13 +187,32 @@ func (h *localHost) writeCertificate(context.Context) error {
 func freePort(ctx context.Context) (_ int, err error) {
 	const first, end = 12000, 30000
 	for range 100 {
-		var l net.Listener
 		port := utilrand.IntnRange(first, end)
-		if l, err = (&net.ListenConfig{}).Listen(ctx, "tcp", localAddress(port)); err == nil {
-			return port, l.Close()
+		if err = tryPort(ctx, port); err == nil {
+			return port, nil
 		}
 	}
 	return 0, fmt.Errorf("find a free port: %w", err)
+}
+
+// tryPort returns an error unless a program can listen on a port now.
+func tryPort(ctx context.Context, port int) error {
+	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", localAddress(port))
+	if err != nil {
+		return err
+	}
+	if err := l.Close(); err != nil {
+		return err
+	}
+	// A child process of another goroutine keeps the listener open between its fork and its exec.
+	return checkNobodyListens(ctx, port)
+}
+
+func checkNobodyListens(ctx context.Context, port int) error {
+	if (&Endpoint{Address: localAddress(port)}).IsListening(ctx) {
+		return fmt.Errorf("another program already listens on port %d: stop it, or use another port", port)
+	}
+	return nil
 }
 
 // resolve returns the absolute form of a path that is relative to the directory of gatehouse.yaml.
