@@ -68,7 +68,6 @@ func AddEmulationFlags(set *pflag.FlagSet) {
 // Emulate applies the flags of AddEmulationFlags to the target. For FakeAPI, they apply to all API servers
 // of this process. An error means that a flag is invalid.
 func (o *Options) Emulate(set *pflag.FlagSet) error {
-	values, err := set.GetStringSlice("emulated-version")
 	switch {
 	case o.Name == FakeAPI:
 		kubernetes := compatibility.DefaultComponentGlobalsRegistry
@@ -78,11 +77,15 @@ func (o *Options) Emulate(set *pflag.FlagSet) error {
 		return cmp.Or(kubernetes.Validate()...) // the other errors follow from the first one
 	case set.Changed("feature-gates"):
 		return fmt.Errorf("--feature-gates works only with --target %s, not with %s", FakeAPI, o.Name)
-	case len(values) == 0:
-		return err
+	case !set.Changed("emulated-version"): // all flag sets of a process share its value
+		return nil
 	case o.Name == Kubeconfig:
 		return fmt.Errorf("--emulated-version does not work with --target %s: the cluster reports which version "+
 			"it emulates", o.Name)
+	}
+	values, err := set.GetStringSlice("emulated-version")
+	if err != nil || len(values) == 0 {
+		return err
 	}
 	text := strings.Join(values, ",")
 	if o.EmulatedVersion, err = version.ParseMajorMinor(text); err != nil {
