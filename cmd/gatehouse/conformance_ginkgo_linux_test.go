@@ -152,11 +152,18 @@ func TestGinkgoOnCluster(t *testing.T) {
 }
 
 func TestGinkgoReportsAnOutage(t *testing.T) {
-	cluster := startCluster(t, fakeapi.Options{}, outage(6*time.Second, abort, nth(3, isCreateOfConfigMap)))
-	startMake(t, t.TempDir(), "TARGET=kubeconfig", "KUBECONFIG="+cluster.kubeconfig, "PROCS=2",
-		"FLAGS=--yes --builtin "+writeFixtures(t, rightRows(7))).
-		expect(t, reports.VerdictConformant, "waiting up to a minute", "NOTE server.outage")
-	cluster.expectNoLeftovers(t)
+	for name, begins := range map[string]func(*http.Request) bool{
+		"in a case":                      nth(3, isCreateOfConfigMap),
+		"while the second process joins": nth(3, requestFor("GET /(readyz|version)")), // the first one asks for both
+	} {
+		t.Run(name, func(t *testing.T) {
+			cluster := startCluster(t, fakeapi.Options{}, outage(6*time.Second, abort, begins))
+			startMake(t, t.TempDir(), "TARGET=kubeconfig", "KUBECONFIG="+cluster.kubeconfig, "PROCS=2",
+				"FLAGS=--yes --builtin "+writeFixtures(t, rightRows(7))).
+				expect(t, reports.VerdictConformant, "waiting up to a minute", "NOTE server.outage")
+			cluster.expectNoLeftovers(t)
+		})
+	}
 }
 
 // TestGinkgoEndsEarly sends a signal after some cases have passed.

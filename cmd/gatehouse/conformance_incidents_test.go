@@ -118,16 +118,16 @@ func TestRetryAfterIsHonored(t *testing.T) {
 		"step": "POST .*-ns/configmaps", "version": "GET /version", "cleanup": "DELETE .*/one-false",
 	}, func(t *testing.T, request string) {
 		var rejected atomic.Int32
-		throttle := func(w http.ResponseWriter, r *http.Request) {
-			if requestFor(request)(r) {
-				rejected.Add(1)
-			}
-			w.Header().Set("Retry-After", "4")
+		const pause = 12 * time.Second // longer than the setup of a repeated case
+		throttle := func(w http.ResponseWriter, _ *http.Request) {
+			rejected.Add(1)
+			w.Header().Set("Retry-After", fmt.Sprint(pause.Seconds()))
 			w.WriteHeader(http.StatusTooManyRequests)
 		}
-		busy := outage(4*time.Second, throttle, nth(1, requestFor(request)))
+		busy := outage(pause, throttle, nth(1, requestFor(request)))
 		cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-			if r.URL.Path == "/readyz" { // kube-apiserver never throttles it
+			if !requestFor(request)(r) { // or another request would wait in its place
+				next.ServeHTTP(w, r)
 				return
 			}
 			busy(w, r, next)
@@ -196,6 +196,38 @@ func TestOneUnauthorizedRequestFails(t *testing.T) {
 	t.Parallel()
 	cluster := startCluster(t, fakeapi.Options{}, rejecting(http.StatusUnauthorized, isCreateOfConfigMap))
 	cluster.expect(t, "--focus "+deniedCase, reports.VerdictNotConformant)
+}
+
+// TestBrief401IsAGap rejects a step and its control request, and then accepts the same credentials again.
+func TestBrief401IsAGap(t *testing.T) {
+	t.Parallel()
+	var hasRejected atomic.Bool
+	step := nth(1, isCreateOfConfigMap)
+	cluster := startCluster(t, fakeapi.Options{}, rejecting(http.StatusUnauthorized, func(r *http.Request) bool {
+		if step(r) {
+			hasRejected.Store(true)
+			return true
+		}
+		return r.URL.Path == "/api" && hasRejected.Swap(false)
+	}))
+	cluster.expect(t, "--focus "+deniedCase+"|"+validCase, reports.VerdictPartial, "is unstable")
+}
+
+func TestFailedCallProtectsNoKind(t *testing.T) {
+	t.Parallel()
+	fails := nth(1, requestFor("DELETE .*/gatehouse-inert-"))
+	cluster := startCluster(t, fakeapi.Options{}, func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if !fails(r) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusInternalServerError)
+		fmt.Fprint(w, `{"apiVersion": "v1", "kind": "Status", "status": "Failure", "code": 500,
+			"message": "failed calling webhook \"guard.example.org\": EOF"}`)
+	})
+	cluster.expect(t, "--strict --focus "+validCase, reports.VerdictPassed, "server.resent", "guard.example.org")
+	cluster.expectNoLeftovers(t)
 }
 
 func TestPluginRenewsCredentials(t *testing.T) {

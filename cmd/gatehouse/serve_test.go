@@ -279,9 +279,9 @@ func TestServeErrors(t *testing.T) {
 func TestServeKeepsOtherKubeconfigs(t *testing.T) {
 	for content, want := range map[string]string{
 		"clusters: [{name: gatehouse}, {name: production}]": "would be lost (production)",
-		"users: [{name: alice}]":                            "would be lost (alice)",
+		"users: [{name: admin}]":                            "would be lost (admin)",
 		"contexts: [{name: staging}]":                       "would be lost (staging)",
-		"users: [{name: alice":                              "is not a valid kubeconfig",
+		"users: [{name: admin":                              "is not a valid kubeconfig",
 	} {
 		path := writeFile(t, t.TempDir(), "kubeconfig", content)
 		server := startServe(t, "--kubeconfig-out", path)

@@ -105,7 +105,11 @@ func Cleanup(ctx context.Context, options target.Options, out io.Writer, confirm
 	}
 	shown := progress.New(out)
 	announce := func(incident reports.Incident) { shown.Print(describeIncident(incident)) }
-	monitor, err := runner.NewClusterMonitor(ctx, cluster.Config, announce)
+	readyPath, err := runner.FindReadyPath(ctx, cluster.Config)
+	if err != nil {
+		return err
+	}
+	monitor, err := runner.NewClusterMonitor(cluster.Config, readyPath, announce)
 	if err != nil {
 		return err
 	}

@@ -35,6 +35,7 @@ type clusterTarget struct {
 	info           reports.TargetInfo
 	can            sets.Set[format.Need]
 	webhookAddress string
+	readyPath      string
 	isShared       bool // see Options.Shared
 }
 
@@ -76,7 +77,14 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 		return nil, err
 	}
 	config := cluster.Config
-	monitor, err := runner.NewClusterMonitor(ctx, config, options.OnIncident)
+	shared := options.Shared
+	if shared == nil {
+		shared = &Shared{Run: runner.NewRunID()}
+		if shared.ReadyPath, err = runner.FindReadyPath(ctx, config); err != nil {
+			return nil, err
+		}
+	}
+	monitor, err := runner.NewClusterMonitor(config, shared.ReadyPath, options.OnIncident)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +117,6 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 	}
 	info := describe(Kubeconfig, served)
 	info.Server = config.Host
-	shared := cmp.Or(options.Shared, &Shared{Run: runner.NewRunID()})
 	info.Probes, info.Cluster.Undeletable = shared.Info.Probes, shared.Info.Cluster.Undeletable
 	prober, err := newProber(config, monitor, shared.Run, info)
 	if err != nil {
@@ -128,6 +135,7 @@ func openKubeconfig(ctx context.Context, options Options) (_ Target, err error) 
 		info:           info,
 		can:            can,
 		webhookAddress: options.WebhookAddress,
+		readyPath:      shared.ReadyPath,
 		isShared:       options.Shared != nil,
 	}
 	if err := t.tryOut(ctx, client, options); err != nil {
@@ -253,7 +261,9 @@ func (t *clusterTarget) Explain(string) string { return "" }
 
 func (t *clusterTarget) Logs() string { return "" }
 
-func (t *clusterTarget) Share() *Shared { return &Shared{Run: t.labels[runner.RunLabel], Info: t.info} }
+func (t *clusterTarget) Share() *Shared {
+	return &Shared{Run: t.labels[runner.RunLabel], ReadyPath: t.readyPath, Info: t.info}
+}
 
 // Stop deletes the objects of the run: the sentinels, and those of cases that could not clean up.
 func (t *clusterTarget) Stop() error {

@@ -66,14 +66,17 @@ func (t *clusterTarget) tryDeletion(ctx context.Context, object *unstructured.Un
 	if _, err := t.client.Resource(resource).Create(ctx, object, metav1.CreateOptions{}); err != nil {
 		return
 	}
+	path := client.Resource{GroupVersionResource: resource}.Path("", object.GetName(), "")
+	remove := func() error { return t.client.Resource(resource).Delete(ctx, object.GetName(), metav1.DeleteOptions{}) }
 	isFailedCall := func(err error) bool { return namesRule(err) && apierrors.IsInternalError(err) }
-	err := retry.OnError(wait.Backoff{Duration: time.Second, Steps: 5}, isFailedCall, func() error {
-		return t.client.Resource(resource).Delete(ctx, object.GetName(), metav1.DeleteOptions{})
-	})
+	err := remove()
+	if isFailedCall(err) { // the webhook may be back in a moment
+		t.monitor.Report(reports.Resent, fmt.Sprintf("DELETE %s: %v", path, err))
+		err = retry.OnError(wait.Backoff{Duration: time.Second, Steps: 4}, isFailedCall, remove)
+	}
 	if kind, name := runner.RuleIn(fmt.Sprint(err)); name != "" {
 		t.info.Cluster.Undeletable = append(t.info.Cluster.Undeletable, reports.Undeletable{
-			Kind: object.GetKind(), Rule: kind + " " + name,
-			Path: client.Resource{GroupVersionResource: resource}.Path("", object.GetName(), ""),
+			Kind: object.GetKind(), Rule: kind + " " + name, Path: path,
 		})
 	}
 }

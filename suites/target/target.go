@@ -66,6 +66,8 @@ type Target interface {
 type Shared struct {
 	// Run is the id of the run on an existing cluster.
 	Run string
+	// ReadyPath is its readiness endpoint. A process that joins during an outage could not find it.
+	ReadyPath string
 	// Info describes the server. The other fields are for Envtest.
 	Info reports.TargetInfo
 	// Admin and Prober are the kubeconfigs of the cases and of the probes.

@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -71,26 +70,37 @@ func NewMonitor(config *rest.Config, onIncident func(reports.Incident)) (*Monito
 	return &Monitor{client: c, onIncident: onIncident, readyPath: "/version"}, nil
 }
 
-// NewClusterMonitor is like NewMonitor, for an existing cluster. It returns an error at once if it cannot
-// connect to the cluster.
-func NewClusterMonitor(ctx context.Context, config *rest.Config, onIncident func(reports.Incident)) (*Monitor, error) {
+// NewClusterMonitor is like NewMonitor, for an existing cluster. readyPath is from [FindReadyPath].
+func NewClusterMonitor(config *rest.Config, readyPath string, onIncident func(reports.Incident)) (*Monitor, error) {
 	m, err := NewMonitor(config, onIncident)
 	if err != nil {
 		return nil, err
 	}
-	m.isCluster, m.maxOutage, m.waiting = true, maxOutage, semaphore.NewWeighted(1)
-	got := m.get(ctx, "/readyz")
+	m.isCluster, m.readyPath = true, readyPath
+	m.maxOutage, m.waiting = maxOutage, semaphore.NewWeighted(1)
+	return m, nil
+}
+
+// FindReadyPath returns the path of a cluster's readiness endpoint: /readyz if that works, or else /version.
+// It returns an error at once if it cannot connect, because the address may be wrong.
+func FindReadyPath(ctx context.Context, config *rest.Config) (string, error) {
+	c, err := client.New(config)
+	if err != nil {
+		return "", err
+	}
+	request := &client.Request{Method: http.MethodGet, Path: "/readyz"}
+	got := c.Send(ctx, request)
 	if got.Code == http.StatusInternalServerError || isUnavailable(got.Code) {
 		sleep(ctx, max(got.RetryAfter, 2*time.Second))
-		got = m.get(ctx, "/readyz")
+		got = c.Send(ctx, request)
 	}
 	switch got.Code {
 	case 0:
-		return nil, fmt.Errorf("connect to %s: %w", config.Host, got.Err())
+		return "", fmt.Errorf("connect to %s: %w", config.Host, got.Err())
 	case http.StatusOK:
-		m.readyPath = "/readyz"
+		return request.Path, nil
 	}
-	return m, nil
+	return "/version", nil
 }
 
 func monitorOf(t APIServer) (*Monitor, error) {
@@ -210,8 +220,10 @@ func (m *Monitor) checkCredentials(ctx context.Context, authorization string) er
 	// By now, client-go has asked a credential plugin for a new token.
 	if m.get(ctx, control.Path).Code == http.StatusUnauthorized {
 		m.giveUp(errLoggedOut)
+	} else if m.client.Send(ctx, control).Code == http.StatusUnauthorized { // only the new token works
+		return errRenewed
 	}
-	return cmp.Or(m.Err(), errRenewed)
+	return m.Err()
 }
 
 // sleep waits for some time, or until ctx is done.

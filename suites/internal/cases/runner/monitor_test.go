@@ -22,7 +22,12 @@ func TestClusterStaysAway(t *testing.T) {
 			}
 		}))
 		defer server.Close()
-		m, err := NewClusterMonitor(t.Context(), &rest.Config{Host: server.URL}, nil)
+		config := &rest.Config{Host: server.URL}
+		path, err := FindReadyPath(t.Context(), config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m, err := NewClusterMonitor(config, path, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -34,5 +39,19 @@ func TestClusterStaysAway(t *testing.T) {
 		if err := m.waitUntilReady(t.Context()); !errors.As(err, new(*DeadError)) || m.Err() != err {
 			t.Errorf("%s fails: got %v, want a *DeadError that stays", ready, err)
 		}
+	}
+}
+
+func TestReadyPathAfterOneFailure(t *testing.T) {
+	t.Parallel()
+	var hasFailed atomic.Bool
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if !hasFailed.Swap(true) {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	}))
+	defer server.Close()
+	if got, err := FindReadyPath(t.Context(), &rest.Config{Host: server.URL}); got != "/readyz" {
+		t.Errorf("got %q and %v, want /readyz", got, err)
 	}
 }
