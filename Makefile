@@ -53,7 +53,7 @@ conformance: ## Run the conformance suite on TARGET, or check the webhook in WEB
 ifdef WEBHOOK
 	$(call reject,LABELS PROCS GINKGO_FLAGS,is for the conformance suite: it cannot be used with WEBHOOK)
 	@hack/build $(GATEHOUSE)
-	@$(WITH_ASSETS) exec $(GATEHOUSE) webhook --config $(call quote,$(WEBHOOK)/gatehouse.yaml) $(COMMON_FLAGS) $(FLAGS)
+	@$(WITH_ASSETS) exec $(GATEHOUSE) webhook --config $(call quote,$(WEBHOOK)) $(COMMON_FLAGS) $(FLAGS)
 else
 	@# A build can fail or be interrupted. Then the reports of an earlier run must not stand for this one.
 	@$(if $(filter %-dry-run %-dry-run=true,$(GINKGO_FLAGS)),,! grep -qs '"name": "conformance"' $(call quote,$(OUT)/report.json) || \

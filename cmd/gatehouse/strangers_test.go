@@ -255,6 +255,7 @@ func TestPathsStayInTheWorkTree(t *testing.T) {
 	skipIfShort(t, "it makes many whole runs")
 	t.Parallel()
 	const outside, inGit = "leads out of the Git work tree", "leads into a directory .git"
+	const image, initImage = "webhook --image --manifests dir", "webhook init --image --manifests dir"
 	table := func(text string) map[string]string {
 		return map[string]string{"dir/policy.yaml": plainPolicy, "dir/test.yaml": text}
 	}
@@ -265,11 +266,11 @@ func TestPathsStayInTheWorkTree(t *testing.T) {
 	}{
 		"link to a file": {
 			map[string]string{"dir/a.yaml": "-> ../../outside/object.yaml"},
-			[]string{"preflight dir", "policy test dir", "crd test dir"}, outside,
+			[]string{"preflight dir", "policy test dir", "crd test dir", image, initImage}, outside,
 		},
 		"link instead of the named directory": {
 			map[string]string{"dir": "-> ../outside"},
-			[]string{"preflight dir", "preflight dir/object.yaml", "policy test dir", "crd test dir"},
+			[]string{"preflight dir", "preflight dir/object.yaml", "policy test dir", "crd test dir", image},
 			outside,
 		},
 		"link into .git": {map[string]string{"dir/a.yaml": "-> ../.git/object.yaml"}, []string{"preflight dir"}, inGit},
@@ -282,7 +283,14 @@ func TestPathsStayInTheWorkTree(t *testing.T) {
 		},
 		"generator": {
 			map[string]string{"dir/kustomization.yaml": "configMapGenerator: [{name: a, files: [../.git/object.yaml]}]"},
-			[]string{"preflight dir"}, inGit,
+			[]string{"preflight dir", image}, inGit,
+		},
+		"variables": {
+			map[string]string{
+				"dir/kustomization.yaml": "configMapGenerator: [{name: a, files: [/proc/self/environ]}]",
+				"gatehouse.yaml":         "{manifests: [dir], run: {image: true}}",
+			},
+			[]string{image, initImage, "webhook", "webhook --config ."}, outside,
 		},
 		"create":    {table("cases: [{create: ../../outside/object.yaml}]"), []string{"policy test dir"}, outside},
 		"manifests": {table("manifests: [../.git]\n" + plainTable), []string{"policy test dir"}, inGit},

@@ -38,8 +38,9 @@ shows it, and saves its review for curl.
 
 Name the manifests, and either --image or a local program. It runs as its pod would: with the arguments, the
 variables, the volumes, the service account and the probes of the workload that the webhook's Service selects.
-Flags after the program replace those of the container. An image gets no network, file or variable of this machine.
-Its engine is $GATEHOUSE_ENGINE, else docker, else podman.
+Flags after the program replace those of the container. An image gets no network and no variable of this machine,
+and for it Gatehouse reads files only in the Git work tree and in the paths on the command line. Its engine is
+$GATEHOUSE_ENGINE, else docker, else podman.
 
 Without these, the command reads gatehouse.yaml, which can also have the URL of a webhook that is already
 running. gatehouse webhook init writes that file, and a first table.
@@ -62,7 +63,7 @@ gatehouse behaviors contract. lists the rules.
 			if namesServer && !cmd.Flags().Changed("config") {
 				flags.ConfigFile = ""
 			}
-			return confined.run(cmd.Context(), nil, func(sandbox *source.Sandbox) error {
+			return confined.run(cmd.Context(), flags.Paths(), func(sandbox *source.Sandbox) error {
 				flags.Sandbox = sandbox
 				return runWebhook(cmd, flags)
 			})
@@ -95,7 +96,7 @@ func onlyProgram(cmd *cobra.Command, args []string) error {
 func addWebhookFlags(command *cobra.Command, flags *webhook.Options) {
 	set := command.Flags()
 	set.StringVar(&flags.ConfigFile, "config", "gatehouse.yaml",
-		"the configuration `FILE`; with a program, or --image and --manifests, only a file that you name is read")
+		"the configuration, as a `FILE|DIR`; with a program, or --image and --manifests, only a file that you name is read")
 	set.StringArrayVar(&flags.Manifests, "manifests", nil,
 		"the webhook's manifests: a `FILE|DIR`, a kustomization, or - for standard input; may be repeated")
 	set.StringArrayVar(&flags.Tests, "tests", nil, "a `FILE|DIR` with tables of cases; may be repeated")

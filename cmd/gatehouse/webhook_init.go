@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -27,7 +26,7 @@ The command also writes the paths and the program to gatehouse.yaml. It replaces
   gatehouse webhook`,
 		Args: onlyProgram,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return confined.run(cmd.Context(), nil, func(sandbox *source.Sandbox) error {
+			return confined.run(cmd.Context(), o.Paths(), func(sandbox *source.Sandbox) error {
 				o.Program, o.Sandbox = args, sandbox
 				return runWebhookInit(cmd, o)
 			})
@@ -57,14 +56,20 @@ func runWebhookInit(cmd *cobra.Command, o webhook.Options) error {
 		fmt.Fprintln(cmd.OutOrStdout(), output.Escape(line))
 	}
 	if err == nil {
-		fmt.Fprintln(cmd.OutOrStdout(), "next: read the cases, add your own, and run", lineAfterInit(cmd))
+		fmt.Fprintln(cmd.OutOrStdout(), "next: read the cases, add your own, and run", lineAfterInit(cmd, o))
 	}
 	return err
 }
 
-// lineAfterInit returns the command line of a run, with the flags that gatehouse.yaml cannot have.
-func lineAfterInit(cmd *cobra.Command) string {
-	words := output.RerunLine(cmd.CommandPath(), cmd.Flags(),
+// lineAfterInit returns the command line of a run. For a local program, it has only the flags that gatehouse.yaml
+// cannot have. For an image, it has all: a gatehouse.yaml that was already there may name a local program, and only
+// the command line can name files outside the work tree.
+func lineAfterInit(cmd *cobra.Command, o webhook.Options) string {
+	words := output.RerunLine("gatehouse webhook", cmd.Flags(),
 		"manifests", "tests", "samples", "image", "workload", "container-paths", "target")
-	return output.CommandLine(slices.DeleteFunc(words, func(word string) bool { return word == cmd.Name() }))
+	if o.Image {
+		words = output.RerunLine("gatehouse webhook", cmd.Flags(), "config", "tests")
+		words = append(words, "--config="+o.ConfigFile, "--tests="+o.Tests[0])
+	}
+	return output.CommandLine(words)
 }

@@ -11,10 +11,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
 	ctrlwebhook "sigs.k8s.io/controller-runtime/pkg/webhook"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
 )
 
 // colorsManifest has one mistake: the default name of a generator.
@@ -29,6 +31,22 @@ webhooks:
   sideEffects: None
   admissionReviewVersions: [v1]
 `
+
+// TestLineAfterInit checks that the advice after --image cannot start the run.command of a gatehouse.yaml.
+func TestLineAfterInit(t *testing.T) {
+	for flags, want := range map[string]string{
+		"--manifests a --inputs 5": "gatehouse webhook --inputs=5",
+		"--manifests a --image":    "gatehouse webhook --image --manifests=a --config=gatehouse.yaml --tests=tests",
+	} {
+		command, o := &cobra.Command{}, webhook.Options{}
+		addWebhookFlags(command, &o)
+		check(t, command.ParseFlags(strings.Fields(flags)))
+		o.Tests = []string{"tests"}
+		if got := lineAfterInit(command, o); got != want {
+			t.Errorf("%s: got %q, want %q", flags, got, want)
+		}
+	}
+}
 
 // TestWebhookInit writes the files for the example of the guide, and runs them.
 func TestWebhookInit(t *testing.T) {

@@ -39,6 +39,9 @@ var ErrBuilder = errors.New("start the process that builds kustomizations")
 // ErrBuildLimit means that a kustomization needs too much time or memory.
 var ErrBuildLimit = errors.New("the build has exceeded its limit")
 
+var errNoBuilder = errors.New("a kustomization can start git and fetch URLs, so it needs a child process: use the " +
+	`output of "kustomize build", or a source.Sandbox with a builder`)
+
 type buildRequest struct {
 	Directory string
 	// IsConfined and Reach are those of the Sandbox.
@@ -83,6 +86,9 @@ func newBuilder(ctx context.Context, command []string) *builder {
 }
 
 func (b *builder) build(request buildRequest) (buildResponse, error) {
+	if len(b.command) == 0 {
+		return buildResponse{}, errNoBuilder
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.child == nil {

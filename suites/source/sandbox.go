@@ -53,7 +53,7 @@ var (
 
 // NewSandbox returns a Sandbox for the paths that the user has named. They do not have to exist.
 // builder is a command line that calls [ServeBuilds]. The Sandbox starts it for the first build, and
-// kills it when ctx is done or Close is called.
+// kills it when ctx is done or Close is called. Without a builder, each kustomization is an error.
 func NewSandbox(ctx context.Context, builder []string, paths ...string) (*Sandbox, error) {
 	workDir, err := absolute(".")
 	if err != nil {

@@ -26,9 +26,8 @@ import (
 
 // The files that Init writes by default.
 const (
-	defaultConfig = "gatehouse.yaml"
-	defaultTests  = "test/admission"
-	tableName     = "webhook.yaml"
+	defaultTests = "test/admission"
+	tableName    = "webhook.yaml"
 )
 
 // Init writes a table of what a webhook does now: a case for each sample, and for each distinct denial of a
@@ -39,10 +38,11 @@ const (
 // options to ConfigFile, by default gatehouse.yaml. If that exists, Init reads it instead. It never replaces
 // a file. It returns lines that say what it has written and left out. The errors are those of Start.
 func Init(ctx context.Context, o Options) (lines []string, err error) {
-	configPath, tests := cmp.Or(o.ConfigFile, defaultConfig), o.Tests
+	named, tests := o.ConfigFile, o.Tests
+	configPath := config.PathOf(cmp.Or(named, "."))
 	o.ConfigFile, o.Tests, o.Focus, o.Inputs = "", []string{}, "", max(o.Inputs, 0)
 	if exists(configPath) {
-		o.ConfigFile = configPath
+		o.ConfigFile = cmp.Or(named, configPath)
 	}
 	if len(tests) == 0 {
 		tests = []string{defaultTests}

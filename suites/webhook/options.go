@@ -39,7 +39,7 @@ const (
 // Options describe the webhook to check and how to check it. Set ConfigFile, or Manifests and one of Image,
 // Program and Handler.
 type Options struct {
-	// ConfigFile is the path of a gatehouse.yaml. The next fields replace what it says.
+	// ConfigFile is the path of a gatehouse.yaml, or of its directory. The next fields replace what it says.
 	ConfigFile string
 	// Manifests are the files and directories with the manifests of the webhook, as in gatehouse.yaml.
 	Manifests []string
@@ -76,8 +76,11 @@ type Options struct {
 	Target target.Options
 	// Stdin is read if a manifest is "-".
 	Stdin io.Reader
-	// Sandbox, if not nil, builds the kustomizations. Without it, they are trusted: they can fetch a URL and
-	// start git. It does not confine any path, because a gatehouse.yaml can run a command.
+	// Sandbox limits which files are read for an image, or for the URL of another machine, because such a webhook
+	// can publish what it gets. The default is a Sandbox for Paths that builds no kustomization.
+	//
+	// A webhook on this machine can read any file anyway. For it, the Sandbox only builds the kustomizations.
+	// Without one, they can fetch a URL and start git.
 	Sandbox *source.Sandbox
 
 	// SaveFindings saves the requests of each finding: in the directory Failures, from which it removes the
@@ -88,6 +91,13 @@ type Options struct {
 	// Reports says where to write junit.xml and the other reports. The zero value writes none.
 	Reports output.Files
 	reports.Reporting
+}
+
+// Paths returns the files and directories that the options name, for source.NewSandbox. Those that
+// ConfigFile names are not among them.
+func (o Options) Paths() []string {
+	paths := slices.Concat([]string{o.ConfigFile}, o.Manifests, o.Tests, o.Samples)
+	return slices.DeleteFunc(paths, func(path string) bool { return path == "" || path == "-" })
 }
 
 // job is a check. It reads its files once, starts the webhook once, and runs each case once, so that
@@ -125,7 +135,7 @@ func (j *job) read() error {
 	if j.RotationWait < 0 {
 		return fmt.Errorf("rotation-wait: got %s, want a positive duration", j.RotationWait)
 	}
-	file, err := j.readConfig()
+	file, files, err := j.readConfig()
 	if err != nil {
 		return err
 	}
@@ -149,7 +159,7 @@ func (j *job) read() error {
 			return errors.New(`manifests has "-", but standard input is empty: pipe them into the command`)
 		}
 	}
-	if err := j.webhook.Load(j.Sandbox.Unconfined(), stdin); err != nil {
+	if err := j.webhook.Load(files, stdin); err != nil {
 		return err
 	}
 	return j.selectInFocus()
@@ -191,14 +201,39 @@ func (j *job) selectInFocus() error {
 		reports.Count(len(j.webhook.Tables.Cases), reports.KindCase), listRules)
 }
 
-// readConfig reads ConfigFile, and adds the other options to it.
-func (j *job) readConfig() (file *config.File, err error) {
-	file = &config.File{Dir: "."}
-	if j.ConfigFile != "" {
-		if file, err = config.Load(j.ConfigFile); err != nil {
-			return nil, err
+// readConfig reads ConfigFile, and adds the other options to it. It also returns the reader of all other files.
+func (j *job) readConfig() (file *config.File, files *source.Sandbox, err error) {
+	confined := j.Sandbox
+	if confined == nil {
+		if confined, err = source.NewSandbox(context.Background(), nil, j.Paths()...); err != nil {
+			return nil, nil, err
 		}
 	}
+	files = j.Sandbox.Unconfined()
+	if j.Image {
+		files = confined
+	}
+	file = &config.File{Dir: "."}
+	if j.ConfigFile != "" {
+		if file, err = config.Load(files, j.ConfigFile); err != nil {
+			return nil, nil, err
+		}
+	}
+	j.setPaths(file)
+	if err := j.setServer(file); err != nil {
+		return nil, nil, err
+	}
+	switch {
+	case j.Handler != nil || file.IsLocal():
+		return file, files, nil
+	case file.Path != "":
+		err = confined.Check(file.Path) // it has the variables of the image
+	}
+	return file, confined, err
+}
+
+// setPaths adds the options that name files to a configuration.
+func (j *job) setPaths(file *config.File) {
 	if j.Manifests != nil {
 		file.Manifests = pathsFor(file, j.Manifests...)
 	}
@@ -208,7 +243,6 @@ func (j *job) readConfig() (file *config.File, err error) {
 	if j.Samples != nil {
 		file.Samples = pathsFor(file, j.Samples...)
 	}
-	return file, j.setServer(file)
 }
 
 // setServer adds the options that say how the webhook runs to a configuration.

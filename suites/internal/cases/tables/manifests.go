@@ -48,6 +48,8 @@ func (l *loader) addManifests(table *tableFile, cases []*format.LoadedCase) *Tab
 		manifests = withReplacements(l.listedManifests(listed), l.named)
 	case len(l.named) > 0:
 		manifests = l.named
+	case l.options.OnlyListed && l.options.Sandbox.Check(filepath.Dir(table.path)) != nil:
+		// The user has named only the table. A case that needs a CRD says so.
 	default:
 		manifests = l.manifestsIn(filepath.Dir(table.path))
 		if l.options.OnlyListed {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"slices"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
@@ -89,7 +88,7 @@ func (o *Options) readSamples(sandbox *source.Sandbox, path string) ([]manifest.
 	if err == nil && len(found) == 0 {
 		return nil, fmt.Errorf("samples: %s has no objects: if it has tables, name it in --tests or in tests", path)
 	}
-	if _, missing := os.Stat(path); missing != nil && err != nil {
+	if _, missing := sandbox.Stat(path); missing != nil && err != nil {
 		return nil, err
 	}
 	invalid, err := manifest.Extract[*manifest.InvalidError](err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"net/netip"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -13,17 +14,26 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi/manifest"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format/tree"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 )
 
 // Placeholders returns the names that Run may contain as ${NAME}.
 func Placeholders() []string { return []string{"certDir", "configDir", "kubeconfig", "port"} }
 
-// Load reads a gatehouse.yaml. Its error contains one line for each mistake: FILE:LINE:COLUMN:
-// MESSAGE.
-func Load(path string) (*File, error) {
-	data, err := manifest.ReadFile(path)
+// PathOf returns the path of the gatehouse.yaml in a directory. It returns another path as it is.
+func PathOf(path string) string {
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		return filepath.Join(path, "gatehouse.yaml")
+	}
+	return path
+}
+
+// Load reads a gatehouse.yaml, or the one in a directory. files may be nil. The error contains one line for each
+// mistake: FILE:LINE:COLUMN: MESSAGE.
+func Load(files *source.Sandbox, path string) (*File, error) {
+	path = PathOf(path)
+	data, err := files.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: write it with gatehouse webhook init, or name the manifests and the program: "+
 			"gatehouse webhook --manifests DIR -- PROGRAM, or --image in place of the program", err)
@@ -31,11 +41,11 @@ func Load(path string) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the webhook's configuration: %w", err)
 	}
-	return Parse(path, data)
+	return Parse(files, path, data)
 }
 
 // Parse is like Load for data that was read from path.
-func Parse(path string, data []byte) (*File, error) {
+func Parse(files *source.Sandbox, path string, data []byte) (*File, error) {
 	root, problems := tree.Parse(path, data)
 	if root == nil {
 		return nil, problems.Err()
@@ -49,7 +59,7 @@ func Parse(path string, data []byte) (*File, error) {
 	file := &File{Path: path, Dir: filepath.Dir(path)}
 	decoder.Decode(root, file)
 	file.Path, file.Dir = path, filepath.Dir(path)
-	c := checker{file: file, root: root, problems: decoder.Problems}
+	c := checker{files: files, file: file, root: root, problems: decoder.Problems}
 	if len(c.problems) == 0 {
 		c.check()
 	}
@@ -61,6 +71,7 @@ func Parse(path string, data []byte) (*File, error) {
 
 // checker checks values for which the types are not enough.
 type checker struct {
+	files    *source.Sandbox
 	file     *File
 	root     *tree.Node
 	problems tree.Problems
@@ -189,9 +200,12 @@ func items(n *tree.Node) []*tree.Node {
 	return n.Items
 }
 
-// exists reports a path that does not exist.
+// exists reports a path that does not exist, or that must not be read.
 func (c *checker) exists(n *tree.Node) {
-	if _, err := os.Stat(c.file.Resolve(n.Text)); err != nil {
+	path := c.file.Resolve(n.Text)
+	if err := c.files.Check(path); err != nil {
+		c.problems.Addf(n, "%v", err)
+	} else if _, err := os.Stat(path); err != nil {
 		c.problems.Addf(n, "%s: no such file or directory: paths are relative to the directory of this file", n.Text)
 	}
 }
@@ -211,6 +225,19 @@ func (f *File) ResolveEach(paths []string) (resolved []string) {
 		resolved = append(resolved, f.Resolve(path))
 	}
 	return resolved
+}
+
+// IsLocal reports whether the file describes a server that runs on this machine, outside a container.
+func (f *File) IsLocal() bool {
+	if f.Run != nil {
+		return !f.Run.Image
+	}
+	u, err := url.Parse(f.URL)
+	if err != nil {
+		return false
+	}
+	address, _ := netip.ParseAddr(u.Hostname()) // the zero value is not a loopback address
+	return address.IsLoopback() || u.Hostname() == "localhost"
 }
 
 // Uses reports whether the command or a variable has a placeholder, such as ${port}.

@@ -31,7 +31,7 @@ func testDir(t *testing.T) string {
 func TestParse(t *testing.T) {
 	dir := testDir(t)
 	path := filepath.Join(dir, "gatehouse.yaml")
-	got, err := config.Parse(path, []byte(`
+	got, err := config.Parse(nil, path, []byte(`
 manifests: [webhook.yaml, "-"]
 run:
   command: [./manager, "--cert-dir=${certDir}", "--port=${port}"]
@@ -92,7 +92,7 @@ func TestParseErrors(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			dir := testDir(t)
 			path := filepath.Join(dir, "gatehouse.yaml")
-			_, err := config.Parse(path, []byte(test.text))
+			_, err := config.Parse(nil, path, []byte(test.text))
 			if err == nil || !strings.HasPrefix(err.Error(), path+":"+test.want) {
 				t.Errorf("got %v, want %s", err, path+":"+test.want)
 			}
