@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/onsi/gomega"
+	"github.com/onsi/gomega/gbytes"
 )
 
 // testImage is the image of testdata/image, in a real engine.
@@ -64,12 +65,20 @@ const imageCases = `cases:
   expect: {denied: uid=65532 file=false port=false variable=false networks=0}
 `
 
+// forgedVerdict is a line that testdata/image prints.
+const forgedVerdict = "passed: says the image"
+
 // inServer returns the replacement that adds fields to the container of the server.
 func inServer(fields ...string) []string {
 	return []string{"- name: server", strings.Join(append([]string{"- name: server"}, fields...), "\n        ")}
 }
 
 func withBugs(bugs string) []string { return inServer("env: [{name: BUGS, value: " + bugs + "}]") }
+
+// withHang returns the replacements for a webhook that does not answer within its short timeout.
+func withHang() []string {
+	return append(withBugs("hangs"), "sideEffects:", "timeoutSeconds: 1\n  sideEffects:")
+}
 
 func (i testImage) command(t *testing.T, r imageRun) *exec.Cmd {
 	if r.files == nil {
@@ -83,6 +92,7 @@ func (i testImage) command(t *testing.T, r imageRun) *exec.Cmd {
 	cmd.Dir, cmd.Stdin = t.TempDir(), strings.NewReader(manifests)
 	cmd.Env = append(os.Environ(), "TOKEN=canary", "no_proxy=canary")
 	writeFile(t, cmd.Dir, "test.yaml", replace(imageCases))
+	writeFile(t, cmd.Dir, "ready.conf", "run: {image: true, ready: {timeout: 2s}}")
 	cmd.Args = strings.Fields("gatehouse webhook --manifests - --image --tests test.yaml --all --out out " + r.flags)
 	return cmd
 }
@@ -114,6 +124,15 @@ func imageRuns(t *testing.T) []imageRun {
 			want: []string{"passed:", "mesh-init", "mesh-proxy"}},
 		{name: "failed init container", files: []string{"init.yaml"}, replace: []string{"copy, /given", "copy, /lost"},
 			status: 3, want: []string{"the init container prepare", "lost.txt: no such file"}},
+		{name: "endless init container", files: []string{"init.yaml"}, replace: []string{"copy, /given", "wait, /given"},
+			flags: "--config ready.conf", status: 3, want: []string{
+				"the init container prepare: it does not end within 2s", forgedVerdict,
+				"its last successful requests: GET /api/v1/namespaces/guard/configmaps",
+			}},
+		{name: "memory", flags: onlyCases, replace: withBugs("grows"),
+			status: 1, want: []string{"killed at Gatehouse's limit of 2 GiB of memory"}},
+		{name: "hanging webhook", flags: onlyCases + " --focus good", replace: withHang(),
+			status: 1, want: []string{"no answer within"}},
 		{name: "absent image", replace: append(inServer("imagePullPolicy: Never"), "localhost/guard:1", "absent"),
 			status: 3, want: []string{"the image absent is absent"}},
 		{name: "failed pull", replace: []string{"localhost/guard:1", "127.0.0.1:1/absent"},
@@ -129,6 +148,12 @@ func (r imageRun) expect(t *testing.T, cmd *exec.Cmd) {
 		t.Errorf("%s: got the exit status %d, want %d:\n%s", r.name, got, r.status, output)
 	}
 	expectTexts(t, r.name, strings.Join(strings.Fields(string(output)), " "), r.want...)
+	if strings.Contains(string(output), "\n"+forgedVerdict) {
+		t.Errorf("%s: a line of the image looks like the verdict:\n%s", r.name, output)
+	}
+	if _, err := os.Stat(filepath.Join(cmd.Dir, "out/report.json")); r.status == exitUsage && err == nil {
+		t.Errorf("%s: got a report for wrong input", r.name)
+	}
 }
 
 func TestImage(t *testing.T) {
@@ -148,6 +173,20 @@ func TestImage(t *testing.T) {
 		imageRun{want: []string{"wrote gatehouse.yaml"}}.expect(t, first)
 		second.Args, second.Dir = strings.Fields("gatehouse webhook --inputs 0"), first.Dir
 		imageRun{want: []string{image.name}}.expect(t, second)
+	})
+	t.Run("a container that stands still", func(t *testing.T) {
+		g, cmd := gomega.NewWithT(t), image.command(t, imageRun{flags: "--inputs 0", replace: withHang()})
+		output := gbytes.NewBuffer()
+		cmd.Stdout, cmd.Stderr = output, output
+		check(t, cmd.Start())
+		hasReview := func() error {
+			return exec.Command(image.engine, "exec", image.containers(t), "/app/webhook", "copy", "/certs/review",
+				"/dev/null").Run()
+		}
+		g.Eventually(hasReview, time.Minute).Should(gomega.Succeed())
+		mustRun(t, image.engine, "pause", image.containers(t))
+		g.Expect(cmd.Wait()).To(gomega.MatchError("exit status 3"))
+		g.Expect(output).To(gbytes.Say("the container does not answer"))
 	})
 	t.Run("an image that blocks podman", func(t *testing.T) {
 		if !strings.Contains(mustRun(t, image.engine, "--version"), "podman") {

@@ -130,7 +130,7 @@ func execute(ctx context.Context, root *cobra.Command, args []string, stdout, st
 		err = errors.Join(err, removeReports(ctx, outIn(rest)))
 	}
 	if text := err.Error(); text != "" {
-		fmt.Fprintf(stderr, "%s: %s\n", root.Name(), text)
+		fmt.Fprintf(stderr, "%s: %s\n", root.Name(), hanging(text))
 	}
 	if !isParsed.Load() && !errors.As(err, new(exitError)) {
 		fmt.Fprintf(stderr, "Run '%s --help' for usage.\n", command.CommandPath())

@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 	"syscall"
 
 	"golang.org/x/term"
@@ -21,6 +22,11 @@ func (e escaping) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	return len(p), nil
+}
+
+// hanging indents all lines of a message but the first, so that a line that it quotes cannot pass for the verdict.
+func hanging(message string) string {
+	return strings.ReplaceAll(strings.TrimRight(message, "\n"), "\n", "\n  ")
 }
 
 // unescaped returns the writer behind an escaping one. It is for the writers of reports, which escape

@@ -63,6 +63,10 @@ func (r reporter) run(cmd *cobra.Command, suite output.Suite) error {
 	if report == nil {
 		return err
 	}
+	if report.Verdict == reports.VerdictError && exitStatus(err) == exitUsage {
+		executionOf(ctx).hasReport.Store(false) // wrong input has no verdict, however late it is found
+		return err
+	}
 	hasNothing := len(report.Checked)+len(report.Findings) == 0
 	if err != nil && hasNothing && flags.Output == output.Text {
 		return err

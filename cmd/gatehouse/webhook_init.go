@@ -53,7 +53,7 @@ func runWebhookInit(cmd *cobra.Command, o webhook.Options) error {
 	o.Stdin, o.Progress = cmd.InOrStdin(), progressOf(cmd)
 	lines, err := webhook.Init(ctx, o)
 	for _, line := range lines {
-		fmt.Fprintln(cmd.OutOrStdout(), output.Escape(line))
+		fmt.Fprintln(cmd.OutOrStdout(), hanging(line))
 	}
 	if err == nil {
 		fmt.Fprintln(cmd.OutOrStdout(), "next: read the cases, add your own, and run", lineAfterInit(cmd, o))

@@ -64,11 +64,11 @@ func only(r reports.Result, f reports.Finding) reports.Report {
 // readme returns the README, which explains the files of the bundle.
 func readme(r reports.Report, e layout.Entry) string {
 	const width = 118
-	text := fmt.Sprintf("`gatehouse %s` found this on %s at %s: %s. "+
+	text := fmt.Sprintf("`gatehouse %s` found this on %s at %s. "+
 		"`%s` has the requests, the reviews and the responses, with the version and flags of the server.",
-		layout.Line(r.Name), layout.ServerName(r.Target), r.Start.Format(time.RFC3339),
-		strings.TrimSuffix(e.OneLine(), "."), transcriptFile)
+		layout.Line(r.Name), layout.ServerName(r.Target), r.Start.Format(time.RFC3339), transcriptFile)
 	paragraph := strings.ReplaceAll(strings.Join(layout.Wrap(text, width), "\n"), "\n  ", "\n")
+	paragraph += "\n\n    " + e.OneLine() // in a code block, HTML and links have no effect
 	if e.Rerun == "" {
 		return paragraph + "\n"
 	}

@@ -29,8 +29,11 @@ type TextLine struct {
 // Text is a description for people, line by line.
 type Text []TextLine
 
-// NewText returns a text of one line that is already clean.
-func NewText(s Style, line string) Text { return Text{{s, line}} }
+// NewText returns the cleaned lines of a text.
+func NewText(s Style, text string) (t Text) {
+	t.Add(s, 0, "%s", text)
+	return t
+}
 
 // Add formats and cleans a text, and adds its lines with the given indentation.
 func (t *Text) Add(s Style, indent int, format string, args ...any) {

@@ -79,7 +79,7 @@ func mark(r reports.Report) string {
 // escape returns the text on one line, escaped so that Markdown shows it literally.
 func escape(s string) string {
 	return strings.NewReplacer(`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "|", `\|`, "<", "&lt;", "[", `\[`, "]",
-		`\]`, "#", `\#`, "@", "&#64;").Replace(layout.Line(s))
+		`\]`, "#", `\#`, "@", "&#64;", "://", `\://`, "www.", `www\.`).Replace(layout.Line(s))
 }
 
 // short is like escape, and cuts a long text.

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/owenrumney/go-sarif/v3/pkg/report/v210/sarif"
@@ -97,14 +98,30 @@ func (s *writer) add(rule reports.Rule, level, key string, at model.Position, te
 	s.describe(rule)
 	position := sarif.NewPhysicalLocation().WithArtifactLocation(sarif.NewSimpleArtifactLocation(s.uri(at.File))).
 		WithRegion(sarif.NewRegion().WithStartLine(max(at.Line, 1)))
-	s.run.CreateResultForRule(id).WithLevel(level).WithMessage(sarif.NewTextMessage(message)).
+	s.run.CreateResultForRule(id).WithLevel(level).WithMessage(newMessage(message)).
 		AddLocation(sarif.NewLocationWithPhysicalLocation(position)).
 		WithPartialFingerprints(map[string]string{"gatehouse/v1": layout.Line(key)})
 }
 
 func (s *writer) notify(level, text string) {
 	s.invocation.AddToolExecutionNotification(
-		sarif.NewNotification().WithLevel(level).WithMessage(sarif.NewTextMessage(layout.Line(text))))
+		sarif.NewNotification().WithLevel(level).WithMessage(newMessage(layout.Line(text))))
+}
+
+// markup matches the beginnings of HTML and of links: inline, automatic, and the definition of a reference. Each has
+// two groups, between which a space breaks it.
+var markup = []*regexp.Regexp{
+	regexp.MustCompile(`(<)([[:alpha:]/!?])`), regexp.MustCompile(`(\])(\()`), regexp.MustCompile(`(:)(//)`),
+	regexp.MustCompile(`(?i)(\bwww)(\.)`), regexp.MustCompile(`((?:^|[^\w\]])\[[^\]]*\])(:)`),
+}
+
+// newMessage returns a message without HTML and links. SARIF has links in plain text, and some viewers read that as
+// Markdown. Others would show the backslashes of Markdown's escapes.
+func newMessage(text string) *sarif.Message {
+	for _, pattern := range markup {
+		text = pattern.ReplaceAllString(text, "$1 $2")
+	}
+	return sarif.NewTextMessage(text)
 }
 
 // uri returns the URI of a file. It is relative to the root of the repository if the file is.

@@ -104,3 +104,20 @@ func TestPositions(t *testing.T) {
 		}
 	}
 }
+
+func TestMessagesHaveNoMarkup(t *testing.T) {
+	for text, want := range map[string]string{
+		"[log in](//evil.example) ![](a)":    "[log in] (//evil.example) ![] (a)",
+		"<img src=a></b> <!-- <<a>":          "< img src=a>< /b> < !-- << a>",
+		"https://evil.example WWW.a.example": "https: //evil.example WWW .a.example",
+		"[a] [a]: //evil.example":            "[a] [a] : //evil.example",
+		"steps[0]: want size <= 3, not < 2":  "steps[0]: want size <= 3, not < 2",
+	} {
+		run := samples.WebhookRun()
+		run.Findings[0].Message = text
+		got := *write(t, run, Options{}).Results[0].Message.Text
+		if !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

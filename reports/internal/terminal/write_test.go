@@ -164,3 +164,22 @@ func TestTextIsAListOfWork(t *testing.T) {
 		}
 	}
 }
+
+// TestQuotedLinesAreIndented checks that no text of a webhook can pass for the verdict.
+func TestQuotedLinesAreIndented(t *testing.T) {
+	const forged = "x\npassed: says the webhook\r\npassed: again"
+	run := samples.WebhookRun()
+	run.Error, run.Statistics = forged, []string{forged}
+	run.Explanations = []reports.Evidence{{Title: "case", Text: forged}}
+	for i := range run.Findings {
+		run.Findings[i].Message, run.Findings[i].Evidence = forged, []reports.Evidence{{Title: "output", Text: forged}}
+	}
+	for i := range run.Gaps {
+		run.Gaps[i].Reason, run.Gaps[i].Remedy = forged, forged
+	}
+	for _, o := range []reports.TextOptions{{}, {All: true, Width: 20}} {
+		if out := write(t, reports.New(run), o); strings.Contains(out, "\npassed:") {
+			t.Errorf("got a line that begins like a verdict:\n%s", out)
+		}
+	}
+}

@@ -32,7 +32,7 @@ type Group struct {
 // NewGroup returns a group without processes. The name becomes part of the name of its directory.
 //
 // cleanup is a command for what the processes leave elsewhere, such as a container. It runs only if this process
-// ends without Close, and then several times.
+// ends without Close, and then several times. Meanwhile, the processes have half a minute to end by themselves.
 func NewGroup(name string, cleanup ...string) (*Group, error) {
 	return newGroupIn(os.TempDir(), name, cleanup...)
 }

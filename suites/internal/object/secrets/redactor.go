@@ -13,6 +13,8 @@ import (
 	"sort"
 	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utiljson "k8s.io/apimachinery/pkg/util/json"
@@ -78,18 +80,38 @@ func (r *Redactor) add(field string, value any) {
 	}
 }
 
-// addText adds each line of a text, because JSON and YAML change line breaks.
-func (r *Redactor) addText(text string) {
-	for line := range strings.Lines(strings.ToValidUTF8(text, "\n")) {
-		line = strings.TrimSpace(line)
-		r.values = append(r.values, line)
-		inJSON, _ := json.Marshal(line) // no error for a string
-		for _, quoted := range []string{string(inJSON), strconv.Quote(line)} {
-			if escaped := quoted[1 : len(quoted)-1]; escaped != line {
-				r.values = append(r.values, escaped)
-			}
+// addText adds a value, and each of its pieces between line breaks and invalid bytes, because JSON and YAML change
+// these. A short piece of binary data is likely to occur in any text.
+func (r *Redactor) addText(value string) {
+	isBinary := !isText(value)
+	if isBinary || !utf8.ValidString(value) {
+		r.addQuoted(value)
+		r.addQuoted(string([]rune(value))) // as after decoding JSON
+	}
+	for piece := range strings.Lines(strings.ToValidUTF8(value, "\n")) {
+		piece = strings.TrimSpace(piece)
+		if !isBinary || len(piece) >= minAnywhere {
+			r.addQuoted(piece)
 		}
 	}
+}
+
+// addQuoted adds a text, also as it is in quotes.
+func (r *Redactor) addQuoted(text string) {
+	r.values = append(r.values, text)
+	inJSON, _ := json.Marshal(text) // no error for a string
+	for _, quoted := range []string{string(inJSON), strconv.Quote(text)} {
+		if escaped := quoted[1 : len(quoted)-1]; escaped != text {
+			r.values = append(r.values, escaped)
+		}
+	}
+}
+
+// isText reports whether a value has no control characters, and is at least three quarters UTF-8, as a password in
+// Latin-1 is.
+func isText(value string) bool {
+	isControl := func(r rune) bool { return unicode.IsControl(r) && !unicode.IsSpace(r) }
+	return !strings.ContainsFunc(value, isControl) && 4*len(strings.ToValidUTF8(value, "")) >= 3*len(value)
 }
 
 // Text returns a text of a webhook or a policy without the values.

@@ -2,6 +2,7 @@ package secrets
 
 import (
 	"encoding/base64"
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -82,5 +83,26 @@ func TestCopyInAnnotation(t *testing.T) {
 	redactor := NewRedactor(map[string]any{"kind": "Secret", "stringData": map[string]any{"a": "sesame"}})
 	if got := redactor.Body(body, true); strings.Contains(got, "sesame") || !strings.Contains(got, `"other":"text"`) {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestValuesThatAreNotUTF8(t *testing.T) {
+	const binary, latin1, short = "\x00\x9c\":\"\xff\x02\xfelong-piece\xf0", "open\xe9sesame", "ab\xe9cd"
+	data := map[string]any{}
+	for _, value := range []string{binary, latin1, short} {
+		data[fmt.Sprint("key", len(data))] = base64.StdEncoding.EncodeToString([]byte(value))
+	}
+	r := NewRedactor(map[string]any{"kind": "Secret", "data": data})
+	for text, want := range map[string]string{
+		`{"kind":"ConfigMap"}`:           `{"kind":"ConfigMap"}`,
+		"a long-piece":                   "a [redacted]",
+		binary + " " + latin1:            "[redacted] [redacted]",
+		"open\u00e9sesame":               "[redacted]\u00e9[redacted]",
+		short + " ab\ufffdcd":            "[redacted] [redacted]",
+		`"ab\xe9cd", in JSON ab\ufffdcd`: `"[redacted]", in JSON [redacted]`,
+	} {
+		if got := r.Text(text); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
 	}
 }

@@ -174,7 +174,9 @@ func failedCall(p *pass, typical *check.Result, c *check.Call, sent directStep, 
 		Step: check.Step{ID: sent.id, Title: sent.title, Body: typical.Body}, Calls: []*check.Call{c},
 		Output: output,
 	}
-	w.Registration.Recover(p.Context())
+	if ending := w.Registration.Recover(p.Context()); ending != "" {
+		message += "; " + ending
+	}
 	return check.Failedf(r, "%s", message)
 }
 
@@ -198,8 +200,8 @@ func burst(p *pass, c *check.Call) (slowest *check.Call, problem string) {
 func answersInTime(p *pass) check.Outcome {
 	return forEachWebhook(p, func(r *check.Result) check.Outcome {
 		slowest, problem := burst(p, r.Calls[0])
-		if p.webhook.Registration.Recover(p.Context()) {
-			return check.NotCheckedf("concurrent reviews end the process")
+		if ending := p.webhook.Registration.Recover(p.Context()); ending != "" {
+			return check.NotCheckedf("with concurrent reviews, %s", ending)
 		}
 		if problem != "" {
 			return check.NotCheckedf("a concurrent review gets no valid answer: %s", problem)

@@ -45,11 +45,10 @@ func answersOwnRequests(p *pass) check.Outcome {
 	step.Mode = check.Real
 	output := p.webhook.Program.Follow()
 	failed := p.webhook.Reconcile(p.Context(), func() *check.Result { return p.Repeat(step) })
-	if p.webhook.Registration.Recover(p.Context()) && len(failed) == 0 {
+	if ending := p.webhook.Registration.Recover(p.Context()); ending != "" && len(failed) == 0 {
 		return check.Failed(check.Finding{
 			Result: &check.Result{Step: step, Output: output()}, Cause: "stored " + p.Sample.String(),
-			Position: p.Sample.Position, Message: "the webhook allows the object, but its process exits when " +
-				"the object is stored",
+			Position: p.Sample.Position, Message: "the webhook allows the object, but when it is stored, " + ending,
 			Effect: "The process ends again after each restart, so the webhook answers no review.",
 			Change: "Correct the controller, or deny the object.",
 		})

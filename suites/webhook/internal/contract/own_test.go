@@ -33,7 +33,7 @@ func ownRequestFaults() []fault {
 				}
 			}},
 		{rule: "own-requests", name: "has a controller that ends the process",
-			key: "stored example.com/v1 Widget small", want: "its process exits", serve: func(*server) {},
+			key: "stored example.com/v1 Widget small", want: "the webhook's process ends", serve: func(*server) {},
 			validate: func(r *review) {
 				if isReconciling(r) && !r.isFixed {
 					time.AfterFunc(100*time.Millisecond, func() { os.Exit(2) })

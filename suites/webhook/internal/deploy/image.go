@@ -79,7 +79,9 @@ func (h *imageHost) prepare(ctx context.Context) error {
 	for _, c := range h.command.Container.Init {
 		err := errors.Join(h.runInit(ctx, c), h.close())
 		h.current = nil
-		if err != nil {
+		if errors.As(err, new(*InitError)) { // it has the name
+			return err
+		} else if err != nil {
 			return fmt.Errorf("the init container %s: %w", c.Name, err)
 		}
 	}
@@ -89,9 +91,13 @@ func (h *imageHost) prepare(ctx context.Context) error {
 	return h.writeCertificate(ctx)
 }
 
+// InitError is the error of an init container that has failed, or does not end.
+type InitError StartError
+
+func (e *InitError) Error() string { return (*StartError)(e).Error() }
+
 // runInit runs an init container to its end, and keeps what it has written.
 func (h *imageHost) runInit(ctx context.Context, c pod.Container) error {
-	const remedy = "it has no network here: turn it off in the chart's values, or add the objects that it needs"
 	if err := h.create(ctx, c); err != nil {
 		return err
 	}
@@ -107,8 +113,10 @@ func (h *imageHost) runInit(ctx context.Context, c pod.Container) error {
 		return ctx.Err()
 	}
 	if exit := p.Exit(); !errors.Is(exit, process.ErrSucceeded) {
-		exit = cmp.Or(exit, fmt.Errorf("it does not end within %s (run.ready.timeout)", timeout))
-		return fmt.Errorf("%w; %s. The end of its output:\n%s", exit, remedy, p.Output())
+		err := cmp.Or(exit, fmt.Errorf("it does not end within %s (run.ready.timeout)", timeout))
+		return &InitError{
+			Err: fmt.Errorf("the init container %s: %w", c.Name, err), Output: p.Output(), HasEnded: exit != nil,
+		}
 	}
 	return h.emptyDirs.save(ctx, h.current, c.Mounts)
 }

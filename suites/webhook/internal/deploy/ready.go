@@ -77,6 +77,9 @@ func (s *Endpoint) waitUntilReady(ctx context.Context, c Command) error {
 			err = fmt.Errorf("the webhook ended before it was ready (%w)", p.Exit())
 			return &StartError{Err: err, Output: p.Output(), HasEnded: true}
 		case <-deadline:
+			if err := s.Err(); err != nil {
+				return err
+			}
 			err = fmt.Errorf("the webhook is not ready after %s: %w", timeout, err)
 			return &StartError{Err: err, Output: p.Output()}
 		case <-ctx.Done():

@@ -121,17 +121,18 @@ func (s *Endpoint) Follow() func() string {
 	return s.follow()
 }
 
-// HasEnded reports whether a process that Gatehouse started has ended. A process closes its port
-// first, so HasEnded waits for the end if the port is closed.
-func (s *Endpoint) HasEnded(ctx context.Context) bool {
+// Exit returns how a process that Gatehouse started has ended, or nil. A process closes its port
+// first, so Exit waits for the end if the port is closed.
+func (s *Endpoint) Exit(ctx context.Context) error {
 	if s.program == nil {
-		return false
+		return nil
 	}
 	limit := 10 * time.Millisecond
 	if !s.IsListening(ctx) {
 		limit = 5 * time.Second
 	}
-	return s.endsWithin(limit)
+	s.waitForEnd(limit)
+	return s.program.Exit()
 }
 
 // Err returns an error if Gatehouse has lost the container of the program. Then missing answers are not its fault.
@@ -142,12 +143,10 @@ func (s *Endpoint) Err() error {
 	return fmt.Errorf("%w; check that the engine still runs, and that the program needs less than 2 GiB", s.program.Exit())
 }
 
-func (s *Endpoint) endsWithin(limit time.Duration) bool {
+func (s *Endpoint) waitForEnd(limit time.Duration) {
 	select {
 	case <-s.program.Done():
-		return true
 	case <-time.After(limit):
-		return false
 	}
 }
 

@@ -98,7 +98,7 @@ func start(ctx context.Context, command Command, grace time.Duration) (*Endpoint
 	s.follow = s.program.Follow
 	s.stop = sync.OnceValue(func() error {
 		_ = s.program.Terminate() // fails if it has ended
-		s.endsWithin(grace)
+		s.waitForEnd(grace)
 		return h.close()
 	})
 	return s, nil

@@ -107,7 +107,7 @@ func isUntrusted(c *check.Call) bool { return errors.As(c.Err, new(*tls.Certific
 func (s *sender) findCulprit(ctx context.Context, r *check.Result) *check.Call {
 	unanswered := slices.DeleteFunc(slices.Clone(r.Calls), func(c *check.Call) bool { return c.Err == nil })
 	for _, c := range unanswered {
-		if c != r.Broken && s.registration.Post(ctx, c, c.Review).Err != nil && s.registration.Recover(ctx) {
+		if c != r.Broken && s.registration.Post(ctx, c, c.Review).Err != nil && s.registration.Recover(ctx) != "" {
 			return c
 		}
 	}

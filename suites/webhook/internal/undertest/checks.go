@@ -1,6 +1,7 @@
 package undertest
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"reflect"
@@ -190,7 +191,7 @@ func (w *Webhook) TakeRecord() []*check.Result {
 func (w *Webhook) Prepare(ctx context.Context, step check.Step) { w.sender.prepare(ctx, step) }
 
 // Err implements check.UnderTest.
-func (w *Webhook) Err() error { return w.api.err }
+func (w *Webhook) Err() error { return cmp.Or(w.api.err, w.Program.lost()) }
 
 // Validate returns the error of the API server for a manifest, as kubectl apply gets it, or nil.
 func (w *Webhook) Validate(ctx context.Context, object Object) error {

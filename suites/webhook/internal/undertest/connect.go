@@ -10,6 +10,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/container"
 )
 
 // connect makes the clients of the webhooks. A process that makes its own certificate gets some
@@ -93,14 +94,22 @@ func (r *Registration) RestartAsInCluster(ctx context.Context) error {
 	return nil
 }
 
-// Recover starts the webhook's process again if it has ended, as Kubernetes does. It reports whether
-// the process had ended.
-func (r *Registration) Recover(ctx context.Context) bool {
-	hasEnded := r.program.Endpoint.HasEnded(ctx)
-	if hasEnded && r.api.err == nil && r.program.mayRecover() {
+// Recover starts the webhook's process again if it has ended, as Kubernetes does. It returns a sentence about
+// that end, or "" if the process still runs.
+func (r *Registration) Recover(ctx context.Context) (ending string) {
+	exit := r.program.Endpoint.Exit(ctx)
+	if exit == nil {
+		return ""
+	}
+	ending = "the webhook's process ends"
+	if errors.Is(exit, container.ErrMemoryLimit) {
+		ending = "the webhook's process is " + exit.Error()
+	}
+	r.api.err = cmp.Or(r.api.err, r.program.lost())
+	if r.api.err == nil && r.program.mayRecover() {
 		_ = r.Restart(ctx) // later checks say that it has failed
 	}
-	return hasEnded
+	return ending
 }
 
 // stop ends the watches and the idle connections, for which the program would wait.

@@ -76,7 +76,12 @@ func (p *Program) startImage(ctx context.Context, command deploy.Command) (_ *de
 		p.Container.Omitted = append(p.Container.Omitted, "this engine cannot limit the memory or the processes")
 	}
 	command.Images = p.Images
-	return deploy.Start(ctx, command)
+	endpoint, err := deploy.Start(ctx, command)
+	if failed, hasRun := errors.AsType[*deploy.InitError](err); hasRun {
+		// It is not a StartError, because the rules about the start are for the server.
+		return nil, errors.New(p.explainStart((*deploy.StartError)(failed)).Error())
+	}
+	return endpoint, err
 }
 
 // readContainer creates the pod that stands for the process and the Secrets that it lacks, and sets Container.
@@ -215,8 +220,9 @@ func (p *Program) RotateCertificate(ctx context.Context) error {
 // StartError says why a process has not become ready.
 type StartError struct {
 	*deploy.StartError
-	// Refused are the requests of the process that the API server has rejected.
-	Refused []string
+	// Refused are the requests of the process that the API server has rejected. Last are its last other ones,
+	// which show what a process waits for.
+	Refused, Last []string
 	// Forbidden is a request that the webhook's own roles do not allow, if that is the likely cause.
 	Forbidden string
 	// Cause is the likely cause otherwise, or "".
@@ -233,6 +239,9 @@ func (e *StartError) Error() string {
 	if len(e.Refused) > 0 {
 		lines = append(lines, "the API server has rejected these requests:", indent(strings.Join(e.Refused, "\n")))
 	}
+	if len(e.Last) > 0 {
+		lines = append(lines, "its last successful requests:", indent(strings.Join(e.Last, "\n")))
+	}
 	if e.Cause != "" {
 		lines = append(lines, "the likely cause: "+e.Cause)
 	}
@@ -248,12 +257,15 @@ func indent(text string) string {
 
 // explainStart adds the rejected requests and the likely cause to the error of a process.
 func (p *Program) explainStart(failed *deploy.StartError) *StartError {
-	const maxRefused = 8
+	const maxRefused, maxLast = 8, 5
 	e := &StartError{StartError: failed}
 	for _, request := range p.Proxy.Requests() {
 		text := fmt.Sprintf("%s: %d %s", request, request.Code, http.StatusText(request.Code))
 		if request.Code >= http.StatusBadRequest && !slices.Contains(e.Refused, text) {
 			e.Refused = append(e.Refused, text)
+		} else if request.Code < http.StatusBadRequest && !failed.HasEnded {
+			e.Last = slices.DeleteFunc(e.Last, func(earlier string) bool { return earlier == request.String() })
+			e.Last = append(e.Last[max(len(e.Last)+1-maxLast, 0):], request.String())
 		}
 		switch unserved := request.Unserved(failed.Output); {
 		case request.LacksPermission && !strings.Contains(request.Path, "/events"): // programs go on without them

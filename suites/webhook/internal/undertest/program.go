@@ -181,7 +181,7 @@ func (p *Program) restart(ctx context.Context) error {
 	if !p.isProcess() {
 		return deploy.ErrNotStarted
 	}
-	if err := p.Endpoint.Err(); err != nil && p.restartError == nil {
+	if err := p.lost(); err != nil {
 		p.restartError, p.api.err = err, err
 		return err
 	}
@@ -191,6 +191,14 @@ func (p *Program) restart(ctx context.Context) error {
 	}
 	p.Endpoint, p.restartError = cmp.Or(endpoint, p.Endpoint), p.redactOutput(err)
 	return err
+}
+
+// lost returns an error if Gatehouse has lost the container in which the program should run.
+func (p *Program) lost() error {
+	if p.Endpoint == nil || p.restartError != nil {
+		return nil
+	}
+	return p.Endpoint.Err()
 }
 
 // RestartError returns why the process no longer runs, or nil.

@@ -139,8 +139,10 @@ func (s *sender) exchangeForCase(ctx context.Context, r *check.Result, request *
 	if r.AwaitsInformers && !r.Allowed() {
 		s.waits.Sleep(ctx, s.waits.Reaction)
 	}
-	if hasNoAnswer && s.registration.Recover(ctx) && r.Broken != nil {
-		r.Problem, r.Defect = "the webhook's process ends", check.EndsProcess
+	if hasNoAnswer {
+		if ending := s.registration.Recover(ctx); ending != "" && r.Broken != nil {
+			r.Problem, r.Defect = ending, check.EndsProcess
+		}
 	}
 	r.Output = output()
 	if r.Defect == check.EndsProcess {
@@ -203,8 +205,8 @@ func (s *sender) convertDirectly(ctx context.Context, step check.Step) *check.Re
 		return r
 	}
 	r.Broken, r.Problem, r.Assessment = c, cmp.Or(c.Problem(), "the conversion fails"), check.InvalidInput
-	if c.Err != nil && s.registration.Recover(ctx) {
-		r.Problem = "the webhook's process ends"
+	if c.Err != nil {
+		r.Problem = cmp.Or(s.registration.Recover(ctx), r.Problem)
 	}
 	s.registration.forwarder.record.add(r)
 	return r

@@ -45,17 +45,17 @@ type Options struct {
 type Container struct {
 	engine *Engine
 	name   string
-	// keeper creates and removes the container. users has the other commands of the engine. They are killed first,
-	// because the files of an image can make them wait forever, with the container's lock.
-	keeper, users *process.Group
+	// keeper creates and removes the container, and starter has the client. That is killed before the removal,
+	// because the files of an image can make it wait forever, with the container's lock.
+	keeper, starter *process.Group
 	// client is the process of the engine that has the agent's input and output.
 	client *process.Process
 	pipes  []io.Closer
 	agent  *http.ClientConn
 
-	// lifetime is the context of all streams.
+	// lifetime is the context of all streams. Its cause says why they have ended.
 	lifetime context.Context
-	end      context.CancelFunc
+	end      context.CancelCauseFunc
 	streams  sync.WaitGroup
 }
 
@@ -69,10 +69,12 @@ func (e *Engine) Start(ctx context.Context, o Options) (_ *Container, err error)
 	if c.keeper, err = process.NewGroup("container", e.program, "rm", "--force", "--volumes", c.name); err != nil {
 		return nil, err
 	}
-	if c.users, err = process.NewGroup("container"); err != nil {
+	// A client that is killed while it starts the container leaves processes that podman does not know. With a
+	// command for the cleanup, a group gets time to end by itself.
+	if c.starter, err = process.NewGroup("container", "true"); err != nil {
 		return nil, errors.Join(err, c.keeper.Close())
 	}
-	c.lifetime, c.end = context.WithCancel(context.WithoutCancel(ctx))
+	c.lifetime, c.end = context.WithCancelCause(context.WithoutCancel(ctx))
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, c.Close())
@@ -81,12 +83,7 @@ func (e *Engine) Start(ctx context.Context, o Options) (_ *Container, err error)
 	if err := c.manage(slices.Concat([]string{"create", "--name=" + c.name}, flags)...); err != nil {
 		return nil, err
 	}
-	cp := exec.Command(e.program, "cp", "-", c.name+":/")
-	cp.Stdin = archiveFor(o)
-	if runtime.GOOS == "linux" { // podman leaves a copy there; on macOS, it finds its machine by this variable
-		cp.Env = append(os.Environ(), "TMPDIR="+c.users.Dir)
-	}
-	if err := runIn(ctx, c.users, cp); err != nil {
+	if err := c.copyIn(ctx, archiveFor(o)); err != nil {
 		return nil, err
 	}
 	if err := c.attach(ctx); err != nil {
@@ -94,6 +91,20 @@ func (e *Engine) Start(ctx context.Context, o Options) (_ *Container, err error)
 	}
 	c.streams.Go(func() { c.offerAPI(o.APIServer) })
 	return c, nil
+}
+
+// copyIn unpacks a tar archive in the container.
+func (c *Container) copyIn(ctx context.Context, archive io.Reader) error {
+	group, err := process.NewGroup("container")
+	if err != nil {
+		return err
+	}
+	cp := exec.Command(c.engine.program, "cp", "-", c.name+":/")
+	cp.Stdin = archive
+	if runtime.GOOS == "linux" { // podman leaves a copy there; on macOS, it finds its machine by this variable
+		cp.Env = append(os.Environ(), "TMPDIR="+group.Dir)
+	}
+	return errors.Join(runIn(ctx, group, cp), group.Close())
 }
 
 // CheckPath returns an error if a volume cannot be at a path. Engines would read a part of it as options.
@@ -117,7 +128,7 @@ func (e *Engine) flagsFor(o Options) ([]string, error) {
 		flags = append(flags, "--env="+scheme+"_proxy=", "--env="+strings.ToUpper(scheme)+"_PROXY=")
 	}
 	if e.LimitsMemory {
-		flags = append(flags, "--memory=2g")
+		flags = append(flags, "--memory=2g", "--memory-swap=2g") // an engine that cannot limit swap ignores that
 	}
 	if e.LimitsProcesses {
 		flags = append(flags, "--pids-limit=2048")
@@ -198,6 +209,9 @@ func endsWithin(p *process.Process, limit time.Duration) bool {
 	}
 }
 
+// startTimeout is how long the engine may go on with a start that is no longer wanted.
+const startTimeout = 20 * time.Second
+
 // attach starts the container, and waits until its agent answers.
 func (c *Container) attach(ctx context.Context) error {
 	stdin, input, inputErr := os.Pipe()
@@ -211,14 +225,23 @@ func (c *Container) attach(ctx context.Context) error {
 	cmd.Stdin, cmd.Stdout = stdin, stdout
 	err := errors.Join(inputErr, outputErr)
 	if err == nil {
-		c.client, err = c.users.Start(cmd)
+		c.client, err = c.starter.Start(cmd)
 	}
 	if err := errors.Join(err, stdin.Close(), stdout.Close()); err != nil {
 		return err
 	}
+	if err = c.connect(ctx, wire.NewConn(output, input)); err != nil {
+		_ = input.Close() // the agent ends as soon as it runs
+		endsWithin(c.client, startTimeout)
+	}
+	return err
+}
+
+// connect waits until the agent answers on its stream.
+func (c *Container) connect(ctx context.Context, stream net.Conn) (err error) {
 	transport := &http.Transport{
 		DisableCompression: true, MaxResponseHeaderBytes: maxMessage,
-		DialContext: func(context.Context, string, string) (net.Conn, error) { return wire.NewConn(output, input), nil },
+		DialContext: func(context.Context, string, string) (net.Conn, error) { return stream, nil },
 	}
 	transport.Protocols, transport.HTTP2 = wire.HTTP2()
 	transport.HTTP2.WriteByteTimeout, transport.HTTP2.SendPingTimeout = agentTimeout, agentTimeout
@@ -235,15 +258,19 @@ func (c *Container) attach(ctx context.Context) error {
 // ErrLost means that the agent does not answer. That says nothing about the program.
 var ErrLost = errors.New("the container does not answer")
 
-// lost returns ErrLost with what the engine says about it.
-func (c *Container) lost(cause error) error {
-	endsWithin(c.client, 2*time.Second)
-	return fmt.Errorf("%w: %s", ErrLost, cmp.Or(strings.TrimSpace(c.client.Output()), cause.Error()))
+// lost returns ErrLost for the error of a stream, with what the engine says about it.
+func (c *Container) lost(err error) error {
+	reason := cmp.Or(context.Cause(c.lifetime), err).Error()
+	if c.client != nil && c.lifetime.Err() == nil {
+		endsWithin(c.client, 2*time.Second)
+		reason = cmp.Or(strings.TrimSpace(c.client.Output()), reason)
+	}
+	return fmt.Errorf("%w: %s", ErrLost, reason)
 }
 
 // Close removes the container with all its processes and files.
 func (c *Container) Close() error {
-	c.end()
+	c.end(nil)
 	for _, pipe := range c.pipes {
 		_ = pipe.Close() // the connection may have closed it
 	}
@@ -254,7 +281,7 @@ func (c *Container) Close() error {
 		endsWithin(c.client, 2*time.Second)
 	}
 	defer c.streams.Wait()
-	return errors.Join(c.users.Close(), c.remove(), c.keeper.Close())
+	return errors.Join(c.starter.Close(), c.remove(), c.keeper.Close())
 }
 
 // remove removes the container. That fails if it does not exist, or while the engine removes it by itself.

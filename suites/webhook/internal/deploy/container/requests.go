@@ -25,6 +25,7 @@ import (
 // The limits for what comes from a container.
 const (
 	agentTimeout      = 30 * time.Second
+	pingTimeout       = 10 * time.Second
 	maxMessage        = 4 << 10
 	maxEntries        = 100_000
 	maxAPIConnections = 1024
@@ -81,6 +82,15 @@ func (c *Container) call(ctx context.Context, path string, value any) error {
 	return err
 }
 
+// ping ends all streams unless the agent answers.
+func (c *Container) ping() {
+	ctx, cancel := context.WithTimeout(c.lifetime, pingTimeout)
+	defer cancel()
+	if err := c.WriteEntries(ctx, nil); err != nil && ctx.Err() != nil {
+		c.end(fmt.Errorf("its stream stands still for %s", pingTimeout))
+	}
+}
+
 // WriteVolume writes or replaces the files of a volume.
 func (c *Container) WriteVolume(ctx context.Context, v wire.Volume) error {
 	return c.call(ctx, wire.WriteVolume, v)
@@ -116,12 +126,16 @@ func (c *Container) ReadEntries(ctx context.Context, path string) (entries []wir
 	return nil, err
 }
 
-// Dial connects to the port of an address on the container's loopback address.
+// Dial connects to the port of an address on the container's loopback address. If that takes too long because the
+// agent does not answer, the Process ends with ErrLost.
 func (c *Container) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
 	_, port, _ := net.SplitHostPort(address) // without a port, the agent rejects the request
 	connection, err := c.tunnel(ctx, wire.Dial+url.PathEscape(port))
+	if errors.Is(err, context.DeadlineExceeded) { // the agent knows at once whether a port is open
+		c.ping()
+	}
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
@@ -150,14 +164,30 @@ func (w tunnelWriter) Close() error {
 	return w.PipeWriter.Close()
 }
 
+// accept returns the next connection to wire.APIPort. An error can be temporary, such as a lack of file descriptors.
+func (c *Container) accept() (inside net.Conn, err error) {
+	for pause := 10 * time.Millisecond; ; pause *= 2 {
+		inside, err = c.tunnel(c.lifetime, wire.Accept)
+		if err == nil || pause > pingTimeout {
+			return inside, err
+		}
+		select {
+		case <-c.lifetime.Done():
+			return nil, err
+		case <-time.After(pause):
+		}
+	}
+}
+
 // offerAPI connects each connection to wire.APIPort with an address, until the container ends.
 func (c *Container) offerAPI(address string) {
 	var connections errgroup.Group
 	connections.SetLimit(maxAPIConnections)
 	defer func() { _ = connections.Wait() }() // the program sees the errors
 	for {
-		inside, err := c.tunnel(c.lifetime, wire.Accept)
+		inside, err := c.accept()
 		if err != nil {
+			c.end(fmt.Errorf("its agent accepts no connection to the API server: %w", err))
 			return
 		}
 		connections.Go(func() error {
@@ -176,6 +206,9 @@ func (c *Container) offerAPI(address string) {
 		})
 	}
 }
+
+// ErrMemoryLimit means that the kernel has killed a program, because its container had no more memory.
+var ErrMemoryLimit = errors.New("killed at Gatehouse's limit of 2 GiB of memory")
 
 // Process is a program in a container. Its methods are those of a process.Process.
 type Process struct {
@@ -198,9 +231,13 @@ func (c *Container) Run(ctx context.Context, program wire.Program) (*Process, er
 	c.streams.Go(func() {
 		defer close(p.done)
 		defer answer.Body.Close()
-		if _, err := io.Copy(&p.output, answer.Body); err != nil {
+		_, err := io.Copy(&p.output, answer.Body)
+		switch exit := answer.Trailer.Get(wire.TrailerExit); {
+		case err != nil:
 			p.exit = c.lost(err)
-		} else if exit := answer.Trailer.Get(wire.TrailerExit); exit != process.ErrSucceeded.Error() {
+		case exit == wire.OutOfMemory && c.engine.LimitsMemory:
+			p.exit = ErrMemoryLimit
+		case exit != process.ErrSucceeded.Error():
 			p.exit = errors.New(exit)
 		}
 	})

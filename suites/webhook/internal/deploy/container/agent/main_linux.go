@@ -163,8 +163,20 @@ func reap(program int) string {
 	if os.Getpid() == 1 {
 		_ = syscall.Kill(-1, syscall.SIGKILL) // fails if no process is left
 	}
-	if status.Signaled() {
+	const killedChild = 128 + int(syscall.SIGKILL) // the exit status of a shell
+	switch isKilled := status.Signal() == syscall.SIGKILL || status.ExitStatus() == killedChild; {
+	case isKilled && hasRunOutOfMemory():
+		return wire.OutOfMemory
+	case status.Signaled():
 		return "signal: " + status.Signal().String()
 	}
 	return fmt.Sprint("exit status ", status.ExitStatus())
+}
+
+// hasRunOutOfMemory reports whether the kernel has killed a process of the container for a lack of memory.
+func hasRunOutOfMemory() bool {
+	v2, _ := os.ReadFile("/sys/fs/cgroup/memory.events") // only one of the files exists
+	v1, _ := os.ReadFile("/sys/fs/cgroup/memory/memory.oom_control")
+	_, count, _ := strings.Cut(string(v2)+string(v1), "oom_kill ")
+	return count != "" && count[0] != '0'
 }

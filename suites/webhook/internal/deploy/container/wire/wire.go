@@ -33,6 +33,8 @@ const (
 	HeaderGo = "Is-Go"
 	// TrailerExit says how the program has ended, such as "exit status 0".
 	TrailerExit = "Exit"
+	// OutOfMemory is the TrailerExit of a program that the kernel has killed for a lack of memory.
+	OutOfMemory = "out of memory"
 	// APIPort is the port on the container's loopback address at which the program reaches the API server.
 	APIPort = "26443"
 )
