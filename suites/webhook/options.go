@@ -152,14 +152,14 @@ func (j *job) read() error {
 	}
 	j.webhook.Config, j.webhook.Waits.Rotation = file, cmp.Or(j.RotationWait, DefaultRotationWait)
 	j.webhook.Waits.Caches = file.CacheDuration()
-	j.webhook.Handler = j.Handler
+	j.webhook.Handler, j.webhook.Sandbox = j.Handler, files
 	stdin := bufio.NewReader(cmp.Or[io.Reader](j.Stdin, strings.NewReader("")))
 	if slices.Contains(file.Manifests, "-") {
 		if _, err := stdin.Peek(1); err != nil {
 			return errors.New(`manifests has "-", but standard input is empty: pipe them into the command`)
 		}
 	}
-	if err := j.webhook.Load(files, stdin); err != nil {
+	if err := j.webhook.Load(stdin); err != nil {
 		return err
 	}
 	return j.selectInFocus()

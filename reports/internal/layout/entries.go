@@ -318,9 +318,9 @@ func EvidenceText(e reports.Evidence, maxLines int) Text {
 	case e.Difference != nil:
 		t = Difference(*e.Difference)
 	case !strings.Contains(text, "\n"):
-		t.Add(Faint, 0, "%s: %s", e.Title, text)
+		t.Add(Faint, 0, "%s: %s", Line(e.Title), text)
 	default:
-		t.Add(Faint, 0, "%s:", e.Title)
+		t.Add(Faint, 0, "%s:", Line(e.Title))
 		t.Add(Faint, 2, "%s", text)
 	}
 	return t

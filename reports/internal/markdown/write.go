@@ -76,10 +76,11 @@ func mark(r reports.Report) string {
 	}
 }
 
-// escape returns the text on one line, escaped so that Markdown shows it literally.
+// escape returns the text on one line, escaped so that Markdown shows it literally. No escape keeps an @ from
+// becoming a link or a mention, but a space without width does.
 func escape(s string) string {
 	return strings.NewReplacer(`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "|", `\|`, "<", "&lt;", "[", `\[`, "]",
-		`\]`, "#", `\#`, "@", "&#64;", "://", `\://`, "www.", `www\.`).Replace(layout.Line(s))
+		`\]`, "#", `\#`, "@", "@&#8203;", "://", `\://`, "www.", `www\.`).Replace(layout.Line(s))
 }
 
 // short is like escape, and cuts a long text.

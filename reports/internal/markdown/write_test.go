@@ -74,3 +74,10 @@ func TestLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestEscapeBreaksLinks(t *testing.T) {
+	const text, want = "https://a.example www.a.example me@a.example", `https\://a.example www\.a.example me@&#8203;a.example`
+	if got := escape(text); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -112,7 +112,8 @@ func (s *writer) notify(level, text string) {
 // two groups, between which a space breaks it.
 var markup = []*regexp.Regexp{
 	regexp.MustCompile(`(<)([[:alpha:]/!?])`), regexp.MustCompile(`(\])(\()`), regexp.MustCompile(`(:)(//)`),
-	regexp.MustCompile(`(?i)(\bwww)(\.)`), regexp.MustCompile(`((?:^|[^\w\]])\[[^\]]*\])(:)`),
+	regexp.MustCompile(`(?i)(\bwww)(\.)`), regexp.MustCompile(`(@)(\w)`),
+	regexp.MustCompile(`((?:^|[^\w\]])\[[^\]]*\])(:)`),
 }
 
 // newMessage returns a message without HTML and links. SARIF has links in plain text, and some viewers read that as

@@ -110,6 +110,7 @@ func TestMessagesHaveNoMarkup(t *testing.T) {
 		"[log in](//evil.example) ![](a)":    "[log in] (//evil.example) ![] (a)",
 		"<img src=a></b> <!-- <<a>":          "< img src=a>< /b> < !-- << a>",
 		"https://evil.example WWW.a.example": "https: //evil.example WWW .a.example",
+		"<1@evil.example>":                   "<1@ evil.example>",
 		"[a] [a]: //evil.example":            "[a] [a] : //evil.example",
 		"steps[0]: want size <= 3, not < 2":  "steps[0]: want size <= 3, not < 2",
 	} {

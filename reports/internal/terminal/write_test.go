@@ -170,7 +170,7 @@ func TestQuotedLinesAreIndented(t *testing.T) {
 	const forged = "x\npassed: says the webhook\r\npassed: again"
 	run := samples.WebhookRun()
 	run.Error, run.Statistics = forged, []string{forged}
-	run.Explanations = []reports.Evidence{{Title: "case", Text: forged}}
+	run.Explanations = []reports.Evidence{{Title: forged, Text: forged}}
 	for i := range run.Findings {
 		run.Findings[i].Message, run.Findings[i].Evidence = forged, []reports.Evidence{{Title: "output", Text: forged}}
 	}

@@ -19,7 +19,6 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/workloads"
-	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/casetext"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/undertest"
@@ -65,7 +64,8 @@ func (t *Table) fileOf(o object) string {
 	if namespaceOf(o) == check.Namespace {
 		o = edit.Without(o, "metadata", "namespace")
 	}
-	inFile, _ := source.Read(t.webhook.Written[i].Position.File) // a kustomization may have changed the object
+	// A kustomization may have changed the object.
+	inFile, _ := t.webhook.Sandbox.Read(nil, t.webhook.Written[i].Position.File)
 	for _, m := range inFile {
 		if reflect.DeepEqual(m.Object, o) {
 			return casetext.ReferenceTo(t.dir, m, inFile)

@@ -17,21 +17,21 @@ import (
 )
 
 // Load reads the manifests, the samples and the tables that Config names.
-func (o *Options) Load(sandbox *source.Sandbox, stdin io.Reader) error {
-	objects, err := sandbox.Read(stdin, o.Config.ResolveEach(o.Config.Manifests)...)
+func (o *Options) Load(stdin io.Reader) error {
+	objects, err := o.Sandbox.Read(stdin, o.Config.ResolveEach(o.Config.Manifests)...)
 	if err != nil {
 		return err
 	}
 	var written []manifest.Object
 	for _, path := range o.Config.ResolveEach(o.Config.Samples) {
-		found, err := o.readSamples(sandbox, path)
+		found, err := o.readSamples(path)
 		if err != nil {
 			return err
 		}
 		written = append(written, found...)
 	}
 	if len(o.Config.Tests) > 0 {
-		options := tables.Options{Bind: true, OnlyListed: true, Sandbox: sandbox}
+		options := tables.Options{Bind: true, OnlyListed: true, Sandbox: o.Sandbox}
 		o.Tables, err = tables.Load(options, o.Config.ResolveEach(o.Config.Tests)...)
 		if err != nil {
 			return err
@@ -83,23 +83,23 @@ func (o *Options) chooseServer(run *config.Run) error {
 }
 
 // readSamples returns the objects at a path, and adds the mistakes in its files to Unreadable.
-func (o *Options) readSamples(sandbox *source.Sandbox, path string) ([]manifest.Object, error) {
-	found, err := sandbox.Read(nil, path)
+func (o *Options) readSamples(path string) ([]manifest.Object, error) {
+	found, err := o.Sandbox.Read(nil, path)
 	if err == nil && len(found) == 0 {
 		return nil, fmt.Errorf("samples: %s has no objects: if it has tables, name it in --tests or in tests", path)
 	}
-	if _, missing := sandbox.Stat(path); missing != nil && err != nil {
+	if _, missing := o.Sandbox.Stat(path); missing != nil && err != nil {
 		return nil, err
 	}
 	invalid, err := manifest.Extract[*manifest.InvalidError](err)
-	if len(found) == 0 && len(invalid) > 0 && sandbox.HasKustomization(path) {
+	if len(found) == 0 && len(invalid) > 0 && o.Sandbox.HasKustomization(path) {
 		invalid[0].Err = fmt.Errorf("%w; Gatehouse reads the samples from the files in its directory "+
 			"instead, without kustomize", invalid[0].Err)
 		o.Unreadable = append(o.Unreadable, invalid...)
 		var files []string
-		err = sandbox.Walk(path, func(string) bool { return false }, func(file string) { files = append(files, file) })
+		err = o.Sandbox.Walk(path, func(string) bool { return false }, func(file string) { files = append(files, file) })
 		if err == nil {
-			found, err = sandbox.Read(nil, slices.DeleteFunc(files, source.IsKustomization)...)
+			found, err = o.Sandbox.Read(nil, slices.DeleteFunc(files, source.IsKustomization)...)
 		}
 		invalid, err = manifest.Extract[*manifest.InvalidError](err)
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/gatehouse-dev/gatehouse/suites/internal/cases/webhookserver"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/lint/manifests"
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/secrets"
+	"github.com/gatehouse-dev/gatehouse/suites/source"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
 	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/deploy/config"
@@ -65,7 +66,9 @@ type Webhook struct {
 
 // Options describe a webhook.
 type Options struct {
-	Config    *config.File
+	Config *config.File
+	// Sandbox reads the files that Config names. It may be nil.
+	Sandbox   *source.Sandbox
 	Manifests *manifests.Installation
 	// Written are the author's samples. Check removes the source of those that are only setup.
 	Written []*check.Sample
