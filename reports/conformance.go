@@ -176,7 +176,7 @@ func (BehaviorVerdict) Values() []string {
 // the server. A behavior of the profile is checked if one of its cases has run. Otherwise, it is a gap.
 func (r *Result) AddConformance(listed *model.BehaviorList) {
 	r.Error = cmp.Or(r.Error, contradiction(listed, r.Cases))
-	r.Conformance = newConformance(listed, r.Target, r.Cases)
+	r.Conformance = newConformance(r.inFocus(listed), r.Target, r.Cases)
 	deselected, applicable, excused := sets.New[string](), sets.New[string](), sets.New[string]()
 	for _, c := range r.Cases {
 		if c.isExcused() {
@@ -210,6 +210,21 @@ func (r *Result) AddConformance(listed *model.BehaviorList) {
 	r.addFaults()
 	r.warnOfPlainProbes()
 	r.noteNewerServer(listed)
+}
+
+// inFocus returns a list without the behaviors that no case in the focus of the run covers.
+func (r *Result) inFocus(listed *model.BehaviorList) *model.BehaviorList {
+	if r.Selection.Focus == "" {
+		return listed
+	}
+	covered := sets.New[string]()
+	for _, c := range r.Cases {
+		covered.Insert(c.Behaviors...)
+	}
+	isOutside := func(b model.Behavior) bool { return !covered.Has(b.ID) }
+	part := *listed
+	part.Behaviors = slices.DeleteFunc(slices.Clone(listed.Behaviors), isOutside)
+	return &part
 }
 
 // excuse is a cause for which a case is a gap, even if other cases cover its behaviors.

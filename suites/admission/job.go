@@ -48,10 +48,19 @@ func (j *job) read() error {
 	if err != nil {
 		return err
 	}
-	if j.set, err = j.load(); err != nil {
+	if j.set, err = j.load(j.Selection.Focus); err != nil {
 		return err
 	}
-	j.selected, err = selector.selectCases(j.set)
+	if j.selected, err = selector.selectCases(j.set); err == nil {
+		j.set = selector.inFocus(j.set)
+		return nil
+	}
+	all, err := j.load("") // for the suggestion in the error
+	if err != nil {
+		return err
+	}
+	j.set = all
+	j.selected, err = selector.selectCases(all)
 	return err
 }
 

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/gatehouse-dev/gatehouse/fixtures"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/reports/output"
@@ -41,11 +42,14 @@ type Options struct {
 	reports.Reporting
 }
 
-// load returns the cases in all directories.
-func (o Options) load() (set *format.Set, err error) {
-	if o.Builtin != "" {
-		set, err = format.Load(os.DirFS(o.Builtin), filepath.ToSlash(filepath.Clean(o.Builtin)))
-	} else {
+// load returns the cases in all directories. Of the built-in ones, it may leave out those that are not in a focus.
+func (o Options) load(focus string) (set *format.Set, err error) {
+	switch {
+	case o.Builtin != "":
+		set, err = format.LoadFocus(os.DirFS(o.Builtin), filepath.ToSlash(filepath.Clean(o.Builtin)), focus)
+	case focus != "":
+		set, err = format.LoadFocus(fixtures.FS(), "fixtures", focus)
+	default:
 		set, err = format.Builtin()
 	}
 	if err != nil || len(o.Fixtures) == 0 {

@@ -70,6 +70,12 @@ func (s *selector) selectCases(set *format.Set) ([]*format.LoadedCase, error) {
 	return selected, nil
 }
 
+// inFocus returns a set without the cases that are not in the focus. A report does not list them.
+func (s *selector) inFocus(set *format.Set) *format.Set {
+	isOutside := func(c *format.LoadedCase) bool { return !runner.InFocus(s.focus, c) }
+	return &format.Set{BehaviorList: set.BehaviorList, Cases: slices.DeleteFunc(slices.Clone(set.Cases), isOutside)}
+}
+
 // nearestCase suggests an id for a --focus that selects no case.
 func (s *selector) nearestCase(set *format.Set, selected int) string {
 	if s.selection.Focus == "" || s.selection.Labels+s.selection.Skip != "" || selected > 0 {
