@@ -83,13 +83,15 @@ versions: ## Run the suite on a real kube-apiserver of each version; write fixtu
 	done; exit $$failed
 	$(GO) run ./hack/generate/versions fixtures/VERSIONS.md $(VERSION_REPORTS)
 
+PRODUCT := ./cmd/... ./fakeapi/... ./fixtures/... ./reports/... ./suites/...
+
 .PHONY: test
-test: ## Run the quick tests. SLOW=1 adds the slow ones, and those that need a real kube-apiserver.
+test: ## Run the quick tests of the product. SLOW=1 adds the slow ones, those of hack, and those with a real kube-apiserver.
 ifdef SLOW
 	$(GO) -C hack/tools test -vet=off $(TESTFLAGS) ./...
 	assets=$$(hack/envtest-assets/build) && KUBEBUILDER_ASSETS=$$assets GOGC=100 $(GO) test -timeout 60m $(TESTFLAGS) ./...
 else
-	$(GO) test -short $(TESTFLAGS) ./...
+	$(GO) test -short $(TESTFLAGS) $(PRODUCT)
 endif
 
 # These packages start goroutines, or guard what goroutines share. The tests of fakeapi also run its other

@@ -30,6 +30,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/gatehouse-dev/gatehouse/fakeapi"
+	"github.com/gatehouse-dev/gatehouse/fixtures/model"
 	"github.com/gatehouse-dev/gatehouse/reports"
 	"github.com/gatehouse-dev/gatehouse/suites/admission"
 	"github.com/gatehouse-dev/gatehouse/suites/target"
@@ -380,27 +381,20 @@ func TestCleanupOfBlockedNamespace(t *testing.T) {
 	g.Expect(list.Items).To(gomega.ConsistOf(gomega.HaveField("Namespace", "theirs")))
 }
 
-// TestWholeSuiteBehindOwner runs the suite on a cluster whose owner adds a label, an annotation, a warning and
-// a sidecar. Neither these nor the label of the run may cost a case. Each stored object must have the label of
-// the run, or be in a namespace that has it.
-func TestWholeSuiteBehindOwner(t *testing.T) {
-	skipIfShort(t, "it runs all cases")
-	t.Parallel()
-	// Cases about cost limits time out on a slow machine.
-	t.Run("without controllers", func(t *testing.T) { checkLabelsOfRun(t, `!/\.cost/`) })
-	t.Run("with controllers", func(t *testing.T) { checkLabelsOfRun(t, "controllers", rootCA()) })
-}
-
 // rootCA returns the object by which the suite recognizes a cluster with controllers.
 func rootCA() runtime.Object {
 	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "kube-root-ca.crt"}}
 }
 
-func checkLabelsOfRun(t *testing.T, filter string, objects ...runtime.Object) {
+// TestWholeSuiteBehindOwner runs the suite on a cluster whose messages are worded differently, and whose owner adds a
+// label, an annotation, a warning and a sidecar. Neither these nor the label of the run may cost a case. Each stored
+// object must have the label of the run, or be in a namespace that has it.
+func TestWholeSuiteBehindOwner(t *testing.T) {
+	skipIfShort(t, "it runs all cases")
 	var mu sync.Mutex
 	labeled, unlabeled := sets.New[string](), sets.New[string]() // namespaces; other objects
 	cluster := startCluster(t, fakeapi.Options{
-		Objects: objects,
+		Objects: []runtime.Object{rootCA()},
 		Audit: fakeapi.Audit{
 			Policy: &auditv1.Policy{Rules: []auditv1.PolicyRule{
 				{Level: auditv1.LevelRequestResponse, Verbs: []string{"create", "update", "patch"}},
@@ -426,13 +420,16 @@ func checkLabelsOfRun(t *testing.T, filter string, objects ...runtime.Object) {
 				}
 			}),
 		},
-	}, nil)
+	}, newRewording(t).handle)
 	loadRules(t, cluster.RESTConfig(),
 		annotatingPolicy()+labelingPolicy()+sidecarPolicy()+warningWebhook(t, "please name the team"))
-	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address", "127.0.0.1", "--labels", filter)...)
+	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address=127.0.0.1", "--procs=32")...)
 	isLost := func(c reports.Case) bool { return c.Cause == reports.CauseClusterRule || c.IsUnstable() }
-	if got.status != 0 || slices.ContainsFunc(got.report.Cases, isLost) {
-		t.Errorf("exit status %d, want 0 and no excuse:\n%s", got.status, got.stdout)
+	if got.report.Verdict != reports.VerdictConformant || slices.ContainsFunc(got.report.Cases, isLost) {
+		t.Errorf("want a conformant run without an excuse:\n%s", got.stdout)
+	}
+	if got.report.Conformance.Profile != model.ProfileAPI || got.report.Rule("case.wording").ID == "" {
+		t.Errorf("want the profile api, and a note on wording:\n%s", got.stdout)
 	}
 	cluster.expectNoLeftovers(t)
 	mu.Lock()

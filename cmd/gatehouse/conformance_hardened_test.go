@@ -174,21 +174,13 @@ func startHardened(t *testing.T, assets, flags, rules string) string {
 	return kubeconfig
 }
 
+// TestHardenedClusters uses a real kube-apiserver, or else gatehouse in its place.
 func TestHardenedClusters(t *testing.T) {
 	skipIfShort(t, "it makes many whole runs")
-	t.Parallel()
-	checkHardenedClusters(t, strings.TrimSpace(runCommand(t, "assets", t.TempDir())))
-}
-
-func TestHardenedClustersOnEnvtest(t *testing.T) {
 	assets := os.Getenv("KUBEBUILDER_ASSETS")
 	if assets == "" {
-		t.Skip("KUBEBUILDER_ASSETS is not set")
+		assets = strings.TrimSpace(runCommand(t, "assets", t.TempDir()))
 	}
-	checkHardenedClusters(t, assets)
-}
-
-func checkHardenedClusters(t *testing.T, assets string) {
 	const podCases = "operations/exec-mutating$|in-tree-plugins/priority$"
 	restricted := "admission-control-config-file=" + writeFile(t, t.TempDir(), "admission.yaml", restrictedPods)
 	needsLabel := ownerPolicy("namespaces", "Deny", "has(object.metadata.labels.owner)")

@@ -13,13 +13,9 @@ import (
 	"sync"
 	"testing"
 
-	"k8s.io/apimachinery/pkg/runtime"
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 
-	"github.com/gatehouse-dev/gatehouse/fakeapi"
 	"github.com/gatehouse-dev/gatehouse/fixtures/format"
-	"github.com/gatehouse-dev/gatehouse/fixtures/model"
-	"github.com/gatehouse-dev/gatehouse/reports"
 )
 
 // documentedPhrases are the parts of messages that the documentation of Kubernetes shows.
@@ -162,9 +158,8 @@ func (r *rewording) handle(w http.ResponseWriter, request *http.Request, next ht
 	_, _ = w.Write(body) // the client may be gone
 }
 
-// TestOtherWordingIsConformant runs the whole suite on a cluster whose messages are worded differently.
-func TestOtherWordingIsConformant(t *testing.T) {
-	skipIfShort(t, "it runs all cases")
+// newRewording returns a proxy that knows the answers of the webhooks in all cases.
+func newRewording(t *testing.T) *rewording {
 	set, err := format.Builtin()
 	check(t, err)
 	proxy := &rewording{kept: map[string]map[string]int{}}
@@ -178,12 +173,5 @@ func TestOtherWordingIsConformant(t *testing.T) {
 		check(t, err)
 		proxy.keepJSON(answers)
 	}
-	cluster := startCluster(t, fakeapi.Options{Objects: []runtime.Object{rootCA()}}, proxy.handle)
-	got := runConformance(t, t.Context(), cluster.flags("--yes", "--webhook-address=127.0.0.1", "--procs=32")...)
-	if got.report.Verdict != reports.VerdictConformant || got.report.Conformance.Profile != model.ProfileAPI {
-		t.Errorf("want a conformant run for the profile api:\n%s", got.stdout)
-	}
-	if got.report.Rule("case.wording").ID == "" {
-		t.Error("the report has no note on wording")
-	}
+	return proxy
 }

@@ -22,6 +22,9 @@ import (
 // browser returns the path of Chromium. It skips the test if Chromium is not installed.
 func browser(t *testing.T) string {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("slow: it starts a browser")
+	}
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
 		if path, err := exec.LookPath(name); err == nil {
 			return path

@@ -108,8 +108,8 @@ func (s *writer) notify(level, text string) {
 		sarif.NewNotification().WithLevel(level).WithMessage(newMessage(layout.Line(text))))
 }
 
-// markup matches the beginnings of HTML and of links: inline, automatic, and the definition of a reference. Each has
-// two groups, between which a space breaks it.
+// markup matches the beginnings of HTML and of links: inline, automatic, and by reference. Each has two groups,
+// between which a space breaks it.
 var markup = []*regexp.Regexp{
 	regexp.MustCompile(`(<)([[:alpha:]/!?])`), regexp.MustCompile(`(\])(\()`), regexp.MustCompile(`(:)(//)`),
 	regexp.MustCompile(`(?i)(\bwww)(\.)`), regexp.MustCompile(`(@)(\w)`),

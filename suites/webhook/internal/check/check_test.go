@@ -300,3 +300,60 @@ func TestNoteDoesNotHideAnUnconfirmedFinding(t *testing.T) {
 		t.Errorf("got %+v, want a gap", got)
 	}
 }
+
+func TestGivenInputs(t *testing.T) {
+	var got []string
+	c := &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) check.Outcome {
+		got = append(got, p.Edits.Paths())
+		return check.Passed()
+	}}
+	s := sample()
+	given := check.Input{Sample: s, Edits: edit.Edits{{Op: edit.Remove, Path: edit.Path{"spec", "zone"}}}}
+	o := check.Options{Checks: []*check.Check{c}, Samples: []*check.Sample{s}, Given: []check.Input{given}}
+	if _, _, err := check.Run(t.Context(), &fake{}, o); err != nil || !slices.Equal(got, []string{"", "-spec.zone"}) {
+		t.Errorf("got the inputs %q and the error %v, want the sample and the given one", got, err)
+	}
+}
+
+// TestStructIsAddedAlone has more absent fields than inputs. Code for one struct often expects another field, which a
+// batch has too.
+func TestStructIsAddedAlone(t *testing.T) {
+	tested := wide()
+	for name := range tested.schema.Properties["spec"].Properties {
+		if name != "f99" {
+			tested.schema.Properties["spec"].Properties[name] = edit.Schema{Type: "string"}
+		}
+	}
+	isAlone := false
+	c := &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) check.Outcome {
+		isAlone = isAlone || p.Edits.Paths() == "spec.f99"
+		return check.Passed()
+	}}
+	if run(t, tested, check.Options{Checks: []*check.Check{c}, Inputs: 40}); !isAlone {
+		t.Error("no input has only the struct")
+	}
+}
+
+// TestFindingOccursAgainWithItsOrigin has an observer that sees the request of another check. These two checks
+// must be enough to find it again, because the command after "run it again" selects only them.
+func TestFindingOccursAgainWithItsOrigin(t *testing.T) {
+	observer := &check.Check{Scope: check.Inputs, IsKeyedByInput: true, Requests: func(*check.Pass) {}}
+	observer.Observe = func(_ *check.Pass, r *check.Result) check.Outcome {
+		if r.Denied() {
+			return check.Failedf(r, "it is denied")
+		}
+		return check.Passed(r)
+	}
+	idle := &check.Check{Scope: check.Inputs, Run: func(*check.Pass) check.Outcome { return check.Passed() }}
+	sender := &check.Check{Scope: check.Inputs, Run: func(p *check.Pass) check.Outcome { return check.Passed(p.Created()) }}
+	find := func(checks ...*check.Check) []check.Finding {
+		return run(t, &fake{denies: isEmptyAndFast}, check.Options{Checks: checks, Inputs: 100}).Findings
+	}
+	first := find(observer, idle, sender)
+	if len(first) != 1 || first[0].Origin != sender {
+		t.Fatalf("got %+v, want one finding that names the check with the request", first)
+	}
+	if second := find(observer, first[0].Origin); len(second) != 1 || second[0].Key != first[0].Key {
+		t.Errorf("got %+v, want the key %q", second, first[0].Key)
+	}
+}

@@ -21,6 +21,8 @@ type Options struct {
 	// Inputs is the largest number of variations of a sample. If there are several generated
 	// samples, each of them gets half as many.
 	Inputs int
+	// Given are variations of the samples that run in addition, and first.
+	Given []Input
 	// IsKnown, if not nil, reports whether nobody will read a finding, so that it need not be shrunk.
 	IsKnown func(Finding) bool
 	// OmitsStatistics saves the requests that only the statistics need.
@@ -159,7 +161,7 @@ func (r *run) runInputs() {
 	generated := len(slices.DeleteFunc(slices.Clone(r.Samples), func(s *Sample) bool {
 		return s.Source != Builtin && s.Source != FromSchema
 	}))
-	var inputs []Input
+	inputs := slices.Clone(r.Given)
 	added := sets.New[string]()
 	for _, s := range r.Samples {
 		limit := r.Inputs

@@ -1,10 +1,11 @@
-package contract
+package contract_test
 
 import (
 	"fmt"
 	"testing"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
 // BenchmarkOptionalFields runs all checks on a defaulter that omits zero values. The time and the memory for each
@@ -20,13 +21,13 @@ func BenchmarkOptionalFields(b *testing.B) {
 			for i := range count / perPart {
 				parts += fmt.Sprintf("part%d: {type: object, properties: {%s}}\n              ", i, fields)
 			}
-			wide := fault{
-				bare: "only the defaulter is measured", replace: []string{"size: {", parts + "size: {"}, inputs: 100,
-				mutate: func(r *review) { omitZeros(r.object) },
+			wide := Fault{
+				Bare: "only the defaulter is measured", Replace: []string{"size: {", parts + "size: {"}, Inputs: 100,
+				Mutate: func(r *Review) { omitZeros(r.Object) },
 			}
 			b.ReportAllocs()
 			for b.Loop() {
-				wide.runChecks(b, false)
+				wide.RunChecks(b, Options{IsWhole: true, Checks: AllChecks})
 			}
 			b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N*count), "µs/field")
 		})

@@ -1,59 +1,70 @@
-package contract
+package contract_test
 
 import (
 	"bytes"
+	"crypto/rand"
 	"sync"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func directFaults() []fault {
-	return []fault{
-		{rule: "consistent.load", name: "shares the uid between requests",
-			key: "validate.example.com concurrent", want: "the uid of another review",
-			validate: func(r *review) {
-				r.shared.Store("uid", r.UID)
+func directFaults() []Fault {
+	return []Fault{
+		{Rule: "consistent.load", Name: "shares the uid between requests",
+			Key: "validate.example.com concurrent", Want: "the uid of another review",
+			Validate: func(r *Review) {
+				r.Shared.Store("uid", r.UID)
 				time.Sleep(time.Millisecond)
-				if uid, _ := r.shared.Load("uid"); !r.isFixed {
-					r.response.UID = uid.(types.UID)
+				if uid, _ := r.Shared.Load("uid"); !r.IsFixed {
+					r.Response.UID = uid.(types.UID)
 				}
 			}},
-		{rule: "consistent.load", name: "shares the name between requests",
-			key: "mutate.example.com concurrent", want: "but alone it is",
-			mutate: func(r *review) {
-				r.shared.Store("name", r.Name)
+		{Rule: "consistent.load", Name: "shares the name between requests",
+			Key: "mutate.example.com concurrent", Want: "but alone it is",
+			Mutate: func(r *Review) {
+				r.Shared.Store("name", r.Name)
 				time.Sleep(time.Millisecond)
-				name, _ := r.shared.Load("name")
-				r.set(map[bool]any{false: name, true: r.Name}[r.isFixed], "metadata", "labels", "name")
+				name, _ := r.Shared.Load("name")
+				r.Set(map[bool]any{false: name, true: r.Name}[r.IsFixed], "metadata", "labels", "name")
 			}},
-		{rule: "preserves.unknown-fields", name: "removes unknown fields",
-			key: "mutate.example.com unknown-fields", want: "a field that the webhook does not know",
-			replace: []string{widgets, widgets + ", " + pods}, admitted: widget + "\n---\n" + pod,
-			mutate: func(r *review) {
-				if r.get("gatehouseUnknown") != nil && (!r.isFixed || r.Kind.Kind == "Widget") {
-					r.object = edit.Without(r.object, "gatehouseUnknown")
+		{Rule: "consistent.load", Name: "adds a token, and shares the name between requests",
+			Key: "mutate.example.com concurrent", Want: "but alone it is",
+			Mutate: func(r *Review) {
+				r.Shared.Store("name", r.Name)
+				time.Sleep(time.Millisecond)
+				name, _ := r.Shared.Load("name")
+				r.Set(object{"token": rand.Text(), "name": map[bool]any{false: name, true: r.Name}[r.IsFixed]},
+					"metadata", "labels")
+			}},
+		{Rule: "preserves.unknown-fields", Name: "removes unknown fields",
+			Key: "mutate.example.com unknown-fields", Want: "a field that the webhook does not know",
+			Replace: []string{Widgets, Widgets + ", " + Pods}, Admitted: Widget + "\n---\n" + Pod,
+			Mutate: func(r *Review) {
+				if r.Get("gatehouseUnknown") != nil && (!r.IsFixed || r.Kind.Kind == "Widget") {
+					r.Object = edit.Without(r.Object, "gatehouseUnknown")
 				}
 			}},
-		{rule: "preserves.unknown-fields", name: "decodes the review strictly, or only its own kind",
-			key: "validate.example.com unknown-fields", want: "unknown field",
-			validate: func(r *review) {
-				isInReview := bytes.Contains(r.body, []byte("gatehouseUnknown"))
-				r.denyIf(r.get("gatehouseUnknown") != nil || (isInReview && !r.isFixed), "unknown field")
+		{Rule: "preserves.unknown-fields", Name: "decodes the review strictly, or only its own kind",
+			Key: "validate.example.com unknown-fields", Want: "unknown field",
+			Validate: func(r *Review) {
+				isInReview := bytes.Contains(r.Body, []byte("gatehouseUnknown"))
+				r.DenyIf(r.Get("gatehouseUnknown") != nil || (isInReview && !r.IsFixed), "unknown field")
 			}},
-		{rule: "time.half-timeout", name: "handles one request at a time",
-			key: "validate.example.com concurrent", want: "more than half of the timeout of 1s",
-			replace: []string{"sideEffects:", "timeoutSeconds: 1\n  sideEffects:"}, fix: []string{"timeoutSeconds: 1", "timeoutSeconds: 30"},
-			validate: func(r *review) {
-				lock, _ := r.shared.LoadOrStore("lock", &sync.Mutex{})
+		{Rule: "time.half-timeout", Name: "handles one request at a time",
+			Key: "validate.example.com concurrent", Want: "more than half of the timeout of 1s",
+			Replace: []string{"sideEffects:", "timeoutSeconds: 1\n  sideEffects:"}, Fix: []string{"timeoutSeconds: 1", "timeoutSeconds: 30"},
+			Validate: func(r *Review) {
+				lock, _ := r.Shared.LoadOrStore("lock", &sync.Mutex{})
 				lock.(*sync.Mutex).Lock()
 				defer lock.(*sync.Mutex).Unlock()
 				time.Sleep(10 * time.Millisecond)
 			}},
-		{rule: "endpoint.large-objects", name: "reads at most 1 MiB",
-			key: "validate.example.com large", want: "does not accept a review of 3 MiB",
-			validate: func(r *review) { r.crashIf(len(r.body) > 1<<20) }},
+		{Rule: "endpoint.large-objects", Name: "reads at most 1 MiB",
+			Key: "validate.example.com large", Want: "does not accept a review of 3 MiB",
+			Validate: func(r *Review) { r.CrashIf(len(r.Body) > 1<<20) }},
 	}
 }

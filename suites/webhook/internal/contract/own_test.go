@@ -1,4 +1,4 @@
-package contract
+package contract_test
 
 import (
 	"fmt"
@@ -7,35 +7,36 @@ import (
 	"time"
 
 	"github.com/gatehouse-dev/gatehouse/reports"
+	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
 )
 
-func ownRequestFaults() []fault {
+func ownRequestFaults() []Fault {
 	// Only the controller of the project adds this annotation.
-	isReconciling := func(r *review) bool {
-		return r.get("metadata", "annotations", "reconciled") != get(r.old, "metadata", "annotations", "reconciled") &&
+	isReconciling := func(r *Review) bool {
+		return r.Get("metadata", "annotations", "reconciled") != get(r.Old, "metadata", "annotations", "reconciled") &&
 			r.Operation == "UPDATE"
 	}
-	return []fault{
-		{rule: "own-requests", name: "crashes for the write of its controller",
-			key: "validate.example.com update widgets", want: "crashes for a request of its own process",
-			validate: func(r *review) { r.crashIf(isReconciling(r)) }},
-		{rule: "own-requests", name: "denies the write of its controller",
-			key: "validate.example.com update widgets denied", want: "its own process: reserved",
-			level:    reports.LevelWarning,
-			validate: func(r *review) { r.denyIf(isReconciling(r) && !r.isFixed, "reserved") }},
-		{rule: "own-requests", name: "answers the write of its controller with an exception",
-			key: "validate.example.com update widgets", want: "an exception: KeyError", serve: func(*server) {},
-			validate: func(r *review) {
-				if isReconciling(r) && !r.isFixed {
-					fmt.Println(traceback)
+	return []Fault{
+		{Rule: "own-requests", Name: "crashes for the write of its controller",
+			Key: "validate.example.com update widgets", Want: "crashes for a request of its own process",
+			Validate: func(r *Review) { r.CrashIf(isReconciling(r)) }},
+		{Rule: "own-requests", Name: "denies the write of its controller",
+			Key: "validate.example.com update widgets denied", Want: "its own process: reserved",
+			Level:    reports.LevelWarning,
+			Validate: func(r *Review) { r.DenyIf(isReconciling(r) && !r.IsFixed, "reserved") }},
+		{Rule: "own-requests", Name: "answers the write of its controller with an exception",
+			Key: "validate.example.com update widgets", Want: "an exception: KeyError", Serve: func(*Server) {},
+			Validate: func(r *Review) {
+				if isReconciling(r) && !r.IsFixed {
+					fmt.Println(Traceback)
 					time.Sleep(100 * time.Millisecond) // so that the output comes before the answer
-					r.denyWith(http.StatusInternalServerError, "KeyError")
+					r.DenyWith(http.StatusInternalServerError, "KeyError")
 				}
 			}},
-		{rule: "own-requests", name: "has a controller that ends the process",
-			key: "stored example.com/v1 Widget small", want: "the webhook's process ends", serve: func(*server) {},
-			validate: func(r *review) {
-				if isReconciling(r) && !r.isFixed {
+		{Rule: "own-requests", Name: "has a controller that ends the process",
+			Key: "stored example.com/v1 Widget small", Want: "the webhook's process ends", Serve: func(*Server) {},
+			Validate: func(r *Review) {
+				if isReconciling(r) && !r.IsFixed {
 					time.AfterFunc(100*time.Millisecond, func() { os.Exit(2) })
 				}
 			}},

@@ -7,7 +7,7 @@
 // cannot bypass a denial; and conversions lose nothing.
 //
 // The checks do not depend on specific inputs. To find more faults, add a value to package
-// generate. The faulty webhooks that test the checks are in suites/webhook/internal/contract.
+// generate. The test beside each property has its faulty webhooks; see package checktest.
 package properties
 
 import (

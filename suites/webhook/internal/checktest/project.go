@@ -1,4 +1,4 @@
-package contract
+package checktest
 
 import (
 	"cmp"
@@ -86,30 +86,30 @@ webhooks:
 )
 
 // defaultWidget is the defaulter. Its type has pointers for the integers.
-func defaultWidget(r *review) {
-	spec, _ := r.get("spec").(object)
+func defaultWidget(r *Review) {
+	spec, _ := r.Get("spec").(object)
 	for name, value := range spec {
 		if value == "" || value == false {
-			r.object = edit.Without(r.object, "spec", name)
+			r.Object = edit.Without(r.Object, "spec", name)
 		}
 	}
 	for name, value := range map[string]string{"class": "plain", "tier": "basic"} {
-		if r.get("spec", name) == nil {
-			r.set(value, "spec", name)
+		if r.Get("spec", name) == nil {
+			r.Set(value, "spec", name)
 		}
 	}
 }
 
 // checkWidget is the validator. It checks only the fields that have changed.
-func checkWidget(r *review) {
-	changed := func(name string) bool { return r.old == nil || r.get("spec", name) != get(r.old, "spec", name) }
-	if r.Kind.Kind != "Widget" || r.isDeleting() {
+func checkWidget(r *Review) {
+	changed := func(name string) bool { return r.Old == nil || r.Get("spec", name) != get(r.Old, "spec", name) }
+	if r.Kind.Kind != "Widget" || r.IsDeleting() {
 		return
 	}
-	r.denyIf(changed("tier") && !slices.Contains([]any{"basic", "premium"}, r.get("spec", "tier")), "unknown tier")
-	if name, _ := r.get("spec", "shelf").(string); name != "" && changed("shelf") {
+	r.DenyIf(changed("tier") && !slices.Contains([]any{"basic", "premium"}, r.Get("spec", "tier")), "unknown tier")
+	if name, _ := r.Get("spec", "shelf").(string); name != "" && changed("shelf") {
 		path := "/apis/example.com/v1/namespaces/" + r.Namespace + "/shelves/" + url.PathEscape(name)
-		r.denyIf(r.client.RESTClient().Get().AbsPath(path).Do(r.http.Context()).Error() != nil, "unknown shelf")
+		r.DenyIf(r.Client.RESTClient().Get().AbsPath(path).Do(r.HTTP.Context()).Error() != nil, "unknown shelf")
 	}
 }
 
@@ -139,7 +139,7 @@ func runController(ctx context.Context, config *rest.Config) {
 func inProject(t testing.TB, samples []manifest.Object) []manifest.Object {
 	isWidget := func(o manifest.Object) bool { return o.GetKind() == "Widget" }
 	if !slices.ContainsFunc(samples, isWidget) {
-		samples = append(samples, parse(t, widget)...)
+		samples = append(samples, parse(t, Widget)...)
 	}
 	for _, sample := range samples {
 		if isWidget(sample) {
@@ -149,21 +149,8 @@ func inProject(t testing.TB, samples []manifest.Object) []manifest.Object {
 	return append(parse(t, shelf), samples...)
 }
 
-func TestProjectWithoutAFault(t *testing.T) {
-	skipIfShort(t, "it runs all checks")
-	t.Parallel()
-	correct := fault{name: "none", inputs: 100}
-	for _, summary := range correct.runChecks(t, false) {
-		if problems := withoutNotes(slices.Concat(summary.Findings, summary.Unconfirmed)); len(problems) > 0 {
-			t.Errorf("%s: %s", summary.Check.ID, describe(problems))
-		}
-		if gap := summary.Gap(); gap.Reason != "" && summary.Check.Needs != check.NeedProcess {
-			t.Errorf("%s: %s", summary.Check.ID, gap.Reason)
-		}
-	}
-}
-
-func withoutNotes(findings []check.Finding) []check.Finding {
+// WithoutNotes returns the failures and the warnings.
+func WithoutNotes(findings []check.Finding) []check.Finding {
 	return slices.DeleteFunc(slices.Clone(findings), func(f check.Finding) bool {
 		return cmp.Or(f.Level, f.Check.Level) == reports.LevelNote
 	})

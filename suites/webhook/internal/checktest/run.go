@@ -1,0 +1,122 @@
+package checktest
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/check"
+)
+
+// Run checks that the rule of each fault finds it with its edit, and passes the fixed webhook in a whole run, because
+// any input can cause a false failure. The first fault of each rule is found in a whole run. With -short, only the
+// first fault of each property is tested, with its edit.
+func Run(t *testing.T, faults []Fault) {
+	for i, f := range faults {
+		isFirst := i == slices.IndexFunc(faults, func(other Fault) bool { return other.Rule == f.Rule })
+		t.Run(f.Rule+" "+f.Name, func(t *testing.T) {
+			if !isFirst || strings.Contains(f.Rule, ".") {
+				SkipIfShort(t, "the quick tests have one fault for each property")
+			}
+			t.Parallel()
+			f.ExpectFound(t, Options{IsWhole: isFirst && !testing.Short()})
+			if !testing.Short() {
+				f.ExpectFixed(t, Options{IsWhole: !f.IsIdleIfFixed})
+			}
+		})
+	}
+}
+
+// ExpectFound checks that the rule of a fault finds it, and nothing else.
+func (f Fault) ExpectFound(t *testing.T, o Options) {
+	t.Helper()
+	found := f.Run(t, o).Findings
+	i := slices.IndexFunc(found, func(finding check.Finding) bool { return finding.Key == f.Key })
+	if i < 0 {
+		t.Fatalf("got the findings\n%swant one with the key %q", Describe(found), f.Key)
+	}
+	got := found[i]
+	hasOtherCause := func(other check.Finding) bool {
+		return other.Mistake() != got.Mistake() && other.Level != reports.LevelNote
+	}
+	if slices.ContainsFunc(found, hasOtherCause) {
+		t.Errorf("got the findings\n%swant one cause", Describe(found))
+	}
+	if got.Level != f.Level {
+		t.Errorf("got the level %q, want %q", got.Level, f.Level)
+	}
+	if !strings.Contains(got.Message, f.Want) {
+		t.Errorf("got the message %q, want one with %q", got.Message, f.Want)
+	}
+}
+
+// ExpectFixed checks that some rules apply to the fixed webhook, and pass it.
+func (f Fault) ExpectFixed(t *testing.T, o Options) {
+	t.Helper()
+	o.IsFixed = true
+	for _, fixed := range f.RunChecks(t, o) {
+		isNote := func(finding check.Finding) bool { return finding.Level == reports.LevelNote }
+		switch {
+		case fixed.Check.ID == check.CallsRule().ID:
+		case len(slices.DeleteFunc(fixed.Findings, isNote)) > 0 || fixed.Gap().Reason != "":
+			t.Errorf("%s: the fixed webhook does not pass: %s\n%s", fixed.Check.ID, fixed.Gap().Reason,
+				Describe(fixed.Findings))
+		case !fixed.IsChecked():
+			t.Errorf("%s has evaluated nothing for the fixed webhook", fixed.Check.ID)
+		}
+	}
+}
+
+// ExpectFoundAgain runs all checks. Then it runs for each finding only the checks that the command after "run it
+// again" selects.
+func (f Fault) ExpectFoundAgain(t *testing.T) {
+	var found []check.Finding
+	for _, summary := range f.RunChecks(t, Options{Checks: AllChecks}) {
+		if !strings.HasPrefix(summary.Check.ID, "contract.time.") && summary.Check.Needs != check.NeedManifests {
+			found = append(found, WithoutNotes(summary.Findings)...)
+		}
+	}
+	if len(found) == 0 {
+		t.Error("got no finding")
+	}
+	hasSameCause := func(a, b check.Finding) bool { return a.Mistake() == b.Mistake() }
+	for _, finding := range slices.CompactFunc(found, hasSameCause) { // as they are shown
+		isSelected := func(id string) bool { return id == finding.Check.ID || id == finding.Origin.ID }
+		var again []check.Finding
+		for _, summary := range f.RunChecks(t, Options{Checks: isSelected}) {
+			again = append(again, summary.Findings...)
+		}
+		isSame := func(other check.Finding) bool {
+			return other.Check.ID == finding.Check.ID && other.Key == finding.Key
+		}
+		if !finding.NeedsWholeRun && !slices.ContainsFunc(again, isSame) {
+			t.Errorf("%s: %salone, it finds\n%s", finding.Check.ID, Describe([]check.Finding{finding}), Describe(again))
+		}
+	}
+}
+
+// Named returns the fault with a name. It panics if there is none.
+func Named(faults []Fault, name string) Fault {
+	return faults[slices.IndexFunc(faults, func(f Fault) bool { return f.Name == name })]
+}
+
+// ExpectAFaultForEach checks that each of some rules is documented, and has a fault.
+func ExpectAFaultForEach(t *testing.T, checks []*check.Check, faults []Fault) {
+	for _, c := range checks {
+		if !slices.ContainsFunc(faults, func(f Fault) bool { return "contract."+f.Rule == c.ID }) {
+			t.Errorf("%s has no faulty webhook", c.ID)
+		}
+		if slices.Contains([]string{c.Statement, c.Effect, c.Change, c.Source}, "") {
+			t.Errorf("the documentation of %s is incomplete", c.ID)
+		}
+	}
+}
+
+// SkipIfShort skips a slow test with -short.
+func SkipIfShort(t *testing.T, reason string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("slow: " + reason)
+	}
+}

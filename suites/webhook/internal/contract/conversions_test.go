@@ -1,0 +1,24 @@
+package contract_test
+
+import (
+	"slices"
+
+	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+)
+
+func conversionFaults() []Fault {
+	return []Fault{
+		{Rule: "round-trip.lists", Name: "converts only the first object of a list",
+			Key: "conversion.widgets.example.com two-objects", Want: "lacks the second",
+			Convert: func(r *Review, widget object) object {
+				if r.Index > 0 && !r.IsFixed {
+					return nil
+				}
+				return widget
+			}},
+		{Rule: "round-trip.storage", Name: "has no conversion for a field of the second version",
+			Key: "widgets.example.com v2 spec.paint", Want: "spec.paint is lost", Bare: "the project has a conversion",
+			Replace: slices.Concat(TwoVersions, []string{"*schema", OnlySpec}), Fix: []string{"color: {", "paint: {"},
+			Admitted: "{apiVersion: example.com/v2, kind: Widget, metadata: {name: small}, spec: {paint: green}}"},
+	}
+}

@@ -1,0 +1,90 @@
+package properties_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+)
+
+func bypassFaults() []Fault {
+	red, latest := strings.Replace(Widget, "green", "red", 1), strings.Replace(Pod, "web:v1", "web:latest", 1)
+	allOfPods := []string{Widgets, strings.NewReplacer("CREATE", "CREATE, UPDATE", "pods", "pods, pods/ephemeralcontainers").Replace(Pods)}
+	return []Fault{
+		{Rule: "no-bypass", Name: "validates only new objects",
+			Key:    "validate.example.com update example.com/v1 Widget small spec.color",
+			Want:   "the webhook denies this in a new object, but an update",
+			Denied: red,
+			Validate: func(r *Review) {
+				r.DenyIf(r.Get("spec", "color") == "red" && (r.Operation == "CREATE" || r.IsFixed), "not red")
+			}},
+		{Rule: "no-bypass", Name: "does not match scale",
+			Key: "validate.example.com scale example.com/v1 Widget small spec.replicas", Want: "kubectl scale",
+			Denied: strings.Replace(Widget, "size: 3", "size: 3, replicas: 2", 1), Fix: []string{"[widgets]", "[widgets, widgets/scale]"},
+			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "replicas") == int64(2), "no quorum") }},
+		{Rule: "no-bypass", Name: "does not match another version",
+			Key: "validate.example.com create-in-v2 example.com/v1 Widget small", Want: "in version v2",
+			Denied:   red,
+			Replace:  slices.Concat(TwoVersions, []string{"sideEffects:", "matchPolicy: Exact\n  sideEffects:"}),
+			Fix:      []string{"Exact", "Equivalent"},
+			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "color") == "red", "not red") }},
+		{Rule: "no-bypass", Name: "ignores init containers",
+			Key:      "validate.example.com create-with-initContainers v1 Pod web spec.containers",
+			Want:     "in an init container",
+			Admitted: Pod, Denied: latest,
+			Replace: allOfPods, Validate: func(r *Review) { denyLatest(r, "initContainers") }},
+		{Rule: "no-bypass", Name: "ignores ephemeral containers",
+			Key: "validate.example.com ephemeralcontainers v1 Pod web spec.containers", Want: "kubectl debug",
+			Admitted: Pod, Denied: latest,
+			Replace: allOfPods, Validate: func(r *Review) { denyLatest(r, "ephemeralContainers") }},
+		{Rule: "no-bypass.generated", Name: "validates a value only in new objects",
+			Edit: "spec.size: -1",
+			Key:  "validate.example.com Widget update", Want: "the size is negative",
+			Validate: func(r *Review) {
+				r.DenyIf(r.Get("spec", "size") == int64(-1) && (r.Operation == "CREATE" || r.IsFixed), "the size is negative")
+			}},
+		{Rule: "no-bypass.generated", Name: "is registered only for UPDATE",
+			Edit: "spec.size: -1",
+			Key:  "validate.example.com Widget create", Want: "not called for CREATE",
+			Replace: []string{"CREATE, UPDATE", "UPDATE"}, Fix: []string{"[UPDATE", "[CREATE, UPDATE"},
+			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "size") == int64(-1), "the size is negative") }},
+		{Rule: "no-bypass", Name: "checks only the first container",
+			Key:  "validate.example.com create-with-second-container v1 Pod web spec.containers",
+			Want: "in a second container", Admitted: Pod, Denied: latest,
+			Replace: allOfPods, Validate: func(r *Review) { denyLatest(r, "containers", edit.Index(1)) }},
+		{Rule: "no-bypass", Name: "checks only the last container",
+			Key:  "validate.example.com create-with-first-container v1 Pod web spec.containers",
+			Want: "the first of two containers", Admitted: Pod, Denied: latest, Replace: allOfPods,
+			Validate: func(r *Review) {
+				if r.Get("spec", "containers", edit.Index(1)) == nil {
+					denyLatest(r, "none")
+				} else {
+					denyLatest(r, "containers", edit.Index(0))
+				}
+			}},
+	}
+}
+
+// TestInjectorNeedsNoUpdates tests that a mutating webhook may deny the new pods that it cannot change.
+func TestInjectorNeedsNoUpdates(t *testing.T) {
+	t.Parallel()
+	injector := Fault{Rule: "no-bypass.generated", Replace: ForPods, Admitted: Pod, Edit: `metadata.labels.a: "b"`}
+	injector.Mutate = func(r *Review) {
+		r.DenyIf(r.Get("metadata", "annotations") != nil || r.Get("metadata", "labels") != nil, "cannot inject")
+	}
+	if found := injector.Run(t, Options{IsWhole: !testing.Short()}).Findings; len(found) > 0 {
+		t.Errorf("got the findings\n%s", Describe(found))
+	}
+}
+
+// denyLatest denies the tag latest. It ignores a field of the spec, unless the webhook is fixed.
+func denyLatest(r *Review, ignored ...string) {
+	spec := r.Get("spec").(object)
+	if !r.IsFixed {
+		spec = edit.Without(spec, ignored...)
+	}
+	r.DenyIf(strings.Contains(fmt.Sprint(spec), ":latest"), "name a version")
+}

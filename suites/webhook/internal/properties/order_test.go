@@ -1,0 +1,27 @@
+package properties_test
+
+import (
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+)
+
+func orderFaults() []Fault {
+	return []Fault{
+		{Rule: "order", Name: "denies changes after its own",
+			Key: "mutate.example.com create-after-peer", Want: "called again after another webhook",
+			Mutate: func(r *Review) {
+				labels, _ := r.Get("metadata", "labels").(object)
+				r.DenyIf(labels["seen"] != nil && len(labels) > 1 && !r.IsFixed, "somebody has changed the object")
+				r.Set("yes", "metadata", "labels", "seen")
+			}},
+		{Rule: "order.result", Name: "is not called again",
+			Key: "mutate.example.com create-before-peer", Want: "spec.containers[1].workingDir",
+			Admitted: Pod,
+			Replace:  []string{Widgets, Pods, "IfNeeded", "Never"}, Fix: []string{"Never", "IfNeeded"},
+			Mutate: func(r *Review) {
+				for i := range r.Get("spec", "containers").([]any) {
+					r.Set("/work", "spec", "containers", edit.Index(i), "workingDir")
+				}
+			}},
+	}
+}

@@ -1,0 +1,149 @@
+package properties_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+)
+
+func preservesFaults() []Fault {
+	return []Fault{
+		{Rule: "preserves", Name: "replaces a list",
+			Key: "mutate.example.com Widget spec.ports", Want: "the patch removes spec.ports[0]",
+			Admitted: strings.Replace(Widget, "size: 3", "ports: [{name: web}]", 1),
+			Mutate: func(r *Review) {
+				ports, _ := r.Get("spec", "ports").([]any)
+				if !r.IsFixed {
+					ports = nil
+				}
+				r.Set(append(ports, object{"name": "admin"}), "spec", "ports")
+			}},
+		{Rule: "preserves", Name: "removes a field, or moves it",
+			Key: "mutate.example.com Widget spec.color", Want: "removes spec.color",
+			Mutate: func(r *Review) {
+				if color := r.Get("spec", "color"); color != nil {
+					r.Object = edit.Without(r.Object, "spec", "color")
+					if r.IsFixed {
+						r.Set(color, "metadata", "annotations", "color")
+					}
+				}
+			}},
+		{Rule: "preserves", Name: "removes a value that another one contains",
+			Key: "mutate.example.com Widget spec.size", Want: "removes spec.size", Inputs: 1,
+			Mutate: func(r *Review) {
+				r.Set("3", "metadata", "annotations", "revision")
+				if !r.IsFixed {
+					r.Object = edit.Without(r.Object, "spec", "size")
+				}
+			}},
+		{Rule: "preserves", Name: "removes groups, or records those of the user",
+			Key: "mutate.example.com Widget spec.groups", Want: "removes spec.groups",
+			Replace:  []string{"color: {", "groups: {type: array, items: {type: string}}\n              username: {"},
+			Admitted: strings.Replace(Widget, "size: 3, color: green", "groups: [a]", 1),
+			Mutate: func(r *Review) {
+				r.Object = edit.Without(r.Object, "spec", "groups")
+				if r.IsFixed {
+					r.Set(r.UserInfo.Username, "spec", "username")
+				}
+			}},
+		losesInPod("allowPrivilegeEscalation"), losesInPod("readOnlyRootFilesystem"), losesInPod("runAsGroup"),
+		{Rule: "preserves", Name: "omits a zero", Level: reports.LevelNote,
+			Edit: "spec.size: 0",
+			Key:  "mutate.example.com Widget spec.size zero", Want: "removes spec.size",
+			Mutate: func(r *Review) {
+				r.Set("yes", "metadata", "labels", "seen")
+				if r.Get("spec", "size") == int64(0) && !r.IsFixed {
+					r.Object = edit.Without(r.Object, "spec", "size")
+				}
+			}},
+		{Rule: "preserves", Name: "removes a small number that it writes elsewhere", Level: reports.LevelWarning,
+			Key: "mutate.example.com Widget spec.size moved", Want: "writes the same value", Inputs: 1,
+			Mutate: func(r *Review) {
+				r.Set(int64(3), "spec", "replicas")
+				if !r.IsFixed {
+					r.Object = edit.Without(r.Object, "spec", "size")
+				}
+			}},
+		{Rule: "preserves.values", Name: "takes 0 for absent", Level: reports.LevelWarning, Replace: wideSchema(),
+			Edit: "spec.size: 0",
+			Key:  "mutate.example.com Widget spec.size zero", Want: "spec.size changes from 0 to 3",
+			Mutate: func(r *Review) {
+				if size := r.Get("spec", "size"); size == nil || (size == int64(0) && !r.IsFixed) {
+					r.Set(int64(3), "spec", "size")
+				}
+			}},
+		{Rule: "preserves", Name: "renames a key in two maps", Level: reports.LevelWarning, Inputs: 1,
+			Key: "mutate.example.com Pod spec.containers.resources.limits[example.com/old] moved", Want: "the same value",
+			Replace: ForPods, Admitted: strings.Replace(Pod, "image:", "resources: {limits: {example.com/old: 1}, requests: {example.com/old: 1}}, image:", 1),
+			Mutate: func(r *Review) {
+				for _, part := range []string{"limits", "requests"} {
+					path := edit.Path{"spec", "containers", edit.Index(0), "resources", part}
+					r.Set("1", path.Child("example.com/new")...)
+					if !r.IsFixed {
+						r.Object = edit.Without(r.Object, path.Child("example.com/old")...)
+					}
+				}
+			}},
+	}
+}
+
+// losesInPod returns a webhook that loses a field of the security context, and sets others to true and false.
+func losesInPod(field string) Fault {
+	const context = `securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, runAsGroup: 0}, `
+	return Fault{Rule: "preserves", Name: "loses " + field, Inputs: 1,
+		Key: "mutate.example.com Pod spec.containers.securityContext." + field, Want: "the patch removes",
+		Replace: ForPods, Admitted: strings.Replace(Pod, "image:", context+"image:", 1),
+		Mutate: func(r *Review) {
+			r.Set(true, "spec", "shareProcessNamespace")
+			r.Set(false, "spec", "setHostnameAsFQDN")
+			if !r.IsFixed {
+				r.Object = edit.Without(r.Object, "spec", "containers", edit.Index(0), "securityContext", field)
+			}
+		}}
+}
+
+// wideSchema returns the replacement that gives widgets far more optional fields than a test has inputs.
+func wideSchema() []string {
+	var fields string
+	for i := range 110 {
+		fields += fmt.Sprintf("field%d: {type: string}\n              ", i)
+	}
+	return []string{"size: {", fields + "size: {"}
+}
+
+func TestFieldOfADisabledFeatureMayBeLost(t *testing.T) {
+	t.Parallel()
+	f := Fault{
+		Rule: "preserves", Replace: ForPods, Inputs: 1,
+		Admitted: strings.Replace(Pod, "spec: {", "spec: {hostname: a, evictionResponders: [{name: example.com/a}], ", 1),
+		Mutate: func(r *Review) {
+			r.Object = edit.Without(edit.Without(r.Object, "spec", "evictionResponders"), "spec", "hostname")
+		},
+	}
+	found := WithoutNotes(f.Run(t, Options{IsWhole: true}).Findings)
+	if len(found) != 1 || !strings.Contains(found[0].Key, "hostname") {
+		t.Errorf("want a finding only for the hostname:\n%s", Describe(found))
+	}
+}
+
+// TestDisabledFeatureAmongInvalidFields has a webhook with old types. It loses hostnameOverride, which makes inputs
+// valid that also have setHostnameAsFQDN.
+func TestDisabledFeatureAmongInvalidFields(t *testing.T) {
+	SkipIfShort(t, "it sends many inputs")
+	t.Parallel()
+	f := Fault{
+		Rule: "preserves", Replace: ForPods, Inputs: 200, Admitted: Pod,
+		Mutate: func(r *Review) {
+			r.Object = edit.Without(edit.Without(r.Object, "spec", "evictionResponders"), "spec", "hostnameOverride")
+			r.Object = edit.With(r.Object, "true", "metadata", "labels", "injected")
+		},
+	}
+	found := WithoutNotes(f.Run(t, Options{IsWhole: true}).Findings)
+	if len(found) != 1 || !strings.Contains(found[0].Key, "hostnameOverride") {
+		t.Errorf("want a finding only for hostnameOverride:\n%s", Describe(found))
+	}
+}

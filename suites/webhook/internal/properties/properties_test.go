@@ -1,0 +1,56 @@
+package properties_test
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook"
+	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+	"github.com/gatehouse-dev/gatehouse/suites/webhook/internal/properties"
+)
+
+func faults() []Fault {
+	return slices.Concat(answerFaults(), validResultFaults(), idempotentFaults(), preservesFaults(), orderFaults(),
+		consistentFaults(), harmlessFaults(), removableFaults(), bypassFaults(), roundTripFaults(), sampleFaults(),
+		messageFaults(), referenceFaults(), nearlyExcusedFaults())
+}
+
+func TestMain(m *testing.M) { Main(m, faults()) }
+
+func TestChecks(t *testing.T) {
+	t.Parallel()
+	Run(t, faults())
+}
+
+func TestEveryCheckHasAFault(t *testing.T) { ExpectAFaultForEach(t, properties.All(), faults()) }
+
+type object = edit.Object
+
+func get(value any, path ...string) any { return edit.Path(path).Get(value) }
+
+// TestEditsAreGenerated checks that a run with the default number of inputs makes the edit of each fault.
+func TestEditsAreGenerated(t *testing.T) {
+	all := faults()
+	for _, shape := range shapes() {
+		all = append(all, faultsFor(shape)...)
+	}
+	for _, f := range all {
+		if f.Edit != "" {
+			f.ExpectGenerated(t, webhook.DefaultInputs)
+		}
+	}
+}
+
+// TestFindingsOccurAgain has a fault for each way in which a finding is confirmed.
+func TestFindingsOccurAgain(t *testing.T) {
+	SkipIfShort(t, "it runs all checks")
+	t.Parallel()
+	for way, name := range map[string]string{
+		"its check runs again":               "adds a port each time",
+		"the check with its step runs again": "reads the object of a deletion",
+		"its edit is sent again":             "uses the name as a label",
+	} {
+		t.Run(way, func(t *testing.T) { Named(faults(), name).ExpectFoundAgain(t) })
+	}
+}

@@ -1,0 +1,36 @@
+package properties_test
+
+import (
+	"bytes"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+)
+
+func referenceFaults() []Fault {
+	const palette = "{apiVersion: v1, kind: ConfigMap, metadata: {name: green}, data: {code: 0f0}}"
+	return []Fault{
+		{Rule: "removable.references", Name: "needs another object until the end",
+			Key: "validate.example.com Widget finalize-without-setup", Want: "deleted first: unknown color",
+			Setup: palette,
+			Validate: func(r *Review) {
+				_, err := r.Client.CoreV1().ConfigMaps(r.Namespace).Get(r.HTTP.Context(), "green", metav1.GetOptions{})
+				r.DenyIf(err != nil && r.Object != nil && !(r.IsDeleting() && r.IsFixed), "unknown color")
+			}},
+		{Rule: "removable.references", Name: "does not protect an object that it needs", Setup: palette,
+			Key: "validate.example.com Widget finalize-without-setup", Want: "deleted first: unknown color",
+			Replace: []string{Widgets, Widgets + `, {operations: [DELETE], apiGroups: [""], apiVersions: [v1], ` +
+				`resources: [configmaps]}`},
+			Validate: func(r *Review) {
+				if r.Kind.Kind == "ConfigMap" {
+					path := "/apis/example.com/v1/namespaces/" + r.Namespace + "/widgets"
+					list, _ := r.Client.RESTClient().Get().AbsPath(path).DoRaw(r.HTTP.Context())
+					r.DenyIf(r.IsFixed && bytes.Contains(list, []byte("green")), "a widget has this color")
+					return
+				}
+				_, err := r.Client.CoreV1().ConfigMaps(r.Namespace).Get(r.HTTP.Context(), "green", metav1.GetOptions{})
+				r.DenyIf(err != nil && r.Object != nil, "unknown color")
+			}},
+	}
+}

@@ -1,0 +1,70 @@
+package properties_test
+
+import (
+	"net/http"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+)
+
+func removableFaults() []Fault {
+	return []Fault{
+		{Rule: "removable", Name: "does not let go of finalizers",
+			IsIdleIfFixed: true,
+			Key:           "validate.example.com finalize example.com/v1 Widget small", Want: "object is being deleted",
+			Validate: func(r *Review) { r.DenyIf(r.IsDeleting() && !r.IsFixed, "the object is being deleted") }},
+		{Rule: "removable", Name: "adds its finalizer again",
+			Key: "mutate.example.com finalize example.com/v1 Widget small", Want: "adds a finalizer again",
+			Mutate: func(r *Review) {
+				if r.Get("metadata", "finalizers") == nil && !(r.IsDeleting() && r.IsFixed) {
+					r.Set([]any{"example.com/own"}, "metadata", "finalizers")
+				}
+			}},
+		{Rule: "removable", Name: "needs the name of a deleted object",
+			IsIdleIfFixed: true,
+			Key:           "validate.example.com delete-collection example.com/v1 Widget small",
+			Want:          "the name is missing",
+			Validate: func(r *Review) {
+				r.DenyIf(r.Operation == "DELETE" && r.Name == "" && !r.IsFixed, "the name is missing")
+			}},
+		{Rule: "removable", Name: "protects an object with code 500",
+			Key:  "validate.example.com delete example.com/v1 Widget small",
+			Want: "answers the deletion with an error",
+			Validate: func(r *Review) {
+				r.DenyIf(r.Operation == "DELETE", "it is protected")
+				if r.Operation == "DELETE" && !r.IsFixed {
+					r.Response.Result.Code = http.StatusInternalServerError
+				}
+			}},
+		{Rule: "removable.older", Name: "validates objects that are being deleted",
+			Edit: "spec.size: -1",
+			Key:  "validate.example.com Widget finalize", Want: "the size is negative",
+			Validate: func(r *Review) {
+				r.DenyIf(r.Get("spec", "size") == int64(-1) && !(r.IsDeleting() && r.IsFixed), "the size is negative")
+			}},
+		{Rule: "removable.older", Name: "adds a finalizer, and validates its removal", Level: reports.LevelWarning,
+			Edit: "spec.size: -1",
+			Key:  "validate.example.com Widget finalize", Want: "the finalizer that the operator puts on it",
+			Mutate: func(r *Review) {
+				if r.Operation == "CREATE" {
+					r.Set([]any{"example.com/own"}, "metadata", "finalizers")
+				}
+			},
+			Validate: func(r *Review) {
+				r.DenyIf(r.Get("spec", "size") == int64(-1) && !(r.IsDeleting() && r.IsFixed), "the size is negative")
+			}},
+		{Rule: "removable.older", Name: "validates the old object",
+			Edit: "spec.size: -1",
+			Key:  "validate.example.com Widget update-correct", Want: "users cannot correct an object",
+			Validate: func(r *Review) {
+				isNegative := r.Get("spec", "size") == int64(-1) ||
+					(get(r.Old, "spec", "size") == int64(-1) && !r.IsFixed)
+				r.DenyIf(isNegative && r.Object != nil && !r.IsDeleting(), "the size is negative")
+			}},
+		{Rule: "removable.protected", Name: "protects all objects, or only some",
+			Key: "validate.example.com Widget", Want: "and of all its variations",
+			Validate: func(r *Review) {
+				r.DenyIf(r.Operation == "DELETE" && (get(r.Old, "spec", "color") != nil || !r.IsFixed), "it is in use")
+			}},
+	}
+}

@@ -1,0 +1,131 @@
+package properties_test
+
+import (
+	"strings"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+)
+
+func roundTripFaults() []Fault {
+	return []Fault{
+		{Rule: "round-trip", Name: "loses a field of the spec",
+			IsIdleIfFixed: true,
+			Key:           "conversion.widgets.example.com v1-v2 spec.color", Want: "spec.color is removed",
+			Convert: losing("spec", "color")},
+		{Rule: "round-trip", Name: "loses a field that no sample has",
+			Edit: "spec.replicas: 1",
+			Key:  "conversion.widgets.example.com v1-v2 spec.replicas", Want: "spec.replicas is removed",
+			Replace: wideSchema(),
+			Convert: losing("spec", "replicas")},
+		{Rule: "round-trip", Name: "loses the status",
+			Edit: `status: {"conditions":[{"status":"True","type":"Ready"}]}`, IsIdleIfFixed: true,
+			Key: "conversion.widgets.example.com v1-v2 status.conditions.status", Want: "status is removed",
+			Convert: losing("status")},
+		{Rule: "round-trip", Name: "loses a status that the other version lacks", Level: reports.LevelWarning,
+			Edit: `status: {"conditions":[{"status":"True","type":"Ready"}]}`,
+			Key:  "conversion.widgets.example.com v1-v2 status.conditions.status", Want: "status is removed",
+			Replace: []string{"*schema", OnlySpec}, Fix: []string{OnlySpec, "*schema"},
+			Convert: losing("status")},
+		{Rule: "round-trip", Name: "takes 0 for absent", Level: reports.LevelWarning,
+			Edit: "spec.size: 0", IsIdleIfFixed: true,
+			Key: "conversion.widgets.example.com v1-v2 spec.size zero", Want: "spec.size changes from 0 to 3",
+			Convert: func(r *Review, widget object) object {
+				if get(widget, "spec", "size") == int64(0) && !r.IsFixed {
+					return edit.With(widget, int64(3), "spec", "size")
+				}
+				return widget
+			}},
+		{Rule: "round-trip", Name: "moves a small number", Level: reports.LevelWarning,
+			IsIdleIfFixed: true,
+			Key:           "conversion.widgets.example.com v1-v2 spec.size moved", Want: "may have moved to spec.lid.weight",
+			Convert: movingSize},
+		{Rule: "round-trip", Name: "moves a large number", Level: reports.LevelNote,
+			IsIdleIfFixed: true,
+			Admitted:      strings.Replace(Widget, "3", "31415", 1), Inputs: 1,
+			Key: "conversion.widgets.example.com v1-v2 spec.size moved", Want: "spec.size moves to spec.lid.weight",
+			Convert: movingSize},
+		{Rule: "round-trip", Name: "loses annotations",
+			Edit: `metadata.annotations[example.com/owner]: "jane"`, IsIdleIfFixed: true,
+			Key:     "conversion.widgets.example.com v1-v2 metadata.annotations",
+			Want:    "metadata.annotations is removed",
+			Convert: losing("metadata", "annotations")},
+		{Rule: "round-trip.answers", Name: "crashes without an optional field",
+			Edit: "-spec.size", IsIdleIfFixed: true,
+			Key:  "conversion.widgets.example.com get-v2 example.com/v1 Widget small -spec.size",
+			Want: "the connection ends",
+			Convert: func(r *Review, widget object) object {
+				r.CrashIf(get(widget, "spec", "color") == "green" && get(widget, "spec", "size") == nil)
+				return widget
+			}},
+		{Rule: "round-trip.answers", Name: "fails for an allowed value, or only for invalid objects",
+			Edit:    "spec.size: -1",
+			Key:     "conversion.widgets.example.com get-v2 example.com/v1 Widget small spec.size",
+			Want:    "0 objects, expected 1",
+			Replace: []string{"apiVersions: [v1]", "apiVersions: [v2]", "replicas: {type: integer", "replicas: {type: integer, minimum: 0"},
+			Mutate:  func(*Review) {},
+			Convert: func(r *Review, widget object) object {
+				if get(widget, "spec", "replicas") == int64(-1) ||
+					(get(widget, "spec", "size") == int64(-1) && !r.IsFixed &&
+						get(widget, "spec", "color") == "green") {
+					return nil
+				}
+				return widget
+			}},
+		{Rule: "round-trip.answers", Name: "fails for a value that the fixed webhook denies",
+			Edit:     "spec.size: -1",
+			Key:      "conversion.widgets.example.com get-v2 example.com/v1 Widget small spec.size",
+			Want:     "0 objects, expected 1",
+			Replace:  []string{"/mutate}}\n  rules: [" + Widgets, "/mutate}}\n  rules: [" + strings.Replace(Widgets, "v1", "v2", 1)},
+			Mutate:   func(*Review) {},
+			Validate: func(r *Review) { r.DenyIf(r.IsFixed && r.Get("spec", "size") == int64(-1), "spec.size is negative") },
+			Convert: func(_ *Review, widget object) object {
+				if get(widget, "spec", "size") == int64(-1) && get(widget, "spec", "color") == "green" {
+					return nil
+				}
+				return widget
+			}},
+		{Rule: "round-trip", Name: "loses a required field",
+			IsIdleIfFixed: true,
+			Key:           "conversion.widgets.example.com v1-v2 spec.class", Want: "spec.class is removed",
+			Convert: losing("spec", "class")},
+		{Rule: "round-trip", Name: "does not fill a required field of the other version, or only for an absent value",
+			Key: "conversion.widgets.example.com v1-v2 spec.color", Want: "spec.color is removed",
+			Replace: []string{"*schema", strings.Replace(OnlySpec, "{type: object, x-", "{type: object, required: [paint], x-", 1)},
+			Inputs:  10,
+			Convert: func(r *Review, widget object) object {
+				from, to := "color", "paint"
+				if widget["apiVersion"] == "example.com/v1" {
+					from, to = to, from
+				}
+				if value := get(widget, "spec", from); value != nil && r.IsFixed {
+					widget = edit.With(widget, value, "spec", to)
+				}
+				return edit.Without(widget, "spec", from)
+			}},
+		{Rule: "round-trip", Name: "loses a field on the way to the version of a defaulter",
+			Key: "conversion.widgets.example.com v1-v2 spec.color", Want: "spec.color is removed",
+			Replace: []string{"apiVersions: [v1]", "apiVersions: [v2]"}, Inputs: 1,
+			Mutate:  func(r *Review) { r.Set("yes", "metadata", "labels", "seen") },
+			Convert: losing("spec", "color")},
+	}
+}
+
+// losing returns a conversion that loses a field on the way to v2.
+func losing(path ...string) func(*Review, object) object {
+	return func(r *Review, widget object) object {
+		if r.IsFixed || widget["apiVersion"] != "example.com/v2" {
+			return widget
+		}
+		return edit.Without(widget, path...)
+	}
+}
+
+func movingSize(r *Review, widget object) object {
+	size := get(widget, "spec", "size")
+	if r.IsFixed || size == nil || get(widget, "spec", "lid") != nil {
+		return widget
+	}
+	return edit.With(edit.Without(widget, "spec", "size"), size, "spec", "lid", "weight")
+}

@@ -1,0 +1,104 @@
+package properties_test
+
+import (
+	"testing"
+
+	"github.com/gatehouse-dev/gatehouse/reports"
+	"github.com/gatehouse-dev/gatehouse/suites/internal/object/edit"
+	. "github.com/gatehouse-dev/gatehouse/suites/webhook/internal/checktest"
+)
+
+func validResultFaults() []Fault {
+	return []Fault{
+		{Rule: "valid-result", Name: "adds a field to a missing parent",
+			IsIdleIfFixed: true,
+			Key:           "mutate.example.com create example.com/v1 Widget small",
+			Want:          "the API server rejects the patched object",
+			Mutate: func(r *Review) {
+				if r.Operation == "CREATE" && !r.IsFixed {
+					r.Response.Patch = []byte(`[{"op": "add", "path": "/metadata/annotations/a", "value": "b"}]`)
+				}
+			}},
+		{Rule: "valid-result", Name: "uses the name as a label",
+			Edit: `metadata.name: "gatehouse-a-name-of-more-than-63-characters-which-is-too-long-for-the-value-of-a-label"`,
+			Key:  "mutate.example.com create example.com/v1 Widget small metadata.name",
+			Want: "must be no more than 63",
+			Mutate: func(r *Review) {
+				if r.Operation == "CREATE" && (len(r.Name) < 64 || !r.IsFixed) {
+					r.Set(r.Name, "metadata", "labels", "name")
+				}
+			}},
+		{Rule: "valid-result.containers", Name: "adds a container without resources",
+			Key: "mutate.example.com resources", Want: "agent has no requests or limits",
+			Replace: ForPods, Admitted: Pod,
+			Mutate: func(r *Review) {
+				agent := object{"name": "agent", "image": "agent:v1"}
+				if r.IsFixed {
+					agent["resources"] = object{"requests": object{"cpu": "1"}}
+				}
+				r.Set([]any{agent}, "spec", "initContainers")
+			}},
+		{Rule: "valid-result.generated-name", Name: "copies a name that does not exist yet",
+			Key: "mutate.example.com create-generate-name", Want: "metadata.annotations.name",
+			Mutate: func(r *Review) {
+				if r.Name != "" || !r.IsFixed {
+					r.Set("of "+r.Name, "metadata", "annotations", "name")
+				}
+			}},
+		{Rule: "valid-result", Name: "fills an empty object with a zero", Level: reports.LevelWarning,
+			Edit: "spec.lid: {}",
+			Key:  "mutate.example.com create zeros example.com/v1 Widget small spec.lid", Want: "spec.lid.weight",
+			Replace: []string{"{weight: {type: integer}}", "{weight: {type: integer, minimum: 1}}"},
+			Mutate: func(r *Review) {
+				if r.Operation == "CREATE" && r.Get("spec", "lid") != nil && r.Get("spec", "lid", "weight") == nil {
+					r.Set(map[bool]int64{false: 0, true: 1}[r.IsFixed], "spec", "lid", "weight")
+				}
+			}},
+		{Rule: "valid-result.defaults", Name: "computes a default from an absent field",
+			Edit: "-spec.size",
+			Key:  "mutate.example.com create example.com/v1 Widget small -spec.size", Want: "replicas must not be 0",
+			Mutate: func(r *Review) {
+				if (r.Get("spec", "replicas") == nil && r.Get("spec", "color") != nil) || r.Get("spec", "shelf") != nil {
+					size, _ := r.Get("spec", "size").(int64)
+					r.Set(max(size, map[bool]int64{true: 1}[r.IsFixed]), "spec", "replicas")
+				}
+			},
+			Validate: func(r *Review) { r.DenyIf(r.Get("spec", "replicas") == int64(0), "replicas must not be 0") }},
+		{Rule: "valid-result.fields", Name: "misspells a field of a pod",
+			Key: "mutate.example.com Pod spec.containers.workDir", Want: "does not have this field",
+			Replace: ForPods, Admitted: Pod,
+			Mutate: func(r *Review) {
+				field := "workDir"
+				if r.IsFixed {
+					field = "workingDir"
+				}
+				r.Set("/work", "spec", "containers", edit.Index(0), field)
+			}},
+		{Rule: "valid-result.fields", Name: "sets a field that the CRD lacks",
+			Key: "mutate.example.com Widget spec.owner", Want: "does not have this field",
+			Mutate: func(r *Review) {
+				r.Set("shop", "metadata", "labels", "owner")
+				if !r.IsFixed {
+					r.Set("shop", "spec", "owner")
+				}
+			}},
+	}
+}
+
+func TestObjectWithoutASpec(t *testing.T) {
+	t.Parallel()
+	for required, want := range map[string]reports.Level{"[size]": reports.LevelNote, "[]": ""} {
+		f := Fault{
+			Rule: "valid-result", Bare: "the project requires a field", Edit: "-spec",
+			Replace: []string{"properties:\n              size:", "required: " + required + "\n            properties:\n              size:"},
+			Mutate: func(r *Review) {
+				if r.Get("spec") == nil {
+					r.Set("large", "spec", "size")
+				}
+			},
+		}
+		if found := f.Run(t, Options{}).Findings; len(found) == 0 || found[0].Level != want {
+			t.Errorf("required: %s: want the level %q for\n%s", required, want, Describe(found))
+		}
+	}
+}
