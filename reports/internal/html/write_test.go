@@ -141,7 +141,7 @@ func TestOrder(t *testing.T) {
 			cases[i].Outcome, cases[i].Cause = reports.NotRun, reports.CauseDeselected
 		}
 	}
-	page := write(t, reports.New(samples.Selected(reports.Selection{Focus: "update"}, cases...)))
+	page := write(t, reports.New(samples.Selected(reports.Selection{Skip: "create"}, cases...)))
 	checkPage(t, page)
 	for _, part := range []string{
 		`id="problems"`, `id="areas"`, `id="behaviors"`, "<summary>Not selected (", "Areas that were not selected (",

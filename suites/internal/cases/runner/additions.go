@@ -111,7 +111,12 @@ var aboutField = regexp.MustCompile(`^(?:\S*\.|\w+ field "(?:[^"]*\.)?)(\w+)`)
 // mayCause reports whether a warning may be about a request of the case, or come from its webhooks or policies.
 func (r *run) mayCause(expect format.Expect, warning string) bool {
 	for _, pattern := range expect.Warnings {
-		if failures, _ := checkWarnings([]string{pattern}, []string{warning}, format.Exact); len(failures) == 0 {
+		matches := func(text string, s format.Strictness) bool {
+			failures, _ := checkWarnings([]string{pattern}, []string{text}, s) // the step reports an error
+			return len(failures) == 0
+		}
+		isOnlyWording := matches("", format.Contract)
+		if matches(warning, format.Exact) || (matches(warning, format.Contract) && !isOnlyWording) {
 			return true
 		}
 	}
